@@ -162,6 +162,7 @@ describe('every response states whether it can be cached', () => {
   it.each(operations)('$method $path', async ({ method, path }) => {
     const call = http[method as 'get' | 'put'](targetOf(path) + (QUERIES[`${method} ${path}`] ?? ''));
     const takesBody = BODIES[path] !== undefined && ['post', 'patch', 'put'].includes(method);
+    if (method === 'patch' && path.endsWith('{key}')) call.type('application/merge-patch+json').send('{}');
     const { status, headers } = await (takesBody ? call.send(BODIES[path]) : call);
     const isValue = path.endsWith('/{key}') && path.includes('/keys/') && ['get', 'head'].includes(method);
     expect(headers['cache-control']).toBe(isValue ? 'private, no-cache' : 'no-store');

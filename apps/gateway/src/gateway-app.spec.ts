@@ -406,7 +406,7 @@ describe('problems', () => {
     ['GET', '/nothing/here', 404, 'HF_NOT_FOUND'],
     ['GET', '/v1/keyspaces/default/things', 404, 'HF_NOT_FOUND'],
     ['POST', `${KEYS}/k`, 405, 'HF_METHOD_NOT_ALLOWED'],
-    ['PATCH', `${KEYS}/k`, 405, 'HF_METHOD_NOT_ALLOWED'],
+    ['OPTIONS', `${KEYS}/k`, 405, 'HF_METHOD_NOT_ALLOWED'],
     ['GET', `${KEYS}/`, 400, 'HF_KEY_INVALID'],
     ['GET', `${KEYS}/%ff`, 400, 'HF_KEY_INVALID'],
     ['GET', `${KEYS}/%ED%A0%80`, 400, 'HF_KEY_INVALID'],

@@ -11,6 +11,7 @@ export type {
   CompareOptions,
   FieldCondition,
   PatchOptions,
+  PatchStepOptions,
   ConsistencyName,
   DeleteOptions,
   DeleteRangeCallOptions,
@@ -34,7 +35,7 @@ export { UnreadableValueError } from './api/unreadable-value.ts';
 export type { Watch, WatchEvent } from './api/watch-stream.ts';
 export type { Traceparent } from './base/caller-trace.ts';
 export type { ClientObserver } from './base/observer.ts';
-export type { MergePatch, PatchOperation, PatchStepOptions, Pointer } from './api/patch.ts';
+export type { MergePatch, PatchOperation, Pointer } from './api/patch.ts';
 export type { Patched } from './api/results.ts';
 export { checkPatch, encodeFieldCondition } from '@holdfast/query';
 export { checkedStep } from './base/refusal.ts';

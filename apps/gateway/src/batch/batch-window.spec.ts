@@ -27,7 +27,7 @@ function read(valueBytes: number, answerBytesMax = ANSWER_CHARS_MAX) {
       const { sink, tag } = ticket as Sent;
       cancelled++;
       sent.delete(ticket as Sent);
-      sink.failed(new HoldfastError('HF_CANCELLED'), tag);
+      sink.failed(new HoldfastError('HF_CANCELLED', { outcome: 'not_applied' }), tag);
     },
   };
   let refusal: HoldfastError | undefined;
@@ -106,7 +106,7 @@ it('sends nothing more when the client has left, and gives up what is in progres
     cancel(ticket: Ticket) {
       const { sink, tag } = ticket as Sent;
       cancelled.push(tag);
-      sink.failed(new HoldfastError('HF_CANCELLED'), tag);
+      sink.failed(new HoldfastError('HF_CANCELLED', { outcome: 'not_applied' }), tag);
     },
   };
   const batchWindow = new BatchWindow(way, {

@@ -86,6 +86,7 @@ export class BatchWindow implements OpSink {
   }
 
   failed(error: HoldfastError, tag: number): void {
+    // A patch that was given up can have been applied.
     const isGivenUp = error.code === 'HF_CANCELLED' && error.outcome === 'not_applied';
     this.#sink.failed(isGivenUp ? (this.#sink.refusal ?? error) : error, tag);
     this.#ended(tag);

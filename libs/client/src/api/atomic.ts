@@ -17,8 +17,14 @@ import { checkMethods, rejectAwait } from './arguments/signature.ts';
 import { idempotencyKeyBytes } from './idempotency-key.ts';
 import type { KeyOperationMapper, KeyspaceHandle } from './key-operation-mapper.ts';
 import type { Counted, StoredItem, Written } from './results.ts';
-import { encodeCondition, type MergePatch, type PatchOperation, type PatchStepOptions } from './patch.ts';
-import type { FieldCondition, IncrementOptions, SetOptions, WriteCallOptions } from './options.ts';
+import { encodeCondition, type MergePatch, type PatchOperation } from './patch.ts';
+import type {
+  FieldCondition,
+  IncrementOptions,
+  PatchStepOptions,
+  SetOptions,
+  WriteCallOptions,
+} from './options.ts';
 
 /** A condition for a key: exactly one of these. */
 export type Check<T> =

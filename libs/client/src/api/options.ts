@@ -81,6 +81,9 @@ export interface PatchOptions extends CallOptions, Pick<WriteCallOptions, 'idemp
   readonly ifRevision?: number;
 }
 
+/** The options of a patch that is a step of a transaction. */
+export type PatchStepOptions = Pick<PatchOptions, 'create' | 'returning' | 'ttlMs'>;
+
 export interface IncrementOptions extends Omit<WriteCallOptions, 'context'> {
   /**
    * Time to live in milliseconds for a counter that this call creates; an existing counter keeps its own. `'never'` or

@@ -4,7 +4,7 @@ import { checkPatch, encodeFieldCondition } from '@holdfast/query';
 import type { RequestedStep } from '@holdfast/transport';
 import { toPatchFlags } from '@holdfast/wire';
 import { badRequest } from './arguments/rules.ts';
-import type { FieldCondition, PatchOptions } from './options.ts';
+import type { FieldCondition, PatchStepOptions } from './options.ts';
 import { encodeParameter } from './query/query.ts';
 
 /**
@@ -43,9 +43,6 @@ export type PatchOperation<T = unknown> =
   | { readonly op: 'increment'; readonly path: Pointer<T>; readonly value: number | bigint }
   | { readonly op: 'remove'; readonly path: Pointer<T> }
   | { readonly op: 'move' | 'copy'; readonly from: Pointer<T>; readonly path: Pointer<T> };
-
-/** The options of a patch that is a step of a transaction. */
-export type PatchStepOptions = Pick<PatchOptions, 'create' | 'returning' | 'ttlMs'>;
 
 /** @throws HoldfastError `HF_BAD_REQUEST` for an invalid patch */
 export function encodePatch(

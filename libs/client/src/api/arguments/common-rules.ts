@@ -7,13 +7,13 @@ import type {
   GetOptions,
   IncrementOptions,
   PatchOptions,
+  PatchStepOptions,
   ReadOptions,
   ScanCallOptions,
   SetOptions,
   WriteCallOptions,
 } from '../options.ts';
 import type { Bounds } from '../interval.ts';
-import type { PatchStepOptions } from '../patch.ts';
 import type { Statement } from '../query/sql-template.ts';
 import {
   anything,

@@ -42,6 +42,8 @@ interface PathNode {
  * Positions are those of the last document.
  */
 export class FieldReader {
+  /** A field of the last document that is missing because it names a member of an array, and the number of steps to that array. */
+  memberOfArray: { readonly field: number; readonly steps: number } | undefined;
   readonly #root: PathNode = newNode();
   readonly #starts: Int32Array;
   readonly #ends: Int32Array;
@@ -73,6 +75,7 @@ export class FieldReader {
     }
     this.#end = end;
     this.#document++;
+    this.memberOfArray = undefined;
     this.#forget();
     const behind = this.#value(skipSpace(bytes, start, end), this.#root, 0 - envelope);
     const isJson = behind >= 0 && skipSpace(bytes, behind, end) === end;
@@ -129,6 +132,8 @@ export class FieldReader {
     node.document = this.#document;
     node.start = at;
     const opening = this.#bytes[at];
+    if (opening === Char.openArray && node.members.length > 0)
+      this.memberOfArray ??= { field: node.members[0].node.fields[0], steps: depth };
     let end: number;
     if (opening === Char.openObject && node.members.length > 0) end = this.#members(at, node, depth);
     else if (opening === Char.openArray && node.items.length > 0) end = this.#items(at, node, depth);

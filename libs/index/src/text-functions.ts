@@ -67,7 +67,8 @@ function toLowerCase(text: string, hasFinalSigma: boolean): string {
   if (!NOT_ASCII.test(text)) return text.toLowerCase();
   const { lower, properties } = (tables ??= buildTables());
   let result = '';
-  const units: number[] = [];
+  const units = new Uint16Array(Math.min(2 * text.length, CHUNK_UNITS + 1));
+  let length = 0;
   // Whether the last character that is not case-ignorable is cased.
   let followsCased = false;
   for (let at = 0; at < text.length;) {
@@ -75,19 +76,23 @@ function toLowerCase(text: string, hasFinalSigma: boolean): string {
     at += code < PLANE_SIZE ? 1 : 2;
     if (code === CAPITAL_SIGMA || code === FINAL_SIGMA) {
       const isFinal = code === FINAL_SIGMA || (followsCased && !beginsCased(text, at, properties));
-      units.push(hasFinalSigma && isFinal ? FINAL_SIGMA : SIGMA);
+      units[length++] = hasFinalSigma && isFinal ? FINAL_SIGMA : SIGMA;
     } else if (code === DOTTED_CAPITAL_I) {
-      units.push(SMALL_I, DOT_ABOVE);
+      units[length++] = SMALL_I;
+      units[length++] = DOT_ABOVE;
     } else {
       const mapped = code < CASED_END && lower[code] !== 0 ? (code & PLANE_SIZE) | lower[code] : code;
-      if (mapped < PLANE_SIZE) units.push(mapped);
-      else units.push(0xd800 + ((mapped - PLANE_SIZE) >> 10), 0xdc00 + (mapped & 0x3ff));
+      if (mapped >= PLANE_SIZE) units[length++] = 0xd800 + ((mapped - PLANE_SIZE) >> 10);
+      units[length++] = mapped < PLANE_SIZE ? mapped : 0xdc00 + (mapped & 0x3ff);
     }
     if ((properties[code] & Property.caseIgnorable) === 0)
       followsCased = (properties[code] & Property.cased) !== 0;
-    if (units.length >= CHUNK_UNITS) result += String.fromCharCode(...units.splice(0));
+    if (length < CHUNK_UNITS && at < text.length) continue;
+    // Spreading a typed array would take several times as long.
+    result += Reflect.apply(String.fromCharCode, undefined, units.subarray(0, length)) as string;
+    length = 0;
   }
-  return result + String.fromCharCode(...units);
+  return result;
 }
 
 /** Whether the first character from a position on that is not case-ignorable is cased (Final_Sigma in section 3.13 of Unicode). */

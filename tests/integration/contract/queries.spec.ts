@@ -255,3 +255,38 @@ describe('statements and values through a gateway', () => {
     expect(await over.keyspace('deep').getMany(['k'])).toMatchObject([{ value: deepest }]);
   });
 });
+
+describe.each(['tcp', 'http'])('over %s', (transport) => {
+  const open = (): Promise<Client> => connect(transport === 'tcp' ? gateway.cluster.target : gateway.url);
+
+  it('warns about a path that names a member of an array', async () => {
+    await using client = await open();
+    const name = `carts_${transport}`;
+    await client.keyspaces.create(name);
+    await client.keyspace(name).set('a', { items: [{ sku: 'A' }], owner: { name: 'Ada' } });
+    await db.cluster.split(name, 'm');
+    const warningsOf = async (text: string): Promise<readonly string[]> => {
+      const result = client.query(text);
+      await result;
+      return result.warnings;
+    };
+    const hint =
+      "items.sku is missing in rows in which items is an array; to search its elements, write 'x' IN items[*].sku";
+    for (const verb of ['SELECT key', 'SELECT COUNT(*)', 'DELETE'])
+      expect(await warningsOf(`${verb} FROM ${name} WHERE items.sku = 'A'`), verb).toEqual([hint]);
+    expect(
+      await warningsOf(`SELECT owner.name, items[0].sku FROM ${name} WHERE 'A' IN items[*].sku`),
+    ).toEqual([]);
+  });
+
+  it('creates a partial index on an expression', async () => {
+    await using client = await open();
+    const [name, where] = [`lower_${transport}`, 'age > 80'];
+    await client.indexes.create('default', name, ['LOWER(city)'], { where });
+    expect(await client.indexes.describe('default', name)).toMatchObject({
+      fields: [{ path: 'LOWER(city)' }],
+      where,
+    });
+    expect(await client.query(`DROP INDEX ${name} ON default`)).toEqual([{ name, state: 'dropping' }]);
+  });
+});

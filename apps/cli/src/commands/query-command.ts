@@ -87,6 +87,7 @@ class StatementPrinter {
     let changes: ChangedRows | undefined;
     let cursor: string | undefined;
     let rows = 0;
+    const warned = new Set<string>();
     do {
       const page = await this.#client.statements
         .page({ ...options, text, parameters, cursor })
@@ -96,6 +97,10 @@ class StatementPrinter {
           this.#changes(changes);
           throw new StatementError(changes, error);
         });
+      for (const warning of page.warnings ?? []) {
+        if (!warned.has(warning)) this.#output.note(`warning: ${warning}`);
+        warned.add(warning);
+      }
       if (page.plan !== undefined) return this.#plan(page.plan);
       rows += page.rows.length;
       this.#rows(page.rows, table);

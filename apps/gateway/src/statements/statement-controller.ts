@@ -136,7 +136,7 @@ async function stream(
   // Until the first page is complete, a failure can be reported by the status.
   let page = await fetchPage(statements, wanted, exchange);
   let count = 0;
-  let changes = page.changes;
+  let { changes, warnings } = page;
   reply.header('holdfast-revision', String(page.revision));
   const lines = new LineStream(reply, NDJSON);
   const breakOff = (error: HoldfastError): void => {
@@ -154,8 +154,9 @@ async function stream(
       exchange.goOn();
       page = await fetchPage(statements, { ...wanted, cursor: page.cursor, isStreamed: true }, exchange);
       if (page.changes !== undefined) changes = sumOfChanges(changes, page.changes);
+      warnings ??= page.warnings;
     }
-    lines.end(`{"end":{"count":${count},${formatMembers({ ...page, changes }, cursors)}}}\n`);
+    lines.end(`{"end":{"count":${count},${formatMembers({ ...page, changes, warnings }, cursors)}}}\n`);
   } catch (error) {
     const { server, request } = reply;
     if (!(error instanceof HoldfastError)) server.faults.note('stream', error, request.id);
@@ -169,8 +170,8 @@ function oneLine(row: string): string {
 }
 
 function formatMembers(
-  { revision, cursor, plan, changes }: Omit<StatementPage, 'rows'>,
+  { revision, cursor, plan, changes, warnings }: Omit<StatementPage, 'rows'>,
   cursors: StatementCursors,
 ): string {
-  return JSON.stringify({ revision, cursor: cursors.seal(cursor), plan, changes }).slice(1, -1);
+  return JSON.stringify({ revision, cursor: cursors.seal(cursor), plan, changes, warnings }).slice(1, -1);
 }

@@ -26,6 +26,11 @@ export const STATEMENT_SCHEMAS: Readonly<Record<string, Json>> = {
       },
       cursor: { type: 'string', description: 'For the next page; absent on the last one.' },
       plan: ref('PlanStep'),
+      warnings: {
+        type: 'array',
+        items: { type: 'string' },
+        description: 'Probable mistakes in the statement that its rows have shown; absent if there are none.',
+      },
       changes: {
         type: 'object',
         description: 'For INSERT, UPDATE and DELETE: the outcome for the rows that met the condition.',

@@ -31,6 +31,7 @@ export interface RequestScope {
   readonly request: StatementRequest;
   /** The deadline, on the monotonic clock. */
   readonly endsAtMs: number;
+  readonly warn: PageResources['warn'];
 }
 
 export interface SelectOptions {
@@ -49,7 +50,13 @@ export function remainingMs({ clock, endsAtMs }: Pick<RequestScope, 'clock' | 'e
 }
 
 export function resourcesOf(scope: RequestScope, pause: Pause | undefined): PageResources {
-  return { pacing: scope.pacing, memory: scope.memory, isLate: () => remainingMs(scope) <= 1, pause };
+  return {
+    pacing: scope.pacing,
+    memory: scope.memory,
+    isLate: () => remainingMs(scope) <= 1,
+    pause,
+    warn: scope.warn,
+  };
 }
 
 /**

@@ -20,7 +20,7 @@ import { AtomicChange, type BufferWrites, type SelectAgain, type Selection } fro
 import { changePage, type ChangingStatement, spanOfKey } from './change-page.ts';
 import { CompoundRun, type CompoundStatement } from './compound-run.ts';
 import type { Pause } from './group-checkpoint.ts';
-import { createPause, KeyspaceReader } from './keyspace-reader.ts';
+import { createPause, KeyspaceReader, type RequestScope } from './keyspace-reader.ts';
 import type { SelectPage } from './result-page.ts';
 import type { SelectRun } from './select-page.ts';
 import {
@@ -54,7 +54,14 @@ export class QueryCoordinator implements StatementRunner {
   }
 
   async page(given: StatementRequest): Promise<StatementPage> {
-    const request = capture(given);
+    const warnings = new Set<string>();
+    const page = await this.#page(capture(given), (warning) => {
+      if (warnings.size < WARNINGS_MAX) warnings.add(warning);
+    });
+    return warnings.size === 0 ? page : { ...page, warnings: [...warnings] };
+  }
+
+  async #page(request: StatementRequest, warn: RequestScope['warn']): Promise<StatementPage> {
     const cursor = decodeStatementCursor(request);
     const nowMs = cursor?.nowMs ?? this.#clock.wallMs();
     try {
@@ -72,6 +79,7 @@ export class QueryCoordinator implements StatementRunner {
           memory: this.#memory,
           request,
           endsAtMs,
+          warn,
         };
         return await new CompoundRun(scope, planned, cursor).page();
       }
@@ -87,12 +95,16 @@ export class QueryCoordinator implements StatementRunner {
         nowMs,
         rows,
         this.#buffer,
+        warn,
       ).page(cursor);
     } catch (error) {
       throw toApiError(error);
     }
   }
 }
+
+/** Most warnings of one page. */
+const WARNINGS_MAX = 8;
 
 /** A row that is being updated is in memory as text, as a document, and as the new document. */
 const UPDATE_COPIES = 3;
@@ -151,6 +163,7 @@ class StatementRun {
     nowMs: number,
     rows: GrantedRows,
     buffer: BufferWrites | undefined,
+    warn: RequestScope['warn'],
   ) {
     this.#buffer = buffer;
     this.#transport = transport;
@@ -162,7 +175,7 @@ class StatementRun {
     this.#nowMs = nowMs;
     this.#rows = rows;
     this.#endsAtMs = clock.monotonicMs() + (request.deadlineMs ?? transport.deadlineMs);
-    const scope = { transport, clock, pacing: turns, memory, request, endsAtMs: this.#endsAtMs };
+    const scope = { transport, clock, pacing: turns, memory, request, endsAtMs: this.#endsAtMs, warn };
     this.#reader = new KeyspaceReader(scope, rows);
     this.#pause = createPause(scope, [rows]);
   }

@@ -45,6 +45,8 @@ export interface PageResources {
   readonly memory: GroupMemory;
   /** Whether the deadline has passed. */
   isLate(): boolean;
+  /** Receives the warnings of the ranges: see `StatementPage.warnings`. */
+  readonly warn: (warning: string) => void;
   /** Undefined: an aggregate is computed in one request. */
   readonly pause?: Pause | undefined;
 }
@@ -160,7 +162,8 @@ export class ResultPage implements PlaceLog {
     this.#resumedAfter = resume?.position.key ?? this.#resumedAfter;
   }
 
-  answered(place: RangeSource, { cost, rows, groups, plan }: PageAnswer): void {
+  answered(place: RangeSource, { cost, rows, groups, plan, warning }: PageAnswer): void {
+    if (warning !== undefined) this.#resources.warn(warning);
     this.#reads += REQUEST_READS + Math.max(cost.entries + cost.rows, READS_PER_MS * cost.ms);
     if (plan === undefined) return;
     const { actual, from = [plan] } = this.#steps.get(place) ?? {};

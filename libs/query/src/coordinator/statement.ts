@@ -114,6 +114,8 @@ export interface StatementPage {
   readonly plan?: PlanStep | undefined;
   /** For INSERT, UPDATE and DELETE. */
   readonly changes?: ChangedRows | undefined;
+  /** Probable mistakes in the statement that the rows of this page have shown, as text for people; at most 8. */
+  readonly warnings?: readonly string[] | undefined;
   /** Rows and index entries that the nodes have read for this page. Undefined through a gateway. */
   readonly reads?: number | undefined;
 }

@@ -1,6 +1,6 @@
 import { concatBytes, decodeUtf8, EMPTY_BYTES, keyText, utf8 } from '@holdfast/io';
-import { FieldReader, type JsonPath } from '@holdfast/index';
-import { type ColumnName, KEY_BYTES } from '../language/ast.ts';
+import { FieldReader, formatPath, type JsonPath } from '@holdfast/index';
+import { ALL_ELEMENTS, type ColumnName, KEY_BYTES } from '../language/ast.ts';
 import { isJsonType } from './json-type.ts';
 import type { Value } from '../value/value.ts';
 import { WorkBudget } from '../value/work-budget.ts';
@@ -54,6 +54,7 @@ const NO_ROW: Row = {
 /** The input of expressions: the current row with the positions of its fields, or the values of a group. */
 export class RowView {
   readonly #fields: FieldReader;
+  readonly #paths: readonly JsonPath[];
   readonly #count: number;
   readonly #expressionSteps: number;
   row: Row = NO_ROW;
@@ -67,6 +68,7 @@ export class RowView {
 
   constructor(fields: FieldList) {
     this.#fields = new FieldReader(fields.paths);
+    this.#paths = fields.paths;
     this.#count = fields.paths.length;
     this.#expressionSteps = EXPRESSION_STEPS * fields.expressions;
   }
@@ -87,6 +89,7 @@ export class RowView {
   /** Takes the fields from an index instead of the row. @param texts JSON of each field; undefined = missing */
   loadFields(key: Uint8Array, texts: readonly (string | undefined)[]): void {
     this.budget.charge(this.#expressionSteps);
+    this.#fields.memberOfArray = undefined;
     const parts = texts.map((text) => utf8(text ?? ''));
     let at = 0;
     for (const [field, part] of parts.entries()) {
@@ -101,6 +104,16 @@ export class RowView {
   loadSlots(slots: readonly Value[]): void {
     this.slots = slots;
     this.budget.charge(this.#expressionSteps);
+  }
+
+  /** Explains a probable mistake that the current row shows: a path that names a member of an array, and so finds nothing. */
+  findWarning(): string | undefined {
+    const found = this.#fields.memberOfArray;
+    if (found === undefined) return undefined;
+    const path = this.#paths[found.field];
+    const array = found.steps === 0 ? ['value'] : path.slice(0, found.steps);
+    const elements = formatPath([...array, ALL_ELEMENTS, ...path.slice(found.steps)]);
+    return `${formatPath(path)} is missing in rows in which ${formatPath(array)} is an array; to search its elements, write 'x' IN ${elements}`;
   }
 
   /** Position of the field in {@link json}; -1 when it is missing. */

@@ -54,6 +54,8 @@ export interface Page {
   readonly resume: ResumePoint | undefined;
   /** True when the rows of all later pages of this place come after these. Otherwise the page is only sorted by itself. */
   readonly isSorted: boolean;
+  /** The first probable mistake in the statement that the rows of this page have shown. */
+  readonly warning?: string | undefined;
   readonly work: PageWork;
 }
 
@@ -133,9 +135,13 @@ export class SelectRunner {
       rawFilter,
     );
     const isByKey = isInKeyOrder(this.#plan);
+    let warning: string | undefined;
     const read = (visit: Visit): Promise<Position | undefined> => {
-      const visitMatch: Visit = () =>
-        this.#isVisible() && this.#where(this.#view) === true ? visit() : 'next';
+      const visitMatch: Visit = () => {
+        if (!this.#isVisible()) return 'next';
+        warning ??= this.#view.findWarning();
+        return this.#where(this.#view) === true ? visit() : 'next';
+      };
       if (!isByKey) return reader.read(access, resume?.position ?? this.#seek(access, after), visitMatch);
       const scan = (): ReturnType<typeof keyAccess> => keyAccess(toWanted(this.#plan, this.#keys));
       return reader.readInKeyOrder(access, resume?.position.key ?? after, visitMatch, scan);
@@ -148,6 +154,7 @@ export class SelectRunner {
     const name = isByKey ? undefined : nameOfAccess(access);
     return {
       ...results,
+      ...(warning !== undefined && { warning }),
       resume: position === undefined ? undefined : { access: name, position },
       work: { access, entries: budget.entries, rows: budget.rows, bytes: budget.bytes },
     };

@@ -54,7 +54,7 @@ export function encodeJointAnswer({ pages, since }: JointAnswer): Uint8Array {
 
 function encodePage(page: PageAnswer): Uint8Array {
   const { rows, groups, resume, cost, isSorted } = page;
-  const hasNothing = rows.length + groups.length === 0 && resume === undefined;
+  const hasNothing = rows.length + groups.length === 0 && resume === undefined && page.warning === undefined;
   if (!hasNothing || cost.entries + cost.rows > 1) return encodePageAnswer(page);
   return isSorted ? NOTHING.sorted : NOTHING.unsorted;
 }

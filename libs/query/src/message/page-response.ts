@@ -48,6 +48,7 @@ interface HeadJson {
   readonly groups: readonly PartialGroup[];
   readonly resume?: unknown;
   readonly isSorted: boolean;
+  readonly warning?: string;
   readonly cost: PageCost;
   readonly plan?: PlanStep;
 }
@@ -66,7 +67,7 @@ export function decodePageAnswer(bytes: Uint8Array): PageAnswer {
     rows.push({ order: bytes.slice(orderAt, textAt), text: decodeUtf8(bytes.subarray(textAt, end)) ?? '{}' });
     at = end;
   }
-  const { groups, isSorted, cost, plan } = head;
+  const { groups, isSorted, cost, plan, warning } = head;
   const resume: ResumePoint | undefined = head.resume === undefined ? undefined : parseResume(head.resume);
-  return { rows, groups, isSorted, resume, cost, plan };
+  return { rows, groups, isSorted, resume, cost, plan, ...(warning !== undefined && { warning }) };
 }

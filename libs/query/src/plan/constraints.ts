@@ -58,6 +58,8 @@ const INVERSE: Readonly<Record<ComparisonOperator, ComparisonOperator>> = {
 
 /** Inside a quantifier, it precedes the names of `fields` that are about its current element. No path begins with it. */
 const ELEMENT_MARK = '@';
+/** Precedes a path that is known to be a string because a function has a result for it. That is no reason to search its index. */
+const OPERAND_MARK = '?';
 const NO_VARIABLES: Variables = new Map();
 
 /**
@@ -154,7 +156,7 @@ function ofField(operand: Expression, spans: readonly KeyInterval[], variables: 
   const fields = new Map([[formatIndexExpression(field), spans]]);
   // Functions have a result for strings only. So `LOWER(email) = $1` implies `email IS NOT NULL`.
   if (field.functions !== undefined && spans.every(({ start }) => compareBytes(start, NOT_NULL.start) >= 0))
-    fields.set(formatPath(field.path), [spanOfType('string')]);
+    fields.set(OPERAND_MARK + formatPath(field.path), [spanOfType('string')]);
   return { ...ANY, fields };
 }
 
@@ -286,7 +288,8 @@ export function implies({ fields }: Constraints, condition: IndexCondition = [])
   return condition.every(({ path, spans }) => {
     const isInside = ({ start, end }: KeyInterval): boolean =>
       spans.some((span) => compareBytes(span.start, start) <= 0 && compareBytes(end, span.end) <= 0);
-    return fields.get(formatPath(path))?.every(isInside) === true;
+    const name = formatPath(path);
+    return [name, OPERAND_MARK + name].some((known) => fields.get(known)?.every(isInside) === true);
   });
 }
 

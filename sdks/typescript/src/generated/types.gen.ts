@@ -193,6 +193,10 @@ export type QueryResult = {
     cursor?: string;
     plan?: PlanStep;
     /**
+     * Probable mistakes in the statement that its rows have shown; absent if there are none.
+     */
+    warnings?: Array<string>;
+    /**
      * For INSERT, UPDATE and DELETE: the outcome for the rows that met the condition.
      */
     changes?: {

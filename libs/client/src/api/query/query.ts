@@ -46,6 +46,7 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
   readonly #load: () => AsyncGenerator<StatementPage, void, undefined>;
   readonly #bigint: boolean;
   #revision: Revision | undefined;
+  readonly #warnings = new Set<string>();
   #awaited: Promise<T[]> | undefined;
   #written: Promise<readonly StatementPage[]> | undefined;
 
@@ -58,6 +59,11 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
   /** The revision that the rows show, once the first page has arrived. Each execution of the query sets it anew. */
   get revision(): Revision | undefined {
     return this.#revision;
+  }
+
+  /** Probable mistakes in the statement that the rows read so far have shown, such as `items.sku` for an array `items`. */
+  get warnings(): readonly string[] {
+    return [...this.#warnings];
   }
 
   async *#pages(): AsyncGenerator<StatementPage, void, undefined> {
@@ -79,6 +85,7 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
     try {
       for await (const page of this.#load()) {
         this.#revision = page.revision;
+        for (const warning of page.warnings ?? []) this.#warnings.add(warning);
         if (page.changes !== undefined) changes = sumOfChanges(changes, page.changes);
         yield { ...page, changes };
       }

@@ -19,9 +19,11 @@ export interface MemoryKeyspace {
   readonly indexes?: readonly IndexFields[];
   /** The keys at which further ranges begin, in order. */
   readonly splits?: readonly string[];
+  /** The revision that the clock of its leaders has reached. Default: 1. */
+  readonly latest?: number;
 }
 
-/** The real coordinator over ranges in memory, which have one revision. Time passes only while they answer. */
+/** The real coordinator over ranges in memory, whose rows are the same at every revision. Time passes only while they answer. */
 export class MemoryCluster {
   readonly keyspaces = new Map<string, MemoryKeyspace>();
   /** Rows and entries that a range reads for one page. */
@@ -30,6 +32,8 @@ export class MemoryCluster {
   pageMs = 0;
   /** Rows and entries that have been read so far. */
   reads = 0;
+  /** The revisions that pages were requested for; undefined = the latest one. */
+  readonly revisions = new Set<number | undefined>();
   #nowMs = 0;
   #last: Promise<unknown> = Promise.resolve();
   readonly #sources = new WeakMap<MemoryKeyspace, Map<string, MemorySource>>();
@@ -93,7 +97,7 @@ export class MemoryCluster {
   }
 
   async #answer(
-    { keyspace, key, endKey = EMPTY_BYTES, value = EMPTY_BYTES }: Operation,
+    { keyspace, key, endKey = EMPTY_BYTES, value = EMPTY_BYTES, revision: at }: Operation,
     endsAtMs: number,
   ): Promise<OpResult> {
     const name = String(keyspace);
@@ -103,7 +107,7 @@ export class MemoryCluster {
     const answer = (bytes: Uint8Array): OpResult =>
       ({
         value: bytes,
-        revision: revision(7),
+        revision: revision(at ?? held.latest ?? 1),
         resumeKey: parts.at(1)?.start,
         keyspaceId: [...this.keyspaces.keys()].indexOf(name) + 1,
       }) as OpResult;
@@ -116,6 +120,7 @@ export class MemoryCluster {
       checkLookup(plan, request.keys, source.environment);
       return answer(utf8(JSON.stringify(explainPlan(plan, runner.access(source.environment), false))));
     }
+    this.revisions.add(at);
     const isLate = this.#nowMs + this.pageMs > endsAtMs;
     this.#nowMs = Math.max(this.#nowMs, Math.min(this.#nowMs + this.pageMs, endsAtMs));
     if (isLate) throw new HoldfastError('HF_TIMEOUT');

@@ -96,6 +96,7 @@ it.each([
     'SELECT total FROM orders o JOIN customers c ON c.key = o.customer',
     'a field begins with its keyspace, as in o.total',
   ],
+  ['SELECT 1 FROM orders o, UNNEST(c.tags) t JOIN customers c ON c.key = t', 'FROM uses c before it joins'],
   ['SELECT 1 FROM orders JOIN orders ON TRUE', 'FROM has the name orders twice'],
   ['SELECT 1 FROM orders o, customers c', 'this join would read all of customers for each row'],
   ['SELECT 1 FROM orders o JOIN customers c ON c.key > o.customer', 'it needs a condition such as c.key = …'],
@@ -188,6 +189,15 @@ it('looks up fewer rows at a time when their matches are large, and limits those
     );
   expect(await join('n')).toEqual([{ count: 40 }]);
   await expect(join('all')).rejects.toThrow('put wide first in FROM');
+});
+
+it('reads all keyspaces at the latest revision that any of them has reached', async () => {
+  const cluster = new MemoryCluster();
+  for (const [name, latest] of Object.entries({ a: 5, b: 9, c: 7 }))
+    cluster.keyspaces.set(name, { rows: numbered(3, () => ({})), latest });
+  const text = 'SELECT a.key FROM a JOIN b ON b.key = a.key WHERE a.key IN (SELECT key FROM c)';
+  expect(await cluster.all(text, { rowsMax: 1 })).toHaveLength(3);
+  expect([...cluster.revisions]).toEqual([9]);
 });
 
 describe('rights', () => {

@@ -19,7 +19,7 @@ import { WorkBudget } from '../value/work-budget.ts';
 import { stringifyWithBytes } from './statement-cursor.ts';
 
 /** Largest unfinished aggregate that a cursor holds, in bytes. */
-export const PROGRESS_BYTES_MAX = 256 * 1024;
+const PROGRESS_BYTES_MAX = 256 * 1024;
 
 /** An unfinished aggregate: the groups of the rows that have been read, and where the other rows are. */
 export interface GroupProgress {
@@ -143,7 +143,7 @@ export function parseProgress(
   values: number,
 ): GroupProgress {
   if (JSON.stringify(json).length > PROGRESS_BYTES_MAX)
-    throw new QueryRequestError('its groups are too large');
+    throw new QueryRequestError(`its groups have more than ${PROGRESS_BYTES_MAX} bytes`);
   const { rights, groups, places } = expectObject(json);
   const parseGroup = (group: unknown): PartialGroup => {
     const { key, rank, ...lists } = expectObject(group);

@@ -1,12 +1,13 @@
 import { assert } from '@holdfast/io';
 import { isInKeyOrder } from '../execute/page.ts';
 import { type FirstRows, JoinSource } from '../join/join-source.ts';
+import { JOIN_BATCH_ROWS_MAX } from '../join/table-join.ts';
 import { formatExpression } from '../language/format-expression.ts';
 import type { SentStatement } from '../message/query-request.ts';
 import type { PlanStep } from '../plan/explain.ts';
 import type { JoinPlan } from '../plan/join-plan.ts';
 import type { SelectPlan } from '../plan/select-plan.ts';
-import { SPANS_MAX } from '../plan/single-paths.ts';
+import { PAGE_ROWS_MAX, SPANS_MAX } from '../plan/single-paths.ts';
 import { needsIndex, planTable } from '../plan/table-plan.ts';
 import { valueOfJson } from '../value/value.ts';
 import type { Pause } from './group-checkpoint.ts';
@@ -62,7 +63,7 @@ export class JoinRun {
       pacing: page.pacing,
       memory: scope.memory,
       asks: (request) => page.asks(request),
-      scan: (after) => this.#scan(after, isInKeyOrder(page.plan) ? limit + offset : STREAMED_ROWS_MAX),
+      scan: (after) => this.#scan(after, isInKeyOrder(page.plan) ? limit + offset : JOIN_BATCH_ROWS_MAX),
       lookUp: (table, values) => this.#lookUp(table, values),
       // For a caller with access to some keys only, each value is searched in each of their intervals.
       valuesMax: (table) => Math.max(1, Math.floor(SPANS_MAX / (this.#reader(table).rows.keys?.length ?? 1))),
@@ -87,10 +88,12 @@ export class JoinRun {
   async *#scan(after: Uint8Array | undefined, firstRows: number): AsyncGenerator<FirstRows> {
     const query = await this.#query(0, []);
     let position: ResultPosition | undefined = { revision: this.#scope.revision, given: 0, after };
+    // What has been read but not joined is read again by the next request. Only a sort is worth that, which reads all rows per page.
+    const rowsMax = isInKeyOrder(query.plan) ? PAGE_ROWS_MAX : STREAMED_ROWS_MAX;
     for (let rows = firstRows; position !== undefined; rows *= PAGE_GROWTH) {
       const from: ResultPosition = position;
       const read = (endsAtMs?: number): Promise<SelectPage> =>
-        this.#read(0, query, from, Math.min(rows, STREAMED_ROWS_MAX), endsAtMs);
+        this.#read(0, query, from, Math.min(rows, rowsMax), endsAtMs);
       // A scan returns what it has found at its deadline. That must leave time to join these rows.
       const page: SelectPage = isInKeyOrder(query.plan)
         ? await read(this.#scope.endsAtMs - remainingMs(this.#scope) / 2).catch((error: unknown) => {

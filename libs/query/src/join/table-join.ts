@@ -12,9 +12,9 @@ import { extendRow, type JoinedRow, JoinedView } from './joined-row.ts';
 /** Most rows whose matches are looked up together. An index is searched for up to 1,000 values. */
 export const JOIN_BATCH_ROWS_MAX = 250;
 /** Most characters of the values that are looked up together, and so also of those of one row. */
-export const LOOKUP_CHARS_MAX = 128 * 1024;
+const LOOKUP_CHARS_MAX = 128 * 1024;
 /** Most characters of the matches that are in memory for one joined keyspace, and so also of those of one row. */
-export const MATCHES_CHARS_MAX = 16 * 1024 * 1024;
+const MATCHES_CHARS_MAX = 16 * 1024 * 1024;
 /** The memory of a match besides its text, in characters. */
 const MATCH_CHARS = 64;
 

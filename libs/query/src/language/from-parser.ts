@@ -4,7 +4,7 @@ import type { ExpressionParser } from './expression-parser.ts';
 import type { TokenStream } from './token-stream.ts';
 
 /** Most keyspaces in one FROM. */
-export const JOINED_KEYSPACES_MAX = 8;
+const JOINED_KEYSPACES_MAX = 8;
 
 const AFTER_ALIAS: ReadonlySet<string> = new Set(
   'WHERE GROUP HAVING ORDER LIMIT OFFSET SET REMOVE JOIN INNER LEFT CROSS ON'.split(' '),

@@ -24,6 +24,8 @@ export class Scope {
   readonly #variables: (string | undefined)[] = Array.from({ length: UNNEST_VARIABLES }, () => undefined);
   /** The first names of the fields that the statement has used so far. */
   readonly #fields = new Set<string>();
+  /** The first names of the unqualified paths so far that continue with a member. */
+  readonly #prefixes = new Set<string>();
   #columns: ReadonlyMap<string, Expression> = new Map();
   /** Inside an aggregate: the number of variables around it. Those of quantifiers have no value for its rows. */
   #outerVariables = 0;
@@ -56,6 +58,7 @@ export class Scope {
   join(name: string, table: number, at: number): void {
     if (this.#isTable(name) || this.#variables.includes(name))
       this.#tokens.fail(at, `FROM has the name ${name} twice: give this keyspace an alias`);
+    if (this.#prefixes.has(name)) this.#tokens.fail(at, `FROM uses ${name} before it joins that keyspace`);
     this.#tables.set(this.qualifier ?? '', 0).set(name, table);
   }
 
@@ -117,6 +120,7 @@ export class Scope {
     if (column !== undefined) return toMember(column, rest);
     if (!isQualified) this.#refuseCorrelation(first, rest, at);
     if (!isQualified) this.#refuseKeyspace(first, rest, at);
+    if (!isQualified && typeof rest[0] === 'string') this.#prefixes.add(first);
     if (rest.length === 0 && isColumn(first)) return { kind: 'column', at, name: first, ...table };
     const steps = first === 'value' ? rest : [first, ...rest];
     if (typeof steps[0] === 'string' && !('table' in table)) this.#fields.add(steps[0]);

@@ -19,7 +19,7 @@ import { stepsOfExpressions } from './statement-steps.ts';
 // and the coordinator combines them into one document per joined row: `{"o": {"key": …, "total": …}, "c": {"name": …}}`.
 
 /** `inner = outer`, by which the rows of a keyspace are found. */
-export interface JoinEquality {
+interface JoinEquality {
   /** Over the rows of the keyspace, as its ranges evaluate it. */
   readonly searched: Expression;
   /** The same over joined rows. */

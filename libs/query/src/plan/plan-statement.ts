@@ -31,7 +31,9 @@ export function planStatement(
   const { explain, unusedParameter, statement, subqueries } = parsed;
   if (statement.kind !== 'join' || givens.join === undefined || subqueries.length > 0)
     return planParsed(text, parsed);
-  const plan = planTable(text, planJoin(text, statement), givens.join);
+  const join = planJoin(text, statement);
+  const table = planTable(text, join, givens.join);
+  const plan = { ...table, steps: join.result.steps + table.steps };
   return { explain, unusedParameter, kind: 'select', plan, assignments: [], removals: [] };
 }
 

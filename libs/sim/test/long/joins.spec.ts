@@ -1,9 +1,6 @@
 import { type Client, json } from '@holdfast/client';
-import { utf8 } from '@holdfast/io';
-import { dataKey } from '@holdfast/store';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
-import { leaderFrom, separate } from '../../testing/range-leader.ts';
 
 const calm = new CalmCluster({ settings: { leaders: 'spread' }, skewMsMax: 50 });
 let client: Client;
@@ -77,27 +74,4 @@ it('pages and cursors are refused for statements that write', async () => {
   await expect(client.query(text).page()).rejects.toMatchObject({ code: 'HF_BAD_REQUEST' });
   expect(() => client.query(text, [], { cursor: 'x' })).toThrow('the option cursor needs a SELECT');
   expect(await all('SELECT COUNT(*) FROM users')).toEqual([{ count: 10 }]);
-});
-
-it('shows a write that the leader of another keyspace has acknowledged with a later clock', async () => {
-  const { cluster } = calm;
-  const ahead = leaderFrom(cluster, '');
-  const leaderOf = (id: number) =>
-    cluster.servers.find(({ node }) => node?.ranges.at(dataKey(id, utf8('')))?.isLeader === true);
-  // A keyspace whose only range has another leader.
-  let [name, other] = ['', ahead.server];
-  for (let i = 0; other === ahead.server; i++) {
-    name = `side${i}`;
-    await fill(name, 1, () => ({ to: 'late' }));
-    await calm.pass(3_000);
-    other = leaderOf((await calm.within(client.keyspaces.describe(name)))?.id ?? 0) ?? other;
-  }
-  separate(cluster, ahead.server, other);
-  onTestFinished(() => cluster.network.healAll());
-  for (let n = 0; n < 10; n++) {
-    const { time } = ahead.node;
-    time.observe(time.nowMs() + 10);
-    await set('default', 'late', { n });
-    expect(await all(`SELECT d.n FROM ${name} s JOIN "default" d ON d.key = s.to`)).toEqual([{ n }]);
-  }
 });

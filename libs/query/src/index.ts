@@ -33,6 +33,8 @@ export type { SelectPlan } from './plan/select-plan.ts';
 export type { KeyStatistics } from './plan/statistics.ts';
 export type { RowWrite } from './change/row-writes.ts';
 export { ATOMIC_ROWS_MAX } from './language/change-parser.ts';
+export { toStep } from './coordinator/write-operation.ts';
+export { createLocalTransport, type LocalRows } from './local/local-transport.ts';
 export { QueryCoordinator } from './coordinator/query-coordinator.ts';
 export { encodeStatementCursor } from './coordinator/statement-cursor.ts';
 export { findOperation } from './coordinator/statement-record.ts';

@@ -290,7 +290,17 @@ const SURFACES: Readonly<Record<string, Surface>> = {
       ),
     methods: () => steps,
   },
-  transaction: { visit: (db, work) => db.transaction(work), methods: (db) => ({ in: [space(db)] }) },
+  transaction: {
+    visit: (db, work) => db.transaction(work),
+    methods: (db) => ({
+      in: [space(db)],
+      query: [
+        ofType('DELETE FROM "default" WHERE key = \'a\''),
+        optional(list([], [undefined])),
+        options({ bigint: flag }),
+      ],
+    }),
+  },
   'keys in a transaction': {
     visit: (db, work) => db.transaction((tx) => work(tx.in(keysOf(db)))),
     methods: () => ({

@@ -49,14 +49,13 @@ import {
 } from '@holdfast/wire';
 import { ACCESS, CLUSTER, INDEXES, KEYSPACES, REPLICAS } from './arguments/admin-signatures.ts';
 import { CLIENT, IN_ORDER, STATEMENTS, SUBMIT } from './arguments/client-signatures.ts';
-import { badRequest } from './arguments/rules.ts';
 import { checkCall, checked, checkMethods } from './arguments/signature.ts';
 import { callerTrace, type Traceparent } from '../base/caller-trace.ts';
 import { Engine } from '../tcp/engine/engine.ts';
 import { HedgedReads } from '../tcp/engine/hedged-reads.ts';
 import { SPOKEN_VERSIONS, type VersionRange } from '../tcp/link/hello.ts';
 import type { ClientObserver } from '../base/observer.ts';
-import { type Query, queryOver } from './query/query.ts';
+import { type Query, queryOver, toStatement } from './query/query.ts';
 import type { QueryOptions } from './options.ts';
 import type { Statement } from './query/sql-template.ts';
 import { checkedValues } from '../base/refusal.ts';
@@ -269,10 +268,7 @@ export class Client {
     parameters: readonly unknown[] = [],
     options: QueryOptions = {},
   ): Query<T> {
-    if (typeof statement !== 'string' && parameters.length > 0)
-      throw badRequest('query(): a statement from sql`…` has its own parameters');
-    const given = typeof statement === 'string' ? { text: statement, parameters } : statement;
-    return queryOver<T>(this.statements, given, options);
+    return queryOver<T>(this.statements, toStatement(statement, parameters), options);
   }
 
   /**

@@ -19,108 +19,25 @@ import {
   type CallOptions,
   execute,
 } from '@holdfast/transport';
-import {
-  Condition,
-  Consistency,
-  HoldfastError,
-  keyBehind,
-  OpKind,
-  SEEN_ROWS_MAX,
-  SeenRowsBuilder,
-} from '@holdfast/wire';
+import { Condition, HoldfastError, keyBehind, OpKind, SEEN_ROWS_MAX, SeenRowsBuilder } from '@holdfast/wire';
 import { TRANSACTION, TRANSACTION_KEYS } from './arguments/data-signatures.ts';
 import { badRequest } from './arguments/rules.ts';
 import { checkMethods } from './arguments/signature.ts';
 import { SLOW_ANSWER_MS, TRANSACTION_DEADLINES, TRANSACTION_RETRY_MS } from '../base/limits.ts';
+import { Attempt, type Read, type ReadInterval } from './attempt.ts';
 import { ConflictQueues } from './conflict-queues.ts';
 import { toInterval, isEmptyInterval } from './interval.ts';
-import type { KeyOperationMapper } from './key-operation-mapper.ts';
+import { bytes as byteCodec } from './codec.ts';
+import { ContentTypes } from './content-type.ts';
+import { KeyOperationMapper } from './key-operation-mapper.ts';
 import type { Keyspace } from './keyspace.ts';
 import type { StoredItem } from './results.ts';
-import type { ScanCallOptions, SetOptions } from './options.ts';
+import type { QueryOptions, ScanCallOptions, SetOptions } from './options.ts';
+import { type Query, queryOver, toStatement } from './query/query.ts';
+import type { Statement } from './query/sql-template.ts';
+import { StatementError } from './query/statement-error.ts';
+import { TransactionStatements } from './query/transaction-statements.ts';
 import { type Row, scanPages } from './scan.ts';
-import { UnreadableValueError } from './unreadable-value.ts';
-
-/** The part of an attempt in one keyspace, for {@link Transaction.in}. */
-type Read = Pick<RequestedCheck, 'keyspace' | 'key' | 'revision'>;
-
-interface ReadInterval {
-  readonly keyspace: string;
-  readonly start: Uint8Array;
-  /** Grows while the scan is read. Empty: the end of the keyspace. */
-  end: Uint8Array;
-  readonly rows: { readonly key: Uint8Array; readonly revision: number }[];
-}
-
-/** The reads and the pending writes of one run of the function. */
-class Attempt {
-  readonly transport: Transport;
-  readonly endsAtMs: number;
-  readonly signal: CallOptions['signal'];
-  /** All reads see the state at this revision. */
-  revision: Promise<Revision> | undefined;
-  readonly reads = new Map<string, Read>();
-  readonly intervals: ReadInterval[] = [];
-  readonly writes = new Map<string, RequestedStep>();
-  /** The first error of a read. What the function has concluded from it cannot be checked, so the attempt must not commit. */
-  failure: HoldfastError | undefined;
-  isOver = false;
-  readonly #operationMs: number;
-
-  constructor(transport: Transport, endsAtMs: number, { deadlineMs, signal }: CallOptions) {
-    this.#operationMs = deadlineMs ?? transport.deadlineMs;
-    this.transport = transport;
-    this.endsAtMs = endsAtMs;
-    this.signal = signal;
-  }
-
-  /** The deadline of the next operation. @throws HoldfastError `HF_DEADLINE_EXCEEDED` when no time is left */
-  get deadlineMs(): number {
-    const leftMs = this.endsAtMs - this.transport.clock.monotonicMs();
-    if (leftMs > 0) return Math.max(1, Math.min(leftMs, this.#operationMs));
-    throw new HoldfastError('HF_DEADLINE_EXCEEDED', { detail: 'the transaction has not ended in time' });
-  }
-
-  /** Records the error of a read, and throws it. A value that cannot be decoded has been read, and is checked like any other. */
-  readonly abort = (error: unknown): never => {
-    if (error instanceof HoldfastError && !(error instanceof UnreadableValueError)) this.failure ??= error;
-    throw error;
-  };
-
-  /** Whether this attempt has read nothing but what an earlier one has read. */
-  readsWithin(earlier: Attempt): boolean {
-    const covers = (outer: ReadInterval, inner: ReadInterval): boolean =>
-      outer.keyspace === inner.keyspace &&
-      compareBytes(outer.start, inner.start) <= 0 &&
-      (outer.end.length === 0 || (inner.end.length > 0 && compareBytes(inner.end, outer.end) <= 0));
-    return (
-      [...this.reads.keys()].every((name) => earlier.reads.has(name)) &&
-      this.intervals.every((inner) => earlier.intervals.some((outer) => covers(outer, inner)))
-    );
-  }
-
-  /** The revision of the snapshot, determined by the leader of this key. */
-  snapshot(keyspace: string, key: Uint8Array): Promise<Revision> {
-    this.revision ??= execute(
-      this.transport,
-      {
-        kind: OpKind.scan,
-        keyspace,
-        key,
-        endKey: keyBehind(key) ?? EMPTY_BYTES,
-        limit: 1,
-        keysOnly: true,
-        pinned: true,
-        // Named, so that a leaderless keyspace refuses it. Its default level has no snapshots.
-        consistency: Consistency.strong,
-        deadlineMs: this.deadlineMs,
-      },
-      ({ revision }) => revision,
-      this.signal,
-    ).catch(this.abort);
-    return this.revision;
-  }
-}
 
 /**
  * An interactive transaction, see {@link Client.transaction}. Reads see one state of all keyspaces and the own writes;
@@ -141,6 +58,36 @@ export class Transaction {
   in<T>(keyspace: Keyspace<T>): TransactionKeys<T> {
     return new TransactionKeys(this.#attempt, keyspace.requestsFor(this.#attempt.transport));
   }
+
+  /**
+   * Runs a statement as a part of this transaction; see {@link Client.query}. It sees the earlier writes of the transaction, and
+   * its own are sent at the end. It reads as `get` and `scan` do, without indexes, so the commit fails if others have added,
+   * changed or removed a row among the keys that it has read. The revision of an own write is 0.
+   *
+   * The result fails with `HF_QUERY_TOO_LARGE` when it scans more than SEEN_ROWS_MAX rows or changes more than 500, and with
+   * `HF_UNSUPPORTED` over a gateway unless the statement names its keys.
+   */
+  query<T = Record<string, unknown>>(
+    statement: string | Statement,
+    parameters: readonly unknown[] = [],
+    options: Pick<QueryOptions, 'bigint'> = {},
+  ): Query<T> {
+    const runner = (this.#attempt.statements ??= createStatements(this.#attempt)).createRunner();
+    return queryOver<T>(runner, toStatement(statement, parameters), options);
+  }
+}
+
+function createStatements(attempt: Attempt): TransactionStatements {
+  const contentTypes = new ContentTypes();
+  return new TransactionStatements({
+    clock: attempt.transport.clock,
+    deadlineMs: () => attempt.open().deadlineMs,
+    revision: () => attempt.revision,
+    stored: (name) =>
+      new TransactionKeys(attempt, new KeyOperationMapper(name, byteCodec, contentTypes), new Map()),
+    writes: () => [...attempt.writes.values()],
+    write: (step) => attempt.open().writes.set(readName(step.keyspace, step.key), step),
+  });
 }
 
 /** A keyspace in a {@link Transaction}. */
@@ -151,17 +98,20 @@ export class TransactionKeys<T> {
 
   readonly #attempt: Attempt;
   readonly #requests: KeyOperationMapper<T>;
+  readonly #visibleWrites: ReadonlyMap<string, RequestedStep>;
 
-  constructor(attempt: Attempt, requests: KeyOperationMapper<T>) {
+  /** @param visibleWrites those that `get` returns instead of stored values */
+  constructor(attempt: Attempt, requests: KeyOperationMapper<T>, visibleWrites = attempt.writes) {
+    this.#visibleWrites = visibleWrites;
     this.#attempt = attempt;
     this.#requests = requests;
   }
 
   /** Undefined when the key has no value. The revision of an own write is 0. */
   async get(key: Key): Promise<StoredItem<T> | undefined> {
-    const attempt = this.#open();
+    const attempt = this.#attempt.open();
     const bytes = keyBytes(key);
-    const written = attempt.writes.get(this.#formatName(bytes));
+    const written = this.#visibleWrites.get(this.#formatName(bytes));
     if (written !== undefined) return this.#toItem(written);
     const { keyspace } = this.#requests;
     const revision = await attempt.snapshot(keyspace, bytes);
@@ -212,7 +162,7 @@ export class TransactionKeys<T> {
   }
 
   async *#scan(options: ScanCallOptions): AsyncGenerator<Row<T>, void, undefined> {
-    const attempt = this.#open();
+    const attempt = this.#attempt.open();
     const { keyspace } = this.#requests;
     const { start: first, end } = toInterval(options);
     const start = first.length === 0 ? FIRST_KEY : first;
@@ -252,12 +202,9 @@ export class TransactionKeys<T> {
   }
 
   #write(step: RequestedStep): void {
-    this.#open().writes.set(this.#formatName(step.key), { keyspace: this.#requests.keyspace, ...step });
-  }
-
-  #open(): Attempt {
-    if (this.#attempt.isOver) throw badRequest('a transaction is used inside its function only');
-    return this.#attempt;
+    this.#attempt
+      .open()
+      .writes.set(this.#formatName(step.key), { keyspace: this.#requests.keyspace, ...step });
   }
 
   #formatName(key: Uint8Array): string {
@@ -339,6 +286,10 @@ export class InteractiveTransactions {
             'the function of a transaction must not be or return a generator, which would run after the commit',
           );
         if (attempt.failure !== undefined) throw attempt.failure;
+        if ((attempt.statements?.pending ?? 0) > 0)
+          throw badRequest(
+            'the function of a transaction has ended before one of its statements: await them',
+          );
         conflict = await commit(attempt, current?.attempt);
         if (conflict === undefined) return result;
       } catch (error) {
@@ -346,7 +297,8 @@ export class InteractiveTransactions {
         // Conflicts have used up the time. The cluster is not to blame for what did not fit into the rest.
         if (attempts > 1 && LATE.has(error.code) && endsAtMs - beganMs < SLOW_ANSWER_MS)
           throw conflictError(attempts - 1, error);
-        if (!REPEATABLE.has(error.code)) throw error;
+        // The rows of a statement fail for what they contain, such as the key of an INSERT that has a value.
+        if (!REPEATABLE.has(error.code) || error instanceof StatementError) throw error;
         conflict = { cause: error };
       } finally {
         attempt.isOver = true;

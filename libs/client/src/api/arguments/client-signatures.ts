@@ -125,6 +125,12 @@ const sink = implementing('an OpSink', 'done', 'failed');
 
 const parameters = arrayOf(rule('a JSON value (use null for NULL)', (given) => given !== undefined));
 
+/** The first arguments of `query`. */
+export const STATEMENT = {
+  statement: stringOr(unicode, object<Statement>({ text: unicode, parameters }, 'text', 'parameters')),
+  parameters: optional(parameters),
+};
+
 /** `submit` applies this itself, because a proxy skips it. */
 export const SUBMIT = throws({ operation, sink, tag: optional(number) });
 
@@ -134,8 +140,7 @@ export const CLIENT = {
   ready: rejects({ deadlineMs: optional(milliseconds) }),
   keyspace: throws({ name: unicode, codec: optional(codec) }),
   query: throws({
-    statement: stringOr(unicode, object<Statement>({ text: unicode, parameters }, 'text', 'parameters')),
-    parameters: optional(parameters),
+    ...STATEMENT,
     options: options<QueryOptions>({
       ...CALL,
       ...GET,

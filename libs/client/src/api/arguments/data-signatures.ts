@@ -1,6 +1,7 @@
 /** The arguments of the methods that read and write keys. */
 import type { ElementChange } from '@holdfast/wire';
 import type { DeleteRangeCallOptions, WatchCallOptions } from '../options.ts';
+import { STATEMENT } from './client-signatures.ts';
 import {
   bound,
   BOUNDS,
@@ -127,7 +128,10 @@ export const ATOMIC = {
   commit: rejects({ options: options({ ...CALL, idempotencyKey: string }) }),
 };
 
-export const TRANSACTION = { in: ATOMIC.in };
+export const TRANSACTION = {
+  in: ATOMIC.in,
+  query: throws({ ...STATEMENT, options: options({ bigint: boolean }) }),
+};
 
 export const TRANSACTION_KEYS = {
   get: rejects({ key }),

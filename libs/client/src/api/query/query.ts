@@ -175,6 +175,13 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
   }
 }
 
+/** The statement for the arguments of `query`. @throws HoldfastError `HF_BAD_REQUEST` */
+export function toStatement(statement: string | Statement, parameters: readonly unknown[]): Statement {
+  if (typeof statement === 'string') return { text: statement, parameters };
+  if (parameters.length > 0) throw badRequest('query(): a statement from sql`…` has its own parameters');
+  return statement;
+}
+
 export function queryOver<T>(
   runner: StatementRunner,
   { text, parameters }: Statement,

@@ -223,6 +223,33 @@ describe.each([
     expect(readFileSync(out, 'utf8')).toBe(whole);
   });
 
+  it('imports, exports and queries plain documents, and reports the lines that it rejects', async () => {
+    const keyspace = `documents_${scheme.slice(0, 4)}`;
+    await done('keyspace', 'create', keyspace);
+    const [input, report] = [file(`${keyspace}.json`), file(`${keyspace}.rejected`)];
+    const documents = ['{"id":12345678901234567890,"p":1.10}', '{"id":"b","s":"7"}'];
+    const rejected = [`{"id":"${'k'.repeat(5000)}"}`, '{"p":1}', '{"id":x}'];
+    writeFileSync(input, `[${[documents[0], ...rejected, documents[1]].join(',\n')}]`);
+    const imported = await holdfast('import', input, '-k', keyspace, '--key', 'id', '--report', report);
+    expect(imported).toMatchObject({ code: 1, out: '2 rows written, 3 refused\n' });
+    expect(readFileSync(report, 'utf8').match(/"line":\d+,"code":"\w+"/g)).toEqual([
+      '"line":2,"code":"HF_KEY_TOO_LARGE"',
+      '"line":3,"code":"HF_BAD_REQUEST"',
+      '"line":4,"code":"HF_BAD_REQUEST"',
+    ]);
+    expect(await done('export', '-', '-k', keyspace, '--key', 'id')).toBe(`${documents.join('\n')}\n`);
+    const query = (text: string, format: string): Promise<string> => done('query', text, '--format', format);
+    expect(await query(`SELECT p, s FROM ${keyspace}`, 'csv')).toBe('p,s\n1.10,\n,"7"\n');
+    await done('export', file(`${keyspace}-rows.json`), '-k', keyspace);
+    expect(JSON.parse(await query(`DELETE FROM ${keyspace} WHERE TRUE RETURNING s`, 'json'))).toEqual([
+      {},
+      { s: '7' },
+    ]);
+    expect(await query(`DELETE FROM ${keyspace} WHERE TRUE RETURNING s`, 'json')).toBe('[]\n');
+    expect(await done('import', file(`${keyspace}-rows.json`), '-k', keyspace)).toBe('2 rows written\n');
+    await done('keyspace', 'delete', keyspace, '--yes');
+  });
+
   it('queries, by an index that it makes, checks and deletes', async () => {
     const keyspace = `query-${scheme.slice(0, 4)}`;
     await command(['keyspace', 'create', keyspace], overHttp());

@@ -7,20 +7,26 @@ import {
   type StatementPage,
   sumOfChanges,
 } from '@holdfast/client';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { toClusterError } from '../client-error.ts';
 import { EXIT } from '../cluster-error.ts';
 import { connectionOptions, type ConnectionOptions, openClient } from '../connection.ts';
 import type { Output } from '../output.ts';
 import { planText, ResultTable } from '../query/result-table.ts';
 import { resolveHistoryFile, StatementReader } from '../query/statement-reader.ts';
+import { DocumentWriter } from '../rows/document-writer.ts';
+import { type Format, FORMATS } from '../rows/row-format.ts';
 import { standardInput } from '../standard-input.ts';
 import { nonEmpty, UsageError } from '../usage-error.ts';
 import { type ReadOptions, reads } from './key-commands.ts';
 
 interface QueryOptions extends ConnectionOptions, ReadOptions {
   readonly idempotencyKey?: string;
+  readonly format?: Format;
 }
+
+/** Size of one write of formatted rows, in characters. */
+const WRITE_CHARS = 256 * 1024;
 
 /** `query`: runs one statement, or opens a prompt. */
 export function addQueryCommand(program: Command, output: Output): void {
@@ -29,6 +35,11 @@ export function addQueryCommand(program: Command, output: Output): void {
     .argument('[statement]', 'SELECT, INSERT, UPDATE, DELETE or EXPLAIN')
     .argument('[parameters...]', 'values of $1, $2 and so on: JSON, and what is no JSON is text')
     .option('--idempotency-key <key>', 'change each row once, however often this is sent', nonEmpty)
+    .addOption(
+      new Option('--format <format>', 'write the rows for other programs, not as a table')
+        .choices(FORMATS)
+        .conflicts('json'),
+    )
     .action(async (text: string | undefined, parameters: readonly string[], options: QueryOptions) => {
       if (text === undefined && options.idempotencyKey !== undefined)
         throw new UsageError('--idempotency-key belongs to one statement: give that as an argument');
@@ -84,6 +95,20 @@ class StatementPrinter {
       idempotencyKey: idempotencyKey === undefined ? undefined : Buffer.from(idempotencyKey),
     };
     const table = new ResultTable();
+    const { format } = this.#options;
+    let written = '';
+    const flush = (): void => {
+      // A terminal gets whole lines, without control characters.
+      const end = written.lastIndexOf('\n');
+      if (end >= 0) this.#output.line(written.slice(0, end));
+      written = written.slice(end + 1);
+    };
+    using documents =
+      format &&
+      new DocumentWriter(format, (more) => {
+        written += more;
+        if (written.length >= WRITE_CHARS) flush();
+      });
     let changes: ChangedRows | undefined;
     let cursor: string | undefined;
     let rows = 0;
@@ -103,10 +128,14 @@ class StatementPrinter {
       }
       if (page.plan !== undefined) return this.#plan(page.plan);
       rows += page.rows.length;
-      this.#rows(page.rows, table);
+      if (documents === undefined) this.#rows(page.rows, table);
+      else for (const row of page.rows) documents.add(row);
+      flush();
       if (page.changes !== undefined) changes = sumOfChanges(changes, page.changes);
       ({ cursor } = page);
     } while (cursor !== undefined && signal?.aborted !== true);
+    await documents?.end();
+    flush();
     // The rows of RETURNING are the whole output, as those of a SELECT are.
     if (changes !== undefined && rows === 0) this.#changes(changes);
     else if (this.#output.interactive) this.#output.note(formatCount(rows));
@@ -129,7 +158,9 @@ class StatementPrinter {
     if (failed > 0) process.exitCode = EXIT.refused;
     if (unknown > 0) process.exitCode = EXIT.unknown;
     if (this.#options.json === true) return this.#output.json(changes);
-    this.#output.line(`${formatCount(changed)} changed`);
+    const summary = `${formatCount(changed)} changed`;
+    if (this.#options.format === undefined) this.#output.line(summary);
+    else this.#output.note(summary);
     if (failed > 0) this.#output.note(`${formatCount(failed)} not changed`);
     for (const { key, code, detail } of failures) this.#output.note(`${key}: ${code}: ${detail}`);
     if (unknown > 0) this.#output.note(`${formatCount(unknown)} without an answer: changed or not`);

@@ -1,4 +1,5 @@
 import {
+  appendFileSync,
   closeSync,
   createReadStream,
   existsSync,
@@ -6,6 +7,7 @@ import {
   openSync,
   statSync,
   truncateSync,
+  writeFileSync,
   writeSync,
 } from 'node:fs';
 import { type Command, Option } from 'commander';
@@ -13,6 +15,8 @@ import { EXIT } from '../cluster-error.ts';
 import { connectionOptions, type ConnectionOptions } from '../connection.ts';
 import type { Output } from '../output.ts';
 import { Progress } from '../progress.ts';
+import { DocumentWriter } from '../rows/document-writer.ts';
+import { readDocuments, toDocument } from '../rows/documents.ts';
 import { ExportSource } from '../rows/export-source.ts';
 import { readLastRow } from '../rows/export-tail.ts';
 import { ImportCheckpoint } from '../rows/import-checkpoint.ts';
@@ -28,16 +32,19 @@ import {
 import { ClientStore } from '../store/client-store.ts';
 import { READ_LEVELS, type ReadLevel } from '../store/store.ts';
 import { standardInput } from '../standard-input.ts';
-import { UsageError, wholeNumber } from '../usage-error.ts';
+import { nonEmpty, UsageError, wholeNumber } from '../usage-error.ts';
 import { addDenoKvCommand } from './deno-kv-command.ts';
 
 interface TransferOptions extends ConnectionOptions {
   readonly keyspace: string;
   readonly format?: Format;
   readonly resume?: boolean;
+  readonly key?: string;
 }
 interface ImportOptions extends TransferOptions {
   readonly rate?: number;
+  readonly strings?: boolean;
+  readonly report?: string;
 }
 interface ExportOptions extends TransferOptions {
   readonly prefix?: string;
@@ -50,13 +57,22 @@ const STANDARD_STREAM = '-';
 const CHECKPOINT_MS = 500;
 /** Size of one write to the file, in characters. */
 const WRITE_CHARS = 256 * 1024;
+/** Rows of an export between two updates of its progress. */
+const PROGRESS_ROWS = 100;
 /** Maximum number of rejected rows that are listed. */
 const REFUSALS_SHOWN = 20;
 
 /** `import` and `export`. */
 export function addTransferCommands(program: Command, output: Output): void {
   const rows = transfer(program.command('import'))
-    .argument('<file>', 'NDJSON or CSV; - is standard input')
+    .argument('<file>', 'NDJSON, a JSON array or CSV; - is standard input')
+    .option('--key <field>', 'the file has plain documents, and this field has their keys', nonEmpty)
+    .option('--strings', 'with --key: every field of CSV is a string, also one that looks like a number')
+    .option(
+      '--report <file>',
+      'write every rejected line with its reason into this new file, as NDJSON',
+      nonEmpty,
+    )
     .option('--rate <rows>', 'rows per second at most', wholeNumber(1, 1e7))
     .option('--resume', 'go on where the last import of this file was interrupted')
     .description('write the rows of a file; --resume continues after an interruption')
@@ -64,7 +80,12 @@ export function addTransferCommands(program: Command, output: Output): void {
   addDenoKvCommand(rows, output);
 
   transfer(program.command('export'))
-    .argument('<file>', 'NDJSON or CSV; - is standard output')
+    .argument('<file>', 'NDJSON, a JSON array or CSV; - is standard output')
+    .addOption(
+      new Option('--key <field>', 'write plain documents, with their keys in this field')
+        .argParser(nonEmpty)
+        .conflicts(['exact', 'resume']),
+    )
     .option('--prefix <prefix>', 'only keys that begin with this')
     .option('--exact', 'every value as base64, so that not a byte of it changes')
     .option('--resume', 'go on behind the last row of the file')
@@ -87,16 +108,21 @@ function transfer(command: Command): Command {
 }
 
 async function importFile(file: string, options: ImportOptions, output: Output): Promise<void> {
-  const { keyspace, rate, resume = false, json = false } = options;
+  const { keyspace, rate, key, strings, report, resume = false, json = false } = options;
+  const format = options.format ?? detectFormat(file);
   const standard = file === STANDARD_STREAM;
   if (standard && resume) throw new UsageError('standard input cannot be resumed');
   if (!standard && !existsSync(file)) throw new UsageError(`${file}: there is no such file`);
+  if (strings === true && (key === undefined || format !== 'csv'))
+    throw new UsageError('--strings applies to CSV with --key');
+  if (report !== undefined && !resume && existsSync(report)) throw new UsageError(`${report} exists`);
   await using store = await ClientStore.open(options);
   const checkpoint = standard
     ? undefined
-    : new ImportCheckpoint(file, keyspace, await store.keyspaceId(keyspace, resume));
+    : new ImportCheckpoint(file, keyspace, await store.keyspaceId(keyspace, resume), { key, strings });
   const before = resume ? checkpoint?.read() : undefined;
   const skip = before?.rows ?? 0;
+  if (report !== undefined) writeFileSync(report, '', { flag: 'a' });
   const input = standard ? standardInput() : createReadStream(file);
   using progress = new Progress(output, 'import', standard ? 0 : statSync(file).size, 'rows');
   let refused = before?.refused ?? 0;
@@ -106,7 +132,9 @@ async function importFile(file: string, options: ImportOptions, output: Output):
   const interrupt = (): void => void (interrupted = true);
   process.once('SIGINT', interrupt);
   try {
-    const written = await importRows(readEntries(options.format ?? detectFormat(file), input), {
+    const records =
+      key === undefined ? readEntries(format, input) : readDocuments(format, input, { key, strings });
+    const written = await importRows(records, {
       store,
       keyspace,
       skip,
@@ -114,6 +142,7 @@ async function importFile(file: string, options: ImportOptions, output: Output):
       stopped: () => interrupted,
       onRefused(line, { code, message }) {
         refused += 1;
+        if (report !== undefined) appendFileSync(report, `${JSON.stringify({ line, code, message })}\n`);
         if (refused <= REFUSALS_SHOWN)
           output.note(`line ${line}: ${message.startsWith(code) ? message : `${code}: ${message}`}`);
       },
@@ -130,6 +159,8 @@ async function importFile(file: string, options: ImportOptions, output: Output):
     checkpoint?.remove();
     if (json) output.json({ rows: settled, written, refused });
     else output.line(`${written} rows written${refused === 0 ? '' : `, ${refused} refused`}`);
+    if (refused > REFUSALS_SHOWN && report === undefined)
+      output.note(`only the first ${REFUSALS_SHOWN} refused rows are shown; --report <file> lists all`);
     if (refused > 0) process.exitCode = EXIT.refused;
   } catch (error) {
     checkpoint?.write(settled, refused);
@@ -141,19 +172,21 @@ async function importFile(file: string, options: ImportOptions, output: Output):
 }
 
 async function exportFile(file: string, options: ExportOptions, output: Output): Promise<void> {
-  const { keyspace, prefix, consistency, exact = false, resume = false, json = false } = options;
+  const { keyspace, prefix, key, consistency, exact = false, resume = false, json = false } = options;
   const standard = file === STANDARD_STREAM;
   if (standard && resume) throw new UsageError('standard output cannot be resumed');
   if (!standard && !resume && existsSync(file))
     throw new UsageError(`${file} exists; --resume continues after its last row`);
   const format = options.format ?? detectFormat(file);
+  if (resume && format === 'json') throw new UsageError('a JSON array cannot be resumed; NDJSON and CSV can');
   const tail = resume && existsSync(file) ? await readLastRow(file, format) : undefined;
   const whole = { prefix: prefix === undefined ? undefined : Buffer.from(prefix) };
   const bounds = tail?.key === undefined ? whole : rest(tail.key, whole.prefix);
   await using store = await ClientStore.open(options);
-  const source = standard
-    ? undefined
-    : new ExportSource(file, keyspace, await store.keyspaceId(keyspace, resume), prefix);
+  const source =
+    standard || key !== undefined || format === 'json'
+      ? undefined
+      : new ExportSource(file, keyspace, await store.keyspaceId(keyspace, resume), prefix);
   if (tail !== undefined) {
     await source?.check(tail, store);
     truncateSync(file, tail.bytes);
@@ -163,23 +196,27 @@ async function exportFile(file: string, options: ExportOptions, output: Output):
   // Rows that go to the terminal show the progress themselves, and a bar would overwrite them.
   const interactive = output.interactive && !(file === STANDARD_STREAM && process.stdout.isTTY);
   using progress = new Progress({ ...output, interactive }, 'export', 0, 'rows');
-  let text = (tail?.bytes ?? 0) === 0 ? formatHead(format) : '';
+  let text = (tail?.bytes ?? 0) === 0 && key === undefined ? formatHead(format) : '';
   let rows = 0;
   const flush = (): void => {
     if (target === undefined) output.bytes(Buffer.from(text));
     else writeSync(target, text);
     text = '';
   };
+  const write = (more: string): void => {
+    text += more;
+    if (text.length >= WRITE_CHARS) flush();
+  };
+  using documents = key !== undefined || format === 'json' ? new DocumentWriter(format, write) : undefined;
   try {
     // An eventual export rescues all that the remaining nodes have. The revision that their ranges have in common can be older.
     const snapshot = consistency !== 'eventual';
     for await (const row of store.scan(keyspace, { consistency, snapshot, ...bounds })) {
-      text += formatLine(format, row, exact);
-      rows += 1;
-      if (text.length < WRITE_CHARS) continue;
-      flush();
-      progress.update(0, rows);
+      if (documents === undefined) write(formatLine(format, row, exact));
+      else documents.add(key === undefined ? formatLine(format, row, exact) : toDocument(row, key));
+      if (++rows % PROGRESS_ROWS === 0) progress.update(0, rows);
     }
+    await documents?.end();
     flush();
     if (target !== undefined) fsyncSync(target);
     source?.remove();

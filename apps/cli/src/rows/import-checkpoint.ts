@@ -13,6 +13,8 @@ interface Checkpoint {
   /** Length of the file, to detect another one. */
   readonly bytes: number;
   readonly modifiedMs: number;
+  /** The options that turn records into rows, as JSON. */
+  readonly reading?: string;
 }
 
 /** Stores the progress of an import in `<file>.import` beside the input. */
@@ -20,10 +22,10 @@ export class ImportCheckpoint {
   readonly #path: string;
   readonly #head: Omit<Checkpoint, 'rows' | 'refused'>;
 
-  constructor(file: string, keyspace: string, keyspaceId: number | undefined) {
+  constructor(file: string, keyspace: string, keyspaceId: number | undefined, reading: object = {}) {
     const { size, mtimeMs } = statSync(file);
     this.#path = `${file}.import`;
-    this.#head = { keyspace, keyspaceId, bytes: size, modifiedMs: mtimeMs };
+    this.#head = { keyspace, keyspaceId, bytes: size, modifiedMs: mtimeMs, reading: JSON.stringify(reading) };
   }
 
   /** The rows to skip. @throws UsageError when there is no checkpoint, or it is for another file or keyspace. */
@@ -41,6 +43,9 @@ export class ImportCheckpoint {
       );
     }
     if (kept.keyspace !== keyspace) throw new UsageError(`the interrupted import was into ${kept.keyspace}`);
+    const { reading = '{}' } = kept;
+    if (reading !== this.#head.reading)
+      throw new UsageError(`the interrupted import had the options ${reading}`);
     checkSameKeyspace(kept.keyspaceId, this.#head.keyspaceId);
     return kept;
   }

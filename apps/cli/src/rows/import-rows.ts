@@ -18,6 +18,14 @@ export interface Numbered {
   readonly line: number;
 }
 
+/** A record of the input that cannot be written. */
+export interface Unreadable {
+  readonly line: number;
+  readonly reason: string;
+}
+
+type Refusal = readonly [line: number, failure: Pick<WriteFailure, 'code' | 'message'>];
+
 export interface ImportOptions {
   readonly store: ClientStore;
   readonly keyspace: string;
@@ -25,8 +33,8 @@ export interface ImportOptions {
   readonly skip: number;
   /** Maximum number of rows per second; undefined = no limit. */
   readonly rowsPerSecond: number | undefined;
-  /** Called for each row that the cluster rejects permanently. */
-  readonly onRefused: (line: number, failure: WriteFailure) => void;
+  /** Called for each row that is unreadable or that the cluster rejects permanently, in the order of the input. */
+  readonly onRefused: (...refusal: Refusal) => void;
   /** All rows up to this number are written or rejected. */
   readonly onProgress: (rows: number) => void;
   readonly stopped: () => boolean;
@@ -38,15 +46,20 @@ export interface ImportOptions {
  *
  * @returns the number of written rows. @throws ClusterError when the cluster is no longer reachable.
  */
-export async function importRows(rows: AsyncIterable<Numbered>, options: ImportOptions): Promise<number> {
+export async function importRows(
+  rows: AsyncIterable<Numbered | Unreadable>,
+  options: ImportOptions,
+): Promise<number> {
   const { store, keyspace, skip, rowsPerSecond, onRefused, onProgress, stopped } = options;
   const underWay: {
     readonly work: Promise<number>;
     readonly rows: number;
+    /** Complete when the work has ended. */
+    readonly refusals: Refusal[];
     readonly keys: ReadonlySet<string>;
   }[] = [];
   const startedMs = performance.now();
-  let batch: Numbered[] = [];
+  let batch: (Numbered | Unreadable)[] = [];
   let keys = new Set<string>();
   let bytes = 0;
   let seen = 0;
@@ -58,6 +71,7 @@ export async function importRows(rows: AsyncIterable<Numbered>, options: ImportO
     const first = underWay.shift();
     if (first === undefined) return;
     written += await first.work;
+    for (const refusal of first.refusals.sort(([a], [b]) => a - b)) onRefused(...refusal);
     settled += first.rows;
     onProgress(settled);
   };
@@ -70,10 +84,14 @@ export async function importRows(rows: AsyncIterable<Numbered>, options: ImportO
       await sleep(Math.max(0, dueMs - performance.now()));
     }
     sent += batch.length;
-    const work = writeBatch(store, keyspace, batch, onRefused);
+    const refusals = batch
+      .filter((row) => 'reason' in row)
+      .map(({ line, reason }): Refusal => [line, { code: 'HF_BAD_REQUEST', message: reason }]);
+    const readable = batch.filter((row) => 'entry' in row);
+    const work = writeBatch(store, keyspace, readable, (...refusal) => refusals.push(refusal));
     // Errors are handled when the batch is due.
     work.catch(() => undefined);
-    underWay.push({ work, rows: batch.length, keys });
+    underWay.push({ work, rows: batch.length, refusals, keys });
     batch = [];
     keys = new Set();
     bytes = 0;
@@ -87,6 +105,11 @@ export async function importRows(rows: AsyncIterable<Numbered>, options: ImportO
     seen += 1;
     if (seen <= skip) continue;
     if (stopped()) break;
+    if ('reason' in row) {
+      if (batch.length >= batchMax) await send();
+      batch.push(row);
+      continue;
+    }
     const name = row.entry.key.toString('base64');
     const size = row.entry.bytes.length;
     if (batch.length >= batchMax || (bytes > 0 && bytes + size > BATCH_BYTES_MAX) || keys.has(name))
@@ -105,7 +128,7 @@ async function writeBatch(
   store: ClientStore,
   keyspace: string,
   batch: readonly Numbered[],
-  onRefused: (line: number, failure: WriteFailure) => void,
+  onRefused: ImportOptions['onRefused'],
 ): Promise<number> {
   let left = batch;
   let written = 0;

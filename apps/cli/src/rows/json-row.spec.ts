@@ -3,7 +3,7 @@ import { parseVerbatimJson } from '@holdfast/json';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { toEntry, type JsonRow, jsonRow } from './json-row.ts';
-import { type Format, FORMATS, formatHead, formatLine, readEntries } from './row-format.ts';
+import { type Format, formatHead, formatLine, readEntries } from './row-format.ts';
 
 const bytes = fc.oneof(
   fc.uint8Array({ maxLength: 40 }).map((array) => Buffer.from(array)),
@@ -59,7 +59,7 @@ describe('a row', () => {
     );
   });
 
-  it.each(FORMATS)('comes back from %s as it was', async (format) => {
+  it.each(['ndjson', 'csv'] as const)('comes back from %s as it was', async (format) => {
     await fc.assert(
       fc.asyncProperty(fc.array(row, { maxLength: 5 }), fc.boolean(), async (rows, exact) => {
         const text = formatHead(format) + rows.map((one) => formatLine(format, one, exact)).join('');

@@ -1,13 +1,13 @@
 import { Readable } from 'node:stream';
 import { parseVerbatimJson } from '@holdfast/json';
-import { parse } from 'csv-parse';
+import { type Options, parse } from 'csv-parse';
 import { stringify } from 'csv-stringify/sync';
 import type { Entry, Row } from '../store/store.ts';
 import { UsageError } from '../usage-error.ts';
-import { splitLines } from './split-lines.ts';
+import { readJsonRecords } from './json-records.ts';
 import { toEntry, type JsonRow, jsonRow, keyMember, decodeText } from './json-row.ts';
 
-export const FORMATS = ['ndjson', 'csv'] as const;
+export const FORMATS = ['ndjson', 'json', 'csv'] as const;
 export type Format = (typeof FORMATS)[number];
 
 /** `key` and `value` are text unless `encoding` is `base64`. The default content type is plain text. */
@@ -23,12 +23,13 @@ const JSON_MEMBERS: readonly (keyof JsonRow)[] = [
   'text',
   'base64',
 ];
+const DOCUMENTS_HINT = 'To import plain documents, name the field of their keys with --key';
 const LINE_FEED = 0x0a;
 const CSV_RECORD_CHARS_MAX = 4 * 1024 * 1024;
 
 /** The format for the extension of a file; default: NDJSON. */
 export function detectFormat(path: string): Format {
-  return path.endsWith('.csv') ? 'csv' : 'ndjson';
+  return FORMATS.find((format) => path.toLowerCase().endsWith(`.${format}`)) ?? 'ndjson';
 }
 
 /** The text before the first row. */
@@ -38,7 +39,7 @@ export function formatHead(format: Format): string {
 
 /** Formats a row with its line end. @param exact encode all values as base64. */
 export function formatLine(format: Format, row: Row, exact: boolean): string {
-  if (format === 'ndjson') return `${JSON.stringify(jsonRow(row, exact))}\n`;
+  if (format !== 'csv') return `${JSON.stringify(jsonRow(row, exact))}\n`;
   const key = decodeText(row.key);
   // An import takes text without a content type for plain text.
   const value = exact || row.contentType === '' ? undefined : decodeText(row.bytes);
@@ -60,7 +61,7 @@ export async function* readEntries(
 }
 
 /** Passes on the chunks of valid UTF-8. The parsers would replace invalid bytes, and so merge different keys. */
-async function* validUtf8(input: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+export async function* validUtf8(input: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   const decoder = new TextDecoder('utf-8', { fatal: true });
   let line = 1;
   const check = (bytes?: Uint8Array): void => {
@@ -88,15 +89,12 @@ function checkNames(names: readonly string[], known: readonly string[], place: s
   const wrong = names.find((name, i) => !known.includes(name) || names.indexOf(name) !== i);
   if (wrong !== undefined)
     throw new UsageError(
-      `${place} ${JSON.stringify(wrong)} is unknown or repeated; the names are ${known.join(', ')}`,
+      `${place} ${JSON.stringify(wrong)} is unknown or repeated; the names are ${known.join(', ')}. ${DOCUMENTS_HINT}`,
     );
 }
 
 async function* readLines(input: AsyncIterable<Uint8Array>) {
-  let line = 0;
-  for await (const text of splitLines(input)) {
-    line += 1;
-    if (text.trim() === '') continue;
+  for await (const { text, line } of readJsonRecords(input)) {
     let row: unknown;
     try {
       row = parseVerbatimJson(text);
@@ -111,12 +109,25 @@ async function* readLines(input: AsyncIterable<Uint8Array>) {
 }
 
 async function* readCsv(input: Readable) {
+  const columns = (names: string[]): string[] => {
+    checkNames(names, CSV_COLUMNS, 'the column');
+    return names;
+  };
+  for await (const { record, line } of parseCsv<CsvRow>(input, { columns })) {
+    const entry = entryOfCsv(record);
+    if (entry === undefined) throw notUnderstood(line);
+    yield { entry, line };
+  }
+}
+
+/** The records of CSV, each with its last line. Their type follows from the options. @throws UsageError */
+export async function* parseCsv<T>(
+  input: Readable,
+  options: Options,
+): AsyncGenerator<{ readonly record: T; readonly line: number }> {
   const parser = input.pipe(
     parse({
-      columns: (names: string[]) => {
-        checkNames(names, CSV_COLUMNS, 'the column');
-        return names;
-      },
+      ...options,
       bom: true,
       skip_empty_lines: true,
       max_record_size: CSV_RECORD_CHARS_MAX,
@@ -126,13 +137,10 @@ async function* readCsv(input: Readable) {
   input.once('error', (error) => parser.destroy(error));
   try {
     for await (const { record, info } of parser as AsyncIterable<{
-      readonly record: CsvRow;
+      readonly record: T;
       readonly info: { readonly lines: number };
-    }>) {
-      const entry = entryOfCsv(record);
-      if (entry === undefined) throw notUnderstood(info.lines);
-      yield { entry, line: info.lines };
-    }
+    }>)
+      yield { record, line: info.lines };
   } catch (error) {
     throw error instanceof UsageError
       ? error
@@ -153,6 +161,6 @@ function entryOfCsv(row: CsvRow): Entry | undefined {
 
 function notUnderstood(line: number): UsageError {
   return new UsageError(
-    `line ${line} is no row: a key, one of value, text and base64, and optionally expires_at as in 2030-01-31T12:00:00Z`,
+    `line ${line} is no row: a key, one of value, text and base64, and optionally expires_at as in 2030-01-31T12:00:00Z. ${DOCUMENTS_HINT}`,
   );
 }

@@ -1,6 +1,6 @@
 import { utf8 } from '@holdfast/io';
 import { keepExpiry, type Operation, type RequestedCheck, type RequestedStep } from '@holdfast/transport';
-import { Condition, OpKind } from '@holdfast/wire';
+import { Condition, HoldfastError, OpKind } from '@holdfast/wire';
 import type { RowWrite } from '../change/row-writes.ts';
 
 /**
@@ -35,5 +35,7 @@ function toPlainWrite({ kind, key, document, contentType }: RowWrite) {
 
 /** The step of a transaction for a write. An inserted row gets the default time to live of its keyspace. */
 export function toStep(write: RowWrite): RequestedStep {
+  if (write.kind === 'update' && write.expiresAtMs !== 0)
+    throw new HoldfastError('HF_UNSUPPORTED', { detail: 'a transaction cannot keep the expiry of a row' });
   return { ...toPlainWrite(write), ttlMs: write.kind === 'update' ? 'never' : undefined };
 }

@@ -1,0 +1,74 @@
+import { appendFileSync, createReadStream, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { stringify } from 'csv-stringify/sync';
+import { listMembers } from './json-records.ts';
+import type { Format } from './row-format.ts';
+import { splitLines } from './split-lines.ts';
+
+/** Text that a CSV file has for a number or a boolean. As in JSON, `007` is none. */
+const LITERAL = /^(?:-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false)$/;
+/** Rows of CSV wait in memory up to this many characters, and beyond that in a temporary file. */
+const WAITING_CHARS = 4 * 1024 * 1024;
+
+export function isLiteral(text: string): boolean {
+  return LITERAL.test(text);
+}
+
+/** Writes JSON objects as NDJSON, an array or CSV. Numbers keep their digits. */
+export class DocumentWriter implements Disposable {
+  readonly #format: Format;
+  readonly #write: (text: string) => void;
+  #count = 0;
+  /** The header of CSV has the members of all rows, so these are written at the end. */
+  readonly #columns = new Set<string>();
+  #waiting = '';
+  #folder: string | undefined;
+
+  constructor(format: Format, write: (text: string) => void) {
+    this.#format = format;
+    this.#write = write;
+  }
+
+  /** @param json a valid object */
+  add(json: string): void {
+    // In JSON, a line break can only stand between two tokens.
+    const line = json.replaceAll(/[\r\n]\s*/g, '');
+    const isFirst = this.#count++ === 0;
+    if (this.#format === 'ndjson') return this.#write(`${line}\n`);
+    if (this.#format === 'json') return this.#write(`${isFirst ? '[' : ','}\n${line}`);
+    for (const name of listMembers(line)?.keys() ?? []) this.#columns.add(name);
+    this.#waiting += `${line}\n`;
+    if (this.#waiting.length < WAITING_CHARS) return;
+    this.#folder ??= mkdtempSync(join(tmpdir(), 'holdfast-csv-'));
+    appendFileSync(join(this.#folder, 'rows'), this.#waiting);
+    this.#waiting = '';
+  }
+
+  /** Completes the output after the last row. */
+  async end(): Promise<void> {
+    if (this.#format === 'json') this.#write(this.#count === 0 ? '[]\n' : '\n]\n');
+    if (this.#columns.size === 0) return;
+    const columns = [...this.#columns];
+    this.#write(stringify([columns]));
+    const writeRow = (line: string): void => {
+      const members = listMembers(line);
+      this.#write(`${columns.map((name) => formatCell(members?.get(name))).join()}\n`);
+    };
+    if (this.#folder !== undefined)
+      for await (const line of splitLines(createReadStream(join(this.#folder, 'rows')))) writeRow(line);
+    for (const line of this.#waiting.split('\n').slice(0, -1)) writeRow(line);
+  }
+
+  [Symbol.dispose](): void {
+    if (this.#folder !== undefined) rmSync(this.#folder, { recursive: true, force: true });
+  }
+}
+
+/** Null and missing values are empty. A string has quotes if an import would otherwise read it as something else. */
+function formatCell(json = 'null'): string {
+  if (json === 'null') return '';
+  if (isLiteral(json)) return json;
+  const text = json.startsWith('"') ? (JSON.parse(json) as string) : json;
+  return stringify([[text]], { eof: false, quoted: isLiteral(text), quoted_empty: true });
+}

@@ -1,0 +1,112 @@
+import { Readable } from 'node:stream';
+import { expect, it } from 'vitest';
+import type { Row } from '../store/store.ts';
+import { DocumentWriter } from './document-writer.ts';
+import { type DocumentOptions, readDocuments, toDocument } from './documents.ts';
+import { type Format, FORMATS } from './row-format.ts';
+
+/** One line for each record: its line number, and its key and document or why it is rejected. */
+async function read(
+  format: Format,
+  text: string,
+  options: DocumentOptions = { key: 'id' },
+  chunkBytes = 65_536,
+): Promise<readonly string[]> {
+  const bytes = Buffer.from(text);
+  const chunks = Array.from({ length: Math.ceil(bytes.length / chunkBytes) }, (_, i) =>
+    bytes.subarray(i * chunkBytes, (i + 1) * chunkBytes),
+  );
+  const records = [];
+  for await (const one of readDocuments(format, Readable.from(chunks), options)) records.push(one);
+  return records.map(
+    (one) =>
+      `${one.line} ${'reason' in one ? one.reason : `${String(one.entry.key)} ${String(one.entry.bytes)}`}`,
+  );
+}
+
+async function write(format: Format, documents: readonly string[]): Promise<string> {
+  let text = '';
+  using writer = new DocumentWriter(format, (more) => (text += more));
+  for (const document of documents) writer.add(document);
+  await writer.end();
+  return text;
+}
+
+it.each([1, 2, 7, 65_536])('finds the elements of an array in chunks of %i bytes', async (size) => {
+  const tricky = String.raw`{"id":"ä\\","s":"],\"[{😀","a":[[1.10],{}],"10":1E2}`;
+  const text = `\uFEFF \n[${tricky} ,\r\n {"id":\n 12345678901234567890}\n,5,{"id":1 2}]\n`;
+  expect(await read('json', text, { key: 'id' }, size)).toEqual([
+    `2 ä\\ ${tricky}`,
+    '3 12345678901234567890 {"id":\n 12345678901234567890}',
+    expect.stringContaining('5 it has no key'),
+    expect.stringContaining('5 it is not valid JSON'),
+  ]);
+});
+
+it.each([
+  ['[{"id":1},\n{"id":2}', 'line 2: the file ends inside the array'],
+  ['[{"id":1},]', 'an element of the array is missing'],
+  ['[,{"id":1}]', 'an element of the array is missing'],
+  ['[{"id":1}]\n[{"id":2}]', 'line 2: there is text outside of the array'],
+  ['[{"id":1}}]', 'a closing bracket too many'],
+])('stops at %j', async (text, reason) => {
+  await expect(read('json', text)).rejects.toThrow(reason);
+});
+
+it('skips the lines of NDJSON that have no document or no key', async () => {
+  const lines = [
+    '{"a":{"b":"x"}}',
+    '',
+    '{"a":',
+    '{"a":{"b":null}}',
+    '{"a":{"b":"\\ud83d"}}',
+    '{"a.b":-1.50}',
+  ];
+  expect(await read('ndjson', lines.join('\r\n'), { key: 'a.b' })).toEqual([
+    `1 x ${lines[0]}`,
+    expect.stringContaining('3 it is not valid JSON'),
+    expect.stringContaining('4 it has no key'),
+    expect.stringContaining('5 it has no key'),
+    `6 -1.50 ${lines[5]}`,
+  ]);
+});
+
+it('recognizes numbers and booleans in CSV, unless they have quotes or all fields are strings', async () => {
+  const text = 'id,a,__proto__\r\n007,1.10,true\r\n2,"3",\r\n3,x\r\n4,"",null\r\n';
+  expect(await read('csv', text)).toEqual([
+    '2 007 {"id":"007","a":1.10,"__proto__":true}',
+    '3 2 {"id":2,"a":"3"}',
+    '4 it has 2 fields, and the header has 3',
+    '5 4 {"id":4,"a":"","__proto__":"null"}',
+  ]);
+  expect(await read('csv', 'id,a\n1,true', { key: 'id', strings: true })).toEqual([
+    '2 1 {"id":"1","a":"true"}',
+  ]);
+  await expect(read('csv', 'ID,a\n1,2')).rejects.toThrow('no column "id"');
+  await expect(read('csv', 'id,a,a\n1,2,3')).rejects.toThrow('a column twice');
+});
+
+it.each(FORMATS)('reads what it has written as %s, also more than waits in memory', async (format) => {
+  const documents = [
+    ...Array.from({ length: 5 }, (_, id) => `{"id":${id},"s":"${'x'.repeat(900_000)}"}`),
+    String.raw`{"id":"a","s":"1,\"2\"\r\n3","n":12345678901234567890.10}`,
+    '{"id":"b","s":"true","10":false}',
+    '{"id":"c","s":""}',
+  ];
+  const records = await read(format, await write(format, documents));
+  expect(records.map((record) => record.slice(record.indexOf('{')))).toEqual(documents);
+  expect(await read(format, await write(format, []))).toEqual([]);
+});
+
+it('exports a document only if its field can have the key', () => {
+  const exported = (text: string, contentType = 'application/json'): string =>
+    toDocument({ key: Buffer.from('7'), bytes: Buffer.from(text), contentType } as Row, 'id');
+  expect(['{ }', '{"a":1}', '{"id":7}'].map((text) => exported(text))).toEqual([
+    '{"id":"7" }',
+    '{"id":"7","a":1}',
+    '{"id":7}',
+  ]);
+  expect(() => exported('{"id":8}')).toThrow('another value in id');
+  expect(() => exported('[]')).toThrow('not a JSON object');
+  expect(() => exported('{}', 'text/plain')).toThrow('not a JSON object');
+});

@@ -1,0 +1,116 @@
+/** Files of plain documents, in which a field has the key: `--key <field>`. */
+import { Readable } from 'node:stream';
+import { findJsonProblem } from '@holdfast/json';
+import type { Row } from '../store/store.ts';
+import { UsageError } from '../usage-error.ts';
+import { isLiteral } from './document-writer.ts';
+import type { Numbered, Unreadable } from './import-rows.ts';
+import { listMembers, readJsonRecords } from './json-records.ts';
+import { decodeText, JSON_TYPE } from './json-row.ts';
+import { type Format, parseCsv, validUtf8 } from './row-format.ts';
+
+export interface DocumentOptions {
+  /** The name of a member or a column; in JSON also a path such as `_id.$oid`. */
+  readonly key: string;
+  /** CSV: numbers and booleans are not recognized. */
+  readonly strings?: boolean | undefined;
+}
+
+/**
+ * The documents of a file as they are written there, and the records that are none.
+ *
+ * @throws UsageError for an error after which the next record cannot be found
+ */
+export async function* readDocuments(
+  format: Format,
+  input: Readable,
+  options: DocumentOptions,
+): AsyncGenerator<Numbered | Unreadable> {
+  if (format === 'csv') return yield* readCsv(Readable.from(validUtf8(input)), options);
+  for await (const { text, line } of readJsonRecords(validUtf8(input))) {
+    const bytes = Buffer.from(text.trim());
+    const problem = findJsonProblem(bytes);
+    if (problem !== undefined) yield { line, reason: `it is not valid JSON: ${problem}` };
+    else yield toRow(line, toKey(findField(text.trim(), options.key)), bytes, options);
+  }
+}
+
+function toRow(
+  line: number,
+  key: string | undefined,
+  bytes: Buffer,
+  options: DocumentOptions,
+): Numbered | Unreadable {
+  if (key === undefined || key === '' || !key.isWellFormed())
+    return { line, reason: `it has no key: ${options.key} must be a number or a string that is not empty` };
+  return { line, entry: { key: Buffer.from(key), bytes, contentType: 'application/json' } };
+}
+
+/** The JSON text of a field. A member with the whole name takes precedence over a path. */
+function findField(json: string, field: string): string | undefined {
+  const members = listMembers(json);
+  const dot = field.indexOf('.');
+  if (members === undefined || members.has(field) || dot < 0) return members?.get(field);
+  const parent = members.get(field.slice(0, dot));
+  return parent === undefined ? undefined : findField(parent, field.slice(dot + 1));
+}
+
+/** A string, or the digits of a number. */
+function toKey(json = ''): string | undefined {
+  if (json.startsWith('"')) return JSON.parse(json) as string;
+  return /^[-\d]/.test(json) ? json : undefined;
+}
+
+interface Cell {
+  readonly text: string;
+  readonly isQuoted: boolean;
+}
+
+async function* readCsv(input: Readable, options: DocumentOptions): AsyncGenerator<Numbered | Unreadable> {
+  let names: readonly string[] | undefined;
+  const records = parseCsv<readonly Cell[]>(input, {
+    relax_column_count: true,
+    cast: (text, { quoting }): Cell => ({ text, isQuoted: quoting }),
+  });
+  for await (const { record: cells, line } of records) {
+    if (names === undefined) {
+      names = checkHeader(
+        cells.map(({ text }) => text),
+        options.key,
+      );
+    } else if (cells.length === names.length) {
+      const members = names.flatMap((name, i) => {
+        const { text = '', isQuoted = false } = cells[i] ?? {};
+        if (text === '' && !isQuoted) return [];
+        const isString = isQuoted || options.strings === true || !isLiteral(text);
+        return [`${JSON.stringify(name)}:${isString ? JSON.stringify(text) : text}`];
+      });
+      yield toRow(line, cells[names.indexOf(options.key)]?.text, Buffer.from(`{${members.join()}}`), options);
+    } else {
+      yield { line, reason: `it has ${cells.length} fields, and the header has ${names.length}` };
+    }
+  }
+}
+
+function checkHeader(names: readonly string[], key: string): readonly string[] {
+  if (new Set(names).size < names.length) throw new UsageError('the header has a column twice');
+  if (names.includes(key)) return names;
+  throw new UsageError(
+    `the header has no column ${JSON.stringify(key)}; its columns are ${JSON.stringify(names)}`,
+  );
+}
+
+/** The document of a row, with its key in a field. @throws UsageError when an import would not give the same row */
+export function toDocument({ key: keyBytes, bytes, contentType }: Row, field: string): string {
+  const key = decodeText(keyBytes);
+  const isJson = JSON_TYPE.test(contentType) && findJsonProblem(bytes) === undefined;
+  const text = isJson ? bytes.toString().trim() : '';
+  const name = JSON.stringify(keyBytes.toString());
+  if (key === undefined || !text.startsWith('{'))
+    throw new UsageError(`the row ${name} is not a JSON object with a key of text: export it without --key`);
+  const stored = findField(text, field);
+  if (stored === undefined)
+    return `{${JSON.stringify(field)}:${name}${/^\{\s*\}$/.test(text) ? '' : ','}${text.slice(1)}`;
+  if (toKey(stored) === key) return text;
+  throw new UsageError(`the row ${name} has another value in ${field}: name a field that is not in use`);
+}

@@ -1,0 +1,112 @@
+import { Char, skipColon, skipComma, skipSpace, skipString, skipValue } from '@holdfast/json';
+import { UsageError } from '../usage-error.ts';
+import { splitLines } from './split-lines.ts';
+
+/** A line of NDJSON or an element of an array, which need not be valid JSON. */
+export interface JsonRecord {
+  readonly text: string;
+  /** Where it begins, from 1. */
+  readonly line: number;
+}
+
+/** Longest element of an array in an imported file, in characters. */
+const ELEMENT_CHARS_MAX = 8 * 1024 * 1024;
+const SPACE = ' \t\r\n';
+
+/**
+ * The records of valid UTF-8: the elements of an array if it begins with `[`, and otherwise its lines that are not blank.
+ *
+ * @throws UsageError when the array is not complete, or other text follows it
+ */
+export async function* readJsonRecords(input: AsyncIterable<Uint8Array>): AsyncGenerator<JsonRecord> {
+  const chunks = input[Symbol.asyncIterator]();
+  const decoder = new TextDecoder();
+  let [first, line] = ['', 1];
+  const head: Uint8Array[] = [];
+  while (first === '') {
+    const chunk = await chunks.next();
+    if (chunk.done === true) return;
+    head.push(chunk.value);
+    first = decoder.decode(chunk.value, { stream: true }).trimStart();
+  }
+  async function* all(): AsyncGenerator<Uint8Array> {
+    yield* head;
+    yield* { [Symbol.asyncIterator]: () => chunks };
+  }
+  if (first.startsWith('[')) return yield* splitArray(all());
+  for await (const text of splitLines(all())) {
+    if (text.trim() !== '') yield { text, line };
+    line++;
+  }
+}
+
+/** Finds the elements by their brackets and quotes only, so that the array need not fit into memory. */
+async function* splitArray(input: AsyncIterable<Uint8Array>): AsyncGenerator<JsonRecord> {
+  const decoder = new TextDecoder();
+  let [line, depth, isInString, isEscaped, isClosed, hasComma] = [1, 0, false, false, false, false];
+  /** The element that has begun, as far as earlier chunks have it. */
+  let element: { text: string; readonly line: number } | undefined;
+  const fail = (reason: string): never => {
+    throw new UsageError(`line ${element?.line ?? line}: ${reason}`);
+  };
+  for await (const chunk of input) {
+    const text = decoder.decode(chunk, { stream: true });
+    let start = 0;
+    for (let at = 0; at < text.length; at++) {
+      const char = text[at] ?? '';
+      if (char === '\n') line++;
+      if (isInString) {
+        isInString = isEscaped || char !== '"';
+        isEscaped = !isEscaped && char === '\\';
+      } else if (SPACE.includes(char)) {
+        continue;
+      } else if (depth === 0) {
+        if (isClosed || char !== '[') fail('there is text outside of the array');
+        depth = 1;
+      } else if (depth === 1 && (char === ',' || char === ']')) {
+        if (element !== undefined)
+          yield { ...element, text: (element.text + text.slice(start, at)).trimEnd() };
+        else if (char === ',' || hasComma) fail('an element of the array is missing');
+        element = undefined;
+        hasComma = true;
+        isClosed = char === ']';
+        depth -= Number(isClosed);
+      } else {
+        if (element === undefined) [element, start] = [{ text: '', line }, at];
+        isInString = char === '"';
+        depth += Number(char === '[' || char === '{') - Number(char === ']' || char === '}');
+        if (depth === 0) fail('the element has a closing bracket too many');
+      }
+    }
+    if (element === undefined) continue;
+    element.text += text.slice(start);
+    if (element.text.length > ELEMENT_CHARS_MAX)
+      fail(`the element has more than ${ELEMENT_CHARS_MAX} characters`);
+  }
+  if (!isClosed) fail('the file ends inside the array');
+}
+
+/**
+ * The members of an object with the texts of their values, in their order. Of a repeated name, the last one counts.
+ *
+ * @param text valid JSON
+ * @returns undefined when it is not an object
+ */
+export function listMembers(text: string): ReadonlyMap<string, string> | undefined {
+  const json = Buffer.from(text);
+  const { length } = json;
+  const start = skipSpace(json, 0, length);
+  if (json[start] !== Char.openObject) return undefined;
+  const members = new Map<string, string>();
+  for (let at = skipSpace(json, start + 1, length); json[at] === Char.quote;) {
+    const nameEnd = skipString(json, at, length);
+    const valueAt = skipColon(json, nameEnd, length);
+    const end = skipValue(json, valueAt, length, 0);
+    members.set(
+      JSON.parse(json.toString('utf8', at, nameEnd)) as string,
+      json.toString('utf8', valueAt, end),
+    );
+    at = skipComma(json, end);
+  }
+  return members;
+}

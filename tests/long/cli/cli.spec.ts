@@ -245,7 +245,10 @@ describe.each([
       {},
       { s: '7' },
     ]);
-    expect(await query(`DELETE FROM ${keyspace} WHERE TRUE RETURNING s`, 'json')).toBe('[]\n');
+    expect(await holdfast('query', `DELETE FROM ${keyspace} WHERE TRUE`, '--format', 'json')).toMatchObject({
+      out: '[]\n',
+      err: '0 rows changed\n',
+    });
     expect(await done('import', file(`${keyspace}-rows.json`), '-k', keyspace)).toBe('2 rows written\n');
     await done('keyspace', 'delete', keyspace, '--yes');
   });

@@ -550,11 +550,28 @@ describe.each(['holdfast://', 'http://'])('over %s', (way) => {
     expect(await db.query('SELECT n FROM "default" WHERE TRUE')).toEqual([{ n: 2 }]);
   });
 
+  it('inserts and returns rows, also inside a transaction', async () => {
+    const upsert = `INSERT INTO "default" (key, n) VALUES ('up/1', 1), ('up/2', 1)
+      ON CONFLICT DO UPDATE SET n = n + excluded.n RETURNING n`;
+    expect(await db.query(upsert)).toEqual([{ n: 1 }, { n: 1 }]);
+    const twice = await db.transaction(async (tx) => [await tx.query(upsert), await tx.query(upsert)]);
+    expect(twice.flat()).toEqual([{ n: 2 }, { n: 2 }, { n: 3 }, { n: 3 }]);
+    const deleted = db.query(`DELETE FROM "default" WHERE key LIKE 'up/%' RETURNING n`);
+    expect([await deleted, await deleted.changes()]).toMatchObject([
+      [{ n: 3 }, { n: 3 }],
+      { changed: 2, atomic: true },
+    ]);
+  });
+
   it('throws when a statement could not change all of its rows', async () => {
     await fill('a');
     await keysOf(db).set('b', 'no document');
     const update = db.query('UPDATE "default" SET n = 5 WHERE TRUE');
-    const failure = { name: 'StatementError', outcome: 'unknown', changes: { changed: 1, failed: 1 } };
+    const failure = {
+      name: 'StatementError',
+      outcome: 'not_applied',
+      changes: { changed: 0, failed: 1, atomic: true },
+    };
     for (const run of [() => update.all(), () => update.first(), () => update.then()])
       await expect(run()).rejects.toMatchObject(failure);
     expect(await update.changes()).toMatchObject(failure.changes);

@@ -80,7 +80,7 @@ async function* readCsv(input: Readable, options: DocumentOptions): AsyncGenerat
       );
     } else if (cells.length === names.length) {
       const members = names.flatMap((name, i) => {
-        const { text = '', isQuoted = false } = cells[i] ?? {};
+        const { text, isQuoted } = cells[i];
         if (text === '' && !isQuoted) return [];
         const isString = isQuoted || options.strings === true || !isLiteral(text);
         return [`${JSON.stringify(name)}:${isString ? JSON.stringify(text) : text}`];

@@ -21,7 +21,7 @@ export const ATOMIC_ROWS_MAX = 500;
 const FIELDS_MAX = 64;
 
 /** The name of the row that an INSERT has proposed, in `ON CONFLICT DO UPDATE`. */
-export const EXCLUDED = 'excluded';
+const EXCLUDED = 'excluded';
 
 /** Parsers of the clauses that changes have in common with SELECT. */
 export interface SharedClauses {

@@ -204,6 +204,18 @@ describe('version 2 among version 1, in the simulator', () => {
     expect(await settled(client.keyspace('default').update('a', {}, { create: true }))).toMatchObject({
       reason: { code: 'HF_UNSUPPORTED', outcome: 'not_applied' },
     });
+    // Nor a transaction that keeps expiries, so such rows are changed one by one.
+    await settled(
+      client.keyspace('default').setMany(
+        [
+          ['e1', {}],
+          ['e2', {}],
+        ],
+        { ttlMs: 600_000 },
+      ),
+    );
+    const update = client.query(`UPDATE "default" SET n = 1 WHERE key IN ('e1', 'e2')`);
+    expect(await settled(update.changes())).toMatchObject({ value: { changed: 2, atomic: false } });
     expect(await settled(client.cluster.status())).toMatchObject({
       value: { formats: PROTOCOL_VERSION_MAX },
     });

@@ -128,7 +128,6 @@ export class AtomicChange {
       return { ...(await this.#applied(selection, prepared, 0)), revision: selection.revision };
     }
     const operation = toOperation(writes);
-    if (operation === undefined) return 'too large';
     // Only LIMIT lets other rows take the place of these. Otherwise a long search is not repeated, which shortens the next attempt.
     if (planned.insertion === undefined && planned.plan.limit === undefined)
       this.#keys = writes.map(({ key }) => spanOfKey(key));
@@ -153,6 +152,8 @@ export class AtomicChange {
         return unchanged(selection, { unknown: writes.length }, false);
       if (error.code === 'HF_PRECONDITION_FAILED') return 'conflict';
       if (error.code === 'HF_BATCH_TOO_LARGE') return 'too large';
+      // During an upgrade to version 3, only single writes can keep their expiry.
+      if (error.code === 'HF_UNSUPPORTED' && writes.length > 1 && !this.#mustBeAtomic) return 'too large';
       return unchanged(selection, describeFailures(blameAll(writes, error)), !error.retryable);
     }
     return this.#applied(selection, prepared, revision);

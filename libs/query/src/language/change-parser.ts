@@ -119,7 +119,7 @@ export class ChangeParser {
     const tokens = this.#tokens;
     const { at } = tokens.peek();
     tokens.expectSymbol('(');
-    const values = tokens.list(() => this.#expressions.expression());
+    const values = tokens.list(() => this.#expressions.assigned());
     tokens.expectSymbol(')');
     if (values.length !== columns.length)
       tokens.fail(at, `a row has ${values.length} values for ${columns.length} columns`);
@@ -184,7 +184,7 @@ export class ChangeParser {
     tokens.expectSymbol('=');
     // `SET a = 1 AND b = 2` is valid SQL, which assigns a truth value to `a`. Nearly always, a comma was meant.
     const start = tokens.position;
-    const value = this.#expressions.expression();
+    const value = this.#expressions.assigned();
     if (joinsEqualityByAnd(tokens.since(start))) {
       const reason =
         'assignments are separated by commas, not by AND; to assign a condition, put it in parentheses';

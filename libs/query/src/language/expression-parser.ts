@@ -13,6 +13,7 @@ import type { TokenStream } from './token-stream.ts';
 
 const AGGREGATES: ReadonlySet<string> = new Set<AggregateName>(['COUNT', 'SUM', 'AVG', 'MIN', 'MAX']);
 const COMPARISONS: ReadonlySet<string> = new Set(['=', '<>', '!=', '<', '<=', '>', '>=']);
+const JSON_NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d{1,3})?$/;
 /** Most items in the list of `IN (…)`. */
 const ITEMS_MAX = 1000;
 /** Most values of a row such as `(a, b)`: each one nests the comparison of those after it. */
@@ -26,6 +27,8 @@ const INSERTED_CHARS_MAX = 4 * 1024 * 1024;
 export interface Bindings {
   /** Values of `$1`, `$2` … */
   readonly parameters: readonly Value[];
+  /** Their JSON, whose spelling of a number an assignment keeps. */
+  readonly parameterTexts?: readonly string[] | undefined;
   /** The time for all time functions of the statement, milliseconds since 1970. */
   readonly nowMs: number;
   /** Once the subqueries have run: for each one, the array of its values, which for EXISTS is `[true]` or `[false]`. */
@@ -58,6 +61,23 @@ export class ExpressionParser {
 
   expression(): Expression {
     return this.#logical('or', () => this.#logical('and', () => this.#not()));
+  }
+
+  /** A value that is written into a document. A number that stands alone keeps its spelling, such as `1.10`. */
+  assigned(): Expression {
+    const start = this.#tokens.position;
+    const expression = this.expression();
+    if (expression.kind !== 'literal' || !isNumeric(expression.value)) return expression;
+    const text = this.#tokens
+      .since(start)
+      .map((token) =>
+        token.kind === 'parameter'
+          ? (this.#givens.parameterTexts?.[Number(token.text) - 1] ?? '?')
+          : token.text,
+      )
+      .join('')
+      .trim();
+    return JSON_NUMBER.test(text) ? literal(expression.at, new JsonText(text)) : expression;
   }
 
   /** A condition of WHERE or HAVING. */

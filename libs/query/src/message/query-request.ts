@@ -158,6 +158,7 @@ export function parseBindings({
 }: Omit<SentStatement, 'text' | 'keys'>): Bindings & { readonly join?: TableBindings | undefined } {
   return {
     parameters: parameters.map((json, i) => parseValue(json, `the parameter $${i + 1}`)),
+    parameterTexts: parameters,
     nowMs,
     subqueries: subqueries?.map((json) => parseValue(json, 'the result of a subquery')),
     join: join && {

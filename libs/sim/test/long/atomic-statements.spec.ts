@@ -210,9 +210,11 @@ describe('UPDATE and DELETE', () => {
     const raw = client.keyspace('exact', bytes);
     const members = String.raw`"p": 1.10, "t":"ok \ud83d","n":999999999999999999999`;
     await within(raw.set('a', utf8(`{${members}}`), { contentType: 'application/json' }));
-    await change('UPDATE exact SET p = p, u = t, t = TRIM(t), m = n + 1 WHERE TRUE');
+    const text =
+      'UPDATE exact SET p = p, u = t, t = TRIM(t), m = n + 1, a = $1, b = $2, c = -2.50, d = -$1 WHERE TRUE';
+    await within(client.statements.page({ text, parameters: ['1.10', '-0'] }));
     expect(decodeUtf8((await within(raw.get('a')))?.value ?? utf8(''))).toBe(
-      String.raw`{${members},"u":"ok \ud83d","m":1000000000000000000000}`,
+      String.raw`{${members},"u":"ok \ud83d","m":1000000000000000000000,"a":1.10,"b":-0,"c":-2.50,"d":-1.10}`,
     );
   });
 });

@@ -39,7 +39,10 @@ it.each([false, true])('an UPDATE keeps every expiry exactly (unique index: %s)'
   const before = await expiries();
   expect(before.map((ms) => ms !== undefined)).toEqual([true, true, true, false, false, false, false]);
   await calm.pass(1_000);
-  expect(await within(change(`UPDATE ${name} SET n = n + 10 WHERE n > 0`))).toMatchObject({ changed: 6 });
+  expect(await within(change(`UPDATE ${name} SET n = n + 10 WHERE n > 0`))).toMatchObject({
+    changed: 6,
+    atomic: true,
+  });
   expect(await expiries()).toEqual(before);
 });
 

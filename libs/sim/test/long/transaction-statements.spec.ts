@@ -95,7 +95,7 @@ it.each([
   expect(Object.keys(await contents(name))).toHaveLength(2);
 });
 
-it('keeps the time to live of a pending write, and never drops that of a stored row', async () => {
+it('keeps the expiry of stored rows and the time to live of pending ones', async () => {
   await create('expiring');
   const rows = client.keyspace('expiring');
   await within(rows.set('a', { n: 1 }, { ttlMs: 900_000 }));
@@ -104,12 +104,12 @@ it('keeps the time to live of a pending write, and never drops that of a stored 
   await within(
     client.transaction(async (tx) => {
       tx.in(rows).set('z', { n: 1 }, { ttlMs: 900_000 });
-      await expect(tx.query('UPDATE expiring SET n = 2 WHERE TRUE')).rejects.toThrow('keep the expiry');
-      await tx.query("UPDATE expiring SET n = n + 2 WHERE key = 'z'");
+      for (let i = 0; i < 2; i++) await tx.query('UPDATE expiring SET n = n + 1 WHERE TRUE');
+      expect((await tx.in(rows).get('a'))?.value).toEqual({ n: 3 });
     }),
   );
   expect(await within(rows.getMany(['a', 'z']))).toMatchObject([
-    { value: { n: 1 }, expiresAtMs: before },
+    { value: { n: 3 }, expiresAtMs: before },
     { value: { n: 3 }, expiresAtMs: expect.any(Number) as unknown },
   ]);
 });

@@ -170,7 +170,5 @@ function rowOfStep({
   contentType = EMPTY_BYTES,
 }: RequestedStep): Row | undefined {
   if (kind === OpKind.delete) return undefined;
-  if (kind !== OpKind.put)
-    throw badRequest('a statement cannot read a row whose pending write is evaluated only at the commit');
   return toRow(key, { value, revision: 0 as Revision, contentType: keyText(contentType) });
 }

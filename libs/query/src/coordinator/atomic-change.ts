@@ -63,7 +63,7 @@ interface Prepared {
  * are selected again, until the deadline.
  *
  * With an idempotency key, each attempt first records its {@link Intent}. A repeated request follows the recorded intents, so it
- * sends the same transactions under the same keys, and at most one of them is ever applied (ADR 0112).
+ * sends the same transactions under the same keys, and at most one of them is ever applied (ADR 0106).
  */
 export class AtomicChange {
   readonly #statement: ChangingStatement;

@@ -18,7 +18,7 @@ import type { ChangedRows, GrantedRows, StatementPage, StatementRequest } from '
 // last row. Both check a key that consists of this prefix and the digest of the statement, so a range rejects another
 // request under the same idempotency key as it does for any write. Each page has two more such transactions: one marks its
 // beginning, and the other keeps its result in the keys that it checks, which are the only free-form part of a record.
-// An atomic statement also records the intent of each attempt, the first one as the beginning of its page: see ADR 0112.
+// An atomic statement also records the intent of each attempt, the first one as the beginning of its page: see ADR 0106.
 const PREFIX = utf8('\0\0statement/');
 
 /** Longest wait for the other ranges, in milliseconds. A statement does not fail because a range that it does not use is down. */

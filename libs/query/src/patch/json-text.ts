@@ -45,7 +45,7 @@ export function follow(json: Uint8Array, path: readonly Token[]): Found {
   return found;
 }
 
-export function isContainer(json: Uint8Array, at: number): boolean {
+function isContainer(json: Uint8Array, at: number): boolean {
   return json[at] === Char.openObject || json[at] === Char.openArray;
 }
 
@@ -76,7 +76,7 @@ export function visitItems(
 }
 
 /** Whether the string `[start, end)`, with its quotes, is this name. */
-export function hasName(json: Uint8Array, start: number, end: number, name: Uint8Array): boolean {
+function hasName(json: Uint8Array, start: number, end: number, name: Uint8Array): boolean {
   // An escape sequence is longer than its character, and differs from it in the first byte unless that is a backslash.
   if (end - start - 2 < name.length) return false;
   if (name.length > 0 && json[start + 1] !== name[0] && json[start + 1] !== Char.backslash) return false;

@@ -58,7 +58,7 @@ function redisWith(name: string, connections: string, shared: boolean): System {
 }
 
 /** Whether a process listens on this port of the loopback interface. */
-export function accepts(port: number): Promise<boolean> {
+function accepts(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect({ host: '127.0.0.1', port });
     socket.once('connect', () => {

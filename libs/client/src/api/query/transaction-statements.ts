@@ -42,7 +42,7 @@ export interface StatementHost {
   write(step: RequestedStep): void;
 }
 
-/** Runs the statements of one attempt of a transaction in the client, one page at a time (ADR 0112). */
+/** Runs the statements of one attempt of a transaction in the client, one page at a time (ADR 0106). */
 export class TransactionStatements {
   readonly #host: StatementHost;
   #last: Promise<unknown> = Promise.resolve();

@@ -23,7 +23,7 @@ import { type DocumentVerdict, type MutationOutcome, refused } from './outcome.t
  * a whole document, and the leader cannot know its size at that position of the log. So this limits the time and the memory of a
  * command, which its own size does not.
  */
-export const COMMAND_DOCUMENT_STEPS = 2 ** 24;
+const COMMAND_DOCUMENT_STEPS = 2 ** 24;
 
 /** The beginning of a reason that is about a check, and not about a step. */
 export const OF_CONDITION = 'a condition: ';

@@ -32,6 +32,7 @@ export const WEIGHTS: Readonly<Record<OperationName, number>> = {
   count: 3,
   select: 12,
   'paged select': 4,
+  'insert statement': 1,
   'update statement': 2,
   'delete statement': 1,
   'range deletion': 1,
@@ -99,12 +100,17 @@ export class Generator {
           transaction: this.#transaction((key) => ({ ...key, op: 'get' })),
           idempotency: undefined,
         };
+      case 'insert statement': {
+        const key = this.#key();
+        return { operation, ...key, value: this.document(key.keyspace) };
+      }
       case 'interactive transaction': {
         const reads = this.#some(1, 3, () => this.#key());
         const scan = this.#maybe(0.4, () => ({ ...this.#interval(4), rows: this.#integer(1, 4) }));
         const targets = this.#some(0, 2, () => (this.#chance(0.7) ? this.#pick(reads) : this.#key()));
         return {
           operation,
+          usesSql: this.#chance(0.3),
           reads,
           scan,
           writes: targets.map((key) => ({ ...key, document: this.document(key.keyspace) })),

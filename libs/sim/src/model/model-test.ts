@@ -17,7 +17,7 @@ import { deleteWithCursor, listWithCursor } from './clients/plain-http.ts';
 import { get, getMany, head, scan, scanLatest, select } from './clients/reads.ts';
 import { type PlainHttp, Session, type SessionContext, type TestClock } from './clients/session.ts';
 import { Watcher } from './clients/watches.ts';
-import { batch, interactiveTransaction, transaction, writeKey } from './clients/writes.ts';
+import { batch, insertRow, interactiveTransaction, transaction, writeKey } from './clients/writes.ts';
 import { drawFocus, Generator, OPERATION_NAMES, WEIGHTS } from './generator.ts';
 import type { Change, ChangeLog } from './history.ts';
 import { Knowledge } from './knowledge.ts';
@@ -270,6 +270,8 @@ export class ModelTest {
       case 'select':
       case 'paged select':
         return void (await select(session, request));
+      case 'insert statement':
+        return insertRow(session, request);
       case 'update statement':
       case 'delete statement':
         return changeRows(session, request);

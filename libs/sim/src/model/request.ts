@@ -49,6 +49,8 @@ export type Request =
     }
   | {
       readonly operation: 'interactive transaction';
+      /** Keys are read and written by statements, and not by `get` and `set`. */
+      readonly usesSql: boolean;
       readonly reads: readonly RowKey[];
       /** The function calls `next()` this many times, and never ends the scan. */
       readonly scan: (Interval & { readonly rows: number }) | undefined;
@@ -79,6 +81,7 @@ export type Request =
       readonly interval: Interval;
       readonly freshness: Freshness;
     }
+  | ({ readonly operation: 'insert statement'; readonly value: Document } & RowKey)
   | { readonly operation: 'range deletion'; readonly interval: Interval; readonly limit: number | undefined }
   | {
       readonly operation: 'watch';

@@ -12,12 +12,13 @@ import {
   type Patched,
   type PatchOperation,
   sql,
+  StatementError,
   type StoredItem,
   type SwapResult,
   type Written,
 } from '@holdfast/client';
 import { decodeInt64, decodeUtf8, utf8 } from '@holdfast/io';
-import { toPatchFlags } from '@holdfast/wire';
+import { ERRORS, toPatchFlags } from '@holdfast/wire';
 import { canonical, violation } from '../checker/compare.ts';
 import type { WriteOutcome } from '../history.ts';
 import type {
@@ -29,7 +30,7 @@ import type {
   Transaction,
 } from '../reference/transaction.ts';
 import type { Idempotency, KeyWrite, RequestFor } from '../request.ts';
-import { JSON_TYPE, type Value } from '../schema.ts';
+import { JSON_TYPE, type RowKey, type Value } from '../schema.ts';
 import { recordGet } from './reads.ts';
 import { type Session, toRow } from './session.ts';
 
@@ -315,6 +316,42 @@ export function transaction(session: Session, request: RequestFor<'transaction'>
   });
 }
 
+function toInsert({ keyspace, key }: RowKey, value: Value): ReturnType<typeof sql> {
+  return { text: `INSERT INTO ${keyspace} (key, value) VALUES ($1, $2)`, parameters: [key, value] };
+}
+
+/** An `INSERT` is a put of a key that must have no value. */
+export async function insertRow(session: Session, request: RequestFor<'insert statement'>): Promise<void> {
+  const { operation, keyspace, key, value } = request;
+  const startMs = session.clock.nowMs();
+  const outcome = await session.client
+    .query(toInsert(request, value), undefined, session.call)
+    .all()
+    .then(
+      (): WriteOutcome => ({ status: 'decided', results: [] }),
+      (error: unknown): WriteOutcome | undefined => {
+        // The error of a statement is never retryable, and has no revision and no conflict.
+        const { code, outcome: known } = session.explain(
+          error,
+          ...REFUSALS,
+          ...(error instanceof StatementError && ERRORS[error.code].retryable ? [error.code] : []),
+        );
+        if (known !== 'not_applied') return { status: 'unknown' };
+        return code === 'HF_PRECONDITION_FAILED'
+          ? { status: 'decided', failedCheck: 0, results: [] }
+          : undefined;
+      },
+    );
+  const success = [{ keyspace, key, op: 'put', value } as const];
+  recordWrite(
+    session,
+    operation,
+    startMs,
+    { checks: [{ keyspace, key, exists: false }], success, failure: [] },
+    outcome,
+  );
+}
+
 type StepBuilder = Parameters<Parameters<Atomic<Value>['otherwise']>[0]>[0];
 
 function addStep(steps: Atomic<Value> | StepBuilder, step: Step): void {
@@ -341,7 +378,10 @@ export async function interactiveTransaction(
       last = undefined;
       const checks: (KeyCheck | ScanCheck)[] = [];
       for (const { keyspace, key } of request.reads) {
-        const item = await tx.in(session.keyspace(keyspace)).get(key);
+        const select = { text: `SELECT revision, value FROM ${keyspace} WHERE key = $1`, parameters: [key] };
+        const item = request.usesSql
+          ? (await tx.query<Pick<StoredItem<Value>, 'revision' | 'value'>>(select)).at(0)
+          : await tx.in(session.keyspace(keyspace)).get(key);
         checks.push({ keyspace, key, revision: item?.revision ?? 0 });
         if (item !== undefined) checks.push({ keyspace, key, value: item.value });
       }
@@ -357,11 +397,17 @@ export async function interactiveTransaction(
         const end = rows.length < rowsMax ? bounds.end : `${rows.at(-1)?.key}\0`;
         checks.push({ keyspace, ...bounds, end, rows });
       }
-      const success = request.writes.map(({ keyspace, key, document }): Step => {
+      const success: Step[] = [];
+      for (const { keyspace, key, document } of request.writes) {
         const value = { ...document, id: session.knowledge.nextId() };
-        tx.in(session.keyspace(keyspace)).set(key, value);
-        return { keyspace, key, op: 'put', value };
-      });
+        if (request.usesSql) {
+          await tx.query({ text: `DELETE FROM ${keyspace} WHERE key = $1`, parameters: [key] });
+          await tx.query(toInsert({ keyspace, key }, value));
+        } else {
+          tx.in(session.keyspace(keyspace)).set(key, value);
+        }
+        success.push({ keyspace, key, op: 'put', value });
+      }
       last = { checks, success, failure: [] };
     }, session.call)
     .then(

@@ -118,6 +118,16 @@ export function readMember<S extends z.ZodType>(
   throw new HoldfastError('HF_BAD_REQUEST', { detail: problemText(result.error, place) });
 }
 
+/** Names a part of a document in the error of `read`. @param place such as `operations.2` */
+export function atPlace<T>(place: string, read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    if (!(error instanceof HoldfastError)) throw error;
+    throw new HoldfastError(error.code, { detail: `${place}: ${error.detail ?? error.info.title}` });
+  }
+}
+
 function isJson(headers: FastifyRequest['headers']): boolean {
   return JSON_TYPE.test(headers['content-type'] ?? '') && headers['content-encoding'] === undefined;
 }

@@ -2,6 +2,24 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseExactJson, stringifyExactJson } from './exact-json.ts';
 
+it.each([false, true])(
+  'a name with an escape sequence is not taken for an earlier name with a backslash (bigint: %s)',
+  (bigint) => {
+    const name = fc.string({ unit: fc.constantFrom('\\', 'n', '\n', '"', '1', '__proto__'), maxLength: 2 });
+    const document = fc.dictionary(
+      name,
+      fc.oneof(name, fc.dictionary(name, fc.array(fc.constant(1234567890123456)))),
+    );
+    fc.assert(
+      fc.property(document, (value) => {
+        const text = JSON.stringify(value, null, 1);
+        expect(JSON.stringify(parseExactJson(text, bigint), null, 1)).toBe(text);
+      }),
+      { numRuns: 500 },
+    );
+  },
+);
+
 describe('a number', () => {
   it.each([
     '0',

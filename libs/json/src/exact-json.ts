@@ -23,6 +23,36 @@ const INTEGER = /^-?\d+$/;
 const DIGITS_MAX = 100;
 
 /**
+ * `JSON.parse` for documents whose names are data. In Node.js 24 and 26.10 (nodejs/node#63785), a name with an escape sequence can
+ * come back as another name, with a backslash, that the process has parsed before. So the native parser never sees such a name.
+ *
+ * @param revive must return objects as they are, and not depend on the name; it can be called twice for a value
+ * @throws SyntaxError
+ */
+export function parseJson(text: string, revive?: Parameters<SourceTextAccess['parse']>[1]): unknown {
+  const value: unknown = revive === undefined ? JSON.parse(text) : json.parse(text, revive);
+  if (!text.includes('\\')) return value;
+  // The text is valid, and `value` is right unless a name has an escape sequence.
+  const spans: (readonly [start: number, end: number])[] = [];
+  for (let start = text.indexOf('"'); start >= 0;) {
+    const end = (COLON.lastIndex = stringEnd(text, start + 1));
+    if (COLON.test(text)) spans.push([start, end]);
+    start = text.indexOf('"', end);
+  }
+  if (!spans.some(([start, end]) => text.slice(start, end).includes('\\'))) return value;
+  const names = spans.map(([start, end]) => JSON.parse(text.slice(start, end)) as string);
+  const numbered = spans.map(([start], i) => `${text.slice(spans[i - 1]?.[1] ?? 0, start)}"${i}"`);
+  return json.parse(numbered.join('') + text.slice(spans.at(-1)?.[1]), (name, part, context) => {
+    if (typeof part !== 'object' || part === null || Array.isArray(part))
+      return revive === undefined ? part : revive(name, part, context);
+    // The numbers ascend in the order of the text.
+    return Object.fromEntries(Object.entries(part).map(([i, member]) => [names[Number(i)], member]));
+  });
+}
+
+const COLON = /\s*:/y;
+
+/**
  * Like `JSON.parse`, but never changes a number.
  *
  * @param bigint return integers outside of the safe range as `bigint`
@@ -30,7 +60,7 @@ const DIGITS_MAX = 100;
  */
 export function parseExactJson(text: string, bigint = false): unknown {
   if (bigint && LONG_NUMBER.test(text)) return parseJsonNumbers(text, parseExactNumber);
-  const value: unknown = JSON.parse(text);
+  const value = parseJson(text);
   if (!bigint && losesDigits(text)) throw new RangeError(CHANGED);
   return value;
 }
@@ -56,7 +86,7 @@ export function parseVerbatimJson(text: string): unknown {
 
 /** Like `JSON.parse`, but `convert` creates the numbers from their source text, if the runtime provides that. */
 export function parseJsonNumbers(text: string, convert: (source: string, value: number) => unknown): unknown {
-  return json.parse(text, (_name, part, context) =>
+  return parseJson(text, (_name, part, context) =>
     typeof part === 'number' && context?.source !== undefined ? convert(context.source, part) : part,
   );
 }

@@ -3,6 +3,7 @@ export {
   mayHaveLongNumber,
   parseExactJson,
   parseExactNumber,
+  parseJson,
   parseJsonNumbers,
   parseVerbatimJson,
   stringifyExactJson,

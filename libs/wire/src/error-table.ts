@@ -384,7 +384,7 @@ export const ERRORS = {
     false,
     'unknown',
     'Cancelled',
-    'The caller cancelled the request while it was in flight.',
+    'The caller cancelled the request, or it is a write of a batch that was not sent because an earlier one on its key has an unknown outcome.',
   ),
   HF_QUOTA_EXCEEDED: define(
     409,

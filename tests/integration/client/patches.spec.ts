@@ -88,6 +88,29 @@ describe.each(['nodesUrl', 'gatewayUrl'] as const)('patches through %s', (way) =
     await expect(test()).rejects.toMatchObject(failure);
     await items.patch('once', DECREMENT);
     await expect(test()).rejects.toMatchObject(failure);
+    expect(await db.operation(`${name}-2`)).toMatchObject({ refusal: 'HF_PATCH_TEST_FAILED' });
+  });
+
+  it('take a condition that is too long for a URL', async () => {
+    await items.set('listed', { stock: 1 });
+    const where = sql`stock IN ${Array.from({ length: 5000 }, (_, i) => i + 1)}`;
+    expect(await items.patch('listed', DECREMENT, { where, returning: 'new' })).toMatchObject({
+      existed: true,
+      value: { stock: 0 },
+    });
+    await expect(items.delete('listed', { where })).rejects.toMatchObject(refused('HF_PRECONDITION_FAILED'));
+  });
+
+  it('are reported as applied when their document cannot be read', async () => {
+    await items.set('third', { stock: 100 });
+    const patched = await items.patch('third', [{ op: 'increment', path: '/stock', value: 1 / 3 }], {
+      returning: 'new',
+    });
+    expect(() => patched.value).toThrow(expect.objectContaining({ outcome: 'applied' }));
+    const { results } = await items.atomic().get('third').delete('third').commit();
+    expect(() => (results[0] as { value: unknown }).value).toThrow(
+      expect.objectContaining({ outcome: 'applied' }),
+    );
   });
 
   it('and conditions work in batches', async () => {

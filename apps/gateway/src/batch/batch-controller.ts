@@ -8,7 +8,7 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import { z } from 'zod';
 import { getRequestContext } from '../exchange/request-context.ts';
 import { idempotencyKeyText, isBrief, scopedKey } from '../idempotency.ts';
-import { JsonBody, readMember } from '../json-body.ts';
+import { atPlace, JsonBody, readMember } from '../json-body.ts';
 import {
   DEADLINE,
   IDEMPOTENCY,
@@ -134,7 +134,7 @@ function* executeInSteps(
   const parts: (Operation & { readonly keyspace: string })[] = [];
   for (const [i, json] of operations.entries()) {
     const written = readMember(operationSchema, json, ['operations', i]);
-    const operation = toOperation(written);
+    const operation = atPlace(`operations.${i}`, () => toOperation(written));
     const ownKey = written.op === 'get' ? undefined : written.idempotency_key;
     const asked = isWrite(operation.kind)
       ? {

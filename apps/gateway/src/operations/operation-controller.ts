@@ -116,6 +116,7 @@ function describe(record: OperationRecord): z.output<typeof operationRecordSchem
   // Without `else`, the response to a failed check was 412; with an empty one, 200. The record cannot tell them apart.
   const didNothing =
     operation === 'transaction' &&
+    refusal === undefined &&
     !succeeded &&
     payload.length > 0 &&
     readTransactionAnswer(payload).results.length === 0;

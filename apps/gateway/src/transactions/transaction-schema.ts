@@ -19,7 +19,7 @@ import {
   toWritten,
   whereSchema,
 } from '../batch/operation-schema.ts';
-import { readMember } from '../json-body.ts';
+import { atPlace, readMember } from '../json-body.ts';
 import { toFieldCondition } from '../values/patch.ts';
 import { jsonValueSchema, toStored } from '../values/json-value.ts';
 
@@ -114,7 +114,8 @@ function* readEach<S extends z.ZodType, T>(
 ): Generator<undefined, readonly T[], undefined> {
   const results: T[] = [];
   for (const [i, json] of items.entries()) {
-    results.push(read(readMember(schema, json, [member, i])));
+    const item = readMember(schema, json, [member, i]);
+    results.push(atPlace(`${member}.${i}`, () => read(item)));
     yield;
   }
   return results;

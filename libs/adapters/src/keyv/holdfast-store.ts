@@ -193,5 +193,5 @@ function toValue<Value>(
   item: Pick<StoredItem<string>, 'value' | 'contentType'> | undefined,
 ): Value | undefined {
   if (item === undefined) return undefined;
-  return (item.contentType === OBJECT_TYPE ? JSON.parse(item.value) : item.value) as Value;
+  return (item.contentType === OBJECT_TYPE ? json().decode(text.encode(item.value)) : item.value) as Value;
 }

@@ -74,6 +74,7 @@ class Draft {
 class StepList {
   readonly steps: RequestedStep[] = [];
   readonly maps: MapResult[] = [];
+  writes = false;
   readonly #draft: Draft;
 
   constructor(draft: Draft) {
@@ -83,6 +84,7 @@ class StepList {
   add(step: RequestedStep, map: MapResult): void {
     this.#draft.checkOpen();
     this.steps.push(step);
+    this.writes ||= step.kind !== OpKind.get;
     this.maps.push(map);
   }
 }
@@ -320,7 +322,8 @@ export class AtomicSteps<T> {
   get(key: Key): this {
     const { stepItem } = this.#requests;
     const bytes = keyBytes(key);
-    const map = (result: StepResult): StoredItem<T> | undefined => stepItem(result, bytes);
+    const map = (result: StepResult): StoredItem<T> | undefined =>
+      stepItem(result, bytes, this.#list.writes ? 'applied' : 'not_applied');
     return this.#add({ kind: OpKind.get, key: bytes }, map);
   }
 

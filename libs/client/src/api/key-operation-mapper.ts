@@ -8,6 +8,7 @@ import {
   HoldfastError,
   KEEP_TTL,
   OpKind,
+  type Outcome,
   type ScanRowsReader,
   type StepResult,
 } from '@holdfast/wire';
@@ -80,7 +81,7 @@ export class KeyOperationMapper<T> {
   readonly encoded = (value: T): Uint8Array => encodeValue(this.#codec, value);
 
   /** The result of a read in a transaction. */
-  readonly stepItem = (result: StepResult, key: Uint8Array): StoredItem<T> | undefined => {
+  readonly stepItem = (result: StepResult, key: Uint8Array, outcome?: Outcome): StoredItem<T> | undefined => {
     if (!result.found) return undefined;
     const { revision, expiresAtMs } = result;
     const item = {
@@ -89,7 +90,7 @@ export class KeyOperationMapper<T> {
       contentType: this.#contentTypes.decode(result.contentType),
       ...(expiresAtMs === 0 ? {} : { expiresAtMs }),
     };
-    return fillValue(item, this.#codec, key, result.value);
+    return fillValue(item, this.#codec, key, result.value, outcome);
   };
 
   readonly get = (key: Uint8Array, options: ReadOptions, revision: number | undefined): Operation => ({
@@ -152,7 +153,7 @@ export class KeyOperationMapper<T> {
   ): Patched<T> => {
     const result = { revision: revision as Revision, existed: found, replayed, value: undefined };
     // No JSON text is empty.
-    return value.length === 0 ? result : fillValue(result, this.#codec, key, value);
+    return value.length === 0 ? result : fillValue(result, this.#codec, key, value, 'applied');
   };
 
   readonly delete = (key: Uint8Array, options: DeleteOptions): Operation => ({

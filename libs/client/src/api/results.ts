@@ -47,7 +47,7 @@ export interface Patched<T> {
   readonly replayed: boolean;
   /**
    * The document that `returning` has asked for; undefined without that option, and for the old document of a new key. If the
-   * codec rejects it, the access throws, but the patch has been applied.
+   * codec rejects it, the access throws an error with the outcome `applied`.
    */
   readonly value: T | undefined;
 }

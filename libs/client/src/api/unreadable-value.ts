@@ -1,5 +1,5 @@
 import { copyBytes, decodeUtf8 } from '@holdfast/io';
-import { HoldfastError } from '@holdfast/wire';
+import { HoldfastError, type Outcome } from '@holdfast/wire';
 import type { Codec } from './codec.ts';
 
 /**
@@ -12,12 +12,14 @@ export class UnreadableValueError extends HoldfastError {
   readonly key: string | undefined;
   readonly keyBytes: Uint8Array;
 
-  constructor(key: Uint8Array, cause: unknown) {
+  /** @param outcome `applied` if the value is in the result of a write */
+  constructor(key: Uint8Array, cause: unknown, outcome: Outcome = 'not_applied') {
     const text = decodeUtf8(key);
     const shown = text === undefined ? `of bytes ${hex(key)}` : JSON.stringify(text);
     super('HF_BAD_REQUEST', {
       detail: `the value of the key ${shown} cannot be read: ${describeReason(cause)}`,
       cause,
+      outcome,
     });
     this.key = text;
     this.keyBytes = copyBytes(key);
@@ -42,11 +44,12 @@ export function fillValue<T, R extends { value: T | undefined }>(
   codec: Codec<T>,
   key: Uint8Array,
   value: Uint8Array,
+  outcome?: Outcome,
 ): R & { value: T } {
   try {
     holder.value = codec.decode(value);
   } catch (cause) {
-    const error = new UnreadableValueError(key, cause);
+    const error = new UnreadableValueError(key, cause, outcome);
     const get = (): never => {
       throw error;
     };

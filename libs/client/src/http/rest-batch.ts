@@ -71,6 +71,15 @@ export function divideIntoRequests<A extends Attempt>(attempts: readonly A[]): r
   return requests;
 }
 
+/** Longest condition on fields in a URL, in bytes before percent-encoding. Proxies limit the request line to about 8 KB. */
+const URL_CONDITION_BYTES_MAX = 1024;
+
+/** Whether a group of {@link divideIntoRequests} is sent to `POST /v1/batch`, which has conditions in its body. */
+export function isBatch(attempts: readonly Attempt[]): boolean {
+  const { where = EMPTY_BYTES, context = EMPTY_BYTES } = attempts[0].operation;
+  return attempts.length > 1 || (where.length > URL_CONDITION_BYTES_MAX && context.length === 0);
+}
+
 function fitsBatch({ operation, maybeApplied }: Attempt): boolean {
   const {
     kind,
@@ -163,7 +172,8 @@ export function readBatchAnswer(
   const writes = isWrite(operations[0].kind);
   if (answer.status !== 200 && answer.status !== 207) {
     const error = errorOfAnswer(answer, writes);
-    const isOfBatch = OF_THE_BATCH.has(error.code) && error.outcome === 'not_applied';
+    const isOfBatch =
+      operations.length > 1 && OF_THE_BATCH.has(error.code) && error.outcome === 'not_applied';
     return operations.map(() => (isOfBatch ? 'alone' : error));
   }
   const results = parseJson(answer.body)?.['results'];
@@ -172,15 +182,16 @@ export function readBatchAnswer(
     return operations.map(() => error);
   }
   return operations.map((operation, i) => {
-    const result = readRestAnswer(operation, asSingleAnswer((results[i] ?? {}) as JsonObject));
+    const result = readRestAnswer(operation, asSingleAnswer(operation, (results[i] ?? {}) as JsonObject));
     return !writes && result instanceof HoldfastError && OF_THE_RESPONSE.has(result.code) ? 'alone' : result;
   });
 }
 
 /** The response that a request of its own would have had, so that one reader serves both. */
-function asSingleAnswer(result: JsonObject): HttpAnswer {
+function asSingleAnswer(operation: Operation, result: JsonObject): HttpAnswer {
   const { status, problem, value, base64 } = result;
-  const document = problem ?? (value === undefined ? undefined : { value });
+  const document =
+    problem ?? (findReturned(operation) !== undefined ? result : value === undefined ? undefined : { value });
   return {
     kind: 'answer',
     status: Number(status),

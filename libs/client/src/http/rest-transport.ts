@@ -37,7 +37,13 @@ import { supersedeAttempt, WriteWindows } from '../base/retry/write-windows.ts';
 import { GatewayError, NO_RESPONSE } from './gateway-error.ts';
 import type { HttpAnswer, HttpExchange, HttpFailure, HttpRequest } from './http-exchange.ts';
 import { readRestAnswer } from './rest-answer.ts';
-import { batchRequest, type BatchResult, divideIntoRequests, readBatchAnswer } from './rest-batch.ts';
+import {
+  batchRequest,
+  type BatchResult,
+  divideIntoRequests,
+  isBatch,
+  readBatchAnswer,
+} from './rest-batch.ts';
 import { RestCall } from './rest-call.ts';
 import { errorOfFailure } from './rest-problem.ts';
 import { gatewayMs, restRequest, unsupportedOverRest } from './rest-request.ts';
@@ -213,10 +219,9 @@ export class RestTransport implements Transport {
     let deadlineAtMs = first.deadlineAtMs;
     for (const call of calls) deadlineAtMs = Math.min(deadlineAtMs, call.deadlineAtMs);
     const leftMs = gatewayMs(deadlineAtMs - clock.monotonicMs());
-    const request =
-      calls.length === 1
-        ? restRequest(first.operation, leftMs, this.#authorization, first.maybeApplied)
-        : batchRequest(calls.map(toOperation), leftMs, this.#authorization);
+    const request = !isBatch(calls)
+      ? restRequest(first.operation, leftMs, this.#authorization, first.maybeApplied)
+      : batchRequest(calls.map(toOperation), leftMs, this.#authorization);
     const headers = { ...request.headers, ...(first.hasWindow && this.#openWindow(calls)) };
     if (calls.some((call) => call.maybeApplied))
       headers['holdfast-repeated-since'] = String(Math.min(...calls.map((call) => call.sinceRevision)));
@@ -418,7 +423,7 @@ function parseResults(calls: readonly RestCall[], outcome: HttpAnswer | HttpFail
   const [{ operation, isWrite }] = calls;
   if (outcome.kind === 'failure')
     return new Array<BatchResult>(calls.length).fill(errorOfFailure(outcome, isWrite));
-  return calls.length === 1
+  return !isBatch(calls)
     ? [readRestAnswer(operation, outcome)]
     : readBatchAnswer(calls.map(toOperation), outcome);
 }

@@ -1,6 +1,6 @@
 import { serialize } from 'node:v8';
 import { copyBytes, decodeUtf8, equalBytes, utf8, toDataView } from '@holdfast/io';
-import { findJsonProblem, mayHaveLongNumber } from '@holdfast/json';
+import { findJsonProblem, mayHaveLongNumber, parseJson } from '@holdfast/json';
 import { BIGINT_TYPE, readNumber, U64_TYPE, V8_TYPE, writeNumber } from '@holdfast/wire';
 import { type KvValue, ValueEncoding } from '../messages.ts';
 import { bigintOfV8, jsonOfV8, NODE_VERSION } from './v8-json.ts';
@@ -77,7 +77,7 @@ export function forNode(value: KvValue): KvValue {
 function* kvJson(value: Uint8Array): Generator<undefined, KvValue, undefined> {
   const text = value.length <= SMALL_JSON_BYTES ? decodeUtf8(value) : undefined;
   try {
-    if (text !== undefined && !mayHaveLongNumber(text)) return kvObject(JSON.parse(text));
+    if (text !== undefined && !mayHaveLongNumber(text)) return kvObject(parseJson(text));
   } catch {
     return kvBytes(value);
   }

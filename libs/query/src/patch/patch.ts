@@ -1,4 +1,4 @@
-import { skipSpace, skipValue } from '@holdfast/json';
+import { findJsonProblem, skipSpace, skipValue } from '@holdfast/json';
 import { HoldfastError, PatchFlag } from '@holdfast/wire';
 import { WorkBudget } from '../value/work-budget.ts';
 import { applyOperation } from './json-patch.ts';
@@ -81,7 +81,8 @@ export function* applyPatch(
  */
 export function checkPatch(patch: Uint8Array, flags: number): void {
   try {
-    if (!isWellFormed(patch)) throw new PatchError('malformed', 'the patch is not JSON');
+    const problem = findJsonProblem(patch);
+    if (problem !== undefined) throw new PatchError('malformed', `the patch is not valid JSON: ${problem}`);
     if ((flags & PatchFlag.jsonPatch) === 0) parseMergePatch(patch);
     else parseJsonPatch(patch);
   } catch (error) {

@@ -42,7 +42,7 @@ export type RoutingMiss =
 
 /** The detail of `HF_UNSUPPORTED`. */
 export const NOT_LEADERLESS =
-  'transactions and the levels strong and bounded need a keyspace that is not leaderless; changes of sets, contexts and the levels one, quorum and all need a leaderless one';
+  'transactions, patches, conditions, keeping the expiry, and the levels strong and bounded need a keyspace that is not leaderless; changes of sets, contexts and the levels one, quorum and all need a leaderless one';
 
 /** Maps without a keyspace or a range before it counts as missing: a node can lag behind one that was created a moment ago. */
 const MAPS_WITHOUT_ENTRY_MIN = 3;

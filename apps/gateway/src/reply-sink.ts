@@ -58,7 +58,7 @@ export abstract class ReplySink extends ResultSink {
 }
 
 /** An error about missing memory for the response. Its outcome is that of the operation. */
-function withOutcome(
+export function withOutcome(
   { code, detail = '', retryAfterMs = 0 }: HoldfastError,
   outcome: Outcome,
 ): HoldfastError {

@@ -26,7 +26,7 @@ export type {
 } from './api/options.ts';
 export type { Query, QueryPage } from './api/query/query.ts';
 export { sql, type Statement } from './api/query/sql-template.ts';
-export { StatementError } from './api/query/statement-error.ts';
+export { StatementError, UnreadableRowsError } from './api/query/statement-error.ts';
 export { RangeDeletionError } from './api/range-deletion-error.ts';
 export type { ConcurrentValues, Counted, Item, StoredItem, SwapResult, Written } from './api/results.ts';
 export type { Row, Scan } from './api/scan.ts';

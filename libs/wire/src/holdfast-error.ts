@@ -8,6 +8,8 @@ export interface UniqueValueConflict {
   readonly keyspace: string;
   /** Undefined when the caller cannot read the row. */
   readonly key: Uint8Array | undefined;
+  /** The row of the request that has needed the value. Gateways and earlier nodes do not report it. */
+  readonly rejectedKey?: Uint8Array | undefined;
 }
 
 export interface HoldfastErrorOptions {
@@ -63,6 +65,11 @@ export class HoldfastError extends Error {
   get info(): ErrorInfo {
     return ERRORS[this.code];
   }
+}
+
+/** The detail of an error for a key or a value beyond the limit of its keyspace. */
+export function describeExcess(what: 'key' | 'value', { length }: Uint8Array, bytesMax: number): string {
+  return `the ${what} has ${length} bytes, the limit of its keyspace is ${bytesMax}`;
 }
 
 /** Number of stack frames that V8 captures. Other engines ignore it. */

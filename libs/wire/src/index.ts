@@ -70,6 +70,7 @@ export {
   type HoldfastErrorOptions,
   ProtocolError,
   type ProtocolViolation,
+  describeExcess,
 } from './holdfast-error.ts';
 export { encodeJoinedRecords, JOINED_RECORDS_TYPE, readJoinedRecords } from './joined-records.ts';
 export { keyBehind } from './key-behind.ts';

@@ -1,6 +1,7 @@
 import { type Client, OpKind, sql } from '@holdfast/client';
 import { decodeUtf8, utf8 } from '@holdfast/io';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { HeldBytes, MemoryRefusal } from '../../../apps/gateway/src/exchange/held-bytes.ts';
 import { GatewayUnderTest } from '../../framework/gateway-under-test.ts';
 import { connect } from '../../framework/patient-client.ts';
 
@@ -85,6 +86,26 @@ describe('the client library', () => {
     expect(JSON.stringify(await over.query('EXPLAIN SELECT * FROM default').plan())).toContain('full scan');
     await expect(over.query('SELEKT').all()).rejects.toMatchObject({ code: 'HF_QUERY_INVALID' });
     await over.keyspace('default').delete(key);
+  });
+
+  it.each(['nodes', 'gateway'])('gives up atomicity on request, over the %s', async (way) => {
+    await using over = await connect(way === 'nodes' ? gateway.cluster.target : gateway.url);
+    const statement = sql`UPDATE default SET age = age WHERE key = ${keyOf(0)}`;
+    expect(await over.query(statement, [], { atomic: false }).changes()).toMatchObject({
+      changed: 1,
+      atomic: false,
+    });
+  });
+
+  it('says that a statement was applied when the gateway has no memory for its rows', async () => {
+    await db.keyspace('default').set('padded', { pad: 'x'.repeat(100_000) });
+    using take = vi.spyOn(HeldBytes.prototype, 'take');
+    take.mockImplementation((_, bytes) => {
+      if (bytes > 100_000) throw new MemoryRefusal('full');
+    });
+    const refused = await query("DELETE FROM default WHERE key = 'padded' RETURNING pad");
+    expect(refused).toMatchObject({ code: 'HF_OVERLOADED', outcome: 'applied' });
+    expect(await db.keyspace('default').get('padded')).toBeUndefined();
   });
 
   it.each(['nodes', 'gateway'])('changes rows whose keys are not text, over the %s', async (way) => {

@@ -23,6 +23,7 @@ import { type ReadOptions, reads } from './key-commands.ts';
 interface QueryOptions extends ConnectionOptions, ReadOptions {
   readonly idempotencyKey?: string;
   readonly format?: Format;
+  readonly atomic: boolean;
 }
 
 /** Size of one write of formatted rows, in characters. */
@@ -35,6 +36,7 @@ export function addQueryCommand(program: Command, output: Output): void {
     .argument('[statement]', 'SELECT, INSERT, UPDATE, DELETE or EXPLAIN')
     .argument('[parameters...]', 'values of $1, $2 and so on: JSON, and what is no JSON is text')
     .option('--idempotency-key <key>', 'change each row once, however often this is sent', nonEmpty)
+    .option('--no-atomic', 'change each row by itself, so that the search can take longer than the deadline')
     .addOption(
       new Option('--format <format>', 'write the rows for other programs, not as a table')
         .choices(FORMATS)
@@ -87,8 +89,9 @@ class StatementPrinter {
 
   /** @param parameters JSON texts @throws HoldfastError */
   async run(text: string, parameters: readonly string[], signal?: AbortSignal): Promise<void> {
-    const { consistency, revision, deadlineMs, idempotencyKey } = this.#options;
+    const { consistency, revision, deadlineMs, idempotencyKey, atomic } = this.#options;
     const options = {
+      atomic: atomic ? undefined : atomic,
       revision,
       deadlineMs,
       consistency: consistency && Consistency[consistency],
@@ -162,7 +165,10 @@ class StatementPrinter {
     if (this.#options.format === undefined) this.#output.line(summary);
     else this.#output.note(summary);
     if (failed > 0) this.#output.note(`${formatCount(failed)} not changed`);
-    for (const { key, code, detail } of failures) this.#output.note(`${key}: ${code}: ${detail}`);
+    for (const { key, code, detail, conflict } of failures) {
+      const owner = conflict?.key === undefined ? '' : `; the row ${conflict.key} has the value`;
+      this.#output.note(`${key}: ${code}: ${detail}${owner}`);
+    }
     if (unknown > 0) this.#output.note(`${formatCount(unknown)} without an answer: changed or not`);
   }
 }

@@ -9,7 +9,7 @@ import {
 } from '@holdfast/client';
 import { Endpoint, toHoldfastError, toProblem, Resource } from '@holdfast/http';
 import { header, ref, REQUEST_ID, success } from '@holdfast/http/openapi';
-import { HoldfastError } from '@holdfast/wire';
+import { HoldfastError, type Outcome } from '@holdfast/wire';
 import { Controller, HttpCode, Inject, Post, Req, Res } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { z } from 'zod';
@@ -21,6 +21,7 @@ import { JsonBody } from '../json-body.ts';
 import { LineStream } from '../listing/line-stream.ts';
 import { prefersLines } from '../listing/prefers-lines.ts';
 import { DEADLINE, IDEMPOTENCY, READ_LEVEL, WRITE_PROBLEMS } from '../openapi/parts.ts';
+import { withOutcome } from '../reply-sink.ts';
 import { readDeadline, readLevel, type ReadQuery, repeatedSince } from '../request-options.ts';
 import { CURSOR_SECRET, STATEMENTS } from '../tokens.ts';
 import { replyWhole } from '../whole-reply.ts';
@@ -81,7 +82,11 @@ export class StatementController {
     const body = Buffer.from(
       `{"rows":[${rows.join(',')}],"count":${rows.length},${formatMembers(page, cursors)}}`,
     );
-    exchange.holdLarge(body.length);
+    try {
+      exchange.holdLarge(body.length);
+    } catch (error) {
+      throw error instanceof HoldfastError ? withOutcome(error, outcomeOf(page)) : error;
+    }
     replyWhole(reply, [], body);
   }
 }
@@ -123,6 +128,12 @@ async function fetchPage(
   exchange.spendOperations((changes?.changed ?? 0) + rows.length / PER_OPERATION.returned);
   exchange.spendReads(reads);
   return page;
+}
+
+/** The outcome for an error that takes the place of a page. */
+function outcomeOf({ changes }: StatementPage): Outcome {
+  if (changes === undefined || changes.changed + changes.unknown === 0) return 'not_applied';
+  return changes.atomic && changes.unknown === 0 ? 'applied' : 'unknown';
 }
 
 /** Sends all rows as lines, as fast as the reader accepts them. The deadline of the request applies to each page. */

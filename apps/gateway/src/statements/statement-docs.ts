@@ -51,6 +51,17 @@ export const STATEMENT_SCHEMAS: Readonly<Record<string, Json>> = {
                 key: { type: 'string' },
                 code: { type: 'string' },
                 detail: { type: 'string' },
+                conflict: {
+                  type: 'object',
+                  description:
+                    'For `HF_NOT_UNIQUE`: the index, and the row that has the value if the caller can read it.',
+                  required: ['index', 'keyspace'],
+                  properties: {
+                    index: { type: 'string' },
+                    keyspace: { type: 'string' },
+                    key: { type: 'string' },
+                  },
+                },
               },
             },
           },

@@ -31,6 +31,12 @@ export const statementSchema = z.strictObject({
     .optional()
     .describe('`cursor` of the page before, with the same statement and parameters.'),
   limit: z.int().min(1).max(STATEMENT_ROWS_MAX).optional().describe('Rows of one page.'),
+  atomic: z
+    .literal(false)
+    .optional()
+    .describe(
+      '`false`: an UPDATE or DELETE changes each row by itself, and its search can continue over several pages.',
+    ),
 });
 
 /** Converts the body for the client. @throws HoldfastError HF_BAD_REQUEST */
@@ -39,8 +45,12 @@ export function toStatementRequest({
   parameters,
   cursor,
   limit,
-}: z.output<typeof statementSchema>): Pick<StatementRequest, 'text' | 'parameters' | 'cursor' | 'rowsMax'> {
-  return { text: query, parameters: parameterTexts(parameters), cursor, rowsMax: limit };
+  atomic,
+}: z.output<typeof statementSchema>): Pick<
+  StatementRequest,
+  'text' | 'parameters' | 'cursor' | 'rowsMax' | 'atomic'
+> {
+  return { text: query, parameters: parameterTexts(parameters), cursor, rowsMax: limit, atomic };
 }
 
 /** The original texts of the elements of an array. */

@@ -33,7 +33,7 @@ import { KeyOperationMapper } from './key-operation-mapper.ts';
 import type { Keyspace } from './keyspace.ts';
 import type { StoredItem } from './results.ts';
 import type { QueryOptions, ScanCallOptions, SetOptions } from './options.ts';
-import { type Query, queryOver, toStatement } from './query/query.ts';
+import { type Query, queryOver, toStatement, writes as isWriting } from './query/query.ts';
 import type { Statement } from './query/sql-template.ts';
 import { StatementError } from './query/statement-error.ts';
 import { TransactionStatements } from './query/transaction-statements.ts';
@@ -65,15 +65,20 @@ export class Transaction {
    * changed or removed a row among the keys that it has read. The revision of an own write is 0.
    *
    * The result fails with `HF_QUERY_TOO_LARGE` when it scans more than SEEN_ROWS_MAX rows or changes more than 500, and with
-   * `HF_UNSUPPORTED` over a gateway unless the statement names its keys.
+   * `HF_UNSUPPORTED` over a gateway unless the statement names its keys. If the function ends without awaiting a statement that
+   * writes, the transaction fails with `HF_BAD_REQUEST`.
    */
   query<T = Record<string, unknown>>(
     statement: string | Statement,
     parameters: readonly unknown[] = [],
     options: Pick<QueryOptions, 'bigint'> = {},
   ): Query<T> {
-    const runner = (this.#attempt.statements ??= createStatements(this.#attempt)).createRunner();
-    return queryOver<T>(runner, toStatement(statement, parameters), options);
+    const statements = (this.#attempt.statements ??= createStatements(this.#attempt));
+    const runner = statements.createRunner();
+    const given = toStatement(statement, parameters);
+    const query = queryOver<T>(runner, given, options, this.#attempt.abort);
+    if (isWriting(given.text)) statements.expect(runner);
+    return query;
   }
 }
 
@@ -286,7 +291,7 @@ export class InteractiveTransactions {
             'the function of a transaction must not be or return a generator, which would run after the commit',
           );
         if (attempt.failure !== undefined) throw attempt.failure;
-        if ((attempt.statements?.pending ?? 0) > 0)
+        if (attempt.statements?.isUnfinished === true)
           throw badRequest(
             'the function of a transaction has ended before one of its statements: await them',
           );

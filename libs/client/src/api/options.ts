@@ -141,6 +141,11 @@ export interface QueryOptions extends Omit<WriteCallOptions, 'consistency' | 'co
   readonly revision?: number | undefined;
   /** Rows per request, at most 1,000. */
   readonly pageSize?: number | undefined;
+  /**
+   * False: an `UPDATE` or `DELETE` changes each row by itself, so its search can take longer than one deadline. By default, it is
+   * one transaction if its rows fit into one.
+   */
+  readonly atomic?: false | undefined;
   /** Continues a `SELECT` after a page: the `cursor` that `Query.page` has returned for the same statement and parameters. */
   readonly cursor?: string | undefined;
   /** Return integers outside of the safe range as `bigint`. Default false: a row with one is an error. */

@@ -31,12 +31,13 @@ export class RestStatements implements StatementRunner {
       text,
       parameters,
       cursor,
+      atomic,
       rowsMax = 1000,
       idempotencyKey = mayWrite(text) ? this.#newKey() : undefined,
       ...others
     } = capture(request);
     const { isStreamed: _, ...options } = others;
-    const members = JSON.stringify({ query: text, cursor, limit: rowsMax }).slice(0, -1);
+    const members = JSON.stringify({ query: text, cursor, limit: rowsMax, atomic }).slice(0, -1);
     const value = utf8(`${members},"parameters":[${parameters.join(',')}]}`);
     const briefRecord = request.idempotencyKey === undefined ? 'long-call' : request.briefRecord;
     const operation = {

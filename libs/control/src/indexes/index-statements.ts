@@ -108,7 +108,13 @@ export class IndexStatements implements StatementRunner {
     while (info.state === 'building' && this.#clock.monotonicMs() + pauseMs < waitsUntilMs) {
       await this.#pause(pauseMs);
       pauseMs = Math.min(POLL_MS.longest, 2 * pauseMs);
-      info = await indexes.describe(keyspace, name, options());
+      try {
+        info = await indexes.describe(keyspace, name, options());
+      } catch (error) {
+        // The index has been created, which the outcome of this error would deny.
+        if (error instanceof HoldfastError && error.retryable) break;
+        throw error;
+      }
     }
     if (info.state !== 'failed') return info.state;
     if (isNew) await indexes.delete(keyspace, name, options());

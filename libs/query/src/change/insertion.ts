@@ -127,6 +127,11 @@ function resolveExcluded(text: string, expression: Expression): Expression {
     return mapOperands(expression, (operand) => resolveExcluded(text, operand));
   const { at, operand, steps } = expression;
   const [first, ...rest] = steps;
+  const column = String(first).toLowerCase();
+  if (first !== column && ['value', ...COLUMNS].includes(column)) {
+    const reason = `names are case-sensitive: write excluded.${column}, or excluded.value.${String(first)} for the field of that name`;
+    throw new QueryError(text, at, reason);
+  }
   if (first === 'value') return rest.length === 0 ? operand : { ...expression, steps: rest };
   if (rest.length > 0 || !COLUMNS.some((name) => name === first)) return expression;
   if (first === 'key') return { kind: 'column', at, name: 'key' };

@@ -1,4 +1,4 @@
-import { fullJitterMs, type KeyInterval, keyText, Prng, type Revision } from '@holdfast/io';
+import { equalBytes, fullJitterMs, type KeyInterval, keyText, Prng, type Revision } from '@holdfast/io';
 import { asIs, execute, type Operation } from '@holdfast/transport';
 import {
   HoldfastError,
@@ -6,9 +6,10 @@ import {
   OpKind,
   readTransactionAnswer,
   TRANSACTION_BYTES_MAX,
+  TRANSACTION_KEY_BYTES_MAX,
 } from '@holdfast/wire';
-import { buildWrites, type RowFailure, type RowWrite } from '../change/row-writes.ts';
-import { ROW_CHARS_MAX } from '../execute/result-size.ts';
+import { buildWrites, type RowFailure, type RowWrite, toRowError } from '../change/row-writes.ts';
+import { RESULT_CHARS_ENOUGH, ROW_CHARS_MAX } from '../execute/result-size.ts';
 import { ATOMIC_ROWS_MAX } from '../language/change-parser.ts';
 import type { PlannedStatement } from '../plan/plan-statement.ts';
 import { CostError } from '../value/cost-error.ts';
@@ -19,6 +20,9 @@ import { toOperation } from './write-operation.ts';
 
 /** Longest delay between two attempts, in milliseconds. */
 const RETRY_MS_MAX = 100;
+
+/** The keys of the rows of an atomic statement together, in bytes. Its transaction has each of them twice, in a check and in a step. */
+const KEYS_BYTES_MAX = TRANSACTION_KEY_BYTES_MAX / 2;
 
 /** The results of the query of a change at one revision. */
 export interface Selection {
@@ -57,6 +61,13 @@ interface Prepared {
   readonly failures: readonly RowFailure[];
   readonly rows: readonly string[];
 }
+
+/** The limit that keeps the rows of a statement from being one transaction. */
+interface Excess {
+  readonly excess: string;
+}
+
+type AttemptResult = AtomicResult | Excess | 'conflict';
 
 /**
  * Changes all rows of a statement in one transaction, which requires the revisions that were read. After a conflict, the rows
@@ -102,9 +113,9 @@ export class AtomicChange {
       if (!agreed.isAtomic) return undefined;
       const outcome =
         earlier === undefined ? await this.#attempt(selection, attempt) : await this.#repeat(agreed, attempt);
-      if (typeof outcome === 'object') return outcome;
-      if (outcome === 'too large') {
-        if (this.#mustBeAtomic) throw this.#tooLarge();
+      if (outcome !== 'conflict') {
+        if (!('excess' in outcome)) return outcome;
+        if (this.#mustBeAtomic) throw this.#tooLarge(outcome);
         intent = { isAtomic: false };
       } else {
         if (earlier === undefined) await this.#backOff(attempt, clock.monotonicMs() - beganMs, selection);
@@ -116,16 +127,17 @@ export class AtomicChange {
     }
   }
 
-  async #attempt(selection: Selection, attempt: number): Promise<AtomicResult | 'conflict' | 'too large'> {
-    const { keyspace, keyspaceId, transport, request, record, planned } = this.#statement;
+  async #attempt(selection: Selection, attempt: number): Promise<AttemptResult> {
+    const { keyspace, keyspaceId, transport, request, record, planned, readable } = this.#statement;
     const prepared = await this.#prepare(selection);
-    if (prepared === undefined) return 'too large';
+    if ('excess' in prepared) return prepared;
     const { writes, failures } = prepared;
     if (failures.length > 0 || writes.length === 0)
-      return unchanged(selection, describeFailures(failures), true);
+      return unchanged(selection, describeFailures(failures, readable), true);
     if (this.#buffer !== undefined) {
+      const rows = await this.#rowsAt(0, selection, prepared);
       this.#buffer(keyspace, writes);
-      return { ...(await this.#applied(selection, prepared, 0)), revision: selection.revision };
+      return changedAll(writes.length, selection.revision, rows);
     }
     const operation = toOperation(writes);
     // Only LIMIT lets other rows take the place of these. Otherwise a long search is not repeated, which shortens the next attempt.
@@ -151,35 +163,53 @@ export class AtomicChange {
       if (error.outcome !== 'not_applied' || error.code === 'HF_IDEMPOTENCY_MISMATCH')
         return unchanged(selection, { unknown: writes.length }, false);
       if (error.code === 'HF_PRECONDITION_FAILED') return 'conflict';
-      if (error.code === 'HF_BATCH_TOO_LARGE') return 'too large';
+      const excess = error.detail ?? error.message;
+      if (error.code === 'HF_BATCH_TOO_LARGE') return { excess };
       // During an upgrade to version 3, only single writes can keep their expiry.
-      if (error.code === 'HF_UNSUPPORTED' && writes.length > 1 && !this.#mustBeAtomic) return 'too large';
-      return unchanged(selection, describeFailures(blameAll(writes, error)), !error.retryable);
+      if (error.code === 'HF_UNSUPPORTED' && writes.length > 1 && !this.#mustBeAtomic) return { excess };
+      return unchanged(selection, describeFailures(blame(writes, error), readable), !error.retryable);
     }
-    return this.#applied(selection, prepared, revision);
+    try {
+      return changedAll(writes.length, revision, await this.#rowsAt(revision, selection, prepared));
+    } catch (error) {
+      throw asApplied(error, writes.length);
+    }
   }
 
   /** Finishes an attempt that an earlier request has begun, or finds its result. */
-  async #repeat(
-    intent: Intent & { readonly isAtomic: true },
-    attempt: number,
-  ): Promise<AtomicResult | 'conflict' | 'too large'> {
+  async #repeat(intent: Intent & { readonly isAtomic: true }, attempt: number): Promise<AttemptResult> {
     const { record, keyspaceId, planned } = this.#statement;
     const outcome = await record?.findAttempt(keyspaceId, attempt);
     if (outcome === undefined || !wasApplied(outcome)) {
       const selection = await this.#selectAt(intent);
       return selection === undefined ? 'conflict' : this.#attempt(selection, attempt);
     }
-    const { kind, payload, revision, keys } = outcome;
+    const { kind, payload, revision } = outcome;
     const changed = kind === OpKind.transaction ? readTransactionAnswer(payload).results.length : 1;
     if (planned.returning === undefined) return changedAll(changed, revision, []);
+    try {
+      return changedAll(changed, revision, await this.#recomputeRows(intent, outcome, changed));
+    } catch (error) {
+      throw asApplied(error, changed);
+    }
+  }
+
+  /** The rows of RETURNING for the transaction of an earlier request. */
+  async #recomputeRows(
+    intent: Intent & { readonly isAtomic: true },
+    { revision, keys }: OperationRecord,
+    changed: number,
+  ): Promise<readonly string[]> {
     const selection = await this.#selectAt(intent);
     const prepared = selection && (await this.#prepare(selection));
     // Other rows than those that were written must never be returned.
     const written = new Set(keys.map(({ key }) => keyText(key)));
     const isSame =
-      prepared?.writes.length === changed && prepared.writes.every(({ key }) => written.has(keyText(key)));
-    if (selection !== undefined && isSame) return this.#applied(selection, prepared, revision);
+      prepared !== undefined &&
+      'writes' in prepared &&
+      prepared.writes.length === changed &&
+      prepared.writes.every(({ key }) => written.has(keyText(key)));
+    if (selection !== undefined && isSame) return this.#rowsAt(revision, selection, prepared);
     const detail = `the statement has changed ${changed} rows at the revision ${revision}, but the rows of RETURNING are no longer available`;
     throw new HoldfastError('HF_COMPACTED', { detail, outcome: 'applied' });
   }
@@ -195,11 +225,11 @@ export class AtomicChange {
     }
   }
 
-  /** Undefined when the rows do not fit into a transaction. */
-  async #prepare(selection: Selection): Promise<Prepared | undefined> {
-    // The deadline also ends a page early.
-    if (!selection.isWhole) this.#checkDeadline();
-    if (!fits(selection)) return undefined;
+  async #prepare(selection: Selection): Promise<Prepared | Excess> {
+    if (selection.rows.length > ATOMIC_ROWS_MAX)
+      return { excess: `it has more than ${ATOMIC_ROWS_MAX} rows` };
+    if (!selection.isWhole)
+      return { excess: `the rows that it reads reach the limit of ${RESULT_CHARS_ENOUGH} characters` };
     const { pacing, writable } = this.#statement;
     const context = { pacing, writable, checkDeadline: this.#checkDeadline };
     const writes: RowWrite[] = [];
@@ -207,9 +237,14 @@ export class AtomicChange {
     let bytes = 0;
     for await (const one of buildWrites(selection.planned, selection.rows, context)) {
       if ('error' in one) failures.push(one);
-      else if ((bytes += one.document.length) > TRANSACTION_BYTES_MAX) return undefined;
+      else if ((bytes += one.document.length) > TRANSACTION_BYTES_MAX)
+        return { excess: `its documents have more than ${TRANSACTION_BYTES_MAX} bytes` };
       else writes.push(one);
     }
+    const keysBytes = writes.reduce((sum, { key }) => sum + key.length, 0);
+    // A statement with a failed row sends nothing, so it stays atomic.
+    if (keysBytes > KEYS_BYTES_MAX && failures.length === 0)
+      return { excess: `its keys have ${keysBytes} bytes together, and the limit is ${KEYS_BYTES_MAX}` };
     // Before the write, so that a statement whose result is too large changes nothing.
     return { writes, failures, rows: await this.#format(selection, writes, Number.MAX_SAFE_INTEGER) };
   }
@@ -236,14 +271,15 @@ export class AtomicChange {
     return rows;
   }
 
-  async #applied(selection: Selection, { writes, rows }: Prepared, revision: number): Promise<AtomicResult> {
-    if (selection.planned.returning?.readsRevision !== true) return changedAll(writes.length, revision, rows);
-    try {
-      return changedAll(writes.length, revision, await this.#format(selection, writes, revision));
-    } catch (error) {
-      if (!(error instanceof CostError)) throw error;
-      throw new HoldfastError('HF_QUERY_TOO_LARGE', { detail: error.message, outcome: 'applied' });
-    }
+  /** The rows of RETURNING once the revision of the writes is known. @throws CostError */
+  async #rowsAt(
+    revision: number,
+    selection: Selection,
+    { writes, rows }: Prepared,
+  ): Promise<readonly string[]> {
+    return selection.planned.returning?.readsRevision === true
+      ? this.#format(selection, writes, revision)
+      : rows;
   }
 
   /** Statements that have failed together must not retry together. @throws HoldfastError `HF_CONFLICT` when no time is left */
@@ -263,11 +299,11 @@ export class AtomicChange {
     await new Promise<void>((resolve) => clock.schedule(delayMs, resolve));
   }
 
-  #tooLarge(): HoldfastError {
+  #tooLarge({ excess }: Excess): HoldfastError {
     const subject = this.#buffer
       ? 'a statement inside a transaction'
       : 'an INSERT, or a change with LIMIT or RETURNING,';
-    const detail = `${subject} must fit into one transaction (${ATOMIC_ROWS_MAX} rows, about 2 MiB, and the limits for indexes): change fewer rows at once`;
+    const detail = `${subject} must fit into one transaction, but ${excess}; change fewer rows at once`;
     return new HoldfastError('HF_QUERY_TOO_LARGE', { detail });
   }
 
@@ -288,10 +324,34 @@ function wasApplied({ kind, refusal, succeeded }: OperationRecord): boolean {
   return refusal === undefined && (kind !== OpKind.transaction || succeeded);
 }
 
-/** The error of a transaction does not say which of its rows has caused it. */
-function blameAll(writes: readonly RowWrite[], cause: HoldfastError): readonly RowFailure[] {
-  const detail = `the transaction of all ${writes.length} rows has failed: ${cause.detail ?? cause.message}`;
-  const error = writes.length === 1 ? cause : new HoldfastError(cause.code, { detail });
+/** An error that has occurred while the result of an applied statement was computed. */
+export function asApplied(error: unknown, changed: number): unknown {
+  if (!(error instanceof HoldfastError || error instanceof CostError)) return error;
+  const { code, outcome, detail, retryable } = toRowError(error);
+  if (outcome === 'applied') return error;
+  return new HoldfastError(code, {
+    detail: `the statement has changed ${changed} rows, but could not return them: ${detail ?? code}`,
+    outcome: 'applied',
+    retryable,
+    cause: error,
+  });
+}
+
+/** The row that has caused the error of a transaction; all of them if the error does not tell. */
+function blame(writes: readonly RowWrite[], cause: HoldfastError): readonly RowFailure[] {
+  const { code, conflict, detail: reason = cause.message } = cause;
+  const rejectedKey = writes.length === 1 ? writes[0].key : conflict?.rejectedKey;
+  const rejected = rejectedKey && writes.find(({ key }) => equalBytes(key, rejectedKey));
+  if (rejected !== undefined) return [{ key: rejected.key, error: cause }];
+  if (code === 'HF_KEY_TOO_LARGE' || code === 'HF_VALUE_TOO_LARGE') {
+    // All rows have the same limits, so the longest one exceeds them.
+    const part = code === 'HF_KEY_TOO_LARGE' ? 'key' : 'document';
+    const { key } = writes.reduce((most, write) => (write[part].length > most[part].length ? write : most));
+    const detail = `this row has the longest ${part} of a transaction that has failed: ${reason}`;
+    return [{ key, error: new HoldfastError(code, { detail }) }];
+  }
+  const detail = `the transaction of all ${writes.length} rows has failed: ${reason}`;
+  const error = new HoldfastError(code, { detail, conflict });
   return writes.map(({ key }) => ({ key, error }));
 }
 

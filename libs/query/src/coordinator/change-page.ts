@@ -9,12 +9,12 @@ import {
   utf8,
 } from '@holdfast/io';
 import { execute, keepExpiry, type Operation, type Transport } from '@holdfast/transport';
-import { Condition, HoldfastError, OpKind } from '@holdfast/wire';
+import { Condition, HoldfastError, OpKind, type UniqueValueConflict } from '@holdfast/wire';
 import { isAmong, ROW_STEPS, type RowFailure, toRowError } from '../change/row-writes.ts';
 import { type FoundRow, buildNewDocument, readFoundRow } from '../change/row-change.ts';
 import type { Pacing } from '../execute/pacer.ts';
 import type { PlannedStatement } from '../plan/plan-statement.ts';
-import { type ChangedRows, FAILED_ROWS_MAX, type StatementRequest } from './statement.ts';
+import { type ChangedRows, FAILED_ROWS_MAX, type FailedRow, type StatementRequest } from './statement.ts';
 import type { StatementRecord } from './statement-record.ts';
 
 /** Maximum number of attempts to change a row that other clients change at the same time. */
@@ -34,6 +34,8 @@ export interface ChangingStatement {
   readonly keyspace: string | KeyspaceId;
   /** The keyspace in which the rows were found. They are not written to another one with its name. */
   readonly keyspaceId: number;
+  /** See `GrantedRows.keys`. */
+  readonly readable: readonly KeyInterval[] | undefined;
   /** See `GrantedRows.writable`. */
   readonly writable: readonly KeyInterval[] | undefined;
   readonly endsAtMs: number;
@@ -68,22 +70,34 @@ export async function changePage(
   const counts = {
     changed: count('changed'),
     unknown: count('unknown'),
-    ...describeFailures(failures),
+    ...describeFailures(failures, statement.readable),
     atomic: false,
   };
   return { changes: counts, isComplete: !fates.some(isOpen) };
 }
 
 /** The members of a result that are about its failed rows. */
-export function describeFailures(failures: readonly RowFailure[]): Pick<ChangedRows, 'failed' | 'failures'> {
+export function describeFailures(
+  failures: readonly RowFailure[],
+  readable: ChangingStatement['readable'],
+): Pick<ChangedRows, 'failed' | 'failures'> {
   return {
     failed: failures.length,
     failures: failures.slice(0, FAILED_ROWS_MAX).map(({ key, error }) => ({
       key: decodeUtf8(key) ?? `base64url:${base64Url(key)}`,
       code: error.code,
       detail: error.detail ?? error.message,
+      ...(error.conflict && { conflict: describeConflict(error.conflict, readable) }),
     })),
   };
+}
+
+function describeConflict(
+  { index, keyspace, key }: UniqueValueConflict,
+  readable: ChangingStatement['readable'],
+): NonNullable<FailedRow['conflict']> {
+  const text = key !== undefined && isAmong(key, readable) ? decodeUtf8(key) : undefined;
+  return { index, keyspace, ...(text !== undefined && { key: text }) };
 }
 
 class RowChange {
@@ -135,7 +149,13 @@ class RowChange {
       if (error.code === 'HF_PRECONDITION_FAILED') return undefined;
       // An earlier request with this key has changed the row at another revision.
       if (error.code !== 'HF_IDEMPOTENCY_MISMATCH' || idempotencyKey === undefined) throw error;
-      return (await this.#wasApplied(idempotencyKey)) ? 'changed' : undefined;
+      return this.#wasApplied(idempotencyKey).then(
+        (wasApplied) => (wasApplied ? 'changed' : undefined),
+        (failure: unknown) => {
+          if (!(failure instanceof HoldfastError)) throw failure;
+          return 'unknown';
+        },
+      );
     }
   }
 

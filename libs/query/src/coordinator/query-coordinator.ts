@@ -16,12 +16,18 @@ import { QueryError } from '../language/query-error.ts';
 import { parseQuery } from '../language/parse-query.ts';
 import { STEPS_MAX } from '../value/work-budget.ts';
 import { ATOMIC_ROWS_MAX } from '../language/change-parser.ts';
-import { AtomicChange, type BufferWrites, type SelectAgain, type Selection } from './atomic-change.ts';
+import {
+  asApplied,
+  AtomicChange,
+  type BufferWrites,
+  type SelectAgain,
+  type Selection,
+} from './atomic-change.ts';
 import { changePage, type ChangingStatement, spanOfKey } from './change-page.ts';
 import { CompoundRun, type CompoundStatement } from './compound-run.ts';
 import type { Pause } from './group-checkpoint.ts';
 import { createPause, KeyspaceReader, type RequestScope } from './keyspace-reader.ts';
-import type { SelectPage } from './result-page.ts';
+import { isLateError, type SelectPage } from './result-page.ts';
 import type { SelectRun } from './select-page.ts';
 import {
   type GrantedRows,
@@ -111,6 +117,11 @@ const UPDATE_COPIES = 3;
 /** An update with at most this many bytes is never refused for its memory. */
 const SMALL_UPDATE_BYTES = 64 * 1024;
 
+/** The share of its remaining time in which an atomic change must find all its rows. The rest is for the write, or for the error. */
+const ATOMIC_SEARCH_SHARE = 0.9;
+/** The share after which a page of separate writes stops searching, so that the rows that it has found can still be changed. */
+const PAGE_SEARCH_SHARE = 0.5;
+
 /** Steps to parse one character of a parameter. */
 const PARAMETER_STEPS = 2;
 
@@ -194,14 +205,10 @@ class StatementRun {
     if (kind !== 'select') checkReadsLatest(this.#request);
     const pageRows = pageRowsOf(kind === 'select' ? this.#request : { rowsMax: this.#request.rowsMax });
     this.#reader.id = cursor?.keyspaceId ?? 0;
-    const mustBeAtomic =
-      kind !== 'select' && (this.#planned.mustBeAtomic === true || this.#buffer !== undefined);
-    if (mustBeAtomic && cursor !== undefined)
-      throw new HoldfastError('HF_BAD_REQUEST', {
-        detail: 'the statement is one transaction, and takes no cursor',
-      });
-    const found = await this.#find(cursor, mustBeAtomic ? ATOMIC_ROWS_MAX + 1 : pageRows);
-    const { position, orders: _, ...page } = found;
+    const found = await (kind === 'select'
+      ? this.#find(cursor, pageRows)
+      : this.#findChanged(cursor, pageRows));
+    const { position, orders: _orders, isLate: _isLate, ...page } = found;
     const next =
       position === undefined
         ? {}
@@ -215,6 +222,48 @@ class StatementRun {
     return kind === 'select' ? { ...page, ...next } : this.#change({ ...page, ...next });
   }
 
+  get #mustBeAtomic(): boolean {
+    return this.#planned.mustBeAtomic === true || this.#buffer !== undefined;
+  }
+
+  /** False when each row is changed by itself, however few there are. */
+  get #mayBeAtomic(): boolean {
+    return this.#request.cursor === undefined && this.#request.atomic !== false;
+  }
+
+  /** The rows for one page of a change. If it may be atomic, the page has a position only because of its size. */
+  async #findChanged(cursor: StatementCursor | undefined, pageRows: number): Promise<SelectPage> {
+    if (!this.#mayBeAtomic) {
+      if (this.#mustBeAtomic) {
+        const detail = 'the statement is one transaction: it takes no cursor, and atomic cannot be false';
+        throw new HoldfastError('HF_BAD_REQUEST', { detail });
+      }
+      return this.#find(cursor, pageRows, PAGE_SEARCH_SHARE).catch((error: unknown) => {
+        if (!isLateError(error)) throw error;
+        return this.#find(cursor, pageRows);
+      });
+    }
+    const rowsMax = this.#mustBeAtomic ? ATOMIC_ROWS_MAX : pageRows;
+    // Only a further row tells whether a full page has all of them.
+    const wanted = rowsMax > ATOMIC_ROWS_MAX ? rowsMax : rowsMax + 1;
+    const page = this.#checkInTime(await this.#find(undefined, wanted, ATOMIC_SEARCH_SHARE));
+    if (this.#mustBeAtomic || page.rows.length <= rowsMax) return page;
+    const position = { revision: page.revision, given: rowsMax, after: page.orders[rowsMax - 1] };
+    return { ...page, rows: page.rows.slice(0, rowsMax), position };
+  }
+
+  /** Whether a statement is atomic must not depend on time or load. @throws HoldfastError `HF_DEADLINE_EXCEEDED` */
+  #checkInTime(page: SelectPage): SelectPage {
+    if (page.isLate !== true) return page;
+    const optOut = this.#mustBeAtomic
+      ? ''
+      : ', or set atomic to false (--no-atomic) to change each row by itself';
+    const detail = `the statement has not found all its rows in time, so this request has changed none: use an index or a longer deadline${optOut}`;
+    // A retry in the rest of this deadline could only replace this error by one without advice.
+    const retryAfterMs = Math.max(1, Math.ceil(this.#endsAtMs - this.#clock.monotonicMs()));
+    throw new HoldfastError('HF_DEADLINE_EXCEEDED', { detail, outcome: 'not_applied', retryAfterMs });
+  }
+
   async #change(page: StatementPage): Promise<StatementPage> {
     const record = this.#record();
     const statement: ChangingStatement = {
@@ -226,6 +275,7 @@ class StatementRun {
       planned: this.#planned,
       keyspace: this.#rows.keyspace,
       keyspaceId: this.#keyspaceId,
+      readable: this.#rows.keys,
       writable: this.#rows.writable ?? this.#rows.keys,
       endsAtMs: this.#endsAtMs,
       // A weak read could return the version that has just failed the condition of the write.
@@ -233,13 +283,16 @@ class StatementRun {
         (await this.#select([spanOfKey(key)], Consistency.strong).page(undefined, 1, 0)).rows[0],
     };
     const atomic = new AtomicChange(statement, (...wanted) => this.#selectAgain(...wanted), this.#buffer);
-    const first = this.#toSelection(page, page.cursor === undefined && this.#request.cursor === undefined);
+    const first = this.#toSelection(page, page.cursor === undefined && this.#mayBeAtomic);
     const earlier = await record?.begin(this.#keyspaceId, atomic.intentFor(first));
     const reads = (): number => (page.reads ?? 0) + this.#laterReads;
     const { rows = this.#planned.returning ? undefined : [] } = earlier?.result ?? {};
     if (earlier?.result !== undefined && rows !== undefined)
       return { ...earlier.result, rows, reads: reads() };
-    const { isComplete, ...result } = (await atomic.run(first, earlier?.intent)) ?? {
+    const applied = await atomic.run(first, earlier?.intent).catch((error: unknown) => {
+      throw earlier?.result === undefined ? error : asApplied(error, earlier.result.changes.changed);
+    });
+    const { isComplete, ...result } = applied ?? {
       ...(await changePage(statement, page.rows)),
       revision: page.revision,
       ...(page.cursor === undefined ? {} : { cursor: page.cursor }),
@@ -260,7 +313,7 @@ class StatementRun {
     const run = this.#select(keys ?? this.#rows.keys, Consistency.strong);
     const page = await run.page(undefined, ATOMIC_ROWS_MAX + 1, at?.revision ?? 0);
     this.#laterReads += page.reads;
-    return this.#toSelection(page, page.position === undefined);
+    return this.#toSelection(this.#checkInTime(page), page.position === undefined);
   }
 
   #toSelection({ rows, revision }: Pick<StatementPage, 'rows' | 'revision'>, isWhole: boolean): Selection {
@@ -278,13 +331,15 @@ class StatementRun {
     );
   }
 
-  async #find(cursor: StatementCursor | undefined, pageRows: number): Promise<SelectPage> {
+  /** @param share of the time until the deadline */
+  async #find(cursor: StatementCursor | undefined, pageRows: number, share = 1): Promise<SelectPage> {
     const refusal = revisionRefusal(this.#request);
     if (refusal !== undefined) throw refusal;
     const { revision = 0, consistency } = this.#request;
     // A change must not take a weak default from its keyspace.
     const level = this.#planned.kind === 'select' ? consistency : Consistency.strong;
-    const run = this.#select(this.#rows.keys, level);
+    const spareMs = (1 - share) * (this.#endsAtMs - this.#clock.monotonicMs());
+    const run = this.#select(this.#rows.keys, level, this.#endsAtMs - spareMs);
     try {
       return await run.page(cursor, pageRows, revision);
     } catch (error) {
@@ -296,13 +351,18 @@ class StatementRun {
     }
   }
 
-  #select(keys: readonly KeyInterval[] | undefined, consistency: Consistency | undefined): SelectRun {
+  #select(
+    keys: readonly KeyInterval[] | undefined,
+    consistency: Consistency | undefined,
+    endsAtMs = this.#endsAtMs,
+  ): SelectRun {
     const { plan, explain, kind } = this.#planned;
     const pause = kind === 'select' && explain === 'no' ? this.#pause : undefined;
     return this.#reader.select(this.#sent(keys), plan, {
       consistency,
       isAnalyzed: explain === 'analyze',
       pause,
+      endsAtMs,
     });
   }
 

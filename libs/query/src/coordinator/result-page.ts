@@ -34,6 +34,8 @@ export interface SelectPage {
   readonly revision: Revision;
   /** Undefined after the last page. */
   readonly position: ResultPosition | undefined;
+  /** The deadline has ended the page, and not its size. */
+  readonly isLate?: boolean;
   readonly plan: PlanStep | undefined;
   /** See `StatementPage.reads`. */
   readonly reads: number;
@@ -122,6 +124,7 @@ export class ResultPage implements PlaceLog {
     let after = this.#after;
     let progress: GroupProgress | undefined;
     let isOver = true;
+    let isLate = false;
     try {
       for await (const row of gather(
         plan,
@@ -147,11 +150,13 @@ export class ResultPage implements PlaceLog {
       if (hasRead && compareBytes(read, after ?? EMPTY_BYTES) > 0) after = read;
       else if (rows.length === 0 && progress === undefined) throw error;
       isOver = false;
+      isLate = true;
     }
     const position = { revision, given: this.#given + rows.length, after, ...(progress && { progress }) };
     return {
       rows,
       orders,
+      isLate,
       revision: revision as Revision,
       reads: Math.floor(this.#reads),
       position: isOver ? undefined : position,

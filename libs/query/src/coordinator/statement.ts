@@ -16,6 +16,11 @@ export interface StatementRequest {
   readonly rowsMax?: number | undefined;
   /** For callers that pass on rows immediately: without `rowsMax`, a page of a SELECT has up to 50,000 rows. */
   readonly isStreamed?: boolean | undefined;
+  /**
+   * False: an UPDATE or DELETE changes each row by itself, and its search can continue over any number of pages. By default, one
+   * that has not found all rows of its first page in time fails with `HF_DEADLINE_EXCEEDED` and changes nothing.
+   */
+  readonly atomic?: false | undefined;
   /** Default strong. */
   readonly consistency?: Consistency | undefined;
   readonly maxStalenessMs?: number | undefined;
@@ -72,6 +77,14 @@ export function pageRowsOf({
   return Math.min(rowsMax ?? STATEMENT_ROWS_MAX, STATEMENT_ROWS_MAX);
 }
 
+export interface FailedRow {
+  readonly key: string;
+  readonly code: string;
+  readonly detail: string;
+  /** For `HF_NOT_UNIQUE`: the index, and the row that has the value if the caller can read it and its key is UTF-8. */
+  readonly conflict?: { readonly index: string; readonly keyspace: string; readonly key?: string };
+}
+
 /** The result of INSERT, UPDATE or DELETE for the rows of one page. */
 export interface ChangedRows {
   readonly changed: number;
@@ -80,7 +93,7 @@ export interface ChangedRows {
   /** Rows that matched the condition and could not be changed. */
   readonly failed: number;
   /** The first 10 failures. */
-  readonly failures: readonly { readonly key: string; readonly code: string; readonly detail: string }[];
+  readonly failures: readonly FailedRow[];
   /**
    * The whole statement was one transaction, so it has changed all of its rows or none. After a failure, `changed` is 0, and
    * `failed` counts the rows that have caused it. False: each row was changed by itself.

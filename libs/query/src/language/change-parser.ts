@@ -20,9 +20,6 @@ export const ATOMIC_ROWS_MAX = 500;
 /** Most fields that a statement sets or removes. */
 const FIELDS_MAX = 64;
 
-/** The name of the row that an INSERT has proposed, in `ON CONFLICT DO UPDATE`. */
-const EXCLUDED = 'excluded';
-
 /** Parsers of the clauses that changes have in common with SELECT. */
 export interface SharedClauses {
   /** The name of the keyspace, and its alias. */
@@ -78,8 +75,9 @@ export class ChangeParser {
     return { where, orderBy, limit, returning: early ?? this.#returning() };
   }
 
-  #returning(): readonly SelectItem[] | undefined {
-    return this.#tokens.tookWords('RETURNING') ? this.#shared.columns() : undefined;
+  #returning(isInsert = false): readonly SelectItem[] | undefined {
+    if (!this.#tokens.tookWords('RETURNING')) return undefined;
+    return this.#expressions.scope.inReturning(isInsert, () => this.#shared.columns());
   }
 
   #insert(): InsertStatement {
@@ -93,7 +91,7 @@ export class ChangeParser {
     if (rows.length > ATOMIC_ROWS_MAX)
       tokens.fail(at, `VALUES has ${rows.length} rows, the limit is ${ATOMIC_ROWS_MAX}`);
     const onConflict = tokens.tookWords('ON') ? this.#onConflict() : 'fail';
-    return { kind: 'insert', keyspace, rows, onConflict, returning: this.#returning() };
+    return { kind: 'insert', keyspace, rows, onConflict, returning: this.#returning(true) };
   }
 
   #insertedColumns(): readonly (JsonPath | 'key')[] {
@@ -140,7 +138,7 @@ export class ChangeParser {
     tokens.expectWord('DO');
     if (tokens.tookWords('NOTHING')) return 'skip';
     if (!tokens.tookWords('UPDATE')) tokens.unexpected('NOTHING or UPDATE');
-    this.#expressions.scope.setElement(EXCLUDED);
+    this.#expressions.scope.setExcluded();
     const changes = this.#fieldChanges(true);
     return { ...changes, where: tokens.tookWords('WHERE') ? this.#expressions.condition() : undefined };
   }

@@ -15,6 +15,9 @@ import type { TokenStream } from './token-stream.ts';
 /** Maximum number of steps of a path in a statement. An assignment takes time quadratic in them. */
 const FIELD_STEPS_MAX = 64;
 
+/** The name of the row that an INSERT has proposed, in `ON CONFLICT DO UPDATE`. Like a keyword, it can have any case. */
+const EXCLUDED = 'excluded';
+
 /** Parses paths, and knows what their first names stand for: the keyspace, a variable, a column or a field. */
 export class Scope {
   readonly #tokens: TokenStream;
@@ -32,6 +35,9 @@ export class Scope {
   /** In a join: the positions of the keyspaces in FROM, by their names. */
   readonly #tables = new Map<string, number>();
   readonly #outer: Scope | undefined;
+  #hasExcluded = false;
+  /** Inside RETURNING: names, in lower case, that other dialects of SQL have for rows. */
+  #foreignRows: readonly string[] = [];
 
   /** @param outer for a subquery: the scope of the statement around it */
   constructor(tokens: TokenStream, outer?: Scope) {
@@ -75,6 +81,19 @@ export class Scope {
     this.#variables[UnnestVariable.element] = name;
   }
 
+  /** From here on, `excluded` is the proposed row of an INSERT. */
+  setExcluded(): void {
+    this.setElement(EXCLUDED);
+    this.#hasExcluded = true;
+  }
+
+  inReturning<T>(isInsert: boolean, parse: () => T): T {
+    this.#foreignRows = ['old', 'new', ...(isInsert ? [EXCLUDED] : [])];
+    const result = parse();
+    this.#foreignRows = [];
+    return result;
+  }
+
   /** From here on, paths can begin with these names of columns, unless the statement has used them for fields. */
   setColumns(columns: readonly SelectItem[]): void {
     const free = columns.filter(({ name }) => !this.#fields.has(name) && name !== 'value' && !isColumn(name));
@@ -107,12 +126,14 @@ export class Scope {
 
   /** `city`, `u.address.zip`, `items[-1].price`, `items[*].sku`, `"first name"`, `key`. */
   field(): Expression {
-    const { at, text } = this.#tokens.peek();
+    const { at, kind, text } = this.#tokens.peek();
     const isQualified = this.#tookQualifier();
     const table = isQualified && this.#tables.has(text) ? { table: this.#tables.get(text) } : {};
     const first = this.#firstName(isQualified);
     const rest = this.#steps(at);
-    const variable = isQualified ? -1 : this.#variables.lastIndexOf(first);
+    const isExcluded = this.#hasExcluded && kind === 'word' && first.toLowerCase() === EXCLUDED;
+    const name = isExcluded && !this.#variables.includes(first) ? EXCLUDED : first;
+    const variable = isQualified ? -1 : this.#variables.lastIndexOf(name);
     if (variable >= UNNEST_VARIABLES && variable < this.#outerVariables)
       this.#tokens.fail(at, `an aggregate is computed over rows, and cannot use the element ${first}`);
     if (variable !== -1) return toMember({ kind: 'variable', at, variable, name: first }, rest);
@@ -120,7 +141,10 @@ export class Scope {
     if (column !== undefined) return toMember(column, rest);
     if (!isQualified) this.#refuseCorrelation(first, rest, at);
     if (!isQualified) this.#refuseKeyspace(first, rest, at);
-    if (!isQualified && typeof rest[0] === 'string') this.#prefixes.add(first);
+    if (!isQualified && typeof rest[0] === 'string') {
+      if (kind === 'word' && first !== 'value') this.#refuseRowName(first, at);
+      this.#prefixes.add(first);
+    }
     if (rest.length === 0 && isColumn(first)) return { kind: 'column', at, name: first, ...table };
     const steps = first === 'value' ? rest : [first, ...rest];
     if (typeof steps[0] === 'string' && !('table' in table)) this.#fields.add(steps[0]);
@@ -178,6 +202,18 @@ export class Scope {
       at,
       `a field of the keyspace is written as ${example}; for a member named ${first}: ${member}`,
     );
+  }
+
+  /** So would a variable in another case, and `OLD` or `NEW` in RETURNING. */
+  #refuseRowName(first: string, at: number): void {
+    const lower = first.toLowerCase();
+    const variable = this.#variables.findLast((name) => name?.toLowerCase() === lower);
+    if (variable === undefined && !this.#foreignRows.includes(lower)) return;
+    const reason =
+      variable === undefined
+        ? `RETURNING shows the row that was written or deleted, and cannot use ${first}`
+        : `names are case-sensitive: write ${variable}`;
+    this.#tokens.fail(at, `${reason}; for a member named ${first}: ${formatPath(['value', first])}`);
   }
 
   /** In a subquery, a name of the statement around it would be taken for a field too. */

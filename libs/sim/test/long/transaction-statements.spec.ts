@@ -153,7 +153,7 @@ it('refuses what it could not isolate', async () => {
     expect(await failure(client.transaction(perform))).toMatchObject({
       detail: expect.stringContaining(reason) as unknown,
     });
-  const late = await within(client.transaction((tx) => [tx.query(update)]));
+  const late = await within(client.transaction((tx) => [tx.query('SELECT key FROM large')]));
   expect(await failure(late[0].all())).toMatchObject({ code: 'HF_BAD_REQUEST' });
   const count = "SELECT COUNT(*) AS n FROM large WHERE key < 'k2000' AND n >= 0";
   expect(await within(client.transaction((tx) => tx.query(count).all()))).toEqual([{ n: 1000 }]);

@@ -214,6 +214,14 @@ export type QueryResult = {
             key?: string;
             code?: string;
             detail?: string;
+            /**
+             * For `HF_NOT_UNIQUE`: the index, and the row that has the value if the caller can read it.
+             */
+            conflict?: {
+                index: string;
+                keyspace: string;
+                key?: string;
+            };
         }>;
     };
 };
@@ -2728,6 +2736,10 @@ export type QueryData = {
          * Rows of one page.
          */
         limit?: number;
+        /**
+         * `false`: an UPDATE or DELETE changes each row by itself, and its search can continue over several pages.
+         */
+        atomic?: false;
     };
     headers?: {
         /**

@@ -17,7 +17,7 @@ import { QUERY } from '../arguments/client-signatures.ts';
 import { badRequest } from '../arguments/rules.ts';
 import { checkMethods } from '../arguments/signature.ts';
 import { containsStatement, type Statement } from './sql-template.ts';
-import { StatementError } from './statement-error.ts';
+import { StatementError, UnreadableRowsError } from './statement-error.ts';
 
 /** See {@link Query.page}. */
 export interface QueryPage<T> {
@@ -28,6 +28,9 @@ export interface QueryPage<T> {
   readonly revision: Revision;
 }
 
+/** Keeps the transaction around a statement from committing, and throws the error. */
+type Abort = (error: HoldfastError) => never;
+
 /**
  * The rows of a statement. Pages are loaded on demand and all show the same revision.
  *
@@ -35,7 +38,8 @@ export interface QueryPage<T> {
  * `SELECT` again. An `INSERT`, `UPDATE` or `DELETE` runs at most once per object, and later uses share its result or its error.
  *
  * One that could not change all of its rows throws a {@link StatementError}, except in
- * {@link changes}, whose result has the failures.
+ * {@link changes}, whose result has the failures. One whose rows of `RETURNING` cannot be read throws an
+ * {@link UnreadableRowsError}, which has them as text.
  */
 export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
   static {
@@ -45,12 +49,19 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
   readonly #text: string;
   readonly #load: () => AsyncGenerator<StatementPage, void, undefined>;
   readonly #bigint: boolean;
+  readonly #abort: Abort | undefined;
   #revision: Revision | undefined;
   readonly #warnings = new Set<string>();
   #awaited: Promise<T[]> | undefined;
   #written: Promise<readonly StatementPage[]> | undefined;
 
-  constructor(text: string, pages: () => AsyncGenerator<StatementPage, void, undefined>, bigint: boolean) {
+  constructor(
+    text: string,
+    pages: () => AsyncGenerator<StatementPage, void, undefined>,
+    bigint: boolean,
+    abort?: Abort,
+  ) {
+    this.#abort = abort;
     this.#text = text;
     this.#load = pages;
     this.#bigint = bigint;
@@ -67,9 +78,7 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
   }
 
   async *#pages(): AsyncGenerator<StatementPage, void, undefined> {
-    yield* holds(beginsWithWrite, this.#text) === true
-      ? await (this.#written ??= this.#write())
-      : this.#run();
+    yield* writes(this.#text) ? await (this.#written ??= this.#write()) : this.#run();
   }
 
   /** Runs a writing statement to its end. One that returns rows has a single page, so only its last page is kept. */
@@ -101,9 +110,21 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
     let changes: ChangedRows | undefined;
     for await (const page of this.#pages()) {
       ({ changes } = page);
-      for (const row of page.rows) yield parseRow(row, this.#bigint) as T;
+      if (changes !== undefined) yield* this.#parseReturned(page.rows);
+      else for (const row of page.rows) yield parseRow(row, this.#bigint) as T;
     }
     if (changes !== undefined && changes.failed + changes.unknown > 0) throw new StatementError(changes);
+  }
+
+  /** All at once, so that a caller gets each row either from the result or from the error. */
+  #parseReturned(rows: readonly string[]): T[] {
+    try {
+      return rows.map((row) => parseRow(row, this.#bigint) as T);
+    } catch (error) {
+      if (!(error instanceof HoldfastError)) throw error;
+      this.#abort?.(new UnreadableRowsError(rows, error, 'not_applied'));
+      throw new UnreadableRowsError(rows, error, 'applied');
+    }
   }
 
   // oxlint-disable-next-line unicorn/no-thenable -- An awaited statement that does not run would lose its writes silently.
@@ -144,7 +165,7 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
    * statement; `HF_COMPACTED` when the revision of the cursor has left the retention window
    */
   async page(): Promise<QueryPage<T>> {
-    if (holds(beginsWithWrite, this.#text) === true) throw badRequest('page() needs a SELECT');
+    if (writes(this.#text)) throw badRequest('page() needs a SELECT');
     let last: StatementPage | undefined;
     for await (last of this.#run()) if (last.rows.length > 0) break;
     assert(last !== undefined, 'a statement has at least one page');
@@ -166,6 +187,10 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
     let revision = 0 as Revision;
     for await (const { changes, ...page } of this.#pages()) {
       ({ revision } = page);
+      if (changes === undefined && writes(this.#text)) {
+        const detail = 'the statement has been executed, but it changes an index and has no counts of rows';
+        throw new HoldfastError('HF_BAD_REQUEST', { detail, outcome: 'applied' });
+      }
       if (changes === undefined) {
         throw new HoldfastError('HF_BAD_REQUEST', { detail: 'the statement reads rows, and changes none' });
       }
@@ -186,6 +211,7 @@ export function queryOver<T>(
   runner: StatementRunner,
   { text, parameters }: Statement,
   options: QueryOptions,
+  abort?: Abort,
 ): Query<T> {
   const {
     consistency = 'strong',
@@ -196,8 +222,7 @@ export function queryOver<T>(
     cursor: start,
     ...rest
   } = options;
-  if (start !== undefined && holds(beginsWithWrite, text) === true)
-    throw badRequest('the option cursor needs a SELECT');
+  if (start !== undefined && writes(text)) throw badRequest('the option cursor needs a SELECT');
   const request = {
     ...rest,
     text,
@@ -219,7 +244,13 @@ export function queryOver<T>(
       } while (cursor !== undefined);
     },
     bigint,
+    abort,
   );
+}
+
+/** Whether a statement changes rows or indexes. */
+export function writes(text: string): boolean {
+  return holds(beginsWithWrite, text) === true;
 }
 
 /** Undefined for an invalid statement, whose execution reports what is wrong with it. */

@@ -1,5 +1,6 @@
+import { utf8 } from '@holdfast/io';
 import type { ChangedRows } from '@holdfast/query';
-import { ERRORS, type ErrorCode, HoldfastError } from '@holdfast/wire';
+import { ERRORS, type ErrorCode, HoldfastError, type Outcome } from '@holdfast/wire';
 
 /**
  * An `INSERT`, `UPDATE` or `DELETE` did not change all of its rows. The code is that of the first failure. The outcome is `not_applied`
@@ -14,15 +15,31 @@ export class StatementError extends HoldfastError {
   constructor(changes: ChangedRows, cause?: HoldfastError) {
     const { changed, failed, unknown, failures } = changes;
     const first = failures.at(0);
+    const conflict = cause === undefined ? first?.conflict : undefined;
     const counts = `${changed} rows were changed, ${failed} failed, and the outcome of ${unknown} is unknown`;
     const reason = cause?.message ?? (first && `${first.code}: ${first.detail}`);
     super(cause?.code ?? parseErrorCode(first?.code), {
       detail: reason === undefined ? counts : `${counts}; ${reason}`,
       outcome: changed + unknown === 0 && cause?.outcome !== 'unknown' ? 'not_applied' : 'unknown',
       retryable: false,
+      conflict: conflict && { ...conflict, key: conflict.key === undefined ? undefined : utf8(conflict.key) },
       cause,
     });
     this.changes = changes;
+  }
+}
+
+/** A statement has changed its rows, but a row of `RETURNING` has a number that JavaScript would change. */
+export class UnreadableRowsError extends HoldfastError {
+  override readonly name: string = 'UnreadableRowsError';
+  /** All rows of `RETURNING`, each as a JSON text with all its digits. */
+  readonly rows: readonly string[];
+
+  /** @param outcome `not_applied` inside a transaction, which then does not commit */
+  constructor(rows: readonly string[], cause: HoldfastError, outcome: Outcome) {
+    const detail = `${cause.detail}; the property rows of this error has all ${rows.length} rows as JSON text`;
+    super(cause.code, { detail, outcome, cause });
+    this.rows = rows;
   }
 }
 

@@ -47,10 +47,22 @@ export class TransactionStatements {
   readonly #host: StatementHost;
   #last: Promise<unknown> = Promise.resolve();
   /** The number of pages that were requested and have not ended. */
-  pending = 0;
+  #pending = 0;
+  /** The runners of writing statements that have not been started. */
+  readonly #due = new Set<StatementRunner>();
 
   constructor(host: StatementHost) {
     this.#host = host;
+  }
+
+  /** Whether a statement is running, or one that writes has never been started. A commit would lack its writes. */
+  get isUnfinished(): boolean {
+    return this.#pending > 0 || this.#due.size > 0;
+  }
+
+  /** The transaction is unfinished until this runner has been used. */
+  expect(runner: StatementRunner): void {
+    this.#due.add(runner);
   }
 
   /** The runner for one query object. */
@@ -64,14 +76,16 @@ export class TransactionStatements {
       const transport = createLocalTransport(rows, clock, deadlineMs);
       return new QueryCoordinator(transport, clock, rows.buffer).page(request);
     };
-    return {
+    const runner: StatementRunner = {
       page: (request) => {
-        this.pending++;
-        const page = this.#last.then(() => run(request)).finally(() => this.pending--);
+        this.#due.delete(runner);
+        this.#pending++;
+        const page = this.#last.then(() => run(request)).finally(() => this.#pending--);
         this.#last = page.catch(() => undefined);
         return page;
       },
     };
+    return runner;
   }
 }
 

@@ -5,7 +5,7 @@ import type { NodeLink } from '../link/node-link.ts';
 import type { ClientObserver } from '../../base/observer.ts';
 import { WriteWindows } from '../../base/retry/write-windows.ts';
 import type { Route } from '../routing/route.ts';
-import { NOT_LEADERLESS, Router, routingRefusal } from '../routing/router.ts';
+import { Router, routingRefusal } from '../routing/router.ts';
 import { anyReplica, sameFollower } from './any-replica.ts';
 import type { EngineOptions } from './engine-options.ts';
 import { Leaders, type LeadersHost } from './leaders.ts';
@@ -70,10 +70,11 @@ export class Dispatcher implements LeadersHost, MapSourceHost {
       return;
     }
     const refusal =
-      miss === 'range-id' && asksKnownRange(op) ? 'HF_WRONG_RANGE' : routingRefusal(miss, op.mapRequests);
+      miss === 'range-id' && asksKnownRange(op)
+        ? new HoldfastError('HF_WRONG_RANGE')
+        : routingRefusal(miss, op.mapRequests);
     if (refusal !== undefined) {
-      const detail = miss === 'HF_UNSUPPORTED' ? { detail: NOT_LEADERLESS } : {};
-      this.#pending.fail(op, new HoldfastError(refusal, detail));
+      this.#pending.fail(op, refusal);
       return;
     }
     const { route } = op;

@@ -4,7 +4,7 @@ import { Consistency, OpKind } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { PendingOp } from '../engine/pending-op.ts';
 import type { RangeMapContent } from './range-map.ts';
-import { Router, type RoutingMiss } from './router.ts';
+import { Router } from './router.ts';
 
 const COUNT = new Uint8Array(8);
 
@@ -33,11 +33,12 @@ describe('the limits of a keyspace', () => {
   const resolve = (
     operation: Omit<Operation, 'keyspace'>,
     keyspace: string | KeyspaceId = 'small',
-  ): RoutingMiss | undefined => {
+  ): string | undefined => {
     const op = new PendingOp();
     const sink = { done: () => undefined, failed: () => undefined };
     op.begin({ keyspace, ...operation }, sink, 0, 0, 0);
-    return router.resolve(op);
+    const miss = router.resolve(op);
+    return typeof miss === 'object' ? miss.code : miss;
   };
   const steps = (...success: readonly RequestedStep[]): Omit<Operation, 'keyspace'> => ({
     kind: OpKind.transaction,

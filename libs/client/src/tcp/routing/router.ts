@@ -11,8 +11,9 @@ import type { Operation, RequestedStep, TransactionRequest, RangePart } from '@h
 import {
   Condition,
   Consistency,
+  describeExcess,
   encodeTransaction,
-  type ErrorCode,
+  HoldfastError,
   isLeaderlessLevel,
   isOfData,
   isOfInterval,
@@ -31,28 +32,32 @@ import { KEYSPACE_UNRESOLVED, type PendingOp } from '../engine/pending-op.ts';
 import { clipScan, type KeyspaceEntry, RangeMap, type RangeMapContent, withChanges } from './range-map.ts';
 import { Route } from './route.ts';
 
+/** A write that exceeds a limit of its keyspace. */
+interface Excess {
+  readonly code: 'HF_KEY_TOO_LARGE' | 'HF_VALUE_TOO_LARGE';
+  readonly detail: string;
+}
+
 /** What is missing in the map, or why the operation is not possible. `range-id`: the range that the operation names. */
-export type RoutingMiss =
-  | 'keyspace'
-  | 'range'
-  | 'range-id'
-  | 'HF_KEY_TOO_LARGE'
-  | 'HF_VALUE_TOO_LARGE'
-  | 'HF_UNSUPPORTED';
+export type RoutingMiss = 'keyspace' | 'range' | 'range-id' | Excess | 'HF_UNSUPPORTED';
 
 /** The detail of `HF_UNSUPPORTED`. */
-export const NOT_LEADERLESS =
+const NOT_LEADERLESS =
   'transactions, patches, conditions, keeping the expiry, and the levels strong and bounded need a keyspace that is not leaderless; changes of sets, contexts and the levels one, quorum and all need a leaderless one';
 
 /** Maps without a keyspace or a range before it counts as missing: a node can lag behind one that was created a moment ago. */
 const MAPS_WITHOUT_ENTRY_MIN = 3;
 
 /** The final error of an operation without a route; undefined while a newer map may have one. */
-export function routingRefusal(miss: RoutingMiss | undefined, mapRequests: number): ErrorCode | undefined {
+export function routingRefusal(
+  miss: RoutingMiss | undefined,
+  mapRequests: number,
+): HoldfastError | undefined {
   if (miss === undefined || miss === 'range') return undefined;
-  if (miss !== 'keyspace' && miss !== 'range-id') return miss;
+  if (typeof miss === 'object') return new HoldfastError(miss.code, { detail: miss.detail });
+  if (miss === 'HF_UNSUPPORTED') return new HoldfastError(miss, { detail: NOT_LEADERLESS });
   if (mapRequests < MAPS_WITHOUT_ENTRY_MIN) return undefined;
-  return miss === 'keyspace' ? 'HF_KEYSPACE_NOT_FOUND' : 'HF_WRONG_RANGE';
+  return new HoldfastError(miss === 'keyspace' ? 'HF_KEYSPACE_NOT_FOUND' : 'HF_WRONG_RANGE');
 }
 
 /** Assigns operations to ranges: the current map, and the state of each of its ranges. */
@@ -305,17 +310,22 @@ function applySettings(map: RangeMap, entry: KeyspaceEntry, op: PendingOp): Rout
  */
 function findExcess(
   { keyBytesMax, valueBytesMax }: KeyspaceEntry,
-  { kind, key, value, patchFlags }: Pick<Operation | RequestedStep, 'kind' | 'key' | 'value' | 'patchFlags'>,
+  {
+    kind,
+    key,
+    value = EMPTY_BYTES,
+    patchFlags,
+  }: Pick<Operation | RequestedStep, 'kind' | 'key' | 'value' | 'patchFlags'>,
 ): RoutingMiss | undefined {
   if (!mayCreateKey(kind) && kind !== OpKind.changeSet) return undefined;
-  if (keyBytesMax > 0 && key.length > keyBytesMax) return 'HF_KEY_TOO_LARGE';
+  if (keyBytesMax > 0 && key.length > keyBytesMax)
+    return { code: 'HF_KEY_TOO_LARGE', detail: describeExcess('key', key, keyBytesMax) };
   // Only the range knows the result of a patch.
   const isTooLong =
-    writesValue(kind) &&
-    patchFlags === undefined &&
-    valueBytesMax > 0 &&
-    (value?.length ?? 0) > valueBytesMax;
-  return isTooLong ? 'HF_VALUE_TOO_LARGE' : undefined;
+    writesValue(kind) && patchFlags === undefined && valueBytesMax > 0 && value.length > valueBytesMax;
+  return isTooLong
+    ? { code: 'HF_VALUE_TOO_LARGE', detail: describeExcess('value', value, valueBytesMax) }
+    : undefined;
 }
 
 /** Like {@link findExcess} for the steps of a transaction, each with the limits of its own keyspace. */

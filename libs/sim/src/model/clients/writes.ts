@@ -330,7 +330,7 @@ export async function insertRow(session: Session, request: RequestFor<'insert st
     .then(
       (): WriteOutcome => ({ status: 'decided', results: [] }),
       (error: unknown): WriteOutcome | undefined => {
-        // The error of a statement is never retryable, and has no revision and no conflict.
+        // The error of a statement is never retryable, and has no revision.
         const { code, outcome: known } = session.explain(
           error,
           ...REFUSALS,

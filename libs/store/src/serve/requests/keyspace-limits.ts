@@ -1,5 +1,6 @@
 import {
   type DataRequestReader,
+  describeExcess,
   type ErrorCode,
   type Keyspace,
   mayCreateKey,
@@ -83,12 +84,8 @@ function excessOfStep(
   if (!mayCreateKey(kind)) return undefined;
   const { keyBytesMax = 0, valueBytesMax = 0 } = getLimits(keyspace) ?? {};
   if (keyBytesMax > 0 && key.length > keyBytesMax)
-    return { code: 'HF_KEY_TOO_LARGE', detail: tooLong('key', key, keyBytesMax) };
+    return { code: 'HF_KEY_TOO_LARGE', detail: describeExcess('key', key, keyBytesMax) };
   if (writesValue(kind) && valueBytesMax > 0 && value.length > valueBytesMax)
-    return { code: 'HF_VALUE_TOO_LARGE', detail: tooLong('value', value, valueBytesMax) };
+    return { code: 'HF_VALUE_TOO_LARGE', detail: describeExcess('value', value, valueBytesMax) };
   return undefined;
-}
-
-function tooLong(what: string, { length }: Uint8Array, bytesMax: number): string {
-  return `the ${what} has ${length} bytes, the limit of its keyspace is ${bytesMax}`;
 }

@@ -234,9 +234,9 @@ export class WriteExecutor implements WriteProposer {
     });
   }
 
-  #toConflict({ index, owner }: UniqueConflict): UniqueValueConflict {
+  #toConflict({ index, row, owner }: UniqueConflict): UniqueValueConflict {
     const keyspace = this.keyspaces.keyspaceName(decodeKeyspaceId(owner)) ?? '';
-    return { index, keyspace, key: decodeUserKey(owner) };
+    return { index, keyspace, key: decodeUserKey(owner), rejectedKey: decodeUserKey(row) };
   }
 
   /**

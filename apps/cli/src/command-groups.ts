@@ -6,7 +6,10 @@ type Load = () => Promise<AddCommands>;
 
 /** Names of commands and their module, in the order of the help text. */
 const GROUPS: readonly (readonly [names: string, load: Load])[] = [
-  ['get put del delete incr scan', async () => (await import('./commands/key-commands.ts')).addKeyCommands],
+  [
+    'get put patch del delete incr scan',
+    async () => (await import('./commands/key-commands.ts')).addKeyCommands,
+  ],
   ['watch', async () => (await import('./commands/watch-command.ts')).addWatchCommand],
   ['import export', async () => (await import('./commands/transfer-commands.ts')).addTransferCommands],
   ['backup', async () => (await import('./commands/backup-commands.ts')).addBackupCommands],

@@ -21,6 +21,7 @@ export interface ReadOptions {
 interface WriteOptions extends KeyOptions {
   readonly ifRevision?: number;
   readonly ifAbsent?: boolean;
+  readonly where?: string;
   readonly idempotencyKey?: string;
 }
 interface ScanOptions extends KeyOptions, ReadOptions {
@@ -35,7 +36,7 @@ interface ScanOptions extends KeyOptions, ReadOptions {
 const TEXT_TYPE = 'text/plain; charset=utf-8';
 const revision = wholeNumber(1, Number.MAX_SAFE_INTEGER);
 
-/** `get`, `put`, `del`, `incr` and `scan`. */
+/** `get`, `put`, `patch`, `del`, `incr` and `scan`. */
 export function addKeyCommands(program: Command, output: Output): void {
   reads(keys(program.command('get')).argument('<key>', 'the key'))
     .description('print the value of a key')
@@ -80,6 +81,31 @@ export function addKeyCommands(program: Command, output: Output): void {
           output.note(
             'The value was stored as text. For queries and indexes to see its fields, add --content-type application/json.',
           );
+      },
+    );
+
+  writes(keys(program.command('patch')).argument('<key>', 'the key of a JSON document'))
+    .argument(
+      '[patch]',
+      'an object to merge, or an array of JSON Patch operations; without it, standard input',
+    )
+    .option('--create', 'begin with an empty object if the key has no value')
+    .option('--ttl <time>', 'the value ends after this long (default: it keeps its expiry)', timeToLive)
+    .description('change a part of a document, and print the result')
+    .action(
+      async (
+        key: string,
+        patch: string | undefined,
+        options: WriteOptions & { readonly create?: boolean; readonly ttl?: number },
+      ) => {
+        const bytes = patch === undefined ? await readValue(standardInput()) : Buffer.from(patch);
+        await using store = await ClientStore.open(options);
+        const value = await store.patch(options.keyspace, Buffer.from(key), bytes, {
+          ...options,
+          ttlMs: options.ttl,
+        });
+        if (options.json === true) output.json(jsonRow({ key: Buffer.from(key), ...value }));
+        else output.line(valueLine(value.bytes, value.contentType));
       },
     );
 
@@ -192,6 +218,7 @@ function writes(command: Command): Command {
       wholeNumber(0, Number.MAX_SAFE_INTEGER),
     )
     .addOption(new Option('--if-absent', 'only if the key has no value').conflicts('ifRevision'))
+    .option('--where <condition>', 'only if this is true for the document: "stock >= 1"')
     .option('--idempotency-key <key>', 'apply once, however often this is sent', nonEmpty);
 }
 

@@ -4,11 +4,13 @@ import {
   type Client,
   Condition,
   Consistency,
+  encodeFieldCondition,
   HoldfastError,
   type Operation,
   OpKind,
 } from '@holdfast/client';
 import { decodeInt64, EMPTY_BYTES, encodeInt64, prefixEnd } from '@holdfast/io';
+import { toPatchFlags } from '@holdfast/wire';
 import { toClusterError, isOfConnection } from '../client-error.ts';
 import { type ConnectionOptions, openClient } from '../connection.ts';
 import {
@@ -75,6 +77,29 @@ export class ClientStore implements AsyncDisposable {
       contentType: Buffer.from(contentType, 'latin1'),
     });
     return result.revision;
+  }
+
+  /** Applies a JSON Patch if the text is an array, and a merge patch otherwise. Returns the new document. */
+  async patch(
+    keyspace: string,
+    key: Buffer,
+    patch: Buffer,
+    options: WriteOptions & { readonly create?: boolean | undefined; readonly ttlMs?: number | undefined },
+  ): Promise<StoredValue> {
+    const { create, ttlMs } = options;
+    const isJsonPatch = patch.toString().trimStart().startsWith('[');
+    const patchFlags = toPatchFlags({ isJsonPatch, create, returning: 'new', hasTtl: ttlMs !== undefined });
+    const { value, contentType, revision } = await this.#client.execute({
+      kind: OpKind.put,
+      keyspace,
+      key,
+      value: patch,
+      contentType: Buffer.from('application/json'),
+      patchFlags,
+      ttlMs,
+      ...write(options),
+    });
+    return { bytes: copy(value), contentType: latin1(contentType), revision };
   }
 
   async delete(keyspace: string, key: Buffer, options: WriteOptions): Promise<number> {
@@ -206,8 +231,9 @@ function read({ consistency, revision }: ReadOptions): Partial<Operation> {
   return { consistency: consistency && Consistency[consistency], revision };
 }
 
-function write({ ifRevision, ifAbsent = false, idempotencyKey }: WriteOptions): Partial<Operation> {
+function write({ ifRevision, ifAbsent = false, idempotencyKey, where }: WriteOptions): Partial<Operation> {
   return {
+    ...(where === undefined ? {} : { where: encodeFieldCondition({ text: where, parameters: [] }) }),
     ...(ifRevision === undefined ? {} : { condition: Condition.revisionEquals, revision: ifRevision }),
     ...(ifAbsent ? { condition: Condition.absent } : {}),
     ...(idempotencyKey === undefined ? {} : { idempotencyKey: Buffer.from(idempotencyKey) }),

@@ -24,6 +24,8 @@ export interface ReadOptions {
 }
 
 export interface WriteOptions {
+  /** A condition on fields, without parameters. */
+  readonly where?: string | undefined;
   readonly ifRevision?: number | undefined;
   readonly ifAbsent?: boolean | undefined;
   /** With a key, a write whose response was lost can be repeated. */

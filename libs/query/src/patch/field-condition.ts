@@ -13,7 +13,7 @@ import { CostError } from '../value/cost-error.ts';
 import type { WorkBudget } from '../value/work-budget.ts';
 
 /** A condition on fields together with its parameters, in bytes. */
-const FIELD_CONDITION_BYTES_MAX = 64 * 1024;
+export const FIELD_CONDITION_BYTES_MAX = 64 * 1024;
 /** Steps to decode one byte of a condition or of its parameters. */
 const BYTE_STEPS = 4;
 

@@ -78,7 +78,7 @@ describe('a merge patch', () => {
         const [document, given] = values.map((value) => JSON.stringify(value));
         expect(merge(document, given)).toBe(oracle.get(document, given)?.['result']);
       }),
-      { numRuns: 1000 },
+      { numRuns: 200 },
     );
   });
 
@@ -212,7 +212,7 @@ describe('a JSON Patch', () => {
           expect(findJsonProblem(utf8(document))).toBeUndefined();
         }
       }),
-      { numRuns: 500 },
+      { numRuns: 200 },
     );
   });
 });

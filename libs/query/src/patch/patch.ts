@@ -14,7 +14,7 @@ import { PatchError } from './patch-error.ts';
  * Most steps for the patches of one transaction in one range, and as many for its conditions on fields. An operation of a JSON
  * Patch needs one to three steps for each byte of the document, and storing the result needs 12.
  */
-const DOCUMENT_STEPS_MAX = 2 ** 26;
+export const DOCUMENT_STEPS_MAX = 2 ** 26;
 /** Steps for each byte that a patch stores. They also limit the patched documents of a transaction to about 5 MiB. */
 const STORED_BYTE_STEPS = 12;
 /** Steps to check and parse one byte of a patch. */

@@ -246,3 +246,5 @@ export {
   type RowDigest,
 } from './maintenance-response.ts';
 export { V8_TYPE } from './v8-type.ts';
+export { afterChange } from './after-change.ts';
+export { INDEX_FAILURES, indexFailureCode } from './index-failure.ts';

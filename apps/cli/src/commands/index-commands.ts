@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Indexes, IndexInfo } from '@holdfast/client';
 import { type Command, InvalidArgumentError } from 'commander';
+import { afterChange } from '@holdfast/wire';
 import { ClusterError, EXIT } from '../cluster-error.ts';
 import { columns } from '../columns.ts';
 import { connectionOptions, type ConnectionOptions, withClient } from '../connection.ts';
@@ -127,7 +128,7 @@ async function built(
   const endMs = performance.now() + wait;
   using progress = new Progress(output, `building ${name}`, 0, 'rows');
   for (;;) {
-    const index = await indexes.describe(keyspace, name);
+    const index = await afterChange('the build continues', () => indexes.describe(keyspace, name));
     const { state, reason, rows } = index;
     progress.update(0, rows);
     if (state === 'failed') {

@@ -5,6 +5,7 @@ import { ref, REQUEST_ID, success } from '@holdfast/http/openapi';
 import { type Address, nodeId } from '@holdfast/io';
 import { Controller, Delete, Get, HttpCode, Inject, Post } from '@nestjs/common';
 import { z } from 'zod';
+import { afterChange } from '@holdfast/wire';
 import { JsonBody } from '../json-body.ts';
 import { PROBLEMS, WRITE_PROBLEMS } from '../openapi/parts.ts';
 import { CLUSTER } from '../tokens.ts';
@@ -94,7 +95,7 @@ export class ClusterController {
       ...(replicas !== undefined && { replicas }),
       ...(finalize === true && { finalize }),
     });
-    return this.cluster.status();
+    return afterChange('the change is recorded', () => this.cluster.status());
   }
 
   /** Cancels the current change. */
@@ -109,6 +110,6 @@ export class ClusterController {
   })
   async cancel(): Promise<ClusterStatus> {
     await this.cluster.cancelChange();
-    return this.cluster.status();
+    return afterChange('the change is taken back', () => this.cluster.status());
   }
 }

@@ -1,7 +1,7 @@
 import type { IndexRecord } from '@holdfast/catalog';
 import type { AbortSignalLike, IndexInfo, KeyspaceInfo } from '@holdfast/client';
 import type { KeyspaceId } from '@holdfast/io';
-import { HoldfastError } from '@holdfast/wire';
+import { indexFailureCode, HoldfastError } from '@holdfast/wire';
 import { pause, throwIfAborted } from '../cluster/retry.ts';
 import type { BackupWorld, TaskOptions } from '../task.ts';
 
@@ -76,7 +76,7 @@ export async function buildIndexes(
   await awaitIndexes(world, owner, indexes, { signal, onWarning });
 }
 
-/** @throws HoldfastError `HF_NOT_UNIQUE` with the keys of rows that have equal values; `HF_INDEX_INVALID` */
+/** @throws HoldfastError `HF_NOT_UNIQUE` with the keys of rows that have equal values; `HF_VALUE_NOT_INDEXABLE`; `HF_INDEX_INVALID` */
 export async function awaitIndexes(
   { client, clock }: Cluster,
   owner: Owner,
@@ -86,7 +86,7 @@ export async function awaitIndexes(
   const keyspace = owner.id as KeyspaceId;
   const sinceMs = clock.monotonicMs();
   let pauseMs: number = POLL_MS.first;
-  for (const { name, unique, mustSucceed } of indexes) {
+  for (const { name, mustSucceed } of indexes) {
     let info = await client.indexes.describe(keyspace, name, { signal });
     while (info.state === 'building') {
       if (clock.monotonicMs() - sinceMs > BUILD_MS_MAX) {
@@ -99,7 +99,7 @@ export async function awaitIndexes(
     }
     if (info.state === 'ready') continue;
     const detail = `index ${name}: ${info.reason ?? 'it was deleted'}`;
-    if (mustSucceed) throw new HoldfastError(unique ? 'HF_NOT_UNIQUE' : 'HF_INDEX_INVALID', { detail });
+    if (mustSucceed) throw new HoldfastError(indexFailureCode(info.reason), { detail });
     onWarning?.(`An index of the keyspace ${owner.name} has failed and is not in force: ${detail}.`);
   }
 }

@@ -187,14 +187,15 @@ export class Client {
     const keyspaces = given.keyspaces ?? this.#keyspaceAdmin;
     this.cluster = checked(given.cluster ?? new ClusterAdmin(this.#transport), CLUSTER);
     this.keyspaces = checked(keyspaces, KEYSPACES);
-    this.indexes = checked(given.indexes ?? new IndexAdmin(this.#transport, keyspaces), INDEXES);
+    const indexAdmin = new IndexAdmin(this.#transport, keyspaces);
+    this.indexes = checked(given.indexes ?? indexAdmin, INDEXES);
     this.access = checked(given.access ?? new Access(undefined), ACCESS);
     this.replicas = checked(new Replicas(this.#transport), REPLICAS);
     this.statements = checked(
       given.statements ??
         new IndexStatements(
           new QueryCoordinator(this.#transport, options.clock),
-          this.indexes,
+          indexAdmin,
           options.clock,
           this.#deadlineMs,
         ),

@@ -36,6 +36,7 @@ import {
   type Transport,
 } from '@holdfast/transport';
 import {
+  afterChange,
   type ClaimPage,
   encodeMaintenanceRequest,
   HoldfastError,
@@ -56,8 +57,11 @@ import {
   type Stored,
   succession,
 } from './index-records.ts';
+import { ignoreChange, IndexChangedError, retryOnChange } from './index-conflict.ts';
 import type { Indexes } from './indexes.ts';
 import {
+  BUILDING,
+  type EnsuredIndex,
   type IndexFieldOption,
   type IndexInfo,
   toIndexInfo,
@@ -86,12 +90,21 @@ export class IndexAdmin implements Indexes {
     this.#records = new ClusterRecords(transport, decodeIndexRecord);
   }
 
-  async create(
+  async create(...wanted: Parameters<Indexes['create']>): Promise<IndexInfo> {
+    return (await this.ensure(...wanted)).info;
+  }
+
+  /** As {@link create}, and tells whether this call has created the index. */
+  ensure(...wanted: Parameters<Indexes['create']>): Promise<EnsuredIndex> {
+    return retryOnChange(() => this.#ensure(...wanted));
+  }
+
+  async #ensure(
     keyspace: string | KeyspaceId,
     name: string,
     fields: readonly IndexFieldOption[],
     { unique = false, where, ...options }: NewIndexOptions = {},
-  ): Promise<IndexInfo> {
+  ): Promise<EnsuredIndex> {
     await checkNotRestoring(this.#transport, options);
     if (!isIndexName(name)) throw new HoldfastError('HF_INDEX_INVALID', { detail: NAME_RULE });
     const { id, name: keyspaceName } = await this.#keyspace(keyspace, options, true);
@@ -101,7 +114,7 @@ export class IndexAdmin implements Indexes {
       if (!isSameDefinition(existing.record, wanted) || unique !== (existing.record.claims !== undefined))
         throw new HoldfastError('HF_INDEX_EXISTS');
       if (existing.record.state === 'defining') await this.#define(existing, options);
-      return this.describe(keyspace, name, options);
+      return { info: await this.describe(keyspace, name, options), isNew: false };
     }
     if (!isPlainIndex(parseDefinition(wanted))) await checkExpressionsAllowed(this.#transport, options);
     if (existing !== undefined) await this.#drop(existing, options);
@@ -111,7 +124,7 @@ export class IndexAdmin implements Indexes {
       throw new HoldfastError('HF_INDEX_INVALID', { detail });
     }
     await this.#begin({ keyspace: id, name, ...wanted }, unique, undefined, options);
-    return this.describe(keyspace, name, options);
+    return { info: await afterChange(BUILDING, () => this.describe(keyspace, name, options)), isNew: true };
   }
 
   async list(keyspace: string | KeyspaceId, options: CallOptions = {}): Promise<readonly IndexInfo[]> {
@@ -131,18 +144,23 @@ export class IndexAdmin implements Indexes {
 
   async delete(keyspace: string | KeyspaceId, name: string, options: CallOptions = {}): Promise<void> {
     await checkNotRestoring(this.#transport, options);
-    const stored = await this.#known(keyspace, name, options);
-    if (stored.record.state === 'dropping') return this.#drop(stored, options);
-    await this.#drop(await this.#change(stored, { ...stored.record, state: 'dropping' }, options), options);
+    const doomed = await retryOnChange(async () => {
+      const stored = await this.#known(keyspace, name, options);
+      if (stored.record.state === 'dropping') return stored;
+      return this.#change(stored, { ...stored.record, state: 'dropping' }, options);
+    });
+    await afterChange('the index is being dropped', () => this.#drop(doomed, options));
   }
 
   async rebuild(keyspace: string | KeyspaceId, name: string, options: CallOptions = {}): Promise<IndexInfo> {
     await checkNotRestoring(this.#transport, options);
-    const stored = await this.#known(keyspace, name, options);
-    const { record } = stored;
-    if (record.state === 'dropping') throw new HoldfastError('HF_INDEX_NOT_FOUND');
-    await this.#begin(record, record.claims !== undefined, stored, options);
-    return this.describe(keyspace, name, options);
+    await retryOnChange(async () => {
+      const stored = await this.#known(keyspace, name, options);
+      const { record } = stored;
+      if (record.state === 'dropping') throw new HoldfastError('HF_INDEX_NOT_FOUND');
+      await this.#begin(record, record.claims !== undefined, stored, options);
+    });
+    return afterChange(BUILDING, () => this.describe(keyspace, name, options));
   }
 
   async verify(
@@ -270,8 +288,10 @@ export class IndexAdmin implements Indexes {
     const record: IndexRecord = { id, keyspace, name, fields, where, state: 'defining', claims, replaces };
     const revision = before?.revision ?? (0 as Revision);
     const defined = await this.#change({ record, revision }, record, options, endOfClaims(givenUp));
-    await this.#define(defined, options);
-    if (givenUp !== undefined) await this.#sendRequest(record, { do: 'drop', id: givenUp.id }, options);
+    await afterChange(BUILDING, async () => {
+      await this.#define(defined, options).catch(ignoreChange);
+      if (givenUp !== undefined) await this.#sendRequest(record, { do: 'drop', id: givenUp.id }, options);
+    });
   }
 
   /**
@@ -366,7 +386,7 @@ export class IndexAdmin implements Indexes {
     );
   }
 
-  /** @throws HoldfastError HF_CONFLICT when the record was changed since it was read */
+  /** @throws IndexChangedError */
   async #change(
     { revision }: Stored,
     record: IndexRecord,
@@ -376,7 +396,7 @@ export class IndexAdmin implements Indexes {
     const key = indexRecordKey(record);
     const put = { kind: OpKind.put, key, value: encodeIndexRecord(record) };
     const changed = await this.#records.write(key, revision, [put, ...steps], options);
-    if (changed === undefined) throw new HoldfastError('HF_CONFLICT');
+    if (changed === undefined) throw new IndexChangedError();
     return { record, revision: changed };
   }
 

@@ -52,6 +52,15 @@ export interface IndexInfo {
   readonly rangesReady: number;
 }
 
+export interface EnsuredIndex {
+  readonly info: IndexInfo;
+  /** False: it has existed before. */
+  readonly isNew: boolean;
+}
+
+/** What the error of a step says after the definition of an index has been stored. */
+export const BUILDING = 'the build of the index has begun';
+
 /** The differences between an index and its rows. */
 export interface VerifiedIndex {
   /** The last part of index and rows was read at this revision. */

@@ -10,9 +10,10 @@ import {
   type StatementRunner,
 } from '@holdfast/query';
 import { capture, type CallOptions } from '@holdfast/transport';
-import { HoldfastError } from '@holdfast/wire';
-import type { IndexInfo } from './index-info.ts';
-import type { Indexes } from './indexes.ts';
+import { afterChange, type ErrorCode, HoldfastError, indexFailureCode } from '@holdfast/wire';
+import type { IndexAdmin } from './index-admin.ts';
+import { TRIES_MAX } from './index-conflict.ts';
+import { BUILDING, type IndexInfo } from './index-info.ts';
 
 /** The pauses between two looks at a build, in milliseconds. */
 const POLL_MS = { first: 10, longest: 250 } as const;
@@ -26,12 +27,12 @@ type State = IndexInfo['state'] | 'absent';
 /** Executes `CREATE INDEX` and `DROP INDEX`, and passes on all other statements. */
 export class IndexStatements implements StatementRunner {
   readonly #others: StatementRunner;
-  readonly #indexes: Indexes;
+  readonly #indexes: IndexAdmin;
   readonly #clock: Clock;
   readonly #deadlineMs: number;
 
   /** @param deadlineMs of requests without one */
-  constructor(others: StatementRunner, indexes: Indexes, clock: Clock, deadlineMs: number) {
+  constructor(others: StatementRunner, indexes: IndexAdmin, clock: Clock, deadlineMs: number) {
     this.#others = others;
     this.#indexes = indexes;
     this.#clock = clock;
@@ -69,15 +70,14 @@ export class IndexStatements implements StatementRunner {
 
   async #drop(
     keyspace: string | KeyspaceId,
-    { name, isConditional }: IndexStatement,
+    { name, isConditional }: Pick<IndexStatement, 'name' | 'isConditional'>,
     options: () => CallOptions,
   ): Promise<State> {
     try {
       await this.#indexes.delete(keyspace, name, options());
       return 'dropping';
     } catch (error) {
-      if (isConditional && error instanceof HoldfastError && error.code === 'HF_INDEX_NOT_FOUND')
-        return 'absent';
+      if (isConditional && hasCode(error, 'HF_INDEX_NOT_FOUND')) return 'absent';
       throw error;
     }
   }
@@ -85,46 +85,77 @@ export class IndexStatements implements StatementRunner {
   /** @param waitsUntilMs on the monotonic clock */
   async #create(
     keyspace: string | KeyspaceId,
+    statement: CreateIndexStatement,
+    options: () => CallOptions,
+    waitsUntilMs: number,
+  ): Promise<State> {
+    for (let tries = 1; ; tries++) {
+      try {
+        return await this.#tryCreate(keyspace, statement, options, waitsUntilMs);
+      } catch (error) {
+        // The index of another request is gone, probably because its build has failed. The name is free again.
+        const isGone = hasCode(error, 'HF_INDEX_NOT_FOUND') && error.outcome === 'not_applied';
+        if (!isGone || tries === TRIES_MAX) throw error;
+      }
+    }
+  }
+
+  async #tryCreate(
+    keyspace: string | KeyspaceId,
     { name, fields, unique, where, isConditional }: CreateIndexStatement,
     options: () => CallOptions,
     waitsUntilMs: number,
   ): Promise<State> {
     const indexes = this.#indexes;
-    const known = await indexes.list(keyspace, options());
-    const isNew = !known.some((index) => index.name === name && index.state !== 'dropping');
-    let info: IndexInfo;
-    try {
-      info = await indexes.create(keyspace, name, fields, { unique, where, ...options() });
-    } catch (error) {
-      if (!(error instanceof HoldfastError)) throw error;
-      // On a conflict, a gateway has completed the change, or another caller has made one. The second attempt tells them apart.
-      if (error.code === 'HF_CONFLICT')
-        info = await indexes.create(keyspace, name, fields, { unique, where, ...options() });
-      else if (error.code === 'HF_INDEX_EXISTS' && isConditional)
-        return (await indexes.describe(keyspace, name, options())).state;
-      else throw error;
+    const describe = (): Promise<IndexInfo> => indexes.describe(keyspace, name, options());
+    const ensured = await indexes
+      .ensure(keyspace, name, fields, { unique, where, ...options() })
+      .catch((error: unknown) => {
+        if (!isConditional || !hasCode(error, 'HF_INDEX_EXISTS')) throw error;
+      });
+    if (ensured === undefined) return (await describe()).state;
+    const { info, isNew } = ensured;
+    const wait = (): Promise<IndexInfo> => this.#awaitBuild(info, describe, waitsUntilMs);
+    const { state, reason } = await (isNew ? afterChange(BUILDING, wait) : wait());
+    if (state !== 'failed') return state;
+    if (isNew) {
+      const failure = `the build of the index has failed (${reason})`;
+      await afterChange(failure, () => this.#drop(keyspace, { name, isConditional: true }, options));
     }
+    const detail = `${isNew ? 'the index was not created' : 'the index exists, and has failed; drop or rebuild it'}: ${reason}`;
+    throw new HoldfastError(indexFailureCode(reason), { detail });
+  }
+
+  /** @throws HoldfastError `HF_INDEX_NOT_FOUND` when the index is dropped meanwhile */
+  async #awaitBuild(
+    first: IndexInfo,
+    describe: () => Promise<IndexInfo>,
+    untilMs: number,
+  ): Promise<IndexInfo> {
+    let info = first;
     let pauseMs: number = POLL_MS.first;
-    while (info.state === 'building' && this.#clock.monotonicMs() + pauseMs < waitsUntilMs) {
+    while (info.state === 'building' && this.#clock.monotonicMs() + pauseMs < untilMs) {
       await this.#pause(pauseMs);
       pauseMs = Math.min(POLL_MS.longest, 2 * pauseMs);
       try {
-        info = await indexes.describe(keyspace, name, options());
+        info = await describe();
       } catch (error) {
-        // The index has been created, which the outcome of this error would deny.
+        // The build continues, as it does when the time to wait is over.
         if (error instanceof HoldfastError && error.retryable) break;
         throw error;
       }
     }
-    if (info.state !== 'failed') return info.state;
-    if (isNew) await indexes.delete(keyspace, name, options());
-    const detail = `${isNew ? 'the index was not created' : 'the index exists, and has failed; drop or rebuild it'}: ${info.reason}`;
-    throw new HoldfastError(unique ? 'HF_NOT_UNIQUE' : 'HF_INDEX_INVALID', { detail });
+    if (info.state !== 'dropping') return info;
+    throw new HoldfastError('HF_INDEX_NOT_FOUND', { detail: 'another request has dropped the index' });
   }
 
   #pause(ms: number): Promise<void> {
     return new Promise((resolve) => void this.#clock.schedule(ms, resolve));
   }
+}
+
+function hasCode(error: unknown, code: ErrorCode): error is HoldfastError {
+  return error instanceof HoldfastError && error.code === code;
 }
 
 function parse(text: string): IndexStatement | undefined {

@@ -6,7 +6,7 @@ import type { IndexFieldOption, IndexInfo, NewIndexOptions, VerifiedIndex } from
  * The indexes of keyspaces, for administrators of a keyspace.
  *
  * Every method throws a HoldfastError, `HF_KEYSPACE_NOT_FOUND` and `HF_INDEX_NOT_FOUND` among others. Over HTTP, keyspaces
- * have names only.
+ * have names only. A change that fails after it has been recorded has the outcome `unknown`, and gateways complete it.
  */
 export interface Indexes {
   /**

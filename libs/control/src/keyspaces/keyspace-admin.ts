@@ -21,7 +21,7 @@ import {
 } from '@holdfast/catalog';
 import { EMPTY_BYTES, type KeyspaceId, type Revision } from '@holdfast/io';
 import type { RequestedStep, Transport, CallOptions } from '@holdfast/transport';
-import { DELETE_RANGE_KEYS_MAX, HoldfastError, OpKind } from '@holdfast/wire';
+import { afterChange, DELETE_RANGE_KEYS_MAX, HoldfastError, OpKind } from '@holdfast/wire';
 import { dropPages } from './drop-pages.ts';
 import { leaseStep, WriteFences } from './write-fence.ts';
 import { type KeyspaceRepair, LeaderlessReplicas, type ReplicaState } from './leaderless-replicas.ts';
@@ -81,7 +81,9 @@ export class KeyspaceAdmin implements Keyspaces {
     // The record comes first, so that every fence is known to whoever deletes its owner.
     const steps = [putStep({ ...record, fenced: keyspace }), leaseStep(record.id)];
     if ((await this.#write(record.name, revision, steps, options)) === undefined) throw restoreConflict();
-    await this.fences.change('fence', keyspace, record.id, options);
+    await afterChange('the fence is recorded', () =>
+      this.fences.change('fence', keyspace, record.id, options),
+    );
   }
 
   /** Begins the deletion of staging keyspaces that hold a fence without a lease. {@link purge} completes it. */
@@ -129,13 +131,7 @@ export class KeyspaceAdmin implements Keyspaces {
     const steps = [putStep(record), putStep({ ...staging.record, staging: 'switching' })];
     const revision = await this.#write(name, old.revision, steps, options, staging);
     if (revision === undefined) throw conflict;
-    try {
-      await this.#close({ record, revision }, options);
-    } catch (error) {
-      if (!(error instanceof HoldfastError)) throw error;
-      const detail = `the keyspace is being replaced; this step failed and will be retried: ${error.message}`;
-      throw new HoldfastError(error.code, { outcome: 'unknown', detail, cause: error });
-    }
+    await afterChange('the keyspace is being replaced', () => this.#close({ record, revision }, options));
   }
 
   async #create(
@@ -203,13 +199,7 @@ export class KeyspaceAdmin implements Keyspaces {
       return this.delete(name, options);
     }
     const doomed = stored.record.state === 'active' ? await this.#doom(stored, options) : stored;
-    try {
-      await this.#close(doomed, options);
-    } catch (error) {
-      if (!(error instanceof HoldfastError)) throw error;
-      const detail = `the keyspace is being deleted; this step failed and will be retried: ${error.message}`;
-      throw new HoldfastError(error.code, { outcome: 'unknown', detail, cause: error });
-    }
+    await afterChange('the keyspace is being deleted', () => this.#close(doomed, options));
     return toKeyspaceInfo(doomed);
   }
 
@@ -223,6 +213,10 @@ export class KeyspaceAdmin implements Keyspaces {
 
   async purge(name: string, options: CallOptions = {}): Promise<number> {
     const stored = await this.#read(name, options);
+    return afterChange('the keyspace is being purged', () => this.#purge(name, stored, options));
+  }
+
+  async #purge(name: string, stored: Stored | undefined, options: CallOptions): Promise<number> {
     if (stored?.record.state === 'deleting') await this.#close(stored, options);
     let keys = 0;
     for (const { record } of await this.#records.list(DROPPED_KEYSPACE_RECORDS, options)) {

@@ -1,7 +1,7 @@
 import { compareBytes, decodeUtf8, EMPTY_BYTES, equalBytes, isWithin } from '@holdfast/io';
 import { UNIQUE_COMPOUND_BYTES_MAX, UNIQUE_VALUES_MAX } from '@holdfast/index';
 import { TURN_STEPS } from '@holdfast/query';
-import { Condition } from '@holdfast/wire';
+import { INDEX_FAILURES, Condition } from '@holdfast/wire';
 import { readExpiry } from '../../base/stored-value.ts';
 import type { IndexChange } from '../../range/state/indexes/index-change.ts';
 import { rowsFrom } from '../../range/state/indexes/index-steps.ts';
@@ -77,7 +77,7 @@ export class ClaimBuild {
     return {
       kind: 'fail',
       id,
-      reason: `rows with equal values: ${result.slice(0, NAMED_MAX).map(formatPair).join('; ')}`,
+      reason: `${INDEX_FAILURES.HF_NOT_UNIQUE}: ${result.slice(0, NAMED_MAX).map(formatPair).join('; ')}`,
     };
   }
 
@@ -123,9 +123,10 @@ export class ClaimBuild {
         if (dueMs !== 0 && dueMs <= nowMs) continue;
         const claimed = unique?.needed(key, value) ?? [];
         if (claimed.some((claim) => claim.key.length === UNCLAIMABLE.length)) {
+          const row = `${INDEX_FAILURES.HF_VALUE_NOT_INDEXABLE} ${formatRowKey(key)}`;
           const reason = mayHideUniqueValue(index.fields, value)
-            ? `the row ${formatRowKey(key)} is a Deno KV value that JSON cannot represent`
-            : `the row ${formatRowKey(key)} has more than ${UNIQUE_VALUES_MAX} values, or more than ${UNIQUE_COMPOUND_BYTES_MAX} bytes of arrays and objects in the fields`;
+            ? `${row} is a Deno KV value that JSON cannot represent`
+            : `${row} has more than ${UNIQUE_VALUES_MAX} values, or more than ${UNIQUE_COMPOUND_BYTES_MAX} bytes of arrays and objects in the fields`;
           return { kind: 'fail', id, reason };
         }
         if (claimed.length === 0) continue;

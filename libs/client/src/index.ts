@@ -68,6 +68,7 @@ export {
   type ChangedRows,
   findOperation,
   type GrantedRows,
+  listResultColumns,
   PARAMETERS_MAX as STATEMENT_PARAMETERS_MAX,
   type PlanStep,
   QUERY_CHARS_MAX as STATEMENT_CHARS_MAX,

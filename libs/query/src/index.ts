@@ -28,7 +28,8 @@ export {
   QueryRequestError,
 } from './message/query-request.ts';
 export { planStatement } from './plan/plan-statement.ts';
-export { checkLookup } from './plan/table-plan.ts';
+export { listResultColumns } from './plan/result-columns.ts';
+export { checkLookup, IndexNotReadyError } from './plan/table-plan.ts';
 export type { SelectPlan } from './plan/select-plan.ts';
 export type { KeyStatistics } from './plan/statistics.ts';
 export type { RowWrite } from './change/row-writes.ts';

@@ -108,6 +108,22 @@ it.each([
     'SELECT 1 FROM customers c JOIN orders o ON o.customer = c.key WHERE FALSE',
     'it needs a ready index on orders (customer)',
   ],
+  ...[
+    'UPPER(o.a)',
+    'CAST(o.a AS TEXT)',
+    'LOWER(o.key)',
+    'o.revision',
+    'o.value',
+    'TRIM(LOWER(TRIM(o.a)))',
+  ].map((searched) => [
+    `SELECT 1 FROM customers c JOIN orders o ON ${searched} = c.key`,
+    'no index can have',
+  ]),
+  [
+    'SELECT 1 FROM customers c JOIN orders o ON UPPER(o.a) = c.a AND o.value.key = c.key AND o.value.key = c.b',
+    'it needs a ready index on orders (value.key)',
+  ],
+  ['SELECT 1 FROM orders o JOIN customers c USING (key)', 'there is no USING'],
   ['SELECT 1 FROM orders o RIGHT JOIN customers c ON c.key = o.customer', 'there are no other joins'],
   [
     'SELECT o.total, COUNT(*) FROM orders o JOIN customers c ON c.key = o.customer',
@@ -148,6 +164,23 @@ describe('large keyspaces', () => {
       );
     await expect(bounded('tenth')).rejects.toThrow('a ready index on big (tenth)');
     expect(await bounded('n')).toEqual([{ count: 3 }]);
+  });
+
+  it('tells a caller with rights to some keys why a wider index does not serve its join', async () => {
+    const keys = [{ start: Uint8Array.of(1), end: Uint8Array.of(200) }];
+    const page = cluster.page('SELECT 1 FROM big a JOIN big b ON b.half = a.n', {
+      permit: (keyspace) => ({ keyspace, keys }),
+    });
+    await expect(page).rejects.toThrow('big (half) without further fields, because the token');
+  });
+
+  it('an aggregate advances although the matches of a whole batch take longer than the deadline', async () => {
+    const slow = new MemoryCluster();
+    slow.keyspaces.set('t', { rows: numbered(2000, (i) => ({ h: i % 100 })), indexes: [indexOn('h')] });
+    slow.readsMax = 50;
+    slow.pageMs = 10;
+    const text = `SELECT COUNT(*) FROM t a JOIN t b ON b.h = a.h WHERE a.key < '${keyOf(100)}'`;
+    expect(await slow.all(text, { deadlineMs: 150 })).toEqual([{ count: 2000 }]);
   });
 
   it('limits the values of subqueries', async () => {

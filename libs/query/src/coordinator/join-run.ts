@@ -1,4 +1,5 @@
 import { assert } from '@holdfast/io';
+import { HoldfastError } from '@holdfast/wire';
 import { isInKeyOrder } from '../execute/page.ts';
 import { type FirstRows, JoinSource } from '../join/join-source.ts';
 import { JOIN_BATCH_ROWS_MAX } from '../join/table-join.ts';
@@ -49,7 +50,7 @@ export class JoinRun {
     this.#plan = plan;
   }
 
-  /** @throws HoldfastError `HF_QUERY_INVALID` when a keyspace lacks the index for its join */
+  /** @throws HoldfastError `HF_QUERY_INVALID` when a keyspace lacks the index for its join; `HF_CONFLICT` while that is not ready */
   async checkIndexes(): Promise<void> {
     for (const [table, step] of this.#plan.steps.entries())
       if (step.kind === 'keyspace' && needsIndex(step)) await this.#explainTable(table, 1);
@@ -59,11 +60,13 @@ export class JoinRun {
     const scope = this.#scope;
     const page = new ResultPage(this.#plan.result, cursor, rowsMax, resourcesOf(scope, pause));
     const { limit = rowsMax, offset } = page.plan;
+    // An aggregate can only pause after a lookup, so its first ones must be short.
+    const batchRows = pause !== undefined && page.plan.kind === 'groups' ? 1 : JOIN_BATCH_ROWS_MAX;
     const source = new JoinSource(this.#plan, {
       pacing: page.pacing,
       memory: scope.memory,
       asks: (request) => page.asks(request),
-      scan: (after) => this.#scan(after, isInKeyOrder(page.plan) ? limit + offset : JOIN_BATCH_ROWS_MAX),
+      scan: (after) => this.#scan(after, isInKeyOrder(page.plan) ? limit + offset : batchRows),
       lookUp: (table, values) => this.#lookUp(table, values),
       // For a caller with access to some keys only, each value is searched in each of their intervals.
       valuesMax: (table) => Math.max(1, Math.floor(SPANS_MAX / (this.#reader(table).rows.keys?.length ?? 1))),
@@ -159,7 +162,15 @@ export class JoinRun {
     const step = this.#plan.steps[table];
     const values = step.kind === 'keyspace' ? step.equalities.map(() => UNKNOWN_VALUES) : [];
     const { reader, statement, plan } = await this.#query(table, values);
-    return (await reader.explain(statement, plan, this.#scope.revision, rangesMax)).plan;
+    try {
+      return (await reader.explain(statement, plan, this.#scope.revision, rangesMax)).plan;
+    } catch (error) {
+      const { revision = 0 } = this.#scope.request;
+      if (!(error instanceof HoldfastError) || error.code !== 'HF_CONFLICT' || revision === 0) throw error;
+      // An index never becomes ready for an earlier revision.
+      const detail = `${error.detail}: read a revision at which it is ready`;
+      throw new HoldfastError('HF_CONFLICT', { detail, retryable: false, cause: error });
+    }
   }
 
   /** @param tables what the ranges do for each keyspace */

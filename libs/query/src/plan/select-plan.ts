@@ -27,7 +27,7 @@ interface Lookup {
   readonly searched: readonly Expression[];
   /** The rest of the condition. */
   readonly where: Expression | undefined;
-  readonly refusal: () => QueryError;
+  readonly refusal: (isRestricted: boolean) => QueryError;
 }
 
 interface SelectPlanParts {
@@ -149,7 +149,7 @@ const ROW_AND_POSITION: readonly Expression[] = [
   { kind: 'variable', at: 0, variable: UnnestVariable.position, name: 'position' },
 ];
 
-function listEverything({ unnest }: SelectStatement): readonly SelectItem[] {
+export function listEverything({ unnest }: SelectStatement): readonly SelectItem[] {
   if (unnest === undefined) return EVERYTHING;
   const { name } = unnest;
   return [

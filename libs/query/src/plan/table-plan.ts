@@ -1,5 +1,13 @@
+import {
+  checkFields,
+  DefinitionError,
+  formatIndexExpression,
+  type IndexExpression,
+  parseIndexExpression,
+  PathError,
+} from '@holdfast/index';
 import { equalBytes, type KeyInterval } from '@holdfast/io';
-import type { Expression } from '../language/ast.ts';
+import { COLUMNS, type Expression } from '../language/ast.ts';
 import { formatExpression } from '../language/format-expression.ts';
 import { listConjuncts } from '../language/operands.ts';
 import { QueryError } from '../language/query-error.ts';
@@ -7,8 +15,9 @@ import { isArray, listElements } from '../value/elements.ts';
 import type { Value } from '../value/value.ts';
 import { WorkBudget } from '../value/work-budget.ts';
 import { deriveConstraints, isEmpty } from './constraints.ts';
+import { toIndexExpression } from './indexed-expression.ts';
 import { allOf, type JoinPlan, type KeyspaceStep } from './join-plan.ts';
-import type { IndexPath, PlanningContext } from './path-types.ts';
+import type { IndexPath, PlanningContext, UsableIndex } from './path-types.ts';
 import { planSelect, type SelectPlan } from './select-plan.ts';
 import { singlePaths } from './single-paths.ts';
 
@@ -18,6 +27,17 @@ export interface TableBindings {
   readonly table: number;
   /** For each equality of the table: an array of the values to look up. */
   readonly values: readonly Value[];
+}
+
+/** The index for a join exists, but is not complete at the revision of the statement. */
+export class IndexNotReadyError extends Error {
+  override readonly name = 'IndexNotReadyError';
+}
+
+/** An index that a statement cannot use at its revision. */
+interface LaterIndex extends Omit<UsableIndex, 'statistics'> {
+  /** It has been completed since. */
+  readonly isReady: boolean;
 }
 
 /** The query for the rows of one keyspace of a join. @throws QueryError, CostError */
@@ -54,7 +74,7 @@ export function planTable(text: string, { steps }: JoinPlan, { table, values }: 
         lookup: {
           searched: equalities.map(({ searched }) => searched),
           where,
-          refusal: () => refuse(text, step),
+          refusal: (isRestricted) => refuse(text, step, isRestricted),
         },
       }
     : plan;
@@ -71,12 +91,13 @@ export function needsIndex({ equalities }: KeyspaceStep): boolean {
  * depend on the number of rows, so a join that is accepted on test data is also accepted in production.
  *
  * @param keys only rows with these keys exist for the caller; undefined = all
- * @throws QueryError
+ * @throws QueryError; IndexNotReadyError if one of the `later` indexes will serve the join
  */
 export function checkLookup(
   plan: SelectPlan,
   keys: readonly KeyInterval[] | undefined,
   environment: PlanningContext,
+  later: readonly LaterIndex[] = [],
 ): void {
   if (plan.lookup === undefined) return;
   const { searched, where, refusal } = plan.lookup;
@@ -89,7 +110,10 @@ export function checkLookup(
   const others = listConjuncts(where).filter((other) =>
     [first, second].every((searches) => !isEmpty(deriveConstraints(allOf([...searches, other])))),
   );
-  const [some, other] = [first, second].map((searches) => {
+  const listPaths = (
+    searches: readonly Expression[],
+    indexes: readonly UsableIndex[],
+  ): readonly IndexPath[] => {
     const all = allOf([...searches, ...others]);
     const wanted = {
       where: all,
@@ -99,9 +123,22 @@ export function checkLookup(
       fields: undefined,
       keys,
     };
-    return singlePaths(wanted, deriveConstraints(all), environment).filter((path) => path.kind === 'index');
-  });
-  if (some.every((path) => other.some((same) => readSameEntries(path, same)))) throw refusal();
+    return singlePaths(wanted, deriveConstraints(all), { ...environment, indexes }).filter(
+      (path) => path.kind === 'index',
+    );
+  };
+  const isServedBy = (indexes: readonly UsableIndex[]): boolean => {
+    const other = listPaths(second, indexes);
+    return listPaths(first, indexes).some((path) => !other.some((same) => readSameEntries(path, same)));
+  };
+  if (isServedBy(environment.indexes)) return;
+  const statistics = { count: 0, sample: [], perValue: [] };
+  const awaited = later.find((index) => isServedBy([{ ...index, statistics }]));
+  if (awaited === undefined) throw refusal(keys !== undefined);
+  const state = awaited.isReady ? 'was completed after the revision that it reads' : 'is being built';
+  throw new IndexNotReadyError(
+    `this join needs the index ${awaited.name} of ${plan.keyspace}, which ${state}`,
+  );
 }
 
 function readSameEntries(a: IndexPath, b: IndexPath): boolean {
@@ -114,8 +151,37 @@ function readSameEntries(a: IndexPath, b: IndexPath): boolean {
   );
 }
 
-function refuse(text: string, { at, keyspace, equalities }: KeyspaceStep): QueryError {
-  const fields = equalities.map(({ searched }) => formatExpression(searched)).join(', ');
-  const reason = `this join would read all of ${keyspace} for each row: it needs a ready index on ${keyspace} (${fields})`;
-  return new QueryError(text, at, reason);
+/** @param isRestricted the caller can read some keys only */
+function refuse(text: string, { at, keyspace, equalities }: KeyspaceStep, isRestricted: boolean): QueryError {
+  const searched = equalities.map((equality) => equality.searched);
+  const fields: IndexExpression[] = [];
+  for (const field of searched.map(toIndexExpression))
+    if (field !== undefined && isValidIndex([...fields, field])) fields.push(field);
+  const restriction = isRestricted
+    ? ' without further fields, because the token can read only some of its keys'
+    : '';
+  const advice =
+    fields.length === 0
+      ? `no index can have ${searched.map((one) => formatExpression(one)).join(' or ')}; compare the key, or a field as it is or in LOWER, CASEFOLD or TRIM`
+      : `it needs a ready index on ${keyspace} (${fields.map((field) => formatField(field, keyspace)).join(', ')})${restriction}`;
+  return new QueryError(text, at, `this join would read all of ${keyspace} for each row: ${advice}`);
+}
+
+function isValidIndex(fields: readonly IndexExpression[]): boolean {
+  try {
+    checkFields(
+      fields.map((field) => ({ ...parseIndexExpression(formatIndexExpression(field)), descending: false })),
+    );
+    return true;
+  } catch (error) {
+    if (error instanceof DefinitionError || error instanceof PathError) return false;
+    throw error;
+  }
+}
+
+/** As `CREATE INDEX` takes it, where some names mean something else than a member. */
+function formatField(field: IndexExpression, keyspace: string): string {
+  const [first] = field.path;
+  const isAmbiguous = first === keyspace || ['value', ...COLUMNS].includes(String(first).toLowerCase());
+  return formatIndexExpression(isAmbiguous ? { ...field, path: ['value', ...field.path] } : field);
 }

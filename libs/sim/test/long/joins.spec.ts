@@ -35,6 +35,30 @@ it('a join is refused until its index exists, and then reads about as many rows 
   expect(plan?.from?.[1]).toMatchObject({ step: 'lookup', actual: { given: 50, rows: 50 } });
 });
 
+it('a join can be retried while its index is being rebuilt, unless it reads an earlier revision', async () => {
+  await fill('items', 4000, (n) => ({ n }));
+  const text = 'SELECT o.n FROM users u JOIN items o ON o.n = LENGTH(u.name)';
+  await all('CREATE INDEX by_n ON items (n)');
+  const { revision } = await calm.within(client.statements.page({ text, parameters: [] }));
+  const errors: unknown[] = [];
+  const explain = async (): Promise<void> => {
+    for (let i = 0; i < 100; i++)
+      await client
+        .query(`EXPLAIN ${text}`)
+        .plan()
+        .catch((error: unknown) => errors.push(error));
+  };
+  await calm.within(Promise.all([client.indexes.rebuild('items', 'by_n'), explain()]));
+  for (const error of errors) expect(error).toMatchObject({ code: 'HF_CONFLICT', retryable: true });
+  expect(errors.map(String).join()).toContain('the index by_n of items, which is being built');
+  await calm.pass(3_000);
+  expect(await all(text)).toHaveLength(10);
+  await expect(calm.within(client.query(text, [], { revision }).all())).rejects.toMatchObject({
+    retryable: false,
+    detail: expect.stringContaining('was completed after the revision') as string,
+  });
+});
+
 it('an index on an expression serves a join', async () => {
   const text = 'SELECT COUNT(*) FROM users a JOIN users b ON LOWER(b.name) = LOWER(UPPER(a.name))';
   await expect(all(text)).rejects.toThrow('it needs a ready index on users (LOWER(name))');

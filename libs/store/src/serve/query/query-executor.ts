@@ -15,6 +15,7 @@ import {
   encodeJointAnswer,
   encodePageAnswer,
   explainPlan,
+  IndexNotReadyError,
   parseBindings,
   CostError,
   planStatement,
@@ -27,6 +28,7 @@ import {
   type Pacer,
 } from '@holdfast/query';
 import type { DataRequestReader, ErrorCode } from '@holdfast/wire';
+import { isMaintained } from '../../range/state/indexes/range-index.ts';
 import { toTreeInterval } from '../../range/state/indexes/row-bounds.ts';
 import type { Replica } from '../../range/replica.ts';
 import type { Ranges } from '../../range/ranges.ts';
@@ -56,6 +58,7 @@ export function toQueryRefusal(error: unknown): QueryRefusal | undefined {
   if (error instanceof QueryError) return { code: 'HF_QUERY_INVALID', detail: error.message };
   if (error instanceof QueryRequestError) return { code: 'HF_BAD_REQUEST', detail: error.message };
   if (error instanceof CostError) return { code: 'HF_QUERY_TOO_LARGE', detail: error.message };
+  if (error instanceof IndexNotReadyError) return { code: 'HF_CONFLICT', detail: error.message };
   if (error instanceof AccessGoneError) {
     return { code: 'HF_CONFLICT', detail: 'the index that the previous page used is no longer available' };
   }
@@ -168,7 +171,10 @@ export class QueryExecutor {
     const runner = new SelectRunner(plan, request.keys, this.#host.kernels);
     const hasEstimates = request.keys === undefined;
     if (request.kind === 'plan') {
-      checkLookup(plan, request.keys, known);
+      const later = descriptor.indexes
+        .filter((index) => index.keyspace === keyspace && isMaintained(index))
+        .map((index) => ({ ...index, isReady: index.state === 'ready' }));
+      checkLookup(plan, request.keys, known, later);
       return utf8(JSON.stringify(explainPlan(plan, runner.access(environment), hasEstimates)));
     }
     const source = new TreeSource(

@@ -240,6 +240,12 @@ describe.each([
     expect(await done('export', '-', '-k', keyspace, '--key', 'id')).toBe(`${documents.join('\n')}\n`);
     const query = (text: string, format: string): Promise<string> => done('query', text, '--format', format);
     expect(await query(`SELECT p, s FROM ${keyspace}`, 'csv')).toBe('p,s\n1.10,\n,"7"\n');
+    expect(await query(`SELECT s, x, p FROM ${keyspace}`, 'csv')).toBe('s,x,p\n,,1.10\n"7",,\n');
+    expect(await query(`SELECT s AS t, key FROM ${keyspace} WHERE FALSE`, 'csv')).toBe('t,key\n');
+    expect(await query(`SELECT * FROM ${keyspace} WHERE FALSE`, 'csv')).toBe('key,value\n');
+    expect(
+      await holdfast('query', `DELETE FROM ${keyspace} WHERE FALSE RETURNING s`, '--format', 'csv'),
+    ).toMatchObject({ out: 's\n' });
     await done('export', file(`${keyspace}-rows.json`), '-k', keyspace);
     expect(JSON.parse(await query(`DELETE FROM ${keyspace} WHERE TRUE RETURNING s`, 'json'))).toEqual([
       {},
@@ -250,6 +256,25 @@ describe.each([
       err: '0 rows changed\n',
     });
     expect(await done('import', file(`${keyspace}-rows.json`), '-k', keyspace)).toBe('2 rows written\n');
+    await done('keyspace', 'delete', keyspace, '--yes');
+  });
+
+  it('imports rows that take over the unique values of earlier rows', async () => {
+    const keyspace = `handover_${scheme.slice(0, 4)}`;
+    await done('keyspace', 'create', keyspace);
+    await done('query', `CREATE UNIQUE INDEX e ON ${keyspace} (e)`);
+    const importShifted = (shift: number, more = ''): ReturnType<typeof holdfast> => {
+      const input = file(`${keyspace}-${shift}.ndjson`);
+      const lines = Array.from({ length: 30 }, (_, i) => `{"id":"k${99 - i}","e":${i - shift}}\n`);
+      writeFileSync(input, lines.join('') + more);
+      return holdfast('import', input, '-k', keyspace, '--key', 'id');
+    };
+    expect(await importShifted(0)).toMatchObject({ out: '30 rows written\n' });
+    expect(await importShifted(1)).toMatchObject({ out: '30 rows written\n' });
+    expect(await importShifted(1, '{"id":"twin","e":5}')).toMatchObject({
+      out: '30 rows written, 1 refused\n',
+      err: expect.stringContaining('line 31: HF_NOT_UNIQUE') as string,
+    });
     await done('keyspace', 'delete', keyspace, '--yes');
   });
 

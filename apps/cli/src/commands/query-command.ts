@@ -3,6 +3,7 @@ import {
   type Client,
   Consistency,
   HoldfastError,
+  listResultColumns,
   StatementError,
   type StatementPage,
   sumOfChanges,
@@ -130,6 +131,7 @@ class StatementPrinter {
         warned.add(warning);
       }
       if (page.plan !== undefined) return this.#plan(page.plan);
+      if (cursor === undefined) documents?.declare(listResultColumns(text, parameters, Date.now()));
       rows += page.rows.length;
       if (documents === undefined) this.#rows(page.rows, table);
       else for (const row of page.rows) documents.add(row);

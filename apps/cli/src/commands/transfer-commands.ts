@@ -213,7 +213,7 @@ async function exportFile(file: string, options: ExportOptions, output: Output):
     const snapshot = consistency !== 'eventual';
     for await (const row of store.scan(keyspace, { consistency, snapshot, ...bounds })) {
       if (documents === undefined) write(formatLine(format, row, exact));
-      else documents.add(key === undefined ? formatLine(format, row, exact) : toDocument(row, key));
+      else documents.add(key === undefined ? formatLine(format, row, exact) : toDocument(row, key, format));
       if (++rows % PROGRESS_ROWS === 0) progress.update(0, rows);
     }
     await documents?.end();

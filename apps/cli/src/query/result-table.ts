@@ -26,9 +26,9 @@ function formatCell(value: unknown): string {
   return typeof value === 'string' ? visible(value) : JSON.stringify(value);
 }
 
-/** Makes line ends and control characters visible, so that the terminal does not interpret them. */
+/** Makes line ends and control characters visible, which the terminal would interpret, and lone surrogates. */
 function visible(text: string): string {
-  return text.replaceAll(/\p{Cc}/gu, (character) => {
+  return text.replaceAll(/[\p{Cc}\p{Cs}]/gu, (character) => {
     const escaped = JSON.stringify(character).slice(1, -1);
     return escaped === character ? `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}` : escaped;
   });

@@ -2,12 +2,15 @@ import { appendFileSync, createReadStream, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { stringify } from 'csv-stringify/sync';
+import { UsageError } from '../usage-error.ts';
 import { listMembers } from './json-records.ts';
 import type { Format } from './row-format.ts';
 import { splitLines } from './split-lines.ts';
 
 /** Text that a CSV file has for a number or a boolean. As in JSON, `007` is none. */
 const LITERAL = /^(?:-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false)$/;
+/** In JSON text, only an escape can stand for half of a surrogate pair. */
+const SURROGATE_ESCAPE = /\\ud[89a-f]/i;
 /** Rows of CSV wait in memory up to this many characters, and beyond that in a temporary file. */
 const WAITING_CHARS = 4 * 1024 * 1024;
 
@@ -30,14 +33,25 @@ export class DocumentWriter implements Disposable {
     this.#write = write;
   }
 
-  /** @param json a valid object */
+  /** Columns that CSV has in this order, even if no row has them. Call it before {@link add}. */
+  declare(columns: readonly string[]): void {
+    if (this.#format === 'csv') for (const name of columns) this.#columns.add(name);
+  }
+
+  /** @param json a valid object @throws UsageError for a string that CSV cannot represent */
   add(json: string): void {
     // In JSON, a line break can only stand between two tokens.
     const line = json.replaceAll(/[\r\n]\s*/g, '');
     const isFirst = this.#count++ === 0;
     if (this.#format === 'ndjson') return this.#write(`${line}\n`);
     if (this.#format === 'json') return this.#write(`${isFirst ? '[' : ','}\n${line}`);
-    for (const name of listMembers(line)?.keys() ?? []) this.#columns.add(name);
+    for (const [name, value] of listMembers(line) ?? []) {
+      if (!name.isWellFormed() || isIllFormedString(value)) {
+        const place = `${JSON.stringify(name)} of row ${this.#count}`;
+        throw new UsageError(`${place} has a lone surrogate, which CSV cannot represent: use NDJSON or JSON`);
+      }
+      this.#columns.add(name);
+    }
     this.#waiting += `${line}\n`;
     if (this.#waiting.length < WAITING_CHARS) return;
     this.#folder ??= mkdtempSync(join(tmpdir(), 'holdfast-csv-'));
@@ -63,6 +77,10 @@ export class DocumentWriter implements Disposable {
   [Symbol.dispose](): void {
     if (this.#folder !== undefined) rmSync(this.#folder, { recursive: true, force: true });
   }
+}
+
+function isIllFormedString(json: string): boolean {
+  return json.startsWith('"') && SURROGATE_ESCAPE.test(json) && !(JSON.parse(json) as string).isWellFormed();
 }
 
 /** Null and missing values are empty. A string has quotes if an import would otherwise read it as something else. */

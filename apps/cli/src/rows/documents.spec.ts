@@ -100,7 +100,7 @@ it.each(FORMATS)('reads what it has written as %s, also more than waits in memor
 
 it('exports a document only if its field can have the key', () => {
   const exported = (text: string, contentType = 'application/json'): string =>
-    toDocument({ key: Buffer.from('7'), bytes: Buffer.from(text), contentType } as Row, 'id');
+    toDocument({ key: Buffer.from('7'), bytes: Buffer.from(text), contentType } as Row, 'id', 'json');
   expect(['{ }', '{"a":1}', '{"id":7}'].map((text) => exported(text))).toEqual([
     '{"id":"7" }',
     '{"id":"7","a":1}',
@@ -109,4 +109,43 @@ it('exports a document only if its field can have the key', () => {
   expect(() => exported('{"id":8}')).toThrow('another value in id');
   expect(() => exported('[]')).toThrow('not a JSON object');
   expect(() => exported('{}', 'text/plain')).toThrow('not a JSON object');
+});
+
+it.each([1, 65_536])('reads CSV with mixed line ends in chunks of %i bytes', async (size) => {
+  for (const text of ['n,id\n1,a\r\n2,b\r\n', 'n,id\r\n1,a\n2,b\n', 'n,id\r1,a\r2,"b"\r\n'])
+    expect(await read('csv', text, { key: 'id' }, size)).toEqual([
+      '2 a {"n":1,"id":"a"}',
+      '3 b {"n":2,"id":"b"}',
+    ]);
+});
+
+it.each(['\n', '\r\n'])('counts %j as one line, also inside of a field', async (end) => {
+  const text = 'id,a\n1,"x\ny"\n\n2,"x\ny"\n,bad\n'.replaceAll('\n', end);
+  expect((await read('csv', text)).map((record) => record[0])).toEqual(['3', '6', '7']);
+  await expect(read('csv', `${text}3,"x"y`)).rejects.toThrow('at line 8');
+});
+
+it('keeps a carriage return at the end of a field of CSV', async () => {
+  const document = String.raw`{"id":"a\r","s\r":"5\r"}`;
+  const [record] = await read('csv', await write('csv', [document]));
+  expect(record).toContain(document);
+});
+
+it('refuses to write a lone surrogate as CSV, unless it stays escaped', async () => {
+  await expect(write('csv', ['{"s":1}', String.raw`{"s":"x\ud83d"}`])).rejects.toThrow('row 2');
+  await expect(write('csv', [String.raw`{"\uDC00":1}`])).rejects.toThrow('lone surrogate');
+  expect(await write('csv', [String.raw`{"a":["\ud83d"],"s":"\ud83d\ude00"}`])).toContain('😀');
+});
+
+it('adds a key at its path in JSON, and as a column in CSV', () => {
+  const exported = (text: string, format: Format = 'json'): string =>
+    toDocument(
+      { key: Buffer.from('7'), bytes: Buffer.from(text), contentType: 'application/json' } as Row,
+      '_id.$oid',
+      format,
+    );
+  expect(exported('{"a":1.0}')).toBe('{"_id":{"$oid":"7"},"a":1.0}');
+  expect(exported('{"a":1,"_id":{"b":2}}')).toBe('{"a":1,"_id":{"$oid":"7","b":2}}');
+  expect(() => exported('{"_id":5}')).toThrow('another value in _id.$oid');
+  expect(exported('{"_id":{"$oid":"7"}}', 'csv')).toBe('{"_id.$oid":"7","_id":{"$oid":"7"}}');
 });

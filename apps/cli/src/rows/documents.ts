@@ -70,7 +70,7 @@ async function* readCsv(input: Readable, options: DocumentOptions): AsyncGenerat
   let names: readonly string[] | undefined;
   const records = parseCsv<readonly Cell[]>(input, {
     relax_column_count: true,
-    cast: (text, { quoting }): Cell => ({ text, isQuoted: quoting }),
+    cast: (text, isQuoted): Cell => ({ text, isQuoted }),
   });
   for await (const { record: cells, line } of records) {
     if (names === undefined) {
@@ -101,16 +101,36 @@ function checkHeader(names: readonly string[], key: string): readonly string[] {
 }
 
 /** The document of a row, with its key in a field. @throws UsageError when an import would not give the same row */
-export function toDocument({ key: keyBytes, bytes, contentType }: Row, field: string): string {
+export function toDocument(
+  { key: keyBytes, bytes, contentType }: Row,
+  field: string,
+  format: Format,
+): string {
   const key = decodeText(keyBytes);
   const isJson = JSON_TYPE.test(contentType) && findJsonProblem(bytes) === undefined;
   const text = isJson ? bytes.toString().trim() : '';
   const name = JSON.stringify(keyBytes.toString());
   if (key === undefined || !text.startsWith('{'))
     throw new UsageError(`the row ${name} is not a JSON object with a key of text: export it without --key`);
-  const stored = findField(text, field);
-  if (stored === undefined)
-    return `{${JSON.stringify(field)}:${name}${/^\{\s*\}$/.test(text) ? '' : ','}${text.slice(1)}`;
+  // CSV has no paths: an import looks for a column with the whole name.
+  const isColumn = format === 'csv';
+  const stored = isColumn ? listMembers(text)?.get(field) : findField(text, field);
   if (toKey(stored) === key) return text;
+  const added =
+    stored === undefined ? addField(text, isColumn ? [field] : field.split('.'), name) : undefined;
+  if (added !== undefined) return added;
   throw new UsageError(`the row ${name} has another value in ${field}: name a field that is not in use`);
+}
+
+/** An object with a field that it has lacked; undefined when something else than an object is on the path. */
+function addField(json: string, [name, ...rest]: readonly string[], value: string): string | undefined {
+  const members = listMembers(json);
+  if (members === undefined) return undefined;
+  const parent = members.get(name);
+  const inner = rest.length === 0 ? value : addField(parent ?? '{}', rest, value);
+  if (inner === undefined) return undefined;
+  if (parent === undefined)
+    return `{${JSON.stringify(name)}:${inner}${members.size === 0 ? '' : ','}${json.slice(1)}`;
+  const changed = new Map(members).set(name, inner);
+  return `{${Array.from(changed, ([member, text]) => `${JSON.stringify(member)}:${text}`).join()}}`;
 }

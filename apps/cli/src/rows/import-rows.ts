@@ -26,6 +26,8 @@ export interface Unreadable {
 
 type Refusal = readonly [line: number, failure: Pick<WriteFailure, 'code' | 'message'>];
 
+type RowRefused = (row: Numbered, failure: WriteFailure) => void;
+
 export interface ImportOptions {
   readonly store: ClientStore;
   readonly keyspace: string;
@@ -42,7 +44,8 @@ export interface ImportOptions {
 
 /**
  * Writes rows in concurrent batches. Temporary failures are repeated, because writing a row twice is harmless. Rows
- * with the same key keep their order: the second one waits for the first.
+ * with the same key keep their order: the second one waits for the first. A row whose unique value is taken is repeated
+ * after all earlier rows, because one of them may give the value up.
  *
  * @returns the number of written rows. @throws ClusterError when the cluster is no longer reachable.
  */
@@ -56,6 +59,9 @@ export async function importRows(
     readonly rows: number;
     /** Complete when the work has ended. */
     readonly refusals: Refusal[];
+    /** Rows whose unique values were taken; likewise. */
+    readonly taken: ReadonlySet<Numbered>;
+    readonly readable: readonly Numbered[];
     readonly keys: ReadonlySet<string>;
   }[] = [];
   const startedMs = performance.now();
@@ -71,6 +77,10 @@ export async function importRows(
     const first = underWay.shift();
     if (first === undefined) return;
     written += await first.work;
+    const taken = first.readable.filter((row) => first.taken.has(row));
+    written += await writeInOrder(store, keyspace, taken, ({ line }, failure) =>
+      first.refusals.push([line, failure]),
+    );
     for (const refusal of first.refusals.sort(([a], [b]) => a - b)) onRefused(...refusal);
     settled += first.rows;
     onProgress(settled);
@@ -88,10 +98,14 @@ export async function importRows(
       .filter((row) => 'reason' in row)
       .map(({ line, reason }): Refusal => [line, { code: 'HF_BAD_REQUEST', message: reason }]);
     const readable = batch.filter((row) => 'entry' in row);
-    const work = writeBatch(store, keyspace, readable, (...refusal) => refusals.push(refusal));
+    const taken = new Set<Numbered>();
+    const work = writeBatch(store, keyspace, readable, (row, failure) => {
+      if (failure.code === 'HF_NOT_UNIQUE') taken.add(row);
+      else refusals.push([row.line, failure]);
+    });
     // Errors are handled when the batch is due.
     work.catch(() => undefined);
-    underWay.push({ work, rows: batch.length, refusals, keys });
+    underWay.push({ work, rows: batch.length, refusals, taken, readable, keys });
     batch = [];
     keys = new Set();
     bytes = 0;
@@ -123,12 +137,31 @@ export async function importRows(
   return written;
 }
 
+/** Writes rows that can depend on each other's unique values. @returns the number of written rows. */
+async function writeInOrder(
+  store: ClientStore,
+  keyspace: string,
+  rows: readonly Numbered[],
+  onRefused: RowRefused,
+): Promise<number> {
+  // Usually they are all duplicates, which one batch shows.
+  const failures = new Map<Numbered, WriteFailure>();
+  let written = await writeBatch(store, keyspace, rows, (row, failure) => failures.set(row, failure));
+  for (const row of rows) {
+    const failure = failures.get(row);
+    if (failure === undefined) continue;
+    if (written === 0) onRefused(row, failure);
+    else written += await writeBatch(store, keyspace, [row], onRefused);
+  }
+  return written;
+}
+
 /** @returns the number of written rows. */
 async function writeBatch(
   store: ClientStore,
   keyspace: string,
   batch: readonly Numbered[],
-  onRefused: ImportOptions['onRefused'],
+  onRefused: RowRefused,
 ): Promise<number> {
   let left = batch;
   let written = 0;
@@ -147,7 +180,7 @@ async function writeBatch(
         if (row === undefined) continue;
         if (failure === undefined) written += 1;
         else if (failure.retryable && tries < TRIES_MAX) again.push(row);
-        else onRefused(row.line, failure);
+        else onRefused(row, failure);
       }
     } catch (error) {
       if (!(error instanceof ClusterError) || !error.retryable || tries >= TRIES_MAX) throw error;

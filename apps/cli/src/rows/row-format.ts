@@ -120,31 +120,43 @@ async function* readCsv(input: Readable) {
   }
 }
 
-/** The records of CSV, each with its last line. Their type follows from the options. @throws UsageError */
+interface CsvOptions extends Pick<Options, 'columns' | 'relax_column_count'> {
+  readonly cast?: (text: string, isQuoted: boolean) => unknown;
+}
+
+/**
+ * The records of CSV, each with its last line. Their type follows from the options. Any line can end with CRLF, LF or CR.
+ *
+ * @throws UsageError
+ */
 export async function* parseCsv<T>(
   input: Readable,
-  options: Options,
+  { cast = (text) => text, ...options }: CsvOptions,
 ): AsyncGenerator<{ readonly record: T; readonly line: number }> {
+  // Inside of quotes, the parser counts CRLF as two lines.
+  let surplusLines = 0;
   const parser = input.pipe(
     parse({
       ...options,
       bom: true,
       skip_empty_lines: true,
       max_record_size: CSV_RECORD_CHARS_MAX,
-      info: true,
+      // By default, the first line end is the only one, and any other becomes a part of a field.
+      record_delimiter: ['\r\n', '\n', '\r'],
+      cast(text, { quoting }) {
+        if (quoting) surplusLines += text.split('\r\n').length - 1;
+        return cast(text, quoting);
+      },
+      on_record: (record, { lines }) => ({ record, line: lines - surplusLines }) as never,
     }),
   );
   input.once('error', (error) => parser.destroy(error));
   try {
-    for await (const { record, info } of parser as AsyncIterable<{
-      readonly record: T;
-      readonly info: { readonly lines: number };
-    }>)
-      yield { record, line: info.lines };
+    yield* parser as AsyncIterable<{ readonly record: T; readonly line: number }>;
   } catch (error) {
-    throw error instanceof UsageError
-      ? error
-      : new UsageError(error instanceof Error ? error.message : String(error));
+    if (error instanceof UsageError) throw error;
+    const message = error instanceof Error ? error.message : String(error);
+    throw new UsageError(message.replace(/(?<= line )\d+/, (line) => String(Number(line) - surplusLines)));
   }
 }
 

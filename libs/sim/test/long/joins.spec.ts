@@ -35,25 +35,37 @@ it('a join is refused until its index exists, and then reads about as many rows 
   expect(plan?.from?.[1]).toMatchObject({ step: 'lookup', actual: { given: 50, rows: 50 } });
 });
 
-it('a join can be retried while its index is being rebuilt, unless it reads an earlier revision', async () => {
-  await fill('items', 4000, (n) => ({ n }));
-  const text = 'SELECT o.n FROM users u JOIN items o ON o.n = LENGTH(u.name)';
-  await all('CREATE INDEX by_n ON items (n)');
-  const { revision } = await calm.within(client.statements.page({ text, parameters: [] }));
+it('a join can be retried while its index is being built, unless it reads an earlier revision', async () => {
+  const world = new CalmCluster().start();
+  const db = world.connect(0);
+  await world.pass(2_000);
+  const rows = Array.from({ length: 2000 }, (_, n) => [keyOf(n), { n }] as const);
+  await world.within(db.keyspace('default', json<object>()).setMany(rows));
+  const text = `SELECT b.n FROM default a JOIN default b ON b.n = a.n WHERE a.key = '${keyOf(7)}'`;
+  const { revision } = await world.within(
+    db.statements.page({ text: 'SELECT 1 FROM default', parameters: [] }),
+  );
   const errors: unknown[] = [];
-  const explain = async (): Promise<void> => {
-    for (let i = 0; i < 100; i++)
-      await client
-        .query(`EXPLAIN ${text}`)
-        .plan()
+  // With more time, the client retries until the build has ended.
+  const poll = async (deadlineMs: number): Promise<void> => {
+    for (let i = 0; i < 20; i++)
+      await db
+        .query(text, [], { deadlineMs })
+        .all()
         .catch((error: unknown) => errors.push(error));
   };
-  await calm.within(Promise.all([client.indexes.rebuild('items', 'by_n'), explain()]));
-  for (const error of errors) expect(error).toMatchObject({ code: 'HF_CONFLICT', retryable: true });
-  expect(errors.map(String).join()).toContain('the index by_n of items, which is being built');
-  await calm.pass(3_000);
-  expect(await all(text)).toHaveLength(10);
-  await expect(calm.within(client.query(text, [], { revision }).all())).rejects.toMatchObject({
+  const created = db.indexes.create('default', 'by_n', ['n'], { unique: true });
+  await world.within(Promise.all([created, poll(4), poll(6), poll(10)]));
+  expect(errors).toContainEqual(
+    expect.objectContaining({
+      code: 'HF_CONFLICT',
+      retryable: true,
+      detail: 'this join needs the index by_n of default, which is being built',
+    }),
+  );
+  await world.pass(3_000);
+  expect(await world.within(db.query(text).all())).toEqual([{ n: 7 }]);
+  await expect(world.within(db.query(text, [], { revision }).all())).rejects.toMatchObject({
     retryable: false,
     detail: expect.stringContaining('was completed after the revision') as string,
   });

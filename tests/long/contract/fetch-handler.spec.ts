@@ -64,7 +64,7 @@ describe('a gateway as a function', () => {
     ]);
     const endless = await call('/fn', { method: 'PUT', body: new Uint8Array(20 * 1024 * 1024) });
     expect(endless.status).toBe(413);
-    expect((await call('/fn', { method: 'PATCH', body: 'x' })).status).toBe(405);
+    expect((await call('/fn', { method: 'POST', body: 'x' })).status).toBe(405);
     expect((await handle(new Request('http://function.example/healthz'))).status).toBe(200);
   });
 

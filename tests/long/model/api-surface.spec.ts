@@ -17,7 +17,7 @@ const NOT_GENERATED: Readonly<Record<string, RegExp>> = {
     /^(listRanges|(get|split|merge|move)Range)\b/,
   'another spelling of an option that is generated': new RegExp(
     [
-      '^(putKey|incrementKey) ttl$',
+      '^(putKey|patchKey|incrementKey) ttl$',
       '^watchKeys (prefix|Last-Event-ID)$',
       '^createKeyspace replication_factor$',
       '^executeBatch (Idempotency-Key|revision|operations\\.(key|value|text))$',
@@ -25,7 +25,8 @@ const NOT_GENERATED: Readonly<Record<string, RegExp>> = {
     ].join('|'),
   ),
   'the client library has no way to send it':
-    /^(getKey|headKey) If-None-Match$|^executeBatch operations\.if_exists$|^query Holdfast-Idempotency-Window$/,
+    /^(getKey|headKey) If-None-Match$|^executeBatch operations\.(if_exists|return)$|^query Holdfast-Idempotency-Window$/,
+  'the operations of a JSON Patch, which the proxy does not read': /^patchKey (op|path|from|value)$/,
   'sent only with a retry, so only in runs with faults':
     / Holdfast-(After-Revision|Repeated|Repeated-Since)$/,
   'sent only when a page of the result is too small': /^listKeyspaces after$| Holdfast-Keyspace-Id$/,

@@ -251,10 +251,13 @@ export class Generator {
     const ttlMs = this.#maybe(op === 'increment' ? 0.2 : 0.06, () => this.#integer(50, 3_000));
     if (op === 'delete') return { ...key, op };
     if (op === 'increment') return { ...key, op, delta: this.#knowledge.nextId(), ttlMs };
-    if (op === 'patch')
-      return { ...key, op, id: this.#knowledge.nextId(), delta: this.#integer(-1, 1), ttlMs };
+    if (op === 'patch') {
+      const create = key.keyspace === 'users' ? undefined : this.#maybe(0.3, () => true as const);
+      return { ...key, op, id: this.#knowledge.nextId(), delta: this.#integer(-1, 1), create, ttlMs };
+    }
+    const keepTtl = ttlMs === undefined ? this.#maybe(0.1, () => true as const) : undefined;
     const contentType = this.#maybe(0.1, () => 'application/vnd.model+json');
-    return { ...key, op, value: this.#value(key.keyspace), ttlMs, contentType };
+    return { ...key, op, value: this.#value(key.keyspace), ttlMs, keepTtl, contentType };
   }
 
   #keyWrite(op: KeyWrite['op'], key: RowKey): KeyWrite {

@@ -18,16 +18,17 @@ import {
   type Written,
 } from '@holdfast/client';
 import { decodeInt64, decodeUtf8, utf8 } from '@holdfast/io';
-import { ERRORS, toPatchFlags } from '@holdfast/wire';
+import { ERRORS, KEEP_TTL, toPatchFlags } from '@holdfast/wire';
 import { canonical, violation } from '../checker/compare.ts';
 import type { WriteOutcome } from '../history.ts';
-import type {
-  FieldCheck,
-  KeyCheck,
-  ScanCheck,
-  Step,
-  StepResult,
-  Transaction,
+import {
+  CREATED,
+  type FieldCheck,
+  type KeyCheck,
+  type ScanCheck,
+  type Step,
+  type StepResult,
+  type Transaction,
 } from '../reference/transaction.ts';
 import type { Idempotency, KeyWrite, RequestFor } from '../request.ts';
 import { JSON_TYPE, type RowKey, type Value } from '../schema.ts';
@@ -155,8 +156,15 @@ function toOperations({
   id,
   delta,
   mail,
+  create,
 }: Step & { readonly op: 'patch' }): readonly PatchOperation<Value>[] {
-  const members = { id, updates: 0, updatedBy: 0, ...(mail !== undefined && { mail }) };
+  const members = {
+    id,
+    updates: 0,
+    updatedBy: 0,
+    ...(create && CREATED),
+    ...(mail !== undefined && { mail }),
+  };
   return [
     { op: 'increment', path: '/a', value: delta },
     ...Object.entries(members).map(([name, value]) => ({ op: 'add', path: `/${name}`, value })),
@@ -185,11 +193,17 @@ export function writeKey(session: Session, request: RequestFor<'put'>): Promise<
     ...(write.op === 'put' && {
       value: utf8(JSON.stringify(write.value)),
       contentType: utf8(write.contentType ?? JSON_TYPE),
+      patchFlags: write.keepTtl && KEEP_TTL,
     }),
     ...(write.op === 'patch' && {
       value: utf8(JSON.stringify(toOperations(write))),
       contentType: utf8(JSON_TYPE),
-      patchFlags: toPatchFlags({ isJsonPatch: true, returning: 'new', hasTtl: write.ttlMs !== undefined }),
+      patchFlags: toPatchFlags({
+        isJsonPatch: true,
+        create: write.create,
+        returning: 'new',
+        hasTtl: write.ttlMs !== undefined,
+      }),
     }),
     ...(write.op === 'increment' && { value: new Uint8Array(BigInt64Array.of(BigInt(write.delta)).buffer) }),
     ...(write.op !== 'delete' && { ttlMs: write.ttlMs }),
@@ -232,13 +246,18 @@ export async function batch(
     }
     if (item.op === 'patch') {
       const where = condition !== undefined && 'aMin' in condition ? toWhere(condition) : undefined;
-      calls.patch(keyspace, key, toOperations(item), { ...named, ...where, ttlMs: item.ttlMs });
+      calls.patch(keyspace, key, toOperations(item), {
+        ...named,
+        ...where,
+        create: item.create,
+        ttlMs: item.ttlMs,
+      });
       return { ...item, condition: where && condition };
     }
     if (item.op === 'delete')
       calls.delete(keyspace, key, { ...named, ...(ifRevision !== undefined && { ifRevision }) });
     else {
-      const options = { ...named, ttlMs: item.ttlMs, contentType: item.contentType };
+      const options = { ...named, ttlMs: item.ttlMs, keepTtl: item.keepTtl, contentType: item.contentType };
       if (ifAbsent) calls.compareAndSet(keyspace, key, item.value, { ...options, ifAbsent });
       else if (ifRevision !== undefined)
         calls.compareAndSet(keyspace, key, item.value, { ...options, ifRevision });
@@ -358,9 +377,13 @@ function addStep(steps: Atomic<Value> | StepBuilder, step: Step): void {
   if (step.op === 'get') steps.get(step.key);
   else if (step.op === 'delete') steps.delete(step.key);
   else if (step.op === 'put')
-    steps.set(step.key, step.value, { ttlMs: step.ttlMs, contentType: step.contentType });
+    steps.set(step.key, step.value, {
+      ttlMs: step.ttlMs,
+      keepTtl: step.keepTtl,
+      contentType: step.contentType,
+    });
   else if (step.op === 'patch')
-    steps.patch(step.key, toOperations(step), { ttlMs: step.ttlMs, returning: 'new' });
+    steps.patch(step.key, toOperations(step), { ttlMs: step.ttlMs, create: step.create, returning: 'new' });
   else steps.increment(step.key, step.delta, { ttlMs: step.ttlMs });
 }
 

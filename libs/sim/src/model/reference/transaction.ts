@@ -30,6 +30,8 @@ export interface ScanCheck extends Interval {
   readonly rows: readonly { readonly key: string | undefined; readonly revision: number }[];
 }
 
+export const CREATED = { b: 'w', tags: [] } as const;
+
 export type Step = RowKey &
   (
     | { readonly op: 'get' }
@@ -38,6 +40,8 @@ export type Step = RowKey &
         readonly op: 'put';
         readonly value: Value;
         readonly ttlMs?: number | undefined;
+        /** Not with `ttlMs`. */
+        readonly keepTtl?: true | undefined;
         readonly contentType?: string | undefined;
       }
     | {
@@ -46,6 +50,8 @@ export type Step = RowKey &
         readonly id: number;
         readonly delta: number;
         readonly mail?: string | undefined;
+        /** It also sets {@link CREATED}, so that it can begin with an empty object. */
+        readonly create?: true | undefined;
         readonly ttlMs?: number | undefined;
       }
     | { readonly op: 'increment'; readonly delta: number; readonly ttlMs?: number | undefined }
@@ -86,42 +92,45 @@ export function execute(before: Snapshot, transaction: Transaction, revision: nu
     const { keyspace, key } = step;
     const earlier = effects.get(formatKey(step));
     const current = earlier === undefined ? before(step) : earlier.row;
-    const write = (value: Value, contentType: string, expires: boolean, ttlMs: number | undefined): void =>
-      void effects.set(formatKey(step), {
-        keyspace,
-        key,
-        row: { value, contentType, revision, expires },
-        ttlMs,
-      });
+    /** @param keepsExpiry the time to live applies only to a key without a value */
+    const write = (
+      value: Value,
+      contentType: string,
+      keepsExpiry: boolean,
+      given: number | undefined,
+    ): void => {
+      const isKept = keepsExpiry && current !== undefined;
+      const ttlMs = isKept ? earlier?.ttlMs : (given ?? KEYSPACES[keyspace].defaultTtlMs);
+      const expires = isKept ? current.expires : ttlMs !== undefined;
+      effects.set(formatKey(step), { keyspace, key, row: { value, contentType, revision, expires }, ttlMs });
+    };
     if (step.op === 'get') {
       results.push(current ?? { revision: 0 });
     } else if (step.op === 'delete') {
       effects.set(formatKey(step), { keyspace, key, row: undefined });
       results.push({ revision, existed: current !== undefined });
     } else if (step.op === 'put') {
-      const ttlMs = step.ttlMs ?? KEYSPACES[keyspace].defaultTtlMs;
-      write(step.value, step.contentType ?? JSON_TYPE, ttlMs !== undefined, ttlMs);
+      write(step.value, step.contentType ?? JSON_TYPE, step.keepTtl === true, step.ttlMs);
       results.push({ revision, existed: current !== undefined });
     } else if (step.op === 'patch') {
-      if (typeof current?.value !== 'object') return undefined;
-      const { id, delta, mail, ttlMs } = step;
-      const a = current.value.a + delta;
-      const value = {
-        ...current.value,
+      const { id, delta, mail, create, ttlMs } = step;
+      const old = current?.value ?? (create && { ...CREATED, a: 0 });
+      if (typeof old !== 'object') return undefined;
+      const members = {
         id,
-        a,
         updates: 0,
         updatedBy: 0,
+        ...(create && CREATED),
         ...(mail !== undefined && { mail }),
       };
-      write(value, current.contentType, current.expires || ttlMs !== undefined, ttlMs ?? earlier?.ttlMs);
-      results.push({ revision, existed: true, value });
+      const value = { ...old, a: old.a + delta, ...members };
+      write(value, current?.contentType ?? JSON_TYPE, ttlMs === undefined, ttlMs);
+      results.push({ revision, existed: current !== undefined, value });
     } else {
       const counter = current?.value ?? 0;
       if (typeof counter !== 'number') return undefined;
       // The first increment sets the expiry of a counter, and later ones keep it.
-      const ttlMs = current === undefined ? (step.ttlMs ?? KEYSPACES[keyspace].defaultTtlMs) : earlier?.ttlMs;
-      write(counter + step.delta, JSON_TYPE, current?.expires ?? ttlMs !== undefined, ttlMs);
+      write(counter + step.delta, JSON_TYPE, true, step.ttlMs);
       results.push({ revision, value: counter + step.delta });
     }
   }

@@ -167,6 +167,7 @@ export {
   STEP_RESULT_HEAD_BYTES,
   type StepResult,
   allSteps,
+  hasSmallOutcome,
   usesDocuments,
   type Transaction,
   TRANSACTION_ANSWER_HEAD_BYTES,

@@ -31,7 +31,7 @@ export interface SequencedKey {
   readonly watermark: number;
 }
 
-/** True for the writes that can be part of a session. Their outcomes have a small, fixed size. */
+/** True for the writes that can be part of a session. Their outcomes have a small, fixed size. See also `hasSmallOutcome`. */
 export function takesSequencedKey(kind: number): boolean {
   return kind === OpKind.put || kind === OpKind.delete || kind === OpKind.increment;
 }

@@ -13,7 +13,7 @@ import {
   storeU53,
   toDataView,
 } from '@holdfast/io';
-import { Condition, OpKind, PatchFlag, StepKind } from './data-ops.ts';
+import { Condition, findReturned, OpKind, PatchFlag, StepKind } from './data-ops.ts';
 import {
   STEP_RESULT as RESULT,
   TRANSACTION_ANSWER as ANSWER,
@@ -69,6 +69,19 @@ export function usesDocuments({ checks, success, failure }: Transaction): boolea
     failure.some(isPatch) ||
     checks.some(({ condition, isRequired }) => condition === Condition.matches || isRequired === true)
   );
+}
+
+/**
+ * Whether a transaction stands for a write of one key that returns no value. Its outcome is as small as that of a put, so it can be
+ * part of a client session.
+ */
+export function hasSmallOutcome(transaction: Transaction): boolean {
+  const { checks, success, failure } = transaction;
+  if (success.length !== 1 || failure.length > 0 || !checks.every(({ isRequired }) => isRequired === true))
+    return false;
+  const [step] = success;
+  const isWrite = step.kind === OpKind.put || step.kind === OpKind.delete || step.kind === StepKind.patch;
+  return isWrite && findReturned(step) === undefined && usesDocuments(transaction);
 }
 
 /** A condition on one key before the transaction. */

@@ -41,6 +41,7 @@ import type { CommandVersion } from '../../base/format-version.ts';
  * the range has another one when the command is applied, it may have been split, and every key is checked again.
  *
  * A fingerprint has 16 bytes. From version 2, a write of a client session has none (`sequenced-key.ts` of `libs/wire`).
+ * From version 3, that can be a transaction of one step.
  *
  * The leader determines the end of a deletion so that each replica reads a bounded number of
  * versions; the highest bit of the limit then means that the request continues after that end.

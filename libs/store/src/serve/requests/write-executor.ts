@@ -7,6 +7,7 @@ import {
   type ErrorCode,
   IDEMPOTENCY_BRIEF_WINDOW_MS,
   IDEMPOTENCY_WINDOW_MS,
+  hasSmallOutcome,
   isSequencedKey,
   OpKind,
   allSteps,
@@ -275,7 +276,7 @@ export class WriteExecutor implements WriteProposer {
         new CommandOverlay(tree),
       );
       const key = reader.idempotencyKey(op);
-      const sequenced = takesSequencedKey(reader.kind(op)) ? decodeSequencedKey(key) : undefined;
+      const sequenced = takesSession(reader, op) ? decodeSequencedKey(key) : undefined;
       const outcome = await outcomes.find({ key, fingerprint: this.#fingerprints.of(reader, op), sequenced });
       if (!call.waitsFor(op)) return;
       // A split may have given the record to another range.
@@ -349,7 +350,7 @@ export class WriteExecutor implements WriteProposer {
     const expiresAtMs = this.#context.time.computeExpiry(windowMs);
     const key = reader.idempotencyKey(op);
     const isInSession =
-      command.version >= SESSIONS_VERSION && takesSequencedKey(reader.kind(op)) && isSequencedKey(key);
+      command.version >= SESSIONS_VERSION && isSequencedKey(key) && takesSession(reader, op);
     command.once(key, isInSession ? EMPTY_BYTES : this.#fingerprints.of(reader, op), expiresAtMs);
     return command;
   }
@@ -424,6 +425,12 @@ export class WriteExecutor implements WriteProposer {
       throw error;
     }
   }
+}
+
+/** Whether the outcome of a write fits into the record of a client session. */
+function takesSession(reader: DataRequestReader, op: number): boolean {
+  const transaction = reader.kind(op) === OpKind.transaction ? toTransaction(reader, op) : undefined;
+  return transaction === undefined ? takesSequencedKey(reader.kind(op)) : hasSmallOutcome(transaction);
 }
 
 /** How to estimate the index work of a write of single keys; undefined: it has none. */

@@ -4,6 +4,7 @@ import {
   Consistency,
   type DataRequestReader,
   DELETE_RANGE_KEYS_MAX,
+  encodeTransactionAnswer,
   OpKind,
   allSteps,
   type Transaction,
@@ -94,7 +95,7 @@ const KINDS: Readonly<Partial<Record<number, WriteKind>>> = {
       return transaction === undefined || allSteps(transaction).every(({ kind }) => kind === OpKind.delete);
     },
     propose: proposeTransaction,
-    answer: (call, op, { revision, payload }, flags) => call.transacted(op, revision, payload, flags),
+    answer: transacted,
   },
   [OpKind.deleteRange]: { frees: always, propose: proposeDeletion, answer: counted },
   [OpKind.dropKeyspace]: { frees: never, propose: proposeDrop, answer: counted },
@@ -142,6 +143,23 @@ export function toAnswerFlags({ existed, replayed, succeeded }: MutationOutcome)
 
 function written(call: DataCall, op: number, { revision }: MutationOutcome, flags: number): void {
   call.written(op, revision, flags);
+}
+
+function transacted(
+  call: DataCall,
+  op: number,
+  { revision, payload, existed }: MutationOutcome,
+  flags: number,
+): void {
+  if (payload.length > 0) return call.transacted(op, revision, payload, flags);
+  // A repetition in a client session, which keeps no responses.
+  const result = { revision, found: existed, value: EMPTY_BYTES, contentType: EMPTY_BYTES, expiresAtMs: 0 };
+  call.transacted(
+    op,
+    revision,
+    encodeTransactionAnswer({ failedCheck: undefined, results: [result] }),
+    flags | AnswerFlag.succeeded,
+  );
 }
 
 function counted(

@@ -1,5 +1,5 @@
 import { type Buggify, decodeUtf8, type NodeId } from '@holdfast/io';
-import { allSteps } from '@holdfast/wire';
+import { allSteps, ERRORS } from '@holdfast/wire';
 import { toTransaction } from '../../control/transactions/to-transaction.ts';
 import { OF_CONDITION } from '../../range/state/writes/document-work.ts';
 import { RECORD_PAYLOAD_BYTES_MAX } from '../../range/state/writes/idempotency-record.ts';
@@ -81,7 +81,8 @@ export class CallWriteWaiter implements WriteWaiter {
       findWriteKind(call.reader, op).answer(call, op, outcome, flags);
     } else if (isDocumentVerdict(verdict)) {
       const transaction = toTransaction(call.reader, op);
-      const reason = decodeUtf8(outcome.payload) ?? '';
+      // A client session keeps no reasons.
+      const reason = decodeUtf8(outcome.payload) || ERRORS[VERDICT_CODE[verdict]].description;
       const isOfStep =
         !reason.startsWith(OF_CONDITION) && transaction !== undefined && allSteps(transaction).length > 1;
       const detail = isOfStep ? `step ${outcome.counter}: ${reason}` : reason;

@@ -60,7 +60,7 @@ export function readUnit(command: CommandReader): AtomicMutation {
   const votes = readVotes(command);
   const { index: op, kind, revision } = command;
   const once =
-    recorded?.sequenced === undefined || hasSmallOutcome(kind)
+    recorded?.sequenced === undefined || hasSmallOutcome(kind) || recorded.fingerprint.length === 0
       ? recorded
       : { ...recorded, sequenced: undefined };
   if (kind === MutationKind.transaction) {
@@ -89,7 +89,7 @@ function readOnce(command: CommandReader): IdempotencyKey | undefined {
   return { key, fingerprint, recordExpiresAtMs, sequenced: decodeSequencedKey(key) };
 }
 
-/** The counterpart of `takesSequencedKey`. */
+/** The counterpart of `takesSequencedKey`. A transaction is in a session if its leader has given it no fingerprint. */
 function hasSmallOutcome(kind: MutationKind): boolean {
   return kind === MutationKind.put || kind === MutationKind.delete || kind === MutationKind.increment;
 }

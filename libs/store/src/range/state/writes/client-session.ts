@@ -9,7 +9,18 @@ import {
 import { type MutationOutcome, type MutationVerdict, refused } from './outcome.ts';
 
 /** The verdicts that are stored, by their number in the format. All others leave no trace, so the write can be tried again. */
-const VERDICTS: readonly MutationVerdict[] = ['applied', 'condition-failed', 'not-integer'];
+const VERDICTS: readonly MutationVerdict[] = [
+  'applied',
+  'condition-failed',
+  'not-integer',
+  'no-document',
+  'malformed',
+  'inapplicable',
+  'test-failed',
+  'too-large',
+  'too-costly',
+  'invalid-condition',
+];
 const VERDICT_MASK = 0x0f;
 const Flag = { existed: 0x10, hasCounter: 0x20, isNegative: 0x40 } as const;
 const WATERMARK_BYTES = 4;

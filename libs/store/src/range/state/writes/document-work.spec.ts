@@ -2,7 +2,7 @@ import { EMPTY_BYTES, utf8 } from '@holdfast/io';
 import { encodeFieldCondition } from '@holdfast/query';
 import { Tree } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
-import { PatchFlag, VALUE_BYTES_MAX } from '@holdfast/wire';
+import { encodeSequencedKey, PatchFlag, SESSION_ID_BYTES, VALUE_BYTES_MAX } from '@holdfast/wire';
 import { expect, it } from 'vitest';
 import { AppliedRange } from '../../../../testing/applied-range.ts';
 import type { CommandBuilder } from '../../../log/commands/command-builder.ts';
@@ -40,6 +40,25 @@ it('a command postpones patches after its share of work, and lets other work run
   expect(range.turns).toBeGreaterThan(0);
   expect(await range.keys(KEYSPACE)).toEqual(['large', 'put']);
   expect(await verdicts(range, (command) => patch(command, 'small', '{}'))).toEqual(['applied']);
+});
+
+it('a client session answers the repetitions of a patch and of a refused one', async () => {
+  const range = new AppliedRange(await openTree());
+  const send = async (sequence: number, text: string): Promise<unknown> => {
+    const outcomes = await range.apply((command) => {
+      command.once(encodeSequencedKey(new Uint8Array(SESSION_ID_BYTES), sequence, 0), EMPTY_BYTES, 2 ** 45);
+      patch(command, 'key', text);
+    });
+    return outcomes.get(1);
+  };
+  await send(0, '{}');
+  const { revision } = (await send(1, '{}')) as { readonly revision: number };
+  await send(2, '{');
+  expect([await send(0, '{}'), await send(1, '{}'), await send(2, '{}')]).toMatchObject([
+    { verdict: 'applied', replayed: true, existed: false },
+    { verdict: 'applied', replayed: true, existed: true, revision, payload: EMPTY_BYTES },
+    { verdict: 'malformed', replayed: true },
+  ]);
 });
 
 it('invalid patches, documents and conditions in the log refuse only their own transaction', async () => {

@@ -1,7 +1,8 @@
 import { assert, BytesMap, type RangeId } from '@holdfast/io';
-import { IDEMPOTENCY_BRIEF_WINDOW_MS, type SequencedKey } from '@holdfast/wire';
+import { IDEMPOTENCY_BRIEF_WINDOW_MS, readTransactionAnswer, type SequencedKey } from '@holdfast/wire';
 import { SESSIONS_VERSION } from '../../../base/format-version.ts';
 import { encodeRecordKey, encodeSessionKey } from '../../../base/tree-keys.ts';
+import { MutationKind } from '../../../log/commands/command.ts';
 import type { AppliedMark } from '../applied-mark.ts';
 import type { ClosedKeyspaces } from '../closed-keyspaces.ts';
 import type { AtomicMutation, IdempotencyKey } from './atomic-mutation.ts';
@@ -69,7 +70,12 @@ export class RecordedOutcomes {
     if (sequenced === undefined || !this.#hasSessions) return rows.record(unit, once, outcome, this.#overlay);
     const open = this.#open.get(sequenced.session);
     assert(open !== undefined, 'a session is read before it is changed');
-    open.session.add(sequenced, outcome, once.recordExpiresAtMs);
+    // A transaction of a session has one step. Its response is built again from the revision and this flag.
+    const hasStep = unit.kind === MutationKind.transaction && outcome.verdict === 'applied';
+    const small = hasStep
+      ? { ...outcome, existed: readTransactionAnswer(outcome.payload).results[0].found }
+      : outcome;
+    open.session.add(sequenced, small, once.recordExpiresAtMs);
     open.revision = unit.revision;
   }
 

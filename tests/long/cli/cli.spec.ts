@@ -1,3 +1,6 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -75,6 +78,13 @@ describe.each([
     expect(await start(['put', `piped-${prefix}`], environment(), value).ended).toMatchObject({ code: 0 });
     expect((await done('get', `piped-${prefix}`)).length).toBe(value.length);
     await done('del', `piped-${prefix}`);
+  });
+
+  it('shows the rows of an applied statement that CSV cannot represent', async () => {
+    await done('patch', `csv-${prefix}`, '{"s":"\\ud83d"}', '--create');
+    const statement = `DELETE FROM "default" WHERE key = 'csv-${prefix}' RETURNING s`;
+    const { code, err } = await holdfast('query', statement, '--format', 'csv');
+    expect([code, err]).toEqual([1, expect.stringMatching(/^\{"s":"\\ud83d"\}\n.*outcome: applied/)]);
   });
 
   it('does not report success for statements that a closed pipe has cut short', async () => {
@@ -412,6 +422,26 @@ describe('an import', () => {
     // A key that no cluster takes makes its whole batch a bad request, or is refused by itself.
     expect(large.code).toBe(1);
     expect(large.err).toContain('HF_KEY_TOO_LARGE');
+  });
+
+  it('stops instead of sending a write again whose first request could still arrive', async () => {
+    const keys = new Set<unknown>();
+    await using silent = createServer(
+      ({ method, headers }) => method === 'PUT' && keys.add(headers['idempotency-key']),
+    );
+    await once(silent.listen(0, '127.0.0.1'), 'listening');
+    writeFileSync(file('late.ndjson'), '{"key":"late","text":"x"}\n');
+    const url = `http://127.0.0.1:${(silent.address() as AddressInfo).port}`;
+    const { code, err } = await holdfast(
+      'import',
+      file('late.ndjson'),
+      '--url',
+      url,
+      '--deadline-ms',
+      '2000',
+    );
+    silent.closeAllConnections();
+    expect([code, keys.size], err).toEqual([69, 1]);
   });
 
   it('stops when its token is rejected, and counts no row as done', async () => {

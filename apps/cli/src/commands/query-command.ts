@@ -134,7 +134,7 @@ class StatementPrinter {
       if (cursor === undefined) documents?.declare(listResultColumns(text, parameters, Date.now()));
       rows += page.rows.length;
       if (documents === undefined) this.#rows(page.rows, table);
-      else for (const row of page.rows) documents.add(row);
+      else this.#add(page, documents);
       flush();
       if (page.changes !== undefined) changes = sumOfChanges(changes, page.changes);
       ({ cursor } = page);
@@ -145,6 +145,18 @@ class StatementPrinter {
     if (changes !== undefined && rows === 0) this.#changes(changes);
     else if (this.#output.interactive) this.#output.note(formatCount(rows));
     if (cursor !== undefined) this.#output.note('the statement was interrupted before its last row');
+  }
+
+  #add({ rows, changes }: StatementPage, documents: DocumentWriter): void {
+    try {
+      for (const row of rows) documents.add(row);
+    } catch (error) {
+      if (changes === undefined || !(error instanceof UsageError)) throw error;
+      // Another run would not return these rows again.
+      for (const row of rows) this.#output.note(row);
+      const detail = `the statement was applied, and its rows are on standard error as JSON, because ${error.message.replace(/: use .*/, '')}`;
+      throw new HoldfastError('HF_BAD_REQUEST', { detail, outcome: 'applied' });
+    }
   }
 
   #rows(rows: readonly string[], table: ResultTable): void {

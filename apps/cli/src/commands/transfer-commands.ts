@@ -20,7 +20,7 @@ import { readDocuments, toDocument } from '../rows/documents.ts';
 import { ExportSource } from '../rows/export-source.ts';
 import { readLastRow } from '../rows/export-tail.ts';
 import { ImportCheckpoint } from '../rows/import-checkpoint.ts';
-import { importRows } from '../rows/import-rows.ts';
+import { IMPORT_DEADLINE_MS, importRows } from '../rows/import-rows.ts';
 import {
   type Format,
   FORMATS,
@@ -116,7 +116,7 @@ async function importFile(file: string, options: ImportOptions, output: Output):
   if (strings === true && (key === undefined || format !== 'csv'))
     throw new UsageError('--strings applies to CSV with --key');
   if (report !== undefined && !resume && existsSync(report)) throw new UsageError(`${report} exists`);
-  await using store = await ClientStore.open(options);
+  await using store = await ClientStore.open({ deadlineMs: IMPORT_DEADLINE_MS, ...options });
   const checkpoint = standard
     ? undefined
     : new ImportCheckpoint(file, keyspace, await store.keyspaceId(keyspace, resume), { key, strings });

@@ -9,6 +9,8 @@ import { type Entry, hasExpired, PUT_MANY_MAX, type WriteFailure } from '../stor
 const BATCH_BYTES_MAX = 2 * 1024 * 1024;
 /** Maximum number of concurrent batches. */
 const BATCHES_MAX = 4;
+/** The client library retries a write under one idempotency key until this deadline, which outlasts a failover. Milliseconds. */
+export const IMPORT_DEADLINE_MS = 20_000;
 const TRIES_MAX = 8;
 const RETRY_MS = { base: 50, cap: 2000 };
 const random = new Prng(randomInt(2 ** 32));
@@ -43,11 +45,12 @@ export interface ImportOptions {
 }
 
 /**
- * Writes rows in concurrent batches. Temporary failures are repeated, because writing a row twice is harmless. Rows
+ * Writes rows in concurrent batches. A temporary failure is repeated only if the row was certainly not written: a new request has
+ * another idempotency key, so the first one could still arrive, and overwrite a later write. Rows
  * with the same key keep their order: the second one waits for the first. A row whose unique value is taken is repeated
  * after all earlier rows, because one of them may give the value up.
  *
- * @returns the number of written rows. @throws ClusterError when the cluster is no longer reachable.
+ * @returns the number of written rows. @throws ClusterError when the cluster is no longer reachable, or the outcome of a row is unknown.
  */
 export async function importRows(
   rows: AsyncIterable<Numbered | Unreadable>,
@@ -183,7 +186,9 @@ async function writeBatch(
         else onRefused(row, failure);
       }
     } catch (error) {
-      if (!(error instanceof ClusterError) || !error.retryable || tries >= TRIES_MAX) throw error;
+      const isRepeatable =
+        error instanceof ClusterError && error.retryable && error.outcome === 'not_applied';
+      if (!isRepeatable || tries >= TRIES_MAX) throw error;
       again = [...left];
     }
     if (again.length === 0) return written;

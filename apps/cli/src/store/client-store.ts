@@ -73,7 +73,7 @@ export class ClientStore implements AsyncDisposable {
       key,
       value,
       ttlMs,
-      ...write(options),
+      ...write(keyspace, options),
       contentType: Buffer.from(contentType, 'latin1'),
     });
     return result.revision;
@@ -97,13 +97,14 @@ export class ClientStore implements AsyncDisposable {
       contentType: Buffer.from('application/json'),
       patchFlags,
       ttlMs,
-      ...write(options),
+      ...write(keyspace, options),
     });
     return { bytes: copy(value), contentType: latin1(contentType), revision };
   }
 
   async delete(keyspace: string, key: Buffer, options: WriteOptions): Promise<number> {
-    return (await this.#client.execute({ kind: OpKind.delete, keyspace, key, ...write(options) })).revision;
+    return (await this.#client.execute({ kind: OpKind.delete, keyspace, key, ...write(keyspace, options) }))
+      .revision;
   }
 
   async increment(keyspace: string, key: Buffer, delta: number, options: IncrementOptions) {
@@ -114,7 +115,7 @@ export class ClientStore implements AsyncDisposable {
       key,
       value: operand,
       ttlMs: options.ttlMs,
-      ...write(options),
+      ...write(keyspace, options),
     });
     return { value: decodeInt64(value), revision };
   }
@@ -161,7 +162,7 @@ export class ClientStore implements AsyncDisposable {
   /**
    * Writes entries independently, and returns the failure of each, in order.
    *
-   * @throws ClusterError for a failure that any other entry would have too.
+   * @throws ClusterError for a failure that any other entry would have too, and when the outcome of an entry is unknown.
    */
   async putMany(keyspace: string, entries: readonly Entry[]): Promise<readonly (WriteFailure | undefined)[]> {
     const values = this.#client.keyspace(keyspace, asBytes);
@@ -184,6 +185,10 @@ export class ClientStore implements AsyncDisposable {
       if (error instanceof BatchError) return error.results;
       throw error;
     });
+    const open = [...settled, ...results].find(
+      (result) => result instanceof HoldfastError && result.outcome === 'unknown',
+    );
+    if (open instanceof HoldfastError) throw toClusterError(open);
     let next = 0;
     return settled.map((outcome) => {
       const result = outcome ?? results[next++];
@@ -231,9 +236,14 @@ function read({ consistency, revision }: ReadOptions): Partial<Operation> {
   return { consistency: consistency && Consistency[consistency], revision };
 }
 
-function write({ ifRevision, ifAbsent = false, idempotencyKey, where }: WriteOptions): Partial<Operation> {
+function write(
+  keyspace: string,
+  { ifRevision, ifAbsent = false, idempotencyKey, where }: WriteOptions,
+): Partial<Operation> {
   return {
-    ...(where === undefined ? {} : { where: encodeFieldCondition({ text: where, parameters: [] }) }),
+    ...(where === undefined
+      ? {}
+      : { where: encodeFieldCondition({ text: where, parameters: [] }, keyspace) }),
     ...(ifRevision === undefined ? {} : { condition: Condition.revisionEquals, revision: ifRevision }),
     ...(ifAbsent ? { condition: Condition.absent } : {}),
     ...(idempotencyKey === undefined ? {} : { idempotencyKey: Buffer.from(idempotencyKey) }),

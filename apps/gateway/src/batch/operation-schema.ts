@@ -136,7 +136,7 @@ export function toOperation(
         keyspace,
         key,
         ...toWritten(request),
-        where: toFieldCondition(request.where, request.parameters),
+        where: toFieldCondition(keyspace, request.where, request.parameters),
         returnExisted: request.return_existed,
         ...toCondition(request),
       };
@@ -145,7 +145,7 @@ export function toOperation(
         kind: OpKind.delete,
         keyspace,
         key,
-        where: toFieldCondition(request.where, request.parameters),
+        where: toFieldCondition(keyspace, request.where, request.parameters),
         returnExisted: request.return_existed,
         ...toCondition(request),
       };

@@ -93,7 +93,7 @@ export function putOperation(request: KeyRequest): KeyOperation {
     contentType: parseContentType(headers['content-type']),
     ttlMs: keepsTtl ? undefined : ttlMs(query.ttl, headers['holdfast-ttl']),
     patchFlags: keepsTtl ? KEEP_TTL : undefined,
-    where: parseCondition(query),
+    where: parseCondition(keyspace, query),
     condition,
     revision,
     returnExisted,
@@ -145,12 +145,13 @@ function parseChoice<const T extends string>(
   throw new HoldfastError('HF_BAD_REQUEST', { detail: `${name} must be ${choices.join(' or ')}` });
 }
 
-function parseCondition(query: KeyQuery): Uint8Array | undefined {
+function parseCondition(keyspace: string, query: KeyQuery): Uint8Array | undefined {
   const parameters = single(query.parameters, 'parameters')?.trim();
   const problem = parameters === undefined ? undefined : findJsonProblem(utf8(parameters));
   if (problem !== undefined)
     throw new HoldfastError('HF_BAD_REQUEST', { detail: `parameters is not a JSON array: ${problem}` });
   return toFieldCondition(
+    keyspace,
     single(query.where, 'where'),
     parameters === undefined ? undefined : new RawJson(parameters),
   );
@@ -168,7 +169,7 @@ export function deleteOperation(request: KeyRequest): KeyOperation {
     kind: OpKind.delete,
     keyspace,
     key,
-    where: parseCondition(request.query),
+    where: parseCondition(keyspace, request.query),
     condition,
     revision,
     returnExisted,

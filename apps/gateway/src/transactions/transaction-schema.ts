@@ -124,7 +124,7 @@ function* readEach<S extends z.ZodType, T>(
 function toCheck(check: Check): RequestedCheck & Placed {
   const { keyspace, revision, exists, value, text, base64 } = check;
   const comparesValue = value !== undefined || text !== undefined || base64 !== undefined;
-  const where = toFieldCondition(check.where, check.parameters);
+  const where = toFieldCondition(keyspace, check.where, check.parameters);
   const given = [revision !== undefined, exists !== undefined, where !== undefined, comparesValue].filter(
     Boolean,
   ).length;

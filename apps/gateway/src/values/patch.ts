@@ -34,11 +34,12 @@ export function returnedMembers(
  * @throws HoldfastError HF_BAD_REQUEST, HF_QUERY_INVALID, HF_QUERY_TOO_LARGE.
  */
 export function toFieldCondition(
+  keyspace: string,
   where: string | undefined,
   parameters: RawJson | undefined,
 ): Uint8Array | undefined {
   if (where !== undefined)
-    return encodeFieldCondition({ text: where, parameters: parameterTexts(parameters) });
+    return encodeFieldCondition({ text: where, parameters: parameterTexts(parameters) }, keyspace);
   if (parameters === undefined) return undefined;
   throw new HoldfastError('HF_BAD_REQUEST', {
     detail: 'parameters belong to a condition, but where is missing',

@@ -145,7 +145,8 @@ export class Atomic<T> {
   }
 
   #toCondition(wanted: Check<T>): Pick<RequestedCheck, 'condition' | 'revision' | 'value'> {
-    if ('where' in wanted) return { condition: Condition.matches, value: encodeCondition(wanted.where) };
+    if ('where' in wanted)
+      return { condition: Condition.matches, value: encodeCondition(wanted.where, this.#requests.keyspace) };
     const { value, exists, revision } = wanted as { value?: T; exists?: boolean; revision?: number };
     if (value !== undefined)
       return { condition: Condition.valueEquals, value: this.#requests.encoded(value) };

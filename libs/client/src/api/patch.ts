@@ -64,7 +64,7 @@ export function encodePatch(
 }
 
 /** @throws HoldfastError `HF_QUERY_INVALID`, `HF_QUERY_TOO_LARGE`, `HF_BAD_REQUEST` */
-export function encodeCondition(where: FieldCondition): Uint8Array {
+export function encodeCondition(where: FieldCondition, keyspace: string): Uint8Array {
   const { text, parameters } = typeof where === 'string' ? { text: where, parameters: [] } : where;
-  return encodeFieldCondition({ text, parameters: parameters.map(encodeParameter) });
+  return encodeFieldCondition({ text, parameters: parameters.map(encodeParameter) }, keyspace);
 }

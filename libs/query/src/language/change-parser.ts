@@ -4,6 +4,7 @@ import type {
   ChangeClauses,
   ChangeStatement,
   DeleteStatement,
+  Expression,
   InsertedRow,
   InsertStatement,
   OrderItem,
@@ -11,6 +12,7 @@ import type {
   UpdateStatement,
 } from './ast.ts';
 import type { ExpressionParser } from './expression-parser.ts';
+import { findExpression } from './operands.ts';
 import type { Token } from './token.ts';
 import type { TokenStream } from './token-stream.ts';
 
@@ -72,7 +74,21 @@ export class ChangeParser {
     const limit = tokens.tookWords('LIMIT') ? this.#shared.count('LIMIT') : undefined;
     if (limit !== undefined && limit > ATOMIC_ROWS_MAX)
       tokens.fail(at, `${verb} with LIMIT is one transaction, of at most ${ATOMIC_ROWS_MAX} rows`);
-    return { where, orderBy, limit, returning: early ?? this.#returning() };
+    const returning = early ?? this.#returning();
+    for (const column of returning ?? []) for (const item of orderBy) this.#refuseAlias(item, column);
+    return { where, orderBy, limit, returning };
+  }
+
+  /** In a SELECT, the name would be the column. Here it would be a field that the rows lack, and they would stay in key order. */
+  #refuseAlias({ expression }: OrderItem, column: SelectItem): void {
+    const { name, expression: shown } = column;
+    const begins = (part: Expression): boolean => part.kind === 'path' && part.path[0] === name;
+    const found = findExpression(expression, begins);
+    if (found === undefined || (begins(shown) && shown.kind === 'path' && shown.path.length === 1)) return;
+    this.#tokens.fail(
+      found.at,
+      `ORDER BY sorts the rows before the change, and cannot use the column ${name} of RETURNING: repeat its expression, or give the column another name`,
+    );
   }
 
   #returning(isInsert = false): readonly SelectItem[] | undefined {

@@ -176,3 +176,11 @@ describe('an error has a position and the expected tokens', () => {
     expect(() => statement.kind === 'select' && planSelect(text, statement)).toThrow(message);
   });
 });
+
+it('ORDER BY of a change cannot use a column of RETURNING', () => {
+  const parse = (clauses: string): unknown =>
+    parseQuery(`DELETE FROM k WHERE TRUE ${clauses}`, { parameters: [], nowMs: 0 });
+  expect(() => parse('ORDER BY total LIMIT 1 RETURNING a * b AS total')).toThrow('column total of RETURNING');
+  expect(() => parse('RETURNING b AS a ORDER BY -a LIMIT 1')).toThrow('column a of RETURNING');
+  expect(() => parse('ORDER BY a, b.c, key LIMIT 1 RETURNING key, a, b, b.c, a + 1 AS d')).not.toThrow();
+});

@@ -269,7 +269,13 @@ class StatementParser {
         ? (columns[Number(token.text) - 1] as SelectItem | undefined)
         : undefined;
       return (
-        column?.expression ?? this.#tokens.fail(token.at, `the result has the columns 1 to ${columns.length}`)
+        column?.expression ??
+        this.#tokens.fail(
+          token.at,
+          columns.length === 0
+            ? 'name a field here, not a position'
+            : `the result has the columns 1 to ${columns.length}`,
+        )
       );
     }
     const isName = token?.kind === 'word' || token?.kind === 'name';

@@ -165,6 +165,11 @@ export class Scope {
         at,
         `${field.name} is no part of the document; a member of that name is value.${field.name}`,
       );
+    if (field.kind === 'member' && field.operand.kind === 'variable')
+      this.#tokens.fail(
+        at,
+        `${clause} changes the existing row: write the field without ${field.operand.name}`,
+      );
     if (field.kind !== 'path') this.#tokens.fail(at, `${clause} takes positions from 0, and no [*]`);
     if (field.path.length === 0) this.#tokens.fail(at, `${clause} changes fields of a document: name one`);
     return field.path;

@@ -9,7 +9,7 @@ import { createDocumentBudget, DOCUMENT_STEPS_MAX } from './patch.ts';
 
 const ROW = makeRow('k', { n: 2, name: 'Ärger', tags: ['a'], items: [{ sku: 'A', count: 3 }] });
 const encode = (text: string, ...parameters: string[]): Uint8Array =>
-  encodeFieldCondition({ text, parameters });
+  encodeFieldCondition({ text, parameters }, 'users');
 
 it('conditions have the same results and steps in every release', () => {
   const results = [
@@ -41,10 +41,16 @@ it('a new function must be refused in conditions until all replicas have it', ()
   );
 });
 
-it.each(["UPPER(name) = 'A'", "DATE(t) = 'x'", 'größe > 1', 'n IN (SELECT n FROM other)', 'SUM(n) > 1', ''])(
-  'the condition "%s" is invalid',
-  (text) => expect(() => encode(text)).toThrow('HF_QUERY_INVALID'),
-);
+it.each([
+  "UPPER(name) = 'A'",
+  "DATE(t) = 'x'",
+  'größe > 1',
+  'n IN (SELECT n FROM other)',
+  'SUM(n) > 1',
+  'users.owner IS NULL',
+  'n = 1 OR "Users".n = 1',
+  '',
+])('the condition "%s" is invalid', (text) => expect(() => encode(text)).toThrow('HF_QUERY_INVALID'));
 
 it('a condition has a limited size, and those of a transaction share a budget', () => {
   const parameter = (bytes: number): string => `"${'x'.repeat(bytes)}"`;

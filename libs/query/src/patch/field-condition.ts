@@ -1,4 +1,5 @@
 import { decodeUtf8, utf8 } from '@holdfast/io';
+import { formatPath } from '@holdfast/index';
 import { HoldfastError } from '@holdfast/wire';
 import { Compiler } from '../evaluate/compiler.ts';
 import { FieldList, type Row, RowView } from '../evaluate/row-view.ts';
@@ -33,18 +34,38 @@ const RUNTIME_FUNCTIONS = ['DATE', 'DATE_TRUNC', 'UPPER'];
 /**
  * Validates a condition, and returns it as the value of a check: a JSON array of its text and the texts of its parameters.
  *
+ * @param keyspace the name of the keyspace of the write
  * @throws HoldfastError `HF_QUERY_INVALID`, `HF_QUERY_TOO_LARGE`
  */
-export function encodeFieldCondition({ text, parameters }: FieldCondition): Uint8Array {
+export function encodeFieldCondition({ text, parameters }: FieldCondition, keyspace: string): Uint8Array {
   const encoded = utf8(JSON.stringify([text, ...parameters]));
   try {
     stepsOfExpressions([parse(encoded, 0)]);
+    refuseQualifier(new TokenStream(text), keyspace);
   } catch (error) {
     if (!(error instanceof QueryError || error instanceof CostError)) throw error;
     const code = error instanceof CostError ? 'HF_QUERY_TOO_LARGE' : 'HF_QUERY_INVALID';
     throw new HoldfastError(code, { detail: `the condition: ${error.message}` });
   }
   return encoded;
+}
+
+/** In a statement, `users.name` is a field of the keyspace `users`. Replicas know no names, and would look for a member `users`. */
+function refuseQualifier(tokens: TokenStream, keyspace: string): void {
+  for (let ahead = 0; tokens.peek(ahead).kind !== 'end'; ahead++) {
+    const { kind, text, at } = tokens.peek(ahead);
+    const isFirst = (kind === 'word' || kind === 'name') && (ahead === 0 || !tokens.isSymbol('.', ahead - 1));
+    if (
+      isFirst &&
+      text !== 'value' &&
+      text.toLowerCase() === keyspace.toLowerCase() &&
+      tokens.isSymbol('.', ahead + 1)
+    )
+      tokens.fail(
+        at,
+        `write a field without its keyspace; for a member named ${text}: ${formatPath(['value', text])}`,
+      );
+  }
 }
 
 /** @throws QueryError when the bytes are not an encoded condition */

@@ -188,7 +188,12 @@ export function writeKey(session: Session, request: RequestFor<'put'>): Promise<
       ('revision' in condition
         ? { condition: Condition.revisionEquals, revision: condition.revision }
         : 'aMin' in condition
-          ? { where: encodeFieldCondition({ text: 'a >= $1', parameters: [String(condition.aMin)] }) }
+          ? {
+              where: encodeFieldCondition(
+                { text: 'a >= $1', parameters: [String(condition.aMin)] },
+                keyspace,
+              ),
+            }
           : { condition: condition.exists ? Condition.exists : Condition.absent })),
     ...(write.op === 'put' && {
       value: utf8(JSON.stringify(write.value)),

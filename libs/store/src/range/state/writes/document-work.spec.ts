@@ -67,7 +67,7 @@ it('invalid patches, documents and conditions in the log refuse only their own t
     Uint8Array.of(0xff),
     utf8('["a ="]'),
     utf8('["a = $1","{"]'),
-    encodeFieldCondition({ text: 'a = 1', parameters: [] }),
+    encodeFieldCondition({ text: 'a = 1', parameters: [] }, 'default'),
   ];
   const applied = await verdicts(range, (command) => {
     command.put(KEYSPACE, utf8('broken'), JSON_TYPE, utf8('{"a":['), 0);

@@ -286,6 +286,9 @@ function readStep(bytes: Uint8Array, at: number): AnyStep {
   if (step.kind === StepKind.patch) {
     step.patchFlags = step.condition;
     step.valueBytesMax = revision;
+    // Callers that take checks and steps alike must not find a condition in the flags.
+    step.condition = Condition.none;
+    step.revision = 0;
   }
   return step;
 }

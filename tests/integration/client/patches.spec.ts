@@ -148,6 +148,8 @@ describe.each(['nodesUrl', 'gatewayUrl'] as const)('patches through %s', (way) =
       const detail = 'step 1: operation 0 (remove): token 1 of path names a member that does not exist';
       await expect(failing.commit()).rejects.toMatchObject({ ...refused('HF_PATCH_FAILED'), detail });
     }
+    // The flags of this patch have the number of a condition on an interval.
+    await items.atomic().patch('b', DECREMENT, { create: true, ttlMs: 600_000 }).delete('y').commit();
     const move = () =>
       items
         .atomic()

@@ -204,7 +204,8 @@ function aggregate(
 function sorted(rows: readonly KeyedRow[], order: Select['order']): readonly KeyedRow[] {
   if (order === undefined) return rows;
   const { by, descending } = order;
-  const rank = ({ value }: KeyedRow): number => (by === 'key' ? 0 : (fields(value)[by] ?? -1));
+  const rank = ({ value }: KeyedRow): number =>
+    by === 'key' ? 0 : (fields(value)[by] ?? Number.MIN_SAFE_INTEGER);
   const ascending = rows.toSorted((x, y) => rank(x) - rank(y));
   return descending ? ascending.reverse() : ascending;
 }

@@ -199,6 +199,28 @@ describe.each(['nodesUrl', 'gatewayUrl'] as const)('patches through %s', (way) =
     await expect(rows.update('2', { tags: ['x'] })).rejects.toMatchObject(refused('HF_VALUE_TOO_LARGE'));
   });
 
+  it('that are not objects do not replace the document', async () => {
+    await items.set('whole', { stock: 1 });
+    for (const changes of [null, 1, 'text', DECREMENT])
+      await expect(items.update('whole', changes as never)).rejects.toMatchObject(refused('HF_BAD_REQUEST'));
+    expect((await items.get('whole'))?.value).toEqual({ stock: 1 });
+  });
+
+  it('of a statement leave the expiry visible to the next one in the transaction', async () => {
+    await items.set('expiring', { stock: 1 }, { ttlMs: 3_600_000 });
+    const purge = `DELETE FROM "${name}" WHERE key = 'expiring' AND expires_at IS NULL`;
+    await db.transaction(async (tx) => {
+      await tx.query(`UPDATE "${name}" SET stock = 2 WHERE key = 'expiring'`);
+      await tx.query(purge);
+    });
+    expect((await items.get('expiring'))?.value).toEqual({ stock: 2 });
+    const undecided = db.transaction(async (tx) => {
+      tx.in(items).set('expiring', { stock: 3 }, { ttlMs: 3_600_000 });
+      await tx.query(purge);
+    });
+    await expect(undecided).rejects.toMatchObject({ code: 'HF_BAD_REQUEST' });
+  });
+
   it('of large documents are all applied, although one command takes only a few', async () => {
     await items.set('large', { stock: 0, name: 'x'.repeat(500_000) });
     await Promise.all(Array.from({ length: 16 }, () => items.patch('large', DECREMENT)));

@@ -80,6 +80,13 @@ describe.each([
     await done('del', `piped-${prefix}`);
   });
 
+  it('does not take a scalar for a patch', async () => {
+    expect(await holdfast('patch', `scalar-${prefix}`, 'null', '--create')).toMatchObject({
+      code: 2,
+      out: '',
+    });
+  });
+
   it('shows the rows of an applied statement that CSV cannot represent', async () => {
     await done('patch', `csv-${prefix}`, '{"s":"\\ud83d"}', '--create');
     const statement = `DELETE FROM "default" WHERE key = 'csv-${prefix}' RETURNING s`;

@@ -104,7 +104,7 @@ const BOUNDS = { prefix: key, start: key, end: key };
 const READ = { ...LEVEL, maxStalenessMs: count };
 const WRITE = { ...LEVEL, idempotencyKey: name };
 const where = parameter('TRUE', (given) => typeof given === 'string', { text: 'TRUE' });
-const changes = { ...value, invalid: value.invalid.filter((given) => typeof given !== 'bigint') };
+const changes = parameter({}, (given) => isObject(given) && !Array.isArray(given));
 const operations = list([], [{ op: 'add' }], [{ op: 'add', path: '/a', value: Number.NaN }]);
 const PATCH = { create: flag, returning: instance('new'), ttlMs: count };
 const SET = { ...WRITE, where, keepTtl: flag, ttlMs: count, contentType: name, returnExisted: flag };

@@ -99,6 +99,8 @@ export function addKeyCommands(program: Command, output: Output): void {
         options: WriteOptions & { readonly create?: boolean; readonly ttl?: number },
       ) => {
         const bytes = patch === undefined ? await readValue(standardInput()) : Buffer.from(patch);
+        if (!/^\s*[[{]/.test(bytes.toString()))
+          throw new UsageError('a patch is a JSON object or array: use put to replace a document');
         await using store = await ClientStore.open(options);
         const value = await store.patch(options.keyspace, Buffer.from(key), bytes, {
           ...options,

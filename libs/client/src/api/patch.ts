@@ -57,6 +57,9 @@ export function encodePatch(
     throw badRequest(`the patch has no JSON form: ${asError(cause).message}`);
   }
   if (text === undefined) throw badRequest('the patch has no JSON form');
+  // RFC 7396 would replace the whole document, which a caller who passes null or an array by mistake does not expect.
+  if (!isJsonPatch && !text.startsWith('{'))
+    throw badRequest('the changes of an update must be an object: use set to replace a document');
   const value = utf8(text);
   const patchFlags = toPatchFlags({ isJsonPatch, create, returning, hasTtl: ttlMs !== undefined });
   checkPatch(value, patchFlags);

@@ -19,7 +19,7 @@ import {
   toStep,
 } from '@holdfast/query';
 import type { RequestedStep } from '@holdfast/transport';
-import { HoldfastError, KEY_BYTES_MAX, OpKind, SEEN_ROWS_MAX } from '@holdfast/wire';
+import { HoldfastError, KEEP_TTL, KEY_BYTES_MAX, OpKind, SEEN_ROWS_MAX } from '@holdfast/wire';
 import { badRequest } from '../arguments/rules.ts';
 import type { Bounds } from '../interval.ts';
 import type { StoredItem } from '../results.ts';
@@ -72,7 +72,8 @@ export class TransactionStatements {
       const { clock } = this.#host;
       const deadlineMs = this.#host.deadlineMs();
       // All pages show the writes from before the first one, so that a loop does not meet the rows that it writes.
-      if (rows === undefined || request.cursor === undefined) rows = new TransactionRows(this.#host);
+      if (rows === undefined || request.cursor === undefined)
+        rows = new TransactionRows(this.#host, /expires_at/i.test(request.text));
       const transport = createLocalTransport(rows, clock, deadlineMs);
       return new QueryCoordinator(transport, clock, rows.buffer).page(request);
     };
@@ -95,8 +96,12 @@ class TransactionRows implements LocalRows {
   readonly #writes: readonly RequestedStep[];
   readonly #scanned = new Set<string>();
 
-  constructor(host: StatementHost) {
+  readonly #needsExpiry: boolean;
+
+  /** @param needsExpiry whether the statement may use `expires_at` */
+  constructor(host: StatementHost, needsExpiry: boolean) {
     this.#host = host;
+    this.#needsExpiry = needsExpiry;
     this.#writes = host.writes();
   }
 
@@ -107,7 +112,7 @@ class TransactionRows implements LocalRows {
   async get(keyspace: string, key: Uint8Array): Promise<Row | undefined> {
     if (key.length === 0 || key.length > KEY_BYTES_MAX) return undefined;
     const written = this.#findWrite(keyspace, key);
-    if (written !== undefined) return rowOfStep(written);
+    if (written !== undefined) return this.#toOwnRow(keyspace, written);
     const item = await this.#host.stored(keyspace).get(key);
     return item && toRow(key, item);
   }
@@ -118,11 +123,12 @@ class TransactionRows implements LocalRows {
     const own = this.#writes
       .filter((step) => step.keyspace === keyspace && isInside(step.key))
       .sort((a, b) => compareBytes(a.key, b.key));
+    const toOwnRow = this.#toOwnRow.bind(this, keyspace);
     let next = 0;
     /** The own rows up to a key, including it. */
-    function* ownRows(last: Uint8Array): Generator<Row> {
+    async function* ownRows(last: Uint8Array): AsyncGenerator<Row> {
       while (next < own.length && compareBytes(own[next].key, last) <= 0) {
-        const row = rowOfStep(own[next++]);
+        const row = await toOwnRow(own[next++]);
         if (row !== undefined) yield row;
       }
     }
@@ -151,6 +157,18 @@ class TransactionRows implements LocalRows {
     for (const step of steps) this.#host.write(step);
   };
 
+  async #toOwnRow(keyspace: string, step: RequestedStep): Promise<Row | undefined> {
+    const { kind, key, value = EMPTY_BYTES, contentType = EMPTY_BYTES } = step;
+    if (kind === OpKind.delete) return undefined;
+    const row = toRow(key, { value, revision: 0 as Revision, contentType: keyText(contentType) });
+    if (!this.#needsExpiry || step.ttlMs === 'never') return row;
+    const stored = step.patchFlags === KEEP_TTL ? await this.#host.stored(keyspace).get(key) : undefined;
+    if (stored !== undefined) return { ...row, expiresAtMs: stored.expiresAtMs ?? 0 };
+    throw badRequest(
+      'the statement uses expires_at, but reads a row whose time to live begins at the commit of the transaction',
+    );
+  }
+
   #findWrite(keyspace: string, key: Uint8Array): RequestedStep | undefined {
     return this.#writes.find((step) => step.keyspace === keyspace && compareBytes(step.key, key) === 0);
   }
@@ -175,14 +193,4 @@ function toRow(
   { value, revision, contentType, expiresAtMs = 0 }: StoredItem<Uint8Array>,
 ): Row {
   return { key, revision, contentType, expiresAtMs, bytes: value, start: 0, end: value.length, epoch: 0 };
-}
-
-function rowOfStep({
-  kind,
-  key,
-  value = EMPTY_BYTES,
-  contentType = EMPTY_BYTES,
-}: RequestedStep): Row | undefined {
-  if (kind === OpKind.delete) return undefined;
-  return toRow(key, { value, revision: 0 as Revision, contentType: keyText(contentType) });
 }

@@ -29,7 +29,7 @@ export function createDocumentBudget(subject: string): WorkBudget {
  * Applies a patch completely or not at all. It yields where its caller can pause.
  *
  * @param json the document; undefined: there is none, and the patch begins with an empty object
- * @param flags {@link PatchFlag}s, of which `jsonPatch` and `replaces` matter here
+ * @param flags `PatchFlag`s, of which `jsonPatch` and `replaces` matter here
  * @param bytesMax the limit of the document, which holds after every operation that makes it longer
  * @returns the new document, which can be a view of an argument
  * @throws PatchError, CostError. Nothing else is thrown for any bytes
@@ -76,7 +76,7 @@ export function* applyPatch(
 /**
  * Rejects a patch that no document would accept, before it is sent.
  *
- * @param flags {@link PatchFlag}s
+ * @param flags `PatchFlag`s
  * @throws HoldfastError `HF_BAD_REQUEST`
  */
 export function checkPatch(patch: Uint8Array, flags: number): void {

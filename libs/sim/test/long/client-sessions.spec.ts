@@ -1,6 +1,6 @@
 import { Client } from '@holdfast/client';
 import { Prng, randomChance, randomInteger, randomPick } from '@holdfast/io';
-import type { HoldfastError } from '@holdfast/wire';
+import { type HoldfastError, PROTOCOL_VERSION_MAX } from '@holdfast/wire';
 import { expect, it } from 'vitest';
 import { CLUSTER_ID } from '../../src/cluster/store-cluster.ts';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
@@ -78,7 +78,7 @@ it.each(SEEDS)(
     isFaulty = false;
     await world.within(writing);
 
-    expect((await world.within(operator.cluster.status())).formats).toBe(2);
+    expect((await world.within(operator.cluster.status())).formats).toBe(PROTOCOL_VERSION_MAX);
     expect(replayed).toBeGreaterThan(50);
     for (const { key, values, unknown } of counters) {
       const final = (await world.within(operator.keyspace<number>('default').get(key)))!.value;

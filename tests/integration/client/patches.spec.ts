@@ -228,6 +228,22 @@ describe.each(['nodesUrl', 'gatewayUrl'] as const)('patches through %s', (way) =
   });
 });
 
+it('a transaction that has begun scans a keyspace that its client does not know yet', async () => {
+  await using early = await connect(cluster.nodesUrl, { token: cluster.rootKey });
+  await using other = await connect(cluster.nodesUrl, { token: cluster.rootKey });
+  await other.keyspaces.create('patches-late');
+  await other.keyspace('patches-late').set('a', { n: 1 });
+  const select = (keyspace: string): Promise<unknown> =>
+    early.transaction(async (tx) => {
+      await tx.in(early.keyspace('default')).get('any');
+      const rows = await tx.query(`SELECT n FROM "${keyspace}"`);
+      await tx.query(`INSERT INTO "${keyspace}" (key, n) VALUES ('b', ${rows.length + 1})`);
+    });
+  await select('patches-late');
+  expect((await other.keyspace('patches-late').get('b'))?.value).toEqual({ n: 2 });
+  await expect(select('patches-none')).rejects.toMatchObject({ code: 'HF_KEYSPACE_NOT_FOUND' });
+});
+
 it('PATCH takes both media types, and keeps the text of the document', async () => {
   const { http } = cluster;
   const send = async (type: string, body: string, query = '') => {

@@ -173,7 +173,7 @@ export class TransactionKeys<T> {
     const start = first.length === 0 ? FIRST_KEY : first;
     if (isEmptyInterval({ start, end })) return;
     const revision = await attempt.snapshot(keyspace, start);
-    if (attempt.transport.parts(keyspace, start, end) === undefined) {
+    if (attempt.transport.topology === undefined) {
       throw new HoldfastError('HF_UNSUPPORTED', {
         detail: 'scans in transactions need a connection to the nodes',
       });

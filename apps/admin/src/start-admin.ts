@@ -76,6 +76,7 @@ export async function startAdmin(settings: Settings, log: Logger): Promise<Runni
   });
   const metricsTokens = new MetricsTokens(settings, log);
   const dashboard = openDashboard(settings, nodes, new URL('./web/', import.meta.url), {
+    client,
     tokens: () => cluster.tokens(),
     metricsToken: () => metricsTokens.current?.[0],
     log,

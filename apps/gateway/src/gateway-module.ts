@@ -1,6 +1,7 @@
 import { type AccessManagement, Auditor, RightsGuard } from '@holdfast/access';
 import type { Cluster } from '@holdfast/client';
 import { ProblemFilter, provideGlobally, SchemaPipe } from '@holdfast/http';
+import { SystemClock } from '@holdfast/io-node';
 import type { Logger, MetricSource } from '@holdfast/telemetry';
 import { type DynamicModule, Module, type Type } from '@nestjs/common';
 import { APP_FILTER, APP_GUARD, APP_PIPE } from '@nestjs/core';
@@ -16,6 +17,8 @@ import { QueueMetrics } from './queues/queue-metrics.ts';
 import { Readiness } from './readiness.ts';
 import { COORDINATION_MODULES, RESOURCE_MODULES } from './resource-modules.ts';
 import { errorAtRoute } from './routing-error.ts';
+import { SlowQueryLog } from './slow-queries/slow-query-log.ts';
+import { SlowQueryModule } from './slow-queries/slow-query-module.ts';
 import { StatementModule } from './statements/statement-module.ts';
 import type { StoreClient } from './store-client.ts';
 import {
@@ -61,10 +64,12 @@ export class GatewayModule {
     const { management, keyspaces, cluster } = parts;
     const { coordination } = parts.client;
     const queueMetrics = new QueueMetrics(coordination);
+    const slowQueries =
+      keyspaces && new SlowQueryLog(keyspaces.statements, new SystemClock(), keyspaces.slowQueryMs ?? 0);
     // Gateways of tests and benchmarks run without some resources.
     const omitted = new Set<Type>([
       ...(management === undefined ? [AccessModule] : []),
-      ...(keyspaces === undefined ? [KeyspaceModule, IndexModule, StatementModule] : []),
+      ...(keyspaces === undefined ? [KeyspaceModule, IndexModule, StatementModule, SlowQueryModule] : []),
       ...(parts.auditor === undefined ? [AuditModule] : []),
       ...(cluster === undefined ? [ClusterModule] : []),
       ...(coordination === undefined ? COORDINATION_MODULES : []),
@@ -83,7 +88,8 @@ export class GatewayModule {
       [KEYSPACES, keyspaces?.keyspaces],
       [KEYSPACE_PURGER, keyspaces?.purger],
       [INDEXES, keyspaces?.indexes],
-      [STATEMENTS, keyspaces?.statements],
+      [STATEMENTS, slowQueries],
+      [SlowQueryLog, slowQueries],
       [JWTS, keyspaces?.jwts],
       [API_KEY_STORE, management?.store],
       [API_KEY_RING, management?.ring],

@@ -79,7 +79,7 @@ export async function openGateway(
     log,
     authenticator,
     management,
-    { keyspaces, indexes, statements, purger, jwts },
+    { keyspaces, indexes, statements, purger, jwts, slowQueryMs: settings.slowRequestMs },
     client.cluster,
     {
       metrics: [

@@ -56,7 +56,9 @@ export const handlerSettingsSchema = z
       .min(0)
       .max(600_000)
       .default(500)
-      .describe('Requests that take longer are logged, and always traced, in milliseconds. 0: none.'),
+      .describe(
+        'Requests that take longer are logged, and always traced, in milliseconds. Such statements also enter the slow query log. 0: none.',
+      ),
     drainMs: millisecondsSetting
       .default(10_000)
       .describe('Longest wait for open requests during shutdown, in milliseconds.'),

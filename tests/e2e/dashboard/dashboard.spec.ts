@@ -121,14 +121,14 @@ describe.skipIf(CHROMIUM === undefined)('the dashboard, in a browser', () => {
     });
   });
 
-  it('makes a backup, and proves that it can be restored', async () => {
-    await open('?view=jobs');
+  it('makes a backup, and tests it with a restore drill', async () => {
+    await open('?view=backups');
     await seen('There is no backup');
     await press('Back up now');
-    await seen('No backup was restored yet');
-    await press('Prove the newest');
-    await seen('every row was the same');
-    expect(await page.getByRole('region', { name: 'Jobs' }).getByText('done').count()).toBe(2);
+    await seen('No backup has been tested yet');
+    await press('Test the latest backup');
+    await seen('every row matched');
+    expect(await page.getByRole('region', { name: 'Recent activity' }).getByText('done').count()).toBe(2);
   });
 
   it('breaks nothing, and does nothing that its policy forbids', () => {

@@ -13,7 +13,7 @@ const node = (id: number, change: Partial<NodeFigures> = {}): NodeFigures => ({
   uptimeSeconds: 10,
   ...change,
 });
-const range = (id: number, leader: number): RangeRow => [id, leader, 3, 0, 0, 0, 0, 0, ''];
+const range = (id: number, leader: number): RangeRow => [id, leader, 3, 0, 0, 0, 0, 0, '', [], []];
 
 const view = (nodes: readonly NodeFigures[], leaders: readonly number[]): EventView => ({
   nodes,

@@ -1,6 +1,6 @@
 import type { NodeActivity, NodeReport } from '@holdfast/service';
 import type { ClusterReading, GatewayReading, NodeReading } from './cluster-reading.ts';
-import type { GatewayFigures, NodeFigures, NodeRates, RangeRow } from './messages.ts';
+import type { GatewayFigures, KeyspaceLoad, NodeFigures, NodeRates, RangeRow } from './messages.ts';
 import { BUCKET_WIDTH, type Buckets, quantile, since, together } from './quantile.ts';
 import { nodeSeries } from './series.ts';
 
@@ -15,11 +15,17 @@ export interface ClusterFigures {
 
 type Starts = ReadonlyMap<number, { readonly keyspace: number; readonly key: string }>;
 
-/** @param starts the first keys of the ranges, as far as known */
+type Loads = ReadonlyMap<number, readonly KeyspaceLoad[]>;
+
+/**
+ * @param starts the first keys of the ranges, as far as known
+ * @param loads the load of each range by keyspace, as far as known
+ */
 export function figuresBetween(
   before: ClusterReading | undefined,
   now: ClusterReading,
   starts: Starts = new Map(),
+  loads: Loads = new Map(),
 ): ClusterFigures {
   const committed = committedIndexes(now.nodes);
   const spans = now.nodes.map((node) =>
@@ -41,7 +47,7 @@ export function figuresBetween(
   return {
     nodes,
     gateways: gatewaySpans.map(({ figures }) => figures),
-    ranges: rangeRows(now.nodes, spans, committed, starts),
+    ranges: rangeRows(now.nodes, spans, committed, starts, loads),
     series: {
       ...clusterSeries(nodes, spans, gatewaySpans),
       ...Object.assign({}, ...nodes.map(seriesOfNode)),
@@ -146,7 +152,7 @@ function committedIndexes(nodes: readonly NodeReading[]): ReadonlyMap<number, nu
 interface RangeSum {
   leader: number;
   term: number;
-  replicas: number;
+  nodes: number[];
   reads: number;
   writes: number;
   bytes: number;
@@ -158,12 +164,13 @@ function rangeRows(
   spans: readonly (NodeSpan | undefined)[],
   committed: ReadonlyMap<number, number>,
   starts: Starts,
+  loads: Loads,
 ): readonly RangeRow[] {
   const sums = new Map<number, RangeSum>();
   const sumRange = (id: number): RangeSum => {
     let sum = sums.get(id);
     if (sum === undefined) {
-      sum = { leader: 0, term: -1, replicas: 0, reads: 0, writes: 0, bytes: 0, behind: 0 };
+      sum = { leader: 0, term: -1, nodes: [], reads: 0, writes: 0, bytes: 0, behind: 0 };
       sums.set(id, sum);
     }
     return sum;
@@ -183,9 +190,21 @@ function rangeRows(
   }
   return [...sums]
     .toSorted(([a], [b]) => a - b)
-    .map(([id, { leader, replicas, reads, writes, bytes, behind }]) => {
+    .map(([id, { leader, nodes: holders, reads, writes, bytes, behind }]) => {
       const { keyspace = 0, key = '' } = starts.get(id) ?? {};
-      return [id, leader, replicas, Math.round(reads), Math.round(writes), bytes, behind, keyspace, key];
+      return [
+        id,
+        leader,
+        holders.length,
+        Math.round(reads),
+        Math.round(writes),
+        bytes,
+        behind,
+        keyspace,
+        key,
+        holders,
+        loads.get(id) ?? [],
+      ];
     });
 }
 
@@ -199,7 +218,7 @@ function addReplica(
   { id, role, term, applied }: NodeReport['ranges'][number],
   committed: ReadonlyMap<number, number>,
 ): void {
-  sum.replicas++;
+  sum.nodes.push(node);
   sum.behind = Math.max(sum.behind, (committed.get(id) ?? 0) - applied);
   if (role !== 'leader' || term <= sum.term) return;
   sum.leader = node;

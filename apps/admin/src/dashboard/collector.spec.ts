@@ -69,5 +69,5 @@ it('learns where ranges begin, and which keys are busy', async () => {
   await poll(6);
   expect(collector.heat.columns.length).toBeGreaterThan(0);
   const [first] = collector.latest!.ranges;
-  expect(first?.slice(7)).toEqual([1, '']);
+  expect(first?.slice(7, 9)).toEqual([1, '']);
 });

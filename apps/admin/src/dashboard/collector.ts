@@ -6,6 +6,7 @@ import { judgeHealth } from './health-verdict.ts';
 import { HeatHistory } from './heat-history.ts';
 import { parseTreeKey } from './heatmap.ts';
 import { History, rounded } from './history.ts';
+import { computeKeyspaceLoads } from './keyspace-loads.ts';
 import type { ClusterEvent, ClusterState, RangeRow } from './messages.ts';
 
 const POLL_INTERVAL_MS = 1000;
@@ -35,6 +36,7 @@ export class Collector {
   readonly #starts = new Map<number, { readonly keyspace: number; readonly key: string }>();
   /** For each node, the latest window of sampled keys that is in the history. */
   readonly #windows = new Map<number, number>();
+  #loads = computeKeyspaceLoads([]);
   #events: readonly ClusterEvent[] = [];
   #eventId = 0;
   #reading: ClusterReading | undefined;
@@ -93,7 +95,12 @@ export class Collector {
     const reading = await this.#source.read();
     const hasNewHeat = this.#ticks++ % SLOW_INTERVALS === 0 && (await this.#readHeat(reading));
     const atMs = this.#now();
-    const { nodes, gateways, ranges, series } = figuresBetween(this.#reading, reading, this.#starts);
+    const { nodes, gateways, ranges, series } = figuresBetween(
+      this.#reading,
+      reading,
+      this.#starts,
+      this.#loads,
+    );
     // Rates and quantiles are those of the whole time since the last reading.
     for (let back = this.#skipped; back >= 0; back--)
       this.history.record(atMs - back * POLL_INTERVAL_MS, series);
@@ -127,6 +134,7 @@ export class Collector {
     const heats = await Promise.all(
       alive.map(async ({ id }) => ({ id, heat: await this.#source.keyHeat(id) })),
     );
+    this.#loads = computeKeyspaceLoads(heats.flatMap(({ heat }) => heat ?? []));
     let isNew = false;
     for (const { id, heat } of heats) {
       if (heat === undefined || heat.window === 0 || heat.window === this.#windows.get(id)) continue;

@@ -1,11 +1,13 @@
-import { type Caller, CurrentCaller, RequireCluster } from '@holdfast/access';
-import { Controller, Get, Inject, Query, Res } from '@nestjs/common';
+import { type Caller, CurrentCaller, RequireCluster, RequireToken } from '@holdfast/access';
+import { Controller, Get, Headers, Inject, Query, Res } from '@nestjs/common';
 import type { FastifyReply } from 'fastify';
 import { z } from 'zod';
 import { DASHBOARD } from '../tokens.ts';
 import type { TimeWindow } from './dashboard-stream.ts';
 import type { Dashboard } from './dashboard.ts';
 import { buildHeatmap } from './heatmap.ts';
+import type { CallerRights, GatewaySlowQueries } from './messages.ts';
+import { readSlowQueries } from './slow-queries.ts';
 
 const DAY_MS = 86_400_000;
 const ROWS_MAX = 72;
@@ -27,6 +29,22 @@ const kindSchema = z.object({ kind: z.enum(['reads', 'writes']) });
 @Controller('v1/dashboard')
 export class DashboardController {
   constructor(@Inject(DASHBOARD) private readonly dashboard: Dashboard) {}
+
+  @Get('caller')
+  @RequireToken()
+  caller(@CurrentCaller() { principal: { id, tenant, grants } }: Caller): CallerRights {
+    return {
+      id,
+      tenant,
+      grants: grants.map(({ role, keyspace, start }) => ({ role, keyspace, hasPrefix: start.length > 0 })),
+    };
+  }
+
+  @Get('slow-queries')
+  @RequireCluster('admin')
+  slowQueries(@Headers('authorization') authorization?: string): Promise<readonly GatewaySlowQueries[]> {
+    return readSlowQueries(this.dashboard.options, authorization);
+  }
 
   @Get('stream')
   @RequireCluster('monitor')

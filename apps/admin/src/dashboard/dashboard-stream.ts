@@ -128,6 +128,18 @@ class DashboardStream {
   }
 }
 
-function withoutKey([id, leader, replicas, reads, writes, bytes, behind, keyspace]: RangeRow): RangeRow {
-  return [id, leader, replicas, reads, writes, bytes, behind, keyspace, null];
+function withoutKey([
+  id,
+  leader,
+  replicas,
+  reads,
+  writes,
+  bytes,
+  behind,
+  keyspace,
+  ,
+  nodes,
+  loads,
+]: RangeRow): RangeRow {
+  return [id, leader, replicas, reads, writes, bytes, behind, keyspace, null, nodes, loads];
 }

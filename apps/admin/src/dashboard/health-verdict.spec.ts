@@ -20,7 +20,7 @@ function node(id: number, change: Partial<NodeFigures> = {}): NodeFigures {
   return { ...serving, isClockAgreed: true, version: '1.0.0', activity, ...change };
 }
 
-const range = (id: number, leader: number): RangeRow => [id, leader, 3, 0, 0, 0, 0, 0, ''];
+const range = (id: number, leader: number): RangeRow => [id, leader, 3, 0, 0, 0, 0, 0, '', [], []];
 const down = { state: 'down', ready: false } as const;
 
 function verdict(picture: Partial<ClusterPicture>) {
@@ -47,7 +47,7 @@ describe('the verdict on a cluster', () => {
       findings: [],
     });
     const five = [1, 2, 3, 4, 5].map((id) => node(id));
-    const ranges: readonly RangeRow[] = [[1, 1, 5, 0, 0, 0, 0, 0, '']];
+    const ranges: readonly RangeRow[] = [[1, 1, 5, 0, 0, 0, 0, 0, '', [], []]];
     expect(verdict({ nodes: five, ranges }).summary).toContain('2 may fail');
     expect(verdict({ nodes: [node(1)] }).summary).toBe('The node serves, and every range has a leader');
   });

@@ -1,4 +1,5 @@
 /** The messages from the admin app to the dashboard page. Types only, because the page imports this file too. */
+import type { PlanStep } from '@holdfast/client';
 
 /** The state of a node. Figures that the node does not report are absent. */
 export interface NodeFigures {
@@ -94,7 +95,14 @@ export type RangeRow = readonly [
   startKeyspace: number,
   /** Null when the caller may not read it. */
   startKey: string | null,
+  /** The responding nodes with a replica. */
+  nodes: readonly number[],
+  /** The busiest keyspace first. */
+  loads: readonly KeyspaceLoad[],
 ];
+
+/** The part of the load of a range that is for one keyspace, estimated from ten seconds of sampled keys. */
+export type KeyspaceLoad = readonly [keyspace: number, readsPerSecond: number, writesPerSecond: number];
 
 /** An event in the cluster. */
 export interface ClusterEvent {
@@ -142,3 +150,63 @@ export interface Heatmap {
   /** Operations per second: `cells[row * columns + column]`. */
   readonly cells: readonly number[];
 }
+
+/** `GET /v1/dashboard/caller`. The page uses it to hide actions; every route checks the rights again. */
+export interface CallerRights {
+  readonly id: string;
+  readonly tenant: string;
+  readonly grants: readonly {
+    readonly role: 'monitor' | 'read' | 'write' | 'admin';
+    /** A name, or a prefix followed by `*`. */
+    readonly keyspace: string;
+    /** The grant covers only some keys. */
+    readonly hasPrefix: boolean;
+  }[];
+}
+
+/** `GET /v1/dashboard/coordination`. */
+export interface NamedPage<T> {
+  readonly items: readonly T[];
+  /** The parameter `after` of the next page; absent on the last one. */
+  readonly next?: string | undefined;
+}
+
+export interface QueueFigures {
+  readonly name: string;
+  readonly waiting: number;
+  readonly inFlight: number;
+  readonly dead: number;
+  /** Of the oldest ready message; absent if none is ready. */
+  readonly oldestAgeMs?: number | undefined;
+}
+
+/** A lock or an election. */
+export interface LockFigures {
+  readonly name: string;
+  readonly holders: readonly {
+    readonly token: number;
+    readonly mode: string;
+    /** A JSON text. */
+    readonly value?: string | undefined;
+  }[];
+  readonly waiting: number;
+}
+
+/** `GET /v1/slow-queries` of a gateway. */
+export interface SlowQueryList {
+  readonly threshold_ms: number;
+  readonly queries: readonly {
+    readonly query: string;
+    readonly count: number;
+    readonly total_ms: number;
+    readonly max_ms: number;
+    readonly last_at: string;
+    readonly last_error?: string;
+    readonly plan?: PlanStep;
+  }[];
+}
+
+/** An element of `GET /v1/dashboard/slow-queries`. */
+export type GatewaySlowQueries =
+  | { readonly url: string; readonly log: SlowQueryList }
+  | { readonly url: string; readonly failure: string };

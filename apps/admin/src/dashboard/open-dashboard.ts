@@ -1,4 +1,5 @@
 import { fileURLToPath } from 'node:url';
+import type { Client } from '@holdfast/client';
 import { httpsSettings } from '@holdfast/http';
 import { SettingsFiles, tlsSettings } from '@holdfast/service';
 import type { Logger } from '@holdfast/telemetry';
@@ -6,10 +7,12 @@ import type { NodeTargets } from '../cluster/node-targets.ts';
 import type { Settings } from '../settings.ts';
 import { HttpClusterSource } from './cluster-reading.ts';
 import { Collector } from './collector.ts';
+import { CoordinationReader } from './coordination-reader.ts';
 import { Dashboard } from './dashboard.ts';
 import { GatewayConnections } from './gateway-connections.ts';
 
 interface DashboardParts {
+  readonly client: Client;
   /** The current tokens that nodes accept from clients. */
   readonly tokens: () => readonly string[];
   /** The current token for the metrics of gateways. */
@@ -22,7 +25,7 @@ export function openDashboard(
   settings: Settings,
   nodes: NodeTargets,
   page: URL,
-  { tokens, metricsToken, log }: DashboardParts,
+  { client, tokens, metricsToken, log }: DashboardParts,
 ): Dashboard {
   const { gateways = [] } = settings;
   // They are followed for as long as the process runs.
@@ -35,5 +38,6 @@ export function openDashboard(
   const collector = new Collector(
     new HttpClusterSource({ nodes, gateways, connections, tokens, metricsToken }),
   );
-  return new Dashboard({ collector, gateways, connections, webDirectory: fileURLToPath(page) });
+  const coordination = new CoordinationReader(client);
+  return new Dashboard({ collector, gateways, connections, coordination, webDirectory: fileURLToPath(page) });
 }

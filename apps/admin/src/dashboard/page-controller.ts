@@ -33,7 +33,7 @@ const PAGE_POLICY = [
   "trusted-types 'none'",
 ].join('; ');
 
-const NOT_BUILT = 'The dashboard is not built: run npm run build, and start the admin app again.\n';
+const NOT_BUILT = 'The console is not built: run npm run build, and start the admin app again.\n';
 
 interface WebFile {
   readonly mediaType: string;

@@ -1,21 +1,27 @@
 import 'uplot/dist/uPlot.min.css';
 import './style/colours.css';
 import './style/page.css';
+import './style/frame.css';
 import './style/parts.css';
+import './style/forms.css';
 import './style/charts.css';
 import './style/tables.css';
 import './style/data.css';
 import { render } from 'preact';
+import { followCaller } from './api/rights.ts';
 import { completeSingleSignOn } from './api/single-sign-on.ts';
 import { App } from './app/app.tsx';
 import { listenToKeys } from './app/keyboard.ts';
 import { followAddress } from './app/address.ts';
 import { followTheme } from './app/theme.ts';
+import { followKeyspaces } from './keyspaces/keyspaces.ts';
 import { keepLive } from './live/live.ts';
 
 await completeSingleSignOn();
 followAddress();
 followTheme();
 listenToKeys();
+followCaller();
+followKeyspaces();
 keepLive();
 render(<App />, document.body);

@@ -9,6 +9,8 @@ export interface KeyspaceManagement {
   readonly keyspaces: Keyspaces;
   readonly indexes: Indexes;
   readonly statements: StatementRunner;
+  /** Statements that take at least this long are kept in the slow query log. Default 0: none. */
+  readonly slowQueryMs?: number;
   /** Woken after every deletion. */
   readonly purger: Pick<KeyspacePurger, 'wake'>;
   /** Awaited before the response to a creation: new tokens must be for the new keyspace. */

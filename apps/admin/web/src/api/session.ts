@@ -2,6 +2,8 @@ import { signal } from '@preact/signals';
 
 const STORED = 'holdfast.key';
 const STORED_USER = 'holdfast.user';
+/** The statements of the current user. */
+export const STORED_HISTORY = 'holdfast.history';
 
 /** The user's API key or session token, stored for this tab only. */
 export const key = signal(keyOfAddress() ?? sessionStorage.getItem(STORED) ?? '');
@@ -25,6 +27,7 @@ export function signIn(given: string, name?: string): void {
   else sessionStorage.setItem(STORED_USER, name);
   user.value = name;
   sessionStorage.setItem(STORED, given);
+  sessionStorage.removeItem(STORED_HISTORY);
   isRefused.value = false;
   key.value = given;
 }
@@ -33,6 +36,7 @@ export function forgetKey(): void {
   sessionStorage.removeItem(STORED_USER);
   user.value = undefined;
   sessionStorage.removeItem(STORED);
+  sessionStorage.removeItem(STORED_HISTORY);
   isRefused.value = false;
   key.value = '';
 }

@@ -1,5 +1,5 @@
 import { signal } from '@preact/signals';
-import { request, RequestError } from './request.ts';
+import { describeError, request, RequestError } from './request.ts';
 import { forgetKey, signIn, user } from './session.ts';
 
 const PENDING = 'holdfast.sign-in';
@@ -27,7 +27,7 @@ export async function beginSingleSignOn(): Promise<void> {
     sessionStorage.setItem(PENDING, JSON.stringify({ verifier, search: location.search } satisfies Pending));
     location.assign(url);
   } catch (error) {
-    signInFailure.value = describe(error);
+    signInFailure.value = describeError(error);
   }
 }
 
@@ -47,7 +47,7 @@ export async function completeSingleSignOn(): Promise<void> {
     signIn(session.token, session.user);
   } catch (error) {
     forgetKey();
-    signInFailure.value = describe(error);
+    signInFailure.value = describeError(error);
   }
 }
 
@@ -58,11 +58,7 @@ export async function signOut(): Promise<void> {
     if (user.value !== undefined) await request('auth/session', { method: 'DELETE' });
   } catch (error) {
     const hasEnded = error instanceof RequestError && error.status === 401;
-    if (!hasEnded) signInFailure.value = `The session stays valid until it expires. ${describe(error)}`;
+    if (!hasEnded) signInFailure.value = `The session stays valid until it expires. ${describeError(error)}`;
   }
   forgetKey();
-}
-
-function describe(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -1,10 +1,8 @@
 import { computed, signal } from '@preact/signals';
+import { type View, VIEWS } from './views.ts';
 
 /** The address contains the state of the page, so that it can be shared. */
 export const parameters = signal(new URLSearchParams(location.search));
-
-export const VIEWS = ['overview', 'ranges', 'heatmap', 'data', 'query', 'jobs'] as const;
-export type View = (typeof VIEWS)[number];
 
 export const view = computed<View>(() => {
   const name = parameters.value.get('view');
@@ -59,12 +57,22 @@ export function go(change: Change, { replace = false } = {}): void {
   parameters.value = next;
 }
 
-/** Opens a view. Parameters of the previous view are dropped. */
+/** The parameters of a view. Of the current ones, only the displayed time is kept. */
+function toView(next: View, change: Change): Change {
+  const own = [...parameters.peek().keys()].filter((name) => !['last', 'from', 'to'].includes(name));
+  const dropped = Object.fromEntries(own.map((name) => [name, undefined]));
+  return { ...dropped, view: next === 'overview' ? undefined : next, ...change };
+}
+
 export function show(next: View, change: Change = {}): void {
-  const own = Object.fromEntries(
-    ['keyspace', 'prefix', 'key', 'sort', 'find', 'kind', 'q'].map((name) => [name, undefined]),
-  );
-  go({ ...own, view: next === 'overview' ? undefined : next, ...change });
+  go(toView(next, change));
+  scrollTo(0, 0);
+}
+
+/** The address of a view, for links. */
+export function addressOf(next: View, change: Change = {}): string {
+  const given = Object.entries({ view: next, ...change }).filter(([, value]) => value !== undefined);
+  return `?${new URLSearchParams(given)}`;
 }
 
 export function followAddress(): void {

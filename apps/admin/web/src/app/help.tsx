@@ -13,7 +13,7 @@ export function HelpLayer() {
   };
   return (
     <dialog ref={dialog} aria-labelledby="help" onClose={close}>
-      <h2 id="help">Keys</h2>
+      <h2 id="help">Keyboard shortcuts</h2>
       <table class="keys">
         <tbody>
           {SHORTCUTS.map(([keys, effect]) => (

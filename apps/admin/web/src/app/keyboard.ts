@@ -1,17 +1,19 @@
 import { signal } from '@preact/signals';
-import { go, show, span, SPANS, VIEWS } from './address.ts';
+import { go, show, span, SPANS } from './address.ts';
 import { nextTheme } from './theme.ts';
+import { LISTED_VIEWS } from './views.ts';
 
 export const helpIsOpen = signal(false);
 
 export const SHORTCUTS: readonly (readonly [keys: string, effect: string])[] = [
-  ['1 … 6', 'overview, ranges, heatmap, data, query, jobs'],
+  ['1 … 9', 'overview, ranges, heatmap, data, query, keyspaces, queues, locks, backups'],
   ['[  ]', 'show a shorter or a longer time'],
   ['L', 'back to now'],
   ['/', 'search in this view'],
   ['T', 'light, dark or as the system'],
   ['?', 'this list'],
   ['Ctrl Enter', 'run the query, save the value'],
+  ['Ctrl Space', 'complete a keyspace, a field or a keyword'],
 ];
 
 function longer(by: 1 | -1): void {
@@ -34,9 +36,10 @@ export function listenToKeys(): void {
   addEventListener('keydown', (event) => {
     const { target, key, ctrlKey, metaKey, altKey } = event;
     const isTyping =
-      target instanceof HTMLElement && target.closest('input, textarea, select, dialog') !== null;
+      target instanceof HTMLElement &&
+      target.closest('input, textarea, select, dialog, .code-editor') !== null;
     if (isTyping || ctrlKey || metaKey || altKey) return;
-    const view = VIEWS[Number(key) - 1];
+    const view = LISTED_VIEWS[Number(key) - 1];
     const action = view === undefined ? ACTIONS[key.toLowerCase()] : () => show(view);
     if (action === undefined) return;
     event.preventDefault();

@@ -13,43 +13,45 @@ export function SignIn({ wasTried }: { readonly wasTried: boolean }) {
     if (typeof given === 'string' && given.trim() !== '') signIn(given.trim());
   };
   return (
-    <form class="sign-in" onSubmit={submit}>
-      <Mark />
-      <h1>Holdfast</h1>
-      {hasProvider && (
-        <button type="button" class="primary" onClick={() => void beginSingleSignOn()}>
-          Use single sign-on
+    <main>
+      <form class="sign-in" onSubmit={submit}>
+        <Mark />
+        <h1>Holdfast</h1>
+        {hasProvider && (
+          <button type="button" class="primary" onClick={() => void beginSingleSignOn()}>
+            Use single sign-on
+          </button>
+        )}
+        {signInFailure.value !== '' && (
+          <p class="problem" role="alert">
+            {signInFailure.value}
+          </p>
+        )}
+        <label for="key">API key</label>
+        <input
+          id="key"
+          name="key"
+          type="password"
+          autocomplete="current-password"
+          autofocus
+          required
+          spellcheck={false}
+        />
+        {wasTried && (
+          <p class="problem" role="alert">
+            {user.value === undefined
+              ? 'This key is not accepted, or may not see the whole cluster.'
+              : `The session of ${user.value} has ended, or may not see the whole cluster.`}
+          </p>
+        )}
+        <button type="submit" class={hasProvider ? undefined : 'primary'}>
+          Sign in
         </button>
-      )}
-      {signInFailure.value !== '' && (
-        <p class="problem" role="alert">
-          {signInFailure.value}
+        <p class="quiet-text">
+          A key that may monitor the cluster. <code>npm start</code> keeps one in{' '}
+          <code>.holdfast/development-key</code>. The key stays in this tab.
         </p>
-      )}
-      <label for="key">API key</label>
-      <input
-        id="key"
-        name="key"
-        type="password"
-        autocomplete="current-password"
-        autofocus
-        required
-        spellcheck={false}
-      />
-      {wasTried && (
-        <p class="problem" role="alert">
-          {user.value === undefined
-            ? 'This key is not accepted, or may not see the whole cluster.'
-            : `The session of ${user.value} has ended, or may not see the whole cluster.`}
-        </p>
-      )}
-      <button type="submit" class={hasProvider ? undefined : 'primary'}>
-        Sign in
-      </button>
-      <p class="quiet-text">
-        A key that may monitor the cluster. <code>npm start</code> keeps one in{' '}
-        <code>.holdfast/development-key</code>. The key stays in this tab.
-      </p>
-    </form>
+      </form>
+    </main>
   );
 }

@@ -3,21 +3,14 @@ import { signOut } from '../api/single-sign-on.ts';
 import { connection, state, lastFailure } from '../live/live.ts';
 import { timeOfDay } from '../parts/format.ts';
 import { Icon } from '../parts/icon.tsx';
-import { go, past, show, span, SPANS, type View, view, VIEWS } from './address.ts';
+import { go, past, show, span, SPANS, view } from './address.ts';
 import { helpIsOpen } from './keyboard.ts';
 import { Mark } from './mark.tsx';
 import { nextTheme, theme } from './theme.ts';
+import type { View } from './views.ts';
 
-const TITLES: { readonly [name in View]: string } = {
-  overview: 'Overview',
-  ranges: 'Ranges',
-  heatmap: 'Heatmap',
-  data: 'Data',
-  query: 'Query',
-  jobs: 'Jobs',
-};
 /** Views with a time span. */
-const TIMED: readonly View[] = ['overview', 'heatmap'];
+const TIMED: readonly View[] = ['overview', 'heatmap', 'node'];
 
 export function TopBar() {
   const verdict = state.value?.verdict;
@@ -34,22 +27,6 @@ export function TopBar() {
         <Mark />
         Holdfast
       </a>
-      <nav aria-label="Views">
-        {VIEWS.map((name) => (
-          <a
-            key={name}
-            href={`?view=${name}`}
-            aria-current={view.value === name ? 'page' : undefined}
-            onClick={(event) => {
-              if (event.ctrlKey || event.metaKey || event.shiftKey) return;
-              event.preventDefault();
-              show(name);
-            }}
-          >
-            {TITLES[name]}
-          </a>
-        ))}
-      </nav>
       {verdict !== undefined && verdict.health !== 'healthy' && view.value !== 'overview' && (
         <button type="button" class={`pill ${verdict.health}`} onClick={() => show('overview')}>
           <Icon name={verdict.health === 'failing' ? 'critical' : 'warning'} />
@@ -72,8 +49,8 @@ export function TopBar() {
         type="button"
         class="quiet"
         onClick={() => (helpIsOpen.value = true)}
-        aria-label="Keys"
-        title="Keys (?)"
+        aria-label="Keyboard shortcuts"
+        title="Keyboard shortcuts (?)"
       >
         ?
       </button>

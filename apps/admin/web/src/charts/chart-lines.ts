@@ -1,35 +1,30 @@
-/** The style of a line: width and dashes, so that lines differ without colours too. */
-export type LineRole = 'main' | 'second' | 'third' | 'one-of-many';
-
 export interface ChartLine {
   /** Name of the series. */
   readonly series: string;
   readonly label: string;
-  readonly role: LineRole;
+  /** The position of its style in the palette. */
+  readonly pen: number;
+  /** The node that the series describes. */
+  readonly node?: number;
 }
 
-interface Pen {
+/** The number of `--series-…` colours. */
+const COLOURS = 6;
+/** Dashes tell lines apart without colours, and when the colours repeat. */
+const DASHES: readonly (readonly number[])[] = [[], [], [5, 3], [], [2, 2], [8, 3, 2, 3], [5, 3]];
+/** A legend with more lines names only the highest ones. */
+const LEGEND_MAX = 5;
+
+export function penOf({ pen }: ChartLine): {
   readonly colour: `--${string}`;
-  readonly width: number;
   readonly dash: readonly number[];
+} {
+  return { colour: `--series-${(pen % COLOURS) + 1}`, dash: DASHES[pen % DASHES.length] ?? [] };
 }
 
-export const PENS: { readonly [role in LineRole]: Pen } = {
-  main: { colour: '--line-main', width: 1.5, dash: [] },
-  second: { colour: '--line-second', width: 1.25, dash: [] },
-  third: { colour: '--line-third', width: 1.25, dash: [3, 3] },
-  'one-of-many': { colour: '--line-many', width: 1, dash: [] },
-};
-
-const ROLES: readonly LineRole[] = ['main', 'second', 'third'];
-
-/** One line per node, all in the same style if there are more than three. */
+/** One line per node. A node has the same style in every chart. */
 export function linesOfNodes(nodes: readonly number[], name: string): readonly ChartLine[] {
-  return nodes.map((id, i) => ({
-    series: `node/${id}/${name}`,
-    label: `node ${id}`,
-    role: nodes.length > ROLES.length ? 'one-of-many' : (ROLES[i] ?? 'third'),
-  }));
+  return nodes.map((node, pen) => ({ series: `node/${node}/${name}`, label: `node ${node}`, pen, node }));
 }
 
 /** The lines in the legend: all if there are few, otherwise those with the highest values. */
@@ -38,6 +33,6 @@ export function buildLegend(
   valueOf: (line: ChartLine) => number | null,
 ): readonly { readonly line: ChartLine; readonly value: number | null }[] {
   const values = lines.map((line) => ({ line, value: valueOf(line) }));
-  if (lines.length <= ROLES.length) return values;
-  return values.toSorted((a, b) => (b.value ?? -1) - (a.value ?? -1)).slice(0, 2);
+  if (lines.length <= LEGEND_MAX) return values;
+  return values.toSorted((a, b) => (b.value ?? -1) - (a.value ?? -1)).slice(0, 3);
 }

@@ -6,7 +6,7 @@ import { colour, paint } from '../app/theme.ts';
 import { events, series, state, times } from '../live/live.ts';
 import type { Explained } from '../parts/explanations.ts';
 import { Term } from '../parts/term.tsx';
-import { type ChartLine, buildLegend, PENS } from './chart-lines.ts';
+import { type ChartLine, buildLegend, penOf } from './chart-lines.ts';
 
 /** The step under the pointer, shared by all charts; null = the latest one. */
 const pointed = signal<number | null>(null);
@@ -40,9 +40,9 @@ export function Chart({ title, of, lines, unit, least }: ChartProps) {
   return (
     <section class="chart" aria-label={title}>
       <header>
-        <h3>
+        <h2>
           <Term of={of}>{title}</Term>
-        </h3>
+        </h2>
         <Legend lines={lines} unit={unit} />
       </header>
       <div ref={place} class="plot" />
@@ -52,12 +52,18 @@ export function Chart({ title, of, lines, unit, least }: ChartProps) {
 
 function Legend({ lines, unit }: Pick<ChartProps, 'lines' | 'unit'>) {
   const { value: window } = series;
-  const valueOf = ({ series: name }: ChartLine): number | null => {
+  const isNow = pointed.value === null && past.value === undefined;
+  const isDown = ({ node }: ChartLine): boolean =>
+    isNow && state.value?.nodes.find(({ id }) => id === node)?.state === 'down';
+  const valueOf = (line: ChartLine): number | null => {
+    const { series: name } = line;
+    if (isDown(line)) return null;
     const values = window?.series[name] ?? [];
     if (pointed.value !== null) return values[pointed.value] ?? null;
     // The same figure as elsewhere on the page: the last step of the chart is a mean over a longer time.
     const latest = past.value === undefined ? state.value?.latest[name] : undefined;
-    return latest ?? values.findLast((one) => one !== null) ?? null;
+    // Only as far back as the line continues without data: an older value would pass for a current one.
+    return latest ?? values.slice(-QUIET_STEPS_MAX).findLast((one) => one !== null) ?? null;
   };
   return (
     <ul class="legend">
@@ -69,11 +75,12 @@ function Legend({ lines, unit }: Pick<ChartProps, 'lines' | 'unit'>) {
               x2="14"
               y1="4"
               y2="4"
-              class={`pen ${line.role}`}
-              stroke-dasharray={PENS[line.role].dash.join(' ')}
+              class="pen"
+              style={{ stroke: `var(${penOf(line).colour})` }}
+              stroke-dasharray={penOf(line).dash.join(' ')}
             />
           </svg>
-          {line.label} <b>{unit(value)}</b>
+          {line.label} <b>{isDown(line) ? 'down' : unit(value)}</b>
         </li>
       ))}
     </ul>
@@ -113,7 +120,7 @@ function chartOptions(width: number, { lines, unit, least }: Drawn): uPlot.Optio
     ticks: { show: false },
   };
   // The lines of nodes have no filled area, because none of them is the main one.
-  const isArea = lines[0]?.series.startsWith('node/') === false;
+  const isArea = lines[0]?.node === undefined;
   return {
     width,
     height: HEIGHT,
@@ -138,11 +145,11 @@ function chartOptions(width: number, { lines, unit, least }: Drawn): uPlot.Optio
     ],
     series: [
       {},
-      ...lines.map(({ role }, i): uPlot.Series => {
-        const { colour: name, width: strokeWidth, dash } = PENS[role];
+      ...lines.map((line, i): uPlot.Series => {
+        const { colour: name, dash } = penOf(line);
         return {
           stroke: () => colour(name),
-          width: strokeWidth,
+          width: 1.5,
           dash: [...dash],
           gaps: longGaps,
           points: { show: false },

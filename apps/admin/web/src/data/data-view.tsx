@@ -1,8 +1,9 @@
-import { useSignalEffect } from '@preact/signals';
+import { may, maySome } from '../api/rights.ts';
 import { go, parameters } from '../app/address.ts';
+import { activeKeyspaces, keyspaces } from '../keyspaces/keyspaces.ts';
+import { Forbidden, Loaded } from '../parts/page.tsx';
 import { KeyList } from './key-list.tsx';
 import { type KeyName, keyOfText } from './key-name.ts';
-import { keyspaces, loadKeyspaces } from './keyspaces.ts';
 import { ValuePanel } from './value-panel.tsx';
 
 /** The key in the address of the page. */
@@ -15,16 +16,21 @@ function chosenKey(): KeyName | undefined {
 
 /** Keyspaces, keys by prefix, and values. */
 export function DataView() {
-  useSignalEffect(() => {
-    loadKeyspaces().catch(() => undefined);
-  });
-  const keyspace = parameters.value.get('keyspace') ?? 'default';
+  const readable = activeKeyspaces()
+    .map(({ name }) => name)
+    .filter((name) => maySome('read', name));
+  const keyspace = parameters.value.get('keyspace') ?? (maySome('read', 'default') ? 'default' : readable[0]);
+  if (keyspace === undefined || !maySome('read', keyspace)) {
+    return (
+      <Loaded resource={keyspaces.value}>
+        {() => <Forbidden needs={`the role read for ${keyspace ?? 'a keyspace'}`} />}
+      </Loaded>
+    );
+  }
   const key = chosenKey();
-  const isNew = parameters.value.has('new');
-  const names = new Set([
-    ...keyspaces.value.filter(({ state }) => state === 'active').map(({ name }) => name),
-    keyspace,
-  ]);
+  const mayWrite = maySome('write', keyspace);
+  const isNew = mayWrite && parameters.value.has('new');
+  const names = new Set([...readable, keyspace]);
   return (
     <div class="data">
       <section class="keys" aria-label="Keys">
@@ -59,11 +65,16 @@ export function DataView() {
               go({ prefix: currentTarget.value || undefined }, { replace: true })
             }
           />
-          <button type="button" onClick={() => go({ new: '', key: undefined, key64: undefined })}>
-            New
-          </button>
+          {mayWrite && (
+            <button type="button" onClick={() => go({ new: '', key: undefined, key64: undefined })}>
+              New key
+            </button>
+          )}
         </div>
-        <KeyList keyspace={keyspace} chosen={key} />
+        {!may('read', keyspace) && (
+          <p class="quiet-text">Your role covers only some keys. Enter a prefix that you may read.</p>
+        )}
+        <KeyList key={keyspace} keyspace={keyspace} chosen={key} />
       </section>
       <ValuePanel
         key={`${keyspace} ${key?.base64url} ${isNew}`}

@@ -1,19 +1,32 @@
+import { keyspacePath } from '../api/action.ts';
 import { request, RequestError } from '../api/request.ts';
-import { state } from '../live/live.ts';
 import { toBase64url, type KeyName, keyOfRow, keyPath } from './key-name.ts';
+import { previewText } from './value-forms.ts';
 
-const PAGE_KEYS = 200;
+const PAGE_KEYS = 100;
+const PREVIEW_BYTES = 200;
 
-/** The address of the API, for displayed commands. */
-export function gatewayUrl(): string {
-  const gateways = state.value?.gateways ?? [];
-  return (gateways.find(({ isUp }) => isUp) ?? gateways[0])?.url ?? 'http://127.0.0.1:7700';
+export interface ListedKey extends KeyName {
+  /** The beginning of the value on one line; undefined if it is not text. */
+  readonly preview: string | undefined;
+  /** Of the value, in bytes. */
+  readonly size: number;
+  readonly expiresAtMs: number | undefined;
+  readonly hasLease: boolean;
 }
 
 export interface KeyPage {
-  readonly keys: readonly KeyName[];
+  readonly keys: readonly ListedKey[];
   /** Undefined on the last page. */
   readonly cursor: string | undefined;
+}
+
+interface ListedRow {
+  readonly key?: string;
+  readonly key_base64url?: string;
+  readonly base64?: string;
+  readonly expires_at?: string;
+  readonly lease?: number;
 }
 
 /** @throws RequestError */
@@ -23,14 +36,25 @@ export async function listKeys(
   cursor: string | undefined,
   signal: AbortSignal,
 ): Promise<KeyPage> {
-  const query = new URLSearchParams({ prefix, limit: String(PAGE_KEYS), keys_only: 'true' });
+  const query = new URLSearchParams({ prefix, limit: String(PAGE_KEYS) });
   if (cursor !== undefined) query.set('cursor', cursor);
-  const path = `v1/gateway/keyspaces/${encodeURIComponent(keyspace)}/keys?${query}`;
-  const page = (await (await request(path, { signal })).json()) as {
-    readonly rows: readonly Parameters<typeof keyOfRow>[0][];
-    readonly cursor?: string;
+  // As bytes, values have their exact size, and their numbers are never parsed.
+  const headers = { 'holdfast-value-encoding': 'base64' };
+  const response = await request(`${keyspacePath(keyspace)}/keys?${query}`, { headers, signal });
+  const page = (await response.json()) as { readonly rows: readonly ListedRow[]; readonly cursor?: string };
+  return { keys: page.rows.map(toListedKey), cursor: page.cursor };
+}
+
+function toListedKey(row: ListedRow): ListedKey {
+  const value = atob(row.base64 ?? '');
+  const head = Uint8Array.from(value.slice(0, PREVIEW_BYTES), (byte) => byte.charCodeAt(0));
+  return {
+    ...keyOfRow(row),
+    preview: previewText(head, value.length > head.length),
+    size: value.length,
+    expiresAtMs: row.expires_at === undefined ? undefined : Date.parse(row.expires_at),
+    hasLease: row.lease !== undefined,
   };
-  return { keys: page.rows.map(keyOfRow), cursor: page.cursor };
 }
 
 /** A value as it was read. */

@@ -1,12 +1,16 @@
+import { findJsonProblem } from '@holdfast/json';
 import { useSignal } from '@preact/signals';
-import { RequestError } from '../api/request.ts';
+import { useRef } from 'preact/hooks';
+import { gatewayUrl } from '../api/action.ts';
+import { describeError, RequestError } from '../api/request.ts';
+import { changes } from '../api/resource.ts';
 import { go } from '../app/address.ts';
+import { CodeEditor } from '../editor/code-editor.tsx';
 import { Shell } from '../parts/shell.tsx';
 import { writeLines } from './data-lines.ts';
-import { gatewayUrl, readValue, type StoredValue, writeValue } from './gateway.ts';
-import { changes } from './key-list.tsx';
+import { readValue, type StoredValue, writeValue } from './gateway.ts';
 import { type KeyName, keyOfText } from './key-name.ts';
-import { decodeText } from './value-forms.ts';
+import { decodeText, indentedJson, isJsonType } from './value-forms.ts';
 
 const TYPES = ['application/json', 'text/plain; charset=utf-8'] as const;
 
@@ -27,6 +31,8 @@ export function ValueEditor({ keyspace, name, stored, onEnd }: ValueEditorProps)
   const revision = useSignal(stored?.revision ?? '0');
   const problem = useSignal('');
   const hasChanged = useSignal(false);
+  const form = useRef<HTMLFormElement>(null);
+  const isJson = isJsonType(contentType.value);
   const wanted = {
     text: text.value,
     contentType: contentType.value,
@@ -43,10 +49,10 @@ export function ValueEditor({ keyspace, name, stored, onEnd }: ValueEditorProps)
     } catch (error) {
       hasChanged.value = error instanceof RequestError && error.status === 412;
       problem.value = hasChanged.value
-        ? 'Not saved: the value has changed since you read it.'
-        : error instanceof Error
-          ? error.message
-          : String(error);
+        ? stored === undefined
+          ? 'Not saved: this key already has a value.'
+          : 'Not saved: the value has changed since you read it.'
+        : describeError(error);
     }
   };
   /** Keeps the user's text, which will now replace the latest value. */
@@ -58,6 +64,7 @@ export function ValueEditor({ keyspace, name, stored, onEnd }: ValueEditorProps)
   };
   return (
     <form
+      ref={form}
       class="editor"
       aria-label={name === undefined ? 'New key' : 'Edit'}
       onSubmit={(event) => {
@@ -65,8 +72,9 @@ export function ValueEditor({ keyspace, name, stored, onEnd }: ValueEditorProps)
         void save();
       }}
       onKeyDown={(event) => {
-        if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) void save();
-        if (event.key === 'Escape') onEnd();
+        // The editor has handled its own keys.
+        if (event.defaultPrevented) return;
+        if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) event.currentTarget.requestSubmit();
       }}
     >
       {name === undefined && (
@@ -81,16 +89,14 @@ export function ValueEditor({ keyspace, name, stored, onEnd }: ValueEditorProps)
           />
         </label>
       )}
-      <label>
-        Value
-        <textarea
-          rows={14}
-          spellcheck={false}
-          autofocus={name !== undefined}
-          value={text.value}
-          onInput={({ currentTarget }) => (text.value = currentTarget.value)}
-        />
-      </label>
+      <CodeEditor
+        label="Value"
+        language={isJson ? 'json' : 'text'}
+        autofocus={name !== undefined}
+        text={text.value}
+        onChange={(next) => (text.value = next)}
+        onSubmit={() => form.current?.requestSubmit()}
+      />
       <div class="pair">
         <label>
           Type
@@ -131,12 +137,25 @@ export function ValueEditor({ keyspace, name, stored, onEnd }: ValueEditorProps)
         <button type="button" onClick={onEnd}>
           Cancel
         </button>
+        {isJson && (
+          <button
+            type="button"
+            disabled={!isValidJson(text.value)}
+            onClick={() => (text.value = indentedJson(text.value))}
+          >
+            Format
+          </button>
+        )}
       </div>
       <Shell
         {...writeLines({ gateway: gatewayUrl(), keyspace, key: name ?? keyOfText(key.value) }, wanted)}
       />
     </form>
   );
+}
+
+function isValidJson(text: string): boolean {
+  return findJsonProblem(new TextEncoder().encode(text)) === undefined;
 }
 
 /** In the format of the API: whole seconds, at least one. `keep` leaves a key attached to its lease. */

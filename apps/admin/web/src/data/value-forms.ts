@@ -3,14 +3,25 @@ export const HEX_BYTES_MAX = 16 * 1024;
 const HEX_ROW_BYTES = 16;
 
 /** The text of the bytes; undefined when they are not valid UTF-8, or contain control characters. */
-export function decodeText(bytes: Uint8Array): string | undefined {
+export function decodeText(bytes: Uint8Array, options: TextDecodeOptions = {}): string | undefined {
   try {
-    const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
+    const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes, options);
     // eslint-disable-next-line no-control-regex
     return /[\0-\x08\x0e-\x1f]/.test(text) ? undefined : text;
   } catch {
     return undefined;
   }
+}
+
+/** The first bytes of a value on one line; undefined if they are not text. @param isCut it has more bytes */
+export function previewText(head: Uint8Array, isCut: boolean): string | undefined {
+  // A stream may end inside of a character.
+  const text = decodeText(head, { stream: isCut })?.replaceAll(/\s+/g, ' ');
+  return text !== undefined && isCut ? `${text}…` : text;
+}
+
+export function isJsonType(contentType: string): boolean {
+  return /[/+]json\b/i.test(contentType);
 }
 
 const TOKEN = /"(?:[^"\\]|\\.)*"|[[\]{},:]|[^\s[\]{},:"]+/g;

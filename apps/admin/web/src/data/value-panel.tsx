@@ -1,16 +1,19 @@
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import { RequestError } from '../api/request.ts';
+import { gatewayUrl } from '../api/action.ts';
+import { describeError, RequestError } from '../api/request.ts';
+import { changes } from '../api/resource.ts';
+import { maySome } from '../api/rights.ts';
 import { go } from '../app/address.ts';
+import { CodeEditor } from '../editor/code-editor.tsx';
 import { bytes, duration } from '../parts/format.ts';
 import { ask } from '../parts/question.tsx';
 import { Shell } from '../parts/shell.tsx';
 import { deleteLines, readLines } from './data-lines.ts';
-import { deleteValue, gatewayUrl, readValue, type StoredValue } from './gateway.ts';
-import { changes } from './key-list.tsx';
+import { deleteValue, readValue, type StoredValue } from './gateway.ts';
 import { type KeyName, shownKey } from './key-name.ts';
 import { ValueEditor } from './value-editor.tsx';
-import { HEX_BYTES_MAX, hexDump, indentedJson, decodeText } from './value-forms.ts';
+import { HEX_BYTES_MAX, hexDump, indentedJson, decodeText, isJsonType } from './value-forms.ts';
 
 interface ValuePanelProps {
   readonly keyspace: string;
@@ -29,7 +32,7 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
       stored.value = await readValue(keyspace, name, signal);
       problem.value = '';
     } catch (error) {
-      if (signal?.aborted !== true) problem.value = error instanceof Error ? error.message : String(error);
+      if (signal?.aborted !== true) problem.value = describeError(error);
     }
   };
   useEffect(() => {
@@ -38,6 +41,7 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
     return () => abort.abort();
   }, []);
   const { value } = stored;
+  const mayWrite = maySome('write', keyspace);
   if (isNew)
     return (
       <ValueEditor
@@ -71,7 +75,7 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
       if (hasChanged) await read();
       problem.value = hasChanged
         ? 'Not deleted: the value has changed meanwhile. This is the new one.'
-        : String(error instanceof Error ? error.message : error);
+        : describeError(error);
     }
   };
   return (
@@ -99,7 +103,7 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
           <Facts {...value} />
           <ValueText {...value} />
           <div class="buttons">
-            {decodeText(value.bytes) !== undefined && name.text !== undefined && (
+            {mayWrite && decodeText(value.bytes) !== undefined && name.text !== undefined && (
               <button type="button" onClick={() => (isEdited.value = true)}>
                 Edit
               </button>
@@ -107,9 +111,11 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
             <button type="button" onClick={() => void read()}>
               Read again
             </button>
-            <button type="button" class="destroy" onClick={() => void remove(value)}>
-              Delete …
-            </button>
+            {mayWrite && (
+              <button type="button" class="destroy" onClick={() => void remove(value)}>
+                Delete …
+              </button>
+            )}
           </div>
           <Shell {...readLines({ gateway: gatewayUrl(), keyspace, key: name })} />
         </>
@@ -151,7 +157,7 @@ type Form = 'JSON' | 'Text' | 'Hex';
 
 function ValueText({ bytes: content, contentType }: StoredValue) {
   const text = decodeText(content);
-  const isJson = text !== undefined && /[/+]json\b/.test(contentType);
+  const isJson = text !== undefined && isJsonType(contentType);
   const forms: readonly Form[] = [
     ...(isJson ? (['JSON'] as const) : []),
     ...(text === undefined ? [] : (['Text'] as const)),
@@ -178,7 +184,11 @@ function ValueText({ bytes: content, contentType }: StoredValue) {
           </button>
         ))}
       </div>
-      <pre tabIndex={0}>{shown}</pre>
+      {chosen.value === 'JSON' ? (
+        <CodeEditor label="Stored value" language="json" text={shown} />
+      ) : (
+        <pre tabIndex={0}>{shown}</pre>
+      )}
       {chosen.value === 'Hex' && content.length > HEX_BYTES_MAX && (
         <p class="quiet-text">The first {bytes(HEX_BYTES_MAX)}.</p>
       )}

@@ -4,7 +4,7 @@ import type { Heatmap, HeatRow } from '../../../src/dashboard/messages.ts';
 import { request } from '../api/request.ts';
 import { go, parameters, show, timeQuery } from '../app/address.ts';
 import { paint } from '../app/theme.ts';
-import { keyspaceName } from '../data/keyspaces.ts';
+import { keyspaceName } from '../keyspaces/keyspaces.ts';
 import { heatAtMs } from '../live/live.ts';
 import { count, timeOfDay } from '../parts/format.ts';
 import { Term } from '../parts/term.tsx';

@@ -4,24 +4,24 @@ import { state } from '../live/live.ts';
 import { bytes, bytesPerSecond, count, milliseconds } from '../parts/format.ts';
 
 const OPERATIONS: readonly ChartLine[] = [
-  { series: 'reads', label: 'reads', role: 'main' },
-  { series: 'writes', label: 'writes', role: 'second' },
+  { series: 'reads', label: 'reads', pen: 0 },
+  { series: 'writes', label: 'writes', pen: 1 },
 ];
 const FAILURES: readonly ChartLine[] = [
-  { series: 'failedUnapplied', label: 'not applied', role: 'main' },
-  { series: 'failedUnknown', label: 'unknown', role: 'second' },
-  { series: 'failedApplied', label: 'applied', role: 'third' },
+  { series: 'failedUnapplied', label: 'not applied', pen: 0 },
+  { series: 'failedUnknown', label: 'unknown', pen: 1 },
+  { series: 'failedApplied', label: 'applied', pen: 2 },
 ];
 const TABLES: readonly ChartLine[] = [
-  { series: 'compacted', label: 'compaction', role: 'main' },
-  { series: 'flushed', label: 'flush', role: 'second' },
+  { series: 'compacted', label: 'compaction', pen: 0 },
+  { series: 'flushed', label: 'flush', pen: 1 },
 ];
 
 function quantiles(name: string): readonly ChartLine[] {
   return [
-    { series: `${name}P99`, label: 'p99', role: 'main' },
-    { series: `${name}P50`, label: 'p50', role: 'second' },
-    { series: `${name}P999`, label: 'p99.9', role: 'third' },
+    { series: `${name}P99`, label: 'p99', pen: 0 },
+    { series: `${name}P50`, label: 'p50', pen: 1 },
+    { series: `${name}P999`, label: 'p99.9', pen: 2 },
   ];
 }
 

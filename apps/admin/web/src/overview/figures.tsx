@@ -8,7 +8,9 @@ export function Figures() {
   const latest = state.value?.latest ?? {};
   const stored = ranges.value.reduce((sum, [, , , , , size]) => sum + size, 0);
   const failures =
-    (latest['failedUnapplied'] ?? 0) + (latest['failedUnknown'] ?? 0) + (latest['failedApplied'] ?? 0);
+    latest['failedUnapplied'] === undefined
+      ? undefined
+      : (latest['failedUnapplied'] ?? 0) + (latest['failedUnknown'] ?? 0) + (latest['failedApplied'] ?? 0);
   return (
     <dl class="figures">
       <Figure of="operations" label="Reads/s" value={count(latest['reads'])} />

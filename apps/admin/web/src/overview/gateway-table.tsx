@@ -9,7 +9,7 @@ export function GatewayTable() {
   return (
     <section aria-label="Gateways">
       <h2>Gateways</h2>
-      <div class="scroll">
+      <div class="scroll" tabIndex={0} role="group" aria-label="List of gateways">
         <table>
           <thead>
             <tr>
@@ -33,9 +33,9 @@ export function GatewayTable() {
                 <td>
                   <Icon name={isUp ? 'healthy' : 'warning'} /> {isUp ? 'serving' : 'down'}
                 </td>
-                <td class="number">{count(requestsPerSecond)}</td>
+                <td class="number">{count(isUp ? requestsPerSecond : undefined)}</td>
                 <td class="number">{milliseconds(msP99)}</td>
-                <td class="number">{count(failuresPerSecond)}</td>
+                <td class="number">{count(isUp ? failuresPerSecond : undefined)}</td>
               </tr>
             ))}
           </tbody>

@@ -2,6 +2,7 @@ import type { NodeFigures } from '../../../src/dashboard/messages.ts';
 import { state } from '../live/live.ts';
 import { bytes, count, duration, milliseconds, NOTHING, percent } from '../parts/format.ts';
 import { Icon } from '../parts/icon.tsx';
+import { Link } from '../parts/page.tsx';
 import { Term } from '../parts/term.tsx';
 
 export function NodeTable() {
@@ -70,7 +71,9 @@ function NodeRow({
   return (
     <tr class={now === 'down' ? 'away' : ''}>
       <th scope="row" title={address}>
-        {id}
+        <Link view="node" parameters={{ node: String(id) }}>
+          node {id}
+        </Link>
       </th>
       <td>
         <Icon name={isWell ? 'healthy' : 'warning'} /> {now === 'serving' && !ready ? 'not ready' : now}

@@ -1,28 +1,29 @@
-import { useSignalEffect } from '@preact/signals';
-import { show } from '../app/address.ts';
-import { Proof } from '../jobs/backup-panel.tsx';
-import { backupsProblem, followJobs, jobs } from '../jobs/jobs.ts';
+import { mayCluster } from '../api/rights.ts';
+import { DrillStatus, useBackups } from '../backups/backups.tsx';
+import { type Job, useJobs } from '../jobs/jobs.ts';
+import { Link } from '../parts/page.tsx';
 
 /** The state of backups and of running jobs. */
 export function SafetyPanel() {
-  useSignalEffect(() => followJobs());
-  const running = jobs.value.filter(({ state }) => state === 'running');
+  const { data, problem } = useJobs();
+  const running = data?.jobs.filter(({ state }) => state === 'running').map(({ kind }) => kind);
   return (
     <section class="safety" aria-label="Backups and jobs">
       <h2>Backups and jobs</h2>
-      {backupsProblem.value === '' ? (
-        <Proof />
-      ) : (
-        <p class="quiet-text">Backups cannot be shown. {backupsProblem.value}</p>
+      {mayCluster('admin') && <BackupStatus jobs={data?.jobs} />}
+      {problem !== undefined && <p class="quiet-text">Jobs cannot be shown. {problem}</p>}
+      {running !== undefined && (
+        <p>
+          {running.length === 0 ? 'No job that you may see is running.' : `Running: ${running.join(', ')}.`}{' '}
+          <Link view="jobs">All jobs</Link>
+        </p>
       )}
-      <p>
-        {running.length === 0
-          ? 'No job that you may see is running.'
-          : `Running: ${running.map(({ kind }) => kind).join(', ')}.`}{' '}
-        <button type="button" class="link" onClick={() => show('jobs')}>
-          All jobs
-        </button>
-      </p>
     </section>
   );
+}
+
+function BackupStatus({ jobs }: { readonly jobs: readonly Job[] | undefined }) {
+  const { data, problem } = useBackups(jobs);
+  if (problem !== undefined) return <p class="quiet-text">Backups cannot be shown. {problem}</p>;
+  return data === undefined ? null : <DrillStatus {...data} />;
 }

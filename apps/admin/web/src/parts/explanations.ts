@@ -17,11 +17,14 @@ export const EXPLANATIONS = {
   stalled: 'Part of the time in which writes had to wait because flushes or compaction were behind.',
   watches: 'Watches that clients have open at the nodes.',
   data: 'What all ranges take on one node, as their leaders estimate it: every node of the range has a copy.',
-  node: 'A process with a copy of the data. A majority of the nodes is needed to write.',
+  node: 'A process that stores replicas of ranges. A write needs a majority of the replicas of its range.',
   leads: 'Ranges that the node leads: it answers their strong reads and writes.',
   disk: 'Free space on the file system of the data. Writes are refused when it is full.',
   behind: 'Log entries that are committed and not applied on the slowest copy. A few are normal under load.',
-  range: 'A part of the key space, with a leader and a copy on every node.',
+  range:
+    'A part of the key space, with a leader and replicas on several nodes. It can span several keyspaces.',
+  load: 'The keyspaces that get the operations of the range, estimated from ten seconds of sampled keys.',
+  replicas: 'The responding nodes that have a replica of the range.',
   size: 'About what the range takes on a node, with old versions and indexes.',
   heatmap:
     'Keys from top to bottom, time from left to right. Nodes sample the keys that they are asked for. Keys share rows; one that is as busy as a whole row has its own.',

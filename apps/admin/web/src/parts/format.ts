@@ -50,6 +50,23 @@ export function timeOfDay(ms: number): string {
   return new Date(ms).toTimeString().slice(0, 8);
 }
 
+/** `2026-03-01 14:03:09`, in the local time of the user. @param time ISO 8601, or milliseconds since 1970 */
+export function dateTime(time: string | number): string {
+  const date = new Date(time);
+  const day = new Date(date.getTime() - date.getTimezoneOffset() * 60_000).toISOString().slice(0, 10);
+  return `${day} ${timeOfDay(date.getTime())}`;
+}
+
+/** `12 min ago`. @param time ISO 8601 */
+export function ago(time: string | undefined): string {
+  return time === undefined ? NOTHING : `${duration((Date.now() - Date.parse(time)) / 1000)} ago`;
+}
+
+/** `1 row`, `1,234 rows`. */
+export function quantity(value: number, noun: string): string {
+  return `${value.toLocaleString('en')} ${noun}${value === 1 ? '' : 's'}`;
+}
+
 function scaled(value: number, base: number, units: readonly string[]): string {
   let rest = value;
   let unit = 0;

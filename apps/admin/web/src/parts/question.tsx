@@ -1,55 +1,79 @@
-import { signal } from '@preact/signals';
-import { useEffect, useRef } from 'preact/hooks';
+import { signal, useSignal } from '@preact/signals';
+import { Modal } from './modal.tsx';
 import { Shell } from './shell.tsx';
 import type { ShellLines } from './shell-lines.ts';
 
-interface QueryRequest {
+export interface Question {
   readonly title: string;
+  /** What the action will do. */
   readonly text: string;
+  /** The statement that the action runs. */
+  readonly code?: string;
   /** The label of the button: `Delete`. */
   readonly action: string;
+  /** For the loss of much data: a name that the user has to type. */
+  readonly typed?: string;
   readonly lines: ShellLines;
 }
 
-const asked = signal<(QueryRequest & { readonly answer: (isYes: boolean) => void }) | undefined>(undefined);
+interface Asked extends Question {
+  readonly answer: (isYes: boolean) => void;
+}
+
+const asked = signal<Asked | undefined>(undefined);
 
 /** Asks for confirmation before a destructive action. */
-export function ask(question: QueryRequest): Promise<boolean> {
+export function ask(question: Question): Promise<boolean> {
+  asked.value?.answer(false);
   return new Promise((resolve) => {
-    asked.value = {
+    const next: Asked = {
       ...question,
       answer(isYes) {
-        asked.value = undefined;
+        if (asked.value === next) asked.value = undefined;
         resolve(isYes);
       },
     };
+    asked.value = next;
   });
 }
 
 export function QuestionLayer() {
-  const dialog = useRef<HTMLDialogElement>(null);
-  const { value: question } = asked;
-  useEffect(() => {
-    if (question === undefined) dialog.current?.close();
-    else if (dialog.current?.open === false) dialog.current.showModal();
-  }, [question]);
+  return asked.value === undefined ? null : <QuestionDialog key={asked.value} {...asked.value} />;
+}
+
+function QuestionDialog({ title, text, code, action, typed, lines, answer }: Asked) {
+  const written = useSignal('');
   return (
-    <dialog ref={dialog} aria-labelledby="question" onCancel={() => question?.answer(false)}>
-      {question !== undefined && (
-        <>
-          <h2 id="question">{question.title}</h2>
-          <p>{question.text}</p>
-          <Shell {...question.lines} />
-          <div class="buttons">
-            <button type="button" autofocus onClick={() => question.answer(false)}>
-              Cancel
-            </button>
-            <button type="button" class="destroy" onClick={() => question.answer(true)}>
-              {question.action}
-            </button>
-          </div>
-        </>
+    <Modal title={title} onClose={() => answer(false)}>
+      <p>{text}</p>
+      {code !== undefined && <pre tabIndex={0}>{code}</pre>}
+      {typed !== undefined && (
+        <label>
+          <span>
+            Type <code>{typed}</code> to confirm
+          </span>
+          <input
+            autofocus
+            autocomplete="off"
+            spellcheck={false}
+            onInput={({ currentTarget }) => (written.value = currentTarget.value)}
+          />
+        </label>
       )}
-    </dialog>
+      <Shell {...lines} />
+      <div class="buttons">
+        <button type="button" autofocus={typed === undefined} onClick={() => answer(false)}>
+          Cancel
+        </button>
+        <button
+          type="button"
+          class="destroy"
+          disabled={typed !== undefined && written.value !== typed}
+          onClick={() => answer(true)}
+        >
+          {action}
+        </button>
+      </div>
+    </Modal>
   );
 }

@@ -1,7 +1,7 @@
 /** Shell commands for an action. They read the token from the environment, so it is never displayed. */
 export interface ShellLines {
   readonly curl: string;
-  readonly cli: string;
+  readonly cli?: string;
 }
 
 /** Quotes a word for POSIX shells. */

@@ -25,9 +25,9 @@ export function Copyable({ text, label }: { readonly text: string; readonly labe
 /** The shell commands for an action. */
 export function Shell({ curl, cli }: ShellLines) {
   return (
-    <div class="shell" aria-label="The same from a shell">
+    <div class="shell" role="group" aria-label="The same from a shell">
       <Copyable label="curl" text={curl} />
-      <Copyable label="cli" text={cli} />
+      {cli !== undefined && <Copyable label="cli" text={cli} />}
     </div>
   );
 }

@@ -12,13 +12,46 @@ export function longestMs({ actual, from = [] }: PlanStep): number {
   return Math.max(actual?.ms ?? 0, ...from.map(longestMs));
 }
 
-/** Whether the statement is an INSERT, UPDATE or DELETE, also after comments. */
-export function changesRows(statement: string): boolean {
-  return /^(?:\s|--[^\n]*(?:\n|$)|\/\*[\s\S]*?\*\/)*(?:insert|update|delete)\b/i.test(statement);
+/** The first word of a statement after its comments, in upper case. */
+export function verbOf(statement: string): string {
+  const comments = /^(?:\s+|--[^\r\n]*|\/\*[\s\S]*?\*\/)*/.exec(statement)?.[0] ?? '';
+  return /^[a-z]*/i.exec(statement.slice(comments.length))?.[0].toUpperCase() ?? '';
 }
 
-/** The statement with `EXPLAIN ANALYZE`, or with `EXPLAIN` if it changes rows. */
+export function changesRows(statement: string): boolean {
+  return ['INSERT', 'UPDATE', 'DELETE'].includes(verbOf(statement));
+}
+
+/** Whether the statement changes rows or indexes. */
+export function changesData(statement: string): boolean {
+  return changesRows(statement) || ['CREATE', 'DROP'].includes(verbOf(statement));
+}
+
+/** The statement with `EXPLAIN ANALYZE`, or with `EXPLAIN` if it changes data. */
 export function explained(statement: string): string {
-  if (/^\s*explain\b/i.test(statement)) return statement;
-  return `${changesRows(statement) ? 'EXPLAIN' : 'EXPLAIN ANALYZE'} ${statement}`;
+  if (verbOf(statement) === 'EXPLAIN') return statement;
+  return `${changesData(statement) ? 'EXPLAIN' : 'EXPLAIN ANALYZE'} ${statement}`;
+}
+
+/**
+ * Translates the position in an error message to the text in the editor.
+ *
+ * @param sent the text that the server has seen, which ends with `written`
+ * @returns `at` in UTF-16 code units; absent if the message has no position
+ */
+export function locateError(
+  message: string,
+  sent: string,
+  written: string,
+): { readonly message: string; readonly at?: number } {
+  const found = /\bline (\d+), column (\d+)(?=:)/.exec(message);
+  if (found === null) return { message };
+  const [line, column] = [Number(found[1]), Number(found[2])];
+  const lines = sent.split('\n').slice(0, line);
+  // The server counts code points.
+  const before = Array.from(lines.pop() ?? '').slice(0, column - 1);
+  const added = sent.length - written.length;
+  const at = Math.max(0, [...lines, before.join('')].join('\n').length - added);
+  const shown = `line ${line}, column ${line === 1 ? Math.max(1, column - added) : column}`;
+  return { message: message.replace(found[0], shown), at };
 }

@@ -1,194 +1,186 @@
-import type { PlanStep } from '@holdfast/client';
-import { signal, useSignal } from '@preact/signals';
-import { request, RequestError } from '../api/request.ts';
+import { effect, signal, useSignal } from '@preact/signals';
+import { useEffect, useRef } from 'preact/hooks';
+import { toCurl } from '../api/action.ts';
+import { describeError, RequestError } from '../api/request.ts';
+import { changes } from '../api/resource.ts';
+import { maySome } from '../api/rights.ts';
+import { key } from '../api/session.ts';
 import { go, parameters } from '../app/address.ts';
-import { gatewayUrl, once } from '../data/gateway.ts';
-import { count } from '../parts/format.ts';
+import { CodeEditor } from '../editor/code-editor.tsx';
+import type { SqlSchema } from '../editor/sql-language.ts';
+import { activeKeyspaces } from '../keyspaces/keyspaces.ts';
+import { download } from '../parts/download.ts';
+import { Problem } from '../parts/page.tsx';
 import { ask } from '../parts/question.tsx';
 import { Shell } from '../parts/shell.tsx';
-import { cliLine, curlLine, type ShellLines } from '../parts/shell-lines.ts';
-import { cellText, parseExact } from './cell-text.ts';
-import { PlanTree } from './plan-tree.tsx';
-import { changesRows, explained } from './plan-step.ts';
+import { cliLine, type ShellLines } from '../parts/shell-lines.ts';
+import { sampleFields } from './fields.ts';
+import { history, remember } from './history.ts';
+import { changesData, changesRows, explained, locateError, verbOf } from './plan-step.ts';
+import { toCsv, toGrid, toJson } from './result-grid.ts';
+import { type Result, ResultPanel } from './result-panel.tsx';
+import { fetchAllRows, fetchPage } from './statements.ts';
 
-const FIRST_STATEMENT = 'SELECT key, value FROM default LIMIT 20';
-const ROWS_MAX = 200;
+const FIRST_STATEMENT = 'SELECT * FROM default LIMIT 20';
 
-interface Result {
-  readonly rows: readonly Readonly<Record<string, unknown>>[];
-  readonly cursor?: string;
-  readonly plan?: PlanStep;
-  readonly changes?: {
-    readonly changed: number;
-    readonly unknown: number;
-    readonly failed: number;
-    readonly failures: readonly { readonly key: string; readonly code: string; readonly detail: string }[];
-  };
-  readonly ms: number;
-}
+const SCHEMA: SqlSchema = {
+  keyspaces: () => activeKeyspaces().flatMap(({ name }) => (maySome('read', name) ? [name] : [])),
+  fields: sampleFields,
+};
 
-/** Kept while another view is open. */
+const EFFECTS: Readonly<Record<string, string>> = {
+  INSERT: 'This writes the rows of the statement.',
+  UPDATE: 'This changes every row that matches the condition, and cannot be undone.',
+  DELETE: 'This deletes every row that matches the condition, and cannot be undone.',
+  CREATE: 'This builds an index, which reads every row of the keyspace.',
+  DROP: 'This drops the index. Queries can no longer use it, and a unique index no longer rejects duplicates.',
+};
+
+/** Kept while another view is open, but not for the next user of the tab. */
 const result = signal<Result | undefined>(undefined);
+effect(() => {
+  void key.value;
+  result.value = undefined;
+});
 
-function toShellLines(statement: string): ShellLines {
-  const headers = { 'Content-Type': 'application/json' };
+function toShellLines(query: string): ShellLines {
   return {
-    curl: curlLine(gatewayUrl(), {
-      method: 'POST',
-      path: '/v1/query',
-      headers,
-      body: JSON.stringify({ query: statement }),
-    }),
-    cli: cliLine('query', statement),
+    curl: toCurl({ method: 'POST', path: 'v1/gateway/query', body: { query } }),
+    cli: cliLine('query', query),
   };
 }
 
-/** A prompt for statements, with a table of rows or the plan as a tree. */
+/** An editor for statements, with a table of rows or the plan as a tree. */
 export function QueryView() {
-  const statement = parameters.value.get('q') ?? FIRST_STATEMENT;
-  const problem = useSignal('');
-  const isRunning = useSignal(false);
-  const run = async (text: string): Promise<void> => {
-    if (changesRows(text)) {
-      const isMeant = await ask({
-        title: 'Change these rows?',
-        text: 'This cannot be undone. “Plan” shows how the rows are found, and changes nothing.',
-        action: 'Run',
-        lines: toShellLines(text),
-      });
-      if (!isMeant) return;
-    }
-    isRunning.value = true;
-    problem.value = '';
-    const startedMs = performance.now();
+  const statement = parameters.value.get('q') ?? result.value?.statement ?? FIRST_STATEMENT;
+  const failure = useSignal<{ readonly message: string; readonly at?: number; readonly of?: string }>({
+    message: '',
+  });
+  const running = useSignal<'read' | 'change' | undefined>(undefined);
+  const abort = useRef<AbortController | undefined>(undefined);
+  // A change is never aborted, because its outcome would be lost.
+  const cancel = (): void => void (running.peek() === 'read' && abort.current?.abort());
+  useEffect(() => cancel, []);
+
+  /** Runs one task at a time, and shows its error. @param sent the statement, if the task begins with it */
+  const attempt = async (task: (signal: AbortSignal) => Promise<void>, sent?: string): Promise<void> => {
+    if (running.value !== undefined) return;
+    const isChange = sent !== undefined && changesData(sent);
+    const { signal: aborted } = (abort.current = new AbortController());
+    running.value = isChange ? 'change' : 'read';
+    failure.value = { message: '' };
     try {
-      let answer: Omit<Result, 'ms'> | undefined;
-      // A long aggregate begins with pages that have no rows.
-      do {
-        const page = { limit: ROWS_MAX, cursor: answer?.cursor };
-        const response = await request('v1/gateway/query', {
-          method: 'POST',
-          headers: { 'content-type': 'application/json', ...(changesRows(text) ? once() : {}) },
-          body: JSON.stringify(changesRows(text) ? { query: text } : { query: text, ...page }),
-        });
-        answer = parseExact(await response.text()) as Omit<Result, 'ms'>;
-      } while (
-        answer.cursor !== undefined &&
-        answer.rows.length === 0 &&
-        (answer.changes ?? answer.plan) === undefined
-      );
-      result.value = { ...answer, ms: performance.now() - startedMs };
+      await task(aborted);
     } catch (error) {
-      result.value = undefined;
-      const isUnknown = error instanceof RequestError && error.outcome === 'unknown' && changesRows(text);
-      problem.value = `${error instanceof Error ? error.message : String(error)}${isUnknown ? '. Some rows may have been changed.' : ''}`;
+      const isUnknown = isChange && error instanceof RequestError && error.outcome !== 'not_applied';
+      const message = `${describeError(error)}${isUnknown ? '. Some rows may have been changed.' : ''}`;
+      if (!aborted.aborted)
+        failure.value = { ...locateError(message, sent ?? statement, statement), of: statement };
     }
-    isRunning.value = false;
+    running.value = undefined;
+    if (isChange) changes.value++;
   };
+  const run = async (text: string): Promise<void> => {
+    if (running.value !== undefined || statement.trim() === '') return;
+    if (changesData(text)) {
+      const verb = verbOf(text);
+      const hint = changesRows(text) ? ' “Plan” shows how it would run, and changes nothing.' : '';
+      const question = {
+        title: `Run this ${verb} statement?`,
+        text: `${EFFECTS[verb]}${hint}`,
+        action: 'Run',
+      };
+      if (!(await ask({ ...question, code: text, lines: toShellLines(text) }))) return;
+    }
+    remember(statement);
+    go({ q: statement }, { replace: true });
+    await attempt(async (aborted) => {
+      result.value = undefined;
+      const startedMs = performance.now();
+      const page = await fetchPage(text, { signal: aborted });
+      result.value = { ...page, statement: text, ms: performance.now() - startedMs };
+    }, text);
+  };
+  const loadMore = (shown: Result) =>
+    attempt(async (aborted) => {
+      const page = await fetchPage(shown.statement, { cursor: shown.cursor, signal: aborted });
+      result.value = {
+        ...page,
+        statement: shown.statement,
+        ms: shown.ms,
+        rows: [...shown.rows, ...page.rows],
+      };
+    });
+  const save = (shown: Result, format: 'csv' | 'json') =>
+    attempt(async (aborted) => {
+      const rows = await fetchAllRows(shown.statement, shown, aborted);
+      if (format === 'json') download('rows.json', 'application/json', toJson(rows));
+      else download('rows.csv', 'text/csv', toCsv(toGrid(rows)));
+    });
+
+  const { value: shown } = result;
+  const { message, at, of } = failure.value;
+  const isBusy = running.value !== undefined;
   return (
-    <section class="query" aria-label="Query">
-      <form
-        onSubmit={(event) => {
-          event.preventDefault();
-          void run(statement);
-        }}
-      >
-        <textarea
-          data-search
-          aria-label="Statement"
-          rows={4}
-          spellcheck={false}
-          value={statement}
-          onInput={({ currentTarget }) => go({ q: currentTarget.value }, { replace: true })}
-          onKeyDown={(event) => {
-            if (event.key !== 'Enter' || !(event.ctrlKey || event.metaKey)) return;
-            event.preventDefault();
-            void run(statement);
-          }}
+    <div class="query-layout">
+      <section class="query" aria-label="Editor and result">
+        <CodeEditor
+          label="Statement"
+          language="sql"
+          text={statement}
+          schema={SCHEMA}
+          error={at !== undefined && of === statement ? { at, message } : undefined}
+          onChange={(text) => go({ q: text }, { replace: true })}
+          onSubmit={() => void run(statement)}
         />
         <div class="buttons">
-          <button type="submit" class="primary" disabled={isRunning.value}>
+          <button type="button" class="primary" disabled={isBusy} onClick={() => void run(statement)}>
             Run
           </button>
-          <button type="button" disabled={isRunning.value} onClick={() => void run(explained(statement))}>
+          <button type="button" disabled={isBusy} onClick={() => void run(explained(statement))}>
             Plan
           </button>
+          {running.value === 'read' && (
+            <button type="button" onClick={cancel}>
+              Stop
+            </button>
+          )}
           <span class="quiet-text" role="status">
-            {isRunning.value
-              ? 'Running …'
-              : 'Ctrl Enter runs. SELECT, INSERT, UPDATE and DELETE over JSON values.'}
+            {isBusy ? 'Running …' : 'Ctrl+Enter runs the statement. Ctrl+Space completes names.'}
           </span>
         </div>
-      </form>
-      {problem.value !== '' && (
-        <p class="problem" role="alert">
-          {problem.value}
-        </p>
-      )}
-      {result.value !== undefined && <ResultPanel {...result.value} />}
-      <Shell {...toShellLines(statement)} />
-    </section>
+        <Problem text={message} />
+        {shown !== undefined && (
+          <ResultPanel
+            result={shown}
+            isBusy={isBusy}
+            onMore={() => void loadMore(shown)}
+            onExport={(format) => void save(shown, format)}
+          />
+        )}
+        <Shell {...toShellLines(statement)} />
+      </section>
+      <History />
+    </div>
   );
 }
 
-function ResultPanel({ rows, cursor, plan, changes, ms }: Result) {
-  if (plan !== undefined) return <PlanTree plan={plan} />;
-  const took = `${Math.round(ms)} ms`;
-  if (changes !== undefined && rows.length === 0) {
-    const { changed, failed, unknown, failures } = changes;
-    return (
-      <div role="status">
-        <p>
-          {count(changed)} changed, {count(failed)} not changed, {count(unknown)} unknown, in {took}
-          {cursor !== undefined && '. More rows are left: run it again'}.
-        </p>
-        <ul>
-          {failures.map(({ key, code, detail }) => (
-            <li key={key}>
-              <code>{key}</code>: {detail} ({code})
-            </li>
-          ))}
-        </ul>
-      </div>
-    );
-  }
-  const heads = [...new Set(rows.flatMap((row) => Object.keys(row)))];
+function History() {
   return (
-    <>
-      <p class="quiet-text" role="status">
-        {rows.length === 1 ? '1 row' : `${count(rows.length)} rows`}
-        {cursor !== undefined && ', and there are more'}, in {took}
-      </p>
-      {rows.length > 0 && (
-        <div class="scroll">
-          <table class="rows">
-            <thead>
-              <tr>
-                {heads.map((head) => (
-                  <th key={head} scope="col">
-                    {head}
-                  </th>
-                ))}
-              </tr>
-            </thead>
-            <tbody>
-              {rows.map((row, i) => (
-                <tr key={i}>
-                  {heads.map((head) => (
-                    <td
-                      key={head}
-                      title={cellText(row[head])}
-                      class={row[head] === undefined ? 'missing' : ''}
-                    >
-                      {cellText(row[head])}
-                    </td>
-                  ))}
-                </tr>
-              ))}
-            </tbody>
-          </table>
-        </div>
+    <section class="panel history" aria-label="History">
+      <h2>History</h2>
+      {history.value.length === 0 && (
+        <p class="empty">The statements that you run in this tab appear here.</p>
       )}
-    </>
+      <ol>
+        {history.value.map((statement) => (
+          <li key={statement}>
+            <button type="button" title={statement} onClick={() => go({ q: statement })}>
+              <code class="clamped">{statement}</code>
+            </button>
+          </li>
+        ))}
+      </ol>
+    </section>
   );
 }

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { cellText, parseExact } from './cell-text.ts';
-import { changesRows, explained, longestMs } from './plan-step.ts';
+import { changesData, changesRows, explained, locateError, longestMs } from './plan-step.ts';
+import { keyspacesIn, sqlName } from './sql-names.ts';
 
 it('recognizes statements that change rows', () => {
   for (const statement of [
@@ -18,17 +18,32 @@ it('recognizes statements that change rows', () => {
   expect(explained('explain SELECT 1 FROM a')).toBe('explain SELECT 1 FROM a');
 });
 
-it('shows numbers with all their digits', () => {
-  const row = parseExact(
-    '{"a":12345678901234567890,"b":[0.5,12345678901234567890],"c":"x","d":42}',
-  ) as Record<string, unknown>;
-  expect(Object.values(row).map(cellText)).toEqual([
-    '12345678901234567890',
-    '[0.5,"12345678901234567890"]',
-    'x',
-    '42',
+it('treats statements for indexes as changes, also after a comment that ends with a carriage return', () => {
+  for (const statement of ['DROP INDEX a ON b', 'create index a ON b (c)', '-- x\rDELETE FROM a WHERE TRUE'])
+    expect(changesData(statement)).toBe(true);
+  expect(changesData('/* a */ SELECT 1 /* b */ delete')).toBe(false);
+});
+
+it('finds the position of an error in the text of the editor', () => {
+  const written = "SELECT '😀', ?\nFROM ?";
+  expect(locateError('line 1, column 13: no', written, written).at).toBe(written.indexOf('?'));
+  expect(locateError('line 1, column 21: no', `EXPLAIN ${written}`, written)).toEqual({
+    message: 'line 1, column 13: no',
+    at: written.indexOf('?'),
+  });
+  expect(locateError('line 2, column 6: no', `EXPLAIN ${written}`, written).at).toBe(
+    written.lastIndexOf('?'),
+  );
+  expect(locateError('The keyspace does not exist', written, written).at).toBeUndefined();
+});
+
+it('finds the keyspaces of an unfinished statement, with their aliases', () => {
+  expect(keyspacesIn('SELECT o. FROM orders o JOIN "my-app" AS a ON x JOIN c WHERE ')).toEqual([
+    { name: 'orders', alias: 'o' },
+    { name: 'my-app', alias: 'a' },
+    { name: 'c' },
   ]);
-  expect(cellText(undefined)).toBe('');
+  expect(['city', 'order', 'a"b'].map(sqlName)).toEqual(['city', '"order"', '"a""b"']);
 });
 
 it('finds the step that took longest', () => {

@@ -3,9 +3,9 @@ import type { RangeRow } from '../../../src/dashboard/messages.ts';
 import { orderedRanges } from './range-order.ts';
 
 const rows: readonly RangeRow[] = [
-  [1, 2, 3, 10, 1, 500, 0, 0, ''],
-  [2, 1, 3, 90, 5, 100, 4, 1, 'users/a'],
-  [3, 1, 3, 90, 2, 900, 0, 1, 'orders/'],
+  [1, 2, 3, 10, 1, 500, 0, 0, '', [1, 2], []],
+  [2, 1, 3, 90, 5, 100, 4, 1, 'users/a', [1, 3], []],
+  [3, 1, 3, 90, 2, 900, 0, 1, 'orders/', [1, 3], []],
 ];
 const ids = (column: Parameters<typeof orderedRanges>[1], find = ''): readonly number[] =>
   orderedRanges(rows, column, find).map(([id]) => id);
@@ -17,8 +17,8 @@ it('puts the busiest and largest first, and numbers and keys in their order', ()
   expect(ids('start')).toEqual([1, 3, 2]);
 });
 
-it('finds by number, key and leader', () => {
+it('finds by number, key and node', () => {
   expect(ids('range', '2')).toEqual([2]);
   expect(ids('range', 'Users')).toEqual([2]);
-  expect(ids('range', 'node 1')).toEqual([2, 3]);
+  expect(ids('range', 'node 3')).toEqual([2, 3]);
 });

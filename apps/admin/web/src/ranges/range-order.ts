@@ -4,7 +4,7 @@ export const COLUMNS = ['range', 'start', 'leader', 'replicas', 'reads', 'writes
 export type Column = (typeof COLUMNS)[number];
 
 /** Index of the column in a row. */
-const PLACE: { readonly [column in Column]: number } = {
+const PLACE: { readonly [column in Column]: 0 | 1 | 2 | 3 | 4 | 5 | 6 | 8 } = {
   range: 0,
   leader: 1,
   replicas: 2,
@@ -20,16 +20,16 @@ const ASCENDING: ReadonlySet<Column> = new Set(['range', 'start', 'leader', 'rep
 /**
  * Filters and sorts ranges; those with equal values are sorted by number.
  *
- * @param find part of a key, `node 2`, or the number of a range
+ * @param find part of a key, `node 2` for the ranges with a replica on it, or the number of a range
  */
 export function orderedRanges(rows: readonly RangeRow[], column: Column, find: string): readonly RangeRow[] {
   const at = PLACE[column];
   const sign = ASCENDING.has(column) ? 1 : -1;
   const wanted = find.trim().toLowerCase();
   const node = /^node (\d+)$/.exec(wanted)?.[1];
-  const matches = ([id, leader, , , , , , , start]: RangeRow): boolean => {
+  const matches = ([id, , , , , , , , start, nodes]: RangeRow): boolean => {
     if (wanted === '') return true;
-    if (node !== undefined) return String(leader) === node;
+    if (node !== undefined) return nodes.includes(Number(node));
     return String(id) === wanted || start?.toLowerCase().includes(wanted) === true;
   };
   return rows.filter(matches).toSorted((a, b) => sign * compare(a[at], b[at]) || a[0] - b[0]);

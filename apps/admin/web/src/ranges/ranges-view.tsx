@@ -1,11 +1,12 @@
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
-import type { NodeFigures, RangeRow } from '../../../src/dashboard/messages.ts';
-import { go, parameters, show } from '../app/address.ts';
-import { keyspaceName } from '../data/keyspaces.ts';
+import type { KeyspaceLoad, NodeFigures, RangeRow } from '../../../src/dashboard/messages.ts';
+import { go, parameters } from '../app/address.ts';
+import { findKeyspace, keyspaceName } from '../keyspaces/keyspaces.ts';
 import { ranges, state } from '../live/live.ts';
-import { bytes, count } from '../parts/format.ts';
+import { bytes, count, NOTHING, percent } from '../parts/format.ts';
 import type { Explained } from '../parts/explanations.ts';
+import { Link } from '../parts/page.tsx';
 import { Term } from '../parts/term.tsx';
 import { type Column, COLUMNS, orderedRanges } from './range-order.ts';
 
@@ -17,19 +18,24 @@ const HEADS: { readonly [column in Column]: readonly [title: string, of?: Explai
   range: ['Range', 'range'],
   start: ['Begins at'],
   leader: ['Leader'],
-  replicas: ['Copies'],
+  replicas: ['Replicas on', 'replicas'],
   reads: ['Reads/s'],
   writes: ['Writes/s'],
   size: ['Size', 'size'],
   behind: ['Behind', 'behind'],
 };
-const NUMBERS: ReadonlySet<Column> = new Set(['replicas', 'reads', 'writes', 'size', 'behind']);
+const NUMBERS: ReadonlySet<Column> = new Set(['reads', 'writes', 'size', 'behind']);
 
-/** The table of all ranges. Only visible rows are rendered, because there can be thousands. */
 export function RangesView() {
+  return <RangeTable />;
+}
+
+/** All ranges, or those with a replica on a node. Only visible rows are rendered, because there can be thousands. */
+export function RangeTable({ node }: { readonly node?: number }) {
   const find = parameters.value.get('find') ?? '';
   const sort = COLUMNS.find((column) => column === parameters.value.get('sort')) ?? 'range';
-  const rows = orderedRanges(ranges.value, sort, find);
+  const held = ranges.value.filter((row) => node === undefined || row[9].includes(node));
+  const rows = orderedRanges(held, sort, find);
   const box = useRef<HTMLDivElement>(null);
   const seen = useSignal({ top: 0, height: 800 });
   const poll = (): void => {
@@ -53,15 +59,16 @@ export function RangesView() {
           type="search"
           data-search
           placeholder="Key, number, or “node 2”"
-          aria-label="Find ranges by key, number or leader"
+          aria-label="Find ranges by key, number or node"
           value={find}
           onInput={({ currentTarget }) => go({ find: currentTarget.value || undefined }, { replace: true })}
         />
         <span class="quiet-text" role="status">
-          {rows.length === ranges.value.length
+          {rows.length === held.length
             ? count(rows.length)
-            : `${count(rows.length)} of ${count(ranges.value.length)}`}{' '}
-          {ranges.value.length === 1 ? 'range' : 'ranges'}
+            : `${count(rows.length)} of ${count(held.length)}`}{' '}
+          {held.length === 1 ? 'range' : 'ranges'}
+          {node !== undefined && ' with a replica on this node'}
         </span>
         {doubtful().map(({ id, verdict }) => (
           <span
@@ -73,7 +80,14 @@ export function RangesView() {
           </span>
         ))}
       </div>
-      <div ref={box} class="scroll tall" onScroll={poll} tabIndex={0}>
+      <div
+        ref={box}
+        class="scroll tall"
+        onScroll={poll}
+        tabIndex={0}
+        role="group"
+        aria-label="List of ranges"
+      >
         <table class="fixed" aria-rowcount={rows.length}>
           <thead>
             <tr>
@@ -90,6 +104,9 @@ export function RangesView() {
                   {HEADS[column][1] !== undefined && <Term of={HEADS[column][1]}>?</Term>}
                 </th>
               ))}
+              <th scope="col" class="load">
+                <Term of="load">Load by keyspace</Term>
+              </th>
             </tr>
           </thead>
           <tbody>
@@ -121,7 +138,7 @@ interface RangeItemProps {
 }
 
 function RangeItem({ row, peaks }: RangeItemProps) {
-  const [id, leader, replicas, reads, writes, size, behind, keyspace, start] = row;
+  const [id, leader, , reads, writes, size, behind, keyspace, start, nodes, loads] = row;
   const name = keyspaceName(keyspace);
   return (
     <tr>
@@ -129,22 +146,22 @@ function RangeItem({ row, peaks }: RangeItemProps) {
       <td class="key" title={start ?? undefined}>
         {keyspace === 0 ? (
           <span class="quiet-text">{id === 1 ? 'the cluster itself' : 'the first key'}</span>
-        ) : start === null ? (
+        ) : start === null || findKeyspace(keyspace) === undefined ? (
           <span class="quiet-text">a key in {name}</span>
         ) : (
-          <a
-            href="?view=data"
-            onClick={(event) => {
-              event.preventDefault();
-              show('data', { keyspace: name, prefix: start });
-            }}
-          >
+          <Link view="data" parameters={{ keyspace: name, prefix: start }}>
             {name}/{start}
-          </a>
+          </Link>
         )}
       </td>
       <td>
-        {leader === 0 ? <b class="problem">none</b> : `node ${leader}`}
+        {leader === 0 ? (
+          <b class="problem">none</b>
+        ) : (
+          <Link view="node" parameters={{ node: String(leader) }}>
+            node {leader}
+          </Link>
+        )}
         {doubtful()
           .filter((node) => node.id === leader)
           .map((node) => (
@@ -154,13 +171,26 @@ function RangeItem({ row, peaks }: RangeItemProps) {
             </b>
           ))}
       </td>
-      <td class="number">{replicas}</td>
+      <td title={nodes.join(', ')}>{nodes.join(', ')}</td>
       <Bar value={reads} peak={peaks.reads} />
       <Bar value={writes} peak={peaks.writes} />
       <td class="number">{bytes(size)}</td>
       <td class="number">{count(behind)}</td>
+      <td title={describeLoads(loads)}>{describeLoads(loads)}</td>
     </tr>
   );
+}
+
+/** `shop 92 %, default 8 %`. Keyspaces without a name, such as those of locks and queues, count as internal. */
+function describeLoads(loads: readonly KeyspaceLoad[]): string {
+  const byName = new Map<string, number>();
+  for (const [id, reads, writes] of loads) {
+    const name = findKeyspace(id)?.name ?? '(internal)';
+    byName.set(name, (byName.get(name) ?? 0) + reads + writes);
+  }
+  const total = [...byName.values()].reduce((sum, load) => sum + load, 0);
+  if (total === 0) return NOTHING;
+  return Array.from(byName, ([name, load]) => `${name} ${percent(load / total)}`).join(', ');
 }
 
 /** A number with a bar for its share of the highest one. */

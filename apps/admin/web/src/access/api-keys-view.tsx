@@ -1,0 +1,205 @@
+import { useSignal } from '@preact/signals';
+import type { Action } from '../api/action.ts';
+import { ROLES } from '../api/grants.ts';
+import { caller } from '../api/rights.ts';
+import { activeKeyspaces } from '../keyspaces/keyspaces.ts';
+import { ActionButton } from '../parts/action-button.tsx';
+import { Field, FormButton, Repeated, Select } from '../parts/form.tsx';
+import type { FormValues } from '../parts/form-values.ts';
+import { ago, dateTime } from '../parts/format.ts';
+import { Icon } from '../parts/icon.tsx';
+import { Modal } from '../parts/modal.tsx';
+import { Link, Loaded, Page } from '../parts/page.tsx';
+import { Copyable } from '../parts/shell.tsx';
+import { Table } from '../parts/table.tsx';
+import { type ApiKey, useApiKeys } from './api-keys.ts';
+
+const GRANTS_MAX = 64;
+const DAY_SECONDS = 86_400;
+const LIFETIMES = {
+  '7': 'In 7 days',
+  '30': 'In 30 days',
+  '90': 'In 90 days',
+  '365': 'In a year',
+  '': 'Never',
+};
+
+export function ApiKeysView() {
+  const list = useApiKeys();
+  /** The secret of a new key, which is kept only while its dialog is open. */
+  const secret = useSignal<string | undefined>(undefined);
+  const forget = (): void => (secret.value = undefined);
+  return (
+    <Page
+      title="API keys"
+      lead="Give each application a key of its own, with only the grants that it needs."
+      actions={<CreateApiKey onCreated={(key) => (secret.value = key)} />}
+    >
+      <div class="panel">
+        <Loaded resource={list}>{(keys) => <KeyTable keys={keys} />}</Loaded>
+      </div>
+      {secret.value !== undefined && (
+        <Modal title="Copy your new API key" onClose={forget}>
+          <p>This is the only time that the key is shown. The cluster stores only its hash.</p>
+          <div class="secret">
+            <Copyable label="key" text={secret.value} />
+          </div>
+          <div class="buttons">
+            <button type="button" class="primary" onClick={forget}>
+              Done
+            </button>
+          </div>
+        </Modal>
+      )}
+    </Page>
+  );
+}
+
+function nameOf({ name, id }: ApiKey): string {
+  return name === '' ? id : name;
+}
+
+function KeyTable({ keys }: { readonly keys: readonly ApiKey[] }) {
+  const rank = ({ state }: ApiKey): number => (state === 'active' ? 0 : 1);
+  return (
+    <Table
+      label="List of API keys"
+      rows={keys.toSorted((a, b) => rank(a) - rank(b) || b.created_at.localeCompare(a.created_at))}
+      idOf={({ id }) => id}
+      empty="There is no API key yet. The root key is a setting of the cluster, and is not listed."
+      columns={[
+        { title: 'Name', cell: nameOf },
+        { title: 'Key', cell: ({ prefix }) => <code>{prefix}…</code> },
+        { title: 'Tenant', cell: ({ tenant }) => tenant },
+        {
+          title: 'Grants',
+          cell: ({ grants }) =>
+            grants.map(({ role, keyspace, prefix }, i) => (
+              <p key={i}>
+                <code>{[role, keyspace, ...(prefix === '' ? [] : [prefix])].join(':')}</code>
+              </p>
+            )),
+        },
+        {
+          title: 'State',
+          cell: ({ state }) => (
+            <>
+              <Icon name={state === 'active' ? 'healthy' : 'note'} /> {state}
+            </>
+          ),
+        },
+        { title: 'Last used', cell: ({ last_used_at: at }) => (at === undefined ? 'never' : ago(at)) },
+        { title: 'Expires', cell: ({ expires_at: at }) => (at === undefined ? 'never' : dateTime(at)) },
+        { title: 'Actions', kind: 'actions', cell: (key) => <KeyActions {...key} /> },
+      ]}
+    />
+  );
+}
+
+function KeyActions(key: ApiKey) {
+  const { id, state, tenant } = key;
+  const own = caller.value?.id === id ? ' You are signed in with this key, and will be signed out.' : '';
+  return (
+    <>
+      <Link view="audit" parameters={{ actor: id }} class="button" aria-label={`Activity of ${nameOf(key)}`}>
+        Activity
+      </Link>
+      {state === 'active' && (
+        <ActionButton
+          class="destroy"
+          label={`Revoke ${nameOf(key)}`}
+          action={{ method: 'DELETE', path: `v1/gateway/api-keys/${id}` }}
+          question={{
+            title: `Revoke the API key ${nameOf(key)}?`,
+            text: `Within seconds, all gateways reject this key of the tenant ${tenant}. Applications that use it stop working. This cannot be undone.${own}`,
+            action: 'Revoke key',
+          }}
+        >
+          Revoke …
+        </ActionButton>
+      )}
+    </>
+  );
+}
+
+function toAction(values: FormValues): Action {
+  const days = values.number('days');
+  const requestsPerSecond = values.number('rate');
+  const [keyspaces, prefixes] = [values.all('keyspace'), values.all('prefix')];
+  return {
+    method: 'POST',
+    path: 'v1/gateway/api-keys',
+    body: {
+      name: values.text('name'),
+      tenant: values.text('tenant') ?? '',
+      grants: values.all('role').map((role, i) => ({ role, keyspace: keyspaces[i], prefix: prefixes[i] })),
+      limits: requestsPerSecond === undefined ? undefined : { requestsPerSecond },
+      expiresInSeconds: days === undefined ? undefined : days * DAY_SECONDS,
+    },
+  };
+}
+
+function CreateApiKey({ onCreated }: { readonly onCreated: (secret: string) => void }) {
+  return (
+    <FormButton
+      button="Create API key"
+      class="primary"
+      title="Create an API key"
+      submit="Create"
+      toAction={toAction}
+      onDone={(created) => onCreated((created as { readonly key: string }).key)}
+    >
+      {() => (
+        <>
+          <div class="row">
+            <Field label="Name" name="name" required placeholder="checkout-service" />
+            <Field
+              label="Tenant"
+              name="tenant"
+              required
+              placeholder="shop"
+              hint="Keys of one tenant share their usage and idempotency keys."
+            />
+          </div>
+          <fieldset>
+            <legend>Grants</legend>
+            <Repeated noun="grant" max={GRANTS_MAX}>
+              {() => (
+                <>
+                  <Select
+                    label="Role"
+                    name="role"
+                    initial="read"
+                    options={Object.fromEntries(ROLES.map((role) => [role, role]))}
+                  />
+                  <Field
+                    label="Keyspace"
+                    name="keyspace"
+                    required
+                    suggestions={[...activeKeyspaces().map(({ name }) => name), '*']}
+                  />
+                  <Field label="Key prefix" name="prefix" placeholder="all keys" />
+                </>
+              )}
+            </Repeated>
+            <small>
+              Each role includes those before it. The keyspace * stands for the whole cluster, and shop-* for
+              all names with that prefix. To sign in to this console, a key needs at least monitor for *.
+            </small>
+          </fieldset>
+          <div class="row">
+            <Select label="Expires" name="days" options={LIFETIMES} initial="90" />
+            <Field
+              label="Requests per second"
+              name="rate"
+              type="number"
+              min={1}
+              placeholder="unlimited"
+              hint="Each gateway counts separately."
+            />
+          </div>
+        </>
+      )}
+    </FormButton>
+  );
+}

@@ -1,0 +1,52 @@
+import { state } from '../live/live.ts';
+import { curlLine } from '../parts/shell-lines.ts';
+import { describeError, request, RequestError } from './request.ts';
+import { changes } from './resource.ts';
+
+const GATEWAY = 'v1/gateway/';
+
+/** A request that changes something. The page sends it, and shows it as a `curl` command. */
+export interface Action {
+  readonly method: 'POST' | 'PUT' | 'PATCH' | 'DELETE';
+  /** Relative to the page. Below `v1/gateway/`, it is for the API of a gateway. */
+  readonly path: string;
+  readonly body?: object;
+}
+
+/** The address of the API, for displayed commands. */
+export function gatewayUrl(): string {
+  const gateways = state.value?.gateways ?? [];
+  return (gateways.find(({ isUp }) => isUp) ?? gateways[0])?.url ?? 'http://127.0.0.1:7700';
+}
+
+export function keyspacePath(keyspace: string): string {
+  return `${GATEWAY}keyspaces/${encodeURIComponent(keyspace)}`;
+}
+
+function toContent(body: object | undefined) {
+  return body === undefined
+    ? {}
+    : { headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) };
+}
+
+export function toCurl({ method, path, body }: Action): string {
+  const admin = new URL('.', location.href).href;
+  const [server, rest] = path.startsWith(GATEWAY)
+    ? [gatewayUrl(), `/v1/${path.slice(GATEWAY.length)}`]
+    : [admin, path];
+  return curlLine(server, { method, path: rest, ...toContent(body) });
+}
+
+/** @returns the JSON of the response, if it has a body @throws Error with a message for the user */
+export async function perform({ method, path, body }: Action): Promise<unknown> {
+  try {
+    const response = await request(path, { method, ...toContent(body) });
+    return response.status === 204 ? undefined : await response.json();
+  } catch (error) {
+    if (!(error instanceof RequestError) || error.outcome !== 'unknown') throw error;
+    const advice = 'The change may have been applied; check before you repeat it.';
+    throw new Error(`${describeError(error)}. ${advice}`, { cause: error });
+  } finally {
+    changes.value++;
+  }
+}

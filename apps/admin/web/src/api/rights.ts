@@ -1,0 +1,54 @@
+import { effect, signal } from '@preact/signals';
+import type { CallerRights } from '../../../src/dashboard/messages.ts';
+import { hasRole, type Role } from './grants.ts';
+import { request, RequestError } from './request.ts';
+import { key } from './session.ts';
+
+const RETRY_MS = 1000;
+
+/** Undefined until the rights of the current key are known. */
+export const caller = signal<CallerRights | undefined>(undefined);
+
+/** Loads the rights of each key that signs in. */
+export function followCaller(): void {
+  effect(() => {
+    void key.value;
+    caller.value = undefined;
+    const abort = new AbortController();
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    const load = async (): Promise<void> => {
+      try {
+        const response = await request('v1/dashboard/caller', { signal: abort.signal });
+        caller.value = (await response.json()) as CallerRights;
+      } catch (error) {
+        // A rejected key leads to the sign-in form, and each further attempt would be a denial in the audit log.
+        const isRejected = error instanceof RequestError && error.status === 401;
+        if (!abort.signal.aborted && !isRejected) timer = setTimeout(() => void load(), RETRY_MS);
+      }
+    };
+    void load();
+    return () => {
+      abort.abort();
+      clearTimeout(timer);
+    };
+  });
+}
+
+export function mayCluster(role: Role): boolean {
+  return may(role, '*');
+}
+
+/** Whether the caller has the role for all keys of the keyspace. */
+export function may(role: Role, keyspace: string): boolean {
+  const grants = caller.value?.grants ?? [];
+  return hasRole(
+    grants.filter(({ hasPrefix }) => !hasPrefix),
+    role,
+    keyspace,
+  );
+}
+
+/** Whether the caller has the role for at least some keys of the keyspace. */
+export function maySome(role: Role, keyspace: string): boolean {
+  return hasRole(caller.value?.grants ?? [], role, keyspace);
+}

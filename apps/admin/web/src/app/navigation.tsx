@@ -1,0 +1,29 @@
+import { useEffect, useRef } from 'preact/hooks';
+import { mayCluster } from '../api/rights.ts';
+import { Link } from '../parts/page.tsx';
+import { view } from './address.ts';
+import { CLUSTER_ROLES, NAVIGATION, TITLES } from './views.ts';
+
+/** A sidebar, or one scrolling row on a narrow screen. */
+export function Navigation() {
+  const nav = useRef<HTMLElement>(null);
+  useEffect(() => {
+    nav.current?.querySelector('[aria-current]')?.scrollIntoView({ block: 'nearest', inline: 'center' });
+  }, [view.value]);
+  return (
+    <nav ref={nav} class="views" aria-label="Views">
+      {NAVIGATION.map(({ group, views }) => (
+        <div key={group} role="group" aria-label={group}>
+          <span aria-hidden="true">{group}</span>
+          {views
+            .filter((name) => mayCluster(CLUSTER_ROLES[name] ?? 'monitor'))
+            .map((name) => (
+              <Link key={name} view={name} aria-current={view.value === name ? 'page' : undefined}>
+                {TITLES[name]}
+              </Link>
+            ))}
+        </div>
+      ))}
+    </nav>
+  );
+}

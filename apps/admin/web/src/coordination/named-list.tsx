@@ -1,0 +1,94 @@
+import type { ComponentChildren } from 'preact';
+import type { NamedPage } from '../../../src/dashboard/messages.ts';
+import { useResource } from '../api/resource.ts';
+import { may } from '../api/rights.ts';
+import { go } from '../app/address.ts';
+import { activeKeyspaces, keyspaces } from '../keyspaces/keyspaces.ts';
+import { filter, Pagination, toQuery } from '../parts/filters.tsx';
+import { Forbidden, Loaded } from '../parts/page.tsx';
+import { type Column, Table } from '../parts/table.tsx';
+
+const POLL_MS = 3000;
+
+interface InKeyspaceProps {
+  /** Further controls of the toolbar. */
+  readonly tools?: ComponentChildren;
+  readonly children: (keyspace: string) => ComponentChildren;
+}
+
+/** The choice of a strong keyspace that the caller may read, and of a prefix of names. */
+export function InKeyspace({ tools, children }: InKeyspaceProps) {
+  const names = activeKeyspaces()
+    .filter(({ name, replication }) => replication === 'raft' && may('read', name))
+    .map(({ name }) => name);
+  const keyspace = filter('keyspace') ?? (names.includes('default') ? 'default' : names[0]);
+  const reset = { after: undefined, queue: undefined };
+  return (
+    <Loaded resource={keyspaces.value}>
+      {() =>
+        keyspace === undefined || !may('read', keyspace) ? (
+          <Forbidden needs={`the role read for all of ${keyspace ?? 'a keyspace'}`} />
+        ) : (
+          <>
+            <div class="tools">
+              <select
+                aria-label="Keyspace"
+                value={keyspace}
+                onChange={({ currentTarget }) => go({ ...reset, keyspace: currentTarget.value })}
+              >
+                {[...new Set([...names, keyspace])].map((name) => (
+                  <option key={name}>{name}</option>
+                ))}
+              </select>
+              <input
+                type="search"
+                data-search
+                aria-label="Prefix of the names"
+                placeholder="Prefix"
+                spellcheck={false}
+                value={filter('prefix') ?? ''}
+                onInput={({ currentTarget }) =>
+                  go({ ...reset, prefix: currentTarget.value || undefined }, { replace: true })
+                }
+              />
+              {tools}
+            </div>
+            {children(keyspace)}
+          </>
+        )
+      }
+    </Loaded>
+  );
+}
+
+interface NamedListProps<T> {
+  readonly kind: 'queues' | 'locks' | 'elections';
+  readonly keyspace: string;
+  /** The columns after the name. */
+  readonly columns: readonly Column<T>[];
+  readonly empty: string;
+}
+
+export function NamedList<T extends { readonly name: string }>(props: NamedListProps<T>) {
+  const { kind, keyspace, columns, empty } = props;
+  const query = toQuery({ kind, keyspace, prefix: filter('prefix'), after: filter('after') });
+  const page = useResource<NamedPage<T>>(`v1/dashboard/coordination?${query}`, { pollMs: POLL_MS });
+  return (
+    <div class="panel">
+      <Loaded resource={page}>
+        {({ items, next }) => (
+          <>
+            <Table
+              label={`List of ${kind}`}
+              rows={items}
+              idOf={({ name }) => name}
+              empty={next === undefined ? empty : 'This page is empty, but there are further ones.'}
+              columns={[{ title: 'Name', cell: ({ name }) => name }, ...columns]}
+            />
+            <Pagination next={next} />
+          </>
+        )}
+      </Loaded>
+    </div>
+  );
+}

@@ -1,0 +1,115 @@
+import { ActionButton } from '../parts/action-button.tsx';
+import { ago, bytes, count, duration, NOTHING, quantity } from '../parts/format.ts';
+import { Icon, type IconName } from '../parts/icon.tsx';
+import { Link } from '../parts/page.tsx';
+import { Table } from '../parts/table.tsx';
+import { isOpen, type Job } from './jobs.ts';
+
+const ICONS: { readonly [state in Job['state']]: IconName } = {
+  waiting: 'note',
+  running: 'note',
+  done: 'healthy',
+  failed: 'critical',
+  cancelled: 'warning',
+};
+
+export function JobTable({ jobs, empty }: { readonly jobs: readonly Job[]; readonly empty: string }) {
+  return (
+    <Table
+      label="List of jobs"
+      rows={jobs}
+      idOf={({ id }) => id}
+      empty={empty}
+      columns={[
+        { title: 'Job', cell: ({ id, kind }) => <span title={id}>{kind}</span> },
+        {
+          title: 'State',
+          cell: (job) => (
+            <>
+              <Icon name={ICONS[job.state]} /> {job.is_cancelled && isOpen(job) ? 'cancelling' : job.state}
+            </>
+          ),
+        },
+        { title: 'Target', cell: (job) => <Target {...job} /> },
+        { title: 'Progress', kind: 'wrap', cell: (job) => <Progress {...job} /> },
+        { title: 'Started', cell: ({ started_at }) => ago(started_at) },
+        { title: 'Duration', cell: toDuration },
+        { title: 'Actions', kind: 'actions', cell: (job) => <JobActions {...job} /> },
+      ]}
+    />
+  );
+}
+
+function toDuration({ started_at: start, ended_at: end }: Job): string {
+  if (start === undefined) return NOTHING;
+  return duration(((end === undefined ? Date.now() : Date.parse(end)) - Date.parse(start)) / 1000);
+}
+
+/** A completed restore links to its data. */
+function Target({ kind, state, target, parameters: { keyspace, to = keyspace } }: Job) {
+  if (kind !== 'restore' || state !== 'done' || typeof to !== 'string') return <>{target}</>;
+  return (
+    <Link view="data" parameters={{ keyspace: to }}>
+      {to}
+    </Link>
+  );
+}
+
+function Progress(job: Job) {
+  const { kind, state, progress, result, error } = job;
+  if (error !== undefined && state !== 'done') return <span class="problem">{error.message}</span>;
+  const shown = (value: number): string =>
+    progress?.unit === 'bytes' ? bytes(value) : `${count(value)} ${progress?.unit}`;
+  if (isOpen(job) && progress?.total !== undefined) {
+    return (
+      <>
+        <progress value={progress.done} max={progress.total} aria-label="Progress" /> {shown(progress.done)}{' '}
+        of {shown(progress.total)}
+      </>
+    );
+  }
+  const rows = kind === 'restore' && typeof result?.rows === 'number' ? result.rows : undefined;
+  return (
+    <>
+      {rows === undefined ? progress && shown(progress.done) : `${quantity(rows, 'row')} restored`}
+      {result?.warnings?.map((warning) => (
+        <p key={warning}>
+          <Icon name="warning" label="Warning" /> {warning}
+        </p>
+      ))}
+    </>
+  );
+}
+
+function JobActions(job: Job) {
+  const { id, kind, state, parameters } = job;
+  if (isOpen(job) && !job.is_cancelled) {
+    return (
+      <ActionButton
+        key="cancel"
+        action={{ method: 'POST', path: `v1/jobs/${id}:cancel` }}
+        question={{
+          title: `Cancel this ${kind} job?`,
+          text: 'The job stops at its next checkpoint. What it has done so far stays, and you can retry it later.',
+          action: 'Cancel the job',
+        }}
+      >
+        Cancel …
+      </ActionButton>
+    );
+  }
+  if (state !== 'failed' && state !== 'cancelled') return null;
+  return (
+    <ActionButton
+      key="retry"
+      action={{ method: 'POST', path: `v1/jobs/${id}:retry` }}
+      question={{
+        title: `Retry this ${kind} job?`,
+        text: `The job continues from its checkpoint, with the parameters ${JSON.stringify(parameters)}.`,
+        action: 'Retry',
+      }}
+    >
+      Retry …
+    </ActionButton>
+  );
+}

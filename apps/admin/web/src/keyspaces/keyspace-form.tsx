@@ -1,0 +1,167 @@
+import { keyspacePath } from '../api/action.ts';
+import { mayCluster } from '../api/rights.ts';
+import { show } from '../app/address.ts';
+import { Choice, Field, FormButton, Select } from '../parts/form.tsx';
+import { DURATION_PATTERN, formatDuration, type FormValues } from '../parts/form-values.ts';
+import type { Keyspace } from './keyspaces.ts';
+
+const VALUES = {
+  latest: 'The latest write wins',
+  counter: 'Counters',
+  set: 'Sets',
+  concurrent: 'Keep concurrent values',
+};
+const RETENTION_MS_DEFAULT = 600_000;
+
+export function CreateKeyspace() {
+  return (
+    <FormButton
+      button="Create keyspace"
+      class="primary"
+      title="Create a keyspace"
+      submit="Create"
+      toAction={(values) => ({
+        method: 'POST',
+        path: 'v1/gateway/keyspaces',
+        body: { name: values.text('name') ?? '', replication: toReplication(values), ...toSettings(values) },
+      })}
+      onDone={(created) => show('keyspaces', { keyspace: (created as Keyspace).name })}
+    >
+      {(values) => (
+        <>
+          <Field
+            label="Name"
+            name="name"
+            required
+            pattern="[A-Za-z0-9][A-Za-z0-9._\-]*"
+            hint="Letters, digits, dots, underscores and hyphens. The name cannot be changed later."
+          />
+          <fieldset>
+            <legend>Consistency</legend>
+            <Choice
+              label="Strong"
+              name="mode"
+              value="raft"
+              initial
+              hint="Linearizable, with transactions, indexes, locks and queues. Writes need a majority of the replicas."
+            />
+            <Choice
+              label="Leaderless"
+              name="mode"
+              value="leaderless"
+              hint="Eventually consistent. Any replica accepts writes, even without a majority."
+            />
+          </fieldset>
+          {values.text('mode') === 'leaderless' && (
+            <>
+              <div class="row">
+                <Field label="Replicas" name="factor" type="number" min={1} placeholder="3" />
+                <Field label="Write quorum" name="write" type="number" min={1} placeholder="1" />
+                <Field label="Read quorum" name="read" type="number" min={1} placeholder="1" />
+              </div>
+              <Select label="Conflict resolution" name="values" options={VALUES} />
+            </>
+          )}
+          <SettingsFields />
+        </>
+      )}
+    </FormButton>
+  );
+}
+
+export function EditKeyspace({ keyspace }: { readonly keyspace: Keyspace }) {
+  const retentionMs = (ms = 0): number => (ms === 0 ? RETENTION_MS_DEFAULT : ms);
+  /** Only what differs, so that a concurrent change of another setting stays. An empty field is the default, 0. */
+  const toChanges = (values: FormValues): Partial<Settings> =>
+    Object.fromEntries(
+      Object.entries(toSettings(values))
+        .filter(([name]) => values.all(name).length > 0)
+        .map(([name, value = 0]) => [name, value] as const)
+        .filter(([name, value]) => value !== keyspace[name as keyof Settings]),
+    );
+  return (
+    <FormButton
+      button="Edit settings"
+      title={`Settings of ${keyspace.name}`}
+      submit="Save"
+      toAction={(values) => ({ method: 'PATCH', path: keyspacePath(keyspace.name), body: toChanges(values) })}
+      toQuestion={(values) => {
+        const { retention_ms: wanted = keyspace.retention_ms } = toChanges(values);
+        if (retentionMs(wanted) >= retentionMs(keyspace.retention_ms)) return undefined;
+        return {
+          title: 'Shorten the retention?',
+          text: `Old versions in ${keyspace.name} that were replaced more than ${formatDuration(retentionMs(wanted))} ago will be removed, and cannot be read again. Current values stay.`,
+          action: 'Shorten',
+        };
+      }}
+    >
+      {() => <SettingsFields {...keyspace} />}
+    </FormButton>
+  );
+}
+
+type Settings = Pick<Keyspace, 'default_ttl_ms' | 'retention_ms' | 'key_bytes_max' | 'value_bytes_max'>;
+
+function toSettings(values: FormValues): { readonly [name in keyof Settings]: number | undefined } {
+  return {
+    default_ttl_ms: values.durationMs('default_ttl_ms'),
+    retention_ms: values.durationMs('retention_ms'),
+    key_bytes_max: values.number('key_bytes_max'),
+    value_bytes_max: values.number('value_bytes_max'),
+  };
+}
+
+function toReplication(values: FormValues): object | undefined {
+  if (values.text('mode') !== 'leaderless') return undefined;
+  const [factor, write, read] = ['factor', 'write', 'read'].map((name) => values.number(name));
+  return { mode: 'leaderless', factor, write, read, values: values.text('values') };
+}
+
+function SettingsFields(settings: Partial<Settings>) {
+  const initial = (name: keyof Settings, format: (value: number) => string): string | undefined => {
+    const value = settings[name] ?? 0;
+    return value === 0 ? undefined : format(value);
+  };
+  return (
+    <>
+      <div class="row">
+        <Field
+          label="Default TTL"
+          name="default_ttl_ms"
+          initial={initial('default_ttl_ms', formatDuration)}
+          pattern={DURATION_PATTERN}
+          placeholder="none"
+          hint="For new values without a TTL: 90s, 15m, 12h or 30d."
+        />
+        {mayCluster('admin') && (
+          <Field
+            label="Retention of old versions"
+            name="retention_ms"
+            initial={initial('retention_ms', formatDuration)}
+            pattern={DURATION_PATTERN}
+            placeholder="10m"
+            hint="How far back reads and watches can begin."
+          />
+        )}
+      </div>
+      <div class="row">
+        <Field
+          label="Maximum key size, in bytes"
+          name="key_bytes_max"
+          initial={initial('key_bytes_max', String)}
+          type="number"
+          min={1}
+          placeholder="default"
+        />
+        <Field
+          label="Maximum value size, in bytes"
+          name="value_bytes_max"
+          initial={initial('value_bytes_max', String)}
+          type="number"
+          min={1}
+          placeholder="default"
+        />
+      </div>
+    </>
+  );
+}

@@ -1,0 +1,62 @@
+import { effect, signal } from '@preact/signals';
+import { describeError } from '../api/request.ts';
+import { changes, readAll, type Resource } from '../api/resource.ts';
+import { caller } from '../api/rights.ts';
+import { view } from '../app/address.ts';
+
+const POLL_MS = 10_000;
+
+/** A keyspace in the response to `GET /v1/keyspaces`. A limit of 0 stands for the default. */
+export interface Keyspace {
+  readonly name: string;
+  readonly id: number;
+  readonly state: 'active' | 'deleting';
+  readonly replication:
+    | 'raft'
+    | { readonly factor: number; readonly write: number; readonly read: number; readonly values: string };
+  readonly default_ttl_ms: number;
+  readonly key_bytes_max: number;
+  readonly value_bytes_max: number;
+  readonly retention_ms: number;
+}
+
+/** The keyspaces that the caller can see, by name. */
+export const keyspaces = signal<Resource<readonly Keyspace[]>>({});
+
+/** Reads the keyspaces for each view, after each change by this page, and periodically for changes by others. */
+export function followKeyspaces(): void {
+  const polls = signal(0);
+  setInterval(() => document.hidden || polls.value++, POLL_MS);
+  effect(() => {
+    void [polls.value, changes.value, view.value];
+    if (caller.value === undefined) {
+      keyspaces.value = {};
+      return undefined;
+    }
+    const abort = new AbortController();
+    void readAll<Keyspace>('v1/gateway/keyspaces', 'keyspaces', abort.signal)
+      .then(
+        (data) => ({ data }),
+        // An open form must survive one failed poll.
+        (error: unknown) =>
+          keyspaces.peek().data === undefined ? { problem: describeError(error) } : keyspaces.peek(),
+      )
+      .then((next) => abort.signal.aborted || (keyspaces.value = next));
+    return () => abort.abort();
+  });
+}
+
+/** The keyspaces that are not being deleted. */
+export function activeKeyspaces(): readonly Keyspace[] {
+  return (keyspaces.value.data ?? []).filter(({ state }) => state === 'active');
+}
+
+/** Undefined for a keyspace that is internal, deleted, or not known yet. */
+export function findKeyspace(id: number): Keyspace | undefined {
+  return keyspaces.value.data?.find((one) => one.id === id);
+}
+
+/** The name of a keyspace by its id, or the id if it has no known name. */
+export function keyspaceName(id: number): string {
+  return id === 0 ? '(system)' : (findKeyspace(id)?.name ?? `#${id}`);
+}

@@ -1,0 +1,48 @@
+import { useSignal } from '@preact/signals';
+import type { ComponentChildren } from 'preact';
+import { type Action, perform, toCurl } from '../api/action.ts';
+import { describeError } from '../api/request.ts';
+import { Problem } from './page.tsx';
+import { ask, type Question } from './question.tsx';
+
+interface ActionButtonProps {
+  readonly action: Action;
+  /** Asked before the request is sent. */
+  readonly question?: Omit<Question, 'lines'>;
+  readonly class?: string;
+  /** The accessible name, for one of many buttons with the same text. */
+  readonly label?: string;
+  readonly disabled?: boolean;
+  readonly onDone?: () => void;
+  readonly children: ComponentChildren;
+}
+
+/** A button that sends one request, and shows its error. */
+export function ActionButton({ action, question, label, disabled, onDone, ...button }: ActionButtonProps) {
+  const problem = useSignal('');
+  const isBusy = useSignal(false);
+  const send = async (): Promise<void> => {
+    if (question !== undefined && !(await ask({ ...question, lines: { curl: toCurl(action) } }))) return;
+    isBusy.value = true;
+    problem.value = '';
+    try {
+      await perform(action);
+      onDone?.();
+    } catch (error) {
+      problem.value = describeError(error);
+    }
+    isBusy.value = false;
+  };
+  return (
+    <>
+      <button
+        type="button"
+        aria-label={label}
+        disabled={disabled === true || isBusy.value}
+        onClick={() => void send()}
+        {...button}
+      />
+      <Problem text={problem.value} />
+    </>
+  );
+}

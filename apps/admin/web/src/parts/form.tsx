@@ -1,0 +1,235 @@
+import { useSignal } from '@preact/signals';
+import type { ComponentChildren } from 'preact';
+import { useId, useLayoutEffect, useRef } from 'preact/hooks';
+import { type Action, perform, toCurl } from '../api/action.ts';
+import { describeError } from '../api/request.ts';
+import { FormValues } from './form-values.ts';
+import { Modal } from './modal.tsx';
+import { Problem } from './page.tsx';
+import { ask, type Question } from './question.tsx';
+import { Shell } from './shell.tsx';
+
+interface FormProps {
+  readonly title: string;
+  /** The label of the submit button. */
+  readonly submit: string;
+  readonly toAction: (values: FormValues) => Action;
+  /** The question before the request; undefined if these values destroy nothing. */
+  readonly toQuestion?: (values: FormValues) => Omit<Question, 'lines'> | undefined;
+  /** Gets the JSON of the response. */
+  readonly onDone?: (result: unknown) => void;
+  readonly children: (values: FormValues) => ComponentChildren;
+}
+
+interface FormButtonProps extends FormProps {
+  /** The text of the button that opens the form. */
+  readonly button: string;
+  readonly class?: string;
+  /** The accessible name, for one of many buttons with the same text. */
+  readonly label?: string;
+}
+
+/** A button that opens a form, which sends one request and stays open if that fails. */
+export function FormButton({ button, class: style, label, ...form }: FormButtonProps) {
+  const isOpen = useSignal(false);
+  return (
+    <>
+      <button type="button" class={style} aria-label={label} onClick={() => (isOpen.value = true)}>
+        {button}
+      </button>
+      {isOpen.value && <FormDialog {...form} onClose={() => (isOpen.value = false)} />}
+    </>
+  );
+}
+
+function FormDialog(props: FormProps & { readonly onClose: () => void }) {
+  const { title, submit, toAction, toQuestion, onDone, onClose, children } = props;
+  const form = useRef<HTMLFormElement>(null);
+  const values = useSignal(new FormValues());
+  const problem = useSignal('');
+  const isBusy = useSignal(false);
+  const read = (): FormValues => (values.value = new FormValues(form.current ?? undefined));
+  useLayoutEffect(() => {
+    read();
+    // Fields come and go with the values of other fields.
+    const observer = new MutationObserver(read);
+    observer.observe(form.current?.firstElementChild as Element, { childList: true, subtree: true });
+    return () => observer.disconnect();
+  }, []);
+  const send = async (): Promise<void> => {
+    const action = toAction(read());
+    const question = toQuestion?.(values.value);
+    if (question !== undefined && !(await ask({ ...question, lines: { curl: toCurl(action) } }))) return;
+    isBusy.value = true;
+    problem.value = '';
+    try {
+      const result = await perform(action);
+      onClose();
+      onDone?.(result);
+    } catch (error) {
+      problem.value = describeError(error);
+    }
+    isBusy.value = false;
+  };
+  return (
+    <Modal title={title} onClose={onClose}>
+      <form
+        ref={form}
+        onInput={read}
+        onSubmit={(event) => {
+          event.preventDefault();
+          if (!isBusy.value) void send();
+        }}
+      >
+        <div class="fields">{children(values.value)}</div>
+        <Problem text={problem.value} />
+        <Shell curl={toCurl(toAction(values.value))} />
+        <div class="buttons">
+          <button type="button" onClick={onClose}>
+            Cancel
+          </button>
+          <button type="submit" class="primary" disabled={isBusy.value}>
+            {submit}
+          </button>
+        </div>
+      </form>
+    </Modal>
+  );
+}
+
+interface Labelled {
+  readonly label: string;
+  readonly name: string;
+  readonly hint?: string | undefined;
+}
+
+interface FieldProps extends Labelled {
+  readonly type?: 'number' | 'datetime-local' | 'date' | 'search';
+  readonly initial?: string | undefined;
+  readonly placeholder?: string;
+  readonly required?: boolean;
+  readonly pattern?: string;
+  readonly min?: number;
+  readonly step?: number | 'any';
+  /** Other values can be typed too. */
+  readonly suggestions?: readonly string[];
+}
+
+export function Field({ label, hint, initial, suggestions, type, ...input }: FieldProps) {
+  const id = useId();
+  return (
+    <div class="field">
+      <label for={id}>{label}</label>
+      <input
+        id={id}
+        type={type as 'text'}
+        defaultValue={initial}
+        autocomplete="off"
+        spellcheck={false}
+        aria-describedby={hint === undefined ? undefined : `${id}-hint`}
+        list={suggestions === undefined ? undefined : `${id}-list`}
+        {...input}
+      />
+      {suggestions !== undefined && (
+        <datalist id={`${id}-list`}>
+          {suggestions.map((value) => (
+            <option key={value} value={value} />
+          ))}
+        </datalist>
+      )}
+      {hint !== undefined && <small id={`${id}-hint`}>{hint}</small>}
+    </div>
+  );
+}
+
+interface SelectProps extends Labelled {
+  /** The text of each value. */
+  readonly options: Readonly<Record<string, string>>;
+  /** Default: the first option. */
+  readonly initial?: string | undefined;
+}
+
+export function Select({ label, name, hint, options, initial }: SelectProps) {
+  const id = useId();
+  const chosen = useSignal(initial ?? Object.keys(options)[0]);
+  return (
+    <div class="field">
+      <label for={id}>{label}</label>
+      <select
+        id={id}
+        name={name}
+        value={chosen.value}
+        aria-describedby={hint === undefined ? undefined : `${id}-hint`}
+        onInput={({ currentTarget }) => (chosen.value = currentTarget.value)}
+      >
+        {Object.entries(options).map(([value, text]) => (
+          <option key={value} value={value}>
+            {text}
+          </option>
+        ))}
+      </select>
+      {hint !== undefined && <small id={`${id}-hint`}>{hint}</small>}
+    </div>
+  );
+}
+
+interface ChoiceProps extends Labelled {
+  /** For a radio button. Without it, the choice is a checkbox. */
+  readonly value?: string;
+  readonly initial?: boolean;
+}
+
+export function Choice({ label, name, hint, value, initial = false }: ChoiceProps) {
+  const id = useId();
+  return (
+    <div class="choice">
+      <input
+        id={id}
+        type={value === undefined ? 'checkbox' : ('radio' as 'checkbox')}
+        name={name}
+        value={value ?? 'on'}
+        defaultChecked={initial}
+        aria-describedby={hint === undefined ? undefined : `${id}-hint`}
+      />
+      <label for={id}>{label}</label>
+      {hint !== undefined && <small id={`${id}-hint`}>{hint}</small>}
+    </div>
+  );
+}
+
+interface RepeatedProps {
+  /** What one row is: `grant`. */
+  readonly noun: string;
+  readonly max: number;
+  readonly children: () => ComponentChildren;
+}
+
+/** One or more rows with the same fields, for `FormValues.all`. */
+export function Repeated({ noun, max, children }: RepeatedProps) {
+  const rows = useSignal<readonly number[]>([0]);
+  const { value: ids } = rows;
+  return (
+    <>
+      {ids.map((id, i) => (
+        <div key={id} class="row" role="group" aria-label={`${noun} ${i + 1}`}>
+          {children()}
+          {ids.length > 1 && (
+            <button
+              type="button"
+              class="quiet"
+              aria-label={`Remove ${noun} ${i + 1}`}
+              onClick={() => (rows.value = ids.filter((other) => other !== id))}
+            >
+              Remove
+            </button>
+          )}
+        </div>
+      ))}
+      {ids.length < max && (
+        <button type="button" class="link" onClick={() => (rows.value = [...ids, Math.max(...ids) + 1])}>
+          Add another {noun}
+        </button>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,66 @@
+import { displayText, membersOf } from '../parts/json-text.ts';
+
+/** With more distinct fields, such as in documents that are maps, `value` stays one column. */
+const FIELDS_MAX = 100;
+
+/** Rows as a table. A cell is a JSON text, or undefined for a missing field. */
+export interface Grid {
+  readonly columns: readonly string[];
+  readonly rows: readonly (readonly (string | undefined)[])[];
+}
+
+/**
+ * Arranges rows in columns. If they have only `key` and `value`, as those of `SELECT *` do, each field of the values
+ * becomes a column.
+ *
+ * @param texts a JSON object for each row
+ */
+export function toGrid(texts: readonly string[]): Grid {
+  const rows = texts.map((text) => membersOf(text) ?? new Map<string, string>());
+  const plain = tabulate(rows);
+  if (plain.columns.join() !== 'key,value') return plain;
+  const spread = rows.map(spreadValue);
+  return namesOf(spread).length > FIELDS_MAX ? plain : tabulate(spread);
+}
+
+type Row = ReadonlyMap<string, string>;
+
+function namesOf(rows: readonly Row[]): readonly string[] {
+  return [...new Set(rows.flatMap((row) => [...row.keys()]))];
+}
+
+function tabulate(rows: readonly Row[]): Grid {
+  const columns = namesOf(rows);
+  return { columns, rows: rows.map((row) => columns.map((name) => row.get(name))) };
+}
+
+function spreadValue(row: Row): Row {
+  const fields = membersOf(row.get('value') ?? '');
+  if (fields === undefined || fields.size === 0) return row;
+  // The prefix keeps a field apart from the two columns, and from another field that has got the prefix.
+  const named = Array.from(
+    fields,
+    ([name, json]) => [/^(?:key$|value(?:$|\.))/.test(name) ? `value.${name}` : name, json] as const,
+  );
+  return new Map([['key', row.get('key') ?? 'null'], ...named]);
+}
+
+/** An array with the rows exactly as the server has sent them. */
+export function toJson(texts: readonly string[]): string {
+  return `[\n${texts.join(',\n')}\n]\n`;
+}
+
+/**
+ * Where a spreadsheet could begin a formula: at the start of a cell, and after the separators at which a program with
+ * other regional settings divides it (OWASP, "CSV Injection"). The last four signs are the full-width forms.
+ */
+const FORMULA_START = /(^|[;\t\r\n])(?=(?:[^\S\t\r\n]|")*[=+\-@＝＋－＠])/g;
+
+/** CSV (RFC 4180). Numbers keep their digits. Text that could be a formula gets an apostrophe before it. */
+export function toCsv({ columns, rows }: Grid): string {
+  const quote = (text: string): string => `"${text.replaceAll(FORMULA_START, "$1'").replaceAll('"', '""')}"`;
+  const field = (json = ''): string => (/^["[{]/.test(json) ? quote(displayText(json)) : json);
+  return [columns.map(quote), ...rows.map((row) => row.map(field))]
+    .map((line) => `${line.join(',')}\r\n`)
+    .join('');
+}

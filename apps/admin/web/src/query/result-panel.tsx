@@ -1,0 +1,113 @@
+import { useMemo } from 'preact/hooks';
+import { count, quantity } from '../parts/format.ts';
+import { Icon } from '../parts/icon.tsx';
+import { displayText } from '../parts/json-text.ts';
+import { PlanTree } from './plan-tree.tsx';
+import { changesData } from './plan-step.ts';
+import { toGrid } from './result-grid.ts';
+import type { ResultPage } from './statements.ts';
+
+/** Most characters of a cell and of its tooltip. */
+const CELL_CHARS_MAX = 2000;
+
+export interface Result extends ResultPage {
+  readonly statement: string;
+  /** The duration of the first page. */
+  readonly ms: number;
+}
+
+interface ResultPanelProps {
+  readonly result: Result;
+  readonly isBusy: boolean;
+  readonly onMore: () => void;
+  readonly onExport: (format: 'csv' | 'json') => void;
+}
+
+export function ResultPanel({ result, isBusy, onMore, onExport }: ResultPanelProps) {
+  const { statement, rows, cursor, plan, changes, warnings = [] } = result;
+  if (plan !== undefined) return <PlanTree plan={plan} />;
+  return (
+    <>
+      <div class="tools">
+        <p role="status">{summarize(result)}</p>
+        <span class="space" />
+        {rows.length > 0 &&
+          (['csv', 'json'] as const).map((format) => (
+            <button key={format} type="button" disabled={isBusy} onClick={() => onExport(format)}>
+              Export {format.toUpperCase()}
+            </button>
+          ))}
+      </div>
+      {warnings.map((warning) => (
+        <p key={warning}>
+          <Icon name="warning" label="Warning" /> {warning}
+        </p>
+      ))}
+      {changes?.failures.map(({ key, code, detail }) => (
+        <p key={key}>
+          <code>{key}</code>: {detail} ({code})
+        </p>
+      ))}
+      {rows.length > 0 && <Rows texts={rows} />}
+      {cursor !== undefined && !changesData(statement) && (
+        <button type="button" class="link" disabled={isBusy} onClick={onMore}>
+          Load more rows
+        </button>
+      )}
+    </>
+  );
+}
+
+function summarize({ statement, rows, cursor, changes, ms }: Result): string {
+  const took = `in ${Math.round(ms)} ms`;
+  if (changes !== undefined) {
+    const { changed, failed, unknown } = changes;
+    const rest = cursor === undefined ? '' : ' The statement has not reached all matching rows.';
+    return `${count(changed)} changed, ${count(failed)} not changed, ${count(unknown)} unknown, ${took}.${rest}`;
+  }
+  if (changesData(statement)) return `Done, ${took}.`;
+  return `${quantity(rows.length, 'row')}${cursor === undefined ? '' : ' so far'}, ${took}`;
+}
+
+function Rows({ texts }: { readonly texts: readonly string[] }) {
+  // Memoized as a whole, because the view is rendered again with each keystroke in the editor.
+  return useMemo(() => {
+    const { columns, rows } = toGrid(texts);
+    const isNumeric = columns.map((_, i) => rows.every((row) => /^(?:-?\d|null$)/.test(row[i] ?? 'null')));
+    return (
+      <div class="scroll result" tabIndex={0} role="group" aria-label="Rows">
+        <table class="rows">
+          <thead>
+            <tr>
+              {columns.map((name, i) => (
+                <th key={name} scope="col" class={isNumeric[i] === true ? 'number' : undefined}>
+                  {name}
+                </th>
+              ))}
+            </tr>
+          </thead>
+          <tbody>
+            {rows.map((row, y) => (
+              <tr key={y}>
+                {row.map((json, x) => (
+                  <Cell key={x} json={json} isNumeric={isNumeric[x] === true} />
+                ))}
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </div>
+    );
+  }, [texts]);
+}
+
+function Cell({ json, isNumeric }: { readonly json: string | undefined; readonly isNumeric: boolean }) {
+  const whole = displayText(json ?? '');
+  const text = whole.length > CELL_CHARS_MAX ? `${whole.slice(0, CELL_CHARS_MAX)}…` : whole;
+  const kind = json === undefined ? 'missing' : json === 'null' ? 'null' : '';
+  return (
+    <td class={`${kind} ${isNumeric ? 'number' : ''}`} title={text}>
+      {text}
+    </td>
+  );
+}

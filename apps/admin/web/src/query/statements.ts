@@ -1,0 +1,76 @@
+import type { PlanStep } from '@holdfast/client';
+import { request } from '../api/request.ts';
+import { once } from '../data/gateway.ts';
+import { elementsOf, membersOf } from '../parts/json-text.ts';
+import { changesData, changesRows } from './plan-step.ts';
+
+const PAGE_ROWS = 200;
+const EXPORT_PAGE_ROWS = 1000;
+/** An export is assembled in the memory of the tab. */
+const EXPORT_ROWS_MAX = 100_000;
+const EXPORT_CHARS_MAX = 100_000_000;
+
+/** The response to `POST /v1/query`. */
+export interface ResultPage {
+  /** The source text of each row. */
+  readonly rows: readonly string[];
+  readonly cursor?: string;
+  readonly plan?: PlanStep;
+  readonly warnings?: readonly string[];
+  readonly changes?: {
+    readonly changed: number;
+    readonly unknown: number;
+    readonly failed: number;
+    readonly failures: readonly { readonly key: string; readonly code: string; readonly detail: string }[];
+  };
+}
+
+interface PageOptions {
+  readonly cursor?: string | undefined;
+  readonly limit?: number;
+  readonly signal?: AbortSignal;
+}
+
+/** Runs a statement up to its next page with a result. A statement that changes data is sent once. @throws RequestError */
+export async function fetchPage(query: string, options: PageOptions = {}): Promise<ResultPage> {
+  const { limit = PAGE_ROWS, signal } = options;
+  const isChange = changesData(query);
+  for (let { cursor } = options; ;) {
+    const response = await request('v1/gateway/query', {
+      method: 'POST',
+      headers: { 'content-type': 'application/json', ...(changesRows(query) && once()) },
+      body: JSON.stringify(isChange ? { query } : { query, limit, cursor }),
+      ...(signal !== undefined && { signal }),
+    });
+    const text = await response.text();
+    const page = {
+      ...(JSON.parse(text) as ResultPage),
+      rows: elementsOf(membersOf(text)?.get('rows') ?? ''),
+    };
+    // A long aggregate begins with pages that have no rows.
+    if (isChange || page.cursor === undefined || page.rows.length > 0 || page.plan !== undefined) return page;
+    ({ cursor } = page);
+  }
+}
+
+/** All rows of a query: those of `loaded`, and the rest of the same snapshot. @throws Error if there are too many */
+export async function fetchAllRows(
+  query: string,
+  loaded: ResultPage,
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  const rows = [...loaded.rows];
+  let chars = 0;
+  for (let cursor = changesData(query) ? undefined : loaded.cursor; cursor !== undefined;) {
+    const page = await fetchPage(query, { cursor, limit: EXPORT_PAGE_ROWS, signal });
+    rows.push(...page.rows);
+    chars += page.rows.reduce((sum, row) => sum + row.length, 0);
+    if (rows.length > EXPORT_ROWS_MAX || chars > EXPORT_CHARS_MAX) {
+      throw new Error(
+        'The console exports at most 100,000 rows or 100 MB. Add a LIMIT, or use holdfast query.',
+      );
+    }
+    ({ cursor } = page);
+  }
+  return rows;
+}

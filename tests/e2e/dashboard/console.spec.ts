@@ -1,0 +1,428 @@
+import { readFileSync } from 'node:fs';
+import { until } from '@holdfast/launcher';
+import type { Browser } from 'playwright-core';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { CHROMIUM, openBrowser } from '../../../tools/dashboard/open-browser.ts';
+import { TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { ConsolePage } from './console-page.ts';
+
+const LARGE = '9007199254740993';
+const ADA = `{"name":"Ada","city":"Bern","id":${LARGE},"note":"=1+1"}`;
+
+describe.skipIf(CHROMIUM === undefined)('the console, in a browser', () => {
+  let cluster: TestCluster;
+  let browser: Browser;
+  let tab: ConsolePage;
+
+  beforeAll(async () => {
+    cluster = await TestCluster.start(undefined, { HOLDFAST_SLOW_REQUEST_MS: '1' });
+    browser = await openBrowser();
+    tab = await ConsolePage.signIn(browser, cluster.adminUrl, cluster.rootKey);
+  }, 3 * WAIT_MS_MAX);
+
+  afterAll(async () => {
+    await browser?.close();
+    await cluster?.[Symbol.asyncDispose]();
+  });
+
+  const send = (url: string, method: string, body?: string, token = cluster.rootKey): Promise<Response> =>
+    fetch(url, {
+      method,
+      headers: {
+        authorization: `Bearer ${token}`,
+        ...(body !== undefined && { 'content-type': 'application/json' }),
+      },
+      ...(body !== undefined && { body }),
+    });
+  /** A request to the gateway that must succeed. */
+  async function api<T = unknown>(method: string, path: string, body?: string | object): Promise<T> {
+    const text = typeof body === 'object' ? JSON.stringify(body) : body;
+    const response = await send(`${cluster.gatewayUrl}/v1/${path}`, method, text);
+    const answer = await response.text();
+    expect(response.ok, answer).toBe(true);
+    return JSON.parse(answer || 'null') as T;
+  }
+  /** The text of a response, or its status if that is an error. */
+  async function read(path: string, token?: string): Promise<string | number> {
+    const response = await send(`${cluster.gatewayUrl}/v1/${path}`, 'GET', undefined, token);
+    return response.ok ? response.text() : response.status;
+  }
+  const becomes = (path: string, wanted: string | number, token?: string): Promise<unknown> =>
+    until(`${path} is ${wanted}`, WAIT_MS_MAX, async () => (await read(path, token)) === wanted);
+  const editor = () => tab.page.getByRole('textbox', { name: 'Statement' });
+
+  it('creates a keyspace, shows why a second one of that name fails, and changes its settings', async () => {
+    await tab.navigate('Keyspaces');
+    await tab.press('Create keyspace');
+    await tab.fill({ Name: 'shop', 'Maximum value size, in bytes': '4096' });
+    await tab.expectAccessible();
+    await tab.press('Create', tab.dialog);
+    await tab.press('Edit settings');
+    await tab.fill({ 'Maximum value size, in bytes': '', 'Retention of old versions': '2h' });
+    await tab.press('Save', tab.dialog);
+    await tab.page.getByRole('definition').getByText('2h').waitFor();
+    expect(await api('GET', 'keyspaces/shop?settings=true')).toMatchObject({
+      value_bytes_max: 0,
+      retention_ms: 7_200_000,
+    });
+
+    await tab.navigate('Keyspaces');
+    await tab.press('Create keyspace');
+    await tab.fill({ Name: 'shop' });
+    await tab.press('Create', tab.dialog);
+    await tab.dialog
+      .getByRole('alert')
+      .getByText(/exists/)
+      .waitFor();
+    await tab.fill({ Name: 'carts' });
+    await tab.dialog.getByLabel('Leaderless').check();
+    await tab.fill({ 'Write quorum': '2' });
+    await tab.press('Create', tab.dialog);
+    await tab.seen('leaderless (latest; 3 replicas, write 2, read 1)');
+  });
+
+  it('deletes a keyspace only after its name was typed', async () => {
+    await tab.press('Delete keyspace …');
+    await tab.expectAccessible();
+    await tab.confirm('Delete the keyspace carts?', 'Delete keyspace', 'carts');
+    await tab.page.getByRole('heading', { name: 'Keyspaces' }).waitFor();
+    await becomes('keyspaces/carts/keys', 404);
+  });
+
+  it('builds an index, shows why a unique one has failed, and drops it', async () => {
+    await api('PUT', 'keyspaces/shop/keys/users/ada', ADA);
+    await api('PUT', 'keyspaces/shop/keys/users/bob?ttl=2h', { name: 'Bob', city: 'Bern' });
+    await tab.open('?view=keyspaces&keyspace=shop');
+    await tab.press('Create index');
+    await tab.fill({ Name: 'by-name', Path: 'name' });
+    await tab.press('Add another field');
+    await tab.fill({ Path: 'id' });
+    await tab.dialog.getByLabel('Order').last().selectOption('desc');
+    await tab.expectAccessible();
+    await tab.press('Create', tab.dialog);
+    await tab.row('by-name', '(name, id DESC)', 'ready').waitFor();
+
+    await tab.press('Create index');
+    await tab.fill({ Name: 'one-per-city', Path: 'city' });
+    await tab.dialog.getByLabel('Unique').check();
+    await tab.press('Create', tab.dialog);
+    await tab.row('UNIQUE (city)', /failed: \w/).waitFor();
+    await tab.press('Drop one-per-city');
+    await tab.confirm('Drop the index one-per-city?', 'Drop index');
+    await tab.row('one-per-city', 'failed').waitFor({ state: 'detached' });
+  });
+
+  it('lists keys with preview, size and TTL, and edits a value without changing a large number', async () => {
+    await tab.page.getByRole('link', { name: 'Browse shop' }).click();
+    await tab.row('users/bob', /1 h 5\d min|2 h 0 min/).waitFor();
+    await tab.row('users/ada', ADA, `${ADA.length} B`).click();
+    await tab.page.getByRole('textbox', { name: 'Stored value' }).getByText(LARGE).waitFor();
+    await tab.press('Edit');
+    await tab.press('Format');
+    const value = tab.page.getByRole('textbox', { name: 'Value' });
+    await value.press('ControlOrMeta+End');
+    await value.press('x');
+    await tab.page.locator('.cm-lintRange-error, .cm-lintPoint-error').first().waitFor({ state: 'attached' });
+    await tab.expectAccessible();
+    await value.press('Backspace');
+    await value.press('ControlOrMeta+Enter');
+    await becomes(
+      'keyspaces/shop/keys/users/ada',
+      `{\n  "name": "Ada",\n  "city": "Bern",\n  "id": ${LARGE},\n  "note": "=1+1"\n}`,
+    );
+    await api('PUT', 'keyspaces/shop/keys/users/ada', ADA);
+  });
+
+  it('completes keyspaces and fields, and underlines an error at its position', async () => {
+    await tab.navigate('Query');
+    await editor().fill('');
+    await editor().pressSequentially('SELECT * FROM sh');
+    await tab.page.getByRole('option', { name: 'shop' }).click();
+    await editor().pressSequentially(' WHERE cit');
+    await tab.page.getByRole('option', { name: 'city' }).click();
+    expect(await editor().textContent()).toBe('SELECT * FROM shop WHERE city');
+
+    await editor().fill('SELECT name FROM shop WHERE ORDER BY name');
+    await tab.press('Plan');
+    await tab.page.getByRole('alert').getByText('line 1, column 29').waitFor();
+    expect(await tab.page.locator('.cm-lintRange-error').textContent()).toBe('ORDER');
+  });
+
+  it('shows SELECT * as columns, exports exact numbers and no formulas, and keeps a history', async () => {
+    await editor().fill('SELECT * FROM shop');
+    await tab.press('Run');
+    await tab.row('users/ada', LARGE).waitFor();
+    expect(await tab.page.getByRole('columnheader').allTextContents()).toEqual([
+      'key',
+      'name',
+      'city',
+      'id',
+      'note',
+    ]);
+    await tab.expectAccessible();
+    expect(await exported('Export CSV')).toBe(
+      `"key","name","city","id","note"\r\n"users/ada","Ada","Bern",${LARGE},"'=1+1"\r\n"users/bob","Bob","Bern",,\r\n`,
+    );
+    expect(await exported('Export JSON')).toContain(ADA);
+
+    await tab.open('?view=query');
+    await tab.press('SELECT * FROM shop', tab.page.getByRole('region', { name: 'History' }));
+    await editor().getByText('shop').waitFor();
+  });
+
+  async function exported(button: string): Promise<string> {
+    const [download] = await Promise.all([tab.page.waitForEvent('download'), tab.press(button)]);
+    return readFileSync(await download.path(), 'utf8');
+  }
+
+  it('exports the rows beyond the first page, and asks before it drops an index', async () => {
+    for (const first of [0, 100, 200]) {
+      const rows = Array.from({ length: 100 }, (_, i) => `('n/${first + i}', ${first + i})`);
+      await api('POST', 'query', { query: `INSERT INTO default (key, value) VALUES ${rows.join()}` });
+    }
+    await editor().fill('SELECT value FROM default');
+    await tab.press('Run');
+    await tab.seen('rows so far');
+    expect(new Set((await exported('Export CSV')).trim().split('\r\n')).size).toBe(301);
+    await tab.press('Load more rows');
+    await tab.seen('300 rows');
+
+    await editor().fill('DROP INDEX "by-name" ON shop');
+    await tab.press('Run');
+    await tab.confirm('Run this DROP statement?', 'Cancel');
+    expect(await read('keyspaces/shop/indexes')).toContain('by-name');
+  });
+
+  it('makes a backup, and restores it as a copy and as a rollback', async () => {
+    await tab.navigate('Backups');
+    await tab.press('Back up now');
+    await tab.page.getByRole('button', { name: 'Restore …' }).waitFor();
+    await api('DELETE', 'keyspaces/shop/keys/users/ada');
+    await api('PUT', 'keyspaces/shop/keys/users/eve', { name: 'Eve' });
+
+    await tab.press('Restore …');
+    await tab.fill({ 'Keyspace in the backup': 'shop' });
+    await tab.expectAccessible();
+    await tab.press('Restore', tab.dialog);
+    await tab.row('restore', 'shop-restored', '2 rows restored').waitFor();
+    await becomes('keyspaces/shop-restored/keys/users/ada', ADA);
+    expect(await read('keyspaces/shop/keys/users/ada')).toBe(404);
+
+    await tab.press('Restore …');
+    await tab.dialog.getByLabel('Roll the keyspace back').check();
+    await tab.fill({ 'Keyspace in the backup': 'shop' });
+    await tab.press('Restore', tab.dialog);
+    await tab.seen('Later changes are lost, and rows that were added later are deleted.');
+    await tab.confirm('Roll back shop?', 'Roll back', 'shop');
+    await tab.page.getByRole('link', { name: 'shop', exact: true }).waitFor();
+    await becomes('keyspaces/shop/keys/users/ada', ADA);
+    expect(await read('keyspaces/shop/keys/users/eve')).toBe(404);
+  });
+
+  it('shows why a restore has failed', async () => {
+    await tab.press('Restore …');
+    await tab.fill({ 'Keyspace in the backup': 'misspelt' });
+    await tab.press('Restore', tab.dialog);
+    await tab.row('restore/misspelt-restored', 'failed', /keyspace/i).waitFor();
+  });
+
+  it('creates a schedule, says which backups it will delete, and deletes the schedule', async () => {
+    await tab.press('Create schedule');
+    await tab.dialog.getByLabel('Runs').selectOption('custom');
+    await tab.fill({
+      Name: 'leap-day',
+      'Cron expression': '0 0 29 2 *',
+      'Time zone': 'Europe/Zurich',
+      Daily: '7',
+    });
+    await tab.expectAccessible();
+    await tab.press('Create', tab.dialog);
+    await tab.seen('keeps 7 daily and deletes all other backups');
+    await tab.confirm('Save the schedule leap-day?', 'Save schedule');
+    await tab.row('leap-day', 'full backup, keeps 7 daily', '0 0 29 2 * Europe/Zurich').waitFor();
+    await tab.press('Delete leap-day');
+    await tab.confirm('Delete the schedule leap-day?', 'Delete schedule');
+    await tab.seen('There is no schedule');
+  });
+
+  it('starts a job of any kind', async () => {
+    await tab.navigate('Jobs');
+    await tab.press('Start a job');
+    await tab.dialog.getByLabel('Kind').selectOption('index-verify');
+    await tab.fill({ 'Parameters, as JSON': '{"keyspace":"shop","index":"by-name"}' });
+    await tab.press('Start …');
+    await tab.confirm('Start this index-verify job?', 'Start');
+    await tab.row('index-verify', 'done').waitFor();
+  });
+
+  it('lists queues with their dead letters, and redrives one', async () => {
+    const queue = 'keyspaces/default/queues/mails';
+    await api('POST', `${queue}:enqueue`, `{"messages":[{"body":{"id":${LARGE}},"max_attempts":1}]}`);
+    const receipt = await until('the message arrives', WAIT_MS_MAX, async () => {
+      const { messages } = await api<{ messages: { receipt: string }[] }>('POST', `${queue}:receive`, {});
+      return messages[0]?.receipt;
+    });
+    await api('POST', `${queue}:retry`, { receipt, error: 'mailbox full' });
+    await tab.navigate('Queues');
+    await tab.press('Show dead letters of mails');
+    await tab.row(LARGE, 'mailbox full').waitFor();
+    await tab.expectAccessible();
+    await tab.press('Redrive …');
+    await tab.confirm('Redrive this message?', 'Redrive');
+    await tab.seen('There are no dead letters.');
+    expect(await api('GET', queue)).toMatchObject({ waiting: 1, dead: 0 });
+  });
+
+  it('lists the locks that are held, page by page', async () => {
+    const acquire = (name: string) =>
+      api<{ token: number }>('POST', `keyspaces/default/locks/${name}:acquire`, {
+        ttl_ms: 600_000,
+        value: `host-${name}`,
+      });
+    const { token } = await acquire('a-released');
+    await api('POST', 'keyspaces/default/locks/a-released:release', { token });
+    for (let i = 10; i < 61; i++) await acquire(`job/${i}`);
+    await tab.navigate('Locks');
+    await tab.row('job/10', 'exclusive', 'host-job/10').waitFor();
+    expect(await tab.page.getByRole('rowheader').allTextContents()).toEqual(
+      Array.from({ length: 50 }, (_, i) => `job/${10 + i}`),
+    );
+    await tab.press('Next page');
+    await tab.row('job/60').waitFor();
+    await tab.page.getByLabel('Prefix of the names').fill('job/5');
+    await tab.row('job/50').waitFor();
+    expect(await tab.page.getByRole('rowheader').count()).toBe(10);
+  });
+
+  it('shows a slow query with its plan', async () => {
+    const query = 'SELECT COUNT(*) AS n FROM default WHERE value > $1';
+    await until('the gateway has planned a slow query', WAIT_MS_MAX, async () => {
+      await api('POST', 'query', { query, parameters: [7] });
+      const { queries } = await api<{ queries: { query: string; plan?: object }[] }>('GET', 'slow-queries');
+      return queries.some((one) => one.query === query && one.plan !== undefined);
+    });
+    await tab.navigate('Slow queries');
+    await tab.page.getByRole('article').filter({ hasText: query }).getByText('full scan').first().waitFor();
+  });
+
+  let readerKey: string;
+
+  it('creates an API key, and shows its secret once', async () => {
+    await tab.navigate('API keys');
+    await tab.press('Create API key');
+    await tab.fill({ Name: 'reports', Tenant: 'analytics', Keyspace: 'shop' });
+    await tab.press('Add another grant');
+    await tab.dialog.getByLabel('Role').last().selectOption('monitor');
+    await tab.fill({ Keyspace: '*' });
+    await tab.expectAccessible();
+    await tab.press('Create', tab.dialog);
+    readerKey = await tab.page
+      .getByRole('dialog', { name: 'Copy your new API key' })
+      .locator('code')
+      .innerText();
+    await tab.press('Done');
+    await tab.row('reports', 'read:shop', 'monitor:*', 'active').waitFor();
+    expect(await tab.page.content()).not.toContain(readerKey);
+    await becomes('keyspaces/shop/keys/users/ada', ADA, readerKey);
+  });
+
+  it('hides or explains what a role may not do, which the servers reject too', async () => {
+    const reader = await ConsolePage.signIn(browser, cluster.adminUrl, readerKey);
+    const { page } = reader;
+    expect(await page.getByRole('navigation').getByRole('link').allTextContents()).toEqual(
+      'Overview Ranges Data Query Keyspaces Queues Locks Jobs Usage'.split(' '),
+    );
+    const buttons = (): Promise<number> =>
+      page.getByRole('button', { name: /Create|Edit|Delete|Drop|New key/ }).count();
+    await reader.open('?view=data&key=users/ada');
+    await page.getByRole('button', { name: 'Read again' }).waitFor();
+    expect(await buttons()).toBe(0);
+    await reader.open('?view=keyspaces&keyspace=shop');
+    await reader.row('by-name').waitFor();
+    expect(await buttons()).toBe(0);
+    await reader.open('?view=backups');
+    await reader.seen('This requires the role admin for the whole cluster');
+    await reader.open('?view=locks&keyspace=default');
+    await reader.seen('This requires the role read for all of default');
+    await page.close();
+
+    const status = async (path: string, method = 'GET', body?: string): Promise<number> =>
+      (await send(`${cluster.adminUrl}/v1/${path}`, method, body, readerKey)).status;
+    expect(await status('dashboard/coordination?kind=locks&keyspace=shop')).toBe(200);
+    expect([
+      await status('dashboard/coordination?kind=locks&keyspace=default'),
+      await status('dashboard/slow-queries'),
+      await status('gateway/slow-queries'),
+      await status('gateway/api-keys'),
+      await status('gateway/keyspaces/shop?confirm=shop', 'DELETE'),
+      await status('jobs', 'POST', '{"kind":"backup"}'),
+    ]).toEqual([403, 403, 403, 403, 403, 403]);
+  });
+
+  it('revokes the key, and finds that in the audit log', async () => {
+    await tab.press('Revoke reports');
+    await tab.confirm('Revoke the API key reports?', 'Revoke key');
+    await tab.row('reports', 'revoked').waitFor();
+    await becomes('keyspaces/shop/keys/users/ada', 401, readerKey);
+
+    await tab.navigate('Audit log');
+    await tab.page.getByLabel('Action', { exact: true }).fill('api_key.revoke');
+    await tab.press('Apply');
+    await tab.row('api_key.create').waitFor({ state: 'detached' });
+    await tab.row('api_key.revoke', 'applied', 'root').getByRole('button').click();
+    await tab.dialog.getByText('"previous_hash"').waitFor();
+    await tab.press('Close', tab.dialog);
+  });
+
+  it('shows the usage of a tenant', async () => {
+    await tab.navigate('Usage');
+    await tab.page.getByLabel('Tenant', { exact: true }).fill('analytics');
+    await tab.press('Apply');
+    await tab.page.getByRole('region', { name: 'Tenant analytics' }).getByRole('rowheader').first().waitFor();
+  });
+
+  it('attributes load to the keyspace that gets it, and names the nodes of its range', async () => {
+    await tab.navigate('Ranges');
+    await until('shop is the busiest keyspace of a range', WAIT_MS_MAX, async () => {
+      await Promise.all(Array.from({ length: 20 }, () => read('keyspaces/shop/keys/users/ada')));
+      return tab.page.getByRole('cell', { name: /^shop \d+ %/ }).isVisible();
+    });
+    await tab
+      .row('1, 2, 3', /shop \d+ %/)
+      .getByRole('link', { name: /^node/ })
+      .click();
+    await tab.seen('with a replica on this node');
+  });
+
+  const VIEWS =
+    'overview ranges heatmap data query keyspaces queues locks backups jobs slow-queries api-keys usage audit';
+  it.each([
+    ['light', 1280],
+    ['dark', 390],
+  ] as const)(
+    'passes axe-core in every view, %s and %i pixels wide',
+    { timeout: 4 * WAIT_MS_MAX },
+    async (colorScheme, width) => {
+      await tab.page.emulateMedia({ colorScheme });
+      await tab.page.setViewportSize({ width, height: 900 });
+      await tab.expectAccessible();
+      for (const view of VIEWS.split(' ')) {
+        await tab.page.getByRole('navigation').locator(`[href="?view=${view}"]`).click();
+        await tab.expectAccessible();
+      }
+    },
+  );
+
+  it('shows no figures of a node that is down', async () => {
+    await tab.open('?view=node&node=3');
+    const memory = tab.page.getByRole('region', { name: 'Memory' }).getByRole('listitem');
+    await memory.getByText(/MB$/).waitFor();
+    await cluster.end('node-3', 'SIGKILL');
+    await tab.seen('This node does not respond');
+    expect(await memory.textContent()).toBe('node 3 down');
+  });
+
+  it('breaks nothing, and does nothing that its policy forbids', () => {
+    expect(tab.complaints).toEqual([]);
+  });
+});

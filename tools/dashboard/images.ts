@@ -1,5 +1,5 @@
 /**
- * `npm run gen -- images [--format png --out DIR --seconds N]`: pictures of the dashboard for the documentation, of a real
+ * `npm run gen -- images [--format png --out DIR --seconds N]`: pictures of the console for the documentation, of a real
  * cluster that a small shop uses, and that loses its leader on the way. Needs Chromium.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
@@ -28,6 +28,34 @@ const JOB_MS_MAX = 60_000;
 const QUERY =
   "SELECT city, COUNT(*) AS orders, ROUND(SUM(total)) AS sales FROM shop WHERE key LIKE 'orders/%' GROUP BY city ORDER BY sales DESC";
 
+const ROWS_QUERY = "SELECT * FROM shop\nWHERE city = 'Bern' AND total > 50\nORDER BY total DESC LIMIT 100";
+
+/** For `--all`. */
+const SCREENS = [
+  ['desktop', { width: 1280, height: 800 }, 'dark'],
+  ['phone', { width: 390, height: 800 }, 'light'],
+] as const;
+const STATES: readonly (readonly [name: string, address: string, button?: string])[] = [
+  ['overview', ''],
+  ['node', 'view=node&node=1'],
+  ['ranges', 'view=ranges&sort=reads'],
+  ['edit', 'view=data&keyspace=shop&key=flags/checkout', 'Edit'],
+  ['rows', `view=query&q=${encodeURIComponent(ROWS_QUERY)}`, 'Run'],
+  ['keyspaces', 'view=keyspaces'],
+  ['new-keyspace', 'view=keyspaces', 'Create keyspace'],
+  ['new-index', 'view=keyspaces&keyspace=shop', 'Create index'],
+  ['delete-keyspace', 'view=keyspaces&keyspace=shop', 'Delete keyspace …'],
+  ['queues', 'view=queues&keyspace=shop'],
+  ['locks', 'view=locks&keyspace=shop'],
+  ['backups', 'view=backups'],
+  ['new-schedule', 'view=backups', 'Create schedule'],
+  ['slow-queries', 'view=slow-queries'],
+  ['api-keys', 'view=api-keys'],
+  ['new-key', 'view=api-keys', 'Create API key'],
+  ['usage', 'view=usage'],
+  ['audit', 'view=audit'],
+];
+
 async function save(page: Page, name: string): Promise<void> {
   const session = await page.context().newCDPSession(page);
   const format = values.format === 'webp' ? { format: 'webp', quality: QUALITY } : { format: 'png' };
@@ -38,7 +66,7 @@ async function save(page: Page, name: string): Promise<void> {
   console.log(`${name}.${values.format}`);
 }
 
-/** Makes a backup and proves it, as the page does. */
+/** Makes a backup and tests it, as the page does. */
 async function backUp(admin: string, token: string): Promise<void> {
   const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' };
   for (const kind of ['backup', 'backup-drill']) {
@@ -69,6 +97,10 @@ await withCluster(async (cluster) => {
     await page.goto(`${cluster.adminUrl}/${address}`);
     await sleep(SETTLE_MS);
   };
+  const press = async (name: string): Promise<void> => {
+    await page.getByRole('button', { name, exact: true }).first().click();
+    await sleep(SETTLE_MS);
+  };
   if (values.all) {
     await show('');
     await save(page, 'sign-in');
@@ -95,33 +127,28 @@ await withCluster(async (cluster) => {
   await show('?view=data&keyspace=shop&prefix=orders/&key=orders/2026/000042');
   await save(page, 'data');
   await show(`?view=query&q=${encodeURIComponent(QUERY)}`);
-  await page.getByRole('button', { name: 'Plan' }).click();
-  await sleep(SETTLE_MS);
+  await press('Plan');
+  await save(page, 'plan');
+  await show(`?view=query&q=${encodeURIComponent(ROWS_QUERY)}`);
+  await press('Run');
   await save(page, 'query');
-  await show('?view=jobs');
-  await save(page, 'jobs');
-  await show(`?view=query&q=${encodeURIComponent(QUERY)}`);
+  await show('?view=backups');
+  await save(page, 'backups');
+  await press('Restore …');
+  await page.getByLabel('Keyspace in the backup').fill('shop');
+  await save(page, 'restore');
+  await show('?view=keyspaces&keyspace=shop');
+  await save(page, 'keyspace');
   if (values.all) {
-    await page.getByRole('button', { name: 'Run' }).click();
-    await sleep(SETTLE_MS);
-    await save(page, 'query-rows');
-    await show('?view=ranges&sort=reads');
-    await save(page, 'ranges');
-    await show('?view=data&keyspace=shop&key=flags/checkout');
-    await page.getByRole('button', { name: 'Edit' }).click();
-    await sleep(SETTLE_MS);
-    await save(page, 'edit');
-    await page.getByRole('button', { name: 'Cancel' }).click();
-    await sleep(SETTLE_MS);
-    await page.getByRole('button', { name: 'Delete …' }).click();
-    await sleep(SETTLE_MS);
-    await save(page, 'delete');
-    await page.keyboard.press('Escape');
-    await page.setViewportSize({ width: 430, height: 1400 });
-    await show('?last=1m');
-    await save(page, 'narrow');
-    await show('?view=data&keyspace=shop&prefix=orders/&key=orders/2026/000042');
-    await save(page, 'narrow-data');
+    for (const [size, viewport, colorScheme] of SCREENS) {
+      await page.setViewportSize(viewport);
+      await page.emulateMedia({ colorScheme });
+      for (const [name, address, button] of STATES) {
+        await show(`?last=1m&${address}`);
+        if (button !== undefined) await press(button);
+        await save(page, `${size}-${name}`);
+      }
+    }
   }
   await shop.stop();
 });

@@ -19,10 +19,27 @@ export class ShopLoad {
     this.#token = token;
   }
 
-  /** Makes the keyspace `shop`, its customers and an index, and begins to work. */
+  /** Makes the keyspace `shop`, its customers, indexes, a queue, a lock and an API key, and begins to work. */
   async start(): Promise<void> {
     await this.#ask('POST', '/v1/keyspaces', { name: 'shop' });
     await this.#ask('PUT', '/v1/keyspaces/shop/indexes/by-city', { fields: ['city', 'total'] });
+    await this.#ask('PUT', '/v1/keyspaces/shop/indexes/unique-name', {
+      fields: ['name'],
+      unique: true,
+      where: 'since > 2000',
+    });
+    await this.#ask('POST', '/v1/keyspaces/shop/queues/receipts:enqueue', {
+      messages: [{ body: { order: 42 } }],
+    });
+    await this.#ask('POST', '/v1/keyspaces/shop/locks/stocktaking:acquire', {
+      ttl_ms: 600_000,
+      value: 'worker-1',
+    });
+    await this.#ask('POST', '/v1/api-keys', {
+      name: 'checkout',
+      tenant: 'shop',
+      grants: [{ role: 'write', keyspace: 'shop' }],
+    });
     await using db = await connect(this.#url, { token: this.#token });
     const shop = db.keyspace('shop');
     for (let i = 0; i < CUSTOMERS; i++) {

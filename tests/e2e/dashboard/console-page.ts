@@ -81,3 +81,12 @@ export class ConsolePage {
     expect(await page.evaluate('document.documentElement.scrollWidth <= innerWidth'), page.url()).toBe(true);
   }
 }
+
+/**
+ * Replaces the text of a code editor. It is cleared first: when Chromium replaces highlighted text by itself, it tries to
+ * keep the colour in a `style` attribute, and logs that the policy of the page has prevented this.
+ */
+export async function replaceText(editor: Locator, text: string): Promise<void> {
+  await editor.clear();
+  await editor.fill(text);
+}

@@ -4,7 +4,7 @@ import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CHROMIUM, openBrowser } from '../../../tools/dashboard/open-browser.ts';
 import { TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
-import { ConsolePage } from './console-page.ts';
+import { ConsolePage, replaceText } from './console-page.ts';
 
 const LARGE = '9007199254740993';
 const ADA = `{"name":"Ada","city":"Bern","id":${LARGE},"note":"=1+1"}`;
@@ -47,8 +47,8 @@ describe.skipIf(CHROMIUM === undefined)('the console, in a browser', () => {
     const response = await send(`${cluster.gatewayUrl}/v1/${path}`, 'GET', undefined, token);
     return response.ok ? response.text() : response.status;
   }
-  const becomes = (path: string, wanted: string | number, token?: string): Promise<unknown> =>
-    until(`${path} is ${wanted}`, WAIT_MS_MAX, async () => (await read(path, token)) === wanted);
+  const becomes = (path: string, wanted: string | number, token?: string): Promise<void> =>
+    expect.poll(() => read(path, token), { timeout: WAIT_MS_MAX }).toBe(wanted);
   const editor = () => tab.page.getByRole('textbox', { name: 'Statement' });
 
   it('creates a keyspace, shows why a second one of that name fails, and changes its settings', async () => {
@@ -86,7 +86,7 @@ describe.skipIf(CHROMIUM === undefined)('the console, in a browser', () => {
     await tab.expectAccessible();
     await tab.confirm('Delete the keyspace carts?', 'Delete keyspace', 'carts');
     await tab.page.getByRole('heading', { name: 'Keyspaces' }).waitFor();
-    await becomes('keyspaces/carts/keys', 404);
+    await becomes('keyspaces/carts/keys?prefix=', 404);
   });
 
   it('builds an index, shows why a unique one has failed, and drops it', async () => {
@@ -119,7 +119,7 @@ describe.skipIf(CHROMIUM === undefined)('the console, in a browser', () => {
     await tab.page.getByRole('textbox', { name: 'Stored value' }).getByText(LARGE).waitFor();
     await tab.press('Edit');
     await tab.press('Format');
-    const value = tab.page.getByRole('textbox', { name: 'Value' });
+    const value = tab.page.getByRole('textbox', { name: 'Value', exact: true });
     await value.press('ControlOrMeta+End');
     await value.press('x');
     await tab.page.locator('.cm-lintRange-error, .cm-lintPoint-error').first().waitFor({ state: 'attached' });
@@ -135,21 +135,21 @@ describe.skipIf(CHROMIUM === undefined)('the console, in a browser', () => {
 
   it('completes keyspaces and fields, and underlines an error at its position', async () => {
     await tab.navigate('Query');
-    await editor().fill('');
+    await editor().clear();
     await editor().pressSequentially('SELECT * FROM sh');
     await tab.page.getByRole('option', { name: 'shop' }).click();
     await editor().pressSequentially(' WHERE cit');
     await tab.page.getByRole('option', { name: 'city' }).click();
     expect(await editor().textContent()).toBe('SELECT * FROM shop WHERE city');
 
-    await editor().fill('SELECT name FROM shop WHERE ORDER BY name');
+    await replaceText(editor(), 'SELECT name FROM shop WHERE ORDER BY name');
     await tab.press('Plan');
     await tab.page.getByRole('alert').getByText('line 1, column 29').waitFor();
     expect(await tab.page.locator('.cm-lintRange-error').textContent()).toBe('ORDER');
   });
 
   it('shows SELECT * as columns, exports exact numbers and no formulas, and keeps a history', async () => {
-    await editor().fill('SELECT * FROM shop');
+    await replaceText(editor(), 'SELECT * FROM shop');
     await tab.press('Run');
     await tab.row('users/ada', LARGE).waitFor();
     expect(await tab.page.getByRole('columnheader').allTextContents()).toEqual([
@@ -180,14 +180,14 @@ describe.skipIf(CHROMIUM === undefined)('the console, in a browser', () => {
       const rows = Array.from({ length: 100 }, (_, i) => `('n/${first + i}', ${first + i})`);
       await api('POST', 'query', { query: `INSERT INTO default (key, value) VALUES ${rows.join()}` });
     }
-    await editor().fill('SELECT value FROM default');
+    await replaceText(editor(), 'SELECT value FROM default');
     await tab.press('Run');
     await tab.seen('rows so far');
     expect(new Set((await exported('Export CSV')).trim().split('\r\n')).size).toBe(301);
     await tab.press('Load more rows');
     await tab.seen('300 rows');
 
-    await editor().fill('DROP INDEX "by-name" ON shop');
+    await replaceText(editor(), 'DROP INDEX "by-name" ON shop');
     await tab.press('Run');
     await tab.confirm('Run this DROP statement?', 'Cancel');
     expect(await read('keyspaces/shop/indexes')).toContain('by-name');

@@ -3,6 +3,7 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CHROMIUM, openBrowser } from '../../../tools/dashboard/open-browser.ts';
 import { WAIT_MS_MAX, TestCluster } from '../../framework/cluster.ts';
+import { replaceText } from './console-page.ts';
 
 const VALUE = '<img src=x onerror="document.title = 1">';
 
@@ -74,7 +75,7 @@ describe.skipIf(CHROMIUM === undefined)('the dashboard, in a browser', () => {
 
   it('saves a changed value only while it is the one that was read', async () => {
     await press('Edit');
-    await page.getByRole('textbox', { name: 'Value' }).fill('mine');
+    await replaceText(page.getByRole('textbox', { name: 'Value', exact: true }), 'mine');
     await cluster.http.put('notes/1', 'of another writer');
     await press('Save');
     await seen('Not saved: the value has changed since you read it.');
@@ -106,7 +107,7 @@ describe.skipIf(CHROMIUM === undefined)('the dashboard, in a browser', () => {
     await seen('2 rows');
     await press('Plan');
     await page.getByRole('list', { name: /^Plan/ }).getByText('range', { exact: false }).first().waitFor();
-    await page.getByLabel('Statement').fill("DELETE FROM default WHERE key = 'rows/1'");
+    await replaceText(page.getByLabel('Statement'), "DELETE FROM default WHERE key = 'rows/1'");
     await press('Run');
     await page.getByRole('dialog').getByRole('button', { name: 'Run' }).click();
     await seen('1 changed');

@@ -77,7 +77,7 @@ function UsagePanel({ tenant, from, to, total, days }: Usage) {
     kind: 'number',
     cell: (day) => (
       <>
-        {name === 'requests' && <meter value={day.requests} max={peak} aria-hidden="true" />}{' '}
+        {name === 'requests' && <progress value={day.requests} max={peak} aria-hidden="true" />}{' '}
         {format(day, name)}
       </>
     ),

@@ -1,8 +1,8 @@
 import { effect, signal } from '@preact/signals';
 import type { CallerRights } from '../../../src/dashboard/messages.ts';
 import { hasRole, type Role } from './grants.ts';
-import { request, RequestError } from './request.ts';
-import { key } from './session.ts';
+import { request } from './request.ts';
+import { isRefused, key } from './session.ts';
 
 const RETRY_MS = 1000;
 
@@ -14,16 +14,16 @@ export function followCaller(): void {
   effect(() => {
     void key.value;
     caller.value = undefined;
+    // After a rejection, wait for the next sign-in.
+    if (isRefused.value) return undefined;
     const abort = new AbortController();
     let timer: ReturnType<typeof setTimeout> | undefined;
     const load = async (): Promise<void> => {
       try {
         const response = await request('v1/dashboard/caller', { signal: abort.signal });
         caller.value = (await response.json()) as CallerRights;
-      } catch (error) {
-        // A rejected key leads to the sign-in form, and each further attempt would be a denial in the audit log.
-        const isRejected = error instanceof RequestError && error.status === 401;
-        if (!abort.signal.aborted && !isRejected) timer = setTimeout(() => void load(), RETRY_MS);
+      } catch {
+        if (!abort.signal.aborted) timer = setTimeout(() => void load(), RETRY_MS);
       }
     };
     void load();

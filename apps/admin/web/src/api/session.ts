@@ -1,4 +1,4 @@
-import { signal } from '@preact/signals';
+import { batch, signal } from '@preact/signals';
 
 const STORED = 'holdfast.key';
 const STORED_USER = 'holdfast.user';
@@ -17,6 +17,7 @@ function keyOfAddress(): string | undefined {
   const given = new URLSearchParams(location.hash.slice(1)).get('key');
   if (given === null || given === '') return undefined;
   history.replaceState(undefined, '', `${location.pathname}${location.search}`);
+  if (given !== sessionStorage.getItem(STORED)) sessionStorage.removeItem(STORED_HISTORY);
   sessionStorage.setItem(STORED, given);
   sessionStorage.removeItem(STORED_USER);
   return given;
@@ -28,8 +29,7 @@ export function signIn(given: string, name?: string): void {
   user.value = name;
   sessionStorage.setItem(STORED, given);
   sessionStorage.removeItem(STORED_HISTORY);
-  isRefused.value = false;
-  key.value = given;
+  setKey(given);
 }
 
 export function forgetKey(): void {
@@ -37,6 +37,13 @@ export function forgetKey(): void {
   user.value = undefined;
   sessionStorage.removeItem(STORED);
   sessionStorage.removeItem(STORED_HISTORY);
-  isRefused.value = false;
-  key.value = '';
+  setKey('');
+}
+
+/** In one step, so that no request is sent with the previous key. */
+function setKey(next: string): void {
+  batch(() => {
+    isRefused.value = false;
+    key.value = next;
+  });
 }

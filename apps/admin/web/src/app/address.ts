@@ -52,9 +52,13 @@ export function go(change: Change, { replace = false } = {}): void {
   }
   if (next.toString() === parameters.value.toString()) return;
   const address = `${location.pathname}?${next}`;
-  if (replace) history.replaceState(undefined, '', address);
-  else history.pushState(undefined, '', address);
   parameters.value = next;
+  try {
+    if (replace) history.replaceState(undefined, '', address);
+    else history.pushState(undefined, '', address);
+  } catch {
+    // Browsers limit the rate of these calls, which fast typing can reach. The next change updates the address.
+  }
 }
 
 /** The parameters of a view. Of the current ones, only the displayed time is kept. */

@@ -1,5 +1,5 @@
 import { useEffect, useRef } from 'preact/hooks';
-import { mayCluster } from '../api/rights.ts';
+import { caller, mayCluster } from '../api/rights.ts';
 import { Link } from '../parts/page.tsx';
 import { view } from './address.ts';
 import { CLUSTER_ROLES, NAVIGATION, TITLES } from './views.ts';
@@ -9,7 +9,7 @@ export function Navigation() {
   const nav = useRef<HTMLElement>(null);
   useEffect(() => {
     nav.current?.querySelector('[aria-current]')?.scrollIntoView({ block: 'nearest', inline: 'center' });
-  }, [view.value]);
+  }, [view.value, caller.value]);
   return (
     <nav ref={nav} class="views" aria-label="Views">
       {NAVIGATION.map(({ group, views }) => (

@@ -196,7 +196,7 @@ function markEvents(plot: uPlot): void {
   const { min, max } = plot.scales['x'] ?? {};
   if (min === undefined || max === undefined || min === null || max === null) return;
   ctx.save();
-  ctx.strokeStyle = colour('--warning');
+  ctx.strokeStyle = colour('--quiet');
   ctx.setLineDash([2 * devicePixelRatio, 3 * devicePixelRatio]);
   ctx.beginPath();
   for (const { atMs, level } of events.peek()) {

@@ -12,13 +12,14 @@ const HOLDERS_SHOWN = 5;
 const COLUMNS: readonly Column<LockFigures>[] = [
   { title: 'Mode', cell: ({ holders }) => holders[0]?.mode ?? 'free' },
   {
-    title: 'Holders: fencing token and value',
+    title: 'Holders',
     kind: 'wrap',
     cell: ({ holders }) => (
       <>
         {holders.slice(0, HOLDERS_SHOWN).map(({ token, value }) => (
           <p key={token}>
-            {token} <code>{value}</code>
+            {value !== undefined && <code>{value} </code>}
+            <span class="quiet-text">fencing token {token}</span>
           </p>
         ))}
         {holders.length > HOLDERS_SHOWN && <p>and {count(holders.length - HOLDERS_SHOWN)} more</p>}

@@ -1,5 +1,5 @@
 import { useSignal } from '@preact/signals';
-import { useEffect, useRef } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 import { Problem } from '../parts/page.tsx';
 import type { Editor, EditorOptions } from './codemirror.ts';
 
@@ -25,7 +25,8 @@ export function CodeEditor(options: EditorOptions) {
     };
   }, []);
   const { value: opened } = editor;
-  useEffect(() => opened?.update(), [opened, options.text, options.language, options.error]);
+  // In the same task as the rendering. A deferred effect could undo a keystroke that has come in between.
+  useLayoutEffect(() => opened?.update(), [opened, options.text, options.language, options.error]);
   return (
     <>
       <div

@@ -10,7 +10,7 @@ const KEYWORDS =
 const FUNCTIONS =
   'ABS AVG CASEFOLD CAST CEIL COALESCE COUNT FLOOR LENGTH LOWER MAX MIN NOW ROUND SUBSTRING SUM TRIM TYPE UPPER';
 /** Every row has these, besides the fields of its value. */
-const COLUMNS = ['key', 'value', 'revision'];
+const COLUMNS = ['key', 'value', 'revision', 'expires_at', 'content_type'];
 
 const DIALECT = SQLDialect.define({
   // Most names of functions are also plausible names of fields, so only keywords are highlighted.

@@ -3,7 +3,7 @@ import { mayCluster } from '../api/rights.ts';
 import { show } from '../app/address.ts';
 import { Choice, Field, FormButton, Select } from '../parts/form.tsx';
 import { DURATION_PATTERN, formatDuration, type FormValues } from '../parts/form-values.ts';
-import type { Keyspace } from './keyspaces.ts';
+import { type Keyspace, keyspaces } from './keyspaces.ts';
 
 const VALUES = {
   latest: 'The latest write wins',
@@ -25,7 +25,7 @@ export function CreateKeyspace() {
         path: 'v1/gateway/keyspaces',
         body: { name: values.text('name') ?? '', replication: toReplication(values), ...toSettings(values) },
       })}
-      onDone={(created) => show('keyspaces', { keyspace: (created as Keyspace).name })}
+      onDone={(created) => openCreated(created as Keyspace)}
     >
       {(values) => (
         <>
@@ -67,6 +67,14 @@ export function CreateKeyspace() {
       )}
     </FormButton>
   );
+}
+
+/** The list is still being read again, and the page must not say meanwhile that there is no such keyspace. */
+function openCreated(created: Keyspace): void {
+  keyspaces.value = {
+    data: [...(keyspaces.value.data ?? []).filter(({ id }) => id !== created.id), created],
+  };
+  show('keyspaces', { keyspace: created.name });
 }
 
 export function EditKeyspace({ keyspace }: { readonly keyspace: Keyspace }) {

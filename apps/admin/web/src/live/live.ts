@@ -70,8 +70,9 @@ export function keepLive(): void {
   });
   effect(() => {
     const query = timeQuery.value;
-    // After a rejection, wait for a new key.
-    if (key.value === '' && isRefused.value) return undefined;
+    void key.value;
+    // After a rejection, wait for the next sign-in.
+    if (isRefused.value) return undefined;
     const abort = new AbortController();
     void follow(query, abort.signal);
     return () => abort.abort();

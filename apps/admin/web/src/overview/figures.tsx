@@ -6,6 +6,8 @@ import { Term } from '../parts/term.tsx';
 /** The most important figures of the cluster. */
 export function Figures() {
   const latest = state.value?.latest ?? {};
+  // A cluster always has ranges, so there are none only while no node responds.
+  const isKnown = ranges.value.length > 0;
   const stored = ranges.value.reduce((sum, [, , , , , size]) => sum + size, 0);
   const failures =
     latest['failedUnapplied'] === undefined
@@ -18,8 +20,8 @@ export function Figures() {
       <Figure of="readLatency" label="Read, p99" value={milliseconds(latest['readP99'])} />
       <Figure of="writeLatency" label="Write, p99" value={milliseconds(latest['writeP99'])} />
       <Figure of="failures" label="Failures/s" value={count(failures)} />
-      <Figure of="data" label="Data" value={bytes(stored)} />
-      <Figure of="range" label="Ranges" value={count(ranges.value.length)} />
+      <Figure of="data" label="Data" value={bytes(isKnown ? stored : undefined)} />
+      <Figure of="range" label="Ranges" value={count(isKnown ? ranges.value.length : undefined)} />
       <Figure of="watches" label="Watches" value={count(latest['watches'])} />
     </dl>
   );

@@ -28,15 +28,16 @@ export function ResultPanel({ result, isBusy, onMore, onExport }: ResultPanelPro
   if (plan !== undefined) return <PlanTree plan={plan} />;
   return (
     <>
-      <div class="tools">
+      <div class="heading">
         <p role="status">{summarize(result)}</p>
-        <span class="space" />
-        {rows.length > 0 &&
-          (['csv', 'json'] as const).map((format) => (
-            <button key={format} type="button" disabled={isBusy} onClick={() => onExport(format)}>
-              Export {format.toUpperCase()}
-            </button>
-          ))}
+        <div class="buttons">
+          {rows.length > 0 &&
+            (['csv', 'json'] as const).map((format) => (
+              <button key={format} type="button" disabled={isBusy} onClick={() => onExport(format)}>
+                Export {format.toUpperCase()}
+              </button>
+            ))}
+        </div>
       </div>
       {warnings.map((warning) => (
         <p key={warning}>

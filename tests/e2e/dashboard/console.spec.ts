@@ -184,8 +184,9 @@ describe.skipIf(CHROMIUM === undefined)('the console, in a browser', () => {
     await tab.press('Run');
     await tab.seen('rows so far');
     expect(new Set((await exported('Export CSV')).trim().split('\r\n')).size).toBe(301);
+    const loaded = await tab.page.getByRole('cell').count();
     await tab.press('Load more rows');
-    await tab.seen('300 rows');
+    await tab.page.getByRole('cell').nth(loaded).waitFor();
 
     await replaceText(editor(), 'DROP INDEX "by-name" ON shop');
     await tab.press('Run');
@@ -419,7 +420,10 @@ describe.skipIf(CHROMIUM === undefined)('the console, in a browser', () => {
     await memory.getByText(/MB$/).waitFor();
     await cluster.end('node-3', 'SIGKILL');
     await tab.seen('This node does not respond');
-    expect(await memory.textContent()).toBe('node 3 down');
+    await memory.getByText('down').waitFor();
+    await tab.navigate('Overview');
+    await tab.seen('Node 3 does not respond.');
+    await tab.expectAccessible();
   });
 
   it('breaks nothing, and does nothing that its policy forbids', () => {

@@ -38,7 +38,7 @@ it('makes rates of counts, and keeps them', async () => {
   expect(state.nodes[0]).toMatchObject({ id: 1, state: 'serving', leads: 2, replicas: 6, entriesBehind: 0 });
   expect(state.nodes[0]?.activity).toMatchObject({ readsPerSecond: 103, cpuCores: expect.closeTo(0.21) });
   expect(state.latest).toMatchObject({ reads: 309, requests: 1000, flushed: 3e6, watches: 9 });
-  expect(ranges[2]).toEqual([3, 1, 3, 3, 4, 3e7, 0, 0, '']);
+  expect(ranges[2]).toEqual([3, 1, 3, 3, 4, 3e7, 0, 0, '', [1, 2, 3], []]);
   const { series } = collector.history.read(START, nowMs, 1000);
   // The first reading has no predecessor for the rates.
   expect(series['reads']).toEqual([null, 309, 309, 309]);

@@ -7,7 +7,7 @@ import { isExpensive, longestMs } from './plan-step.ts';
 export function PlanTree({ plan }: { readonly plan: PlanStep }) {
   const longest = longestMs(plan);
   return (
-    <ul class="plan" aria-label="Plan, from the result to what is read">
+    <ul class="plan" tabIndex={0} aria-label="Plan, from the result to what is read">
       <StepItem step={plan} longest={longest} />
     </ul>
   );

@@ -134,6 +134,10 @@ const GEN: Cases = {
     about: 'the reference of the client library, in docs/api',
     file: 'node_modules/typedoc/bin/typedoc',
   },
+  site: {
+    about: 'the documentation site, in .holdfast/site; --serve shows it. Fails on a broken link',
+    file: 'tools/site/main.ts',
+  },
   images: {
     about: 'pictures of the dashboard for the guide; needs Chromium',
     file: 'tools/dashboard/images.ts',

@@ -64,6 +64,7 @@ export const THOROUGH: Readonly<Record<string, Stage>> = {
   e2e: vitest('e2e', LONG_SILENCE_MS_MAX),
   'sim-raft': simulate('--world', 'raft', '--seeds', '200'),
   'long-unit': vitest('long-unit'),
+  site: command(process.execPath, 'tools/site/main.ts'),
   cost: command(process.execPath, ...COST_FUZZER, '--minutes', '0.5', '--seed', '1', '--block-ms', '150'),
   'cold-reads': command(process.execPath, ...BENCHMARK, ...SMALL_COLD_RUN),
   // Last: every process of the stages before is gone, so that the ratios are those of an idle machine.

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { iterateBlocks, findExamples } from '../../framework/page-examples.ts';
+import { expectOutput, lacksJq } from '../../framework/page-output.ts';
 import { WAIT_MS_MAX, ROOT, TestCluster } from '../../framework/cluster.ts';
 
 /** Pages whose examples need tokens: they are run as they stand, in their order, and print what the page says. */
@@ -51,15 +52,18 @@ afterAll(async () => {
 });
 
 describe.each(PAGES)('%s', (name) => {
-  const page = readFileSync(join(ROOT, 'docs', 'guide', name), 'utf8');
+  const file = join(ROOT, 'docs', 'guide', name);
+  const page = readFileSync(file, 'utf8');
   const examples = findExamples(page, 'bash');
 
   it('states the output of every example', () => {
     expect(examples.length).toBe(iterateBlocks(page, 'bash'));
   });
 
-  it.each(examples)('$title', async ({ code, output }) => {
-    const { stdout } = await run('bash', ['-uo', 'pipefail', '-c', code], {
+  it.skipIf(lacksJq(examples)).each(examples)('$title', async (example) => {
+    // Some examples end with a command that fails on purpose.
+    const script = `${example.code}\nexit 0`;
+    const { stdout, stderr } = await run('bash', ['-uo', 'pipefail', '-c', script], {
       cwd: directory,
       timeout: WAIT_MS_MAX,
       env: {
@@ -74,16 +78,9 @@ describe.each(PAGES)('%s', (name) => {
           : {}),
       },
     });
-    expect(withoutRevisions(stdout)).toBe(withoutRevisions(output));
+    expectOutput([file], example, stdout, stderr);
   });
 });
-
-/** Revisions and ids of backups differ from run to run; that there is one does not. */
-function withoutRevisions(text: string): string {
-  return text
-    .replaceAll(/"revision":\d{12,16}\b/g, '"revision":<revision>')
-    .replaceAll(/\b\d{8}t\d{9}z-[0-9a-f]{6}\b/g, '<backup>');
-}
 
 it('README: what a reader tries first works as it stands', async () => {
   const readme = readFileSync(join(ROOT, 'README.md'), 'utf8');

@@ -11,10 +11,12 @@ import { findMarkers } from '../../framework/find-markers.ts';
 import { MemberProcesses } from '../../framework/member-processes.ts';
 import { readMetric } from '../../framework/node-metric.ts';
 import { findExamples, iterateBlocks } from '../../framework/page-examples.ts';
+import { expectOutput } from '../../framework/page-output.ts';
 import { connect } from '../../framework/patient-client.ts';
 import { run } from './page-session.ts';
 
-const PAGE = readFileSync(join(ROOT, 'docs', 'operations', 'encryption.md'), 'utf8');
+const FILE = join(ROOT, 'docs', 'operations', 'encryption.md');
+const PAGE = readFileSync(FILE, 'utf8');
 const MARKER = 'written-before-encryption';
 
 /** Runs a script with the command `holdfast` in the directory of the cluster, and returns its output. */
@@ -49,8 +51,8 @@ it(
     const examples = [...findExamples(PAGE, 'bash')];
     expect(examples.length).toBe(iterateBlocks(PAGE, 'bash'));
     const runNextExample = async (): Promise<void> => {
-      const { code, output } = examples.shift()!;
-      expect(await shell(cluster, code), code).toBe(output);
+      const example = examples.shift()!;
+      expectOutput([FILE], example, await shell(cluster, example.code));
     };
     const [masterKey, backupKey] = ['master.key', 'backup.key'].map((name) => join(cluster.directory, name));
     const restartNodes = async (): Promise<void> => {

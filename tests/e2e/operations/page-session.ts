@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect } from 'vitest';
 import { iterateBlocks, findExamples, type PageExample } from '../../framework/page-examples.ts';
+import { expectOutput } from '../../framework/page-output.ts';
 import { ROOT } from '../../framework/cluster.ts';
 
 const PACKAGE = join(ROOT, 'packages', 'server');
@@ -14,12 +15,14 @@ export const run = promisify(execFile);
 
 /** A page for operators as one session of a shell: each block continues after the one before. */
 export class PageSession {
+  readonly #files: readonly string[];
   readonly page: string;
   readonly directory: string = mkdtempSync(join(tmpdir(), 'holdfast-operations-'));
 
   /** @param names of files in `docs/operations`, each of which continues the one before */
   constructor(...names: readonly string[]) {
-    this.page = names.map((name) => readFileSync(join(ROOT, 'docs', 'operations', name), 'utf8')).join('\n');
+    this.#files = names.map((name) => join(ROOT, 'docs', 'operations', name));
+    this.page = this.#files.map((file) => readFileSync(file, 'utf8')).join('\n');
   }
 
   /** Makes the command `holdfast` for the examples. */
@@ -56,7 +59,7 @@ export class PageSession {
     let ended = 0;
     const goOn = async (example: PageExample, printed: string): Promise<void> => {
       try {
-        expect(printed, `${example.code}\n${errors}`).toBe(example.output);
+        expectOutput(this.#files, example, printed, errors);
         await after?.(example.title);
         shell.stdin.write('\n');
       } catch (error) {

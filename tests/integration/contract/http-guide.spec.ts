@@ -5,19 +5,13 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { iterateBlocks, findExamples } from '../../framework/page-examples.ts';
+import { expectOutput, lacksJq } from '../../framework/page-output.ts';
 import { GatewayUnderTest } from '../../framework/gateway-under-test.ts';
 
 /** The examples of the guide are run as they stand, in the order in which they stand, and print what the page says. */
 const GUIDE = join(import.meta.dirname, '..', '..', '..', 'docs', 'guide');
 const PAGES = ['http.md', 'keyspaces.md', 'leaderless.md'];
 const run = promisify(execFile);
-
-/** Revisions differ from run to run; that there is one does not. */
-function withoutRevisions(text: string): string {
-  return text
-    .replaceAll(/\b\d{12,16}\b/g, '<revision>')
-    .replaceAll(/("count":\d+),"revision":<revision>/g, '$1');
-}
 
 let gateway: GatewayUnderTest;
 let directory: string;
@@ -32,18 +26,15 @@ afterAll(async () => {
 
 describe.each(PAGES)('%s', async (name) => {
   const page = await readFile(join(GUIDE, name), 'utf8');
-  const examples = findExamples(page, 'bash').map((example) => ({
-    ...example,
-    title: `${example.title}: ${example.code.slice(0, 60)}`,
-  }));
+  const examples = findExamples(page, 'bash');
 
   it('states the output of every example', () => {
     expect(examples.length).toBe(iterateBlocks(page, 'bash'));
   });
 
-  it.each(examples)('$title', async ({ code, output }) => {
+  it.skipIf(lacksJq(examples)).each(examples)('$title', async (example) => {
     const api = `${gateway.url}/v1`;
-    const { stdout } = await run('bash', ['-euo', 'pipefail', '-c', code], {
+    const { stdout } = await run('bash', ['-euo', 'pipefail', '-c', example.code], {
       cwd: directory,
       timeout: 150_000,
       env: {
@@ -53,6 +44,6 @@ describe.each(PAGES)('%s', async (name) => {
         KEY: 'Authorization: Bearer any',
       },
     });
-    expect(withoutRevisions(stdout)).toBe(withoutRevisions(output));
+    expectOutput([join(GUIDE, name)], example, stdout);
   });
 });

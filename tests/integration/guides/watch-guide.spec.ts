@@ -4,10 +4,12 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, expect, it } from 'vitest';
 import { findExamples } from '../../framework/page-examples.ts';
+import { expectOutput, lacksJq } from '../../framework/page-output.ts';
 import { WAIT_MS_MAX, ROOT, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 
 const run = promisify(execFile);
-const page = await readFile(join(ROOT, 'docs', 'guide', 'watch.md'), 'utf8');
+const FILE = join(ROOT, 'docs', 'guide', 'watch.md');
+const page = await readFile(FILE, 'utf8');
 const examples = findExamples(page, 'bash');
 
 let cluster: TestCluster;
@@ -19,15 +21,10 @@ it('has examples', () => {
   expect(examples).toHaveLength(2);
 });
 
-it.each(examples)('$code', async ({ code, output }) => {
-  const env = { ...process.env, GATEWAY: cluster.gatewayUrl, TOKEN: cluster.rootKey };
-  const { stdout } = await run('bash', ['-c', code], { env });
-  const lines = stdout.replaceAll(/\d{10,}/g, 'N').split('\n');
-  // The lines of the page, in this order; others may stand between them.
-  let at = 0;
-  for (const line of output.trimEnd().split('\n')) {
-    const found = lines.indexOf(line, at);
-    expect([line, found >= at]).toEqual([line, true]);
-    at = found + 1;
-  }
+it.skipIf(lacksJq(examples)).each(examples)('$title', async (example) => {
+  const env = { ...process.env, API: `${cluster.gatewayUrl}/v1`, KEY: `Authorization: Bearer ${cluster.rootKey}` };
+  // A watch has no end of its own: curl ends it at a time limit, and reports that as a failure.
+  const { stdout } = await run('bash', ['-c', `${example.code}\nexit 0`], { env });
+  // When progress events and keep-alive comments come depends on the clock.
+  expectOutput([FILE], example, stdout.replaceAll(/^(id: \d+\n)?event: progress\n(.+\n)*|^:.*\n/gm, ''));
 });

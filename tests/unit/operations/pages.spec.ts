@@ -6,10 +6,11 @@ const ROOT = dirname(dirname(dirname(import.meta.dirname)));
 const PAGES = join(ROOT, 'docs', 'operations');
 
 it.each(readdirSync(PAGES).filter((name) => name.endsWith('.md') && name !== 'README.md'))(
-  '%s names the tests that execute its procedures',
+  '%s names the tests that execute its procedures, in a comment',
   (name) => {
     const page = readFileSync(join(PAGES, name), 'utf8');
-    const tests = Array.from(page.matchAll(/`(tests\/[\w/.-]+\.spec\.ts)`/g), ([, path = '']) => path);
+    const [, comment = ''] = /^<!-- Tested by (.*) -->$/m.exec(page) ?? [];
+    const tests = comment.match(/tests\/[\w/.-]+\.spec\.ts/g) ?? [];
     expect(tests).not.toEqual([]);
     expect(tests.filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
   },

@@ -14,6 +14,12 @@ export {
   type StoredObject,
 } from './objects/object-store.ts';
 export { readObject, writeObject } from './objects/whole-objects.ts';
+export {
+  describeNeededKey,
+  findMissingKeys,
+  type NeededKey,
+  type SegmentKeys,
+} from './repository/needed-keys.ts';
 export type { KeepRules } from './retention/kept-backups.ts';
 export { deleteBackups, removeBackups, type RemovedBackups } from './retention/remove-backups.ts';
 export {

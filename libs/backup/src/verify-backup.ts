@@ -8,7 +8,8 @@ import { toBackupInfo, type Manifest, type PartRecord } from './format/manifest.
 import { rowsOfPart } from './format/row-stream.ts';
 import { findLastBackup } from './format/segment-id.ts';
 import { MissingObjectError } from './objects/object-store.ts';
-import { checkObject } from './repository/catalog.ts';
+import { checkObject, readCatalog } from './repository/catalog.ts';
+import { describeNeededKey, findMissingKeys, listNeededKeys } from './repository/needed-keys.ts';
 import { type BackupChoice, useBackup } from './repository/use-backup.ts';
 import type { BackupWorld, TaskOptions } from './task.ts';
 
@@ -36,13 +37,28 @@ export interface VerifiedBackup {
 }
 
 /**
- * Checks a backup and names all damaged objects. It is restored only if there are none.
+ * Checks a backup and names all damaged objects. It is restored only if there are none. With a key, and unless a backup is
+ * named, it also warns of each key that is not given although earlier backups or moments of the log need it.
  *
  * @throws HoldfastError `HF_NOT_FOUND`, or an error that prevents the check; DamagedObjectError for a manifest
  */
 export function verifyBackup(world: BackupWorld, options: VerifyBackupOptions = {}): Promise<VerifiedBackup> {
   const wanted = { ...options, followsLog: true, isKeyOptional: options.depth === 'objects' };
-  return useBackup(world, wanted, ({ chain }) => verifyChain(world, chain, options));
+  return useBackup(world, wanted, async ({ backup, chain }) => {
+    if (world.cipher !== undefined && options.backup === undefined)
+      await warnOfMissingKeys(world, backup.identity, options);
+    return verifyChain(world, chain, options);
+  });
+}
+
+async function warnOfMissingKeys(
+  world: BackupWorld,
+  identity: string,
+  { signal, onWarning }: TaskOptions,
+): Promise<void> {
+  const entries = (await readCatalog(world, signal)).entries.filter((entry) => entry.identity === identity);
+  for (const key of findMissingKeys(world, await listNeededKeys(world, { entries }, signal), identity))
+    onWarning?.(`The ${describeNeededKey(key)}, but it is not among the given keys.`);
 }
 
 async function verifyChain(

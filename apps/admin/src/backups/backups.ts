@@ -1,5 +1,13 @@
 import type { ClusterConnection } from '@holdfast/access';
-import { type BackupWorld, type ListedBackups, listBackups } from '@holdfast/backup';
+import {
+  type BackupWorld,
+  findMissingKeys,
+  type ListedBackups,
+  listBackups,
+  type NeededKey,
+  readIdentity,
+  type SegmentKeys,
+} from '@holdfast/backup';
 import { type BackupPlace, backupWorld, openPlace, parsePlace } from '@holdfast/backup/node';
 import { HoldfastError } from '@holdfast/wire';
 
@@ -24,6 +32,7 @@ interface Opened {
 /** The backups of this cluster, with a separate connection, so that they do not delay small requests. */
 export class Backups {
   readonly #options: BackupsOptions;
+  readonly #segmentKeys: SegmentKeys = new Map();
   #opened: Promise<Opened> | undefined;
 
   constructor(options: BackupsOptions) {
@@ -42,8 +51,12 @@ export class Backups {
     return (await this.#open()).world;
   }
 
-  async list(): Promise<ListedBackups> {
-    return listBackups(await this.world());
+  /** `missingKeys` are those that the backups and the log of this cluster need, and that this process lacks. */
+  async list(): Promise<ListedBackups & { readonly missingKeys: readonly NeededKey[] }> {
+    const world = await this.world();
+    const listed = await listBackups(world, undefined, this.#segmentKeys);
+    const identity = listed.keys.length === 0 ? undefined : await readIdentity(world, undefined);
+    return { ...listed, missingKeys: findMissingKeys(world, listed.keys, identity) };
   }
 
   async close(): Promise<void> {

@@ -7,6 +7,7 @@ import {
   createBackup,
   deleteBackups,
   type Json,
+  describeNeededKey,
   listBackups,
   formatMoment,
   type Progress as TaskProgress,
@@ -126,11 +127,14 @@ export function addBackupCommands(program: Command, output: Output): void {
   placeOptions(backups.command('list'))
     .description('the backups of a place, the oldest first; needs no cluster')
     .action(async (place: string, flags: BackupOptions) => {
-      const { backups: found, damaged } = await withPlace(place, (objects) =>
-        listBackups(openRepository(objects)),
-      );
+      const {
+        backups: found,
+        damaged,
+        keys,
+      } = await withPlace(place, (objects) => listBackups(openRepository(objects)));
       if (damaged.length > 0) process.exitCode = EXIT.refused;
       for (const { message } of damaged) output.note(message);
+      for (const key of keys) output.note(describeNeededKey(key));
       if (flags.json === true) return output.json(found);
       const hasKeys = found.some(({ encrypted }) => encrypted);
       const rows = found.map((backup) => [

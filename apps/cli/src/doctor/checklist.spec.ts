@@ -84,6 +84,10 @@ it.each<[string, Partial<ClusterFacts>]>([
     { drills: given([FAILED_DRILL, { state: 'done' }]) },
   ],
   [
+    'backups: the admin app lacks the key 5c1f, which backups or the log need',
+    { backups: given({ ...BACKUPS, missing_keys: ['5c1f'] }) },
+  ],
+  [
     'backups: there is no backup of the last 2 days; the newest backup is not encrypted',
     { backups: given({ ...BACKUPS, backups: [{ created_at: daysAgo(3), encrypted: false }] }) },
   ],

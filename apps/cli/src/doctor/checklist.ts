@@ -29,6 +29,7 @@ export interface ApiKeyFacts {
 export interface BackupFacts {
   /** The newest first. */
   readonly backups: readonly { readonly created_at: string; readonly encrypted: boolean }[];
+  readonly missing_keys?: readonly string[];
   readonly last_proven?: { readonly proven_at: string };
 }
 
@@ -98,12 +99,14 @@ export const CHECKLIST: Readonly<Record<string, Check>> = {
       ({ kind, next_at: next }) =>
         kind === 'backup' && Date.parse(next) - facts.nowMs <= BACKUP_DAYS_MAX * DAY_MS,
     );
-    const newest = (await facts.backups()).backups.at(0);
+    const { backups, missing_keys: missingKeys = [] } = await facts.backups();
+    const newest = backups.at(0);
     return [
       !isScheduled && `no backup is scheduled for the next ${BACKUP_DAYS_MAX} days`,
       !isWithin(newest?.created_at, BACKUP_DAYS_MAX, facts) &&
         `there is no backup of the last ${BACKUP_DAYS_MAX} days`,
       newest?.encrypted === false && 'the newest backup is not encrypted',
+      ...missingKeys.map((id) => `the admin app lacks the key ${id}, which backups or the log need`),
     ];
   },
   'restore drill': async (facts) => {

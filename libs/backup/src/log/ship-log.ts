@@ -1,5 +1,6 @@
 import type { AbortSignalLike } from '@holdfast/client';
 import { type Clock, randomHex } from '@holdfast/io';
+import type { BackupInfo } from '../backup-info.ts';
 import { RetentionHold } from '../cluster/retention-hold.ts';
 import { findMarker, writeMarker } from '../cluster/history-marker.ts';
 import { readIdentity } from '../cluster/identity.ts';
@@ -107,15 +108,20 @@ class LogRun {
   /** The ends from which the log could continue, the best one first. It continues across a rotation while the old key is given. */
   async #starts({ entries }: Catalog, identity: string): Promise<readonly BackupEnd[]> {
     const world = this.#world;
-    const { signal } = this.#options;
+    const { signal, onWarning } = this.#options;
     const newest = entries.findLast((entry) => entry.identity === identity);
-    if (newest === undefined || newest.damage !== undefined || !canRead(world, newest.keyId)) return [];
+    const isReadable = ({ id, keyId }: Pick<BackupInfo, 'id' | 'keyId'>): boolean => {
+      if (canRead(world, keyId)) return true;
+      if (keyId !== undefined) onWarning?.(`${id} is encrypted with the key ${keyId}, which is not given.`);
+      return false;
+    };
+    if (newest === undefined || newest.damage !== undefined || !isReadable(newest)) return [];
     const segments = await listSegments(world.objects, identity, signal);
     const last = withoutCovered(segments).at(-1);
     if (last === undefined) return [newest];
     const readUsable = async (segment: Segment): Promise<readonly BackupEnd[]> => {
       const manifest = await findSegmentManifest(world, segment, signal);
-      return manifest !== undefined && canRead(world, manifest.keyId) ? [manifest] : [];
+      return manifest !== undefined && isReadable(manifest) ? [manifest] : [];
     };
     const end = await readUsable(last);
     // From its own end, the log leaves no moment out.

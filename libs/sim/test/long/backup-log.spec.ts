@@ -129,6 +129,49 @@ it('continues across a rotation of the key, and needs the old key only for the b
   for (const atMs of last) await cluster.run(cluster.expectRestores({ atMs }, withKeys(newKey)));
 });
 
+it('names a key that only the log needs, until retention has deleted those segments', async () => {
+  const cluster = new RepositoryCluster(1);
+  const withKeys = (...bytes: readonly number[]): BackupWorld => {
+    const { world } = cluster;
+    const keys = bytes.map((byte) => new Uint8Array(32).fill(byte));
+    return { ...world, cipher: backupWorld(world.client, world.objects, keys).cipher };
+  };
+  const shipWith = async (...bytes: readonly number[]) => {
+    const log = startLog(cluster, withKeys(...bytes).cipher);
+    const [atMs] = await log.caughtUp().then(() => work(cluster, 1, 100));
+    await log.caughtUp();
+    await log.stop();
+    return { atMs, warnings: log.warnings };
+  };
+  const listKeys = async () => (await cluster.run(listBackups(cluster.world))).keys;
+  const verifyWith = async (...bytes: readonly number[]) => {
+    const warnings: string[] = [];
+    await cluster.run(verifyBackup(withKeys(...bytes), { onWarning: (text) => void warnings.push(text) }));
+    return warnings;
+  };
+  await shipWith(1);
+  const { atMs } = await shipWith(2, 1);
+  const [, onlyInLog] = await listKeys();
+  expect(onlyInLog.backups).toBe(0);
+  expect((await shipWith(3, 1)).warnings).toEqual([
+    expect.stringContaining(`the key ${onlyInLog.keyId}, which is not given`),
+    expect.stringContaining('begins with a full backup'),
+  ]);
+
+  await expect(cluster.run(cluster.expectRestores({ atMs }, withKeys(3, 1)))).rejects.toThrow(
+    onlyInLog.keyId,
+  );
+  expect(await verifyWith(3, 1)).toEqual([
+    expect.stringContaining(`${onlyInLog.keyId} is needed for the log`),
+  ]);
+  expect(await verifyWith(3, 2, 1)).toEqual([]);
+
+  const full = await cluster.run(createBackup(withKeys(3, 2, 1)));
+  await cluster.run(removeBackups(withKeys(3, 2, 1), full, { last: 1 }));
+  expect(await listKeys()).toMatchObject([{ keyId: full.keyId, backups: 1, segments: 0 }]);
+  expect(await verifyWith(3)).toEqual([]);
+});
+
 it('brings back a keyspace that was created and deleted after the last backup', async () => {
   const cluster = forgetful();
   const { client } = cluster;

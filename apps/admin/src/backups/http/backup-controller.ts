@@ -59,6 +59,12 @@ export class BackupController {
         properties: {
           backups: { type: 'array', items: ref('Backup') },
           damaged: { type: 'array', items: text, description: 'Manifests that cannot be read, and why.' },
+          missing_keys: {
+            type: 'array',
+            items: text,
+            description:
+              'Fingerprints of the keys that backups or the log of this cluster need, and that the admin app lacks.',
+          },
           last_proven: ref('ProvenBackup'),
         },
       }),
@@ -67,12 +73,17 @@ export class BackupController {
   async list(): Promise<{
     readonly backups: readonly BackupJson[];
     readonly damaged?: readonly string[] | undefined;
+    readonly missing_keys?: readonly string[] | undefined;
     readonly last_proven?: ProvenJson | undefined;
   }> {
-    const [{ backups, damaged }, { proven }] = await Promise.all([this.backups.list(), this.ledger.read()]);
+    const [{ backups, damaged, missingKeys }, { proven }] = await Promise.all([
+      this.backups.list(),
+      this.ledger.read(),
+    ]);
     return {
       backups: backups.toReversed().map(backupJson),
       damaged: damaged.length === 0 ? undefined : damaged.map(({ message }) => message),
+      missing_keys: missingKeys.length === 0 ? undefined : missingKeys.map(({ keyId }) => keyId),
       last_proven: proven === undefined ? undefined : provenJson(proven),
     };
   }

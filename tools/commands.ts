@@ -142,8 +142,12 @@ const GEN: Cases = {
 };
 
 const RELEASE: Cases = {
+  all: {
+    about: 'packages, changelog and a short run of the checks, in .holdfast/release (the default)',
+    file: 'tools/release/release.ts',
+  },
   packages: {
-    about: 'the published packages with checksums and versions, in .holdfast/release (the default)',
+    about: 'only the packages, with checksums and versions',
     file: 'tools/release/pack.ts',
   },
   evidence: {
@@ -161,5 +165,5 @@ export const COMMANDS: Readonly<Record<string, { readonly cases: Cases; readonly
   bench: { cases: BENCH },
   fuzz: { cases: FUZZ },
   gen: { cases: GEN, byDefault: 'wire' },
-  release: { cases: RELEASE, byDefault: 'packages' },
+  release: { cases: RELEASE, byDefault: 'all' },
 };

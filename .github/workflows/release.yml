@@ -69,7 +69,7 @@ jobs:
       - run: npm ci --ignore-scripts
       - run: npm run build
       - run: npx vitest run tests/e2e/packages tests/nightly/packages
-      - run: npm run release
+      - run: npm run release -- packages
       - run: node tools/release/publish.ts .holdfast/release
       - uses: actions/upload-artifact@v4
         with:

@@ -2,7 +2,7 @@
  * A Nest API whose processes share a cache and a rate limit.
  *
  * ```
- * npm install @holdfast/client @holdfast/keyv @holdfast/nest @nestjs/cache-manager @nestjs/throttler …
+ * npm install ./holdfast-{client,keyv,nest}-0.1.0.tgz @nestjs/cache-manager @nestjs/throttler …
  * HOLDFAST_URL=holdfast://127.0.0.1:7711,127.0.0.1:7712 node main.js
  * ```
  */

@@ -18,7 +18,7 @@ Each process reads a setting from the first of these sources:
 
 A process reads the files of certificates, tokens, the root key and the grants of client certificates again every ten seconds, and after SIGHUP ([rotation](operations/rotation.md)).
 
-A process with invalid settings lists all of them and exits. \`npm start\` has [its own variables](../README.md#settings) and sets these for its processes.
+A process with invalid settings lists all of them and exits. \`npm start\` has [its own variables](getting-started.md#settings-of-npm-start) and sets these for its processes.
 
 Without \`npm start\`, use the same heap options ([data-path.md](adr/measurements/data-path.md) has the measurements):
 

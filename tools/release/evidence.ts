@@ -23,60 +23,53 @@ export interface Result extends Check {
   readonly result: string;
 }
 
-const CHECKS: readonly Check[] = [
-  {
-    name: 'model',
-    title: 'The whole API against a reference model, on simulated clusters under faults',
-    command: [
-      'npm',
-      'run',
-      '-s',
+/** How long the checks run. */
+interface Extent {
+  readonly modelSeeds: number;
+  readonly clusterSeeds: number;
+  readonly chaosMinutes: number;
+  /** Whether the planted bugs are searched and the speed is compared, which cannot be shortened. */
+  readonly isComplete: boolean;
+}
+
+/** For a published release. It takes about two hours on two cores. */
+const COMPLETE: Extent = { modelSeeds: 500, clusterSeeds: 2000, chaosMinutes: 20, isComplete: true };
+/** For a build of one's own. It takes a few minutes. */
+export const SHORT: Extent = { modelSeeds: 20, clusterSeeds: 50, chaosMinutes: 1, isComplete: false };
+
+export function listChecks({ modelSeeds, clusterSeeds, chaosMinutes, isComplete }: Extent): readonly Check[] {
+  const check = (name: string, title: string, script: string, options: string): Check => ({
+    name,
+    title,
+    command: ['npm', 'run', '-s', script, '--', ...options.split(' ')],
+  });
+  const checks = [
+    check(
+      'model',
+      'The whole API against a reference model, on simulated clusters under faults',
       'sim',
-      '--',
-      '--seeds',
-      '500',
-      '--from',
-      '1000000',
-      '--once',
-      '--jobs',
-      '2',
-    ],
-  },
-  {
-    name: 'simulator',
-    title: 'Simulated clusters under faults, each run twice',
-    command: [
-      'npm',
-      'run',
-      '-s',
+      `--seeds ${modelSeeds} --from 1000000 --once --jobs 2`,
+    ),
+    check(
+      'simulator',
+      'Simulated clusters under faults, each run twice',
       'sim',
-      '--',
-      '--world',
-      'cluster',
-      '--seeds',
-      '2000',
-      '--from',
-      '1000000',
-      '--jobs',
-      '2',
-    ],
-  },
-  {
-    name: 'canaries',
-    title: 'Planted bugs that the simulator must find',
-    command: ['npm', 'run', '-s', 'sim', '--', '--canaries'],
-  },
-  {
-    name: 'chaos',
-    title: 'Histories of real processes under faults, judged by the checkers',
-    command: ['npm', 'run', '-s', 'chaos', '--', '--minutes', '20'],
-  },
-  {
-    name: 'speed',
-    title: 'Speed as ratios to an earlier build on the same machine',
-    command: ['npm', 'run', '-s', 'bench', '--', 'gate'],
-  },
-];
+      `--world cluster --seeds ${clusterSeeds} --from 1000000 --jobs 2`,
+    ),
+    check(
+      'chaos',
+      'Histories of real processes under faults, judged by the checkers',
+      'chaos',
+      `--minutes ${chaosMinutes}`,
+    ),
+  ];
+  if (!isComplete) return checks;
+  return [
+    ...checks,
+    check('canaries', 'Planted bugs that the simulator must find', 'sim', '--canaries'),
+    check('speed', 'Speed as ratios to an earlier build on the same machine', 'bench', 'gate'),
+  ];
+}
 
 /** Runs the checks one after the other, all to their end. */
 export async function gather(checks: readonly Check[], directory: string): Promise<readonly Result[]> {
@@ -119,7 +112,7 @@ export function evidencePage(results: readonly Result[]): string {
 if (import.meta.main) {
   const [directory] = process.argv.slice(2);
   if (directory === undefined) throw new Error('npm run release -- evidence <directory>');
-  const results = await gather(CHECKS, directory);
+  const results = await gather(listChecks(COMPLETE), directory);
   writeFileSync(join(directory, 'evidence.md'), evidencePage(results));
   process.exitCode = results.every(({ passed }) => passed) ? 0 : 1;
 }

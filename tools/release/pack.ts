@@ -1,5 +1,5 @@
 /**
- * `npm run release`: the published packages of this build, with their checksums and versions, in `.holdfast/release`.
+ * `npm run release -- packages`: the published packages of this build, with their checksums and versions, in `.holdfast/release`.
  * `npm run release -- test-upgrade .holdfast/release/holdfast-<version>.tgz` upgrades from them later.
  */
 import { execFileSync } from 'node:child_process';

@@ -1,7 +1,7 @@
 /**
  * `node tools/release/page.ts v1.2.3 <directory>`: publishes the chart, and creates the page of a release with its
  * notes, evidence and packages. The directory has `evidence/` (`npm run release -- evidence`) and `packages/`
- * (`npm run release`). Needs helm, gh, `GH_TOKEN`, `GITHUB_ACTOR` and `GITHUB_REPOSITORY_OWNER`.
+ * (`npm run release -- packages`). Needs helm, gh, `GH_TOKEN`, `GITHUB_ACTOR` and `GITHUB_REPOSITORY_OWNER`.
  */
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';

@@ -11,7 +11,7 @@ const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
 };
 const HELM = spawnSync('sh', ['-c', 'command -v helm'], { encoding: 'utf8' }).stdout.trim();
 
-/** What `npm run release` leaves, in `packages/`. Returns the archives. */
+/** What `npm run release -- packages` leaves, in `packages/`. Returns the archives. */
 function writePackages({ directory }: StandIns): readonly [string, string] {
   const packages = join(directory, 'packages');
   const archives = [join(packages, 'z-client.tgz'), join(packages, 'a-adapter.tgz')] as const;

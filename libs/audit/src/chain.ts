@@ -1,5 +1,5 @@
 /** The hash chain: each record contains the hash of its predecessor, and its own hash covers all its other members. */
-import { pureKernels, utf8 } from '@holdfast/io';
+import { pureKernels, toHex, utf8 } from '@holdfast/io';
 import { wallMsOfRevision } from '@holdfast/wire';
 import { type AuditEntry, type AuditRecord, type ChainLink, formatTime } from './record.ts';
 
@@ -24,8 +24,7 @@ export function linkRecord(entry: AuditEntry, revision: number, previous: ChainL
 
 /** SHA-256 of the record without its member `hash`, in the canonical form of RFC 8785. */
 export function hashRecord(record: Omit<AuditRecord, 'hash'>): string {
-  const digest = pureKernels.sha256(utf8(toCanonicalJson({ ...record, hash: undefined })));
-  return Array.from(digest, (byte) => byte.toString(16).padStart(2, '0')).join('');
+  return toHex(pureKernels.sha256(utf8(toCanonicalJson({ ...record, hash: undefined }))));
 }
 
 /** RFC 8785 has the numbers and strings of `JSON.stringify`, and sorts members by UTF-16 code units. */

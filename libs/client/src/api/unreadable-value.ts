@@ -1,4 +1,4 @@
-import { copyBytes, decodeUtf8 } from '@holdfast/io';
+import { copyBytes, decodeUtf8, toHex } from '@holdfast/io';
 import { HoldfastError, type Outcome } from '@holdfast/wire';
 import type { Codec } from './codec.ts';
 
@@ -15,7 +15,7 @@ export class UnreadableValueError extends HoldfastError {
   /** @param outcome `applied` if the value is in the result of a write */
   constructor(key: Uint8Array, cause: unknown, outcome: Outcome = 'not_applied') {
     const text = decodeUtf8(key);
-    const shown = text === undefined ? `of bytes ${hex(key)}` : JSON.stringify(text);
+    const shown = text === undefined ? `of bytes ${toHex(key)}` : JSON.stringify(text);
     super('HF_BAD_REQUEST', {
       detail: `the value of the key ${shown} cannot be read: ${describeReason(cause)}`,
       cause,
@@ -61,8 +61,4 @@ export function fillValue<T, R extends { value: T | undefined }>(
 function describeReason(cause: unknown): string {
   if (cause instanceof HoldfastError) return cause.detail ?? cause.message;
   return cause instanceof Error ? cause.message : String(cause);
-}
-
-function hex(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 }

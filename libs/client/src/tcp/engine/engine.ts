@@ -1,4 +1,12 @@
-import type { Cancel, Clock, Kernels, Network, NodeId, Random } from '@holdfast/io';
+import {
+  type Cancel,
+  type Clock,
+  type Kernels,
+  type Network,
+  type NodeId,
+  type Random,
+  toHex,
+} from '@holdfast/io';
 import type {
   Operation,
   OpSink,
@@ -102,7 +110,7 @@ export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, Wat
   get topology(): ClusterTopology {
     const links = [...this.#links.all()];
     return {
-      cluster: Array.from(this.#clusterId, (byte) => byte.toString(16).padStart(2, '0')).join(''),
+      cluster: toHex(this.#clusterId),
       connected: links.flatMap(({ ready, nodeId }) => (ready && nodeId !== 0 ? [nodeId] : [])),
       suspended: links.flatMap(({ breaker, nodeId }) => (breaker.closed || nodeId === 0 ? [] : [nodeId])),
       leaders: this.#router.routes.map(({ rangeId: range, leader }) => ({ range, leader })),

@@ -1,9 +1,9 @@
 import { execFile } from 'node:child_process';
-import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { iterateBlocks, findExamples } from '../../framework/page-examples.ts';
 import { expectOutput, lacksJq } from '../../framework/page-output.ts';
 import { WAIT_MS_MAX, ROOT, TestCluster } from '../../framework/cluster.ts';
@@ -82,28 +82,33 @@ describe.each(PAGES)('%s', (name) => {
   });
 });
 
-it('README: what a reader tries first works as it stands', async () => {
-  const readme = readFileSync(join(ROOT, 'README.md'), 'utf8');
-  const [, block = ''] = /^## Try it\n\n```\n([\s\S]*?)^```/m.exec(readme) ?? [];
-  const lines = block
-    .replace(/^URL=.*$/m, `URL=${cluster.gatewayUrl}/v1/keyspaces/default/keys`)
-    .replace(/^KEY=.*$/m, `KEY='Authorization: Bearer ${cluster.rootKey}'`)
-    .split('\n');
-  const known = lines.findIndex((line) => line.includes('<revision>'));
-  const play = async (script: readonly string[]): Promise<string> => {
-    const options = { cwd: directory, timeout: WAIT_MS_MAX };
-    const { stdout } = await run('bash', ['-uo', 'pipefail', '-c', script.join('\n')], options);
-    return stdout;
-  };
-  const before = await play(lines.slice(0, known));
-  const [, revision = ''] = /^etag: "(\d+)"/im.exec(before) ?? [];
-  const after = await play([
-    ...lines.filter((line) => /^(URL|KEY)=/.test(line)),
-    ...lines.slice(known).map((line) => line.replace('<revision>', revision)),
-  ]);
-  const statuses = [...`${before}\n${after}`.matchAll(/HTTP\/1\.1 (\d+)/g)].map(([, status]) =>
-    Number(status),
-  );
-  expect(statuses).toEqual([200, 200, 412, 200, 200, 200]);
-  expect(before).toContain('world');
-});
+/** The programs of these pages name their file in the first line. One without an output is a module for the later ones. */
+const STEP = /^```(?<language>ts|bash)\n(?<code>[^]*?)^```\n(?:\n```text\n(?<output>[^]*?)^```)?/gm;
+
+it.each(['README.md', 'docs/getting-started.md', 'docs/tutorial/typescript.md'])(
+  '%s works on a new cluster as it stands',
+  async (name) => {
+    await using own = await TestCluster.start();
+    // Within the repository, so that the programs find the client.
+    mkdirSync(join(ROOT, '.holdfast'), { recursive: true });
+    const cwd = mkdtempSync(join(ROOT, '.holdfast', 'tutorial-'));
+    onTestFinished(() => rmSync(cwd, { recursive: true, force: true }));
+    const env = {
+      PATH: `${directory}:${process.env['PATH']}`,
+      HOME: directory,
+      HOLDFAST_URL: own.gatewayUrl,
+      HOLDFAST_TOKEN: own.rootKey,
+    };
+    const steps = [...readFileSync(join(ROOT, name), 'utf8').matchAll(STEP)];
+    expect(steps).not.toEqual([]);
+    for (const { groups: { language, code = '', output } = {} } of steps) {
+      const file = language === 'ts' ? code.slice('// '.length, code.indexOf('\n')) : 'step.sh';
+      writeFileSync(join(cwd, file), code.replaceAll('http://127.0.0.1:7700', own.gatewayUrl));
+      if (output === undefined) continue;
+      const [program, option] =
+        language === 'ts' ? [process.execPath, '--conditions=holdfast-source'] : ['bash', '-e'];
+      const { stdout, stderr } = await run(program, [option, file], { cwd, env, timeout: WAIT_MS_MAX });
+      expectOutput([join(ROOT, name)], { title: file, code, output }, stdout, stderr);
+    }
+  },
+);

@@ -76,12 +76,27 @@ describe.skipIf(CHROMIUM === undefined)('the console, in a browser', () => {
       .waitFor();
     await tab.fill({ Name: 'carts' });
     await tab.dialog.getByLabel('Leaderless').check();
-    await tab.fill({ 'Write quorum': '2' });
+    await tab.fill({ 'Write quorum': '3' });
     await tab.press('Create', tab.dialog);
-    await tab.seen('leaderless (latest; 3 replicas, write 2, read 1)');
+    await tab.seen('leaderless (latest; 3 replicas, write 3, read 1)');
+  });
+
+  it('writes and deletes a key in a leaderless keyspace, which has no conditions', async () => {
+    await tab.page.getByRole('link', { name: 'Browse carts' }).click();
+    await tab.press('New key');
+    await tab.page.getByLabel('Key', { exact: true }).fill('ada');
+    await tab.page.getByRole('textbox', { name: 'Value' }).fill(ADA);
+    await tab.press('Save');
+    await becomes('keyspaces/carts/keys/ada', ADA);
+    await tab.open('?view=data&keyspace=carts&key=ada');
+    await tab.press('Delete …');
+    await tab.seen('even if it has changed');
+    await tab.confirm('Delete ada?', 'Delete');
+    await becomes('keyspaces/carts/keys/ada', 404);
   });
 
   it('deletes a keyspace only after its name was typed', async () => {
+    await tab.open('?view=keyspaces&keyspace=carts');
     await tab.press('Delete keyspace …');
     await tab.expectAccessible();
     await tab.confirm('Delete the keyspace carts?', 'Delete keyspace', 'carts');

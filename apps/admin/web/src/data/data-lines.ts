@@ -20,6 +20,14 @@ function inKeyspace(keyspace: string): readonly string[] {
   return keyspace === 'default' ? [] : ['--keyspace', keyspace];
 }
 
+function ifMatch(revision: string | undefined): Readonly<Record<string, string>> {
+  return revision === undefined ? {} : { 'If-Match': `"${revision}"` };
+}
+
+function ifOption(revision: string | undefined): readonly string[] {
+  return revision === undefined ? [] : ['--if-revision', revision];
+}
+
 export function readLines(place: Place): ShellLines {
   const { gateway, keyspace, key } = place;
   return {
@@ -32,10 +40,10 @@ export function writeLines(place: Place, { text, contentType, ttl, ifRevision }:
   const { gateway, keyspace, key } = place;
   const headers = {
     'Content-Type': contentType,
-    'If-Match': `"${ifRevision}"`,
+    ...ifMatch(ifRevision),
     ...(ttl === '' ? {} : { 'Holdfast-TTL': ttl }),
   };
-  const condition = ['--if-revision', ifRevision, ...(ttl === '' ? [] : ['--ttl', ttl])];
+  const condition = [...ifOption(ifRevision), ...(ttl === '' ? [] : ['--ttl', ttl])];
   const words = ['put', key.text ?? '', text, '--content-type', contentType, ...condition];
   return {
     curl: curlLine(gateway, { method: 'PUT', path: buildPath(place), headers, body: text }),
@@ -43,15 +51,15 @@ export function writeLines(place: Place, { text, contentType, ttl, ifRevision }:
   };
 }
 
-export function deleteLines(place: Place, ifRevision: string): ShellLines {
+export function deleteLines(place: Place, ifRevision: string | undefined): ShellLines {
   const { gateway, keyspace, key } = place;
   return {
     curl: curlLine(gateway, {
       method: 'DELETE',
       path: buildPath(place),
-      headers: { 'If-Match': `"${ifRevision}"` },
+      headers: ifMatch(ifRevision),
     }),
-    cli: cliLine('del', key.text ?? '', '--if-revision', ifRevision, ...inKeyspace(keyspace)),
+    cli: cliLine('del', key.text ?? '', ...ifOption(ifRevision), ...inKeyspace(keyspace)),
   };
 }
 

@@ -20,7 +20,8 @@ export function DataView() {
     .map(({ name }) => name)
     .filter((name) => maySome('read', name));
   const keyspace = parameters.value.get('keyspace') ?? (maySome('read', 'default') ? 'default' : readable[0]);
-  if (keyspace === undefined || !maySome('read', keyspace)) {
+  // A write depends on the kind of its keyspace, so the view waits for the list.
+  if (keyspaces.value.data === undefined || keyspace === undefined || !maySome('read', keyspace)) {
     return (
       <Loaded resource={keyspaces.value}>
         {() => <Forbidden needs={`the role read for ${keyspace ?? 'a keyspace'}`} />}

@@ -96,8 +96,8 @@ export interface NewValue {
   readonly contentType: string;
   /** `15m`; empty: it stays. */
   readonly ttl: string;
-  /** The required revision of the current value; `0` = no value. */
-  readonly ifRevision: string;
+  /** The required revision of the current value; `0` = no value; undefined in a leaderless keyspace. */
+  readonly ifRevision: string | undefined;
 }
 
 /** Writes only if the value is unchanged since it was read. @throws RequestError with status 412 otherwise */
@@ -105,15 +105,24 @@ export async function writeValue(keyspace: string, key: KeyName, value: NewValue
   const { text, contentType, ttl, ifRevision } = value;
   await request(`v1/gateway/${keyPath(keyspace, key, ttl === '' ? {} : { ttl })}`, {
     method: 'PUT',
-    headers: { 'content-type': contentType, 'if-match': `"${ifRevision}"`, ...once() },
+    headers: { 'content-type': contentType, ...conditional(ifRevision) },
     body: text,
   });
 }
 
 /** @throws RequestError with status 412 when the value has changed */
-export async function deleteValue(keyspace: string, key: KeyName, ifRevision: string): Promise<void> {
-  const headers = { 'if-match': `"${ifRevision}"`, ...once() };
+export async function deleteValue(
+  keyspace: string,
+  key: KeyName,
+  ifRevision: string | undefined,
+): Promise<void> {
+  const headers = conditional(ifRevision);
   await request(`v1/gateway/${keyPath(keyspace, key)}`, { method: 'DELETE', headers });
+}
+
+/** Leaderless keyspaces support neither conditions nor idempotency keys. */
+function conditional(ifRevision: string | undefined): Readonly<Record<string, string>> {
+  return ifRevision === undefined ? {} : { 'if-match': `"${ifRevision}"`, ...once() };
 }
 
 /** An idempotency key for a write, so that it can be repeated. */

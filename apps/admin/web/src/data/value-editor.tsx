@@ -6,6 +6,7 @@ import { describeError, RequestError } from '../api/request.ts';
 import { changes } from '../api/resource.ts';
 import { go } from '../app/address.ts';
 import { CodeEditor } from '../editor/code-editor.tsx';
+import { isStrong } from '../keyspaces/keyspaces.ts';
 import { Shell } from '../parts/shell.tsx';
 import { writeLines } from './data-lines.ts';
 import { readValue, type StoredValue, writeValue } from './gateway.ts';
@@ -37,7 +38,7 @@ export function ValueEditor({ keyspace, name, stored, onEnd }: ValueEditorProps)
     text: text.value,
     contentType: contentType.value,
     ttl: ttl.value.trim(),
-    ifRevision: revision.value,
+    ifRevision: isStrong(keyspace) ? revision.value : undefined,
   };
   const save = async (): Promise<void> => {
     const written = name ?? keyOfText(key.value);
@@ -120,6 +121,11 @@ export function ValueEditor({ keyspace, name, stored, onEnd }: ValueEditorProps)
           />
         </label>
       </div>
+      {!isStrong(keyspace) && (
+        <p class="quiet-text">
+          This keyspace is leaderless: saving replaces any value that the key has by then.
+        </p>
+      )}
       {problem.value !== '' && (
         <p class="problem" role="alert">
           {problem.value}{' '}

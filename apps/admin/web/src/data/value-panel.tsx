@@ -6,6 +6,7 @@ import { changes } from '../api/resource.ts';
 import { maySome } from '../api/rights.ts';
 import { go } from '../app/address.ts';
 import { CodeEditor } from '../editor/code-editor.tsx';
+import { isStrong } from '../keyspaces/keyspaces.ts';
 import { bytes, duration } from '../parts/format.ts';
 import { ask } from '../parts/question.tsx';
 import { Shell } from '../parts/shell.tsx';
@@ -58,10 +59,14 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
       </section>
     );
   }
-  const remove = async ({ revision }: StoredValue): Promise<void> => {
+  const remove = async (shown: StoredValue): Promise<void> => {
+    const revision = isStrong(keyspace) ? shown.revision : undefined;
     const isMeant = await ask({
       title: `Delete ${shownKey(name)}?`,
-      text: 'Deletes the value for all readers, but only if it is still the one shown here.',
+      text:
+        revision === undefined
+          ? 'Deletes the value for all readers, even if it has changed: this keyspace is leaderless.'
+          : 'Deletes the value for all readers, but only if it is still the one shown here.',
       action: 'Delete',
       lines: deleteLines({ gateway: gatewayUrl(), keyspace, key: name }, revision),
     });

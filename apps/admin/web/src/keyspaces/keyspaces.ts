@@ -51,6 +51,11 @@ export function activeKeyspaces(): readonly Keyspace[] {
   return (keyspaces.value.data ?? []).filter(({ state }) => state === 'active');
 }
 
+/** Whether writes can have conditions. An unknown keyspace counts as strong, so that no condition is left out by mistake. */
+export function isStrong(name: string): boolean {
+  return (activeKeyspaces().find((one) => one.name === name)?.replication ?? 'raft') === 'raft';
+}
+
 /** Undefined for a keyspace that is internal, deleted, or not known yet. */
 export function findKeyspace(id: number): Keyspace | undefined {
   return keyspaces.value.data?.find((one) => one.id === id);

@@ -4,6 +4,8 @@ import { type ErrorCode, HoldfastError } from '@holdfast/wire';
 import { expect, it } from 'vitest';
 import { SLOW_QUERIES_MAX, SlowQueryLog } from './slow-query-log.ts';
 
+const revision = 1 as StatementPage['revision'];
+
 function openLog(thresholdMs: number) {
   const explained: StatementRequest[] = [];
   let nowMs = 0;
@@ -11,11 +13,11 @@ function openLog(thresholdMs: number) {
   const page = (request: StatementRequest): Promise<StatementPage> => {
     if (request.text.startsWith('EXPLAIN')) {
       explained.push(request);
-      return Promise.resolve({ rows: [], revision: 1, plan: { step: 'full scan' } });
+      return Promise.resolve({ rows: [], revision, plan: { step: 'full scan' } });
     }
     nowMs += next.ms;
     if (next.code !== undefined) return Promise.reject(new HoldfastError(next.code));
-    return Promise.resolve({ rows: [], revision: 1 });
+    return Promise.resolve({ rows: [], revision });
   };
   const log = new SlowQueryLog({ page }, { monotonicMs: () => nowMs, wallMs: () => nowMs }, thresholdMs);
   const run = async (text: string, ms: number, code?: ErrorCode): Promise<void> => {

@@ -238,6 +238,22 @@ export type QueryResult = {
     };
 };
 
+/**
+ * The slow executions of one statement. Each page of a result is one execution.
+ */
+export type SlowQuery = {
+    query: string;
+    count: number;
+    total_ms: number;
+    max_ms: number;
+    last_at: string;
+    /**
+     * The error code of the latest execution, if it has failed.
+     */
+    last_error?: string;
+    plan?: PlanStep;
+};
+
 export type Keyspace = {
     name: string;
     /**
@@ -3208,6 +3224,71 @@ export type QueryResponses = {
 };
 
 export type QueryResponse = QueryResponses[keyof QueryResponses];
+
+export type ListSlowQueriesData = {
+    body?: never;
+    headers?: {
+        /**
+         * Id of the request in responses and logs.
+         */
+        'X-Request-Id'?: string;
+    };
+    path?: never;
+    query?: never;
+    url: '/v1/slow-queries';
+};
+
+export type ListSlowQueriesErrors = {
+    /**
+     * The request is malformed.
+     */
+    400: Problem;
+    /**
+     * The token is missing or invalid.
+     */
+    401: Problem;
+    /**
+     * The token does not grant this.
+     */
+    403: Problem;
+    /**
+     * No such keyspace or lease, or no value under the key.
+     */
+    404: Problem;
+    /**
+     * Overloaded, or a limit is exceeded; retry after `Retry-After`.
+     */
+    429: Problem;
+    /**
+     * An internal error, or damaged data; the server log has the details.
+     */
+    500: Problem;
+    /**
+     * The cluster does not support this.
+     */
+    501: Problem;
+    /**
+     * No quorum, no response in time, or unavailable; see `outcome`.
+     */
+    503: Problem;
+};
+
+export type ListSlowQueriesError = ListSlowQueriesErrors[keyof ListSlowQueriesErrors];
+
+export type ListSlowQueriesResponses = {
+    /**
+     * The statement with the most total time first.
+     */
+    200: {
+        /**
+         * 0 if the log is turned off.
+         */
+        threshold_ms: number;
+        queries: Array<SlowQuery>;
+    };
+};
+
+export type ListSlowQueriesResponse = ListSlowQueriesResponses[keyof ListSlowQueriesResponses];
 
 export type WatchKeysData = {
     body?: never;

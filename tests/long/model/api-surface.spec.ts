@@ -9,7 +9,7 @@ import { runRealModelTest } from '../../model/real-model-test.ts';
  */
 const NOT_GENERATED: Readonly<Record<string, RegExp>> = {
   'does not change or return data':
-    /^(getHealth|getReadiness|getMetrics|getUsage|getCluster)\b| X-Request-Id$/,
+    /^(getHealth|getReadiness|getMetrics|getUsage|listSlowQueries|getCluster)\b| X-Request-Id$/,
   'access control, which has tests of its own':
     /^(createApiKey|listApiKeys|getApiKey|revokeApiKey|createToken)\b|^watchKeys access_token$/,
   'the audit log, which has tests of its own and contains no data of keyspaces':

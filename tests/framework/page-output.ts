@@ -4,15 +4,27 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { expect } from 'vitest';
 import type { PageExample } from './page-examples.ts';
 
-/** Values that differ from run to run. A page shows those of any run, and only their form is compared. */
+/**
+ * Values that differ from run to run; a page shows those of any run. The patterns apply in this order, to text with
+ * single spaces and with no white space around the punctuation of JSON.
+ */
 const VARYING: Readonly<Record<string, RegExp>> = {
-  time: /\b\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?Z?)?|\b\w{3}, \d\d \w{3} \d{4} [\d:]{8} GMT/g,
-  backup: /\b\d{8}t\d{9}z-[0-9a-f]{6}\b/g,
-  request: /(?<="request_id": ?"|^x-request-id: )[\w-]{12,}/gim,
-  // Ids of API keys and master keys, and hashes.
-  id: /(?<![0-9a-z])(?:[0-9a-f]{16}|[0-9a-f]{64})(?![0-9a-z])/g,
-  // Also times in milliseconds.
-  revision: /\b\d{12,15}\b/g,
+  'ids of requests': /(?<="request_id":"|X-Request-Id:|request=)[\w-]{8}-\w+/g,
+  'ids of backups': /\b\d{8}t\d{9}z-[0-9a-f]{6}\b/g,
+  'ids of jobs': /\b\d[0-9a-z]{18}\b/g,
+  'ids of keyspaces': /(?<="name":"\w+","id":|"details":\{"id":)\d+/g,
+  'ids of keys and clusters, and hashes': /(?<![0-9a-z])(?:[0-9a-f]{16}){1,4}(?![0-9a-z])/g,
+  'revisions, and times in milliseconds': /\b\d{12,16}\b/g,
+  'positions in the audit log':
+    /(?<="sequence":|"cursor":|head is )\d+|^\d+(?= records since| \d{4}-\d\d-\d\dT)/gm,
+  'progress and attempts of finished jobs': /(?<= done ).*(?= \d{4}-\d\d-\d\dT)/g,
+  'sizes of backups': /(?<= everything | increment )\d+ [\d.]+ MB/g,
+  'remaining times': /(?<="valid_for_ms":|"reset_after_ms":|Retry-After:|;t=)\d+/g,
+  'transferred bytes': /(?<="bytes_in":|"bytes_out":)\d+/g,
+  'placement of replicas': /(?<="nodes":\[)[\d,]+|(?<=^\d+ (?:#\d|default)\/\S* ).*/gm,
+  'connections of members': /(?<= voter | drained )(?:yes|no)\b/g,
+  times: /\b\d{4}-\d\d-\d\dT[\d:.]+Z|(?<=^Date:).*/gm,
+  dates: /(?<="from":"|"to":"|^https-\d )\d{4}-\d\d-\d\d/gm,
 };
 
 const hasJq = spawnSync('jq', ['--version']).status === 0;
@@ -23,11 +35,11 @@ export function lacksJq(examples: readonly PageExample[]): boolean {
 }
 
 /**
- * Whether `shown` is the whole of `printed`, with these liberties: the page may indent JSON and align columns
- * differently, values of `VARYING` may differ, `…` stands for any part of a line, and `…` alone for any lines.
+ * Whether `shown` is the whole of `printed`, with these liberties: the page may indent JSON, align columns and
+ * order HTTP headers differently, values of `VARYING` may differ, `…` stands for any part of a line, and `…` alone for any lines.
  */
 export function isSameOutput(printed: string, shown: string): boolean {
-  const pattern = normalize(shown.replaceAll(/^…\n/gm, '……'))
+  const pattern = normalize(shown.replaceAll(/\n?^…\n/gm, '……'))
     .split(/(……|…)/)
     .map((part) => (part === '……' ? '[^]*?' : part === '…' ? '.*?' : part.replaceAll(/[^\w\s]/g, '\\$&')))
     .join('');
@@ -35,11 +47,13 @@ export function isSameOutput(printed: string, shown: string): boolean {
 }
 
 function normalize(output: string): string {
-  return Object.entries(VARYING)
-    .reduce((text, [name, pattern]) => text.replaceAll(pattern, `<${name}>`), output)
+  const compact = output
+    .replaceAll('\r', '')
+    .replaceAll(/(?<=^HTTP\/.*\n)(?:.+\n)+/gm, (headers) => headers.split(/^/m).toSorted().join(''))
     .replaceAll(/\s+/g, (space) => (space.includes('\n') ? '\n' : ' '))
     .replaceAll(/\s?([[\]{}:,])\s?/g, '$1')
     .trim();
+  return Object.values(VARYING).reduce((text, pattern) => text.replaceAll(pattern, '<varying>'), compact);
 }
 
 /**

@@ -51,7 +51,8 @@ export function findBrokenLinks(files: ReadonlyMap<string, string | undefined>, 
   for (const [path, html = ''] of files) {
     for (const [, tag, link] of html.matchAll(/<(\w+)\s(?:[^<>]*?\s)?(?:href|src)="([^"]*)"/g)) {
       if (OUTSIDE.test(link)) {
-        if (tag !== 'a' && !link.startsWith('data:')) problems.add(`${path}: loads ${link} from another host`);
+        if (tag !== 'a' && !link.startsWith('data:'))
+          problems.add(`${path}: loads ${link} from another host`);
         continue;
       }
       const { pathname, hash } = new URL(link, `http://site${posix.join(base, path)}`);

@@ -53,7 +53,10 @@ function readSite(): Map<string, string | undefined> {
   const files = readdirSync(SITE, { recursive: true, withFileTypes: true }).filter((one) => one.isFile());
   const paths = files.map(({ parentPath, name }) => join(parentPath, name));
   return new Map(
-    paths.map((path) => [relative(SITE, path), path.endsWith('.html') ? readFileSync(path, 'utf8') : undefined]),
+    paths.map((path) => [
+      relative(SITE, path),
+      path.endsWith('.html') ? readFileSync(path, 'utf8') : undefined,
+    ]),
   );
 }
 

@@ -14,9 +14,7 @@ export interface NavigationItem {
 export function parseNavigation(contents: string): NavigationItem[] {
   const sections: NavigationItem[] = [];
   let current: NavigationItem[] = [];
-  for (const [, level, heading, text, link] of contents.matchAll(
-    /^(###?) (.+)$|^- \[(.+?)\]\((.+?)\)/gm,
-  )) {
+  for (const [, level, heading, text, link] of contents.matchAll(/^(###?) (.+)$|^- \[(.+?)\]\((.+?)\)/gm)) {
     if (level === undefined) {
       current.push({ text, link });
       continue;

@@ -101,6 +101,8 @@ it(
       expect(await readMetric(target, 'holdfast_encryption_pending_files')).toBe(0);
     }
 
+    const backupKeys = await shell(cluster, `holdfast backup list backups | awk 'NR > 1 { print $NF }'`);
+    expect(new Set(backupKeys.trim().split('\n')).size).toBe(2);
     const oldest = `$(holdfast backup list backups | awk 'NR == 2 { print $1 }')`;
     await shell(
       cluster,

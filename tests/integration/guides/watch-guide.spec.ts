@@ -22,7 +22,11 @@ it('has examples', () => {
 });
 
 it.skipIf(lacksJq(examples)).each(examples)('$title', async (example) => {
-  const env = { ...process.env, API: `${cluster.gatewayUrl}/v1`, KEY: `Authorization: Bearer ${cluster.rootKey}` };
+  const env = {
+    ...process.env,
+    API: `${cluster.gatewayUrl}/v1`,
+    KEY: `Authorization: Bearer ${cluster.rootKey}`,
+  };
   // A watch has no end of its own: curl ends it at a time limit, and reports that as a failure.
   const { stdout } = await run('bash', ['-c', `${example.code}\nexit 0`], { env });
   // When progress events and keep-alive comments come depends on the clock.

@@ -16,9 +16,14 @@ const REFERENCES = [
 ];
 
 function toSidebarItem({ text, link, items }, depth) {
-  if (link !== undefined) return { text, link: `/${toSitePath(posix.join('docs', link)).replace(/(index)?\.md$/, '')}` };
+  if (link !== undefined)
+    return { text, link: `/${toSitePath(posix.join('docs', link)).replace(/(index)?\.md$/, '')}` };
   const children = items.map((item) => toSidebarItem(item, depth + 1));
-  return { text, collapsed: depth > 0, items: text === 'Reference' ? [...REFERENCES, ...children] : children };
+  return {
+    text,
+    collapsed: depth > 0,
+    items: text === 'Reference' ? [...REFERENCES, ...children] : children,
+  };
 }
 
 const firstLink = (item) => item.link ?? firstLink(item.items[0]);
@@ -41,7 +46,14 @@ export default defineConfig({
     anchor: { slugify: (heading) => slug(heading) },
     // GitHub has no `{.class}` syntax: braces are text.
     attrs: { disable: true },
-    languageAlias: { caddyfile: 'nginx', ebnf: 'ini', envoy: 'yaml', haproxy: 'ini', traefik: 'yaml', 'traefik-routes': 'yaml' },
+    languageAlias: {
+      caddyfile: 'nginx',
+      ebnf: 'ini',
+      envoy: 'yaml',
+      haproxy: 'ini',
+      traefik: 'yaml',
+      'traefik-routes': 'yaml',
+    },
     config(markdown) {
       // Vue would evaluate `{{ … }}` in inline code.
       const inlineCode = markdown.renderer.rules.code_inline;
@@ -54,11 +66,13 @@ export default defineConfig({
   },
   themeConfig: {
     logo: '/mark.svg',
-    nav: sidebar.slice(0, 4).map((section) =>
-      section.text === 'Reference'
-        ? { text: section.text, items: section.items.filter(({ link }) => link !== undefined) }
-        : { text: section.text, link: firstLink(section) },
-    ),
+    nav: sidebar
+      .slice(0, 4)
+      .map((section) =>
+        section.text === 'Reference'
+          ? { text: section.text, items: section.items.filter(({ link }) => link !== undefined) }
+          : { text: section.text, link: firstLink(section) },
+      ),
     sidebar,
     outline: [2, 3],
     socialLinks: repository === undefined ? [] : [{ icon: 'github', link: repository }],
@@ -67,7 +81,8 @@ export default defineConfig({
       provider: 'local',
       options: {
         detailedView: true,
-        _render: (source, env, markdown) => (NOT_SEARCHED.test(env.relativePath) ? '' : markdown.render(source, env)),
+        _render: (source, env, markdown) =>
+          NOT_SEARCHED.test(env.relativePath) ? '' : markdown.render(source, env),
       },
     },
   },

@@ -40,7 +40,7 @@ async function install(): Promise<void> {
 function buildTypeScriptReference(output: string): Promise<void> {
   return run(process.execPath, [
     join(ROOT, 'node_modules', 'typedoc', 'bin', 'typedoc'),
-    ...['--out', output, '--readme', 'none', '--logLevel', 'Warn'],
+    ...['--out', output, '--readme', join(HERE, 'typescript-reference.md'), '--logLevel', 'Warn'],
     ...['--name', 'Holdfast TypeScript API', '--titleLink', base, '--favicon', MARK],
     ...['--customCss', join(HERE, 'typescript-reference.css')],
     ...(repository === undefined
@@ -70,6 +70,11 @@ rmSync(SOURCES, { recursive: true, force: true });
 failOn(writeSources(SOURCES, repository && `${repository}/blob/${GITHUB_SHA}`));
 cpSync(join(HERE, 'home.md'), join(SOURCES, 'index.md'));
 cpSync(MARK, join(SOURCES, 'public', 'mark.svg'));
+for (const variant of ['', '-dark'])
+  cpSync(
+    join(ROOT, 'docs', 'images', `dashboard${variant}.webp`),
+    join(SOURCES, 'public', `console${variant}.webp`),
+  );
 cpSync(join(ROOT, 'docs', 'openapi.json'), join(SOURCES, 'public', 'openapi.json'));
 
 // VitePress empties its output directory, so the reference that is built at the same time waits elsewhere.

@@ -1,3 +1,8 @@
+/**
+ * The types, codecs and errors of the client, for every runtime.
+ *
+ * @module @holdfast/client
+ */
 export type { Access, ApiKey, ApiKeyLimits, Grant, NewApiKey, Usage, UsageQuery } from './api/access.ts';
 export { Atomic, type AtomicResult, type Check } from './api/atomic.ts';
 export { BatchError, BatchWriteError } from './api/batch-error.ts';

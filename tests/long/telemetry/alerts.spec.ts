@@ -57,7 +57,7 @@ describe('runbooks', () => {
   it.each(pages)('%s has steps, with commands that exist', async (name) => {
     expect(index).toContain(`(${name})`);
     const page = readFileSync(join(RUNBOOKS, name), 'utf8');
-    expect(matches(page, /^## (.*)$/gm)).toEqual(['How to see it', 'What to do', 'When to page']);
+    expect(matches(page, /^## (.*)$/gm)).toEqual(['Diagnosis', 'Resolution', 'When to page']);
     const program = await createProgram({ line: () => undefined } as never);
     for (const command of matches(page, /`holdfast ([a-z -]+)/g)) {
       const [group, action] = command.trim().split(' ');

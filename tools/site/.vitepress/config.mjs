@@ -39,6 +39,8 @@ export default defineConfig({
   cacheDir: 'node_modules/.cache',
   head: [['link', { rel: 'icon', href: `${base}mark.svg` }]],
   metaChunk: true,
+  // The search index is one chunk, and is loaded only for a search.
+  vite: { build: { chunkSizeWarningLimit: 2000 } },
   // `findBrokenLinks` checks the finished site instead, with anchors and both references.
   ignoreDeadLinks: true,
   markdown: {
@@ -75,7 +77,7 @@ export default defineConfig({
       ),
     sidebar,
     outline: [2, 3],
-    socialLinks: repository === undefined ? [] : [{ icon: 'github', link: repository }],
+    socialLinks: repository === undefined ? undefined : [{ icon: 'github', link: repository }],
     footer: { message: 'Released under the Apache License 2.0.' },
     search: {
       provider: 'local',

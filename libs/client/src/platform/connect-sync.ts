@@ -1,4 +1,9 @@
 /// <reference lib="esnext.disposable" preserve="true" />
+/**
+ * The blocking client, for scripts.
+ *
+ * @module @holdfast/client/sync
+ */
 import { env } from 'node:process';
 import { DEADLINE_MS_DEFAULT } from '@holdfast/wire';
 import { type Codec, json } from '../api/codec.ts';

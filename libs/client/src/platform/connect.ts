@@ -1,3 +1,8 @@
+/**
+ * Connects to a cluster from Node.js.
+ *
+ * @module @holdfast/client/node
+ */
 import { env } from 'node:process';
 import { badRequest, DEADLINE_MS_DEFAULT } from '@holdfast/wire';
 import { Access } from '../api/access.ts';

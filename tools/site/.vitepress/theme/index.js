@@ -1,4 +1,4 @@
 import theme from 'vitepress/theme';
-import './colours.css';
+import './style.css';
 
 export default theme;

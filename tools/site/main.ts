@@ -38,15 +38,19 @@ async function install(): Promise<void> {
 }
 
 function buildTypeScriptReference(output: string): Promise<void> {
-  return run(process.execPath, [
-    join(ROOT, 'node_modules', 'typedoc', 'bin', 'typedoc'),
-    ...['--out', output, '--readme', join(HERE, 'typescript-reference.md'), '--logLevel', 'Warn'],
-    ...['--name', 'Holdfast TypeScript API', '--titleLink', base, '--favicon', MARK],
-    ...['--customCss', join(HERE, 'typescript-reference.css')],
-    ...(repository === undefined
-      ? ['--disableSources']
-      : ['--sourceLinkTemplate', `${repository}/blob/${GITHUB_SHA}/libs/client/src/{path}#L{line}`]),
-  ]);
+  const sources = `${repository}/blob/${GITHUB_SHA}/libs/client/src/{path}#L{line}`;
+  const overrides = {
+    out: output,
+    name: 'Holdfast TypeScript API',
+    readme: join(HERE, 'typescript-reference.md'),
+    customCss: join(HERE, 'typescript-reference.css'),
+    favicon: MARK,
+    titleLink: base,
+    logLevel: 'Warn',
+    ...(repository === undefined ? { disableSources: 'true' } : { sourceLinkTemplate: sources }),
+  };
+  const args = Object.entries(overrides).flatMap(([name, value]) => [`--${name}`, value]);
+  return run(process.execPath, [join(ROOT, 'node_modules', 'typedoc', 'bin', 'typedoc'), ...args]);
 }
 
 function readSite(): Map<string, string | undefined> {

@@ -39,10 +39,11 @@ export function lacksJq(examples: readonly PageExample[]): boolean {
  * order HTTP headers differently, values of `VARYING` may differ, `…` stands for any part of a line, and `…` alone for any lines.
  */
 export function isSameOutput(printed: string, shown: string): boolean {
-  const pattern = normalize(shown.replaceAll(/\n?^…\n/gm, '……'))
-    .split(/(……|…)/)
-    .map((part) => (part === '……' ? '[^]*?' : part === '…' ? '.*?' : part.replaceAll(/[^\w\s]/g, '\\$&')))
-    .join('');
+  const escape = (text: string): string => text.replaceAll(/[^\w\s]/g, '\\$&');
+  const pattern = shown
+    .split(/^…\n/m)
+    .map((lines) => normalize(lines).split('…').map(escape).join('.*?'))
+    .join('[^]*?');
   return new RegExp(`^${pattern}$`).test(normalize(printed));
 }
 

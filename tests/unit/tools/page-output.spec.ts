@@ -14,6 +14,7 @@ it.each([
   ],
   ['an omitted part of a line', '{"cursor":"a+b","n":1}', '{"cursor":"…","n":1}\n'],
   ['omitted lines', 'first\nsecond\nthird\nlast\n', 'first\n…\nlast\n'],
+  ['omitted lines after a masked value', '8  default/a  2  2,3,4\nreason\n', '8  default/a  3  2,3,4\n…\n'],
   ['omitted lines at the end, where there are none', 'first\n', 'first\n…\n'],
 ])('accepts %s', (_, printed, shown) => {
   expect(isSameOutput(printed, shown)).toBe(true);

@@ -122,7 +122,7 @@ await withCluster(async (cluster) => {
   await save(page, 'dashboard-dark');
   await page.emulateMedia({ colorScheme: 'light' });
   await page.setViewportSize({ width: 1440, height: 800 });
-  await show('?view=heatmap&last=5m');
+  await show('?view=heatmap&last=1m');
   await save(page, 'heatmap');
   await show('?view=data&keyspace=shop&prefix=orders/&key=orders/2026/000042');
   await save(page, 'data');

@@ -280,15 +280,12 @@ describe.skipIf(CHROMIUM === undefined)('the console, in a browser', () => {
     });
     await api('POST', `${queue}:retry`, { receipt, error: 'mailbox full' });
     // Each deduplication id is a row, so the listing has to seek past this queue.
-    for (const batch of [0, 1, 2]) {
-      const messages = Array.from({ length: 100 }, (_, i) => ({
-        body: i,
-        deduplication_id: `${batch}/${i}`,
-      }));
-      await api('POST', 'keyspaces/default/queues/long:enqueue', { messages });
-    }
+    for (let i = 0; i < 260; i++)
+      await api('POST', 'keyspaces/default/queues/long:enqueue', {
+        messages: [{ body: i, deduplication_id: `${i}` }],
+      });
     await tab.navigate('Queues');
-    await tab.row('long').getByRole('cell', { name: '300', exact: true }).waitFor();
+    await tab.row('long').getByRole('cell', { name: '260', exact: true }).waitFor();
     await tab.press('Show dead letters of mails');
     await tab.row(LARGE, 'mailbox full').waitFor();
     await tab.expectAccessible();

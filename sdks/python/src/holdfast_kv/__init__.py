@@ -1,0 +1,99 @@
+"""The Python client of Holdfast. Begin with `Client`, or with `AsyncClient` under asyncio."""
+
+from ._async.admin import AsyncIndexes, AsyncKeyspaces
+from ._async.client import AsyncClient
+from ._async.keyspace import AsyncKeyspace, AsyncScan
+from ._async.lock import AsyncLock
+from ._async.query import AsyncQuery
+from ._async.queue import AsyncMessage, AsyncQueue, AsyncWorker
+from ._async.renewal import AsyncLossSignal
+from ._async.transaction import AsyncAtomic, AsyncTransaction
+from ._async.watch import AsyncWatch
+from ._codecs import BYTES, JSON, TEXT, Codec
+from ._errors import HoldfastError, Outcome, UniqueConflict
+from ._options import Fence, Key
+from ._results import (
+    Changes,
+    Committed,
+    Counted,
+    DeadLetter,
+    Enqueued,
+    Event,
+    IndexInfo,
+    Item,
+    KeyspaceInfo,
+    Page,
+    Patched,
+    QueueStats,
+    RateLimitResult,
+    RowFailure,
+    StatementError,
+    Swapped,
+    Written,
+)
+from ._sync.admin import Indexes, Keyspaces
+from ._sync.client import Client
+from ._sync.keyspace import Keyspace, Scan
+from ._sync.lock import Lock
+from ._sync.query import Query
+from ._sync.queue import Message, Queue, Worker
+from ._sync.renewal import LossSignal
+from ._sync.transaction import Atomic, Transaction
+from ._sync.watch import Watch
+
+__all__ = [
+    "BYTES",
+    "JSON",
+    "TEXT",
+    "AsyncAtomic",
+    "AsyncClient",
+    "AsyncIndexes",
+    "AsyncKeyspace",
+    "AsyncKeyspaces",
+    "AsyncLock",
+    "AsyncLossSignal",
+    "AsyncMessage",
+    "AsyncQuery",
+    "AsyncQueue",
+    "AsyncScan",
+    "AsyncTransaction",
+    "AsyncWatch",
+    "AsyncWorker",
+    "Atomic",
+    "Changes",
+    "Client",
+    "Codec",
+    "Committed",
+    "Counted",
+    "DeadLetter",
+    "Enqueued",
+    "Event",
+    "Fence",
+    "HoldfastError",
+    "IndexInfo",
+    "Indexes",
+    "Item",
+    "Key",
+    "Keyspace",
+    "KeyspaceInfo",
+    "Keyspaces",
+    "Lock",
+    "LossSignal",
+    "Message",
+    "Outcome",
+    "Page",
+    "Patched",
+    "Query",
+    "Queue",
+    "QueueStats",
+    "RateLimitResult",
+    "RowFailure",
+    "Scan",
+    "StatementError",
+    "Swapped",
+    "Transaction",
+    "UniqueConflict",
+    "Watch",
+    "Worker",
+    "Written",
+]

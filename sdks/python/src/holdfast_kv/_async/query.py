@@ -1,0 +1,101 @@
+"""SQL statements. docs/guide/queries.md describes the language."""
+
+import re
+from collections.abc import AsyncIterator, Sequence
+from typing import Any
+
+from .._errors import HoldfastError, bad_request
+from .._protocol import PAGE_ROWS_MAX, Request, present, with_read_options
+from .._results import Changes, statement_error
+from .transport import AsyncTransport
+
+_FIRST_WORD = re.compile(r"(?:\s|--[^\n]*|/\*.*?\*/)*+(\w*)", re.DOTALL)
+
+
+def _writes(text: str) -> bool:
+    match = _FIRST_WORD.match(text)
+    return match is not None and match[1].upper() in ("INSERT", "UPDATE", "DELETE", "CREATE", "DROP")
+
+
+def _statement(text: str, parameters: Sequence[Any]) -> dict[str, Any]:
+    if not isinstance(parameters, list | tuple):
+        raise bad_request("the parameters must be a list or a tuple")
+    return {"query": text, "parameters": list(parameters)}
+
+
+class AsyncQuery:
+    """The rows of a `SELECT`, as dicts. Each iteration runs the query, and loads its pages on demand.
+
+    Attributes:
+        revision: The revision of the rows, after the first page.
+        warnings: Hints of the gateway about conditions that are probably mistakes.
+    """
+
+    def __init__(
+        self, transport: AsyncTransport, text: str, parameters: Sequence[Any], options: dict[str, Any]
+    ) -> None:
+        if _writes(text):
+            raise bad_request("query only reads; run a statement that changes rows with execute")
+        self._transport = transport
+        self._statement = _statement(text, parameters)
+        self._options = options
+        self.revision: int | None = None
+        self.warnings: list[str] = []
+
+    async def __aiter__(self) -> AsyncIterator[dict[str, Any]]:
+        cursor = None
+        while True:
+            page = await self._page(cursor, PAGE_ROWS_MAX)
+            for row in page["rows"]:
+                yield row
+            if (cursor := page.get("cursor")) is None:
+                return
+
+    async def all(self) -> list[dict[str, Any]]:
+        return [row async for row in self]
+
+    async def first(self) -> dict[str, Any] | None:
+        """The first row, or None if there is none."""
+        page = await self._page(None, 1)
+        while not page["rows"] and "cursor" in page:
+            page = await self._page(page["cursor"], 1)
+        return next(iter(page["rows"]), None)
+
+    async def plan(self) -> dict[str, Any] | None:
+        """The plan of an `EXPLAIN`."""
+        return (await self._page(None, PAGE_ROWS_MAX)).get("plan")
+
+    async def _page(self, cursor: str | None, limit: int) -> dict[str, Any]:
+        body = self._statement | present(cursor=cursor, limit=limit)
+        request = with_read_options(Request("POST", "/v1/query", "read", self._options, body=body))
+        page = (await self._transport.send(request)).json
+        self.revision = page["revision"]
+        self.warnings += [warning for warning in page.get("warnings", []) if warning not in self.warnings]
+        return page
+
+
+async def execute(
+    transport: AsyncTransport, text: str, parameters: Sequence[Any], atomic: bool, options: dict[str, Any]
+) -> Changes:
+    if not _writes(text):
+        raise bad_request("execute runs INSERT, UPDATE, DELETE, CREATE and DROP; use query to read")
+    statement = (
+        _statement(text, parameters) | {"limit": PAGE_ROWS_MAX} | ({} if atomic else {"atomic": False})
+    )
+    changes = Changes()
+    cursor = None
+    while True:
+        body = statement | present(cursor=cursor)
+        request = Request("POST", "/v1/query", "recorded", options, body=body, writes_keys=True)
+        try:
+            page = (await transport.send(request)).json
+        except HoldfastError as error:
+            if cursor is None:
+                raise
+            raise statement_error(changes, error) from error
+        changes._add(page)
+        if (cursor := page.get("cursor")) is None:
+            break
+    if changes.failed or changes.unknown:
+        raise statement_error(changes, None)
+    return changes

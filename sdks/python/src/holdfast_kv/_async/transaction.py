@@ -1,0 +1,258 @@
+"""Transactions. docs/guide/transactions.md describes their guarantees and limits."""
+
+import json
+from base64 import b64encode
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, Self, TypeVar, Unpack
+
+from .._asyncio_runtime import Mutex, Returns, checked
+from .._codecs import encode_json
+from .._errors import HoldfastError, bad_request
+from .._options import (
+    Check,
+    CommitOptions,
+    Expiry,
+    Fence,
+    Key,
+    MessageOptions,
+    PatchStepOptions,
+    SetStepOptions,
+    given,
+)
+from .._protocol import (
+    Request,
+    encode_merge_patch,
+    expiry_members,
+    parse_item,
+    put_step,
+    snapshot_request,
+    step,
+    to_bytes,
+)
+from .._results import Committed, Item
+from .._retries import backoff_ms, now_ms
+from .keyspace import AsyncKeyspace
+from .queue import AsyncMessage, AsyncQueue
+from .transport import AsyncTransport
+
+T = TypeVar("T")
+R = TypeVar("R")
+
+# After these errors, nothing was applied, and the function can run again on a newer state.
+_CONFLICTS = ("HF_CONFLICT", "HF_COMPACTED")
+_BACKOFF_MS_MAX = 2000
+
+
+class AsyncAtomic:
+    """Checks and steps that are known in advance. Nothing is sent before `commit`.
+
+    The checks apply to the state before the transaction. If all hold, the steps are applied at one
+    revision, and each sees the writes before it.
+    """
+
+    def __init__(self, transport: AsyncTransport) -> None:
+        self._transport = transport
+        self._parts: dict[str, list[dict[str, Any]]] = {}
+        self._acknowledged: list[AsyncMessage[Any]] = []
+
+    def check(self, keyspace: AsyncKeyspace[Any], key: Key, **condition: Unpack[Check]) -> Self:
+        """Requires a `revision` (0 for no value), that the key `exists` or not, or a condition on fields."""
+        return self._add("checks", step(None, keyspace.name, key, **_copy(given(condition, Check))))
+
+    def set(self, keyspace: AsyncKeyspace[T], key: Key, value: T, **options: Unpack[SetStepOptions]) -> Self:
+        return self._add(
+            "then", put_step(keyspace.name, key, keyspace.codec, value, given(options, SetStepOptions))
+        )
+
+    def delete(self, keyspace: AsyncKeyspace[Any], key: Key) -> Self:
+        return self._add("then", step("delete", keyspace.name, key))
+
+    def increment(
+        self, keyspace: AsyncKeyspace[Any], key: Key, delta: int = 1, **options: Unpack[Expiry]
+    ) -> Self:
+        expiry = expiry_members(given(options, Expiry))
+        return self._add("then", step("increment", keyspace.name, key, **expiry) | {"delta": delta})
+
+    def update(
+        self,
+        keyspace: AsyncKeyspace[Any],
+        key: Key,
+        members: dict[str, Any],
+        **options: Unpack[PatchStepOptions],
+    ) -> Self:
+        """Merges members into a document (RFC 7396)."""
+        return self._patch("merge", keyspace.name, key, encode_merge_patch(members), options)
+
+    def patch(
+        self,
+        keyspace: AsyncKeyspace[Any],
+        key: Key,
+        operations: Sequence[Mapping[str, Any]],
+        **options: Unpack[PatchStepOptions],
+    ) -> Self:
+        """Applies a JSON Patch (RFC 6902)."""
+        return self._patch("patch", keyspace.name, key, encode_json(operations), options)
+
+    def fence(self, lock: Fence) -> Self:
+        """The commit raises `HF_LOCK_NOT_HELD` unless this grant still holds its lock."""
+        return self._add("fences", {"keyspace": lock.keyspace, "name": lock.name, "token": lock.token})
+
+    def enqueue(self, queue: AsyncQueue[T], body: T, **options: Unpack[MessageOptions]) -> Self:
+        """Adds a message. The commit raises `HF_DUPLICATE_MESSAGE` for a known deduplication id."""
+        message = {"keyspace": queue.keyspace, "name": queue.name, "body": _copy(body)}
+        return self._add("enqueue", message | given(options, MessageOptions))
+
+    def acknowledge(self, message: AsyncMessage[Any]) -> Self:
+        """Removes a received message. The commit raises `HF_RECEIPT_STALE` if its delivery has ended."""
+        self._acknowledged.append(message)
+        queue = message.queue
+        return self._add(
+            "acknowledge", {"keyspace": queue.keyspace, "name": queue.name, "receipt": message.receipt}
+        )
+
+    async def commit(self, **options: Unpack[CommitOptions]) -> Committed:
+        """Sends the transaction. A failed check is not an error: the result is then false."""
+        # With an `else` branch, a failed check is a result that names the check.
+        body = {"then": [], "else": [], **self._parts}
+        request = Request(
+            "POST", "/v1/transactions", "recorded", given(options, CommitOptions), body=body, writes_keys=True
+        )
+        result = (await self._transport.send(request)).json
+        if result["succeeded"]:
+            for message in self._acknowledged:
+                message._settle()
+        return Committed(result["succeeded"], result["revision"], result.get("failed_check"))
+
+    def _patch(self, op: str, keyspace: str, key: Key, patch: bytes, options: PatchStepOptions) -> Self:
+        members = expiry_members(given(options, PatchStepOptions)) | {"create": options.get("create")}
+        return self._add("then", step(op, keyspace, key, base64=b64encode(patch).decode(), **members))
+
+    def _add(self, part: str, members: dict[str, Any]) -> Self:
+        self._parts.setdefault(part, []).append(members)
+        return self
+
+
+def _copy(value: Any) -> Any:
+    """The caller can change a value between a step and the commit."""
+    return json.loads(encode_json(value))
+
+
+class AsyncTransaction:
+    """One run of the function of `transaction`.
+
+    Reads see one state of all keyspaces, and the earlier writes of this run. Writes are sent at its end.
+    """
+
+    def __init__(self, transport: AsyncTransport, revision: int | None) -> None:
+        self._transport = transport
+        self._revision = revision
+        self._snapshot_mutex = Mutex()
+        self._reads: dict[tuple[str, bytes], int] = {}
+        self._writes: dict[tuple[str, bytes], dict[str, Any]] = {}
+        self._atomic = AsyncAtomic(transport)
+        self._failure: HoldfastError | None = None
+        self._is_over = False
+
+    async def get(self, keyspace: AsyncKeyspace[T], key: Key) -> Item[T] | None:
+        """Reads a key, which must be unchanged at the commit. An own write has the revision 0.
+
+        If the read fails, the transaction fails too, even if the function catches the error.
+        """
+        name = self._name(keyspace, key)
+        if (written := self._writes.get(name)) is not None:
+            is_put = written["op"] == "put"
+            return parse_item(name[1], written | {"revision": 0}, keyspace.codec) if is_put else None
+        try:
+            async with self._snapshot_mutex:
+                if self._revision is None:
+                    response = await self._transport.send(snapshot_request(keyspace.name, {"prefix": key}))
+                    self._revision = response.json["revision"]
+            item = await keyspace.get(key, revision=self._revision)
+        except HoldfastError as error:
+            self._failure = self._failure or error
+            raise
+        self._reads[name] = 0 if item is None else item.revision
+        return item
+
+    def set(self, keyspace: AsyncKeyspace[T], key: Key, value: T, **options: Unpack[SetStepOptions]) -> None:
+        name = self._name(keyspace, key)
+        put = put_step(keyspace.name, key, keyspace.codec, value, given(options, SetStepOptions))
+        if "keep_ttl" in put and (earlier := self._writes.get(name)) is not None:
+            # Only the last write of a key is sent, so it takes the expiry that the earlier one has left.
+            del put["keep_ttl"]
+            put |= {member: earlier[member] for member in ("ttl_ms", "keep_ttl") if member in earlier}
+        self._writes[name] = put
+
+    def delete(self, keyspace: AsyncKeyspace[Any], key: Key) -> None:
+        self._writes[self._name(keyspace, key)] = step("delete", keyspace.name, key)
+
+    def fence(self, lock: Fence) -> None:
+        """The transaction raises `HF_LOCK_NOT_HELD` unless this grant still holds its lock at the commit."""
+        self._open().fence(lock)
+
+    def enqueue(self, queue: AsyncQueue[T], body: T, **options: Unpack[MessageOptions]) -> None:
+        """Adds a message at the commit."""
+        self._open().enqueue(queue, body, **options)
+
+    def acknowledge(self, message: AsyncMessage[Any]) -> None:
+        """Removes a received message at the commit, or fails the transaction with `HF_RECEIPT_STALE`."""
+        self._open().acknowledge(message)
+
+    def _open(self) -> AsyncAtomic:
+        if self._is_over:
+            raise bad_request("a transaction can only be used inside its function")
+        return self._atomic
+
+    def _name(self, keyspace: AsyncKeyspace[Any], key: Key) -> tuple[str, bytes]:
+        self._open()
+        if keyspace._transport is not self._transport:
+            raise bad_request("the keyspace belongs to another client")
+        return keyspace.name, to_bytes(key)
+
+    async def _commit(self) -> Committed:
+        for (keyspace, key), revision in self._reads.items():
+            self._atomic._add("checks", step(None, keyspace, key, revision=revision))
+        for write in self._writes.values():
+            self._atomic._add("then", write)
+        return await self._atomic.commit()
+
+
+async def run_transaction(
+    transport: AsyncTransport, function: Callable[[AsyncTransaction], Returns[R]], deadline_ms: int
+) -> R:
+    ends_ms = now_ms() + deadline_ms
+    # A read-only run has been checked at this revision, which was the present for the keys that it read.
+    # The next run can read them there without a check, however often they change.
+    checked_revision: int | None = None
+    checked_keys: set[tuple[str, bytes]] = set()
+    attempts = 0
+    while True:
+        began_ms = now_ms()
+        tx = AsyncTransaction(transport, checked_revision)
+        cause = None
+        try:
+            try:
+                result = await checked(function(tx))
+            finally:
+                tx._is_over = True
+            if tx._failure is not None:
+                raise tx._failure
+            is_read_only = not tx._writes and not tx._atomic._parts
+            is_current = len(tx._reads) <= 1 if checked_revision is None else tx._reads.keys() <= checked_keys
+            if is_read_only and is_current:
+                return result
+            if commit := await tx._commit():
+                return result
+            checked_revision = commit.revision if is_read_only and commit.revision else None
+            checked_keys = set(tx._reads)
+        except HoldfastError as error:
+            if error.code not in _CONFLICTS or error.outcome != "not_applied":
+                raise
+            cause, checked_revision = error, None
+        # Transactions that have failed together must not retry together.
+        delay_ms = backoff_ms(attempts, now_ms() - began_ms, _BACKOFF_MS_MAX)
+        attempts += 1
+        if now_ms() + delay_ms >= ends_ms:
+            detail = f"{attempts} attempts conflicted with other writes; nothing was applied"
+            raise HoldfastError("HF_CONFLICT", detail, retryable=True) from cause
+        await transport.closed.wait(delay_ms)

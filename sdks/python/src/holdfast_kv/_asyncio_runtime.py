@@ -1,0 +1,42 @@
+"""Concurrency for the asynchronous client. `_thread_runtime` has the same interface."""
+
+import asyncio
+import inspect
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from typing import TypeAlias, TypeVar
+
+T = TypeVar("T")
+
+Returns: TypeAlias = Awaitable[T]
+Mutex = asyncio.Lock
+
+# The event loop has only weak references to its tasks.
+_tasks: set[asyncio.Future[None]] = set()
+
+
+class Flag:
+    def __init__(self) -> None:
+        self._event = asyncio.Event()
+        self.set = self._event.set
+        self.clear = self._event.clear
+        self.is_set = self._event.is_set
+
+    async def wait(self, timeout_ms: float | None = None) -> bool:
+        with suppress(TimeoutError):
+            async with asyncio.timeout(None if timeout_ms is None else timeout_ms / 1000):
+                await self._event.wait()
+        return self.is_set()
+
+
+def spawn(function: Callable[[], Awaitable[None]]) -> None:
+    task = asyncio.ensure_future(function())
+    _tasks.add(task)
+    task.add_done_callback(_tasks.discard)
+
+
+def checked(result: Awaitable[T]) -> Awaitable[T]:
+    """Rejects the result of a callback that is not asynchronous."""
+    if not inspect.isawaitable(result):
+        raise TypeError("AsyncClient needs an async function")
+    return result

@@ -1,0 +1,78 @@
+"""The errors of the client. The codes are those of docs/errors.md."""
+
+from dataclasses import dataclass
+from typing import Any, Literal, TypeAlias
+
+Outcome: TypeAlias = Literal["applied", "not_applied", "unknown"]
+
+
+@dataclass(frozen=True)
+class UniqueConflict:
+    """The row that already has a value of a unique index. `key` is None if the caller may not read it."""
+
+    index: str
+    keyspace: str
+    key: str | None
+
+
+class HoldfastError(Exception):
+    """A failed operation.
+
+    Attributes:
+        code: The kind of the error, such as `HF_NOT_UNIQUE`.
+        outcome: The effect of the whole call, including its retries. After `unknown`, a write may
+            have been applied, or may still be.
+        retryable: Whether the same call may succeed later.
+        revision: The current revision of the key after `HF_PRECONDITION_FAILED`.
+        conflict: The other row after `HF_NOT_UNIQUE`.
+        request_id: Identifies the request in the log of the gateway.
+    """
+
+    def __init__(
+        self,
+        code: str,
+        detail: str,
+        *,
+        outcome: Outcome = "not_applied",
+        retryable: bool = False,
+        revision: int | None = None,
+        conflict: UniqueConflict | None = None,
+        request_id: str | None = None,
+        retry_after_ms: int = 0,
+    ) -> None:
+        super().__init__(code, detail)
+        self.code = code
+        self.detail = detail
+        self.outcome = outcome
+        self.retryable = retryable
+        self.revision = revision
+        self.conflict = conflict
+        self.request_id = request_id
+        self.retry_after_ms = retry_after_ms
+
+    def __str__(self) -> str:
+        suffix = "" if self.outcome == "not_applied" else f" (outcome: {self.outcome})"
+        return f"{self.code}: {self.detail}{suffix}"
+
+
+def bad_request(detail: str) -> HoldfastError:
+    return HoldfastError("HF_BAD_REQUEST", detail)
+
+
+def parse_conflict(members: dict[str, Any]) -> UniqueConflict | None:
+    conflict = members.get("conflict")
+    return UniqueConflict(conflict["index"], conflict["keyspace"], conflict.get("key")) if conflict else None
+
+
+def parse_problem(problem: dict[str, Any], retry_after_ms: int = 0) -> HoldfastError:
+    """Converts a problem document (RFC 9457) of a gateway."""
+    return HoldfastError(
+        problem["code"],
+        problem.get("detail") or problem.get("title", ""),
+        outcome=problem.get("outcome", "unknown"),
+        retryable=problem.get("retryable", False),
+        revision=problem.get("revision"),
+        conflict=parse_conflict(problem),
+        request_id=problem.get("request_id"),
+        retry_after_ms=retry_after_ms,
+    )

@@ -1,0 +1,263 @@
+"""The requests and responses of the HTTP API (docs/guide/http.md), without any I/O."""
+
+import json
+from base64 import b64decode, b64encode, urlsafe_b64decode, urlsafe_b64encode
+from dataclasses import dataclass, field
+from datetime import datetime
+from typing import Any, Literal, TypeVar
+from urllib.parse import quote
+
+import httpx
+
+from ._codecs import Codec, encode_json, encode_value
+from ._errors import HoldfastError, bad_request, parse_problem
+from ._options import Fence, Key
+from ._results import Item
+
+T = TypeVar("T")
+
+EXACT_VALUES = {"holdfast-value-encoding": "base64"}
+PAGE_ROWS_MAX = 1000
+
+
+@dataclass
+class Request:
+    """One operation, which can take several attempts.
+
+    Attributes:
+        kind: Decides whether it is sent again after an unknown outcome. A `read` has no effect, a
+            `repeatable` write has the same effect twice, a `recorded` write gets an idempotency key, and
+            an `unrepeatable` one is not sent again.
+        body: Bytes, or the members of a JSON object.
+        wait_ms: How long the gateway may wait in a long poll, in addition to the deadline.
+        writes_keys: Whether the route accepts `Holdfast-Repeated-Since`.
+    """
+
+    method: str
+    path: str
+    kind: Literal["read", "repeatable", "recorded", "unrepeatable"]
+    options: dict[str, Any] = field(default_factory=dict)
+    query: dict[str, Any] = field(default_factory=dict)
+    headers: dict[str, str] = field(default_factory=dict)
+    body: bytes | dict[str, Any] | None = None
+    wait_ms: int = 0
+    writes_keys: bool = False
+    retry_headers: dict[str, str] = field(default_factory=dict)
+
+
+@dataclass(frozen=True)
+class Response:
+    """A successful response. `sent_ms` is the monotonic time at which its attempt began."""
+
+    headers: httpx.Headers
+    content: bytes
+    json: dict[str, Any]
+    sent_ms: float
+
+    @property
+    def replayed(self) -> bool:
+        return bool(self.headers.get("idempotent-replayed") == "true")
+
+
+def present(**members: Any) -> dict[str, Any]:
+    return {name: value for name, value in members.items() if value is not None}
+
+
+def segment(name: str) -> str:
+    """Percent-encodes a name, including its dots, which httpx would resolve as `.` and `..`."""
+    if not isinstance(name, str) or not name:
+        raise bad_request(f"a name must be a string that is not empty, not {name!r}")
+    return quote(to_bytes(name), safe="").replace(".", "%2E")
+
+
+def resource_path(keyspace: str, *names: str) -> str:
+    return "/v1/keyspaces/" + "/".join(map(segment, (keyspace, *names)))
+
+
+def to_bytes(key: Key) -> bytes:
+    if isinstance(key, bytes):
+        return key
+    if not isinstance(key, str):
+        raise HoldfastError("HF_KEY_INVALID", f"a key is str or bytes, not {type(key).__name__}")
+    try:
+        return key.encode()
+    except UnicodeEncodeError as error:
+        raise HoldfastError("HF_KEY_INVALID", f"{key!r} has a lone surrogate") from error
+
+
+def encode_key(key: Key) -> str:
+    """Keys are sent as base64url, because httpx and many proxies change `..` and `//` in a path."""
+    return urlsafe_b64encode(to_bytes(key)).rstrip(b"=").decode()
+
+
+def key_request(method: str, keyspace: str, key: Key, options: dict[str, Any], action: str = "") -> Request:
+    if not to_bytes(key):
+        raise HoldfastError("HF_KEY_INVALID", "the key is empty")
+    path = f"{resource_path(keyspace, 'keys')}/{encode_key(key)}{action}"
+    request = Request(method, path, "read", options, {"key_encoding": "base64url"})
+    if method == "GET":
+        return with_read_options(request)
+    request.kind = "recorded"
+    request.writes_keys = True
+    request.headers |= _condition(options)
+    request.query |= present(where=options.get("where"))
+    if "parameters" in options:
+        request.query["parameters"] = encode_json(options["parameters"]).decode()
+    expiry = expiry_members(options)
+    if "keep_ttl" in expiry:
+        request.headers["holdfast-ttl"] = "keep"
+    elif "ttl_ms" in expiry:
+        request.headers["holdfast-ttl"] = f"{expiry['ttl_ms']}ms" if expiry["ttl_ms"] else "never"
+    if "fence" in options:
+        fence: Fence = options["fence"]
+        names = f"keyspace={segment(fence.keyspace)}, name={segment(fence.name)}"
+        request.headers["holdfast-fence"] = f"{names}, token={fence.token:d}"
+    return request
+
+
+def _condition(options: dict[str, Any]) -> dict[str, str]:
+    match {name: value for name, value in options.items() if name.startswith("if_")}:
+        case conditions if not conditions:
+            return {}
+        case {"if_revision": int(revision), **others} if not others:
+            return {"if-match": f'"{revision}"'}
+        case {"if_absent": True, **others} if not others:
+            return {"if-none-match": "*"}
+        case {"if_exists": True, **others} if not others:
+            return {"if-match": "*"}
+    raise bad_request("the condition must be one of if_revision=<int>, if_absent=True and if_exists=True")
+
+
+def expiry_members(options: dict[str, Any]) -> dict[str, Any]:
+    ttl_ms = options.get("ttl_ms")
+    if options.get("keep_ttl"):
+        if ttl_ms is not None:
+            raise bad_request("keep_ttl and ttl_ms exclude each other")
+        return {"keep_ttl": True}
+    if ttl_ms is None:
+        return {}
+    # The API takes 0 for "never", which a computed time to live must not turn into.
+    return {"ttl_ms": 0 if ttl_ms == "never" else positive("ttl_ms", ttl_ms)}
+
+
+def positive(name: str, value: Any) -> int:
+    if type(value) is not int or value < 1:
+        raise bad_request(f"{name} must be a positive integer, not {value!r}")
+    return value
+
+
+def with_read_options(request: Request) -> Request:
+    options = request.options
+    request.query |= present(consistency=options.get("consistency"), revision=options.get("revision"))
+    if "at" in options:
+        if not isinstance(options["at"], datetime) or options["at"].utcoffset() is None:
+            raise bad_request("at must be a datetime with a time zone")
+        request.query["at"] = options["at"].isoformat(timespec="milliseconds")
+    if "max_staleness_ms" in options:
+        request.query["max_staleness"] = f"{options['max_staleness_ms']}ms"
+    if "min_revision" in options:
+        request.headers["holdfast-min-revision"] = str(options["min_revision"])
+    return request
+
+
+def bounds_query(options: dict[str, Any]) -> dict[str, Any]:
+    bounds: dict[str, str] = {
+        name: encode_key(options[name]) for name in ("prefix", "start", "end") if name in options
+    }
+    return {"key_encoding": "base64url", **(bounds or {"prefix": ""})}
+
+
+def listing_request(keyspace: str, options: dict[str, Any], **query: Any) -> Request:
+    query = bounds_query(options) | present(reverse=options.get("reverse"), **query)
+    path = resource_path(keyspace, "keys")
+    return with_read_options(Request("GET", path, "read", options, query, dict(EXACT_VALUES)))
+
+
+def snapshot_request(keyspace: str, options: dict[str, Any]) -> Request:
+    """Asks for a revision that includes every completed write within the bounds."""
+    return listing_request(keyspace, options | {"consistency": "strong"}, limit=1, keys_only=True)
+
+
+def step(op: str | None, keyspace: str, key: Key, **members: Any) -> dict[str, Any]:
+    """A step of a transaction, or a check if `op` is None."""
+    return present(op=op, keyspace=keyspace, key_base64url=encode_key(key), **members)
+
+
+def put_step(keyspace: str, key: Key, codec: Codec[T], value: T, options: dict[str, Any]) -> dict[str, Any]:
+    content = b64encode(encode_value(codec, value)).decode()
+    return step(
+        "put", keyspace, key, base64=content, content_type=codec.content_type, **expiry_members(options)
+    )
+
+
+def encode_merge_patch(members: Any) -> bytes:
+    # By RFC 7396, anything else would replace the whole document.
+    if not isinstance(members, dict):
+        raise bad_request(f"a merge patch must be a dict, not {type(members).__name__}")
+    return encode_json(members)
+
+
+def parse_key(row: dict[str, Any]) -> bytes:
+    return urlsafe_b64decode((row.get("key_base64url") or row["key"]) + "==")
+
+
+def parse_item(key: bytes, row: dict[str, Any], codec: Codec[T], data: bytes | None = None) -> Item[T]:
+    expires_at = row.get("expires_at")
+    return Item(
+        key,
+        int(row["revision"]),
+        b64decode(row.get("base64", "")) if data is None else data,
+        row.get("content_type") or "application/octet-stream",
+        datetime.fromisoformat(expires_at) if expires_at else None,
+        codec,
+    )
+
+
+def parse_object(content: bytes | str) -> dict[str, Any] | None:
+    try:
+        members = json.loads(content)
+    except ValueError:
+        return None
+    return members if isinstance(members, dict) else None
+
+
+_CODE_OF_STATUS = {
+    401: "HF_UNAUTHENTICATED",
+    403: "HF_FORBIDDEN",
+    404: "HF_NOT_FOUND",
+    429: "HF_OVERLOADED",
+    502: "HF_UNAVAILABLE",
+    503: "HF_UNAVAILABLE",
+    504: "HF_UNAVAILABLE",
+}
+
+
+def response_error(response: httpx.Response) -> HoldfastError:
+    """The error of a response that is no success. Without a problem document, it comes from a proxy."""
+    seconds = response.headers.get("retry-after", "")
+    problem = parse_object(response.content)
+    if problem is not None and str(problem.get("code")).startswith("HF_"):
+        return parse_problem(problem, 1000 * int(seconds) if seconds.isdecimal() else 0)
+    status = response.status_code
+    return HoldfastError(
+        _CODE_OF_STATUS.get(status, "HF_BAD_REQUEST" if response.is_client_error else "HF_PROTOCOL"),
+        f"HTTP {status} with a body that is not from a gateway",
+        outcome="not_applied" if response.is_client_error else "unknown",
+        retryable=status in (429, 502, 503, 504),
+    )
+
+
+def network_error(gateway: str, error: httpx.RequestError) -> HoldfastError:
+    """Only a request for which no connection was established has certainly had no effect."""
+    if isinstance(error, httpx.ConnectError | httpx.ConnectTimeout | httpx.PoolTimeout):
+        failure = HoldfastError("HF_UNAVAILABLE", f"{gateway} cannot be reached: {error!r}")
+        # A certificate that is not trusted stays so.
+        failure.retryable = "CERTIFICATE_VERIFY_FAILED" not in str(error)
+    elif isinstance(error, httpx.TimeoutException):
+        detail = f"no response from {gateway} in time"
+        failure = HoldfastError("HF_TIMEOUT", detail, outcome="unknown", retryable=True)
+    else:
+        detail = f"the connection to {gateway} ended: {error!r}"
+        failure = HoldfastError("HF_CONNECTION_LOST", detail, outcome="unknown", retryable=True)
+    failure.__cause__ = error
+    return failure

@@ -1,0 +1,249 @@
+"""What operations return."""
+
+from dataclasses import dataclass, field, fields
+from datetime import datetime
+from functools import cached_property
+from typing import Any, Generic, Literal, TypeVar
+
+from ._codecs import Codec
+from ._errors import HoldfastError, Outcome, UniqueConflict, parse_conflict
+
+T = TypeVar("T")
+
+
+@dataclass(frozen=True, repr=False)
+class Item(Generic[T]):
+    """A key with its value. `expires_at` is None if the value does not expire."""
+
+    key_bytes: bytes
+    revision: int
+    data: bytes
+    content_type: str
+    expires_at: datetime | None
+    _codec: Codec[T] = field(compare=False)
+
+    @property
+    def key(self) -> str:
+        """The key as text. Bytes that are not UTF-8 become lone surrogates; use `key_bytes` for those."""
+        return self.key_bytes.decode(errors="surrogateescape")
+
+    @cached_property
+    def value(self) -> T:
+        """The value, which is decoded on access, so that an unreadable one does not end a scan."""
+        try:
+            return self._codec.decode(self.data)
+        except ValueError as error:
+            detail = f"the value of {self.key!r} cannot be read as {self._codec.content_type}: {error}"
+            raise HoldfastError("HF_BAD_REQUEST", detail) from error
+
+    def __repr__(self) -> str:
+        try:
+            content = f"value={self.value!r}"
+        except HoldfastError:
+            content = f"data={self.data!r}"
+        return f"Item(key={self.key!r}, {content}, revision={self.revision})"
+
+
+@dataclass(frozen=True)
+class Page(Generic[T]):
+    """A part of a listing. The listing is complete only when `cursor` is None, even if `rows` is empty."""
+
+    rows: list[Item[T]]
+    cursor: str | None
+    revision: int | None
+
+
+@dataclass(frozen=True)
+class Written:
+    """A durable write. `replayed` marks the stored result of a request with the same idempotency key."""
+
+    revision: int
+    replayed: bool
+
+
+@dataclass(frozen=True)
+class Swapped:
+    """The result of `compare_and_set`. Without a swap, `revision` is the current one, or 0 for no value."""
+
+    swapped: bool
+    revision: int
+
+    def __bool__(self) -> bool:
+        return self.swapped
+
+
+@dataclass(frozen=True)
+class Counted(Written):
+    """The result of an increment, with the new value."""
+
+    value: int
+
+
+@dataclass(frozen=True)
+class Patched(Generic[T]):
+    """The result of a patch. `item` is the document that `returning` has asked for, if there is one."""
+
+    revision: int
+    replayed: bool
+    item: Item[T] | None
+
+    @property
+    def value(self) -> T | None:
+        try:
+            return None if self.item is None else self.item.value
+        except HoldfastError as error:
+            error.outcome = "applied"
+            raise
+
+
+@dataclass(frozen=True)
+class Committed:
+    """The result of `Atomic.commit`. `failed_check` counts from 0."""
+
+    committed: bool
+    revision: int
+    failed_check: int | None
+
+    def __bool__(self) -> bool:
+        return self.committed
+
+
+@dataclass(frozen=True)
+class Event(Generic[T]):
+    """A change that a watch has seen. Only a `put` has an `item`."""
+
+    type: Literal["put", "delete", "expire"]
+    key_bytes: bytes
+    revision: int
+    item: Item[T] | None
+
+    @property
+    def key(self) -> str:
+        return self.key_bytes.decode(errors="surrogateescape")
+
+    @property
+    def value(self) -> T | None:
+        return None if self.item is None else self.item.value
+
+
+@dataclass(frozen=True)
+class RowFailure:
+    """Why a statement has not changed a row."""
+
+    key: str | None
+    code: str
+    detail: str
+    conflict: UniqueConflict | None
+
+
+@dataclass
+class Changes:
+    """The numbers of rows of an `INSERT`, `UPDATE` or `DELETE` by their result, and those of `RETURNING`."""
+
+    changed: int = 0
+    failed: int = 0
+    unknown: int = 0
+    atomic: bool = True
+    failures: list[RowFailure] = field(default_factory=list)
+    rows: list[dict[str, Any]] = field(default_factory=list)
+
+    def _add(self, page: dict[str, Any]) -> None:
+        if (changes := page.get("changes")) is None:
+            return
+        self.changed += changes["changed"]
+        self.failed += changes["failed"]
+        self.unknown += changes["unknown"]
+        self.atomic &= changes["atomic"]
+        self.rows += page["rows"]
+        self.failures += [
+            RowFailure(
+                row.get("key"), row.get("code", "HF_INTERNAL"), row.get("detail", ""), parse_conflict(row)
+            )
+            for row in changes["failures"]
+        ]
+
+
+class StatementError(HoldfastError):
+    """A statement has not changed all its rows. `changes` has the numbers up to the failure.
+
+    The outcome is `not_applied` only if no row was changed; after a partial change, it is `unknown`.
+    """
+
+    changes: Changes
+
+
+def statement_error(changes: Changes, cause: HoldfastError | None) -> StatementError:
+    outcome: Outcome = "not_applied"
+    if changes.changed or changes.unknown or (cause is not None and cause.outcome == "unknown"):
+        outcome = "unknown"
+    reason = (
+        cause or next(iter(changes.failures), None) or RowFailure(None, "HF_TIMEOUT", "no response", None)
+    )
+    counts = f"{changes.changed} rows changed, {changes.failed} failed, {changes.unknown} unknown"
+    error = StatementError(
+        reason.code, f"{counts}: {reason.detail}", outcome=outcome, conflict=reason.conflict
+    )
+    error.changes = changes
+    return error
+
+
+@dataclass(frozen=True)
+class KeyspaceInfo:
+    name: str
+    id: int
+    state: Literal["active", "deleting"]
+    default_ttl_ms: int
+    retention_ms: int
+    replication_factor: int
+    key_bytes_max: int
+    value_bytes_max: int
+
+
+@dataclass(frozen=True)
+class IndexInfo:
+    """An index. Each field has a `path` and an `order`; `reason` says why a build has failed."""
+
+    name: str
+    fields: list[dict[str, str]]
+    unique: bool
+    where: str | None
+    state: Literal["building", "ready", "dropping", "failed"]
+    reason: str | None
+
+
+@dataclass(frozen=True)
+class Enqueued:
+    id: str
+    is_duplicate: bool
+
+
+@dataclass(frozen=True)
+class DeadLetter:
+    id: str
+    body: Any
+    attempts: int
+    error: str | None
+
+
+@dataclass(frozen=True)
+class QueueStats:
+    waiting: int
+    in_flight: int
+    dead: int
+    oldest_age_ms: int | None
+
+
+@dataclass(frozen=True)
+class RateLimitResult:
+    allowed: bool
+    remaining: int
+    retry_after_ms: int
+    reset_after_ms: int
+
+    def __bool__(self) -> bool:
+        return self.allowed
+
+
+def from_json(kind: type[T], members: dict[str, Any]) -> T:
+    """Builds a dataclass from the members of the same names. Newer gateways can send further ones."""
+    return kind(**{each.name: members.get(each.name) for each in fields(kind)})  # type: ignore[arg-type]

@@ -1,0 +1,110 @@
+# Generated from _async/admin.py by generate.py. Do not edit.
+"""The administration of keyspaces and indexes."""
+
+from collections.abc import Mapping, Sequence
+from typing import Unpack
+
+from .._errors import HoldfastError
+from .._options import CallOptions, KeyspaceSettings, given
+from .._protocol import Request, present, resource_path
+from .._results import IndexInfo, KeyspaceInfo, from_json
+from .._retries import now_ms
+from .transport import Transport
+
+_INDEX_POLL_MS = 100
+
+
+class Keyspaces:
+    def __init__(self, transport: Transport) -> None:
+        self._transport = transport
+
+    def create(self, name: str, **settings: Unpack[KeyspaceSettings]) -> KeyspaceInfo:
+        """Creates a keyspace, or returns it if it has these settings. Otherwise: `HF_KEYSPACE_EXISTS`."""
+        options = given(settings, KeyspaceSettings)
+        body = {"name": name} | {
+            option: value for option, value in options.items() if option != "deadline_ms"
+        }
+        request = Request("POST", "/v1/keyspaces", "repeatable", options, body=body)
+        return from_json(KeyspaceInfo, (self._transport.send(request)).json)
+
+    def describe(self, name: str, **options: Unpack[CallOptions]) -> KeyspaceInfo | None:
+        """Returns None if the caller can see no keyspace of this name."""
+        request = Request("GET", resource_path(name), "read", given(options, CallOptions), {"settings": True})
+        try:
+            return from_json(KeyspaceInfo, (self._transport.send(request)).json)
+        except HoldfastError as error:
+            if error.code == "HF_KEYSPACE_NOT_FOUND":
+                return None
+            raise
+
+    def list(self, **options: Unpack[CallOptions]) -> Sequence[KeyspaceInfo]:
+        keyspaces: list[KeyspaceInfo] = []
+        after = None
+        while True:
+            request = Request(
+                "GET", "/v1/keyspaces", "read", given(options, CallOptions), present(after=after)
+            )
+            page = (self._transport.send(request)).json
+            keyspaces += [from_json(KeyspaceInfo, keyspace) for keyspace in page["keyspaces"]]
+            if (after := page.get("next")) is None:
+                return keyspaces
+
+    def delete(self, name: str, **options: Unpack[CallOptions]) -> None:
+        """Deletes a keyspace with its keys, indexes, locks and queues."""
+        checked = given(options, CallOptions)
+        self._transport.send(
+            Request("DELETE", resource_path(name), "unrepeatable", checked, {"confirm": name})
+        )
+
+
+class Indexes:
+    def __init__(self, transport: Transport) -> None:
+        self._transport = transport
+
+    def create(
+        self,
+        keyspace: str,
+        name: str,
+        fields: Sequence[str | Mapping[str, str]],
+        *,
+        unique: bool = False,
+        where: str | None = None,
+        **options: Unpack[CallOptions],
+    ) -> IndexInfo:
+        """Creates an index, or returns it if it has this definition. Otherwise: `HF_INDEX_EXISTS`.
+
+        A field is a path, or `{"path": ..., "order": "desc"}`. Existing rows are indexed in the background.
+        """
+        path = resource_path(keyspace, "indexes", name)
+        body = present(fields=fields, unique=unique, where=where)
+        request = Request("PUT", path, "repeatable", given(options, CallOptions), body=body)
+        return from_json(IndexInfo, (self._transport.send(request)).json)
+
+    def describe(self, keyspace: str, name: str, **options: Unpack[CallOptions]) -> IndexInfo:
+        """Raises `HF_INDEX_NOT_FOUND` if there is no such index."""
+        path = resource_path(keyspace, "indexes", name)
+        request = Request("GET", path, "read", given(options, CallOptions), {"settings": True})
+        return from_json(IndexInfo, (self._transport.send(request)).json)
+
+    def wait_until_ready(self, keyspace: str, name: str, *, wait_ms: int = 60_000) -> IndexInfo:
+        """Waits for the build. Raises `HF_INDEX_INVALID` if it fails, and `HF_TIMEOUT` after `wait_ms`."""
+        ends_ms = now_ms() + wait_ms
+        while (index := self.describe(keyspace, name)).state == "building":
+            if now_ms() >= ends_ms:
+                raise HoldfastError("HF_TIMEOUT", f"the index {name} is still being built", retryable=True)
+            self._transport.closed.wait(_INDEX_POLL_MS)
+        if index.state != "ready":
+            raise HoldfastError(
+                "HF_INDEX_INVALID", f"the index {name} is not ready: {index.reason or index.state}"
+            )
+        return index
+
+    def list(self, keyspace: str, **options: Unpack[CallOptions]) -> Sequence[IndexInfo]:
+        request = Request("GET", resource_path(keyspace, "indexes"), "read", given(options, CallOptions))
+        return [from_json(IndexInfo, index) for index in (self._transport.send(request)).json["indexes"]]
+
+    def delete(self, keyspace: str, name: str, **options: Unpack[CallOptions]) -> None:
+        path = resource_path(keyspace, "indexes", name)
+        self._transport.send(
+            Request("DELETE", path, "unrepeatable", given(options, CallOptions), {"confirm": name})
+        )

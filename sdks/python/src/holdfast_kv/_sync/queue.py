@@ -1,0 +1,286 @@
+# Generated from _async/queue.py by generate.py. Do not edit.
+"""Queues and their workers. docs/guide/queues.md describes their guarantees."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
+from typing import Any, Generic, Self, TypeVar, Unpack
+
+from .._errors import HoldfastError
+from .._options import CallOptions, EnqueueOptions, MessageOptions, given
+from .._protocol import Request, Response, positive, present, resource_path
+from .._results import DeadLetter, Enqueued, QueueStats, from_json
+from .._retries import backoff_ms, now_ms
+from .._thread_runtime import Flag, Returns, checked, spawn
+from .renewal import LossSignal, is_transient, keep_alive
+from .transport import Transport, logger
+
+T = TypeVar("T")
+
+_MESSAGES_MAX = 100
+_VISIBILITY_MS_DEFAULT = 30_000
+# A worker that is stopped completes its poll, so that no delivered message is dropped.
+_WORKER_POLL_MS = 1000
+_ERROR_CHARS_MAX = 2000
+
+
+class Queue(Generic[T]):
+    """A queue of JSON messages, each of which is delivered at least once. It needs no creation."""
+
+    def __init__(self, transport: Transport, keyspace: str, name: str) -> None:
+        self._transport = transport
+        self._path = resource_path(keyspace, "queues", name)
+        self.keyspace = keyspace
+        self.name = name
+
+    def enqueue(self, body: T, **options: Unpack[EnqueueOptions]) -> Enqueued:
+        """Adds a message, whose body has at most 256 KiB."""
+        present_options = given(options, EnqueueOptions)
+        message = {
+            name: value for name, value in present_options.items() if name in MessageOptions.__annotations__
+        }
+        members = {"messages": [message | {"body": body}]}
+        request = Request("POST", f"{self._path}:enqueue", "recorded", present_options, body=members)
+        return from_json(Enqueued, (self._transport.send(request)).json["messages"][0])
+
+    def receive(
+        self,
+        *,
+        max_messages: int = 1,
+        wait_ms: int = 0,
+        visibility_ms: int = _VISIBILITY_MS_DEFAULT,
+        **options: Unpack[CallOptions],
+    ) -> list[Message[T]]:
+        """Takes up to 100 messages, and waits up to `wait_ms` for the first one.
+
+        They are delivered again unless they are acknowledged within `visibility_ms`.
+        """
+        body = {"max_messages": max_messages, "visibility_ms": visibility_ms}
+        path = f"{self._path}:receive"
+        request = Request("POST", path, "unrepeatable", given(options, CallOptions), body=body)
+        request.wait_ms = wait_ms and positive("wait_ms", wait_ms)
+        response = self._transport.send(request)
+        return [Message(self, message, visibility_ms) for message in response.json["messages"]]
+
+    def work(
+        self,
+        handler: Callable[[Message[T]], Returns[object]],
+        *,
+        concurrency: int = 1,
+        visibility_ms: int = _VISIBILITY_MS_DEFAULT,
+        on_error: Callable[[Exception, Message[T] | None], object] | None = None,
+    ) -> Worker[T]:
+        """Starts a worker in the background, which runs up to `concurrency` handlers at a time.
+
+        A message is acknowledged when its handler returns, and retried when it raises an exception. Its
+        visibility timeout is extended meanwhile. `on_error` gets the exceptions of handlers, and those of
+        requests that the worker survives; by default, they are logged.
+        """
+        return Worker(self, handler, positive("concurrency", concurrency), visibility_ms, on_error or _log)
+
+    def stats(self, **options: Unpack[CallOptions]) -> QueueStats:
+        request = Request("GET", self._path, "read", given(options, CallOptions))
+        return from_json(QueueStats, (self._transport.send(request)).json)
+
+    def dead_letters(self, **options: Unpack[CallOptions]) -> Iterator[DeadLetter]:
+        """Iterates over the messages that have used up their attempts."""
+        query: dict[str, Any] = {}
+        while True:
+            request = Request("GET", f"{self._path}:dead", "read", given(options, CallOptions), query)
+            messages = (self._transport.send(request)).json["messages"]
+            if not messages:
+                return
+            for message in messages:
+                yield from_json(DeadLetter, message)
+            query = {"after": messages[-1]["id"]}
+
+    def redrive(self, ids: Sequence[str] | None = None, **options: Unpack[CallOptions]) -> list[str]:
+        """Returns these dead letters, or the first 100, to the queue. The result has their ids."""
+        return self._select("redrive", ids, given(options, CallOptions))
+
+    def discard(self, ids: Sequence[str] | None = None, **options: Unpack[CallOptions]) -> list[str]:
+        """Deletes these dead letters, or the first 100. The result has their ids."""
+        return self._select("discard", ids, given(options, CallOptions))
+
+    def _select(self, action: str, ids: Sequence[str] | None, options: dict[str, Any]) -> list[str]:
+        request = Request("POST", f"{self._path}:{action}", "unrepeatable", options, body=present(ids=ids))
+        return list((self._transport.send(request)).json["ids"])
+
+
+class Message(Generic[T]):
+    """One delivery of a message. Its methods raise `HF_RECEIPT_STALE` once the delivery has ended.
+
+    Attributes:
+        id: The same in every delivery.
+        attempts: The number of deliveries, including this one.
+        lost: Set when the visibility timeout is about to end, or the message is settled. Unlike the
+            signal of a lock, it is an estimate.
+    """
+
+    def __init__(self, queue: Queue[T], members: dict[str, Any], visibility_ms: int) -> None:
+        self.queue = queue
+        self.id: str = members["id"]
+        self.body: T = members["body"]
+        self.attempts: int = members["attempts"]
+        self.max_attempts: int = members["max_attempts"]
+        self.group: str | None = members.get("group")
+        self.receipt: str = members["receipt"]
+        self.lost = LossSignal("HF_RECEIPT_STALE", visibility_ms, now_ms() + visibility_ms)
+        self._is_settled = False
+
+    def __repr__(self) -> str:
+        return f"Message(id={self.id!r}, body={self.body!r}, attempts={self.attempts})"
+
+    def acknowledge(self, **options: Unpack[CallOptions]) -> None:
+        """Removes the message from the queue."""
+        self._send("acknowledge", {}, given(options, CallOptions))
+        self._settle()
+
+    def retry(
+        self,
+        *,
+        delay_ms: int | None = None,
+        dead: bool = False,
+        error: str | None = None,
+        **options: Unpack[CallOptions],
+    ) -> bool:
+        """Returns the message to the queue, and tells whether it has become a dead letter instead."""
+        reason = error and error[:_ERROR_CHARS_MAX].encode(errors="replace").decode()
+        members = present(delay_ms=delay_ms, dead=dead or None, error=reason)
+        response = self._send("retry", members, given(options, CallOptions))
+        self._settle()
+        return bool(response.json["is_dead"])
+
+    def extend(self, visibility_ms: int, **options: Unpack[CallOptions]) -> None:
+        """Lets the visibility timeout end `visibility_ms` from now."""
+        response = self._send("extend", {"visibility_ms": visibility_ms}, given(options, CallOptions))
+        self.lost._ttl_ms, self.lost._ends_ms = visibility_ms, response.sent_ms + visibility_ms
+
+    def _renew(self, deadline_ms: int) -> Response:
+        return self._send("extend", {"visibility_ms": self.lost._ttl_ms}, {"deadline_ms": deadline_ms})
+
+    def _send(self, action: str, members: dict[str, Any], options: dict[str, Any]) -> Response:
+        body = members | {"receipt": self.receipt}
+        request = Request("POST", f"{self.queue._path}:{action}", "unrepeatable", options, body=body)
+        if action != "retry":
+            request.kind = "recorded" if action == "acknowledge" else "repeatable"
+        return self.queue._transport.send(request)
+
+    def _settle(self) -> None:
+        self._is_settled = True
+        self.lost._set(HoldfastError("HF_RECEIPT_STALE", "the message has been processed"))
+
+
+def _log(error: Exception, message: Message[Any] | None) -> None:
+    subject = "receiving messages" if message is None else f"the message {message.id}"
+    logger.error("%s has failed", subject, exc_info=error)
+
+
+class Worker(Generic[T]):
+    """Receives messages and runs a handler for each one. Leaving its `with` statement closes it."""
+
+    def __init__(
+        self,
+        queue: Queue[T],
+        handler: Callable[[Message[T]], Returns[object]],
+        concurrency: int,
+        visibility_ms: int,
+        on_error: Callable[[Exception, Message[T] | None], object],
+    ) -> None:
+        self._queue = queue
+        self._handler = handler
+        self._concurrency = concurrency
+        self._visibility_ms = visibility_ms
+        self._on_error = on_error
+        self._running: set[Message[T]] = set()
+        self._stopped, self._changed, self._done = Flag(), Flag(), Flag()
+        self._failure: Exception | None = None
+        spawn(self._run)
+
+    def stop(self) -> None:
+        """Receives no further messages after the current poll. It does not wait, so a handler can call it."""
+        self._stopped.set()
+
+    def wait(self) -> None:
+        """Waits until the worker has stopped and its handlers have ended.
+
+        Raises the error that has ended it, for example after its keyspace was deleted.
+        """
+        self._done.wait()
+        if self._failure is not None:
+            raise self._failure
+
+    def close(self) -> None:
+        """Stops the worker and waits for it. A handler must not call this."""
+        self.stop()
+        self.wait()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def _run(self) -> None:
+        try:
+            try:
+                self._receive()
+            except Exception as error:
+                self._failure = error
+            self._until_fewer_than(1)
+        finally:
+            self._done.set()
+
+    def _receive(self) -> None:
+        failures = 0
+        while not self._stopped.is_set():
+            try:
+                messages = self._queue.receive(
+                    max_messages=min(_MESSAGES_MAX, self._concurrency - len(self._running)),
+                    wait_ms=_WORKER_POLL_MS,
+                    visibility_ms=self._visibility_ms,
+                )
+            except HoldfastError as error:
+                if self._queue._transport.closed.is_set():
+                    return
+                self._report(error, None)
+                if not is_transient(error):
+                    raise
+                failures += 1
+                self._stopped.wait(backoff_ms(failures))
+                continue
+            failures = 0
+            for message in messages:
+                self._running.add(message)
+                spawn(partial(self._process, message))
+            self._until_fewer_than(self._concurrency)
+
+    def _until_fewer_than(self, count: int) -> None:
+        while len(self._running) >= count:
+            self._changed.wait()
+            self._changed.clear()
+
+    def _process(self, message: Message[T]) -> None:
+        keep_alive(self._queue._transport, message.lost, message._renew)
+        try:
+            try:
+                checked(self._handler(message))
+            except Exception as error:
+                self._report(error, message)
+                if not message._is_settled:
+                    message.retry(error=f"{type(error).__name__}: {error}")
+            if not message._is_settled:
+                message.acknowledge()
+        except HoldfastError as error:
+            self._report(error, message)
+        finally:
+            message._settle()
+            self._running.discard(message)
+            self._changed.set()
+
+    def _report(self, error: Exception, message: Message[T] | None) -> None:
+        try:
+            self._on_error(error, message)
+        except Exception:
+            logger.exception("on_error has failed")

@@ -1,0 +1,36 @@
+"""Concurrency for the synchronous client. `_asyncio_runtime` has the same interface."""
+
+import inspect
+import threading
+from collections.abc import Callable
+from typing import Annotated, TypeAlias, TypeVar
+
+T = TypeVar("T")
+
+Returns: TypeAlias = Annotated[T, "synchronous"]
+Mutex = threading.Lock
+
+
+class Flag:
+    def __init__(self) -> None:
+        self._event = threading.Event()
+        self.set = self._event.set
+        self.clear = self._event.clear
+        self.is_set = self._event.is_set
+
+    def wait(self, timeout_ms: float | None = None) -> bool:
+        return self._event.wait(None if timeout_ms is None else max(0, timeout_ms / 1000))
+
+
+def spawn(function: Callable[[], None]) -> None:
+    threading.Thread(target=function, name="holdfast-kv", daemon=True).start()
+
+
+def checked(result: T) -> T:
+    """Rejects the result of a callback whose body has not run, which would otherwise count as a success."""
+    if inspect.iscoroutine(result):
+        result.close()
+        raise TypeError("an async function needs AsyncClient")
+    if inspect.isgenerator(result) or inspect.isasyncgen(result):
+        raise TypeError("the function must not be or return a generator")
+    return result

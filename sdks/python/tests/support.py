@@ -1,0 +1,107 @@
+"""Faults, and the concurrency that the scenarios need in both their forms."""
+
+import asyncio
+import os
+import socket
+import socketserver
+import threading
+import time
+from collections.abc import Awaitable, Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, suppress
+from typing import Any
+
+import httpx
+import pytest
+
+from holdfast_kv import HoldfastError
+
+# Far above what anything needs on a machine with other work.
+PATIENCE_MS = 60_000
+
+
+@contextmanager
+def fails(code: str, outcome: str = "not_applied") -> Iterator[pytest.ExceptionInfo[HoldfastError]]:
+    with pytest.raises(HoldfastError) as caught:
+        yield caught
+    assert (caught.value.code, caught.value.outcome) == (code, outcome), caught.value
+
+
+class Tools:
+    @staticmethod
+    def together(*functions: Callable[[], Any]) -> list[Any]:
+        with ThreadPoolExecutor(len(functions)) as pool:
+            return [future.result() for future in [pool.submit(function) for function in functions]]
+
+    @staticmethod
+    def sleep(ms: float) -> None:
+        time.sleep(ms / 1000)
+
+    @staticmethod
+    def control(action: str) -> str:
+        """Has the cluster do something, such as `kill-leader`."""
+        url = f"{os.environ['CONTROL_URL']}/{action}"
+        return httpx.post(url, timeout=None, trust_env=False).raise_for_status().text
+
+    @staticmethod
+    def lock_waiters(keyspace: str, name: str) -> int:
+        url = f"{os.environ['GATEWAY_URL']}/v1/keyspaces/{keyspace}/locks/{name}"
+        headers = {"authorization": f"Bearer {os.environ['TOKEN']}"}
+        return int(httpx.get(url, headers=headers, timeout=None, trust_env=False).json().get("waiting", -1))
+
+
+class AsyncTools:
+    @staticmethod
+    async def together(*functions: Callable[[], Awaitable[Any]]) -> list[Any]:
+        return await asyncio.gather(*(function() for function in functions))
+
+    @staticmethod
+    async def sleep(ms: float) -> None:
+        await asyncio.sleep(ms / 1000)
+
+    @staticmethod
+    async def control(action: str) -> str:
+        return await asyncio.to_thread(Tools.control, action)
+
+    @staticmethod
+    async def lock_waiters(keyspace: str, name: str) -> int:
+        return await asyncio.to_thread(Tools.lock_waiters, keyspace, name)
+
+
+class Proxy:
+    """A path to a gateway. While `loses(data)` is true, it ends the connection in place of a response."""
+
+    def __init__(self, gateway: str) -> None:
+        self.loses: Callable[[bytes], bool] = lambda _: False
+        self.lost = 0
+        self.is_silent = False
+        self._target = httpx.URL(gateway)
+        self._server = socketserver.ThreadingTCPServer(("127.0.0.1", 0), self._carry)  # type: ignore[arg-type]
+        self._server.daemon_threads = True
+        self.url = f"http://127.0.0.1:{self._server.server_address[1]}"
+        threading.Thread(target=self._server.serve_forever, args=(0.01,), daemon=True).start()
+
+    def close(self) -> None:
+        self._server.shutdown()
+        self._server.server_close()
+
+    def _carry(self, near: socket.socket, *_: object) -> None:
+        with socket.create_connection((self._target.host, self._target.port)) as far:
+            for end in (near, far):
+                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            requests = threading.Thread(target=self._pipe, args=(near, far, False), daemon=True)
+            requests.start()
+            self._pipe(far, near, True)
+            requests.join()
+
+    def _pipe(self, source: socket.socket, target: socket.socket, is_response: bool) -> None:
+        with suppress(OSError):
+            while data := source.recv(4096):
+                if is_response and self.loses(data):
+                    self.lost += 1
+                    break
+                if not self.is_silent:
+                    target.sendall(data)
+        for end in (source, target):
+            with suppress(OSError):
+                end.shutdown(socket.SHUT_RDWR)

@@ -1,0 +1,617 @@
+"""The scenarios of the client. test_sync.py derives their synchronous form."""
+
+import itertools
+import math
+import os
+import secrets
+import ssl
+from collections.abc import AsyncIterator
+from datetime import UTC, datetime, timedelta
+from functools import partial
+from typing import Any
+
+import pytest
+import support
+from support import PATIENCE_MS, AsyncTools, Proxy, fails
+
+from holdfast_kv import (
+    BYTES,
+    TEXT,
+    AsyncClient,
+    AsyncKeyspace,
+    AsyncMessage,
+    AsyncTransaction,
+    HoldfastError,
+    StatementError,
+    UniqueConflict,
+)
+
+pytestmark = pytest.mark.anyio
+
+GATEWAY = os.environ["GATEWAY_URL"]
+UNREACHABLE = "http://127.0.0.1:1"
+Keys = AsyncKeyspace[Any]
+
+
+def connect(*urls: str, **options: Any) -> AsyncClient:
+    return AsyncClient(urls, **{"token": os.environ["TOKEN"], "deadline_ms": PATIENCE_MS, **options})
+
+
+@pytest.fixture
+async def db() -> AsyncIterator[AsyncClient]:
+    async with connect(GATEWAY) as client:
+        yield client
+
+
+@pytest.fixture
+async def keys(db: AsyncClient) -> Keys:
+    return db.keyspace((await db.keyspaces.create(f"test_{secrets.token_hex(6)}")).name)
+
+
+async def read(keys: Keys, key: str | bytes, **options: Any) -> Any:
+    item = await keys.get(key, **options)
+    return "absent" if item is None else item.value
+
+
+async def test_keeps_every_key_apart(keys: Keys) -> None:
+    names = [
+        ".",
+        "..",
+        "a//b",
+        "a/b",
+        "a%2Fb",
+        "x/../b",
+        "b",
+        "%",
+        "a b",
+        "a+b",
+        "?#;",
+        "é",
+        "\0",
+        "n:increment",
+    ]
+    for name in names:
+        await keys.set(name, name)
+    assert [(row.key, row.value) async for row in keys.scan()] == [(name, name) for name in sorted(names)]
+    for key in (b"\xff\x00", b"\xfe" * 4096):
+        await keys.set(key, 1)
+        assert [row.key_bytes async for row in keys.scan(prefix=key)] == [key]
+    for invalid in ("", "\ud800", 7):
+        with fails("HF_KEY_INVALID"):
+            await keys.get(invalid)  # type: ignore[arg-type]
+
+
+async def test_keeps_values_exactly_or_refuses_them(db: AsyncClient, keys: Keys) -> None:
+    for value in (None, 0.1, 1e300, 106242075399214372653, "\u2028\n😀", {"a": [1, {"b": False}]}):
+        await keys.set("k", value)
+        assert await read(keys, "k") == value
+        assert [row.value async for row in keys.scan()] == [value]
+    for invalid in (math.nan, [math.inf], {1: "a"}, {"a"}, b"a", "\ud800"):
+        with fails("HF_BAD_REQUEST"):
+            await keys.set("k", invalid)
+    blobs = db.keyspace(keys.name, BYTES)
+    for data in (b"", b"\xff\x00"):
+        await blobs.set("blob", data)
+        assert await read(blobs, "blob") == data
+    with fails("HF_BAD_REQUEST"):
+        await blobs.set("blob", 3)  # type: ignore[arg-type]
+    await db.keyspace(keys.name, TEXT).set("text", "héllo")
+    assert await read(blobs, "text") == "héllo".encode()
+    rows = await keys.scan().all()
+    assert [row.key for row in rows] == ["blob", "k", "text"]
+    with fails("HF_BAD_REQUEST"):
+        assert rows[2].value
+
+
+async def test_writes_only_if_the_condition_holds(keys: Keys) -> None:
+    first = await keys.compare_and_set("k", {"n": 1}, if_absent=True)
+    second = await keys.compare_and_set("k", {"n": 2}, if_revision=first.revision)
+    late = await keys.compare_and_set("k", {"n": 3}, if_revision=first.revision)
+    assert (bool(first), bool(second), bool(late), late.revision) == (True, True, False, second.revision)
+    assert not await keys.compare_and_set("other", 1, if_exists=True)
+    assert await keys.compare_and_set("other", 1, if_revision=0)
+    with fails("HF_PRECONDITION_FAILED"):
+        await keys.set("k", 4, where="n = $1", parameters=["a+b &"])
+    with fails("HF_PRECONDITION_FAILED") as caught:
+        await keys.delete("k", if_revision=first.revision)
+    assert caught.value.revision == second.revision
+    await keys.delete("k", where="n = $1", parameters=[2])
+    assert await keys.get("k") is None
+
+
+async def test_refuses_a_condition_that_it_would_ignore(keys: Keys) -> None:
+    await keys.set("k", 1)
+    invalid: Any
+    for invalid in ({"if_revision": None}, {"fence": None}, {"if_exists": False}, {"where": None}):
+        with fails("HF_BAD_REQUEST"):
+            await keys.delete("k", **invalid)
+    for invalid in ({}, {"if_absent": True, "if_revision": 1}, {"if_exists": True, "ttl_ms": 0}):
+        with fails("HF_BAD_REQUEST"):
+            await keys.compare_and_set("k", 2, **invalid)
+    with pytest.raises(TypeError, match="if_absent"):
+        await keys.set("k", 2, if_absent=True)  # type: ignore[call-arg]
+    assert await read(keys, "k") == 1
+
+
+async def test_values_expire(keys: Keys) -> None:
+    async def expiry() -> datetime | None:
+        item = await keys.get("k")
+        assert item is not None
+        assert [row.expires_at async for row in keys.scan()] == [item.expires_at]
+        return item.expires_at
+
+    await keys.set("k", 1, ttl_ms=3_600_000)
+    first = await expiry()
+    assert first is not None and timedelta(minutes=50) < first - datetime.now(UTC) < timedelta(minutes=70)
+    await keys.set("k", 2, keep_ttl=True)
+    await keys.increment("k")
+    assert await expiry() == first
+    await keys.set("k", 3, ttl_ms="never")
+    assert await expiry() is None
+    await keys.set("k", 4, ttl_ms=1)
+    while await keys.get("k") is not None:
+        await AsyncTools.sleep(5)
+
+
+async def test_pages_show_one_revision(keys: Keys) -> None:
+    for i in range(7):
+        before = await keys.set(f"p/{i}", i)
+    scan = keys.scan(prefix="p/", page_size=2)
+    seen = []
+    async for row in scan:
+        seen.append(row.value)
+        await keys.set("p/6", "changed")
+    assert seen == list(range(7))
+    assert scan.revision >= before.revision
+    assert await read(keys, "p/6", revision=scan.revision) == 6
+    assert [row.value async for row in keys.scan(end="p/5", reverse=True, limit=3, page_size=2)] == [4, 3, 2]
+    first = await keys.page(start="p/1", limit=4)
+    last = await keys.page(start="p/1", limit=4, cursor=first.cursor)
+    assert ([row.key for row in last.rows], last.cursor) == (["p/5", "p/6"], None)
+    assert (await keys.count(), await keys.count(start="p/5")) == (7, 2)
+    assert await read(keys, "p/0", consistency="eventual", min_revision=before.revision) == 0
+    assert await read(keys, "p/0", consistency="bounded", max_staleness_ms=1000) == 0
+
+
+async def test_a_write_with_an_idempotency_key_happens_once(keys: Keys) -> None:
+    first = await keys.increment("n", 5, idempotency_key=keys.name)
+    again = await keys.increment("n", 5, idempotency_key=keys.name)
+    assert (first.replayed, again.replayed, again.value, again.revision) == (False, True, 5, first.revision)
+    with fails("HF_IDEMPOTENCY_MISMATCH"):
+        await keys.increment("n", 6, idempotency_key=keys.name)
+    with fails("HF_BAD_REQUEST"):
+        await keys.increment("n", idempotency_key="")
+
+
+async def test_patches(keys: Keys) -> None:
+    await keys.update("k", {"stock": 3, "old": 1}, create=True)
+    assert (await keys.update("k", {"old": None}, returning="old")).value == {"stock": 3, "old": 1}
+    take = [{"op": "increment", "path": "/stock", "value": -2}]
+    buy = partial(keys.patch, "k", take, where="stock >= $1", parameters=[2], returning="new")
+    assert (await buy()).value == {"stock": 1}
+    with fails("HF_PRECONDITION_FAILED"):
+        await buy()
+    with fails("HF_PATCH_TEST_FAILED"):
+        await keys.patch("k", [{"op": "test", "path": "/stock", "value": 9}])
+    with fails("HF_BAD_REQUEST"):
+        await keys.update("k", [1])  # type: ignore[arg-type]
+
+
+async def test_keyspaces_and_unique_indexes(db: AsyncClient, keys: Keys) -> None:
+    assert await db.keyspaces.create(keys.name) == await db.keyspaces.describe(keys.name)
+    assert keys.name in [keyspace.name for keyspace in await db.keyspaces.list()]
+    with fails("HF_KEYSPACE_EXISTS"):
+        await db.keyspaces.create(keys.name, default_ttl_ms=1000)
+    await db.indexes.create(keys.name, "by_email", ["email"], unique=True)
+    index = await db.indexes.wait_until_ready(keys.name, "by_email")
+    assert (index.unique, await db.indexes.list(keys.name)) == (True, [index])
+    await keys.set("ada", {"email": "a@example.com"})
+    with fails("HF_NOT_UNIQUE") as caught:
+        await keys.set("eve", {"email": "a@example.com"})
+    assert caught.value.conflict == UniqueConflict("by_email", keys.name, "ada")
+    await db.indexes.delete(keys.name, "by_email")
+    await db.keyspaces.delete(keys.name)
+    with fails("HF_KEYSPACE_NOT_FOUND"):
+        await keys.get("ada")
+    assert await db.keyspaces.describe("..") is None
+
+
+async def test_queries_and_statements(db: AsyncClient, keys: Keys) -> None:
+    for start in (0, 400, 800):
+        atomic = db.atomic()
+        for i in range(start, start + 400):
+            atomic.set(keys, f"{i:04}", {"n": i})
+        await atomic.commit()
+    assert [row["n"] async for row in db.query(f"SELECT n FROM {keys.name}")] == list(range(1200))
+    assert await db.query(f"SELECT n FROM {keys.name} WHERE n > $1", [1198]).first() == {"n": 1199}
+    assert await db.query(f"SELECT n FROM {keys.name} WHERE n > $1", [1199]).first() is None
+    assert await db.query(f"EXPLAIN SELECT n FROM {keys.name}").plan() is not None
+    update = f"/* a */ -- b\n update {keys.name} SET n = $1 WHERE key = '0001' RETURNING n"
+    with fails("HF_BAD_REQUEST"):
+        db.query(update, [1])
+    changes = await db.execute(update, [2**70 + 1])
+    assert (changes.changed, changes.atomic, changes.rows) == (1, True, [{"n": 2**70 + 1}])
+    with pytest.raises(StatementError) as caught:
+        await db.execute(f"INSERT INTO {keys.name} (key, n) VALUES ('0001', 1)")
+    assert (caught.value.outcome, caught.value.changes.failures[0].key) == ("not_applied", "0001")
+    await db.execute(f"CREATE INDEX by_n ON {keys.name} (n)")
+    assert (await db.indexes.describe(keys.name, "by_n")).fields == [{"path": "n", "order": "asc"}]
+    assert (await db.execute(f"DELETE FROM {keys.name} WHERE TRUE")).changed == 1200
+    assert await keys.count() == 0
+
+
+async def test_applies_all_steps_at_one_revision_or_none(db: AsyncClient, keys: Keys) -> None:
+    other = db.keyspace("default", TEXT)
+    await keys.set("a", {"n": 1})
+    atomic = db.atomic().check(keys, "a", where="n = $1", parameters=[1]).check(keys, "b", exists=False)
+    atomic.increment(keys, "b", 2).update(keys, "a", {"m": 2}).set(other, keys.name, "done")
+    atomic.patch(keys, "a", [{"op": "add", "path": "/o", "value": 3}]).delete(keys, "c")
+    done = await atomic.commit()
+    item = await other.get(keys.name)
+    assert done and item is not None and (item.value, item.revision) == ("done", done.revision)
+    again = await atomic.commit()
+    assert (again.committed, again.failed_check) == (False, 1)
+    with fails("HF_VALUE_NOT_INTEGER"):
+        await db.atomic().increment(keys, "b").increment(keys, "a").commit()
+    assert [row.value async for row in keys.scan()] == [{"n": 1, "m": 2, "o": 3}, 2]
+
+
+async def test_commits_each_of_many_functions_that_update_one_key(db: AsyncClient, keys: Keys) -> None:
+    async def add(tx: AsyncTransaction) -> int:
+        item = await tx.get(keys, "n")
+        value = 1 + (item.value if item else 0)
+        tx.set(keys, "n", value)
+        return value
+
+    assert sorted(await AsyncTools.together(*[partial(db.transaction, add)] * 8)) == list(range(1, 9))
+
+
+async def test_a_function_that_only_reads_sees_one_state_and_runs_twice(db: AsyncClient, keys: Keys) -> None:
+    change = db.atomic().increment(keys, "a").increment(keys, "z").commit
+    await change()
+    runs = []
+
+    async def compare(tx: AsyncTransaction) -> None:
+        first = await tx.get(keys, "a")
+        await change()
+        second = await tx.get(keys, "z")
+        runs.append((first and first.value, second and second.value))
+
+    await db.transaction(compare)
+    assert runs == [(1, 1), (2, 2)]
+
+
+async def test_a_function_that_fails_writes_nothing(db: AsyncClient, keys: Keys) -> None:
+    leaked = []
+
+    async def raises(tx: AsyncTransaction) -> None:
+        leaked.append(tx)
+        tx.set(keys, "k", [1])
+        own = await tx.get(keys, "k")
+        assert own is not None and (own.value, own.revision) == ([1], 0)
+        tx.enqueue(db.queue("q", keyspace=keys.name), 1)
+        raise KeyError("no")
+
+    async def ignores_a_failed_read(tx: AsyncTransaction) -> None:
+        tx.set(keys, "k", 1)
+        with fails("HF_KEYSPACE_NOT_FOUND"):
+            await tx.get(db.keyspace("missing"), "k")
+
+    async def always_conflicts(tx: AsyncTransaction) -> None:
+        await tx.get(keys, "busy")
+        await keys.increment("busy")
+        tx.set(keys, "k", 1)
+
+    with pytest.raises(KeyError):
+        await db.transaction(raises)
+    with fails("HF_BAD_REQUEST"):
+        leaked[0].delete(keys, "k")
+    with fails("HF_KEYSPACE_NOT_FOUND"):
+        await db.transaction(ignores_a_failed_read)
+    with fails("HF_CONFLICT"):
+        await db.transaction(always_conflicts, deadline_ms=100)
+    assert await keys.get("k") is None
+    assert (await db.queue("q", keyspace=keys.name).stats()).waiting == 0
+
+
+async def test_a_watch_delivers_a_revision_once_if_its_stream_breaks_within_it(
+    db: AsyncClient, keys: Keys, proxy: Proxy
+) -> None:
+    pieces = itertools.count()
+    async with connect(proxy.url) as far, far.keyspace(keys.name).watch(prefix="w/") as watch:
+        # The third piece of 4 KiB belongs to the second of the large values, or is before it.
+        proxy.loses = lambda data: len(data) > 1000 and next(pieces) == 2
+        large = "x" * 5000
+        done = (
+            await db.atomic().set(keys, "w/1", large).set(keys, "w/2", large).set(keys, "w/3", large).commit()
+        )
+        await keys.set("outside", 1)
+        deleted = await keys.delete("w/1")
+        seen = []
+        async for event in watch:
+            seen.append((event.type, event.key, event.value))
+            if event.type == "delete":
+                break
+    assert seen == [("put", f"w/{i}", large) for i in (1, 2, 3)] + [("delete", "w/1", None)]
+    assert proxy.lost == 1
+    assert done.revision <= watch.resume < deleted.revision
+    async with keys.watch(prefix="w/", from_revision=watch.resume) as later:
+        assert (await anext(later)).revision == deleted.revision
+        later.stop()
+        assert [event async for event in later] == []
+
+
+async def test_a_watch_reports_what_it_cannot_deliver(db: AsyncClient) -> None:
+    with fails("HF_COMPACTED"):
+        await anext(db.keyspace("default").watch(from_revision=2))
+    with fails("HF_KEYSPACE_NOT_FOUND"):
+        await anext(db.keyspace("missing").watch(from_revision=2))
+
+
+async def test_a_lock_excludes_others_and_fences_writes(db: AsyncClient, keys: Keys) -> None:
+    name = "../a b//%:release"
+    async with await db.lock(name, keyspace=keys.name, ttl_ms=PATIENCE_MS) as first:
+        assert await db.try_lock(name, keyspace=keys.name) is None
+        with fails("HF_LOCK_BUSY"):
+            await db.lock(name, keyspace=keys.name, wait_ms=50, ttl_ms=10 * PATIENCE_MS)
+        await keys.set("k", 1, fence=first)
+        assert not first.lost.is_set()
+    assert first.lost.is_set()
+    # The request whose wait has ended is not in the way.
+    second = await db.try_lock(name, keyspace=keys.name)
+    assert second is not None and second.token > first.token
+    with fails("HF_LOCK_NOT_HELD"):
+        await keys.set("k", 2, fence=first)
+    with fails("HF_LOCK_NOT_HELD"):
+        await db.atomic().fence(first).set(keys, "k", 2).commit()
+    assert await read(keys, "k") == 1
+    await db.close()
+    assert second.lost.is_set()
+
+
+async def test_a_lock_is_renewed_and_its_loss_is_signalled_before_the_next_grant(
+    db: AsyncClient, keys: Keys, proxy: Proxy
+) -> None:
+    async with connect(proxy.url) as far:
+        # On a busy machine, a renewal can be late; the client then rightly gives the lock up.
+        for ttl_ms in (600, 2400, 9600):
+            holder = await far.lock(f"lock-{ttl_ms}", keyspace=keys.name, ttl_ms=ttl_ms)
+            if not await holder.lost.wait(wait_ms=1.5 * ttl_ms):
+                break
+        assert not holder.lost.is_set()
+        proxy.is_silent = True
+        async with await db.lock(holder.name, keyspace=keys.name):
+            with fails("HF_LOCK_NOT_HELD"):
+                holder.lost.raise_if_set()
+
+
+async def test_waiters_get_a_lock_in_turn(db: AsyncClient, keys: Keys) -> None:
+    first = await db.lock("turn", keyspace=keys.name, ttl_ms=PATIENCE_MS)
+
+    async def wait(position: int) -> int:
+        while await AsyncTools.lock_waiters(keys.name, "turn") != position:
+            await AsyncTools.sleep(5)
+        if position == 2:
+            await first.release()
+            return first.token
+        async with await db.lock("turn", keyspace=keys.name, ttl_ms=PATIENCE_MS):
+            return (await keys.increment("order")).value
+
+    assert await AsyncTools.together(*[partial(wait, i) for i in range(3)]) == [1, 2, first.token]
+
+
+async def test_a_message_is_committed_and_acknowledged_with_data(db: AsyncClient, keys: Keys) -> None:
+    queue = db.queue("..", keyspace=keys.name)
+
+    async def place(tx: AsyncTransaction) -> None:
+        tx.set(keys, "order", 1)
+        tx.enqueue(queue, {"id": 2**70 + 1}, priority=1)
+
+    await queue.enqueue(None, deduplication_id="once")
+    assert (await queue.enqueue(None, deduplication_id="once")).is_duplicate
+    await db.transaction(place)
+    first, second = await queue.receive(max_messages=2, wait_ms=PATIENCE_MS, visibility_ms=PATIENCE_MS)
+    assert (first.body, second.body) == ({"id": 2**70 + 1}, None)
+    book = db.atomic().increment(keys, "booked").acknowledge(first).commit
+    await book()
+    with fails("HF_RECEIPT_STALE"):
+        await book()
+    assert await read(keys, "booked") == 1
+    await second.extend(PATIENCE_MS)
+    assert await second.retry(dead=True, error="no body")
+    assert [(letter.id, letter.error) async for letter in queue.dead_letters()] == [(second.id, "no body")]
+    assert await queue.redrive() == [second.id]
+    stats = await queue.stats()
+    assert (stats.waiting, stats.in_flight, stats.dead) == (1, 0, 0)
+
+
+async def test_a_worker_retries_and_acknowledges(db: AsyncClient, keys: Keys) -> None:
+    queue = db.queue("jobs", keyspace=keys.name)
+    for body in ("good", "flaky", "bad"):
+        await queue.enqueue(body, max_attempts=2, backoff_ms=1)
+    runs, errors = [], []
+
+    async def handle(message: AsyncMessage[str]) -> None:
+        runs.append((message.body, message.attempts))
+        if len(runs) == 5:
+            worker.stop()
+        if message.body == "bad" or (message.body, message.attempts) == ("flaky", 1):
+            raise ValueError(message.body)
+
+    worker = queue.work(handle, concurrency=2, on_error=lambda error, _: errors.append(str(error)))
+    await worker.wait()
+    assert sorted(runs) == [("bad", 1), ("bad", 2), ("flaky", 1), ("flaky", 2), ("good", 1)]
+    assert sorted(errors) == ["bad", "bad", "flaky"]
+    assert [letter.error async for letter in queue.dead_letters()] == ["ValueError: bad"]
+    stats = await queue.stats()
+    assert (stats.waiting, stats.in_flight) == (0, 0)
+    with fails("HF_KEYSPACE_NOT_FOUND"):
+        await db.queue("jobs", keyspace="missing").work(handle, on_error=lambda *_: None).wait()
+
+
+async def test_a_worker_extends_the_visibility_timeout(db: AsyncClient, keys: Keys) -> None:
+    async def outlasts(visibility_ms: int) -> bool:
+        queue = db.queue(f"slow-{visibility_ms}", keyspace=keys.name)
+        await queue.enqueue(1)
+        results = []
+
+        async def handle(message: AsyncMessage[int]) -> None:
+            is_lost = await message.lost.wait(wait_ms=1.5 * visibility_ms)
+            results.append(not is_lost and await queue.receive() == [])
+            worker.stop()
+
+        worker = queue.work(handle, visibility_ms=visibility_ms)
+        await worker.wait()
+        return results == [True]
+
+    # On a busy machine, an extension can be late.
+    assert await outlasts(600) or await outlasts(2400) or await outlasts(9600)
+
+
+async def test_rate_limits(db: AsyncClient, keys: Keys) -> None:
+    take = partial(db.rate_limit, "login", limit=2, period_ms=86_400_000, keyspace=keys.name)
+    assert [bool(await take()) for _ in range(3)] == [True, True, False]
+
+
+async def test_counts_exactly_once_however_many_responses_are_lost(keys: Keys, proxy: Proxy) -> None:
+    responses = itertools.count()
+    proxy.loses = lambda data: data.startswith(b"HTTP/") and next(responses) % 3 != 2
+    async with connect(proxy.url) as far:
+        same = far.keyspace(keys.name)
+        assert [(await same.increment("n")).value for _ in range(3)] == [1, 2, 3]
+        assert await same.compare_and_set("k", {"n": 0}, if_absent=True)
+        assert await far.atomic().check(same, "t", exists=False).increment(same, "t").commit()
+        assert (await far.execute(f"UPDATE {keys.name} SET n = n + 1 WHERE key = 'k'")).changed == 1
+        queue = far.queue("q", keyspace=keys.name)
+        await queue.enqueue(1)
+        assert (await queue.stats()).waiting == 1
+        async with await far.lock("l", keyspace=keys.name, ttl_ms=PATIENCE_MS, wait_ms=0):
+            assert [row.value async for row in same.scan()] == [{"n": 1}, 3, 1]
+    assert proxy.lost >= 20
+
+
+async def test_reports_what_it_knows_about_a_failed_write(db: AsyncClient, keys: Keys, proxy: Proxy) -> None:
+    async with connect(UNREACHABLE, deadline_ms=100) as nowhere:
+        with fails("HF_UNAVAILABLE"):
+            await nowhere.keyspace(keys.name).set("k", 1)
+    async with connect(GATEWAY, token="wrong") as stranger:
+        with fails("HF_UNAUTHENTICATED"):
+            await stranger.keyspace(keys.name).set("k", 1)
+
+    async with connect(proxy.url) as far:
+        same = far.keyspace(keys.name)
+        proxy.is_silent = True
+        with fails("HF_TIMEOUT", "unknown"):
+            await same.set("k", 1, deadline_ms=300)
+        with fails("HF_TIMEOUT"):
+            await same.get("k", deadline_ms=300)
+        proxy.is_silent = False
+        # A deletion has no idempotency key. Its repetition would find no keyspace, and deny the success.
+        proxy.loses = lambda _: proxy.lost == 0
+        with fails("HF_CONNECTION_LOST", "unknown"):
+            await far.keyspaces.delete(keys.name)
+    with fails("HF_CANCELLED"):
+        await same.get("k")
+
+
+async def test_does_not_repeat_a_write_in_a_keyspace_that_was_replaced(keys: Keys, proxy: Proxy) -> None:
+    def replace(_: bytes) -> bool:
+        if proxy.lost == 0:
+            support.Tools.control(f"replace-keyspace?{keys.name}")
+        return proxy.lost == 0
+
+    proxy.loses = replace
+    async with connect(proxy.url) as far:
+        with fails("HF_KEYSPACE_NOT_FOUND", "unknown"):
+            await far.keyspace(keys.name).increment("n")
+        assert await far.keyspace(keys.name).get("n") is None
+
+
+async def test_leaves_a_gateway_that_is_unreachable_or_silent(keys: Keys, proxy: Proxy) -> None:
+    proxy.is_silent = True
+    async with connect(UNREACHABLE, proxy.url, GATEWAY) as db:
+        with pytest.raises(HoldfastError):
+            await db.keyspace(keys.name).get("k", deadline_ms=500)
+        assert (await db.keyspace(keys.name).increment("n", deadline_ms=PATIENCE_MS)).value == 1
+
+
+async def test_trusts_only_the_given_authority() -> None:
+    url, ca = os.environ["HTTPS_URL"], os.environ["CA_FILE"]
+    for options in ({"ca": ca}, {"tls": ssl.create_default_context(cafile=ca)}):
+        async with connect(url, **options) as db:
+            assert await db.keyspaces.describe("default") is not None
+    async with connect(url) as db:
+        with fails("HF_UNAVAILABLE") as caught:
+            await db.keyspaces.describe("default")
+    assert "CERTIFICATE_VERIFY_FAILED" in str(caught.value)
+    with fails("HF_BAD_REQUEST"):
+        connect(GATEWAY, ca=ca)
+
+
+@pytest.mark.parametrize("fault", ["kill-leader", "kill-gateway"])
+async def test_loses_and_repeats_nothing_under_a_fault(keys: Keys, fault: str) -> None:
+    gateways = [await AsyncTools.control("start-gateway")] if fault == "kill-gateway" else []
+    await keys.set("ada", 100)
+    await keys.set("bob", 0)
+    async with connect(*gateways, GATEWAY) as db:
+        same = db.keyspace(keys.name)
+        queue = db.queue("transfers", keyspace=keys.name)
+        counts: list[int] = []
+        transfers: list[None] = []
+        count_after_fault = [math.inf]
+
+        def is_running() -> bool:
+            return len(counts) < count_after_fault[0] + 10
+
+        async def count() -> None:
+            while is_running():
+                counts.append((await same.increment("count")).value)
+
+        async def transfer(tx: AsyncTransaction) -> None:
+            tx.fence(lock)
+            for name, delta in (("ada", -1), ("bob", 1)):
+                item = await tx.get(same, name)
+                assert item is not None
+                tx.set(same, name, item.value + delta)
+            tx.enqueue(queue, "transfer")
+
+        async def keep_transferring() -> None:
+            while is_running():
+                await db.transaction(transfer)
+                transfers.append(None)
+
+        async def book(message: AsyncMessage[str]) -> None:
+            await db.atomic().increment(same, "booked").acknowledge(message).commit()
+
+        async def watch_counts() -> list[Any]:
+            seen = []
+            async for event in watch:
+                if event.type == "delete":
+                    break
+                seen.append(event.value)
+            return seen
+
+        async def disturb() -> None:
+            while len(counts) < 10 or not transfers:
+                await AsyncTools.sleep(5)
+            await AsyncTools.control(f"{fault}?{keys.name}")
+            count_after_fault[0] = len(counts)
+
+        async def write() -> None:
+            try:
+                await AsyncTools.together(count, count, keep_transferring, disturb)
+            finally:
+                await same.delete("count")
+
+        async with (
+            await db.lock("bank", keyspace=keys.name, ttl_ms=2 * PATIENCE_MS) as lock,
+            same.watch(prefix="count") as watch,
+            queue.work(book, concurrency=4, visibility_ms=2000, on_error=lambda *_: None),
+        ):
+            _, seen = await AsyncTools.together(write, watch_counts)
+            while (stats := await queue.stats()).waiting + stats.in_flight > 0:
+                await AsyncTools.sleep(20)
+        assert seen == sorted(counts) == list(range(1, len(counts) + 1))
+        moved = len(transfers)
+        assert [await read(same, key) for key in ("ada", "bob", "booked")] == [100 - moved, moved, moved]
+    await AsyncTools.control("restart-nodes")

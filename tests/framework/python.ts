@@ -1,0 +1,46 @@
+import { execFile, spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+
+const ROOT = join(import.meta.dirname, '..', '..');
+export const PYTHON_SDK = join(ROOT, 'sdks', 'python');
+/** The environment that `.ci/run` creates. */
+const VENV_PYTHON = join(ROOT, '.holdfast', 'python', 'bin', 'python');
+const PYTHON = existsSync(VENV_PYTHON) ? VENV_PYTHON : 'python3';
+const RUN_MS_MAX = 170_000;
+
+/** The reason to skip a test that needs the Python client and these further modules, or undefined if all are installed. */
+export function pythonSkipReason(...modules: readonly string[]): string | undefined {
+  const needed = ['httpx', 'httpx_sse', ...modules];
+  const check = `import sys, importlib.util as u; sys.exit(sys.version_info < (3, 11) or not all(map(u.find_spec, sys.argv[1:])))`;
+  if (spawnSync(PYTHON, ['-c', check, ...needed]).status === 0) return undefined;
+  return `needs Python 3.11 with ${needed.join(', ')}: see sdks/python/README.md`;
+}
+
+/**
+ * Runs Python in the folder of the client, which it can import without an installation.
+ * @returns the standard output
+ * @throws Error with the whole output, if the program fails
+ */
+export async function runPython(
+  args: readonly string[],
+  variables: Readonly<Record<string, string>> = {},
+): Promise<string> {
+  const caches = join(ROOT, '.holdfast', 'python-caches');
+  const env = {
+    ...process.env,
+    PYTHONPATH: join(PYTHON_SDK, 'src'),
+    PYTHONUTF8: '1',
+    PYTHONPYCACHEPREFIX: join(caches, 'bytecode'),
+    MYPY_CACHE_DIR: join(caches, 'mypy'),
+    RUFF_NO_CACHE: 'true',
+    ...variables,
+  };
+  try {
+    return (await promisify(execFile)(PYTHON, args, { cwd: PYTHON_SDK, env, timeout: RUN_MS_MAX })).stdout;
+  } catch (error) {
+    const { stdout = '', stderr = '' } = error as { stdout?: string; stderr?: string };
+    throw new Error(`Python has failed:\n${stdout}${stderr}`, { cause: error });
+  }
+}

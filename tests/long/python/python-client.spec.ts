@@ -1,0 +1,92 @@
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { type AddressInfo, connect as connectTcp, type Server } from 'node:net';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream';
+import { createServer as createTlsServer } from 'node:tls';
+import { utf8 } from '@holdfast/io';
+import { type Child, freePorts, httpUrl } from '@holdfast/launcher';
+import { expect, it, onTestFinished } from 'vitest';
+import { TestAuthority } from '../../../libs/io-node/testing/certificates.ts';
+import { sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { startGateway } from '../../framework/further-gateway.ts';
+import { connect } from '../../framework/patient-client.ts';
+import { pythonSkipReason, runPython } from '../../framework/python.ts';
+
+const skipReason = pythonSkipReason('mypy', 'pytest', 'ruff', 'unasync');
+
+it.for([
+  { title: 'is formatted', args: ['-m', 'ruff', 'format', '--diff'] },
+  { title: 'passes lint', args: ['-m', 'ruff', 'check'] },
+  { title: 'passes mypy --strict', args: ['-m', 'mypy'] },
+  { title: 'has a current synchronous form', args: ['generate.py', '--check'] },
+])('the Python client $title', async ({ args }, { skip }) => {
+  skip(skipReason !== undefined, skipReason);
+  await expect(runPython(args)).resolves.toBeTypeOf('string');
+});
+
+it.for(['test_async.py', 'test_sync.py', 'test_runtimes.py'])('the Python client passes %s', async (file, { skip }) => {
+  skip(skipReason !== undefined, skipReason);
+  const cluster = await sharedCluster();
+  const authority = new TestAuthority('servers');
+  const caFile = join(cluster.directory, 'python-ca.pem');
+  writeFileSync(caFile, authority.certificate);
+  const { cert, key } = authority.issue('server');
+  const https = createTlsServer({ cert, key }, (socket) => {
+    const gateway = connectTcp(Number(new URL(cluster.gatewayUrl).port), '127.0.0.1');
+    pipeline(socket, gateway, socket, () => undefined);
+  });
+
+  const output = await runPython(['-m', 'pytest', '-qx', '--tb=short', '-p', 'no:cacheprovider', '--durations=6', `tests/${file}`], {
+    GATEWAY_URL: cluster.gatewayUrl,
+    TOKEN: cluster.rootKey,
+    HTTPS_URL: `https://${await listen(https)}`,
+    CA_FILE: caFile,
+    CONTROL_URL: `http://${await listen(createControl(cluster))}`,
+  });
+  console.log(output);
+  expect(output).toMatch(/^\d+ passed in /m);
+});
+
+/** Lets the scenarios disturb the cluster: `POST /<action>?<keyspace>`. */
+function createControl(cluster: TestCluster): Server {
+  let gateway: Child | undefined;
+  const killed: string[] = [];
+  onTestFinished(() => void gateway?.signal('SIGKILL'));
+  const actions: Readonly<Record<string, (keyspace: string) => Promise<string | void>>> = {
+    'start-gateway': async () => {
+      const [port] = await freePorts(1);
+      gateway = await startGateway(cluster, port);
+      return httpUrl(port);
+    },
+    'kill-gateway': async () => void (await gateway?.kill()),
+    'kill-leader': async (keyspace) => {
+      await using db = await connect(cluster.nodesUrl);
+      await db.keyspace(keyspace).get('count');
+      const [{ range }] = db.keyspaceAdmin.parts(keyspace, utf8('count'), utf8('count!')) ?? [];
+      const leader = await cluster.findLeader(range);
+      killed.push(leader);
+      await cluster.end(leader, 'SIGKILL');
+    },
+    'restart-nodes': () => cluster.restart(...killed.splice(0)),
+    'replace-keyspace': async (keyspace) => {
+      await using db = await connect(cluster.gatewayUrl, { token: cluster.rootKey });
+      await db.keyspaces.delete(keyspace);
+      await db.keyspaces.create(keyspace);
+    },
+  };
+  return createServer((request, response) => {
+    const [action, keyspace = ''] = (request.url ?? '').slice(1).split('?');
+    actions[action](keyspace).then(
+      (text) => response.end(text ?? ''),
+      (error: unknown) => response.writeHead(500).end(String(error)),
+    );
+  });
+}
+
+async function listen(server: Server): Promise<string> {
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
+}

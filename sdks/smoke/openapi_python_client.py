@@ -7,7 +7,8 @@ from io import BytesIO
 from holdfast_client import AuthenticatedClient
 from holdfast_client.api.keys import get_key, put_key
 from holdfast_client.api.scans import list_keys
-from holdfast_client.models import PutKeyKeyEncoding
+from holdfast_client.api.transactions import execute_transaction
+from holdfast_client.models import ExecuteTransactionBody, GetStep, PutKeyKeyEncoding, PutStep
 from holdfast_client.types import File
 
 url, token = sys.argv[1:]
@@ -32,3 +33,6 @@ with AuthenticatedClient(base_url=url, token=token) as client:
     assert put_key.sync_detailed("default", keys[0], client=client, body=value(b"1"), if_match=tag).status_code == 200
     refused = put_key.sync_detailed("default", keys[0], client=client, body=value(b"2"), if_match=tag)
     assert refused.status_code == 412 and refused.parsed.code == "HF_PRECONDITION_FAILED", refused
+    steps = [PutStep(op="put", key="opc-step", value={"n": 1}), GetStep(op="get", key="opc-step")]
+    done = execute_transaction.sync(client=client, body=ExecuteTransactionBody(then=steps))
+    assert done.succeeded and done.results[1].value == {"n": 1}, done

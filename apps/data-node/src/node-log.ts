@@ -10,16 +10,23 @@ import { REFUSAL_MS_MAX, type Refusal } from './readiness/reason-not-ready.ts';
 /** Shortest interval between log lines about clock jumps, in milliseconds. */
 const CLOCK_LINES_MS = 10_000;
 
+/** A part of every join: the node connects to its peers while it is being added. The code has other causes, too. */
+function isNotYetMember(code: string, detail: string | undefined): boolean {
+  return code === 'HF_WRONG_NODE' && detail?.endsWith('is not a member') === true;
+}
+
 /**
  * Logs the events of the node and counts rejections and failures. A fatal error of the node ends the process.
  *
  * @param refusals gets the last refusal of each peer
+ * @param joins this node is no founder, so its peers do not know it until the cluster has admitted it
  */
 export function logNode(
   log: Logger,
   fatal: Fatal,
   counts: NodeCounts,
   refusals: Map<number, Refusal>,
+  joins: boolean,
 ): NodeObserver {
   let clockLineMs = Number.NEGATIVE_INFINITY;
   const rejected = new RepeatedEvents();
@@ -80,7 +87,9 @@ export function logNode(
         const { code, detail } = reason;
         counts.refused.count(code);
         const omitted = rejected.omitted(`${parseHost(remoteAddress)} ${code} ${detail}`, performance.now());
-        if (omitted !== undefined) log.warn({ remoteAddress, code, detail, omitted }, 'refused a connection');
+        const level = isNotYetMember(code, detail) ? 'info' : 'warn';
+        if (omitted !== undefined)
+          log[level]({ remoteAddress, code, detail, omitted }, 'refused a connection');
       }
     },
     answerFailed(step, error) {
@@ -92,7 +101,9 @@ export function logNode(
       const last = refusals.get(peer);
       refusals.set(peer, { code, detail, atMs });
       if (last?.code === code && atMs - last.atMs < REFUSAL_MS_MAX) return;
-      log.error({ peer, code, detail }, 'a peer rejects this node');
+      if (joins && isNotYetMember(code, detail))
+        log.info({ peer }, 'a peer does not know this node as a member yet');
+      else log.error({ peer, code, detail }, 'a peer rejects this node');
     },
     verdict(node, verdict) {
       log[verdict === 'dead' ? 'warn' : 'info'](

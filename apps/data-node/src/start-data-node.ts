@@ -85,7 +85,7 @@ export async function startDataNode(settings: Settings, log: Logger, fatal: Fata
   });
   const recorder = spans && new FlightRecorder(spans);
   const refusals = new Map<number, Refusal>();
-  const nodeLog = logNode(log, fatal, counts, refusals);
+  const nodeLog = logNode(log, fatal, counts, refusals, join);
   const network = createNetwork(settings, log, counts);
   const tlsFiles = new TlsFiles({
     settings,

@@ -21,6 +21,29 @@ describe('readLevel', () => {
     });
   });
 
+  it.each([
+    ['2026-01-01T00:00:01Z', 1001 * 4096 - 1],
+    ['2026-01-01T01:00:01.0009+01:00', 1001 * 4096 - 1],
+    // Not 0, which would read the latest state.
+    ['1999-01-01T00:00:00Z', 1],
+    ['9999-01-01T00:00:00Z', Number.MAX_SAFE_INTEGER],
+  ])('reads at the end of the millisecond %s', (at, revision) => {
+    expect(readLevel({ at }, undefined).revision).toBe(revision);
+  });
+
+  it.each([
+    '',
+    '12',
+    '2026-12-24',
+    '2026-12-24T18:00:00',
+    '2026-02-30T00:00:00Z',
+    '2026-12-24T18:00:00 01:00',
+  ])('rejects the time %j', (at) => expect(() => readLevel({ at }, undefined)).toThrow('at must be a time'));
+
+  it('rejects a time together with a revision', () => {
+    expect(() => readLevel({ at: '2026-12-24T18:00:00Z', revision: '1' }, undefined)).toThrow('exclude');
+  });
+
   it('rejects a revision below the minimum', () => {
     expect(() => readLevel({ revision: '11' }, '12')).toThrow('HF_BAD_REQUEST');
     expect(readLevel({ revision: '12' }, '12')).toMatchObject({ revision: 12, minRevision: 12 });

@@ -4,14 +4,18 @@ import {
   DEADLINE_MS_DEFAULT,
   HoldfastError,
   isLeaderlessLevel,
+  readRevisionAt,
   TTL_MS_MAX,
   type WriteWindow,
 } from '@holdfast/wire';
+import { z } from 'zod';
 
 /** Longest deadline of a request, in milliseconds. */
 export const HTTP_DEADLINE_MS_MAX = 60_000;
 /** Greatest staleness of a bounded read, in milliseconds: one day. */
 const STALENESS_MS_MAX = 24 * 60 * 60 * 1000;
+
+const TIME = z.iso.datetime({ offset: true });
 
 /** The names of the read levels in requests and responses. */
 export const CONSISTENCY_NAMES = ['strong', 'bounded', 'eventual', 'one', 'quorum', 'all'] as const;
@@ -37,6 +41,7 @@ export interface ReadQuery {
   readonly consistency?: Multiple;
   readonly max_staleness?: Multiple;
   readonly revision?: Multiple;
+  readonly at?: Multiple;
 }
 
 /** The consistency of a read as fields of an operation. */
@@ -53,16 +58,24 @@ export interface ReadLevel {
 const DEFAULT: ReadLevel = { consistency: undefined, maxStalenessMs: 0, minRevision: 0, revision: 0 };
 
 /**
- * Parses `?consistency=`, `?max_staleness=`, `?revision=` and `Holdfast-Min-Revision`.
+ * Parses `?consistency=`, `?max_staleness=`, `?revision=`, `?at=` and `Holdfast-Min-Revision`.
  *
  * @throws HoldfastError HF_BAD_REQUEST for an unknown level, which is never replaced by another one, and for a revision
  * below the minimum.
  */
 export function readLevel(query: ReadQuery, floor: Multiple): ReadLevel {
-  const { consistency, max_staleness: staleness, revision } = query;
-  if (consistency === undefined && staleness === undefined && revision === undefined && floor === undefined) {
+  const { consistency, max_staleness: staleness, revision, at } = query;
+  if (
+    consistency === undefined &&
+    staleness === undefined &&
+    revision === undefined &&
+    at === undefined &&
+    floor === undefined
+  ) {
     return DEFAULT;
   }
+  if (revision !== undefined && at !== undefined)
+    throw new HoldfastError('HF_BAD_REQUEST', { detail: 'revision and at exclude each other' });
   const level = parseConsistency(single(consistency, 'consistency'));
   const bound = single(staleness, 'max_staleness');
   if ((bound !== undefined) !== (level === Consistency.bounded)) {
@@ -74,7 +87,8 @@ export function readLevel(query: ReadQuery, floor: Multiple): ReadLevel {
     consistency: level,
     maxStalenessMs: bound === undefined ? 0 : durationMs(bound, 'max_staleness', STALENESS_MS_MAX),
     minRevision: parseFloor(single(floor, 'Holdfast-Min-Revision')),
-    revision: parseRevision(single(revision, 'revision'), 'revision'),
+    revision:
+      at === undefined ? parseRevision(single(revision, 'revision'), 'revision') : parseAt(single(at, 'at')),
   };
   if (read.revision !== 0 && read.revision < read.minRevision)
     throw new HoldfastError('HF_BAD_REQUEST', { detail: 'revision is below Holdfast-Min-Revision' });
@@ -132,6 +146,15 @@ function parseConsistency(value: string | undefined): Consistency | undefined {
 /** 0, the revision of an absent key, is no minimum. */
 function parseFloor(text: string | undefined): number {
   return text === '0' ? 0 : parseRevision(text, 'Holdfast-Min-Revision');
+}
+
+/** The revision for a time in the format of RFC 3339. */
+function parseAt(text: string | undefined): number {
+  const time = TIME.safeParse(text);
+  if (time.success) return readRevisionAt(Date.parse(time.data));
+  throw new HoldfastError('HF_BAD_REQUEST', {
+    detail: 'at must be a time with its zone, such as 2026-12-24T18:00:00Z; in a URL, + is written as %2B',
+  });
 }
 
 function parseRevision(text: string | undefined, name: string): number {

@@ -60,7 +60,7 @@ export type { Traceparent } from './base/caller-trace.ts';
 export type { ClientObserver } from './base/observer.ts';
 export type { MergePatch, PatchOperation, Pointer } from './api/patch.ts';
 export type { Patched } from './api/results.ts';
-export { checkPatch, encodeFieldCondition } from '@holdfast/query';
+export { checkPatch, encodeFieldCondition, LANGUAGE_WORDS } from '@holdfast/query';
 export { checkedStep } from './base/refusal.ts';
 export { GatewayError } from './http/gateway-error.ts';
 export type { VersionRange } from './tcp/link/hello.ts';

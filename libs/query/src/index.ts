@@ -1,5 +1,6 @@
 export { isJsonType } from './evaluate/json-type.ts';
 export type { Row } from './evaluate/row-view.ts';
+export { LANGUAGE_WORDS } from './language/language-words.ts';
 export { CostError } from './value/cost-error.ts';
 export { AccessGoneError, SelectRunner, type PageWork } from './execute/page.ts';
 export type { EntryCursor, RowCursor, Source } from './execute/source.ts';

@@ -15,6 +15,21 @@ it('is a cluster for the ordinary client, whose time passes on request', async (
   expect(cluster.nowMs - startMs).toBeGreaterThanOrEqual(61 * 60 * 1000);
 });
 
+it.each(['2026-01-01', '2028-02-29', '2089-12-31'])('starts on %s', async (day) => {
+  await using cluster = await startTestCluster({ startAt: new Date(day) });
+  const db = cluster.connect();
+  const keys = db.keyspace<number>('default');
+  await keys.set('a', 1, { ttlMs: 60_000 });
+  const times = [cluster.nowMs, (await keys.get('a'))?.expiresAtMs ?? 0];
+  expect(times.map((ms) => new Date(ms).toISOString().slice(0, 13))).toEqual([`${day}T00`, `${day}T00`]);
+  await cluster.advance('1d');
+  expect(await keys.get('a')).toBeUndefined();
+});
+
+it.each(['2025-12-31', '2090-01-01', 'soon'])('rejects the start date %s', async (day) => {
+  await expect(startTestCluster({ startAt: new Date(day) })).rejects.toThrow('years 2026 to 2089');
+});
+
 it('reports to a watch that a value has expired while the time was advanced', async () => {
   await using cluster = await startTestCluster();
   const keys = cluster.connect().keyspace<number>('default');

@@ -2,6 +2,7 @@ import { Client, type ClientOptions } from '@holdfast/client';
 import type { ServedClient } from '@holdfast/gateway/serve-client';
 import { type Clock, Prng, type RangeId } from '@holdfast/io';
 import { CLUSTER_ID, Coverage, Scheduler, StoreCluster, type StoreClusterOptions } from '@holdfast/sim';
+import { REVISION_EPOCH_MS } from '@holdfast/wire';
 import { Deadlines } from './deadlines.ts';
 import { type Duration, durationMs } from './duration.ts';
 import { type FaultName, SeededFaultInjector } from './faults.ts';
@@ -24,6 +25,9 @@ const MACHINES = {
 /** The deadline of the cluster's own operations, in milliseconds. It outlasts the elections after a fault. */
 const OWN_DEADLINE_MS = 30_000;
 
+/** Revisions count the time from 2026 in 53 bits, which last until 2095. This leaves some years to advance. */
+const START_MS_END = Date.UTC(2090, 0, 1);
+
 export interface TestClusterOptions {
   /** Determines all delays and faults. Default 1. */
   readonly seed?: number;
@@ -31,12 +35,17 @@ export interface TestClusterOptions {
   readonly nodes?: number;
   /** What happens from time to time. Default: nothing. */
   readonly faults?: readonly FaultName[];
+  /** The time at which the clock of the cluster starts, in the years 2026 to 2089 (UTC). Default 2026-06-01T00:00:00Z. */
+  readonly startAt?: Date;
 }
 
 /** Options of a client, without the parts that the cluster provides. */
 export type TestClientOptions = Pick<ClientOptions, 'deadlineMs' | 'exactlyOnce' | 'observer'>;
 
-/** Starts a cluster in this process. It ends with `close`, or with `await using`. */
+/**
+ * Starts a cluster in this process. It ends with `close`, or with `await using`.
+ * @throws RangeError for a `startAt` outside of its range
+ */
 export async function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   const cluster = new TestCluster(options);
   await cluster.ready();
@@ -61,13 +70,23 @@ export class TestCluster implements AsyncDisposable {
   readonly #gateways: ServedClient[] = [];
   #failure: Error | undefined;
 
-  constructor({ seed = 1, nodes = 3, faults = [] }: TestClusterOptions) {
+  constructor({ seed = 1, nodes = 3, faults = [], startAt }: TestClusterOptions) {
+    const wallStartMs = startAt?.getTime();
+    if (wallStartMs !== undefined && !(wallStartMs >= REVISION_EPOCH_MS && wallStartMs < START_MS_END))
+      throw new RangeError(
+        `startAt must be in the years 2026 to 2089, not ${startAt?.toJSON() ?? 'an invalid date'}`,
+      );
     const scheduler = this.#scheduler;
     const report = (violation: Error): void => {
       this.#failure ??= violation;
       scheduler.fail(violation);
     };
-    this.#cluster = new StoreCluster(scheduler, { ...MACHINES, seed, nodes }, new Coverage(), report);
+    this.#cluster = new StoreCluster(
+      scheduler,
+      { ...MACHINES, seed, nodes, wallStartMs },
+      new Coverage(),
+      report,
+    );
     this.#clock = this.#cluster.client(0).clock;
     this.#faults = new SeededFaultInjector(this.#cluster, new Prng(seed), faults);
     this.#time = new VirtualTime(scheduler, () => this.#clients.some(({ pendingOps }) => pendingOps > 0));

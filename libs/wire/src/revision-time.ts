@@ -13,3 +13,11 @@ export function revisionOfWallMs(wallMs: number): Revision {
 export function wallMsOfRevision(revision: number): number {
   return Math.floor(revision / REVISIONS_PER_MS) + REVISION_EPOCH_MS;
 }
+
+/**
+ * The revision at which a read sees every write up to the end of this millisecond. It is never 0, which stands for the
+ * latest state: a time before all revisions is too old to be read, and one after them is in the future.
+ */
+export function readRevisionAt(wallMs: number): Revision {
+  return Math.min(Math.max(1, revisionOfWallMs(wallMs + 1) - 1), Number.MAX_SAFE_INTEGER) as Revision;
+}

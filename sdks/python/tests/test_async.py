@@ -6,7 +6,7 @@ import os
 import secrets
 import ssl
 from collections.abc import AsyncIterator
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime, timedelta, timezone
 from functools import partial
 from typing import Any
 
@@ -171,6 +171,22 @@ async def test_pages_show_one_revision(keys: Keys) -> None:
     assert (await keys.count(), await keys.count(start="p/5")) == (7, 2)
     assert await read(keys, "p/0", consistency="eventual", min_revision=before.revision) == 0
     assert await read(keys, "p/0", consistency="bounded", max_staleness_ms=1000) == 0
+
+
+async def test_reads_the_state_at_a_time(db: AsyncClient, keys: Keys) -> None:
+    ms = (await keys.set("k", 1)).revision // 4096
+    while (await keys.delete("clock")).revision // 4096 == ms:
+        pass
+    await keys.delete("k")
+    # A revision counts milliseconds since 2026.
+    at = (datetime(2026, 1, 1, tzinfo=UTC) + timedelta(milliseconds=ms)).astimezone(
+        timezone(timedelta(hours=2))
+    )
+    assert (await read(keys, "k", at=at), await keys.count(at=at), await keys.count()) == (1, 1, 0)
+    assert await db.query(f"SELECT key FROM {keys.name}", at=at).all() == [{"key": "k"}]
+    assert await keys.get("k", at=at - timedelta(milliseconds=1)) is None
+    with fails("HF_BAD_REQUEST"):
+        await keys.get("k", at=at.replace(tzinfo=None))
 
 
 async def test_a_write_with_an_idempotency_key_happens_once(keys: Keys) -> None:

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
+import { findGaps } from '../../../tools/sdk/completeness.ts';
 import { generateTypeScript, GENERATED } from '../../../tools/sdk/typescript.ts';
 import { GatewayUnderTest } from '../../framework/gateway-under-test.ts';
 
@@ -25,6 +26,10 @@ it('the SDK is what the API document makes; npm run gen -- sdk renews it', async
   } finally {
     await rm(directory, { recursive: true, force: true });
   }
+});
+
+it('the SDK has every operation', () => {
+  expect(findGaps(GENERATED, { files: 'sdk.gen.ts', name: /^export const (\w+) =/gm }, '')).toEqual([]);
 });
 
 it('the SDK compiles, and works against a cluster', async () => {

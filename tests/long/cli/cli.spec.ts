@@ -5,7 +5,9 @@ import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { until } from '@holdfast/launcher';
+import { wallMsOfRevision } from '@holdfast/wire';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { PROMPT_HELP } from '../../../apps/cli/src/query/prompt-help.ts';
 import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 import { command, type Ended, type Running, startCommand } from '../../framework/command.ts';
 
@@ -115,6 +117,26 @@ describe.each([
       out: expect.stringMatching(/^[1-9]\d* rows changed/),
     });
     await holdfast('keyspace', 'delete', name, '--yes');
+  });
+
+  it('runs the examples in the help of the prompt', async () => {
+    await done('keyspace', 'create', 'help_users');
+    const examples = PROMPT_HELP.split('\n').filter((line) => line.endsWith(';'));
+    expect(examples).toHaveLength(7);
+    for (const text of examples) await done('query', text.replace('users', 'help_users'));
+    await done('keyspace', 'delete', 'help_users', '--yes');
+  });
+
+  it('reads the state at a time', async () => {
+    const key = `${prefix}timed`;
+    const { revision } = JSON.parse(await done('put', key, 'old', '--json')) as { revision: number };
+    await done('del', key);
+    const at = ['--at', new Date(wallMsOfRevision(revision)).toISOString()];
+    expect(await done('get', key, ...at)).toBe('old');
+    expect(await done('scan', key, ...at)).toBe(`${key}\told\n`);
+    expect(await done('query', 'SELECT key FROM default WHERE key = $1', key, ...at)).toContain(key);
+    expect((await holdfast('get', key, '--at', '30d ago')).err).toContain('HF_COMPACTED');
+    expect((await holdfast('get', key, ...at, '--revision', '1')).code).toBe(2);
   });
 
   it('puts, gets, counts and deletes', async () => {

@@ -8,7 +8,7 @@ import {
   OpKind,
 } from '@holdfast/client';
 import { nodeId, utf8 } from '@holdfast/io';
-import { PROTOCOL_VERSION_MAX } from '@holdfast/wire';
+import { PROTOCOL_VERSION_MAX, wallMsOfRevision } from '@holdfast/wire';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { StoreNodes } from '../../framework/store-nodes.ts';
 import { LocalGateway, WAYS } from '../../framework/local-gateway.ts';
@@ -287,6 +287,25 @@ describe.each(WAYS)('over %s', (way) => {
       await expect(numbers.get('past-a', { revision: future })).rejects.toMatchObject({
         code: 'HF_BAD_REQUEST',
       });
+    });
+
+    it('can name a time in place of a revision', async () => {
+      const numbers = db.keyspace<number>('default');
+      const writtenMs = wallMsOfRevision((await numbers.set('timed', 1)).revision);
+      while (wallMsOfRevision((await numbers.set('timed-clock', 0)).revision) === writtenMs);
+      await numbers.delete('timed');
+      const [at, before] = [new Date(writtenMs), new Date(writtenMs - 1)];
+      expect((await numbers.get('timed', { at }))?.value).toBe(1);
+      expect(await numbers.get('timed', { at: before })).toBeUndefined();
+      expect((await numbers.getMany(['timed'], { at }))[0]?.value).toBe(1);
+      expect(await numbers.count({ start: 'timed', end: 'timed-', at })).toBe(1);
+      expect((await numbers.scan({ prefix: 'timed', at }).next()).value).toMatchObject({ key: 'timed' });
+      expect(await db.query("SELECT key FROM default WHERE key = 'timed'", [], { at })).toHaveLength(1);
+      await expect(numbers.get('timed', { at: new Date(0) })).rejects.toThrow('HF_COMPACTED');
+      for (const options of [{ at, revision: 1 }, { at: new Date(Number.NaN) }, { at: new Date('2200') }])
+        await expect(numbers.get('timed', options)).rejects.toThrow('HF_BAD_REQUEST');
+      const change = db.query("DELETE FROM default WHERE key = 'timed-clock'", [], { at });
+      await expect(change.changes()).rejects.toThrow(/HF_BAD_REQUEST|HF_QUERY_INVALID/);
     });
 
     it('are what all pages of a snapshot are, across ranges, whatever is written meanwhile', async () => {

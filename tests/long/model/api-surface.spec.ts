@@ -22,6 +22,7 @@ const NOT_GENERATED: Readonly<Record<string, RegExp>> = {
   'another spelling of an option that is generated': new RegExp(
     [
       '^(putKey|patchKey|incrementKey) ttl$',
+      '^(getKey|headKey|listKeys|executeBatch|query) at$',
       '^watchKeys (prefix|Last-Event-ID)$',
       '^createKeyspace replication_factor$',
       '^executeBatch (Idempotency-Key|revision|operations\\.(key|value|text))$',

@@ -5,7 +5,6 @@ import { type AddressInfo, connect as connectTcp, type Server } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { createServer as createTlsServer } from 'node:tls';
-import { utf8 } from '@holdfast/io';
 import { type Child, freePorts, httpUrl } from '@holdfast/launcher';
 import { expect, it, onTestFinished } from 'vitest';
 import { TestAuthority } from '../../../libs/io-node/testing/certificates.ts';
@@ -26,28 +25,34 @@ it.for([
   await expect(runPython(args)).resolves.toBeTypeOf('string');
 });
 
-it.for(['test_async.py', 'test_sync.py', 'test_runtimes.py'])('the Python client passes %s', async (file, { skip }) => {
-  skip(skipReason !== undefined, skipReason);
-  const cluster = await sharedCluster();
-  const authority = new TestAuthority('servers');
-  const caFile = join(cluster.directory, 'python-ca.pem');
-  writeFileSync(caFile, authority.certificate);
-  const { cert, key } = authority.issue('server');
-  const https = createTlsServer({ cert, key }, (socket) => {
-    const gateway = connectTcp(Number(new URL(cluster.gatewayUrl).port), '127.0.0.1');
-    pipeline(socket, gateway, socket, () => undefined);
-  });
+it.for(['test_async.py', 'test_sync.py', 'test_runtimes.py'])(
+  'the Python client passes %s',
+  async (file, { skip }) => {
+    skip(skipReason !== undefined, skipReason);
+    const cluster = await sharedCluster();
+    const authority = new TestAuthority('servers');
+    const caFile = join(cluster.directory, 'python-ca.pem');
+    writeFileSync(caFile, authority.certificate);
+    const { cert, key } = authority.issue('server');
+    const https = createTlsServer({ cert, key }, (socket) => {
+      const gateway = connectTcp(Number(new URL(cluster.gatewayUrl).port), '127.0.0.1');
+      pipeline(socket, gateway, socket, () => undefined);
+    });
 
-  const output = await runPython(['-m', 'pytest', '-qx', '--tb=short', '-p', 'no:cacheprovider', '--durations=6', `tests/${file}`], {
-    GATEWAY_URL: cluster.gatewayUrl,
-    TOKEN: cluster.rootKey,
-    HTTPS_URL: `https://${await listen(https)}`,
-    CA_FILE: caFile,
-    CONTROL_URL: `http://${await listen(createControl(cluster))}`,
-  });
-  console.log(output);
-  expect(output).toMatch(/^\d+ passed in /m);
-});
+    const output = await runPython(
+      ['-m', 'pytest', '-qx', '--tb=short', '-p', 'no:cacheprovider', '--durations=6', `tests/${file}`],
+      {
+        GATEWAY_URL: cluster.gatewayUrl,
+        TOKEN: cluster.rootKey,
+        HTTPS_URL: `https://${await listen(https)}`,
+        CA_FILE: caFile,
+        CONTROL_URL: `http://${await listen(createControl(cluster))}`,
+      },
+    );
+    console.log(output);
+    expect(output).toMatch(/^\d+ passed in /m);
+  },
+);
 
 /** Lets the scenarios disturb the cluster: `POST /<action>?<keyspace>`. */
 function createControl(cluster: TestCluster): Server {
@@ -63,9 +68,10 @@ function createControl(cluster: TestCluster): Server {
     'kill-gateway': async () => void (await gateway?.kill()),
     'kill-leader': async (keyspace) => {
       await using db = await connect(cluster.nodesUrl);
-      await db.keyspace(keyspace).get('count');
-      const [{ range }] = db.keyspaceAdmin.parts(keyspace, utf8('count'), utf8('count!')) ?? [];
-      const leader = await cluster.findLeader(range);
+      const { id = 0 } = (await db.keyspaces.describe(keyspace)) ?? {};
+      // A new keyspace has not been split.
+      const range = db.cluster.ranges().findLast(({ start }) => start.keyspace <= id);
+      const leader = await cluster.findLeader(range?.id ?? 0);
       killed.push(leader);
       await cluster.end(leader, 'SIGKILL');
     },

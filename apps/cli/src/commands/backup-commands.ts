@@ -18,7 +18,7 @@ import {
 } from '@holdfast/backup';
 import { openRepository } from '@holdfast/backup/node';
 import { HoldfastError } from '@holdfast/client';
-import { type Command, InvalidArgumentError, Option } from 'commander';
+import { type Command, Option } from 'commander';
 import { EXIT } from '../cluster-error.ts';
 import { columns } from '../columns.ts';
 import { auditOrigin, connectionOptions } from '../connection.ts';
@@ -27,10 +27,10 @@ import type { Output } from '../output.ts';
 import { Progress } from '../progress.ts';
 import { type BackupOptions, createPlace, withBackups, withPlace } from '../store/backup-place.ts';
 import { SavedCheckpoint } from '../store/saved-checkpoint.ts';
-import { duration, UsageError } from '../usage-error.ts';
+import { UsageError } from '../usage-error.ts';
 import { addBackupSchedule } from './backup-schedule-command.ts';
 import { type KeepOptions, keepOptions, toKeepRules } from './keep-options.ts';
-import { parseTime } from '../rows/json-row.ts';
+import { type Moment, moment } from '../moment.ts';
 
 interface TaskFlags extends BackupOptions {
   readonly resume?: boolean;
@@ -44,7 +44,6 @@ interface VerifyFlags extends BackupOptions {
   readonly fromCluster?: string;
   readonly depth: VerifyDepth;
 }
-type Moment = { readonly atMs: number } | { readonly agoMs: number };
 interface RestoreFlags extends TaskFlags {
   readonly backup?: string;
   readonly fromCluster?: string;
@@ -308,12 +307,4 @@ function runTask(
 
 function describeKind({ after, base }: BackupInfo): string {
   return after === 0 ? 'everything' : `changes since ${base ?? ''}`;
-}
-
-function moment(text: string): Moment {
-  const ago = /^(\S+) ago$/.exec(text)?.[1];
-  if (ago !== undefined) return { agoMs: duration(ago) };
-  const atMs = parseTime(text);
-  if (Number.isNaN(atMs)) throw new InvalidArgumentError('a time like 2026-12-24T18:00:00Z or "2m ago".');
-  return { atMs };
 }

@@ -1,9 +1,10 @@
 import { createReadStream } from 'node:fs';
-import { VALUE_BYTES_MAX } from '@holdfast/wire';
+import { readRevisionAt, VALUE_BYTES_MAX } from '@holdfast/wire';
 import { randomUUID } from 'node:crypto';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { ClusterError } from '../cluster-error.ts';
 import { connectionOptions, type ConnectionOptions } from '../connection.ts';
+import { moment } from '../moment.ts';
 import type { Output } from '../output.ts';
 import { jsonRow, valueLine } from '../rows/json-row.ts';
 import { ClientStore } from '../store/client-store.ts';
@@ -209,7 +210,21 @@ function keys(command: Command): Command {
 export function reads(command: Command, levels: readonly ReadLevel[] = READ_LEVELS): Command {
   return command
     .addOption(new Option('--consistency <level>', 'read level').choices(levels))
-    .option('--revision <revision>', 'as it was at this revision', revision);
+    .option('--revision <revision>', 'as it was at this revision', revision)
+    .addOption(
+      new Option('--at <time>', 'as it was at this time, for example 2026-12-24T18:00:00Z or "2m ago"')
+        .argParser(revisionAtTime)
+        .conflicts('revision'),
+    )
+    .hook('preAction', (parsed) => {
+      const { at } = parsed.opts<{ readonly at?: number }>();
+      if (at !== undefined) parsed.setOptionValue('revision', at);
+    });
+}
+
+function revisionAtTime(text: string): number {
+  const given = moment(text);
+  return readRevisionAt('atMs' in given ? given.atMs : Date.now() - given.agoMs);
 }
 
 function writes(command: Command): Command {

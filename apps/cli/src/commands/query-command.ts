@@ -48,20 +48,31 @@ export function addQueryCommand(program: Command, output: Output): void {
         throw new UsageError('--idempotency-key belongs to one statement: give that as an argument');
       await using client = await openClient(options);
       const runner = new StatementPrinter(client, options, output);
-      if (text === undefined) await prompt(runner, output);
+      if (text === undefined) await prompt(client, runner, output);
       else await runner.run(text, parameters.map(toJson));
     });
 }
 
-async function prompt(runner: StatementPrinter, output: Output): Promise<void> {
+async function prompt(client: Client, runner: StatementPrinter, output: Output): Promise<void> {
   const isTerminal = process.stdin.isTTY && process.stderr.isTTY;
+  let keyspaces: readonly string[] = [];
+  // In the background: the prompt also works if the names cannot be listed.
+  if (isTerminal)
+    client.keyspaces.list().then(
+      (all) => (keyspaces = all.map(({ name }) => name)),
+      () => undefined,
+    );
   using reader = new StatementReader({
     input: standardInput(),
     output: process.stderr,
     isTerminal,
     historyFile: resolveHistoryFile(process.env),
+    keyspaces: () => keyspaces,
   });
-  if (isTerminal) output.note('A statement ends with ";". Ctrl-D ends the prompt.');
+  if (isTerminal)
+    output.note(
+      'A statement ends with ";". Type "help" for examples. Tab completes, and Ctrl-D ends the prompt.',
+    );
   for await (const { text, signal } of reader.statements()) {
     try {
       await runner.run(text, [], signal);

@@ -3,7 +3,10 @@ import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
+import { text as readAll } from 'node:stream/consumers';
+import { setImmediate } from 'node:timers/promises';
 import { afterAll, describe, expect, it } from 'vitest';
+import { PROMPT_HELP } from './prompt-help.ts';
 import { resolveHistoryFile, StatementReader } from './statement-reader.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-history-'));
@@ -65,6 +68,25 @@ describe('a prompt', () => {
 
   it('drops on Ctrl-C what is typed so far, and ends on Ctrl-C when there is nothing', async () => {
     expect(await type('SELECT 1\rFROM \u0003SELECT 2;\r', '\u0003', 'SELECT 4;\r')).toEqual(['SELECT 2;']);
+  });
+
+  it('answers help, and completes words with Tab except in strings', async () => {
+    const [input, output] = [new PassThrough(), new PassThrough()];
+    const keyspaces = (): string[] => ['users'];
+    using reader = new StatementReader({
+      input,
+      output,
+      isTerminal: true,
+      historyFile: undefined,
+      keyspaces,
+    });
+    const next = reader.statements().next();
+    for (const key of "help\rSEL\t 'sel\t' FROM\r\tu\t;\r") {
+      input.write(key);
+      await setImmediate();
+    }
+    expect((await next).value?.text).toBe("SELECT 'sel\t' FROM\n\tusers;");
+    expect(await readAll(output.end())).toContain(PROMPT_HELP);
   });
 
   it('drops on Ctrl-C what runs, and goes on', async () => {

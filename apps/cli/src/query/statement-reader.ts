@@ -5,10 +5,13 @@ import { createInterface, type Interface } from 'node:readline';
 import { PassThrough } from 'node:stream';
 import { homeDirectory } from '../home-directory.ts';
 import { UsageError } from '../usage-error.ts';
+import { complete } from './completion.ts';
+import { PROMPT_HELP } from './prompt-help.ts';
 
 const PROMPT = 'holdfast> ';
 const CONTINUED = '      ...> ';
 const HISTORY_LINES = 1000;
+const HELP = /^\s*(?:help|\?|\\[h?])\s*;?\s*$/i;
 
 export interface ReaderOptions {
   readonly input: NodeJS.ReadableStream;
@@ -17,6 +20,8 @@ export interface ReaderOptions {
   readonly isTerminal: boolean;
   /** Undefined = no history. */
   readonly historyFile: string | undefined;
+  /** The names for completion, as far as they are known at the moment. */
+  readonly keyspaces?: () => readonly string[];
 }
 
 export interface TypedStatement {
@@ -37,7 +42,7 @@ export class StatementReader implements Disposable {
   #typed: string[] = [];
   #running: AbortController | undefined;
 
-  constructor({ input, output, isTerminal, historyFile }: ReaderOptions) {
+  constructor({ input, output, isTerminal, historyFile, keyspaces = () => [] }: ReaderOptions) {
     if (!isTerminal) {
       this.#readFile(input).catch((error: unknown) => this.#statements.write(error));
       return;
@@ -50,11 +55,16 @@ export class StatementReader implements Disposable {
       history,
       historySize: HISTORY_LINES,
       removeHistoryDuplicates: true,
+      completer: (line: string) => this.#completeWord(line, keyspaces()),
     });
     this.#lines.on('line', (line) => {
       // `readline` has replaced bytes that are not UTF-8.
       if (line.includes('\uFFFD')) this.#statements.write(new UsageError('the input is not valid UTF-8'));
-      else this.#take(line);
+      else if (this.#typed.length > 0 || !HELP.test(line)) this.#take(line);
+      else {
+        output.write(PROMPT_HELP);
+        this.#prompt();
+      }
     });
     this.#lines.on('close', () => this.#end());
     this.#lines.on('history', (lines: readonly string[]) => keepHistory(historyFile, lines));
@@ -102,6 +112,16 @@ export class StatementReader implements Disposable {
     if (this.#typed.length > 0 || line.trim() !== '') this.#typed.push(line);
     if (line.includes(';') && skeleton(this.#typed).endsWith(';')) this.#complete();
     else this.#prompt();
+  }
+
+  #completeWord(line: string, keyspaces: readonly string[]): [string[], string] {
+    const lines = [...this.#typed, line];
+    // In a string or a comment, and as indentation, a tab is a part of the text.
+    const isText = !skeleton(
+      [...lines.slice(0, -1), `${line};`].map((text) => text.replaceAll('"', '')),
+    ).endsWith(';');
+    if (isText || line.trim() === '') return [[`${line}\t`], line];
+    return complete(lines.join('\n'), keyspaces);
   }
 
   #end(): void {

@@ -24,6 +24,7 @@ const LIST_PARAMETERS: ReadonlySet<string> = new Set([
   'consistency',
   'max_staleness',
   'revision',
+  'at',
   'snapshot',
 ]);
 const DELETE_PARAMETERS: ReadonlySet<string> = new Set([...BOUNDS, 'consistency']);
@@ -91,6 +92,7 @@ export function readListRequest(
       ...optional('consistency', query.text('consistency')),
       ...optional('max_staleness', query.text('max_staleness')),
       ...optional('revision', query.text('revision')),
+      ...optional('at', query.text('at')),
     },
     floor,
   );

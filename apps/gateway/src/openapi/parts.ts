@@ -119,6 +119,13 @@ export const READ_LEVEL: readonly Json[] = [
   }),
   duration('max_staleness', 'query', 'With `bounded`, and only then: how old the answer may be.'),
   parameter('query', 'revision', 'Read as it was at this revision.', count(Number.MAX_SAFE_INTEGER)),
+  // Without `format: date-time`, for which some generated clients send their own notation.
+  parameter(
+    'query',
+    'at',
+    'Read the state at this time (RFC 3339, with a zone), by the clock of the cluster. Not together with `revision`.',
+    { type: 'string' },
+  ),
   parameter(
     'header',
     'Holdfast-Min-Revision',

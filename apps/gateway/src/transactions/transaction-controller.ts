@@ -26,13 +26,30 @@ import type { StoreClient } from '../store-client.ts';
 import { CLIENT } from '../tokens.ts';
 import { RAW_MEMBERS } from '../values/json-value.ts';
 import { TransactionReply } from './transaction-reply.ts';
-import { envelopeSchema, readTransaction, transactionSchema } from './transaction-schema.ts';
+import { envelopeSchema, readTransaction, stepSchema, transactionSchema } from './transaction-schema.ts';
 
 /** Largest body of a transaction, in bytes. Base64 is a third longer than its content. */
 const TRANSACTION_BODY_BYTES_MAX = 2 * TRANSACTION_BYTES_MAX;
 const TRANSACTION_RAW_MEMBERS: ReadonlySet<string> = new Set([...RAW_MEMBERS, ...JSON_TEXT_MEMBERS]);
 
+/**
+ * `then` and `else` refer to one definition of each step. Code generators name a class after the title of a schema, and
+ * openapi-python-client leaves out an operation in which two definitions have the same one.
+ */
+const STEP_SCHEMAS = Object.fromEntries(
+  stepSchema.options.map((step) => [String(step.meta()?.title), toJsonSchema(step, 'input')]),
+);
+
+function describeBody(): Json {
+  const body = toJsonSchema(transactionSchema, 'input');
+  const members = body['properties'] as Readonly<Record<string, Json>>;
+  const branches = ['then', 'else'].map((name) => [name, { ...members[name], items: ref('Step') }]);
+  return { ...body, properties: { ...members, ...Object.fromEntries(branches) } };
+}
+
 const TRANSACTION_SCHEMAS: Readonly<Record<string, Json>> = {
+  ...STEP_SCHEMAS,
+  Step: { oneOf: Object.keys(STEP_SCHEMAS).map(ref) },
   StepResult: {
     type: 'object',
     description: 'The result of one step.',
@@ -77,7 +94,7 @@ export class TransactionController {
       'one revision, each seeing what the ones before it wrote; else those of `else` do, or, without them, nothing. ' +
       'The keys can be in any keyspaces. With `fences`, `enqueue`, `acknowledge` or a `lease`, `else` can only read.',
     parameters: [DEADLINE, REQUEST_ID, ...IDEMPOTENCY, VALUE_ENCODING],
-    requestBody: { required: true, content: json(toJsonSchema(transactionSchema, 'input')) },
+    requestBody: { required: true, content: json(describeBody()) },
     responses: {
       ...WRITE_PROBLEMS,
       ...CONDITION_PROBLEM,

@@ -41,7 +41,7 @@ const checkSchema = z.strictObject({
   base64: jsonValueSchema.base64.describe('The value has these bytes.'),
   ...whereSchema,
 });
-const stepSchema = z.discriminatedUnion('op', [
+export const stepSchema = z.discriminatedUnion('op', [
   putSchema,
   deleteSchema,
   incrementOpSchema,

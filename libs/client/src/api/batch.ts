@@ -26,6 +26,7 @@ import type {
   SetOptions,
   IncrementOptions,
 } from './options.ts';
+import { readRevision } from './read-revision.ts';
 
 interface Entry {
   readonly operation: Operation;
@@ -73,7 +74,7 @@ export class Batch<R extends readonly unknown[] = []> {
     options: PerCall<GetOptions> = {},
   ): Batch<[...R, Item<T> | undefined]> {
     const { get, item } = keyspace.requestsFor(this.#transport);
-    return this.#add({ operation: get(keyBytes(key), options, options.revision), map: item });
+    return this.#add({ operation: get(keyBytes(key), options, readRevision(options)), map: item });
   }
 
   /**

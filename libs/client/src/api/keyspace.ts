@@ -27,6 +27,7 @@ import { countPages, deletePages, type Scan, scanPages } from './scan.ts';
 import type { Watch } from './watch-stream.ts';
 import type { Item, Written, ConcurrentValues, Counted, Patched, SwapResult } from './results.ts';
 import type { MergePatch, PatchOperation } from './patch.ts';
+import { readRevision } from './read-revision.ts';
 
 const NO_OPTIONS = {};
 const pair = rule('a pair [key, value]', (entry) => Array.isArray(entry) && entry.length === 2);
@@ -84,7 +85,12 @@ export class Keyspace<T> {
     const { get, item } = this.#requests;
     // Not `async`, like `set`: that would add two promises to the most frequent calls.
     try {
-      return execute(this.#transport, get(keyBytes(key), options, options.revision), item, options.signal);
+      return execute(
+        this.#transport,
+        get(keyBytes(key), options, readRevision(options)),
+        item,
+        options.signal,
+      );
     } catch (error) {
       return Promise.reject(asError(error));
     }
@@ -305,7 +311,7 @@ export class Keyspace<T> {
   scan(options?: ScanCallOptions): Scan<T | undefined>;
   scan(options: ScanCallOptions = NO_OPTIONS): Scan<T | undefined> {
     const { start, end } = toInterval(options);
-    const read = this.#requests.get(start, options, options.revision);
+    const read = this.#requests.get(start, options, readRevision(options));
     const decodeRow = this.#requests.rowMaker(options.keysOnly === true);
     return scanPages(this.#transport, read, end, options, decodeRow);
   }
@@ -319,7 +325,7 @@ export class Keyspace<T> {
   ): Promise<number> {
     const { start, end } = toInterval(options);
     const { get } = this.#requests;
-    return countPages(this.#transport, get(start, options, options.revision), end, options);
+    return countPages(this.#transport, get(start, options, readRevision(options)), end, options);
   }
 
   /**

@@ -44,6 +44,8 @@ export interface ReadOptions extends CallOptions {
 export interface GetOptions extends ReadOptions {
   /** Read the state at this revision, within the retention time. */
   readonly revision?: number | undefined;
+  /** Read the state at this time, by the clock of the cluster. It stands for a `revision`, so only one of them can be given. */
+  readonly at?: Date | undefined;
 }
 
 export interface WriteCallOptions extends CallOptions {
@@ -136,6 +138,8 @@ export interface ScanCallOptions extends Bounds, ReadOptions {
   readonly reverse?: boolean | undefined;
   /** Read every page at this revision, within the retention time. */
   readonly revision?: number | undefined;
+  /** Read the state at this time, by the clock of the cluster. It stands for a `revision`, so only one of them can be given. */
+  readonly at?: Date | undefined;
   /**
    * By default, all pages and ranges are read at one revision, so the scan has to end within the retention window. With `false`,
    * each page shows the latest state of its range: the scan can take any time, but it can show a part of a transaction.
@@ -159,6 +163,8 @@ export interface QueryOptions extends Omit<WriteCallOptions, 'consistency' | 'co
   readonly minRevision?: number | undefined;
   /** Read the state at this revision. An `UPDATE` or `DELETE` rejects it. */
   readonly revision?: number | undefined;
+  /** Read the state at this time, by the clock of the cluster. It stands for a `revision`, so only one of them can be given. */
+  readonly at?: Date | undefined;
   /** Rows per request, at most 1,000. */
   readonly pageSize?: number | undefined;
   /**

@@ -58,7 +58,7 @@ export const OTHER_WORDS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Keywords that begin or join parts of a statement, or are values in standard SQL. A field with such a name needs double quotes. */
-const RESERVED = new Set(
+export const RESERVED: ReadonlySet<string> = new Set(
   (
     'ALL AND AS ASC BETWEEN BY CASE CURRENT_DATE CURRENT_TIME CURRENT_TIMESTAMP DELETE DESC DISTINCT ESCAPE EXPLAIN FALSE FROM GROUP ' +
     'HAVING IN IS LIKE LIMIT LOCALTIME LOCALTIMESTAMP MISSING NOT NULL OFFSET OR ORDER SELECT SET TRUE UPDATE WHERE'

@@ -28,7 +28,7 @@ import { createConfState, MessageKind, type Ready } from '@holdfast/raft';
 import { RaftInvariants } from '../checkers/raft-invariants.ts';
 import { type Coverage, type Report, Violation } from '../checkers/violation.ts';
 import { runLengthCodec } from '../world/run-length-codec.ts';
-import type { Incarnation } from '../world/incarnation.ts';
+import { type Incarnation, WALL_START_MS } from '../world/incarnation.ts';
 import { type Death, type Environment, Machine } from '../world/machine.ts';
 import type { LatencyModel } from '../world/network-link.ts';
 import { Phase, type Scheduler } from '../world/scheduler.ts';
@@ -60,6 +60,8 @@ export interface StoreClusterOptions {
   readonly driftMax: number;
   /** Largest initial error of a wall clock, in milliseconds. */
   readonly skewMsMax: number;
+  /** The initial wall time, in milliseconds since 1970. Default {@link WALL_START_MS}. */
+  readonly wallStartMs?: number | undefined;
   readonly settings: Partial<NodeSettings>;
   /** Options of the engine. */
   readonly tree?: TreeOptions;
@@ -241,10 +243,10 @@ export class StoreCluster implements DamagedCluster {
 
   /** A machine with its own clocks. @param id below 1000 and unique */
   machine(id: number, host: string): Machine {
-    const { driftMax, skewMsMax } = this.options;
+    const { driftMax, skewMsMax, wallStartMs = WALL_START_MS } = this.options;
     const signed = (): number => this.#random.nextU32() / 2 ** 31 - 1;
     const clock = {
-      wallOffsetMs: Math.round(signed() * skewMsMax),
+      wallOffsetMs: wallStartMs - WALL_START_MS + Math.round(signed() * skewMsMax),
       drift: signed() * driftMax,
       monotonicStartMs: randomInteger(this.#random, 1, 1_000_000),
     };

@@ -13,8 +13,8 @@ export interface ClockError {
   sleptMs?: number;
 }
 
-/** Initial wall time of every simulation: 2026-06-01 00:00 UTC. */
-const WALL_START_MS = 1_780_272_000_000;
+/** Initial wall time of a simulation: 2026-06-01 00:00 UTC. */
+export const WALL_START_MS = 1_780_272_000_000;
 
 /**
  * A process and its clock. Its planned events never run after it was killed, wait while it is paused, and run late

@@ -145,6 +145,195 @@ export type Result = {
 };
 
 /**
+ * PutStep
+ */
+export type PutStep = {
+    op: 'put';
+    keyspace?: string;
+    /**
+     * 1 to 4,096 bytes of UTF-8.
+     */
+    key?: string;
+    /**
+     * In place of `key`: any bytes, without padding.
+     */
+    key_base64url?: string;
+    /**
+     * Any JSON; it is stored as it is written here, as application/json.
+     */
+    value?: unknown;
+    /**
+     * Text; stored as UTF-8, as text/plain.
+     */
+    text?: string;
+    /**
+     * Bytes (RFC 4648, section 4); stored as application/octet-stream.
+     */
+    base64?: string;
+    /**
+     * In place of the one that the form stands for.
+     */
+    content_type?: string;
+    /**
+     * Time to live, in milliseconds; 0: no expiry. Default: that of the keyspace.
+     */
+    ttl_ms?: number;
+    /**
+     * In place of `ttl_ms`: the key keeps its expiry.
+     */
+    keep_ttl?: boolean;
+    /**
+     * In place of `ttl_ms`: the key is deleted when this lease ends.
+     */
+    lease?: number;
+};
+
+/**
+ * DeleteStep
+ */
+export type DeleteStep = {
+    op: 'delete';
+    keyspace?: string;
+    /**
+     * 1 to 4,096 bytes of UTF-8.
+     */
+    key?: string;
+    /**
+     * In place of `key`: any bytes, without padding.
+     */
+    key_base64url?: string;
+};
+
+/**
+ * IncrementStep
+ */
+export type IncrementStep = {
+    op: 'increment';
+    keyspace?: string;
+    /**
+     * 1 to 4,096 bytes of UTF-8.
+     */
+    key?: string;
+    /**
+     * In place of `key`: any bytes, without padding.
+     */
+    key_base64url?: string;
+    delta?: number;
+    /**
+     * Time to live of a counter that begins with this, in milliseconds.
+     */
+    ttl_ms?: number;
+    /**
+     * In place of `ttl_ms`: the key is deleted when this lease ends.
+     */
+    lease?: number;
+};
+
+/**
+ * GetStep
+ */
+export type GetStep = {
+    op: 'get';
+    keyspace?: string;
+    /**
+     * 1 to 4,096 bytes of UTF-8.
+     */
+    key?: string;
+    /**
+     * In place of `key`: any bytes, without padding.
+     */
+    key_base64url?: string;
+};
+
+/**
+ * PatchStep
+ */
+export type PatchStep = {
+    /**
+     * A JSON Patch (RFC 6902).
+     */
+    op: 'patch';
+    keyspace?: string;
+    /**
+     * 1 to 4,096 bytes of UTF-8.
+     */
+    key?: string;
+    /**
+     * In place of `key`: any bytes, without padding.
+     */
+    key_base64url?: string;
+    /**
+     * The patch.
+     */
+    value?: unknown;
+    /**
+     * In place of `value`: the bytes of its text.
+     */
+    base64?: string;
+    /**
+     * Patch a key without a value as if it had an empty object.
+     */
+    create?: boolean;
+    /**
+     * The result has the document after the patch, or the one before it.
+     */
+    return?: 'new' | 'old';
+    /**
+     * A new time to live, in milliseconds; 0: no expiry. Default: the key keeps its expiry.
+     */
+    ttl_ms?: number;
+    /**
+     * In place of `ttl_ms`: the key is deleted when this lease ends.
+     */
+    lease?: number;
+};
+
+/**
+ * MergeStep
+ */
+export type MergeStep = {
+    /**
+     * A merge patch (RFC 7396).
+     */
+    op: 'merge';
+    keyspace?: string;
+    /**
+     * 1 to 4,096 bytes of UTF-8.
+     */
+    key?: string;
+    /**
+     * In place of `key`: any bytes, without padding.
+     */
+    key_base64url?: string;
+    /**
+     * The patch.
+     */
+    value?: unknown;
+    /**
+     * In place of `value`: the bytes of its text.
+     */
+    base64?: string;
+    /**
+     * Patch a key without a value as if it had an empty object.
+     */
+    create?: boolean;
+    /**
+     * The result has the document after the patch, or the one before it.
+     */
+    return?: 'new' | 'old';
+    /**
+     * A new time to live, in milliseconds; 0: no expiry. Default: the key keeps its expiry.
+     */
+    ttl_ms?: number;
+    /**
+     * In place of `ttl_ms`: the key is deleted when this lease ends.
+     */
+    lease?: number;
+};
+
+export type Step = PutStep | DeleteStep | IncrementStep | GetStep | PatchStep | MergeStep;
+
+/**
  * The result of one step.
  */
 export type StepResult = {
@@ -749,6 +938,10 @@ export type GetKeyData = {
          * Read as it was at this revision.
          */
         revision?: number;
+        /**
+         * Read the state at this time (RFC 3339, with a zone), by the clock of the cluster. Not together with `revision`.
+         */
+        at?: string;
     };
     url: '/v1/keyspaces/{keyspace}/keys/{key}';
 };
@@ -852,6 +1045,10 @@ export type HeadKeyData = {
          * Read as it was at this revision.
          */
         revision?: number;
+        /**
+         * Read the state at this time (RFC 3339, with a zone), by the clock of the cluster. Not together with `revision`.
+         */
+        at?: string;
     };
     url: '/v1/keyspaces/{keyspace}/keys/{key}';
 };
@@ -1819,6 +2016,10 @@ export type ListKeysData = {
          * Read as it was at this revision.
          */
         revision?: number;
+        /**
+         * Read the state at this time (RFC 3339, with a zone), by the clock of the cluster. Not together with `revision`.
+         */
+        at?: string;
     };
     url: '/v1/keyspaces/{keyspace}/keys';
 };
@@ -2337,6 +2538,10 @@ export type ExecuteBatchData = {
          * Read as it was at this revision.
          */
         revision?: number;
+        /**
+         * Read the state at this time (RFC 3339, with a zone), by the clock of the cluster. Not together with `revision`.
+         */
+        at?: string;
     };
     url: '/v1/batch';
 };
@@ -2462,325 +2667,11 @@ export type ExecuteTransactionData = {
         /**
          * Applied when every check holds.
          */
-        then?: Array<{
-            op: 'put';
-            keyspace?: string;
-            /**
-             * 1 to 4,096 bytes of UTF-8.
-             */
-            key?: string;
-            /**
-             * In place of `key`: any bytes, without padding.
-             */
-            key_base64url?: string;
-            /**
-             * Any JSON; it is stored as it is written here, as application/json.
-             */
-            value?: unknown;
-            /**
-             * Text; stored as UTF-8, as text/plain.
-             */
-            text?: string;
-            /**
-             * Bytes (RFC 4648, section 4); stored as application/octet-stream.
-             */
-            base64?: string;
-            /**
-             * In place of the one that the form stands for.
-             */
-            content_type?: string;
-            /**
-             * Time to live, in milliseconds; 0: no expiry. Default: that of the keyspace.
-             */
-            ttl_ms?: number;
-            /**
-             * In place of `ttl_ms`: the key keeps its expiry.
-             */
-            keep_ttl?: boolean;
-            /**
-             * In place of `ttl_ms`: the key is deleted when this lease ends.
-             */
-            lease?: number;
-        } | {
-            op: 'delete';
-            keyspace?: string;
-            /**
-             * 1 to 4,096 bytes of UTF-8.
-             */
-            key?: string;
-            /**
-             * In place of `key`: any bytes, without padding.
-             */
-            key_base64url?: string;
-        } | {
-            op: 'increment';
-            keyspace?: string;
-            /**
-             * 1 to 4,096 bytes of UTF-8.
-             */
-            key?: string;
-            /**
-             * In place of `key`: any bytes, without padding.
-             */
-            key_base64url?: string;
-            delta?: number;
-            /**
-             * Time to live of a counter that begins with this, in milliseconds.
-             */
-            ttl_ms?: number;
-            /**
-             * In place of `ttl_ms`: the key is deleted when this lease ends.
-             */
-            lease?: number;
-        } | {
-            op: 'get';
-            keyspace?: string;
-            /**
-             * 1 to 4,096 bytes of UTF-8.
-             */
-            key?: string;
-            /**
-             * In place of `key`: any bytes, without padding.
-             */
-            key_base64url?: string;
-        } | {
-            /**
-             * A JSON Patch (RFC 6902).
-             */
-            op: 'patch';
-            keyspace?: string;
-            /**
-             * 1 to 4,096 bytes of UTF-8.
-             */
-            key?: string;
-            /**
-             * In place of `key`: any bytes, without padding.
-             */
-            key_base64url?: string;
-            /**
-             * The patch.
-             */
-            value?: unknown;
-            /**
-             * In place of `value`: the bytes of its text.
-             */
-            base64?: string;
-            /**
-             * Patch a key without a value as if it had an empty object.
-             */
-            create?: boolean;
-            /**
-             * The result has the document after the patch, or the one before it.
-             */
-            return?: 'new' | 'old';
-            /**
-             * A new time to live, in milliseconds; 0: no expiry. Default: the key keeps its expiry.
-             */
-            ttl_ms?: number;
-            /**
-             * In place of `ttl_ms`: the key is deleted when this lease ends.
-             */
-            lease?: number;
-        } | {
-            /**
-             * A merge patch (RFC 7396).
-             */
-            op: 'merge';
-            keyspace?: string;
-            /**
-             * 1 to 4,096 bytes of UTF-8.
-             */
-            key?: string;
-            /**
-             * In place of `key`: any bytes, without padding.
-             */
-            key_base64url?: string;
-            /**
-             * The patch.
-             */
-            value?: unknown;
-            /**
-             * In place of `value`: the bytes of its text.
-             */
-            base64?: string;
-            /**
-             * Patch a key without a value as if it had an empty object.
-             */
-            create?: boolean;
-            /**
-             * The result has the document after the patch, or the one before it.
-             */
-            return?: 'new' | 'old';
-            /**
-             * A new time to live, in milliseconds; 0: no expiry. Default: the key keeps its expiry.
-             */
-            ttl_ms?: number;
-            /**
-             * In place of `ttl_ms`: the key is deleted when this lease ends.
-             */
-            lease?: number;
-        }>;
+        then?: Array<Step>;
         /**
          * Applied otherwise. Without it, a failed check is an error (412).
          */
-        else?: Array<{
-            op: 'put';
-            keyspace?: string;
-            /**
-             * 1 to 4,096 bytes of UTF-8.
-             */
-            key?: string;
-            /**
-             * In place of `key`: any bytes, without padding.
-             */
-            key_base64url?: string;
-            /**
-             * Any JSON; it is stored as it is written here, as application/json.
-             */
-            value?: unknown;
-            /**
-             * Text; stored as UTF-8, as text/plain.
-             */
-            text?: string;
-            /**
-             * Bytes (RFC 4648, section 4); stored as application/octet-stream.
-             */
-            base64?: string;
-            /**
-             * In place of the one that the form stands for.
-             */
-            content_type?: string;
-            /**
-             * Time to live, in milliseconds; 0: no expiry. Default: that of the keyspace.
-             */
-            ttl_ms?: number;
-            /**
-             * In place of `ttl_ms`: the key keeps its expiry.
-             */
-            keep_ttl?: boolean;
-            /**
-             * In place of `ttl_ms`: the key is deleted when this lease ends.
-             */
-            lease?: number;
-        } | {
-            op: 'delete';
-            keyspace?: string;
-            /**
-             * 1 to 4,096 bytes of UTF-8.
-             */
-            key?: string;
-            /**
-             * In place of `key`: any bytes, without padding.
-             */
-            key_base64url?: string;
-        } | {
-            op: 'increment';
-            keyspace?: string;
-            /**
-             * 1 to 4,096 bytes of UTF-8.
-             */
-            key?: string;
-            /**
-             * In place of `key`: any bytes, without padding.
-             */
-            key_base64url?: string;
-            delta?: number;
-            /**
-             * Time to live of a counter that begins with this, in milliseconds.
-             */
-            ttl_ms?: number;
-            /**
-             * In place of `ttl_ms`: the key is deleted when this lease ends.
-             */
-            lease?: number;
-        } | {
-            op: 'get';
-            keyspace?: string;
-            /**
-             * 1 to 4,096 bytes of UTF-8.
-             */
-            key?: string;
-            /**
-             * In place of `key`: any bytes, without padding.
-             */
-            key_base64url?: string;
-        } | {
-            /**
-             * A JSON Patch (RFC 6902).
-             */
-            op: 'patch';
-            keyspace?: string;
-            /**
-             * 1 to 4,096 bytes of UTF-8.
-             */
-            key?: string;
-            /**
-             * In place of `key`: any bytes, without padding.
-             */
-            key_base64url?: string;
-            /**
-             * The patch.
-             */
-            value?: unknown;
-            /**
-             * In place of `value`: the bytes of its text.
-             */
-            base64?: string;
-            /**
-             * Patch a key without a value as if it had an empty object.
-             */
-            create?: boolean;
-            /**
-             * The result has the document after the patch, or the one before it.
-             */
-            return?: 'new' | 'old';
-            /**
-             * A new time to live, in milliseconds; 0: no expiry. Default: the key keeps its expiry.
-             */
-            ttl_ms?: number;
-            /**
-             * In place of `ttl_ms`: the key is deleted when this lease ends.
-             */
-            lease?: number;
-        } | {
-            /**
-             * A merge patch (RFC 7396).
-             */
-            op: 'merge';
-            keyspace?: string;
-            /**
-             * 1 to 4,096 bytes of UTF-8.
-             */
-            key?: string;
-            /**
-             * In place of `key`: any bytes, without padding.
-             */
-            key_base64url?: string;
-            /**
-             * The patch.
-             */
-            value?: unknown;
-            /**
-             * In place of `value`: the bytes of its text.
-             */
-            base64?: string;
-            /**
-             * Patch a key without a value as if it had an empty object.
-             */
-            create?: boolean;
-            /**
-             * The result has the document after the patch, or the one before it.
-             */
-            return?: 'new' | 'old';
-            /**
-             * A new time to live, in milliseconds; 0: no expiry. Default: the key keeps its expiry.
-             */
-            ttl_ms?: number;
-            /**
-             * In place of `ttl_ms`: the key is deleted when this lease ends.
-             */
-            lease?: number;
-        }>;
+        else?: Array<Step>;
         /**
          * Grants that must hold their locks. Otherwise `HF_LOCK_NOT_HELD`.
          */
@@ -3139,6 +3030,10 @@ export type QueryData = {
          * Read as it was at this revision.
          */
         revision?: number;
+        /**
+         * Read the state at this time (RFC 3339, with a zone), by the clock of the cluster. Not together with `revision`.
+         */
+        at?: string;
     };
     url: '/v1/query';
 };

@@ -1,5 +1,5 @@
 /** The rules for arguments and options that several methods have. */
-import { type CallOptions, isBytes } from '@holdfast/transport';
+import { builtInClass, type CallOptions, isBytes } from '@holdfast/transport';
 import { Consistency, TTL_MS_MAX } from '@holdfast/wire';
 import type {
   CompareOptions,
@@ -75,8 +75,9 @@ export const READ: Fields<PerCall<ReadOptions>> = {
   maxStalenessMs: integer(0, U32_MAX),
   minRevision: revision,
 };
+const date = rule('a valid Date', (value) => builtInClass(value) === 'Date' && !Number.isNaN(Number(value)));
 /** 0 is the revision of a missing key, and names no state to read at. */
-export const GET: Fields<PerCall<GetOptions>> = { ...READ, revision: integer(1) };
+export const GET: Fields<PerCall<GetOptions>> = { ...READ, revision: integer(1), at: date };
 export const SCAN: Fields<PerCall<ScanCallOptions>> = {
   ...GET,
   ...BOUNDS,

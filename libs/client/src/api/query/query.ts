@@ -17,6 +17,7 @@ import { QUERY } from '../arguments/client-signatures.ts';
 import { checkMethods } from '../arguments/signature.ts';
 import { containsStatement, type Statement } from './sql-template.ts';
 import { StatementError, UnreadableRowsError } from './statement-error.ts';
+import { readRevision } from '../read-revision.ts';
 
 /** See {@link Query.page}. */
 export interface QueryPage<T> {
@@ -219,11 +220,13 @@ export function queryOver<T>(
     signal,
     bigint = false,
     cursor: start,
+    at: _,
     ...rest
   } = options;
   if (start !== undefined && writes(text)) throw badRequest('the option cursor needs a SELECT');
   const request = {
     ...rest,
+    revision: readRevision(options),
     text,
     parameters: parameters.map(encodeParameter),
     consistency: Consistency[consistency],

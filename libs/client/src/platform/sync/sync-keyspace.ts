@@ -16,6 +16,7 @@ import { checkMethods } from '../../api/arguments/signature.ts';
 import { SCAN_PAGE_ROWS } from '../../base/limits.ts';
 import { SYNC_KEYSPACE } from '../platform-signatures.ts';
 import type { SyncThread } from './sync-thread.ts';
+import { readRevision } from '../../api/read-revision.ts';
 
 type Sync<O> = Omit<O, 'signal'>;
 type SyncScanCallOptions = Sync<ScanCallOptions>;
@@ -126,11 +127,11 @@ export class SyncKeyspace<T> {
   ): Generator<Row<T | undefined>, void, undefined> {
     const { pageSize = SCAN_PAGE_ROWS } = options;
     let rest: ScanRest | undefined = { ...toInterval(options), keyspaceId: undefined };
-    let read = options;
+    let read = { ...options, revision: readRevision(options), at: undefined };
     for (let left = options.limit ?? Number.POSITIVE_INFINITY; left > 0 && rest !== undefined;) {
       const page = this.#page(rest, read, Math.min(left, pageSize));
       // The revision of the first page has satisfied the minimum.
-      if (page.revision !== undefined) read = { ...options, revision: page.revision, minRevision: undefined };
+      if (page.revision !== undefined) read = { ...read, revision: page.revision, minRevision: undefined };
       onPage(page.revision);
       yield* page.rows;
       left -= page.rows.length;

@@ -32,6 +32,7 @@ export async function runPython(
     ...process.env,
     PYTHONPATH: join(PYTHON_SDK, 'src'),
     PYTHONUTF8: '1',
+    PYTHONDONTWRITEBYTECODE: '',
     PYTHONPYCACHEPREFIX: join(caches, 'bytecode'),
     MYPY_CACHE_DIR: join(caches, 'mypy'),
     RUFF_NO_CACHE: 'true',

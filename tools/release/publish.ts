@@ -21,6 +21,7 @@ const archives = lines.map((line) => {
   }
   return path;
 });
-for (const archive of archives) {
+// The wheel of the Python client is only attached to the page of the release.
+for (const archive of archives.filter((path) => !path.endsWith('.whl'))) {
   execFileSync('npm', ['publish', archive, '--provenance'], { stdio: 'inherit', timeout: PUBLISH_MS_MAX });
 }

@@ -12,8 +12,10 @@ const ROOT = dirname(dirname(import.meta.dirname));
 const [tag = ''] = process.argv.slice(2);
 const version = tag.replace(/^v/, '');
 const chart = readFileSync(join(ROOT, 'infra', 'helm', 'holdfast', 'Chart.yaml'), 'utf8').split('\n');
+const python = readFileSync(join(ROOT, 'sdks', 'python', 'pyproject.toml'), 'utf8').split('\n');
 const problems = [
   ...checkVersions(tag),
+  ...(python.includes(`version = "${version}"`) ? [] : [`the Python client is not ${version}`]),
   ...['version', 'appVersion']
     .filter((field) => !chart.includes(`${field}: ${version}`))
     .map((field) => `${field} of the chart is not ${version}`),

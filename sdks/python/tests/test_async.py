@@ -21,7 +21,6 @@ from holdfast_kv import (
     AsyncKeyspace,
     AsyncMessage,
     AsyncTransaction,
-    HoldfastError,
     StatementError,
     UniqueConflict,
 )
@@ -394,7 +393,8 @@ async def test_a_lock_is_renewed_and_its_loss_is_signalled_before_the_next_grant
             holder = await far.lock(f"lock-{ttl_ms}", keyspace=keys.name, ttl_ms=ttl_ms)
             if not await holder.lost.wait(wait_ms=1.5 * ttl_ms):
                 break
-        assert not holder.lost.is_set()
+        else:
+            pytest.fail("no lock has outlasted its time to live")
         proxy.is_silent = True
         async with await db.lock(holder.name, keyspace=keys.name):
             with fails("HF_LOCK_NOT_HELD"):
@@ -516,12 +516,16 @@ async def test_reports_what_it_knows_about_a_failed_write(db: AsyncClient, keys:
 
     async with connect(proxy.url) as far:
         same = far.keyspace(keys.name)
-        proxy.is_silent = True
-        with fails("HF_TIMEOUT", "unknown"):
-            await same.set("k", 1, deadline_ms=300)
-        with fails("HF_TIMEOUT"):
-            await same.get("k", deadline_ms=300)
-        proxy.is_silent = False
+        for call, outcome in (
+            (partial(same.set, "k", 1), "unknown"),
+            (partial(same.get, "k"), "not_applied"),
+        ):
+            # This opens a connection, so that the short deadline cannot end before the request is sent.
+            await same.get("k")
+            proxy.is_silent = True
+            with fails("HF_TIMEOUT", outcome):
+                await call(deadline_ms=300)
+            proxy.is_silent = False
         # A deletion has no idempotency key. Its repetition would find no keyspace, and deny the success.
         proxy.loses = lambda _: proxy.lost == 0
         with fails("HF_CONNECTION_LOST", "unknown"):
@@ -544,11 +548,13 @@ async def test_does_not_repeat_a_write_in_a_keyspace_that_was_replaced(keys: Key
 
 
 async def test_leaves_a_gateway_that_is_unreachable_or_silent(keys: Keys, proxy: Proxy) -> None:
-    proxy.is_silent = True
     async with connect(UNREACHABLE, proxy.url, GATEWAY) as db:
-        with pytest.raises(HoldfastError):
-            await db.keyspace(keys.name).get("k", deadline_ms=500)
-        assert (await db.keyspace(keys.name).increment("n", deadline_ms=PATIENCE_MS)).value == 1
+        same = db.keyspace(keys.name)
+        assert (await same.increment("n")).value == 1
+        proxy.is_silent = True
+        with fails("HF_TIMEOUT"):
+            await same.get("n", deadline_ms=300)
+        assert (await same.increment("n")).value == 2
 
 
 async def test_trusts_only_the_given_authority() -> None:

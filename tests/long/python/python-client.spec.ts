@@ -1,7 +1,8 @@
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { type AddressInfo, connect as connectTcp, type Server } from 'node:net';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { createServer as createTlsServer } from 'node:tls';
@@ -13,7 +14,7 @@ import { startGateway } from '../../framework/further-gateway.ts';
 import { connect } from '../../framework/patient-client.ts';
 import { pythonSkipReason, runPython } from '../../framework/python.ts';
 
-const skipReason = pythonSkipReason('mypy', 'pytest', 'ruff', 'unasync');
+const skipReason = pythonSkipReason('flit_core', 'mypy', 'pip', 'pytest', 'ruff', 'unasync');
 
 it.for([
   { title: 'is formatted', args: ['-m', 'ruff', 'format', '--diff'] },
@@ -23,6 +24,17 @@ it.for([
 ])('the Python client $title', async ({ args }, { skip }) => {
   skip(skipReason !== undefined, skipReason);
   await expect(runPython(args)).resolves.toBeTypeOf('string');
+});
+
+it('pip installs the Python client with its types', async ({ skip }) => {
+  skip(skipReason !== undefined, skipReason);
+  const target = mkdtempSync(join(tmpdir(), 'holdfast-wheel-'));
+  onTestFinished(() => rmSync(target, { recursive: true, force: true }));
+  const offline = ['--no-index', '--no-build-isolation', '--no-deps', '--disable-pip-version-check'];
+  await runPython(['-m', 'pip', 'install', '--quiet', ...offline, '--target', target, '.']);
+  const location = await runPython(['-c', 'import holdfast_kv; print(*holdfast_kv.__path__)'], { PYTHONPATH: target });
+  expect(location).toBe(`${join(target, 'holdfast_kv')}\n`);
+  expect(readdirSync(join(target, 'holdfast_kv'))).toContain('py.typed');
 });
 
 it.for(['test_async.py', 'test_sync.py', 'test_runtimes.py'])(
@@ -40,7 +52,7 @@ it.for(['test_async.py', 'test_sync.py', 'test_runtimes.py'])(
     });
 
     const output = await runPython(
-      ['-m', 'pytest', '-qx', '--tb=short', '-p', 'no:cacheprovider', '--durations=6', `tests/${file}`],
+      ['-m', 'pytest', '-qx', '--tb=short', '-p', 'no:cacheprovider', `tests/${file}`],
       {
         GATEWAY_URL: cluster.gatewayUrl,
         TOKEN: cluster.rootKey,
@@ -49,8 +61,7 @@ it.for(['test_async.py', 'test_sync.py', 'test_runtimes.py'])(
         CONTROL_URL: `http://${await listen(createControl(cluster))}`,
       },
     );
-    console.log(output);
-    expect(output).toMatch(/^\d+ passed in /m);
+      expect(output).toMatch(/^\d+ passed in /m);
   },
 );
 

@@ -11,13 +11,14 @@ const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
 };
 const HELM = spawnSync('sh', ['-c', 'command -v helm'], { encoding: 'utf8' }).stdout.trim();
 
-/** What `npm run release` leaves, in `packages/`. Returns the archives. */
+/** What `npm run release` leaves, in `packages/`. Returns the archives for npm. */
 function writePackages({ directory }: StandIns): readonly [string, string] {
   const packages = join(directory, 'packages');
   const archives = [join(packages, 'z-client.tgz'), join(packages, 'a-adapter.tgz')] as const;
   mkdirSync(packages);
-  for (const path of archives) writeFileSync(path, path);
-  describeRelease(packages, archives, { version, revision: 'abc', protocol: { min: 1, max: 1 } });
+  const all = [...archives, join(packages, 'python.whl')];
+  for (const path of all) writeFileSync(path, path);
+  describeRelease(packages, all, { version, revision: 'abc', protocol: { min: 1, max: 1 } });
   return archives;
 }
 
@@ -65,7 +66,7 @@ describe('the page of a release', () => {
       'helm registry login ghcr.io --username ada --password-stdin',
       `helm push holdfast-${version}.tgz oci://ghcr.io/example/charts`,
       `gh release create v${version} --verify-tag --notes-file notes.md evidence.tgz ` +
-        'packages/SHA256SUMS packages/a-adapter.tgz packages/release.json packages/z-client.tgz',
+        'packages/SHA256SUMS packages/a-adapter.tgz packages/python.whl packages/release.json packages/z-client.tgz',
     ]);
     const read = (name: string): string => readFileSync(join(standIns.directory, name), 'utf8');
     const list = (name: string): string =>

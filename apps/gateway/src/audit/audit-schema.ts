@@ -15,6 +15,9 @@ const PAGE_MAX = 1000;
 const filter = z.string().min(1).max(512).optional();
 const moment = z.iso.datetime({ offset: true }).optional();
 
+// oapi-codegen names a constant after each value by default, and `Client` is already the name of its client.
+const actorTypeSchema = z.enum(ACTOR_TYPES).meta({ 'x-enumNames': ACTOR_TYPES.map((type) => `actor_${type}`) });
+
 export const auditQuerySchema = z.object({
   order: z.enum(['asc', 'desc']).default('asc').describe('`asc`: the oldest record first.'),
   limit: z.coerce.number().int().min(1).max(PAGE_MAX).default(100).describe('Most records of the page.'),
@@ -61,7 +64,7 @@ const record = link.extend({
   action: z.string(),
   outcome: z.enum(AUDIT_OUTCOMES),
   actor: z.object({
-    type: z.enum(ACTOR_TYPES),
+    type: actorTypeSchema,
     id: optionalText,
     tenant: optionalText,
     temporary: z.literal(true).optional(),

@@ -64,7 +64,8 @@ class Transport:
         self._revision = 0
         self._http = httpx.Client(
             headers={} if token is None else {"authorization": f"Bearer {_printable('the token', token)}"},
-            verify=tls or True,
+            # Without HTTPS, an empty context saves loading the certificates of httpx.
+            verify=tls or ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT),
             # With a limit, long polls and watches could keep a lock from being renewed.
             limits=httpx.Limits(max_connections=None, max_keepalive_connections=32),
             trust_env=False,
@@ -129,6 +130,10 @@ class Transport:
                 content=body,
                 timeout=httpx.Timeout(left_ms / 1000, connect=connect_ms / 1000),
             )
+        except RuntimeError:
+            # httpx raises this if another thread has just closed the client.
+            self._choose()
+            raise
         except httpx.InvalidURL as error:
             raise bad_request(f"the request cannot be sent: {error}") from error
         except httpx.RequestError as error:

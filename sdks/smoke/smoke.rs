@@ -19,27 +19,30 @@ async fn main() {
         async move {
             keys_api::put_key(
                 configuration, "default", key, FORM, None, None, tag.as_deref(), None, None, None, None, None, None, None,
-                None, None, body,
+                None, None, None, None, None, None, None, None, body,
             )
             .await
         }
     };
+    let get = |key: &'static str| {
+        keys_api::get_key(&configuration, "default", key, FORM, None, None, None, None, None, None, None, None, None)
+    };
     let keys = ["rust/..", "rust/100%", "rust/a b", "rust/a+b", "rust/a/b", "rust/ü?#"];
     for key in keys {
         assert!(put(key, None).await.unwrap().revision > i32::MAX.into());
-        let read = keys_api::get_key(&configuration, "default", key, FORM, None, None, None, None, None, None, None).await;
+        let read = get(key).await;
         assert_eq!(read.unwrap().bytes().await.unwrap().as_ref(), [0, 255]);
     }
     let page = scans_api::list_keys(
-        &configuration, "default", Some("rust/"), None, None, None, None, None, None, None, None, Some(true), None, None,
-        None, None, None,
+        &configuration, "default", Some("rust/"), None, None, None, None, None, None, None, None, None, Some(true), None,
+        None, None, None, None, None, None, None, None,
     )
     .await
     .unwrap();
     let listed: Vec<String> = page.rows.unwrap().into_iter().map(|row| row.key.unwrap()).collect();
     assert_eq!(listed, keys);
 
-    let read = keys_api::get_key(&configuration, "default", keys[0], FORM, None, None, None, None, None, None, None).await;
+    let read = get(keys[0]).await;
     let tag = read.unwrap().headers()["etag"].to_str().unwrap().to_owned();
     put(keys[0], Some(tag.clone())).await.unwrap();
     match put(keys[0], Some(tag)).await {

@@ -19,7 +19,7 @@ async fn main() {
         async move {
             keys_api::put_key(
                 configuration, "default", key, FORM, None, None, tag.as_deref(), None, None, None, None, None, None, None,
-                None, None, None, None, None, None, None, None, body,
+                None, None, None, None, None, None, None, None, None, body,
             )
             .await
         }

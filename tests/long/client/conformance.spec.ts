@@ -297,7 +297,7 @@ describe.each(WAYS)('over %s', (way) => {
       const [at, before] = [new Date(writtenMs), new Date(writtenMs - 1)];
       expect((await numbers.get('timed', { at }))?.value).toBe(1);
       expect(await numbers.get('timed', { at: before })).toBeUndefined();
-      expect((await numbers.getMany(['timed'], { at }))[0]?.value).toBe(1);
+      expect((await db.batch().get(numbers, 'timed', { at }).send())[0]?.value).toBe(1);
       expect(await numbers.count({ start: 'timed', end: 'timed-', at })).toBe(1);
       expect((await numbers.scan({ prefix: 'timed', at }).next()).value).toMatchObject({ key: 'timed' });
       expect(await db.query("SELECT key FROM default WHERE key = 'timed'", [], { at })).toHaveLength(1);

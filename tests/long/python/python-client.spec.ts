@@ -32,7 +32,9 @@ it('pip installs the Python client with its types', async ({ skip }) => {
   onTestFinished(() => rmSync(target, { recursive: true, force: true }));
   const offline = ['--no-index', '--no-build-isolation', '--no-deps', '--disable-pip-version-check'];
   await runPython(['-m', 'pip', 'install', '--quiet', ...offline, '--target', target, '.']);
-  const location = await runPython(['-c', 'import holdfast_kv; print(*holdfast_kv.__path__)'], { PYTHONPATH: target });
+  const location = await runPython(['-c', 'import holdfast_kv; print(*holdfast_kv.__path__)'], {
+    PYTHONPATH: target,
+  });
   expect(location).toBe(`${join(target, 'holdfast_kv')}\n`);
   expect(readdirSync(join(target, 'holdfast_kv'))).toContain('py.typed');
 });
@@ -61,7 +63,7 @@ it.for(['test_async.py', 'test_sync.py', 'test_runtimes.py'])(
         CONTROL_URL: `http://${await listen(createControl(cluster))}`,
       },
     );
-      expect(output).toMatch(/^\d+ passed in /m);
+    expect(output).toMatch(/^\d+ passed in /m);
   },
 );
 
@@ -69,7 +71,7 @@ it.for(['test_async.py', 'test_sync.py', 'test_runtimes.py'])(
 function createControl(cluster: TestCluster): Server {
   let gateway: Child | undefined;
   const killed: string[] = [];
-  onTestFinished(() => void gateway?.signal('SIGKILL'));
+  onTestFinished(() => gateway?.signal('SIGKILL'));
   const actions: Readonly<Record<string, (keyspace: string) => Promise<string | void>>> = {
     'start-gateway': async () => {
       const [port] = await freePorts(1);

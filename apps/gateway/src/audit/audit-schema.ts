@@ -16,7 +16,9 @@ const filter = z.string().min(1).max(512).optional();
 const moment = z.iso.datetime({ offset: true }).optional();
 
 // oapi-codegen names a constant after each value by default, and `Client` is already the name of its client.
-const actorTypeSchema = z.enum(ACTOR_TYPES).meta({ 'x-enumNames': ACTOR_TYPES.map((type) => `actor_${type}`) });
+const actorTypeSchema = z
+  .enum(ACTOR_TYPES)
+  .meta({ 'x-enumNames': ACTOR_TYPES.map((type) => `actor_${type}`) });
 
 export const auditQuerySchema = z.object({
   order: z.enum(['asc', 'desc']).default('asc').describe('`asc`: the oldest record first.'),

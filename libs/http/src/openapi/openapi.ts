@@ -25,6 +25,8 @@ export function toJsonSchema(schema: z.ZodType, io: 'input' | 'output'): Json {
     // Go has no literals for objects, but its generator would write one for a default value.
     override: ({ jsonSchema }) => {
       if (typeof jsonSchema.default === 'object') delete jsonSchema.default;
+      // The format says it all, and a Python model with both cannot be imported.
+      if (io === 'output' && jsonSchema.format?.startsWith('date') === true) delete jsonSchema.pattern;
     },
   });
   return rest;

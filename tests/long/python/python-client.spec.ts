@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { type AddressInfo, connect as connectTcp, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -8,8 +8,8 @@ import { pipeline } from 'node:stream';
 import { createServer as createTlsServer } from 'node:tls';
 import { type Child, freePorts, httpUrl } from '@holdfast/launcher';
 import { expect, it, onTestFinished } from 'vitest';
-import { TestAuthority } from '../../../libs/io-node/testing/certificates.ts';
 import { sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { command } from '../../framework/command.ts';
 import { startGateway } from '../../framework/further-gateway.ts';
 import { connect } from '../../framework/patient-client.ts';
 import { pythonSkipReason, runPython } from '../../framework/python.ts';
@@ -44,10 +44,12 @@ it.for(['test_async.py', 'test_sync.py', 'test_runtimes.py'])(
   async (file, { skip }) => {
     skip(skipReason !== undefined, skipReason);
     const cluster = await sharedCluster();
-    const authority = new TestAuthority('servers');
-    const caFile = join(cluster.directory, 'python-ca.pem');
-    writeFileSync(caFile, authority.certificate);
-    const { cert, key } = authority.issue('server');
+    // Certificates as users have them. Python 3.13 and later reject those that lack the extensions of RFC 5280.
+    const setup = join(cluster.directory, `setup-${file}`);
+    expect(await command(['init', setup, '127.0.0.1'], {})).toMatchObject({ code: 0 });
+    const [cert, key] = ['https.pem', 'https.key'].map((name) =>
+      readFileSync(join(setup, 'node-1', 'credentials', name)),
+    );
     const https = createTlsServer({ cert, key }, (socket) => {
       const gateway = connectTcp(Number(new URL(cluster.gatewayUrl).port), '127.0.0.1');
       pipeline(socket, gateway, socket, () => undefined);
@@ -59,7 +61,7 @@ it.for(['test_async.py', 'test_sync.py', 'test_runtimes.py'])(
         GATEWAY_URL: cluster.gatewayUrl,
         TOKEN: cluster.rootKey,
         HTTPS_URL: `https://${await listen(https)}`,
-        CA_FILE: caFile,
+        CA_FILE: join(setup, 'ca.pem'),
         CONTROL_URL: `http://${await listen(createControl(cluster))}`,
       },
     );

@@ -80,6 +80,12 @@ async def test_keeps_every_key_apart(keys: Keys) -> None:
             await keys.get(invalid)  # type: ignore[arg-type]
 
 
+async def test_a_keyspace_can_be_named_like_a_route(db: AsyncClient) -> None:
+    keys = db.keyspace((await db.keyspaces.create("keys")).name)
+    await keys.set("keys", 1)
+    assert (await read(keys, "keys"), await keys.count()) == (1, 1)
+
+
 async def test_keeps_values_exactly_or_refuses_them(db: AsyncClient, keys: Keys) -> None:
     for value in (None, 0.1, 1e300, 106242075399214372653, "\u2028\n😀", {"a": [1, {"b": False}]}):
         await keys.set("k", value)

@@ -30,7 +30,9 @@ class Request:
             an `unrepeatable` one is not sent again.
         body: Bytes, or the members of a JSON object.
         wait_ms: How long the gateway may wait in a long poll, in addition to the deadline.
+        reads_value: Whether the body of the response is a stored value, and not a JSON object.
         writes_keys: Whether the route accepts `Holdfast-Repeated-Since`.
+        retry_headers: Added once an attempt has had an unknown outcome.
     """
 
     method: str
@@ -41,6 +43,7 @@ class Request:
     headers: dict[str, str] = field(default_factory=dict)
     body: bytes | dict[str, Any] | None = None
     wait_ms: int = 0
+    reads_value: bool = False
     writes_keys: bool = False
     retry_headers: dict[str, str] = field(default_factory=dict)
 
@@ -96,6 +99,7 @@ def key_request(method: str, keyspace: str, key: Key, options: dict[str, Any], a
     path = f"{resource_path(keyspace, 'keys')}/{encode_key(key)}{action}"
     request = Request(method, path, "read", options, {"key_encoding": "base64url"})
     if method == "GET":
+        request.reads_value = True
         return with_read_options(request)
     request.kind = "recorded"
     request.writes_keys = True

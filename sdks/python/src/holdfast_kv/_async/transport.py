@@ -140,7 +140,7 @@ class AsyncTransport:
             raise network_error(self._gateways[at], error) from error
         # Only the value of a key can be anything but a JSON object, and it comes with its revision.
         revision = response.headers.get("holdfast-revision", "")
-        is_value = request.method == "GET" and "/keys/" in request.path and revision.isdecimal()
+        is_value = request.reads_value and revision.isdecimal()
         members = {} if is_value else parse_object(response.content)
         if not response.is_success or members is None:
             raise self._refusal(at, response)

@@ -46,7 +46,8 @@ const described = Object.entries(document.paths).flatMap(([path, item]) =>
       requestBody?: { content: Readonly<Record<string, { schema: Schema }>> };
       responses: Described['responses'];
     };
-    return { path, method, parameters, body: requestBody?.content['application/json']?.schema, responses };
+    const body = requestBody?.content['application/json']?.schema;
+    return { path, method, parameters, body: body && inlined(body), responses };
   }),
 );
 const ajv = new Ajv2020({
@@ -151,6 +152,13 @@ describe.each(described)('$method $path', (operation) => {
     );
   });
 });
+
+/** The schema with its references resolved. Those of request bodies have no cycles. */
+function inlined(schema: object): Schema {
+  return JSON.parse(JSON.stringify(schema), (_, value: Schema | null) =>
+    value?.$ref === undefined ? value : inlined(document.components.schemas[value.$ref.replace(/.*\//, '')]),
+  ) as Schema;
+}
 
 /** References of the document, from outside of it. */
 function absolute(schema: Schema): object {

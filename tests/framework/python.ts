@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 
 const ROOT = join(import.meta.dirname, '..', '..');
-export const PYTHON_SDK = join(ROOT, 'sdks', 'python');
+const PYTHON_SDK = join(ROOT, 'sdks', 'python');
 /** The environment that `.ci/run` creates. */
 const VENV_PYTHON = join(ROOT, '.holdfast', 'python', 'bin', 'python');
 const PYTHON = existsSync(VENV_PYTHON) ? VENV_PYTHON : 'python3';

@@ -73,7 +73,7 @@ export function addRangeCommands(program: Command, output: Output): void {
         const [row] = await fetchRows(client, [range]);
         const reason = await admin.fetchReason(range.id);
         if (options.json === true) output.json({ ...row, reason });
-        else output.line(`${formatTable([row])}\n${reason ?? 'It was never moved.'}`);
+        else output.line(`${formatTable([row])}\n${reason ?? 'No move of this range is recorded.'}`);
       }),
     );
 }

@@ -1,4 +1,4 @@
-import { rangeId } from '@holdfast/io';
+import { nodeId, rangeId } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 import { LoadedCluster } from '../../testing/loaded-cluster.ts';
@@ -73,6 +73,22 @@ describe('ranges on some of the nodes', () => {
     }
     world.cluster.start(third);
     await world.within(client.cluster.settled());
+  }, 60_000);
+
+  it('record that an operator has moved them, in place of an earlier reason', async () => {
+    const calm = new CalmCluster({ nodes: 4 }).start();
+    const { cluster } = calm.connect(0);
+    await calm.pass(10_000);
+    const before = await calm.within(cluster.getPlacement(rangeId(2)));
+    // Nodes 1 and 4 share a zone, so the range has one of them, and can have the other one instead.
+    const others = (before?.voters[0] === 1 ? [2, 3, 4] : [1, 2, 3]).map(nodeId);
+    await calm.within(cluster.move(rangeId(2), others));
+    let after = before;
+    for (let polls = 0; polls < 100 && after?.voters.join() !== others.join(); polls++) {
+      await calm.pass(100);
+      after = await calm.within(cluster.getPlacement(rangeId(2)));
+    }
+    expect(after).toMatchObject({ voters: others, decision: { reason: 'it was requested' } });
   }, 60_000);
 
   it('leave a dead node, which deletes its replicas when it returns', async () => {

@@ -283,7 +283,9 @@ export class Placement implements Service {
     const changed: RangeRecord[] = [];
     for (const { id, start, end, generation, leader, voters, learners, confRevision } of known.values()) {
       const before = records.ranges.get(id);
-      const reason = reasons.get(id)?.reason;
+      // Operators write their orders themselves, so these are first seen among the stored ones.
+      const stored = records.orders.get(id)?.reason;
+      const reason = reasons.get(id)?.reason ?? (stored === before?.decision?.reason ? undefined : stored);
       const isKnown = before !== undefined && before.generation >= generation;
       if (isKnown && reason === undefined && (leader === 0 || leader === before.leader)) continue;
       const decision = reason === undefined ? before?.decision : { reason, atMs };

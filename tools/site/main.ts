@@ -38,22 +38,29 @@ async function install(): Promise<void> {
 }
 
 function buildTypeScriptReference(output: string): Promise<void> {
-  return run(process.execPath, [
-    join(ROOT, 'node_modules', 'typedoc', 'bin', 'typedoc'),
-    ...['--out', output, '--readme', 'none', '--logLevel', 'Warn'],
-    ...['--name', 'Holdfast TypeScript API', '--titleLink', base, '--favicon', MARK],
-    ...['--customCss', join(HERE, 'typescript-reference.css')],
-    ...(repository === undefined
-      ? ['--disableSources']
-      : ['--sourceLinkTemplate', `${repository}/blob/${GITHUB_SHA}/libs/client/src/{path}#L{line}`]),
-  ]);
+  const sources = `${repository}/blob/${GITHUB_SHA}/libs/client/src/{path}#L{line}`;
+  const overrides = {
+    out: output,
+    name: 'Holdfast TypeScript API',
+    readme: join(HERE, 'typescript-reference.md'),
+    customCss: join(HERE, 'typescript-reference.css'),
+    favicon: MARK,
+    titleLink: base,
+    logLevel: 'Warn',
+    ...(repository === undefined ? { disableSources: 'true' } : { sourceLinkTemplate: sources }),
+  };
+  const args = Object.entries(overrides).flatMap(([name, value]) => [`--${name}`, value]);
+  return run(process.execPath, [join(ROOT, 'node_modules', 'typedoc', 'bin', 'typedoc'), ...args]);
 }
 
 function readSite(): Map<string, string | undefined> {
   const files = readdirSync(SITE, { recursive: true, withFileTypes: true }).filter((one) => one.isFile());
   const paths = files.map(({ parentPath, name }) => join(parentPath, name));
   return new Map(
-    paths.map((path) => [relative(SITE, path), path.endsWith('.html') ? readFileSync(path, 'utf8') : undefined]),
+    paths.map((path) => [
+      relative(SITE, path),
+      path.endsWith('.html') ? readFileSync(path, 'utf8') : undefined,
+    ]),
   );
 }
 
@@ -67,6 +74,11 @@ rmSync(SOURCES, { recursive: true, force: true });
 failOn(writeSources(SOURCES, repository && `${repository}/blob/${GITHUB_SHA}`));
 cpSync(join(HERE, 'home.md'), join(SOURCES, 'index.md'));
 cpSync(MARK, join(SOURCES, 'public', 'mark.svg'));
+for (const variant of ['', '-dark'])
+  cpSync(
+    join(ROOT, 'docs', 'images', `dashboard${variant}.webp`),
+    join(SOURCES, 'public', `console${variant}.webp`),
+  );
 cpSync(join(ROOT, 'docs', 'openapi.json'), join(SOURCES, 'public', 'openapi.json'));
 
 // VitePress empties its output directory, so the reference that is built at the same time waits elsewhere.

@@ -1,0 +1,113 @@
+import { once } from 'node:events';
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { type AddressInfo, connect as connectTcp, type Server } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream';
+import { createServer as createTlsServer } from 'node:tls';
+import { type Child, freePorts, httpUrl } from '@holdfast/launcher';
+import { expect, it, onTestFinished } from 'vitest';
+import { sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { command } from '../../framework/command.ts';
+import { startGateway } from '../../framework/further-gateway.ts';
+import { connect } from '../../framework/patient-client.ts';
+import { pythonSkipReason, runPython } from '../../framework/python.ts';
+
+const skipReason = pythonSkipReason('flit_core', 'mypy', 'pip', 'pytest', 'ruff', 'unasync');
+
+it.for([
+  { title: 'is formatted', args: ['-m', 'ruff', 'format', '--diff'] },
+  { title: 'passes lint', args: ['-m', 'ruff', 'check'] },
+  { title: 'passes mypy --strict', args: ['-m', 'mypy'] },
+  { title: 'has a current synchronous form', args: ['generate.py', '--check'] },
+])('the Python client $title', async ({ args }, { skip }) => {
+  skip(skipReason !== undefined, skipReason);
+  await expect(runPython(args)).resolves.toBeTypeOf('string');
+});
+
+it('pip installs the Python client with its types', async ({ skip }) => {
+  skip(skipReason !== undefined, skipReason);
+  const target = mkdtempSync(join(tmpdir(), 'holdfast-wheel-'));
+  onTestFinished(() => rmSync(target, { recursive: true, force: true }));
+  const offline = ['--no-index', '--no-build-isolation', '--no-deps', '--disable-pip-version-check'];
+  await runPython(['-m', 'pip', 'install', '--quiet', ...offline, '--target', target, '.']);
+  const location = await runPython(['-c', 'import holdfast_kv; print(*holdfast_kv.__path__)'], {
+    PYTHONPATH: target,
+  });
+  expect(location).toBe(`${join(target, 'holdfast_kv')}\n`);
+  expect(readdirSync(join(target, 'holdfast_kv'))).toContain('py.typed');
+});
+
+it.for(['test_async.py', 'test_sync.py', 'test_runtimes.py'])(
+  'the Python client passes %s',
+  async (file, { skip }) => {
+    skip(skipReason !== undefined, skipReason);
+    const cluster = await sharedCluster();
+    // Certificates as users have them. Python 3.13 and later reject those that lack the extensions of RFC 5280.
+    const setup = join(cluster.directory, `setup-${file}`);
+    expect(await command(['init', setup, '127.0.0.1'], {})).toMatchObject({ code: 0 });
+    const [cert, key] = ['https.pem', 'https.key'].map((name) =>
+      readFileSync(join(setup, 'node-1', 'credentials', name)),
+    );
+    const https = createTlsServer({ cert, key }, (socket) => {
+      const gateway = connectTcp(Number(new URL(cluster.gatewayUrl).port), '127.0.0.1');
+      pipeline(socket, gateway, socket, () => undefined);
+    });
+
+    const output = await runPython(
+      ['-m', 'pytest', '-qx', '--tb=short', '-p', 'no:cacheprovider', `tests/${file}`],
+      {
+        GATEWAY_URL: cluster.gatewayUrl,
+        TOKEN: cluster.rootKey,
+        HTTPS_URL: `https://${await listen(https)}`,
+        CA_FILE: join(setup, 'ca.pem'),
+        CONTROL_URL: `http://${await listen(createControl(cluster))}`,
+      },
+    );
+    expect(output).toMatch(/^\d+ passed in /m);
+  },
+);
+
+/** Lets the scenarios disturb the cluster: `POST /<action>?<keyspace>`. */
+function createControl(cluster: TestCluster): Server {
+  let gateway: Child | undefined;
+  const killed: string[] = [];
+  onTestFinished(() => gateway?.signal('SIGKILL'));
+  const actions: Readonly<Record<string, (keyspace: string) => Promise<string | void>>> = {
+    'start-gateway': async () => {
+      const [port] = await freePorts(1);
+      gateway = await startGateway(cluster, port);
+      return httpUrl(port);
+    },
+    'kill-gateway': async () => void (await gateway?.kill()),
+    'kill-leader': async (keyspace) => {
+      await using db = await connect(cluster.nodesUrl);
+      const { id = 0 } = (await db.keyspaces.describe(keyspace)) ?? {};
+      // A new keyspace has not been split.
+      const range = db.cluster.ranges().findLast(({ start }) => start.keyspace <= id);
+      const leader = await cluster.findLeader(range?.id ?? 0);
+      killed.push(leader);
+      await cluster.end(leader, 'SIGKILL');
+    },
+    'restart-nodes': () => cluster.restart(...killed.splice(0)),
+    'replace-keyspace': async (keyspace) => {
+      await using db = await connect(cluster.gatewayUrl, { token: cluster.rootKey });
+      await db.keyspaces.delete(keyspace);
+      await db.keyspaces.create(keyspace);
+    },
+  };
+  return createServer((request, response) => {
+    const [action, keyspace = ''] = (request.url ?? '').slice(1).split('?');
+    actions[action](keyspace).then(
+      (text) => response.end(text ?? ''),
+      (error: unknown) => response.writeHead(500).end(String(error)),
+    );
+  });
+}
+
+async function listen(server: Server): Promise<string> {
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
+}

@@ -166,7 +166,7 @@ function welcome(seconds: number, missing: readonly Missing[]): string {
 Holdfast is ready${without}, ${seconds.toFixed(1)} s after the first process.
 
   gateway   ${gatewayUrl}   API: ${gatewayUrl}/docs
-  dashboard ${isMissing('admin') ? 'missing, see below' : `${adminUrl}/${signIn}`}
+  console   ${isMissing('admin') ? 'missing, see below' : `${adminUrl}/${signIn}`}
 ${nodes.join('\n')}
   data      ${shown(dataDirectory)}
   key       ${rootKey.slice(0, KEY_CHARACTERS_SHOWN)}…   all rights${place}

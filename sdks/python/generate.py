@@ -21,6 +21,7 @@ REPLACEMENTS = {
     "aiter_sse": "iter_sse",
     "anext": "next",
     "aread": "read",
+    "asynccontextmanager": "contextmanager",
 }
 
 

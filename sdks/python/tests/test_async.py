@@ -1,18 +1,21 @@
 """The scenarios of the client. test_sync.py derives their synchronous form."""
 
+import asyncio
 import itertools
 import math
 import os
 import secrets
 import ssl
 from collections.abc import AsyncIterator
+from contextlib import nullcontext
 from datetime import UTC, datetime, timedelta, timezone
 from functools import partial
 from typing import Any
 
+import httpx
 import pytest
 import support
-from support import PATIENCE_MS, AsyncTools, Proxy, fails
+from support import PATIENCE_MS, AsyncTools, Proxy, fails, impostor
 
 from holdfast_kv import (
     BYTES,
@@ -21,6 +24,7 @@ from holdfast_kv import (
     AsyncKeyspace,
     AsyncMessage,
     AsyncTransaction,
+    Codec,
     StatementError,
     UniqueConflict,
 )
@@ -561,6 +565,123 @@ async def test_leaves_a_gateway_that_is_unreachable_or_silent(keys: Keys, proxy:
         with fails("HF_TIMEOUT"):
             await same.get("n", deadline_ms=300)
         assert (await same.increment("n")).value == 2
+
+
+@pytest.mark.parametrize("body", ["{}", '{"revision": "1", "rows": {}, "messages": [{}], "ids": "a"}'])
+async def test_rejects_a_success_that_is_not_from_a_gateway(body: str) -> None:
+    with impostor(body) as url:
+        async with connect(url) as db:
+            keys, queue = db.keyspace("k"), db.queue("q")
+            call: Any
+            for call in (
+                partial(keys.set, "k", 1),
+                partial(keys.delete, "k"),
+                partial(keys.increment, "k"),
+                partial(keys.update, "k", {}),
+                db.atomic().delete(keys, "k").commit,
+                partial(db.execute, "DELETE FROM k WHERE TRUE"),
+                partial(db.lock, "l"),
+                partial(db.rate_limit, "r", limit=1, period_ms=1),
+                partial(queue.enqueue, 1),
+                queue.receive,
+                queue.redrive,
+                partial(db.keyspaces.create, "k"),
+                partial(db.keyspaces.delete, "k"),
+                partial(db.indexes.create, "k", "i", ["a"]),
+            ):
+                with fails("HF_PROTOCOL", "unknown"):
+                    await call()
+            for call in (
+                partial(keys.get, "k"),
+                keys.page,
+                keys.count,
+                partial(anext, keys.watch()),
+                db.query("SELECT key FROM k").all,
+                queue.stats,
+                partial(anext, queue.dead_letters()),
+                db.keyspaces.list,
+                partial(db.indexes.list, "k"),
+            ):
+                with fails("HF_PROTOCOL"):
+                    await call()
+    with impostor(f"event: put\ndata: {body}\n\n", content_type="text/event-stream") as url:
+        async with connect(url) as db:
+            with fails("HF_PROTOCOL"):
+                await anext(db.keyspace("k").watch(from_revision=1))
+
+
+async def test_reports_concurrent_values() -> None:
+    with impostor('{"values": [{"revision": 1, "value": 1}, {"revision": 2, "value": 2}]}', 300) as url:
+        async with connect(url) as db:
+            with fails("HF_CONCURRENT_VALUES"):
+                await db.keyspace("k").get("k")
+
+
+async def test_does_not_read_a_large_number_as_infinity(db: AsyncClient, keys: Keys) -> None:
+    raw = db.keyspace(keys.name, Codec[str]("application/json", str.encode, bytes.decode))
+    await raw.set("huge", '{"n": 1e400}')
+    with fails("HF_BAD_REQUEST") as caught:
+        await read(keys, "huge")
+    assert "'huge'" in str(caught.value)
+    message = '{"id": "m", "body": [1e400], "attempts": 1, "max_attempts": 1, "receipt": "r"}'
+    with impostor(f'{{"revision": 1, "rows": [{{"n": 1e400}}], "messages": [{message}]}}') as url:
+        async with connect(url) as far:
+            with fails("HF_BAD_REQUEST"):
+                await far.query("SELECT n FROM k").all()
+            each: Any
+            for each in (*await far.queue("q").receive(), await anext(far.queue("q").dead_letters())):
+                with fails("HF_BAD_REQUEST"):
+                    assert each.body
+
+
+async def test_an_empty_or_absent_bound_does_not_restrict_the_keys(keys: Keys) -> None:
+    await keys.set("k", 1)
+    assert (await keys.count(end=""), await keys.count(prefix=None), await keys.count(end="k")) == (1, 1, 0)
+
+
+async def test_an_iterator_continues_after_an_error(
+    db: AsyncClient, keys: Keys, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def refuse(*_: object, **__: object) -> None:
+        raise httpx.InvalidURL("refused by the test")
+
+    before = await keys.delete("a")
+    await db.atomic().set(keys, "a", 1).set(keys, "b", 2).commit()
+    queue = db.queue("q", keyspace=keys.name)
+    await queue.enqueue(1)
+    await (await queue.receive(wait_ms=PATIENCE_MS))[0].retry(dead=True)
+    scan = aiter(keys.scan(page_size=1))
+    assert (await anext(scan)).key == "a"
+    query, letters = aiter(db.query(f"SELECT key FROM {keys.name}")), queue.dead_letters()
+    async with keys.watch(from_revision=before.revision) as watch:
+        with monkeypatch.context() as patch:
+            patch.setattr(httpx.AsyncClient, "send", refuse)
+            for rows in (scan, query, letters, watch):
+                with pytest.raises(Exception, match="refused by the test"):
+                    await anext(rows)
+        assert [(await anext(watch)).key for _ in range(2)] == ["a", "b"]
+    assert [row.key async for row in scan] == ["b"]
+    assert [row["key"] async for row in query] == ["a", "b"]
+    assert [letter.body async for letter in letters] == [1]
+
+
+@pytest.mark.parametrize("kind", [SystemExit, asyncio.CancelledError])
+async def test_a_worker_reports_every_exception(
+    db: AsyncClient, keys: Keys, kind: type[BaseException]
+) -> None:
+    queue = db.queue("jobs", keyspace=keys.name)
+    await queue.enqueue(1, max_attempts=1)
+    causes = []
+
+    async def handle(_: AsyncMessage[int]) -> None:
+        worker.stop()
+        raise kind()
+
+    worker = queue.work(handle, on_error=lambda error, _: causes.append(type(error.__cause__)))
+    with pytest.raises(SystemExit) if kind is SystemExit else nullcontext():
+        await worker.wait()
+    assert causes == [kind]
+    assert [letter.error async for letter in queue.dead_letters()] == [f"{kind.__name__}: "]
 
 
 async def test_trusts_only_the_given_authority() -> None:

@@ -3,11 +3,49 @@
 import asyncio
 import os
 import pickle
+import secrets
+import socket
+import ssl
+import threading
+from collections.abc import Callable, Iterator
+from typing import Any
 
+import httpx
 import pytest
-from support import PATIENCE_MS, AsyncTools
+from support import PATIENCE_MS, AsyncTools, fails
 
-from holdfast_kv import AsyncClient, Client, HoldfastError, Transaction
+from holdfast_kv import AsyncClient, Client, HoldfastError, Keyspace, Message, Transaction
+
+pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
+
+
+@pytest.fixture
+def db() -> Iterator[Client]:
+    """It uses TLS, whose sessions a child must leave intact too."""
+    url, token, ca = os.environ["HTTPS_URL"], os.environ["TOKEN"], os.environ["CA_FILE"]
+    with Client(url, token=token, ca=ca, deadline_ms=PATIENCE_MS) as client:
+        yield client
+
+
+@pytest.fixture
+def keys(db: Client) -> Keyspace[Any]:
+    return db.keyspace(db.keyspaces.create(f"test_{secrets.token_hex(6)}").name)
+
+
+def in_child(function: Callable[[], object]) -> str:
+    """Returns the `repr` of the result, or of the exception, of a function in a forked process."""
+    reader, writer = os.pipe()
+    if (pid := os.fork()) == 0:
+        try:
+            os.write(writer, repr(function()).encode())
+        except BaseException as error:
+            os.write(writer, repr(error).encode())
+        finally:
+            os._exit(0)
+    os.close(writer)
+    os.waitpid(pid, 0)
+    with open(reader) as pipe:
+        return pipe.read()
 
 
 def test_the_synchronous_client_rejects_an_async_function() -> None:
@@ -37,3 +75,145 @@ async def test_a_cancelled_wait_gives_up_its_place() -> None:
         with pytest.raises(asyncio.CancelledError):
             await waiter
         assert await AsyncTools.lock_waiters("default", "cancel") == 0
+
+
+def test_a_child_has_its_own_connections(
+    db: Client, keys: Keyspace[Any], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    connections = []
+    connect = socket.create_connection
+
+    def record(*args: Any, **options: Any) -> socket.socket:
+        connections.append(args)
+        return connect(*args, **options)
+
+    def child() -> object:
+        value = keys.increment("n").value
+        db.close()
+        return value, len(connections)
+
+    monkeypatch.setattr(socket, "create_connection", record)
+    assert in_child(child) == "(1, 1)"
+    assert (keys.increment("n").value, connections) == (2, [])
+
+
+def test_parent_and_child_each_continue_a_watch_and_a_scan(keys: Keyspace[Any]) -> None:
+    with keys.watch() as watch:
+        keys.set("a", 1)
+        assert next(watch).key == "a"
+        keys.set("b", 2)
+        scan = iter(keys.scan(page_size=1))
+        next(scan)
+
+        def proceed() -> object:
+            with watch:
+                return next(watch).key, [row.key for row in scan]
+
+        assert in_child(proceed) == repr(proceed()) == "('b', ['b'])"
+
+
+def test_a_child_leaves_the_lock_to_its_parent(db: Client, keys: Keyspace[Any]) -> None:
+    def child() -> bool:
+        with lock:
+            is_lost = lock.lost.is_set()
+        with fails("HF_LOCK_NOT_HELD"):
+            lock.release()
+        return is_lost
+
+    with db.lock("l", keyspace=keys.name, ttl_ms=10 * PATIENCE_MS) as lock:
+        assert in_child(child) == "True"
+        assert not lock.lost.is_set()
+        keys.set("k", 1, fence=lock)
+
+
+def test_a_child_leaves_the_message_and_the_worker_to_its_parent(db: Client, keys: Keyspace[Any]) -> None:
+    queue = db.queue("q", keyspace=keys.name)
+    seen: list[object] = []
+
+    def exit_before_a_request(*_: Any, **__: Any) -> Any:
+        os._exit(1)
+
+    def handle(message: Message[int]) -> None:
+        worker.stop()
+        seen.append(in_child(message.lost.is_set))
+        if (pid := os.fork()) == 0:
+            httpx.Client.send = exit_before_a_request  # type: ignore[method-assign]
+            handler = threading.current_thread()
+
+            def exit_after_the_handler() -> None:
+                handler.join()
+                os._exit(0)
+
+            threading.Thread(target=exit_after_the_handler).start()
+        else:
+            seen.append(os.waitpid(pid, 0)[1])
+
+    def child() -> None:
+        with worker, fails("HF_BAD_REQUEST"):
+            worker.wait()
+
+    worker = queue.work(handle, visibility_ms=PATIENCE_MS)
+    queue.enqueue(1)
+    worker.wait()
+    assert seen == ["True", 0]
+    assert in_child(child) == "None"
+    assert queue.stats().in_flight == 0
+
+
+def test_a_child_does_not_commit_the_transaction_of_its_parent(db: Client, keys: Keyspace[Any]) -> None:
+    assert "forked" in db.transaction(lambda tx: in_child(lambda: tx.set(keys, "k", 1)))
+
+
+def test_an_interrupted_http_client_is_never_used_again(
+    db: Client, keys: Keyspace[Any], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    used = []
+    send = httpx.Client.send
+
+    def interrupt_once(http: httpx.Client, *args: Any, **options: Any) -> httpx.Response:
+        used.append(http)
+        if len(used) == 1:
+            raise KeyboardInterrupt
+        return send(http, *args, **options)
+
+    with keys.watch() as watch:
+        keys.set("a", 1)
+        next(watch)
+        monkeypatch.setattr(httpx.Client, "send", interrupt_once)
+        with pytest.raises(KeyboardInterrupt):
+            keys.get("a")
+        keys.set("b", 2)
+        assert next(watch).key == "b"
+    db.close()
+    # The watch has kept its connection.
+    interrupted, other = used
+    assert other is not interrupted and other.is_closed and not interrupted.is_closed
+
+
+def test_a_watch_continues_after_an_interrupt(keys: Keyspace[Any], monkeypatch: pytest.MonkeyPatch) -> None:
+    def interrupt(*_: object) -> None:
+        raise KeyboardInterrupt
+
+    with keys.watch() as watch:
+        keys.set("a", 1)
+        assert next(watch).key == "a"
+        with monkeypatch.context() as patch, pytest.raises(KeyboardInterrupt):
+            patch.setattr(ssl.SSLSocket, "recv", interrupt)
+            next(watch)
+        keys.set("b", 2)
+        assert next(watch).key == "b"
+
+
+@pytest.mark.anyio
+async def test_a_watch_continues_after_a_cancellation(keys: Keyspace[Any]) -> None:
+    url, token = os.environ["GATEWAY_URL"], os.environ["TOKEN"]
+    async with (
+        AsyncClient(url, token=token, deadline_ms=PATIENCE_MS) as db,
+        db.keyspace(keys.name).watch() as watch,
+    ):
+        for key in "abc":
+            with pytest.raises(TimeoutError):
+                async with asyncio.timeout(0.01):
+                    await anext(watch)
+            keys.set(key, 1)
+            assert (await anext(watch)).key == key

@@ -1,6 +1,7 @@
 """Conversions between Python values and stored bytes."""
 
 import json
+import math
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Generic, TypeVar
@@ -41,6 +42,26 @@ def _check_names(value: Any) -> None:
             _check_names(element)
 
 
+def decode_json(data: bytes) -> Any:
+    """Raises `ValueError` where `json.loads` would return an infinity or NaN, as for `1e400`."""
+    return json.loads(data, parse_float=_finite, parse_constant=_finite)
+
+
+def _finite(text: str) -> float:
+    if not math.isfinite(number := float(text)):
+        raise ValueError(f"{text[:40]} is not within the range of a float")
+    return number
+
+
+def check_finite(value: Any, subject: str) -> None:
+    """Rejects a stored value that was parsed as a part of a response, if a number has overflowed."""
+    if isinstance(value, float) and not math.isfinite(value):
+        raise bad_request(f"{subject} has a number that is not within the range of a float")
+    if isinstance(value, dict | list):
+        for part in value.values() if isinstance(value, dict) else value:
+            check_finite(part, subject)
+
+
 def encode_value(codec: Codec[T], value: T) -> bytes:
     try:
         return codec.encode(value)
@@ -48,7 +69,7 @@ def encode_value(codec: Codec[T], value: T) -> bytes:
         raise bad_request(f"the value cannot be written as {codec.content_type}: {error}") from error
 
 
-JSON: Codec[Any] = Codec("application/json", encode_json, json.loads)
+JSON: Codec[Any] = Codec("application/json", encode_json, decode_json)
 TEXT: Codec[str] = Codec("text/plain; charset=utf-8", str.encode, bytes.decode)
 # bytes(3) would be three zeros, whereas memoryview(3) is an error.
 BYTES: Codec[bytes] = Codec("application/octet-stream", lambda value: bytes(memoryview(value)), bytes)

@@ -59,6 +59,10 @@ def bad_request(detail: str) -> HoldfastError:
     return HoldfastError("HF_BAD_REQUEST", detail)
 
 
+def protocol_error(detail: str, outcome: Outcome = "unknown") -> HoldfastError:
+    return HoldfastError("HF_PROTOCOL", detail, outcome=outcome)
+
+
 def parse_conflict(members: dict[str, Any]) -> UniqueConflict | None:
     conflict = members.get("conflict")
     return UniqueConflict(conflict["index"], conflict["keyspace"], conflict.get("key")) if conflict else None

@@ -38,7 +38,10 @@ class ReadOptions(CallOptions, total=False):
 
 
 class Bounds(TypedDict, total=False):
-    """Either a `prefix`, or an inclusive `start` and an exclusive `end`."""
+    """Either a `prefix`, or an inclusive `start` and an exclusive `end`.
+
+    A bound that is None or empty does not restrict the keys, as in the TypeScript client.
+    """
 
     prefix: Key | None
     start: Key | None

@@ -10,9 +10,10 @@ from urllib.parse import quote
 import httpx
 
 from ._codecs import Codec, encode_json, encode_value
-from ._errors import HoldfastError, bad_request, parse_problem
+from ._errors import HoldfastError, Outcome, bad_request, parse_problem, protocol_error
 from ._options import Fence, Key
 from ._results import Item
+from ._shapes import PROBLEM, has_shape
 
 T = TypeVar("T")
 
@@ -202,19 +203,33 @@ def encode_merge_patch(members: Any) -> bytes:
 
 
 def parse_key(row: dict[str, Any]) -> bytes:
-    return urlsafe_b64decode((row.get("key_base64url") or row["key"]) + "==")
+    try:
+        return urlsafe_b64decode((row.get("key_base64url") or row["key"]) + "==")
+    except (KeyError, TypeError, ValueError) as error:
+        raise protocol_error("a row of the response has no valid key", "not_applied") from error
 
 
-def parse_item(key: bytes, row: dict[str, Any], codec: Codec[T], data: bytes | None = None) -> Item[T]:
+def parse_item(
+    key: bytes,
+    row: dict[str, Any],
+    codec: Codec[T],
+    data: bytes | None = None,
+    *,
+    outcome: Outcome = "not_applied",
+) -> Item[T]:
+    """`outcome` is that of the error for a malformed row."""
     expires_at = row.get("expires_at")
-    return Item(
-        key,
-        int(row["revision"]),
-        b64decode(row.get("base64", "")) if data is None else data,
-        row.get("content_type") or "application/octet-stream",
-        datetime.fromisoformat(expires_at) if expires_at else None,
-        codec,
-    )
+    try:
+        return Item(
+            key,
+            int(row["revision"]),
+            b64decode(row.get("base64", ""), validate=True) if data is None else data,
+            row.get("content_type") or "application/octet-stream",
+            datetime.fromisoformat(expires_at) if expires_at else None,
+            codec,
+        )
+    except ValueError as error:
+        raise protocol_error(f"the response has a malformed row for {key!r}: {error}", outcome) from error
 
 
 def parse_object(content: bytes | str) -> dict[str, Any] | None:
@@ -240,9 +255,12 @@ def response_error(response: httpx.Response) -> HoldfastError:
     """The error of a response that is no success. Without a problem document, it comes from a proxy."""
     seconds = response.headers.get("retry-after", "")
     problem = parse_object(response.content)
-    if problem is not None and str(problem.get("code")).startswith("HF_"):
+    if problem is not None and has_shape(problem, PROBLEM) and problem["code"].startswith("HF_"):
         return parse_problem(problem, 1000 * int(seconds) if seconds.isdecimal() else 0)
     status = response.status_code
+    if status == 300 and has_shape(problem, {"values": list}):
+        detail = "the key has concurrent values, which this client cannot read; use the HTTP API"
+        return HoldfastError("HF_CONCURRENT_VALUES", detail)
     return HoldfastError(
         _CODE_OF_STATUS.get(status, "HF_BAD_REQUEST" if response.is_client_error else "HF_PROTOCOL"),
         f"HTTP {status} with a body that is not from a gateway",

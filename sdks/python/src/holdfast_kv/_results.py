@@ -5,7 +5,7 @@ from datetime import datetime
 from functools import cached_property
 from typing import Any, Generic, Literal, TypeVar
 
-from ._codecs import Codec
+from ._codecs import Codec, check_finite
 from ._errors import HoldfastError, Outcome, UniqueConflict, parse_conflict
 
 T = TypeVar("T")
@@ -220,9 +220,19 @@ class Enqueued:
 @dataclass(frozen=True)
 class DeadLetter:
     id: str
-    body: Any
+    _body: Any
     attempts: int
     error: str | None
+
+    @property
+    def body(self) -> Any:
+        """Checked on access, so that an unreadable body does not end the listing."""
+        check_finite(self._body, f"the message {self.id}")
+        return self._body
+
+    def __repr__(self) -> str:
+        members = f"id={self.id!r}, body={self._body!r}, attempts={self.attempts}, error={self.error!r}"
+        return f"DeadLetter({members})"
 
 
 @dataclass(frozen=True)

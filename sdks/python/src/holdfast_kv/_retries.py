@@ -10,6 +10,8 @@ from ._protocol import Request
 _VERDICTS = frozenset(
     {"HF_PRECONDITION_FAILED", "HF_VALUE_NOT_INTEGER", "HF_PATCH_FAILED", "HF_PATCH_TEST_FAILED"}
 )
+# It has no state that forked processes, or those with the same seed, would share.
+_random = random.SystemRandom()
 
 
 def now_ms() -> float:
@@ -18,7 +20,7 @@ def now_ms() -> float:
 
 def backoff_ms(failures: int, base_ms: float = 10, cap_ms: float = 500) -> float:
     """Exponential backoff with full jitter."""
-    return random.uniform(0, min(cap_ms, base_ms * 2 ** min(failures, 16)))
+    return _random.uniform(0, min(cap_ms, base_ms * 2 ** min(failures, 16)))
 
 
 def may_retry(request: Request, error: HoldfastError) -> bool:

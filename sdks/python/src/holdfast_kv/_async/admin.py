@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import Unpack
 
+from .. import _shapes as shapes
 from .._errors import HoldfastError
 from .._options import CallOptions, KeyspaceSettings, given
 from .._protocol import Request, present, resource_path
@@ -24,13 +25,13 @@ class AsyncKeyspaces:
             option: value for option, value in options.items() if option != "deadline_ms"
         }
         request = Request("POST", "/v1/keyspaces", "repeatable", options, body=body)
-        return from_json(KeyspaceInfo, (await self._transport.send(request)).json)
+        return from_json(KeyspaceInfo, (await self._transport.send(request, shapes.KEYSPACE)).json)
 
     async def describe(self, name: str, **options: Unpack[CallOptions]) -> KeyspaceInfo | None:
         """Returns None if the caller can see no keyspace of this name."""
         request = Request("GET", resource_path(name), "read", given(options, CallOptions), {"settings": True})
         try:
-            return from_json(KeyspaceInfo, (await self._transport.send(request)).json)
+            return from_json(KeyspaceInfo, (await self._transport.send(request, shapes.KEYSPACE)).json)
         except HoldfastError as error:
             if error.code == "HF_KEYSPACE_NOT_FOUND":
                 return None
@@ -43,7 +44,7 @@ class AsyncKeyspaces:
             request = Request(
                 "GET", "/v1/keyspaces", "read", given(options, CallOptions), present(after=after)
             )
-            page = (await self._transport.send(request)).json
+            page = (await self._transport.send(request, shapes.KEYSPACES)).json
             keyspaces += [from_json(KeyspaceInfo, keyspace) for keyspace in page["keyspaces"]]
             if (after := page.get("next")) is None:
                 return keyspaces
@@ -52,7 +53,8 @@ class AsyncKeyspaces:
         """Deletes a keyspace with its keys, indexes, locks and queues."""
         checked = given(options, CallOptions)
         await self._transport.send(
-            Request("DELETE", resource_path(name), "unrepeatable", checked, {"confirm": name})
+            Request("DELETE", resource_path(name), "unrepeatable", checked, {"confirm": name}),
+            shapes.KEYSPACE,
         )
 
 
@@ -77,13 +79,13 @@ class AsyncIndexes:
         path = resource_path(keyspace, "indexes", name)
         body = present(fields=fields, unique=unique, where=where)
         request = Request("PUT", path, "repeatable", given(options, CallOptions), body=body)
-        return from_json(IndexInfo, (await self._transport.send(request)).json)
+        return from_json(IndexInfo, (await self._transport.send(request, shapes.INDEX)).json)
 
     async def describe(self, keyspace: str, name: str, **options: Unpack[CallOptions]) -> IndexInfo:
         """Raises `HF_INDEX_NOT_FOUND` if there is no such index."""
         path = resource_path(keyspace, "indexes", name)
         request = Request("GET", path, "read", given(options, CallOptions), {"settings": True})
-        return from_json(IndexInfo, (await self._transport.send(request)).json)
+        return from_json(IndexInfo, (await self._transport.send(request, shapes.INDEX)).json)
 
     async def wait_until_ready(self, keyspace: str, name: str, *, wait_ms: int = 60_000) -> IndexInfo:
         """Waits for the build. Raises `HF_INDEX_INVALID` if it fails, and `HF_TIMEOUT` after `wait_ms`."""
@@ -101,11 +103,13 @@ class AsyncIndexes:
     async def list(self, keyspace: str, **options: Unpack[CallOptions]) -> Sequence[IndexInfo]:
         request = Request("GET", resource_path(keyspace, "indexes"), "read", given(options, CallOptions))
         return [
-            from_json(IndexInfo, index) for index in (await self._transport.send(request)).json["indexes"]
+            from_json(IndexInfo, index)
+            for index in (await self._transport.send(request, shapes.INDEXES)).json["indexes"]
         ]
 
     async def delete(self, keyspace: str, name: str, **options: Unpack[CallOptions]) -> None:
         path = resource_path(keyspace, "indexes", name)
         await self._transport.send(
-            Request("DELETE", path, "unrepeatable", given(options, CallOptions), {"confirm": name})
+            Request("DELETE", path, "unrepeatable", given(options, CallOptions), {"confirm": name}),
+            shapes.INDEX,
         )

@@ -6,6 +6,7 @@ import ssl
 from collections.abc import Callable, Sequence
 from typing import Any, Self, TypeVar, Unpack, overload
 
+from .. import _shapes as shapes
 from .._asyncio_runtime import Returns
 from .._codecs import JSON, Codec
 from .._errors import HoldfastError, bad_request
@@ -148,4 +149,4 @@ class AsyncClient:
         path = f"{resource_path(keyspace, 'rate-limits', name)}:take"
         body = present(limit=limit, period_ms=period_ms, burst=burst, cost=cost)
         request = Request("POST", path, "repeatable", given(options, CallOptions), body=body)
-        return from_json(RateLimitResult, (await self._transport.send(request)).json)
+        return from_json(RateLimitResult, (await self._transport.send(request, shapes.RATE_LIMIT)).json)

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Mapping, Sequence
-from typing import Any, Generic, TypeVar, Unpack
+from typing import Any, Generic, NamedTuple, TypeVar, Unpack
 
+from .. import _shapes as shapes
 from .._codecs import Codec, encode_json, encode_value
 from .._errors import HoldfastError, bad_request
 from .._options import (
@@ -33,6 +34,7 @@ from .._protocol import (
     to_bytes,
 )
 from .._results import Counted, Item, Page, Patched, Swapped, Written
+from .pagination import AsyncRows
 from .transport import AsyncTransport
 from .watch import AsyncWatch
 
@@ -56,14 +58,14 @@ class AsyncKeyspace(Generic[T]):
         """Reads a key, linearizably by default. Returns None if it has no value."""
         try:
             response = await self._transport.send(
-                key_request("GET", self.name, key, given(options, ReadOptions))
+                key_request("GET", self.name, key, given(options, ReadOptions)), shapes.REVISION
             )
         except HoldfastError as error:
             if error.code == "HF_KEY_NOT_FOUND":
                 return None
             raise
         row = {
-            "revision": response.headers.get("holdfast-revision", 0),
+            "revision": response.json["revision"],
             "content_type": response.headers.get("content-type"),
             "expires_at": response.headers.get("holdfast-expires-at"),
         }
@@ -88,7 +90,7 @@ class AsyncKeyspace(Generic[T]):
     async def delete(self, key: Key, **options: Unpack[DeleteOptions]) -> Written:
         """Deletes a key. Without a condition, it is not an error if the key has no value."""
         response = await self._transport.send(
-            key_request("DELETE", self.name, key, given(options, DeleteOptions))
+            key_request("DELETE", self.name, key, given(options, DeleteOptions)), shapes.REVISION
         )
         return Written(response.json["revision"], response.replayed)
 
@@ -97,7 +99,7 @@ class AsyncKeyspace(Generic[T]):
         request = key_request("POST", self.name, key, given(options, IncrementOptions), ":increment")
         request.body = {"delta": delta}
         request.retry_headers = {"holdfast-repeated": "true"}
-        response = await self._transport.send(request)
+        response = await self._transport.send(request, shapes.COUNTED)
         return Counted(response.json["revision"], response.replayed, response.json["value"])
 
     async def update(self, key: Key, members: dict[str, Any], **options: Unpack[PatchOptions]) -> Patched[T]:
@@ -115,7 +117,7 @@ class AsyncKeyspace(Generic[T]):
     ) -> Page[T]:
         """Reads up to `limit` rows, at most 1,000. To continue, pass the same options and the cursor."""
         request = listing_request(self.name, given(options, ScanOptions), limit=limit, cursor=cursor)
-        page = (await self._transport.send(request)).json
+        page = (await self._transport.send(request, shapes.PAGE)).json
         rows = [parse_item(parse_key(row), row, self.codec) for row in page["rows"]]
         return Page(rows, page.get("cursor"), page.get("revision"))
 
@@ -132,7 +134,7 @@ class AsyncKeyspace(Generic[T]):
         total, cursor = 0, None
         while True:
             request = listing_request(self.name, checked, count_only=True, cursor=cursor)
-            page = (await self._transport.send(request)).json
+            page = (await self._transport.send(request, shapes.COUNT)).json
             total, cursor = total + page["count"], page.get("cursor")
             if cursor is None:
                 return int(total)
@@ -145,7 +147,7 @@ class AsyncKeyspace(Generic[T]):
         request = key_request("PUT", self.name, key, options)
         request.headers["content-type"] = self.codec.content_type
         request.body = encode_value(self.codec, value)
-        response = await self._transport.send(request)
+        response = await self._transport.send(request, shapes.REVISION)
         return Written(response.json["revision"], response.replayed)
 
     async def _patch(self, key: Key, kind: str, body: bytes, options: dict[str, Any]) -> Patched[T]:
@@ -153,10 +155,17 @@ class AsyncKeyspace(Generic[T]):
         request.headers |= {"content-type": f"application/{kind}-patch+json", **EXACT_VALUES}
         request.query |= present(**{"create": options.get("create"), "return": options.get("returning")})
         request.body = body
-        response = await self._transport.send(request)
+        response = await self._transport.send(request, shapes.ROW)
         result = response.json
-        item = parse_item(to_bytes(key), result, self.codec) if "base64" in result else None
+        item = (
+            parse_item(to_bytes(key), result, self.codec, outcome="unknown") if "base64" in result else None
+        )
         return Patched(result["revision"], response.replayed, item)
+
+
+class _Position(NamedTuple):
+    cursor: str | None
+    rows_left: int | None
 
 
 class AsyncScan(Generic[T]):
@@ -178,18 +187,17 @@ class AsyncScan(Generic[T]):
             raise bad_request("the scan has no revision before its first page, or in a leaderless keyspace")
         return self._revision
 
-    async def __aiter__(self) -> AsyncIterator[Item[T]]:
-        left, cursor = self._limit, None
-        while left != 0:
-            limit = min(self._page_size, left or self._page_size)
-            page = await self._keyspace.page(limit=limit, cursor=cursor, **self._options)
-            self._revision, cursor = page.revision, page.cursor
-            for row in page.rows:
-                yield row
-            if cursor is None:
-                return
-            if left is not None:
-                left -= len(page.rows)
+    def __aiter__(self) -> AsyncIterator[Item[T]]:
+        return AsyncRows(self._load, _Position(None, self._limit))
+
+    async def _load(self, position: _Position) -> tuple[list[Item[T]], _Position | None]:
+        cursor, left = position
+        limit = min(self._page_size, left or self._page_size)
+        page = await self._keyspace.page(limit=limit, cursor=cursor, **self._options)
+        self._revision = page.revision
+        if left is not None:
+            left = max(0, left - len(page.rows))
+        return page.rows, None if page.cursor is None or left == 0 else _Position(page.cursor, left)
 
     async def all(self) -> list[Item[T]]:
         return [row async for row in self]

@@ -5,6 +5,7 @@ import secrets
 from contextlib import suppress
 from typing import Any, Self, Unpack
 
+from .. import _shapes as shapes
 from .._errors import HoldfastError, bad_request
 from .._options import CallOptions, given
 from .._protocol import Request, Response, present, resource_path
@@ -37,11 +38,18 @@ class AsyncLock:
         keep_alive(transport, lost, self._renew)
 
     async def release(self, **options: Unpack[CallOptions]) -> None:
-        """Sets `lost`, and hands the lock to the next waiter. If this fails, the lock expires."""
+        """Sets `lost`, and hands the lock to the next waiter. If this fails, the lock expires.
+
+        In a forked child, it raises `HF_LOCK_NOT_HELD`, and the parent keeps the lock.
+        """
         checked = given(options, CallOptions)
+        if self.lost._is_inherited():
+            self.lost.raise_if_set()
         self.lost._set(HoldfastError("HF_LOCK_NOT_HELD", "the lock was released"))
         body = {"token": self.token}
-        await self._transport.send(Request("POST", f"{self._path}:release", "recorded", checked, body=body))
+        await self._transport.send(
+            Request("POST", f"{self._path}:release", "recorded", checked, body=body), shapes.RELEASED
+        )
 
     async def __aenter__(self) -> Self:
         return self
@@ -53,7 +61,7 @@ class AsyncLock:
     async def _renew(self, deadline_ms: int) -> Response:
         options, body = {"deadline_ms": deadline_ms}, {"token": self.token}
         return await self._transport.send(
-            Request("POST", f"{self._path}:renew", "repeatable", options, body=body)
+            Request("POST", f"{self._path}:renew", "repeatable", options, body=body), shapes.RENEWED
         )
 
 
@@ -77,7 +85,7 @@ async def acquire(transport: AsyncTransport, name: str, wait_ms: float, options:
             )
             was_queued, may_be_queued = may_be_queued, True
             try:
-                response = await transport.send(request)
+                response = await transport.send(request, shapes.GRANT)
                 grant = response.json
                 lost = AsyncLossSignal("HF_LOCK_NOT_HELD", ttl_ms, response.sent_ms + grant["valid_for_ms"])
                 if not lost.is_set():
@@ -107,6 +115,7 @@ async def acquire(transport: AsyncTransport, name: str, wait_ms: float, options:
         if may_be_queued:
             with suppress(HoldfastError):
                 await transport.send(
-                    Request("POST", f"{path}:release", "repeatable", options, body=request_id)
+                    Request("POST", f"{path}:release", "repeatable", options, body=request_id),
+                    shapes.RELEASED,
                 )
         raise

@@ -4,9 +4,12 @@ import re
 from collections.abc import AsyncIterator, Sequence
 from typing import Any
 
+from .. import _shapes as shapes
+from .._codecs import check_finite
 from .._errors import HoldfastError, bad_request
 from .._protocol import PAGE_ROWS_MAX, Request, present, with_read_options
 from .._results import Changes, statement_error
+from .pagination import AsyncRows
 from .transport import AsyncTransport
 
 _FIRST_WORD = re.compile(r"(?:\s|--[^\n]*|/\*.*?\*/)*+(\w*)", re.DOTALL)
@@ -21,6 +24,11 @@ def _statement(text: str, parameters: Sequence[Any]) -> dict[str, Any]:
     if not isinstance(parameters, list | tuple):
         raise bad_request("the parameters must be a list or a tuple")
     return {"query": text, "parameters": list(parameters)}
+
+
+def _check_numbers(rows: list[dict[str, Any]]) -> None:
+    for row in rows:
+        check_finite(row, f"the row {row['key']!r}" if "key" in row else "a row")
 
 
 class AsyncQuery:
@@ -42,14 +50,12 @@ class AsyncQuery:
         self.revision: int | None = None
         self.warnings: list[str] = []
 
-    async def __aiter__(self) -> AsyncIterator[dict[str, Any]]:
-        cursor = None
-        while True:
-            page = await self._page(cursor, PAGE_ROWS_MAX)
-            for row in page["rows"]:
-                yield row
-            if (cursor := page.get("cursor")) is None:
-                return
+    def __aiter__(self) -> AsyncIterator[dict[str, Any]]:
+        return AsyncRows(self._load, "")
+
+    async def _load(self, cursor: str) -> tuple[list[dict[str, Any]], str | None]:
+        page = await self._page(cursor or None, PAGE_ROWS_MAX)
+        return page["rows"], page.get("cursor")
 
     async def all(self) -> list[dict[str, Any]]:
         return [row async for row in self]
@@ -68,7 +74,8 @@ class AsyncQuery:
     async def _page(self, cursor: str | None, limit: int) -> dict[str, Any]:
         body = self._statement | present(cursor=cursor, limit=limit)
         request = with_read_options(Request("POST", "/v1/query", "read", self._options, body=body))
-        page = (await self._transport.send(request)).json
+        page = (await self._transport.send(request, shapes.RESULT)).json
+        _check_numbers(page["rows"])
         self.revision = page["revision"]
         self.warnings += [warning for warning in page.get("warnings", []) if warning not in self.warnings]
         return page
@@ -88,7 +95,7 @@ async def execute(
         body = statement | present(cursor=cursor)
         request = Request("POST", "/v1/query", "recorded", options, body=body, writes_keys=True)
         try:
-            page = (await transport.send(request)).json
+            page = (await transport.send(request, shapes.RESULT)).json
         except HoldfastError as error:
             if cursor is None:
                 raise
@@ -98,4 +105,9 @@ async def execute(
             break
     if changes.failed or changes.unknown:
         raise statement_error(changes, None)
+    try:
+        _check_numbers(changes.rows)
+    except HoldfastError as error:
+        error.outcome = "applied"
+        raise
     return changes

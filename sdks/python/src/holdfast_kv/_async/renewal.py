@@ -5,6 +5,7 @@ from collections.abc import Callable
 
 from .._asyncio_runtime import Flag, Returns, spawn
 from .._errors import HoldfastError
+from .._process import current_process
 from .._protocol import Response
 from .._retries import now_ms
 from .transport import AsyncTransport
@@ -18,7 +19,7 @@ class AsyncLossSignal:
     """Set when a lock or a message must no longer be relied on. It is never cleared.
 
     It compares the local monotonic clock with the end of the last renewed term, so it depends neither on
-    a response of the cluster nor on a background thread or task.
+    a response of the cluster nor on a background thread or task. In a forked child, it is always set.
     """
 
     def __init__(self, code: str, ttl_ms: int, ends_ms: float) -> None:
@@ -27,10 +28,13 @@ class AsyncLossSignal:
         self._ends_ms = ends_ms
         self._reason: HoldfastError | None = None
         self._flag = Flag()
+        self._process = current_process()
 
     @property
     def reason(self) -> HoldfastError | None:
         """Why the signal is set, or None if it is not."""
+        if self._is_inherited():
+            return HoldfastError(self._code, "it belongs to the process from which this one was forked")
         if self._reason is None and self._left_ms() <= 0:
             self._set(HoldfastError(self._code, "it could not be renewed in time, and may end at any moment"))
         return self._reason
@@ -52,12 +56,17 @@ class AsyncLossSignal:
             await self._flag.wait(min(left_ms, self._left_ms()))
         return self.is_set()
 
+    def _is_inherited(self) -> bool:
+        return self._process != current_process()
+
     def _left_ms(self) -> float:
         return self._ends_ms - _MARGIN * self._ttl_ms - now_ms()
 
     def _set(self, reason: HoldfastError) -> None:
-        self._reason = self._reason or reason
-        self._flag.set()
+        # In a child, the thread lock of the flag can be held by a thread that does not exist there.
+        if not self._is_inherited():
+            self._reason = self._reason or reason
+            self._flag.set()
 
 
 def is_transient(error: HoldfastError) -> bool:

@@ -5,6 +5,7 @@ from base64 import b64encode
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Self, TypeVar, Unpack
 
+from .. import _shapes as shapes
 from .._asyncio_runtime import Mutex, Returns, checked
 from .._codecs import encode_json
 from .._errors import HoldfastError, bad_request
@@ -19,6 +20,7 @@ from .._options import (
     SetStepOptions,
     given,
 )
+from .._process import current_process
 from .._protocol import (
     Request,
     encode_merge_patch,
@@ -117,7 +119,7 @@ class AsyncAtomic:
         request = Request(
             "POST", "/v1/transactions", "recorded", given(options, CommitOptions), body=body, writes_keys=True
         )
-        result = (await self._transport.send(request)).json
+        result = (await self._transport.send(request, shapes.COMMITTED)).json
         if result["succeeded"]:
             for message in self._acknowledged:
                 message._settle()
@@ -152,6 +154,7 @@ class AsyncTransaction:
         self._atomic = AsyncAtomic(transport)
         self._failure: HoldfastError | None = None
         self._is_over = False
+        self._process = current_process()
 
     async def get(self, keyspace: AsyncKeyspace[T], key: Key) -> Item[T] | None:
         """Reads a key, which must be unchanged at the commit. An own write has the revision 0.
@@ -165,7 +168,9 @@ class AsyncTransaction:
         try:
             async with self._snapshot_mutex:
                 if self._revision is None:
-                    response = await self._transport.send(snapshot_request(keyspace.name, {"prefix": key}))
+                    response = await self._transport.send(
+                        snapshot_request(keyspace.name, {"prefix": key}), shapes.REVISION
+                    )
                     self._revision = response.json["revision"]
             item = await keyspace.get(key, revision=self._revision)
         except HoldfastError as error:
@@ -198,7 +203,13 @@ class AsyncTransaction:
         """Removes a received message at the commit, or fails the transaction with `HF_RECEIPT_STALE`."""
         self._open().acknowledge(message)
 
+    def _check_process(self) -> None:
+        # Parent and child would both commit the writes from before the fork.
+        if self._process != current_process():
+            raise bad_request("the transaction belongs to the process from which this one was forked")
+
     def _open(self) -> AsyncAtomic:
+        self._check_process()
         if self._is_over:
             raise bad_request("a transaction can only be used inside its function")
         return self._atomic
@@ -235,6 +246,7 @@ async def run_transaction(
                 result = await checked(function(tx))
             finally:
                 tx._is_over = True
+            tx._check_process()
             if tx._failure is not None:
                 raise tx._failure
             is_read_only = not tx._writes and not tx._atomic._parts

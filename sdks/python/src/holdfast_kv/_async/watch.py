@@ -1,18 +1,21 @@
 """Watches, which resume after lost connections."""
 
-import json
+from collections import deque
 from collections.abc import AsyncGenerator
 from contextlib import aclosing
-from typing import Any, Generic, Self, TypeVar
+from typing import Any, Generic, Self, TypeAlias, TypeVar
 
+from .. import _shapes as shapes
 from .._codecs import Codec
-from .._errors import HoldfastError, bad_request, parse_problem
+from .._errors import HoldfastError, bad_request, parse_problem, protocol_error
+from .._process import PerProcess
 from .._protocol import (
     EXACT_VALUES,
     Request,
     bounds_query,
     parse_item,
     parse_key,
+    parse_object,
     resource_path,
     snapshot_request,
 )
@@ -22,12 +25,17 @@ from .transport import AsyncTransport, logger
 
 T = TypeVar("T")
 
+# A complete revision, with its events that are not yet delivered.
+_Batch: TypeAlias = tuple[int, deque[Event[T]]]
+_Stream: TypeAlias = AsyncGenerator[_Batch[T], None]
+
 
 class AsyncWatch(Generic[T]):
     """Delivers each change once, in the order of revisions, and reconnects for as long as it takes.
 
     Without `from_revision`, it delivers every change after the `with` statement was entered. It raises
-    `HF_COMPACTED` if it falls behind by more than the retention window.
+    `HF_COMPACTED` if it falls behind by more than the retention window. After an error, a cancellation or
+    a fork, it continues with the first event that it has not delivered.
     """
 
     def __init__(
@@ -44,7 +52,11 @@ class AsyncWatch(Generic[T]):
         self._bounds = bounds
         self._resume = after
         self._is_stopped = False
-        self._events = self._follow()
+        self._has_exited = False
+        self._batch: _Batch[T] = (0, deque())
+        # A stream is put aside here, with its last batch, only while nothing reads it. If a read is
+        # interrupted, the next one finds none, and reconnects at `resume`.
+        self._paused: PerProcess[list[tuple[_Stream[T], _Batch[T]]]] = PerProcess(list)
 
     @property
     def resume(self) -> int:
@@ -62,60 +74,86 @@ class AsyncWatch(Generic[T]):
         return self
 
     async def __aexit__(self, *_: object) -> None:
-        await self._events.aclose()
+        self._has_exited = True
+        await self._disconnect()
 
     def __aiter__(self) -> Self:
         return self
 
     async def __anext__(self) -> Event[T]:
-        return await anext(self._events)
-
-    async def _start(self) -> None:
-        # A stream that began "now" and broke before its first event would have no position to resume at.
-        if self._resume is None:
-            response = await self._transport.send(snapshot_request(self._keyspace, self._bounds))
-            self._resume = response.json["revision"]
-
-    async def _follow(self) -> AsyncGenerator[Event[T], None]:
+        if self._has_exited:
+            raise StopAsyncIteration
         await self._start()
         failures = 0
-        while not self._is_stopped:
+        while not (batch := self._batch)[1]:
+            self._resume = max(self.resume, batch[0])
+            if self._is_stopped or self._has_exited:
+                await self._disconnect()
+                raise StopAsyncIteration
             delay_ms = backoff_ms(failures)
-            failures += 1
             try:
-                async with aclosing(self._revisions()) as revisions:
-                    async for revision, events in revisions:
-                        failures = 0
-                        for event in events:
-                            yield event
-                        self._resume = max(self.resume, revision)
-                        if self._is_stopped:
-                            return
+                if await self._receive_after(batch):
+                    failures = 0
+                    continue
             except HoldfastError as error:
                 if not error.retryable:
                     error.outcome = "not_applied"
                     raise
                 logger.info("resuming a watch of %s after %s", self._keyspace, error)
                 delay_ms += error.retry_after_ms
+            failures += 1
             await self._transport.closed.wait(delay_ms)
+        return batch[1].popleft()
 
-    async def _revisions(self) -> AsyncGenerator[tuple[int, list[Event[T]]], None]:
+    async def _start(self) -> None:
+        # A stream that began "now" and broke before its first event would have no position to resume at.
+        if self._resume is None:
+            response = await self._transport.send(
+                snapshot_request(self._keyspace, self._bounds), shapes.REVISION
+            )
+            if self._resume is None:
+                self._resume = response.json["revision"]
+
+    async def _receive_after(self, batch: _Batch[T]) -> bool:
+        """Waits for the next revision. Returns False if the stream ends before it."""
+        paused = self._paused.get()
+        stream = paused.pop()[0] if paused and paused[-1][1] is batch else self._revisions()
+        if (received := await anext(stream, None)) is None:
+            return False
+        # Another task can have received the same revision, or left the `with` statement, meanwhile.
+        if self._batch is batch and not self._has_exited:
+            self._batch = received
+            paused[:] = [(stream, received)]
+        else:
+            await stream.aclose()
+        return True
+
+    async def _disconnect(self) -> None:
+        paused = self._paused.get()
+        while paused:
+            await paused.pop()[0].aclose()
+
+    async def _revisions(self) -> _Stream[T]:
         """The complete revisions of one connection. An incomplete one is dropped: the next repeats it."""
-        query = bounds_query(self._bounds) | {"from": self.resume}
+        after = self.resume
+        query = bounds_query(self._bounds) | {"from": after}
         request = Request("GET", resource_path(self._keyspace, "watch"), "read", {}, query, EXACT_VALUES)
-        waiting: list[Event[T]] = []
+        waiting: deque[Event[T]] = deque()
         async with aclosing(self._transport.events(request)) as stream:
             async for message in stream:
-                if message.event == "end":
-                    raise parse_problem(json.loads(message.data))
-                if message.event not in ("put", "delete", "expire", "progress"):
+                if message.event not in ("put", "delete", "expire", "progress", "end"):
                     continue
-                row = json.loads(message.data)
-                if message.event != "progress" and row["revision"] > self.resume:
+                row = parse_object(message.data)
+                shape = shapes.PROBLEM if message.event == "end" else shapes.ROW
+                if row is None or not shapes.has_shape(row, shape):
+                    raise protocol_error(f"the stream has a malformed {message.event} event")
+                if message.event == "end":
+                    raise parse_problem(row)
+                if message.event != "progress" and row["revision"] > after:
                     key = parse_key(row)
                     item = parse_item(key, row, self._codec) if message.event == "put" else None
                     waiting.append(Event(message.event, key, row["revision"], item))  # type: ignore[arg-type]
                 # The id advances with the last change of a revision.
                 if message.id == str(row["revision"]):
                     yield row["revision"], waiting
-                    waiting = []
+                    waiting = deque()

@@ -7,6 +7,7 @@ import ssl
 from collections.abc import Callable, Sequence
 from typing import Any, Self, TypeVar, Unpack, overload
 
+from .. import _shapes as shapes
 from .._codecs import JSON, Codec
 from .._errors import HoldfastError, bad_request
 from .._options import CallOptions, CommitOptions, LockOptions, ReadOptions, given
@@ -147,4 +148,4 @@ class Client:
         path = f"{resource_path(keyspace, 'rate-limits', name)}:take"
         body = present(limit=limit, period_ms=period_ms, burst=burst, cost=cost)
         request = Request("POST", path, "repeatable", given(options, CallOptions), body=body)
-        return from_json(RateLimitResult, (self._transport.send(request)).json)
+        return from_json(RateLimitResult, (self._transport.send(request, shapes.RATE_LIMIT)).json)

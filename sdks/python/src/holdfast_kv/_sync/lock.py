@@ -6,6 +6,7 @@ import secrets
 from contextlib import suppress
 from typing import Any, Self, Unpack
 
+from .. import _shapes as shapes
 from .._errors import HoldfastError, bad_request
 from .._options import CallOptions, given
 from .._protocol import Request, Response, present, resource_path
@@ -36,11 +37,18 @@ class Lock:
         keep_alive(transport, lost, self._renew)
 
     def release(self, **options: Unpack[CallOptions]) -> None:
-        """Sets `lost`, and hands the lock to the next waiter. If this fails, the lock expires."""
+        """Sets `lost`, and hands the lock to the next waiter. If this fails, the lock expires.
+
+        In a forked child, it raises `HF_LOCK_NOT_HELD`, and the parent keeps the lock.
+        """
         checked = given(options, CallOptions)
+        if self.lost._is_inherited():
+            self.lost.raise_if_set()
         self.lost._set(HoldfastError("HF_LOCK_NOT_HELD", "the lock was released"))
         body = {"token": self.token}
-        self._transport.send(Request("POST", f"{self._path}:release", "recorded", checked, body=body))
+        self._transport.send(
+            Request("POST", f"{self._path}:release", "recorded", checked, body=body), shapes.RELEASED
+        )
 
     def __enter__(self) -> Self:
         return self
@@ -51,7 +59,9 @@ class Lock:
 
     def _renew(self, deadline_ms: int) -> Response:
         options, body = {"deadline_ms": deadline_ms}, {"token": self.token}
-        return self._transport.send(Request("POST", f"{self._path}:renew", "repeatable", options, body=body))
+        return self._transport.send(
+            Request("POST", f"{self._path}:renew", "repeatable", options, body=body), shapes.RENEWED
+        )
 
 
 def acquire(transport: Transport, name: str, wait_ms: float, options: dict[str, Any]) -> Lock:
@@ -74,7 +84,7 @@ def acquire(transport: Transport, name: str, wait_ms: float, options: dict[str, 
             )
             was_queued, may_be_queued = may_be_queued, True
             try:
-                response = transport.send(request)
+                response = transport.send(request, shapes.GRANT)
                 grant = response.json
                 lost = LossSignal("HF_LOCK_NOT_HELD", ttl_ms, response.sent_ms + grant["valid_for_ms"])
                 if not lost.is_set():
@@ -103,5 +113,8 @@ def acquire(transport: Transport, name: str, wait_ms: float, options: dict[str, 
         # This includes a cancellation. An abandoned request would hold up others for its time to live.
         if may_be_queued:
             with suppress(HoldfastError):
-                transport.send(Request("POST", f"{path}:release", "repeatable", options, body=request_id))
+                transport.send(
+                    Request("POST", f"{path}:release", "repeatable", options, body=request_id),
+                    shapes.RELEASED,
+                )
         raise

@@ -5,9 +5,12 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Any
 
+from .. import _shapes as shapes
+from .._codecs import check_finite
 from .._errors import HoldfastError, bad_request
 from .._protocol import PAGE_ROWS_MAX, Request, present, with_read_options
 from .._results import Changes, statement_error
+from .pagination import Rows
 from .transport import Transport
 
 _FIRST_WORD = re.compile(r"(?:\s|--[^\n]*|/\*.*?\*/)*+(\w*)", re.DOTALL)
@@ -22,6 +25,11 @@ def _statement(text: str, parameters: Sequence[Any]) -> dict[str, Any]:
     if not isinstance(parameters, list | tuple):
         raise bad_request("the parameters must be a list or a tuple")
     return {"query": text, "parameters": list(parameters)}
+
+
+def _check_numbers(rows: list[dict[str, Any]]) -> None:
+    for row in rows:
+        check_finite(row, f"the row {row['key']!r}" if "key" in row else "a row")
 
 
 class Query:
@@ -44,13 +52,11 @@ class Query:
         self.warnings: list[str] = []
 
     def __iter__(self) -> Iterator[dict[str, Any]]:
-        cursor = None
-        while True:
-            page = self._page(cursor, PAGE_ROWS_MAX)
-            for row in page["rows"]:
-                yield row
-            if (cursor := page.get("cursor")) is None:
-                return
+        return Rows(self._load, "")
+
+    def _load(self, cursor: str) -> tuple[list[dict[str, Any]], str | None]:
+        page = self._page(cursor or None, PAGE_ROWS_MAX)
+        return page["rows"], page.get("cursor")
 
     def all(self) -> list[dict[str, Any]]:
         return [row for row in self]
@@ -69,7 +75,8 @@ class Query:
     def _page(self, cursor: str | None, limit: int) -> dict[str, Any]:
         body = self._statement | present(cursor=cursor, limit=limit)
         request = with_read_options(Request("POST", "/v1/query", "read", self._options, body=body))
-        page = (self._transport.send(request)).json
+        page = (self._transport.send(request, shapes.RESULT)).json
+        _check_numbers(page["rows"])
         self.revision = page["revision"]
         self.warnings += [warning for warning in page.get("warnings", []) if warning not in self.warnings]
         return page
@@ -89,7 +96,7 @@ def execute(
         body = statement | present(cursor=cursor)
         request = Request("POST", "/v1/query", "recorded", options, body=body, writes_keys=True)
         try:
-            page = (transport.send(request)).json
+            page = (transport.send(request, shapes.RESULT)).json
         except HoldfastError as error:
             if cursor is None:
                 raise
@@ -99,4 +106,9 @@ def execute(
             break
     if changes.failed or changes.unknown:
         raise statement_error(changes, None)
+    try:
+        _check_numbers(changes.rows)
+    except HoldfastError as error:
+        error.outcome = "applied"
+        raise
     return changes

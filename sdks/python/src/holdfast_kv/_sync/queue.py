@@ -5,14 +5,18 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
-from typing import Any, Generic, Self, TypeVar, Unpack
+from typing import Any, Generic, Self, TypeVar, Unpack, cast
 
-from .._errors import HoldfastError
+from .. import _shapes as shapes
+from .._codecs import check_finite
+from .._errors import HoldfastError, bad_request
 from .._options import CallOptions, EnqueueOptions, MessageOptions, given
+from .._process import current_process
 from .._protocol import Request, Response, positive, present, resource_path
 from .._results import DeadLetter, Enqueued, QueueStats, from_json
 from .._retries import backoff_ms, now_ms
 from .._thread_runtime import Flag, Returns, checked, spawn
+from .pagination import Rows
 from .renewal import LossSignal, is_transient, keep_alive
 from .transport import Transport, logger
 
@@ -42,7 +46,7 @@ class Queue(Generic[T]):
         }
         members = {"messages": [message | {"body": body}]}
         request = Request("POST", f"{self._path}:enqueue", "recorded", present_options, body=members)
-        return from_json(Enqueued, (self._transport.send(request)).json["messages"][0])
+        return from_json(Enqueued, (self._transport.send(request, shapes.ENQUEUED)).json["messages"][0])
 
     def receive(
         self,
@@ -60,7 +64,7 @@ class Queue(Generic[T]):
         path = f"{self._path}:receive"
         request = Request("POST", path, "unrepeatable", given(options, CallOptions), body=body)
         request.wait_ms = wait_ms and positive("wait_ms", wait_ms)
-        response = self._transport.send(request)
+        response = self._transport.send(request, shapes.RECEIVED)
         return [Message(self, message, visibility_ms) for message in response.json["messages"]]
 
     def work(
@@ -75,25 +79,25 @@ class Queue(Generic[T]):
 
         A message is acknowledged when its handler returns, and retried when it raises an exception. Its
         visibility timeout is extended meanwhile. `on_error` gets the exceptions of handlers, and those of
-        requests that the worker survives; by default, they are logged.
+        requests that the worker survives; by default, they are logged. An exception that is not an
+        `Exception` is reported as the cause of a `RuntimeError`. `SystemExit` and `KeyboardInterrupt` also
+        stop the worker, whose `wait` raises them.
         """
         return Worker(self, handler, positive("concurrency", concurrency), visibility_ms, on_error or _log)
 
     def stats(self, **options: Unpack[CallOptions]) -> QueueStats:
         request = Request("GET", self._path, "read", given(options, CallOptions))
-        return from_json(QueueStats, (self._transport.send(request)).json)
+        return from_json(QueueStats, (self._transport.send(request, shapes.QUEUE_STATS)).json)
 
     def dead_letters(self, **options: Unpack[CallOptions]) -> Iterator[DeadLetter]:
         """Iterates over the messages that have used up their attempts."""
-        query: dict[str, Any] = {}
-        while True:
-            request = Request("GET", f"{self._path}:dead", "read", given(options, CallOptions), query)
-            messages = (self._transport.send(request)).json["messages"]
-            if not messages:
-                return
-            for message in messages:
-                yield from_json(DeadLetter, message)
-            query = {"after": messages[-1]["id"]}
+        return Rows(partial(self._dead_letters, given(options, CallOptions)), "")
+
+    def _dead_letters(self, options: dict[str, Any], after: str) -> tuple[list[DeadLetter], str | None]:
+        request = Request("GET", f"{self._path}:dead", "read", options, present(after=after or None))
+        messages = (self._transport.send(request, shapes.DEAD_LETTERS)).json["messages"]
+        letters = [from_json(DeadLetter, message | {"_body": message["body"]}) for message in messages]
+        return letters, letters[-1].id if letters else None
 
     def redrive(self, ids: Sequence[str] | None = None, **options: Unpack[CallOptions]) -> list[str]:
         """Returns these dead letters, or the first 100, to the queue. The result has their ids."""
@@ -105,7 +109,7 @@ class Queue(Generic[T]):
 
     def _select(self, action: str, ids: Sequence[str] | None, options: dict[str, Any]) -> list[str]:
         request = Request("POST", f"{self._path}:{action}", "unrepeatable", options, body=present(ids=ids))
-        return list((self._transport.send(request)).json["ids"])
+        return list((self._transport.send(request, shapes.IDS)).json["ids"])
 
 
 class Message(Generic[T]):
@@ -121,7 +125,7 @@ class Message(Generic[T]):
     def __init__(self, queue: Queue[T], members: dict[str, Any], visibility_ms: int) -> None:
         self.queue = queue
         self.id: str = members["id"]
-        self.body: T = members["body"]
+        self._body = members["body"]
         self.attempts: int = members["attempts"]
         self.max_attempts: int = members["max_attempts"]
         self.group: str | None = members.get("group")
@@ -129,8 +133,14 @@ class Message(Generic[T]):
         self.lost = LossSignal("HF_RECEIPT_STALE", visibility_ms, now_ms() + visibility_ms)
         self._is_settled = False
 
+    @property
+    def body(self) -> T:
+        """Checked on access, so that an unreadable body fails only its own message."""
+        check_finite(self._body, f"the message {self.id}")
+        return cast(T, self._body)
+
     def __repr__(self) -> str:
-        return f"Message(id={self.id!r}, body={self.body!r}, attempts={self.attempts})"
+        return f"Message(id={self.id!r}, body={self._body!r}, attempts={self.attempts})"
 
     def acknowledge(self, **options: Unpack[CallOptions]) -> None:
         """Removes the message from the queue."""
@@ -165,7 +175,8 @@ class Message(Generic[T]):
         request = Request("POST", f"{self.queue._path}:{action}", "unrepeatable", options, body=body)
         if action != "retry":
             request.kind = "recorded" if action == "acknowledge" else "repeatable"
-        return self.queue._transport.send(request)
+        shape = shapes.RETRIED if action == "retry" else shapes.EMPTY
+        return self.queue._transport.send(request, shape)
 
     def _settle(self) -> None:
         self._is_settled = True
@@ -195,18 +206,22 @@ class Worker(Generic[T]):
         self._on_error = on_error
         self._running: set[Message[T]] = set()
         self._stopped, self._changed, self._done = Flag(), Flag(), Flag()
-        self._failure: Exception | None = None
+        self._failure: BaseException | None = None
+        self._owner = current_process()
         spawn(self._run)
 
     def stop(self) -> None:
         """Receives no further messages after the current poll. It does not wait, so a handler can call it."""
-        self._stopped.set()
+        if not self._is_inherited():
+            self._stopped.set()
 
     def wait(self) -> None:
         """Waits until the worker has stopped and its handlers have ended.
 
         Raises the error that has ended it, for example after its keyspace was deleted.
         """
+        if self._is_inherited():
+            raise bad_request("the worker belongs to the process from which this one was forked")
         self._done.wait()
         if self._failure is not None:
             raise self._failure
@@ -220,7 +235,11 @@ class Worker(Generic[T]):
         return self
 
     def __exit__(self, *_: object) -> None:
-        self.close()
+        if not self._is_inherited():
+            self.close()
+
+    def _is_inherited(self) -> bool:
+        return self._owner != current_process()
 
     def _run(self) -> None:
         try:
@@ -234,7 +253,7 @@ class Worker(Generic[T]):
 
     def _receive(self) -> None:
         failures = 0
-        while not self._stopped.is_set():
+        while not self._stopped.is_set() and not self._is_inherited():
             try:
                 messages = self._queue.receive(
                     max_messages=min(_MESSAGES_MAX, self._concurrency - len(self._running)),
@@ -264,23 +283,48 @@ class Worker(Generic[T]):
     def _process(self, message: Message[T]) -> None:
         keep_alive(self._queue._transport, message.lost, message._renew)
         try:
-            try:
-                checked(self._handler(message))
-            except Exception as error:
-                self._report(error, message)
-                if not message._is_settled:
-                    message.retry(error=f"{type(error).__name__}: {error}")
-            if not message._is_settled:
+            failure = self._handle(message)
+            # A child that the handler has forked arrives here too.
+            if message._is_settled or self._is_inherited():
+                return
+            if failure is None:
                 message.acknowledge()
+            else:
+                message.retry(error=f"{type(failure).__name__}: {failure}")
         except HoldfastError as error:
             self._report(error, message)
         finally:
-            message._settle()
-            self._running.discard(message)
-            self._changed.set()
+            if not self._is_inherited():
+                message._settle()
+                self._running.discard(message)
+                self._changed.set()
+
+    def _handle(self, message: Message[T]) -> BaseException | None:
+        """Runs the handler, and reports and returns its exception."""
+        try:
+            checked(self._handler(message))
+        except BaseException as error:
+            # GeneratorExit closes a coroutine whose event loop has ended.
+            if self._is_inherited() or isinstance(error, GeneratorExit):
+                raise
+            self._stop_if_exit(error)
+            if isinstance(error, Exception):
+                self._report(error, message)
+            else:
+                wrapper = RuntimeError(f"the handler has raised {error!r}")
+                wrapper.__cause__ = error
+                self._report(wrapper, message)
+            return error
+        return None
+
+    def _stop_if_exit(self, error: BaseException) -> None:
+        if isinstance(error, SystemExit | KeyboardInterrupt):
+            self._failure = self._failure or error
+            self.stop()
 
     def _report(self, error: Exception, message: Message[T] | None) -> None:
         try:
             self._on_error(error, message)
-        except Exception:
+        except BaseException as failure:
             logger.exception("on_error has failed")
+            self._stop_if_exit(failure)

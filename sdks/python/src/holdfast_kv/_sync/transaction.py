@@ -6,6 +6,7 @@ from base64 import b64encode
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Self, TypeVar, Unpack
 
+from .. import _shapes as shapes
 from .._codecs import encode_json
 from .._errors import HoldfastError, bad_request
 from .._options import (
@@ -19,6 +20,7 @@ from .._options import (
     SetStepOptions,
     given,
 )
+from .._process import current_process
 from .._protocol import (
     Request,
     encode_merge_patch,
@@ -116,7 +118,7 @@ class Atomic:
         request = Request(
             "POST", "/v1/transactions", "recorded", given(options, CommitOptions), body=body, writes_keys=True
         )
-        result = (self._transport.send(request)).json
+        result = (self._transport.send(request, shapes.COMMITTED)).json
         if result["succeeded"]:
             for message in self._acknowledged:
                 message._settle()
@@ -151,6 +153,7 @@ class Transaction:
         self._atomic = Atomic(transport)
         self._failure: HoldfastError | None = None
         self._is_over = False
+        self._process = current_process()
 
     def get(self, keyspace: Keyspace[T], key: Key) -> Item[T] | None:
         """Reads a key, which must be unchanged at the commit. An own write has the revision 0.
@@ -164,7 +167,9 @@ class Transaction:
         try:
             with self._snapshot_mutex:
                 if self._revision is None:
-                    response = self._transport.send(snapshot_request(keyspace.name, {"prefix": key}))
+                    response = self._transport.send(
+                        snapshot_request(keyspace.name, {"prefix": key}), shapes.REVISION
+                    )
                     self._revision = response.json["revision"]
             item = keyspace.get(key, revision=self._revision)
         except HoldfastError as error:
@@ -197,7 +202,13 @@ class Transaction:
         """Removes a received message at the commit, or fails the transaction with `HF_RECEIPT_STALE`."""
         self._open().acknowledge(message)
 
+    def _check_process(self) -> None:
+        # Parent and child would both commit the writes from before the fork.
+        if self._process != current_process():
+            raise bad_request("the transaction belongs to the process from which this one was forked")
+
     def _open(self) -> Atomic:
+        self._check_process()
         if self._is_over:
             raise bad_request("a transaction can only be used inside its function")
         return self._atomic
@@ -234,6 +245,7 @@ def run_transaction(
                 result = checked(function(tx))
             finally:
                 tx._is_over = True
+            tx._check_process()
             if tx._failure is not None:
                 raise tx._failure
             is_read_only = not tx._writes and not tx._atomic._parts

@@ -7,15 +7,19 @@ import re
 import secrets
 import ssl
 from collections.abc import Callable, Generator, Sequence
+from functools import partial
 
 import httpx
 from httpx_sse import EventSource, ServerSentEvent
 
 from .._codecs import encode_json
 from .._errors import HoldfastError, bad_request
+from .._process import PerProcess
 from .._protocol import Request, Response, network_error, parse_object, positive, response_error
 from .._retries import backoff_ms, final_outcome, may_retry, now_ms
+from .._shapes import Shape, has_shape
 from .._thread_runtime import Flag
+from .connections import Connections
 
 logger = logging.getLogger("holdfast_kv")
 
@@ -57,28 +61,42 @@ class Transport:
         self, gateways: list[str], token: str | None, tls: ssl.SSLContext | None, deadline_ms: int
     ) -> None:
         self.deadline_ms = positive("deadline_ms", deadline_ms)
-        self.closed = Flag()
+        self._is_closed = False
+        self._closed = PerProcess(Flag)
         self.on_close: set[Callable[[HoldfastError], None]] = set()
         self._gateways = gateways
         self._current = 0
         self._revision = 0
-        self._http = httpx.Client(
+        create = partial(
+            httpx.Client,
             headers={} if token is None else {"authorization": f"Bearer {_printable('the token', token)}"},
             # Without HTTPS, an empty context saves loading the certificates of httpx.
             verify=tls or ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT),
-            # With a limit, long polls and watches could keep a lock from being renewed.
-            limits=httpx.Limits(max_connections=None, max_keepalive_connections=32),
+            limits=httpx.Limits(max_connections=None, max_keepalive_connections=1),
             trust_env=False,
         )
+        # On a socket that two processes share, one would read the response for the other.
+        self._connections = PerProcess(partial(Connections, create))
+
+    @property
+    def closed(self) -> Flag:
+        flag = self._closed.get()
+        if self._is_closed:
+            flag.set()
+        return flag
 
     def close(self) -> None:
-        self.closed.set()
+        self._is_closed = True
+        self._closed.get().set()
         for notify in list(self.on_close):
             notify(_closed_error())
-        self._http.close()
+        self._connections.get().close()
 
-    def send(self, request: Request) -> Response:
-        """Repeats the request while that is safe and its deadline allows it."""
+    def send(self, request: Request, shape: Shape) -> Response:
+        """Repeats the request while that is safe and its deadline allows it.
+
+        A response that does not have the `shape` raises `HF_PROTOCOL`.
+        """
         deadline_ms = positive("deadline_ms", request.options.get("deadline_ms", self.deadline_ms))
         headers = request.headers | _idempotency_headers(request, deadline_ms)
         retry_headers = dict(request.retry_headers)
@@ -90,7 +108,7 @@ class Transport:
         failures = 0
         while True:
             try:
-                return self._attempt(request, headers, deadline_ms, ends_ms)
+                return self._attempt(request, shape, headers, deadline_ms, ends_ms)
             except HoldfastError as error:
                 delay_ms = error.retry_after_ms + backoff_ms(failures)
                 # The last tenth is too short for an attempt, whose timeout would make the outcome unknown.
@@ -105,7 +123,7 @@ class Transport:
             self.closed.wait(delay_ms)
 
     def _attempt(
-        self, request: Request, headers: dict[str, str], deadline_ms: int, ends_ms: float
+        self, request: Request, shape: Shape, headers: dict[str, str], deadline_ms: int, ends_ms: float
     ) -> Response:
         sent_ms = now_ms()
         left_ms = max(1, ends_ms - sent_ms)
@@ -122,14 +140,15 @@ class Transport:
         # An unreachable gateway leaves time for the others.
         connect_ms = min(deadline_ms, left_ms) / len(self._gateways)
         try:
-            response = self._http.request(
-                request.method,
-                self._gateways[at] + request.path,
-                params=request.query,
-                headers=headers,
-                content=body,
-                timeout=httpx.Timeout(left_ms / 1000, connect=connect_ms / 1000),
-            )
+            with self._connections.get().borrow() as http:
+                response = http.request(
+                    request.method,
+                    self._gateways[at] + request.path,
+                    params=request.query,
+                    headers=headers,
+                    content=body,
+                    timeout=httpx.Timeout(left_ms / 1000, connect=connect_ms / 1000),
+                )
         except RuntimeError:
             # httpx raises this if another thread has just closed the client.
             self._choose()
@@ -141,24 +160,29 @@ class Transport:
             raise network_error(self._gateways[at], error) from error
         # Only the value of a key can be anything but a JSON object, and it comes with its revision.
         revision = response.headers.get("holdfast-revision", "")
-        is_value = request.reads_value and revision.isdecimal()
-        members = {} if is_value else parse_object(response.content)
-        if not response.is_success or members is None:
+        if request.reads_value:
+            members = {"revision": int(revision)} if revision.isdecimal() else None
+        else:
+            members = parse_object(response.content)
+        if not response.is_success or members is None or not has_shape(members, {"revision?": int} | shape):
             raise self._refusal(at, response)
-        self._revision = max(self._revision, int(revision) if is_value else members.get("revision", 0))
+        self._revision = max(self._revision, members.get("revision", 0))
         return Response(response.headers, response.content, members, sent_ms)
 
     def events(self, request: Request) -> Generator[ServerSentEvent, None]:
         """The server-sent events of one connection."""
         at = self._choose()
         try:
-            with self._http.stream(
-                "GET",
-                self._gateways[at] + request.path,
-                params=request.query,
-                headers=request.headers | {"accept": "text/event-stream", "holdfast-deadline-ms": "3000"},
-                timeout=_STREAM_SILENCE_S,
-            ) as response:
+            with (
+                self._connections.get().borrow() as http,
+                http.stream(
+                    "GET",
+                    self._gateways[at] + request.path,
+                    params=request.query,
+                    headers=request.headers | {"accept": "text/event-stream", "holdfast-deadline-ms": "3000"},
+                    timeout=_STREAM_SILENCE_S,
+                ) as response,
+            ):
                 if "text/event-stream" not in response.headers.get("content-type", ""):
                     response.read()
                     raise self._refusal(at, response)
@@ -169,7 +193,7 @@ class Transport:
             raise network_error(self._gateways[at], error) from error
 
     def _choose(self) -> int:
-        if self.closed.is_set():
+        if self._is_closed:
             raise _closed_error()
         return self._current
 

@@ -1,0 +1,42 @@
+"""Tells a forked child from its parent, whose sockets, thread locks and grants it has inherited."""
+
+import os
+from collections.abc import Callable
+from typing import Generic, TypeAlias, TypeVar
+
+T = TypeVar("T")
+
+Process: TypeAlias = tuple[int, int]
+
+_forks = 0
+
+
+def _count_fork() -> None:
+    global _forks
+    _forks += 1
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_count_fork)
+
+
+def current_process() -> Process:
+    """The id alone can be that of an ancestor that has ended, and the count alone misses a fork in C."""
+    return os.getpid(), _forks
+
+
+class PerProcess(Generic[T]):
+    """A value that each process creates for itself.
+
+    A child keeps the values of its ancestors untouched, because closing them could affect those processes.
+    """
+
+    def __init__(self, create: Callable[[], T]) -> None:
+        self._create = create
+        self._values: dict[Process, T] = {}
+
+    def get(self) -> T:
+        process = current_process()
+        if process not in self._values:
+            self._values.setdefault(process, self._create())
+        return self._values[process]

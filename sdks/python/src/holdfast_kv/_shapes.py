@@ -1,0 +1,54 @@
+"""The members that the client reads from successful responses. A proxy can answer with other JSON."""
+
+from typing import Any, TypeAlias
+
+# Each member has a type, a shape, or a list with that of its elements. `?` marks an optional one.
+Shape: TypeAlias = dict[str, Any]
+
+EMPTY: Shape = {}
+REVISION: Shape = {"revision": int}
+COUNTED = REVISION | {"value": int}
+ROW = REVISION | {"base64?": str, "content_type?": str, "expires_at?": str}
+PAGE: Shape = {"rows": [ROW], "cursor?": str, "revision?": int}
+COUNT: Shape = {"count": int, "cursor?": str}
+COMMITTED = REVISION | {"succeeded": bool, "failed_check?": int}
+
+_CONFLICT: Shape = {"index": str, "keyspace": str}
+_FAILURE: Shape = {"conflict?": _CONFLICT}
+_CHANGES: Shape = {"changed": int, "failed": int, "unknown": int, "atomic": bool, "failures": [_FAILURE]}
+RESULT = REVISION | {"rows": [dict], "cursor?": str, "warnings?": [str], "changes?": _CHANGES}
+PROBLEM = _FAILURE | {"code": str}
+
+RENEWED: Shape = {"token": int}
+GRANT = RENEWED | {"valid_for_ms": int}
+RELEASED: Shape = {"released": bool}
+RATE_LIMIT: Shape = {"allowed": bool, "remaining": int, "retry_after_ms": int, "reset_after_ms": int}
+
+_MESSAGE: Shape = {"id": str, "body": object, "attempts": int, "max_attempts": int}
+ENQUEUED: Shape = {"messages": ({"id": str, "is_duplicate": bool},)}
+RECEIVED: Shape = {"messages": [_MESSAGE | {"receipt": str}]}
+DEAD_LETTERS: Shape = {"messages": [_MESSAGE]}
+RETRIED: Shape = {"is_dead": bool}
+IDS: Shape = {"ids": [str]}
+QUEUE_STATS: Shape = {"waiting": int, "in_flight": int, "dead": int}
+
+KEYSPACE: Shape = {"name": str, "id": int, "state": str}
+KEYSPACES: Shape = {"keyspaces": [KEYSPACE], "next?": str}
+INDEX: Shape = {"name": str, "fields": [dict], "unique": bool, "state": str}
+INDEXES: Shape = {"indexes": [INDEX]}
+
+
+def has_shape(value: Any, shape: Any) -> bool:
+    """Further members are allowed. A tuple stands for a list with exactly these elements."""
+    if isinstance(shape, dict):
+        return isinstance(value, dict) and all(_has_member(value, *member) for member in shape.items())
+    if isinstance(shape, list):
+        return isinstance(value, list) and all(has_shape(element, shape[0]) for element in value)
+    if isinstance(shape, tuple):
+        return isinstance(value, list) and len(value) == len(shape) and all(map(has_shape, value, shape))
+    return shape is object or type(value) is shape
+
+
+def _has_member(members: dict[str, Any], name: str, shape: Any) -> bool:
+    key = name.removesuffix("?")
+    return has_shape(members[key], shape) if key in members else key != name

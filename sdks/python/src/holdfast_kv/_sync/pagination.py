@@ -1,0 +1,36 @@
+# Generated from _async/pagination.py by generate.py. Do not edit.
+"""Iterates over the rows of paginated responses."""
+
+from collections import deque
+from collections.abc import Callable, Iterable
+from typing import Generic, Self, TypeVar
+
+from .._thread_runtime import Returns
+
+T = TypeVar("T")
+P = TypeVar("P")
+
+
+class Rows(Generic[T, P]):
+    """Continues where it was after an error or a cancellation, whereas a generator would end silently.
+
+    `load` returns the rows at a position, and the next position, which is None after the last page.
+    """
+
+    def __init__(self, load: Callable[[P], Returns[tuple[Iterable[T], P | None]]], first: P) -> None:
+        self._load = load
+        # One attribute, so that an interrupt cannot separate the rows from their position.
+        self._page: tuple[deque[T], P | None] = (deque(), first)
+
+    def __iter__(self) -> Self:
+        return self
+
+    def __next__(self) -> T:
+        while not (page := self._page)[0]:
+            if page[1] is None:
+                raise StopIteration
+            rows, position = self._load(page[1])
+            # Another task can have loaded the same page meanwhile.
+            if self._page is page:
+                self._page = (deque(rows), position)
+        return page[0].popleft()

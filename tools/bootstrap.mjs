@@ -62,6 +62,11 @@ commands[name](rest);
 
 /** Installs exactly the lockfile, unless what is installed already agrees with it. */
 function install() {
+  // `npm ci` begins by removing everything, which a running cluster and the user's shell may be using.
+  if (existsSync(serversRecord) && !installed()) {
+    console.log('adding the remaining dependencies of the lockfile');
+    npm(['install', '--no-save', '--no-audit', '--no-fund', '--loglevel=error'], root);
+  }
   if (!installed()) installWith([]);
   // It stays when `npm install` has added the rest.
   rmSync(serversRecord, { force: true });

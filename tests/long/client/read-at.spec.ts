@@ -30,4 +30,12 @@ it('the blocking client and every read route return the state at a time', async 
     const response = await fetch(`${gatewayUrl}/v1/${path}at=${at.toISOString()}`, request);
     expect(await response.text()).toContain('"old"');
   }
+
+  const body = '{"operations": [{"op": "delete", "key": "a"}, {"op": "get", "key": "a"}]}';
+  const mixed = await fetch(`${gatewayUrl}/v1/batch?at=${at.toISOString()}`, {
+    headers,
+    method: 'POST',
+    body,
+  });
+  expect([mixed.status, texts.get('a')?.value]).toEqual([400, 'new']);
 });

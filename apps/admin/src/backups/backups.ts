@@ -51,12 +51,14 @@ export class Backups {
     return (await this.#open()).world;
   }
 
-  /** `missingKeys` are those that the backups and the log of this cluster need, and that this process lacks. */
-  async list(): Promise<ListedBackups & { readonly missingKeys: readonly NeededKey[] }> {
+  /** `identity` is that of this cluster, which has none before its first backup. `missingKeys` are those that the backups and the log of this cluster need, and that this process lacks. */
+  async list(): Promise<
+    ListedBackups & { readonly identity: string | undefined; readonly missingKeys: readonly NeededKey[] }
+  > {
     const world = await this.world();
     const listed = await listBackups(world, undefined, this.#segmentKeys);
-    const identity = listed.keys.length === 0 ? undefined : await readIdentity(world, undefined);
-    return { ...listed, missingKeys: findMissingKeys(world, listed.keys, identity) };
+    const identity = await readIdentity(world, undefined);
+    return { ...listed, identity, missingKeys: findMissingKeys(world, listed.keys, identity) };
   }
 
   async close(): Promise<void> {

@@ -21,7 +21,8 @@ const SECURITY = {
 const ENCRYPTION = { plaintextFiles: 0, oldKeyFiles: 0 };
 const KEY = { id: 'k', state: 'active', grants: [{ role: 'admin', keyspace: '*' }] };
 const BACKUPS = {
-  backups: [{ created_at: daysAgo(2), encrypted: true }],
+  backups: [{ created_at: daysAgo(2), encrypted: true, identity: 'ours' }],
+  identity: 'ours',
   last_proven: { proven_at: daysAgo(35) },
 };
 const FAILED_DRILL = { state: 'failed', error: { code: 'HF_CORRUPTION' } };
@@ -83,13 +84,19 @@ it.each<[string, Partial<ClusterFacts>]>([
     'restore drill: the last drill has failed with HF_CORRUPTION',
     { drills: given([FAILED_DRILL, { state: 'done' }]) },
   ],
+  ['backups: there is no backup of the last 2 days', { backups: given({ ...BACKUPS, identity: 'rebuilt' }) }],
   [
     'backups: the admin app lacks the key 5c1f, which backups or the log need',
     { backups: given({ ...BACKUPS, missing_keys: ['5c1f'] }) },
   ],
   [
     'backups: there is no backup of the last 2 days; the newest backup is not encrypted',
-    { backups: given({ ...BACKUPS, backups: [{ created_at: daysAgo(3), encrypted: false }] }) },
+    {
+      backups: given({
+        ...BACKUPS,
+        backups: [{ created_at: daysAgo(3), encrypted: false, identity: 'ours' }],
+      }),
+    },
   ],
   [
     'restore drill: no backup has been tested in the last 35 days',

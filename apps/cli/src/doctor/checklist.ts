@@ -28,7 +28,13 @@ export interface ApiKeyFacts {
 
 export interface BackupFacts {
   /** The newest first. */
-  readonly backups: readonly { readonly created_at: string; readonly encrypted: boolean }[];
+  readonly backups: readonly {
+    readonly created_at: string;
+    readonly encrypted: boolean;
+    readonly identity: string;
+  }[];
+  /** Of this cluster. The place can also have the backups of others. */
+  readonly identity?: string;
   readonly missing_keys?: readonly string[];
   readonly last_proven?: { readonly proven_at: string };
 }
@@ -99,8 +105,8 @@ export const CHECKLIST: Readonly<Record<string, Check>> = {
       ({ kind, next_at: next }) =>
         kind === 'backup' && Date.parse(next) - facts.nowMs <= BACKUP_DAYS_MAX * DAY_MS,
     );
-    const { backups, missing_keys: missingKeys = [] } = await facts.backups();
-    const newest = backups.at(0);
+    const { backups, identity, missing_keys: missingKeys = [] } = await facts.backups();
+    const newest = backups.find((backup) => backup.identity === identity);
     return [
       !isScheduled && `no backup is scheduled for the next ${BACKUP_DAYS_MAX} days`,
       !isWithin(newest?.created_at, BACKUP_DAYS_MAX, facts) &&

@@ -2,7 +2,7 @@ import { getCaller, RequireGrants } from '@holdfast/access';
 import type { Operation } from '@holdfast/client';
 import { Endpoint, Resource } from '@holdfast/http';
 import { type Json, json, ref, REQUEST_ID, toJsonSchema, success } from '@holdfast/http/openapi';
-import { HoldfastError, isLeaderlessLevel, isWrite } from '@holdfast/wire';
+import { badRequest, HoldfastError, isLeaderlessLevel, isWrite } from '@holdfast/wire';
 import { Controller, HttpCode, Inject, Post, Req, Res } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { z } from 'zod';
@@ -136,6 +136,9 @@ function* executeInSteps(
   for (const [i, json] of operations.entries()) {
     const written = readMember(operationSchema, json, ['operations', i]);
     const operation = atPlace(`operations.${i}`, () => toOperation(written));
+    // The gets would not see the writes before them.
+    if (level.revision !== 0 && isWrite(operation.kind))
+      throw badRequest(`operations.${i} is a write, but a batch with revision or at can only read`);
     const ownKey = written.op === 'get' ? undefined : written.idempotency_key;
     const asked = isWrite(operation.kind)
       ? {

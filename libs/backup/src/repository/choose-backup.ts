@@ -64,7 +64,8 @@ export function latestBackup(catalog: Catalog, chooser: Chooser): CatalogEntry {
 }
 
 /**
- * A backup whose chain has the state at a revision, or else the latest one from which the log leads there.
+ * A backup whose chain has the state at a revision, or else the latest one from which the log leads there. It prefers a
+ * backup that is complete and that the given keys can read.
  *
  * @throws as {@link candidates}
  */
@@ -73,13 +74,15 @@ export function backupAt(
   chooser: Chooser,
   revision: number,
   log: readonly Segment[] = [],
+  isReadable: (entry: CatalogEntry) => boolean = () => true,
 ): CatalogEntry {
   const own = candidates(catalog, chooser);
   const covering = own.filter((entry) => startRevision(entry) <= revision && revision <= entry.revision);
   covering.push(
     ...own.filter((entry) => entry.revision < revision && revision <= reach(log, entry.revision)).reverse(),
   );
-  const chosen = covering.find(({ damage }) => damage === undefined) ?? covering.at(0);
+  const sound = covering.filter(({ damage }) => damage === undefined);
+  const chosen = sound.find(isReadable) ?? sound.at(0) ?? covering.at(0);
   if (chosen !== undefined) return chosen;
   const [damage] = catalog.unreadable.values();
   if (damage !== undefined) throw damage;

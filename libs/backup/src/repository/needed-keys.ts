@@ -1,6 +1,5 @@
 import type { AbortSignalLike } from '@holdfast/client';
 import { canRead, type ManifestCodec } from '../format/manifest.ts';
-import { formatMoment } from '../format/moment.ts';
 import type { ManifestSource } from '../format/read-manifests.ts';
 import { findSegmentManifest, listSegments, withoutCovered } from '../log/segments.ts';
 import type { Catalog } from './catalog.ts';
@@ -15,15 +14,13 @@ export interface NeededKey {
   readonly backups: number;
   /** The number of segments of the log that are encrypted with it. */
   readonly segments: number;
-  /** The end of the last of these backups and segments. */
-  readonly revision: number;
 }
 
 /** The key of each segment, by its id. Segments never change, so a caller that asks repeatedly keeps this between calls. */
 export type SegmentKeys = Map<string, string | undefined>;
 
 /**
- * The keys that the backups of a catalog and their logs are encrypted with, in the order of their last use. It needs no key,
+ * The keys that the backups of a catalog and their logs are encrypted with. It needs no key,
  * and reads the manifest of each segment that `known` lacks. Afterwards, `known` has exactly the present segments.
  */
 export async function listNeededKeys(
@@ -37,24 +34,30 @@ export async function listNeededKeys(
   for (const [identity, backups] of Map.groupBy(entries, (entry) => entry.identity)) {
     // A log continues only from a backup that it can read, so without an encrypted backup it has no key either.
     if (!backups.some(({ encrypted }) => encrypted)) continue;
-    const uses = backups.map(({ keyId, revision }) => ({ keyId, revision, isSegment: false }));
+    const uses = backups.map(({ keyId }) => ({ keyId, isSegment: false }));
+    let reached = 0;
     for (const segment of withoutCovered(await listSegments(source.objects, identity, signal))) {
-      const { id, revision } = segment;
-      if (revision <= backups[0].revision) continue;
+      const { id, after, revision } = segment;
+      // No restore reads a segment that continues neither a backup nor a needed segment.
+      if (
+        after > reached &&
+        !backups.some((backup) => after <= backup.revision && backup.revision < revision)
+      )
+        continue;
+      reached = revision;
       present.add(id);
       const manifest = known.has(id) ? undefined : await findSegmentManifest(source, segment, signal);
       if (manifest !== undefined) known.set(id, manifest.keyId);
-      uses.push({ keyId: known.get(id), revision, isSegment: true });
+      uses.push({ keyId: known.get(id), isSegment: true });
     }
     for (const [keyId, own] of Map.groupBy(uses, (use) => use.keyId)) {
       if (keyId === undefined) continue;
       const segments = own.filter(({ isSegment }) => isSegment).length;
-      const revision = own.reduce((last, use) => Math.max(last, use.revision), 0);
-      needed.push({ keyId, identity, backups: own.length - segments, segments, revision });
+      needed.push({ keyId, identity, backups: own.length - segments, segments });
     }
   }
   for (const id of known.keys()) if (!present.has(id)) known.delete(id);
-  return needed.sort((a, b) => a.revision - b.revision);
+  return needed;
 }
 
 /** The keys of one cluster that are needed and not given. */
@@ -66,11 +69,11 @@ export function findMissingKeys(
   return needed.filter((key) => key.identity === identity && !canRead(given, key.keyId));
 }
 
-/** For example, `key 5c1f09e2a7b3d480 is needed for 1 backup and for the log, up to 2026-12-24T18:00:00.000Z`. */
-export function describeNeededKey({ keyId, backups, segments, revision }: NeededKey): string {
+/** For example, `key 5c1f09e2a7b3d480 is needed for 1 backup and for the log`. */
+export function describeNeededKey({ keyId, backups, segments }: NeededKey): string {
   const users = [
     backups > 0 && `${backups} ${backups === 1 ? 'backup' : 'backups'}`,
     segments > 0 && 'the log',
   ].filter((user) => user !== false);
-  return `key ${keyId} is needed for ${users.join(' and for ')}, up to ${formatMoment(revision)}`;
+  return `key ${keyId} is needed for ${users.join(' and for ')}`;
 }

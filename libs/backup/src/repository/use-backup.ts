@@ -1,7 +1,7 @@
 import { HoldfastError } from '@holdfast/wire';
 import { readIdentity } from '../cluster/identity.ts';
 import { DamagedObjectError } from '../format/damaged-object-error.ts';
-import { toBackupInfo, type Manifest } from '../format/manifest.ts';
+import { canRead, toBackupInfo, type Manifest } from '../format/manifest.ts';
 import { formatMoment } from '../format/moment.ts';
 import { readChain, readManifest } from '../format/read-manifests.ts';
 import { LOG, segmentsPrefix } from '../format/segment-id.ts';
@@ -95,7 +95,9 @@ async function choose(world: BackupWorld, wanted: Wanted): Promise<readonly stri
   const needsLog = identity !== undefined && (revision !== undefined || wanted.followsLog === true);
   const log = needsLog ? await listSegments(objects, identity, signal) : [];
   const chosen =
-    revision === undefined ? latestBackup(catalog, chooser) : backupAt(catalog, chooser, revision, log);
+    revision === undefined
+      ? latestBackup(catalog, chooser)
+      : backupAt(catalog, chooser, revision, log, ({ keyId }) => canRead(world, keyId));
   const end = reach(log, chosen.revision);
   if (revision === undefined && log.some((segment) => segment.revision > end)) {
     const problem = `it has a gap after ${formatMoment(end)}. Its later changes cannot be restored: name a moment before that, or a backup`;
@@ -132,10 +134,12 @@ async function openChain(
     const detail = `${id} is a backup of the cluster ${last.identity}, not of ${fromCluster}`;
     throw new HoldfastError('HF_BAD_REQUEST', { detail });
   }
-  if (last.encrypted && world.cipher === undefined && wanted.isKeyOptional !== true) {
-    throw new HoldfastError('HF_BAD_REQUEST', { detail: `${id} is encrypted, and no key was given` });
-  }
   for (const segment of segments) chain.push(await readManifest(world, segment, signal));
+  // Its parts would look damaged. The log can be encrypted although the backup before it is not.
+  const locked = chain.findLast(({ encrypted }) => encrypted);
+  if (locked !== undefined && world.cipher === undefined && wanted.isKeyOptional !== true) {
+    throw new HoldfastError('HF_BAD_REQUEST', { detail: `${locked.id} is encrypted, and no key was given` });
+  }
   const end = chain[chain.length - 1].revision;
   const { revision = end } = wanted;
   if (revision < chain[0].revision || revision > end) {

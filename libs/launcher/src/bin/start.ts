@@ -21,6 +21,9 @@ import { readRunFile } from '../run-file.ts';
 import { replaceProcess } from '../runtime-flags.ts';
 import { START_REQUEST_FILE, START_SIGNAL } from '../start-request.ts';
 
+/** Signals that follow each other within this many milliseconds count as one. */
+const SAME_SIGNAL_MS = 500;
+
 /** From the first process to the last `/readyz`. */
 const READY_MS = 60_000;
 /** Enough to tell one key from another. */
@@ -63,6 +66,7 @@ releaseMemoryWhenIdle();
 const startedMs = performance.now();
 let starting = true;
 let stopping = false;
+let signalledMs = Number.NEGATIVE_INFINITY;
 const cluster = new LocalCluster({
   root,
   dataDirectory,
@@ -87,7 +91,7 @@ const cluster = new LocalCluster({
 });
 const printer = new LogPrinter(cluster.names);
 
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => void stop());
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, stopOnSignal);
 process.on(START_SIGNAL, startRequested);
 
 try {
@@ -99,6 +103,13 @@ try {
     console.error(`\n${error instanceof Error ? error.message : String(error)}\nstopping the rest`);
     await stop(1);
   }
+}
+
+/** One Ctrl-C arrives twice: from the terminal, and from npm, which forwards it. */
+function stopOnSignal(): void {
+  const isRepetition = performance.now() - signalledMs < SAME_SIGNAL_MS;
+  signalledMs = performance.now();
+  if (!isRepetition) void stop();
 }
 
 async function stop(exitCode = 0): Promise<void> {

@@ -172,6 +172,24 @@ it('names a key that only the log needs, until retention has deleted those segme
   expect(await verifyWith(3)).toEqual([]);
 });
 
+it('restores an encrypted log past a backup that was made without the key', async () => {
+  const cluster = new RepositoryCluster(1);
+  const { world } = cluster;
+  const { cipher } = backupWorld(world.client, world.objects, [new Uint8Array(32).fill(1)]);
+  const log = startLog(cluster, cipher);
+  await log.caughtUp();
+  const warnings: string[] = [];
+  await cluster.run(createBackup(world, { onWarning: (text) => void warnings.push(text) }));
+  expect(warnings).toEqual([expect.stringContaining('is not encrypted')]);
+  const [atMs] = await work(cluster, 1, 100);
+  await log.caughtUp();
+  await log.stop();
+
+  await cluster.run(cluster.expectRestores({ atMs }, { ...world, cipher }));
+  await expect(cluster.run(cluster.expectRestores({ atMs }))).rejects.toThrow('no key was given');
+  await expect(cluster.run(verifyBackup(world))).rejects.toThrow('no key was given');
+});
+
 it('brings back a keyspace that was created and deleted after the last backup', async () => {
   const cluster = forgetful();
   const { client } = cluster;

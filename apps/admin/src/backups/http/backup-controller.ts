@@ -58,6 +58,11 @@ export class BackupController {
         required: ['backups'],
         properties: {
           backups: { type: 'array', items: ref('Backup') },
+          identity: {
+            ...text,
+            description:
+              'The identity of this cluster, once it has one. Backups with another one were made by other clusters.',
+          },
           damaged: { type: 'array', items: text, description: 'Manifests that cannot be read, and why.' },
           missing_keys: {
             type: 'array',
@@ -72,16 +77,18 @@ export class BackupController {
   })
   async list(): Promise<{
     readonly backups: readonly BackupJson[];
+    readonly identity?: string | undefined;
     readonly damaged?: readonly string[] | undefined;
     readonly missing_keys?: readonly string[] | undefined;
     readonly last_proven?: ProvenJson | undefined;
   }> {
-    const [{ backups, damaged, missingKeys }, { proven }] = await Promise.all([
+    const [{ backups, identity, damaged, missingKeys }, { proven }] = await Promise.all([
       this.backups.list(),
       this.ledger.read(),
     ]);
     return {
       backups: backups.toReversed().map(backupJson),
+      identity,
       damaged: damaged.length === 0 ? undefined : damaged.map(({ message }) => message),
       missing_keys: missingKeys.length === 0 ? undefined : missingKeys.map(({ keyId }) => keyId),
       last_proven: proven === undefined ? undefined : provenJson(proven),

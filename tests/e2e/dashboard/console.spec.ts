@@ -416,6 +416,109 @@ describe.skipIf(CHROMIUM === undefined)('the console, in a browser', () => {
     await tab.seen('with a replica on this node');
   });
 
+  interface Row {
+    readonly value: unknown;
+    readonly expires_at?: string;
+  }
+  const rowsOf = async (keyspace: string, prefix: string): Promise<readonly Row[]> =>
+    (await api<{ rows: Row[] }>('GET', `keyspaces/${keyspace}/keys?prefix=${prefix}`)).rows;
+
+  /** Replaces the text of a value, and touches no other field. */
+  async function edit(within: ConsolePage, keyspace: string, key: string, text: string): Promise<void> {
+    await within.open(`?view=data&keyspace=${keyspace}&key=${key}`);
+    await within.page.getByRole('button', { name: 'Edit' }).first().click();
+    await replaceText(within.page.getByRole('textbox', { name: 'Value', exact: true }), text);
+    await within.press('Save');
+    await within.page.getByRole('form', { name: 'Edit' }).waitFor({ state: 'detached' });
+  }
+
+  describe.each([
+    ['strong', undefined],
+    ['leaderless', { mode: 'leaderless', write: 3 }],
+  ])('an edit in a %s keyspace with a default TTL', (name, replication) => {
+    beforeAll(() => api('POST', 'keyspaces', { name, replication, default_ttl_ms: 600_000 }).then(() => {}));
+
+    it('does not make a permanent value expire', async () => {
+      await api('PUT', `keyspaces/${name}/keys/permanent?ttl=never`, '1');
+      await edit(tab, name, 'permanent', '2');
+      const [row] = await rowsOf(name, 'permanent');
+      expect([row?.value, row?.expires_at]).toEqual([2, undefined]);
+    });
+
+    it('keeps the expiry although the clock of the browser is wrong', async () => {
+      await api('PUT', `keyspaces/${name}/keys/session?ttl=5h`, '1');
+      const [before] = await rowsOf(name, 'session');
+      const ahead = await ConsolePage.signIn(browser, cluster.adminUrl, cluster.rootKey);
+      await ahead.page.clock.setSystemTime(Date.now() + 3 * 3_600_000);
+      await edit(ahead, name, 'session', '2');
+      const [after] = await rowsOf(name, 'session');
+      const shiftMs = Date.parse(after?.expires_at ?? '') - Date.parse(before?.expires_at ?? '');
+      expect(after?.value).toBe(2);
+      // A leaderless write takes a duration, so the latency of the requests is added.
+      expect(Math.abs(shiftMs)).toBeLessThanOrEqual(replication === undefined ? 0 : WAIT_MS_MAX);
+      await ahead.row('session', /4 h 5\d min|5 h 0 min/).waitFor();
+      await ahead.page.close();
+    });
+  });
+
+  it('replaces concurrent values by an edit, and deletes only those that it has shown', async () => {
+    const replication = { mode: 'leaderless', values: 'concurrent', write: 3 };
+    await api('POST', 'keyspaces', { name: 'lists', replication });
+    const values = async () => (await rowsOf('lists', 'ada')).map(({ value }) => value);
+    await api('PUT', 'keyspaces/lists/keys/ada', '"pen"');
+    await edit(tab, 'lists', 'ada', '"ink"');
+    expect(await values()).toEqual(['ink']);
+
+    await api('PUT', 'keyspaces/lists/keys/ada', '"mat"');
+    await tab.press('Read again');
+    await tab.seen('This key has 2 concurrent values.');
+    const shown = tab.page.getByRole('textbox', { name: 'Stored value' });
+    await expect.poll(() => shown.allTextContents(), { timeout: WAIT_MS_MAX }).toEqual(['"ink"', '"mat"']);
+    await tab.expectAccessible();
+    await edit(tab, 'lists', 'ada', '"ink, mat"');
+    expect(await values()).toEqual(['ink, mat']);
+
+    await shown.getByText('ink, mat').waitFor();
+    await tab.press('Delete …');
+    await api('PUT', 'keyspaces/lists/keys/ada', '"unseen"');
+    await tab.confirm('Delete ada?', 'Delete');
+    await shown.getByText('unseen').waitFor();
+    expect(await values()).toEqual(['unseen']);
+  });
+
+  it('does not offer to overwrite a counter', async () => {
+    const replication = { mode: 'leaderless', values: 'counter', write: 3 };
+    await api('POST', 'keyspaces', { name: 'hits', replication });
+    await api('POST', 'keyspaces/hits/keys/home:increment', { delta: 1 });
+    await tab.open('?view=data&keyspace=hits&key=home');
+    await tab.page.getByRole('button', { name: 'Delete …' }).waitFor();
+    expect(await tab.page.getByRole('button', { name: /Edit|New key/ }).count()).toBe(0);
+  });
+
+  it('runs an UPDATE beyond its first page, and changes each row once after a lost response', async () => {
+    await api('POST', 'keyspaces', { name: 'many' });
+    for (let first = 0; first < 1100; first += 100) {
+      const rows = Array.from({ length: 100 }, (_, i) => `('${first + i}', {n: 0})`);
+      await api('POST', 'query', { query: `INSERT INTO many (key, value) VALUES ${rows.join()}` });
+    }
+    let isLost = false;
+    await tab.page.route('**/gateway/query', async (route) => {
+      if (isLost || route.request().postData()?.includes('"cursor"') !== true) return route.continue();
+      isLost = true;
+      await route.fetch();
+      return route.abort();
+    });
+    await tab.open(`?view=query&q=${encodeURIComponent('UPDATE many SET n = n + 1 WHERE TRUE')}`);
+    await tab.press('Run');
+    await tab.confirm('Run this UPDATE statement?', 'Run');
+    await tab.seen('Some rows may have been changed.');
+    await tab.press('Continue the statement');
+    await tab.seen('1,100 changed, 0 not changed, 0 unknown');
+    await tab.page.unroute('**/gateway/query');
+    const query = 'SELECT COUNT(*) AS once FROM many WHERE n = 1';
+    expect(await api('POST', 'query', { query })).toMatchObject({ rows: [{ once: 1100 }] });
+  });
+
   const VIEWS =
     'overview ranges heatmap data query keyspaces queues locks backups jobs slow-queries api-keys usage audit';
   it.each([

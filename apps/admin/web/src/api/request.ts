@@ -31,6 +31,7 @@ interface RequestOptions {
   readonly method?: 'GET' | 'PUT' | 'POST' | 'PATCH' | 'DELETE';
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string;
+  readonly cache?: 'no-store';
   readonly signal?: AbortSignal;
 }
 
@@ -44,7 +45,8 @@ export async function request(path: string, options: RequestOptions = {}): Promi
     if (error instanceof DOMException && error.name === 'AbortError') throw error;
     throw new RequestError(0, { title: 'The admin app does not respond' });
   }
-  if (response.ok) return response;
+  // The status 300 is a successful read of concurrent values.
+  if (response.ok || response.status === 300) return response;
   if (response.status === 401) isRefused.value = true;
   throw new RequestError(response.status, (await response.json().catch(() => ({}))) as Problem);
 }

@@ -1,5 +1,5 @@
 import { cliLine, curlLine, type ShellLines } from '../parts/shell-lines.ts';
-import type { NewValue } from './gateway.ts';
+import { type NewValue, type Replaced, replacedHeaders } from './gateway.ts';
 import type { KeyName } from './key-name.ts';
 
 /** The address of a key for shell commands. */
@@ -20,10 +20,6 @@ function inKeyspace(keyspace: string): readonly string[] {
   return keyspace === 'default' ? [] : ['--keyspace', keyspace];
 }
 
-function ifMatch(revision: string | undefined): Readonly<Record<string, string>> {
-  return revision === undefined ? {} : { 'If-Match': `"${revision}"` };
-}
-
 function ifOption(revision: string | undefined): readonly string[] {
   return revision === undefined ? [] : ['--if-revision', revision];
 }
@@ -36,30 +32,36 @@ export function readLines(place: Place): ShellLines {
   };
 }
 
-export function writeLines(place: Place, { text, contentType, ttl, ifRevision }: NewValue): ShellLines {
+export function writeLines(place: Place, value: NewValue): ShellLines {
+  const { text, contentType, ttl, ifRevision, context } = value;
   const { gateway, keyspace, key } = place;
   const headers = {
     'Content-Type': contentType,
-    ...ifMatch(ifRevision),
+    ...replacedHeaders(value),
     ...(ttl === '' ? {} : { 'Holdfast-TTL': ttl }),
   };
   const condition = [...ifOption(ifRevision), ...(ttl === '' ? [] : ['--ttl', ttl])];
   const words = ['put', key.text ?? '', text, '--content-type', contentType, ...condition];
   return {
     curl: curlLine(gateway, { method: 'PUT', path: buildPath(place), headers, body: text }),
-    cli: cliLine(...words, ...inKeyspace(keyspace)),
+    // `holdfast put` takes only a duration as the TTL, and no context.
+    ...(!['keep', 'never'].includes(ttl) &&
+      context === undefined && { cli: cliLine(...words, ...inKeyspace(keyspace)) }),
   };
 }
 
-export function deleteLines(place: Place, ifRevision: string | undefined): ShellLines {
+export function deleteLines(place: Place, replaced: Replaced): ShellLines {
+  const { ifRevision, context } = replaced;
   const { gateway, keyspace, key } = place;
   return {
     curl: curlLine(gateway, {
       method: 'DELETE',
       path: buildPath(place),
-      headers: ifMatch(ifRevision),
+      headers: replacedHeaders(replaced),
     }),
-    cli: cliLine('del', key.text ?? '', ...ifOption(ifRevision), ...inKeyspace(keyspace)),
+    ...(context === undefined && {
+      cli: cliLine('del', key.text ?? '', ...ifOption(ifRevision), ...inKeyspace(keyspace)),
+    }),
   };
 }
 

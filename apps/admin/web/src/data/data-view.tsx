@@ -1,6 +1,6 @@
 import { may, maySome } from '../api/rights.ts';
 import { go, parameters } from '../app/address.ts';
-import { activeKeyspaces, keyspaces } from '../keyspaces/keyspaces.ts';
+import { acceptsPuts, activeKeyspaces, keyspaces } from '../keyspaces/keyspaces.ts';
 import { Forbidden, Loaded } from '../parts/page.tsx';
 import { KeyList } from './key-list.tsx';
 import { type KeyName, keyOfText } from './key-name.ts';
@@ -29,7 +29,7 @@ export function DataView() {
     );
   }
   const key = chosenKey();
-  const mayWrite = maySome('write', keyspace);
+  const mayWrite = maySome('write', keyspace) && acceptsPuts(keyspace);
   const isNew = mayWrite && parameters.value.has('new');
   const names = new Set([...readable, keyspace]);
   return (

@@ -5,12 +5,15 @@ import { previewText } from './value-forms.ts';
 
 const PAGE_KEYS = 100;
 const PREVIEW_BYTES = 200;
+/** As bytes, values have their exact size, and their numbers are never parsed. */
+const AS_BYTES = { 'holdfast-value-encoding': 'base64' };
 
 export interface ListedKey extends KeyName {
   /** The beginning of the value on one line; undefined if it is not text. */
   readonly preview: string | undefined;
   /** Of the value, in bytes. */
   readonly size: number;
+  /** On the clock of the browser. */
   readonly expiresAtMs: number | undefined;
   readonly hasLease: boolean;
 }
@@ -38,21 +41,30 @@ export async function listKeys(
 ): Promise<KeyPage> {
   const query = new URLSearchParams({ prefix, limit: String(PAGE_KEYS) });
   if (cursor !== undefined) query.set('cursor', cursor);
-  // As bytes, values have their exact size, and their numbers are never parsed.
-  const headers = { 'holdfast-value-encoding': 'base64' };
-  const response = await request(`${keyspacePath(keyspace)}/keys?${query}`, { headers, signal });
+  const response = await request(`${keyspacePath(keyspace)}/keys?${query}`, { headers: AS_BYTES, signal });
   const page = (await response.json()) as { readonly rows: readonly ListedRow[]; readonly cursor?: string };
-  return { keys: page.rows.map(toListedKey), cursor: page.cursor };
+  return { keys: page.rows.map((row) => toListedKey(row, response)), cursor: page.cursor };
 }
 
-function toListedKey(row: ListedRow): ListedKey {
+/** Translates a time of the cluster to the clock of the browser, which can be wrong. `Date` is exact to a second. */
+function toBrowserMs(time: string | undefined, { headers }: Response): number | undefined {
+  if (time === undefined) return undefined;
+  const date = headers.get('date');
+  return Date.parse(time) + (date === null ? 0 : Date.now() - Date.parse(date));
+}
+
+function toBytes(binary: string): Uint8Array {
+  return Uint8Array.from(binary, (byte) => byte.charCodeAt(0));
+}
+
+function toListedKey(row: ListedRow, response: Response): ListedKey {
   const value = atob(row.base64 ?? '');
-  const head = Uint8Array.from(value.slice(0, PREVIEW_BYTES), (byte) => byte.charCodeAt(0));
+  const head = toBytes(value.slice(0, PREVIEW_BYTES));
   return {
     ...keyOfRow(row),
     preview: previewText(head, value.length > head.length),
     size: value.length,
-    expiresAtMs: row.expires_at === undefined ? undefined : Date.parse(row.expires_at),
+    expiresAtMs: toBrowserMs(row.expires_at, response),
     hasLease: row.lease !== undefined,
   };
 }
@@ -62,67 +74,104 @@ export interface StoredValue {
   readonly bytes: Uint8Array;
   readonly contentType: string;
   readonly revision: string;
+  /** On the clock of the cluster, in RFC 3339. */
+  readonly expiresAt: string | undefined;
+  /** On the clock of the browser. */
   readonly expiresAtMs: number | undefined;
   readonly lease: string | undefined;
+  /** In a keyspace with concurrent values: identifies all values of the read. */
+  readonly context: string | undefined;
 }
 
-/** Undefined: the key has no value. @throws RequestError */
-export async function readValue(
+interface ConcurrentRow extends ListedRow {
+  readonly revision: number;
+  readonly content_type?: string;
+}
+
+/** The value of a key, none, or several concurrent ones from the oldest to the newest. @throws RequestError */
+export async function readValues(
   keyspace: string,
   key: KeyName,
   signal?: AbortSignal,
-): Promise<StoredValue | undefined> {
+): Promise<readonly StoredValue[]> {
   try {
-    const response = await request(
-      `v1/gateway/${keyPath(keyspace, key)}`,
-      signal === undefined ? {} : { signal },
-    );
-    const expiresAt = response.headers.get('holdfast-expires-at');
-    return {
-      bytes: new Uint8Array(await response.arrayBuffer()),
-      contentType: response.headers.get('content-type') ?? '',
-      revision: response.headers.get('holdfast-revision') ?? '',
-      expiresAtMs: expiresAt === null ? undefined : Date.parse(expiresAt),
-      lease: response.headers.get('holdfast-lease') ?? undefined,
-    };
+    const response = await request(`v1/gateway/${keyPath(keyspace, key)}`, {
+      headers: AS_BYTES,
+      // A cached response would have an old `Date`.
+      cache: 'no-store',
+      ...(signal !== undefined && { signal }),
+    });
+    const header = (name: string): string | undefined => response.headers.get(name) ?? undefined;
+    const common = (expiresAt: string | undefined) => ({
+      expiresAt,
+      expiresAtMs: toBrowserMs(expiresAt, response),
+      lease: header('holdfast-lease'),
+      context: header('holdfast-context'),
+    });
+    if (response.status === 300) {
+      const { values } = (await response.json()) as { readonly values: readonly ConcurrentRow[] };
+      return values.map((row) => ({
+        ...common(row.expires_at),
+        bytes: toBytes(atob(row.base64 ?? '')),
+        contentType: row.content_type ?? '',
+        revision: String(row.revision),
+      }));
+    }
+    return [
+      {
+        ...common(header('holdfast-expires-at')),
+        bytes: new Uint8Array(await response.arrayBuffer()),
+        contentType: header('content-type') ?? '',
+        revision: header('holdfast-revision') ?? '',
+      },
+    ];
   } catch (error) {
-    if (error instanceof RequestError && error.code === 'HF_KEY_NOT_FOUND') return undefined;
+    if (error instanceof RequestError && error.code === 'HF_KEY_NOT_FOUND') return [];
     throw error;
   }
 }
 
-export interface NewValue {
-  readonly text: string;
-  readonly contentType: string;
-  /** `15m`; empty: it stays. */
-  readonly ttl: string;
+/** What a write or a deletion may replace. */
+export interface Replaced {
   /** The required revision of the current value; `0` = no value; undefined in a leaderless keyspace. */
   readonly ifRevision: string | undefined;
+  /** In a keyspace with concurrent values: only the values of this read are replaced. */
+  readonly context: string | undefined;
+}
+
+export interface NewValue extends Replaced {
+  readonly text: string;
+  readonly contentType: string;
+  /** `15m`, `never` or `keep`; empty for the default of the keyspace. */
+  readonly ttl: string;
 }
 
 /** Writes only if the value is unchanged since it was read. @throws RequestError with status 412 otherwise */
 export async function writeValue(keyspace: string, key: KeyName, value: NewValue): Promise<void> {
-  const { text, contentType, ttl, ifRevision } = value;
+  const { text, contentType, ttl } = value;
   await request(`v1/gateway/${keyPath(keyspace, key, ttl === '' ? {} : { ttl })}`, {
     method: 'PUT',
-    headers: { 'content-type': contentType, ...conditional(ifRevision) },
+    headers: { 'content-type': contentType, ...conditional(value) },
     body: text,
   });
 }
 
 /** @throws RequestError with status 412 when the value has changed */
-export async function deleteValue(
-  keyspace: string,
-  key: KeyName,
-  ifRevision: string | undefined,
-): Promise<void> {
-  const headers = conditional(ifRevision);
+export async function deleteValue(keyspace: string, key: KeyName, replaced: Replaced): Promise<void> {
+  const headers = conditional(replaced);
   await request(`v1/gateway/${keyPath(keyspace, key)}`, { method: 'DELETE', headers });
 }
 
+export function replacedHeaders({ ifRevision, context }: Replaced): Readonly<Record<string, string>> {
+  return {
+    ...(ifRevision !== undefined && { 'If-Match': `"${ifRevision}"` }),
+    ...(context !== undefined && { 'Holdfast-Context': context }),
+  };
+}
+
 /** Leaderless keyspaces support neither conditions nor idempotency keys. */
-function conditional(ifRevision: string | undefined): Readonly<Record<string, string>> {
-  return ifRevision === undefined ? {} : { 'if-match': `"${ifRevision}"`, ...once() };
+function conditional(replaced: Replaced): Readonly<Record<string, string>> {
+  return { ...replacedHeaders(replaced), ...(replaced.ifRevision !== undefined && once()) };
 }
 
 /** An idempotency key for a write, so that it can be repeated. */

@@ -67,8 +67,8 @@ export function KeyList({ keyspace, chosen }: KeyListProps) {
               </tr>
             </thead>
             <tbody>
-              {keys.map((key) => (
-                <KeyRow key={key.base64url} row={key} isChosen={key.base64url === chosen?.base64url} />
+              {keys.map((key, i) => (
+                <KeyRow key={i} row={key} isChosen={key.base64url === chosen?.base64url} />
               ))}
             </tbody>
           </table>

@@ -6,10 +6,11 @@ import { describeError, RequestError } from '../api/request.ts';
 import { changes } from '../api/resource.ts';
 import { go } from '../app/address.ts';
 import { CodeEditor } from '../editor/code-editor.tsx';
-import { isStrong } from '../keyspaces/keyspaces.ts';
+import { defaultTtlMs, isStrong, valuesOf } from '../keyspaces/keyspaces.ts';
+import { formatDuration } from '../parts/form-values.ts';
 import { Shell } from '../parts/shell.tsx';
 import { writeLines } from './data-lines.ts';
-import { readValue, type StoredValue, writeValue } from './gateway.ts';
+import { type NewValue, readValues, type StoredValue, writeValue } from './gateway.ts';
 import { type KeyName, keyOfText } from './key-name.ts';
 import { decodeText, indentedJson, isJsonType } from './value-forms.ts';
 
@@ -28,22 +29,24 @@ export function ValueEditor({ keyspace, name, stored, onEnd }: ValueEditorProps)
   const key = useSignal(name?.text ?? '');
   const text = useSignal(stored === undefined ? '' : (decodeText(stored.bytes) ?? ''));
   const contentType = useSignal<string>(stored?.contentType ?? TYPES[0]);
-  const ttl = useSignal(currentTtl(stored));
+  const ttl = useSignal(stored === undefined ? '' : 'keep');
   const revision = useSignal(stored?.revision ?? '0');
   const problem = useSignal('');
   const hasChanged = useSignal(false);
   const form = useRef<HTMLFormElement>(null);
   const isJson = isJsonType(contentType.value);
-  const wanted = {
+  const defaultMs = defaultTtlMs(keyspace);
+  const wanted = (): NewValue => ({
     text: text.value,
     contentType: contentType.value,
-    ttl: ttl.value.trim(),
+    ttl: ttl.value.trim() === 'keep' && !isStrong(keyspace) ? remainingTtl(stored) : ttl.value.trim(),
     ifRevision: isStrong(keyspace) ? revision.value : undefined,
-  };
+    context: stored?.context,
+  });
   const save = async (): Promise<void> => {
     const written = name ?? keyOfText(key.value);
     try {
-      await writeValue(keyspace, written, wanted);
+      await writeValue(keyspace, written, wanted());
       changes.value++;
       if (name === undefined) go({ new: undefined, key: key.value, key64: undefined });
       else onEnd();
@@ -58,7 +61,9 @@ export function ValueEditor({ keyspace, name, stored, onEnd }: ValueEditorProps)
   };
   /** Keeps the user's text, which will now replace the latest value. */
   const takeNewest = async (): Promise<void> => {
-    const newest = await readValue(keyspace, name ?? keyOfText(key.value));
+    const newest = (await readValues(keyspace, name ?? keyOfText(key.value))).at(0);
+    // There is no expiry to keep, so the field shows what a new value gets.
+    if (newest === undefined && ttl.value.trim() === 'keep') ttl.value = '';
     revision.value = newest?.revision ?? '0';
     hasChanged.value = false;
     problem.value = `The value is now: ${newest === undefined ? '(none)' : (decodeText(newest.bytes) ?? '(bytes)').slice(0, 500)}`;
@@ -115,17 +120,14 @@ export function ValueEditor({ keyspace, name, stored, onEnd }: ValueEditorProps)
         <label>
           Expires after
           <input
-            placeholder="never"
+            placeholder={defaultMs === undefined ? 'never' : `${formatDuration(defaultMs)} (default)`}
+            title="A duration such as 15m, never, or keep for the current expiry"
             value={ttl.value}
             onInput={({ currentTarget }) => (ttl.value = currentTarget.value)}
           />
         </label>
       </div>
-      {!isStrong(keyspace) && (
-        <p class="quiet-text">
-          This keyspace is leaderless: saving replaces any value that the key has by then.
-        </p>
-      )}
+      {!isStrong(keyspace) && <p class="quiet-text">{describeLeaderlessWrite(keyspace, stored)}</p>}
       {problem.value !== '' && (
         <p class="problem" role="alert">
           {problem.value}{' '}
@@ -154,7 +156,7 @@ export function ValueEditor({ keyspace, name, stored, onEnd }: ValueEditorProps)
         )}
       </div>
       <Shell
-        {...writeLines({ gateway: gatewayUrl(), keyspace, key: name ?? keyOfText(key.value) }, wanted)}
+        {...writeLines({ gateway: gatewayUrl(), keyspace, key: name ?? keyOfText(key.value) }, wanted())}
       />
     </form>
   );
@@ -164,8 +166,17 @@ function isValidJson(text: string): boolean {
   return findJsonProblem(new TextEncoder().encode(text)) === undefined;
 }
 
-/** In the format of the API: whole seconds, at least one. `keep` leaves a key attached to its lease. */
-function currentTtl({ expiresAtMs, lease }: Partial<StoredValue> = {}): string {
-  if (expiresAtMs === undefined) return lease === undefined ? '' : 'keep';
-  return `${Math.max(1, Math.round((expiresAtMs - Date.now()) / 1000))}s`;
+function describeLeaderlessWrite(keyspace: string, stored: StoredValue | undefined): string {
+  if (valuesOf(keyspace) !== 'concurrent')
+    return 'This keyspace is leaderless: saving replaces any value that the key has by then.';
+  return stored === undefined
+    ? 'This keyspace keeps concurrent values: saving adds this value to any that the key has.'
+    : 'Saving replaces all values that were shown for this key. Values that were written since then stay.';
+}
+
+/** The equivalent of `keep` for a leaderless keyspace, which does not support it. */
+function remainingTtl(stored: StoredValue | undefined): string {
+  if (stored === undefined) return '';
+  const { expiresAtMs } = stored;
+  return expiresAtMs === undefined ? 'never' : `${Math.max(1, expiresAtMs - Date.now())}ms`;
 }

@@ -1,4 +1,5 @@
 import { useSignal } from '@preact/signals';
+import { Fragment } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { gatewayUrl } from '../api/action.ts';
 import { describeError, RequestError } from '../api/request.ts';
@@ -6,12 +7,12 @@ import { changes } from '../api/resource.ts';
 import { maySome } from '../api/rights.ts';
 import { go } from '../app/address.ts';
 import { CodeEditor } from '../editor/code-editor.tsx';
-import { isStrong } from '../keyspaces/keyspaces.ts';
+import { acceptsPuts, isStrong } from '../keyspaces/keyspaces.ts';
 import { bytes, duration } from '../parts/format.ts';
 import { ask } from '../parts/question.tsx';
 import { Shell } from '../parts/shell.tsx';
 import { deleteLines, readLines } from './data-lines.ts';
-import { deleteValue, readValue, type StoredValue } from './gateway.ts';
+import { deleteValue, readValues, type StoredValue } from './gateway.ts';
 import { type KeyName, shownKey } from './key-name.ts';
 import { ValueEditor } from './value-editor.tsx';
 import { HEX_BYTES_MAX, hexDump, indentedJson, decodeText, isJsonType } from './value-forms.ts';
@@ -24,13 +25,13 @@ interface ValuePanelProps {
 
 /** The value of the selected key. Each key has a new panel. */
 export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
-  const stored = useSignal<StoredValue | undefined | 'reading'>('reading');
+  const stored = useSignal<readonly StoredValue[] | undefined>(undefined);
   const problem = useSignal('');
-  const isEdited = useSignal(false);
+  const edited = useSignal<StoredValue | undefined>(undefined);
   const read = async (signal?: AbortSignal): Promise<void> => {
     if (name === undefined) return;
     try {
-      stored.value = await readValue(keyspace, name, signal);
+      stored.value = await readValues(keyspace, name, signal);
       problem.value = '';
     } catch (error) {
       if (signal?.aborted !== true) problem.value = describeError(error);
@@ -41,7 +42,7 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
     void read(abort.signal);
     return () => abort.abort();
   }, []);
-  const { value } = stored;
+  const { value: values } = stored;
   const mayWrite = maySome('write', keyspace);
   if (isNew)
     return (
@@ -59,20 +60,21 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
       </section>
     );
   }
-  const remove = async (shown: StoredValue): Promise<void> => {
-    const revision = isStrong(keyspace) ? shown.revision : undefined;
+  const remove = async ({ revision, context }: StoredValue): Promise<void> => {
+    const replaced = { ifRevision: isStrong(keyspace) ? revision : undefined, context };
     const isMeant = await ask({
       title: `Delete ${shownKey(name)}?`,
-      text:
-        revision === undefined
+      text: isStrong(keyspace)
+        ? 'Deletes the value for all readers, but only if it is still the one shown here.'
+        : context === undefined
           ? 'Deletes the value for all readers, even if it has changed: this keyspace is leaderless.'
-          : 'Deletes the value for all readers, but only if it is still the one shown here.',
+          : 'Deletes all values that are shown here. Values that were written since then stay.',
       action: 'Delete',
-      lines: deleteLines({ gateway: gatewayUrl(), keyspace, key: name }, revision),
+      lines: deleteLines({ gateway: gatewayUrl(), keyspace, key: name }, replaced),
     });
     if (!isMeant) return;
     try {
-      await deleteValue(keyspace, name, revision);
+      await deleteValue(keyspace, name, replaced);
       changes.value++;
       await read();
     } catch (error) {
@@ -83,6 +85,15 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
         : describeError(error);
     }
   };
+  const editButton = (value: StoredValue) =>
+    mayWrite &&
+    acceptsPuts(keyspace) &&
+    decodeText(value.bytes) !== undefined &&
+    name.text !== undefined && (
+      <button type="button" onClick={() => (edited.value = value)}>
+        Edit
+      </button>
+    );
   return (
     <section class="value" aria-label="Value">
       <h2 class="key">{shownKey(name)}</h2>
@@ -91,33 +102,37 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
           {problem.value}
         </p>
       )}
-      {value === undefined ? (
+      {values === undefined ? null : values.length === 0 ? (
         <p class="empty">This key has no value (any more).</p>
-      ) : value === 'reading' ? null : isEdited.value ? (
+      ) : edited.value !== undefined ? (
         <ValueEditor
           keyspace={keyspace}
           name={name}
-          stored={value}
+          stored={edited.value}
           onEnd={() => {
-            isEdited.value = false;
+            edited.value = undefined;
             void read();
           }}
         />
       ) : (
         <>
-          <Facts {...value} />
-          <ValueText {...value} />
+          {values.length > 1 && (
+            <p>This key has {values.length} concurrent values. Edit one of them to replace them all.</p>
+          )}
+          {values.map((value, i) => (
+            <Fragment key={i}>
+              <Facts {...value} />
+              <ValueText {...value} />
+              {values.length > 1 && <div class="buttons">{editButton(value)}</div>}
+            </Fragment>
+          ))}
           <div class="buttons">
-            {mayWrite && decodeText(value.bytes) !== undefined && name.text !== undefined && (
-              <button type="button" onClick={() => (isEdited.value = true)}>
-                Edit
-              </button>
-            )}
+            {values.length === 1 && editButton(values[0])}
             <button type="button" onClick={() => void read()}>
               Read again
             </button>
             {mayWrite && (
-              <button type="button" class="destroy" onClick={() => void remove(value)}>
+              <button type="button" class="destroy" onClick={() => void remove(values[0])}>
                 Delete …
               </button>
             )}
@@ -129,7 +144,7 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
   );
 }
 
-function Facts({ revision, expiresAtMs, lease, contentType, bytes: { length } }: StoredValue) {
+function Facts({ revision, expiresAt, expiresAtMs, lease, contentType, bytes: { length } }: StoredValue) {
   return (
     <dl class="facts">
       <div>
@@ -146,7 +161,7 @@ function Facts({ revision, expiresAtMs, lease, contentType, bytes: { length } }:
       </div>
       <div>
         <dt>Expires</dt>
-        <dd title={expiresAtMs === undefined ? '' : new Date(expiresAtMs).toLocaleString()}>
+        <dd title={expiresAt === undefined ? '' : new Date(expiresAt).toLocaleString()}>
           {expiresAtMs === undefined
             ? lease === undefined
               ? 'never'

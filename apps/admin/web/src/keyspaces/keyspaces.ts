@@ -51,9 +51,30 @@ export function activeKeyspaces(): readonly Keyspace[] {
   return (keyspaces.value.data ?? []).filter(({ state }) => state === 'active');
 }
 
+function findActive(name: string): Keyspace | undefined {
+  return activeKeyspaces().find((one) => one.name === name);
+}
+
 /** Whether writes can have conditions. An unknown keyspace counts as strong, so that no condition is left out by mistake. */
 export function isStrong(name: string): boolean {
-  return (activeKeyspaces().find((one) => one.name === name)?.replication ?? 'raft') === 'raft';
+  return (findActive(name)?.replication ?? 'raft') === 'raft';
+}
+
+/** How a leaderless keyspace resolves conflicts; undefined for any other keyspace. */
+export function valuesOf(name: string): string | undefined {
+  const replication = findActive(name)?.replication;
+  return typeof replication === 'object' ? replication.values : undefined;
+}
+
+/** False for counters and sets, which change only by their own operations. */
+export function acceptsPuts(name: string): boolean {
+  return !['counter', 'set'].includes(valuesOf(name) ?? '');
+}
+
+/** The TTL of values that are written without one; undefined if they do not expire. */
+export function defaultTtlMs(name: string): number | undefined {
+  const ms = findActive(name)?.default_ttl_ms;
+  return ms === 0 ? undefined : ms;
 }
 
 /** Undefined for a keyspace that is internal, deleted, or not known yet. */

@@ -6,6 +6,7 @@ import { changes } from '../api/resource.ts';
 import { maySome } from '../api/rights.ts';
 import { key } from '../api/session.ts';
 import { go, parameters } from '../app/address.ts';
+import { once } from '../data/gateway.ts';
 import { CodeEditor } from '../editor/code-editor.tsx';
 import type { SqlSchema } from '../editor/sql-language.ts';
 import { activeKeyspaces } from '../keyspaces/keyspaces.ts';
@@ -19,7 +20,7 @@ import { history, remember } from './history.ts';
 import { changesData, changesRows, explained, locateError, verbOf } from './plan-step.ts';
 import { toCsv, toGrid, toJson } from './result-grid.ts';
 import { type Result, ResultPanel } from './result-panel.tsx';
-import { fetchAllRows, fetchPage } from './statements.ts';
+import { appendPage, fetchAllRows, fetchPage } from './statements.ts';
 
 const FIRST_STATEMENT = 'SELECT * FROM default LIMIT 20';
 
@@ -36,12 +37,31 @@ const EFFECTS: Readonly<Record<string, string>> = {
   DROP: 'This drops the index. Queries can no longer use it, and a unique index no longer rejects duplicates.',
 };
 
+const STATUS = {
+  idle: 'Ctrl+Enter runs the statement. Ctrl+Space completes names.',
+  read: 'Running …',
+  change: 'Running … Keep this view open until the statement has finished.',
+};
+
 /** Kept while another view is open, but not for the next user of the tab. */
 const result = signal<Result | undefined>(undefined);
 effect(() => {
   void key.value;
   result.value = undefined;
 });
+
+/** Runs the remaining pages of a change. It stops only between pages, so that their counts are not lost. */
+async function finishChange(begun: Result, stopped: AbortSignal): Promise<void> {
+  const { statement, identity } = begun;
+  for (let shown = begun; shown.cursor !== undefined && !stopped.aborted;) {
+    const startedMs = performance.now();
+    const page = await fetchPage(statement, { cursor: shown.cursor, identity });
+    // Another statement has been started, or the user has signed out.
+    if (result.peek() !== shown) return;
+    shown = { ...appendPage(shown, page), statement, identity, ms: shown.ms + performance.now() - startedMs };
+    result.value = shown;
+  }
+}
 
 function toShellLines(query: string): ShellLines {
   return {
@@ -58,8 +78,7 @@ export function QueryView() {
   });
   const running = useSignal<'read' | 'change' | undefined>(undefined);
   const abort = useRef<AbortController | undefined>(undefined);
-  // A change is never aborted, because its outcome would be lost.
-  const cancel = (): void => void (running.peek() === 'read' && abort.current?.abort());
+  const cancel = (): void => abort.current?.abort();
   useEffect(() => cancel, []);
 
   /** Runs one task at a time, and shows its error. @param sent the statement, if the task begins with it */
@@ -74,7 +93,7 @@ export function QueryView() {
     } catch (error) {
       const isUnknown = isChange && error instanceof RequestError && error.outcome !== 'not_applied';
       const message = `${describeError(error)}${isUnknown ? '. Some rows may have been changed.' : ''}`;
-      if (!aborted.aborted)
+      if (isChange || !aborted.aborted)
         failure.value = { ...locateError(message, sent ?? statement, statement), of: statement };
     }
     running.value = undefined;
@@ -97,20 +116,22 @@ export function QueryView() {
     await attempt(async (aborted) => {
       result.value = undefined;
       const startedMs = performance.now();
-      const page = await fetchPage(text, { signal: aborted });
-      result.value = { ...page, statement: text, ms: performance.now() - startedMs };
+      const identity = once();
+      // A request of a change is never aborted, because its outcome would be lost.
+      const page = await fetchPage(text, changesData(text) ? { identity } : { signal: aborted });
+      const first = { ...page, statement: text, identity, ms: performance.now() - startedMs };
+      result.value = first;
+      if (changesRows(text)) await finishChange(first, aborted);
     }, text);
   };
   const loadMore = (shown: Result) =>
-    attempt(async (aborted) => {
-      const page = await fetchPage(shown.statement, { cursor: shown.cursor, signal: aborted });
-      result.value = {
-        ...page,
-        statement: shown.statement,
-        ms: shown.ms,
-        rows: [...shown.rows, ...page.rows],
-      };
-    });
+    changesRows(shown.statement)
+      ? attempt((aborted) => finishChange(shown, aborted), shown.statement)
+      : attempt(async (aborted) => {
+          const { statement: text, identity, ms, cursor } = shown;
+          const page = await fetchPage(text, { cursor, signal: aborted });
+          result.value = { ...appendPage(shown, page), statement: text, identity, ms };
+        });
   const save = (shown: Result, format: 'csv' | 'json') =>
     attempt(async (aborted) => {
       const rows = await fetchAllRows(shown.statement, shown, aborted);
@@ -140,13 +161,13 @@ export function QueryView() {
           <button type="button" disabled={isBusy} onClick={() => void run(explained(statement))}>
             Plan
           </button>
-          {running.value === 'read' && (
+          {(running.value === 'read' || (isBusy && shown?.cursor !== undefined)) && (
             <button type="button" onClick={cancel}>
               Stop
             </button>
           )}
           <span class="quiet-text" role="status">
-            {isBusy ? 'Running …' : 'Ctrl+Enter runs the statement. Ctrl+Space completes names.'}
+            {STATUS[running.value ?? 'idle']}
           </span>
         </div>
         <Problem text={message} />

@@ -12,7 +12,9 @@ const CELL_CHARS_MAX = 2000;
 
 export interface Result extends ResultPage {
   readonly statement: string;
-  /** The duration of the first page. */
+  /** The header with the idempotency key. */
+  readonly identity: Readonly<Record<string, string>>;
+  /** The duration of the first page of a query, or of all pages of a change. */
   readonly ms: number;
 }
 
@@ -50,9 +52,9 @@ export function ResultPanel({ result, isBusy, onMore, onExport }: ResultPanelPro
         </p>
       ))}
       {rows.length > 0 && <Rows texts={rows} />}
-      {cursor !== undefined && !changesData(statement) && (
+      {cursor !== undefined && (
         <button type="button" class="link" disabled={isBusy} onClick={onMore}>
-          Load more rows
+          {changesData(statement) ? 'Continue the statement' : 'Load more rows'}
         </button>
       )}
     </>
@@ -63,7 +65,10 @@ function summarize({ statement, rows, cursor, changes, ms }: Result): string {
   const took = `in ${Math.round(ms)} ms`;
   if (changes !== undefined) {
     const { changed, failed, unknown } = changes;
-    const rest = cursor === undefined ? '' : ' The statement has not reached all matching rows.';
+    const rest =
+      cursor === undefined
+        ? ''
+        : ' The statement has not finished. Running it again would start at the first row.';
     return `${count(changed)} changed, ${count(failed)} not changed, ${count(unknown)} unknown, ${took}.${rest}`;
   }
   if (changesData(statement)) return `Done, ${took}.`;

@@ -1,10 +1,11 @@
 import type { PlanStep } from '@holdfast/client';
 import { request } from '../api/request.ts';
-import { once } from '../data/gateway.ts';
 import { elementsOf, membersOf } from '../parts/json-text.ts';
 import { changesData, changesRows } from './plan-step.ts';
 
 const PAGE_ROWS = 200;
+/** As many as the gateway lists for one page. */
+const FAILURES_MAX = 10;
 const EXPORT_PAGE_ROWS = 1000;
 /** An export is assembled in the memory of the tab. */
 const EXPORT_ROWS_MAX = 100_000;
@@ -29,17 +30,19 @@ interface PageOptions {
   readonly cursor?: string | undefined;
   readonly limit?: number;
   readonly signal?: AbortSignal;
+  /** The idempotency key of a statement that changes rows. All its pages have the same one. */
+  readonly identity?: Readonly<Record<string, string>>;
 }
 
 /** Runs a statement up to its next page with a result. A statement that changes data is sent once. @throws RequestError */
 export async function fetchPage(query: string, options: PageOptions = {}): Promise<ResultPage> {
-  const { limit = PAGE_ROWS, signal } = options;
+  const { limit = PAGE_ROWS, signal, identity } = options;
   const isChange = changesData(query);
   for (let { cursor } = options; ;) {
     const response = await request('v1/gateway/query', {
       method: 'POST',
-      headers: { 'content-type': 'application/json', ...(changesRows(query) && once()) },
-      body: JSON.stringify(isChange ? { query } : { query, limit, cursor }),
+      headers: { 'content-type': 'application/json', ...(changesRows(query) && identity) },
+      body: JSON.stringify(isChange ? { query, cursor } : { query, limit, cursor }),
       ...(signal !== undefined && { signal }),
     });
     const text = await response.text();
@@ -51,6 +54,19 @@ export async function fetchPage(query: string, options: PageOptions = {}): Promi
     if (isChange || page.cursor === undefined || page.rows.length > 0 || page.plan !== undefined) return page;
     ({ cursor } = page);
   }
+}
+
+/** The result of a statement up to and including `page`. */
+export function appendPage(before: ResultPage, page: ResultPage): ResultPage {
+  const rows = [...before.rows, ...page.rows];
+  if (before.changes === undefined || page.changes === undefined) return { ...page, rows };
+  const changes = {
+    changed: before.changes.changed + page.changes.changed,
+    unknown: before.changes.unknown + page.changes.unknown,
+    failed: before.changes.failed + page.changes.failed,
+    failures: [...before.changes.failures, ...page.changes.failures].slice(0, FAILURES_MAX),
+  };
+  return { ...page, rows, changes };
 }
 
 /** All rows of a query: those of `loaded`, and the rest of the same snapshot. @throws Error if there are too many */

@@ -84,6 +84,7 @@ describe('the client library', () => {
     expect(changed).toMatchObject({ changed: 1, failed: 0 });
     expect((await over.keyspace<Person>('default').get(key))?.value).toEqual({ city: 'Genf', age: 14 });
     expect(JSON.stringify(await over.query('EXPLAIN SELECT * FROM default').plan())).toContain('full scan');
+    await expect(over.query('EXPLAIN SELECT * FROM default').all()).rejects.toThrow('call plan()');
     await expect(over.query('SELEKT').all()).rejects.toMatchObject({ code: 'HF_QUERY_INVALID' });
     await over.keyspace('default').delete(key);
   });

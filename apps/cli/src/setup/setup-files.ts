@@ -118,11 +118,13 @@ export function createShellScript(setup: ClusterSetup, directory: string): strin
     CA_FILE: `${directory}/ca.pem`,
     TOKEN_FILE: `${directory}/root.key`,
   };
-  return toLines(
-    Object.entries(variables).map(
+  return toLines([
+    // The token of another cluster would take precedence over the file.
+    'unset HOLDFAST_TOKEN',
+    ...Object.entries(variables).map(
       ([name, value]) => `export HOLDFAST_${name}='${value.replaceAll("'", `'\\''`)}'`,
     ),
-  );
+  ]);
 }
 
 function formatAddress(

@@ -14,8 +14,10 @@ export class BatchError extends HoldfastError {
   constructor(results: readonly unknown[], wrote: (index: number) => boolean) {
     const failures = results.filter((result) => result instanceof HoldfastError);
     const [first] = failures;
+    const uncertain = failures.filter(({ outcome }) => outcome !== 'not_applied').length;
+    const caveat = uncertain === 0 ? '' : `, of which ${uncertain} may have been applied`;
     super(first?.code ?? 'HF_INTERNAL', {
-      detail: `${failures.length} of ${results.length} entries failed; first: ${first?.message ?? 'none'}`,
+      detail: `${failures.length} of ${results.length} entries failed${caveat}; first: ${first?.message ?? 'none'}`,
       outcome: combineOutcomes(results, wrote),
       cause: first,
     });

@@ -17,7 +17,7 @@ export interface StoredItem<T> {
 export interface Item<T> extends StoredItem<T> {
   /** The consistency of the response. */
   readonly servedLevel: ConsistencyName;
-  /** The response is at most this old, in milliseconds; 0 for strong reads. */
+  /** The response is at most this old, in milliseconds: 0 for strong reads, and 2^32 - 1 if its age is unknown, as for eventual reads. */
   readonly stalenessMs: number;
 }
 

@@ -109,6 +109,8 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
   async *[Symbol.asyncIterator](): AsyncGenerator<T, void, undefined> {
     let changes: ChangedRows | undefined;
     for await (const page of this.#pages()) {
+      // An empty result would look like that of the explained statement.
+      if (page.plan !== undefined) throw badRequest('EXPLAIN has no rows: call plan() for its result');
       ({ changes } = page);
       if (changes !== undefined) yield* this.#parseReturned(page.rows);
       else for (const row of page.rows) yield parseRow(row, this.#bigint) as T;

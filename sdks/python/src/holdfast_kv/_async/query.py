@@ -31,6 +31,14 @@ def _check_numbers(rows: list[dict[str, Any]]) -> None:
         check_finite(row, f"the row {row['key']!r}" if "key" in row else "a row")
 
 
+def _rows(page: dict[str, Any]) -> list[dict[str, Any]]:
+    # An empty result would look like that of the explained statement.
+    if "plan" in page:
+        raise bad_request("EXPLAIN has no rows: call plan() for its result")
+    rows: list[dict[str, Any]] = page["rows"]
+    return rows
+
+
 class AsyncQuery:
     """The rows of a `SELECT`, as dicts. Each iteration runs the query, and loads its pages on demand.
 
@@ -55,7 +63,7 @@ class AsyncQuery:
 
     async def _load(self, cursor: str) -> tuple[list[dict[str, Any]], str | None]:
         page = await self._page(cursor or None, PAGE_ROWS_MAX)
-        return page["rows"], page.get("cursor")
+        return _rows(page), page.get("cursor")
 
     async def all(self) -> list[dict[str, Any]]:
         return [row async for row in self]
@@ -65,7 +73,7 @@ class AsyncQuery:
         page = await self._page(None, 1)
         while not page["rows"] and "cursor" in page:
             page = await self._page(page["cursor"], 1)
-        return next(iter(page["rows"]), None)
+        return next(iter(_rows(page)), None)
 
     async def plan(self) -> dict[str, Any] | None:
         """The plan of an `EXPLAIN`."""

@@ -32,6 +32,14 @@ def _check_numbers(rows: list[dict[str, Any]]) -> None:
         check_finite(row, f"the row {row['key']!r}" if "key" in row else "a row")
 
 
+def _rows(page: dict[str, Any]) -> list[dict[str, Any]]:
+    # An empty result would look like that of the explained statement.
+    if "plan" in page:
+        raise bad_request("EXPLAIN has no rows: call plan() for its result")
+    rows: list[dict[str, Any]] = page["rows"]
+    return rows
+
+
 class Query:
     """The rows of a `SELECT`, as dicts. Each iteration runs the query, and loads its pages on demand.
 
@@ -56,7 +64,7 @@ class Query:
 
     def _load(self, cursor: str) -> tuple[list[dict[str, Any]], str | None]:
         page = self._page(cursor or None, PAGE_ROWS_MAX)
-        return page["rows"], page.get("cursor")
+        return _rows(page), page.get("cursor")
 
     def all(self) -> list[dict[str, Any]]:
         return [row for row in self]
@@ -66,7 +74,7 @@ class Query:
         page = self._page(None, 1)
         while not page["rows"] and "cursor" in page:
             page = self._page(page["cursor"], 1)
-        return next(iter(page["rows"]), None)
+        return next(iter(_rows(page)), None)
 
     def plan(self) -> dict[str, Any] | None:
         """The plan of an `EXPLAIN`."""

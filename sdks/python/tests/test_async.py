@@ -251,7 +251,7 @@ async def test_queries_and_statements(db: AsyncClient, keys: Keys) -> None:
     assert await db.query(f"SELECT n FROM {keys.name} WHERE n > $1", [1198]).first() == {"n": 1199}
     assert await db.query(f"SELECT n FROM {keys.name} WHERE n > $1", [1199]).first() is None
     assert await db.query(f"EXPLAIN SELECT n FROM {keys.name}").plan() is not None
-    with pytest.raises(HoldfastError, match="has no rows"):
+    with fails("HF_BAD_REQUEST"):
         await db.query(f"EXPLAIN SELECT n FROM {keys.name}").all()
     update = f"/* a */ -- b\n update {keys.name} SET n = $1 WHERE key = '0001' RETURNING n"
     with fails("HF_BAD_REQUEST"):

@@ -217,3 +217,14 @@ async def test_a_watch_continues_after_a_cancellation(keys: Keyspace[Any]) -> No
                     await anext(watch)
             keys.set(key, 1)
             assert (await anext(watch)).key == key
+
+
+def test_a_second_event_loop_sends_nothing(keys: Keyspace[Any]) -> None:
+    other = AsyncClient(os.environ["GATEWAY_URL"], token=os.environ["TOKEN"], deadline_ms=PATIENCE_MS)
+    counters = other.keyspace(keys.name)
+    with asyncio.Runner() as first:
+        first.run(counters.increment("n"))
+        with fails("HF_BAD_REQUEST"):
+            asyncio.run(counters.increment("n"))
+        assert first.run(counters.increment("n")).value == 2
+        first.run(other.close())

@@ -133,7 +133,9 @@ export function addBackupCommands(program: Command, output: Output): void {
       } = await withPlace(place, (objects) => listBackups(openRepository(objects)));
       if (damaged.length > 0) process.exitCode = EXIT.refused;
       for (const { message } of damaged) output.note(message);
-      for (const key of keys) output.note(describeNeededKey(key));
+      const isShared = new Set(keys.map(({ identity }) => identity)).size > 1;
+      for (const key of keys)
+        output.note(`${describeNeededKey(key)}${isShared ? ` of cluster ${key.identity}` : ''}`);
       if (flags.json === true) return output.json(found);
       const hasKeys = found.some(({ encrypted }) => encrypted);
       const rows = found.map((backup) => [

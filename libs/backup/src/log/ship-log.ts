@@ -10,7 +10,7 @@ import { revisionToMs } from '../format/moment.ts';
 import { readManifest } from '../format/read-manifests.ts';
 import { newSegment, type Segment } from '../format/segment-id.ts';
 import { writeObject } from '../objects/whole-objects.ts';
-import { type Catalog, readCatalog } from '../repository/catalog.ts';
+import { type CatalogEntry, readCatalog } from '../repository/catalog.ts';
 import { resolveOwnIdentity } from '../repository/own-identity.ts';
 import type { BackupWorld, TaskOptions } from '../task.ts';
 import { mergeSegments } from './merge-segments.ts';
@@ -66,7 +66,8 @@ class LogRun {
     const catalog = await readCatalog(world, signal);
     const { identity, markerName } = await resolveOwnIdentity(world, catalog, this.#options);
     const cluster = world.client.topology?.cluster ?? '';
-    const starts = await this.#starts(catalog, identity);
+    const newest = catalog.entries.findLast((entry) => entry.identity === identity);
+    const starts = newest === undefined ? [] : await this.#starts(newest);
     const { hold, now } = await RetentionHold.take(
       world,
       HOLD_NAME,
@@ -75,7 +76,7 @@ class LogRun {
       OUTAGE_MS_MAX,
     );
     try {
-      let previous = await this.#begin(starts, hold, now);
+      let previous = await this.#begin(starts, newest, hold, now);
       for (let count = 0; count < SEGMENTS_PER_CHECK && !signal.aborted; count++) {
         const after = previous.revision;
         // This write also makes the next revision higher than `after`.
@@ -106,38 +107,46 @@ class LogRun {
   }
 
   /** The ends from which the log could continue, the best one first. It continues across a rotation while the old key is given. */
-  async #starts({ entries }: Catalog, identity: string): Promise<readonly BackupEnd[]> {
+  async #starts(newest: CatalogEntry): Promise<readonly BackupEnd[]> {
     const world = this.#world;
     const { signal, onWarning } = this.#options;
-    const newest = entries.findLast((entry) => entry.identity === identity);
     const isReadable = ({ id, keyId }: Pick<BackupInfo, 'id' | 'keyId'>): boolean => {
       if (canRead(world, keyId)) return true;
       if (keyId !== undefined) onWarning?.(`${id} is encrypted with the key ${keyId}, which is not given.`);
       return false;
     };
-    if (newest === undefined || newest.damage !== undefined || !isReadable(newest)) return [];
-    const segments = await listSegments(world.objects, identity, signal);
+    if (newest.damage !== undefined) return [];
+    const backupEnd = isReadable(newest) ? [newest] : [];
+    const segments = await listSegments(world.objects, newest.identity, signal);
     const last = withoutCovered(segments).at(-1);
-    if (last === undefined) return [newest];
+    if (last === undefined) return backupEnd;
     const readUsable = async (segment: Segment): Promise<readonly BackupEnd[]> => {
       const manifest = await findSegmentManifest(world, segment, signal);
       return manifest !== undefined && isReadable(manifest) ? [manifest] : [];
     };
     const end = await readUsable(last);
     // From its own end, the log leaves no moment out.
-    if (last.revision <= newest.revision) return [...end, newest];
+    if (last.revision <= newest.revision) return [...end, ...backupEnd];
     if (end.length === 0) return [];
     const reached = continuation(segments, newest.revision).at(-1);
-    return reached === undefined ? [newest] : readUsable(reached);
+    return reached === undefined ? backupEnd : readUsable(reached);
   }
 
   /** The first of `starts` since which the nodes have all changes, or else a new full backup. */
-  async #begin(starts: readonly BackupEnd[], hold: RetentionHold, now: number): Promise<BackupEnd> {
+  async #begin(
+    starts: readonly BackupEnd[],
+    newest: CatalogEntry | undefined,
+    hold: RetentionHold,
+    now: number,
+  ): Promise<BackupEnd> {
     const world = this.#world;
     const { signal, onWarning } = this.#options;
     for (const start of starts) {
       const isRecent = revisionToMs(now) - revisionToMs(start.revision) < OUTAGE_MS_MAX;
-      if (isRecent && (await canContinue(world, start, now, signal))) return start;
+      if (!isRecent || !(await canContinue(world, start, now, signal))) continue;
+      // Someone has made a backup without our keys. The log continues past it, but a restore must be able to read the newest one.
+      if (!canRead(world, newest?.keyId)) await createBackup(world, { signal, onWarning });
+      return start;
     }
     onWarning?.(
       'The log backup has no backup that it can continue without a gap, so it begins with a full backup.',

@@ -3,7 +3,7 @@ import { HoldfastError } from '@holdfast/wire';
 import type { BackupInfo } from '../backup-info.ts';
 import { backupOfPart, findBegin, PARTS, partsPrefix } from '../format/backup-id.ts';
 import { DamagedObjectError } from '../format/damaged-object-error.ts';
-import { manifestName } from '../format/manifest.ts';
+import { canRead, type ManifestCodec, manifestName } from '../format/manifest.ts';
 import { findManifest } from '../format/read-manifests.ts';
 import { removeSegments } from '../log/remove-segments.ts';
 import { MissingObjectError } from '../objects/object-store.ts';
@@ -23,14 +23,14 @@ export interface RemovedBackups {
 
 /**
  * Removes the backups of a cluster that no rule keeps, and the parts of backups that were never completed. What another
- * process is using stays, and so do the backups of other clusters. A damaged backup stays and counts for no rule. The
- * task can be interrupted at any time: no remaining backup lacks a part or a base.
+ * process is using stays, and so do the backups of other clusters. A backup that is damaged, or that the given keys cannot
+ * read, stays and counts for no rule: the log may depend on it. The task can be interrupted at any time: no remaining backup lacks a part or a base.
  *
  * @param made the backup that was just made, which stays. It gives the cluster and the current time
  * @throws DamagedObjectError for a manifest that cannot be read, and for a wrong checksum in the newest backup: nothing is removed then
  */
 export async function removeBackups(
-  repository: Repository,
+  repository: Repository & Pick<ManifestCodec, 'cipher'>,
   made: Pick<BackupInfo, 'id' | 'identity' | 'createdAtMs'>,
   rules: KeepRules,
   { signal, onWarning }: Pick<TaskOptions, 'signal' | 'onWarning'> = {},
@@ -39,10 +39,14 @@ export async function removeBackups(
   const [unreadable] = catalog.unreadable.values();
   if (unreadable !== undefined) throw unreadable;
   const own = catalog.entries.filter(({ identity }) => identity === made.identity);
-  for (const { id, damage } of own) {
+  for (const { id, damage, keyId } of own) {
     if (damage !== undefined) onWarning?.(`${id} is damaged and counts for no rule: ${damage.message}`);
+    else if (!canRead(repository, keyId)) {
+      const problem = keyId === undefined ? 'is not encrypted' : `needs the key ${keyId}, which is not given`;
+      onWarning?.(`${id} ${problem}, so it stays and counts for no rule.`);
+    }
   }
-  const sound = own.filter(({ damage }) => damage === undefined);
+  const sound = own.filter(({ damage, keyId }) => damage === undefined && canRead(repository, keyId));
   const kept = keptBackups(sound, rules);
   const expired = sound.map(({ id }) => id).filter((id) => !kept.has(id) && id !== made.id);
   const abandoned = await abandonedBefore(repository, catalog, made.createdAtMs - UNFINISHED_MS_MAX, signal);

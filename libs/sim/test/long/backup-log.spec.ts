@@ -172,15 +172,20 @@ it('names a key that only the log needs, until retention has deleted those segme
   expect(await verifyWith(3)).toEqual([]);
 });
 
-it('restores an encrypted log past a backup that was made without the key', async () => {
+it('restores and continues an encrypted log past a backup that was made without the key', async () => {
   const cluster = new RepositoryCluster(1);
   const { world } = cluster;
   const { cipher } = backupWorld(world.client, world.objects, [new Uint8Array(32).fill(1)]);
   const log = startLog(cluster, cipher);
   await log.caughtUp();
   const warnings: string[] = [];
-  await cluster.run(createBackup(world, { onWarning: (text) => void warnings.push(text) }));
-  expect(warnings).toEqual([expect.stringContaining('is not encrypted')]);
+  const options = { onWarning: (text: string) => void warnings.push(text) };
+  const keyless = await cluster.run(createBackup(world, options));
+  expect(await cluster.run(removeBackups(world, keyless, { last: 1 }, options))).toEqual({ removed: [] });
+  expect(warnings).toEqual([
+    expect.stringContaining('is not encrypted'),
+    expect.stringContaining('so it stays'),
+  ]);
   const [atMs] = await work(cluster, 1, 100);
   await log.caughtUp();
   await log.stop();
@@ -188,6 +193,13 @@ it('restores an encrypted log past a backup that was made without the key', asyn
   await cluster.run(cluster.expectRestores({ atMs }, { ...world, cipher }));
   await expect(cluster.run(cluster.expectRestores({ atMs }))).rejects.toThrow('no key was given');
   await expect(cluster.run(verifyBackup(world))).rejects.toThrow('no key was given');
+
+  const [duringRestart] = await work(cluster, 1, 100);
+  const restarted = startLog(cluster, cipher);
+  await restarted.caughtUp();
+  await restarted.stop();
+  await cluster.run(cluster.expectRestores({ atMs: duringRestart }, { ...world, cipher }));
+  expect(await cluster.run(verifyBackup({ ...world, cipher }))).toMatchObject({ problems: [] });
 });
 
 it('brings back a keyspace that was created and deleted after the last backup', async () => {

@@ -29,6 +29,10 @@ class Flag:
         return self.is_set()
 
 
+def current_loop() -> object:
+    return asyncio.get_running_loop()
+
+
 def spawn(function: Callable[[], Awaitable[None]]) -> None:
     task = asyncio.ensure_future(function())
     _tasks.add(task)

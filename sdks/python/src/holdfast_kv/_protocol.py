@@ -235,7 +235,7 @@ def parse_item(
 def parse_object(content: bytes | str) -> dict[str, Any] | None:
     try:
         members = json.loads(content)
-    except ValueError:
+    except (ValueError, RecursionError):
         return None
     return members if isinstance(members, dict) else None
 

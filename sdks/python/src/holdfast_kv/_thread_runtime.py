@@ -22,6 +22,11 @@ class Flag:
         return self._event.wait(None if timeout_ms is None else max(0, timeout_ms / 1000))
 
 
+def current_loop() -> object:
+    """All threads can share a client."""
+    return None
+
+
 def spawn(function: Callable[[], None]) -> None:
     threading.Thread(target=function, name="holdfast-kv", daemon=True).start()
 

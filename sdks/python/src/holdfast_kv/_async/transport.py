@@ -11,7 +11,7 @@ from functools import partial
 import httpx
 from httpx_sse import EventSource, ServerSentEvent
 
-from .._asyncio_runtime import Flag
+from .._asyncio_runtime import Flag, current_loop
 from .._codecs import encode_json
 from .._errors import HoldfastError, bad_request
 from .._process import PerProcess
@@ -62,6 +62,7 @@ class AsyncTransport:
         self.deadline_ms = positive("deadline_ms", deadline_ms)
         self._is_closed = False
         self._closed = PerProcess(Flag)
+        self._loop = PerProcess(current_loop)
         self.on_close: set[Callable[[HoldfastError], None]] = set()
         self._gateways = gateways
         self._current = 0
@@ -194,6 +195,9 @@ class AsyncTransport:
     def _choose(self) -> int:
         if self._is_closed:
             raise _closed_error()
+        # A connection of another loop could send a write, but not read its response.
+        if self._loop.get() is not current_loop():
+            raise bad_request("the client belongs to the event loop of its first request")
         return self._current
 
     def _refusal(self, at: int, response: httpx.Response) -> HoldfastError:

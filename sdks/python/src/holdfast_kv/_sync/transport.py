@@ -18,7 +18,7 @@ from .._process import PerProcess
 from .._protocol import Request, Response, network_error, parse_object, positive, response_error
 from .._retries import backoff_ms, final_outcome, may_retry, now_ms
 from .._shapes import Shape, has_shape
-from .._thread_runtime import Flag
+from .._thread_runtime import Flag, current_loop
 from .connections import Connections
 
 logger = logging.getLogger("holdfast_kv")
@@ -63,6 +63,7 @@ class Transport:
         self.deadline_ms = positive("deadline_ms", deadline_ms)
         self._is_closed = False
         self._closed = PerProcess(Flag)
+        self._loop = PerProcess(current_loop)
         self.on_close: set[Callable[[HoldfastError], None]] = set()
         self._gateways = gateways
         self._current = 0
@@ -195,6 +196,9 @@ class Transport:
     def _choose(self) -> int:
         if self._is_closed:
             raise _closed_error()
+        # A connection of another loop could send a write, but not read its response.
+        if self._loop.get() is not current_loop():
+            raise bad_request("the client belongs to the event loop of its first request")
         return self._current
 
     def _refusal(self, at: int, response: httpx.Response) -> HoldfastError:

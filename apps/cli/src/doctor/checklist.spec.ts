@@ -100,7 +100,7 @@ it.each<[string, Partial<ClusterFacts>]>([
   ],
   [
     'restore drill: no backup has been tested in the last 35 days',
-    { backups: given({ backups: BACKUPS.backups }) },
+    { backups: given({ backups: BACKUPS.backups, identity: 'ours' }) },
   ],
   [
     'audit log: cannot be checked: no response',

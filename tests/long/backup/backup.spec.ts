@@ -93,7 +93,7 @@ describe('a backup of a cluster', () => {
     const backup = await createBackup(world);
     isOver = true;
     await writing;
-    expect(await listBackups(world)).toEqual({ backups: [backup], damaged: [] });
+    expect(await listBackups(world)).toEqual({ backups: [backup], damaged: [], keys: [] });
     expect(await verifyBackup(world, { depth: 'objects' })).toMatchObject({ problems: [] });
     expect(await verifyBackup(world)).toMatchObject({ problems: [], rows: backup.rows, backup });
 
@@ -236,7 +236,7 @@ describe('a backup of a cluster', () => {
     try {
       const world = backupWorld(db, openDirectory(place), [key]);
       const checkpoint = await interrupt(4, (options) => createBackup(world, options));
-      expect(await listBackups(world)).toEqual({ backups: [], damaged: [] });
+      expect(await listBackups(world)).toEqual({ backups: [], damaged: [], keys: [] });
       const backup = await createBackup(world, { checkpoint });
       expect(await verifyBackup(world)).toMatchObject({ problems: [], backup });
 

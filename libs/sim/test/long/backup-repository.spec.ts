@@ -101,7 +101,7 @@ describe('retention', () => {
     release();
     const full = await cluster.run(keepingOne(cluster.world));
     await expect(cluster.run(running)).rejects.toMatchObject({ code: 'HF_CONFLICT' });
-    expect(await cluster.run(listBackups(cluster.world))).toEqual({ backups: [full], damaged: [] });
+    expect(await cluster.run(listBackups(cluster.world))).toEqual({ backups: [full], damaged: [], keys: [] });
   });
 });
 

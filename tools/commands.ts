@@ -29,7 +29,7 @@ const BENCH: Cases = {
     needsBuild: true,
   },
   gate: {
-    about: 'a short run against a fixed earlier commit, which fails on a large loss; CI runs it',
+    about: 'a short run against a fixed earlier commit, which fails on a large loss; it runs every night',
     file: 'tools/bench/gate/main.ts',
     needsBuild: true,
   },

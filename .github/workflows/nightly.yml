@@ -49,7 +49,7 @@ jobs:
           node-version-file: .nvmrc
           cache: npm
       - run: npm ci --ignore-scripts
-      - run: npm test -- night-integration
+      - run: npm test -- night-integration cold-reads
 
   chaos:
     runs-on: ubuntu-latest

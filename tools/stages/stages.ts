@@ -54,7 +54,7 @@ export const CHANGED: Readonly<Record<string, Stage>> = {
   'unit-changed': vitest('unit', SILENCE_MS_MAX, ['--changed', '--passWithNoTests']),
 };
 
-/** What CI runs after `npm test`: more seeds, long and end-to-end tests, ratios of speed. */
+/** What CI runs after `npm test`: more seeds, long and end-to-end tests, and the documentation site. */
 export const THOROUGH: Readonly<Record<string, Stage>> = {
   'sim-model': simulate('--world', 'model', '--seeds', '2'),
   'sim-model-more': simulate('--world', 'model', '--seeds', '2', '--from', '5', '--once'),
@@ -66,9 +66,6 @@ export const THOROUGH: Readonly<Record<string, Stage>> = {
   'long-unit': vitest('long-unit'),
   site: command(process.execPath, 'tools/site/main.ts'),
   cost: command(process.execPath, ...COST_FUZZER, '--minutes', '0.5', '--seed', '1', '--block-ms', '150'),
-  'cold-reads': command(process.execPath, ...BENCHMARK, ...SMALL_COLD_RUN),
-  // Last: every process of the stages before is gone, so that the ratios are those of an idle machine.
-  gate: command(process.execPath, ...BENCHMARK, 'tools/bench/gate/main.ts'),
 };
 
 /** What runs at night. */
@@ -77,6 +74,9 @@ export const NIGHTLY: Readonly<Record<string, Stage>> = {
   'sim-night': longer(simulate('--world', 'cluster', '--seeds', '400', '--from', '1000')),
   canaries: longer(simulate('--canaries')),
   'night-integration': longer(vitest('night-integration', LONG_SILENCE_MS_MAX)),
+  'cold-reads': command(process.execPath, ...BENCHMARK, ...SMALL_COLD_RUN),
+  // Last: every process of the stages before is gone, so that the ratios are those of an idle machine.
+  gate: command(process.execPath, ...BENCHMARK, 'tools/bench/gate/main.ts'),
 };
 
 /** The simulator, on both cores. */

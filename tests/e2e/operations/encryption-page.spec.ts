@@ -13,7 +13,7 @@ import { readMetric } from '../../framework/node-metric.ts';
 import { findExamples, iterateBlocks } from '../../framework/page-examples.ts';
 import { expectOutput } from '../../framework/page-output.ts';
 import { connect } from '../../framework/patient-client.ts';
-import { run } from './page-session.ts';
+import { run } from '../../framework/page-session.ts';
 
 const FILE = join(ROOT, 'docs', 'operations', 'encryption.md');
 const PAGE = readFileSync(FILE, 'utf8');

@@ -4,7 +4,7 @@ import { until } from '@holdfast/launcher';
 import { expect, it } from 'vitest';
 import { WAIT_MS_MAX, ROOT, START_MS, TestCluster } from '../../framework/cluster.ts';
 import { command, type Ended } from '../../framework/command.ts';
-import { run } from './page-session.ts';
+import { run } from '../../framework/page-session.ts';
 
 const PAGES = join(ROOT, 'docs', 'operations');
 const runbooks = readdirSync(join(PAGES, 'runbooks')).map((name) => join('runbooks', name));

@@ -6,7 +6,7 @@ import { Client } from 'undici';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { command } from '../../framework/command.ts';
 import { RawPeer } from '../../framework/raw-peer.ts';
-import { PAGE_MS_MAX, PageSession } from './page-session.ts';
+import { PAGE_MS_MAX, PageSession } from '../../framework/page-session.ts';
 import { type LoadTarget, RotationLoad } from './rotation-load.ts';
 
 const HOSTS = ['127.0.0.1', '127.0.0.2', '127.0.0.3'];

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { ROOT, START_MS } from '../../framework/cluster.ts';
-import { run } from './page-session.ts';
+import { run } from '../../framework/page-session.ts';
 
 // The measurement reads `/proc`.
 it.runIf(process.platform === 'linux')('measures the table of the page', { timeout: START_MS }, async () => {

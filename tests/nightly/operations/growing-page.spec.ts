@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, it } from 'vitest';
-import { PAGE_MS_MAX, PageSession } from './page-session.ts';
+import { PAGE_MS_MAX, PageSession } from '../../framework/page-session.ts';
 
 const session = new PageSession('growing.md');
 beforeAll(() => session.prepare(), PAGE_MS_MAX);

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { PAGE_MS_MAX, PageSession, run } from './page-session.ts';
+import { PAGE_MS_MAX, PageSession, run } from '../../framework/page-session.ts';
 
 const session = new PageSession('cluster.md');
 beforeAll(() => session.prepare(), PAGE_MS_MAX);

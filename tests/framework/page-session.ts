@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect } from 'vitest';
-import { iterateBlocks, findExamples, type PageExample } from '../../framework/page-examples.ts';
-import { expectOutput } from '../../framework/page-output.ts';
-import { ROOT } from '../../framework/cluster.ts';
+import { iterateBlocks, findExamples, type PageExample } from './page-examples.ts';
+import { expectOutput } from './page-output.ts';
+import { ROOT } from './cluster.ts';
 
 const PACKAGE = join(ROOT, 'packages', 'server');
 const END = '-- end of a block';

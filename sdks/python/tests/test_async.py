@@ -686,6 +686,23 @@ async def test_a_worker_reports_every_exception(
     assert [letter.error async for letter in queue.dead_letters()] == [f"{kind.__name__}: "]
 
 
+async def test_a_worker_retries_after_an_exception_without_a_text(db: AsyncClient, keys: Keys) -> None:
+    class UnprintableError(Exception):
+        def __str__(self) -> str:
+            raise ValueError
+
+    queue = db.queue("jobs", keyspace=keys.name)
+    await queue.enqueue(1, max_attempts=1)
+
+    async def handle(_: AsyncMessage[int]) -> None:
+        worker.stop()
+        raise UnprintableError
+
+    worker = queue.work(handle, on_error=lambda *_: None)
+    await worker.wait()
+    assert [letter.error async for letter in queue.dead_letters()] == ["UnprintableError"]
+
+
 async def test_trusts_only_the_given_authority() -> None:
     url, ca = os.environ["HTTPS_URL"], os.environ["CA_FILE"]
     for options in ({"ca": ca}, {"tls": ssl.create_default_context(cafile=ca)}):

@@ -184,6 +184,14 @@ class AsyncMessage(Generic[T]):
         self.lost._set(HoldfastError("HF_RECEIPT_STALE", "the message has been processed"))
 
 
+def _describe(error: BaseException) -> str:
+    """The class and the text of an exception, or only its class if `__str__` fails."""
+    try:
+        return f"{type(error).__name__}: {error}"
+    except Exception:
+        return type(error).__name__
+
+
 def _log(error: Exception, message: AsyncMessage[Any] | None) -> None:
     subject = "receiving messages" if message is None else f"the message {message.id}"
     logger.error("%s has failed", subject, exc_info=error)
@@ -291,7 +299,7 @@ class AsyncWorker(Generic[T]):
             if failure is None:
                 await message.acknowledge()
             else:
-                await message.retry(error=f"{type(failure).__name__}: {failure}")
+                await message.retry(error=_describe(failure))
         except HoldfastError as error:
             self._report(error, message)
         finally:
@@ -312,7 +320,7 @@ class AsyncWorker(Generic[T]):
             if isinstance(error, Exception):
                 self._report(error, message)
             else:
-                wrapper = RuntimeError(f"the handler has raised {error!r}")
+                wrapper = RuntimeError(f"the handler has raised {_describe(error)}")
                 wrapper.__cause__ = error
                 self._report(wrapper, message)
             return error

@@ -15,7 +15,7 @@ import type { PlannedStatement } from '../plan/plan-statement.ts';
 import { CostError } from '../value/cost-error.ts';
 import { type ChangingStatement, describeFailures, spanOfKey } from './change-page.ts';
 import type { ChangedRows } from './statement.ts';
-import type { Intent, PageResult } from './statement-record.ts';
+import type { Intent, PageResult, SelectedRows } from './statement-record.ts';
 import { toOperation } from './write-operation.ts';
 
 /** Longest delay between two attempts, in milliseconds. */
@@ -41,10 +41,7 @@ export interface Selection {
  * @param keys undefined = all that the caller may read
  * @param at undefined = in the latest state
  */
-export type SelectAgain = (
-  keys: readonly KeyInterval[] | undefined,
-  at?: Pick<Selection, 'nowMs'> & { readonly revision: number },
-) => Promise<Selection>;
+export type SelectAgain = (keys: readonly KeyInterval[] | undefined, at?: SelectedRows) => Promise<Selection>;
 
 /** Adds all writes of a statement to a transaction that is committed later. @throws HoldfastError, and then adds none */
 export type BufferWrites = (keyspace: Operation['keyspace'], writes: readonly RowWrite[]) => void;
@@ -96,8 +93,8 @@ export class AtomicChange {
   }
 
   intentFor(selection: Selection): Intent {
-    const { revision, nowMs } = selection;
-    return this.#mustBeAtomic || fits(selection) ? { isAtomic: true, revision, nowMs } : { isAtomic: false };
+    const { revision, nowMs, rows } = selection;
+    return { isAtomic: this.#mustBeAtomic || fits(selection), revision, nowMs, count: rows.length };
   }
 
   /**
@@ -177,7 +174,7 @@ export class AtomicChange {
   }
 
   /** Finishes an attempt that an earlier request has begun, or finds its result. */
-  async #repeat(intent: Intent & { readonly isAtomic: true }, attempt: number): Promise<AttemptResult> {
+  async #repeat(intent: SelectedRows, attempt: number): Promise<AttemptResult> {
     const { record, keyspaceId, planned } = this.#statement;
     const outcome = await record?.findAttempt(keyspaceId, attempt);
     if (outcome === undefined || !wasApplied(outcome)) {
@@ -196,7 +193,7 @@ export class AtomicChange {
 
   /** The rows of RETURNING for the transaction of an earlier request. */
   async #recomputeRows(
-    intent: Intent & { readonly isAtomic: true },
+    intent: SelectedRows,
     { revision, keys }: OperationRecord,
     changed: number,
   ): Promise<readonly string[]> {
@@ -215,7 +212,7 @@ export class AtomicChange {
   }
 
   /** Undefined when the nodes no longer have the revision. */
-  async #selectAt(intent: Intent & { readonly isAtomic: true }): Promise<Selection | undefined> {
+  async #selectAt(intent: SelectedRows): Promise<Selection | undefined> {
     try {
       return this.#isCompacted ? undefined : await this.#select(this.#keys, intent);
     } catch (error) {

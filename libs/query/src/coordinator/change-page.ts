@@ -21,7 +21,14 @@ import { keepLifetime } from './write-operation.ts';
 /** Maximum number of attempts to change a row that other clients change at the same time. */
 const TRIES_MAX = 16;
 
-type Fate = 'changed' | 'unknown' | 'gone' | HoldfastError;
+/** `repeated`: an earlier request with the same idempotency key has changed the row. */
+type Fate = 'changed' | 'repeated' | 'unknown' | 'gone' | HoldfastError;
+
+/** A page that an earlier request with the same idempotency key has begun. */
+export interface Repetition {
+  /** The number of rows that it has selected, if they can no longer be selected again; otherwise 0. */
+  readonly untracedRows: number;
+}
 
 /** The parameters for the changes of one page. */
 export interface ChangingStatement {
@@ -47,15 +54,18 @@ export interface ChangingStatement {
 /**
  * Changes each row independently. The write requires the revision that matched the condition; after a conflict, the row
  * is evaluated again. The page is complete unless a repetition could still change one of its rows.
+ *
+ * @param repetition for a page that an earlier request has begun
  */
 export async function changePage(
   statement: ChangingStatement,
   rows: readonly string[],
+  repetition?: Repetition,
 ): Promise<{ readonly changes: ChangedRows; readonly isComplete: boolean }> {
   const begun: { readonly row: RowChange; readonly fate: Promise<Fate> }[] = [];
   for (const text of rows) {
     if (statement.pacing.isOver) await statement.pacing.wait();
-    const row = new RowChange(statement, text);
+    const row = new RowChange(statement, text, repetition !== undefined);
     const fate = row.run();
     // Handled below, when all changes have begun.
     fate.catch(() => undefined);
@@ -69,8 +79,8 @@ export async function changePage(
   const isOpen = (fate: Fate): boolean =>
     fate === 'unknown' || (fate instanceof HoldfastError && fate.retryable);
   const counts = {
-    changed: count('changed'),
-    unknown: count('unknown'),
+    changed: count('changed') + count('repeated'),
+    unknown: count('unknown') + Math.max(0, (repetition?.untracedRows ?? 0) - count('repeated')),
     ...describeFailures(failures, statement.readable),
     atomic: false,
   };
@@ -103,12 +113,14 @@ function describeConflict(
 
 class RowChange {
   readonly #statement: ChangingStatement;
+  readonly #isRepeated: boolean;
   #text: string | undefined;
   /** Set when {@link run} begins. Finding it again would cost a pass over the whole row. */
   key: Uint8Array = EMPTY_BYTES;
 
-  constructor(statement: ChangingStatement, text: string) {
+  constructor(statement: ChangingStatement, text: string, isRepeated: boolean) {
     this.#statement = statement;
+    this.#isRepeated = isRepeated;
     this.#text = text;
   }
 
@@ -116,7 +128,7 @@ class RowChange {
     const { pacing, planned, writable } = this.#statement;
     try {
       for (let tries = 0; tries < TRIES_MAX; tries++) {
-        if (this.#text === undefined) return 'gone';
+        if (this.#text === undefined) return this.#isRepeated ? await this.#findEarlierFate(tries) : 'gone';
         const row = readFoundRow(this.#text, planned.assignments.length);
         this.key = row.key;
         pacing.charge(ROW_STEPS + this.#text.length);
@@ -142,22 +154,32 @@ class RowChange {
     const { transport } = this.#statement;
     const idempotencyKey = this.#statement.record?.rowKey(row.key, tries);
     try {
-      await execute(transport, await this.#operation(row, idempotencyKey), () => undefined, undefined);
-      return 'changed';
+      const operation = await this.#operation(row, idempotencyKey);
+      return await execute(
+        transport,
+        operation,
+        ({ replayed }) => (replayed ? 'repeated' : 'changed'),
+        undefined,
+      );
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;
       if (error.outcome !== 'not_applied') return 'unknown';
       if (error.code === 'HF_PRECONDITION_FAILED') return undefined;
       // An earlier request with this key has changed the row at another revision.
       if (error.code !== 'HF_IDEMPOTENCY_MISMATCH' || idempotencyKey === undefined) throw error;
-      return this.#wasApplied(idempotencyKey).then(
-        (wasApplied) => (wasApplied ? 'changed' : undefined),
-        (failure: unknown) => {
-          if (!(failure instanceof HoldfastError)) throw failure;
-          return 'unknown';
-        },
-      );
+      const outcome = await this.#lookUp(idempotencyKey);
+      return outcome === 'refused' || outcome === 'gone' ? undefined : outcome;
     }
+  }
+
+  /** A row can have ceased to match because a later attempt of an earlier request has changed it. */
+  async #findEarlierFate(firstTry: number): Promise<Fate> {
+    const { record } = this.#statement;
+    for (let tries = firstTry; record !== undefined && tries < TRIES_MAX; tries++) {
+      const outcome = await this.#lookUp(record.rowKey(this.key, tries));
+      if (outcome !== 'refused') return outcome;
+    }
+    return 'gone';
   }
 
   async #operation(row: FoundRow, idempotencyKey: Uint8Array | undefined): Promise<Operation> {
@@ -189,15 +211,29 @@ class RowChange {
     };
   }
 
-  async #wasApplied(idempotencyKey: Uint8Array): Promise<boolean> {
-    const lookup: Operation = { kind: OpKind.lookup, keyspace: 0 as KeyspaceId, key: idempotencyKey };
-    const { transport } = this.#statement;
-    return execute(
-      transport,
-      lookup,
-      (result) => result.found && result.record().refusal === undefined,
-      undefined,
-    );
+  /** The outcome of an attempt of an earlier request; `gone` if it has made none. */
+  async #lookUp(idempotencyKey: Uint8Array): Promise<'repeated' | 'refused' | 'gone' | 'unknown'> {
+    const { transport, clock, request, endsAtMs } = this.#statement;
+    const lookup: Operation = {
+      kind: OpKind.lookup,
+      keyspace: 0 as KeyspaceId,
+      key: idempotencyKey,
+      tenant: request.tenant,
+      deadlineMs: Math.max(1, endsAtMs - clock.monotonicMs()),
+    };
+    try {
+      const record = await execute(
+        transport,
+        lookup,
+        (result) => (result.found ? result.record() : undefined),
+        undefined,
+      );
+      if (record === undefined) return 'gone';
+      return record.refusal === undefined ? 'repeated' : 'refused';
+    } catch (error) {
+      if (!(error instanceof HoldfastError)) throw error;
+      return 'unknown';
+    }
   }
 }
 

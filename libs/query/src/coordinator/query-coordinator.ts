@@ -1,6 +1,6 @@
 import { assert, type Clock, type KeyInterval } from '@holdfast/io';
 import { capture, revisionRefusal, type Transport } from '@holdfast/transport';
-import { Consistency, HoldfastError, userKeyspace } from '@holdfast/wire';
+import { Consistency, hasCode, HoldfastError, userKeyspace } from '@holdfast/wire';
 import {
   parseBindings,
   PARAMETERS_MAX,
@@ -19,6 +19,7 @@ import { ATOMIC_ROWS_MAX } from '../language/change-parser.ts';
 import {
   asApplied,
   AtomicChange,
+  type AtomicResult,
   type BufferWrites,
   type SelectAgain,
   type Selection,
@@ -37,7 +38,7 @@ import {
   type StatementRunner,
 } from './statement.ts';
 import { decodeStatementCursor, encodeStatementCursor, type StatementCursor } from './statement-cursor.ts';
-import { StatementRecord } from './statement-record.ts';
+import { type Intent, type SelectedRows, StatementRecord } from './statement-record.ts';
 
 /** Executes statements on the nodes: each range processes its own rows, and the results are merged here. */
 export class QueryCoordinator implements StatementRunner {
@@ -208,21 +209,14 @@ class StatementRun {
     if (kind !== 'select') checkReadsLatest(this.#request);
     const pageRows = pageRowsOf(kind === 'select' ? this.#request : { rowsMax: this.#request.rowsMax });
     this.#reader.id = cursor?.keyspaceId ?? 0;
-    const found = await (kind === 'select'
-      ? this.#find(cursor, pageRows)
-      : this.#findChanged(cursor, pageRows));
-    const { position, orders: _orders, isLate: _isLate, ...page } = found;
-    const next =
-      position === undefined
-        ? {}
-        : {
-            cursor: encodeStatementCursor(this.#request, {
-              ...position,
-              nowMs: this.#nowMs,
-              keyspaceId: this.#keyspaceId,
-            }),
-          };
-    return kind === 'select' ? { ...page, ...next } : this.#change({ ...page, ...next });
+    if (kind === 'select') return this.#toPage(await this.#find(cursor, pageRows));
+    return this.#change(cursor, pageRows);
+  }
+
+  #toPage({ position, orders: _orders, isLate: _isLate, ...page }: SelectPage): StatementPage {
+    if (position === undefined) return page;
+    const next = { ...position, nowMs: this.#nowMs, keyspaceId: this.#keyspaceId };
+    return { ...page, cursor: encodeStatementCursor(this.#request, next) };
   }
 
   get #mustBeAtomic(): boolean {
@@ -241,10 +235,7 @@ class StatementRun {
         const detail = 'the statement is one transaction: it takes no cursor, and atomic cannot be false';
         throw new HoldfastError('HF_BAD_REQUEST', { detail });
       }
-      return this.#find(cursor, pageRows, PAGE_SEARCH_SHARE).catch((error: unknown) => {
-        if (!isLateError(error)) throw error;
-        return this.#find(cursor, pageRows);
-      });
+      return this.#findSeparate(cursor, pageRows);
     }
     const rowsMax = this.#mustBeAtomic ? ATOMIC_ROWS_MAX : pageRows;
     // Only a further row tells whether a full page has all of them.
@@ -253,6 +244,39 @@ class StatementRun {
     if (this.#mustBeAtomic || page.rows.length <= rowsMax) return page;
     const position = { revision: page.revision, given: rowsMax, after: page.orders[rowsMax - 1] };
     return { ...page, rows: page.rows.slice(0, rowsMax), position };
+  }
+
+  /** The rows for one page of separate writes. @param revision see {@link #find} */
+  #findSeparate(
+    cursor: StatementCursor | undefined,
+    pageRows: number,
+    revision?: number,
+  ): Promise<SelectPage> {
+    return this.#find(cursor, pageRows, PAGE_SEARCH_SHARE, revision).catch((error: unknown) => {
+      if (!isLateError(error)) throw error;
+      return this.#find(cursor, pageRows, 1, revision);
+    });
+  }
+
+  /**
+   * The page that an earlier request has begun. Rows that it has changed may no longer match, so only its revision has all
+   * that must be counted. Undefined when the nodes no longer have that revision.
+   */
+  async #findRepeated(
+    cursor: StatementCursor | undefined,
+    pageRows: number,
+    { revision, nowMs }: SelectedRows,
+  ): Promise<StatementPage | undefined> {
+    await this.#planAt(nowMs);
+    try {
+      const page = await this.#findSeparate(cursor && { ...cursor, revision }, pageRows, revision);
+      this.#laterReads += page.reads;
+      this.#reserve(page.rows);
+      return this.#toPage(page);
+    } catch (error) {
+      if (!hasCode(error, 'HF_COMPACTED')) throw error;
+      return undefined;
+    }
   }
 
   /** Whether a statement is atomic must not depend on time or load. @throws HoldfastError `HF_DEADLINE_EXCEEDED` */
@@ -267,7 +291,8 @@ class StatementRun {
     throw new HoldfastError('HF_DEADLINE_EXCEEDED', { detail, outcome: 'not_applied', retryAfterMs });
   }
 
-  async #change(page: StatementPage): Promise<StatementPage> {
+  async #change(cursor: StatementCursor | undefined, pageRows: number): Promise<StatementPage> {
+    const page = this.#toPage(await this.#findChanged(cursor, pageRows));
     const record = this.#record();
     const statement: ChangingStatement = {
       transport: this.#transport,
@@ -295,34 +320,48 @@ class StatementRun {
     const applied = await atomic.run(first, earlier?.intent).catch((error: unknown) => {
       throw earlier?.result === undefined ? error : asApplied(error, earlier.result.changes.changed);
     });
-    const { isComplete, ...result } = applied ?? {
-      ...(await changePage(statement, page.rows)),
-      revision: page.revision,
-      ...(page.cursor === undefined ? {} : { cursor: page.cursor }),
-      rows: [],
+    const changeSeparately = async (intent: Intent | undefined): Promise<AtomicResult> => {
+      const selected = intent !== undefined && 'revision' in intent ? intent : undefined;
+      const repeated = selected && (await this.#findRepeated(cursor, pageRows, selected));
+      const repetition = intent && { untracedRows: repeated === undefined ? (selected?.count ?? 0) : 0 };
+      const { rows: found, revision, cursor: next } = repeated ?? page;
+      return {
+        ...(await changePage(statement, found, repetition)),
+        revision,
+        ...(next === undefined ? {} : { cursor: next }),
+        rows: [],
+      };
     };
+    const { isComplete, ...result } = applied ?? (await changeSeparately(earlier?.intent));
     if (isComplete && earlier?.result === undefined) await record?.complete(this.#keyspaceId, result);
     return { ...result, reads: reads() };
   }
 
   /** See {@link SelectAgain}. */
   async #selectAgain(...[keys, at]: Parameters<SelectAgain>): Promise<Selection> {
-    if (at !== undefined && at.nowMs !== this.#nowMs) {
-      const planned = await planRequest(this.#request, at.nowMs, this.#turns);
-      assert('plan' in planned, 'a change has neither joins nor subqueries');
-      this.#planned = planned;
-      this.#nowMs = at.nowMs;
-    }
+    if (at !== undefined) await this.#planAt(at.nowMs);
     const run = this.#select(keys ?? this.#rows.keys, Consistency.strong);
     const page = await run.page(undefined, ATOMIC_ROWS_MAX + 1, at?.revision ?? 0);
     this.#laterReads += page.reads;
     return this.#toSelection(this.#checkInTime(page), page.position === undefined);
   }
 
+  async #planAt(nowMs: number): Promise<void> {
+    if (nowMs === this.#nowMs) return;
+    const planned = await planRequest(this.#request, nowMs, this.#turns);
+    assert('plan' in planned, 'a change has neither joins nor subqueries');
+    this.#planned = planned;
+    this.#nowMs = nowMs;
+  }
+
   #toSelection({ rows, revision }: Pick<StatementPage, 'rows' | 'revision'>, isWhole: boolean): Selection {
+    this.#reserve(rows);
+    return { planned: this.#planned, nowMs: this.#nowMs, revision, rows, isWhole };
+  }
+
+  #reserve(rows: readonly string[]): void {
     const chars = rows.reduce((sum, { length }) => sum + length, 0);
     this.#memory.resize(this, UPDATE_COPIES * chars, SMALL_UPDATE_BYTES);
-    return { planned: this.#planned, nowMs: this.#nowMs, revision, rows, isWhole };
   }
 
   #record(): StatementRecord | undefined {
@@ -334,11 +373,19 @@ class StatementRun {
     );
   }
 
-  /** @param share of the time until the deadline */
-  async #find(cursor: StatementCursor | undefined, pageRows: number, share = 1): Promise<SelectPage> {
+  /**
+   * @param share of the time until the deadline
+   * @param revision the only one at which the rows may be read; 0 for any
+   */
+  async #find(
+    cursor: StatementCursor | undefined,
+    pageRows: number,
+    share = 1,
+    revision = this.#request.revision ?? 0,
+  ): Promise<SelectPage> {
     const refusal = revisionRefusal(this.#request);
     if (refusal !== undefined) throw refusal;
-    const { revision = 0, consistency } = this.#request;
+    const { consistency } = this.#request;
     // A change must not take a weak default from its keyspace.
     const level = this.#planned.kind === 'select' ? consistency : Consistency.strong;
     const spareMs = (1 - share) * (this.#endsAtMs - this.#clock.monotonicMs());

@@ -18,7 +18,7 @@ import type { ChangedRows, GrantedRows, StatementPage, StatementRequest } from '
 // last row. Both check a key that consists of this prefix and the digest of the statement, so a range rejects another
 // request under the same idempotency key as it does for any write. Each page has two more such transactions: one marks its
 // beginning, and the other keeps its result in the keys that it checks, which are the only free-form part of a record.
-// An atomic statement also records the intent of each attempt, the first one as the beginning of its page: see ADR 0106.
+// The beginning has the intent of the first attempt, and an atomic statement records that of each further one: see ADR 0106.
 const PREFIX = utf8('\0\0statement/');
 
 /** Longest wait for the other ranges, in milliseconds. A statement does not fail because a range that it does not use is down. */
@@ -34,16 +34,21 @@ export type PageResult = Pick<StatementPage, 'revision' | 'cursor'> & {
   readonly rows?: readonly string[] | undefined;
 };
 
-/** How the rows of a page are changed. In an atomic attempt, the transaction follows from the statement and these values. */
-export type Intent =
-  | { readonly isAtomic: false }
-  | {
-      readonly isAtomic: true;
-      /** The rows are selected at this revision. */
-      readonly revision: number;
-      /** The value of the time functions. */
-      readonly nowMs: number;
-    };
+/** What a repetition needs to select the same rows again. */
+export interface SelectedRows {
+  /** The rows are selected at this revision. */
+  readonly revision: number;
+  /** The value of the time functions. */
+  readonly nowMs: number;
+  /** Their number. Earlier releases have not recorded it. */
+  readonly count?: number | undefined;
+}
+
+/**
+ * How the rows of a page are changed. In an atomic attempt, the transaction follows from the statement and its selection.
+ * Separate writes use the selection of the first attempt, so the intent of a later one has none.
+ */
+export type Intent = { readonly isAtomic: false } | (SelectedRows & { readonly isAtomic: boolean });
 
 /** Returns the record of an idempotency key; undefined when there is none. */
 type FindRecord = (idempotencyKey: Uint8Array) => Promise<OperationRecord | undefined>;
@@ -143,7 +148,7 @@ export class StatementRecord {
   async propose(keyspaceId: number, attempt: number, intent: Intent): Promise<Intent | undefined> {
     const idempotencyKey = this.#pageKey('page', keyspaceId, attempt);
     try {
-      const keys = intent.isAtomic ? this.#keysFor(utf8(JSON.stringify(intent))) : undefined;
+      const keys = 'revision' in intent ? this.#keysFor(utf8(JSON.stringify(intent))) : undefined;
       return (await this.#write(idempotencyKey, keys)) ? intent : undefined;
     } catch (error) {
       if (!(error instanceof HoldfastError) || error.code !== 'HF_IDEMPOTENCY_MISMATCH') throw error;

@@ -1,6 +1,6 @@
 import { bytes, type Client, type QueryOptions } from '@holdfast/client';
 import { type Clock, decodeUtf8, utf8 } from '@holdfast/io';
-import { QueryCoordinator, type StatementPage } from '@holdfast/query';
+import { QueryCoordinator, type StatementPage, type StatementRequest } from '@holdfast/query';
 import type { Operation, OpSink, Transport } from '@holdfast/transport';
 import { HoldfastError } from '@holdfast/wire';
 import { beforeAll, describe, expect, it } from 'vitest';
@@ -245,7 +245,7 @@ describe('a repetition with the same idempotency key', () => {
   const visible = ({ rows, changes, revision }: StatementPage) => ({ rows, changes, revision });
 
   /** Runs a statement in a process that ends after it has sent some writes. */
-  async function interrupt(text: string, writes: number): Promise<void> {
+  async function interrupt(text: string, writes: number, options: Partial<StatementRequest> = {}) {
     let sent = 0;
     const submit = (operation: Operation, sink: OpSink, tag: number): undefined => {
       if (sent >= writes) queueMicrotask(() => sink.failed(new HoldfastError('HF_CANCELLED'), tag));
@@ -253,7 +253,7 @@ describe('a repetition with the same idempotency key', () => {
       if (operation.idempotencyKey !== undefined) sent++;
     };
     const transport = { submit, deadlineMs: 5_000, parts: () => undefined } as unknown as Transport;
-    await failure(new QueryCoordinator(transport, clock).page(request(text)));
+    await failure(new QueryCoordinator(transport, clock).page({ ...request(text), ...options }));
   }
 
   it.each([1, 2, 3, 4, 5].flatMap((writes) => [1, 2].map((limit) => [writes, limit])))(
@@ -290,6 +290,57 @@ describe('a repetition with the same idempotency key', () => {
       expect(page.rows.map((row) => JSON.parse(row) as unknown)).toEqual(claimed);
     },
   );
+
+  it.each([
+    { writes: 2, size: 6, options: { atomic: false } },
+    { writes: 5, size: 6, options: { atomic: false } },
+    { writes: 8, size: 6, options: { atomic: false } },
+    { writes: 9, size: 10, options: { rowsMax: 4 } },
+    { writes: 400, size: 600, options: {} },
+  ] as const)(
+    'counts rows that no longer match: $writes writes, $size rows',
+    async ({ writes, size, options }) => {
+      const name = `recounted_${writes}`;
+      await create(
+        name,
+        numbered(size, () => ({ n: 0 })),
+      );
+      const text = `UPDATE ${name} SET n = n + 1 WHERE n = 0`;
+      await interrupt(text, writes, options);
+      const pageSize = 'rowsMax' in options ? options.rowsMax : undefined;
+      const atomic = 'atomic' in options ? options.atomic : undefined;
+      expect(await change(text, [], { idempotencyKey: text, pageSize, atomic })).toMatchObject({
+        changed: size,
+        unknown: 0,
+        failed: 0,
+      });
+      expect(await all(`SELECT key FROM ${name} WHERE n = 1`)).toHaveLength(size);
+    },
+  );
+
+  it('counts a row that an interrupted request has changed after a conflict', async () => {
+    await create('contended', { a: { n: 0 } });
+    const text = 'UPDATE contended SET done = TRUE WHERE done IS NULL';
+    await interrupt(text, 2, { atomic: false });
+    await change('UPDATE contended SET n = 1 WHERE TRUE');
+    await interrupt(text, 3, { atomic: false });
+    expect(await contents('contended')).toEqual({ a: { n: 1, done: true } });
+    expect(await change(text, [], { idempotencyKey: text, atomic: false })).toMatchObject({ changed: 1 });
+  });
+
+  it('counts the rows of an interrupted request as unknown once their revision has gone', async () => {
+    await within(client.keyspaces.create('forgotten', { retentionMs: 1_000 }));
+    const rows = client.keyspace('forgotten');
+    await within(rows.setMany(Object.entries(numbered(4, () => ({ n: 0 })))));
+    const text = 'UPDATE forgotten SET n = 1 WHERE n = 0';
+    await interrupt(text, 6, { atomic: false });
+    for (let i = 0; i < 12; i++) {
+      await calm.pass(60_000);
+      await within(rows.set('other', {}));
+    }
+    const changes = await change(text, [], { idempotencyKey: text, atomic: false });
+    expect(changes).toMatchObject({ changed: 0, unknown: 4, failed: 0 });
+  });
 
   it('returns one result to concurrent requests, also with rows that are too large for the record', async () => {
     await create(

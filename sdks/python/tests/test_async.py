@@ -703,6 +703,16 @@ async def test_a_worker_retries_after_an_exception_without_a_text(db: AsyncClien
     assert [letter.error async for letter in queue.dead_letters()] == ["UnprintableError"]
 
 
+async def test_a_lock_and_a_watch_cannot_be_entered_again(db: AsyncClient, keys: Keys) -> None:
+    lock, watch = await db.lock("once", keyspace=keys.name), keys.watch()
+    async with lock, watch:
+        pass
+    with fails("HF_LOCK_NOT_HELD"):
+        await lock.__aenter__()
+    with fails("HF_BAD_REQUEST"):
+        await watch.__aenter__()
+
+
 async def test_trusts_only_the_given_authority() -> None:
     url, ca = os.environ["HTTPS_URL"], os.environ["CA_FILE"]
     for options in ({"ca": ca}, {"tls": ssl.create_default_context(cafile=ca)}):

@@ -56,6 +56,21 @@ def test_the_synchronous_client_rejects_an_async_function() -> None:
         _ = db.transaction(never_runs)
 
 
+@pytest.mark.anyio
+async def test_the_asynchronous_client_rejects_work_that_is_never_awaited() -> None:
+    async def work(*_: object) -> None:
+        pass
+
+    async def forgetful(_: object) -> object:
+        return work()
+
+    async with AsyncClient("http://127.0.0.1:1") as db:
+        with pytest.raises(TypeError, match="without awaiting"):
+            await db.transaction(forgetful)
+        with pytest.raises(TypeError, match="on_error"):
+            db.queue("jobs").work(work, on_error=work)
+
+
 def test_an_error_can_be_sent_to_another_process() -> None:
     error = pickle.loads(pickle.dumps(HoldfastError("HF_TIMEOUT", "late", outcome="unknown")))
     assert str(error) == "HF_TIMEOUT: late (outcome: unknown)"

@@ -39,8 +39,14 @@ def spawn(function: Callable[[], Awaitable[None]]) -> None:
     task.add_done_callback(_tasks.discard)
 
 
-def checked(result: Awaitable[T]) -> Awaitable[T]:
-    """Rejects the result of a callback that is not asynchronous."""
-    if not inspect.isawaitable(result):
+async def checked(call: Awaitable[T]) -> T:
+    """Awaits a callback. Rejects one that is not asynchronous, or that returns work which has not run."""
+    if not inspect.isawaitable(call):
         raise TypeError("AsyncClient needs an async function")
+    result = await call
+    if inspect.iscoroutine(result):
+        result.close()
+        raise TypeError("the function has returned a coroutine without awaiting it")
+    if inspect.isasyncgen(result):
+        raise TypeError("the function must not return an async generator")
     return result

@@ -81,16 +81,17 @@ class Counted(Written):
 
 @dataclass(frozen=True)
 class Patched(Generic[T]):
-    """The result of a patch. `item` is the document that `returning` has asked for, if there is one."""
+    """The result of a patch. `revision` is that of the new document, also with `returning="old"`."""
 
     revision: int
     replayed: bool
-    item: Item[T] | None
+    _item: Item[T] | None = field(repr=False)
 
     @property
     def value(self) -> T | None:
+        """The document that `returning` has asked for, if there is one."""
         try:
-            return None if self.item is None else self.item.value
+            return None if self._item is None else self._item.value
         except HoldfastError as error:
             error.outcome = "applied"
             raise
@@ -110,12 +111,12 @@ class Committed:
 
 @dataclass(frozen=True)
 class Event(Generic[T]):
-    """A change that a watch has seen. Only a `put` has an `item`."""
+    """A change that a watch has seen. Only a `put` has a value. Its expiry is not part of the event."""
 
     type: Literal["put", "delete", "expire"]
     key_bytes: bytes
     revision: int
-    item: Item[T] | None
+    _item: Item[T] | None = field(repr=False)
 
     @property
     def key(self) -> str:
@@ -123,7 +124,16 @@ class Event(Generic[T]):
 
     @property
     def value(self) -> T | None:
-        return None if self.item is None else self.item.value
+        return None if self._item is None else self._item.value
+
+    @property
+    def data(self) -> bytes | None:
+        """The value as it is stored."""
+        return None if self._item is None else self._item.data
+
+    @property
+    def content_type(self) -> str | None:
+        return None if self._item is None else self._item.content_type
 
 
 @dataclass(frozen=True)

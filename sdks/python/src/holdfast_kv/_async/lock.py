@@ -52,6 +52,7 @@ class AsyncLock:
         )
 
     async def __aenter__(self) -> Self:
+        self.lost.raise_if_set()
         return self
 
     async def __aexit__(self, *_: object) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 from collections.abc import AsyncIterator, Callable, Sequence
 from functools import partial
 from typing import Any, Generic, Self, TypeVar, Unpack, cast
@@ -82,6 +83,8 @@ class AsyncQueue(Generic[T]):
         `Exception` is reported as the cause of a `RuntimeError`. `SystemExit` and `KeyboardInterrupt` also
         stop the worker, whose `wait` raises them.
         """
+        if inspect.iscoroutinefunction(on_error):
+            raise TypeError("on_error must not be an async function")
         return AsyncWorker(
             self, handler, positive("concurrency", concurrency), visibility_ms, on_error or _log
         )

@@ -157,7 +157,9 @@ class AsyncTransaction:
         self._process = current_process()
 
     async def get(self, keyspace: AsyncKeyspace[T], key: Key) -> Item[T] | None:
-        """Reads a key, which must be unchanged at the commit. An own write has the revision 0.
+        """Reads a key, which must be unchanged at the commit.
+
+        An own write has the revision 0 and no `expires_at`, because the commit assigns both.
 
         If the read fails, the transaction fails too, even if the function catches the error.
         """

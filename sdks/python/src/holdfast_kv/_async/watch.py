@@ -70,6 +70,8 @@ class AsyncWatch(Generic[T]):
         self._is_stopped = True
 
     async def __aenter__(self) -> Self:
+        if self._has_exited:
+            raise bad_request("the watch has ended; continue with watch(from_revision=old.resume)")
         await self._start()
         return self
 

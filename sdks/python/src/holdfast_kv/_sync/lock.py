@@ -51,6 +51,7 @@ class Lock:
         )
 
     def __enter__(self) -> Self:
+        self.lost.raise_if_set()
         return self
 
     def __exit__(self, *_: object) -> None:

@@ -71,6 +71,8 @@ class Watch(Generic[T]):
         self._is_stopped = True
 
     def __enter__(self) -> Self:
+        if self._has_exited:
+            raise bad_request("the watch has ended; continue with watch(from_revision=old.resume)")
         self._start()
         return self
 

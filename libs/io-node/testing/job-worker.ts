@@ -1,4 +1,5 @@
 /** The thread of the pool's spec. */
+import { getHeapSpaceStatistics } from 'node:v8';
 import { threadId } from 'node:worker_threads';
 import { transferable, type Transferable } from '@holdfast/io';
 import { serveJobs } from '../src/threads/pool-worker.ts';
@@ -8,6 +9,8 @@ export type TestJob =
   | { readonly kind: 'fail' }
   | { readonly kind: 'die' }
   | { readonly kind: 'where' }
+  /** Allocates objects that survive, and returns the size of the young generation in bytes. */
+  | { readonly kind: 'allocate' }
   /** Sets word 0 when it runs, then waits until word 1 is set or the pool cancels it. */
   | { readonly kind: 'wait'; readonly words: Int32Array<SharedArrayBuffer> }
   | { readonly kind: 'reverse'; readonly bytes: Transferable<ArrayBuffer> };
@@ -24,6 +27,9 @@ serveJobs<TestJob, TestResult>((job, context) => {
       return process.exit(7);
     case 'where':
       return threadId;
+    case 'allocate':
+      Array.from({ length: 1_000_000 }, (_, i) => [i]);
+      return getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space')!.space_size;
     case 'wait': {
       Atomics.store(job.words, 0, 1);
       Atomics.notify(job.words, 0);

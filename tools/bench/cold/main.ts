@@ -21,6 +21,8 @@ const CACHED_BYTES = 8 * 2 ** 20;
 /** Interval between two evictions, and between two samples of the memory, in milliseconds. */
 const INTERVAL_MS = 500;
 const COLD_GET_KIB_MAX = 16;
+/** The reads of compactions that the load has left would count as those of the gets. */
+const COMPACTION_MS_MAX = 300_000;
 
 const { values } = parseArgs({
   options: {
@@ -72,7 +74,7 @@ async function load(root: string, stack: AsyncDisposableStack): Promise<Loaded> 
     'load, MB/s': (ROWS * BYTES) / 1000 / (performance.now() - sinceMs),
     'anonymous memory of a node, MiB': anonymousBytes / 2 ** 20,
   };
-  await trailingCpuSeconds(nodePids);
+  await trailingCpuSeconds(nodePids, COMPACTION_MS_MAX);
   // For the compilers, and to open all tables.
   await measure({ rows, directory, nodePids, figures: [] });
   return { rows, directory, nodePids, figures: [figures] };

@@ -1,6 +1,13 @@
+import { getHeapStatistics } from 'node:v8';
 import { parentPort, workerData } from 'node:worker_threads';
 import type { Crossing, Transferable } from '@holdfast/io';
 import { getErrorCode } from '../disk-errors.ts';
+
+/**
+ * Heap and buffers above which a thread collects its garbage after a job, in bytes. V8 would wait for 64 MiB of buffers, or
+ * for the initial size of the old generation, which is chosen for the main thread. It needs the option `--expose-gc`.
+ */
+const COLLECT_ABOVE_BYTES = 32 * 2 ** 20;
 
 /** The message for a job. `undefined` instead ends the thread. */
 export interface JobRequest {
@@ -49,5 +56,7 @@ export function serveJobs<Job, Result>(
       const message = error instanceof Error ? error.message : String(error);
       port?.postMessage({ message, code: getErrorCode(error) } satisfies JobAnswer);
     }
+    const { used_heap_size: heapBytes, external_memory: bufferBytes } = getHeapStatistics();
+    if (heapBytes + bufferBytes > COLLECT_ABOVE_BYTES) globalThis.gc?.();
   }
 }

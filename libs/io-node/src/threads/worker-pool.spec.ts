@@ -19,6 +19,10 @@ describe('WorkerPool', { timeout: STRESS_MS_MAX }, () => {
     expect(await Promise.all(results)).toEqual(Array.from({ length: 50 }, (_, value) => value * 2));
   });
 
+  it('keeps the young generation of a thread small', async () => {
+    expect(await make(1).run({ kind: 'allocate' })).toBeLessThanOrEqual(12 * 2 ** 20);
+  });
+
   it('gives one job at a time to a thread', async () => {
     make(2);
     const words = new Int32Array(new SharedArrayBuffer(8));

@@ -17,12 +17,14 @@ import { ByteWriter, VarintReader } from './varint.ts';
  * versions of one key; then it is that of the first entry.
  */
 export class TableIndexWriter {
-  readonly #separators: Uint8Array[] = [];
+  /** All in one buffer: an array for each block would outlive the young generation, and fill the old one with garbage. */
+  readonly #separators = new ByteWriter();
+  readonly #separatorEnds: number[] = [];
   readonly #revisions: number[] = [];
   readonly #lengths: number[] = [];
 
   get blocks(): number {
-    return this.#separators.length;
+    return this.#separatorEnds.length;
   }
 
   /** @param previousLast the last key of the previous block; undefined for the first block. */
@@ -46,8 +48,8 @@ export class TableIndexWriter {
     ) {
       shared++;
     }
-    if (shared === length) this.#add(first.slice(firstStart, firstEnd), firstRevision);
-    else this.#add(first.slice(firstStart, firstStart + shared + 1), REVISION_MAX);
+    if (shared === length) this.#add(first.subarray(firstStart, firstEnd), firstRevision);
+    else this.#add(first.subarray(firstStart, firstStart + shared + 1), REVISION_MAX);
   }
 
   /** Sets the length of the last block. */
@@ -57,12 +59,17 @@ export class TableIndexWriter {
 
   /** Awaits `breathe` regularly, because the index of a large table takes milliseconds. */
   async finish(breathe: () => Promise<void>): Promise<Uint8Array> {
-    const prefix = this.#sharedPrefix();
-    const count = this.#separators.length;
+    const separators = this.#separators.finish();
+    const ends = this.#separatorEnds;
+    const count = ends.length;
+    // Separators are sorted, so a common prefix of the second and the last one is common to all between them.
+    const prefix =
+      count < 2
+        ? new Uint8Array(0)
+        : commonPrefix(separators.subarray(ends[0], ends[1]), separators.subarray(ends[count - 2]));
     const writer = new ByteWriter().varint(count).string(prefix);
     for (let i = 0; i < count; i++) {
-      const separator = this.#separators[i]!;
-      writer.string(i === 0 ? separator : separator.subarray(prefix.length));
+      writer.string(separators.subarray(i === 0 ? 0 : ends[i - 1]! + prefix.length, ends[i]));
       writer.raw(appendRevision(this.#revisions[i]!)).varint(this.#lengths[i]!);
       if (i % BREATHE_BLOCKS === BREATHE_BLOCKS - 1) await breathe();
     }
@@ -70,19 +77,15 @@ export class TableIndexWriter {
   }
 
   #add(separator: Uint8Array, revision: number): void {
-    this.#separators.push(separator);
+    this.#separatorEnds.push(this.#separators.raw(separator).length);
     this.#revisions.push(revision);
   }
+}
 
-  /** Separators are sorted, so a common prefix of the second and the last one is common to all between them. */
-  #sharedPrefix(): Uint8Array {
-    const first = this.#separators[1];
-    const last = this.#separators.at(-1);
-    if (first === undefined || last === undefined) return new Uint8Array(0);
-    let shared = 0;
-    while (shared < first.length && shared < last.length && first[shared] === last[shared]) shared++;
-    return first.subarray(0, shared);
-  }
+function commonPrefix(first: Uint8Array, last: Uint8Array): Uint8Array {
+  let shared = 0;
+  while (shared < first.length && shared < last.length && first[shared] === last[shared]) shared++;
+  return first.subarray(0, shared);
 }
 
 /** Number of blocks that are encoded in about a millisecond. */

@@ -52,7 +52,7 @@ function pollIdleness(intervalMs: number, report: (isIdle: boolean) => void): No
 
 /** Collects all garbage, and returns free memory to the system. Takes some ten milliseconds, and at most about a hundred. */
 function releaseMemory(): void {
-  collectGarbage ??= garbageCollector();
+  collectGarbage ??= globalThis.gc ?? garbageCollector();
   collectGarbage();
   if (process.memoryUsage().heapUsed <= REPEATED_BYTES_MAX) {
     collectGarbage({ type: 'major', execution: 'sync', flavor: 'last-resort' });
@@ -62,7 +62,7 @@ function releaseMemory(): void {
 
 let collectGarbage: NodeJS.GCFunction | undefined;
 
-/** The function exists only in contexts that are created with this flag. */
+/** For a process without `--expose-gc`. The function exists only in contexts that are created with this flag. */
 function garbageCollector(): NodeJS.GCFunction {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as NodeJS.GCFunction;

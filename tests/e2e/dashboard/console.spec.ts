@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { until } from '@holdfast/launcher';
-import type { Browser } from 'playwright-core';
+import type { Browser, Route } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CHROMIUM, openBrowser } from '../../../tools/dashboard/open-browser.ts';
 import { TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
@@ -95,10 +95,19 @@ describe.skipIf(CHROMIUM === undefined)('the console, in a browser', () => {
     await becomes('keyspaces/carts/keys/ada', 404);
   });
 
-  it('deletes a keyspace only after its name was typed', async () => {
+  it('deletes a keyspace only after its name was typed, and not its successor', async () => {
     await tab.open('?view=keyspaces&keyspace=carts');
     await tab.press('Delete keyspace …');
     await tab.expectAccessible();
+    // A poll would replace the page of the old keyspace, and its message with it.
+    await tab.page.route('**/gateway/keyspaces?*', (route) => route.abort());
+    await api('DELETE', 'keyspaces/carts?confirm=carts');
+    await api('POST', 'keyspaces', { name: 'carts' });
+    await tab.confirm('Delete the keyspace carts?', 'Delete keyspace', 'carts');
+    await tab.seen('Not deleted: carts has been replaced by another keyspace meanwhile.');
+    await tab.page.unroute('**/gateway/keyspaces?*');
+    await tab.open('?view=keyspaces&keyspace=carts');
+    await tab.press('Delete keyspace …');
     await tab.confirm('Delete the keyspace carts?', 'Delete keyspace', 'carts');
     await tab.page.getByRole('heading', { name: 'Keyspaces' }).waitFor();
     await becomes('keyspaces/carts/keys?prefix=', 404);
@@ -461,6 +470,33 @@ describe.skipIf(CHROMIUM === undefined)('the console, in a browser', () => {
     });
   });
 
+  it('keeps the expiry that a leaderless value has when it is saved, and does not save without one', async () => {
+    const path = 'keyspaces/leaderless/keys/fleeting';
+    await api('PUT', `${path}?ttl=1h`, '1');
+    await tab.open('?view=data&keyspace=leaderless&key=fleeting');
+    await tab.press('Edit');
+    await replaceText(tab.page.getByRole('textbox', { name: 'Value', exact: true }), '2');
+    await api('DELETE', path);
+    await tab.press('Save');
+    await tab.seen('there is no expiry to keep');
+    await api('PUT', `${path}?ttl=never`, '3');
+    await tab.press('Save');
+    await becomes(path, '2');
+    expect((await rowsOf('leaderless', 'fleeting'))[0]?.expires_at).toBeUndefined();
+  });
+
+  it('does not call a write unsaved whose response was lost', async () => {
+    await api('PUT', 'keyspaces/strong/keys/lost', '1');
+    await tab.open('?view=data&keyspace=strong&key=lost');
+    await tab.press('Edit');
+    const loseResponse = (route: Route) => route.fetch().then(() => route.abort());
+    await tab.page.route('**/keyspaces/strong/keys/*', loseResponse, { times: 1 });
+    await tab.press('Save');
+    await tab.seen('The change may have been applied');
+    await tab.press('Save');
+    await tab.seen('Your earlier attempt may have been saved');
+  });
+
   it('replaces concurrent values by an edit, and deletes only those that it has shown', async () => {
     const replication = { mode: 'leaderless', values: 'concurrent', write: 3 };
     await api('POST', 'keyspaces', { name: 'lists', replication });
@@ -495,22 +531,27 @@ describe.skipIf(CHROMIUM === undefined)('the console, in a browser', () => {
     expect(await tab.page.getByRole('button', { name: /Edit|New key/ }).count()).toBe(0);
   });
 
-  it('runs an UPDATE beyond its first page, and changes each row once after a lost response', async () => {
+  it('runs an UPDATE beyond its first page, and changes each row once after lost responses', async () => {
     await api('POST', 'keyspaces', { name: 'many' });
     for (let first = 0; first < 1100; first += 100) {
       const rows = Array.from({ length: 100 }, (_, i) => `('${first + i}', {n: 0})`);
       await api('POST', 'query', { query: `INSERT INTO many (key, value) VALUES ${rows.join()}` });
     }
-    let isLost = false;
+    const lostPages = new Set<boolean>();
     await tab.page.route('**/gateway/query', async (route) => {
-      if (isLost || route.request().postData()?.includes('"cursor"') !== true) return route.continue();
-      isLost = true;
+      const body = route.request().postData() ?? '';
+      const isFirst = !body.includes('"cursor"');
+      if (!body.includes('UPDATE') || lostPages.has(isFirst)) return route.continue();
+      lostPages.add(isFirst);
       await route.fetch();
       return route.abort();
     });
     await tab.open(`?view=query&q=${encodeURIComponent('UPDATE many SET n = n + 1 WHERE TRUE')}`);
     await tab.press('Run');
     await tab.confirm('Run this UPDATE statement?', 'Run');
+    await tab.seen('Some rows may have been changed.');
+    await tab.press('Continue the statement');
+    await tab.seen('1,000 changed, 0 not changed, 0 unknown');
     await tab.seen('Some rows may have been changed.');
     await tab.press('Continue the statement');
     await tab.seen('1,100 changed, 0 not changed, 0 unknown');

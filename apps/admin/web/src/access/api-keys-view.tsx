@@ -1,3 +1,4 @@
+import type { ApiKey } from '@holdfast/client';
 import { useSignal } from '@preact/signals';
 import type { Action } from '../api/action.ts';
 import { ROLES } from '../api/grants.ts';
@@ -6,13 +7,13 @@ import { activeKeyspaces } from '../keyspaces/keyspaces.ts';
 import { ActionButton } from '../parts/action-button.tsx';
 import { Field, FormButton, Repeated, Select } from '../parts/form.tsx';
 import type { FormValues } from '../parts/form-values.ts';
-import { ago, dateTime } from '../parts/format.ts';
+import { ago, dateTime, visibleText } from '../parts/format.ts';
 import { Icon } from '../parts/icon.tsx';
 import { Modal } from '../parts/modal.tsx';
 import { Link, Loaded, Page } from '../parts/page.tsx';
 import { Copyable } from '../parts/shell.tsx';
 import { Table } from '../parts/table.tsx';
-import { type ApiKey, useApiKeys } from './api-keys.ts';
+import { useApiKeys } from './api-keys.ts';
 
 const GRANTS_MAX = 64;
 const DAY_SECONDS = 86_400;
@@ -74,9 +75,9 @@ function KeyTable({ keys }: { readonly keys: readonly ApiKey[] }) {
         {
           title: 'Grants',
           cell: ({ grants }) =>
-            grants.map(({ role, keyspace, prefix }, i) => (
+            grants.map(({ role, keyspace, prefix = '' }, i) => (
               <p key={i}>
-                <code>{[role, keyspace, ...(prefix === '' ? [] : [prefix])].join(':')}</code>
+                <code>{[role, keyspace, ...(prefix === '' ? [] : [visibleText(prefix)])].join(':')}</code>
               </p>
             )),
         },

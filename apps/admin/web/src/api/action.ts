@@ -1,6 +1,6 @@
 import { state } from '../live/live.ts';
 import { curlLine } from '../parts/shell-lines.ts';
-import { describeError, request, RequestError } from './request.ts';
+import { describeChangeError, request } from './request.ts';
 import { changes } from './resource.ts';
 
 const GATEWAY = 'v1/gateway/';
@@ -43,9 +43,7 @@ export async function perform({ method, path, body }: Action): Promise<unknown> 
     const response = await request(path, { method, ...toContent(body) });
     return response.status === 204 ? undefined : await response.json();
   } catch (error) {
-    if (!(error instanceof RequestError) || error.outcome !== 'unknown') throw error;
-    const advice = 'The change may have been applied; check before you repeat it.';
-    throw new Error(`${describeError(error)}. ${advice}`, { cause: error });
+    throw new Error(describeChangeError(error), { cause: error });
   } finally {
     changes.value++;
   }

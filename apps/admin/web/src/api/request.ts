@@ -27,6 +27,17 @@ export function describeError(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
+/** Whether a request that has failed with this error can have had an effect. A lost response body is no `RequestError`. */
+export function mayHaveApplied(error: unknown): boolean {
+  return !(error instanceof RequestError) || error.outcome !== 'not_applied';
+}
+
+/** For a request that changes something. */
+export function describeChangeError(error: unknown): string {
+  const advice = '. The change may have been applied; check before you repeat it.';
+  return describeError(error) + (mayHaveApplied(error) ? advice : '');
+}
+
 interface RequestOptions {
   readonly method?: 'GET' | 'PUT' | 'POST' | 'PATCH' | 'DELETE';
   readonly headers?: Readonly<Record<string, string>>;

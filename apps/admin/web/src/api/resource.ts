@@ -5,7 +5,7 @@ import { describeError, request } from './request.ts';
 /** Incremented after each change by this page, so that everything on display is read again. */
 export const changes = signal(0);
 
-async function readJson<T>(path: string, abort?: AbortSignal): Promise<T> {
+export async function readJson<T>(path: string, abort?: AbortSignal): Promise<T> {
   return (await (await request(path, abort === undefined ? {} : { signal: abort })).json()) as T;
 }
 

@@ -49,10 +49,7 @@ export function BackupsView() {
           )}
         </Loaded>
       </Panel>
-      <Panel
-        title="Schedules"
-        actions={list.data !== undefined && <ScheduleForm existing={planned.data?.schedules} />}
-      >
+      <Panel title="Schedules" actions={list.data !== undefined && <ScheduleForm />}>
         <Loaded resource={planned}>
           {({ schedules }) => (
             <ScheduleTable

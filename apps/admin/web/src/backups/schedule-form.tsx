@@ -1,3 +1,4 @@
+import { readJson } from '../api/resource.ts';
 import type { Schedule } from '../jobs/jobs.ts';
 import { Field, FormButton, Select } from '../parts/form.tsx';
 import type { FormValues } from '../parts/form-values.ts';
@@ -12,8 +13,7 @@ const TIMINGS = {
 };
 const RULES = { last: 'Latest', daily: 'Daily', weekly: 'Weekly', monthly: 'Monthly' };
 
-/** @param existing undefined while they are unknown */
-export function ScheduleForm({ existing }: { readonly existing: readonly Schedule[] | undefined }) {
+export function ScheduleForm() {
   return (
     <FormButton
       button="Create schedule"
@@ -32,7 +32,7 @@ export function ScheduleForm({ existing }: { readonly existing: readonly Schedul
           time_zone: values.text('zone'),
         },
       })}
-      toQuestion={(values) => toQuestion(values, existing)}
+      toQuestion={toQuestion}
     >
       {(values) => (
         <>
@@ -94,10 +94,12 @@ function toRetention(values: FormValues): Readonly<Record<string, number>> | und
   return rules.length === 0 ? undefined : Object.fromEntries(rules);
 }
 
-function toQuestion(
-  values: FormValues,
-  existing: readonly Schedule[] | undefined,
-): Omit<Question, 'lines'> | undefined {
+async function toQuestion(values: FormValues): Promise<Omit<Question, 'lines'> | undefined> {
+  // The list on the page can be some seconds old.
+  const existing = await readJson<{ readonly schedules: readonly Schedule[] }>('v1/schedules').then(
+    ({ schedules }) => schedules,
+    () => undefined,
+  );
   const name = values.text('name');
   const replaced = existing?.find((one) => one.name === name);
   const rules = Object.entries(toRetention(values) ?? {}).map(([rule, kept]) =>

@@ -1,6 +1,6 @@
 import { cliLine, curlLine, type ShellLines } from '../parts/shell-lines.ts';
-import { type NewValue, type Replaced, replacedHeaders } from './gateway.ts';
 import type { KeyName } from './key-name.ts';
+import { type NewValue, type Replaced, replacedHeaders } from './new-value.ts';
 
 /** The address of a key for shell commands. */
 interface Place {
@@ -24,11 +24,16 @@ function ifOption(revision: string | undefined): readonly string[] {
   return revision === undefined ? [] : ['--if-revision', revision];
 }
 
+/** Whether the CLI takes this as it is. It has no notation for binary keys, and reads a leading hyphen as an option. */
+function isArgument(text: string | undefined): text is string {
+  return text !== undefined && !text.startsWith('-') && !text.includes('\0');
+}
+
 export function readLines(place: Place): ShellLines {
   const { gateway, keyspace, key } = place;
   return {
     curl: curlLine(gateway, { path: buildPath(place) }),
-    cli: cliLine('get', key.text ?? key.base64url, ...inKeyspace(keyspace)),
+    ...(isArgument(key.text) && { cli: cliLine('get', key.text, ...inKeyspace(keyspace)) }),
   };
 }
 
@@ -46,6 +51,8 @@ export function writeLines(place: Place, value: NewValue): ShellLines {
     curl: curlLine(gateway, { method: 'PUT', path: buildPath(place), headers, body: text }),
     // `holdfast put` takes only a duration as the TTL, and no context.
     ...(!['keep', 'never'].includes(ttl) &&
+      isArgument(key.text) &&
+      isArgument(text) &&
       context === undefined && { cli: cliLine(...words, ...inKeyspace(keyspace)) }),
   };
 }
@@ -59,9 +66,10 @@ export function deleteLines(place: Place, replaced: Replaced): ShellLines {
       path: buildPath(place),
       headers: replacedHeaders(replaced),
     }),
-    ...(context === undefined && {
-      cli: cliLine('del', key.text ?? '', ...ifOption(ifRevision), ...inKeyspace(keyspace)),
-    }),
+    ...(context === undefined &&
+      isArgument(key.text) && {
+        cli: cliLine('del', key.text, ...ifOption(ifRevision), ...inKeyspace(keyspace)),
+      }),
   };
 }
 
@@ -69,6 +77,8 @@ export function listLines(gateway: string, keyspace: string, prefix: string): Sh
   const query = new URLSearchParams({ prefix });
   return {
     curl: curlLine(gateway, { path: `/v1/keyspaces/${encodeURIComponent(keyspace)}/keys?${query}` }),
-    cli: cliLine('scan', ...(prefix === '' ? [] : [prefix]), ...inKeyspace(keyspace)),
+    ...(isArgument(prefix) && {
+      cli: cliLine('scan', ...(prefix === '' ? [] : [prefix]), ...inKeyspace(keyspace)),
+    }),
   };
 }

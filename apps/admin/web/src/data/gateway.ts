@@ -1,6 +1,7 @@
 import { keyspacePath } from '../api/action.ts';
 import { request, RequestError } from '../api/request.ts';
 import { toBase64url, type KeyName, keyOfRow, keyPath } from './key-name.ts';
+import { type NewValue, type Replaced, replacedHeaders } from './new-value.ts';
 import { previewText } from './value-forms.ts';
 
 const PAGE_KEYS = 100;
@@ -131,21 +132,6 @@ export async function readValues(
   }
 }
 
-/** What a write or a deletion may replace. */
-export interface Replaced {
-  /** The required revision of the current value; `0` = no value; undefined in a leaderless keyspace. */
-  readonly ifRevision: string | undefined;
-  /** In a keyspace with concurrent values: only the values of this read are replaced. */
-  readonly context: string | undefined;
-}
-
-export interface NewValue extends Replaced {
-  readonly text: string;
-  readonly contentType: string;
-  /** `15m`, `never` or `keep`; empty for the default of the keyspace. */
-  readonly ttl: string;
-}
-
 /** Writes only if the value is unchanged since it was read. @throws RequestError with status 412 otherwise */
 export async function writeValue(keyspace: string, key: KeyName, value: NewValue): Promise<void> {
   const { text, contentType, ttl } = value;
@@ -160,13 +146,6 @@ export async function writeValue(keyspace: string, key: KeyName, value: NewValue
 export async function deleteValue(keyspace: string, key: KeyName, replaced: Replaced): Promise<void> {
   const headers = conditional(replaced);
   await request(`v1/gateway/${keyPath(keyspace, key)}`, { method: 'DELETE', headers });
-}
-
-export function replacedHeaders({ ifRevision, context }: Replaced): Readonly<Record<string, string>> {
-  return {
-    ...(ifRevision !== undefined && { 'If-Match': `"${ifRevision}"` }),
-    ...(context !== undefined && { 'Holdfast-Context': context }),
-  };
 }
 
 /** Leaderless keyspaces support neither conditions nor idempotency keys. */

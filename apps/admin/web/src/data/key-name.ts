@@ -1,3 +1,5 @@
+import { visibleText } from '../parts/format.ts';
+
 /** A key in the API: text, or base64url if it is not valid UTF-8. */
 export interface KeyName {
   /** Undefined when the bytes are not UTF-8. */
@@ -20,7 +22,7 @@ export function toBase64url(bytes: Uint8Array): string {
 }
 
 export function shownKey({ text, base64url }: KeyName): string {
-  return text ?? `(bytes) ${base64url}`;
+  return text === undefined ? `(bytes) ${base64url}` : visibleText(text);
 }
 
 /** The path of a key below `/v1`. Always base64url, because browsers and proxies change dots and slashes in paths. */

@@ -2,7 +2,7 @@ import { findJsonProblem } from '@holdfast/json';
 import { useSignal } from '@preact/signals';
 import { useRef } from 'preact/hooks';
 import { gatewayUrl } from '../api/action.ts';
-import { describeError, RequestError } from '../api/request.ts';
+import { describeChangeError, describeError, mayHaveApplied, RequestError } from '../api/request.ts';
 import { changes } from '../api/resource.ts';
 import { go } from '../app/address.ts';
 import { CodeEditor } from '../editor/code-editor.tsx';
@@ -10,11 +10,14 @@ import { defaultTtlMs, isStrong, valuesOf } from '../keyspaces/keyspaces.ts';
 import { formatDuration } from '../parts/form-values.ts';
 import { Shell } from '../parts/shell.tsx';
 import { writeLines } from './data-lines.ts';
-import { type NewValue, readValues, type StoredValue, writeValue } from './gateway.ts';
+import { readValues, type StoredValue, writeValue } from './gateway.ts';
 import { type KeyName, keyOfText } from './key-name.ts';
+import type { NewValue } from './new-value.ts';
 import { decodeText, indentedJson, isJsonType } from './value-forms.ts';
 
 const TYPES = ['application/json', 'text/plain; charset=utf-8'] as const;
+/** The remaining time of a value is known to about a second. */
+const KEPT_TTL_MS_MIN = 2000;
 
 interface ValueEditorProps {
   readonly keyspace: string;
@@ -33,30 +36,41 @@ export function ValueEditor({ keyspace, name, stored, onEnd }: ValueEditorProps)
   const revision = useSignal(stored?.revision ?? '0');
   const problem = useSignal('');
   const hasChanged = useSignal(false);
+  /** An earlier attempt may have been applied, and would then be the change that a later one finds. */
+  const mayBeSaved = useRef(false);
   const form = useRef<HTMLFormElement>(null);
   const isJson = isJsonType(contentType.value);
   const defaultMs = defaultTtlMs(keyspace);
-  const wanted = (): NewValue => ({
+  const keepsRemainingTtl = (): boolean => ttl.value.trim() === 'keep' && !isStrong(keyspace);
+  const wanted = (current = stored): NewValue => ({
     text: text.value,
     contentType: contentType.value,
-    ttl: ttl.value.trim() === 'keep' && !isStrong(keyspace) ? remainingTtl(stored) : ttl.value.trim(),
+    ttl: (keepsRemainingTtl() ? remainingTtl(current) : undefined) ?? ttl.value.trim(),
     ifRevision: isStrong(keyspace) ? revision.value : undefined,
     context: stored?.context,
   });
   const save = async (): Promise<void> => {
     const written = name ?? keyOfText(key.value);
+    let value = wanted();
     try {
-      await writeValue(keyspace, written, wanted());
+      if (keepsRemainingTtl()) value = wanted(await readExpiring(keyspace, written, stored));
+    } catch (error) {
+      problem.value = `Not saved: ${describeError(error)}`;
+      return;
+    }
+    try {
+      await writeValue(keyspace, written, value);
       changes.value++;
       if (name === undefined) go({ new: undefined, key: key.value, key64: undefined });
       else onEnd();
     } catch (error) {
       hasChanged.value = error instanceof RequestError && error.status === 412;
-      problem.value = hasChanged.value
-        ? stored === undefined
-          ? 'Not saved: this key already has a value.'
-          : 'Not saved: the value has changed since you read it.'
-        : describeError(error);
+      const reason =
+        stored === undefined ? 'this key already has a value' : 'the value has changed since you read it';
+      if (!hasChanged.value) problem.value = describeChangeError(error);
+      else if (mayBeSaved.current) problem.value = `Your earlier attempt may have been saved: ${reason}.`;
+      else problem.value = `Not saved: ${reason}.`;
+      mayBeSaved.current ||= mayHaveApplied(error);
     }
   };
   /** Keeps the user's text, which will now replace the latest value. */
@@ -174,9 +188,27 @@ function describeLeaderlessWrite(keyspace: string, stored: StoredValue | undefin
     : 'Saving replaces all values that were shown for this key. Values that were written since then stay.';
 }
 
-/** The equivalent of `keep` for a leaderless keyspace, which does not support it. */
-function remainingTtl(stored: StoredValue | undefined): string {
-  if (stored === undefined) return '';
-  const { expiresAtMs } = stored;
-  return expiresAtMs === undefined ? 'never' : `${Math.max(1, expiresAtMs - Date.now())}ms`;
+/** The equivalent of `keep` for a leaderless keyspace, which does not support it. Undefined if there is nothing to keep. */
+function remainingTtl(stored: StoredValue | undefined): string | undefined {
+  if (stored === undefined) return undefined;
+  if (stored.expiresAtMs === undefined) return 'never';
+  const leftMs = stored.expiresAtMs - Date.now();
+  return leftMs < KEPT_TTL_MS_MIN ? undefined : `${leftMs}ms`;
+}
+
+/**
+ * The value whose expiry `keep` refers to in a leaderless keyspace: the one that a write would replace now.
+ *
+ * @throws Error if it has expired or is about to, because the write would then act as a deletion
+ */
+async function readExpiring(
+  keyspace: string,
+  key: KeyName,
+  edited: StoredValue | undefined,
+): Promise<StoredValue | undefined> {
+  const current = edited?.context === undefined ? (await readValues(keyspace, key)).at(-1) : edited;
+  if (remainingTtl(current) !== undefined) return current;
+  throw new Error(
+    'the value is gone or about to expire, so there is no expiry to keep. Enter a duration or never.',
+  );
 }

@@ -2,9 +2,9 @@ import { useSignal } from '@preact/signals';
 import { Fragment } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { gatewayUrl } from '../api/action.ts';
-import { describeError, RequestError } from '../api/request.ts';
+import { describeChangeError, describeError, RequestError } from '../api/request.ts';
 import { changes } from '../api/resource.ts';
-import { maySome } from '../api/rights.ts';
+import { may, maySome } from '../api/rights.ts';
 import { go } from '../app/address.ts';
 import { CodeEditor } from '../editor/code-editor.tsx';
 import { acceptsPuts, isStrong } from '../keyspaces/keyspaces.ts';
@@ -80,9 +80,9 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
     } catch (error) {
       const hasChanged = error instanceof RequestError && error.status === 412;
       if (hasChanged) await read();
-      problem.value = hasChanged
-        ? 'Not deleted: the value has changed meanwhile. This is the new one.'
-        : describeError(error);
+      if (!hasChanged) problem.value = describeChangeError(error);
+      else if (stored.value?.length === 0) problem.value = 'The value was gone already.';
+      else problem.value = 'Not deleted: the value has changed meanwhile. This is the new one.';
     }
   };
   const editButton = (value: StoredValue) =>
@@ -103,7 +103,11 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
         </p>
       )}
       {values === undefined ? null : values.length === 0 ? (
-        <p class="empty">This key has no value (any more).</p>
+        <p class="empty">
+          {may('read', keyspace)
+            ? 'This key has no value (any more).'
+            : 'This key has no value, or your grants do not cover it.'}
+        </p>
       ) : edited.value !== undefined ? (
         <ValueEditor
           keyspace={keyspace}

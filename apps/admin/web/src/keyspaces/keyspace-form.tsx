@@ -34,7 +34,11 @@ export function CreateKeyspace() {
             name="name"
             required
             pattern="[A-Za-z0-9][A-Za-z0-9._\-]*"
-            hint="Letters, digits, dots, underscores and hyphens. The name cannot be changed later."
+            hint={
+              keyspaces.value.data?.some(({ name }) => name === values.text('name')) === true
+                ? 'This name is taken. With the same settings, Create only opens that keyspace.'
+                : 'Letters, digits, dots, underscores and hyphens. The name cannot be changed later.'
+            }
           />
           <fieldset>
             <legend>Consistency</legend>

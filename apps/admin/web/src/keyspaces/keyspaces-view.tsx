@@ -1,4 +1,5 @@
 import { keyspacePath } from '../api/action.ts';
+import { readJson } from '../api/resource.ts';
 import { may, mayCluster, maySome } from '../api/rights.ts';
 import { parameters, show } from '../app/address.ts';
 import { ranges } from '../live/live.ts';
@@ -147,6 +148,10 @@ function KeyspacePage({ keyspace }: { readonly keyspace: Keyspace }) {
                 text: `This permanently deletes all keys, indexes, locks and queues of ${name}. Requests for it fail at once, and grants that name it end.`,
                 action: 'Delete keyspace',
                 typed: name,
+              }}
+              check={async () => {
+                if ((await readJson<Keyspace>(keyspacePath(name))).id !== keyspace.id)
+                  throw new Error(`Not deleted: ${name} has been replaced by another keyspace meanwhile.`);
               }}
               onDone={() => show('keyspaces')}
             >

@@ -9,6 +9,8 @@ interface ActionButtonProps {
   readonly action: Action;
   /** Asked before the request is sent. */
   readonly question?: Omit<Question, 'lines'>;
+  /** Runs just before the request, and throws if that would no longer do what the user has confirmed. */
+  readonly check?: () => Promise<void>;
   readonly class?: string;
   /** The accessible name, for one of many buttons with the same text. */
   readonly label?: string;
@@ -18,7 +20,15 @@ interface ActionButtonProps {
 }
 
 /** A button that sends one request, and shows its error. */
-export function ActionButton({ action, question, label, disabled, onDone, ...button }: ActionButtonProps) {
+export function ActionButton({
+  action,
+  question,
+  check,
+  label,
+  disabled,
+  onDone,
+  ...button
+}: ActionButtonProps) {
   const problem = useSignal('');
   const isBusy = useSignal(false);
   const send = async (): Promise<void> => {
@@ -26,6 +36,7 @@ export function ActionButton({ action, question, label, disabled, onDone, ...but
     isBusy.value = true;
     problem.value = '';
     try {
+      await check?.();
       await perform(action);
       onDone?.();
     } catch (error) {

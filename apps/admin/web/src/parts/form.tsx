@@ -9,13 +9,15 @@ import { Problem } from './page.tsx';
 import { ask, type Question } from './question.tsx';
 import { Shell } from './shell.tsx';
 
+type Confirmation = Omit<Question, 'lines'> | undefined;
+
 interface FormProps {
   readonly title: string;
   /** The label of the submit button. */
   readonly submit: string;
   readonly toAction: (values: FormValues) => Action;
   /** The question before the request; undefined if these values destroy nothing. */
-  readonly toQuestion?: (values: FormValues) => Omit<Question, 'lines'> | undefined;
+  readonly toQuestion?: (values: FormValues) => Confirmation | Promise<Confirmation>;
   /** Gets the JSON of the response. */
   readonly onDone?: (result: unknown) => void;
   readonly children: (values: FormValues) => ComponentChildren;
@@ -58,7 +60,9 @@ function FormDialog(props: FormProps & { readonly onClose: () => void }) {
   }, []);
   const send = async (): Promise<void> => {
     const action = toAction(read());
-    const question = toQuestion?.(values.value);
+    isBusy.value = true;
+    const question = await toQuestion?.(values.value);
+    isBusy.value = false;
     if (question !== undefined && !(await ask({ ...question, lines: { curl: toCurl(action) } }))) return;
     isBusy.value = true;
     problem.value = '';

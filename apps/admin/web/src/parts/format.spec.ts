@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { bytes, count, duration, milliseconds, NOTHING, percent } from './format.ts';
+import { bytes, count, duration, milliseconds, NOTHING, percent, visibleText } from './format.ts';
 
 it('writes figures shortly, with their units', () => {
   expect([0, 0.123, 7.25, 42.4, 9999, 12_345, 4_560_000].map(count)).toEqual([
@@ -22,4 +22,16 @@ it('writes figures shortly, with their units', () => {
     '3 d 4 h',
   ]);
   expect([null, undefined].map(count)).toEqual([NOTHING, NOTHING]);
+});
+
+it('shows white space that a page would hide', () => {
+  expect(['a b', ' b', 'b ', 'a  b', 'a\nb', 'a\u00a0b', '" b"'].map(visibleText)).toEqual([
+    'a b',
+    '" b"',
+    '"b "',
+    String.raw`"a\u0020 b"`,
+    String.raw`"a\nb"`,
+    String.raw`"a\u00a0b"`,
+    String.raw`"\" b\""`,
+  ]);
 });

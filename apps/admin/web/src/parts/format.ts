@@ -81,3 +81,11 @@ function scaled(value: number, base: number, units: readonly string[]): string {
 function trimmed(value: number, digits: number): string {
   return String(Number(value.toFixed(digits)));
 }
+
+/** A name as it is, or as a JSON string if a page would hide some of its characters, so that different names look different. */
+export function visibleText(text: string): string {
+  const hidden = /(?! )[\p{C}\p{Z}]|^ | $| (?= )/gu;
+  if (text.search(hidden) < 0 && !text.startsWith('"')) return text;
+  const escape = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  return JSON.stringify(text).replaceAll(hidden, (found) => found.split('').map(escape).join(''));
+}

@@ -1,7 +1,7 @@
 import { effect, signal, useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import { toCurl } from '../api/action.ts';
-import { describeError, RequestError } from '../api/request.ts';
+import { describeError, mayHaveApplied } from '../api/request.ts';
 import { changes } from '../api/resource.ts';
 import { maySome } from '../api/rights.ts';
 import { key } from '../api/session.ts';
@@ -11,6 +11,7 @@ import { CodeEditor } from '../editor/code-editor.tsx';
 import type { SqlSchema } from '../editor/sql-language.ts';
 import { activeKeyspaces } from '../keyspaces/keyspaces.ts';
 import { download } from '../parts/download.ts';
+import { quantity } from '../parts/format.ts';
 import { Problem } from '../parts/page.tsx';
 import { ask } from '../parts/question.tsx';
 import { Shell } from '../parts/shell.tsx';
@@ -53,13 +54,31 @@ effect(() => {
 /** Runs the remaining pages of a change. It stops only between pages, so that their counts are not lost. */
 async function finishChange(begun: Result, stopped: AbortSignal): Promise<void> {
   const { statement, identity } = begun;
-  for (let shown = begun; shown.cursor !== undefined && !stopped.aborted;) {
+  for (let shown = begun; shown.isUnfinished === true && !stopped.aborted;) {
     const startedMs = performance.now();
     const page = await fetchPage(statement, { cursor: shown.cursor, identity });
     // Another statement has been started, or the user has signed out.
     if (result.peek() !== shown) return;
-    shown = { ...appendPage(shown, page), statement, identity, ms: shown.ms + performance.now() - startedMs };
+    const { unknown = 0 } = page.changes ?? {};
+    // A repetition of the page finds out what has happened to these rows, unless it comes too late.
+    if (unknown > 0 && shown.isRepeating !== true) {
+      result.value = { ...shown, isRepeating: true };
+      throw new Error(`The cluster has not confirmed ${quantity(unknown, 'row')}`);
+    }
+    const ms = shown.ms + performance.now() - startedMs;
+    shown = { ...appendPage(shown, page), statement, identity, ms, isUnfinished: page.cursor !== undefined };
     result.value = shown;
+  }
+}
+
+/** The result exists before the first request, so that the statement can be continued if the response to that is lost. */
+async function beginChange(begun: Result, stopped: AbortSignal): Promise<void> {
+  result.value = begun;
+  try {
+    await finishChange(begun, stopped);
+  } catch (error) {
+    if (result.peek() === begun && !mayHaveApplied(error)) result.value = undefined;
+    throw error;
   }
 }
 
@@ -91,7 +110,7 @@ export function QueryView() {
     try {
       await task(aborted);
     } catch (error) {
-      const isUnknown = isChange && error instanceof RequestError && error.outcome !== 'not_applied';
+      const isUnknown = isChange && mayHaveApplied(error);
       const message = `${describeError(error)}${isUnknown ? '. Some rows may have been changed.' : ''}`;
       if (isChange || !aborted.aborted)
         failure.value = { ...locateError(message, sent ?? statement, statement), of: statement };
@@ -114,14 +133,14 @@ export function QueryView() {
     remember(statement);
     go({ q: statement }, { replace: true });
     await attempt(async (aborted) => {
+      const identity = once();
+      if (changesRows(text))
+        return beginChange({ rows: [], statement: text, identity, ms: 0, isUnfinished: true }, aborted);
       result.value = undefined;
       const startedMs = performance.now();
-      const identity = once();
       // A request of a change is never aborted, because its outcome would be lost.
-      const page = await fetchPage(text, changesData(text) ? { identity } : { signal: aborted });
-      const first = { ...page, statement: text, identity, ms: performance.now() - startedMs };
-      result.value = first;
-      if (changesRows(text)) await finishChange(first, aborted);
+      const page = await fetchPage(text, changesData(text) ? {} : { signal: aborted });
+      result.value = { ...page, statement: text, identity, ms: performance.now() - startedMs };
     }, text);
   };
   const loadMore = (shown: Result) =>
@@ -161,7 +180,7 @@ export function QueryView() {
           <button type="button" disabled={isBusy} onClick={() => void run(explained(statement))}>
             Plan
           </button>
-          {(running.value === 'read' || (isBusy && shown?.cursor !== undefined)) && (
+          {(running.value === 'read' || (isBusy && shown?.isUnfinished === true)) && (
             <button type="button" onClick={cancel}>
               Stop
             </button>

@@ -16,6 +16,10 @@ export interface Result extends ResultPage {
   readonly identity: Readonly<Record<string, string>>;
   /** The duration of the first page of a query, or of all pages of a change. */
   readonly ms: number;
+  /** A change has a further page: the one at `cursor`, or its first one. */
+  readonly isUnfinished?: boolean;
+  /** That page has had rows with an unknown outcome. */
+  readonly isRepeating?: boolean;
 }
 
 interface ResultPanelProps {
@@ -52,7 +56,7 @@ export function ResultPanel({ result, isBusy, onMore, onExport }: ResultPanelPro
         </p>
       ))}
       {rows.length > 0 && <Rows texts={rows} />}
-      {cursor !== undefined && (
+      {(cursor !== undefined || result.isUnfinished === true) && (
         <button type="button" class="link" disabled={isBusy} onClick={onMore}>
           {changesData(statement) ? 'Continue the statement' : 'Load more rows'}
         </button>
@@ -61,16 +65,19 @@ export function ResultPanel({ result, isBusy, onMore, onExport }: ResultPanelPro
   );
 }
 
-function summarize({ statement, rows, cursor, changes, ms }: Result): string {
+function summarize({ statement, rows, cursor, changes, ms, isUnfinished }: Result): string {
   const took = `in ${Math.round(ms)} ms`;
+  const rest =
+    isUnfinished === true
+      ? 'The statement has not finished. Running it again would start at the first row.'
+      : '';
   if (changes !== undefined) {
-    const { changed, failed, unknown } = changes;
-    const rest =
-      cursor === undefined
-        ? ''
-        : ' The statement has not finished. Running it again would start at the first row.';
-    return `${count(changed)} changed, ${count(failed)} not changed, ${count(unknown)} unknown, ${took}.${rest}`;
+    const { changed, failed, unknown, atomic } = changes;
+    if (atomic === true && failed > 0)
+      return `Nothing was changed, because ${quantity(failed, 'row')} failed.`;
+    return `${count(changed)} changed, ${count(failed)} not changed, ${count(unknown)} unknown, ${took}. ${rest}`.trim();
   }
+  if (rest !== '') return rest;
   if (changesData(statement)) return `Done, ${took}.`;
   return `${quantity(rows.length, 'row')}${cursor === undefined ? '' : ' so far'}, ${took}`;
 }

@@ -22,6 +22,7 @@ export interface ResultPage {
     readonly changed: number;
     readonly unknown: number;
     readonly failed: number;
+    readonly atomic?: boolean;
     readonly failures: readonly { readonly key: string; readonly code: string; readonly detail: string }[];
   };
 }

@@ -1,9 +1,15 @@
-import type { ClientCertificate, Credential } from '@holdfast/http';
+import {
+  bearerToken,
+  type ClientCertificate,
+  type Credential,
+  digestToken,
+  sameDigest,
+  type TokenDigest,
+} from '@holdfast/http';
 import { HoldfastError } from '@holdfast/wire';
 import type { CertificateGrants } from './certificates/certificate-grants.ts';
 import { Caller } from './grants/caller.ts';
 import { ANONYMOUS_TENANT, FULL_GRANT, ROOT_TENANT } from './grants/principal.ts';
-import { bearerToken, digestToken, sameDigest, type TokenDigest } from './token.ts';
 
 /** The same for every reason: which check has failed is not disclosed. */
 const DETAIL = 'the request needs a valid token: Authorization: Bearer <token>';

@@ -45,7 +45,7 @@ export { takeTokenFromAddress } from './http/token-in-address.ts';
 export { addTokenGate, getCaller, type GateHook, isPublicRoute, refuse } from './http/token-gate.ts';
 export { Public, RequireCluster, RequireGrants, RequireKeyspace, RequireToken } from './http/rights.ts';
 export { CurrentCaller, GrantedKeyspace, RightsGuard } from './http/rights-guard.ts';
-export { bearerToken, digestToken, newApiKey } from './token.ts';
+export { newApiKey } from './api-keys/api-key-token.ts';
 export { TENANT_METRICS, TenantMetrics } from './usage/tenant-metrics.ts';
 export { sumOfUsage, USAGE_FIELDS, type UsageCounts } from './usage/usage.ts';
 export { UsageStore } from './usage/usage-store.ts';

@@ -1,4 +1,5 @@
 import type { Client } from '@holdfast/client';
+import { digestToken } from '@holdfast/http';
 import { EMPTY_BYTES, utf8 } from '@holdfast/io';
 import { SystemClock } from '@holdfast/io-node';
 import { createLogger } from '@holdfast/telemetry';
@@ -8,7 +9,6 @@ import { z } from 'zod';
 import { accessSettings } from './access-settings.ts';
 import { API_KEY_STALE_MS } from './api-keys/api-key-ring.ts';
 import { type Access, createAccess } from './create-access.ts';
-import { digestToken } from './token.ts';
 
 const KEY_ID = '0123456789abcdef';
 const KEY = `hf_${KEY_ID}_${'A'.repeat(43)}`;

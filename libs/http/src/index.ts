@@ -53,6 +53,7 @@ export { requestIds } from './server/request-id.ts';
 export { sendBeforeClose } from './server/send-before-close.ts';
 export { listenWidely } from './server/wide-listen.ts';
 export { parseStrictJson, strictJsonSteps } from './routes/strict-json.ts';
+export { bearerToken, digestToken, sameDigest, type TokenDigest } from './routes/bearer-token.ts';
 export { cacheResponses } from './routes/cache-responses.ts';
 export { requireMetricsToken } from './routes/metrics-token.ts';
 export { API_PAGE_OPTIONS } from './routes/api-page.ts';

@@ -3,12 +3,12 @@ import {
   ApiKeyRing,
   ApiKeyStore,
   Caller,
-  digestToken,
   FULL_GRANT,
   newApiKey,
   newRecord,
   SystemRecords,
 } from '@holdfast/access';
+import { digestToken } from '@holdfast/http';
 import { Prng } from '@holdfast/io';
 import { SystemClock } from '@holdfast/io-node';
 import { createLogger } from '@holdfast/telemetry';

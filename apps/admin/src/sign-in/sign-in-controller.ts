@@ -1,11 +1,5 @@
-import {
-  AccessDenied,
-  actAsPrincipal,
-  bearerToken,
-  Public,
-  RequireToken,
-  type TemporaryTokens,
-} from '@holdfast/access';
+import { AccessDenied, actAsPrincipal, Public, RequireToken, type TemporaryTokens } from '@holdfast/access';
+import { bearerToken } from '@holdfast/http';
 import { HoldfastError } from '@holdfast/wire';
 import { Body, Controller, Delete, Get, Header, Headers, HttpCode, Inject, Post } from '@nestjs/common';
 import { z } from 'zod';

@@ -5,13 +5,12 @@ import {
   type Caller,
   CurrentCaller,
   describeApiKey,
-  digestToken,
   newApiKey,
   newApiKeySchema,
   newRecord,
   RequireCluster,
 } from '@holdfast/access';
-import { Endpoint, Resource } from '@holdfast/http';
+import { digestToken, Endpoint, Resource } from '@holdfast/http';
 import { parameter, ref, REQUEST_ID, success, text } from '@holdfast/http/openapi';
 import type { Clock } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';

@@ -1,3 +1,4 @@
+import type { TokenDigest } from '@holdfast/http';
 import { z } from 'zod';
 import {
   GRANTS_MAX,
@@ -9,7 +10,6 @@ import {
   tenantOfApiKey,
   tenantSchema,
 } from '../grants/principal.ts';
-import type { TokenDigest } from '../token.ts';
 
 /** Longest validity of a key in seconds: ten years. */
 const LIFE_SECONDS_MAX = 315_360_000;

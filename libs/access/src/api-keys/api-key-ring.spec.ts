@@ -1,9 +1,10 @@
+import { digestToken } from '@holdfast/http';
 import { HoldfastError } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { ApiKeyRecord } from './api-key-record.ts';
 import { API_KEY_FRESH_MS, API_KEY_STALE_MS, ApiKeyRing } from './api-key-ring.ts';
 import type { Caller } from '../grants/caller.ts';
-import { digestToken, newApiKey } from '../token.ts';
+import { newApiKey } from './api-key-token.ts';
 
 let nowMs = 0;
 const clock = { monotonicMs: () => nowMs, wallMs: () => 1_000_000 + nowMs };

@@ -1,3 +1,4 @@
+import { digestToken, sameDigest, type TokenDigest } from '@holdfast/http';
 import type { Clock } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { type ApiKeyRecord, isUsable, toPrincipal } from './api-key-record.ts';
@@ -5,7 +6,7 @@ import type { ApiKeyStore } from './api-key-store.ts';
 import type { TokenSource } from '../authenticator.ts';
 import { Caller } from '../grants/caller.ts';
 import type { Principal } from '../grants/principal.ts';
-import { apiKeyId, digestToken, isApiKeyId, sameDigest, type TokenDigest } from '../token.ts';
+import { apiKeyId, isApiKeyId } from './api-key-token.ts';
 
 /** An older entry is read again before it is used, so a revoked key works at most this long, in milliseconds. */
 export const API_KEY_FRESH_MS = 5000;

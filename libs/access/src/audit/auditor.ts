@@ -13,6 +13,7 @@ import {
 } from '@holdfast/audit';
 import { isKeyspaceName } from '@holdfast/catalog';
 import type { Client } from '@holdfast/client';
+import { bearerToken } from '@holdfast/http';
 import { asError, type Cancel, type Clock, Slots, utf8 } from '@holdfast/io';
 import type { Logger, Metric, MetricSource, MetricsText } from '@holdfast/telemetry';
 import { HoldfastError } from '@holdfast/wire';
@@ -21,7 +22,7 @@ import { AccessDenied } from '../grants/access-denied.ts';
 import type { Caller } from '../grants/caller.ts';
 import { CERTIFICATE_PREFIX } from '../grants/principal.ts';
 import { temporaryTokenId } from '../temporary/temporary-token.ts';
-import { apiKeyId, bearerToken } from '../token.ts';
+import { apiKeyId } from '../api-keys/api-key-token.ts';
 import { type AuditedRequest, toActor, toOrigin, withoutTokens } from './request-origin.ts';
 
 /** Interval for writing denials and data accesses, in milliseconds. A killed process loses those that it has not written. */

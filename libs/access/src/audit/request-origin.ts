@@ -2,10 +2,10 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import type { IncomingHttpHeaders } from 'node:http';
 import { isIP } from 'node:net';
 import type { AuditActor, AuditOrigin } from '@holdfast/audit';
+import { bearerToken } from '@holdfast/http';
 import type { Cancel } from '@holdfast/io';
 import { SystemClock } from '@holdfast/io-node';
 import type { Principal } from '../grants/principal.ts';
-import { bearerToken } from '../token.ts';
 
 /** Most addresses of `X-Forwarded-For` in a record. The last ones are kept, which the nearest proxies have added. */
 const FORWARDED_MAX = 4;

@@ -1,10 +1,10 @@
+import { digestToken } from '@holdfast/http';
 import { keyspaceId } from '@holdfast/io';
 import { expect, it } from 'vitest';
 import { Caller } from './caller.ts';
 import { toGrant } from './principal.ts';
 import { RestoredKeyspaces } from './restored-keyspaces.ts';
 import type { SystemRecord } from '../cluster/system-records.ts';
-import { digestToken } from '../token.ts';
 
 it('a grant follows its keyspace through restores, but not to a later keyspace of the same name', async () => {
   let [nowMs, json]: [number, object] = [0, { id: 5 }];

@@ -3,6 +3,7 @@ import type { AddressInfo } from 'node:net';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { digestToken } from '@holdfast/http';
 import { createLocalJWKSet, exportJWK, generateKeyPair, type JWTPayload, SignJWT, UnsecuredJWT } from 'jose';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import type { Caller } from '../grants/caller.ts';
@@ -11,7 +12,6 @@ import { keysOfIssuer } from './jwt-keys.ts';
 import { JwtTokens } from './jwt-tokens.ts';
 import { ANONYMOUS_TENANT, ROOT_TENANT, tenantOfApiKey } from '../grants/principal.ts';
 import type { SystemRecord } from '../cluster/system-records.ts';
-import { digestToken } from '../token.ts';
 
 const ISSUER = 'https://issuer.example';
 const AUDIENCE = 'holdfast';

@@ -1,3 +1,4 @@
+import type { TokenDigest } from '@holdfast/http';
 import type { Clock } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { errors, type JWTPayload, jwtVerify, type JWTVerifyGetKey } from 'jose';
@@ -6,7 +7,6 @@ import { Caller } from '../grants/caller.ts';
 import { principalOfClaims } from './jwt-claims.ts';
 import type { Principal } from '../grants/principal.ts';
 import type { SystemRecords } from '../cluster/system-records.ts';
-import type { TokenDigest } from '../token.ts';
 import { SECOND_MS, sameSecondMs, tokenGrants } from '../grants/token-grants.ts';
 
 /** Signatures that only the issuer can make. Shared secrets (HS256) and `none` are not among them. */

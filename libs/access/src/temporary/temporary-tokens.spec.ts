@@ -1,3 +1,4 @@
+import { digestToken } from '@holdfast/http';
 import { HoldfastError } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { RootKey } from '../authenticator.ts';
@@ -5,7 +6,6 @@ import type { RecordsChange } from '../cluster/system-records.ts';
 import { Caller } from '../grants/caller.ts';
 import { type GrantJson, toGrant, type Principal } from '../grants/principal.ts';
 import type { PutOptions, SystemRecord } from '../cluster/system-records.ts';
-import { digestToken } from '../token.ts';
 import { newTokenSchema } from './temporary-token.ts';
 import { TemporaryTokens } from './temporary-tokens.ts';
 

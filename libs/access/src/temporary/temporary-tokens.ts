@@ -1,3 +1,4 @@
+import { digestToken, sameDigest, type TokenDigest } from '@holdfast/http';
 import type { Clock } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import type { z } from 'zod';
@@ -9,7 +10,6 @@ import { Caller } from '../grants/caller.ts';
 import { CERTIFICATE_PREFIX, toGrant, type StoredGrant } from '../grants/principal.ts';
 import { EndedTokens } from '../cluster/ended-tokens.ts';
 import type { SystemRecords } from '../cluster/system-records.ts';
-import { digestToken, sameDigest, type TokenDigest } from '../token.ts';
 import { TokenBucket } from '../usage/token-bucket.ts';
 import {
   newTemporaryToken,

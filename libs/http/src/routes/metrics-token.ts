@@ -1,8 +1,8 @@
-import { createHash, timingSafeEqual } from 'node:crypto';
 import type { MetricsTokens } from '@holdfast/service';
 import { HoldfastError } from '@holdfast/wire';
 import type { FastifyInstance } from 'fastify';
 import { replyProblem } from '../problems/problem-reply.ts';
+import { bearerToken, digestToken, sameDigest } from './bearer-token.ts';
 
 /**
  * Makes `/metrics` require one of these bearer tokens. They grant nothing else, because data nodes receive them without TLS.
@@ -14,8 +14,8 @@ export function requireMetricsToken(fastify: FastifyInstance, tokens: MetricsTok
     route.onRequest = [
       ...[route.onRequest ?? []].flat(),
       ({ headers }, reply, done) => {
-        const given = digest(/^Bearer +(.*)$/i.exec(headers.authorization ?? '')?.[1] ?? '');
-        if (tokens.current?.some((token) => timingSafeEqual(digest(token), given)) !== false) {
+        const given = digestToken(bearerToken(headers.authorization) ?? '');
+        if (tokens.current?.some((token) => sameDigest(digestToken(token), given)) !== false) {
           done();
           return;
         }
@@ -27,9 +27,4 @@ export function requireMetricsToken(fastify: FastifyInstance, tokens: MetricsTok
       },
     ];
   });
-}
-
-/** Digests have equal lengths, so their comparison takes constant time. */
-function digest(token: string): Buffer {
-  return createHash('sha256').update(token).digest();
 }

@@ -100,12 +100,11 @@ describe.skipIf(CHROMIUM === undefined)('the console, in a browser', () => {
     await tab.press('Delete keyspace …');
     await tab.expectAccessible();
     // A poll would replace the page of the old keyspace, and its message with it.
-    await tab.page.route('**/gateway/keyspaces?*', (route) => route.abort());
+    await tab.page.evaluate('Object.defineProperty(document, "hidden", { value: true })');
     await api('DELETE', 'keyspaces/carts?confirm=carts');
     await api('POST', 'keyspaces', { name: 'carts' });
     await tab.confirm('Delete the keyspace carts?', 'Delete keyspace', 'carts');
-    await tab.seen('Not deleted: carts has been replaced by another keyspace meanwhile.');
-    await tab.page.unroute('**/gateway/keyspaces?*');
+    await tab.seen('The keyspace carts has been deleted or replaced meanwhile.');
     await tab.open('?view=keyspaces&keyspace=carts');
     await tab.press('Delete keyspace …');
     await tab.confirm('Delete the keyspace carts?', 'Delete keyspace', 'carts');
@@ -301,6 +300,7 @@ describe.skipIf(CHROMIUM === undefined)('the console, in a browser', () => {
     await tab.press('Redrive …');
     await tab.confirm('Redrive this message?', 'Redrive');
     await tab.seen('There are no dead letters.');
+    expect(await tab.page.getByText('Nothing was done').count()).toBe(0);
     expect(await api('GET', queue)).toMatchObject({ waiting: 1, dead: 0 });
   });
 
@@ -558,6 +558,21 @@ describe.skipIf(CHROMIUM === undefined)('the console, in a browser', () => {
     await tab.page.unroute('**/gateway/query');
     const query = 'SELECT COUNT(*) AS once FROM many WHERE n = 1';
     expect(await api('POST', 'query', { query })).toMatchObject({ rows: [{ once: 1100 }] });
+  });
+
+  it('does not continue a statement in the successor of its keyspace', async () => {
+    await tab.open(`?view=query&q=${encodeURIComponent('DELETE FROM many WHERE TRUE')}`);
+    await tab.press('Run');
+    await tab.page.route('**/gateway/query', (route) => route.abort());
+    await tab.confirm('Run this DELETE statement?', 'Run');
+    await tab.seen('Some rows may have been changed.');
+    await tab.page.unroute('**/gateway/query');
+    await api('DELETE', 'keyspaces/many?confirm=many');
+    await api('POST', 'keyspaces', { name: 'many' });
+    await api('PUT', 'keyspaces/many/keys/new', '1');
+    await tab.press('Continue the statement');
+    await tab.seen('The statement cannot be continued');
+    expect(await read('keyspaces/many/keys/new')).toBe('1');
   });
 
   const VIEWS =

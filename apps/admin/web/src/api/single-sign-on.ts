@@ -1,4 +1,5 @@
 import { signal } from '@preact/signals';
+import { go, parameters } from '../app/address.ts';
 import { describeError, request, RequestError } from './request.ts';
 import { forgetKey, signIn, user } from './session.ts';
 
@@ -61,4 +62,6 @@ export async function signOut(): Promise<void> {
     if (!hasEnded) signInFailure.value = `The session stays valid until it expires. ${describeError(error)}`;
   }
   forgetKey();
+  // The address can have a statement or a key of this user.
+  go(Object.fromEntries(Array.from(parameters.value.keys(), (name) => [name, undefined])), { replace: true });
 }

@@ -92,7 +92,7 @@ function BackupTable(list: BackupList) {
                 ...(hasSeveralClusters ? [`of cluster ${identity}`] : []),
               ].join(', '),
           },
-          { title: 'Rows', kind: 'number', cell: ({ rows }) => count(rows) },
+          { title: 'Records', kind: 'number', cell: ({ rows }) => count(rows) },
           { title: 'Data', kind: 'number', cell: (backup) => bytes(backup.bytes) },
           { title: 'Stored', kind: 'number', cell: (backup) => bytes(backup.stored_bytes) },
           {

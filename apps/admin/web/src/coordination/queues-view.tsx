@@ -9,7 +9,7 @@ import { ActionButton } from '../parts/action-button.tsx';
 import { filter, toQuery } from '../parts/filters.tsx';
 import { count, dateTime, duration, NOTHING } from '../parts/format.ts';
 import { elementsOf, membersOf } from '../parts/json-text.ts';
-import { Loaded, Page, Panel } from '../parts/page.tsx';
+import { Loaded, Page, Panel, Problem } from '../parts/page.tsx';
 import { type Column, Table } from '../parts/table.tsx';
 import { InKeyspace, NamedList } from './named-list.tsx';
 
@@ -84,10 +84,18 @@ function DeadLetters({ keyspace, queue }: { readonly keyspace: string; readonly 
     path: `${path}:${verb}`,
     body: { ids: [id] },
   });
+  const problem = useSignal('');
+  const report = (result: unknown): void => {
+    const isGone = (result as { readonly ids: readonly string[] }).ids.length === 0;
+    problem.value = isGone
+      ? 'Nothing was done: someone else has redriven or discarded this message meanwhile.'
+      : '';
+  };
   const actions = ({ id }: DeadLetter) => (
     <>
       <ActionButton
         action={toAction('redrive', id)}
+        onDone={report}
         question={{
           title: 'Redrive this message?',
           text: `The message returns to the queue ${queue} with all its attempts, and a worker will process it again.`,
@@ -99,6 +107,7 @@ function DeadLetters({ keyspace, queue }: { readonly keyspace: string; readonly 
       <ActionButton
         class="destroy"
         action={toAction('discard', id)}
+        onDone={report}
         question={{
           title: 'Discard this message?',
           text: `This permanently deletes the dead letter ${id} of the queue ${queue}.`,
@@ -111,6 +120,7 @@ function DeadLetters({ keyspace, queue }: { readonly keyspace: string; readonly 
   );
   return (
     <Panel title={`Dead letters of ${queue}`}>
+      <Problem text={problem.value} />
       <Loaded resource={page}>
         {(letters) => (
           <>

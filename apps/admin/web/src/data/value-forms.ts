@@ -16,7 +16,7 @@ export function decodeText(bytes: Uint8Array, options: TextDecodeOptions = {}): 
 /** The first bytes of a value on one line; undefined if they are not text. @param isCut it has more bytes */
 export function previewText(head: Uint8Array, isCut: boolean): string | undefined {
   // A stream may end inside of a character.
-  const text = decodeText(head, { stream: isCut })?.replaceAll(/\s+/g, ' ');
+  const text = decodeText(head, { stream: isCut })?.replaceAll(/\s*[\r\n]\s*/g, ' ');
   return text !== undefined && isCut ? `${text}…` : text;
 }
 

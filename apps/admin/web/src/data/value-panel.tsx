@@ -7,7 +7,7 @@ import { changes } from '../api/resource.ts';
 import { may, maySome } from '../api/rights.ts';
 import { go } from '../app/address.ts';
 import { CodeEditor } from '../editor/code-editor.tsx';
-import { acceptsPuts, isStrong } from '../keyspaces/keyspaces.ts';
+import { acceptsPuts, activeKeyspaces, isStrong, requireUnreplaced } from '../keyspaces/keyspaces.ts';
 import { bytes, duration } from '../parts/format.ts';
 import { ask } from '../parts/question.tsx';
 import { Shell } from '../parts/shell.tsx';
@@ -62,6 +62,7 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
   }
   const remove = async ({ revision, context }: StoredValue): Promise<void> => {
     const replaced = { ifRevision: isStrong(keyspace) ? revision : undefined, context };
+    const seen = activeKeyspaces().filter((one) => one.name === keyspace);
     const isMeant = await ask({
       title: `Delete ${shownKey(name)}?`,
       text: isStrong(keyspace)
@@ -73,6 +74,13 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
       lines: deleteLines({ gateway: gatewayUrl(), keyspace, key: name }, replaced),
     });
     if (!isMeant) return;
+    try {
+      // In a strong keyspace, the revision identifies the value.
+      if (replaced.ifRevision === undefined) await requireUnreplaced(seen);
+    } catch (error) {
+      problem.value = `Not deleted: ${describeError(error)}`;
+      return;
+    }
     try {
       await deleteValue(keyspace, name, replaced);
       changes.value++;

@@ -1,5 +1,4 @@
 import { keyspacePath } from '../api/action.ts';
-import { readJson } from '../api/resource.ts';
 import { may, mayCluster, maySome } from '../api/rights.ts';
 import { parameters, show } from '../app/address.ts';
 import { ranges } from '../live/live.ts';
@@ -11,7 +10,7 @@ import { Table } from '../parts/table.tsx';
 import { sqlName } from '../query/sql-names.ts';
 import { IndexPanel } from './index-panel.tsx';
 import { CreateKeyspace, EditKeyspace } from './keyspace-form.tsx';
-import { activeKeyspaces, type Keyspace, keyspaces } from './keyspaces.ts';
+import { activeKeyspaces, type Keyspace, keyspaces, requireUnreplaced } from './keyspaces.ts';
 
 /** The list of keyspaces, or the settings and indexes of one. */
 export function KeyspacesView() {
@@ -149,10 +148,7 @@ function KeyspacePage({ keyspace }: { readonly keyspace: Keyspace }) {
                 action: 'Delete keyspace',
                 typed: name,
               }}
-              check={async () => {
-                if ((await readJson<Keyspace>(keyspacePath(name))).id !== keyspace.id)
-                  throw new Error(`Not deleted: ${name} has been replaced by another keyspace meanwhile.`);
-              }}
+              check={() => requireUnreplaced([keyspace])}
               onDone={() => show('keyspaces')}
             >
               Delete keyspace …

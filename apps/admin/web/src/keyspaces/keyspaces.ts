@@ -34,7 +34,7 @@ export function followKeyspaces(): void {
       return undefined;
     }
     const abort = new AbortController();
-    void readAll<Keyspace>('v1/gateway/keyspaces', 'keyspaces', abort.signal)
+    void readKeyspaces(abort.signal)
       .then(
         (data) => ({ data }),
         // An open form must survive one failed poll.
@@ -44,6 +44,27 @@ export function followKeyspaces(): void {
       .then((next) => abort.signal.aborted || (keyspaces.value = next));
     return () => abort.abort();
   });
+}
+
+/** Unlike {@link keyspaces}, the result is current. */
+export function readKeyspaces(abort?: AbortSignal): Promise<readonly Keyspace[]> {
+  return readAll<Keyspace>('v1/gateway/keyspaces', 'keyspaces', abort);
+}
+
+/**
+ * The first of these keyspaces that has been deleted, or replaced by a restore or by another one of its name. Requests name
+ * keyspaces, so one that the user has confirmed earlier would reach the successor.
+ */
+export async function findReplaced(seen: readonly Keyspace[]): Promise<Keyspace | undefined> {
+  const current = await readKeyspaces();
+  return seen.find(({ id }) => !current.some((one) => one.id === id && one.state === 'active'));
+}
+
+/** @throws Error if {@link findReplaced} finds one */
+export async function requireUnreplaced(seen: readonly Keyspace[]): Promise<void> {
+  const replaced = await findReplaced(seen);
+  if (replaced !== undefined)
+    throw new Error(`The keyspace ${replaced.name} has been deleted or replaced meanwhile.`);
 }
 
 /** The keyspaces that are not being deleted. */

@@ -15,7 +15,8 @@ interface ActionButtonProps {
   /** The accessible name, for one of many buttons with the same text. */
   readonly label?: string;
   readonly disabled?: boolean;
-  readonly onDone?: () => void;
+  /** Gets the JSON of the response. */
+  readonly onDone?: (result: unknown) => void;
   readonly children: ComponentChildren;
 }
 
@@ -37,8 +38,8 @@ export function ActionButton({
     problem.value = '';
     try {
       await check?.();
-      await perform(action);
-      onDone?.();
+      const result = await perform(action);
+      onDone?.(result);
     } catch (error) {
       problem.value = describeError(error);
     }

@@ -13,7 +13,7 @@ export interface Question {
   readonly action: string;
   /** For the loss of much data: a name that the user has to type. */
   readonly typed?: string;
-  readonly lines: ShellLines;
+  readonly lines?: ShellLines;
 }
 
 interface Asked extends Question {
@@ -60,7 +60,7 @@ function QuestionDialog({ title, text, code, action, typed, lines, answer }: Ask
           />
         </label>
       )}
-      <Shell {...lines} />
+      {lines !== undefined && <Shell {...lines} />}
       <div class="buttons">
         <button type="button" autofocus={typed === undefined} onClick={() => answer(false)}>
           Cancel

@@ -1,7 +1,7 @@
 import { effect, signal, useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import { toCurl } from '../api/action.ts';
-import { describeError, mayHaveApplied } from '../api/request.ts';
+import { describeError, mayHaveApplied, RequestError } from '../api/request.ts';
 import { changes } from '../api/resource.ts';
 import { maySome } from '../api/rights.ts';
 import { key } from '../api/session.ts';
@@ -9,7 +9,7 @@ import { go, parameters } from '../app/address.ts';
 import { once } from '../data/gateway.ts';
 import { CodeEditor } from '../editor/code-editor.tsx';
 import type { SqlSchema } from '../editor/sql-language.ts';
-import { activeKeyspaces } from '../keyspaces/keyspaces.ts';
+import { activeKeyspaces, findReplaced, readKeyspaces } from '../keyspaces/keyspaces.ts';
 import { download } from '../parts/download.ts';
 import { quantity } from '../parts/format.ts';
 import { Problem } from '../parts/page.tsx';
@@ -38,6 +38,12 @@ const EFFECTS: Readonly<Record<string, string>> = {
   DROP: 'This drops the index. Queries can no longer use it, and a unique index no longer rejects duplicates.',
 };
 
+const ABANDON = {
+  title: 'Abandon the unfinished statement?',
+  text: 'The rows that it has changed stay changed, and it can no longer be continued.',
+  action: 'Abandon',
+};
+
 const STATUS = {
   idle: 'Ctrl+Enter runs the statement. Ctrl+Space completes names.',
   read: 'Running …',
@@ -53,7 +59,7 @@ effect(() => {
 
 /** Runs the remaining pages of a change. It stops only between pages, so that their counts are not lost. */
 async function finishChange(begun: Result, stopped: AbortSignal): Promise<void> {
-  const { statement, identity } = begun;
+  const { statement, identity, keyspaces } = begun;
   for (let shown = begun; shown.isUnfinished === true && !stopped.aborted;) {
     const startedMs = performance.now();
     const page = await fetchPage(statement, { cursor: shown.cursor, identity });
@@ -66,13 +72,28 @@ async function finishChange(begun: Result, stopped: AbortSignal): Promise<void> 
       throw new Error(`The cluster has not confirmed ${quantity(unknown, 'row')}`);
     }
     const ms = shown.ms + performance.now() - startedMs;
-    shown = { ...appendPage(shown, page), statement, identity, ms, isUnfinished: page.cursor !== undefined };
+    shown = {
+      ...appendPage(shown, page),
+      statement,
+      identity,
+      keyspaces,
+      ms,
+      isUnfinished: page.cursor !== undefined,
+    };
     result.value = shown;
   }
 }
 
 /** The result exists before the first request, so that the statement can be continued if the response to that is lost. */
-async function beginChange(begun: Result, stopped: AbortSignal): Promise<void> {
+async function beginChange(statement: string, stopped: AbortSignal): Promise<void> {
+  result.value = undefined;
+  const keyspaces = await readKeyspaces().then(
+    (all) => all.filter(({ name, state }) => state === 'active' && statement.includes(name)),
+    (error: unknown) => {
+      throw new RequestError(0, { title: describeError(error), outcome: 'not_applied' });
+    },
+  );
+  const begun = { rows: [], statement, identity: once(), keyspaces, ms: 0, isUnfinished: true };
   result.value = begun;
   try {
     await finishChange(begun, stopped);
@@ -80,6 +101,16 @@ async function beginChange(begun: Result, stopped: AbortSignal): Promise<void> {
     if (result.peek() === begun && !mayHaveApplied(error)) result.value = undefined;
     throw error;
   }
+}
+
+/** The successor of a keyspace has no record of the idempotency key, and would change rows a second time. */
+async function continueChange(shown: Result, stopped: AbortSignal): Promise<void> {
+  const replaced = await findReplaced(shown.keyspaces ?? []);
+  if (replaced === undefined) return finishChange(shown, stopped);
+  result.value = undefined;
+  throw new Error(
+    `The statement cannot be continued, because ${replaced.name} has been deleted or replaced by a restore`,
+  );
 }
 
 function toShellLines(query: string): ShellLines {
@@ -120,6 +151,8 @@ export function QueryView() {
   };
   const run = async (text: string): Promise<void> => {
     if (running.value !== undefined || statement.trim() === '') return;
+    const unfinished = result.value?.isUnfinished === true ? result.value.statement : undefined;
+    if (unfinished !== undefined && !(await ask({ ...ABANDON, code: unfinished }))) return;
     if (changesData(text)) {
       const verb = verbOf(text);
       const hint = changesRows(text) ? ' “Plan” shows how it would run, and changes nothing.' : '';
@@ -133,23 +166,21 @@ export function QueryView() {
     remember(statement);
     go({ q: statement }, { replace: true });
     await attempt(async (aborted) => {
-      const identity = once();
-      if (changesRows(text))
-        return beginChange({ rows: [], statement: text, identity, ms: 0, isUnfinished: true }, aborted);
+      if (changesRows(text)) return beginChange(text, aborted);
       result.value = undefined;
       const startedMs = performance.now();
       // A request of a change is never aborted, because its outcome would be lost.
       const page = await fetchPage(text, changesData(text) ? {} : { signal: aborted });
-      result.value = { ...page, statement: text, identity, ms: performance.now() - startedMs };
+      result.value = { ...page, statement: text, ms: performance.now() - startedMs };
     }, text);
   };
   const loadMore = (shown: Result) =>
     changesRows(shown.statement)
-      ? attempt((aborted) => finishChange(shown, aborted), shown.statement)
+      ? attempt((aborted) => continueChange(shown, aborted), shown.statement)
       : attempt(async (aborted) => {
-          const { statement: text, identity, ms, cursor } = shown;
+          const { statement: text, ms, cursor } = shown;
           const page = await fetchPage(text, { cursor, signal: aborted });
-          result.value = { ...appendPage(shown, page), statement: text, identity, ms };
+          result.value = { ...appendPage(shown, page), statement: text, ms };
         });
   const save = (shown: Result, format: 'csv' | 'json') =>
     attempt(async (aborted) => {

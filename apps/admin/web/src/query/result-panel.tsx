@@ -1,5 +1,6 @@
 import { useMemo } from 'preact/hooks';
-import { count, quantity } from '../parts/format.ts';
+import type { Keyspace } from '../keyspaces/keyspaces.ts';
+import { count, quantity, visibleText } from '../parts/format.ts';
 import { Icon } from '../parts/icon.tsx';
 import { displayText } from '../parts/json-text.ts';
 import { PlanTree } from './plan-tree.tsx';
@@ -12,8 +13,9 @@ const CELL_CHARS_MAX = 2000;
 
 export interface Result extends ResultPage {
   readonly statement: string;
-  /** The header with the idempotency key. */
-  readonly identity: Readonly<Record<string, string>>;
+  /** Of a change: the header with its idempotency key, and the keyspaces whose names are in its text. */
+  readonly identity?: Readonly<Record<string, string>> | undefined;
+  readonly keyspaces?: readonly Keyspace[] | undefined;
   /** The duration of the first page of a query, or of all pages of a change. */
   readonly ms: number;
   /** A change has a further page: the one at `cursor`, or its first one. */
@@ -69,7 +71,7 @@ function summarize({ statement, rows, cursor, changes, ms, isUnfinished }: Resul
   const took = `in ${Math.round(ms)} ms`;
   const rest =
     isUnfinished === true
-      ? 'The statement has not finished. Running it again would start at the first row.'
+      ? 'The statement has not finished, and may have changed further rows. Running it again would start at the first row.'
       : '';
   if (changes !== undefined) {
     const { changed, failed, unknown, atomic } = changes;
@@ -116,7 +118,8 @@ function Rows({ texts }: { readonly texts: readonly string[] }) {
 
 function Cell({ json, isNumeric }: { readonly json: string | undefined; readonly isNumeric: boolean }) {
   const whole = displayText(json ?? '');
-  const text = whole.length > CELL_CHARS_MAX ? `${whole.slice(0, CELL_CHARS_MAX)}…` : whole;
+  const head = whole.length > CELL_CHARS_MAX ? `${whole.slice(0, CELL_CHARS_MAX)}…` : whole;
+  const text = json?.startsWith('"') === true ? visibleText(head) : head;
   const kind = json === undefined ? 'missing' : json === 'null' ? 'null' : '';
   return (
     <td class={`${kind} ${isNumeric ? 'number' : ''}`} title={text}>

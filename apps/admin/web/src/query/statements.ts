@@ -32,7 +32,7 @@ interface PageOptions {
   readonly limit?: number;
   readonly signal?: AbortSignal;
   /** The idempotency key of a statement that changes rows. All its pages have the same one. */
-  readonly identity?: Readonly<Record<string, string>>;
+  readonly identity?: Readonly<Record<string, string>> | undefined;
 }
 
 /** Runs a statement up to its next page with a result. A statement that changes data is sent once. @throws RequestError */

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { RangeRow } from '../../../src/dashboard/messages.ts';
-import { orderedRanges } from './range-order.ts';
+import { findContaining, orderedRanges } from './range-order.ts';
 
 const rows: readonly RangeRow[] = [
   [1, 2, 3, 10, 1, 500, 0, 0, '', [1, 2], []],
@@ -21,4 +21,15 @@ it('finds by number, key and node', () => {
   expect(ids('range', '2')).toEqual([2]);
   expect(ids('range', 'Users')).toEqual([2]);
   expect(ids('range', 'node 3')).toEqual([2, 3]);
+});
+
+it('finds the range that contains a key', () => {
+  const keyspaces = [
+    { id: 1, name: 'shop' },
+    { id: 2, name: 'later' },
+  ];
+  const found = ['shop/a', 'shop/orders/', 'shop/p', 'shop/users/b', 'later/a', 'p', '7'].map((find) =>
+    findContaining(rows, keyspaces, find),
+  );
+  expect(found).toEqual([[1], [3], [3], [2], [2], [3, 2], []]);
 });

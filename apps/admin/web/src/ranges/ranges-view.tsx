@@ -2,13 +2,13 @@ import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import type { KeyspaceLoad, NodeFigures, RangeRow } from '../../../src/dashboard/messages.ts';
 import { go, parameters } from '../app/address.ts';
-import { findKeyspace, keyspaceName } from '../keyspaces/keyspaces.ts';
+import { activeKeyspaces, findKeyspace, keyspaceName } from '../keyspaces/keyspaces.ts';
 import { ranges, state } from '../live/live.ts';
 import { bytes, count, NOTHING, percent } from '../parts/format.ts';
 import type { Explained } from '../parts/explanations.ts';
 import { Link } from '../parts/page.tsx';
 import { Term } from '../parts/term.tsx';
-import { type Column, COLUMNS, orderedRanges } from './range-order.ts';
+import { type Column, COLUMNS, findContaining, orderedRanges } from './range-order.ts';
 
 const ROW_HEIGHT = 28;
 /** Rows outside of the visible part, so that fast scrolling shows no gap. */
@@ -35,7 +35,8 @@ export function RangeTable({ node }: { readonly node?: number }) {
   const find = parameters.value.get('find') ?? '';
   const sort = COLUMNS.find((column) => column === parameters.value.get('sort')) ?? 'range';
   const held = ranges.value.filter((row) => node === undefined || row[9].includes(node));
-  const rows = orderedRanges(held, sort, find);
+  const strong = activeKeyspaces().filter(({ replication }) => replication === 'raft');
+  const rows = orderedRanges(held, sort, find, findContaining(ranges.value, strong, find));
   const box = useRef<HTMLDivElement>(null);
   const seen = useSignal({ top: 0, height: 800 });
   const poll = (): void => {
@@ -58,7 +59,7 @@ export function RangeTable({ node }: { readonly node?: number }) {
         <input
           type="search"
           data-search
-          placeholder="Key, number, or “node 2”"
+          placeholder="keyspace/key, number, or “node 2”"
           aria-label="Find ranges by key, number or node"
           value={find}
           onInput={({ currentTarget }) => go({ find: currentTarget.value || undefined }, { replace: true })}

@@ -159,7 +159,9 @@ export function addBackupCommands(program: Command, output: Output): void {
     .description('delete backups by name, also damaged ones and those of other clusters; needs no cluster')
     .action((place: string, ids: readonly string[]) =>
       withPlace(place, async (objects) => {
-        const { removed } = await deleteBackups(openRepository(objects), ids);
+        const { removed } = await deleteBackups(openRepository(objects), ids, {
+          onWarning: warnings(output),
+        });
         for (const id of removed) output.line(`${id} deleted`);
       }),
     );

@@ -6,6 +6,7 @@ import { DamagedObjectError } from '../format/damaged-object-error.ts';
 import { canRead, type ManifestCodec, manifestName } from '../format/manifest.ts';
 import { findManifest } from '../format/read-manifests.ts';
 import { removeSegments } from '../log/remove-segments.ts';
+import { listSegments, reach, withoutCovered } from '../log/segments.ts';
 import { MissingObjectError } from '../objects/object-store.ts';
 import { listNames } from '../objects/whole-objects.ts';
 import { type Catalog, type CatalogEntry, checkObject, readCatalog } from '../repository/catalog.ts';
@@ -91,7 +92,8 @@ async function checkNewest(
 }
 
 /**
- * Deletes backups by name, also damaged ones and those of other clusters.
+ * Deletes backups by name, also damaged ones and those of other clusters. It warns if that leaves the end of a log without
+ * a backup to continue from.
  *
  * @throws HoldfastError `HF_NOT_FOUND`; `HF_CONFLICT` when one is in use or the base of a backup that stays. Nothing is
  * deleted then
@@ -99,7 +101,7 @@ async function checkNewest(
 export async function deleteBackups(
   repository: Repository,
   ids: readonly string[],
-  signal?: AbortSignalLike,
+  { signal, onWarning }: Pick<TaskOptions, 'signal' | 'onWarning'> = {},
 ): Promise<RemovedBackups> {
   const catalog = await readCatalog(repository, signal);
   const { entries, unreadable } = catalog;
@@ -114,7 +116,16 @@ export async function deleteBackups(
   const identities = new Set(
     entries.filter(({ id }) => removed.includes(id)).map(({ identity }) => identity),
   );
-  for (const identity of identities) await trimLog(repository, catalog, identity, removed, signal);
+  for (const identity of identities) {
+    const log = await listSegments(repository.objects, identity, signal);
+    const end = withoutCovered(log).at(-1)?.revision ?? 0;
+    const bases = entries.filter((entry) => entry.identity === identity && reach(log, entry.revision) >= end);
+    if (log.length > 0 && bases.length > 0 && bases.every(({ id }) => removed.includes(id)))
+      onWarning?.(
+        `The latest changes in the log of ${identity} cannot be restored any more. Make a new backup.`,
+      );
+    await trimLog(repository, catalog, identity, removed, signal);
+  }
   return { removed };
 }
 

@@ -1,8 +1,10 @@
 import {
   base64Url,
   type Clock,
+  compareBytes,
   decodeUtf8,
   EMPTY_BYTES,
+  fromBase64,
   type KeyInterval,
   type KeyspaceId,
   keySuccessor,
@@ -15,7 +17,7 @@ import { type FoundRow, buildNewDocument, readFoundRow } from '../change/row-cha
 import type { Pacing } from '../execute/pacer.ts';
 import type { PlannedStatement } from '../plan/plan-statement.ts';
 import { type ChangedRows, FAILED_ROWS_MAX, type FailedRow, type StatementRequest } from './statement.ts';
-import type { StatementRecord } from './statement-record.ts';
+import type { SelectedRows, StatementRecord } from './statement-record.ts';
 import { keepLifetime } from './write-operation.ts';
 
 /** Maximum number of attempts to change a row that other clients change at the same time. */
@@ -26,8 +28,8 @@ type Fate = 'changed' | 'repeated' | 'unknown' | 'gone' | HoldfastError;
 
 /** A page that an earlier request with the same idempotency key has begun. */
 export interface Repetition {
-  /** The number of rows that it has selected, if they can no longer be selected again; otherwise 0. */
-  readonly untracedRows: number;
+  /** What it has selected, if the nodes no longer have that revision. */
+  readonly compacted: SelectedRows | undefined;
 }
 
 /** The parameters for the changes of one page. */
@@ -80,11 +82,34 @@ export async function changePage(
     fate === 'unknown' || (fate instanceof HoldfastError && fate.retryable);
   const counts = {
     changed: count('changed') + count('repeated'),
-    unknown: count('unknown') + Math.max(0, (repetition?.untracedRows ?? 0) - count('repeated')),
+    unknown:
+      count('unknown') +
+      countUntraced(
+        repetition?.compacted,
+        begun.map(({ row }, i) => ({ row, fate: fates[i] })),
+      ),
     ...describeFailures(failures, statement.readable),
     atomic: false,
   };
   return { changes: counts, isComplete: !fates.some(isOpen) };
+}
+
+/**
+ * The rows that an earlier request has selected, and that are not among those of this one. Either request or another client may
+ * have changed them. A row is known to be one of its rows if it has changed it, or if the row is unchanged since its selection.
+ */
+function countUntraced(
+  selected: SelectedRows | undefined,
+  found: readonly { readonly row: RowChange; readonly fate: Fate }[],
+): number {
+  if (selected === undefined) return 0;
+  const { count = 0, revision } = selected;
+  const lastKey = selected.lastKey === undefined ? undefined : fromBase64(selected.lastKey);
+  const traced = found.filter(
+    ({ row, fate }) =>
+      fate === 'repeated' || (row.revision <= revision && compareBytes(row.key, lastKey ?? row.key) <= 0),
+  );
+  return Math.max(0, count - traced.length);
 }
 
 /** The members of a result that are about its failed rows. */
@@ -117,6 +142,8 @@ class RowChange {
   #text: string | undefined;
   /** Set when {@link run} begins. Finding it again would cost a pass over the whole row. */
   key: Uint8Array = EMPTY_BYTES;
+  /** The revision at which the row was read last. */
+  revision = 0;
 
   constructor(statement: ChangingStatement, text: string, isRepeated: boolean) {
     this.#statement = statement;
@@ -126,11 +153,12 @@ class RowChange {
 
   async run(): Promise<Fate> {
     const { pacing, planned, writable } = this.#statement;
+    let tries = 0;
     try {
-      for (let tries = 0; tries < TRIES_MAX; tries++) {
-        if (this.#text === undefined) return this.#isRepeated ? await this.#findEarlierFate(tries) : 'gone';
+      for (; tries < TRIES_MAX; tries++) {
+        if (this.#text === undefined) return await this.#findEarlierFate(tries, 'gone');
         const row = readFoundRow(this.#text, planned.assignments.length);
-        this.key = row.key;
+        ({ key: this.key, revision: this.revision } = row);
         pacing.charge(ROW_STEPS + this.#text.length);
         if (!isAmong(row.key, writable)) return new HoldfastError('HF_FORBIDDEN');
         const fate = await this.#write(row, tries);
@@ -145,7 +173,7 @@ class RowChange {
         detail: `${TRIES_MAX} attempts conflicted with other writes`,
       });
     } catch (error) {
-      return toRowError(error);
+      return this.#findEarlierFate(tries, toRowError(error));
     }
   }
 
@@ -172,14 +200,16 @@ class RowChange {
     }
   }
 
-  /** A row can have ceased to match because a later attempt of an earlier request has changed it. */
-  async #findEarlierFate(firstTry: number): Promise<Fate> {
+  /** A row can cease to match, or fail, because an earlier request has changed it. */
+  async #findEarlierFate(firstTry: number, otherwise: Fate): Promise<Fate> {
     const { record } = this.#statement;
-    for (let tries = firstTry; record !== undefined && tries < TRIES_MAX; tries++) {
+    if (!this.#isRepeated || record === undefined) return otherwise;
+    for (let tries = firstTry; tries < TRIES_MAX; tries++) {
       const outcome = await this.#lookUp(record.rowKey(this.key, tries));
+      if (outcome === 'gone') break;
       if (outcome !== 'refused') return outcome;
     }
-    return 'gone';
+    return otherwise;
   }
 
   async #operation(row: FoundRow, idempotencyKey: Uint8Array | undefined): Promise<Operation> {

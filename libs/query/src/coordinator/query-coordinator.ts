@@ -323,7 +323,7 @@ class StatementRun {
     const changeSeparately = async (intent: Intent | undefined): Promise<AtomicResult> => {
       const selected = intent !== undefined && 'revision' in intent ? intent : undefined;
       const repeated = selected && (await this.#findRepeated(cursor, pageRows, selected));
-      const repetition = intent && { untracedRows: repeated === undefined ? (selected?.count ?? 0) : 0 };
+      const repetition = intent && { compacted: repeated === undefined ? selected : undefined };
       const { rows: found, revision, cursor: next } = repeated ?? page;
       return {
         ...(await changePage(statement, found, repetition)),

@@ -42,6 +42,8 @@ export interface SelectedRows {
   readonly nowMs: number;
   /** Their number. Earlier releases have not recorded it. */
   readonly count?: number | undefined;
+  /** The key of the last one in base64, if the statement can have further rows. */
+  readonly lastKey?: string | undefined;
 }
 
 /**

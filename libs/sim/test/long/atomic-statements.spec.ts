@@ -328,18 +328,33 @@ describe('a repetition with the same idempotency key', () => {
     expect(await change(text, [], { idempotencyKey: text, atomic: false })).toMatchObject({ changed: 1 });
   });
 
-  it('counts the rows of an interrupted request as unknown once their revision has gone', async () => {
+  it('counts each row once after the revision of an interrupted request has gone', async () => {
     await within(client.keyspaces.create('forgotten', { retentionMs: 1_000 }));
     const rows = client.keyspace('forgotten');
-    await within(rows.setMany(Object.entries(numbered(4, () => ({ n: 0 })))));
-    const text = 'UPDATE forgotten SET n = 1 WHERE n = 0';
-    await interrupt(text, 6, { atomic: false });
+    // Each request is interrupted after two of its six rows.
+    const cases = [
+      { action: 'SET n = 1', where: 'n = 0', pageSize: 6, changed: 4, unknown: 2 },
+      { action: 'SET n = 1', where: 'n = 0', pageSize: 3, changed: 4, unknown: 2 },
+      { action: 'SET n = n + 1', where: 'TRUE', pageSize: 6, changed: 6, unknown: 0 },
+      { action: 'SET m = n REMOVE n', where: 'TRUE', pageSize: 6, changed: 6, unknown: 0 },
+    ].map((one, part) => ({
+      ...one,
+      text: `UPDATE forgotten ${one.action} WHERE part = ${part} AND ${one.where}`,
+    }));
+    for (const [part, { text, pageSize }] of cases.entries()) {
+      await within(
+        rows.setMany(Array.from({ length: 6 }, (_, i) => [`${part}/${i}`, { part, n: 0 }] as const)),
+      );
+      await interrupt(text, 4, { atomic: false, rowsMax: pageSize });
+    }
     for (let i = 0; i < 12; i++) {
       await calm.pass(60_000);
       await within(rows.set('other', {}));
     }
-    const changes = await change(text, [], { idempotencyKey: text, atomic: false });
-    expect(changes).toMatchObject({ changed: 0, unknown: 4, failed: 0 });
+    for (const { text, pageSize, changed, unknown } of cases) {
+      const changes = await change(text, [], { idempotencyKey: text, atomic: false, pageSize });
+      expect(changes, text).toMatchObject({ changed, unknown, failed: 0 });
+    }
   });
 
   it('returns one result to concurrent requests, also with rows that are too large for the record', async () => {

@@ -8,7 +8,7 @@ import { ERRORS, type ErrorCode, HoldfastError, type Outcome } from '@holdfast/w
  */
 export class StatementError extends HoldfastError {
   override readonly name: string = 'StatementError';
-  /** What is known about the rows that the statement has reached. */
+  /** The counts of the pages that have had a response. A page that has ended with the error `cause` may have changed further rows. */
   readonly changes: ChangedRows;
 
   /** @param cause the error that ended the statement before its last page */
@@ -17,7 +17,8 @@ export class StatementError extends HoldfastError {
     const first = failures.at(0);
     const conflict = cause === undefined ? first?.conflict : undefined;
     const counts = `${changed} rows were changed, ${failed} failed, and the outcome of ${unknown} is unknown`;
-    const reason = cause?.message ?? (first && `${first.code}: ${first.detail}`);
+    const further = cause?.outcome === 'unknown' ? 'further rows may have been changed: ' : '';
+    const reason = cause ? further + cause.message : first && `${first.code}: ${first.detail}`;
     super(cause?.code ?? parseErrorCode(first?.code), {
       detail: reason === undefined ? counts : `${counts}; ${reason}`,
       outcome: changed + unknown === 0 && cause?.outcome !== 'unknown' ? 'not_applied' : 'unknown',

@@ -706,7 +706,9 @@ async def test_a_worker_retries_after_an_exception_without_a_text(db: AsyncClien
 async def test_a_lock_and_a_watch_cannot_be_entered_again(db: AsyncClient, keys: Keys) -> None:
     lock, watch = await db.lock("once", keyspace=keys.name), keys.watch()
     async with lock, watch:
-        pass
+        for entered in (lock, watch):
+            with fails("HF_BAD_REQUEST"):
+                await entered.__aenter__()
     with fails("HF_LOCK_NOT_HELD"):
         await lock.__aenter__()
     with fails("HF_BAD_REQUEST"):

@@ -176,6 +176,8 @@ class Changes:
 class StatementError(HoldfastError):
     """A statement has not changed all its rows. `changes` has the numbers up to the failure.
 
+    They lack the rows of a page whose request has failed, which may have been changed too.
+
     The outcome is `not_applied` only if no row was changed; after a partial change, it is `unknown`.
     """
 
@@ -186,10 +188,11 @@ def statement_error(changes: Changes, cause: HoldfastError | None) -> StatementE
     outcome: Outcome = "not_applied"
     if changes.changed or changes.unknown or (cause is not None and cause.outcome == "unknown"):
         outcome = "unknown"
-    reason = (
-        cause or next(iter(changes.failures), None) or RowFailure(None, "HF_TIMEOUT", "no response", None)
-    )
+    unconfirmed = RowFailure(None, "HF_TIMEOUT", "the cluster has not confirmed all rows", None)
+    reason = cause or next(iter(changes.failures), None) or unconfirmed
     counts = f"{changes.changed} rows changed, {changes.failed} failed, {changes.unknown} unknown"
+    if cause is not None and cause.outcome == "unknown":
+        counts += ", and further rows may have been changed"
     error = StatementError(
         reason.code, f"{counts}: {reason.detail}", outcome=outcome, conflict=reason.conflict
     )

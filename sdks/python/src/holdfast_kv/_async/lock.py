@@ -35,6 +35,7 @@ class AsyncLock:
         self.name = name
         self.token = token
         self.lost = lost
+        self._is_entered = False
         keep_alive(transport, lost, self._renew)
 
     async def release(self, **options: Unpack[CallOptions]) -> None:
@@ -53,6 +54,9 @@ class AsyncLock:
 
     async def __aenter__(self) -> Self:
         self.lost.raise_if_set()
+        if self._is_entered:
+            raise bad_request("a lock is not reentrant: the inner with statement would release it")
+        self._is_entered = True
         return self
 
     async def __aexit__(self, *_: object) -> None:

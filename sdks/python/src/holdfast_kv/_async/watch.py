@@ -52,6 +52,7 @@ class AsyncWatch(Generic[T]):
         self._bounds = bounds
         self._resume = after
         self._is_stopped = False
+        self._is_entered = False
         self._has_exited = False
         self._batch: _Batch[T] = (0, deque())
         # A stream is put aside here, with its last batch, only while nothing reads it. If a read is
@@ -70,9 +71,12 @@ class AsyncWatch(Generic[T]):
         self._is_stopped = True
 
     async def __aenter__(self) -> Self:
-        if self._has_exited:
-            raise bad_request("the watch has ended; continue with watch(from_revision=old.resume)")
+        if self._is_entered:
+            raise bad_request(
+                "a watch takes one with statement; continue with watch(from_revision=old.resume)"
+            )
         await self._start()
+        self._is_entered = True
         return self
 
     async def __aexit__(self, *_: object) -> None:

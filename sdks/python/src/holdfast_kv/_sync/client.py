@@ -144,7 +144,7 @@ class Client:
         keyspace: str = "default",
         **options: Unpack[CallOptions],
     ) -> RateLimitResult:
-        """Takes `cost` units from a token bucket. A retry after a lost response can take them twice."""
+        """Takes `cost` units from a token bucket. Each retry after a lost response can take them again."""
         path = f"{resource_path(keyspace, 'rate-limits', name)}:take"
         body = present(limit=limit, period_ms=period_ms, burst=burst, cost=cost)
         request = Request("POST", path, "repeatable", given(options, CallOptions), body=body)

@@ -34,6 +34,7 @@ class Lock:
         self.name = name
         self.token = token
         self.lost = lost
+        self._is_entered = False
         keep_alive(transport, lost, self._renew)
 
     def release(self, **options: Unpack[CallOptions]) -> None:
@@ -52,6 +53,9 @@ class Lock:
 
     def __enter__(self) -> Self:
         self.lost.raise_if_set()
+        if self._is_entered:
+            raise bad_request("a lock is not reentrant: the inner with statement would release it")
+        self._is_entered = True
         return self
 
     def __exit__(self, *_: object) -> None:

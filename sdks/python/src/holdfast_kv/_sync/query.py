@@ -95,6 +95,8 @@ def execute(
 ) -> Changes:
     if not _writes(text):
         raise bad_request("execute runs INSERT, UPDATE, DELETE, CREATE and DROP; use query to read")
+    if not isinstance(atomic, bool):
+        raise bad_request(f"atomic must be True or False, not {atomic!r}")
     statement = (
         _statement(text, parameters) | {"limit": PAGE_ROWS_MAX} | ({} if atomic else {"atomic": False})
     )

@@ -53,6 +53,7 @@ class Watch(Generic[T]):
         self._bounds = bounds
         self._resume = after
         self._is_stopped = False
+        self._is_entered = False
         self._has_exited = False
         self._batch: _Batch[T] = (0, deque())
         # A stream is put aside here, with its last batch, only while nothing reads it. If a read is
@@ -71,9 +72,12 @@ class Watch(Generic[T]):
         self._is_stopped = True
 
     def __enter__(self) -> Self:
-        if self._has_exited:
-            raise bad_request("the watch has ended; continue with watch(from_revision=old.resume)")
+        if self._is_entered:
+            raise bad_request(
+                "a watch takes one with statement; continue with watch(from_revision=old.resume)"
+            )
         self._start()
+        self._is_entered = True
         return self
 
     def __exit__(self, *_: object) -> None:

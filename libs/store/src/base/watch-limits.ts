@@ -8,7 +8,12 @@ export interface FeedLimits {
   /** Changes of the ring that are processed for lagging watchers before other work can run. */
   readonly visitsPerTurn: number;
   /**
-   * Interval between deliveries per watching connection, in milliseconds. Each delivery costs a system call, which all
+   * Watching connections that get each change at once. Their system calls take less time than one write, whereas a pause would
+   * delay everything that waits for a change, such as each hand-over of a lock.
+   */
+  readonly connectionsWithoutPause: number;
+  /**
+   * Interval between deliveries per further connection, in milliseconds. Each delivery costs a system call, which all
    * changes of the interval share.
    */
   readonly deliveryMsPerConnection: number;

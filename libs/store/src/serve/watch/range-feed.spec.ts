@@ -34,6 +34,7 @@ const LIMITS: FeedLimits = {
   frameBytesMax: 256,
   queueBytesMax: 100_000,
   visitsPerTurn: 8,
+  connectionsWithoutPause: 0,
   deliveryMsPerConnection: 0,
   deliveryMsMax: 0,
   stallMsMax: 10_000,
@@ -97,6 +98,7 @@ class World {
   readonly written: Written[] = [];
   readonly passes: string[] = [];
   nowMs = 0;
+  lastDelayMs = 0;
   horizon = 0;
   revision = 10;
   readonly #deferred: (() => void)[] = [];
@@ -116,7 +118,10 @@ class World {
         void piece.then((found) => this.passes.push(found === undefined ? 'ended early' : 'complete'));
         return piece;
       },
-      later: (_delayMs, task) => this.#deferred.push(task),
+      later: (delayMs, task) => {
+        this.lastDelayMs = delayMs;
+        this.#deferred.push(task);
+      },
       broke: (thrown) => expect.fail(String(thrown)),
     };
     this.feed = new RangeFeed(host, this.revision);
@@ -186,6 +191,18 @@ describe('RangeFeed', () => {
     expect(port.frames).toBe(before + 1);
     for (const id of [1, 2, 3]) expect(port.events.get(id)).toEqual(world.written);
     expect(port.progress.get(3)).toBe(12);
+  });
+
+  it('delays deliveries only when many connections watch', async () => {
+    const limits = { ...LIMITS, connectionsWithoutPause: 2, deliveryMsPerConnection: 3, deliveryMsMax: 5 };
+    const world = await World.open(limits);
+    const delays = [1, 2, 3, 4].map(() => {
+      world.feed.start(new Port(), 1, query);
+      world.write([[KEYS[0], 'x']]);
+      world.advance();
+      return world.lastDelayMs;
+    });
+    expect(delays).toEqual([0, 0, 3, 5]);
   });
 
   it('sends progress only when it is due', async () => {

@@ -126,8 +126,9 @@ export class RangeFeed implements ChangeListener {
     this.#reached = revision;
     for (const change of this.#open.take(revision)) this.#ring.push(change);
     if (revision === this.#head || this.#deliveryPlanned) return;
-    const { deliveryMsPerConnection, deliveryMsMax } = this.#host.limits;
-    const pauseMs = Math.min(deliveryMsMax, this.#watchers.connections * deliveryMsPerConnection);
+    const { connectionsWithoutPause, deliveryMsPerConnection, deliveryMsMax } = this.#host.limits;
+    const paced = Math.max(0, this.#watchers.connections - connectionsWithoutPause);
+    const pauseMs = Math.min(deliveryMsMax, paced * deliveryMsPerConnection);
     this.#deliveryPlanned = true;
     // Writers get their responses before watchers get the changes.
     this.#host.later(Math.max(0, this.#movedMs + pauseMs - this.#host.nowMs()), () => this.#deliver());

@@ -32,6 +32,7 @@ const DEFAULT_WATCH_LIMITS: WatchLimits = {
   frameBytesMax: 256 * 1024,
   queueBytesMax: 4 * 1024 * 1024,
   visitsPerTurn: 16_384,
+  connectionsWithoutPause: 32,
   deliveryMsPerConnection: 0.2,
   deliveryMsMax: 20,
   stallMsMax: 10_000,

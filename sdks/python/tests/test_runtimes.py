@@ -121,8 +121,10 @@ def test_parent_and_child_each_continue_a_watch_and_a_scan(keys: Keyspace[Any]) 
         next(scan)
 
         def proceed() -> object:
-            with watch:
-                return next(watch).key, [row.key for row in scan]
+            seen = next(watch).key, [row.key for row in scan]
+            # A child leaves the with statement too.
+            watch.__exit__()
+            return seen
 
         assert in_child(proceed) == repr(proceed()) == "('b', ['b'])"
 

@@ -131,8 +131,8 @@ def test_parent_and_child_each_continue_a_watch_and_a_scan(keys: Keyspace[Any]) 
 
 def test_a_child_leaves_the_lock_to_its_parent(db: Client, keys: Keyspace[Any]) -> None:
     def child() -> bool:
-        with lock:
-            is_lost = lock.lost.is_set()
+        is_lost = lock.lost.is_set()
+        lock.__exit__()
         with fails("HF_LOCK_NOT_HELD"):
             lock.release()
         return is_lost

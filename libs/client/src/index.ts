@@ -104,6 +104,7 @@ export {
   type StatementPage,
   type StatementRequest,
   type StatementRunner,
+  mayHaveChanged,
   sumOfChanges,
 } from '@holdfast/query';
 export {

@@ -47,6 +47,7 @@ export {
   type StatementPage,
   type StatementRequest,
   type StatementRunner,
+  mayHaveChanged,
   sumOfChanges,
 } from './coordinator/statement.ts';
 export {

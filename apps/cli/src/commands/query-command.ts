@@ -212,7 +212,7 @@ class StatementPrinter {
     if (failed > 0) process.exitCode = EXIT.refused;
     if (unknown > 0) process.exitCode = EXIT.unknown;
     if (this.#options.json === true) return this.#output.json(changes);
-    const summary = `${formatCount(changed)} changed`;
+    const summary = `${changes.undercounted ? 'at least ' : ''}${formatCount(changed)} changed`;
     if (this.#options.format === undefined) this.#output.line(summary);
     else this.#output.note(summary);
     if (failed > 0) this.#output.note(`${formatCount(failed)} not changed`);

@@ -5,6 +5,7 @@ import {
   type StatementPage,
   type StatementRequest,
   type StatementRunner,
+  mayHaveChanged,
   sumOfChanges,
 } from '@holdfast/client';
 import { Endpoint, toHoldfastError, toProblem, Resource } from '@holdfast/http';
@@ -137,7 +138,7 @@ async function fetchPage(
 
 /** The outcome for an error that takes the place of a page. */
 function outcomeOf({ changes }: StatementPage): Outcome {
-  if (changes === undefined || changes.changed + changes.unknown === 0) return 'not_applied';
+  if (changes === undefined || !mayHaveChanged(changes)) return 'not_applied';
   return changes.atomic && changes.unknown === 0 ? 'applied' : 'unknown';
 }
 

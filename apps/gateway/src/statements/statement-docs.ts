@@ -43,6 +43,11 @@ export const STATEMENT_SCHEMAS: Readonly<Record<string, Json>> = {
             type: 'boolean',
             description: 'The statement was one transaction, and has changed all of its rows or none.',
           },
+          undercounted: {
+            type: 'boolean',
+            description:
+              'Present if an interrupted page was retried after the retention: earlier requests may have changed further rows.',
+          },
           failures: {
             type: 'array',
             items: {

@@ -1,12 +1,4 @@
-import {
-  base64,
-  equalBytes,
-  fullJitterMs,
-  type KeyInterval,
-  keyText,
-  Prng,
-  type Revision,
-} from '@holdfast/io';
+import { equalBytes, fullJitterMs, type KeyInterval, keyText, Prng, type Revision } from '@holdfast/io';
 import { asIs, execute, type Operation } from '@holdfast/transport';
 import {
   HoldfastError,
@@ -16,7 +8,6 @@ import {
   TRANSACTION_BYTES_MAX,
   TRANSACTION_KEY_BYTES_MAX,
 } from '@holdfast/wire';
-import { readFoundRow } from '../change/row-change.ts';
 import { buildWrites, type RowFailure, type RowWrite, toRowError } from '../change/row-writes.ts';
 import { RESULT_CHARS_ENOUGH, ROW_CHARS_MAX } from '../execute/result-size.ts';
 import { ATOMIC_ROWS_MAX } from '../language/change-parser.ts';
@@ -102,12 +93,8 @@ export class AtomicChange {
   }
 
   intentFor(selection: Selection): Intent {
-    const { revision, nowMs, rows, planned } = selection;
-    const selected = { revision, nowMs, count: rows.length };
-    if (this.#mustBeAtomic || fits(selection)) return { isAtomic: true, ...selected };
-    const last = rows.at(-1);
-    const lastKey = last && base64(readFoundRow(last, planned.assignments.length).key);
-    return { isAtomic: false, ...selected, lastKey };
+    const { revision, nowMs } = selection;
+    return { isAtomic: this.#mustBeAtomic || fits(selection), revision, nowMs };
   }
 
   /**

@@ -1,10 +1,8 @@
 import {
   base64Url,
   type Clock,
-  compareBytes,
   decodeUtf8,
   EMPTY_BYTES,
-  fromBase64,
   type KeyInterval,
   type KeyspaceId,
   keySuccessor,
@@ -17,20 +15,13 @@ import { type FoundRow, buildNewDocument, readFoundRow } from '../change/row-cha
 import type { Pacing } from '../execute/pacer.ts';
 import type { PlannedStatement } from '../plan/plan-statement.ts';
 import { type ChangedRows, FAILED_ROWS_MAX, type FailedRow, type StatementRequest } from './statement.ts';
-import type { SelectedRows, StatementRecord } from './statement-record.ts';
+import type { StatementRecord } from './statement-record.ts';
 import { keepLifetime } from './write-operation.ts';
 
 /** Maximum number of attempts to change a row that other clients change at the same time. */
 const TRIES_MAX = 16;
 
-/** `repeated`: an earlier request with the same idempotency key has changed the row. */
-type Fate = 'changed' | 'repeated' | 'unknown' | 'gone' | HoldfastError;
-
-/** A page that an earlier request with the same idempotency key has begun. */
-export interface Repetition {
-  /** What it has selected, if the nodes no longer have that revision. */
-  readonly compacted: SelectedRows | undefined;
-}
+type Fate = 'changed' | 'unknown' | 'gone' | HoldfastError;
 
 /** The parameters for the changes of one page. */
 export interface ChangingStatement {
@@ -57,17 +48,17 @@ export interface ChangingStatement {
  * Changes each row independently. The write requires the revision that matched the condition; after a conflict, the row
  * is evaluated again. The page is complete unless a repetition could still change one of its rows.
  *
- * @param repetition for a page that an earlier request has begun
+ * @param isRepeated an earlier request with the same idempotency key has begun this page
  */
 export async function changePage(
   statement: ChangingStatement,
   rows: readonly string[],
-  repetition?: Repetition,
+  isRepeated = false,
 ): Promise<{ readonly changes: ChangedRows; readonly isComplete: boolean }> {
   const begun: { readonly row: RowChange; readonly fate: Promise<Fate> }[] = [];
   for (const text of rows) {
     if (statement.pacing.isOver) await statement.pacing.wait();
-    const row = new RowChange(statement, text, repetition !== undefined);
+    const row = new RowChange(statement, text, isRepeated);
     const fate = row.run();
     // Handled below, when all changes have begun.
     fate.catch(() => undefined);
@@ -81,35 +72,12 @@ export async function changePage(
   const isOpen = (fate: Fate): boolean =>
     fate === 'unknown' || (fate instanceof HoldfastError && fate.retryable);
   const counts = {
-    changed: count('changed') + count('repeated'),
-    unknown:
-      count('unknown') +
-      countUntraced(
-        repetition?.compacted,
-        begun.map(({ row }, i) => ({ row, fate: fates[i] })),
-      ),
+    changed: count('changed'),
+    unknown: count('unknown'),
     ...describeFailures(failures, statement.readable),
     atomic: false,
   };
   return { changes: counts, isComplete: !fates.some(isOpen) };
-}
-
-/**
- * The rows that an earlier request has selected, and that are not among those of this one. Either request or another client may
- * have changed them. A row is known to be one of its rows if it has changed it, or if the row is unchanged since its selection.
- */
-function countUntraced(
-  selected: SelectedRows | undefined,
-  found: readonly { readonly row: RowChange; readonly fate: Fate }[],
-): number {
-  if (selected === undefined) return 0;
-  const { count = 0, revision } = selected;
-  const lastKey = selected.lastKey === undefined ? undefined : fromBase64(selected.lastKey);
-  const traced = found.filter(
-    ({ row, fate }) =>
-      fate === 'repeated' || (row.revision <= revision && compareBytes(row.key, lastKey ?? row.key) <= 0),
-  );
-  return Math.max(0, count - traced.length);
 }
 
 /** The members of a result that are about its failed rows. */
@@ -142,8 +110,6 @@ class RowChange {
   #text: string | undefined;
   /** Set when {@link run} begins. Finding it again would cost a pass over the whole row. */
   key: Uint8Array = EMPTY_BYTES;
-  /** The revision at which the row was read last. */
-  revision = 0;
 
   constructor(statement: ChangingStatement, text: string, isRepeated: boolean) {
     this.#statement = statement;
@@ -158,7 +124,7 @@ class RowChange {
       for (; tries < TRIES_MAX; tries++) {
         if (this.#text === undefined) return await this.#findEarlierFate(tries, 'gone');
         const row = readFoundRow(this.#text, planned.assignments.length);
-        ({ key: this.key, revision: this.revision } = row);
+        this.key = row.key;
         pacing.charge(ROW_STEPS + this.#text.length);
         if (!isAmong(row.key, writable)) return new HoldfastError('HF_FORBIDDEN');
         const fate = await this.#write(row, tries);
@@ -182,13 +148,8 @@ class RowChange {
     const { transport } = this.#statement;
     const idempotencyKey = this.#statement.record?.rowKey(row.key, tries);
     try {
-      const operation = await this.#operation(row, idempotencyKey);
-      return await execute(
-        transport,
-        operation,
-        ({ replayed }) => (replayed ? 'repeated' : 'changed'),
-        undefined,
-      );
+      await execute(transport, await this.#operation(row, idempotencyKey), () => undefined, undefined);
+      return 'changed';
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;
       if (error.outcome !== 'not_applied') return 'unknown';
@@ -242,7 +203,7 @@ class RowChange {
   }
 
   /** The outcome of an attempt of an earlier request; `gone` if it has made none. */
-  async #lookUp(idempotencyKey: Uint8Array): Promise<'repeated' | 'refused' | 'gone' | 'unknown'> {
+  async #lookUp(idempotencyKey: Uint8Array): Promise<'changed' | 'refused' | 'gone' | 'unknown'> {
     const { transport, clock, request, endsAtMs } = this.#statement;
     const lookup: Operation = {
       kind: OpKind.lookup,
@@ -259,7 +220,7 @@ class RowChange {
         undefined,
       );
       if (record === undefined) return 'gone';
-      return record.refusal === undefined ? 'repeated' : 'refused';
+      return record.refusal === undefined ? 'changed' : 'refused';
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;
       return 'unknown';

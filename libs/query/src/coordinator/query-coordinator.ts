@@ -323,10 +323,12 @@ class StatementRun {
     const changeSeparately = async (intent: Intent | undefined): Promise<AtomicResult> => {
       const selected = intent !== undefined && 'revision' in intent ? intent : undefined;
       const repeated = selected && (await this.#findRepeated(cursor, pageRows, selected));
-      const repetition = intent && { compacted: repeated === undefined ? selected : undefined };
       const { rows: found, revision, cursor: next } = repeated ?? page;
+      const { changes, isComplete } = await changePage(statement, found, intent !== undefined);
       return {
-        ...(await changePage(statement, found, repetition)),
+        changes:
+          intent !== undefined && repeated === undefined ? { ...changes, undercounted: true } : changes,
+        isComplete,
         revision,
         ...(next === undefined ? {} : { cursor: next }),
         rows: [],

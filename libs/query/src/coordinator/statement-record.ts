@@ -40,10 +40,6 @@ export interface SelectedRows {
   readonly revision: number;
   /** The value of the time functions. */
   readonly nowMs: number;
-  /** Their number. Earlier releases have not recorded it. */
-  readonly count?: number | undefined;
-  /** The key of the last one in base64, if the statement can have further rows. */
-  readonly lastKey?: string | undefined;
 }
 
 /**

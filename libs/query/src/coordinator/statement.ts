@@ -99,6 +99,11 @@ export interface ChangedRows {
    * `failed` counts the rows that have caused it. False: each row was changed by itself.
    */
   readonly atomic: boolean;
+  /**
+   * An interrupted page was retried after the retention of its revision. Each row is still changed once, but `changed` lacks
+   * those that earlier requests have changed and that no longer match. Absent if the counts are exact.
+   */
+  readonly undercounted?: true;
 }
 
 /** Most rows whose failure the result of an UPDATE or a DELETE explains. All are counted. */
@@ -113,7 +118,13 @@ export function sumOfChanges(before: ChangedRows | undefined, page: ChangedRows)
     failed: before.failed + page.failed,
     failures: [...before.failures, ...page.failures].slice(0, FAILED_ROWS_MAX),
     atomic: false,
+    ...((before.undercounted ?? page.undercounted) && { undercounted: true }),
   };
+}
+
+/** False only if the statement has certainly changed no row. */
+export function mayHaveChanged({ changed, unknown, undercounted }: ChangedRows): boolean {
+  return changed + unknown > 0 || undercounted === true;
 }
 
 export interface StatementPage {

@@ -309,11 +309,9 @@ describe('a repetition with the same idempotency key', () => {
       await interrupt(text, writes, options);
       const pageSize = 'rowsMax' in options ? options.rowsMax : undefined;
       const atomic = 'atomic' in options ? options.atomic : undefined;
-      expect(await change(text, [], { idempotencyKey: text, pageSize, atomic })).toMatchObject({
-        changed: size,
-        unknown: 0,
-        failed: 0,
-      });
+      const changes = await change(text, [], { idempotencyKey: text, pageSize, atomic });
+      expect(changes).toMatchObject({ changed: size, unknown: 0, failed: 0 });
+      expect(changes.undercounted).toBeUndefined();
       expect(await all(`SELECT key FROM ${name} WHERE n = 1`)).toHaveLength(size);
     },
   );
@@ -328,15 +326,15 @@ describe('a repetition with the same idempotency key', () => {
     expect(await change(text, [], { idempotencyKey: text, atomic: false })).toMatchObject({ changed: 1 });
   });
 
-  it('counts each row once after the revision of an interrupted request has gone', async () => {
+  it('says that it counts too few rows after the revision of an interrupted request has gone', async () => {
     await within(client.keyspaces.create('forgotten', { retentionMs: 1_000 }));
     const rows = client.keyspace('forgotten');
     // Each request is interrupted after two of its six rows.
     const cases = [
-      { action: 'SET n = 1', where: 'n = 0', pageSize: 6, changed: 4, unknown: 2 },
-      { action: 'SET n = 1', where: 'n = 0', pageSize: 3, changed: 4, unknown: 2 },
-      { action: 'SET n = n + 1', where: 'TRUE', pageSize: 6, changed: 6, unknown: 0 },
-      { action: 'SET m = n REMOVE n', where: 'TRUE', pageSize: 6, changed: 6, unknown: 0 },
+      { action: 'SET n = 1', where: 'n = 0', pageSize: 6, changed: 4 },
+      { action: 'SET n = 1', where: 'n = 0', pageSize: 3, changed: 4 },
+      { action: 'SET n = n + 1', where: 'TRUE', pageSize: 6, changed: 6 },
+      { action: 'SET m = n REMOVE n', where: 'TRUE', pageSize: 6, changed: 6 },
     ].map((one, part) => ({
       ...one,
       text: `UPDATE forgotten ${one.action} WHERE part = ${part} AND ${one.where}`,
@@ -351,9 +349,9 @@ describe('a repetition with the same idempotency key', () => {
       await calm.pass(60_000);
       await within(rows.set('other', {}));
     }
-    for (const { text, pageSize, changed, unknown } of cases) {
+    for (const { text, pageSize, changed } of cases) {
       const changes = await change(text, [], { idempotencyKey: text, atomic: false, pageSize });
-      expect(changes, text).toMatchObject({ changed, unknown, failed: 0 });
+      expect(changes, text).toMatchObject({ changed, unknown: 0, failed: 0, undercounted: true });
     }
   });
 

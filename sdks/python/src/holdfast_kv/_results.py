@@ -148,12 +148,17 @@ class RowFailure:
 
 @dataclass
 class Changes:
-    """The numbers of rows of an `INSERT`, `UPDATE` or `DELETE` by their result, and those of `RETURNING`."""
+    """The numbers of rows of an `INSERT`, `UPDATE` or `DELETE` by their result, and those of `RETURNING`.
+
+    `undercounted` is true if an interrupted statement was retried after the retention of its keyspace. Each
+    row is still changed once, but earlier calls may have changed rows that `changed` lacks.
+    """
 
     changed: int = 0
     failed: int = 0
     unknown: int = 0
     atomic: bool = True
+    undercounted: bool = False
     failures: list[RowFailure] = field(default_factory=list)
     rows: list[dict[str, Any]] = field(default_factory=list)
 
@@ -164,6 +169,7 @@ class Changes:
         self.failed += changes["failed"]
         self.unknown += changes["unknown"]
         self.atomic &= changes["atomic"]
+        self.undercounted |= changes.get("undercounted") is True
         self.rows += page["rows"]
         self.failures += [
             RowFailure(
@@ -186,12 +192,13 @@ class StatementError(HoldfastError):
 
 def statement_error(changes: Changes, cause: HoldfastError | None) -> StatementError:
     outcome: Outcome = "not_applied"
-    if changes.changed or changes.unknown or (cause is not None and cause.outcome == "unknown"):
+    has_further = changes.undercounted or (cause is not None and cause.outcome == "unknown")
+    if changes.changed or changes.unknown or has_further:
         outcome = "unknown"
     unconfirmed = RowFailure(None, "HF_TIMEOUT", "the cluster has not confirmed all rows", None)
     reason = cause or next(iter(changes.failures), None) or unconfirmed
     counts = f"{changes.changed} rows changed, {changes.failed} failed, {changes.unknown} unknown"
-    if cause is not None and cause.outcome == "unknown":
+    if has_further:
         counts += ", and further rows may have been changed"
     error = StatementError(
         reason.code, f"{counts}: {reason.detail}", outcome=outcome, conflict=reason.conflict

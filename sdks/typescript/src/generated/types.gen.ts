@@ -411,6 +411,10 @@ export type QueryResult = {
          * The statement was one transaction, and has changed all of its rows or none.
          */
         atomic: boolean;
+        /**
+         * Present if an interrupted page was retried after the retention: earlier requests may have changed further rows.
+         */
+        undercounted?: boolean;
         failures: Array<{
             key?: string;
             code?: string;

@@ -1,5 +1,5 @@
 import { utf8 } from '@holdfast/io';
-import type { ChangedRows } from '@holdfast/query';
+import { type ChangedRows, mayHaveChanged } from '@holdfast/query';
 import { ERRORS, type ErrorCode, HoldfastError, type Outcome } from '@holdfast/wire';
 
 /**
@@ -16,12 +16,12 @@ export class StatementError extends HoldfastError {
     const { changed, failed, unknown, failures } = changes;
     const first = failures.at(0);
     const conflict = cause === undefined ? first?.conflict : undefined;
-    const counts = `${changed} rows were changed, ${failed} failed, and the outcome of ${unknown} is unknown`;
+    const counts = `${changes.undercounted ? 'at least ' : ''}${changed} rows were changed, ${failed} failed, and the outcome of ${unknown} is unknown`;
     const further = cause?.outcome === 'unknown' ? 'further rows may have been changed: ' : '';
     const reason = cause ? further + cause.message : first && `${first.code}: ${first.detail}`;
     super(cause?.code ?? parseErrorCode(first?.code), {
       detail: reason === undefined ? counts : `${counts}; ${reason}`,
-      outcome: changed + unknown === 0 && cause?.outcome !== 'unknown' ? 'not_applied' : 'unknown',
+      outcome: mayHaveChanged(changes) || cause?.outcome === 'unknown' ? 'unknown' : 'not_applied',
       retryable: false,
       conflict: conflict && { ...conflict, key: conflict.key === undefined ? undefined : utf8(conflict.key) },
       cause,

@@ -497,6 +497,34 @@ describe.skipIf(CHROMIUM === undefined)('the console, in a browser', () => {
     await tab.seen('Your earlier attempt may have been saved');
   });
 
+  it('reports a failed write after its form was left, with the text of the form', async () => {
+    await tab.open('?view=data&keyspace=strong&key=lost');
+    await tab.press('Edit');
+    await replaceText(tab.page.getByRole('textbox', { name: 'Value', exact: true }), '"my draft"');
+    await api('PUT', 'keyspaces/strong/keys/lost', '3');
+    const left = Promise.withResolvers<void>();
+    const delay = (route: Route) => left.promise.then(() => route.continue());
+    await tab.page.route('**/keyspaces/strong/keys/*', delay, { times: 1 });
+    await tab.press('Save');
+    await tab.navigate('Keyspaces');
+    left.resolve();
+    await tab.seen('strong/lost: Not saved');
+    await tab.seen('"my draft"');
+    await tab.expectAccessible();
+    await tab.press('Dismiss');
+  });
+
+  it('does not save an edit in the successor of a leaderless keyspace', async () => {
+    await tab.open('?view=data&keyspace=leaderless&key=fleeting');
+    await tab.press('Edit');
+    await api('DELETE', 'keyspaces/leaderless?confirm=leaderless');
+    await api('POST', 'keyspaces', { name: 'leaderless', replication: { mode: 'leaderless', write: 3 } });
+    await api('PUT', 'keyspaces/leaderless/keys/fleeting', '4');
+    await tab.press('Save');
+    await tab.seen('Not saved: The keyspace leaderless has been deleted or replaced meanwhile.');
+    expect(await read('keyspaces/leaderless/keys/fleeting')).toBe('4');
+  });
+
   it('replaces concurrent values by an edit, and deletes only those that it has shown', async () => {
     const replication = { mode: 'leaderless', values: 'concurrent', write: 3 };
     await api('POST', 'keyspaces', { name: 'lists', replication });

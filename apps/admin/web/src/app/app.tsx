@@ -14,6 +14,7 @@ import { KeyspacesView } from '../keyspaces/keyspaces-view.tsx';
 import { connection, state } from '../live/live.ts';
 import { NodeView } from '../nodes/node-view.tsx';
 import { OverviewView } from '../overview/overview-view.tsx';
+import { LateProblems } from '../parts/late-problems.tsx';
 import { Forbidden, Page } from '../parts/page.tsx';
 import { QuestionLayer } from '../parts/question.tsx';
 import { TipLayer } from '../parts/term.tsx';
@@ -58,6 +59,7 @@ export function App() {
       <div class="frame">
         <Navigation />
         <main class={connection.value === 'lost' ? 'stale' : ''} aria-busy={isLoading}>
+          <LateProblems />
           {isLoading ? <p class="empty loading">Loading the state of the cluster …</p> : <Content />}
         </main>
       </div>

@@ -1,5 +1,7 @@
 import { visibleText } from '../parts/format.ts';
 
+const BINARY = '(bytes) ';
+
 /** A key in the API: text, or base64url if it is not valid UTF-8. */
 export interface KeyName {
   /** Undefined when the bytes are not UTF-8. */
@@ -22,7 +24,8 @@ export function toBase64url(bytes: Uint8Array): string {
 }
 
 export function shownKey({ text, base64url }: KeyName): string {
-  return text === undefined ? `(bytes) ${base64url}` : visibleText(text);
+  if (text === undefined) return `${BINARY}${base64url}`;
+  return text.startsWith(BINARY) ? JSON.stringify(text) : visibleText(text);
 }
 
 /** The path of a key below `/v1`. Always base64url, because browsers and proxies change dots and slashes in paths. */

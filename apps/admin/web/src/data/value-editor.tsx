@@ -1,17 +1,18 @@
 import { findJsonProblem } from '@holdfast/json';
 import { useSignal } from '@preact/signals';
-import { useRef } from 'preact/hooks';
-import { gatewayUrl } from '../api/action.ts';
+import { useMemo, useRef } from 'preact/hooks';
+import { gatewayUrl, keyspacePath } from '../api/action.ts';
 import { describeChangeError, describeError, mayHaveApplied, RequestError } from '../api/request.ts';
 import { changes } from '../api/resource.ts';
 import { go } from '../app/address.ts';
 import { CodeEditor } from '../editor/code-editor.tsx';
-import { defaultTtlMs, isStrong, valuesOf } from '../keyspaces/keyspaces.ts';
+import { defaultTtlMs, isStrong, pinKeyspaces, valuesOf } from '../keyspaces/keyspaces.ts';
 import { formatDuration } from '../parts/form-values.ts';
+import { useProblem } from '../parts/late-problems.tsx';
 import { Shell } from '../parts/shell.tsx';
 import { writeLines } from './data-lines.ts';
 import { readValues, type StoredValue, writeValue } from './gateway.ts';
-import { type KeyName, keyOfText } from './key-name.ts';
+import { type KeyName, keyOfText, shownKey } from './key-name.ts';
 import type { NewValue } from './new-value.ts';
 import { decodeText, indentedJson, isJsonType } from './value-forms.ts';
 
@@ -34,7 +35,8 @@ export function ValueEditor({ keyspace, name, stored, onEnd }: ValueEditorProps)
   const contentType = useSignal<string>(stored?.contentType ?? TYPES[0]);
   const ttl = useSignal(stored === undefined ? '' : 'keep');
   const revision = useSignal(stored?.revision ?? '0');
-  const problem = useSignal('');
+  const problem = useProblem(`${keyspace}/${shownKey(name ?? keyOfText(key.value))}`, text.value);
+  const checkKeyspace = useMemo(pinKeyspaces, []);
   const hasChanged = useSignal(false);
   /** An earlier attempt may have been applied, and would then be the change that a later one finds. */
   const mayBeSaved = useRef(false);
@@ -53,6 +55,8 @@ export function ValueEditor({ keyspace, name, stored, onEnd }: ValueEditorProps)
     const written = name ?? keyOfText(key.value);
     let value = wanted();
     try {
+      // In a strong keyspace, the revision identifies the value.
+      if (value.ifRevision === undefined) await checkKeyspace(keyspacePath(keyspace));
       if (keepsRemainingTtl()) value = wanted(await readExpiring(keyspace, written, stored));
     } catch (error) {
       problem.value = `Not saved: ${describeError(error)}`;

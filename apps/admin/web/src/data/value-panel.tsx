@@ -1,14 +1,15 @@
 import { useSignal } from '@preact/signals';
 import { Fragment } from 'preact';
 import { useEffect } from 'preact/hooks';
-import { gatewayUrl } from '../api/action.ts';
+import { gatewayUrl, keyspacePath } from '../api/action.ts';
 import { describeChangeError, describeError, RequestError } from '../api/request.ts';
 import { changes } from '../api/resource.ts';
 import { may, maySome } from '../api/rights.ts';
 import { go } from '../app/address.ts';
 import { CodeEditor } from '../editor/code-editor.tsx';
-import { acceptsPuts, activeKeyspaces, isStrong, requireUnreplaced } from '../keyspaces/keyspaces.ts';
+import { acceptsPuts, isStrong, pinKeyspaces } from '../keyspaces/keyspaces.ts';
 import { bytes, duration } from '../parts/format.ts';
+import { useProblem } from '../parts/late-problems.tsx';
 import { ask } from '../parts/question.tsx';
 import { Shell } from '../parts/shell.tsx';
 import { deleteLines, readLines } from './data-lines.ts';
@@ -26,7 +27,7 @@ interface ValuePanelProps {
 /** The value of the selected key. Each key has a new panel. */
 export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
   const stored = useSignal<readonly StoredValue[] | undefined>(undefined);
-  const problem = useSignal('');
+  const problem = useProblem(`${keyspace}/${name === undefined ? '' : shownKey(name)}`);
   const edited = useSignal<StoredValue | undefined>(undefined);
   const read = async (signal?: AbortSignal): Promise<void> => {
     if (name === undefined) return;
@@ -62,7 +63,7 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
   }
   const remove = async ({ revision, context }: StoredValue): Promise<void> => {
     const replaced = { ifRevision: isStrong(keyspace) ? revision : undefined, context };
-    const seen = activeKeyspaces().filter((one) => one.name === keyspace);
+    const checkKeyspace = pinKeyspaces();
     const isMeant = await ask({
       title: `Delete ${shownKey(name)}?`,
       text: isStrong(keyspace)
@@ -76,7 +77,7 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
     if (!isMeant) return;
     try {
       // In a strong keyspace, the revision identifies the value.
-      if (replaced.ifRevision === undefined) await requireUnreplaced(seen);
+      if (replaced.ifRevision === undefined) await checkKeyspace(keyspacePath(keyspace));
     } catch (error) {
       problem.value = `Not deleted: ${describeError(error)}`;
       return;
@@ -90,7 +91,7 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
       if (hasChanged) await read();
       if (!hasChanged) problem.value = describeChangeError(error);
       else if (stored.value?.length === 0) problem.value = 'The value was gone already.';
-      else problem.value = 'Not deleted: the value has changed meanwhile. This is the new one.';
+      else problem.value = 'Not deleted: the value has changed meanwhile, and was read again.';
     }
   };
   const editButton = (value: StoredValue) =>

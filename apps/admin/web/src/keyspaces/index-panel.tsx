@@ -1,5 +1,5 @@
 import { keyspacePath } from '../api/action.ts';
-import { useResource } from '../api/resource.ts';
+import { readJson, useResource } from '../api/resource.ts';
 import { may } from '../api/rights.ts';
 import { ActionButton } from '../parts/action-button.tsx';
 import { Choice, Field, FormButton, Repeated, Select } from '../parts/form.tsx';
@@ -110,6 +110,13 @@ function IndexActions({ keyspace, index }: { readonly keyspace: string; readonly
       <ActionButton
         class="destroy"
         label={`Drop ${name}`}
+        check={async () => {
+          const { indexes } = await readJson<{ indexes: readonly Index[] }>(
+            `${keyspacePath(keyspace)}/indexes`,
+          );
+          if (indexes.some((one) => one.name === name && toDefinition(one) !== toDefinition(index)))
+            throw new Error(`The index ${name} has been replaced by another one meanwhile.`);
+        }}
         action={{
           method: 'DELETE',
           path: `${indexPath(keyspace, name)}?confirm=${encodeURIComponent(name)}`,

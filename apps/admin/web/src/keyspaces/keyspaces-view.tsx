@@ -10,7 +10,7 @@ import { Table } from '../parts/table.tsx';
 import { sqlName } from '../query/sql-names.ts';
 import { IndexPanel } from './index-panel.tsx';
 import { CreateKeyspace, EditKeyspace } from './keyspace-form.tsx';
-import { activeKeyspaces, type Keyspace, keyspaces, requireUnreplaced } from './keyspaces.ts';
+import { activeKeyspaces, type Keyspace, keyspaces } from './keyspaces.ts';
 
 /** The list of keyspaces, or the settings and indexes of one. */
 export function KeyspacesView() {
@@ -148,7 +148,6 @@ function KeyspacePage({ keyspace }: { readonly keyspace: Keyspace }) {
                 action: 'Delete keyspace',
                 typed: name,
               }}
-              check={() => requireUnreplaced([keyspace])}
               onDone={() => show('keyspaces')}
             >
               Delete keyspace …

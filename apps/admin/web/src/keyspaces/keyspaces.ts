@@ -1,4 +1,5 @@
 import { effect, signal } from '@preact/signals';
+import { keyspacePath } from '../api/action.ts';
 import { describeError } from '../api/request.ts';
 import { changes, readAll, type Resource } from '../api/resource.ts';
 import { caller } from '../api/rights.ts';
@@ -60,11 +61,20 @@ export async function findReplaced(seen: readonly Keyspace[]): Promise<Keyspace 
   return seen.find(({ id }) => !current.some((one) => one.id === id && one.state === 'active'));
 }
 
-/** @throws Error if {@link findReplaced} finds one */
-export async function requireUnreplaced(seen: readonly Keyspace[]): Promise<void> {
-  const replaced = await findReplaced(seen);
-  if (replaced !== undefined)
-    throw new Error(`The keyspace ${replaced.name} has been deleted or replaced meanwhile.`);
+/**
+ * Call this when the user begins an action. The result checks, just before its request, that the keyspace in the path of the
+ * request is still the one of that moment.
+ *
+ * @returns a function that throws an Error if it is not
+ */
+export function pinKeyspaces(): (path: string) => Promise<void> {
+  const seen = (keyspaces.peek().data ?? []).filter(({ state }) => state === 'active');
+  return async (path) => {
+    const named = seen.filter(({ name }) => `${path.split('?')[0]}/`.startsWith(`${keyspacePath(name)}/`));
+    const replaced = named.length === 0 ? undefined : await findReplaced(named);
+    if (replaced !== undefined)
+      throw new Error(`The keyspace ${replaced.name} has been deleted or replaced meanwhile.`);
+  };
 }
 
 /** The keyspaces that are not being deleted. */

@@ -2,6 +2,8 @@ import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { type Action, perform, toCurl } from '../api/action.ts';
 import { describeError } from '../api/request.ts';
+import { pinKeyspaces } from '../keyspaces/keyspaces.ts';
+import { useProblem } from './late-problems.tsx';
 import { Problem } from './page.tsx';
 import { ask, type Question } from './question.tsx';
 
@@ -30,13 +32,15 @@ export function ActionButton({
   onDone,
   ...button
 }: ActionButtonProps) {
-  const problem = useSignal('');
+  const problem = useProblem(question?.action ?? label ?? 'A request');
   const isBusy = useSignal(false);
   const send = async (): Promise<void> => {
+    const checkKeyspace = pinKeyspaces();
     if (question !== undefined && !(await ask({ ...question, lines: { curl: toCurl(action) } }))) return;
     isBusy.value = true;
     problem.value = '';
     try {
+      await checkKeyspace(action.path);
       await check?.();
       const result = await perform(action);
       onDone?.(result);

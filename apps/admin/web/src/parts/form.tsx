@@ -1,9 +1,11 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
-import { useId, useLayoutEffect, useRef } from 'preact/hooks';
+import { useId, useLayoutEffect, useMemo, useRef } from 'preact/hooks';
 import { type Action, perform, toCurl } from '../api/action.ts';
 import { describeError } from '../api/request.ts';
+import { pinKeyspaces } from '../keyspaces/keyspaces.ts';
 import { FormValues } from './form-values.ts';
+import { useProblem } from './late-problems.tsx';
 import { Modal } from './modal.tsx';
 import { Problem } from './page.tsx';
 import { ask, type Question } from './question.tsx';
@@ -48,7 +50,8 @@ function FormDialog(props: FormProps & { readonly onClose: () => void }) {
   const { title, submit, toAction, toQuestion, onDone, onClose, children } = props;
   const form = useRef<HTMLFormElement>(null);
   const values = useSignal(new FormValues());
-  const problem = useSignal('');
+  const problem = useProblem(title);
+  const checkKeyspace = useMemo(pinKeyspaces, []);
   const isBusy = useSignal(false);
   const read = (): FormValues => (values.value = new FormValues(form.current ?? undefined));
   useLayoutEffect(() => {
@@ -67,6 +70,7 @@ function FormDialog(props: FormProps & { readonly onClose: () => void }) {
     isBusy.value = true;
     problem.value = '';
     try {
+      await checkKeyspace(action.path);
       const result = await perform(action);
       onClose();
       onDone?.(result);

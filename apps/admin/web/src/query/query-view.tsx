@@ -12,6 +12,7 @@ import type { SqlSchema } from '../editor/sql-language.ts';
 import { activeKeyspaces, findReplaced, readKeyspaces } from '../keyspaces/keyspaces.ts';
 import { download } from '../parts/download.ts';
 import { quantity } from '../parts/format.ts';
+import { useProblem } from '../parts/late-problems.tsx';
 import { Problem } from '../parts/page.tsx';
 import { ask } from '../parts/question.tsx';
 import { Shell } from '../parts/shell.tsx';
@@ -66,9 +67,8 @@ async function finishChange(begun: Result, stopped: AbortSignal): Promise<void> 
     // Another statement has been started, or the user has signed out.
     if (result.peek() !== shown) return;
     const { unknown = 0 } = page.changes ?? {};
-    // A repetition of the page finds out what has happened to these rows, unless it comes too late.
-    if (unknown > 0 && shown.isRepeating !== true) {
-      result.value = { ...shown, isRepeating: true };
+    // A repetition of the page finds out what has happened to these rows.
+    if (unknown > 0) {
       throw new Error(`The cluster has not confirmed ${quantity(unknown, 'row')}`);
     }
     const ms = shown.ms + performance.now() - startedMs;
@@ -126,6 +126,8 @@ export function QueryView() {
   const failure = useSignal<{ readonly message: string; readonly at?: number; readonly of?: string }>({
     message: '',
   });
+  // Only for a change that fails after the user has left the view.
+  const problem = useProblem('Query', statement);
   const running = useSignal<'read' | 'change' | undefined>(undefined);
   const abort = useRef<AbortController | undefined>(undefined);
   const cancel = (): void => abort.current?.abort();
@@ -143,6 +145,7 @@ export function QueryView() {
     } catch (error) {
       const isUnknown = isChange && mayHaveApplied(error);
       const message = `${describeError(error)}${isUnknown ? '. Some rows may have been changed.' : ''}`;
+      if (isChange) problem.value = message;
       if (isChange || !aborted.aborted)
         failure.value = { ...locateError(message, sent ?? statement, statement), of: statement };
     }

@@ -20,8 +20,6 @@ export interface Result extends ResultPage {
   readonly ms: number;
   /** A change has a further page: the one at `cursor`, or its first one. */
   readonly isUnfinished?: boolean;
-  /** That page has had rows with an unknown outcome. */
-  readonly isRepeating?: boolean;
 }
 
 interface ResultPanelProps {
@@ -37,7 +35,7 @@ export function ResultPanel({ result, isBusy, onMore, onExport }: ResultPanelPro
   return (
     <>
       <div class="heading">
-        <p role="status">{summarize(result)}</p>
+        <p role="status">{summarize(result, isBusy)}</p>
         <div class="buttons">
           {rows.length > 0 &&
             (['csv', 'json'] as const).map((format) => (
@@ -58,7 +56,7 @@ export function ResultPanel({ result, isBusy, onMore, onExport }: ResultPanelPro
         </p>
       ))}
       {rows.length > 0 && <Rows texts={rows} />}
-      {(cursor !== undefined || result.isUnfinished === true) && (
+      {(cursor !== undefined || result.isUnfinished === true) && !(isBusy && changesData(statement)) && (
         <button type="button" class="link" disabled={isBusy} onClick={onMore}>
           {changesData(statement) ? 'Continue the statement' : 'Load more rows'}
         </button>
@@ -67,19 +65,19 @@ export function ResultPanel({ result, isBusy, onMore, onExport }: ResultPanelPro
   );
 }
 
-function summarize({ statement, rows, cursor, changes, ms, isUnfinished }: Result): string {
+function summarize({ statement, rows, cursor, changes, ms, isUnfinished }: Result, isBusy: boolean): string {
   const took = `in ${Math.round(ms)} ms`;
   const rest =
-    isUnfinished === true
+    isUnfinished === true && !isBusy
       ? 'The statement has not finished, and may have changed further rows. Running it again would start at the first row.'
       : '';
   if (changes !== undefined) {
-    const { changed, failed, unknown, atomic } = changes;
+    const { changed, failed, unknown, atomic, undercounted } = changes;
     if (atomic === true && failed > 0)
       return `Nothing was changed, because ${quantity(failed, 'row')} failed.`;
-    return `${count(changed)} changed, ${count(failed)} not changed, ${count(unknown)} unknown, ${took}. ${rest}`.trim();
+    return `${undercounted === true ? 'At least ' : ''}${count(changed)} changed, ${count(failed)} not changed, ${count(unknown)} unknown, ${took}. ${rest}`.trim();
   }
-  if (rest !== '') return rest;
+  if (isUnfinished === true) return rest;
   if (changesData(statement)) return `Done, ${took}.`;
   return `${quantity(rows.length, 'row')}${cursor === undefined ? '' : ' so far'}, ${took}`;
 }
@@ -96,7 +94,7 @@ function Rows({ texts }: { readonly texts: readonly string[] }) {
             <tr>
               {columns.map((name, i) => (
                 <th key={name} scope="col" class={isNumeric[i] === true ? 'number' : undefined}>
-                  {name}
+                  {visibleText(name)}
                 </th>
               ))}
             </tr>

@@ -23,6 +23,7 @@ export interface ResultPage {
     readonly unknown: number;
     readonly failed: number;
     readonly atomic?: boolean;
+    readonly undercounted?: boolean;
     readonly failures: readonly { readonly key: string; readonly code: string; readonly detail: string }[];
   };
 }
@@ -65,6 +66,7 @@ export function appendPage(before: ResultPage, page: ResultPage): ResultPage {
     changed: before.changes.changed + page.changes.changed,
     unknown: before.changes.unknown + page.changes.unknown,
     failed: before.changes.failed + page.changes.failed,
+    undercounted: before.changes.undercounted === true || page.changes.undercounted === true,
     failures: [...before.changes.failures, ...page.changes.failures].slice(0, FAILURES_MAX),
   };
   return { ...page, rows, changes };

@@ -100,13 +100,16 @@ export class Queue<T> {
     }
   }
 
-  /** Returns up to 100 dead letters to the queue, with all their attempts, and returns their ids. Repeat it to move more. */
+  /**
+   * Returns up to 100 dead letters to the queue, with all their attempts, and returns their ids. Large ones are moved in smaller
+   * numbers, also if `ids` names them, so repeat the call until its result is empty.
+   */
   async redrive({ ids, limit, ...options }: DeadLetterOptions = {}): Promise<readonly string[]> {
     return (await this.#session.coordination.redrive({ ...this.#named, ids: ids?.slice(), limit }, options))
       .ids;
   }
 
-  /** Deletes up to 100 dead letters, and returns their ids. */
+  /** Deletes up to 100 dead letters, and returns their ids. Repeat it like {@link redrive}. */
   async discard({ ids, limit, ...options }: DeadLetterOptions = {}): Promise<readonly string[]> {
     return (await this.#session.coordination.discard({ ...this.#named, ids: ids?.slice(), limit }, options))
       .ids;

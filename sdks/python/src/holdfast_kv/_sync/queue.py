@@ -103,11 +103,14 @@ class Queue(Generic[T]):
         return letters, letters[-1].id if letters else None
 
     def redrive(self, ids: Sequence[str] | None = None, **options: Unpack[CallOptions]) -> list[str]:
-        """Returns these dead letters, or the first 100, to the queue. The result has their ids."""
+        """Returns some of these dead letters, or of all, to the queue. The result has their ids.
+
+        One call moves up to 100, and fewer if they are large, so repeat it until the result is empty.
+        """
         return self._select("redrive", ids, given(options, CallOptions))
 
     def discard(self, ids: Sequence[str] | None = None, **options: Unpack[CallOptions]) -> list[str]:
-        """Deletes these dead letters, or the first 100. The result has their ids."""
+        """Deletes some of these dead letters, or of all. Repeat it like `redrive`."""
         return self._select("discard", ids, given(options, CallOptions))
 
     def _select(self, action: str, ids: Sequence[str] | None, options: dict[str, Any]) -> list[str]:

@@ -603,6 +603,17 @@ describe.skipIf(CHROMIUM === undefined)('the console, in a browser', () => {
     expect(await read('keyspaces/many/keys/new')).toBe('1');
   });
 
+  it('does not run a statement in a keyspace that was replaced during its confirmation', async () => {
+    await tab.open(`?view=query&q=${encodeURIComponent('DELETE FROM many WHERE TRUE')}`);
+    await tab.press('Run');
+    await api('DELETE', 'keyspaces/many?confirm=many');
+    await api('POST', 'keyspaces', { name: 'many' });
+    await api('PUT', 'keyspaces/many/keys/newer', '1');
+    await tab.confirm('Run this DELETE statement?', 'Run');
+    await tab.seen('The keyspace many has been deleted or replaced meanwhile.');
+    expect(await read('keyspaces/many/keys/newer')).toBe('1');
+  });
+
   const VIEWS =
     'overview ranges heatmap data query keyspaces queues locks backups jobs slow-queries api-keys usage audit';
   it.each([

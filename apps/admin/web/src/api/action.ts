@@ -23,6 +23,12 @@ export function keyspacePath(keyspace: string): string {
   return `${GATEWAY}keyspaces/${encodeURIComponent(keyspace)}`;
 }
 
+/** Whether the action names this keyspace: in its path, or as the member `keyspace` of a job's parameters or of a grant. */
+export function namesKeyspace({ path, body = {} }: Action, name: string): boolean {
+  const isInPath = `${path.split('?')[0]}/`.startsWith(`${keyspacePath(name)}/`);
+  return isInPath || JSON.stringify(body).includes(`"keyspace":${JSON.stringify(name)}`);
+}
+
 function toContent(body: object | undefined) {
   return body === undefined
     ? {}

@@ -1,7 +1,7 @@
 import { findJsonProblem } from '@holdfast/json';
 import { useSignal } from '@preact/signals';
 import { useMemo, useRef } from 'preact/hooks';
-import { gatewayUrl, keyspacePath } from '../api/action.ts';
+import { gatewayUrl } from '../api/action.ts';
 import { describeChangeError, describeError, mayHaveApplied, RequestError } from '../api/request.ts';
 import { changes } from '../api/resource.ts';
 import { go } from '../app/address.ts';
@@ -55,8 +55,7 @@ export function ValueEditor({ keyspace, name, stored, onEnd }: ValueEditorProps)
     const written = name ?? keyOfText(key.value);
     let value = wanted();
     try {
-      // In a strong keyspace, the revision identifies the value.
-      if (value.ifRevision === undefined) await checkKeyspace(keyspacePath(keyspace));
+      await checkKeyspace((one) => one === keyspace);
       if (keepsRemainingTtl()) value = wanted(await readExpiring(keyspace, written, stored));
     } catch (error) {
       problem.value = `Not saved: ${describeError(error)}`;

@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals';
 import { Fragment } from 'preact';
 import { useEffect } from 'preact/hooks';
-import { gatewayUrl, keyspacePath } from '../api/action.ts';
+import { gatewayUrl } from '../api/action.ts';
 import { describeChangeError, describeError, RequestError } from '../api/request.ts';
 import { changes } from '../api/resource.ts';
 import { may, maySome } from '../api/rights.ts';
@@ -76,8 +76,7 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
     });
     if (!isMeant) return;
     try {
-      // In a strong keyspace, the revision identifies the value.
-      if (replaced.ifRevision === undefined) await checkKeyspace(keyspacePath(keyspace));
+      await checkKeyspace((one) => one === keyspace);
     } catch (error) {
       problem.value = `Not deleted: ${describeError(error)}`;
       return;

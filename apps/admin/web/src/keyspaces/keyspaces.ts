@@ -1,6 +1,5 @@
 import { effect, signal } from '@preact/signals';
-import { keyspacePath } from '../api/action.ts';
-import { describeError } from '../api/request.ts';
+import { describeError, RequestError } from '../api/request.ts';
 import { changes, readAll, type Resource } from '../api/resource.ts';
 import { caller } from '../api/rights.ts';
 import { view } from '../app/address.ts';
@@ -47,33 +46,44 @@ export function followKeyspaces(): void {
   });
 }
 
-/** Unlike {@link keyspaces}, the result is current. */
-export function readKeyspaces(abort?: AbortSignal): Promise<readonly Keyspace[]> {
+function readKeyspaces(abort?: AbortSignal): Promise<readonly Keyspace[]> {
   return readAll<Keyspace>('v1/gateway/keyspaces', 'keyspaces', abort);
 }
 
 /**
- * The first of these keyspaces that has been deleted, or replaced by a restore or by another one of its name. Requests name
- * keyspaces, so one that the user has confirmed earlier would reach the successor.
+ * Checks that the keyspaces with these names are still those of an earlier moment.
+ *
+ * @throws ReplacedError; RequestError with the outcome `not_applied` if the keyspaces cannot be read
  */
-export async function findReplaced(seen: readonly Keyspace[]): Promise<Keyspace | undefined> {
-  const current = await readKeyspaces();
-  return seen.find(({ id }) => !current.some((one) => one.id === id && one.state === 'active'));
+export type KeyspaceCheck = (isNamed: (name: string) => boolean) => Promise<void>;
+
+export class ReplacedError extends RequestError {
+  constructor(name: string) {
+    super(0, {
+      title: `The keyspace ${name} has been deleted or replaced meanwhile.`,
+      outcome: 'not_applied',
+    });
+  }
 }
 
 /**
- * Call this when the user begins an action. The result checks, just before its request, that the keyspace in the path of the
- * request is still the one of that moment.
- *
- * @returns a function that throws an Error if it is not
+ * Call this when the user begins an action, and its result just before the request. Requests name keyspaces, so they would reach
+ * the successor of one that has been deleted or replaced by a restore in between.
  */
-export function pinKeyspaces(): (path: string) => Promise<void> {
-  const seen = (keyspaces.peek().data ?? []).filter(({ state }) => state === 'active');
-  return async (path) => {
-    const named = seen.filter(({ name }) => `${path.split('?')[0]}/`.startsWith(`${keyspacePath(name)}/`));
-    const replaced = named.length === 0 ? undefined : await findReplaced(named);
-    if (replaced !== undefined)
-      throw new Error(`The keyspace ${replaced.name} has been deleted or replaced meanwhile.`);
+export function pinKeyspaces(): KeyspaceCheck {
+  let seen = keyspaces.peek().data;
+  const read = (): Promise<readonly Keyspace[]> =>
+    readKeyspaces().catch((error: unknown) => {
+      throw new RequestError(0, { title: describeError(error), outcome: 'not_applied' });
+    });
+  return async (isNamed) => {
+    // Without a list on the page, the first check sets the moment.
+    seen ??= await read();
+    const named = seen.filter(({ name, state }) => state === 'active' && isNamed(name));
+    if (named.length === 0) return;
+    const current = await read();
+    const replaced = named.find(({ id }) => !current.some((one) => one.id === id && one.state === 'active'));
+    if (replaced !== undefined) throw new ReplacedError(replaced.name);
   };
 }
 

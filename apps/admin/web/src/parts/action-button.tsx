@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
-import { type Action, perform, toCurl } from '../api/action.ts';
+import { type Action, namesKeyspace, perform, toCurl } from '../api/action.ts';
 import { describeError } from '../api/request.ts';
 import { pinKeyspaces } from '../keyspaces/keyspaces.ts';
 import { useProblem } from './late-problems.tsx';
@@ -40,7 +40,7 @@ export function ActionButton({
     isBusy.value = true;
     problem.value = '';
     try {
-      await checkKeyspace(action.path);
+      await checkKeyspace((name) => namesKeyspace(action, name));
       await check?.();
       const result = await perform(action);
       onDone?.(result);

@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useId, useLayoutEffect, useMemo, useRef } from 'preact/hooks';
-import { type Action, perform, toCurl } from '../api/action.ts';
+import { type Action, namesKeyspace, perform, toCurl } from '../api/action.ts';
 import { describeError } from '../api/request.ts';
 import { pinKeyspaces } from '../keyspaces/keyspaces.ts';
 import { FormValues } from './form-values.ts';
@@ -70,7 +70,7 @@ function FormDialog(props: FormProps & { readonly onClose: () => void }) {
     isBusy.value = true;
     problem.value = '';
     try {
-      await checkKeyspace(action.path);
+      await checkKeyspace((name) => namesKeyspace(action, name));
       const result = await perform(action);
       onClose();
       onDone?.(result);

@@ -1,7 +1,7 @@
 import { effect, signal, useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import { toCurl } from '../api/action.ts';
-import { describeError, mayHaveApplied, RequestError } from '../api/request.ts';
+import { describeError, mayHaveApplied } from '../api/request.ts';
 import { changes } from '../api/resource.ts';
 import { maySome } from '../api/rights.ts';
 import { key } from '../api/session.ts';
@@ -9,7 +9,7 @@ import { go, parameters } from '../app/address.ts';
 import { once } from '../data/gateway.ts';
 import { CodeEditor } from '../editor/code-editor.tsx';
 import type { SqlSchema } from '../editor/sql-language.ts';
-import { activeKeyspaces, findReplaced, readKeyspaces } from '../keyspaces/keyspaces.ts';
+import { activeKeyspaces, keyspaces, pinKeyspaces, ReplacedError } from '../keyspaces/keyspaces.ts';
 import { download } from '../parts/download.ts';
 import { quantity } from '../parts/format.ts';
 import { useProblem } from '../parts/late-problems.tsx';
@@ -60,7 +60,7 @@ effect(() => {
 
 /** Runs the remaining pages of a change. It stops only between pages, so that their counts are not lost. */
 async function finishChange(begun: Result, stopped: AbortSignal): Promise<void> {
-  const { statement, identity, keyspaces } = begun;
+  const { statement, identity, check } = begun;
   for (let shown = begun; shown.isUnfinished === true && !stopped.aborted;) {
     const startedMs = performance.now();
     const page = await fetchPage(statement, { cursor: shown.cursor, identity });
@@ -76,7 +76,7 @@ async function finishChange(begun: Result, stopped: AbortSignal): Promise<void> 
       ...appendPage(shown, page),
       statement,
       identity,
-      keyspaces,
+      check,
       ms,
       isUnfinished: page.cursor !== undefined,
     };
@@ -85,15 +85,12 @@ async function finishChange(begun: Result, stopped: AbortSignal): Promise<void> 
 }
 
 /** The result exists before the first request, so that the statement can be continued if the response to that is lost. */
-async function beginChange(statement: string, stopped: AbortSignal): Promise<void> {
-  result.value = undefined;
-  const keyspaces = await readKeyspaces().then(
-    (all) => all.filter(({ name, state }) => state === 'active' && statement.includes(name)),
-    (error: unknown) => {
-      throw new RequestError(0, { title: describeError(error), outcome: 'not_applied' });
-    },
-  );
-  const begun = { rows: [], statement, identity: once(), keyspaces, ms: 0, isUnfinished: true };
+async function beginChange(
+  statement: string,
+  check: () => Promise<void>,
+  stopped: AbortSignal,
+): Promise<void> {
+  const begun = { rows: [], statement, identity: once(), check, ms: 0, isUnfinished: true };
   result.value = begun;
   try {
     await finishChange(begun, stopped);
@@ -105,12 +102,14 @@ async function beginChange(statement: string, stopped: AbortSignal): Promise<voi
 
 /** The successor of a keyspace has no record of the idempotency key, and would change rows a second time. */
 async function continueChange(shown: Result, stopped: AbortSignal): Promise<void> {
-  const replaced = await findReplaced(shown.keyspaces ?? []);
-  if (replaced === undefined) return finishChange(shown, stopped);
-  result.value = undefined;
-  throw new Error(
-    `The statement cannot be continued, because ${replaced.name} has been deleted or replaced by a restore`,
-  );
+  try {
+    await shown.check?.();
+  } catch (error) {
+    if (!(error instanceof ReplacedError)) throw error;
+    result.value = undefined;
+    throw new Error(`${error.message} The statement cannot be continued`, { cause: error });
+  }
+  return finishChange(shown, stopped);
 }
 
 function toShellLines(query: string): ShellLines {
@@ -154,6 +153,9 @@ export function QueryView() {
   };
   const run = async (text: string): Promise<void> => {
     if (running.value !== undefined || statement.trim() === '') return;
+    const checkKeyspaces = pinKeyspaces();
+    // Without a parser, any name in the text can be that of its keyspace.
+    const check = (): Promise<void> => checkKeyspaces((name) => text.includes(name));
     const unfinished = result.value?.isUnfinished === true ? result.value.statement : undefined;
     if (unfinished !== undefined && !(await ask({ ...ABANDON, code: unfinished }))) return;
     if (changesData(text)) {
@@ -169,8 +171,9 @@ export function QueryView() {
     remember(statement);
     go({ q: statement }, { replace: true });
     await attempt(async (aborted) => {
-      if (changesRows(text)) return beginChange(text, aborted);
       result.value = undefined;
+      if (changesData(text)) await check();
+      if (changesRows(text)) return beginChange(text, check, aborted);
       const startedMs = performance.now();
       // A request of a change is never aborted, because its outcome would be lost.
       const page = await fetchPage(text, changesData(text) ? {} : { signal: aborted });
@@ -195,6 +198,7 @@ export function QueryView() {
   const { value: shown } = result;
   const { message, at, of } = failure.value;
   const isBusy = running.value !== undefined;
+  const isLoading = keyspaces.value.data === undefined && keyspaces.value.problem === undefined;
   return (
     <div class="query-layout">
       <section class="query" aria-label="Editor and result">
@@ -208,7 +212,12 @@ export function QueryView() {
           onSubmit={() => void run(statement)}
         />
         <div class="buttons">
-          <button type="button" class="primary" disabled={isBusy} onClick={() => void run(statement)}>
+          <button
+            type="button"
+            class="primary"
+            disabled={isBusy || isLoading}
+            onClick={() => void run(statement)}
+          >
             Run
           </button>
           <button type="button" disabled={isBusy} onClick={() => void run(explained(statement))}>

@@ -1,5 +1,4 @@
 import { useMemo } from 'preact/hooks';
-import type { Keyspace } from '../keyspaces/keyspaces.ts';
 import { count, quantity, visibleText } from '../parts/format.ts';
 import { Icon } from '../parts/icon.tsx';
 import { displayText } from '../parts/json-text.ts';
@@ -13,9 +12,9 @@ const CELL_CHARS_MAX = 2000;
 
 export interface Result extends ResultPage {
   readonly statement: string;
-  /** Of a change: the header with its idempotency key, and the keyspaces whose names are in its text. */
+  /** Of a change: the header with its idempotency key, and the check that its keyspace has not been replaced. */
   readonly identity?: Readonly<Record<string, string>> | undefined;
-  readonly keyspaces?: readonly Keyspace[] | undefined;
+  readonly check?: (() => Promise<void>) | undefined;
   /** The duration of the first page of a query, or of all pages of a change. */
   readonly ms: number;
   /** A change has a further page: the one at `cursor`, or its first one. */

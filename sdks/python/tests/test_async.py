@@ -538,8 +538,12 @@ async def test_reports_what_it_knows_about_a_failed_write(db: AsyncClient, keys:
             with fails("HF_TIMEOUT", outcome):
                 await call(deadline_ms=300)
             proxy.is_silent = False
-        # A deletion has no idempotency key. Its repetition would find no keyspace, and deny the success.
+        # A deletion has no idempotency key. Its repetition would deny the success, or delete a successor.
+        await db.indexes.create(keys.name, "by_n", ["n"])
         proxy.loses = lambda _: proxy.lost == 0
+        with fails("HF_CONNECTION_LOST", "unknown"):
+            await far.execute(f"DROP INDEX by_n ON {keys.name}")
+        proxy.loses = lambda _: proxy.lost == 1
         with fails("HF_CONNECTION_LOST", "unknown"):
             await far.keyspaces.delete(keys.name)
     with fails("HF_CANCELLED"):

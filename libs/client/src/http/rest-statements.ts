@@ -1,13 +1,14 @@
-import { decodeUtf8, type Random, type Revision, utf8 } from '@holdfast/io';
+import { decodeUtf8, EMPTY_BYTES, type Random, type Revision, utf8 } from '@holdfast/io';
 import {
+  beginsWithDrop,
   beginsWithWrite,
-  QueryError,
   type StatementPage,
   type StatementRequest,
   type StatementRunner,
 } from '@holdfast/query';
 import { execute, capture, type Transport } from '@holdfast/transport';
 import { HoldfastError, OpKind } from '@holdfast/wire';
+import { holds } from '../base/statement-kind.ts';
 import { parseJson } from './rest-problem.ts';
 
 /**
@@ -33,7 +34,7 @@ export class RestStatements implements StatementRunner {
       cursor,
       atomic,
       rowsMax = 1000,
-      idempotencyKey = mayWrite(text) ? this.#newKey() : undefined,
+      idempotencyKey = holds(beginsWithWrite, text) === false ? undefined : this.#newKey(),
       ...others
     } = capture(request);
     const { isStreamed: _, ...options } = others;
@@ -45,7 +46,8 @@ export class RestStatements implements StatementRunner {
       keyspace: '',
       key: utf8(''),
       value,
-      idempotencyKey,
+      // A key has no effect on DROP INDEX, whose retry could drop a successor. With an empty one, a write is sent only once.
+      idempotencyKey: holds(beginsWithDrop, text) === true ? EMPTY_BYTES : idempotencyKey,
       ...options,
       briefRecord,
     };
@@ -65,15 +67,5 @@ export class RestStatements implements StatementRunner {
   #newKey(): Uint8Array {
     const digits = Array.from({ length: 4 }, () => this.#random.nextU32().toString(36));
     return utf8(`query-${digits.join('')}`);
-  }
-}
-
-/** A statement that cannot be read here is left to the gateway, which explains the error. */
-function mayWrite(text: string): boolean {
-  try {
-    return beginsWithWrite(text);
-  } catch (error) {
-    if (error instanceof QueryError) return true;
-    throw error;
   }
 }

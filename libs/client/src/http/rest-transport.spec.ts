@@ -610,3 +610,10 @@ it('a mismatch after a lost response leaves the outcome unknown', async () => {
     outcome: 'unknown',
   });
 });
+
+it('does not repeat DROP INDEX after a lost response, whatever its idempotency key', async () => {
+  http.answers = [failure(true)];
+  const request = { text: '/* old */ drop INDEX i ON users', parameters: [], idempotencyKey: utf8('mine') };
+  expect(await failing(client.statements.page(request))).toMatchObject({ outcome: 'unknown' });
+  expect(http.seen).toHaveLength(1);
+});

@@ -53,6 +53,11 @@ export function beginsWithWrite(text: string): boolean {
   return ['INSERT', 'UPDATE', 'DELETE', 'CREATE', 'DROP'].some((verb) => tokens.isWord(verb));
 }
 
+/** Whether a statement begins with `DROP`. @throws QueryError like {@link beginsWithExplain} */
+export function beginsWithDrop(text: string): boolean {
+  return new TokenStream(text).isWord('DROP');
+}
+
 /** An item of ORDER BY, GROUP BY or DISTINCT ON. */
 interface Sortable {
   readonly expression: Expression;

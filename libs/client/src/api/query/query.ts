@@ -3,7 +3,6 @@ import { parseExactJson, stringifyExactJson } from '@holdfast/json';
 import {
   beginsWithExplain,
   beginsWithWrite,
-  QueryError,
   type ChangedRows,
   sumOfChanges,
   type StatementPage,
@@ -11,6 +10,7 @@ import {
 } from '@holdfast/query';
 import { describe } from '@holdfast/transport';
 import { badRequest, Consistency, HoldfastError } from '@holdfast/wire';
+import { holds } from '../../base/statement-kind.ts';
 import type { QueryOptions } from '../options.ts';
 import { idempotencyKeyBytes } from '../idempotency-key.ts';
 import { QUERY } from '../arguments/client-signatures.ts';
@@ -255,16 +255,6 @@ export function queryOver<T>(
 /** Whether a statement changes rows or indexes. */
 export function writes(text: string): boolean {
   return holds(beginsWithWrite, text) === true;
-}
-
-/** Undefined for an invalid statement, whose execution reports what is wrong with it. */
-function holds(test: (text: string) => boolean, text: string): boolean | undefined {
-  try {
-    return test(text);
-  } catch (error) {
-    if (error instanceof QueryError) return undefined;
-    throw error;
-  }
 }
 
 /** @throws HoldfastError `HF_BAD_REQUEST` when a number would change */

@@ -15,9 +15,13 @@ from .transport import AsyncTransport
 _FIRST_WORD = re.compile(r"(?:\s|--[^\n]*|/\*.*?\*/)*+(\w*)", re.DOTALL)
 
 
-def _writes(text: str) -> bool:
+def _verb(text: str) -> str:
     match = _FIRST_WORD.match(text)
-    return match is not None and match[1].upper() in ("INSERT", "UPDATE", "DELETE", "CREATE", "DROP")
+    return "" if match is None else match[1].upper()
+
+
+def _writes(text: str) -> bool:
+    return _verb(text) in ("INSERT", "UPDATE", "DELETE", "CREATE", "DROP")
 
 
 def _statement(text: str, parameters: Sequence[Any]) -> dict[str, Any]:
@@ -104,6 +108,9 @@ async def execute(
     while True:
         body = statement | present(cursor=cursor)
         request = Request("POST", "/v1/query", "recorded", options, body=body, writes_keys=True)
+        if _verb(text) == "DROP":
+            # An idempotency key has no effect on it, so a retry could drop a successor of the index.
+            request.kind = "unrepeatable"
         try:
             page = (await transport.send(request, shapes.RESULT)).json
         except HoldfastError as error:

@@ -49,6 +49,15 @@ describe.skipIf(CHROMIUM === undefined)('the console, in a browser', () => {
   }
   const becomes = (path: string, wanted: string | number, token?: string): Promise<void> =>
     expect.poll(() => read(path, token), { timeout: WAIT_MS_MAX }).toBe(wanted);
+  /** Opens a form or a confirmation, and waits until the console has noted the keyspaces of that moment. */
+  async function pressAndPin(button: string): Promise<void> {
+    await tab.page.getByRole('button', { name: button, exact: true }).waitFor();
+    // A hidden page does not poll, so the next request is that of the button, and no poll replaces the view.
+    await tab.page.evaluate('Object.defineProperty(document, "hidden", { value: true })');
+    const sent = tab.page.waitForRequest('**/gateway/keyspaces?*');
+    await tab.press(button);
+    await (await sent).response();
+  }
   const editor = () => tab.page.getByRole('textbox', { name: 'Statement' });
 
   it('creates a keyspace, shows why a second one of that name fails, and changes its settings', async () => {
@@ -97,14 +106,12 @@ describe.skipIf(CHROMIUM === undefined)('the console, in a browser', () => {
 
   it('deletes a keyspace only after its name was typed, and not its successor', async () => {
     await tab.open('?view=keyspaces&keyspace=carts');
-    await tab.press('Delete keyspace …');
+    await pressAndPin('Delete keyspace …');
     await tab.expectAccessible();
-    // A poll would replace the page of the old keyspace, and its message with it.
-    await tab.page.evaluate('Object.defineProperty(document, "hidden", { value: true })');
     await api('DELETE', 'keyspaces/carts?confirm=carts');
     await api('POST', 'keyspaces', { name: 'carts' });
     await tab.confirm('Delete the keyspace carts?', 'Delete keyspace', 'carts');
-    await tab.seen('The keyspace carts has been deleted or replaced meanwhile.');
+    await tab.seen('The keyspace carts has been created, deleted or replaced meanwhile.');
     await tab.open('?view=keyspaces&keyspace=carts');
     await tab.press('Delete keyspace …');
     await tab.confirm('Delete the keyspace carts?', 'Delete keyspace', 'carts');
@@ -516,12 +523,12 @@ describe.skipIf(CHROMIUM === undefined)('the console, in a browser', () => {
 
   it('does not save an edit in the successor of a leaderless keyspace', async () => {
     await tab.open('?view=data&keyspace=leaderless&key=fleeting');
-    await tab.press('Edit');
+    await pressAndPin('Edit');
     await api('DELETE', 'keyspaces/leaderless?confirm=leaderless');
     await api('POST', 'keyspaces', { name: 'leaderless', replication: { mode: 'leaderless', write: 3 } });
     await api('PUT', 'keyspaces/leaderless/keys/fleeting', '4');
     await tab.press('Save');
-    await tab.seen('Not saved: The keyspace leaderless has been deleted or replaced meanwhile.');
+    await tab.seen('Not saved: The keyspace leaderless has been created, deleted or replaced meanwhile.');
     expect(await read('keyspaces/leaderless/keys/fleeting')).toBe('4');
   });
 
@@ -605,12 +612,12 @@ describe.skipIf(CHROMIUM === undefined)('the console, in a browser', () => {
 
   it('does not run a statement in a keyspace that was replaced during its confirmation', async () => {
     await tab.open(`?view=query&q=${encodeURIComponent('DELETE FROM many WHERE TRUE')}`);
-    await tab.press('Run');
+    await pressAndPin('Run');
     await api('DELETE', 'keyspaces/many?confirm=many');
     await api('POST', 'keyspaces', { name: 'many' });
     await api('PUT', 'keyspaces/many/keys/newer', '1');
     await tab.confirm('Run this DELETE statement?', 'Run');
-    await tab.seen('The keyspace many has been deleted or replaced meanwhile.');
+    await tab.seen('The keyspace many has been created, deleted or replaced meanwhile.');
     expect(await read('keyspaces/many/keys/newer')).toBe('1');
   });
 

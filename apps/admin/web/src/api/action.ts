@@ -23,10 +23,12 @@ export function keyspacePath(keyspace: string): string {
   return `${GATEWAY}keyspaces/${encodeURIComponent(keyspace)}`;
 }
 
-/** Whether the action names this keyspace: in its path, or as the member `keyspace` of a job's parameters or of a grant. */
-export function namesKeyspace({ path, body = {} }: Action, name: string): boolean {
-  const isInPath = `${path.split('?')[0]}/`.startsWith(`${keyspacePath(name)}/`);
-  return isInPath || JSON.stringify(body).includes(`"keyspace":${JSON.stringify(name)}`);
+/** The keyspaces that an action names: in its path, or as the member `keyspace` of a job's parameters or of a grant. */
+export function listNamedKeyspaces({ path, body = {} }: Action): readonly string[] {
+  const named = `${path} ${JSON.stringify(body)}`.matchAll(
+    /^v1\/gateway\/keyspaces\/([\w.-]+)|"keyspace":"([\w.-]+)"/g,
+  );
+  return Array.from(named, ([, inPath, inBody]) => inPath ?? inBody ?? '');
 }
 
 function toContent(body: object | undefined) {

@@ -40,6 +40,8 @@ export function ValueEditor({ keyspace, name, stored, onEnd }: ValueEditorProps)
   const hasChanged = useSignal(false);
   /** An earlier attempt may have been applied, and would then be the change that a later one finds. */
   const mayBeSaved = useRef(false);
+  const isSaving = useRef(false);
+  const isCancelled = useRef(false);
   const form = useRef<HTMLFormElement>(null);
   const isJson = isJsonType(contentType.value);
   const defaultMs = defaultTtlMs(keyspace);
@@ -61,6 +63,7 @@ export function ValueEditor({ keyspace, name, stored, onEnd }: ValueEditorProps)
       problem.value = `Not saved: ${describeError(error)}`;
       return;
     }
+    if (isCancelled.current) return;
     try {
       await writeValue(keyspace, written, value);
       changes.value++;
@@ -92,7 +95,10 @@ export function ValueEditor({ keyspace, name, stored, onEnd }: ValueEditorProps)
       aria-label={name === undefined ? 'New key' : 'Edit'}
       onSubmit={(event) => {
         event.preventDefault();
-        void save();
+        // A second request would fail because of the first one, and report the value as not saved.
+        if (isSaving.current) return;
+        isSaving.current = true;
+        void save().finally(() => (isSaving.current = false));
       }}
       onKeyDown={(event) => {
         // The editor has handled its own keys.
@@ -159,7 +165,13 @@ export function ValueEditor({ keyspace, name, stored, onEnd }: ValueEditorProps)
         <button type="submit" class="primary">
           Save
         </button>
-        <button type="button" onClick={onEnd}>
+        <button
+          type="button"
+          onClick={() => {
+            isCancelled.current = true;
+            onEnd();
+          }}
+        >
           Cancel
         </button>
         {isJson && (

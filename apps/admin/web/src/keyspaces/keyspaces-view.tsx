@@ -10,7 +10,7 @@ import { Table } from '../parts/table.tsx';
 import { sqlName } from '../query/sql-names.ts';
 import { IndexPanel } from './index-panel.tsx';
 import { CreateKeyspace, EditKeyspace } from './keyspace-form.tsx';
-import { activeKeyspaces, type Keyspace, keyspaces } from './keyspaces.ts';
+import { activeKeyspaces, type Keyspace, keyspaces, readKeyspaces, ReplacedError } from './keyspaces.ts';
 
 /** The list of keyspaces, or the settings and indexes of one. */
 export function KeyspacesView() {
@@ -147,6 +147,13 @@ function KeyspacePage({ keyspace }: { readonly keyspace: Keyspace }) {
                 text: `This permanently deletes all keys, indexes, locks and queues of ${name}. Requests for it fail at once, and grants that name it end.`,
                 action: 'Delete keyspace',
                 typed: name,
+              }}
+              check={async () => {
+                // The page can be older than the confirmation.
+                if (
+                  !(await readKeyspaces()).some(({ id, state }) => id === keyspace.id && state === 'active')
+                )
+                  throw new ReplacedError(name);
               }}
               onDone={() => show('keyspaces')}
             >

@@ -46,7 +46,8 @@ export function followKeyspaces(): void {
   });
 }
 
-function readKeyspaces(abort?: AbortSignal): Promise<readonly Keyspace[]> {
+/** Unlike {@link keyspaces}, the result is current. */
+export function readKeyspaces(abort?: AbortSignal): Promise<readonly Keyspace[]> {
   return readAll<Keyspace>('v1/gateway/keyspaces', 'keyspaces', abort);
 }
 
@@ -60,7 +61,7 @@ export type KeyspaceCheck = (isNamed: (name: string) => boolean) => Promise<void
 export class ReplacedError extends RequestError {
   constructor(name: string) {
     super(0, {
-      title: `The keyspace ${name} has been deleted or replaced meanwhile.`,
+      title: `The keyspace ${name} has been created, deleted or replaced meanwhile.`,
       outcome: 'not_applied',
     });
   }
@@ -68,21 +69,22 @@ export class ReplacedError extends RequestError {
 
 /**
  * Call this when the user begins an action, and its result just before the request. Requests name keyspaces, so they would reach
- * the successor of one that has been deleted or replaced by a restore in between.
+ * one that has got the name in between, by a restore or by its creation.
  */
 export function pinKeyspaces(): KeyspaceCheck {
-  let seen = keyspaces.peek().data;
-  const read = (): Promise<readonly Keyspace[]> =>
-    readKeyspaces().catch((error: unknown) => {
+  // The list on the page is some seconds old, so it serves only if there is no current one.
+  const shown = keyspaces.peek().data ?? [];
+  const seen = readKeyspaces().catch(() => shown);
+  return async (isNamed) => {
+    const before = await seen;
+    const now = await readKeyspaces().catch((error: unknown) => {
       throw new RequestError(0, { title: describeError(error), outcome: 'not_applied' });
     });
-  return async (isNamed) => {
-    // Without a list on the page, the first check sets the moment.
-    seen ??= await read();
-    const named = seen.filter(({ name, state }) => state === 'active' && isNamed(name));
-    if (named.length === 0) return;
-    const current = await read();
-    const replaced = named.find(({ id }) => !current.some((one) => one.id === id && one.state === 'active'));
+    const findId = (list: readonly Keyspace[], name: string): number | undefined =>
+      list.find((one) => one.name === name && one.state === 'active')?.id;
+    const replaced = [...before, ...now].find(
+      ({ name }) => isNamed(name) && findId(before, name) !== findId(now, name),
+    );
     if (replaced !== undefined) throw new ReplacedError(replaced.name);
   };
 }

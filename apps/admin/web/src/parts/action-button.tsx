@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
-import { type Action, namesKeyspace, perform, toCurl } from '../api/action.ts';
+import { type Action, listNamedKeyspaces, perform, toCurl } from '../api/action.ts';
 import { describeError } from '../api/request.ts';
 import { pinKeyspaces } from '../keyspaces/keyspaces.ts';
 import { useProblem } from './late-problems.tsx';
@@ -35,12 +35,13 @@ export function ActionButton({
   const problem = useProblem(question?.action ?? label ?? 'A request');
   const isBusy = useSignal(false);
   const send = async (): Promise<void> => {
-    const checkKeyspace = pinKeyspaces();
+    const named = listNamedKeyspaces(action);
+    const checkKeyspace = named.length === 0 ? undefined : pinKeyspaces();
     if (question !== undefined && !(await ask({ ...question, lines: { curl: toCurl(action) } }))) return;
     isBusy.value = true;
     problem.value = '';
     try {
-      await checkKeyspace((name) => namesKeyspace(action, name));
+      await checkKeyspace?.((name) => named.includes(name));
       await check?.();
       const result = await perform(action);
       onDone?.(result);

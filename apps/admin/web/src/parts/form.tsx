@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useId, useLayoutEffect, useMemo, useRef } from 'preact/hooks';
-import { type Action, namesKeyspace, perform, toCurl } from '../api/action.ts';
+import { type Action, listNamedKeyspaces, perform, toCurl } from '../api/action.ts';
 import { describeError } from '../api/request.ts';
 import { pinKeyspaces } from '../keyspaces/keyspaces.ts';
 import { FormValues } from './form-values.ts';
@@ -70,7 +70,8 @@ function FormDialog(props: FormProps & { readonly onClose: () => void }) {
     isBusy.value = true;
     problem.value = '';
     try {
-      await checkKeyspace((name) => namesKeyspace(action, name));
+      const named = listNamedKeyspaces(action);
+      if (named.length > 0) await checkKeyspace((name) => named.includes(name));
       const result = await perform(action);
       onClose();
       onDone?.(result);

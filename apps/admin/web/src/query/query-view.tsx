@@ -1,7 +1,7 @@
 import { effect, signal, useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import { toCurl } from '../api/action.ts';
-import { describeError, mayHaveApplied } from '../api/request.ts';
+import { describeError, mayHaveApplied, RequestError } from '../api/request.ts';
 import { changes } from '../api/resource.ts';
 import { maySome } from '../api/rights.ts';
 import { key } from '../api/session.ts';
@@ -9,7 +9,7 @@ import { go, parameters } from '../app/address.ts';
 import { once } from '../data/gateway.ts';
 import { CodeEditor } from '../editor/code-editor.tsx';
 import type { SqlSchema } from '../editor/sql-language.ts';
-import { activeKeyspaces, keyspaces, pinKeyspaces, ReplacedError } from '../keyspaces/keyspaces.ts';
+import { activeKeyspaces, pinKeyspaces, ReplacedError } from '../keyspaces/keyspaces.ts';
 import { download } from '../parts/download.ts';
 import { quantity } from '../parts/format.ts';
 import { useProblem } from '../parts/late-problems.tsx';
@@ -68,9 +68,7 @@ async function finishChange(begun: Result, stopped: AbortSignal): Promise<void> 
     if (result.peek() !== shown) return;
     const { unknown = 0 } = page.changes ?? {};
     // A repetition of the page finds out what has happened to these rows.
-    if (unknown > 0) {
-      throw new Error(`The cluster has not confirmed ${quantity(unknown, 'row')}`);
-    }
+    if (unknown > 0) throw new Error(`The cluster has not confirmed ${quantity(unknown, 'row')}`);
     const ms = shown.ms + performance.now() - startedMs;
     shown = {
       ...appendPage(shown, page),
@@ -153,9 +151,10 @@ export function QueryView() {
   };
   const run = async (text: string): Promise<void> => {
     if (running.value !== undefined || statement.trim() === '') return;
-    const checkKeyspaces = pinKeyspaces();
-    // Without a parser, any name in the text can be that of its keyspace.
-    const check = (): Promise<void> => checkKeyspaces((name) => text.includes(name));
+    const checkKeyspaces = changesData(text) ? pinKeyspaces() : undefined;
+    // Without a parser, any word of the text can be the name of its keyspace.
+    const words = new Set([...(text.match(/\w+/g) ?? []), ...(text.match(/[\w.-]+/g) ?? [])]);
+    const check = async (): Promise<void> => checkKeyspaces?.((name) => words.has(name));
     const unfinished = result.value?.isUnfinished === true ? result.value.statement : undefined;
     if (unfinished !== undefined && !(await ask({ ...ABANDON, code: unfinished }))) return;
     if (changesData(text)) {
@@ -172,7 +171,9 @@ export function QueryView() {
     go({ q: statement }, { replace: true });
     await attempt(async (aborted) => {
       result.value = undefined;
-      if (changesData(text)) await check();
+      await check();
+      if (aborted.aborted)
+        throw new RequestError(0, { title: 'The statement was not sent', outcome: 'not_applied' });
       if (changesRows(text)) return beginChange(text, check, aborted);
       const startedMs = performance.now();
       // A request of a change is never aborted, because its outcome would be lost.
@@ -198,7 +199,6 @@ export function QueryView() {
   const { value: shown } = result;
   const { message, at, of } = failure.value;
   const isBusy = running.value !== undefined;
-  const isLoading = keyspaces.value.data === undefined && keyspaces.value.problem === undefined;
   return (
     <div class="query-layout">
       <section class="query" aria-label="Editor and result">
@@ -212,12 +212,7 @@ export function QueryView() {
           onSubmit={() => void run(statement)}
         />
         <div class="buttons">
-          <button
-            type="button"
-            class="primary"
-            disabled={isBusy || isLoading}
-            onClick={() => void run(statement)}
-          >
+          <button type="button" class="primary" disabled={isBusy} onClick={() => void run(statement)}>
             Run
           </button>
           <button type="button" disabled={isBusy} onClick={() => void run(explained(statement))}>

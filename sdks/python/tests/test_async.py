@@ -241,6 +241,14 @@ async def test_keyspaces_and_unique_indexes(db: AsyncClient, keys: Keys) -> None
     assert await db.keyspaces.describe("..") is None
 
 
+async def test_knows_the_kind_of_a_statement_as_the_server_does(db: AsyncClient, keys: Keys) -> None:
+    for start in ("-- note\r", "\ufeff"):
+        text = f"{start}DROP INDEX IF EXISTS old ON {keys.name}"
+        with fails("HF_BAD_REQUEST"):
+            db.query(text)
+        assert (await db.execute(text)).rows == [{"name": "old", "state": "absent"}]
+
+
 async def test_queries_and_statements(db: AsyncClient, keys: Keys) -> None:
     for start in (0, 400, 800):
         atomic = db.atomic()

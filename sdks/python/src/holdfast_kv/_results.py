@@ -150,6 +150,9 @@ class RowFailure:
 class Changes:
     """The numbers of rows of an `INSERT`, `UPDATE` or `DELETE` by their result, and those of `RETURNING`.
 
+    For `CREATE INDEX` and `DROP INDEX`, `rows` has one row with the `name` and the `state` of the index.
+    A build can still fail while the state is `building`: call `indexes.wait_until_ready`.
+
     `undercounted` is true if an interrupted statement was retried after the retention of its keyspace. Each
     row is still changed once, but earlier calls may have changed rows that `changed` lacks.
     """
@@ -163,6 +166,7 @@ class Changes:
     rows: list[dict[str, Any]] = field(default_factory=list)
 
     def _add(self, page: dict[str, Any]) -> None:
+        self.rows += page["rows"]
         if (changes := page.get("changes")) is None:
             return
         self.changed += changes["changed"]
@@ -170,7 +174,6 @@ class Changes:
         self.unknown += changes["unknown"]
         self.atomic &= changes["atomic"]
         self.undercounted |= changes.get("undercounted") is True
-        self.rows += page["rows"]
         self.failures += [
             RowFailure(
                 row.get("key"), row.get("code", "HF_INTERNAL"), row.get("detail", ""), parse_conflict(row)

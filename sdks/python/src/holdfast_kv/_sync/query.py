@@ -13,10 +13,13 @@ from .._results import Changes, statement_error
 from .pagination import Rows
 from .transport import Transport
 
-_FIRST_WORD = re.compile(r"(?:\s|--[^\n]*|/\*.*?\*/)*+(\w*)", re.DOTALL)
+# White space and comments must be those of the server, or a statement that writes could be retried as a read.
+_FIRST_WORD = re.compile(r"(?:[\s\ufeff]|--[^\r\n]*|/\*.*?\*/)*+(\w*)", re.DOTALL)
 
 
 def _verb(text: str) -> str:
+    if not isinstance(text, str):
+        raise bad_request(f"a statement is a str, not {type(text).__name__}")
     match = _FIRST_WORD.match(text)
     return "" if match is None else match[1].upper()
 

@@ -523,7 +523,8 @@ describe.skipIf(CHROMIUM === undefined)('the console, in a browser', () => {
 
   it('does not save an edit in the successor of a leaderless keyspace', async () => {
     await tab.open('?view=data&keyspace=leaderless&key=fleeting');
-    await pressAndPin('Edit');
+    await pressAndPin('Read again');
+    await tab.press('Edit');
     await api('DELETE', 'keyspaces/leaderless?confirm=leaderless');
     await api('POST', 'keyspaces', { name: 'leaderless', replication: { mode: 'leaderless', write: 3 } });
     await api('PUT', 'keyspaces/leaderless/keys/fleeting', '4');
@@ -619,6 +620,29 @@ describe.skipIf(CHROMIUM === undefined)('the console, in a browser', () => {
     await tab.confirm('Run this DELETE statement?', 'Run');
     await tab.seen('The keyspace many has been created, deleted or replaced meanwhile.');
     expect(await read('keyspaces/many/keys/newer')).toBe('1');
+  });
+
+  it('sends nothing for a form that is cancelled while its keyspace is being checked', async () => {
+    await tab.open('?view=keyspaces&keyspace=many');
+    await pressAndPin('Edit settings');
+    await tab.fill({ 'Default TTL': '1h' });
+    const cancelled = Promise.withResolvers<void>();
+    const delay = (route: Route) => cancelled.promise.then(() => route.continue());
+    await tab.page.route('**/gateway/keyspaces?*', delay, { times: 1 });
+    const checked = tab.page.waitForEvent('requestfinished', (sent) => sent.url().includes('/keyspaces?'));
+    await tab.press('Save', tab.dialog);
+    await tab.press('Cancel', tab.dialog);
+    cancelled.resolve();
+    await checked;
+    // A later change of the same page, which would follow the cancelled one.
+    await tab.press('Edit settings');
+    await tab.fill({ 'Maximum key size, in bytes': '99' });
+    await tab.press('Save', tab.dialog);
+    await tab.dialog.waitFor({ state: 'detached' });
+    expect(await api('GET', 'keyspaces/many?settings')).toMatchObject({
+      default_ttl_ms: 0,
+      key_bytes_max: 99,
+    });
   });
 
   const VIEWS =

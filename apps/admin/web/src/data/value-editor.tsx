@@ -6,7 +6,13 @@ import { describeChangeError, describeError, mayHaveApplied, RequestError } from
 import { changes } from '../api/resource.ts';
 import { go } from '../app/address.ts';
 import { CodeEditor } from '../editor/code-editor.tsx';
-import { defaultTtlMs, isStrong, pinKeyspaces, valuesOf } from '../keyspaces/keyspaces.ts';
+import {
+  defaultTtlMs,
+  isStrong,
+  type KeyspaceCheck,
+  pinKeyspaces,
+  valuesOf,
+} from '../keyspaces/keyspaces.ts';
 import { formatDuration } from '../parts/form-values.ts';
 import { useProblem } from '../parts/late-problems.tsx';
 import { Shell } from '../parts/shell.tsx';
@@ -25,23 +31,27 @@ interface ValueEditorProps {
   /** Undefined for a new key. */
   readonly name: KeyName | undefined;
   readonly stored: StoredValue | undefined;
+  /** From the moment when `stored` was read. Default: from the opening of the editor. */
+  readonly pinned?: KeyspaceCheck | undefined;
   readonly onEnd: () => void;
 }
 
 /** Changes a value if it is still the one that was read. */
-export function ValueEditor({ keyspace, name, stored, onEnd }: ValueEditorProps) {
+export function ValueEditor({ keyspace, name, stored, pinned, onEnd }: ValueEditorProps) {
   const key = useSignal(name?.text ?? '');
   const text = useSignal(stored === undefined ? '' : (decodeText(stored.bytes) ?? ''));
   const contentType = useSignal<string>(stored?.contentType ?? TYPES[0]);
   const ttl = useSignal(stored === undefined ? '' : 'keep');
   const revision = useSignal(stored?.revision ?? '0');
   const problem = useProblem(`${keyspace}/${shownKey(name ?? keyOfText(key.value))}`, text.value);
-  const checkKeyspace = useMemo(pinKeyspaces, []);
+  const checkKeyspace = useMemo(() => pinned ?? pinKeyspaces(), []);
   const hasChanged = useSignal(false);
   /** An earlier attempt may have been applied, and would then be the change that a later one finds. */
   const mayBeSaved = useRef(false);
   const isSaving = useRef(false);
   const isCancelled = useRef(false);
+  /** Until then, Cancel prevents the request. */
+  const isSent = useSignal(false);
   const form = useRef<HTMLFormElement>(null);
   const isJson = isJsonType(contentType.value);
   const defaultMs = defaultTtlMs(keyspace);
@@ -55,17 +65,18 @@ export function ValueEditor({ keyspace, name, stored, onEnd }: ValueEditorProps)
   });
   const save = async (): Promise<void> => {
     const written = name ?? keyOfText(key.value);
-    let value = wanted();
+    let current = stored;
     try {
       await checkKeyspace((one) => one === keyspace);
-      if (keepsRemainingTtl()) value = wanted(await readExpiring(keyspace, written, stored));
+      if (keepsRemainingTtl()) current = await readExpiring(keyspace, written, stored);
     } catch (error) {
       problem.value = `Not saved: ${describeError(error)}`;
       return;
     }
     if (isCancelled.current) return;
+    isSent.value = true;
     try {
-      await writeValue(keyspace, written, value);
+      await writeValue(keyspace, written, wanted(current));
       changes.value++;
       if (name === undefined) go({ new: undefined, key: key.value, key64: undefined });
       else onEnd();
@@ -78,6 +89,7 @@ export function ValueEditor({ keyspace, name, stored, onEnd }: ValueEditorProps)
       else problem.value = `Not saved: ${reason}.`;
       mayBeSaved.current ||= mayHaveApplied(error);
     }
+    isSent.value = false;
   };
   /** Keeps the user's text, which will now replace the latest value. */
   const takeNewest = async (): Promise<void> => {
@@ -167,6 +179,7 @@ export function ValueEditor({ keyspace, name, stored, onEnd }: ValueEditorProps)
         </button>
         <button
           type="button"
+          disabled={isSent.value}
           onClick={() => {
             isCancelled.current = true;
             onEnd();

@@ -1,13 +1,13 @@
 import { useSignal } from '@preact/signals';
 import { Fragment } from 'preact';
-import { useEffect } from 'preact/hooks';
+import { useEffect, useRef } from 'preact/hooks';
 import { gatewayUrl } from '../api/action.ts';
 import { describeChangeError, describeError, RequestError } from '../api/request.ts';
 import { changes } from '../api/resource.ts';
 import { may, maySome } from '../api/rights.ts';
 import { go } from '../app/address.ts';
 import { CodeEditor } from '../editor/code-editor.tsx';
-import { acceptsPuts, isStrong, pinKeyspaces } from '../keyspaces/keyspaces.ts';
+import { acceptsPuts, isStrong, type KeyspaceCheck, pinKeyspaces } from '../keyspaces/keyspaces.ts';
 import { bytes, duration } from '../parts/format.ts';
 import { useProblem } from '../parts/late-problems.tsx';
 import { ask } from '../parts/question.tsx';
@@ -29,10 +29,15 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
   const stored = useSignal<readonly StoredValue[] | undefined>(undefined);
   const problem = useProblem(`${keyspace}/${name === undefined ? '' : shownKey(name)}`);
   const edited = useSignal<StoredValue | undefined>(undefined);
+  /** Whether the keyspace is still that of the values on display. */
+  const pinned = useRef<KeyspaceCheck | undefined>(undefined);
   const read = async (signal?: AbortSignal): Promise<void> => {
     if (name === undefined) return;
     try {
-      stored.value = await readValues(keyspace, name, signal);
+      const check = pinKeyspaces();
+      const found = await readValues(keyspace, name, signal);
+      pinned.current = check;
+      stored.value = found;
       problem.value = '';
     } catch (error) {
       if (signal?.aborted !== true) problem.value = describeError(error);
@@ -63,7 +68,7 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
   }
   const remove = async ({ revision, context }: StoredValue): Promise<void> => {
     const replaced = { ifRevision: isStrong(keyspace) ? revision : undefined, context };
-    const checkKeyspace = pinKeyspaces();
+    const { current: checkKeyspace } = pinned;
     const isMeant = await ask({
       title: `Delete ${shownKey(name)}?`,
       text: isStrong(keyspace)
@@ -76,7 +81,7 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
     });
     if (!isMeant) return;
     try {
-      await checkKeyspace((one) => one === keyspace);
+      await checkKeyspace?.((one) => one === keyspace);
     } catch (error) {
       problem.value = `Not deleted: ${describeError(error)}`;
       return;
@@ -121,6 +126,7 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
           keyspace={keyspace}
           name={name}
           stored={edited.value}
+          pinned={pinned.current}
           onEnd={() => {
             edited.value = undefined;
             void read();

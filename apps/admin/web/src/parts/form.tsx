@@ -53,6 +53,13 @@ function FormDialog(props: FormProps & { readonly onClose: () => void }) {
   const problem = useProblem(title);
   const checkKeyspace = useMemo(pinKeyspaces, []);
   const isBusy = useSignal(false);
+  /** Until then, closing the form prevents the request. */
+  const isSent = useSignal(false);
+  const isClosed = useRef(false);
+  const close = (): void => {
+    isClosed.current = true;
+    onClose();
+  };
   const read = (): FormValues => (values.value = new FormValues(form.current ?? undefined));
   useLayoutEffect(() => {
     read();
@@ -66,22 +73,26 @@ function FormDialog(props: FormProps & { readonly onClose: () => void }) {
     isBusy.value = true;
     const question = await toQuestion?.(values.value);
     isBusy.value = false;
+    if (isClosed.current) return;
     if (question !== undefined && !(await ask({ ...question, lines: { curl: toCurl(action) } }))) return;
     isBusy.value = true;
     problem.value = '';
     try {
       const named = listNamedKeyspaces(action);
       if (named.length > 0) await checkKeyspace((name) => named.includes(name));
+      if (isClosed.current) return;
+      isSent.value = true;
       const result = await perform(action);
       onClose();
       onDone?.(result);
     } catch (error) {
       problem.value = describeError(error);
     }
+    isSent.value = false;
     isBusy.value = false;
   };
   return (
-    <Modal title={title} onClose={onClose}>
+    <Modal title={title} onClose={close}>
       <form
         ref={form}
         onInput={read}
@@ -94,7 +105,7 @@ function FormDialog(props: FormProps & { readonly onClose: () => void }) {
         <Problem text={problem.value} />
         <Shell curl={toCurl(toAction(values.value))} />
         <div class="buttons">
-          <button type="button" onClick={onClose}>
+          <button type="button" disabled={isSent.value} onClick={close}>
             Cancel
           </button>
           <button type="submit" class="primary" disabled={isBusy.value}>

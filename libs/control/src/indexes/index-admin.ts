@@ -109,12 +109,18 @@ export class IndexAdmin implements Indexes {
     if (!isIndexName(name)) throw new HoldfastError('HF_INDEX_INVALID', { detail: NAME_RULE });
     const { id, name: keyspaceName } = await this.#keyspace(keyspace, options, true);
     const wanted = recordDefinition(fields, where, keyspaceName);
+    const isWanted = (record: IndexRecord): boolean =>
+      record.keyspace === id && isSameDefinition(record, wanted) && unique === (record.claims !== undefined);
+    const describe = async (call: CallOptions): Promise<IndexInfo> => {
+      const stored = await this.#known(keyspace, name, call);
+      if (isWanted(stored.record)) return this.#describe(stored, call);
+      throw new HoldfastError('HF_INDEX_NOT_FOUND', { detail: 'another request has replaced the index' });
+    };
     const existing = await this.#records.read(indexRecordKey({ keyspace: id, name }), options);
     if (existing !== undefined && existing.record.state !== 'dropping') {
-      if (!isSameDefinition(existing.record, wanted) || unique !== (existing.record.claims !== undefined))
-        throw new HoldfastError('HF_INDEX_EXISTS');
+      if (!isWanted(existing.record)) throw new HoldfastError('HF_INDEX_EXISTS');
       if (existing.record.state === 'defining') await this.#define(existing, options);
-      return { info: await this.describe(keyspace, name, options), isNew: false };
+      return { info: await describe(options), isNew: false, describe };
     }
     if (!isPlainIndex(parseDefinition(wanted))) await checkExpressionsAllowed(this.#transport, options);
     if (existing !== undefined) await this.#drop(existing, options);
@@ -124,7 +130,7 @@ export class IndexAdmin implements Indexes {
       throw new HoldfastError('HF_INDEX_INVALID', { detail });
     }
     await this.#begin({ keyspace: id, name, ...wanted }, unique, undefined, options);
-    return { info: await afterChange(BUILDING, () => this.describe(keyspace, name, options)), isNew: true };
+    return { info: await afterChange(BUILDING, () => describe(options)), isNew: true, describe };
   }
 
   async list(keyspace: string | KeyspaceId, options: CallOptions = {}): Promise<readonly IndexInfo[]> {
@@ -137,7 +143,10 @@ export class IndexAdmin implements Indexes {
   }
 
   async describe(keyspace: string | KeyspaceId, name: string, options: CallOptions = {}): Promise<IndexInfo> {
-    const stored = await this.#known(keyspace, name, options);
+    return this.#describe(await this.#known(keyspace, name, options), options);
+  }
+
+  async #describe(stored: Stored, options: CallOptions): Promise<IndexInfo> {
     const ranges = await this.#ranges(stored.record.keyspace as KeyspaceId, options);
     return toIndexInfo(stored.record, ranges, mayLackClaims(stored, await this.#readRecoveredAt(options)));
   }

@@ -56,6 +56,8 @@ export interface EnsuredIndex {
   readonly info: IndexInfo;
   /** False: it has existed before. */
   readonly isNew: boolean;
+  /** Its current state. @throws HoldfastError `HF_INDEX_NOT_FOUND`, also if one with another definition has got its name */
+  readonly describe: (options: CallOptions) => Promise<IndexInfo>;
 }
 
 /** What the error of a step says after the definition of an index has been stored. */

@@ -107,15 +107,14 @@ export class IndexStatements implements StatementRunner {
     waitsUntilMs: number,
   ): Promise<State> {
     const indexes = this.#indexes;
-    const describe = (): Promise<IndexInfo> => indexes.describe(keyspace, name, options());
     const ensured = await indexes
       .ensure(keyspace, name, fields, { unique, where, ...options() })
       .catch((error: unknown) => {
         if (!isConditional || !hasCode(error, 'HF_INDEX_EXISTS')) throw error;
       });
-    if (ensured === undefined) return (await describe()).state;
-    const { info, isNew } = ensured;
-    const wait = (): Promise<IndexInfo> => this.#awaitBuild(info, describe, waitsUntilMs);
+    if (ensured === undefined) return (await indexes.describe(keyspace, name, options())).state;
+    const { info, isNew, describe } = ensured;
+    const wait = (): Promise<IndexInfo> => this.#awaitBuild(info, () => describe(options()), waitsUntilMs);
     const { state, reason } = await (isNew ? afterChange(BUILDING, wait) : wait());
     if (state !== 'failed') return state;
     if (isNew) {

@@ -110,7 +110,7 @@ class Client:
         atomic: bool = True,
         **options: Unpack[CommitOptions],
     ) -> Changes:
-        """Runs an `INSERT`, `UPDATE` or `DELETE`. Raises `StatementError` if a row fails.
+        """Runs a statement that changes rows or indexes. Raises `StatementError` if a row fails.
 
         Up to 500 rows are changed atomically. With more, or with `atomic=False`, each is changed by itself.
         """

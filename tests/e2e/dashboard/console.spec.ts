@@ -356,8 +356,9 @@ describe.skipIf(CHROMIUM === undefined)('the console, in a browser', () => {
     await tab.press('Create', tab.dialog);
     readerKey = await tab.page
       .getByRole('dialog', { name: 'Copy your new API key' })
-      .locator('code')
+      .locator('.secret code')
       .innerText();
+    await tab.seen('reports of the tenant analytics, with read:shop, monitor:*');
     await tab.press('Done');
     await tab.row('reports', 'read:shop', 'monitor:*', 'active').waitFor();
     expect(await tab.page.content()).not.toContain(readerKey);

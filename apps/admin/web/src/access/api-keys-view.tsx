@@ -1,5 +1,4 @@
 import type { ApiKey } from '@holdfast/client';
-import { useSignal } from '@preact/signals';
 import type { Action } from '../api/action.ts';
 import { ROLES } from '../api/grants.ts';
 import { caller } from '../api/rights.ts';
@@ -7,13 +6,12 @@ import { activeKeyspaces } from '../keyspaces/keyspaces.ts';
 import { ActionButton } from '../parts/action-button.tsx';
 import { Field, FormButton, Repeated, Select } from '../parts/form.tsx';
 import type { FormValues } from '../parts/form-values.ts';
-import { ago, dateTime, visibleText } from '../parts/format.ts';
+import { ago, dateTime } from '../parts/format.ts';
 import { Icon } from '../parts/icon.tsx';
-import { Modal } from '../parts/modal.tsx';
 import { Link, Loaded, Page } from '../parts/page.tsx';
-import { Copyable } from '../parts/shell.tsx';
 import { Table } from '../parts/table.tsx';
-import { useApiKeys } from './api-keys.ts';
+import { formatGrant, nameOf, useApiKeys } from './api-keys.ts';
+import { type CreatedApiKey, showSecret } from './new-secrets.tsx';
 
 const GRANTS_MAX = 64;
 const DAY_SECONDS = 86_400;
@@ -27,37 +25,17 @@ const LIFETIMES = {
 
 export function ApiKeysView() {
   const list = useApiKeys();
-  /** The secret of a new key, which is kept only while its dialog is open. */
-  const secret = useSignal<string | undefined>(undefined);
-  const forget = (): void => (secret.value = undefined);
   return (
     <Page
       title="API keys"
       lead="Give each application a key of its own, with only the grants that it needs."
-      actions={<CreateApiKey onCreated={(key) => (secret.value = key)} />}
+      actions={<CreateApiKey />}
     >
       <div class="panel">
         <Loaded resource={list}>{(keys) => <KeyTable keys={keys} />}</Loaded>
       </div>
-      {secret.value !== undefined && (
-        <Modal title="Copy your new API key" onClose={forget}>
-          <p>This is the only time that the key is shown. The cluster stores only its hash.</p>
-          <div class="secret">
-            <Copyable label="key" text={secret.value} />
-          </div>
-          <div class="buttons">
-            <button type="button" class="primary" onClick={forget}>
-              Done
-            </button>
-          </div>
-        </Modal>
-      )}
     </Page>
   );
-}
-
-function nameOf({ name, id }: ApiKey): string {
-  return name === '' ? id : name;
 }
 
 function KeyTable({ keys }: { readonly keys: readonly ApiKey[] }) {
@@ -75,9 +53,9 @@ function KeyTable({ keys }: { readonly keys: readonly ApiKey[] }) {
         {
           title: 'Grants',
           cell: ({ grants }) =>
-            grants.map(({ role, keyspace, prefix = '' }, i) => (
+            grants.map((grant, i) => (
               <p key={i}>
-                <code>{[role, keyspace, ...(prefix === '' ? [] : [visibleText(prefix)])].join(':')}</code>
+                <code>{formatGrant(grant)}</code>
               </p>
             )),
         },
@@ -140,7 +118,7 @@ function toAction(values: FormValues): Action {
   };
 }
 
-function CreateApiKey({ onCreated }: { readonly onCreated: (secret: string) => void }) {
+function CreateApiKey() {
   return (
     <FormButton
       button="Create API key"
@@ -148,7 +126,7 @@ function CreateApiKey({ onCreated }: { readonly onCreated: (secret: string) => v
       title="Create an API key"
       submit="Create"
       toAction={toAction}
-      onDone={(created) => onCreated((created as { readonly key: string }).key)}
+      onDone={(created) => showSecret(created as CreatedApiKey)}
     >
       {() => (
         <>

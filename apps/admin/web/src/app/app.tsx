@@ -1,6 +1,7 @@
 import type { FunctionComponent } from 'preact';
 import { ApiKeysView } from '../access/api-keys-view.tsx';
 import { AuditView } from '../access/audit-view.tsx';
+import { SecretLayer } from '../access/new-secrets.tsx';
 import { UsageView } from '../access/usage-view.tsx';
 import { caller, mayCluster } from '../api/rights.ts';
 import { key, isRefused } from '../api/session.ts';
@@ -65,6 +66,7 @@ export function App() {
       </div>
       <TipLayer />
       <QuestionLayer />
+      <SecretLayer />
       <HelpLayer />
     </>
   );

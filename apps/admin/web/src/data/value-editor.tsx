@@ -104,6 +104,8 @@ export function ValueEditor({ keyspace, name, stored, pinned, onEnd }: ValueEdit
     <form
       ref={form}
       class="editor"
+      // What is typed now would be lost when the editor closes.
+      inert={isSent.value}
       aria-label={name === undefined ? 'New key' : 'Edit'}
       onSubmit={(event) => {
         event.preventDefault();

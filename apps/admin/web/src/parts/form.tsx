@@ -3,6 +3,7 @@ import type { ComponentChildren } from 'preact';
 import { useId, useLayoutEffect, useMemo, useRef } from 'preact/hooks';
 import { type Action, listNamedKeyspaces, perform, toCurl } from '../api/action.ts';
 import { describeError } from '../api/request.ts';
+import { key } from '../api/session.ts';
 import { pinKeyspaces } from '../keyspaces/keyspaces.ts';
 import { FormValues } from './form-values.ts';
 import { useProblem } from './late-problems.tsx';
@@ -82,9 +83,11 @@ function FormDialog(props: FormProps & { readonly onClose: () => void }) {
       if (named.length > 0) await checkKeyspace((name) => named.includes(name));
       if (isClosed.current) return;
       isSent.value = true;
+      const owner = key.peek();
       const result = await perform(action);
-      onClose();
-      onDone?.(result);
+      // The button may have opened another form meanwhile, and the result is not for the next user of the tab.
+      if (!isClosed.current) onClose();
+      if (key.peek() === owner) onDone?.(result);
     } catch (error) {
       problem.value = describeError(error);
     }

@@ -111,10 +111,14 @@ export class IndexAdmin implements Indexes {
     const wanted = recordDefinition(fields, where, keyspaceName);
     const isWanted = (record: IndexRecord): boolean =>
       record.keyspace === id && isSameDefinition(record, wanted) && unique === (record.claims !== undefined);
+    let seenId: number | undefined;
     const describe = async (call: CallOptions): Promise<IndexInfo> => {
       const stored = await this.#known(keyspace, name, call);
-      if (isWanted(stored.record)) return this.#describe(stored, call);
-      throw new HoldfastError('HF_INDEX_NOT_FOUND', { detail: 'another request has replaced the index' });
+      seenId ??= stored.record.id;
+      if (isWanted(stored.record) && stored.record.id === seenId) return this.#describe(stored, call);
+      throw new HoldfastError('HF_INDEX_NOT_FOUND', {
+        detail: 'another request has replaced or rebuilt the index',
+      });
     };
     const existing = await this.#records.read(indexRecordKey({ keyspace: id, name }), options);
     if (existing !== undefined && existing.record.state !== 'dropping') {

@@ -56,7 +56,7 @@ export interface EnsuredIndex {
   readonly info: IndexInfo;
   /** False: it has existed before. */
   readonly isNew: boolean;
-  /** Its current state. @throws HoldfastError `HF_INDEX_NOT_FOUND`, also if one with another definition has got its name */
+  /** Its current state. @throws HoldfastError `HF_INDEX_NOT_FOUND`, also if it has been replaced or rebuilt */
   readonly describe: (options: CallOptions) => Promise<IndexInfo>;
 }
 

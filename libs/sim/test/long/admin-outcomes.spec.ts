@@ -116,34 +116,38 @@ it('concurrent statements about one index end as they would one after the other'
   expect(await calm.within(client.indexes.list('twins'))).toEqual([]);
 });
 
-it('a waiting CREATE INDEX does not take a successor of its index for its own', async () => {
-  await calm.within(client.keyspaces.create('succeeded'));
-  await calm.within(client.query("INSERT INTO succeeded (key, a) VALUES ('a', 1), ('b', 1)").changes());
-  // The statement stays in its first pause until the index has been replaced.
-  let paused: (resume: () => void) => void;
-  const pausing = new Promise<() => void>((resolve) => (paused = resolve));
-  const clock = { monotonicMs: () => 0, schedule: (_: number, task: () => void) => paused(task) };
-  const submit = client.submit.bind(client);
-  const transport = { submit, deadlineMs: 5000, parts: () => undefined } as unknown as Transport;
-  const statements = new IndexStatements(
-    client.statements,
-    new IndexAdmin(transport, client.keyspaces),
-    clock as unknown as Clock,
-    5000,
-  );
-  const failure = failureOf(
-    statements.page({ text: 'CREATE UNIQUE INDEX i ON succeeded (a)', parameters: [] }),
-  );
-  const resume = await calm.within(pausing);
-  await calm.within(client.indexes.delete('succeeded', 'i'));
-  await calm.within(client.indexes.create('succeeded', 'i', ['a']));
-  await calm.pass(2_000);
-  resume();
-  expect(await calm.within(failure)).toMatchObject({ code: 'HF_INDEX_NOT_FOUND', outcome: 'unknown' });
-  expect(await calm.within(client.indexes.list('succeeded'))).toMatchObject([
-    { unique: false, state: 'ready' },
-  ]);
-});
+it.each([false, true])(
+  'a waiting CREATE INDEX does not take a successor for its own index: unique %s',
+  async (unique) => {
+    await calm.within(client.keyspaces.create('succeeded'));
+    await calm.within(client.query("INSERT INTO succeeded (key, a) VALUES ('a', 1), ('b', 1)").changes());
+    // The statement stays in its first pause until the index has been replaced.
+    let paused: (resume: () => void) => void;
+    const pausing = new Promise<() => void>((resolve) => (paused = resolve));
+    const clock = { monotonicMs: () => 0, schedule: (_: number, task: () => void) => paused(task) };
+    const submit = client.submit.bind(client);
+    const transport = { submit, deadlineMs: 5000, parts: () => undefined } as unknown as Transport;
+    const statements = new IndexStatements(
+      client.statements,
+      new IndexAdmin(transport, client.keyspaces),
+      clock as unknown as Clock,
+      5000,
+    );
+    const failure = failureOf(
+      statements.page({ text: 'CREATE UNIQUE INDEX i ON succeeded (a)', parameters: [] }),
+    );
+    const resume = await calm.within(pausing);
+    await calm.within(client.indexes.delete('succeeded', 'i'));
+    await calm.within(client.indexes.create('succeeded', 'i', ['a'], { unique }));
+    await calm.pass(2_000);
+    resume();
+    expect(await calm.within(failure)).toMatchObject({ code: 'HF_INDEX_NOT_FOUND', outcome: 'unknown' });
+    expect(await calm.within(client.indexes.list('succeeded'))).toMatchObject([
+      { unique, state: unique ? 'failed' : 'ready' },
+    ]);
+    await calm.within(client.keyspaces.delete('succeeded'));
+  },
+);
 
 it('a unique index over a row with too many values fails as the write of that row would', async () => {
   await calm.within(client.keyspaces.create('wide'));

@@ -88,12 +88,19 @@ class AsyncIndexes:
         return from_json(IndexInfo, (await self._transport.send(request, shapes.INDEX)).json)
 
     async def wait_until_ready(self, keyspace: str, name: str, *, wait_ms: int = 60_000) -> IndexInfo:
-        """Waits for the build. Raises `HF_INDEX_INVALID` if it fails, and `HF_TIMEOUT` after `wait_ms`."""
+        """Waits for the build. Raises `HF_INDEX_INVALID` if it fails, and `HF_TIMEOUT` after `wait_ms`.
+
+        Raises `HF_INDEX_NOT_FOUND` if the index is dropped or gets another definition during the wait.
+        """
         ends_ms = now_ms() + wait_ms
-        while (index := await self.describe(keyspace, name)).state == "building":
+        index = first = await self.describe(keyspace, name)
+        while index.state == "building":
             if now_ms() >= ends_ms:
                 raise HoldfastError("HF_TIMEOUT", f"the index {name} is still being built", retryable=True)
             await self._transport.closed.wait(_INDEX_POLL_MS)
+            index = await self.describe(keyspace, name)
+            if (index.fields, index.unique, index.where) != (first.fields, first.unique, first.where):
+                raise HoldfastError("HF_INDEX_NOT_FOUND", f"another request has replaced the index {name}")
         if index.state != "ready":
             raise HoldfastError(
                 "HF_INDEX_INVALID", f"the index {name} is not ready: {index.reason or index.state}"

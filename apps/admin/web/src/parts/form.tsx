@@ -64,9 +64,13 @@ function FormDialog(props: FormProps & { readonly onClose: () => void }) {
   const read = (): FormValues => (values.value = new FormValues(form.current ?? undefined));
   useLayoutEffect(() => {
     read();
-    // Fields come and go with the values of other fields.
+    // Fields come and go with the values of other fields, and untouched ones follow their defaults.
     const observer = new MutationObserver(read);
-    observer.observe(form.current?.firstElementChild as Element, { childList: true, subtree: true });
+    observer.observe(form.current?.firstElementChild as Element, {
+      childList: true,
+      subtree: true,
+      attributeFilter: ['value'],
+    });
     return () => observer.disconnect();
   }, []);
   const send = async (): Promise<void> => {
@@ -104,7 +108,10 @@ function FormDialog(props: FormProps & { readonly onClose: () => void }) {
           if (!isBusy.value) void send();
         }}
       >
-        <div class="fields">{children(values.value)}</div>
+        {/* What is typed now would not be sent. */}
+        <div class="fields" inert={isBusy.value}>
+          {children(values.value)}
+        </div>
         <Problem text={problem.value} />
         <Shell curl={toCurl(toAction(values.value))} />
         <div class="buttons">

@@ -22,7 +22,8 @@ import type {
 } from '@holdfast/transport';
 
 /** A request that waits can last for its `waitMs` and one `deadlineMs`. */
-export interface RequestOptions extends CallOptions, Pick<Operation, 'tenant' | 'leaseTenant'> {}
+export interface RequestOptions
+  extends CallOptions, Pick<Operation, 'tenant' | 'leaseTenant' | 'repeatedSince'> {}
 
 /** For the requests that are one transaction, which can be repeated under an idempotency key. */
 export interface WriteOptions extends RequestOptions, Pick<Operation, 'idempotencyKey' | 'briefRecord'> {}

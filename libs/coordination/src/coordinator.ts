@@ -129,7 +129,7 @@ export class Coordinator implements Coordination {
 
   /** Executes a write for which `isCoordinated` is true. */
   write(operation: Operation, signal: RequestOptions['signal']): Promise<OpResult> {
-    const { deadlineMs, tenant, leaseTenant, fence, transaction } = operation;
+    const { deadlineMs, tenant, leaseTenant, repeatedSince, fence, transaction } = operation;
     const { fences = [], enqueue = [], acknowledge = [] } = transaction ?? {};
     const parts = {
       directory: this.#directory,
@@ -139,7 +139,7 @@ export class Coordinator implements Coordination {
     };
     return this.#run(
       [...(fence === undefined ? fences : [fence]), ...enqueue, ...acknowledge],
-      { deadlineMs, tenant, leaseTenant, signal },
+      { deadlineMs, tenant, leaseTenant, repeatedSince, signal },
       (call) => executeCoordinated(operation, parts, call),
     );
   }

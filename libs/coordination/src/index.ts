@@ -46,6 +46,6 @@ export {
   WAIT_MS_MAX,
 } from './limits.ts';
 export { listNames, type NamesRequest } from './list-names.ts';
-export { formatMessageId } from './queues/message.ts';
+export { formatMessageId, parseMessageId } from './queues/message.ts';
 export { readName } from './rows/keys.ts';
 export { wait } from './rows/wait.ts';

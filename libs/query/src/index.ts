@@ -6,7 +6,7 @@ export { AccessGoneError, SelectRunner, type PageWork } from './execute/page.ts'
 export type { EntryCursor, RowCursor, Source } from './execute/source.ts';
 export { type Pacing, TURN_STEPS, Pacer } from './execute/pacer.ts';
 export { COLUMNS } from './language/ast.ts';
-export { beginsWithDrop, beginsWithExplain, beginsWithWrite } from './language/parse-query.ts';
+export { classifyStatement } from './language/parse-query.ts';
 export {
   type CreateIndexStatement,
   type IndexStatement,

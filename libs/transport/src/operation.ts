@@ -119,6 +119,8 @@ export interface Operation extends WriteWindow {
   readonly returnExisted?: boolean | undefined;
   /** Transaction: its steps; `key` is that of the first one, or any key if it has nothing but {@link CoordinatedSteps}. */
   readonly transaction?: TransactionRequest | undefined;
+  /** Statement for a gateway: it may change rows or indexes, so a lost response leaves its outcome unknown. */
+  readonly isChange?: boolean | undefined;
   /** Lookup: the range to ask. Default: all. */
   readonly range?: RangeId | undefined;
   /**

@@ -558,13 +558,26 @@ async def test_reports_what_it_knows_about_a_failed_write(db: AsyncClient, keys:
         await same.get("k")
 
 
-async def test_does_not_repeat_a_write_in_a_keyspace_that_was_replaced(keys: Keys, proxy: Proxy) -> None:
+def replace_keyspace_and_lose_first_response(keys: Keys, proxy: Proxy) -> None:
     def replace(_: bytes) -> bool:
         if proxy.lost == 0:
             support.Tools.control(f"replace-keyspace?{keys.name}")
         return proxy.lost == 0
 
     proxy.loses = replace
+
+
+async def test_does_not_repeat_an_enqueue_in_a_keyspace_that_was_replaced(keys: Keys, proxy: Proxy) -> None:
+    replace_keyspace_and_lose_first_response(keys, proxy)
+    async with connect(proxy.url) as far:
+        queue = far.queue("jobs", keyspace=keys.name)
+        with fails("HF_KEYSPACE_NOT_FOUND", "unknown"):
+            await queue.enqueue(1)
+        assert await queue.receive() == []
+
+
+async def test_does_not_repeat_a_write_in_a_keyspace_that_was_replaced(keys: Keys, proxy: Proxy) -> None:
+    replace_keyspace_and_lose_first_response(keys, proxy)
     async with connect(proxy.url) as far:
         with fails("HF_KEYSPACE_NOT_FOUND", "unknown"):
             await far.keyspace(keys.name).increment("n")

@@ -139,6 +139,32 @@ describe('the routes', () => {
     expect((await cluster.http.get('bad')).status).toBe(404);
   });
 
+  it.each([
+    ['keyspaces/retried/queues/jobs:enqueue', { messages: [{ body: 1 }] }],
+    ['keyspaces/retried/queues/jobs:enqueue', { messages: [{ body: 1, deduplication_id: 'a' }] }],
+    ['transactions', { enqueue: [{ keyspace: 'retried', name: 'jobs', body: 1 }] }],
+  ])('do not repeat an enqueue in a keyspace that has replaced the original one: %s', async (path, body) => {
+    const { revision } = await db.keyspace('default').set('before', 1);
+    const headers = { 'idempotency-key': `retried-${revision}` };
+    const retry = (since: number): Promise<Shown> =>
+      root(`POST /v1/${path}`, body, { ...headers, 'holdfast-repeated-since': String(since) });
+    const depth = async (): Promise<unknown> =>
+      (await root('GET /v1/keyspaces/retried/queues/jobs'))['waiting'];
+    await db.keyspaces.create('retried');
+    const first = await root(`POST /v1/${path}`, body, headers);
+    expect(await retry(first['revision'] as number)).toEqual(first);
+    expect(await depth()).toBe(1);
+
+    await db.keyspaces.delete('retried');
+    await db.keyspaces.create('retried');
+    // The gateway has looked up the queues of the former keyspace at first, and those of the new one afterwards.
+    for (let i = 0; i < 2; i++) {
+      expect(await retry(first['revision'] as number)).toMatchObject({ code: 'HF_KEYSPACE_NOT_FOUND' });
+      expect(await depth()).toBe(0);
+    }
+    await db.keyspaces.delete('retried');
+  });
+
   it('show the depth of a queue as a metric', async () => {
     await root('POST /v1/transactions', { enqueue: [1, 2].map((body) => ({ name: 'measured', body })) });
     const metrics = async (): Promise<string> => String((await cluster.http.request('GET', '/metrics')).body);

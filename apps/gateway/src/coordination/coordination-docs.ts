@@ -10,7 +10,7 @@ import {
   toJsonSchema,
 } from '@holdfast/http/openapi';
 import type { z } from 'zod';
-import { DEADLINE, IDEMPOTENCY_KEY, KEYSPACE, WRITE_PROBLEMS } from '../openapi/parts.ts';
+import { DEADLINE, IDEMPOTENCY, KEYSPACE, WRITE_PROBLEMS } from '../openapi/parts.ts';
 
 /** The path of a lock, an election, a queue or a rate limit. */
 const NAMED: readonly Json[] = [
@@ -46,7 +46,7 @@ export function CoordinationEndpoint(endpoint: CoordinationEndpoint): MethodDeco
   });
   return Endpoint({
     ...texts,
-    parameters: [...path, ...queried, DEADLINE, REQUEST_ID, ...(isRecorded ? IDEMPOTENCY_KEY : [])],
+    parameters: [...path, ...queried, DEADLINE, REQUEST_ID, ...(isRecorded ? IDEMPOTENCY : [])],
     ...(body !== undefined && {
       requestBody: { required: !body.safeParse({}).success, content: json(toJsonSchema(body, 'input')) },
     }),

@@ -86,13 +86,13 @@ export class CoordinationExchange {
   /** The options of a request that keeps no record of its result. */
   options(): RequestOptions {
     this.#refuse('Idempotency-Key');
+    this.#refuse('Holdfast-Repeated-Since');
     return this.#options();
   }
 
   /** The options of a request that can have an idempotency key. */
   writeOptions(): WriteOptions {
-    const { idempotencyKey, briefRecord } = once(this.request);
-    return { ...this.#options(), idempotencyKey, briefRecord };
+    return { ...this.#options(), ...once(this.request) };
   }
 
   /** The body of the response: the result with its members in snake case. */
@@ -110,7 +110,6 @@ export class CoordinationExchange {
   }
 
   #options(): RequestOptions {
-    this.#refuse('Holdfast-Repeated-Since');
     const { tenant, leaseTenant } = this.caller;
     return { deadlineMs: readDeadline(this.request), tenant, leaseTenant };
   }

@@ -44,7 +44,7 @@ const duration = (name: string, place: 'query' | 'header', description: string):
   parameter(place, name, `${description} Whole seconds, or with a unit: ms, s, m, h, d.`, DURATION);
 
 /** The header fields that name a request, so that it is applied once. */
-export const IDEMPOTENCY_KEY: readonly Json[] = [
+export const IDEMPOTENCY: readonly Json[] = [
   parameter(
     'header',
     'Idempotency-Key',
@@ -56,11 +56,6 @@ export const IDEMPOTENCY_KEY: readonly Json[] = [
     'header',
     'How long the key must be remembered, a day by default. `5m` is right for a key that a client makes for the tries of one call, and takes less room.',
   ),
-];
-
-/** The header fields for idempotent writes. */
-export const IDEMPOTENCY: readonly Json[] = [
-  ...IDEMPOTENCY_KEY,
   parameter(
     'header',
     'Holdfast-Repeated-Since',

@@ -1,6 +1,6 @@
 import { RequireGrants } from '@holdfast/access';
 import type { Named } from '@holdfast/client';
-import type { Coordination, MessageInfo } from '@holdfast/coordination';
+import { type Coordination, type MessageInfo, parseMessageId } from '@holdfast/coordination';
 import { Resource, RouteOptions } from '@holdfast/http';
 import { Controller, Get, HttpCode, Inject, Post } from '@nestjs/common';
 import { CoordinationEndpoint } from '../coordination/coordination-docs.ts';
@@ -151,7 +151,8 @@ export class QueueController {
         const { messages } = exchange.body(enqueueSchema);
         const options = exchange.writeOptions();
         exchange.context.admitOperations(messages.length);
-        return { messages: await coordination.enqueue(queue, messages, options) };
+        const enqueued = await coordination.enqueue(queue, messages, options);
+        return { revision: parseMessageId(enqueued[0].id).revision, messages: enqueued };
       }
       case 'receive': {
         const request = { ...queue, ...exchange.body(receiveSchema) };

@@ -59,6 +59,10 @@ export const deadLettersSchema = z.strictObject({
 });
 
 export const enqueuedSchema = z.object({
+  revision: z
+    .int()
+    .min(1)
+    .describe('The revision at which the messages were added; for a duplicate, the first message.'),
   messages: z.array(
     z.object({
       id: z.string().describe('For a duplicate: the id of the first message.'),

@@ -60,6 +60,16 @@ describe('in a place with backups of several clusters', () => {
   });
 });
 
+it('does not offer the moments of a backup that the given keys cannot read', async () => {
+  const place = new Place();
+  const locked = await place.backup(3);
+  await place.backup(1);
+  const catalog = await readCatalog(place.world);
+  expect(() => backupAt(catalog, IN_USE, 1, [], ({ id }) => id !== locked)).toThrow(
+    /the given keys cover one moment within 2026-12-23[^,]*\. The others cover one moment within 2026-12-21/,
+  );
+});
+
 it('a damaged manifest hides no other backup, but none is chosen instead of it', async () => {
   const place = new Place();
   const [old, damaged] = [await place.backup(2), await place.backup(1)];

@@ -86,19 +86,30 @@ export function backupAt(
   if (chosen !== undefined) return chosen;
   const [damage] = catalog.unreadable.values();
   if (damage !== undefined) throw damage;
-  const intervals = restorableIntervals(own, log).slice(-NAMED_MAX);
+  const known = describeIntervals(own.filter(isReadable), log) || 'nothing';
+  const locked = describeIntervals(
+    own.filter((entry) => !isReadable(entry)),
+    log,
+  );
+  // All times before the origin of revisions have revision 0.
+  const moment = `${revision === 0 ? 'a time before ' : ''}${formatMoment(revision)}`;
+  const coverage =
+    locked === ''
+      ? `The backups cover ${known}`
+      : `The backups that can be read with the given keys cover ${known}. The others cover ${locked}`;
+  throw new HoldfastError('HF_NOT_FOUND', { detail: `no backup has the state of ${moment}. ${coverage}` });
+}
+
+function describeIntervals(own: readonly CatalogEntry[], log: readonly Segment[]): string {
   // A time names the end of its millisecond, which the last revision usually has not reached.
-  const known = intervals
+  return restorableIntervals(own, log)
+    .slice(-NAMED_MAX)
     .map(({ from, to }) =>
       from === to
         ? `one moment within ${formatMoment(to)} (name the backup)`
         : `${formatMoment(from)} to just before ${formatMoment(to)}`,
     )
     .join(', ');
-  // All times before the origin of revisions have revision 0.
-  const moment = `${revision === 0 ? 'a time before ' : ''}${formatMoment(revision)}`;
-  const detail = `no backup has the state of ${moment}. The backups cover ${known || 'nothing'}`;
-  throw new HoldfastError('HF_NOT_FOUND', { detail });
 }
 
 /** The lowest revision that a backup adds to its chain. */

@@ -32,7 +32,7 @@ export async function listNeededKeys(
   const needed: NeededKey[] = [];
   const present = new Set<string>();
   for (const [identity, backups] of Map.groupBy(entries, (entry) => entry.identity)) {
-    // A log is restored from a backup, and an encrypted one from an encrypted backup. Without that, no key would help.
+    // Whoever has a key reads only encrypted backups (see `canRead`). Without one of those, no key makes the log restorable.
     if (!backups.some(({ encrypted }) => encrypted)) continue;
     const uses = backups.map(({ keyId }) => ({ keyId, isSegment: false }));
     let reached = 0;

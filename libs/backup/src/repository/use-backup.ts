@@ -135,7 +135,7 @@ async function openChain(
     throw new HoldfastError('HF_BAD_REQUEST', { detail });
   }
   for (const segment of segments) chain.push(await readManifest(world, segment, signal));
-  // Its parts would look damaged. The log can be encrypted although the backup before it is not.
+  // Its parts would look damaged. An encrypted log can also continue past a backup that was made without the key.
   const locked = chain.findLast(({ encrypted }) => encrypted);
   if (locked !== undefined && world.cipher === undefined && wanted.isKeyOptional !== true) {
     throw new HoldfastError('HF_BAD_REQUEST', { detail: `${locked.id} is encrypted, and no key was given` });

@@ -30,6 +30,8 @@ export interface CoordinationRoute {
    * only when it has had no effect.
    */
   readonly repetition?: 'safe' | 'recorded';
+  /** A revision from before the call, which is sent with a retry after an unknown outcome: see `Operation.repeatedSince`. */
+  readonly sinceRevision?: number;
   readonly pool?: 'renewals';
 }
 
@@ -60,7 +62,7 @@ export class CoordinationRoutes {
     const { clock, random, token, isClosed } = this.#options;
     const { signal } = options;
     const deadlineMs = Math.min(options.deadlineMs ?? this.#options.deadlineMs, DEADLINE_MS_MAX);
-    const { waitMs = 0, repetition } = route;
+    const { waitMs = 0, repetition, sinceRevision } = route;
     const beganMs = clock.monotonicMs();
     const endMs = beganMs + (waitMs > 0 ? waitMs : 0) + deadlineMs;
     const recorded = repetition === 'recorded' ? this.#recordFields(options, deadlineMs) : {};
@@ -74,6 +76,8 @@ export class CoordinationRoutes {
       const headers = {
         ...commonHeaders(gatewayMs(leftMs), token === '' ? '' : `Bearer ${token}`),
         ...recorded,
+        ...(tried.maybeApplied &&
+          sinceRevision !== undefined && { 'holdfast-repeated-since': String(sinceRevision) }),
       };
       let error: HoldfastError;
       try {

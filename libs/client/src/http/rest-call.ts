@@ -3,9 +3,9 @@ import type { Operation, OpSink, Ticket } from '@holdfast/transport';
 import { isWrite, OpKind } from '@holdfast/wire';
 import type { WindowedWrite } from '../base/retry/write-windows.ts';
 
-/** Whether a lost response leaves the outcome unknown. A statement has an idempotency key if it may change rows. */
-export function changesData({ kind, idempotencyKey }: Operation): boolean {
-  return isWrite(kind) || (kind === OpKind.query && idempotencyKey !== undefined);
+/** Whether a lost response leaves the outcome unknown. */
+export function changesData({ kind, isChange = false }: Operation): boolean {
+  return isWrite(kind) || isChange;
 }
 
 /** One operation in progress through a gateway. */

@@ -42,16 +42,21 @@ it('continues an acquisition with an id for the rest of its wait, and counts its
   expect(requests.map(({ pool }) => pool)).toEqual(['polls', 'polls']);
 });
 
-it('repeats an enqueue under one idempotency key', async () => {
-  const { clock, requests, coordination } = gateway(
-    [1, LOST],
-    [1, answer(200, { messages: [{ id: '1-0', is_duplicate: false }] })],
-  );
+it('repeats an enqueue under one idempotency key, and with a revision from before its first attempt', async () => {
+  const enqueued = answer(200, { revision: 9_192_000, messages: [{ id: '1-0', is_duplicate: false }] });
+  const { clock, requests, coordination } = gateway([1, LOST], [1, enqueued], [1, LOST], [1, enqueued]);
   expect(await clock.settle(coordination.enqueue(NAMED, [{ body: '1' }]))).toEqual([
     { id: '1-0', isDuplicate: false },
   ]);
   const [first, second] = requests.map(({ headers }) => headers['idempotency-key']);
   expect([first, second]).toEqual([expect.any(String), first]);
+  await clock.settle(coordination.enqueue(NAMED, [{ body: '2' }]));
+  expect(requests.map(({ headers }) => headers['holdfast-repeated-since'])).toEqual([
+    undefined,
+    '0',
+    undefined,
+    '1000000',
+  ]);
 });
 
 it('repeats neither an acquisition without an id that may have arrived, nor one of a busy lock', async () => {

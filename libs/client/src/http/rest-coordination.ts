@@ -25,6 +25,7 @@ import {
 } from '@holdfast/coordination';
 import { fromBase64, utf8 } from '@holdfast/io';
 import type { Delivery, Fence, LockName, Named, NewMessage } from '@holdfast/transport';
+import { passedByAllRanges } from '../base/retry/write-windows.ts';
 import type { CoordinationRoutes } from './coordination-routes.ts';
 import { checkBody, messageMembers } from './rest-coordinated.ts';
 import { keyspacePath, notOverHttp, percentEncoded } from './rest-request.ts';
@@ -42,6 +43,8 @@ type ShownLease = Omit<LeaseInfo, 'keys'> & {
 /** Leases, locks, queues and rate limits through a gateway, which determines the tenant from the token. */
 export class RestCoordination implements Coordination {
   readonly #routes: CoordinationRoutes;
+  /** Of the latest enqueue; 0 before the first. Only the retry of an enqueue could change a keyspace that has replaced its own. */
+  #revision = 0;
 
   constructor(routes: CoordinationRoutes) {
     this.#routes = routes;
@@ -121,8 +124,12 @@ export class RestCoordination implements Coordination {
     const path = `${namedPath('queues', queue)}:enqueue`;
     for (const message of messages) checkBody(message);
     const members = { messages: messages.map(messageMembers) };
-    return (await this.#routes.ask<Messages<Enqueued>>({ path, members, repetition: 'recorded' }, options))
-      .messages;
+    const result = await this.#routes.ask<Messages<Enqueued> & { readonly revision: number }>(
+      { path, members, repetition: 'recorded', sinceRevision: passedByAllRanges(this.#revision) },
+      options,
+    );
+    this.#revision = Math.max(this.#revision, result.revision);
+    return result.messages;
   }
 
   async receive(request: ReceiveRequest, options: RequestOptions = {}): Promise<readonly ReceivedMessage[]> {

@@ -1,14 +1,12 @@
-import { decodeUtf8, EMPTY_BYTES, type Random, type Revision, utf8 } from '@holdfast/io';
+import { decodeUtf8, type Random, type Revision, utf8 } from '@holdfast/io';
 import {
-  beginsWithDrop,
-  beginsWithWrite,
+  classifyStatement,
   type StatementPage,
   type StatementRequest,
   type StatementRunner,
 } from '@holdfast/query';
 import { execute, capture, type Transport } from '@holdfast/transport';
 import { HoldfastError, OpKind } from '@holdfast/wire';
-import { holds } from '../base/statement-kind.ts';
 import { parseJson } from './rest-problem.ts';
 
 /**
@@ -28,13 +26,14 @@ export class RestStatements implements StatementRunner {
   }
 
   async page(request: StatementRequest): Promise<StatementPage> {
+    const kind = classifyStatement(request.text);
     const {
       text,
       parameters,
       cursor,
       atomic,
       rowsMax = 1000,
-      idempotencyKey = holds(beginsWithWrite, text) === false ? undefined : this.#newKey(),
+      idempotencyKey = kind === 'read' || kind === 'explain' ? undefined : this.#newKey(),
       ...others
     } = capture(request);
     const { isStreamed: _, ...options } = others;
@@ -46,8 +45,9 @@ export class RestStatements implements StatementRunner {
       keyspace: '',
       key: utf8(''),
       value,
-      // A key has no effect on DROP INDEX, whose retry could drop a successor. With an empty one, a write is sent only once.
-      idempotencyKey: holds(beginsWithDrop, text) === true ? EMPTY_BYTES : idempotencyKey,
+      // A key has no effect on DROP INDEX, whose retry could drop a successor. Without a key, a change is sent only once.
+      idempotencyKey: kind === 'drop' ? undefined : idempotencyKey,
+      isChange: idempotencyKey !== undefined,
       ...options,
       briefRecord,
     };

@@ -1,6 +1,6 @@
 import type { KeyspaceId } from '@holdfast/io';
 import type { CallOptions } from '@holdfast/transport';
-import { hasCode, HoldfastError } from '@holdfast/wire';
+import { hasCode, HoldfastError, OpKind } from '@holdfast/wire';
 import { type Call } from './call.ts';
 
 /** The part of `KeyspaceAdmin` that knows the internal keyspaces. */
@@ -12,6 +12,7 @@ export interface InternalKeyspaces {
 
 /** Entries of the cache. When it is full, it is emptied. */
 const ENTRIES_MAX = 4096;
+const ANY_KEY = Uint8Array.of(0);
 
 /**
  * Caches the names of internal keyspaces. An entry cannot mislead: a companion is closed before the name of its keyspace becomes
@@ -30,11 +31,17 @@ export class Directory {
     await this.#cached('leases', () => this.#keyspaces.openLeases(call.remaining));
   }
 
-  companion(keyspace: string | KeyspaceId, call: Call): Promise<string> {
+  /** @throws HoldfastError `HF_KEYSPACE_NOT_FOUND`, also for a retry whose keyspace has been replaced: see `Operation.repeatedSince` */
+  async companion(keyspace: string | KeyspaceId, call: Call): Promise<string> {
     const id = typeof keyspace === 'number' ? keyspace : undefined;
-    return this.#cached(`companion ${typeof keyspace} ${keyspace}`, async () =>
+    const companion = await this.#cached(`companion ${typeof keyspace} ${keyspace}`, async () =>
       this.#keyspaces.openCompanion(await this.name(keyspace, call), id, call.remaining),
     );
+    // A companion has a name of its own, so only a read of its owner notices a replacement. A later one closes this companion.
+    const { repeatedSince } = call.options;
+    if (repeatedSince !== undefined)
+      await call.execute({ kind: OpKind.get, keyspace, key: ANY_KEY, repeatedSince });
+    return companion;
   }
 
   /** Unlike the id of a keyspace, its name survives a restore. */

@@ -9,6 +9,7 @@ import type {
   SelectStatement,
   Statement,
 } from './ast.ts';
+import { QueryError } from './query-error.ts';
 import { ChangeParser } from './change-parser.ts';
 import { nameColumns, type WrittenColumn } from './column-names.ts';
 import { isBareName } from './dialects.ts';
@@ -42,20 +43,20 @@ export function parseQuery(text: string, givens: Bindings): ParsedQuery {
   return { ...query, unusedParameter: expressions.finish() };
 }
 
-/** Whether a statement begins with `EXPLAIN`. @throws QueryError for text that cannot be divided into tokens */
-export function beginsWithExplain(text: string): boolean {
-  return new TokenStream(text).tookWords('EXPLAIN');
-}
-
-/** Whether a statement begins with `INSERT`, `UPDATE`, `DELETE`, `CREATE` or `DROP`. @throws QueryError like {@link beginsWithExplain} */
-export function beginsWithWrite(text: string): boolean {
-  const tokens = new TokenStream(text);
-  return ['INSERT', 'UPDATE', 'DELETE', 'CREATE', 'DROP'].some((verb) => tokens.isWord(verb));
-}
-
-/** Whether a statement begins with `DROP`. @throws QueryError like {@link beginsWithExplain} */
-export function beginsWithDrop(text: string): boolean {
-  return new TokenStream(text).isWord('DROP');
+/**
+ * Classifies a statement by its first word. `write`: `INSERT`, `UPDATE`, `DELETE` or `CREATE`. `invalid`: it cannot be split into
+ * tokens, and its execution reports why.
+ */
+export function classifyStatement(text: string): 'read' | 'explain' | 'write' | 'drop' | 'invalid' {
+  try {
+    const tokens = new TokenStream(text);
+    if (tokens.isWord('EXPLAIN')) return 'explain';
+    if (tokens.isWord('DROP')) return 'drop';
+    return ['INSERT', 'UPDATE', 'DELETE', 'CREATE'].some((verb) => tokens.isWord(verb)) ? 'write' : 'read';
+  } catch (error) {
+    if (error instanceof QueryError) return 'invalid';
+    throw error;
+  }
 }
 
 /** An item of ORDER BY, GROUP BY or DISTINCT ON. */

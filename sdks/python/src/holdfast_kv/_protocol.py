@@ -32,7 +32,7 @@ class Request:
         body: Bytes, or the members of a JSON object.
         wait_ms: How long the gateway may wait in a long poll, in addition to the deadline.
         reads_value: Whether the body of the response is a stored value, and not a JSON object.
-        writes_keys: Whether the route accepts `Holdfast-Repeated-Since`.
+        sends_repeated_since: Whether a retry could change a keyspace that has replaced the original one.
         retry_headers: Added once an attempt has had an unknown outcome.
     """
 
@@ -45,7 +45,7 @@ class Request:
     body: bytes | dict[str, Any] | None = None
     wait_ms: int = 0
     reads_value: bool = False
-    writes_keys: bool = False
+    sends_repeated_since: bool = False
     retry_headers: dict[str, str] = field(default_factory=dict)
 
 
@@ -103,7 +103,7 @@ def key_request(method: str, keyspace: str, key: Key, options: dict[str, Any], a
         request.reads_value = True
         return with_read_options(request)
     request.kind = "recorded"
-    request.writes_keys = True
+    request.sends_repeated_since = True
     request.headers |= _condition(options)
     request.query |= present(where=options.get("where"))
     if "parameters" in options:

@@ -3326,6 +3326,10 @@ export type GrantLeaseData = {
          * How long the key must be remembered, a day by default. `5m` is right for a key that a client makes for the tries of one call, and takes less room. Whole seconds, or with a unit: ms, s, m, h, d.
          */
         'Holdfast-Idempotency-Window'?: string;
+        /**
+         * For a retry after an unknown outcome: a revision from before the first attempt, or 0. If the keyspace has been replaced since then, by a restore or by a new one of its name, the retry fails with `HF_KEYSPACE_NOT_FOUND` instead of being applied a second time.
+         */
+        'Holdfast-Repeated-Since'?: number;
     };
     path?: never;
     query?: never;
@@ -4105,6 +4109,10 @@ export type ReleaseLockData = {
          * How long the key must be remembered, a day by default. `5m` is right for a key that a client makes for the tries of one call, and takes less room. Whole seconds, or with a unit: ms, s, m, h, d.
          */
         'Holdfast-Idempotency-Window'?: string;
+        /**
+         * For a retry after an unknown outcome: a revision from before the first attempt, or 0. If the keyspace has been replaced since then, by a restore or by a new one of its name, the retry fails with `HF_KEYSPACE_NOT_FOUND` instead of being applied a second time.
+         */
+        'Holdfast-Repeated-Since'?: number;
     };
     path: {
         /**
@@ -4577,6 +4585,10 @@ export type ResignData = {
          * How long the key must be remembered, a day by default. `5m` is right for a key that a client makes for the tries of one call, and takes less room. Whole seconds, or with a unit: ms, s, m, h, d.
          */
         'Holdfast-Idempotency-Window'?: string;
+        /**
+         * For a retry after an unknown outcome: a revision from before the first attempt, or 0. If the keyspace has been replaced since then, by a restore or by a new one of its name, the retry fails with `HF_KEYSPACE_NOT_FOUND` instead of being applied a second time.
+         */
+        'Holdfast-Repeated-Since'?: number;
     };
     path: {
         /**
@@ -4962,6 +4974,10 @@ export type EnqueueMessagesData = {
          * How long the key must be remembered, a day by default. `5m` is right for a key that a client makes for the tries of one call, and takes less room. Whole seconds, or with a unit: ms, s, m, h, d.
          */
         'Holdfast-Idempotency-Window'?: string;
+        /**
+         * For a retry after an unknown outcome: a revision from before the first attempt, or 0. If the keyspace has been replaced since then, by a restore or by a new one of its name, the retry fails with `HF_KEYSPACE_NOT_FOUND` instead of being applied a second time.
+         */
+        'Holdfast-Repeated-Since'?: number;
     };
     path: {
         /**
@@ -5043,6 +5059,10 @@ export type EnqueueMessagesResponses = {
      * The result.
      */
     200: {
+        /**
+         * The revision at which the messages were added; for a duplicate, the first message.
+         */
+        revision: number;
         messages: Array<{
             /**
              * For a duplicate: the id of the first message.
@@ -5325,6 +5345,10 @@ export type AcknowledgeMessageData = {
          * How long the key must be remembered, a day by default. `5m` is right for a key that a client makes for the tries of one call, and takes less room. Whole seconds, or with a unit: ms, s, m, h, d.
          */
         'Holdfast-Idempotency-Window'?: string;
+        /**
+         * For a retry after an unknown outcome: a revision from before the first attempt, or 0. If the keyspace has been replaced since then, by a restore or by a new one of its name, the retry fails with `HF_KEYSPACE_NOT_FOUND` instead of being applied a second time.
+         */
+        'Holdfast-Repeated-Since'?: number;
     };
     path: {
         /**

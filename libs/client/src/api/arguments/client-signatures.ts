@@ -113,6 +113,7 @@ const operation = object<Operation>(
     countOnly: boolean,
     pinned: boolean,
     returnExisted: boolean,
+    isChange: boolean,
     transaction: object<TransactionRequest>(
       { checks, success: steps, failure: steps, ...COORDINATED_STEPS },
       'checks',

@@ -57,7 +57,7 @@ const DEMAND = { maxMessages: number, waitMs: number, visibilityMs: number };
 const FAILURE = { delayMs: number, dead: boolean, error: string };
 const SELECTION = { ids: explicit(arrayOf(string)), limit: number };
 const RATE = { limit: number, periodMs: number, burst: number, cost: number };
-const REQUEST = { ...CALL, tenant: number, leaseTenant: string };
+const REQUEST = { ...CALL, tenant: number, leaseTenant: string, repeatedSince: number };
 const HOLD = {
   ...CALL,
   ttlMs: number,

@@ -1,16 +1,14 @@
 import { asError, assert, type Revision } from '@holdfast/io';
 import { parseExactJson, stringifyExactJson } from '@holdfast/json';
 import {
-  beginsWithExplain,
-  beginsWithWrite,
   type ChangedRows,
+  classifyStatement,
   sumOfChanges,
   type StatementPage,
   type StatementRunner,
 } from '@holdfast/query';
 import { describe } from '@holdfast/transport';
 import { badRequest, Consistency, HoldfastError } from '@holdfast/wire';
-import { holds } from '../../base/statement-kind.ts';
 import type { QueryOptions } from '../options.ts';
 import { idempotencyKeyBytes } from '../idempotency-key.ts';
 import { QUERY } from '../arguments/client-signatures.ts';
@@ -177,7 +175,7 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
 
   /** For `EXPLAIN`: the execution plan. @throws HoldfastError `HF_BAD_REQUEST` for any other statement, which is not run. */
   async plan(): Promise<StatementPage['plan']> {
-    if (holds(beginsWithExplain, this.#text) === false)
+    if (!['explain', 'invalid'].includes(classifyStatement(this.#text)))
       throw badRequest('plan() needs a statement that begins with EXPLAIN');
     for await (const { plan } of this.#pages()) return plan;
     return undefined;
@@ -254,7 +252,7 @@ export function queryOver<T>(
 
 /** Whether a statement changes rows or indexes. */
 export function writes(text: string): boolean {
-  return holds(beginsWithWrite, text) === true;
+  return ['write', 'drop'].includes(classifyStatement(text));
 }
 
 /** @throws HoldfastError `HF_BAD_REQUEST` when a number would change */

@@ -35,7 +35,7 @@ export class WriteWindows {
 
   /** A revision that every range has passed; 0 while nothing is known. */
   get pastRevision(): number {
-    return Math.max(0, this.#revision - CLOCKS_APART_MS_MAX * REVISIONS_PER_MS);
+    return passedByAllRanges(this.#revision);
   }
 
   /** The bound for an attempt that begins now. */
@@ -58,6 +58,11 @@ export class WriteWindows {
     // A retry may have waited for its window to begin, which says nothing about the path.
     this.#atMs = write.afterRevision > 0 ? nowMs : Math.max(write.attemptAtMs, nowMs - ROUND_TRIP_MS_MAX);
   }
+}
+
+/** The highest revision that every range has passed when one of them has reached `revision`. */
+export function passedByAllRanges(revision: number): number {
+  return Math.max(0, revision - CLOCKS_APART_MS_MAX * REVISIONS_PER_MS);
 }
 
 /** The current attempt has an unknown outcome, so all further ones must be ordered after it. */

@@ -46,6 +46,7 @@ class AsyncQueue(Generic[T]):
         }
         members = {"messages": [message | {"body": body}]}
         request = Request("POST", f"{self._path}:enqueue", "recorded", present_options, body=members)
+        request.sends_repeated_since = True
         return from_json(Enqueued, (await self._transport.send(request, shapes.ENQUEUED)).json["messages"][0])
 
     async def receive(

@@ -117,7 +117,12 @@ class AsyncAtomic:
         # With an `else` branch, a failed check is a result that names the check.
         body = {"then": [], "else": [], **self._parts}
         request = Request(
-            "POST", "/v1/transactions", "recorded", given(options, CommitOptions), body=body, writes_keys=True
+            "POST",
+            "/v1/transactions",
+            "recorded",
+            given(options, CommitOptions),
+            body=body,
+            sends_repeated_since=True,
         )
         result = (await self._transport.send(request, shapes.COMMITTED)).json
         if result["succeeded"]:

@@ -111,7 +111,7 @@ def execute(
     cursor = None
     while True:
         body = statement | present(cursor=cursor)
-        request = Request("POST", "/v1/query", "recorded", options, body=body, writes_keys=True)
+        request = Request("POST", "/v1/query", "recorded", options, body=body, sends_repeated_since=True)
         if _verb(text) == "DROP":
             # An idempotency key has no effect on it, so a retry could drop a successor of the index.
             request.kind = "unrepeatable"

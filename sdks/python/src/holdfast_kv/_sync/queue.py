@@ -47,6 +47,7 @@ class Queue(Generic[T]):
         }
         members = {"messages": [message | {"body": body}]}
         request = Request("POST", f"{self._path}:enqueue", "recorded", present_options, body=members)
+        request.sends_repeated_since = True
         return from_json(Enqueued, (self._transport.send(request, shapes.ENQUEUED)).json["messages"][0])
 
     def receive(

@@ -116,7 +116,12 @@ class Atomic:
         # With an `else` branch, a failed check is a result that names the check.
         body = {"then": [], "else": [], **self._parts}
         request = Request(
-            "POST", "/v1/transactions", "recorded", given(options, CommitOptions), body=body, writes_keys=True
+            "POST",
+            "/v1/transactions",
+            "recorded",
+            given(options, CommitOptions),
+            body=body,
+            sends_repeated_since=True,
         )
         result = (self._transport.send(request, shapes.COMMITTED)).json
         if result["succeeded"]:

@@ -7,7 +7,7 @@ import {
   contentSize,
   COUNTER_BYTES,
   SECTOR_BYTES,
-  sectorOf,
+  findSector,
   sectorStart,
   storedSize,
 } from './sector-layout.ts';
@@ -54,8 +54,8 @@ export class EncryptedFile implements DiskFile {
     while (this.#changing !== undefined) await this.#changing;
     const length = Math.min(target.length, this.size - offset);
     if (length <= 0) return 0;
-    const start = sectorStart(sectorOf(offset));
-    const sectors = Buffer.allocUnsafeSlow(sectorStart(sectorOf(offset + length - 1) + 1) - start);
+    const start = sectorStart(findSector(offset));
+    const sectors = Buffer.allocUnsafeSlow(sectorStart(findSector(offset + length - 1) + 1) - start);
     const reading = this.#file.read(sectors, start);
     this.#reads.add(reading);
     try {
@@ -123,7 +123,7 @@ export class EncryptedFile implements DiskFile {
 
   isResident(start: number, end: number): boolean {
     if (this.#mapping === undefined) return false;
-    return this.#file.isResident(sectorStart(sectorOf(start)), sectorStart(sectorOf(end - 1) + 1));
+    return this.#file.isResident(sectorStart(findSector(start)), sectorStart(findSector(end - 1) + 1));
   }
 
   async close(): Promise<void> {
@@ -160,7 +160,7 @@ export class EncryptedFile implements DiskFile {
 
   /** Before the file grows to `size`: overwrites what a truncation or a crash can have left behind its end. */
   async #clearEnd(size: number): Promise<void> {
-    const end = Math.min(size, (sectorOf(this.size) + 2) * CONTENT_BYTES);
+    const end = Math.min(size, (findSector(this.size) + 2) * CONTENT_BYTES);
     if (end > this.size) await this.#write([new Uint8Array(end - this.size)], this.size, false);
   }
 
@@ -172,8 +172,8 @@ export class EncryptedFile implements DiskFile {
     const { size } = this;
     let end = offset;
     for (const { length } of chunks) end += length;
-    const first = sectorOf(Math.min(offset, size));
-    const last = end > size ? sectorOf(end) : sectorOf(end - 1);
+    const first = findSector(Math.min(offset, size));
+    const last = end > size ? findSector(end) : findSector(end - 1);
     const bytes = (last - first + 1) * SECTOR_BYTES;
     const sectors = bytes <= SCRATCH.length ? SCRATCH.subarray(0, bytes) : new Uint8Array(bytes);
     // The content is gathered without gaps, and then moved apart: that needs no view for each sector.
@@ -203,8 +203,8 @@ export class EncryptedFile implements DiskFile {
   #readNow(target: Uint8Array, offset: number, scratch: Uint8Array | undefined): number {
     const length = Math.min(target.length, this.size - offset);
     if (length <= 0) return 0;
-    const start = sectorStart(sectorOf(offset));
-    const bytes = sectorStart(sectorOf(offset + length - 1) + 1) - start;
+    const start = sectorStart(findSector(offset));
+    const bytes = sectorStart(findSector(offset + length - 1) + 1) - start;
     const wanted = length === target.length ? target : target.subarray(0, length);
     if (this.#mapping !== undefined && start + bytes <= this.#mapping.length)
       return this.#decrypt(this.#mapping.subarray(start, start + bytes), bytes, wanted, offset);

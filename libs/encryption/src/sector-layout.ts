@@ -17,7 +17,7 @@ export const SECOND_COPY_AT = 4096;
 export const HEADER_BYTES = SECOND_COPY_AT + SECTOR_BYTES;
 
 /** The sector with this offset of the content. */
-export function sectorOf(offset: number): number {
+export function findSector(offset: number): number {
   return Math.floor(offset / CONTENT_BYTES);
 }
 
@@ -33,7 +33,7 @@ export function sectorStart(sector: number): number {
  */
 export function storedSize(contentBytes: number): number {
   if (contentBytes === 0) return HEADER_BYTES;
-  return sectorStart(sectorOf(contentBytes) + 1) + (contentBytes % CONTENT_BYTES);
+  return sectorStart(findSector(contentBytes) + 1) + (contentBytes % CONTENT_BYTES);
 }
 
 /** The inverse of {@link storedSize}. */

@@ -70,8 +70,11 @@ class AsyncTools:
 
 
 @contextmanager
-def impostor(body: str, status: int = 200, content_type: str = "application/json") -> Iterator[str]:
-    """The URL of a server that gives the same response to every request."""
+def impostor(
+    body: str, status: int = 200, content_type: str = "application/json", first: str | None = None
+) -> Iterator[str]:
+    """The URL of a server that gives the same response to every request, or to all but the `first`."""
+    bodies = iter([first or body])
 
     class Handler(BaseHTTPRequestHandler):
         def answer(self) -> None:
@@ -79,7 +82,7 @@ def impostor(body: str, status: int = 200, content_type: str = "application/json
             self.send_response_only(status)
             self.send_header("content-type", content_type)
             self.end_headers()
-            self.wfile.write(body.encode())
+            self.wfile.write(next(bodies, body).encode())
 
         do_GET = do_PUT = do_POST = do_PATCH = do_DELETE = answer
 

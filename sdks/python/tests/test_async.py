@@ -637,6 +637,28 @@ async def test_rejects_a_success_that_is_not_from_a_gateway(body: str) -> None:
                 await anext(db.keyspace("k").watch(from_revision=1))
 
 
+async def test_a_wait_for_an_index_does_not_take_a_successor_for_it() -> None:
+    index = '{"name": "i", "fields": [{"path": "%s", "order": "asc"}], "unique": false, "state": "%s"}'
+    with impostor(index % ("a", "ready"), first=index % ("a", "building")) as url:
+        async with connect(url) as db:
+            assert (await db.indexes.wait_until_ready("k", "i")).state == "ready"
+    with impostor(index % ("b", "ready"), first=index % ("a", "building")) as url:
+        async with connect(url) as db:
+            with fails("HF_INDEX_NOT_FOUND"):
+                await db.indexes.wait_until_ready("k", "i")
+
+
+async def test_an_undercounted_statement_that_fails_has_an_unknown_outcome() -> None:
+    counts = '"changed": 0, "failed": 1, "unknown": 0, "atomic": false, "failures": [{"key": "k"}]'
+    for undercounted, outcome in (("false", "not_applied"), ("true", "unknown")):
+        page = f'{{"revision": 1, "rows": [], "changes": {{{counts}, "undercounted": {undercounted}}}}}'
+        with impostor(page) as url:
+            async with connect(url) as db:
+                with pytest.raises(StatementError) as caught:
+                    await db.execute("DELETE FROM k WHERE TRUE")
+                assert caught.value.outcome == outcome
+
+
 async def test_reports_concurrent_values() -> None:
     with impostor('{"values": [{"revision": 1, "value": 1}, {"revision": 2, "value": 2}]}', 300) as url:
         async with connect(url) as db:

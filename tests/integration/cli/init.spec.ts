@@ -72,6 +72,18 @@ describe('holdfast init', () => {
     expect(findHolders(read('node-2/encryption.key').trim())).toEqual(['node-2/encryption.key']);
   });
 
+  it('shows the certificates of a file, unless one of them is cut off', async () => {
+    const [{ cert }] = readSetup(directory).authorities.cluster.values;
+    const file = join(parent, 'chain.pem');
+    writeFileSync(file, cert + cert);
+    expect(JSON.parse((await holdfast('cert', 'show', file, '--json')).out)).toHaveLength(2);
+    writeFileSync(file, cert + cert.slice(0, 200));
+    expect(await holdfast('cert', 'show', file)).toMatchObject({
+      code: 2,
+      err: expect.stringContaining('incomplete'),
+    });
+  });
+
   it('certifies each process for its own hosts and purpose', () => {
     const load = (name: string) => new X509Certificate(read(`node-3/credentials/${name}.pem`));
     expect([load('node').checkIP('fd00::3'), load('node').checkHost('kv.example')]).toEqual([

@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Grant } from '@holdfast/client';
+import { parseCertificates } from '@holdfast/service/certificates';
 import { KEY_BYTES_MAX, KEYSPACE_NAME_BYTES_MAX } from '@holdfast/wire';
 import { Argument, type Command } from 'commander';
 import { columns } from '../columns.ts';
@@ -144,23 +145,20 @@ function checkGrants(all: readonly Grant[]): void {
   }
 }
 
-function readCertificates(path: string): readonly string[] {
+function readCertificates(path: string): readonly X509Certificate[] {
   if (statSync(path).isDirectory()) {
     const { authorities, machines, clients } = readSetup(path);
     const ofMachines = machines.flatMap(({ certificates }) => Object.values(certificates));
     return [...authorities.cluster.values, ...ofMachines, ...authorities.client.values, ...clients].map(
-      ({ cert }) => cert,
+      ({ cert }) => new X509Certificate(cert),
     );
   }
-  const blocks = readFileSync(path, 'utf8').match(
-    /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g,
-  );
-  if (blocks === null) throw new UsageError(`${path} has no certificate in PEM`);
-  return blocks;
+  const certificates = parseCertificates(readFileSync(path, 'utf8'));
+  if (certificates.length === 0) throw new UsageError(`${path} has no certificate in PEM`);
+  return certificates;
 }
 
-function describeCertificate(pem: string) {
-  const { subject, issuer, validToDate, subjectAltName } = new X509Certificate(pem);
+function describeCertificate({ subject, issuer, validToDate, subjectAltName }: X509Certificate) {
   // Node.js returns no subject for a certificate that has only alternative names.
   const commonName = (name = ''): string => /^CN=(.*)$/m.exec(name)?.[1] ?? '';
   return {

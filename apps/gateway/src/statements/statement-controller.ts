@@ -86,7 +86,7 @@ export class StatementController {
     try {
       exchange.holdLarge(body.length);
     } catch (error) {
-      throw error instanceof HoldfastError ? withOutcome(error, outcomeOf(page)) : error;
+      throw error instanceof HoldfastError ? withOutcome(error, classifyOutcome(page)) : error;
     }
     replyWhole(reply, [], body);
   }
@@ -137,7 +137,7 @@ async function fetchPage(
 }
 
 /** The outcome for an error that takes the place of a page. */
-function outcomeOf({ changes }: StatementPage): Outcome {
+function classifyOutcome({ changes }: StatementPage): Outcome {
   if (changes === undefined || !mayHaveChanged(changes)) return 'not_applied';
   return changes.atomic && changes.unknown === 0 ? 'applied' : 'unknown';
 }

@@ -527,7 +527,7 @@ function engineTransport(options: ClientOptions, deadlineMs: number): Transport 
     hasSessions: options.exactlyOnce === true,
     trace: options.trace ?? (traceparent && (() => callerTrace(traceparent()))),
   });
-  const transport = options.hedging === false ? engine : new HedgedReads(engine, clock, observer, deadlineMs);
+  const transport = options.hedging === false ? engine : new HedgedReads(engine, observer);
   return options.exactlyOnce === true ? new IdempotentWrites(transport, random, joinsSession) : transport;
 }
 

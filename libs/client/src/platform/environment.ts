@@ -27,17 +27,17 @@ export function targetOfEnvironment(environment: Environment): EnvironmentTarget
   const tls = target.startsWith('https:') ? readTls(environment) : undefined;
   if (token !== undefined && token !== '') return { target, token, tls };
   // During a rotation, the file also has the other token.
-  return { target, token: readFileOf('HOLDFAST_TOKEN_FILE', environment)?.split(/\r?\n/, 1)[0], tls };
+  return { target, token: readVariableFile('HOLDFAST_TOKEN_FILE', environment)?.split(/\r?\n/, 1)[0], tls };
 }
 
 function readTls(environment: Environment): TlsOptions | undefined {
   const [ca, cert, key] = ['CA', 'CLIENT_CERT', 'CLIENT_KEY'].map((name) =>
-    readFileOf(`HOLDFAST_${name}_FILE`, environment),
+    readVariableFile(`HOLDFAST_${name}_FILE`, environment),
   );
   return (ca ?? cert ?? key) === undefined ? undefined : { ca, cert, key };
 }
 
-function readFileOf(variable: string, environment: Environment): string | undefined {
+function readVariableFile(variable: string, environment: Environment): string | undefined {
   const file = environment[variable];
   if (file === undefined || file === '') return undefined;
   try {

@@ -14,10 +14,10 @@ import { CostError } from '../value/cost-error.ts';
 import { valueOfJson } from '../value/value.ts';
 import type { Pause } from './group-checkpoint.ts';
 import { JoinRun } from './join-run.ts';
-import { createPause, KeyspaceReader, type RequestScope, resourcesOf } from './keyspace-reader.ts';
+import { createPause, KeyspaceReader, type RequestScope, toPageResources } from './keyspace-reader.ts';
 import type { SelectPage } from './result-page.ts';
 import { encodeStatementCursor, type ResultPosition, type StatementCursor } from './statement-cursor.ts';
-import { pageRowsOf, type StatementPage, STREAMED_ROWS_MAX } from './statement.ts';
+import { choosePageRows, type StatementPage, STREAMED_ROWS_MAX } from './statement.ts';
 
 /** Most distinct values of a subquery. They are searched like the list of `IN (…)`. */
 const SUBQUERY_VALUES_MAX = 4096;
@@ -91,7 +91,7 @@ export class CompoundRun {
             readers.map(({ rows }) => rows),
           )
         : undefined;
-    const { rows, position, plan, reads } = await select.page(this.#cursor, pageRowsOf(request), pause);
+    const { rows, position, plan, reads } = await select.page(this.#cursor, choosePageRows(request), pause);
     const keyspaceIds = readers.map(({ id }) => id);
     const cursor =
       position &&
@@ -218,7 +218,7 @@ export class CompoundRun {
   }
 
   async #yieldTurn(): Promise<void> {
-    const resources = resourcesOf(this.#scope, undefined);
+    const resources = toPageResources(this.#scope, undefined);
     if (!resources.pacing.isOver) return;
     await resources.pacing.wait();
     if (resources.isLate()) throw new HoldfastError('HF_DEADLINE_EXCEEDED');

@@ -12,7 +12,7 @@ import { PAGE_ROWS_MAX, SPANS_MAX } from '../plan/single-paths.ts';
 import { needsIndex, planTable } from '../plan/table-plan.ts';
 import { valueOfJson } from '../value/value.ts';
 import type { Pause } from './group-checkpoint.ts';
-import { type KeyspaceReader, remainingMs, type RequestScope, resourcesOf } from './keyspace-reader.ts';
+import { type KeyspaceReader, remainingMs, type RequestScope, toPageResources } from './keyspace-reader.ts';
 import { addCosts, isLateError, ResultPage, type SelectPage } from './result-page.ts';
 import type { ResultPosition } from './statement-cursor.ts';
 import { STREAMED_ROWS_MAX } from './statement.ts';
@@ -58,7 +58,7 @@ export class JoinRun {
 
   async page(cursor: ResultPosition | undefined, rowsMax: number, pause?: Pause): Promise<SelectPage> {
     const scope = this.#scope;
-    const page = new ResultPage(this.#plan.result, cursor, rowsMax, resourcesOf(scope, pause));
+    const page = new ResultPage(this.#plan.result, cursor, rowsMax, toPageResources(scope, pause));
     const { limit = rowsMax, offset } = page.plan;
     // An aggregate can only pause after a lookup, so its first ones must be short.
     const batchRows = pause !== undefined && page.plan.kind === 'groups' ? 1 : JOIN_BATCH_ROWS_MAX;

@@ -49,7 +49,7 @@ export function remainingMs({ clock, endsAtMs }: Pick<RequestScope, 'clock' | 'e
   return Math.max(1, endsAtMs - clock.monotonicMs());
 }
 
-export function resourcesOf(scope: RequestScope, pause: Pause | undefined): PageResources {
+export function toPageResources(scope: RequestScope, pause: Pause | undefined): PageResources {
   return {
     pacing: scope.pacing,
     memory: scope.memory,
@@ -105,7 +105,7 @@ export class KeyspaceReader {
       answered: (result: OpResult): void => this.#answered(result),
     };
     const readAt: ReadAt = (revision) => ({ ...this.#readAt(revision, scope), consistency });
-    return new SelectRun(asking, readAt, plan, resourcesOf(scope, pause));
+    return new SelectRun(asking, readAt, plan, toPageResources(scope, pause));
   }
 
   /** The plan of each range that can have matching rows. @param at a revision; 0 = the latest one */

@@ -32,7 +32,7 @@ import { isLateError, type SelectPage } from './result-page.ts';
 import type { SelectRun } from './select-page.ts';
 import {
   type GrantedRows,
-  pageRowsOf,
+  choosePageRows,
   type StatementPage,
   type StatementRequest,
   type StatementRunner,
@@ -207,7 +207,7 @@ class StatementRun {
       throw new HoldfastError('HF_QUERY_INVALID', { detail });
     }
     if (kind !== 'select') checkReadsLatest(this.#request);
-    const pageRows = pageRowsOf(kind === 'select' ? this.#request : { rowsMax: this.#request.rowsMax });
+    const pageRows = choosePageRows(kind === 'select' ? this.#request : { rowsMax: this.#request.rowsMax });
     this.#reader.id = cursor?.keyspaceId ?? 0;
     if (kind === 'select') return this.#toPage(await this.#find(cursor, pageRows));
     return this.#change(cursor, pageRows);

@@ -69,7 +69,7 @@ export const STATEMENT_ROWS_MAX = 1000;
 export const STREAMED_ROWS_MAX = 50_000;
 
 /** The number of rows of a page of a SELECT. */
-export function pageRowsOf({
+export function choosePageRows({
   rowsMax,
   isStreamed = false,
 }: Pick<StatementRequest, 'rowsMax' | 'isStreamed'>): number {

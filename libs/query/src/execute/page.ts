@@ -5,7 +5,7 @@ import { Compiler, type Test, type Write } from '../evaluate/compiler.ts';
 import { RawFilter } from '../evaluate/raw-filter.ts';
 import { FieldList, RowView } from '../evaluate/row-view.ts';
 import { type Expression, type OrderItem, type SelectItem, UnnestVariable } from '../language/ast.ts';
-import { chooseAccess, keyAccess, listAlternatives, nameOfAccess } from '../plan/access-path.ts';
+import { chooseAccess, keyAccess, listAlternatives, formatAccessName } from '../plan/access-path.ts';
 import type { AccessPath, PlanningContext, Wanted } from '../plan/path-types.ts';
 import {
   fieldsUsed,
@@ -151,7 +151,7 @@ export class SelectRunner {
         ? await this.#gather(this.#plan, access, read)
         : await this.#collect(this.#plan, access, request, read);
     const { position, ...results } = found;
-    const name = isByKey ? undefined : nameOfAccess(access);
+    const name = isByKey ? undefined : formatAccessName(access);
     return {
       ...results,
       ...(warning !== undefined && { warning }),

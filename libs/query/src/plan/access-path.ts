@@ -38,7 +38,7 @@ export function chooseAccess(
     ...intersections(wanted, single, known),
     ...unions(wanted, known),
   ];
-  if (name !== undefined) return candidates.find((path) => nameOfAccess(path) === name);
+  if (name !== undefined) return candidates.find((path) => formatAccessName(path) === name);
   return candidates.reduce((best, path) => (path.cost < best.cost ? path : best));
 }
 
@@ -53,16 +53,16 @@ function withoutStatistics({ indexes }: PlanningContext): PlanningContext {
 }
 
 /** A unique name for each path of one statement. */
-export function nameOfAccess(path: AccessPath): string {
+export function formatAccessName(path: AccessPath): string {
   switch (path.kind) {
     case 'keys':
       return 'keys';
     case 'index':
       return `${path.index.id}${path.repeats ? `.${path.spans[0]?.start[0]}` : ''}`;
     case 'intersection':
-      return path.parts.map(nameOfAccess).join('&');
+      return path.parts.map(formatAccessName).join('&');
     case 'union':
-      return path.branches.map((branch) => nameOfAccess(branch.path)).join('|') + '+'.repeat(path.number);
+      return path.branches.map((branch) => formatAccessName(branch.path)).join('|') + '+'.repeat(path.number);
   }
 }
 

@@ -25,13 +25,13 @@ export function toIndexExpression(expression: Expression): IndexExpression | und
 }
 
 /** The text by which constraints and indexes know an expression; undefined when no index can have it. */
-export function nameOfField(expression: Expression): string | undefined {
+export function formatFieldName(expression: Expression): string | undefined {
   const field = toIndexExpression(expression);
   return field && formatIndexExpression(field);
 }
 
 /** The text by which constraints know the elements of a field of an index: `tags[*]` or `items[*].sku`. */
-export function nameOfElements(field: IndexExpression): string {
+export function formatElementsName(field: IndexExpression): string {
   return field.steps === undefined
     ? formatIndexExpression(field) + formatPath([ALL_ELEMENTS])
     : formatIndexExpression(field);

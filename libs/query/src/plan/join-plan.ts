@@ -182,7 +182,7 @@ class JoinPlanner {
     if (isElement(expression)) return { kind: 'path', at, path: [expression.name] };
     if (!isField(expression)) return mapAll(expression, (operand) => this.#joined(operand, implied));
     const table = expression.table ?? implied ?? this.#refuse(expression);
-    const name = nameOfField(expression);
+    const name = formatFieldName(expression);
     this.#fields[table].set(name, withoutTables(expression));
     return { kind: 'path', at, path: [this.#tables[table].name, name] };
   }
@@ -197,7 +197,7 @@ class JoinPlanner {
 
   /** Documents have no schema, so nothing else can tell which keyspace has a field. */
   #refuse(field: Field): never {
-    const name = nameOfField(field);
+    const name = formatFieldName(field);
     const first = this.#tables.at(0);
     if (first === undefined) return this.#fail(field.at, `${name} is a field, and the statement has no FROM`);
     return this.#fail(
@@ -224,7 +224,7 @@ function isAggregate({ kind }: Expression): boolean {
 }
 
 /** A field as a statement writes it. Different fields have different names. */
-function nameOfField(field: Field): string {
+function formatFieldName(field: Field): string {
   const name = formatExpression(field).toWellFormed();
   const isAmbiguous = field.kind === 'path' && ['value', ...COLUMNS].includes(String(field.path[0]));
   return isAmbiguous ? `value.${name}` : name;

@@ -17,7 +17,7 @@ import {
 import type { OrderItem } from '../language/ast.ts';
 import type { IndexPath, KeyPath, ReadOrder, PlanningContext, UsableIndex, Wanted } from './path-types.ts';
 import { type Constraints, implies, inKeys, isEmpty } from './constraints.ts';
-import { nameOfElements, nameOfField } from './indexed-expression.ts';
+import { formatElementsName, formatFieldName } from './indexed-expression.ts';
 import { estimateKeys, type KeyStatistics } from './statistics.ts';
 
 /**
@@ -110,7 +110,7 @@ function indexPaths(
   if (keys.spans.length === 0 || !implies(constraints, index.where)) return [];
   const paths = [indexPath(wanted, constraints, index, undefined, rowCount)];
   for (const [field, expression] of index.fields.entries()) {
-    if (constraints.elements.has(nameOfElements(expression)))
+    if (constraints.elements.has(formatElementsName(expression)))
       paths.push(indexPath(wanted, constraints, index, field, rowCount));
   }
   return paths.filter((path) => path !== undefined);
@@ -137,7 +137,7 @@ function indexPath(
     const { descending } = expression;
     const constraint =
       field === element
-        ? constraints.elements.get(nameOfElements(expression))
+        ? constraints.elements.get(formatElementsName(expression))
         : constraints.fields.get(formatIndexExpression(expression));
     if (constraint === undefined || prefixes.length * constraint.length > SPANS_MAX) break;
     const ranges = prefixes.flatMap((prefix) => constraint.map((span) => keysIn(prefix, span, descending)));
@@ -233,7 +233,7 @@ function deriveOrder(
   let sortedItems = 0;
   for (const [i, { expression, descending, nullsFirst }] of orderBy.entries()) {
     if (i === rest.length || (i > 0 && nullsFirst === descending)) break;
-    if (nameOfField(expression) !== formatIndexExpression(rest[i])) break;
+    if (formatFieldName(expression) !== formatIndexExpression(rest[i])) break;
     reverse ??= descending !== rest[i].descending;
     if (reverse !== (descending !== rest[i].descending)) break;
     sortedItems++;

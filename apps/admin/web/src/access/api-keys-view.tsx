@@ -10,7 +10,7 @@ import { ago, dateTime } from '../parts/format.ts';
 import { Icon } from '../parts/icon.tsx';
 import { Link, Loaded, Page } from '../parts/page.tsx';
 import { Table } from '../parts/table.tsx';
-import { formatGrant, nameOf, useApiKeys } from './api-keys.ts';
+import { formatGrant, apiKeyLabel, useApiKeys } from './api-keys.ts';
 import { type CreatedApiKey, showSecret } from './new-secrets.tsx';
 
 const GRANTS_MAX = 64;
@@ -47,7 +47,7 @@ function KeyTable({ keys }: { readonly keys: readonly ApiKey[] }) {
       idOf={({ id }) => id}
       empty="There is no API key yet. The root key is a setting of the cluster, and is not listed."
       columns={[
-        { title: 'Name', cell: nameOf },
+        { title: 'Name', cell: apiKeyLabel },
         { title: 'Key', cell: ({ prefix }) => <code>{prefix}…</code> },
         { title: 'Tenant', cell: ({ tenant }) => tenant },
         {
@@ -80,16 +80,21 @@ function KeyActions(key: ApiKey) {
   const own = caller.value?.id === id ? ' You are signed in with this key, and will be signed out.' : '';
   return (
     <>
-      <Link view="audit" parameters={{ actor: id }} class="button" aria-label={`Activity of ${nameOf(key)}`}>
+      <Link
+        view="audit"
+        parameters={{ actor: id }}
+        class="button"
+        aria-label={`Activity of ${apiKeyLabel(key)}`}
+      >
         Activity
       </Link>
       {state === 'active' && (
         <ActionButton
           class="destroy"
-          label={`Revoke ${nameOf(key)}`}
+          label={`Revoke ${apiKeyLabel(key)}`}
           action={{ method: 'DELETE', path: `v1/gateway/api-keys/${id}` }}
           question={{
-            title: `Revoke the API key ${nameOf(key)}?`,
+            title: `Revoke the API key ${apiKeyLabel(key)}?`,
             text: `Within seconds, all gateways reject this key of the tenant ${tenant}. Applications that use it stop working. This cannot be undone.${own}`,
             action: 'Revoke key',
           }}

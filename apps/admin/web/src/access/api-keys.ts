@@ -7,7 +7,7 @@ export function useApiKeys(): Resource<readonly ApiKey[]> {
   return useResource('v1/gateway/api-keys', { read: (path, abort) => readAll<ApiKey>(path, 'keys', abort) });
 }
 
-export function nameOf({ name, id }: ApiKey): string {
+export function apiKeyLabel({ name, id }: ApiKey): string {
   return name === '' ? id : name;
 }
 

@@ -6,7 +6,7 @@ import { filter, Filters, Pagination, toQuery } from '../parts/filters.tsx';
 import { Field, Select } from '../parts/form.tsx';
 import { dateTime } from '../parts/format.ts';
 import { Icon, type IconName } from '../parts/icon.tsx';
-import { elementsOf, membersOf } from '../parts/json-text.ts';
+import { splitElements, splitMembers } from '../parts/json-text.ts';
 import { Modal } from '../parts/modal.tsx';
 import { Loaded, Page } from '../parts/page.tsx';
 import { Table } from '../parts/table.tsx';
@@ -44,8 +44,8 @@ interface AuditPage {
 }
 
 async function readPage(path: string, signal: AbortSignal): Promise<AuditPage> {
-  const page = membersOf(await (await request(path, { signal })).text());
-  const records = elementsOf(page?.get('records') ?? '');
+  const page = splitMembers(await (await request(path, { signal })).text());
+  const records = splitElements(page?.get('records') ?? '');
   return {
     records: records.map((json) => ({ ...(JSON.parse(json) as AuditRecord), json })),
     next: page?.get('more') === 'true' ? page.get('cursor') : undefined,

@@ -3,7 +3,7 @@ import { effect, signal } from '@preact/signals';
 import { key } from '../api/session.ts';
 import { Modal } from '../parts/modal.tsx';
 import { Copyable } from '../parts/shell.tsx';
-import { formatGrant, nameOf } from './api-keys.ts';
+import { formatGrant, apiKeyLabel } from './api-keys.ts';
 
 /** The response to `POST /v1/api-keys`. */
 export type CreatedApiKey = ApiKey & { readonly key: string };
@@ -26,7 +26,7 @@ export function SecretLayer() {
   return (
     <Modal key={shown.id} title="Copy your new API key" onClose={forget}>
       <p>
-        <b>{nameOf(shown)}</b> of the tenant {shown.tenant}, with{' '}
+        <b>{apiKeyLabel(shown)}</b> of the tenant {shown.tenant}, with{' '}
         <code>{shown.grants.map(formatGrant).join(', ')}</code>
       </p>
       <p>This is the only time that the key is shown. The cluster stores only its hash.</p>

@@ -74,7 +74,7 @@ export function show(next: View, change: Change = {}): void {
 }
 
 /** The address of a view, for links. */
-export function addressOf(next: View, change: Change = {}): string {
+export function buildAddress(next: View, change: Change = {}): string {
   const given = Object.entries({ view: next, ...change }).filter(([, value]) => value !== undefined);
   return `?${new URLSearchParams(given)}`;
 }

@@ -26,7 +26,7 @@ const MODES = {
 } as const;
 type Mode = keyof typeof MODES;
 
-function modeOf(values: FormValues): Mode {
+function readMode(values: FormValues): Mode {
   return (values.text('mode') ?? 'copy') as Mode;
 }
 
@@ -54,7 +54,7 @@ export function RestoreForm({ backup }: { readonly backup: Backup }) {
               />
             ))}
           </fieldset>
-          {modeOf(values) === 'cluster' ? (
+          {readMode(values) === 'cluster' ? (
             <Choice
               label="Restore API keys too"
               name="api_keys"
@@ -69,13 +69,13 @@ export function RestoreForm({ backup }: { readonly backup: Backup }) {
                 suggestions={activeKeyspaces().map(({ name }) => name)}
                 hint="You can also type the name of a deleted one."
               />
-              {modeOf(values) === 'copy' && (
+              {readMode(values) === 'copy' && (
                 <Field label="New keyspace" name="to" placeholder={defaultCopy(values)} />
               )}
             </div>
           )}
           <div class="row">
-            {modeOf(values) !== 'cluster' && (
+            {readMode(values) !== 'cluster' && (
               <Field label="Key prefix" name="prefix" placeholder="all keys" hint="Optional." />
             )}
             <Field
@@ -104,7 +104,7 @@ function defaultCopy(values: FormValues): string {
 function toParameters({ id, identity }: Backup, values: FormValues): object {
   const at = values.time('at');
   const source = at === undefined ? { backup: id } : { at, from_cluster: identity };
-  const mode = modeOf(values);
+  const mode = readMode(values);
   if (mode === 'cluster') return { ...source, api_keys: values.isChecked('api_keys') };
   const part = { keyspace: values.text('keyspace') ?? '', prefix: values.text('prefix') };
   const target = mode === 'copy' ? { to: values.text('to') ?? defaultCopy(values) } : { [mode]: true };
@@ -121,7 +121,7 @@ function toQuestion(backup: Backup, values: FormValues): Omit<Question, 'lines'>
   const time = dateTime(values.time('at') ?? backup.created_at);
   const effects =
     'All rows of the keyspace get new revisions, its watches end, and writes can be rejected during the switch.';
-  switch (modeOf(values)) {
+  switch (readMode(values)) {
     case 'copy': {
       const to = values.text('to');
       if (!activeKeyspaces().some(({ name }) => name === to)) return undefined;

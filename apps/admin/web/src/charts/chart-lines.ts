@@ -15,7 +15,7 @@ const DASHES: readonly (readonly number[])[] = [[], [], [5, 3], [], [2, 2], [8, 
 /** A legend with more lines names only the highest ones. */
 const LEGEND_MAX = 5;
 
-export function penOf({ pen }: ChartLine): {
+export function choosePen({ pen }: ChartLine): {
   readonly colour: `--${string}`;
   readonly dash: readonly number[];
 } {

@@ -6,7 +6,7 @@ import { colour, paint } from '../app/theme.ts';
 import { events, series, state, times } from '../live/live.ts';
 import type { Explained } from '../parts/explanations.ts';
 import { Term } from '../parts/term.tsx';
-import { type ChartLine, buildLegend, penOf } from './chart-lines.ts';
+import { type ChartLine, buildLegend, choosePen } from './chart-lines.ts';
 
 /** The step under the pointer, shared by all charts; null = the latest one. */
 const pointed = signal<number | null>(null);
@@ -76,8 +76,8 @@ function Legend({ lines, unit }: Pick<ChartProps, 'lines' | 'unit'>) {
               y1="4"
               y2="4"
               class="pen"
-              style={{ stroke: `var(${penOf(line).colour})` }}
-              stroke-dasharray={penOf(line).dash.join(' ')}
+              style={{ stroke: `var(${choosePen(line).colour})` }}
+              stroke-dasharray={choosePen(line).dash.join(' ')}
             />
           </svg>
           {line.label} <b>{isDown(line) ? 'down' : unit(value)}</b>
@@ -146,7 +146,7 @@ function chartOptions(width: number, { lines, unit, least }: Drawn): uPlot.Optio
     series: [
       {},
       ...lines.map((line, i): uPlot.Series => {
-        const { colour: name, dash } = penOf(line);
+        const { colour: name, dash } = choosePen(line);
         return {
           stroke: () => colour(name),
           width: 1.5,

@@ -8,7 +8,7 @@ import { go } from '../app/address.ts';
 import { ActionButton } from '../parts/action-button.tsx';
 import { filter, toQuery } from '../parts/filters.tsx';
 import { count, dateTime, duration, NOTHING } from '../parts/format.ts';
-import { elementsOf, membersOf } from '../parts/json-text.ts';
+import { splitElements, splitMembers } from '../parts/json-text.ts';
 import { Loaded, Page, Panel, Problem } from '../parts/page.tsx';
 import { type Column, Table } from '../parts/table.tsx';
 import { InKeyspace, NamedList } from './named-list.tsx';
@@ -67,10 +67,10 @@ interface DeadLetter {
 }
 
 async function readLetters(path: string, signal: AbortSignal): Promise<readonly DeadLetter[]> {
-  const page = membersOf(await (await request(path, { signal })).text());
-  return elementsOf(page?.get('messages') ?? '').map((json) => ({
+  const page = splitMembers(await (await request(path, { signal })).text());
+  return splitElements(page?.get('messages') ?? '').map((json) => ({
     ...(JSON.parse(json) as DeadLetter),
-    body: membersOf(json)?.get('body') ?? '',
+    body: splitMembers(json)?.get('body') ?? '',
   }));
 }
 

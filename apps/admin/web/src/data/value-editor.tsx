@@ -10,8 +10,8 @@ import {
   defaultTtlMs,
   isStrong,
   type KeyspaceCheck,
-  pinKeyspaces,
-  valuesOf,
+  rememberKeyspaces,
+  findValueKind,
 } from '../keyspaces/keyspaces.ts';
 import { formatDuration } from '../parts/form-values.ts';
 import { useProblem } from '../parts/late-problems.tsx';
@@ -32,19 +32,19 @@ interface ValueEditorProps {
   readonly name: KeyName | undefined;
   readonly stored: StoredValue | undefined;
   /** From the moment when `stored` was read. Default: from the opening of the editor. */
-  readonly pinned?: KeyspaceCheck | undefined;
+  readonly keyspaceCheck?: KeyspaceCheck | undefined;
   readonly onEnd: () => void;
 }
 
 /** Changes a value if it is still the one that was read. */
-export function ValueEditor({ keyspace, name, stored, pinned, onEnd }: ValueEditorProps) {
+export function ValueEditor({ keyspace, name, stored, keyspaceCheck, onEnd }: ValueEditorProps) {
   const key = useSignal(name?.text ?? '');
   const text = useSignal(stored === undefined ? '' : (decodeText(stored.bytes) ?? ''));
   const contentType = useSignal<string>(stored?.contentType ?? TYPES[0]);
   const ttl = useSignal(stored === undefined ? '' : 'keep');
   const revision = useSignal(stored?.revision ?? '0');
   const problem = useProblem(`${keyspace}/${shownKey(name ?? keyOfText(key.value))}`, text.value);
-  const checkKeyspace = useMemo(() => pinned ?? pinKeyspaces(), []);
+  const checkKeyspace = useMemo(() => keyspaceCheck ?? rememberKeyspaces(), []);
   const hasChanged = useSignal(false);
   /** An earlier attempt may have been applied, and would then be the change that a later one finds. */
   const mayBeSaved = useRef(false);
@@ -211,7 +211,7 @@ function isValidJson(text: string): boolean {
 }
 
 function describeLeaderlessWrite(keyspace: string, stored: StoredValue | undefined): string {
-  if (valuesOf(keyspace) !== 'concurrent')
+  if (findValueKind(keyspace) !== 'concurrent')
     return 'This keyspace is leaderless: saving replaces any value that the key has by then.';
   return stored === undefined
     ? 'This keyspace keeps concurrent values: saving adds this value to any that the key has.'

@@ -7,7 +7,7 @@ import { changes } from '../api/resource.ts';
 import { may, maySome } from '../api/rights.ts';
 import { go } from '../app/address.ts';
 import { CodeEditor } from '../editor/code-editor.tsx';
-import { acceptsPuts, isStrong, type KeyspaceCheck, pinKeyspaces } from '../keyspaces/keyspaces.ts';
+import { acceptsPuts, isStrong, type KeyspaceCheck, rememberKeyspaces } from '../keyspaces/keyspaces.ts';
 import { bytes, duration } from '../parts/format.ts';
 import { useProblem } from '../parts/late-problems.tsx';
 import { ask } from '../parts/question.tsx';
@@ -30,13 +30,13 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
   const problem = useProblem(`${keyspace}/${name === undefined ? '' : shownKey(name)}`);
   const edited = useSignal<StoredValue | undefined>(undefined);
   /** Whether the keyspace is still that of the values on display. */
-  const pinned = useRef<KeyspaceCheck | undefined>(undefined);
+  const keyspaceCheck = useRef<KeyspaceCheck | undefined>(undefined);
   const read = async (signal?: AbortSignal): Promise<void> => {
     if (name === undefined) return;
     try {
-      const check = pinKeyspaces();
+      const check = rememberKeyspaces();
       const found = await readValues(keyspace, name, signal);
-      pinned.current = check;
+      keyspaceCheck.current = check;
       stored.value = found;
       problem.value = '';
     } catch (error) {
@@ -68,7 +68,7 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
   }
   const remove = async ({ revision, context }: StoredValue): Promise<void> => {
     const replaced = { ifRevision: isStrong(keyspace) ? revision : undefined, context };
-    const { current: checkKeyspace } = pinned;
+    const { current: checkKeyspace } = keyspaceCheck;
     const isMeant = await ask({
       title: `Delete ${shownKey(name)}?`,
       text: isStrong(keyspace)
@@ -126,7 +126,7 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
           keyspace={keyspace}
           name={name}
           stored={edited.value}
-          pinned={pinned.current}
+          keyspaceCheck={keyspaceCheck.current}
           onEnd={() => {
             edited.value = undefined;
             void read();

@@ -71,7 +71,7 @@ export class ReplacedError extends RequestError {
  * Call this when the user begins an action, and its result just before the request. Requests name keyspaces, so they would reach
  * one that has got the name in between, by a restore or by its creation.
  */
-export function pinKeyspaces(): KeyspaceCheck {
+export function rememberKeyspaces(): KeyspaceCheck {
   // The list on the page is some seconds old, so it serves only if there is no current one.
   const shown = keyspaces.peek().data ?? [];
   const seen = readKeyspaces().catch(() => shown);
@@ -104,14 +104,14 @@ export function isStrong(name: string): boolean {
 }
 
 /** How a leaderless keyspace resolves conflicts; undefined for any other keyspace. */
-export function valuesOf(name: string): string | undefined {
+export function findValueKind(name: string): string | undefined {
   const replication = findActive(name)?.replication;
   return typeof replication === 'object' ? replication.values : undefined;
 }
 
 /** False for counters and sets, which change only by their own operations. */
 export function acceptsPuts(name: string): boolean {
-  return !['counter', 'set'].includes(valuesOf(name) ?? '');
+  return !['counter', 'set'].includes(findValueKind(name) ?? '');
 }
 
 /** The TTL of values that are written without one; undefined if they do not expire. */

@@ -2,7 +2,7 @@ import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { type Action, listNamedKeyspaces, perform, toCurl } from '../api/action.ts';
 import { describeError } from '../api/request.ts';
-import { pinKeyspaces } from '../keyspaces/keyspaces.ts';
+import { rememberKeyspaces } from '../keyspaces/keyspaces.ts';
 import { useProblem } from './late-problems.tsx';
 import { Problem } from './page.tsx';
 import { ask, type Question } from './question.tsx';
@@ -36,7 +36,7 @@ export function ActionButton({
   const isBusy = useSignal(false);
   const send = async (): Promise<void> => {
     const named = listNamedKeyspaces(action);
-    const checkKeyspace = named.length === 0 ? undefined : pinKeyspaces();
+    const checkKeyspace = named.length === 0 ? undefined : rememberKeyspaces();
     if (question !== undefined && !(await ask({ ...question, lines: { curl: toCurl(action) } }))) return;
     isBusy.value = true;
     problem.value = '';

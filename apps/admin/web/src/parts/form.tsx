@@ -4,7 +4,7 @@ import { useId, useLayoutEffect, useMemo, useRef } from 'preact/hooks';
 import { type Action, listNamedKeyspaces, perform, toCurl } from '../api/action.ts';
 import { describeError } from '../api/request.ts';
 import { key } from '../api/session.ts';
-import { pinKeyspaces } from '../keyspaces/keyspaces.ts';
+import { rememberKeyspaces } from '../keyspaces/keyspaces.ts';
 import { FormValues } from './form-values.ts';
 import { useProblem } from './late-problems.tsx';
 import { Modal } from './modal.tsx';
@@ -52,7 +52,7 @@ function FormDialog(props: FormProps & { readonly onClose: () => void }) {
   const form = useRef<HTMLFormElement>(null);
   const values = useSignal(new FormValues());
   const problem = useProblem(title);
-  const checkKeyspace = useMemo(pinKeyspaces, []);
+  const checkKeyspace = useMemo(rememberKeyspaces, []);
   const isBusy = useSignal(false);
   /** Until then, closing the form prevents the request. */
   const isSent = useSignal(false);

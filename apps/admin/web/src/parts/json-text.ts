@@ -9,13 +9,13 @@ const decoder = new TextDecoder();
  *
  * @returns undefined for any other value
  */
-export function membersOf(json: string): ReadonlyMap<string, string> | undefined {
+export function splitMembers(json: string): ReadonlyMap<string, string> | undefined {
   const parts = split(json, Char.openObject);
   return parts && new Map(parts.map(([name, value]) => [JSON.parse(name) as string, value]));
 }
 
 /** The source texts of the elements of a valid JSON array; none for any other value. */
-export function elementsOf(json: string): readonly string[] {
+export function splitElements(json: string): readonly string[] {
   return (split(json, Char.openArray) ?? []).map(([, value]) => value);
 }
 

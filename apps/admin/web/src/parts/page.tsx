@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import type { Resource } from '../api/resource.ts';
-import { addressOf, show } from '../app/address.ts';
+import { buildAddress, show } from '../app/address.ts';
 import type { View } from '../app/views.ts';
 import { Icon } from './icon.tsx';
 
@@ -86,7 +86,7 @@ interface LinkProps {
 export function Link({ view, parameters, ...anchor }: LinkProps) {
   return (
     <a
-      href={addressOf(view, parameters)}
+      href={buildAddress(view, parameters)}
       onClick={(event) => {
         if (event.ctrlKey || event.metaKey || event.shiftKey) return;
         event.preventDefault();

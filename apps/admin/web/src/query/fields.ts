@@ -2,7 +2,7 @@ import { effect } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';
 import { changes } from '../api/resource.ts';
 import { key } from '../api/session.ts';
-import { membersOf } from '../parts/json-text.ts';
+import { splitMembers } from '../parts/json-text.ts';
 import { sqlName } from './sql-names.ts';
 import { fetchPage } from './statements.ts';
 
@@ -26,7 +26,7 @@ export function sampleFields(keyspace: string): Promise<readonly string[]> {
   const paths = fetchPage(`SELECT value FROM ${sqlName(keyspace)} LIMIT ${SAMPLE_ROWS}`).then(
     ({ rows }) => {
       const found = new Set<string>();
-      for (const row of rows) addPaths(found, membersOf(row)?.get('value') ?? '', []);
+      for (const row of rows) addPaths(found, splitMembers(row)?.get('value') ?? '', []);
       return [...found];
     },
     () => [],
@@ -36,7 +36,7 @@ export function sampleFields(keyspace: string): Promise<readonly string[]> {
 }
 
 function addPaths(found: Set<string>, json: string, parents: readonly string[]): void {
-  for (const [name, value] of membersOf(json) ?? []) {
+  for (const [name, value] of splitMembers(json) ?? []) {
     if (found.size >= PATHS_MAX) return;
     const path = [...parents, parents.length === 0 && COLUMNS.test(name) ? `value.${name}` : sqlName(name)];
     found.add(path.join('.'));

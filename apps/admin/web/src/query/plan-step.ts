@@ -13,23 +13,23 @@ export function longestMs({ actual, from = [] }: PlanStep): number {
 }
 
 /** The first word of a statement after its comments, in upper case. */
-export function verbOf(statement: string): string {
+export function readVerb(statement: string): string {
   const comments = /^(?:\s+|--[^\r\n]*|\/\*[\s\S]*?\*\/)*/.exec(statement)?.[0] ?? '';
   return /^[a-z]*/i.exec(statement.slice(comments.length))?.[0].toUpperCase() ?? '';
 }
 
 export function changesRows(statement: string): boolean {
-  return ['INSERT', 'UPDATE', 'DELETE'].includes(verbOf(statement));
+  return ['INSERT', 'UPDATE', 'DELETE'].includes(readVerb(statement));
 }
 
 /** Whether the statement changes rows or indexes. */
 export function changesData(statement: string): boolean {
-  return changesRows(statement) || ['CREATE', 'DROP'].includes(verbOf(statement));
+  return changesRows(statement) || ['CREATE', 'DROP'].includes(readVerb(statement));
 }
 
 /** The statement with `EXPLAIN ANALYZE`, or with `EXPLAIN` if it changes data. */
 export function explained(statement: string): string {
-  if (verbOf(statement) === 'EXPLAIN') return statement;
+  if (readVerb(statement) === 'EXPLAIN') return statement;
   return `${changesData(statement) ? 'EXPLAIN' : 'EXPLAIN ANALYZE'} ${statement}`;
 }
 

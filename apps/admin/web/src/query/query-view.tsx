@@ -9,7 +9,7 @@ import { go, parameters } from '../app/address.ts';
 import { once } from '../data/gateway.ts';
 import { CodeEditor } from '../editor/code-editor.tsx';
 import type { SqlSchema } from '../editor/sql-language.ts';
-import { activeKeyspaces, pinKeyspaces, ReplacedError } from '../keyspaces/keyspaces.ts';
+import { activeKeyspaces, rememberKeyspaces, ReplacedError } from '../keyspaces/keyspaces.ts';
 import { download } from '../parts/download.ts';
 import { quantity } from '../parts/format.ts';
 import { useProblem } from '../parts/late-problems.tsx';
@@ -19,7 +19,7 @@ import { Shell } from '../parts/shell.tsx';
 import { cliLine, type ShellLines } from '../parts/shell-lines.ts';
 import { sampleFields } from './fields.ts';
 import { history, remember } from './history.ts';
-import { changesData, changesRows, explained, locateError, verbOf } from './plan-step.ts';
+import { changesData, changesRows, explained, locateError, readVerb } from './plan-step.ts';
 import { toCsv, toGrid, toJson } from './result-grid.ts';
 import { type Result, ResultPanel } from './result-panel.tsx';
 import { appendPage, fetchAllRows, fetchPage } from './statements.ts';
@@ -151,14 +151,14 @@ export function QueryView() {
   };
   const run = async (text: string): Promise<void> => {
     if (running.value !== undefined || statement.trim() === '') return;
-    const checkKeyspaces = changesData(text) ? pinKeyspaces() : undefined;
+    const checkKeyspaces = changesData(text) ? rememberKeyspaces() : undefined;
     // Without a parser, any word of the text can be the name of its keyspace.
     const words = new Set([...(text.match(/\w+/g) ?? []), ...(text.match(/[\w.-]+/g) ?? [])]);
     const check = async (): Promise<void> => checkKeyspaces?.((name) => words.has(name));
     const unfinished = result.value?.isUnfinished === true ? result.value.statement : undefined;
     if (unfinished !== undefined && !(await ask({ ...ABANDON, code: unfinished }))) return;
     if (changesData(text)) {
-      const verb = verbOf(text);
+      const verb = readVerb(text);
       const hint = changesRows(text) ? ' “Plan” shows how it would run, and changes nothing.' : '';
       const question = {
         title: `Run this ${verb} statement?`,

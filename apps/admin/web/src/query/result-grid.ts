@@ -1,4 +1,4 @@
-import { displayText, membersOf } from '../parts/json-text.ts';
+import { displayText, splitMembers } from '../parts/json-text.ts';
 
 /** With more distinct fields, such as in documents that are maps, `value` stays one column. */
 const FIELDS_MAX = 100;
@@ -16,26 +16,26 @@ export interface Grid {
  * @param texts a JSON object for each row
  */
 export function toGrid(texts: readonly string[]): Grid {
-  const rows = texts.map((text) => membersOf(text) ?? new Map<string, string>());
+  const rows = texts.map((text) => splitMembers(text) ?? new Map<string, string>());
   const plain = tabulate(rows);
   if (plain.columns.join() !== 'key,value') return plain;
   const spread = rows.map(spreadValue);
-  return namesOf(spread).length > FIELDS_MAX ? plain : tabulate(spread);
+  return listColumnNames(spread).length > FIELDS_MAX ? plain : tabulate(spread);
 }
 
 type Row = ReadonlyMap<string, string>;
 
-function namesOf(rows: readonly Row[]): readonly string[] {
+function listColumnNames(rows: readonly Row[]): readonly string[] {
   return [...new Set(rows.flatMap((row) => [...row.keys()]))];
 }
 
 function tabulate(rows: readonly Row[]): Grid {
-  const columns = namesOf(rows);
+  const columns = listColumnNames(rows);
   return { columns, rows: rows.map((row) => columns.map((name) => row.get(name))) };
 }
 
 function spreadValue(row: Row): Row {
-  const fields = membersOf(row.get('value') ?? '');
+  const fields = splitMembers(row.get('value') ?? '');
   if (fields === undefined || fields.size === 0) return row;
   // The prefix keeps a field apart from the two columns, and from another field that has got the prefix.
   const named = Array.from(

@@ -1,6 +1,6 @@
 import type { PlanStep } from '@holdfast/client';
 import { request } from '../api/request.ts';
-import { elementsOf, membersOf } from '../parts/json-text.ts';
+import { splitElements, splitMembers } from '../parts/json-text.ts';
 import { changesData, changesRows } from './plan-step.ts';
 
 const PAGE_ROWS = 200;
@@ -50,7 +50,7 @@ export async function fetchPage(query: string, options: PageOptions = {}): Promi
     const text = await response.text();
     const page = {
       ...(JSON.parse(text) as ResultPage),
-      rows: elementsOf(membersOf(text)?.get('rows') ?? ''),
+      rows: splitElements(splitMembers(text)?.get('rows') ?? ''),
     };
     // A long aggregate begins with pages that have no rows.
     if (isChange || page.cursor === undefined || page.rows.length > 0 || page.plan !== undefined) return page;

@@ -1,14 +1,11 @@
-import { assert, type Cancel, type Clock, type NodeId, TransientSet } from '@holdfast/io';
-import type {
-  Operation,
-  OpResult,
-  OpSink,
-  ClusterTopology,
-  Ticket,
-  Transport,
-  WatchHandle,
-  WatchQuery,
-  WatchSink,
+import { assert, type Cancel, type NodeId, TransientSet } from '@holdfast/io';
+import {
+  ForwardingTransport,
+  type Operation,
+  type OpResult,
+  type OpSink,
+  type Ticket,
+  type Transport,
 } from '@holdfast/transport';
 import {
   Consistency,
@@ -38,9 +35,7 @@ const SECOND = 1;
  * replica, and the first response is used (Dean and Barroso, "The Tail at Scale", 2013). A budget limits the additional
  * load to 5 %, so that a slow cluster does not get twice the load. Strong reads and writes are passed on unchanged.
  */
-export class HedgedReads implements Transport {
-  readonly clock: Clock;
-  readonly deadlineMs: number;
+export class HedgedReads extends ForwardingTransport {
   readonly #engine: HedgeTarget;
   readonly #observer: ClientObserver;
   readonly #p95 = new LatencyQuantile(0.95);
@@ -49,31 +44,10 @@ export class HedgedReads implements Transport {
   readonly #waiting = new TransientSet<HedgedRead>();
   #cancelTimer: Cancel | undefined;
 
-  constructor(engine: HedgeTarget, clock: Clock, observer: ClientObserver, deadlineMs: number) {
+  constructor(engine: HedgeTarget, observer: ClientObserver) {
+    super(engine);
     this.#engine = engine;
-    this.clock = clock;
     this.#observer = observer;
-    this.deadlineMs = deadlineMs;
-  }
-
-  get pendingOps(): number {
-    return this.#engine.pendingOps;
-  }
-
-  get lastError(): HoldfastError | undefined {
-    return this.#engine.lastError;
-  }
-
-  get topology(): ClusterTopology | undefined {
-    return this.#engine.topology;
-  }
-
-  whenReady(callback: (failure: HoldfastError | undefined) => void): Cancel {
-    return this.#engine.whenReady(callback);
-  }
-
-  connectAll(timeoutMs: number): Promise<void> {
-    return this.#engine.connectAll(timeoutMs);
   }
 
   submit(operation: Operation, sink: OpSink, tag: number): Ticket | undefined {
@@ -97,20 +71,12 @@ export class HedgedReads implements Transport {
     return read;
   }
 
-  watch(query: WatchQuery, sink: WatchSink): WatchHandle {
-    return this.#engine.watch(query, sink);
-  }
-
-  parts(...interval: Parameters<Transport['parts']>): ReturnType<Transport['parts']> {
-    return this.#engine.parts(...interval);
-  }
-
-  cancel(ticket: Ticket, serial: number, cause: unknown): void {
+  override cancel(ticket: Ticket, serial: number, cause: unknown): void {
     if (ticket instanceof HedgedRead) ticket.cancel(this.#engine, cause);
     else this.#engine.cancel(ticket, serial, cause);
   }
 
-  close(): void {
+  override close(): void {
     this.#cancelTimer?.();
     this.#waiting.clear();
     this.#engine.close();

@@ -61,6 +61,8 @@ export function toExitCode(error: unknown): number {
   if (!(error instanceof ClusterError)) return EXIT.usage;
   const { status, outcome, retryable } = error;
   if (status === 0) return EXIT.unreachable;
+  // A retry can be rejected although an earlier attempt was applied.
+  if (error.problem['outcome'] === 'unknown') return EXIT.unknown;
   if (status === 401 || status === 403) return EXIT.access;
   if (status === 404) return EXIT.notFound;
   if (outcome === 'unknown') return EXIT.unknown;

@@ -60,6 +60,8 @@ describe('the exit code', () => {
     [new ClusterError({ status: 401, outcome: 'not_applied' }), 4],
     [new ClusterError({ status: 403, outcome: 'not_applied' }), 4],
     [new ClusterError({ status: 404, outcome: 'not_applied' }), 3],
+    [new ClusterError({ status: 404, outcome: 'unknown' }), 5],
+    [new ClusterError({ status: 401, outcome: 'unknown' }), 5],
     [new ClusterError({ status: 412, outcome: 'not_applied' }), 1],
     [new ClusterError({ status: 503, outcome: 'unknown', retryable: true }), 5],
     [new ClusterError({ status: 503, outcome: 'not_applied', retryable: true }), 75],

@@ -1,5 +1,5 @@
 import { encodeUtf8 } from '@holdfast/io';
-import { findJsonProblem } from '@holdfast/json';
+import { findJsonProblem, StrictParser } from '@holdfast/json';
 import { badRequest, HoldfastError } from '@holdfast/wire';
 
 const HOUR_MS = 60 * 60 * 1000;
@@ -51,7 +51,7 @@ export function checkName(what: string, name: string): void {
     throw badRequest(`${what} must have 1 to ${NAME_BYTES_MAX} bytes of UTF-8 and no control characters`);
 }
 
-/** Returns the size of a JSON text in bytes. @throws HoldfastError `HF_BAD_REQUEST`, `HF_VALUE_TOO_LARGE` */
+/** Returns the size of a JSON text without duplicate members, in bytes. @throws HoldfastError `HF_BAD_REQUEST`, `HF_VALUE_TOO_LARGE` */
 export function checkJson(what: string, text: string, bytesMax: number): number {
   const bytes = encodeUtf8(text);
   if (bytes === undefined) throw badRequest(`${what} has a lone surrogate`);
@@ -61,5 +61,11 @@ export function checkJson(what: string, text: string, bytesMax: number): number 
   }
   const problem = findJsonProblem(bytes);
   if (problem !== undefined) throw badRequest(`${what} is not valid JSON: ${problem}`);
+  // The text becomes a part of responses, which a strict parser would reject together with all other messages in them.
+  try {
+    new StrictParser(bytes, new Set(), 0).checkAsRawValue();
+  } catch (error) {
+    throw error instanceof SyntaxError ? badRequest(`${what} is ${error.message}`) : error;
+  }
   return bytes.length;
 }

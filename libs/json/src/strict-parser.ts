@@ -67,6 +67,11 @@ export class StrictParser {
     return value;
   }
 
+  /** Checks the document as the value of a raw member, all at once. @throws SyntaxError */
+  checkAsRawValue(): void {
+    Array.from(this.#rawValue());
+  }
+
   *#value(): Steps<StrictJson> {
     if (this.#isAtContainer()) return yield* this.#container();
     const at = this.#at;

@@ -51,6 +51,13 @@ class Tools:
         return int(httpx.get(url, headers=headers, timeout=None, trust_env=False).json().get("waiting", -1))
 
 
+def post_json(path: str, text: str) -> None:
+    """Sends JSON that the client cannot produce."""
+    headers = {"authorization": f"Bearer {os.environ['TOKEN']}", "content-type": "application/json"}
+    url = os.environ["GATEWAY_URL"] + path
+    httpx.post(url, headers=headers, content=text, timeout=None, trust_env=False).raise_for_status()
+
+
 class AsyncTools:
     @staticmethod
     async def together(*functions: Callable[[], Awaitable[Any]]) -> list[Any]:

@@ -683,6 +683,18 @@ async def test_does_not_read_a_large_number_as_infinity(db: AsyncClient, keys: K
                     assert each.body
 
 
+async def test_an_integer_with_too_many_digits_fails_only_its_own_message(
+    db: AsyncClient, keys: Keys
+) -> None:
+    body = '{"messages": [{"body": 1}, {"body": [' + "9" * 5000 + ']}, {"body": 2}]}'
+    path = f"/v1/keyspaces/{keys.name}/queues/q:enqueue"
+    support.post_json(path, body)
+    first, huge, last = await db.queue("q", keyspace=keys.name).receive(max_messages=3)
+    assert (first.body, last.body) == (1, 2)
+    with fails("HF_BAD_REQUEST"):
+        assert huge.body
+
+
 async def test_an_empty_or_absent_bound_does_not_restrict_the_keys(keys: Keys) -> None:
     await keys.set("k", 1)
     assert (await keys.count(end=""), await keys.count(prefix=None), await keys.count(end="k")) == (1, 1, 0)

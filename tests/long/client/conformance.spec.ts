@@ -54,6 +54,16 @@ describe.each(WAYS)('over %s', (way) => {
     expect(values.map((value) => Uint8Array.from(value))).toEqual([stored, stored, stored]);
   });
 
+  it('rejects a message or the value of a lock with duplicate members', async () => {
+    const named = { keyspace: 'default', name: 'duplicates' };
+    const text = '[{"a":1,"\\u0061":2}]';
+    const refusal = { code: 'HF_BAD_REQUEST', outcome: 'not_applied' };
+    await expect(db.coordination.enqueue(named, [{ body: text }])).rejects.toMatchObject(refusal);
+    await expect(db.coordination.acquire({ ...named, value: text })).rejects.toMatchObject(refusal);
+    await db.coordination.enqueue(named, [{ body: ' [{"a":1},{"a":2}] ' }]);
+    expect(await db.coordination.receive({ ...named, maxMessages: 2 })).toHaveLength(1);
+  });
+
   describe('a transaction', () => {
     it('commits every one of many functions that update one key at the same time', async () => {
       const counters = db.keyspace<number>('default');

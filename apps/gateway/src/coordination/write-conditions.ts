@@ -49,7 +49,7 @@ export function readFence(headers: IncomingHttpHeaders, keyspace: string): Fence
       const detail = 'Holdfast-Fence must be one fence, such as "name=nightly, token=42"';
       throw new HoldfastError('HF_BAD_REQUEST', { detail });
     }
-    const isLiteral = name !== 'name' && name !== 'keyspace' && /^(?:[1-9]\d*|true|false)$/.test(value);
+    const isLiteral = name !== 'name' && name !== 'keyspace' && /^(?:0|[1-9]\d*|true|false)$/.test(value);
     members[name] = isLiteral ? JSON.parse(value) : value;
   }
   return toFence(readMember(fenceSchema, members, ['Holdfast-Fence']), keyspace);

@@ -53,10 +53,25 @@ def _finite(text: str) -> float:
     return number
 
 
+def parse_response(content: bytes | str) -> Any:
+    """Reads an integer with too many digits for `int` as infinity, so that it fails only its own value."""
+    try:
+        return json.loads(content)
+    except ValueError:
+        return json.loads(content, parse_int=_integer_or_infinity)
+
+
+def _integer_or_infinity(text: str) -> float:
+    try:
+        return int(text)
+    except ValueError:
+        return math.inf
+
+
 def check_finite(value: Any, subject: str) -> None:
     """Rejects a stored value that was parsed as a part of a response, if a number has overflowed."""
     if isinstance(value, float) and not math.isfinite(value):
-        raise bad_request(f"{subject} has a number that is not within the range of a float")
+        raise bad_request(f"{subject} has a number that is too large for Python")
     if isinstance(value, dict | list):
         for part in value.values() if isinstance(value, dict) else value:
             check_finite(part, subject)

@@ -1,6 +1,5 @@
 """The requests and responses of the HTTP API (docs/guide/http.md), without any I/O."""
 
-import json
 from base64 import b64decode, b64encode, urlsafe_b64decode, urlsafe_b64encode
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -9,7 +8,7 @@ from urllib.parse import quote
 
 import httpx
 
-from ._codecs import Codec, encode_json, encode_value
+from ._codecs import Codec, encode_json, encode_value, parse_response
 from ._errors import HoldfastError, Outcome, bad_request, parse_problem, protocol_error
 from ._options import Fence, Key
 from ._results import Item
@@ -234,7 +233,7 @@ def parse_item(
 
 def parse_object(content: bytes | str) -> dict[str, Any] | None:
     try:
-        members = json.loads(content)
+        members = parse_response(content)
     except (ValueError, RecursionError):
         return None
     return members if isinstance(members, dict) else None

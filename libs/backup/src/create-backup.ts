@@ -18,8 +18,7 @@ import { formatMoment, revisionToMs } from './format/moment.ts';
 import { PART_ROW_BYTES, writePart } from './format/write-part.ts';
 import { readChain } from './format/read-manifests.ts';
 import { blocksAt } from './format/row-stream.ts';
-import { DamagedObjectError } from './format/damaged-object-error.ts';
-import { MissingObjectError } from './objects/object-store.ts';
+import { DamagedObjectError } from './objects/damaged-object-error.ts';
 import { checkObject, readCatalog } from './repository/catalog.ts';
 import { chooseBase } from './repository/choose-backup.ts';
 import { resolveOwnIdentity } from './repository/own-identity.ts';
@@ -237,7 +236,7 @@ async function findDamage(
     for (const part of sections.flatMap(({ parts }) => parts)) await checkObject(world, part, signal);
     return undefined;
   } catch (error) {
-    if (error instanceof DamagedObjectError || error instanceof MissingObjectError) return error.message;
+    if (error instanceof DamagedObjectError) return error.message;
     throw error;
   }
 }

@@ -2,7 +2,7 @@ export type { BackupInfo } from './backup-info.ts';
 export type { BackupCipher, BackupCodec, RunningHash } from './codec.ts';
 export { createBackup, type CreateBackupOptions } from './create-backup.ts';
 export { readIdentity } from './cluster/identity.ts';
-export { DamagedObjectError } from './format/damaged-object-error.ts';
+export { DamagedObjectError } from './objects/damaged-object-error.ts';
 export { formatMoment } from './format/moment.ts';
 export { type ListedBackups, listBackups } from './list-backups.ts';
 export { shipLog } from './log/ship-log.ts';

@@ -1,6 +1,6 @@
 import type { AbortSignalLike } from '@holdfast/client';
 import type { BackupInfo } from './backup-info.ts';
-import type { DamagedObjectError } from './format/damaged-object-error.ts';
+import type { DamagedObjectError } from './objects/damaged-object-error.ts';
 import { toBackupInfo } from './format/manifest.ts';
 import type { ManifestSource } from './format/read-manifests.ts';
 import { readCatalog } from './repository/catalog.ts';

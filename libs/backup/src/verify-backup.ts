@@ -3,11 +3,10 @@ import { HoldfastError, StoredRowsReader } from '@holdfast/wire';
 import type { BackupInfo } from './backup-info.ts';
 import { withClusterTime } from './cluster/cluster-time.ts';
 import { compareRestored, type BackupProblem } from './compare-restored.ts';
-import { DamagedObjectError } from './format/damaged-object-error.ts';
+import { DamagedObjectError } from './objects/damaged-object-error.ts';
 import { toBackupInfo, type Manifest, type PartRecord } from './format/manifest.ts';
 import { rowsOfPart } from './format/row-stream.ts';
 import { findLastBackup } from './format/segment-id.ts';
-import { MissingObjectError } from './objects/object-store.ts';
 import { checkObject, readCatalog } from './repository/catalog.ts';
 import { describeNeededKey, findMissingKeys, listNeededKeys } from './repository/needed-keys.ts';
 import { type BackupChoice, useBackup } from './repository/use-backup.ts';
@@ -134,7 +133,6 @@ async function checkRows(
 /** Other errors are thrown, because the storage may be unreachable. */
 function toProblem({ name }: Pick<Manifest['parts'][number], 'name'>, error: unknown): BackupProblem {
   if (error instanceof DamagedObjectError) return { object: error.object, problem: error.problem };
-  if (error instanceof MissingObjectError) return { object: name, problem: 'it is missing' };
   if (error instanceof HoldfastError && error.code !== 'HF_CORRUPTION') throw error;
   return { object: name, problem: error instanceof Error ? error.message : String(error) };
 }

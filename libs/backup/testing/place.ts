@@ -3,7 +3,6 @@ import { SimDisk } from '@holdfast/sim';
 import { findBegin, newBackupId, partsPrefix } from '../src/format/backup-id.ts';
 import { encodeManifest, manifestName } from '../src/format/manifest.ts';
 import { revisionAt } from '../src/format/moment.ts';
-import { newSegment } from '../src/format/segment-id.ts';
 import { DirectoryStore } from '../src/objects/directory-store.ts';
 import type { ObjectStore } from '../src/objects/object-store.ts';
 import { backupWorld } from '../src/platform/backup-world.ts';
@@ -52,13 +51,6 @@ export class Place {
     const content = new TextDecoder().decode(encodeManifest(manifest, this.world));
     await this.objects.put(manifestName(id), once(content));
     return id;
-  }
-
-  /** The name of a segment of the log; its content is not valid. */
-  async segment(identity: string, fromDaysAgo: number, toDaysAgo: number): Promise<void> {
-    const [after, revision] = [fromDaysAgo, toDaysAgo].map((days) => revisionAt(NOW_MS - days * DAY_MS));
-    const { id } = newSegment({ identity, after, revision }, '000000');
-    await this.objects.put(manifestName(id), once(''));
   }
 
   async damage(id: string): Promise<void> {

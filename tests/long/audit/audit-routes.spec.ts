@@ -269,6 +269,11 @@ describe('denials', () => {
         await send(`GET /v1/keyspaces/${key}/watch?access_token=${key}`, undefined, { token: '', headers }),
       ),
     ).toMatchObject([{ details: { reason: 'missing' }, keyspace: '(redacted)', forwarded_for: '192.0.2.1' }]);
+    const generated = '0123456789abcdef'.repeat(4);
+    secrets.push(generated);
+    expect(
+      await recordsOf(await send(`GET /v1/keyspaces/${generated}/keys/a`, undefined, { token: key })),
+    ).toMatchObject([{ keyspace: '(redacted)' }]);
     await send('GET /v1/keyspaces', undefined, {
       token: MARKER.repeat(2),
       headers: { 'x-request-id': MARKER.repeat(2) },

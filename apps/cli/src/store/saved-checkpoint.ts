@@ -37,7 +37,9 @@ export class SavedCheckpoint {
       this.isStored = true;
       return checkpoint;
     } catch {
-      throw new UsageError(`${this.#name} is damaged, or the interrupted ${this.#what} used another key`);
+      const difference =
+        cipher === undefined ? 'used a key, which was not given' : 'used another key, or none';
+      throw new UsageError(`the interrupted ${this.#what} ${difference}, or ${this.#name} is damaged`);
     }
   }
 

@@ -13,6 +13,9 @@ const FORWARDED_MAX = 4;
 const ADDRESS_LENGTH_MAX = 45;
 /** API keys and temporary tokens. */
 const TOKEN = /hf[ts]?_[0-9a-f]{16}_[\w-]{43}/;
+/** The secrets that `holdfast init` generates, such as the root key. A request id can well be such a number. */
+const GENERATED_SECRET = /[0-9a-f]{64}/;
+const REDACTED = '(redacted)';
 /** A shorter token is no secret, and could be a part of any text by chance. */
 const SECRET_LENGTH_MIN = 16;
 
@@ -79,8 +82,13 @@ export function toOrigin(request: AuditedRequest, actor: AuditActor): AuditOrigi
 }
 
 /** A text that the caller has chosen, unless it contains a token by mistake. */
-export function withoutTokens(text: string, { headers }: AuditedRequest): string {
+function withoutTokens(text: string, { headers }: AuditedRequest): string {
   const token = bearerToken(headers.authorization) ?? '';
   const hasOwn = token.length >= SECRET_LENGTH_MIN && text.includes(token);
-  return hasOwn || TOKEN.test(text) ? '(redacted)' : text;
+  return hasOwn || TOKEN.test(text) ? REDACTED : text;
+}
+
+/** The name of a keyspace that the caller has written, unless it looks like a token or another secret. */
+export function withoutSecrets(name: string, request: AuditedRequest): string {
+  return GENERATED_SECRET.test(name) ? REDACTED : withoutTokens(name, request);
 }

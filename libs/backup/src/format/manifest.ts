@@ -3,7 +3,7 @@ import { HoldfastError } from '@holdfast/wire';
 import type { BackupInfo } from '../backup-info.ts';
 import type { BackupCipher, BackupCodec } from '../codec.ts';
 import { isObjectName } from '../objects/object-store.ts';
-import { DamagedObjectError } from './damaged-object-error.ts';
+import { DamagedObjectError } from '../objects/damaged-object-error.ts';
 import { isSegment, LOG, parseSegment } from './segment-id.ts';
 
 const FORMAT_VERSION = 1;

@@ -2,7 +2,7 @@ import { concatBytes, Prng, randomInteger, utf8 } from '@holdfast/io';
 import { StoredRowsBuilder, StoredRowsReader } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { backupWorld } from '../platform/backup-world.ts';
-import { DamagedObjectError } from './damaged-object-error.ts';
+import { DamagedObjectError } from '../objects/damaged-object-error.ts';
 import { decodeManifest, encodeManifest, deriveKeyId, type Manifest } from './manifest.ts';
 import { encodeBlock, type PartCodec, partHead, readBlocks } from './part.ts';
 

@@ -1,6 +1,6 @@
 import { concatBytes, loadU32, storeU32, utf8 } from '@holdfast/io';
 import type { BackupCipher, BackupCodec, RunningHash } from '../codec.ts';
-import { DamagedObjectError } from './damaged-object-error.ts';
+import { DamagedObjectError } from '../objects/damaged-object-error.ts';
 
 /**
  * A part: stored rows in blocks, see `docs/formats/backup.md`. All integers little-endian.

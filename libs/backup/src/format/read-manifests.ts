@@ -4,7 +4,7 @@ import { HoldfastError } from '@holdfast/wire';
 import type { BackupInfo } from '../backup-info.ts';
 import { isObjectName, type ObjectStore } from '../objects/object-store.ts';
 import { readObject } from '../objects/whole-objects.ts';
-import { DamagedObjectError } from './damaged-object-error.ts';
+import { DamagedObjectError } from '../objects/damaged-object-error.ts';
 import {
   decodeManifest,
   type Manifest,

@@ -3,7 +3,7 @@ import { compareBytes } from '@holdfast/io';
 import { STORED_ROWS_BYTES_TARGET, StoredRowsBuilder, StoredRowsReader } from '@holdfast/wire';
 import { ahead } from '../ahead.ts';
 import type { ObjectStore } from '../objects/object-store.ts';
-import { DamagedObjectError } from './damaged-object-error.ts';
+import { DamagedObjectError } from '../objects/damaged-object-error.ts';
 import type { Manifest, PartRecord } from './manifest.ts';
 import { type PartCodec, readBlocks } from './part.ts';
 

@@ -1,5 +1,5 @@
 import type { AbortSignalLike } from '@holdfast/client';
-import { DamagedObjectError } from '../format/damaged-object-error.ts';
+import { DamagedObjectError } from '../objects/damaged-object-error.ts';
 import type { Manifest } from '../format/manifest.ts';
 import { revisionToMs } from '../format/moment.ts';
 import { findManifest, type ManifestSource } from '../format/read-manifests.ts';

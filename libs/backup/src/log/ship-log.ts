@@ -12,6 +12,7 @@ import { newSegment, type Segment } from '../format/segment-id.ts';
 import { writeObject } from '../objects/whole-objects.ts';
 import { type CatalogEntry, readCatalog } from '../repository/catalog.ts';
 import { resolveOwnIdentity } from '../repository/own-identity.ts';
+import { readLog } from '../repository/read-log.ts';
 import type { BackupWorld, TaskOptions } from '../task.ts';
 import { mergeSegments } from './merge-segments.ts';
 import { removeSegments } from './remove-segments.ts';
@@ -116,6 +117,12 @@ class LogRun {
       return false;
     };
     if (newest.damage !== undefined) return [];
+    const log = await readLog(world, newest.identity, signal, newest.revision);
+    const { damage } = log.find((entry) => entry.damage !== undefined) ?? {};
+    if (damage !== undefined) {
+      onWarning?.(`The log backup is damaged: ${damage.message}`);
+      return [];
+    }
     const backupEnd = isReadable(newest) ? [newest] : [];
     const segments = await listSegments(world.objects, newest.identity, signal);
     const last = withoutCovered(segments).at(-1);

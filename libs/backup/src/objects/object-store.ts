@@ -1,4 +1,5 @@
 import type { AbortSignalLike } from '@holdfast/client';
+import { DamagedObjectError } from './damaged-object-error.ts';
 
 /**
  * The storage of backups: a directory, or a service with the S3 API. All implementations pass
@@ -48,13 +49,11 @@ export interface StoredObject {
   readonly bytes: number;
 }
 
-export class MissingObjectError extends Error {
+export class MissingObjectError extends DamagedObjectError {
   override readonly name = 'MissingObjectError';
-  readonly object: string;
 
   constructor(object: string, options?: { readonly cause?: unknown }) {
-    super(`there is no object ${object}`, options);
-    this.object = object;
+    super(object, 'it is missing', options);
   }
 }
 

@@ -1,14 +1,14 @@
 import type { AbortSignalLike } from '@holdfast/client';
 import type { BackupInfo } from '../backup-info.ts';
 import { PARTS } from '../format/backup-id.ts';
-import { DamagedObjectError } from '../format/damaged-object-error.ts';
+import { DamagedObjectError } from '../objects/damaged-object-error.ts';
 import { toBackupInfo, type Manifest, manifestName, type PartRecord } from '../format/manifest.ts';
 import { brokenLink, findManifest, type ManifestSource } from '../format/read-manifests.ts';
 import { isSegment, LOG_PARTS } from '../format/segment-id.ts';
 import { listNames, listSizes } from '../objects/whole-objects.ts';
 
 /** How often the repository is read while other processes change it. */
-const READS_MAX = 3;
+export const READS_MAX = 3;
 
 export interface CatalogEntry extends BackupInfo {
   readonly marker?: Manifest['marker'];
@@ -64,7 +64,7 @@ async function readEntries(
         ...toBackupInfo(manifest),
         marker: manifest.marker,
         root: id,
-        damage: missingPart(manifest, sizes),
+        damage: findMissingPart(manifest, sizes),
       });
     } catch (error) {
       if (!(error instanceof DamagedObjectError)) throw error;
@@ -83,7 +83,7 @@ async function readEntries(
 }
 
 /** The first part of a backup that is absent from a listing, or has another size. */
-function missingPart(
+export function findMissingPart(
   { parts }: Pick<Manifest, 'parts'>,
   sizes: ReadonlyMap<string, number>,
 ): DamagedObjectError | undefined {
@@ -103,7 +103,7 @@ export async function requireParts(
   const sizes = await listSizes(objects, PARTS, signal);
   const logSizes = manifests.some(isSegment) ? await listSizes(objects, LOG_PARTS, signal) : sizes;
   for (const manifest of manifests) {
-    const damage = missingPart(manifest, isSegment(manifest) ? logSizes : sizes);
+    const damage = findMissingPart(manifest, isSegment(manifest) ? logSizes : sizes);
     if (damage !== undefined) throw damage;
   }
 }

@@ -2,8 +2,10 @@ import { describe, expect, it } from 'vitest';
 import { DAY_MS, NOW_MS, OTHERS, OURS, Place, THEIRS } from '../../testing/place.ts';
 import { revisionAt } from '../format/moment.ts';
 import { listBackups } from '../list-backups.ts';
+import { DamagedObjectError } from '../objects/damaged-object-error.ts';
 import { readCatalog } from './catalog.ts';
 import { backupAt, type Chooser, latestBackup } from './choose-backup.ts';
+import type { LogEntry } from './read-log.ts';
 
 const IN_USE = { identity: OURS, isNew: false };
 const NEW = { identity: OURS, isNew: true };
@@ -66,7 +68,31 @@ it('does not offer the moments of a backup that the given keys cannot read', asy
   await place.backup(1);
   const catalog = await readCatalog(place.world);
   expect(() => backupAt(catalog, IN_USE, 1, [], ({ id }) => id !== locked)).toThrow(
-    /the given keys cover one moment within 2026-12-23[^,]*\. The others cover one moment within 2026-12-21/,
+    /With the given keys, the backups cover one moment within 2026-12-23[^,]*\. Other backups/,
+  );
+});
+
+it.each([
+  ['needs another key', { keyId: 'other' }],
+  ['lacks a part', { damage: new DamagedObjectError('part', 'it is missing') }],
+])('does not offer the moments after a segment that %s', async (_, flaw) => {
+  const place = new Place();
+  await place.backup(3);
+  const log = [3, 2, 1].map((days): LogEntry => {
+    const [after, revision] = [days, days - 1].map((ago) => revisionAt(NOW_MS - ago * DAY_MS));
+    return {
+      id: `${days}`,
+      identity: OURS,
+      after,
+      revision,
+      keyId: undefined,
+      damage: undefined,
+      ...(days === 2 && flaw),
+    };
+  });
+  const catalog = await readCatalog(place.world);
+  expect(() => backupAt(catalog, IN_USE, 1, log, ({ keyId }) => keyId === undefined)).toThrow(
+    'cover 2026-12-21T00:00:00.000Z to just before 2026-12-22T00:00:00.000Z',
   );
 });
 

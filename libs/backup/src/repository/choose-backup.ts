@@ -3,6 +3,7 @@ import { formatMoment } from '../format/moment.ts';
 import type { Segment } from '../format/segment-id.ts';
 import { reach } from '../log/segments.ts';
 import type { Catalog, CatalogEntry } from './catalog.ts';
+import type { LogEntry } from './read-log.ts';
 
 /** The number of clusters, or of intervals of time, that an error message names. */
 const NAMED_MAX = 10;
@@ -73,8 +74,8 @@ export function backupAt(
   catalog: Catalog,
   chooser: Chooser,
   revision: number,
-  log: readonly Segment[] = [],
-  isReadable: (entry: CatalogEntry) => boolean = () => true,
+  log: readonly LogEntry[] = [],
+  isReadable: (entry: CatalogEntry | LogEntry) => boolean = () => true,
 ): CatalogEntry {
   const own = candidates(catalog, chooser);
   const covering = own.filter((entry) => startRevision(entry) <= revision && revision <= entry.revision);
@@ -86,17 +87,13 @@ export function backupAt(
   if (chosen !== undefined) return chosen;
   const [damage] = catalog.unreadable.values();
   if (damage !== undefined) throw damage;
-  const known = describeIntervals(own.filter(isReadable), log) || 'nothing';
-  const locked = describeIntervals(
-    own.filter((entry) => !isReadable(entry)),
-    log,
-  );
+  const soundLog = log.filter((entry) => entry.damage === undefined);
+  const known = describeIntervals(own.filter(isReadable), soundLog.filter(isReadable)) || 'nothing';
   // All times before the origin of revisions have revision 0.
   const moment = `${revision === 0 ? 'a time before ' : ''}${formatMoment(revision)}`;
-  const coverage =
-    locked === ''
-      ? `The backups cover ${known}`
-      : `The backups that can be read with the given keys cover ${known}. The others cover ${locked}`;
+  const coverage = [...own, ...soundLog].every(isReadable)
+    ? `The backups cover ${known}`
+    : `With the given keys, the backups cover ${known}. Other backups or parts of the log have another key, or none`;
   throw new HoldfastError('HF_NOT_FOUND', { detail: `no backup has the state of ${moment}. ${coverage}` });
 }
 

@@ -1,7 +1,7 @@
 import type { AbortSignalLike } from '@holdfast/client';
 import { HoldfastError } from '@holdfast/wire';
 import { backupOfPart, PARTS } from '../format/backup-id.ts';
-import { DamagedObjectError } from '../format/damaged-object-error.ts';
+import { DamagedObjectError } from '../objects/damaged-object-error.ts';
 import { encodeManifest, type Manifest, manifestName } from '../format/manifest.ts';
 import { readChain } from '../format/read-manifests.ts';
 import { listNames, writeObject } from '../objects/whole-objects.ts';

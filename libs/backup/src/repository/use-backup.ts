@@ -1,6 +1,6 @@
 import { HoldfastError } from '@holdfast/wire';
 import { readIdentity } from '../cluster/identity.ts';
-import { DamagedObjectError } from '../format/damaged-object-error.ts';
+import { DamagedObjectError } from '../objects/damaged-object-error.ts';
 import { canRead, toBackupInfo, type Manifest } from '../format/manifest.ts';
 import { formatMoment } from '../format/moment.ts';
 import { readChain, readManifest } from '../format/read-manifests.ts';
@@ -10,6 +10,7 @@ import type { BackupWorld, ChosenBackup, TaskOptions } from '../task.ts';
 import { readCatalog, requireParts } from './catalog.ts';
 import { backupAt, latestBackup } from './choose-backup.ts';
 import { RepositoryLock } from './lock.ts';
+import { readLog } from './read-log.ts';
 
 /** How often a backup is chosen, when retention or a merge deletes something before it is locked. */
 const CHOICES_MAX = 3;
@@ -93,7 +94,7 @@ async function choose(world: BackupWorld, wanted: Wanted): Promise<readonly stri
   const catalog = await readCatalog(world, signal);
   const identity = fromCluster ?? chooser.identity;
   const needsLog = identity !== undefined && (revision !== undefined || wanted.followsLog === true);
-  const log = needsLog ? await listSegments(objects, identity, signal) : [];
+  const log = needsLog ? await readLog(world, identity, signal) : [];
   const chosen =
     revision === undefined
       ? latestBackup(catalog, chooser)

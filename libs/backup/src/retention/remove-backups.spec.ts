@@ -52,20 +52,6 @@ describe('old backups', () => {
     expect(await place.left()).toEqual([[], []]);
   });
 
-  it('are deleted with a warning when no other one leads to the end of the log', async () => {
-    const place = new Place();
-    const identity = 'a'.repeat(16);
-    await place.backup(5, identity);
-    const [first, second] = [await place.backup(3, identity), await place.backup(2, identity)];
-    await place.segment(identity, 3, 1);
-    const warnings: string[] = [];
-    const task = { onWarning: (text: string) => void warnings.push(text) };
-    await deleteBackups(place.world, [second], task);
-    expect(warnings).toEqual([]);
-    await deleteBackups(place.world, [first], task);
-    expect(warnings).toEqual([expect.stringContaining('cannot be restored any more')]);
-  });
-
   it('that were never completed go after a week', async () => {
     const place = new Place();
     const interrupted = await place.part(NOW_MS - 6 * DAY_MS);

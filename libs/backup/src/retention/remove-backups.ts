@@ -2,15 +2,16 @@ import type { AbortSignalLike } from '@holdfast/client';
 import { HoldfastError } from '@holdfast/wire';
 import type { BackupInfo } from '../backup-info.ts';
 import { backupOfPart, findBegin, PARTS, partsPrefix } from '../format/backup-id.ts';
-import { DamagedObjectError } from '../format/damaged-object-error.ts';
+import { DamagedObjectError } from '../objects/damaged-object-error.ts';
 import { canRead, type ManifestCodec, manifestName } from '../format/manifest.ts';
 import { findManifest } from '../format/read-manifests.ts';
 import { removeSegments } from '../log/remove-segments.ts';
-import { listSegments, reach, withoutCovered } from '../log/segments.ts';
+import { reach } from '../log/segments.ts';
 import { MissingObjectError } from '../objects/object-store.ts';
 import { listNames } from '../objects/whole-objects.ts';
 import { type Catalog, type CatalogEntry, checkObject, readCatalog } from '../repository/catalog.ts';
 import { readLocks, type Repository, RepositoryLock } from '../repository/lock.ts';
+import { type LogEntry, readLog } from '../repository/read-log.ts';
 import type { TaskOptions } from '../task.ts';
 import { keptBackups, type KeepRules } from './kept-backups.ts';
 
@@ -117,16 +118,23 @@ export async function deleteBackups(
     entries.filter(({ id }) => removed.includes(id)).map(({ identity }) => identity),
   );
   for (const identity of identities) {
-    const log = await listSegments(repository.objects, identity, signal);
-    const end = withoutCovered(log).at(-1)?.revision ?? 0;
-    const bases = entries.filter((entry) => entry.identity === identity && reach(log, entry.revision) >= end);
-    if (log.length > 0 && bases.length > 0 && bases.every(({ id }) => removed.includes(id)))
+    const remaining = entries.filter((entry) => entry.identity === identity && !removed.includes(entry.id));
+    const log = await readLog(repository, identity, signal);
+    if (log.length > 0 && !remaining.some((entry) => leadsToEnd(entry, log)))
       onWarning?.(
-        `The latest changes in the log of ${identity} cannot be restored any more. Make a new backup.`,
+        `No remaining backup of ${identity} can restore the latest changes in its log. Make a new backup.`,
       );
     await trimLog(repository, catalog, identity, removed, signal);
   }
   return { removed };
+}
+
+/** Whether some keys restore the end of the log from this backup. One restore cannot mix encrypted objects with plain ones. */
+function leadsToEnd({ damage, encrypted, revision }: CatalogEntry, log: readonly LogEntry[]): boolean {
+  const usable = log.filter(
+    (entry) => entry.damage === undefined && (entry.keyId !== undefined) === encrypted,
+  );
+  return damage === undefined && reach(usable, revision) >= log[log.length - 1].revision;
 }
 
 /** The log of a cluster stays from its oldest backup on. */

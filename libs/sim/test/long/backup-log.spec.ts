@@ -2,6 +2,7 @@ import {
   type BackupCipher,
   type BackupWorld,
   createBackup,
+  deleteBackups,
   listBackups,
   removeBackups,
   restoreBackup,
@@ -9,6 +10,7 @@ import {
   verifyBackup,
 } from '@holdfast/backup';
 import { backupWorld } from '@holdfast/backup/node';
+import { utf8 } from '@holdfast/io';
 import { expect, it } from 'vitest';
 import { RepositoryCluster } from '../../testing/backup-repository.ts';
 
@@ -53,6 +55,15 @@ async function work(cluster: RepositoryCluster, writes: number, pauseMs: number)
     await cluster.pass(pauseMs);
   }
   return moments;
+}
+
+/** The first object whose name has this prefix. */
+function findObject({ bucket }: RepositoryCluster, prefix: string): string {
+  return [...bucket.keys()].filter((name) => name.startsWith(prefix)).sort()[0];
+}
+
+async function* bytesOnce(text: string): AsyncGenerator<Uint8Array> {
+  yield await Promise.resolve(utf8(text));
 }
 
 function segments({ bucket }: RepositoryCluster): readonly string[] {
@@ -238,6 +249,63 @@ it('restores no moment after a lost segment, and repairs the log with a full bac
   await cluster.run(cluster.expectRestores({ atMs }));
   await second.stop();
 });
+
+it.each(['log-parts/', 'log/'])(
+  'notices a damaged object in %s, and continues with a full backup',
+  async (folder) => {
+    const cluster = forgetful();
+    const first = startLog(cluster);
+    await first.caughtUp();
+    const moments = await work(cluster, 3, 6000);
+    await first.caughtUp();
+    await first.stop();
+    const name = findObject(cluster, folder);
+    if (folder === 'log/') await cluster.run(cluster.world.objects.put(name, bytesOnce('damaged')));
+    else cluster.bucket.delete(name);
+    await expect(cluster.run(cluster.expectRestores({ atMs: moments[2] }))).rejects.toMatchObject({
+      object: name,
+    });
+    const second = startLog(cluster);
+    await second.caughtUp();
+    expect(second.warnings.slice(0, 2)).toEqual([
+      expect.stringContaining(name),
+      expect.stringContaining('begins with a full backup'),
+    ]);
+    const [atMs] = await work(cluster, 1, 100);
+    await second.caughtUp();
+    await cluster.run(cluster.expectRestores({ atMs }));
+    await second.stop();
+  },
+);
+
+it.each(['nothing', 'a gap', 'a part of the log', 'a part of the backup', 'encryption'])(
+  'warns when a deletion leaves only a backup that is separated from the end of the log by: %s',
+  async (obstacle) => {
+    const cluster = new RepositoryCluster(1);
+    const { world } = cluster;
+    const { cipher } = backupWorld(world.client, world.objects, [new Uint8Array(32).fill(1)]);
+    const logWorld = { ...world, cipher: obstacle === 'encryption' ? cipher : undefined };
+    const log = startLog(cluster, logWorld.cipher);
+    await log.caughtUp();
+    const [oldest] = (await cluster.run(listBackups(world))).backups;
+    await work(cluster, 2, 6000);
+    const newest = await cluster.run(createBackup(logWorld));
+    const ids = [newest.id];
+    if (obstacle === 'encryption') {
+      await cluster.run(createBackup(world));
+      ids.push(oldest.id);
+    }
+    await work(cluster, 1, 100);
+    await log.caughtUp();
+    await log.stop();
+    if (obstacle === 'a gap') cluster.bucket.delete(findObject(cluster, 'log/'));
+    if (obstacle === 'a part of the log') cluster.bucket.delete(findObject(cluster, 'log-parts/'));
+    if (obstacle === 'a part of the backup') cluster.bucket.delete(findObject(cluster, `parts/${oldest.id}`));
+    const warnings: string[] = [];
+    await cluster.run(deleteBackups(world, ids, { onWarning: (text) => void warnings.push(text) }));
+    expect(warnings).toEqual(obstacle === 'nothing' ? [] : [expect.stringContaining('Make a new backup')]);
+  },
+);
 
 it('gives a leaderless keyspace that was rolled back since the last backup the rows of that backup', async () => {
   const cluster = forgetful();

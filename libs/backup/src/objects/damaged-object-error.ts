@@ -1,6 +1,6 @@
 /** An object of a backup that is damaged or missing. */
 export class DamagedObjectError extends Error {
-  override readonly name = 'DamagedObjectError';
+  override readonly name: string = 'DamagedObjectError';
   readonly object: string;
   readonly problem: string;
 

@@ -140,6 +140,8 @@ export interface MessageInfo {
 export interface ReceivedMessage extends MessageInfo {
   /** Names this delivery. It becomes stale when the message is acknowledged or returned to the queue. */
   readonly receipt: string;
+  /** It is not delivered again for at least so many milliseconds from the moment when the request was sent. */
+  readonly validForMs: number;
 }
 
 export interface RetryRequest extends Delivery {

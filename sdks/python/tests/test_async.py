@@ -504,6 +504,34 @@ async def test_a_worker_extends_the_visibility_timeout(db: AsyncClient, keys: Ke
     assert await outlasts(600) or await outlasts(2400) or await outlasts(9600)
 
 
+async def test_a_message_that_arrives_after_its_timeout_is_lost(
+    db: AsyncClient, keys: Keys, proxy: Proxy
+) -> None:
+    def delay(_: bytes) -> bool:
+        support.Tools.sleep(1000)
+        return False
+
+    await db.queue("jobs", keyspace=keys.name).enqueue(1)
+    proxy.loses = delay
+    async with connect(proxy.url) as far:
+        [message] = await far.queue("jobs", keyspace=keys.name).receive(visibility_ms=1000)
+        assert message.lost.is_set()
+
+
+async def test_a_worker_does_not_acknowledge_after_a_failed_retry(db: AsyncClient, keys: Keys) -> None:
+    queue = db.queue("jobs", keyspace=keys.name)
+    await queue.enqueue(1)
+
+    async def handle(message: AsyncMessage[int]) -> None:
+        worker.stop()
+        with fails("HF_BAD_REQUEST"):
+            await message.retry(delay_ms=1, dead=True)
+
+    worker = queue.work(handle)
+    await worker.wait()
+    assert (await queue.stats()).in_flight == 1
+
+
 async def test_rate_limits(db: AsyncClient, keys: Keys) -> None:
     take = partial(db.rate_limit, "login", limit=2, period_ms=86_400_000, keyspace=keys.name)
     assert [bool(await take()) for _ in range(3)] == [True, True, False]
@@ -672,7 +700,9 @@ async def test_does_not_read_a_large_number_as_infinity(db: AsyncClient, keys: K
     with fails("HF_BAD_REQUEST") as caught:
         await read(keys, "huge")
     assert "'huge'" in str(caught.value)
-    message = '{"id": "m", "body": [1e400], "attempts": 1, "max_attempts": 1, "receipt": "r"}'
+    message = (
+        '{"id": "m", "body": [1e400], "attempts": 1, "max_attempts": 1, "receipt": "r", "valid_for_ms": 1}'
+    )
     with impostor(f'{{"revision": 1, "rows": [{{"n": 1e400}}], "messages": [{message}]}}') as url:
         async with connect(url) as far:
             with fails("HF_BAD_REQUEST"):

@@ -21,7 +21,7 @@ export const campaignSchema = z.strictObject({
   request_id: requestIdSchema
     .optional()
     .describe(
-      'Unique for each acquisition, like a UUID. A repetition with the same id continues the first request. With `wait_ms`, the request keeps its place after the wait, until it is released by this id or its lease ends.',
+      'Unique for each acquisition, like a UUID. A repetition with the same id continues the first request. With `wait_ms`, the request keeps its place after the wait, until it is released by this id, is repeated without `wait_ms`, or its lease ends.',
     ),
   value: jsonTextSchema.optional().describe('JSON of at most 4 KiB that describes the holder to others.'),
 });

@@ -85,7 +85,16 @@ const messageSchema = z.object({
 });
 
 export const receivedSchema = z.object({
-  messages: z.array(messageSchema.extend({ receipt: receiptSchema })),
+  messages: z.array(
+    messageSchema.extend({
+      receipt: receiptSchema,
+      valid_for_ms: z
+        .int()
+        .describe(
+          'The message is not delivered again for at least so many milliseconds from the moment when the request was sent.',
+        ),
+    }),
+  ),
 });
 export const messagesSchema = z.object({ messages: z.array(messageSchema) });
 export const retriedSchema = z.object({

@@ -139,7 +139,11 @@ export class RestCoordination implements Coordination {
       members: { maxMessages, visibilityMs },
       waitMs,
     };
-    return (await this.#routes.ask<Messages<ReceivedMessage>>(route, options)).messages;
+    const { result, retriedAfterMs } = await this.#routes.send<Messages<ReceivedMessage>>(route, options);
+    return result.messages.map((message) => ({
+      ...message,
+      validForMs: message.validForMs + retriedAfterMs,
+    }));
   }
 
   async extend(delivery: Delivery, visibilityMs: number, options: RequestOptions = {}): Promise<void> {

@@ -30,6 +30,8 @@ export interface Demand {
 
 interface Waiter extends Demand {
   readonly tenant: number | undefined;
+  /** By the monotonic clock. */
+  readonly arrivedMs: number;
   /** Its wait is over, so the next round that finds nothing ends it. */
   isLast: boolean;
   /** Returns false if the request has ended already. */
@@ -84,7 +86,13 @@ export class QueueReceiver {
         else resolve(result);
         return true;
       };
-      const waiter: Waiter = { ...demand, tenant, isLast: demand.waitMs === 0, settle };
+      const waiter: Waiter = {
+        ...demand,
+        tenant,
+        arrivedMs: clock.monotonicMs(),
+        isLast: demand.waitMs === 0,
+        settle,
+      };
       const abort = (): void => void settle(cancelled(signal, 'not_applied'));
       const startDeadline = (): Cancel =>
         clock.schedule(deadlineMs, () => settle(new HoldfastError('HF_DEADLINE_EXCEEDED')));
@@ -135,6 +143,7 @@ export class QueueReceiver {
 
   async #round(waiters: readonly Waiter[]): Promise<void> {
     const keys = this.#keys;
+    const beganMs = this.#transport.clock.monotonicMs();
     const call = new Call(this.#transport, { tenant: waiters[0]?.tenant });
     const last = waiters.filter(({ isLast }) => isLast);
     const wanted = Math.min(
@@ -156,7 +165,7 @@ export class QueueReceiver {
     if (inbox.rows.length > 0) isComplete = (await drainInbox(keys, call)) && isComplete;
     const ready = dueInMs <= 0 || inbox.rows.length > 0 ? await scanReady() : unkept;
     if (ready !== undefined && ready.rows.length > 0) {
-      const succeeded = await this.#claim(waiters, ready, skip, call);
+      const succeeded = await this.#claim(waiters, ready, skip, beganMs, call);
       this.#conflicts = succeeded ? 0 : this.#conflicts + 1;
       if (waiters.some((waiter) => this.#waiters.has(waiter))) isComplete = false;
     }
@@ -176,11 +185,16 @@ export class QueueReceiver {
     }
   }
 
-  /** Returns false after a conflict with another process. */
+  /**
+   * Returns false after a conflict with another process.
+   *
+   * @param beganMs a monotonic time before the rows were read, and so before the visibility timeouts begin
+   */
   async #claim(
     waiters: readonly Waiter[],
     { rows, nowMs }: Segments,
     skip: number,
+    beganMs: number,
     call: Call,
   ): Promise<boolean> {
     const writer = new QueueWriter(new Draft(), this.#keys);
@@ -210,9 +224,15 @@ export class QueueReceiver {
     if (claims.size === 0) return true;
     writer.makeReady(segment);
     if (!(await call.commit(writer.finish())).succeeded) return false;
-    const unwanted = [...claims].flatMap(([waiter, own]) =>
-      waiter.settle(own.map(({ message, receipt }) => ({ ...toMessageInfo(message), receipt }))) ? [] : own,
-    );
+    const unwanted = [...claims].flatMap(([waiter, own]) => {
+      const validForMs = Math.floor(beganMs - waiter.arrivedMs) + waiter.visibilityMs;
+      const received = own.map(({ message, receipt }) => ({
+        ...toMessageInfo(message),
+        receipt,
+        validForMs,
+      }));
+      return waiter.settle(received) ? [] : own;
+    });
     if (unwanted.length > 0) await this.#giveBack(unwanted, call.restart());
     return true;
   }

@@ -26,7 +26,7 @@ RATE_LIMIT: Shape = {"allowed": bool, "remaining": int, "retry_after_ms": int, "
 
 _MESSAGE: Shape = {"id": str, "body": object, "attempts": int, "max_attempts": int}
 ENQUEUED: Shape = {"messages": ({"id": str, "is_duplicate": bool},)}
-RECEIVED: Shape = {"messages": [_MESSAGE | {"receipt": str}]}
+RECEIVED: Shape = {"messages": [_MESSAGE | {"receipt": str, "valid_for_ms": int}]}
 DEAD_LETTERS: Shape = {"messages": [_MESSAGE]}
 RETRIED: Shape = {"is_dead": bool}
 IDS: Shape = {"ids": [str]}

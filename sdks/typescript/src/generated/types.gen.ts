@@ -3852,7 +3852,7 @@ export type AcquireLockData = {
          */
         wait_ms?: number;
         /**
-         * Unique for each acquisition, like a UUID. A repetition with the same id continues the first request. With `wait_ms`, the request keeps its place after the wait, until it is released by this id or its lease ends.
+         * Unique for each acquisition, like a UUID. A repetition with the same id continues the first request. With `wait_ms`, the request keeps its place after the wait, until it is released by this id, is repeated without `wait_ms`, or its lease ends.
          */
         request_id?: string;
         /**
@@ -4336,7 +4336,7 @@ export type CampaignData = {
          */
         wait_ms?: number;
         /**
-         * Unique for each acquisition, like a UUID. A repetition with the same id continues the first request. With `wait_ms`, the request keeps its place after the wait, until it is released by this id or its lease ends.
+         * Unique for each acquisition, like a UUID. A repetition with the same id continues the first request. With `wait_ms`, the request keeps its place after the wait, until it is released by this id, is repeated without `wait_ms`, or its lease ends.
          */
         request_id?: string;
         /**
@@ -5208,6 +5208,10 @@ export type ReceiveMessagesResponses = {
              * Names one delivery of a message.
              */
             receipt: string;
+            /**
+             * The message is not delivered again for at least so many milliseconds from the moment when the request was sent.
+             */
+            valid_for_ms: number;
         }>;
     };
 };

@@ -1,5 +1,7 @@
 import type { MessageInfo, ReceivedMessage, RetryRequest } from '@holdfast/coordination';
+import { assert } from '@holdfast/io';
 import type { CallOptions, Delivery } from '@holdfast/transport';
+import { badRequest } from '@holdfast/wire';
 import { MESSAGE } from '../arguments/coordination-signatures.ts';
 import { checkMethods } from '../arguments/signature.ts';
 import type { Codec } from '../codec.ts';
@@ -13,15 +15,30 @@ export interface StoredMessage<T> extends Omit<MessageInfo, 'body'> {
 
 export type RetryOptions = CallOptions & Pick<RetryRequest, 'delayMs' | 'dead' | 'error'>;
 
-/** The deliveries that their worker has nothing more to do for. */
-const SETTLED = new WeakSet<Delivery>();
-
-export function markSettled(delivery: Delivery): void {
-  SETTLED.add(delivery);
+/** What a worker must know about a delivery that its handler can change. */
+export interface DeliveryState {
+  /** The end of its first visibility timeout, by the monotonic clock. */
+  readonly endsAtMs: number;
+  /** The worker has nothing more to do for it. */
+  isSettled: boolean;
+  /** `retry` has been called. Whatever its outcome, the message must not be acknowledged automatically. */
+  isRejected: boolean;
+  /** A worker extends it, and relies on nobody else changing its timeout. */
+  hasWorker: boolean;
 }
 
-export function isSettled(delivery: Delivery): boolean {
-  return SETTLED.has(delivery);
+const STATES = new WeakMap<Delivery, DeliveryState>();
+
+export function getDeliveryState(message: Message<unknown>): DeliveryState {
+  const state = STATES.get(message);
+  assert(state !== undefined, 'every message has a state');
+  return state;
+}
+
+/** It has no effect on a delivery that is not a {@link Message}. */
+export function markSettled(delivery: Delivery): void {
+  const state = STATES.get(delivery);
+  if (state !== undefined) state.isSettled = true;
 }
 
 /**
@@ -52,6 +69,7 @@ export class Message<T> implements StoredMessage<T>, Delivery {
     session: Session,
     queue: { readonly keyspace: string; readonly name: string },
     received: ReceivedMessage,
+    sentMs: number,
     codec: Codec<T>,
   ) {
     this.keyspace = queue.keyspace;
@@ -65,6 +83,12 @@ export class Message<T> implements StoredMessage<T>, Delivery {
     this.error = received.error;
     this.receipt = received.receipt;
     this.#session = session;
+    STATES.set(this, {
+      endsAtMs: sentMs + received.validForMs,
+      isSettled: false,
+      isRejected: false,
+      hasWorker: false,
+    });
     defineDecoded(this, 'body', codec, received.body);
   }
 
@@ -74,15 +98,22 @@ export class Message<T> implements StoredMessage<T>, Delivery {
     markSettled(this);
   }
 
-  /** Sets its visibility timeout anew: it is not delivered again for so many milliseconds from now. */
-  extend(visibilityMs: number, options: CallOptions = {}): Promise<void> {
-    return this.#session.coordination.extend(this.#delivery, visibilityMs, options);
+  /**
+   * Sets its visibility timeout anew: it is not delivered again for so many milliseconds from now.
+   *
+   * @throws HoldfastError `HF_BAD_REQUEST` for the message of a worker, whose next extension would undo this one
+   */
+  async extend(visibilityMs: number, options: CallOptions = {}): Promise<void> {
+    if (getDeliveryState(this).hasWorker)
+      throw badRequest('the worker extends this message by itself: pass visibilityMs to work()');
+    await this.#session.coordination.extend(this.#delivery, visibilityMs, options);
   }
 
   /** Returns it to the queue after its back-off. After its last attempt, or with `dead`, it becomes a dead letter. */
   async retry({ delayMs, dead, error, ...options }: RetryOptions = {}): Promise<{
     readonly isDead: boolean;
   }> {
+    getDeliveryState(this).isRejected = true;
     const result = await this.#session.coordination.retry(
       { ...this.#delivery, delayMs, dead, error },
       options,

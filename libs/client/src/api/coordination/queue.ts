@@ -129,11 +129,12 @@ export class Queue<T> {
   }
 
   async #receive({ maxMessages, waitMs, visibilityMs, ...options }: ReceiveOptions): Promise<Message<T>[]> {
+    const sentMs = this.#session.clock.monotonicMs();
     const received = await this.#session.coordination.receive(
       { ...this.#named, maxMessages, waitMs, visibilityMs },
       options,
     );
-    return received.map((message) => new Message(this.#session, this, message, this.#codec));
+    return received.map((message) => new Message(this.#session, this, message, sentMs, this.#codec));
   }
 
   #enqueue(

@@ -3,14 +3,15 @@ import { asError } from '@holdfast/io';
 import type { AbortSignalLike } from '@holdfast/transport';
 import { hasCode } from '@holdfast/wire';
 import { KeepAlive } from './keep-alive.ts';
-import { isSettled, type Message } from './message.ts';
+import { getDeliveryState, type Message } from './message.ts';
 import { type Activity, type Controller, type Session, type Signal } from './session.ts';
 
 /**
- * Processes one message. When it returns, the message is acknowledged, unless the handler has settled it itself. When it throws, the
- * message is retried.
+ * Processes one message. When it returns, the message is acknowledged, unless the handler has settled it itself or has called
+ * `retry`. When it throws, the message is retried.
  *
- * @param context `signal` is aborted when the visibility timeout could not be extended, so another worker may get the message
+ * @param context `signal` is aborted when the visibility timeout could not be extended, so another worker may get the message.
+ * It is aborted from the start if the message has arrived too late
  */
 export type MessageHandler<T> = (message: Message<T>, context: { readonly signal: Signal }) => unknown;
 
@@ -21,7 +22,7 @@ export interface WorkOptions<T> {
   readonly visibilityMs?: number | undefined;
   /** Stops the worker like {@link Worker.close}. */
   readonly signal?: AbortSignalLike | undefined;
-  /** Gets the errors of handlers, and those of requests that the worker survives. It must not throw. */
+  /** Gets the errors of handlers, and those of requests that the worker survives. If it throws, the worker stops, and `done` rejects. */
   readonly onError?: ((error: unknown, message: Message<T> | undefined) => void) | undefined;
 }
 
@@ -49,6 +50,8 @@ export class Worker<T> implements AsyncDisposable {
   /** Messages whose handlers are running, or whose acknowledgements or retries are under way. */
   #unsettled = 0;
   #wake: (() => void) | undefined;
+  /** The first exception of `onError`. */
+  #failure: Error | undefined;
 
   /** @internal */
   constructor(session: Session, receive: Receive<T>, handler: MessageHandler<T>, options: WorkOptions<T>) {
@@ -70,7 +73,7 @@ export class Worker<T> implements AsyncDisposable {
   }
 
   async #run(receive: Receive<T>): Promise<void> {
-    const { concurrency = 1, visibilityMs = VISIBILITY_MS_DEFAULT, onError } = this.#options;
+    const { concurrency = 1, visibilityMs = VISIBILITY_MS_DEFAULT } = this.#options;
     const { signal } = this.#controller;
     // The next messages are received while the previous ones are being settled.
     const countFree = (): number => Math.min(concurrency - this.#running, 2 * concurrency - this.#unsettled);
@@ -83,7 +86,7 @@ export class Worker<T> implements AsyncDisposable {
           failures = 0;
         } catch (error) {
           if (signal.aborted) break;
-          onError?.(error, undefined);
+          this.#report(error, undefined);
           await this.#session.backOff(error, failures++, signal);
         }
       }
@@ -93,29 +96,46 @@ export class Worker<T> implements AsyncDisposable {
       this.#controller.abort(undefined);
       await this.#until(() => this.#unsettled === 0);
     }
+    if (this.#failure !== undefined) throw this.#failure;
+  }
+
+  #report(error: unknown, message: Message<T> | undefined): void {
+    try {
+      this.#options.onError?.(error, message);
+    } catch (failure) {
+      this.#failure ??= asError(failure);
+      this.#controller.abort(undefined);
+    }
   }
 
   /** Continues at the end of a turn, so that one receive serves all handlers that end in it. */
-  async #until(holds: () => boolean): Promise<void> {
-    while (!holds()) await new Promise<void>((resolve) => (this.#wake = resolve));
+  async #until(isMet: () => boolean): Promise<void> {
+    while (!isMet()) await new Promise<void>((resolve) => (this.#wake = resolve));
     await new Promise<void>((resolve) => this.#session.clock.defer(resolve));
   }
 
   async #process(message: Message<T>, visibilityMs: number): Promise<void> {
     this.#running++;
     this.#unsettled++;
-    const { onError } = this.#options;
+    const state = getDeliveryState(message);
+    state.hasWorker = true;
+    const { keyspace, name, receipt } = message;
     const of: Activity = { kind: 'delivery', delivery: message, visibilityMs };
     const keepAlive = new KeepAlive(this.#session, {
       of,
       ttlMs: visibilityMs,
-      // The timeout has begun at some moment of the long poll. Unlike the signal of a lock, this one is only an estimate.
-      endsAtMs: this.#session.clock.monotonicMs() + visibilityMs,
+      endsAtMs: state.endsAtMs,
       code: 'HF_RECEIPT_STALE',
-      renew: async (options) =>
-        isSettled(message) ? undefined : message.extend(of.extensionMs ?? visibilityMs, options),
+      renew: async (options) => {
+        if (state.isSettled) return;
+        await this.#session.coordination.extend(
+          { keyspace, name, receipt },
+          of.extensionMs ?? visibilityMs,
+          options,
+        );
+      },
     });
-    let settle = (): Promise<unknown> => message.acknowledge();
+    let settle = async (): Promise<unknown> => (state.isRejected ? undefined : message.acknowledge());
     try {
       await this.#handler(message, {
         get signal() {
@@ -123,15 +143,15 @@ export class Worker<T> implements AsyncDisposable {
         },
       });
     } catch (error) {
-      onError?.(error, message);
+      this.#report(error, message);
       settle = () => message.retry({ error: describeFailure(error) }).catch(unlessStale);
     }
     this.#running--;
     this.#wake?.();
     try {
-      if (!isSettled(message)) await settle();
+      if (!state.isSettled) await settle();
     } catch (error) {
-      onError?.(error, message);
+      this.#report(error, message);
     }
     keepAlive.stop(SETTLED);
     this.#unsettled--;

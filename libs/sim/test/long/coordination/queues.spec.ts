@@ -162,6 +162,58 @@ describe('a worker', () => {
       expect(await queue.stats()).toEqual(EMPTY);
     }));
 
+  it('does not acknowledge a message whose retry its handler has begun, or has failed in', () =>
+    inCluster(async (db, world) => {
+      const queue = db.queue<string>('jobs');
+      await queue.enqueueMany(['not awaited', 'failed']);
+      const worker = queue.work(
+        async (message) => {
+          if (message.body === 'failed') await message.retry({ delayMs: -1 }).catch(() => undefined);
+          else void message.retry({ delayMs: 60_000 });
+        },
+        { concurrency: 2 },
+      );
+      await world.sleep(500);
+      await worker.close();
+      expect(await queue.stats()).toMatchObject({ waiting: 1, inFlight: 1 });
+    }));
+
+  it('rejects an extension by its handler, which its own would undo', () =>
+    inCluster(async (db, world) => {
+      const queue = db.queue('jobs');
+      await queue.enqueue(1, { maxAttempts: 1 });
+      const errors: unknown[] = [];
+      await using _worker = queue.work((message) => message.extend(300), {
+        onError: (error) => void errors.push(error),
+      });
+      await world.sleep(500);
+      expect(errors).toMatchObject([{ code: 'HF_BAD_REQUEST', outcome: 'not_applied' }]);
+    }));
+
+  it('stops when onError throws, after it has settled its messages', () =>
+    inCluster(async (db) => {
+      const queue = db.queue('jobs');
+      await queue.enqueue(1, { maxAttempts: 1 });
+      const fail = (text: string) => (): never => {
+        throw new Error(text);
+      };
+      await expect(queue.work(fail('handler'), { onError: fail('onError') }).done).rejects.toThrow('onError');
+      expect(await queue.stats()).toEqual({ ...EMPTY, dead: 1 });
+    }));
+
+  it('counts the visibility timeout from the delivery, not from the beginning of a long poll', () =>
+    inCluster(async (db, world) => {
+      const aborted: boolean[] = [];
+      const queue = db.queue('jobs');
+      await using _worker = queue.work((_, { signal }) => void aborted.push(signal.aborted), {
+        visibilityMs: 1000,
+      });
+      await world.sleep(5000);
+      await queue.enqueue(1);
+      await world.sleep(500);
+      expect(aborted).toEqual([false]);
+    }));
+
   it('retries a message whatever its handler throws', () =>
     inCluster(async (db, world) => {
       const queue = db.queue<number>('jobs');

@@ -15,7 +15,7 @@ from .._options import CallOptions, EnqueueOptions, MessageOptions, given
 from .._process import current_process
 from .._protocol import Request, Response, positive, present, resource_path
 from .._results import DeadLetter, Enqueued, QueueStats, from_json
-from .._retries import backoff_ms, now_ms
+from .._retries import backoff_ms
 from .pagination import AsyncRows
 from .renewal import AsyncLossSignal, is_transient, keep_alive
 from .transport import AsyncTransport, logger
@@ -66,7 +66,10 @@ class AsyncQueue(Generic[T]):
         request = Request("POST", path, "unrepeatable", given(options, CallOptions), body=body)
         request.wait_ms = wait_ms and positive("wait_ms", wait_ms)
         response = await self._transport.send(request, shapes.RECEIVED)
-        return [AsyncMessage(self, message, visibility_ms) for message in response.json["messages"]]
+        return [
+            AsyncMessage(self, message, visibility_ms, response.sent_ms)
+            for message in response.json["messages"]
+        ]
 
     def work(
         self,
@@ -126,11 +129,12 @@ class AsyncMessage(Generic[T]):
     Attributes:
         id: The same in every delivery.
         attempts: The number of deliveries, including this one.
-        lost: Set when the visibility timeout is about to end, or the message is settled. Unlike the
-            signal of a lock, it is an estimate.
+        lost: Set before the visibility timeout can end, and when the message is settled.
     """
 
-    def __init__(self, queue: AsyncQueue[T], members: dict[str, Any], visibility_ms: int) -> None:
+    def __init__(
+        self, queue: AsyncQueue[T], members: dict[str, Any], visibility_ms: int, sent_ms: float
+    ) -> None:
         self.queue = queue
         self.id: str = members["id"]
         self._body = members["body"]
@@ -138,8 +142,9 @@ class AsyncMessage(Generic[T]):
         self.max_attempts: int = members["max_attempts"]
         self.group: str | None = members.get("group")
         self.receipt: str = members["receipt"]
-        self.lost = AsyncLossSignal("HF_RECEIPT_STALE", visibility_ms, now_ms() + visibility_ms)
+        self.lost = AsyncLossSignal("HF_RECEIPT_STALE", visibility_ms, sent_ms + members["valid_for_ms"])
         self._is_settled = False
+        self._is_rejected = False
 
     @property
     def body(self) -> T:
@@ -164,6 +169,7 @@ class AsyncMessage(Generic[T]):
         **options: Unpack[CallOptions],
     ) -> bool:
         """Returns the message to the queue, and tells whether it has become a dead letter instead."""
+        self._is_rejected = True
         reason = error and error[:_ERROR_CHARS_MAX].encode(errors="replace").decode()
         members = present(delay_ms=delay_ms, dead=dead or None, error=reason)
         response = await self._send("retry", members, given(options, CallOptions))
@@ -303,10 +309,10 @@ class AsyncWorker(Generic[T]):
             # A child that the handler has forked arrives here too.
             if message._is_settled or self._is_inherited():
                 return
-            if failure is None:
-                await message.acknowledge()
-            else:
+            if failure is not None:
                 await message.retry(error=_describe(failure))
+            elif not message._is_rejected:
+                await message.acknowledge()
         except HoldfastError as error:
             self._report(error, message)
         finally:

@@ -15,7 +15,7 @@ from .._options import CallOptions, EnqueueOptions, MessageOptions, given
 from .._process import current_process
 from .._protocol import Request, Response, positive, present, resource_path
 from .._results import DeadLetter, Enqueued, QueueStats, from_json
-from .._retries import backoff_ms, now_ms
+from .._retries import backoff_ms
 from .._thread_runtime import Flag, Returns, checked, spawn
 from .pagination import Rows
 from .renewal import LossSignal, is_transient, keep_alive
@@ -67,7 +67,9 @@ class Queue(Generic[T]):
         request = Request("POST", path, "unrepeatable", given(options, CallOptions), body=body)
         request.wait_ms = wait_ms and positive("wait_ms", wait_ms)
         response = self._transport.send(request, shapes.RECEIVED)
-        return [Message(self, message, visibility_ms) for message in response.json["messages"]]
+        return [
+            Message(self, message, visibility_ms, response.sent_ms) for message in response.json["messages"]
+        ]
 
     def work(
         self,
@@ -125,11 +127,10 @@ class Message(Generic[T]):
     Attributes:
         id: The same in every delivery.
         attempts: The number of deliveries, including this one.
-        lost: Set when the visibility timeout is about to end, or the message is settled. Unlike the
-            signal of a lock, it is an estimate.
+        lost: Set before the visibility timeout can end, and when the message is settled.
     """
 
-    def __init__(self, queue: Queue[T], members: dict[str, Any], visibility_ms: int) -> None:
+    def __init__(self, queue: Queue[T], members: dict[str, Any], visibility_ms: int, sent_ms: float) -> None:
         self.queue = queue
         self.id: str = members["id"]
         self._body = members["body"]
@@ -137,8 +138,9 @@ class Message(Generic[T]):
         self.max_attempts: int = members["max_attempts"]
         self.group: str | None = members.get("group")
         self.receipt: str = members["receipt"]
-        self.lost = LossSignal("HF_RECEIPT_STALE", visibility_ms, now_ms() + visibility_ms)
+        self.lost = LossSignal("HF_RECEIPT_STALE", visibility_ms, sent_ms + members["valid_for_ms"])
         self._is_settled = False
+        self._is_rejected = False
 
     @property
     def body(self) -> T:
@@ -163,6 +165,7 @@ class Message(Generic[T]):
         **options: Unpack[CallOptions],
     ) -> bool:
         """Returns the message to the queue, and tells whether it has become a dead letter instead."""
+        self._is_rejected = True
         reason = error and error[:_ERROR_CHARS_MAX].encode(errors="replace").decode()
         members = present(delay_ms=delay_ms, dead=dead or None, error=reason)
         response = self._send("retry", members, given(options, CallOptions))
@@ -302,10 +305,10 @@ class Worker(Generic[T]):
             # A child that the handler has forked arrives here too.
             if message._is_settled or self._is_inherited():
                 return
-            if failure is None:
-                message.acknowledge()
-            else:
+            if failure is not None:
                 message.retry(error=_describe(failure))
+            elif not message._is_rejected:
+                message.acknowledge()
         except HoldfastError as error:
             self._report(error, message)
         finally:

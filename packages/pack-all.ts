@@ -1,7 +1,10 @@
-/** `npm run pack:all`: every published package as `npm publish` would send it, in `.holdfast/packages`. */
+/**
+ * `npm run package [-- name …]`: the published packages as `npm publish` would send them, in `.holdfast/packages`. A name is that of
+ * a directory, such as `client`. Default: all.
+ */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, rmSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { basename, join, relative } from 'node:path';
 
 const ROOT = join(import.meta.dirname, '..');
 const PACKED = join(ROOT, '.holdfast', 'packages');
@@ -14,10 +17,10 @@ export const PUBLISHED: readonly string[] = [
   join(ROOT, 'sdks', 'typescript'),
 ];
 
-/** Packs into `directory` and returns the paths of the archives, in the order of {@link PUBLISHED}. */
-export function packAll(directory: string): readonly string[] {
+/** Packs into `directory` and returns the paths of the archives, in the order of `packages`. */
+export function packAll(directory: string, packages = PUBLISHED): readonly string[] {
   mkdirSync(directory, { recursive: true });
-  return PUBLISHED.map((cwd) => {
+  return packages.map((cwd) => {
     const args = ['pack', '--json', '--loglevel=error', '--pack-destination', directory];
     const report = execFileSync('npm', args, { cwd, encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] });
     const { filename } = (
@@ -28,6 +31,13 @@ export function packAll(directory: string): readonly string[] {
 }
 
 if (import.meta.main) {
-  rmSync(PACKED, { recursive: true, force: true });
-  for (const path of packAll(PACKED)) console.log(relative(process.cwd(), path));
+  const names = process.argv.slice(2);
+  const known = PUBLISHED.map((path) => basename(path));
+  if (!names.every((name) => known.includes(name))) {
+    console.error(`usage: npm run package [-- ${known.join(' | ')} …]`);
+    process.exit(2);
+  }
+  if (names.length === 0) rmSync(PACKED, { recursive: true, force: true });
+  const chosen = PUBLISHED.filter((path) => names.length === 0 || names.includes(basename(path)));
+  for (const path of packAll(PACKED, chosen)) console.log(relative(process.cwd(), path));
 }

@@ -48,7 +48,8 @@ export function writeSources(directory: string, repositoryUrl: string | undefine
     });
     const output = join(directory, toSitePath(page));
     mkdirSync(dirname(output), { recursive: true });
-    writeFileSync(output, text);
+    // An empty output only tells the tests to run the example above it.
+    writeFileSync(output, text.replaceAll('\n```text\n```\n', ''));
   }
   return problems;
 }

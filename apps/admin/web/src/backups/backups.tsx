@@ -1,6 +1,6 @@
 import { type Resource, useResource } from '../api/resource.ts';
 import type { Job } from '../jobs/jobs.ts';
-import { ago, bytes, duration } from '../parts/format.ts';
+import { bytes, dateTime, duration } from '../parts/format.ts';
 import { Icon } from '../parts/icon.tsx';
 
 export interface Backup {
@@ -55,8 +55,8 @@ export function DrillStatus({ backups, last_proven: drill }: BackupList) {
   }
   return (
     <p>
-      <Icon name="healthy" /> The last restore drill was {ago(drill.proven_at)}. It restored{' '}
-      {bytes(drill.bytes)} in {duration(drill.restore_seconds)}, and every row matched.
+      <Icon name="healthy" /> The last restore drill was at {dateTime(drill.proven_at)}. It restored a backup
+      of {bytes(drill.bytes)} in {duration(drill.restore_seconds)}, and every row matched.
     </p>
   );
 }

@@ -45,8 +45,10 @@ function toDuration({ started_at: start, ended_at: end }: Job): string {
   return duration(((end === undefined ? Date.now() : Date.parse(end)) - Date.parse(start)) / 1000);
 }
 
-/** A completed restore links to its data. */
-function Target({ kind, state, target, parameters: { keyspace, to = keyspace } }: Job) {
+/** A completed restore links to its data. The `target` of other jobs for backups only tells which of them exclude each other. */
+function Target({ kind, state, target, parameters: { backup, keyspace, to = keyspace } }: Job) {
+  if (kind === 'backup') return <>the cluster</>;
+  if (kind.startsWith('backup-')) return <>{typeof backup === 'string' ? backup : 'the latest backup'}</>;
   if (kind !== 'restore' || state !== 'done' || typeof to !== 'string') return <>{target}</>;
   return (
     <Link view="data" parameters={{ keyspace: to }}>

@@ -28,6 +28,7 @@ it('follows the members of the cluster, learns their ports, and keeps them when 
   members = [1, 4, 5].map((id) => ({ id: nodeId(id), address: `host-${id}:7711`, state: 'voter' }));
   const current = ['1 http://proxy:1', '4 http://host-4:7721', '5 http://host-5:7725'];
   expect(await read()).toEqual(current);
+  expect(targets.list.map(({ address }) => address)).toEqual([undefined, 'host-4:7711', 'host-5:7711']);
   members = undefined;
   expect(await read()).toEqual(current);
 });

@@ -53,6 +53,7 @@ export class MemberTargets implements NodeTargets {
         ({ id, address }) =>
           configured.find((node) => node.id === id) ?? {
             id,
+            address,
             url: `http://${parseHost(address)}:${this.#ports.get(id) ?? httpPort}`,
           },
       );

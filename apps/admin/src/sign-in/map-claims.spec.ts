@@ -19,7 +19,7 @@ it.each([
   expect(mapClaims([{ sub: 'ada', groups }], options)).toEqual({ user: 'ada', grants });
 });
 
-it.each([undefined, '', 7, 'a\nb', 'a'.repeat(256)])('rejects the name %j', (sub) => {
+it.each([undefined, '', 7, 'a\nb', 'a\ud800', 'a\u202eb', 'a'.repeat(256)])('rejects the name %j', (sub) => {
   expect(() => mapClaims([{ sub, groups: ['operators'] }], options)).toThrow('no name in the claim sub');
 });
 

@@ -2,8 +2,8 @@ import type { GrantJson } from '@holdfast/access';
 import { HoldfastError } from '@holdfast/wire';
 import type { OidcOptions } from './oidc-settings.ts';
 
-/** The limit of `sub` (OpenID Connect Core 1.0, section 2), without control characters. */
-const USERNAME = /^\P{Cc}{1,255}$/u;
+/** The limit of `sub` (OpenID Connect Core 1.0, section 2), without control characters and lone surrogates. */
+const USERNAME = /^[^\p{Cc}\p{Cs}\p{Bidi_Control}]{1,255}$/u;
 
 export type Claims = Readonly<Record<string, unknown>>;
 

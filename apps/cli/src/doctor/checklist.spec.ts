@@ -86,6 +86,14 @@ it.each<[string, Partial<ClusterFacts>]>([
   ],
   ['backups: there is no backup of the last 2 days', { backups: given({ ...BACKUPS, identity: 'rebuilt' }) }],
   [
+    'backups: a backup is damaged (parts/a: it is missing)',
+    { backups: given({ ...BACKUPS, damaged: ['parts/a: it is missing'] }) },
+  ],
+  [
+    'mutual TLS: node 3 has a certificate that has expired',
+    withThird(node(3, { security: { ...SECURITY, certificateExpiresAtMs: NOW_MS } })),
+  ],
+  [
     'backups: the admin app lacks the key 5c1f, which backups or the log need',
     { backups: given({ ...BACKUPS, missing_keys: ['5c1f'] }) },
   ],

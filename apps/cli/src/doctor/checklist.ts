@@ -35,6 +35,8 @@ export interface BackupFacts {
   }[];
   /** Of this cluster. The place can also have the backups of others. */
   readonly identity?: string;
+  /** The objects for which other backups in the place cannot be restored. */
+  readonly damaged?: readonly string[];
   readonly missing_keys?: readonly string[];
   readonly last_proven?: { readonly proven_at: string };
 }
@@ -70,6 +72,7 @@ export const CHECKLIST: Readonly<Record<string, Check>> = {
   ),
   'mutual TLS': eachNode(({ security }, nowMs) => {
     if (security?.certificateExpiresAtMs === undefined) return 'accepts connections without TLS';
+    if (security.certificateExpiresAtMs <= nowMs) return 'has a certificate that has expired';
     const isEnding = security.certificateExpiresAtMs - nowMs < CERTIFICATE_DAYS_MIN * DAY_MS;
     return isEnding && `has a certificate that expires within ${CERTIFICATE_DAYS_MIN} days`;
   }),
@@ -105,13 +108,14 @@ export const CHECKLIST: Readonly<Record<string, Check>> = {
       ({ kind, next_at: next }) =>
         kind === 'backup' && Date.parse(next) - facts.nowMs <= BACKUP_DAYS_MAX * DAY_MS,
     );
-    const { backups, identity, missing_keys: missingKeys = [] } = await facts.backups();
+    const { backups, identity, damaged = [], missing_keys: missingKeys = [] } = await facts.backups();
     const newest = backups.find((backup) => backup.identity === identity);
     return [
       !isScheduled && `no backup is scheduled for the next ${BACKUP_DAYS_MAX} days`,
       !isWithin(newest?.created_at, BACKUP_DAYS_MAX, facts) &&
         `there is no backup of the last ${BACKUP_DAYS_MAX} days`,
       newest?.encrypted === false && 'the newest backup is not encrypted',
+      ...damaged.map((problem) => `a backup is damaged (${problem})`),
       ...missingKeys.map((id) => `the admin app lacks the key ${id}, which backups or the log need`),
     ];
   },

@@ -14,7 +14,7 @@ const ADDRESS_LENGTH_MAX = 45;
 /** API keys and temporary tokens. */
 const TOKEN = /hf[ts]?_[0-9a-f]{16}_[\w-]{43}/;
 /** The secrets that `holdfast init` generates, such as the root key. A request id can well be such a number. */
-const GENERATED_SECRET = /[0-9a-f]{64}/;
+const GENERATED_SECRET = /[0-9a-f]{64}/i;
 const REDACTED = '(redacted)';
 /** A shorter token is no secret, and could be a part of any text by chance. */
 const SECRET_LENGTH_MIN = 16;

@@ -29,7 +29,8 @@ const SCOPE = new RegExp(`^holdfast:(${ROLES.join('|')}):([^:]+)(?::(.+))?$`);
  */
 export function principalOfClaims(claims: Readonly<Record<string, unknown>>): Principal | undefined {
   const { sub, exp } = claims;
-  if (typeof sub !== 'string' || sub === '') return undefined;
+  // The subject enters the audit log, whose exports must be valid Unicode.
+  if (typeof sub !== 'string' || sub === '' || !sub.isWellFormed()) return undefined;
   const own = claimSchema.safeParse(claims['holdfast'] ?? {});
   if (!own.success) return undefined;
   const scoped = grantsOfScope(claims['scope']);

@@ -99,6 +99,7 @@ describe('a token', () => {
     ['is from another issuer', { iss: 'https://other.example' }],
     ['never ends', { exp: undefined }],
     ['names nobody', { sub: undefined }],
+    ['has a lone surrogate in its subject', { sub: 'a\ud800', tenant: 'acme' }],
     ['was issued at no time', { iat: undefined }],
     ['has a scope that is no scope', { scope: 'holdfast:write' }],
     ['has a scope with an unknown role', { scope: 'holdfast:owner:users' }],

@@ -1,5 +1,8 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { expect, it } from 'vitest';
-import { collectRanges } from './cluster-view.ts';
+import { collectRanges, viewCluster } from './cluster-view.ts';
 import type { NodeReport } from './node-report.ts';
 
 function node(id: number, ranges: readonly (readonly [id: number, role: string, term: number])[]) {
@@ -33,4 +36,30 @@ it('reports the leader of the highest term, and none for a range without one', (
     { id: 1, leader: 2, term: 5 },
     { id: 2, leader: 0, term: 5 },
   ]);
+});
+
+it('does not take the node of another cluster for the one that has its id', async () => {
+  const report: NodeReport = {
+    id: 1,
+    pid: 1,
+    version: '',
+    address: 'a:7711',
+    state: 'serving',
+    ready: true,
+    uptimeSeconds: 0,
+    connected: [],
+    peers: [],
+    requestsInFlight: 0,
+    revision: 0,
+    clock: { wallOffsetMs: 0, jumps: 0, isAgreed: true },
+    ranges: [],
+  };
+  await using server = createServer((_, response) => response.end(JSON.stringify(report))).listen(
+    0,
+    '127.0.0.1',
+  );
+  await once(server, 'listening');
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const targets = ['a:7711', 'a:8411'].map((address) => ({ id: 1, url, address }));
+  expect((await viewCluster(targets, 60_000)).nodes.map(({ state }) => state)).toEqual(['serving', 'down']);
 });

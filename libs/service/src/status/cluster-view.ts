@@ -5,6 +5,8 @@ export interface NodeTarget {
   readonly id: number;
   /** `http://127.0.0.1:7721`. */
   readonly url: string;
+  /** Its address in the cluster, if the port of `url` is a guess. */
+  readonly address?: string;
 }
 
 /** The state of a node; `down` without a report. */
@@ -36,12 +38,13 @@ export async function viewCluster(targets: readonly NodeTarget[], timeoutMs: num
   return { nodes, ranges: collectRanges(nodes) };
 }
 
-async function viewNode({ id, url }: NodeTarget, timeoutMs: number): Promise<NodeView> {
+async function viewNode({ id, url, address: expected }: NodeTarget, timeoutMs: number): Promise<NodeView> {
   try {
     const response = await fetch(`${url}/status`, { signal: AbortSignal.timeout(timeoutMs) });
     const report = nodeReportSchema.parse(await response.json());
-    // Several nodes can run on one host, so this can be the port of another one.
-    if (report.id !== id) return { id, url, state: 'down', ready: false };
+    // Several nodes can run on one host, so this can be the port of another one, also of another cluster.
+    if (report.id !== id || report.address !== (expected ?? report.address))
+      return { id, url, state: 'down', ready: false };
     const { state, ready, pid, address } = report;
     return { id, url, state, ready, pid, address, report };
   } catch {

@@ -25,6 +25,7 @@ from holdfast_kv import (
     AsyncMessage,
     AsyncTransaction,
     Codec,
+    HoldfastError,
     StatementError,
     UniqueConflict,
 )
@@ -530,6 +531,47 @@ async def test_a_worker_does_not_acknowledge_after_a_failed_retry(db: AsyncClien
     worker = queue.work(handle)
     await worker.wait()
     assert (await queue.stats()).in_flight == 1
+
+
+async def test_a_shorter_extension_is_noticed_although_it_has_no_response(
+    db: AsyncClient, keys: Keys, proxy: Proxy
+) -> None:
+    await db.queue("jobs", keyspace=keys.name).enqueue(1)
+    async with connect(proxy.url) as far:
+        [message] = await far.queue("jobs", keyspace=keys.name).receive(visibility_ms=10 * PATIENCE_MS)
+        proxy.loses = lambda _: True
+
+        async def shorten() -> None:
+            with pytest.raises(HoldfastError):
+                await message.extend(100, deadline_ms=300)
+
+        is_lost, _ = await AsyncTools.together(partial(message.lost.wait, wait_ms=2 * PATIENCE_MS), shorten)
+        assert is_lost
+
+
+async def test_a_worker_retries_if_its_handler_returns_after_a_loss(
+    db: AsyncClient, keys: Keys, proxy: Proxy
+) -> None:
+    await db.queue("jobs", keyspace=keys.name).enqueue(1, max_attempts=1)
+    codes = []
+
+    async def handle(message: AsyncMessage[int]) -> None:
+        worker.stop()
+        with fails("HF_BAD_REQUEST"):
+            await message.extend(PATIENCE_MS)
+        proxy.loses = lambda _: True
+        await message.lost.wait()
+        proxy.loses = lambda _: False
+
+    async with connect(proxy.url) as far:
+        queue = far.queue("jobs", keyspace=keys.name)
+        worker = queue.work(
+            handle, visibility_ms=600, on_error=lambda error, _: codes.append(getattr(error, "code", error))
+        )
+        await worker.wait()
+    assert codes[0] == "HF_RECEIPT_STALE"
+    stats = await db.queue("jobs", keyspace=keys.name).stats()
+    assert stats.dead + stats.in_flight == 1
 
 
 async def test_rate_limits(db: AsyncClient, keys: Keys) -> None:

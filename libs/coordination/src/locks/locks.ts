@@ -97,10 +97,12 @@ export class Locks {
     checkInteger('the token', token, 1);
     const lock = await this.#find(fence, call);
     await this.#directory.openLeases(call);
-    const ownTtlMs = await renewRecord(call, toRow(lockRecords(lock), token));
-    if (ownTtlMs !== undefined) return { token, validForMs: ownTtlMs };
-    const lease = (await call.read<LockRequest>(toRow(lock, token)))?.value.lease;
-    if (lease === undefined) throw lockNotHeld();
+    // The record of its lease outlives the keyspace of the lock, so only this row shows that the request still exists.
+    const request = await call.read<LockRequest>(toRow(lock, token));
+    if (request === undefined) throw lockNotHeld();
+    const { lease } = request.value;
+    if (lease === undefined)
+      return { token, validForMs: (await renewOwnLease(lock, token, call)).lease.ttlMs };
     try {
       return { token, validForMs: (await this.#leases.renew(lease, call)).ttlMs };
     } catch (error) {
@@ -265,7 +267,11 @@ async function leave(lock: Place, { requests }: LockQueue, token: number, call: 
   return (await call.commit(draft)).succeeded;
 }
 
-async function renewOwnLease(lock: Place, token: number, call: Call): Promise<Joined> {
+async function renewOwnLease(
+  lock: Place,
+  token: number,
+  call: Call,
+): Promise<Joined & { readonly lease: object }> {
   const renewedMs = call.transport.clock.monotonicMs();
   const ttlMs = await renewRecord(call, toRow(lockRecords(lock), token));
   if (ttlMs === undefined) throw lockNotHeld();

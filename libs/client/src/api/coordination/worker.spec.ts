@@ -6,30 +6,52 @@ import { VirtualClock } from '../../../testing/virtual-clock.ts';
 import { json } from '../codec.ts';
 import { Queue } from './queue.ts';
 import { Session } from './session.ts';
+import type { MessageHandler } from './worker.ts';
+
+const VISIBILITY_MS = 1000;
+const silence = (): Promise<never> => new Promise(() => undefined);
+
+/** Runs a worker whose only message arrives `delayMs` after its delivery, and cannot be extended. Returns how it is settled. */
+function processLate(
+  clock: VirtualClock,
+  delayMs: number,
+  handler: MessageHandler<unknown>,
+): Promise<string> {
+  const message = { id: '1-0', body: '1', receipt: 'r', validForMs: VISIBILITY_MS } as ReceivedMessage;
+  const polls = [new Promise((resolve) => clock.schedule(delayMs, () => resolve([message])))];
+  const settled = new Promise<string>((resolve) => {
+    const cluster = {
+      receive: () => polls.pop() ?? silence(),
+      extend: silence,
+      acknowledge: () => resolve('acknowledged'),
+      retry: () => resolve('retried'),
+    };
+    const session = new Session(cluster as unknown as Coordination, clock, new Prng(1));
+    const queue = new Queue(session, {} as Transport, { keyspace: 'default', name: 'jobs' }, json);
+    queue.work(handler, { visibilityMs: VISIBILITY_MS });
+  });
+  return clock.settle(settled, 10_000);
+}
 
 it.each([
   [0, 900],
   [600, 900],
   [1500, 1500],
 ])(
-  'aborts the signal in time when a message arrives %i ms late and cannot be extended',
-  async (delayMs, abortedAtMs) => {
+  'aborts the signal of a message that is %i ms late after %i ms, and retries it if the handler gives up',
+  async (delayMs, expectedMs) => {
     const clock = new VirtualClock();
-    const after = <T>(ms: number, value: T): Promise<T> =>
-      new Promise((resolve) => clock.schedule(ms, () => resolve(value)));
-    const message = { id: '1-0', body: '1', receipt: 'r', validForMs: 1000 } as ReceivedMessage;
-    const polls = [after(delayMs, [message])];
-    const silence = (): Promise<never> => new Promise(() => undefined);
-    const cluster = { receive: () => polls.pop() ?? silence(), extend: silence, acknowledge: silence };
-    const session = new Session(cluster as unknown as Coordination, clock, new Prng(1));
-    const queue = new Queue(session, {} as Transport, { keyspace: 'default', name: 'jobs' }, json);
     const beganMs = clock.monotonicMs();
-    const aborted = new Promise<number>((resolve) => {
-      const note = (): void => resolve(clock.monotonicMs() - beganMs);
-      queue.work((_, { signal }) => (signal.aborted ? note() : signal.addEventListener('abort', note)), {
-        visibilityMs: 1000,
-      });
+    let abortedAfterMs = 0;
+    const outcome = await processLate(clock, delayMs, async (_, { signal }) => {
+      if (!signal.aborted)
+        await new Promise((resolve) => signal.addEventListener('abort', () => resolve(undefined)));
+      abortedAfterMs = clock.monotonicMs() - beganMs;
     });
-    expect(await clock.settle(aborted, 10_000)).toBe(abortedAtMs);
+    expect([abortedAfterMs, outcome]).toEqual([expectedMs, 'retried']);
   },
 );
+
+it('acknowledges a late message whose handler has not looked at its signal', async () => {
+  expect(await processLate(new VirtualClock(), 1500, () => undefined)).toBe('acknowledged');
+});

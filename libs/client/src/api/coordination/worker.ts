@@ -8,7 +8,7 @@ import { type Activity, type Controller, type Session, type Signal } from './ses
 
 /**
  * Processes one message. When it returns, the message is acknowledged, unless the handler has settled it itself or has called
- * `retry`. When it throws, the message is retried.
+ * `retry`. When it throws, or has taken its signal and returns after that was aborted, the message is retried.
  *
  * @param context `signal` is aborted when the visibility timeout could not be extended, so another worker may get the message.
  * It is aborted from the start if the message has arrived too late
@@ -22,8 +22,8 @@ export interface WorkOptions<T> {
   readonly visibilityMs?: number | undefined;
   /** Stops the worker like {@link Worker.close}. */
   readonly signal?: AbortSignalLike | undefined;
-  /** Gets the errors of handlers, and those of requests that the worker survives. If it throws, the worker stops, and `done` rejects. */
-  readonly onError?: ((error: unknown, message: Message<T> | undefined) => void) | undefined;
+  /** Gets the errors of handlers, and those of requests that the worker survives. If it throws or rejects, the worker stops, and `done` rejects. It is not awaited. */
+  readonly onError?: ((error: unknown, message: Message<T> | undefined) => unknown) | undefined;
 }
 
 /** Without a reason, each abort would create an exception with a stack. */
@@ -100,12 +100,11 @@ export class Worker<T> implements AsyncDisposable {
   }
 
   #report(error: unknown, message: Message<T> | undefined): void {
-    try {
-      this.#options.onError?.(error, message);
-    } catch (failure) {
+    const report = new Promise((resolve) => resolve(this.#options.onError?.(error, message)));
+    report.catch((failure: unknown) => {
       this.#failure ??= asError(failure);
       this.#controller.abort(undefined);
-    }
+    });
   }
 
   /** Continues at the end of a turn, so that one receive serves all handlers that end in it. */
@@ -136,12 +135,15 @@ export class Worker<T> implements AsyncDisposable {
       },
     });
     let settle = async (): Promise<unknown> => (state.isRejected ? undefined : message.acknowledge());
+    const given: { signal?: Signal } = {};
     try {
       await this.#handler(message, {
         get signal() {
-          return keepAlive.signal;
+          return (given.signal = keepAlive.signal);
         },
       });
+      // The handler may have returned because of its signal, with its work undone.
+      if (given.signal?.aborted === true && !state.isSettled) throw given.signal.reason;
     } catch (error) {
       this.#report(error, message);
       settle = () => message.retry({ error: describeFailure(error) }).catch(unlessStale);

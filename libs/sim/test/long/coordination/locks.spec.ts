@@ -133,6 +133,20 @@ describe('a lock', () => {
       await expect(coordination.acquire({ ...JOB, requestId: 'late' })).rejects.toMatchObject(NOT_HELD);
     }));
 
+  it.each([false, true])('is lost with its keyspace at the next renewal (created again: %s)', (isRecreated) =>
+    inCluster(async (db, world) => {
+      const admin = world.open().db;
+      await admin.keyspaces.create('jobs');
+      const lock = await db.lock('job', { keyspace: 'jobs', ttlMs: 3000 });
+      await admin.keyspaces.delete('jobs');
+      if (isRecreated) await admin.keyspaces.create('jobs');
+      await world.sleep(1500);
+      expect(lock.signal.reason).toMatchObject({
+        code: isRecreated ? 'HF_LOCK_NOT_HELD' : 'HF_KEYSPACE_NOT_FOUND',
+      });
+    }),
+  );
+
   it('is free in a keyspace that was deleted and created again', () =>
     inCluster(async (db, world) => {
       const admin = world.open().db;

@@ -190,16 +190,23 @@ describe('a worker', () => {
       expect(errors).toMatchObject([{ code: 'HF_BAD_REQUEST', outcome: 'not_applied' }]);
     }));
 
-  it('stops when onError throws, after it has settled its messages', () =>
+  it.each([
+    [
+      'throws',
+      (): never => {
+        throw new Error('onError');
+      },
+    ],
+    ['rejects', () => Promise.reject(new Error('onError'))],
+  ])('stops when onError %s, after it has settled its messages', (_, onError) =>
     inCluster(async (db) => {
       const queue = db.queue('jobs');
       await queue.enqueue(1, { maxAttempts: 1 });
-      const fail = (text: string) => (): never => {
-        throw new Error(text);
-      };
-      await expect(queue.work(fail('handler'), { onError: fail('onError') }).done).rejects.toThrow('onError');
+      const worker = queue.work(() => Promise.reject(new Error('handler')), { onError });
+      await expect(worker.done).rejects.toThrow('onError');
       expect(await queue.stats()).toEqual({ ...EMPTY, dead: 1 });
-    }));
+    }),
+  );
 
   it('counts the visibility timeout from the delivery, not from the beginning of a long poll', () =>
     inCluster(async (db, world) => {

@@ -145,6 +145,7 @@ class AsyncMessage(Generic[T]):
         self.lost = AsyncLossSignal("HF_RECEIPT_STALE", visibility_ms, sent_ms + members["valid_for_ms"])
         self._is_settled = False
         self._is_rejected = False
+        self._has_worker = False
 
     @property
     def body(self) -> T:
@@ -177,8 +178,15 @@ class AsyncMessage(Generic[T]):
         return bool(response.json["is_dead"])
 
     async def extend(self, visibility_ms: int, **options: Unpack[CallOptions]) -> None:
-        """Lets the visibility timeout end `visibility_ms` from now."""
-        response = await self._send("extend", {"visibility_ms": visibility_ms}, given(options, CallOptions))
+        """Lets the visibility timeout end `visibility_ms` from now.
+
+        Raises `HF_BAD_REQUEST` for the message of a worker, whose next extension would undo this one.
+        """
+        if self._has_worker:
+            raise bad_request("the worker extends this message by itself: pass visibility_ms to work()")
+        checked_options = given(options, CallOptions)
+        self.lost._shorten(positive("visibility_ms", visibility_ms))
+        response = await self._send("extend", {"visibility_ms": visibility_ms}, checked_options)
         self.lost._ttl_ms, self.lost._ends_ms = visibility_ms, response.sent_ms + visibility_ms
 
     async def _renew(self, deadline_ms: int) -> Response:
@@ -303,6 +311,7 @@ class AsyncWorker(Generic[T]):
             self._changed.clear()
 
     async def _process(self, message: AsyncMessage[T]) -> None:
+        message._has_worker = True
         keep_alive(self._queue._transport, message.lost, message._renew)
         try:
             failure = await self._handle(message)
@@ -325,6 +334,9 @@ class AsyncWorker(Generic[T]):
         """Runs the handler, and reports and returns its exception."""
         try:
             await checked(self._handler(message))
+            # The handler may have returned because of the signal, with its work undone.
+            if message.lost._reason is not None and not message._is_settled:
+                raise message.lost._reason
         except BaseException as error:
             # GeneratorExit closes a coroutine whose event loop has ended.
             if self._is_inherited() or isinstance(error, GeneratorExit):

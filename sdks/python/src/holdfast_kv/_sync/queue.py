@@ -141,6 +141,7 @@ class Message(Generic[T]):
         self.lost = LossSignal("HF_RECEIPT_STALE", visibility_ms, sent_ms + members["valid_for_ms"])
         self._is_settled = False
         self._is_rejected = False
+        self._has_worker = False
 
     @property
     def body(self) -> T:
@@ -173,8 +174,15 @@ class Message(Generic[T]):
         return bool(response.json["is_dead"])
 
     def extend(self, visibility_ms: int, **options: Unpack[CallOptions]) -> None:
-        """Lets the visibility timeout end `visibility_ms` from now."""
-        response = self._send("extend", {"visibility_ms": visibility_ms}, given(options, CallOptions))
+        """Lets the visibility timeout end `visibility_ms` from now.
+
+        Raises `HF_BAD_REQUEST` for the message of a worker, whose next extension would undo this one.
+        """
+        if self._has_worker:
+            raise bad_request("the worker extends this message by itself: pass visibility_ms to work()")
+        checked_options = given(options, CallOptions)
+        self.lost._shorten(positive("visibility_ms", visibility_ms))
+        response = self._send("extend", {"visibility_ms": visibility_ms}, checked_options)
         self.lost._ttl_ms, self.lost._ends_ms = visibility_ms, response.sent_ms + visibility_ms
 
     def _renew(self, deadline_ms: int) -> Response:
@@ -299,6 +307,7 @@ class Worker(Generic[T]):
             self._changed.clear()
 
     def _process(self, message: Message[T]) -> None:
+        message._has_worker = True
         keep_alive(self._queue._transport, message.lost, message._renew)
         try:
             failure = self._handle(message)
@@ -321,6 +330,9 @@ class Worker(Generic[T]):
         """Runs the handler, and reports and returns its exception."""
         try:
             checked(self._handler(message))
+            # The handler may have returned because of the signal, with its work undone.
+            if message.lost._reason is not None and not message._is_settled:
+                raise message.lost._reason
         except BaseException as error:
             # GeneratorExit closes a coroutine whose event loop has ended.
             if self._is_inherited() or isinstance(error, GeneratorExit):

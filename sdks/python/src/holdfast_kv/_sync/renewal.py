@@ -63,6 +63,14 @@ class LossSignal:
     def _left_ms(self) -> float:
         return self._ends_ms - _MARGIN * self._ttl_ms - now_ms()
 
+    def _shorten(self, ttl_ms: int) -> None:
+        """Call this before a request that can shorten the term, because its response can be lost."""
+        if (ends_ms := now_ms() + ttl_ms) < self._ends_ms:
+            self._ttl_ms, self._ends_ms = ttl_ms, ends_ms
+            # Those who wait compute their timeouts again.
+            woken, self._flag = self._flag, Flag()
+            woken.set()
+
     def _set(self, reason: HoldfastError) -> None:
         # In a child, the thread lock of the flag can be held by a thread that does not exist there.
         if not self._is_inherited():

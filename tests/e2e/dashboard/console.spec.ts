@@ -244,7 +244,10 @@ describe.skipIf(CHROMIUM === undefined)('the console, in a browser', () => {
     await tab.fill({ 'Keyspace in the backup': 'shop' });
     await tab.press('Restore', tab.dialog);
     await tab.seen('Later changes are lost, and rows that were added later are deleted.');
-    await tab.confirm('Roll back shop?', 'Roll back', 'shop');
+    const typed = tab.page.getByRole('dialog', { name: 'Roll back shop?' }).getByLabel('to confirm');
+    await typed.press('Enter');
+    await typed.fill('shop');
+    await typed.press('Enter');
     await tab.page.getByRole('link', { name: 'shop', exact: true }).waitFor();
     await becomes('keyspaces/shop/keys/users/ada', ADA);
     expect(await read('keyspaces/shop/keys/users/eve')).toBe(404);

@@ -43,7 +43,8 @@ export class Backups {
   demand(): string {
     const { place } = this.#options;
     if (place !== undefined) return place;
-    const detail = 'no place for backups is set: HOLDFAST_BACKUP_TO of the admin app';
+    const detail =
+      'backups are off until HOLDFAST_BACKUP_TO of the admin app is set to a directory or an s3:// URL';
     throw new HoldfastError('HF_UNSUPPORTED', { detail });
   }
 

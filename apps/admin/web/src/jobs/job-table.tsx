@@ -70,10 +70,14 @@ function Progress(job: Job) {
       </>
     );
   }
+  // The progress of a drill is that of its last phase, which covers only the rows of users.
+  const isTested = kind === 'backup-drill' && state === 'done';
   const rows = kind === 'restore' && typeof result?.rows === 'number' ? result.rows : undefined;
   return (
     <>
-      {rows === undefined ? progress && shown(progress.done) : `${quantity(rows, 'row')} restored`}
+      {isTested && 'restored and compared'}
+      {!isTested &&
+        (rows === undefined ? progress && shown(progress.done) : `${quantity(rows, 'row')} restored`)}
       {result?.warnings?.map((warning) => (
         <p key={warning}>
           <Icon name="warning" label="Warning" /> {warning}

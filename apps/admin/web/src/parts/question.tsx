@@ -57,6 +57,12 @@ function QuestionDialog({ title, text, code, action, typed, lines, answer }: Ask
             autocomplete="off"
             spellcheck={false}
             onInput={({ currentTarget }) => (written.value = currentTarget.value)}
+            onKeyDown={(event) => {
+              if (event.key !== 'Enter' || written.value !== typed) return;
+              // Otherwise the key would also press the button that gets the focus back.
+              event.preventDefault();
+              answer(true);
+            }}
           />
         </label>
       )}

@@ -1,7 +1,7 @@
 import { isKeyspaceName, type KeyspaceRecord } from '@holdfast/catalog';
 import type { KeyspaceInfo } from '@holdfast/client';
 import { EMPTY_BYTES, fromHex, type KeyspaceId, toHex, utf8 } from '@holdfast/io';
-import { HoldfastError, isInternalKeyspace, OpKind, RestoreFlag } from '@holdfast/wire';
+import { HoldfastError, isInternalKeyspace, isStagingKeyspace, OpKind, RestoreFlag } from '@holdfast/wire';
 import type { BackupInfo } from './backup-info.ts';
 import { withClusterTime } from './cluster/cluster-time.ts';
 import { mergeReplicas } from './cluster/leaderless-rows.ts';
@@ -306,7 +306,7 @@ class RestoreRun {
   async #target(name: string): Promise<KeyspaceInfo | undefined> {
     const { keyspaces } = this.#world.client;
     const options = { signal: this.#options.signal };
-    if (!isKeyspaceName(name)) {
+    if (!isKeyspaceName(name) || isStagingKeyspace(name)) {
       throw new HoldfastError('HF_KEYSPACE_INVALID', {
         detail: `${JSON.stringify(name)} is not a name of a keyspace`,
       });

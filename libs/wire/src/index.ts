@@ -79,7 +79,7 @@ export {
   describeExcess,
 } from './holdfast-error.ts';
 export { encodeJoinedRecords, JOINED_RECORDS_TYPE, readJoinedRecords } from './joined-records.ts';
-export { isInternalKeyspace, userKeyspace } from './internal-keyspace.ts';
+export { isInternalKeyspace, isStagingKeyspace, userKeyspace } from './internal-keyspace.ts';
 export { keyBehind } from './key-behind.ts';
 export * from './limits.ts';
 export { decodeSetChange, ELEMENT_CHANGE_RULE, type ElementChange, encodeSetChange } from './set-change.ts';

@@ -415,6 +415,10 @@ it('records a read for every write that returns stored data, and the keys of a l
     expect.soft(sent.status, JSON.stringify(sent)).toBe(200);
     expect.soft((await recordsOf(sent)).map(({ action }) => action).toSorted(), line).toEqual(actions);
   }
+  const staged = await send('GET /v1/keyspaces/holdfast-restore-notes/keys/a');
+  expect(await recordsOf(staged)).toMatchObject([
+    { action: 'data.read', keyspace: 'holdfast-restore-notes' },
+  ]);
   await send('PATCH /v1/audit/settings', { data_access: { notes: 'off' } });
 });
 

@@ -16,7 +16,7 @@ import type { Client } from '@holdfast/client';
 import { bearerToken } from '@holdfast/http';
 import { asError, type Cancel, type Clock, Slots, utf8 } from '@holdfast/io';
 import type { Logger, Metric, MetricSource, MetricsText } from '@holdfast/telemetry';
-import { HoldfastError } from '@holdfast/wire';
+import { HoldfastError, isStagingKeyspace } from '@holdfast/wire';
 import type { AccessManagement } from '../create-access.ts';
 import { AccessDenied } from '../grants/access-denied.ts';
 import type { Caller } from '../grants/caller.ts';
@@ -214,7 +214,9 @@ export class Auditor implements MetricSource {
   }
 
   #isAudited(action: string, keyspace: string): boolean {
-    const level = this.#levels === undefined ? 'all' : this.#levels.get(keyspace);
+    // A staging keyspace can have the rows of any audited one.
+    const level =
+      this.#levels === undefined || isStagingKeyspace(keyspace) ? 'all' : this.#levels.get(keyspace);
     return level === 'all' || (level === 'writes' && action === 'data.write');
   }
 

@@ -30,6 +30,30 @@ describe('authorize', () => {
 
   it.each<[string, Principal, Role, string, Span, string]>([
     ['a key under the prefix', reader, 'read', 'users', key('acme/1'), 'allowed'],
+    [
+      'a staging keyspace, by a pattern',
+      principal({ role: 'admin', keyspace: 'h*' }),
+      'read',
+      'holdfast-restore-users',
+      key('a'),
+      'keyspace_hidden',
+    ],
+    [
+      'a drill, by a reader of all keyspaces',
+      principal({ keyspace: '*' }),
+      'read',
+      'holdfast-drill-1',
+      key('a'),
+      'keyspace_hidden',
+    ],
+    [
+      'a staging keyspace, by an administrator',
+      principal({ role: 'admin', keyspace: '*' }),
+      'write',
+      'holdfast-restore-users',
+      key('a'),
+      'allowed',
+    ],
     ['the prefix itself', reader, 'read', 'users', key('acme/'), 'allowed'],
     ['a key of another tenant', reader, 'read', 'users', key('beta/1'), 'key_hidden'],
     ['writing there', reader, 'write', 'users', key('beta/1'), 'forbidden'],

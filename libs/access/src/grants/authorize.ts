@@ -1,5 +1,5 @@
 import type { KeyInterval, KeyspaceId } from '@holdfast/io';
-import { isInternalKeyspace, KEY_BYTES_MAX } from '@holdfast/wire';
+import { isInternalKeyspace, isStagingKeyspace, KEY_BYTES_MAX } from '@holdfast/wire';
 import { ANY_NAME, type Grant, type Principal, type Role, ROLES } from './principal.ts';
 
 /** A keyspace with its name, and its id if known. */
@@ -87,8 +87,10 @@ export function grantedKeyspace(
   return authorize({ grants: others }, role, { name }, span) === 'allowed' ? name : id;
 }
 
-function matches({ keyspace: pattern, keyspaceId }: Grant, { name, id }: NamedKeyspace): boolean {
+function matches({ role, keyspace: pattern, keyspaceId }: Grant, { name, id }: NamedKeyspace): boolean {
   if (isInternalKeyspace(name)) return false;
+  // Its rows belong to a keyspace with another name, to which no pattern or name of a staging keyspace grants anything.
+  if (isStagingKeyspace(name)) return role === 'admin' && pattern === ANY_NAME;
   if (pattern.endsWith(ANY_NAME)) return name.startsWith(pattern.slice(0, -1));
   return pattern === name && (keyspaceId === undefined || id === undefined || keyspaceId === id);
 }

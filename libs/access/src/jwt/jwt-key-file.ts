@@ -10,7 +10,7 @@ const POLL_INTERVAL_MS = 2000;
 /** A token with an unknown key makes the file be read at once, but not more often than this, in milliseconds. */
 const COOLDOWN_MS = 500;
 
-const jwksSchema = z.object({ keys: z.array(z.looseObject({ kty: z.string() })).min(1) });
+const jwksSchema = z.object({ keys: z.array(z.looseObject({ kty: z.string() })) });
 
 /**
  * The public keys in a file (RFC 7517). The file is read again while it is used, so keys are exchanged without a

@@ -95,6 +95,7 @@ describe('a token', () => {
   it.each<[string, JWTPayload]>([
     ['has expired', { exp: NOW_S - 31 }],
     ['is not valid yet', { nbf: NOW_S + 31 }],
+    ['will be issued later', { iat: NOW_S + 31 }],
     ['is for another audience', { aud: 'other' }],
     ['is from another issuer', { iss: 'https://other.example' }],
     ['never ends', { exp: undefined }],
@@ -232,7 +233,7 @@ describe('keys', () => {
   it('come from a file, which holds public ones only', async () => {
     opened(fileWith(jwks));
     expect(await find(await sign(CLAIMS))).toBeDefined();
-    expect(() => opened(fileWith({ keys: [] }))).toThrow('not a JSON Web Key Set');
+    expect(() => opened(fileWith({}))).toThrow('not a JSON Web Key Set');
     const leaked = { keys: [{ ...publicJwk, d: 'secret' }] };
     expect(() => opened(fileWith(leaked))).toThrow('private key');
     expect(() => opened(join(folder, 'missing'))).toThrow('ENOENT');
@@ -255,6 +256,10 @@ describe('keys', () => {
     passedMs = 5000;
     await expect.poll(() => find(young)).toBeUndefined();
     expect(await find(old)).toBeDefined();
+    // The only key can be withdrawn before it has a successor.
+    fileWith({ keys: [] });
+    passedMs = 10_000;
+    await expect.poll(() => find(old)).toBeUndefined();
   });
 
   it('stay as they were while the file is none', async () => {

@@ -111,6 +111,8 @@ export class JwtTokens implements TokenSource {
         cause,
       });
     }
+    // A token from the future would get the keyspaces that replace its own until then.
+    if ((payload.iat ?? 0) > wallMs / SECOND_MS + clockToleranceSeconds) return undefined;
     const principal = principalOfClaims(payload);
     if (principal === undefined) return undefined;
     const { caller, isFinal } = before?.isFinal === true ? before : await this.#admit(principal, payload);

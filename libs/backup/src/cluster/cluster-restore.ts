@@ -232,6 +232,8 @@ export class ClusterRestore {
       const isBehind = equalBytes(row.key, KEYSPACE_COUNTER_KEY) && readKeyspaceCount(row) < count;
       if (!isBehind) await put(row);
     }
+    // Before the keyspaces: nodes and gateways read the end of a name once for each of them.
+    await this.#addMissing(own, system.keyspaceEnds);
     for (const record of keyspaces) {
       const replication = await this.#cluster.client.keyspaceAdmin.place(record.replication, record.id);
       const isRestoring = replication === 'raft' ? undefined : true;
@@ -300,13 +302,18 @@ export class ClusterRestore {
       if (fenced.includes(keyspace)) await fences.change('unfence', keyspace.id, 0, options);
     }
     if (fenced.length > 0) await cluster.client.indexes.settle();
-    for (const { expiresAtMs, ...row } of last) {
-      const ttlMs = expiresAtMs === 0 ? 'never' : Math.ceil(expiresAtMs - cluster.clock.wallMs());
-      if (ttlMs === 'never' || ttlMs > 0)
-        await this.#write(record, { ...putStep(row), ttlMs }, Condition.absent);
-    }
+    await this.#addMissing(record, last);
     await this.#advance('done');
     return readableAt;
+  }
+
+  /** Writes those rows that the cluster lacks, for the rest of their lifetimes. */
+  async #addMissing(own: StoredRestoreRecord, rows: readonly SystemRow[]): Promise<void> {
+    for (const { expiresAtMs, ...row } of rows) {
+      const ttlMs = expiresAtMs === 0 ? 'never' : Math.ceil(expiresAtMs - this.#cluster.clock.wallMs());
+      if (ttlMs === 'never' || ttlMs > 0)
+        await this.#write(own, { ...putStep(row), ttlMs }, Condition.absent);
+    }
   }
 
   /** Moves the record to `state`, unless it is there or beyond. @throws as {@link readOwnRecord} */

@@ -1,6 +1,7 @@
 import {
   companionName,
   decodeIndexRecord,
+  decodeKeyspaceEnd,
   decodeKeyspaceRecord,
   INDEX_COUNTER_KEY,
   type IndexRecord,
@@ -24,6 +25,8 @@ export interface SystemRows {
   /** Counters of ids, so that no id is reused, and API keys, both in their storage format. */
   readonly counters: readonly SystemRow[];
   readonly apiKeys: readonly SystemRow[];
+  /** When keyspaces were deleted, so that their JWTs do not apply to later ones with the same names. */
+  readonly keyspaceEnds: readonly SystemRow[];
   /** The schedules of the admin app's jobs. */
   readonly schedules: readonly SystemRow[];
 }
@@ -33,6 +36,7 @@ export interface SystemRow extends StoredValue {
 }
 
 const API_KEYS = 'api-key/';
+const KEYSPACE_ENDS = 'ended-keyspace/';
 const SCHEDULES = 'job-schedule/';
 const COUNTERS = [KEYSPACE_COUNTER_KEY, INDEX_COUNTER_KEY].map((key) => decodeUtf8(key));
 
@@ -47,6 +51,7 @@ export async function systemRowsAt(
   const indexes: IndexRecord[] = [];
   const counters: SystemRow[] = [];
   const apiKeys: SystemRow[] = [];
+  const keyspaceEnds: SystemRow[] = [];
   const use = (row: { readonly key: Uint8Array; readonly value: Uint8Array }): undefined => {
     const name = decodeUtf8(row.key) ?? '';
     const stored = readStoredValue(row.value);
@@ -60,6 +65,8 @@ export async function systemRowsAt(
       counters.push({ key: utf8(name), ...stored });
     } else if (name.startsWith(API_KEYS)) {
       apiKeys.push({ key: utf8(name), ...stored });
+    } else if (name.startsWith(KEYSPACE_ENDS)) {
+      if (decodeKeyspaceEnd(stored.value).endedMs > 0) keyspaceEnds.push({ key: utf8(name), ...stored });
     } else if (name.startsWith(SCHEDULES)) {
       schedules.push({ key: utf8(name), ...stored });
     }
@@ -75,6 +82,7 @@ export async function systemRowsAt(
     indexes: indexes.filter(({ keyspace }) => ids.has(keyspace)),
     counters,
     apiKeys,
+    keyspaceEnds,
     schedules,
   };
 }

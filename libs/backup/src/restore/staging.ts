@@ -14,7 +14,7 @@ export function stagingName(purpose: Purpose, subject: string): string {
   return name.slice(0, KEYSPACE_NAME_BYTES_MAX - suffix.length) + suffix;
 }
 
-/** Creates an empty staging keyspace. @throws HoldfastError `HF_CONFLICT` when an ordinary keyspace has the name */
+/** Creates an empty staging keyspace. @throws as {@link checkReplicas} */
 export async function createStaging(
   { client }: Pick<BackupWorld, 'client'>,
   name: string,
@@ -23,10 +23,6 @@ export async function createStaging(
   signal: AbortSignalLike | undefined,
 ): Promise<KeyspaceInfo> {
   const left = await client.keyspaces.describe(name, { signal });
-  if (left !== undefined && left.staging === undefined) {
-    const detail = `the keyspace ${name} exists, and the ${purpose} needs this name for its staging keyspace`;
-    throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
-  }
   await checkReplicas({ client }, settings);
   if (left !== undefined) await removeStaging({ client }, left);
   return client.keyspaceAdmin.stage(name, settings, purpose, { signal });

@@ -114,7 +114,7 @@ export class KeyspaceAdmin implements Keyspaces {
     return (await this.#readInternal(name, options))?.record.state === 'active';
   }
 
-  /** Creates a keyspace that a restore or a drill fills. */
+  /** Creates a keyspace that a restore or a drill fills. @param name one for which `isStagingKeyspace` is true */
   stage(
     name: string,
     settings: KeyspaceSettings,
@@ -198,7 +198,7 @@ export class KeyspaceAdmin implements Keyspaces {
     marks: Pick<KeyspaceRecord, 'staging'>,
     options: CallOptions,
   ): Promise<KeyspaceInfo> {
-    checkKeyspaceName(name);
+    if (marks.staging === undefined) checkKeyspaceName(name);
     const wanted = checkedSettings(settings);
     const existing = await this.#read(name, options);
     if (existing?.record.state === 'active') return sameOrThrow(existing, wanted);

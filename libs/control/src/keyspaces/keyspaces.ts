@@ -10,6 +10,7 @@ import type { NodeId, Revision } from '@holdfast/io';
 import type { CallOptions } from '@holdfast/transport';
 import {
   HoldfastError,
+  isStagingKeyspace,
   KEY_BYTES_MAX,
   KEYSPACE_NAME_BYTES_MAX,
   LEADERLESS_REPLICAS_MAX,
@@ -86,6 +87,10 @@ export interface Chosen extends Pick<
 /** @throws HoldfastError `HF_KEYSPACE_INVALID` */
 export function checkKeyspaceName(name: string): void {
   if (!isKeyspaceName(name)) throw new HoldfastError('HF_KEYSPACE_INVALID', { detail: NAME_RULE });
+  if (isStagingKeyspace(name)) {
+    const detail = 'names that begin with holdfast-restore- or holdfast-drill- are reserved';
+    throw new HoldfastError('HF_KEYSPACE_INVALID', { detail });
+  }
 }
 
 /** The settings with their defaults. @throws HoldfastError `HF_KEYSPACE_INVALID` */

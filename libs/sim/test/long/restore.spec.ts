@@ -6,7 +6,7 @@ import {
   type RestoreBackupOptions,
   verifyBackup,
 } from '@holdfast/backup';
-import { SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
+import { endedKeyspaceKey, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import { type Client, HoldfastError } from '@holdfast/client';
 import { decodeUtf8, type KeyspaceId, Prng, utf8 } from '@holdfast/io';
 import { OpKind, readRestoreRequest } from '@holdfast/wire';
@@ -75,6 +75,30 @@ describe('a restore into a new cluster', () => {
       await restoring;
       expect(await target.client.indexes.describe('users', 'by-mail')).toMatchObject({ state: 'ready' });
     });
+  });
+
+  it('keeps the times at which keyspaces were deleted, on which the grants of JWTs depend', async () => {
+    const readEnd = async ({ client }: World): Promise<string | undefined> => {
+      const get = {
+        kind: OpKind.get,
+        keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId,
+        key: endedKeyspaceKey('reused'),
+      };
+      return decodeUtf8((await client.execute(get)).value);
+    };
+    const source = new World();
+    const { id: backup } = await source.run(async () => {
+      await source.client.keyspaces.create('reused');
+      await source.client.keyspaces.delete('reused');
+      await source.client.keyspaces.create('reused');
+      await source.client.keyspace('reused').set('a', 1);
+      return createBackup(source.backups);
+    });
+    const target = new World(2, source.objects);
+    await target.run(() => restoreBackup(target.backups, { backup }));
+    const end = await source.run(() => readEnd(source));
+    expect([await target.run(() => readEnd(target)), end]).toEqual([end, expect.stringContaining('endedMs')]);
+    expect(await target.run(() => target.values('reused'))).toEqual({ a: 1 });
   });
 
   it('succeeds when the backup was made while the rebuild of a unique index was failing', async () => {

@@ -574,6 +574,22 @@ async def test_a_worker_retries_if_its_handler_returns_after_a_loss(
     assert stats.dead + stats.in_flight == 1
 
 
+async def test_a_handler_that_returns_an_uncommitted_transaction_has_failed(
+    db: AsyncClient, keys: Keys
+) -> None:
+    queue = db.queue("jobs", keyspace=keys.name)
+    await queue.enqueue(1, max_attempts=1)
+
+    async def handle(message: AsyncMessage[int]) -> object:
+        worker.stop()
+        return db.atomic().set(keys, "done", 1).acknowledge(message)
+
+    worker = queue.work(handle, on_error=lambda *_: None)
+    await worker.wait()
+    [letter] = [letter async for letter in queue.dead_letters()]
+    assert "without calling commit()" in str(letter.error)
+
+
 async def test_rate_limits(db: AsyncClient, keys: Keys) -> None:
     take = partial(db.rate_limit, "login", limit=2, period_ms=86_400_000, keyspace=keys.name)
     assert [bool(await take()) for _ in range(3)] == [True, True, False]

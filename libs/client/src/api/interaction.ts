@@ -30,6 +30,7 @@ import {
   SEEN_ROWS_MAX,
   SeenRowsBuilder,
 } from '@holdfast/wire';
+import { rejectGenerator } from './arguments/reject-generator.ts';
 import { TRANSACTION, TRANSACTION_KEYS } from './arguments/data-signatures.ts';
 import { checkMethods } from './arguments/signature.ts';
 import { SLOW_ANSWER_MS, TRANSACTION_DEADLINES, TRANSACTION_RETRY_MS } from '../base/limits.ts';
@@ -315,10 +316,7 @@ export class InteractiveTransactions {
       try {
         const result = await perform(new Transaction(attempt));
         attempt.isOver = true;
-        if (Object.prototype.toString.call(result).endsWith('Generator]'))
-          throw badRequest(
-            'the function of a transaction must not be or return a generator, which would run after the commit',
-          );
+        rejectGenerator(result, 'the function of a transaction');
         if (attempt.failure !== undefined) throw attempt.failure;
         if (attempt.statements?.isUnfinished === true)
           throw badRequest(

@@ -6,6 +6,8 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from typing import TypeAlias, TypeVar
 
+from ._callbacks import reject_pending
+
 T = TypeVar("T")
 
 Returns: TypeAlias = Awaitable[T]
@@ -47,6 +49,5 @@ async def checked(call: Awaitable[T]) -> T:
     if inspect.iscoroutine(result):
         result.close()
         raise TypeError("the function has returned a coroutine without awaiting it")
-    if inspect.isasyncgen(result):
-        raise TypeError("the function must not return an async generator")
+    reject_pending(result)
     return result

@@ -5,6 +5,8 @@ import threading
 from collections.abc import Callable
 from typing import Annotated, TypeAlias, TypeVar
 
+from ._callbacks import reject_pending
+
 T = TypeVar("T")
 
 Returns: TypeAlias = Annotated[T, "synchronous"]
@@ -36,6 +38,5 @@ def checked(result: T) -> T:
     if inspect.iscoroutine(result):
         result.close()
         raise TypeError("an async function needs AsyncClient")
-    if inspect.isgenerator(result) or inspect.isasyncgen(result):
-        raise TypeError("the function must not be or return a generator")
+    reject_pending(result)
     return result

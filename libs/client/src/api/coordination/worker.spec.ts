@@ -55,3 +55,10 @@ it.each([
 it('acknowledges a late message whose handler has not looked at its signal', async () => {
   expect(await processLate(new VirtualClock(), 1500, () => undefined)).toBe('acknowledged');
 });
+
+it('retries a message whose handler is a generator, and so has not run', async () => {
+  const outcome = await processLate(new VirtualClock(), 0, function* () {
+    yield 1;
+  });
+  expect(outcome).toBe('retried');
+});

@@ -2,6 +2,7 @@ import { MESSAGES_MAX, VISIBILITY_MS_DEFAULT } from '@holdfast/coordination';
 import { asError } from '@holdfast/io';
 import type { AbortSignalLike } from '@holdfast/transport';
 import { hasCode } from '@holdfast/wire';
+import { rejectGenerator } from '../arguments/reject-generator.ts';
 import { KeepAlive } from './keep-alive.ts';
 import { getDeliveryState, type Message } from './message.ts';
 import { type Activity, type Controller, type Session, type Signal } from './session.ts';
@@ -137,11 +138,12 @@ export class Worker<T> implements AsyncDisposable {
     let settle = async (): Promise<unknown> => (state.isRejected ? undefined : message.acknowledge());
     const given: { signal?: Signal } = {};
     try {
-      await this.#handler(message, {
+      const result: unknown = await this.#handler(message, {
         get signal() {
           return (given.signal = keepAlive.signal);
         },
       });
+      rejectGenerator(result, 'a handler');
       // The handler may have returned because of its signal, with its work undone.
       if (given.signal?.aborted === true && !state.isSettled) throw given.signal.reason;
     } catch (error) {

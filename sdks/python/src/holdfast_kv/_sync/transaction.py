@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Self, TypeVar, Unpack
 
 from .. import _shapes as shapes
+from .._callbacks import Builder
 from .._codecs import encode_json
 from .._errors import HoldfastError, bad_request
 from .._options import (
@@ -46,7 +47,7 @@ _CONFLICTS = ("HF_CONFLICT", "HF_COMPACTED")
 _BACKOFF_MS_MAX = 2000
 
 
-class Atomic:
+class Atomic(Builder):
     """Checks and steps that are known in advance. Nothing is sent before `commit`.
 
     The checks apply to the state before the transaction. If all hold, the steps are applied at one
@@ -113,6 +114,7 @@ class Atomic:
 
     def commit(self, **options: Unpack[CommitOptions]) -> Committed:
         """Sends the transaction. A failed check is not an error: the result is then false."""
+        self._is_sent = True
         # With an `else` branch, a failed check is a result that names the check.
         body = {"then": [], "else": [], **self._parts}
         request = Request(

@@ -48,7 +48,7 @@ export function DrillStatus({ backups, last_proven: drill }: BackupList) {
       <p>
         <Icon name="warning" />{' '}
         {backups.length > 0
-          ? 'No backup has been tested yet. Run a restore drill.'
+          ? 'No backup has been tested yet. “Test the latest backup” runs a restore drill.'
           : 'There is no backup. Data that is deleted by mistake is lost when its retention ends.'}
       </p>
     );

@@ -281,6 +281,25 @@ describe('denials', () => {
     expect(await find('request_id=(redacted)')).toHaveLength(1);
   });
 
+  it('records one denial for a statement whose rows are not writable, although its response is no error', async () => {
+    await send('POST /v1/keyspaces', { name: 'shared' });
+    for (const key of ['a', 'b']) await send(`PUT /v1/keyspaces/shared/keys/${key}`, { n: 1 });
+    const { key: token } = await createKey([
+      { role: 'read', keyspace: 'shared' },
+      { role: 'write', keyspace: 'shared', prefix: 'own/' },
+    ]);
+    const denial = { action: 'auth.authorize', outcome: 'denied', code: 'HF_FORBIDDEN', keyspace: 'shared' };
+    for (const [body, records] of [
+      [{ query: "INSERT INTO shared (key, n) VALUES ('own/a', 1)" }, []],
+      [{ query: "INSERT INTO shared (key, n) VALUES ('c', 1)" }, [denial]],
+      [{ query: 'UPDATE shared SET n = 2 WHERE TRUE' }, [denial]],
+      [{ query: 'DELETE FROM shared WHERE TRUE', atomic: false }, [denial]],
+    ] as const) {
+      const sent = await send('POST /v1/query', body, { token });
+      expect(await recordsOf(sent), body.query).toMatchObject(records);
+    }
+  });
+
   it('records a missing right on every path, also where the caller is told that nothing exists', async () => {
     const { id, key: token } = await createKey([{ role: 'read', keyspace: 'default', prefix: 'own/' }]);
     const path = `/v1/keyspaces/default/keys/${MARKER}`;

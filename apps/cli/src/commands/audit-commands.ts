@@ -331,7 +331,9 @@ function formatRecord(record: AuditRecord): string {
     request_id: request,
     count,
   } = record;
-  const fields = { actor: actor.id ?? actor.type, resource: resource ?? keyspace, address, request, count };
+  // The labels are those of the options that find the record.
+  const subject = resource === undefined ? { keyspace } : { resource };
+  const fields = { actor: actor.id ?? actor.type, ...subject, address, request, count };
   const named = Object.entries(fields).flatMap(([name, value]) =>
     // The subject of a JWT can contain a line break, with which it could forge a line.
     value === undefined ? [] : [`${name}=${/^[!-~]+$/.test(String(value)) ? value : JSON.stringify(value)}`],

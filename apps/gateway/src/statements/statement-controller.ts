@@ -1,4 +1,4 @@
-import { getCaller, markAdministrative, RequireGrants } from '@holdfast/access';
+import { AccessDenied, getCaller, markAdministrative, RequireGrants } from '@holdfast/access';
 import {
   OpKind,
   StatementError,
@@ -96,6 +96,7 @@ function toRequest(body: StatementBody, request: FastifyRequest): StatementReque
   const { headers, query } = request;
   const caller = getCaller(request);
   const level = readLevel(query as ReadQuery, headers['holdfast-min-revision']);
+  let isDenied = false;
   return {
     ...toStatementRequest(body),
     ...level,
@@ -119,6 +120,14 @@ function toRequest(body: StatementBody, request: FastifyRequest): StatementReque
         keyspace: rows.keyspace,
         keys: caller.grantedRows('read', keyspace).keys,
         writable: rows.keys,
+        onDenied() {
+          // The response is no error, so nothing else records the denial.
+          if (!isDenied)
+            getRequestContext(request).noteRefusal(
+              new AccessDenied('HF_FORBIDDEN', { role: 'write', keyspace }),
+            );
+          isDenied = true;
+        },
       };
     },
   };

@@ -29,8 +29,7 @@ export interface RowFailure {
 
 export interface RowContext {
   readonly pacing: Pacing;
-  /** Undefined = all keys. */
-  readonly writable: readonly KeyInterval[] | undefined;
+  readonly permitWrite: PermitWrite;
   readonly checkDeadline: () => void;
 }
 
@@ -48,7 +47,7 @@ export async function* buildWrites(
   found: readonly string[],
   context: RowContext,
 ): AsyncGenerator<RowWrite | RowFailure, void, undefined> {
-  const { pacing, writable, checkDeadline } = context;
+  const { pacing, permitWrite, checkDeadline } = context;
   const rows: FoundRow[] = [];
   for (const text of found) {
     if (pacing.isOver) await pacing.wait().then(checkDeadline);
@@ -63,7 +62,7 @@ export async function* buildWrites(
     if (pacing.isOver) await pacing.wait().then(checkDeadline);
     pacing.charge(ROW_STEPS);
     try {
-      if (!isAmong(key, writable)) throw new HoldfastError('HF_FORBIDDEN');
+      if (!permitWrite(key)) throw new HoldfastError('HF_FORBIDDEN');
       const write = await build();
       if (write === undefined) continue;
       if (write.document.length > VALUE_BYTES_MAX) throw new HoldfastError('HF_VALUE_TOO_LARGE');
@@ -115,6 +114,9 @@ function listInserted(
     return [key, () => build(key, position)];
   });
 }
+
+/** Whether the caller may write this row. It reports a denial, so call it only for a row that is to be written. */
+export type PermitWrite = (key: Uint8Array) => boolean;
 
 /** @param intervals undefined = all keys */
 export function isAmong(key: Uint8Array, intervals: readonly KeyInterval[] | undefined): boolean {

@@ -227,8 +227,8 @@ export class AtomicChange {
       return { excess: `it has more than ${ATOMIC_ROWS_MAX} rows` };
     if (!selection.isWhole)
       return { excess: `the rows that it reads reach the limit of ${RESULT_CHARS_ENOUGH} characters` };
-    const { pacing, writable } = this.#statement;
-    const context = { pacing, writable, checkDeadline: this.#checkDeadline };
+    const { pacing, permitWrite } = this.#statement;
+    const context = { pacing, permitWrite, checkDeadline: this.#checkDeadline };
     const writes: RowWrite[] = [];
     const failures: RowFailure[] = [];
     let bytes = 0;

@@ -10,7 +10,7 @@ import {
 } from '@holdfast/io';
 import { execute, type Operation, type Transport } from '@holdfast/transport';
 import { Condition, HoldfastError, OpKind, type UniqueValueConflict } from '@holdfast/wire';
-import { isAmong, ROW_STEPS, type RowFailure, toRowError } from '../change/row-writes.ts';
+import { isAmong, type PermitWrite, ROW_STEPS, type RowFailure, toRowError } from '../change/row-writes.ts';
 import { type FoundRow, buildNewDocument, readFoundRow } from '../change/row-change.ts';
 import type { Pacing } from '../execute/pacer.ts';
 import type { PlannedStatement } from '../plan/plan-statement.ts';
@@ -37,8 +37,7 @@ export interface ChangingStatement {
   readonly keyspaceId: number;
   /** See `GrantedRows.keys`. */
   readonly readable: readonly KeyInterval[] | undefined;
-  /** See `GrantedRows.writable`. */
-  readonly writable: readonly KeyInterval[] | undefined;
+  readonly permitWrite: PermitWrite;
   readonly endsAtMs: number;
   /** The current row if it still matches the condition. */
   readonly again: (key: Uint8Array) => Promise<string | undefined>;
@@ -118,7 +117,7 @@ class RowChange {
   }
 
   async run(): Promise<Fate> {
-    const { pacing, planned, writable } = this.#statement;
+    const { pacing, planned, permitWrite } = this.#statement;
     let tries = 0;
     try {
       for (; tries < TRIES_MAX; tries++) {
@@ -126,7 +125,7 @@ class RowChange {
         const row = readFoundRow(this.#text, planned.assignments.length);
         this.key = row.key;
         pacing.charge(ROW_STEPS + this.#text.length);
-        if (!isAmong(row.key, writable)) return new HoldfastError('HF_FORBIDDEN');
+        if (!permitWrite(row.key)) return new HoldfastError('HF_FORBIDDEN');
         const fate = await this.#write(row, tries);
         if (fate !== undefined) return fate;
         // All rows of a page can conflict at once, and each of them then sends the whole statement again.

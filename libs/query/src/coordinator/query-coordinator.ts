@@ -1,6 +1,7 @@
 import { assert, type Clock, type KeyInterval } from '@holdfast/io';
 import { capture, revisionRefusal, type Transport } from '@holdfast/transport';
 import { Consistency, hasCode, HoldfastError, userKeyspace } from '@holdfast/wire';
+import { isAmong } from '../change/row-writes.ts';
 import {
   parseBindings,
   PARAMETERS_MAX,
@@ -304,7 +305,12 @@ class StatementRun {
       keyspace: this.#rows.keyspace,
       keyspaceId: this.#keyspaceId,
       readable: this.#rows.keys,
-      writable: this.#rows.writable ?? this.#rows.keys,
+      permitWrite: (key) => {
+        const { keys, writable = keys, onDenied } = this.#rows;
+        const isGranted = isAmong(key, writable);
+        if (!isGranted) onDenied?.();
+        return isGranted;
+      },
       endsAtMs: this.#endsAtMs,
       // A weak read could return the version that has just failed the condition of the write.
       again: async (key) =>

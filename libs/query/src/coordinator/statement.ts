@@ -60,6 +60,8 @@ export interface GrantedRows {
   readonly keys: readonly KeyInterval[] | undefined;
   /** For a change: those of `keys` that the caller may write. Other matching rows fail. Default: all of them. */
   readonly writable?: readonly KeyInterval[] | undefined;
+  /** Called for each row that fails because it is not writable. */
+  readonly onDenied?: (() => void) | undefined;
 }
 
 /** Maximum number of rows per page. */

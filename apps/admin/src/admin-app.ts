@@ -22,6 +22,7 @@ import { NestFactory } from '@nestjs/core';
 import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fastify';
 import type { FastifyHttpOptions } from 'fastify';
 import { CallerLimits } from './access/caller-limits.ts';
+import { refuseReplays } from './access/refuse-replays.ts';
 import { AdminModule, type AdminParts } from './admin-module.ts';
 import { addBodyParser } from './body-parser.ts';
 import { PATHS } from './openapi/admin-document.ts';
@@ -49,6 +50,7 @@ export async function createAdminApp(parts: AdminParts): Promise<NestFastifyAppl
     authenticator: parts.access.authenticator,
     admit: new CallerLimits(parts.access).admit,
   });
+  if (parts.nonces !== undefined) refuseReplays(fastify, parts.nonces);
   if (parts.metricsTokens !== undefined) requireMetricsToken(fastify, parts.metricsTokens);
   new RouteInputs(PATHS, ['holdfast-deadline-ms']).check(fastify);
   addBodyParser(fastify);

@@ -1,4 +1,4 @@
-import { type Access, type Auditor, RightsGuard } from '@holdfast/access';
+import { type Access, type Auditor, RightsGuard, type SystemRecords } from '@holdfast/access';
 import { ProblemFilter, provideGlobally, SchemaPipe } from '@holdfast/http';
 import type { MetricsTokens } from '@holdfast/service';
 import type { Logger, MetricSource } from '@holdfast/telemetry';
@@ -36,6 +36,8 @@ export interface AdminParts {
   readonly log: Logger;
   /** Without it, neither denials nor the callers of changes are recorded. */
   readonly auditor?: Auditor;
+  /** Where the nonces of the console's requests are stored. Without it, a browser's copy of a request is executed. */
+  readonly nonces?: SystemRecords;
   /** Without it, there are no routes for jobs and backups. */
   readonly work?: { readonly jobs: Jobs; readonly backups: Backups; readonly ledger: BackupLedger };
   /** Without it, there is no dashboard. */

@@ -98,6 +98,7 @@ export async function startAdmin(settings: Settings, log: Logger): Promise<Runni
       https,
     ],
     metricsTokens,
+    nonces: records,
     work: { jobs, backups, ledger },
     dashboard,
     relyingParty,

@@ -30,6 +30,7 @@ const BOOKKEEPING: readonly string[] = [
   'audit/pending/',
   'backup-state/',
   'cluster-identity',
+  'console-nonce/',
   'dropped-keyspace/',
   'ended-keyspace/',
   'history-marker/',

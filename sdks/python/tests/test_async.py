@@ -549,6 +549,20 @@ async def test_a_shorter_extension_is_noticed_although_it_has_no_response(
         assert is_lost
 
 
+async def test_a_longer_extension_does_not_count_after_one_without_a_response(
+    db: AsyncClient, keys: Keys, proxy: Proxy
+) -> None:
+    await db.queue("jobs", keyspace=keys.name).enqueue(1)
+    async with connect(proxy.url) as far:
+        [message] = await far.queue("jobs", keyspace=keys.name).receive(visibility_ms=10 * PATIENCE_MS)
+        proxy.loses = lambda _: True
+        with pytest.raises(HoldfastError):
+            await message.extend(2000, deadline_ms=300)
+        proxy.loses = lambda _: False
+        await message.extend(10 * PATIENCE_MS)
+        assert await message.lost.wait(wait_ms=PATIENCE_MS)
+
+
 async def test_a_worker_retries_if_its_handler_returns_after_a_loss(
     db: AsyncClient, keys: Keys, proxy: Proxy
 ) -> None:

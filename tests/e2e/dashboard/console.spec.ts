@@ -119,6 +119,25 @@ describe.skipIf(CHROMIUM === undefined)('the console, in a browser', () => {
     await becomes('keyspaces/carts/keys?prefix=', 404);
   });
 
+  it('does not execute the copy of a request that the browser sends again after a lost response', async () => {
+    await api('POST', 'keyspaces', { name: 'resent' });
+    await tab.open('?view=keyspaces&keyspace=resent');
+    await tab.press('Delete keyspace …');
+    await tab.page.route(
+      '**/keyspaces/resent?confirm=*',
+      async (route) => {
+        await route.fetch();
+        await api('POST', 'keyspaces', { name: 'resent' });
+        await route.continue();
+      },
+      { times: 1 },
+    );
+    await tab.confirm('Delete the keyspace resent?', 'Delete keyspace', 'resent');
+    await tab.seen('has sent the request again. The change may have been applied');
+    expect(await read('keyspaces/resent/keys?prefix=')).toContain('"rows":[]');
+    await api('DELETE', 'keyspaces/resent?confirm=resent');
+  });
+
   it('builds an index, shows why a unique one has failed, and drops it', async () => {
     await api('PUT', 'keyspaces/shop/keys/users/ada', ADA);
     await api('PUT', 'keyspaces/shop/keys/users/bob?ttl=2h', { name: 'Bob', city: 'Bern' });

@@ -45,13 +45,16 @@ export function toCurl({ method, path, body }: Action): string {
   return curlLine(server, { method, path: rest, ...toContent(body) });
 }
 
-/** @returns the JSON of the response, if it has a body @throws Error with a message for the user */
+/** The failure of an action's request, which is its `cause`, with a message for the user. */
+export class ActionError extends Error {}
+
+/** @returns the JSON of the response, if it has a body @throws ActionError */
 export async function perform({ method, path, body }: Action): Promise<unknown> {
   try {
     const response = await request(path, { method, ...toContent(body) });
     return response.status === 204 ? undefined : await response.json();
   } catch (error) {
-    throw new Error(describeChangeError(error), { cause: error });
+    throw new ActionError(describeChangeError(error), { cause: error });
   } finally {
     changes.value++;
   }

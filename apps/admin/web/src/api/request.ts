@@ -1,3 +1,4 @@
+import { toBase64url } from '../data/key-name.ts';
 import { isRefused, key } from './session.ts';
 
 /** The used members of a problem document. */
@@ -44,14 +45,24 @@ interface RequestOptions {
   readonly body?: string;
   readonly cache?: 'no-store';
   readonly signal?: AbortSignal;
+  /** It changes nothing, although its method is not `GET`. */
+  readonly isRead?: boolean;
+}
+
+/** 128 random bits as base64url. */
+export function randomId(): string {
+  return toBase64url(crypto.getRandomValues(new Uint8Array(16)));
 }
 
 /** Sends a request with the API key of this tab. @param path relative to the page @throws RequestError */
-export async function request(path: string, options: RequestOptions = {}): Promise<Response> {
+export async function request(path: string, { isRead, ...options }: RequestOptions = {}): Promise<Response> {
+  // Browsers repeat a request whose connection closes, and the admin app refuses a nonce that it has seen.
+  const nonce =
+    isRead === true || (options.method ?? 'GET') === 'GET' ? undefined : { 'x-console-nonce': randomId() };
   const authorization = key.peek() === '' ? undefined : { authorization: `Bearer ${key.peek()}` };
   let response: Response;
   try {
-    response = await fetch(path, { ...options, headers: { ...options.headers, ...authorization } });
+    response = await fetch(path, { ...options, headers: { ...options.headers, ...authorization, ...nonce } });
   } catch (error) {
     if (error instanceof DOMException && error.name === 'AbortError') throw error;
     throw new RequestError(0, { title: 'The admin app does not respond' });

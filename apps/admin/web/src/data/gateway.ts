@@ -1,6 +1,6 @@
 import { keyspacePath } from '../api/action.ts';
-import { request, RequestError } from '../api/request.ts';
-import { toBase64url, type KeyName, keyOfRow, keyPath } from './key-name.ts';
+import { randomId, request, RequestError } from '../api/request.ts';
+import { type KeyName, keyOfRow, keyPath } from './key-name.ts';
 import { type NewValue, type Replaced, replacedHeaders } from './new-value.ts';
 import { previewText } from './value-forms.ts';
 
@@ -155,5 +155,5 @@ function conditional(replaced: Replaced): Readonly<Record<string, string>> {
 
 /** An idempotency key for a write, so that it can be repeated. */
 export function once(): Readonly<Record<string, string>> {
-  return { 'idempotency-key': toBase64url(crypto.getRandomValues(new Uint8Array(16))) };
+  return { 'idempotency-key': randomId() };
 }

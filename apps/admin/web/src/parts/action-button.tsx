@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
-import { type Action, listNamedKeyspaces, perform, toCurl } from '../api/action.ts';
-import { describeError } from '../api/request.ts';
+import { type Action, ActionError, listNamedKeyspaces, perform, toCurl } from '../api/action.ts';
+import { describeError, mayHaveApplied } from '../api/request.ts';
 import { rememberKeyspaces } from '../keyspaces/keyspaces.ts';
 import { useProblem } from './late-problems.tsx';
 import { Problem } from './page.tsx';
@@ -46,7 +46,9 @@ export function ActionButton({
       const result = await perform(action);
       onDone?.(result);
     } catch (error) {
-      problem.value = describeError(error);
+      // A change that was applied can remove this button with its error.
+      if (error instanceof ActionError && mayHaveApplied(error.cause)) problem.showOnPage(error.message);
+      else problem.value = describeError(error);
     }
     isBusy.value = false;
   };

@@ -20,19 +20,25 @@ effect(() => {
  *
  * @param subject names the action in that case
  */
-export function useProblem(subject: string, draft?: string): { value: string } {
+export function useProblem(
+  subject: string,
+  draft?: string,
+): { value: string; showOnPage(text: string): void } {
   const text = useSignal('');
   const isGone = useRef(false);
   const owner = key.peek();
   useEffect(() => () => void (isGone.current = true), []);
+  const showOnPage = (problem: string): void => {
+    if (key.peek() === owner) problems.value = [...problems.value, { text: `${subject}: ${problem}`, draft }];
+  };
   return {
+    showOnPage,
     get value() {
       return text.value;
     },
     set value(next) {
       text.value = next;
-      if (isGone.current && next !== '' && key.peek() === owner)
-        problems.value = [...problems.value, { text: `${subject}: ${next}`, draft }];
+      if (isGone.current && next !== '') showOnPage(next);
     },
   };
 }

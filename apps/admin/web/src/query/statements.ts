@@ -43,6 +43,7 @@ export async function fetchPage(query: string, options: PageOptions = {}): Promi
   for (let { cursor } = options; ;) {
     const response = await request('v1/gateway/query', {
       method: 'POST',
+      isRead: !isChange,
       headers: { 'content-type': 'application/json', ...(changesRows(query) && identity) },
       body: JSON.stringify(isChange ? { query, cursor } : { query, limit, cursor }),
       ...(signal !== undefined && { signal }),

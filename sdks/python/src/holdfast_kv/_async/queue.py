@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+import sys
 from collections.abc import AsyncIterator, Callable, Sequence
 from functools import partial
 from typing import Any, Generic, Self, TypeVar, Unpack, cast
@@ -146,6 +147,7 @@ class AsyncMessage(Generic[T]):
         self._is_settled = False
         self._is_rejected = False
         self._has_worker = False
+        self._unanswered_ms = sys.maxsize
 
     @property
     def body(self) -> T:
@@ -181,13 +183,18 @@ class AsyncMessage(Generic[T]):
         """Lets the visibility timeout end `visibility_ms` from now.
 
         Raises `HF_BAD_REQUEST` for the message of a worker, whose next extension would undo this one.
+        A failed extension may still be applied, so `lost` does not rely on a longer one after it.
         """
         if self._has_worker:
             raise bad_request("the worker extends this message by itself: pass visibility_ms to work()")
         checked_options = given(options, CallOptions)
         self.lost._shorten(positive("visibility_ms", visibility_ms))
+        earlier_ms = self._unanswered_ms
+        self._unanswered_ms = min(earlier_ms, visibility_ms)
         response = await self._send("extend", {"visibility_ms": visibility_ms}, checked_options)
-        self.lost._ttl_ms, self.lost._ends_ms = visibility_ms, response.sent_ms + visibility_ms
+        # An extension without a response can still arrive, and replace this one.
+        ttl_ms, self._unanswered_ms = self._unanswered_ms, earlier_ms
+        self.lost._ttl_ms, self.lost._ends_ms = ttl_ms, response.sent_ms + ttl_ms
 
     async def _renew(self, deadline_ms: int) -> Response:
         return await self._send("extend", {"visibility_ms": self.lost._ttl_ms}, {"deadline_ms": deadline_ms})

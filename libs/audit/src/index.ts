@@ -21,3 +21,4 @@ export {
   type ChainLink,
 } from './record.ts';
 export { appendEntries } from './rows.ts';
+export { containsToken, REDACTED } from './secrets.ts';

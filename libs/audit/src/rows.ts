@@ -14,6 +14,7 @@ import { type KeyspaceId, keyText, utf8 } from '@holdfast/io';
 import type { Operation, OpResult, RequestedStep } from '@holdfast/transport';
 import { keyOfNextRevision, OpKind, StepKind } from '@holdfast/wire';
 import type { AuditEntry } from './record.ts';
+import { redactKeyspace } from './secrets.ts';
 
 export const SYSTEM_KEYSPACE = SYSTEM_KEYSPACE_ID as KeyspaceId;
 export const HEAD_KEY = utf8('audit/head');
@@ -44,7 +45,10 @@ export function putStep(key: Uint8Array, json: unknown): RequestedStep {
 
 /** The step that stores entries under the revision of its transaction. It needs no read and conflicts with nothing. */
 export function appendStep(entries: readonly AuditEntry[]): RequestedStep {
-  return { ...putStep(keyOfNextRevision(PENDING_ROWS.start), entries), kind: StepKind.putAtRevision };
+  return {
+    ...putStep(keyOfNextRevision(PENDING_ROWS.start), entries.map(redactKeyspace)),
+    kind: StepKind.putAtRevision,
+  };
 }
 
 /** The operation that stores entries without a change. */

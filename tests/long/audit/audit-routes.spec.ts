@@ -274,6 +274,12 @@ describe('denials', () => {
     expect(
       await recordsOf(await send(`GET /v1/keyspaces/${generated}/keys/a`, undefined, { token: key })),
     ).toMatchObject([{ keyspace: '(redacted)' }]);
+    for (const keyspace of [generated, key]) {
+      const sent = await send('POST /v1/cluster/ranges/splits', { keyspace, key: 'a' });
+      expect(await recordsOf(sent)).toContainEqual(
+        expect.objectContaining({ action: 'range.split', keyspace: '(redacted)' }),
+      );
+    }
     await send('GET /v1/keyspaces', undefined, {
       token: MARKER.repeat(2),
       headers: { 'x-request-id': MARKER.repeat(2) },

@@ -23,7 +23,7 @@ import type { Caller } from '../grants/caller.ts';
 import { CERTIFICATE_PREFIX } from '../grants/principal.ts';
 import { temporaryTokenId } from '../temporary/temporary-token.ts';
 import { apiKeyId } from '../api-keys/api-key-token.ts';
-import { type AuditedRequest, toActor, toOrigin, withoutSecrets } from './request-origin.ts';
+import { type AuditedRequest, toActor, toOrigin, withoutTokens } from './request-origin.ts';
 
 /** Interval for writing denials and data accesses, in milliseconds. A killed process loses those that it has not written. */
 const TICK_MS = 1000;
@@ -192,7 +192,7 @@ export class Auditor implements MetricSource {
   #add(to: EventSummarizer, request: AuditedRequest, actor: AuditActor, event: AuditEvent): void {
     const { process, clock } = this.#parts;
     const name = event.keyspace ?? request.keyspace ?? '';
-    const keyspace = isKeyspaceName(name) ? withoutSecrets(name, request) : undefined;
+    const keyspace = isKeyspaceName(name) ? withoutTokens(name, request) : undefined;
     to.add({ ...toOrigin(request, actor), process, ...event, keyspace }, clock.wallMs());
   }
 

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { IncomingHttpHeaders } from 'node:http';
 import { isIP } from 'node:net';
-import type { AuditActor, AuditOrigin } from '@holdfast/audit';
+import { type AuditActor, type AuditOrigin, containsToken, REDACTED } from '@holdfast/audit';
 import { bearerToken } from '@holdfast/http';
 import type { Cancel } from '@holdfast/io';
 import { SystemClock } from '@holdfast/io-node';
@@ -11,11 +11,6 @@ import type { Principal } from '../grants/principal.ts';
 const FORWARDED_MAX = 4;
 /** Longest IP address, without a zone. */
 const ADDRESS_LENGTH_MAX = 45;
-/** API keys and temporary tokens. */
-const TOKEN = /hf[ts]?_[0-9a-f]{16}_[\w-]{43}/;
-/** The secrets that `holdfast init` generates, such as the root key. A request id can well be such a number. */
-const GENERATED_SECRET = /[0-9a-f]{64}/i;
-const REDACTED = '(redacted)';
 /** A shorter token is no secret, and could be a part of any text by chance. */
 const SECRET_LENGTH_MIN = 16;
 
@@ -82,13 +77,8 @@ export function toOrigin(request: AuditedRequest, actor: AuditActor): AuditOrigi
 }
 
 /** A text that the caller has chosen, unless it contains a token by mistake. */
-function withoutTokens(text: string, { headers }: AuditedRequest): string {
+export function withoutTokens(text: string, { headers }: AuditedRequest): string {
   const token = bearerToken(headers.authorization) ?? '';
   const hasOwn = token.length >= SECRET_LENGTH_MIN && text.includes(token);
-  return hasOwn || TOKEN.test(text) ? REDACTED : text;
-}
-
-/** The name of a keyspace that the caller has written, unless it looks like a token or another secret. */
-export function withoutSecrets(name: string, request: AuditedRequest): string {
-  return GENERATED_SECRET.test(name) ? REDACTED : withoutTokens(name, request);
+  return hasOwn || containsToken(text) ? REDACTED : text;
 }

@@ -89,7 +89,7 @@ export function grantedKeyspace(
 
 function matches({ role, keyspace: pattern, keyspaceId }: Grant, { name, id }: NamedKeyspace): boolean {
   if (isInternalKeyspace(name)) return false;
-  // Its rows belong to a keyspace with another name, to which no pattern or name of a staging keyspace grants anything.
+  // A staging keyspace has the rows of another one, so a grant that happens to match its name must not apply.
   if (isStagingKeyspace(name)) return role === 'admin' && pattern === ANY_NAME;
   if (pattern.endsWith(ANY_NAME)) return name.startsWith(pattern.slice(0, -1));
   return pattern === name && (keyspaceId === undefined || id === undefined || keyspaceId === id);

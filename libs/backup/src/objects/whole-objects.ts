@@ -1,7 +1,7 @@
 /** Small objects and listings, which are held in memory. */
 import type { AbortSignalLike } from '@holdfast/client';
 import { concatBytes } from '@holdfast/io';
-import { DamagedObjectError } from '../objects/damaged-object-error.ts';
+import { DamagedObjectError } from './damaged-object-error.ts';
 import { MissingObjectError, type ObjectStore } from './object-store.ts';
 
 /**

@@ -27,7 +27,7 @@ function processLate(
       retry: () => resolve('retried'),
     };
     const session = new Session(cluster as unknown as Coordination, clock, new Prng(1));
-    const queue = new Queue(session, {} as Transport, { keyspace: 'default', name: 'jobs' }, json);
+    const queue = new Queue(session, {} as Transport, { keyspace: 'default', name: 'jobs' }, json());
     queue.work(handler, { visibilityMs: VISIBILITY_MS });
   });
   return clock.settle(settled, 10_000);

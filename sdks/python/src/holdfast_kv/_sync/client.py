@@ -56,7 +56,10 @@ class Client:
         if ca is not None and tls is not None:
             raise bad_request("ca and tls exclude each other")
         if gateways[0].startswith("https:"):
-            tls = tls or ssl.create_default_context(cafile=None if ca is None else os.fspath(ca))
+            try:
+                tls = tls or ssl.create_default_context(cafile=None if ca is None else os.fspath(ca))
+            except OSError as error:
+                raise bad_request(f"ca cannot be read as PEM certificates: {error}") from error
         elif ca is not None or tls is not None:
             raise bad_request("ca and tls need an address with https://")
         self._transport = Transport(gateways, token, tls, deadline_ms)

@@ -549,15 +549,16 @@ async def test_a_shorter_extension_is_noticed_although_it_has_no_response(
         assert is_lost
 
 
+@pytest.mark.parametrize("is_retried", [False, True])
 async def test_a_longer_extension_does_not_count_after_one_without_a_response(
-    db: AsyncClient, keys: Keys, proxy: Proxy
+    db: AsyncClient, keys: Keys, proxy: Proxy, is_retried: bool
 ) -> None:
     await db.queue("jobs", keyspace=keys.name).enqueue(1)
     async with connect(proxy.url) as far:
         [message] = await far.queue("jobs", keyspace=keys.name).receive(visibility_ms=10 * PATIENCE_MS)
-        proxy.loses = lambda _: True
-        with pytest.raises(HoldfastError):
-            await message.extend(2000, deadline_ms=300)
+        proxy.loses = lambda _: proxy.lost == 0 or not is_retried
+        with nullcontext() if is_retried else pytest.raises(HoldfastError):
+            await message.extend(2000, deadline_ms=PATIENCE_MS if is_retried else 300)
         proxy.loses = lambda _: False
         await message.extend(10 * PATIENCE_MS)
         assert await message.lost.wait(wait_ms=PATIENCE_MS)

@@ -32,7 +32,7 @@ export function refuseReplays(fastify: FastifyInstance, records: Pick<SystemReco
       const detail = isReplay
         ? 'the response was lost, and the browser or a proxy has sent the request again'
         : 'the cluster cannot confirm that this request is new';
-      throw new HoldfastError(isReplay ? 'HF_CONFLICT' : 'HF_UNAVAILABLE', {
+      throw new HoldfastError(isReplay ? 'HF_CONNECTION_LOST' : 'HF_UNAVAILABLE', {
         detail,
         outcome: 'unknown',
         retryable: false,

@@ -50,12 +50,16 @@ class Request:
 
 @dataclass(frozen=True)
 class Response:
-    """A successful response. `sent_ms` is the monotonic time at which its attempt began."""
+    """A successful response. `sent_ms` is the monotonic time at which its attempt began.
+
+    `has_copy` says that an earlier attempt had an unknown outcome, and so may still arrive.
+    """
 
     headers: httpx.Headers
     content: bytes
     json: dict[str, Any]
     sent_ms: float
+    has_copy: bool = False
 
     @property
     def replayed(self) -> bool:

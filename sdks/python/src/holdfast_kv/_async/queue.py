@@ -183,7 +183,7 @@ class AsyncMessage(Generic[T]):
         """Lets the visibility timeout end `visibility_ms` from now.
 
         Raises `HF_BAD_REQUEST` for the message of a worker, whose next extension would undo this one.
-        A failed extension may still be applied, so `lost` does not rely on a longer one after it.
+        A failed or retried extension may still arrive, so `lost` does not rely on a longer one after it.
         """
         if self._has_worker:
             raise bad_request("the worker extends this message by itself: pass visibility_ms to work()")
@@ -193,7 +193,9 @@ class AsyncMessage(Generic[T]):
         self._unanswered_ms = min(earlier_ms, visibility_ms)
         response = await self._send("extend", {"visibility_ms": visibility_ms}, checked_options)
         # An extension without a response can still arrive, and replace this one.
-        ttl_ms, self._unanswered_ms = self._unanswered_ms, earlier_ms
+        ttl_ms = self._unanswered_ms
+        if not response.has_copy:
+            self._unanswered_ms = earlier_ms
         self.lost._ttl_ms, self.lost._ends_ms = ttl_ms, response.sent_ms + ttl_ms
 
     async def _renew(self, deadline_ms: int) -> Response:

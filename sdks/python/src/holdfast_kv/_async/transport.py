@@ -6,6 +6,7 @@ import re
 import secrets
 import ssl
 from collections.abc import AsyncGenerator, Callable, Sequence
+from dataclasses import replace
 from functools import partial
 
 import httpx
@@ -108,7 +109,8 @@ class AsyncTransport:
         failures = 0
         while True:
             try:
-                return await self._attempt(request, shape, headers, deadline_ms, ends_ms)
+                response = await self._attempt(request, shape, headers, deadline_ms, ends_ms)
+                return replace(response, has_copy=True) if maybe_applied else response
             except HoldfastError as error:
                 delay_ms = error.retry_after_ms + backoff_ms(failures)
                 # The last tenth is too short for an attempt, whose timeout would make the outcome unknown.

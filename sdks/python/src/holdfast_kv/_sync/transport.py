@@ -7,6 +7,7 @@ import re
 import secrets
 import ssl
 from collections.abc import Callable, Generator, Sequence
+from dataclasses import replace
 from functools import partial
 
 import httpx
@@ -109,7 +110,8 @@ class Transport:
         failures = 0
         while True:
             try:
-                return self._attempt(request, shape, headers, deadline_ms, ends_ms)
+                response = self._attempt(request, shape, headers, deadline_ms, ends_ms)
+                return replace(response, has_copy=True) if maybe_applied else response
             except HoldfastError as error:
                 delay_ms = error.retry_after_ms + backoff_ms(failures)
                 # The last tenth is too short for an attempt, whose timeout would make the outcome unknown.

@@ -14,7 +14,7 @@ import { type KeyspaceId, keyText, utf8 } from '@holdfast/io';
 import type { Operation, OpResult, RequestedStep } from '@holdfast/transport';
 import { keyOfNextRevision, OpKind, StepKind } from '@holdfast/wire';
 import type { AuditEntry } from './record.ts';
-import { redactKeyspace } from './secrets.ts';
+import { redactSecrets } from './secrets.ts';
 
 export const SYSTEM_KEYSPACE = SYSTEM_KEYSPACE_ID as KeyspaceId;
 export const HEAD_KEY = utf8('audit/head');
@@ -46,7 +46,7 @@ export function putStep(key: Uint8Array, json: unknown): RequestedStep {
 /** The step that stores entries under the revision of its transaction. It needs no read and conflicts with nothing. */
 export function appendStep(entries: readonly AuditEntry[]): RequestedStep {
   return {
-    ...putStep(keyOfNextRevision(PENDING_ROWS.start), entries.map(redactKeyspace)),
+    ...putStep(keyOfNextRevision(PENDING_ROWS.start), entries.map(redactSecrets)),
     kind: StepKind.putAtRevision,
   };
 }

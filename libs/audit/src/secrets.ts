@@ -6,19 +6,23 @@ import type { AuditEntry } from './record.ts';
 export const REDACTED = '(redacted)';
 /** API keys and temporary tokens. */
 const TOKEN = /hf[ts]?_[0-9a-f]{16}_[\w-]{43}/;
-/** The secrets that `holdfast init` generates, such as the root key. */
-const GENERATED_SECRET = /[0-9a-f]{64}/i;
+/** Those, and the secrets that `holdfast init` generates, such as the root key. */
+const SECRETS = new RegExp(`${TOKEN.source}|[0-9a-fA-F]{64,}`, 'g');
 
 export function containsToken(text: string): boolean {
   return TOKEN.test(text);
 }
 
-/** Hides a keyspace that is no valid name, or has the form of a secret. Entries can name one before it is known to exist. */
-export function redactKeyspace(entry: AuditEntry): AuditEntry {
-  const { keyspace: name } = entry;
-  if (name === undefined) return entry;
-  const isName = isKeyspaceName(isInternalKeyspace(name) ? name.slice(1) : name);
-  return isName && !containsToken(name) && !GENERATED_SECRET.test(name)
-    ? entry
-    : { ...entry, keyspace: REDACTED };
+/** Replaces whatever has the form of a secret in the members that callers choose, and a keyspace that is no valid name. */
+export function redactSecrets(entry: AuditEntry): AuditEntry {
+  const { keyspace: name, resource, details } = entry;
+  const isName = name === undefined || isKeyspaceName(isInternalKeyspace(name) ? name.slice(1) : name);
+  return { ...entry, ...(redact({ keyspace: isName ? name : REDACTED, resource, details }) as object) };
+}
+
+function redact(json: unknown): unknown {
+  if (typeof json === 'string') return json.replaceAll(SECRETS, REDACTED);
+  if (Array.isArray(json)) return json.map(redact);
+  if (typeof json !== 'object' || json === null) return json;
+  return Object.fromEntries(Object.entries(json).map(([name, value]) => [redact(name), redact(value)]));
 }

@@ -1,0 +1,28 @@
+import { expect, it } from 'vitest';
+import type { AuditEntry } from './record.ts';
+import { redactSecrets } from './secrets.ts';
+
+const ENTRY = { actor: { type: 'system' }, action: 'job.create', outcome: 'applied' } as AuditEntry;
+
+it.each([`hf_${'0'.repeat(16)}_${'x'.repeat(43)}`, 'aB'.repeat(32)])(
+  'redacts %s wherever a caller can put it',
+  (secret) => {
+    const build = (text: string): AuditEntry => ({
+      ...ENTRY,
+      keyspace: text,
+      resource: `restore/${text}`,
+      details: {
+        parameters: { keyspace: text, keep: 3 },
+        grants: [{ prefix: text }],
+        data_access: { [text]: 'all' },
+      },
+    });
+    expect(redactSecrets(build(secret))).toEqual(build('(redacted)'));
+  },
+);
+
+it('keeps names, and hides a keyspace that is none', () => {
+  for (const keyspace of ['shop', '_leases', undefined])
+    expect(redactSecrets({ ...ENTRY, keyspace })).toEqual({ ...ENTRY, keyspace });
+  expect(redactSecrets({ ...ENTRY, keyspace: 'users/ada@example.com' }).keyspace).toBe('(redacted)');
+});

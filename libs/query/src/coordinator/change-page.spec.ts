@@ -6,7 +6,11 @@ import { changePage, type ChangingStatement } from './change-page.ts';
 it('scans each row once, also when the response names it as failed', async () => {
   using scans = vi.spyOn(FieldReader.prototype, 'read');
   const pacing = new Pacer(() => Promise.resolve());
-  const statement = { pacing, planned: { assignments: [] }, writable: [] } as unknown as ChangingStatement;
+  const statement = {
+    pacing,
+    planned: { assignments: [] },
+    permitWrite: () => false,
+  } as unknown as ChangingStatement;
   const rows = ['a', 'b'].map((key) => JSON.stringify({ key, revision: 1, value: {} }));
   const { changes } = await changePage(statement, rows);
   expect(changes.failures).toMatchObject([

@@ -65,7 +65,7 @@ export function damageTable(dataDirectory: string, place: number): Damage {
 
 /** Where an encrypted file stores a byte of its content; see docs/formats/encryption.md. */
 function encryptedOffset(offset: number): number {
-  return 1024 + 512 * Math.floor(offset / 496) + 16 + (offset % 496);
+  return 4608 + 512 * Math.floor(offset / 496) + 16 + (offset % 496);
 }
 
 /** The records from the start of a segment up to the first place that cannot be one. Checksums are not looked at. */

@@ -49,6 +49,7 @@ export default defineConfig({
   ssr: { resolve: { conditions, externalConditions: ['holdfast-source', 'node'] } },
   test: {
     environment: 'node',
+    setupFiles: ['tests/framework/property-seed.ts'],
     // The summary of a run has only the message of each failure, which would otherwise end after 40 characters.
     chaiConfig: { truncateThreshold: 20_000 },
     // By default, one core stays free, which is half of a small machine.

@@ -36,6 +36,20 @@ jobs:
       - run: npm ci --ignore-scripts
       - run: npm test -- canaries
 
+  properties:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version-file: .nvmrc
+          cache: npm
+      - run: npm ci --ignore-scripts
+      - run: npm test -- types unit long-unit
+        env:
+          HOLDFAST_TEST_PROPERTY_SEED: ${{ github.run_number }}
+
   # Pods, placement, and the upgrade of an earlier build.
   clusters:
     runs-on: ubuntu-latest

@@ -95,6 +95,14 @@ it('changes the state in the same way with and without a waiting caller', () => 
     large,
   });
   const seen = new Set<string>();
+  const one = (kind: MutationKind, key: string) => ({ kind, key, delta: 1, value: large });
+  const put = one(MutationKind.put, 'nothing');
+  // One of each verdict, because random steps seldom make a response too large.
+  const examples = [
+    [put],
+    [put, one(MutationKind.increment, 'text')],
+    [put, ...Array.from({ length: 8 }, () => one(MutationKind.get, 'large'))],
+  ];
   fc.assert(
     fc.property(steps, (list) => {
       const unit = unitOf(list.map(({ kind, key, delta, value }) => step(kind, key, { delta, value })));
@@ -107,7 +115,7 @@ it('changes the state in the same way with and without a waiting caller', () => 
       }
       seen.add(leader.outcome.verdict);
     }),
-    { numRuns: 300 },
+    { numRuns: 300, examples: examples.map((list) => [list]) },
   );
   expect([...seen].sort()).toEqual(['answer-too-large', 'applied', 'not-integer']);
 });

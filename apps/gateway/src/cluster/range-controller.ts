@@ -131,7 +131,7 @@ export class RangeController {
     operationId: 'mergeRange',
     summary: 'Let no range begin at a key',
     description:
-      'For administrators of the cluster. The range before it takes over the one that does. Both must be on the same nodes.',
+      'For administrators of the cluster. The range before it takes over the one that does. Both must be on the same nodes, and all of those must be running.',
     parameters: [DEADLINE, REQUEST_ID],
     responses: { ...CHANGE_PROBLEMS, 204: { description: 'The change is complete.' } },
   })

@@ -101,7 +101,8 @@ export interface Cluster {
    * on the same nodes.
    *
    * @param key empty: the first key of the keyspace
-   * @throws HoldfastError `HF_CONFLICT` when they live on different nodes, or while one of them is changing
+   * @throws HoldfastError `HF_CONFLICT` when they live on different nodes, while one of them is changing, or while one of
+   * their nodes is not reachable
    */
   merge(keyspace: string | KeyspaceId, key: string | Uint8Array, options?: CallOptions): Promise<void>;
   /**

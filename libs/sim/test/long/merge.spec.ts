@@ -152,17 +152,39 @@ it('a leader that was replaced does not report bounds that have changed since', 
   await expect(world.within(merging)).rejects.toThrow(/HF_/);
 });
 
-it('without one of the nodes, a merge is given up, and both ranges accept writes again', async () => {
+it('a merge is refused with the name of a node that is down, and succeeds after its return', async () => {
+  const world = new CalmCluster().start();
+  const { cluster } = world;
+  const writer = world.connect(0);
+  await world.within(writer.cluster.split('default', 'm/n'));
+  cluster.kill(cluster.servers[2], 'kill');
+  // Within the default deadline of the gateway.
+  const merging = writer.cluster.merge('default', 'm/n', { deadlineMs: 5000 });
+  await expect(world.within(merging)).rejects.toMatchObject({
+    code: 'HF_CONFLICT',
+    outcome: 'not_applied',
+    message: expect.stringContaining('node 3 is not reachable') as string,
+  });
+  cluster.start(cluster.servers[2]);
+  await world.pass(2_000);
+  await world.within(writer.cluster.merge('default', 'm/n'));
+  await checkFinalState(cluster);
+});
+
+it('a merge is given up when a node does not respond, and both ranges accept writes again', async () => {
   const world = new CalmCluster().start();
   const { cluster } = world;
   const writer = world.connect(0);
   const texts = writer.keyspace<string>('default');
   await world.within(writer.cluster.split('default', 'm/n'));
   await world.within(texts.set('m/right', 'before'));
-  cluster.kill(cluster.servers[2], 'kill');
+  const follower = cluster.servers.find(({ node }) =>
+    [...node!.ranges.values()].every((one) => !one.isLeader),
+  )!;
+  follower.machine.process!.pause();
   await expect(world.within(writer.cluster.merge('default', 'm/n'))).rejects.toThrow('HF_CONFLICT');
   await world.within(texts.set('m/right', 'after'));
-  cluster.start(cluster.servers[2]);
+  follower.machine.process!.resume();
   await world.pass(2_000);
   await world.within(writer.cluster.merge('default', 'm/n'));
   expect(await world.within(texts.get('m/right'))).toMatchObject({ value: 'after' });

@@ -213,7 +213,7 @@ export class Node {
     const transactions = new Transactions(context, ranges, peers, diskSpace, records);
     const rangeIds = new RangeIds(context, ranges, peers, memberList);
     const splits = new Splits(context, ranges, diskSpace, rangeIds);
-    const merges = new Merges(context, ranges, records, splits);
+    const merges = new Merges(context, ranges, records, splits, peers);
     const endedRanges = new SubsumedRanges(context, ranges, log);
     const leaderless = new Leaderless(context, {
       peers,

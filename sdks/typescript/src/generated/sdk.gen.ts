@@ -840,7 +840,7 @@ export const splitRange = <ThrowOnError extends boolean = false>(options: Option
 /**
  * Let no range begin at a key
  *
- * For administrators of the cluster. The range before it takes over the one that does. Both must be on the same nodes.
+ * For administrators of the cluster. The range before it takes over the one that does. Both must be on the same nodes, and all of those must be running.
  */
 export const mergeRange = <ThrowOnError extends boolean = false>(options: Options<MergeRangeData, ThrowOnError>): RequestResult<MergeRangeResponses, MergeRangeErrors, ThrowOnError> => (options.client ?? client).post<MergeRangeResponses, MergeRangeErrors, ThrowOnError>({
     security: [{ scheme: 'bearer', type: 'http' }],

@@ -33,7 +33,8 @@ class MergingNode {
     };
     const cursor = { next: () => false, load: () => this.#read.promise, close: () => undefined };
     const context = { life: { isOver: false }, settings: { stepRows: 1 }, tree: { iterator: () => cursor } };
-    this.merges = new Merges(context as never, ranges as never, {} as never, {} as never);
+    const peers = { connected: () => true };
+    this.merges = new Merges(context as never, ranges as never, {} as never, {} as never, peers);
   }
 
   set(id: number, start: string, end: string): void {
@@ -56,7 +57,14 @@ class MergingNode {
     const proposeStep = (step: MergeStep): void => {
       this.steps.push(`${id}: ${step.kind} ${'right' in step ? step.right : ''}`);
     };
-    const replica = { id: descriptor.id, descriptor, isLeader: true, applied: { index: 5 }, proposeStep };
+    const replica = {
+      id: descriptor.id,
+      descriptor,
+      raft: { id: 1 },
+      isLeader: true,
+      applied: { index: 5 },
+      proposeStep,
+    };
     this.#replicas.set(descriptor.id, replica as never);
   }
 

@@ -2,6 +2,7 @@ import { compareBytes, decodeUtf8, equalBytes, type NodeId, type RangeId } from 
 import { META_RANGE } from '../../range/bootstrap.ts';
 import { isSettled } from '../../range/state/conf-state.ts';
 import type { NodeContext } from '../../base/node-context.ts';
+import type { Peers } from '../../base/peers/peers.ts';
 import type { Service } from '../../base/service.ts';
 import type { PlacementRecords } from '../placement/placement-records.ts';
 import { encodeDescriptor } from '../../range/state/descriptor.ts';
@@ -34,11 +35,12 @@ const REST_TICKS_MAX = 1200;
 /**
  * `elsewhere`: the node `leader` leads the left range, and will soon lead the right one; 0: unknown. `apart`: the ranges
  * are on different nodes. `busy`: they are changing, or transactions use them. `reserved`: the left one has the records of
- * the cluster itself, and nothing else.
+ * the cluster itself, and nothing else. `unreachable`: a merge needs all replicas, and this node has no connection to one.
  */
 export type MergeResult =
   | { readonly kind: 'done' | 'apart' | 'busy' | 'too-large' | 'reserved' }
-  | { readonly kind: 'elsewhere'; readonly leader: NodeId | 0 };
+  | { readonly kind: 'elsewhere'; readonly leader: NodeId | 0 }
+  | { readonly kind: 'unreachable'; readonly node: NodeId };
 
 interface ActiveMerge {
   /** Since it began here. */
@@ -66,6 +68,7 @@ export class Merges implements Service {
   readonly #ranges: Ranges;
   readonly #records: Pick<PlacementRecords, 'ranges'>;
   readonly #splits: Pick<Splits, 'request'>;
+  readonly #peers: Pick<Peers, 'connected'>;
   /** Left ranges of merges. */
   readonly #active = new Map<Replica, ActiveMerge>();
   /** Requests by the right range. */
@@ -78,11 +81,13 @@ export class Merges implements Service {
     ranges: Ranges,
     records: Pick<PlacementRecords, 'ranges'>,
     splits: Pick<Splits, 'request'>,
+    peers: Pick<Peers, 'connected'>,
   ) {
     this.#context = context;
     this.#ranges = ranges;
     this.#records = records;
     this.#splits = splits;
+    this.#peers = peers;
     for (const replica of ranges.values()) if (replica.descriptor.merging !== undefined) this.#begun(replica);
   }
 
@@ -210,6 +215,12 @@ export class Merges implements Service {
   }
 
   #begin(left: Replica, right: Replica): void {
+    const { voters } = left.descriptor.conf;
+    const node = voters.find((voter) => voter !== left.raft.id && !this.#peers.connected(voter));
+    if (node !== undefined) {
+      this.#settle(right.id, { kind: 'unreachable', node });
+      return;
+    }
     const areAtRest = isAtRest(left.descriptor) && isAtRest(right.descriptor);
     if (!areAtRest || joinRanges(left.descriptor, right.descriptor, 0) === undefined) {
       this.#settle(right.id, { kind: 'busy' });

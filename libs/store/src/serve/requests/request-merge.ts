@@ -29,7 +29,10 @@ function answer(call: DataCall, op: number, right: Replica, result: MergeResult)
       refuse('the range before it is on other nodes: move one of them first');
       break;
     case 'busy':
-      refuse('one of the ranges is changing, or has locks of transactions: try again');
+      refuse('one of the ranges is changing, or has locks of transactions or a lagging replica: try again');
+      break;
+    case 'unreachable':
+      refuse(`a merge needs all replicas, and node ${result.node} is not reachable`);
       break;
     case 'too-large':
       refuse('one key has more idempotency records than a merge can move: try again when they have expired');

@@ -27,12 +27,19 @@ it('copies only the members that it knows', () => {
     ...['keyspace/a', 'api-key/1', 'token/1', 'cluster/membership', 'audit/settings'].map((key) =>
       put(key, extra),
     ),
-    put('index/1/a', { fields: ['+a.b', "+TRIM(a, 'secret')", "+WHERE a = 'secret'"], reason: 'secret' }),
+    put('index/1/a', { fields: ['+a.b', "+WHERE a = 'secret'"], reason: 'secret' }),
     put('job/1', { parameters, checkpoint: 'secret', result: 'secret', error: { message: 'secret' } }),
     put('job-schedule/a', { parameters }, true, { actor: { type: 'client' } }),
   ];
   expect(events).not.toContain(undefined);
   expect(JSON.stringify(events)).not.toContain('secret');
+});
+
+it('records the fields of an index, and whether it has a condition', () => {
+  const fields = ['+"first-name"', '-LOWER(email)', '+items[*].sku'];
+  expect(put('index/1/a', { fields })?.details).toMatchObject({ fields, partial: false });
+  const partial = put('index/1/a', { fields: [...fields, '+WHERE a = 1'] });
+  expect(partial?.details).toMatchObject({ fields, partial: true });
 });
 
 it('records the end of a job, but not its progress', () => {

@@ -2,6 +2,7 @@
  * Describes the writes to the system keyspace. A write is recorded unless it is listed as bookkeeping, so a new kind of record is
  * audited without a change here. Only listed members are copied, so a new member with a secret is not.
  */
+import { splitIndexFields } from '@holdfast/catalog';
 import { decodeJsonObject, keyText } from '@holdfast/io';
 import type { RequestedStep } from '@holdfast/transport';
 import { isInternalKeyspace, OpKind } from '@holdfast/wire';
@@ -49,8 +50,6 @@ const BOOKKEEPING: readonly string[] = [
 /** The parameters of jobs that are names or switches. Others, such as the condition of an index, can contain values. */
 const JOB_PARAMETERS =
   'keyspace index unique backup from_cluster at to overwrite rollback api_keys incremental keep depth';
-/** A path into documents, as opposed to an expression, which can contain literals. */
-const PLAIN_FIELD = /^[+-]?[A-Za-z_][\w.]*$/;
 
 const KINDS: Readonly<Record<string, Describe>> = {
   'keyspace/': ({ name, json, verb }) => {
@@ -73,7 +72,8 @@ const KINDS: Readonly<Record<string, Describe>> = {
     const { state } = json;
     const change =
       state === 'dropping' ? 'delete' : state === 'defining' && verb === 'update' ? 'rebuild' : verb;
-    const fields = toArray(json['fields']).map(String);
+    // Fields name members of documents. Only the condition of a partial index can contain values.
+    const { fields, where } = splitIndexFields(toArray(json['fields']).map(String));
     return {
       action: `index.${change}`,
       resource: index,
@@ -82,7 +82,8 @@ const KINDS: Readonly<Record<string, Describe>> = {
         ...(verb !== 'remove' && {
           state,
           unique: json['claims'] !== undefined,
-          fields: fields.map((field) => (PLAIN_FIELD.test(field) ? field : '(expression)')),
+          partial: where !== undefined,
+          fields,
         }),
       },
     };

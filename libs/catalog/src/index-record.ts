@@ -72,7 +72,7 @@ export function decodeIndexRecord(bytes: Uint8Array): IndexRecord | undefined {
     id,
     keyspace,
     name,
-    ...splitFields(fields),
+    ...splitIndexFields(fields),
     state,
     reason,
     ...(isId(claims) && { claims }),
@@ -108,7 +108,7 @@ export function decodeIndexRequest(bytes: Uint8Array): IndexRequest | undefined 
   if (kind === 'drop') return { do: kind, id };
   if (kind !== 'define' || typeof name !== 'string' || !isIndexName(name) || !isTexts(fields))
     return undefined;
-  return { do: kind, id, name, ...splitFields(fields), ...(isId(claims) && { claims }) };
+  return { do: kind, id, name, ...splitIndexFields(fields), ...(isId(claims) && { claims }) };
 }
 
 type Definition = Pick<IndexRecord, 'fields' | 'where'>;
@@ -126,7 +126,8 @@ function withConditionInFields(definition: Definition): Definition {
     : { ...definition, fields: [...fields, WHERE + where], where: undefined };
 }
 
-function splitFields(fields: readonly string[]): Definition {
+/** Separates the fields of an encoded record from its condition. */
+export function splitIndexFields(fields: readonly string[]): Definition {
   const last = fields.at(-1);
   if (last?.startsWith(WHERE) !== true) return { fields };
   return { fields: fields.slice(0, -1), where: last.slice(WHERE.length) };

@@ -12,6 +12,7 @@ export {
   type IndexRequest,
   isIndexName,
   KEYSPACE_INDEXES_MAX,
+  splitIndexFields,
 } from './index-record.ts';
 export {
   companionName,

@@ -243,7 +243,8 @@ async function verify(options: VerifyOptions, output: Output): Promise<void> {
   if (options.json === true) output.json(result);
   else if (problems.length > 0) output.line(problems.join('\n'));
   else if (first === undefined || head === undefined) output.line('The audit log is empty.');
-  else output.line(`${records} records since ${first.time} are intact. The head is ${formatLink(head)}`);
+  else
+    output.line(`${records} records since ${quote(first.time)} are intact. The head is ${formatLink(head)}`);
   if (problems.length === 0) return;
   const detail = 'the audit log has been changed, or records are missing';
   throw new ClusterError({ status: 409, code: 'audit', detail, outcome: 'not_applied' });
@@ -335,10 +336,14 @@ function formatRecord(record: AuditRecord): string {
   const subject = resource === undefined ? { keyspace } : { resource };
   const fields = { actor: actor.id ?? actor.type, ...subject, address, request, count };
   const named = Object.entries(fields).flatMap(([name, value]) =>
-    // The subject of a JWT can contain a line break, with which it could forge a line.
-    value === undefined ? [] : [`${name}=${/^[!-~]+$/.test(String(value)) ? value : JSON.stringify(value)}`],
+    value === undefined ? [] : [`${name}=${quote(value)}`],
   );
   return [sequence, time, action, outcome, ...named].join('  ');
+}
+
+/** The subject of a JWT, or any member of a forged export, can contain a line break, with which it could forge a line. */
+function quote(value: string | number): string {
+  return /^[!-~]+$/.test(String(value)) ? String(value) : JSON.stringify(value);
 }
 
 function formatLink({ sequence, hash }: ChainLink): string {

@@ -235,7 +235,7 @@ function createNetwork(settings: Settings, log: Logger, counts: NodeCounts): Tcp
       counts.refused.count('tls');
       const omitted = rejected.omitted(`${parseHost(remoteAddress)} ${reason}`, performance.now());
       if (omitted === undefined) return;
-      log.warn({ remoteAddress, reason, omitted }, 'refused a connection without a valid certificate');
+      log.warn({ remoteAddress, reason, omitted }, 'the TLS handshake of an incoming connection has failed');
     },
   });
 }

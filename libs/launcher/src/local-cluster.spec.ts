@@ -136,6 +136,11 @@ describe('readable', () => {
       'at x',
     );
   });
+
+  it('omits the stack when the cluster has rejected a node', () => {
+    const err = { code: 'HF_NODE_DISK_LOST', stack: 'Error: no\n  at x' };
+    expect(shown(JSON.stringify({ level: 'fatal', time: '', msg: 'no', err }))).toBe(' fatal no');
+  });
 });
 
 describe('ports', () => {

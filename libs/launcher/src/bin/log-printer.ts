@@ -36,10 +36,12 @@ export function readable(line: string): string {
   }
   const { level, time, msg, app: _app, err, ...rest } = fields;
   const details = Object.entries(rest).map(([name, value]) => `${name}=${toText(value)}`);
-  const stack = typeof err === 'object' && err !== null && 'stack' in err ? `\n${toText(err.stack)}` : '';
+  const { stack, code } = (err ?? {}) as { readonly stack?: unknown; readonly code?: unknown };
+  // The message of a node that the cluster rejects is an instruction for the operator, which a stack would bury.
+  const trace = stack === undefined || String(code).startsWith('HF_NODE_') ? '' : `\n${toText(stack)}`;
   const text = [toText(time).slice(11, 23), toText(level).padEnd(5), toText(msg), ...details].join(' ');
   const colour = LEVEL_COLOURS[toText(level)];
-  return (colour === undefined ? text : styleText(colour, text)) + stack;
+  return (colour === undefined ? text : styleText(colour, text)) + trace;
 }
 
 function toText(value: unknown): string {

@@ -31,8 +31,14 @@ import { LockWatch, readLockQueue } from './lock-watch.ts';
 /** A request that has joined the queue of its lock. */
 interface Joined {
   readonly token: number;
-  /** Of its own lease: the time to live, and when the last renewal was sent, by the monotonic clock. */
-  readonly lease: { readonly ttlMs: number; readonly renewedMs: number } | undefined;
+  /** Undefined if the request has a lease of the caller instead of its own. */
+  readonly lease: OwnLease | undefined;
+}
+
+interface OwnLease {
+  readonly ttlMs: number;
+  /** When the last renewal was sent, by the monotonic clock. */
+  readonly renewedMs: number;
 }
 
 /** Locks and elections. Each request is a row, and the first rows of a lock hold it: see `countHolders`. */
@@ -101,8 +107,7 @@ export class Locks {
     const request = await call.read<LockRequest>(toRow(lock, token));
     if (request === undefined) throw lockNotHeld();
     const { lease } = request.value;
-    if (lease === undefined)
-      return { token, validForMs: (await renewOwnLease(lock, token, call)).lease.ttlMs };
+    if (lease === undefined) return { token, validForMs: (await renewOwnLease(lock, token, call)).ttlMs };
     try {
       return { token, validForMs: (await this.#leases.renew(lease, call)).ttlMs };
     } catch (error) {
@@ -190,7 +195,7 @@ export class Locks {
       throw new HoldfastError('HF_IDEMPOTENCY_MISMATCH', {
         detail: 'the request id belongs to a different request',
       });
-    return request.lease === undefined ? renewOwnLease(lock, token, call) : { token, lease: undefined };
+    return { token, lease: request.lease === undefined ? await renewOwnLease(lock, token, call) : undefined };
   }
 
   /** @param untilMs the end of the wait, by the monotonic clock */
@@ -210,7 +215,8 @@ export class Locks {
       if (status === 'ended') throw lockNotHeld();
       const { lease } = joined;
       const renewAtMs = lease === undefined ? Number.POSITIVE_INFINITY : lease.renewedMs + lease.ttlMs / 3;
-      if (clock.monotonicMs() >= renewAtMs) joined = await renewOwnLease(lock, token, call.restart());
+      if (clock.monotonicMs() >= renewAtMs)
+        joined = { token, lease: await renewOwnLease(lock, token, call.restart()) };
       if (status === 'held') return joined;
       const nowMs = clock.monotonicMs();
       if (nowMs >= untilMs) {
@@ -267,15 +273,11 @@ async function leave(lock: Place, { requests }: LockQueue, token: number, call: 
   return (await call.commit(draft)).succeeded;
 }
 
-async function renewOwnLease(
-  lock: Place,
-  token: number,
-  call: Call,
-): Promise<Joined & { readonly lease: object }> {
+async function renewOwnLease(lock: Place, token: number, call: Call): Promise<OwnLease> {
   const renewedMs = call.transport.clock.monotonicMs();
   const ttlMs = await renewRecord(call, toRow(lockRecords(lock), token));
   if (ttlMs === undefined) throw lockNotHeld();
-  return { token, lease: { ttlMs, renewedMs } };
+  return { ttlMs, renewedMs };
 }
 
 /** @throws HoldfastError `HF_BAD_REQUEST`, `HF_VALUE_TOO_LARGE` */

@@ -39,7 +39,7 @@ const serversRecord = join(modules, '.holdfast-servers');
 
 const commands = {
   start: (args) => {
-    step([join('tools', 'bundle', 'bundle.mjs')], 'the build failed');
+    bundle();
     // It saves a twentieth of a second with bundles, and takes 4 MB of each process.
     process.env.NODE_DISABLE_COMPILE_CACHE ??= '1';
     run(join('.holdfast', 'servers', 'dist', 'start.js'), args);
@@ -183,6 +183,11 @@ function build() {
   const tsc = join(root, 'node_modules', '@typescript', 'native', 'bin', 'tsc');
   step([tsc, '-b', 'tsconfig.build.json'], 'the build failed');
   step([join('apps', 'admin', 'web', 'build.mjs')], 'the build of the dashboard failed');
+  bundle();
+}
+
+function bundle() {
+  step([join('tools', 'bundle', 'bundle.mjs')], 'the build failed');
 }
 
 function step(args, failure) {

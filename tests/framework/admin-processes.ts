@@ -1,5 +1,5 @@
 import { answersOk, Child, findEntryPoint, freePorts, until } from '@holdfast/launcher';
-import { WAIT_MS_MAX, ROOT, type TestCluster } from './cluster.ts';
+import { WAIT_MS_MAX, BUNDLES, type TestCluster } from './cluster.ts';
 
 /** Further admin processes of a cluster, which take over each other's jobs after two seconds. */
 export class AdminProcesses implements Disposable {
@@ -22,7 +22,13 @@ export class AdminProcesses implements Disposable {
       HOLDFAST_JOB_LEASE_MS: '2000',
       ...settings,
     };
-    const spec = { name: 'admin', entry: findEntryPoint(ROOT, 'admin'), settings: all, url, ports: [port] };
+    const spec = {
+      name: 'admin',
+      entry: findEntryPoint(BUNDLES, 'admin'),
+      settings: all,
+      url,
+      ports: [port],
+    };
     const process = new Child(spec, () => undefined);
     this.#processes.push(process);
     await until('the admin app is ready', WAIT_MS_MAX, () => answersOk(`${url}/readyz`));

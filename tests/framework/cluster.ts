@@ -16,6 +16,8 @@ import { DELETE_RANGE_KEYS_MAX, isInternalKeyspace, OpKind } from '@holdfast/wir
 import { Http } from './http.ts';
 
 export const ROOT = dirname(dirname(import.meta.dirname));
+/** The programs that tests start: the bundles of `npm start`, which start in half the time of the compiled modules. */
+export const BUNDLES = join(ROOT, '.holdfast', 'servers');
 /** Far above what anything here needs on a machine with other work. */
 export const WAIT_MS_MAX = 60_000;
 /** Likewise for the start of a process. It needs a second of processor time, which can take 20 s on a crowded machine. */
@@ -38,7 +40,7 @@ export class TestCluster implements AsyncDisposable {
   static async start(
     prepare?: (directory: string) => () => void,
     gatewaySettings: Readonly<Record<string, string>> = {},
-    build: string = ROOT,
+    build: string = BUNDLES,
   ): Promise<TestCluster> {
     const directory = mkdtempSync(join(tmpdir(), 'holdfast-test-'));
     const unprepare = prepare?.(directory);

@@ -1,12 +1,12 @@
 import { answersOk, Child, findEntryPoint, httpUrl, until } from '@holdfast/launcher';
-import { ROOT, START_MS, type TestCluster } from './cluster.ts';
+import { BUNDLES, START_MS, type TestCluster } from './cluster.ts';
 
 /** One more gateway of a cluster. It outlives the cluster unless it is ended before. @param build of its program */
 export async function startGateway(
   { nodesUrl, rootKey }: Pick<TestCluster, 'nodesUrl' | 'rootKey'>,
   port: number,
   settings: Readonly<Record<string, string>> = {},
-  build: string = ROOT,
+  build: string = BUNDLES,
 ): Promise<Child> {
   const url = httpUrl(port);
   const spec = {

@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { Child, freePorts } from '@holdfast/launcher';
-import { ROOT } from './cluster.ts';
+import { Child, findEntryPoint, freePorts } from '@holdfast/launcher';
+import { BUNDLES, ROOT } from './cluster.ts';
 
 export const CLUSTER_ID = '0a1b2c3d4e5f60718293a4b5c6d7e8f9';
 const run = promisify(execFile);
@@ -35,7 +35,7 @@ export class MemberProcesses implements AsyncDisposable {
     const address = `127.0.0.1:${tcp}`;
     const spec = {
       name: `node-${id}`,
-      entry: join(ROOT, 'apps/data-node/dist/main.js'),
+      entry: findEntryPoint(BUNDLES, 'data-node'),
       settings: {
         HOLDFAST_NODE_ID: String(id),
         HOLDFAST_CLUSTER_ID: CLUSTER_ID,

@@ -1,8 +1,7 @@
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { describeEnding, type Ending, freeClusterPorts, freePorts, until } from '@holdfast/launcher';
 import { type ClusterView, viewCluster } from '@holdfast/service';
 import { WAIT_MS_MAX, ROOT } from './cluster.ts';
@@ -61,7 +60,6 @@ export class NpmStart implements AsyncDisposable {
 
   /** Starts a cluster and waits until it is ready. */
   static async ready(): Promise<NpmStart> {
-    await promisify(execFile)(process.execPath, ['tools/bundle/bundle.mjs'], { cwd: ROOT });
     const { gateway, admin, nodes } = await freeClusterPorts();
     const [tcp, http] = await freePorts(2);
     const started = new NpmStart({

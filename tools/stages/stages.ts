@@ -43,6 +43,7 @@ export const QUICK: Readonly<Record<string, Stage>> = {
   lint: command('oxlint', '--type-aware', '--deny-warnings', '.'),
   types: command('tsc', '-b'),
   page: command(process.execPath, 'apps/admin/web/build.mjs'),
+  bundles: command(process.execPath, 'tools/bundle/bundle.mjs'),
   layering: vitest('layering'),
   unit: vitest('unit'),
   sim: simulate('--world', 'model', '--seeds', '2', '--from', '3', '--once'),

@@ -6,7 +6,7 @@ import { until } from '@holdfast/launcher';
 import { DEFAULT_KEYSPACE } from '@holdfast/store';
 import { expect, it } from 'vitest';
 import { AcknowledgedWrites } from '../../framework/acknowledged-writes.ts';
-import { ROOT, TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { BUNDLES, ROOT, TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
 import { findMarkers } from '../../framework/find-markers.ts';
 import { MemberProcesses } from '../../framework/member-processes.ts';
 import { readMetric } from '../../framework/node-metric.ts';
@@ -57,9 +57,9 @@ it(
     const [masterKey, backupKey] = ['master.key', 'backup.key'].map((name) => join(cluster.directory, name));
     const restartNodes = async (): Promise<void> => {
       for (const name of cluster.nodes)
-        await cluster.replace(name, ROOT, { HOLDFAST_ENCRYPTION_KEY_FILE: masterKey });
+        await cluster.replace(name, BUNDLES, { HOLDFAST_ENCRYPTION_KEY_FILE: masterKey });
     };
-    const restartAdmin = () => cluster.replace('admin', ROOT, { HOLDFAST_BACKUP_KEY_FILE: backupKey });
+    const restartAdmin = () => cluster.replace('admin', BUNDLES, { HOLDFAST_BACKUP_KEY_FILE: backupKey });
 
     await using db = await connect(cluster.nodesUrl);
     const rows = db.keyspace<string>('default');

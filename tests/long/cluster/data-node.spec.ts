@@ -2,10 +2,10 @@ import { spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freeClusterPorts, freePorts, until } from '@holdfast/launcher';
+import { findEntryPoint, freeClusterPorts, freePorts, until } from '@holdfast/launcher';
 import { afterAll, expect, it } from 'vitest';
 import { TestAuthority } from '../../../libs/io-node/testing/certificates.ts';
-import { WAIT_MS_MAX, ROOT } from '../../framework/cluster.ts';
+import { BUNDLES, WAIT_MS_MAX } from '../../framework/cluster.ts';
 import { MemberProcesses } from '../../framework/member-processes.ts';
 import { connect } from '../../framework/patient-client.ts';
 
@@ -21,8 +21,11 @@ interface NodeProcess {
   stop(): void;
 }
 
-function start(settings: Readonly<Record<string, string>>, app = 'data-node'): NodeProcess {
-  const child = spawn(process.execPath, [join(ROOT, 'apps', app, 'dist', 'main.js')], {
+function start(
+  settings: Readonly<Record<string, string>>,
+  app: 'data-node' | 'gateway' = 'data-node',
+): NodeProcess {
+  const child = spawn(process.execPath, [findEntryPoint(BUNDLES, app)], {
     env: { PATH: process.env['PATH'], ...settings },
   });
   const said: string[] = [];

@@ -2,7 +2,7 @@ import { connect } from '@holdfast/client/node';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CHROMIUM, openBrowser } from '../../../tools/dashboard/open-browser.ts';
-import { ROOT, TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { BUNDLES, TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
 import { type IdentityProvider, startIdentityProvider } from '../../framework/identity-provider.ts';
 
 const GROUPS = { ada: ['operators'], grace: ['on-call', 'sales'], mallory: ['sales'] };
@@ -23,8 +23,8 @@ describe.skipIf(CHROMIUM === undefined)('single sign-on, in a browser', () => {
     cluster = await TestCluster.start(undefined, metrics);
     provider = await startIdentityProvider(`${cluster.adminUrl}/`, GROUPS);
     const grants = { HOLDFAST_OIDC_GROUP_GRANTS: JSON.stringify(GRANTS) };
-    await cluster.replace('admin', ROOT, { ...provider.settings, ...grants, ...metrics });
-    await cluster.replace('node-3', ROOT, metrics);
+    await cluster.replace('admin', BUNDLES, { ...provider.settings, ...grants, ...metrics });
+    await cluster.replace('node-3', BUNDLES, metrics);
     await cluster.http.put(KEY, 'confidential-value');
     await using db = await connect(cluster.nodesUrl, { deadlineMs: WAIT_MS_MAX });
     await db.cluster.split('default', KEY);

@@ -9,7 +9,7 @@ import { Child, findEntryPoint, freePorts } from '@holdfast/launcher';
 import { Client, type Dispatcher } from 'undici';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { TestAuthority } from '../../../libs/io-node/testing/certificates.ts';
-import { ROOT } from '../../framework/cluster.ts';
+import { BUNDLES } from '../../framework/cluster.ts';
 import { command } from '../../framework/command.ts';
 
 const WAIT = { timeout: 60_000 };
@@ -77,7 +77,7 @@ beforeAll(async () => {
     HOLDFAST_NODE_1_PORT: String(nodePort),
     HOLDFAST_NODE_1_HTTP_PORT: String(nodeHttpPort),
   };
-  single = new Child({ name: 'single', entry: findEntryPoint(ROOT, 'single'), settings }, (line) =>
+  single = new Child({ name: 'single', entry: findEntryPoint(BUNDLES, 'single'), settings }, (line) =>
     lines.push(line),
   );
   await vi.waitFor(() => expect(lines.join('\n')).toContain('Holdfast is ready'), WAIT);

@@ -226,6 +226,14 @@ describe('the leader dies', () => {
     expect(error).toMatchObject({ code: 'HF_DEADLINE_EXCEEDED', outcome: 'not_applied' });
     await client.close();
   });
+
+  it('explains a deadline that has passed while no node led the range', async () => {
+    const cluster = await FakeCluster.start(3);
+    await using client = await cluster.readyClient();
+    cluster.lead(0, 0);
+    const error = await cluster.clock.failure(client.execute(put('a', { deadlineMs: 700 })));
+    expect(error.message).toContain('a majority of its nodes may be down');
+  });
 });
 
 describe('a silent peer', () => {

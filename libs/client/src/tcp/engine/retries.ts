@@ -126,6 +126,9 @@ export class Retries {
       return true;
     }
     if (code === 'HF_NOT_LEADER') {
+      // Callers see this at their deadline, and the code alone does not tell them what to look for.
+      if (error.detail === undefined)
+        op.lastError = 'no leader of the range was found; a majority of its nodes may be down';
       if (route !== undefined && nodeId !== 0)
         this.#dispatcher.leaders.refused(route, nodeId, error.leaderHint ?? 0);
       // Without a leader, another replica may still have closed the revision of an eventual read.

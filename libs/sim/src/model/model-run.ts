@@ -142,7 +142,12 @@ export async function runModelSeed(seed: number, options: RunOptions = {}): Prom
         `The sessions make no progress ${RECOVERY_MS_MAX} ms after the last fault.`,
       );
     }
-    await settled(scheduler, test.stop(), 'the last request of a session', STEP_MS_MAX);
+    await settled(scheduler, test.stop(), 'the last request of a session', STEP_MS_MAX).catch(
+      // A session that has noticed a violation keeps its lock, so that others wait for ever.
+      (error: unknown) => {
+        throw error instanceof Violation ? summarize([...test.violations, error]) : error;
+      },
+    );
     await scheduler.runUntil(scheduler.nowUs + STEP_MS_MAX * 1000, () => !worker.busy);
     recordMembershipChanges(membership, recorder);
     await settled(scheduler, membership.judge(world.client), 'the last change of members', STEP_MS_MAX);

@@ -225,6 +225,11 @@ export class ModelTest {
     });
   }
 
+  /** What the sessions have noticed so far, without {@link check}. */
+  get violations(): readonly Violation[] {
+    return this.#violations;
+  }
+
   /** Lets every session finish its current request. */
   async stop(): Promise<void> {
     this.#isStopped = true;
@@ -267,10 +272,14 @@ export class ModelTest {
   async #checkCoordination(): Promise<void> {
     const coordination = this.#coordination;
     if (coordination === undefined) return;
-    await this.#until('all leases have ended and all messages are processed', () =>
-      coordination.isSettled(this.#operator),
-    );
-    await this.#until('the effects of locks and queues are read', () => coordination.check(this.#operator));
+    const isSettled = (): Promise<boolean> => coordination.isSettled(this.#operator);
+    try {
+      await this.#until('all leases have ended and all messages are processed', isSettled);
+    } finally {
+      // A wrong effect says more about a queue that does not drain than the timeout does.
+      const check = (): Promise<boolean> => coordination.check(this.#operator);
+      await this.#until('the effects of locks and queues are read', check).catch(this.#report);
+    }
   }
 
   /** Sends one request and records what it observes. */

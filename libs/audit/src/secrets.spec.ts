@@ -4,7 +4,7 @@ import { redactSecrets } from './secrets.ts';
 
 const ENTRY = { actor: { type: 'system' }, action: 'job.create', outcome: 'applied' } as AuditEntry;
 
-it.each([`hf_${'0'.repeat(16)}_${'x'.repeat(43)}`, 'aB'.repeat(32)])(
+it.each([`hf_${'0'.repeat(16)}_${'x'.repeat(43)}`, `hf_dev_${'x'.repeat(43)}`, 'aB'.repeat(32)])(
   'redacts %s wherever a caller can put it',
   (secret) => {
     const build = (text: string): AuditEntry => ({

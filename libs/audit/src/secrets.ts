@@ -4,8 +4,8 @@ import { isInternalKeyspace } from '@holdfast/wire';
 import type { AuditEntry } from './record.ts';
 
 export const REDACTED = '(redacted)';
-/** API keys and temporary tokens. */
-const TOKEN = /hf[ts]?_[0-9a-f]{16}_[\w-]{43}/;
+/** API keys, temporary tokens, and the development key of `npm start`. */
+const TOKEN = /(?:hf[ts]?_[0-9a-f]{16}|hf_dev)_[\w-]{43}/;
 /** Those, and the secrets that `holdfast init` generates, such as the root key. */
 const SECRETS = new RegExp(`${TOKEN.source}|[0-9a-fA-F]{64,}`, 'g');
 

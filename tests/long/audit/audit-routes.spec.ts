@@ -544,6 +544,9 @@ describe('changes', () => {
   it('attributes the work of a job to its creator, and its end to the process', async () => {
     await send('POST /v1/keyspaces', { name: 'worked' });
     const parameters = { keyspace: 'worked', index: 'by-job', fields: ['a'] };
+    // A job with any text as its name would copy that text into the log.
+    const misnamed = { kind: 'index-build', parameters: { ...parameters, index: 'no name' } };
+    expect((await sendAdmin('POST /v1/jobs', misnamed)).status).toBe(400);
     const { id } = (await whenPossible(() => sendAdmin('POST /v1/jobs', { kind: 'index-build', parameters })))
       .body;
     await expect

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Caller } from '@holdfast/access';
-import { INDEX_NAME_BYTES_MAX } from '@holdfast/catalog';
+import { INDEX_NAME_BYTES_MAX, isIndexName } from '@holdfast/catalog';
 import type { Client, IndexInfo, Indexes } from '@holdfast/client';
 import type { KeyspaceId } from '@holdfast/io';
 import { HoldfastError, KEYSPACE_NAME_BYTES_MAX } from '@holdfast/wire';
@@ -16,7 +16,7 @@ const VERIFY_MS_MAX = 60_000;
 
 const named = z.strictObject({
   keyspace: z.string().min(1).max(KEYSPACE_NAME_BYTES_MAX),
-  index: z.string().min(1).max(INDEX_NAME_BYTES_MAX),
+  index: z.string().min(1).max(INDEX_NAME_BYTES_MAX).refine(isIndexName, 'not a valid name of an index'),
   keyspace_id: z.int().optional().describe('Set by the cluster: id of the keyspace when the job is created.'),
 });
 type Named = z.output<typeof named>;

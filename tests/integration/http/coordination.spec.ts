@@ -54,6 +54,16 @@ const waiting = (name: string) => async (): Promise<number> =>
   (await db.coordination.inspectLock(named(name))).waiting;
 
 describe('the routes', () => {
+  it('say that a request with an id stays in the queue when its wait has ended', async () => {
+    await root('POST locks/kept:acquire', { ttl_ms: LONG_MS });
+    const request = { ttl_ms: LONG_MS, wait_ms: 1, request_id: 'kept' };
+    expect(await root('POST locks/kept:acquire', request)).toMatchObject({
+      code: 'HF_LOCK_BUSY',
+      detail: expect.stringContaining('keeps its place') as string,
+    });
+    expect(await waiting('kept')()).toBe(1);
+  });
+
   it('grant a lock with any name to one holder, and fence every kind of write', async () => {
     const lock = 'locks/jobs/4%20%C3%A9:x';
     const { token } = await root(`POST ${lock}:acquire`, { ttl_ms: LONG_MS, value: { pid: 1 } });

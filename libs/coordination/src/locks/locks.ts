@@ -28,6 +28,9 @@ import { type Place } from '../rows/keys.ts';
 import { lockPrefix, type LockQueue, type LockRequest } from './lock-queue.ts';
 import { LockWatch, readLockQueue } from './lock-watch.ts';
 
+const STILL_QUEUED =
+  'the request keeps its place, and may be granted later: repeat it, or release it by its request id';
+
 /** A request that has joined the queue of its lock. */
 interface Joined {
   readonly token: number;
@@ -222,8 +225,9 @@ export class Locks {
       if (nowMs >= untilMs) {
         // The watch can lag, and shows nothing during an outage.
         queue = await readLockQueue(call.restart(), lock);
-        if (!isDecided(queue) && (keepsPlace || (await leave(lock, queue, token, call.restart()))))
-          throw lockBusy();
+        if (isDecided(queue)) continue;
+        if (keepsPlace) throw new HoldfastError('HF_LOCK_BUSY', { detail: STILL_QUEUED });
+        if (await leave(lock, queue, token, call.restart())) throw lockBusy();
       } else if (nowMs < renewAtMs) {
         queue = await this.#watch(lock, call).until(isDecided, Math.min(untilMs, renewAtMs) - nowMs, call);
       } else {

@@ -26,7 +26,9 @@ function answer(call: DataCall, op: number, right: Replica, result: MergeResult)
       call.refuse(op, 'HF_NOT_LEADER', { leaderHint: result.leader });
       break;
     case 'apart':
-      refuse('the range before it is on other nodes: move one of them first');
+      refuse(
+        'the range before it is on other nodes: wait until running moves have ended, or move one of them',
+      );
       break;
     case 'busy':
       refuse('one of the ranges is changing, or has locks of transactions or a lagging replica: try again');

@@ -9,6 +9,7 @@ it.each([`hf_${'0'.repeat(16)}_${'x'.repeat(43)}`, `hf_dev_${'x'.repeat(43)}`, '
   (secret) => {
     const build = (text: string): AuditEntry => ({
       ...ENTRY,
+      actor: { type: 'principal', id: 'root', tenant: text },
       keyspace: text,
       resource: `restore/${text}`,
       details: {
@@ -20,6 +21,15 @@ it.each([`hf_${'0'.repeat(16)}_${'x'.repeat(43)}`, `hf_dev_${'x'.repeat(43)}`, '
     expect(redactSecrets(build(secret))).toEqual(build('(redacted)'));
   },
 );
+
+it('keeps every member whose name it hides', () => {
+  const details = { ['a'.repeat(64)]: 'all', shop: 'all', ['b'.repeat(64)]: 'writes' };
+  expect(redactSecrets({ ...ENTRY, details }).details).toEqual({
+    '(redacted)': 'all',
+    shop: 'all',
+    '(redacted) 2': 'writes',
+  });
+});
 
 it('keeps names, and hides a keyspace that is none', () => {
   for (const keyspace of ['shop', '_leases', undefined])

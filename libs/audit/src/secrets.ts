@@ -15,14 +15,25 @@ export function containsToken(text: string): boolean {
 
 /** Replaces whatever has the form of a secret in the members that callers choose, and a keyspace that is no valid name. */
 export function redactSecrets(entry: AuditEntry): AuditEntry {
-  const { keyspace: name, resource, details } = entry;
+  const { actor, keyspace: name, resource, details } = entry;
   const isName = name === undefined || isKeyspaceName(isInternalKeyspace(name) ? name.slice(1) : name);
-  return { ...entry, ...(redact({ keyspace: isName ? name : REDACTED, resource, details }) as object) };
+  return {
+    ...entry,
+    ...(redact({ keyspace: isName ? name : REDACTED, resource, details }) as object),
+    // Not its id: the subjects of some identity providers have 64 hexadecimal digits.
+    actor: { ...actor, ...(redact({ tenant: actor.tenant }) as object) },
+  };
 }
 
 function redact(json: unknown): unknown {
   if (typeof json === 'string') return json.replaceAll(SECRETS, REDACTED);
   if (Array.isArray(json)) return json.map(redact);
   if (typeof json !== 'object' || json === null) return json;
-  return Object.fromEntries(Object.entries(json).map(([name, value]) => [redact(name), redact(value)]));
+  let hidden = 0;
+  const members = Object.entries(json).map(([name, value]) => {
+    const shown = name.replaceAll(SECRETS, REDACTED);
+    // Further hidden names get a number, so that no member replaces another one.
+    return [shown === name || ++hidden === 1 ? shown : `${shown} ${hidden}`, redact(value)];
+  });
+  return Object.fromEntries(members);
 }

@@ -388,8 +388,9 @@ async def test_a_lock_excludes_others_and_fences_writes(db: AsyncClient, keys: K
     name = "../a b//%:release"
     async with await db.lock(name, keyspace=keys.name, ttl_ms=PATIENCE_MS) as first:
         assert await db.try_lock(name, keyspace=keys.name) is None
-        with fails("HF_LOCK_BUSY"):
+        with fails("HF_LOCK_BUSY") as busy:
             await db.lock(name, keyspace=keys.name, wait_ms=50, ttl_ms=10 * PATIENCE_MS)
+        assert "keeps its place" not in str(busy.value)
         await keys.set("k", 1, fence=first)
         assert not first.lost.is_set()
     assert first.lost.is_set()

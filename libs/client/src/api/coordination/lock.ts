@@ -166,8 +166,9 @@ export async function acquire(
         mayBeQueued = isBusy
           ? pollMs > 0
           : !hasEnded && (mayBeQueued || signal.aborted || isTransient(error));
+        // The refusal of a poll says that the request stays in the queue, but it is withdrawn below.
         if (clock.monotonicMs() >= untilMs)
-          throw hasEnded ? new HoldfastError('HF_LOCK_BUSY', { cause: error }) : error;
+          throw hasEnded || isBusy ? new HoldfastError('HF_LOCK_BUSY', { cause: error }) : error;
         if (isBusy) failures = 0;
         else if (!hasEnded) await session.backOff(error, failures++, signal);
       }

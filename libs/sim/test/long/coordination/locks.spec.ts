@@ -108,7 +108,10 @@ describe('a lock', () => {
     inCluster(async (db, world) => {
       const lease = await db.lease({ ttlMs: 10_000 });
       await db.lock('job');
-      await expect(db.lock('job', { waitMs: 300, lease })).rejects.toMatchObject({ code: 'HF_LOCK_BUSY' });
+      await expect(db.lock('job', { waitMs: 300, lease })).rejects.toMatchObject({
+        code: 'HF_LOCK_BUSY',
+        message: expect.not.stringContaining('keeps its place') as string,
+      });
       await expect(db.coordination.acquire({ ...JOB, waitMs: 300 })).rejects.toMatchObject({
         code: 'HF_LOCK_BUSY',
       });

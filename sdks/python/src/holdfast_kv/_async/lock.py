@@ -111,7 +111,11 @@ async def acquire(transport: AsyncTransport, name: str, wait_ms: float, options:
                     if is_busy
                     else was_queued or error.outcome != "not_applied" or (error.retryable and poll_ms > 0)
                 )
-                if not error.retryable or now_ms() >= until_ms:
+                has_ended = now_ms() >= until_ms
+                if is_busy and has_ended:
+                    # The refusal of a poll says that the request stays queued, but it is withdrawn below.
+                    raise HoldfastError("HF_LOCK_BUSY", "the wait has ended", retryable=True) from error
+                if not error.retryable or has_ended:
                     raise
                 failures = 0 if is_busy else failures + 1
                 await transport.closed.wait(backoff_ms(failures))

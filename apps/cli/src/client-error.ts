@@ -7,8 +7,9 @@ export function toClusterError(error: HoldfastError): ClusterError {
   const exchange = toGatewayError(error);
   if (exchange?.status === 0)
     return new ClusterError({ status: 0, code: 'unreachable', detail, outcome, retryable: true });
+  // The problem describes the last request only. The error describes the whole call, such as the part that was applied.
   if (exchange?.code === code && exchange.problem !== undefined)
-    return new ClusterError({ ...exchange.problem, outcome });
+    return new ClusterError({ ...exchange.problem, detail, outcome });
   const status = exchange?.status ?? info.status;
   return new ClusterError({ status, title: info.title, detail, code, retryable, outcome, revision });
 }

@@ -28,6 +28,10 @@ const SPREAD_MS_MAX = 2000;
 
 const keyspace = SYSTEM_KEYSPACE_ID as KeyspaceId;
 
+function briefly({ deadlineMs = SPREAD_MS_MAX, signal }: CallOptions): CallOptions {
+  return { deadlineMs: Math.min(deadlineMs, SPREAD_MS_MAX), signal };
+}
+
 /** Records in the system keyspace. Each call has the deadline of its options. */
 export class ClusterRecords<R> {
   readonly #transport: Transport;
@@ -63,19 +67,25 @@ export class ClusterRecords<R> {
    * Waits until these nodes act on the records of `revision`. A node that does not get there within two seconds is skipped, because
    * it is probably down.
    */
-  async spread(
-    revision: number,
-    nodes: readonly NodeId[],
-    { deadlineMs = SPREAD_MS_MAX, signal }: CallOptions,
-  ): Promise<void> {
+  async spread(revision: number, nodes: readonly NodeId[], options: CallOptions): Promise<void> {
     const read = {
       kind: OpKind.get,
       key: KEYSPACE_CHANGES_KEY,
       consistency: Consistency.eventual,
       minRevision: revision,
     };
-    const options = { deadlineMs: Math.min(deadlineMs, SPREAD_MS_MAX), signal };
-    await Promise.allSettled(nodes.map((node) => this.#execute({ ...read, node }, options)));
+    await Promise.allSettled(nodes.map((node) => this.#execute({ ...read, node }, briefly(options))));
+  }
+
+  /**
+   * Waits until the range map of this client has the records of `revision`. Like {@link spread}, it gives up after two seconds
+   * for each of its two steps, and does not fail.
+   */
+  async adopt(revision: number, options: CallOptions): Promise<void> {
+    // The map can come from any of them.
+    await this.spread(revision, this.#transport.topology?.connected ?? [], options);
+    const read = { kind: OpKind.get, key: KEYSPACE_CHANGES_KEY, needsNewMap: true };
+    await this.#execute(read, briefly(options)).catch(() => undefined);
   }
 
   async delete(key: Uint8Array, options: CallOptions): Promise<void> {

@@ -79,6 +79,8 @@ export interface Operation extends WriteWindow {
   readonly briefRecord?: boolean | 'long-call' | undefined;
   /** An earlier attempt of the caller may have been applied. Leaderless keyspaces then reject an increment as `unknown`. */
   readonly maybeApplied?: boolean | undefined;
+  /** The operation waits for a range map that is requested after its submission. No effect when a gateway stands between. */
+  readonly needsNewMap?: boolean | undefined;
   /** For restores into leaderless keyspaces: the limits of the keyspace are for new values, not for those that it had. */
   readonly ignoresLimits?: boolean | undefined;
   /** A write of the restore of a whole cluster. A leaderless keyspace accepts it only until that restore has ended. */

@@ -245,6 +245,8 @@ export class KeyspaceAdmin implements Keyspaces {
     const record = { ...stored.record, ...wanted, replication };
     const revision = await this.#change(record, stored.revision, options);
     if (revision === undefined) throw new HoldfastError('HF_CONFLICT');
+    // Clients apply the default time to live, so with an old map, values that are meant to stay would expire.
+    await this.#records.adopt(revision, options);
     return toKeyspaceInfo({ record, revision });
   }
 

@@ -168,7 +168,8 @@ export interface Keyspaces {
   /** Undefined if there is none with this name. */
   describe(name: string, options?: CallOptions): Promise<KeyspaceInfo | undefined>;
   /**
-   * Changes the given settings. Existing values keep their time to live.
+   * Changes the given settings. Existing values keep their time to live. The later writes of this client, or of its gateway,
+   * get the new default time to live at once; those of others within ten seconds.
    *
    * @throws HoldfastError `HF_KEYSPACE_NOT_FOUND`, `HF_KEYSPACE_INVALID`, `HF_CONFLICT`, `HF_UNSUPPORTED`.
    */

@@ -12,6 +12,30 @@ beforeEach(async () => {
   rows = client.keyspace('rows', json<unknown>());
 });
 
+describe('a changed default time to live', () => {
+  const expires = async (through: Client): Promise<boolean> => {
+    const keys = through.keyspace<number>('rows');
+    await calm.within(keys.set('key', 1));
+    return (await calm.within(keys.get('key')))?.expiresAtMs !== undefined;
+  };
+
+  it('applies to the next write of the client that has changed it', async () => {
+    for (const defaultTtlMs of [0, 3000, 0, 3000, 0]) {
+      await calm.within(client.keyspaces.update('rows', { defaultTtlMs }));
+      expect(await expires(client)).toBe(defaultTtlMs > 0);
+    }
+  });
+
+  it('applies to the writes of other clients after ten seconds', async () => {
+    await calm.within(client.keyspaces.update('rows', { defaultTtlMs: 3000 }));
+    const other = calm.connect(1);
+    expect(await expires(other)).toBe(true);
+    await calm.within(client.keyspaces.update('rows', { defaultTtlMs: 0 }));
+    await calm.pass(10_000);
+    expect(await expires(other)).toBe(false);
+  });
+});
+
 describe('a write that is repeated under its idempotency key gets its first response', () => {
   it('after the limit on values was lowered', async () => {
     const set = (idempotencyKey: string) => calm.within(rows.set('a', 'x'.repeat(100), { idempotencyKey }));

@@ -95,6 +95,7 @@ const operation = object<Operation>(
     briefRecord: oneOf(true, false, 'long-call'),
     maybeApplied: boolean,
     repeatedSince: number,
+    needsNewMap: boolean,
     ignoresLimits: boolean,
     isCompleteRestore: boolean,
     beforeRevision: number,

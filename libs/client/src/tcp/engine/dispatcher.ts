@@ -50,7 +50,8 @@ export class Dispatcher implements LeadersHost, MapSourceHost {
 
   /** The first attempt of an operation. */
   begin(op: PendingOp, nowMs: number): void {
-    const isStale = op.keyspaceName !== '' && this.#mapAge.isTooOldForNames(op.isWrite, nowMs);
+    const isStale =
+      op.needsNewMap || (op.keyspaceName !== '' && this.#mapAge.isTooOldForNames(op.isWrite, nowMs));
     if (isStale && this.router.map !== undefined) this.wantMap(op, 'the range map is old');
     else this.dispatch(op);
   }

@@ -69,6 +69,7 @@ export class PendingOp
   ttlByDefault = false;
   /** The write exceeds a limit of its keyspace, and its range has to refuse it unless it has a record of it. */
   exceedsLimits = false;
+  needsNewMap = false;
   ignoresLimits = false;
   isCompleteRestore = false;
   /** The idempotency key belongs to this call only. */
@@ -205,6 +206,7 @@ export class PendingOp
     this.ttlByDefault = ttlMs === undefined && mayCreateKey(kind);
     this.exceedsLimits = false;
     this.isCompleteRestore = operation.isCompleteRestore === true;
+    this.needsNewMap = operation.needsNewMap === true;
     this.ignoresLimits = operation.ignoresLimits === true;
     this.briefRecord = operation.briefRecord === true;
     this.isLongCall = operation.briefRecord === 'long-call';

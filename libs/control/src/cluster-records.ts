@@ -78,12 +78,12 @@ export class ClusterRecords<R> {
   }
 
   /**
-   * Waits until the range map of this client has the records of `revision`. Like {@link spread}, it gives up after two seconds
-   * for each of its two steps, and does not fail.
+   * Like {@link spread}, and then waits for up to two more seconds until the range map of this client has those records too.
    */
-  async adopt(revision: number, options: CallOptions): Promise<void> {
-    // The map can come from any of them.
-    await this.spread(revision, this.#transport.topology?.connected ?? [], options);
+  async adopt(revision: number, nodes: readonly NodeId[], options: CallOptions): Promise<void> {
+    // The map can come from any connected node.
+    const { connected = [] } = this.#transport.topology ?? {};
+    await this.spread(revision, [...new Set([...nodes, ...connected])], options);
     const read = { kind: OpKind.get, key: KEYSPACE_CHANGES_KEY, needsNewMap: true };
     await this.#execute(read, briefly(options)).catch(() => undefined);
   }

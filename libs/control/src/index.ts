@@ -14,6 +14,7 @@ export type { Indexes } from './indexes/indexes.ts';
 export { KeyspaceAdmin } from './keyspaces/keyspace-admin.ts';
 export { KeyspacePurger, PURGE_INTERVAL_MS } from './keyspaces/keyspace-purger.ts';
 export {
+  changeSettings,
   checkedSettings,
   checkKeyspaceName,
   type KeyspaceInfo,

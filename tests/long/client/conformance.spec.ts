@@ -585,6 +585,23 @@ describe.each(WAYS)('over %s', (way) => {
       });
     });
 
+    // Repeated, because only some updates find a replica that lags behind the record.
+    it('without a leader keep omitted levels, and apply changed ones at once', { repeats: 10 }, async () => {
+      const name = `levels-${way.slice(0, 4)}`;
+      const replication = { mode: 'leaderless', factor: 2, write: 2, read: 1, values: 'concurrent' } as const;
+      await db.keyspaces.create(name, { replication });
+      const keys = db.keyspace<string>(name);
+      await keys.set('a', 'one');
+      for (const read of [2, 1, 2]) {
+        const changed = await db.keyspaces.update(name, { replication: { mode: 'leaderless', read } });
+        expect(changed.replication).toMatchObject({ ...replication, read });
+        expect(await keys.get('a')).toMatchObject({ servedLevel: read === 2 ? 'all' : 'one' });
+      }
+      const tooHigh = db.keyspaces.update(name, { replication: { mode: 'leaderless', write: 3 } });
+      await expect(tooHigh).rejects.toMatchObject({ code: 'HF_KEYSPACE_INVALID' });
+      await db.keyspaces.delete(name);
+    });
+
     it('without a leader have replicas, which are repaired, and concurrent values', async () => {
       await using direct = await connect(cluster.target);
       const name = `carts-${way.slice(0, 4)}`;

@@ -1,5 +1,6 @@
 import { isKeyspaceName } from '@holdfast/catalog';
 import {
+  changeSettings,
   checkedSettings,
   checkKeyspaceName,
   type KeyspaceInfo,
@@ -15,6 +16,8 @@ import { isErrorCode } from './rest-problem.ts';
 import { unsupported } from './rest-request.ts';
 import { type KeyspaceJson, type ReplicaJson } from './keyspace-json.ts';
 
+/** Only the gateway knows the factor of a keyspace, and compares the levels of an update with it. */
+const MOST_REPLICAS = { replication: { mode: 'leaderless', factor: LEADERLESS_REPLICAS_MAX } } as const;
 const PATH = '/v1/keyspaces';
 /** A gateway reads the record, and then does the work. */
 const STEPS = 2;
@@ -59,7 +62,7 @@ export class RestKeyspaces implements Keyspaces {
     const request = {
       method: 'PATCH',
       target: buildPath(name),
-      body: settingsJson(settings),
+      body: settingsJson(settings, MOST_REPLICAS),
       steps: STEPS,
     } as const;
     return toKeyspaceInfo(await this.#routes.ask(request, options));
@@ -91,16 +94,27 @@ function buildPath(name: string): string {
   return `${PATH}/${name}`;
 }
 
-/** The given settings. They are checked here, so that both transports reject them with the same code. */
-function settingsJson(settings: KeyspaceSettings): object {
-  const { replication } = checkedSettings(settings);
+/**
+ * The given settings. They are checked here, so that both transports reject them with the same code.
+ *
+ * @param before the settings that stand in for omitted ones during the check
+ */
+function settingsJson(settings: KeyspaceSettings, before: KeyspaceSettings = {}): object {
+  const { replication } = settings;
+  checkedSettings(replication === undefined ? settings : changeSettings(before, settings));
   return {
-    replication: settings.replication === undefined ? undefined : replication,
+    replication: typeof replication === 'object' ? leaderlessJson(replication) : replication,
     default_ttl_ms: settings.defaultTtlMs,
     key_bytes_max: settings.keyBytesMax,
     value_bytes_max: settings.valueBytesMax,
     retention_ms: settings.retentionMs,
   };
+}
+
+/** Omits the replicas, which the settings of an existing keyspace have. */
+function leaderlessJson(options: Extract<KeyspaceSettings['replication'], object>): object {
+  const { mode, factor, write, read, values } = options;
+  return { mode, factor, write, read, values };
 }
 
 function toKeyspaceInfo(json: KeyspaceJson): KeyspaceInfo {

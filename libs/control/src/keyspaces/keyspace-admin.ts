@@ -21,7 +21,7 @@ import {
   type Replication,
   wantedVoters,
 } from '@holdfast/catalog';
-import { EMPTY_BYTES, type KeyspaceId, type Revision } from '@holdfast/io';
+import { EMPTY_BYTES, type KeyspaceId, type NodeId, type Revision } from '@holdfast/io';
 import type { RequestedStep, Transport, CallOptions } from '@holdfast/transport';
 import {
   afterChange,
@@ -39,6 +39,7 @@ import {
   type KeyspaceInfo,
   type Keyspaces,
   type Chosen,
+  changeSettings,
   checkKeyspaceName,
   checkedSettings,
 } from './keyspaces.ts';
@@ -239,14 +240,13 @@ export class KeyspaceAdmin implements Keyspaces {
   async update(name: string, settings: KeyspaceSettings, options: CallOptions = {}): Promise<KeyspaceInfo> {
     await checkNotRestoring(this.#transport, options);
     const stored = await this.#active(name, options);
-    const given = Object.entries(settings).filter(([, value]) => value !== undefined);
-    const wanted = checkedSettings({ ...stored.record, ...Object.fromEntries(given) });
+    const wanted = checkedSettings(changeSettings(stored.record, settings));
     const replication = changedReplication(stored.record.replication, wanted.replication);
     const record = { ...stored.record, ...wanted, replication };
     const revision = await this.#change(record, stored.revision, options);
     if (revision === undefined) throw new HoldfastError('HF_CONFLICT');
-    // Clients apply the default time to live, so with an old map, values that are meant to stay would expire.
-    await this.#records.adopt(revision, options);
+    // Clients apply the default time to live, and leaderless replicas their levels. The caller's next write relies on both.
+    await this.#records.adopt(revision, listReplicaNodes(record), options);
     return toKeyspaceInfo({ record, revision });
   }
 
@@ -316,12 +316,7 @@ export class KeyspaceAdmin implements Keyspaces {
     await dropPages(this.#transport, record.id as KeyspaceId, 0, options);
     if (record.fenced !== undefined) await this.fences.change('unfence', record.fenced, record.id, options);
     // Leaderless replicas have no log in which they could be closed, and would acknowledge writes that are then lost.
-    const { replicas = [] } = record.replication === 'raft' ? {} : record.replication;
-    await this.#records.spread(
-      revision,
-      replicas.map(({ node }) => node),
-      options,
-    );
+    await this.#records.spread(revision, listReplicaNodes(record), options);
     if (record.successor !== undefined) return this.#switch({ record, revision }, record.successor, options);
     await this.#closeCompanion(record, options);
     const free = { kind: OpKind.delete, key: keyspaceRecordKey(record.name) };
@@ -413,6 +408,11 @@ export class KeyspaceAdmin implements Keyspaces {
     };
     return this.#records.write(keyspaceRecordKey(name), before, [...steps, CHANGED], options, other);
   }
+}
+
+/** The nodes of a leaderless keyspace. A strong one has none of its own. */
+function listReplicaNodes({ replication }: KeyspaceRecord): readonly NodeId[] {
+  return replication === 'raft' ? [] : replication.replicas.map(({ node }) => node);
 }
 
 function isOfUser({ name }: Pick<KeyspaceRecord, 'name'>): boolean {

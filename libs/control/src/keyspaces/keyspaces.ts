@@ -93,6 +93,21 @@ export function checkKeyspaceName(name: string): void {
   }
 }
 
+/** The settings after an update. What the change omits stays as it is, also among the options of a leaderless keyspace. */
+export function changeSettings(before: KeyspaceSettings, change: KeyspaceSettings): KeyspaceSettings {
+  const after = overlay(before, change);
+  return typeof before.replication === 'object' && typeof change.replication === 'object'
+    ? { ...after, replication: overlay(before.replication, change.replication) }
+    : after;
+}
+
+function overlay<T extends object>(before: T, change: T): T {
+  return {
+    ...before,
+    ...Object.fromEntries(Object.entries(change).filter(([, value]) => value !== undefined)),
+  };
+}
+
 /** The settings with their defaults. @throws HoldfastError `HF_KEYSPACE_INVALID` */
 export function checkedSettings(settings: KeyspaceSettings): Chosen {
   const { defaultTtlMs = 0, keyBytesMax = 0, valueBytesMax = 0 } = settings;
@@ -168,8 +183,8 @@ export interface Keyspaces {
   /** Undefined if there is none with this name. */
   describe(name: string, options?: CallOptions): Promise<KeyspaceInfo | undefined>;
   /**
-   * Changes the given settings. Existing values keep their time to live. The later writes of this client, or of its gateway,
-   * get the new default time to live at once; those of others within ten seconds.
+   * Changes the given settings. Omitted ones stay, also within `replication`, and existing values keep their time to live. The
+   * later writes of this client, or of its gateway, get the new default time to live at once; those of others within ten seconds.
    *
    * @throws HoldfastError `HF_KEYSPACE_NOT_FOUND`, `HF_KEYSPACE_INVALID`, `HF_CONFLICT`, `HF_UNSUPPORTED`.
    */

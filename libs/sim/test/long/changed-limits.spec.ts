@@ -36,6 +36,17 @@ describe('a changed default time to live', () => {
   });
 });
 
+it('the next read has the level to which a leaderless keyspace was changed', async () => {
+  await calm.within(client.keyspaces.create('levels', { replication: { mode: 'leaderless', write: 3 } }));
+  const keys = client.keyspace<number>('levels');
+  await calm.within(keys.set('key', 1));
+  for (let change = 0; change < 6; change++) {
+    const read = change % 2 === 0 ? 3 : 1;
+    await calm.within(client.keyspaces.update('levels', { replication: { mode: 'leaderless', read } }));
+    expect(await calm.within(keys.get('key'))).toMatchObject({ servedLevel: read === 3 ? 'all' : 'one' });
+  }
+});
+
 describe('a write that is repeated under its idempotency key gets its first response', () => {
   it('after the limit on values was lowered', async () => {
     const set = (idempotencyKey: string) => calm.within(rows.set('a', 'x'.repeat(100), { idempotencyKey }));

@@ -232,7 +232,7 @@ describe('the leader dies', () => {
     await using client = await cluster.readyClient();
     cluster.lead(0, 0);
     const error = await cluster.clock.failure(client.execute(put('a', { deadlineMs: 700 })));
-    expect(error.message).toContain('a majority of its nodes may be down');
+    expect(String(error)).toContain('a majority of its nodes may be down');
   });
 });
 

@@ -28,7 +28,13 @@ export class OpenKeyspaces {
 
   /** A deleted keyspace is gone as soon as the catalog knows that, although it is closed only with the next tick. */
   get(id: KeyspaceId): LeaderlessKeyspace | undefined {
-    return this.#catalog.leaderless.has(id) ? this.#open.get(id) : undefined;
+    const recorded = this.#catalog.leaderless.get(id);
+    const open = this.#open.get(id);
+    if (recorded === undefined || open === undefined) return undefined;
+    const { write, read } = recorded;
+    if (open.replication.write === write && open.replication.read === read) return open;
+    // Changed replicas wait for the next tick, but a raised level must apply as soon as its record can be read here.
+    return { ...open, replication: { ...open.replication, write, read } };
   }
 
   values(): Iterable<LeaderlessKeyspace> {

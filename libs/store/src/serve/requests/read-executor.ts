@@ -309,9 +309,12 @@ export class ReadExecutor implements ReadServer {
         ? encodeRecordKey(replica.id, reader.key(op))
         : dataKey(reader.keyspaceId(op), reader.key(op));
     const at = view.revision === 0 ? undefined : view.revision;
-    // A client that has seen a record of the cluster at this node can rely on the node acting on it.
+    // A client that has seen a record of the cluster at this node can rely on the node acting on it. The requested level counts,
+    // because a replica that lags behind the minimal revision serves the read as a strong one.
     const isOfRecord =
-      kind === OpKind.get && reader.keyspaceId(op) === SYSTEM_KEYSPACE && view.served !== Consistency.strong;
+      kind === OpKind.get &&
+      reader.keyspaceId(op) === SYSTEM_KEYSPACE &&
+      reader.consistency !== Consistency.strong;
     const found = isOfRecord ? this.#catalog.refresh().then(() => this.#find(key, at)) : this.#find(key, at);
     const pending =
       found instanceof Promise

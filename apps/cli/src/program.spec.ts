@@ -112,6 +112,17 @@ it('a misspelled directory has no empty list of backups', async () => {
 });
 
 it.each([
+  [['--drill', '--incremental'], '--drill takes neither'],
+  [['--drill', '--keep-last', '1'], '--drill takes neither'],
+  [['--time-zone', 'Europe/Zurich'], '--time-zone needs --cron'],
+])('backup schedule refuses %j instead of ignoring an option', async (args, reason) => {
+  const notes: string[] = [];
+  const output = { ...silent, note: (text: string) => void notes.push(text) };
+  expect(await runCommand(['backup', 'schedule', '--every', '7d', ...args], output)).toBe(2);
+  expect(notes.join()).toContain(reason);
+});
+
+it.each([
   [['--prefix', 'a/', '--prefix', 'b/'], 'is given twice'],
   [['--at', '2026-02-31T10:00:00Z'], 'a time like'],
   [['--at', '2026-02-01T10:00:00'], 'a time like'],

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { type AdminOptions, adminOptions } from '../admin-connection.ts';
 import type { Output } from '../output.ts';
+import { UsageError } from '../usage-error.ts';
 import { type KeepOptions, keepOptions, toKeepRules } from './keep-options.ts';
 import { putSchedule, scheduleTable, type TimingOptions, timingOptions } from './schedule-commands.ts';
 
@@ -19,13 +20,12 @@ export function addBackupSchedule(backups: Command, output: Output): void {
     .option('--drill', 'instead: restore the newest one beside the data, and compare')
     .action(async (options: ScheduleOptions) => {
       const { incremental = false, drill = false, json } = options;
+      const keep = toKeepRules(options);
+      if (drill && (incremental || keep !== undefined))
+        throw new UsageError('--drill takes neither --incremental nor --keep options');
       const [name, kind, parameters] = drill
         ? ['backup-drill', 'backup-drill', {}]
-        : [
-            incremental ? 'backup-increments' : 'backup',
-            'backup',
-            { incremental, keep: toKeepRules(options) },
-          ];
+        : [incremental ? 'backup-increments' : 'backup', 'backup', { incremental, keep }];
       const schedule = await putSchedule(options, name, { kind, parameters });
       if (json === true) output.json(schedule);
       else output.line(scheduleTable([schedule]));

@@ -73,6 +73,7 @@ export async function putSchedule(
 ): Promise<Schedule> {
   const { cron, timeZone, every } = options;
   if ((cron === undefined) === (every === undefined)) throw new UsageError('--cron or --every, one of them');
+  if (timeZone !== undefined && cron === undefined) throw new UsageError('--time-zone needs --cron');
   await using admin = await openAdmin(options);
   const body = JSON.stringify({
     ...job,

@@ -153,7 +153,7 @@ function checkedReplication(replication: KeyspaceSettings['replication'] = 'raft
     });
   }
   if (!isCount(write, factor) || !isCount(read, factor)) {
-    const detail = `write and read must be integers from 1 to the factor, ${factor}`;
+    const detail = 'write and read must be integers from 1 to the factor of the keyspace';
     throw new HoldfastError('HF_KEYSPACE_INVALID', { detail });
   }
   if (values === 'latest') return { mode, factor, write, read };

@@ -72,6 +72,9 @@ export class Catalog implements Service {
   #keyspacesAt = -1;
   /** Revision of the last change of a record. */
   #keyspacesRevision = 0;
+  /** Reads of the keyspaces are numbered as they begin. */
+  #readsBegun = 0;
+  #readInstalled = 0;
   readonly #clusterMap: ClusterMap;
 
   constructor(
@@ -180,8 +183,9 @@ export class Catalog implements Service {
 
   async #map(known: number): Promise<Uint8Array> {
     mayBreak(this.#context.buggify, 'map-breaks');
-    const list = await this.#readKeyspaces();
-    return this.#clusterMap.payload({ list, revision: this.#keyspacesRevision }, known);
+    await this.#readKeyspaces();
+    // Both of one read, because the payload is cached under the revision, and reads can overlap.
+    return this.#clusterMap.payload({ list: this.#keyspaces, revision: this.#keyspacesRevision }, known);
   }
 
   async #readHolds(): Promise<readonly HeldVersions[]> {
@@ -221,9 +225,10 @@ export class Catalog implements Service {
     return this.#ranges.get(META_RANGE)?.applied.index ?? 0;
   }
 
-  async #readKeyspaces(): Promise<readonly Keyspace[]> {
+  async #readKeyspaces(): Promise<void> {
     const at = this.#metaApplied;
-    if (at === this.#keyspacesAt) return this.#keyspaces;
+    if (at === this.#keyspacesAt) return;
+    const read = ++this.#readsBegun;
     const keyspaces: Keyspace[] = [];
     const retentions: KeyspaceRetention[] = [];
     const leaderless = new Map<KeyspaceId, LeaderlessReplication>();
@@ -249,20 +254,22 @@ export class Catalog implements Service {
     } finally {
       cursor.close();
     }
-    this.#nameFreed = await this.#readNamesFreed(keyspaces);
+    const nameFreed = await this.#readNamesFreed(keyspaces);
+    // A later read has overtaken this one.
+    if (read < this.#readInstalled) return;
+    this.#readInstalled = read;
+    this.#nameFreed = nameFreed;
     this.#keyspacesRevision = revision;
-    const listed = keyspaces.map((keyspace) => ({
+    this.#keyspaces = keyspaces.map((keyspace) => ({
       ...keyspace,
       nameFreedAt: this.#nameFreed.get(keyspace.keyspaceId),
     }));
-    this.#keyspaces = listed;
     const limited = keyspaces.filter(({ keyBytesMax, valueBytesMax }) => keyBytesMax + valueBytesMax > 0);
     this.#limited = new Map(limited.map((keyspace) => [keyspace.keyspaceId, keyspace]));
     if (leaderless.size + this.#leaderless.size > 0) this.#leaderless = leaderless;
     this.#restoring = restoring;
     this.#keyspacesAt = at;
     this.#retention.learn(retentions, await this.#readHolds());
-    return listed;
   }
 }
 

@@ -600,6 +600,8 @@ describe.each(WAYS)('over %s', (way) => {
       const tooHigh = db.keyspaces.update(name, { replication: { mode: 'leaderless', write: 3 } });
       await expect(tooHigh).rejects.toMatchObject({ code: 'HF_KEYSPACE_INVALID' });
       await db.keyspaces.delete(name);
+      await using direct = await connect(cluster.target);
+      await direct.keyspaces.purge(name);
     });
 
     it('without a leader have replicas, which are repaired, and concurrent values', async () => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { WAIT_MS_MAX, sharedCluster } from '../../framework/cluster.ts';
+import { TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
 import { API_SURFACE, RecordingProxy } from '../../model/api-surface.ts';
 import { runRealModelTest } from '../../model/real-model-test.ts';
 
@@ -55,7 +55,7 @@ it('lists no exception that the OpenAPI document does not have', () => {
 it(
   'the model test sends every operation and option of the OpenAPI document, and the cluster agrees with the model',
   async () => {
-    const cluster = await sharedCluster();
+    await using cluster = await TestCluster.start();
     await using proxy = await RecordingProxy.start(cluster.gatewayUrl);
     const options = { seed: 1, gatewayUrl: proxy.url, thinkMs: 10, deadlineMs: WAIT_MS_MAX, isMixEven: true };
     const missing = (): readonly string[] =>

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { type OpResult } from '@holdfast/client';
+import { join } from 'node:path';
+import type { Client, OpResult } from '@holdfast/client';
 import { connect } from '@holdfast/client/node';
 import {
   describeEnding,
@@ -13,22 +13,20 @@ import {
   until,
 } from '@holdfast/launcher';
 import { DELETE_RANGE_KEYS_MAX, isInternalKeyspace, OpKind } from '@holdfast/wire';
+import type { ClusterUnderTest, Settings, Way } from './cluster-under-test.ts';
 import { Http } from './http.ts';
+import { LONG_DEADLINE_MS } from './patient-client.ts';
+import { BUNDLES, type RunningApp, ServerProcesses, START_MS, WAIT_MS_MAX } from './server-processes.ts';
 
-export const ROOT = dirname(dirname(import.meta.dirname));
-/** The programs that tests start: the bundles of `npm start`, which start in half the time of the compiled modules. */
-export const BUNDLES = join(ROOT, '.holdfast', 'servers');
-/** Far above what anything here needs on a machine with other work. */
-export const WAIT_MS_MAX = 60_000;
-/** Likewise for the start of a process. It needs a second of processor time, which can take 20 s on a crowded machine. */
-export const START_MS = 4 * WAIT_MS_MAX;
+export { BUNDLES, ROOT, START_MS, WAIT_MS_MAX } from './server-processes.ts';
 
 /** A real cluster of real processes on free ports and in a directory of its own, both gone at the end. */
-export class TestCluster implements AsyncDisposable {
+export class TestCluster implements ClusterUnderTest {
   readonly http: Http;
   readonly #cluster: LocalCluster;
   readonly #directory: string;
   readonly #lines: string[];
+  readonly #added = new ServerProcesses();
   readonly #unprepare: (() => void) | undefined;
 
   /**
@@ -39,7 +37,7 @@ export class TestCluster implements AsyncDisposable {
    */
   static async start(
     prepare?: (directory: string) => () => void,
-    gatewaySettings: Readonly<Record<string, string>> = {},
+    gatewaySettings: Settings = {},
     build: string = BUNDLES,
   ): Promise<TestCluster> {
     const directory = mkdtempSync(join(tmpdir(), 'holdfast-test-'));
@@ -106,6 +104,15 @@ export class TestCluster implements AsyncDisposable {
     return nodesUrl(this.#cluster.ports.nodes);
   }
 
+  /** Where the data nodes listen: `127.0.0.1:7711`. */
+  get addresses(): readonly string[] {
+    return this.nodesUrl.replace('holdfast://', '').split(',');
+  }
+
+  get nowMs(): number {
+    return Date.now();
+  }
+
   get nodes(): readonly string[] {
     return this.#cluster.names.filter((name) => name.startsWith('node-'));
   }
@@ -113,6 +120,42 @@ export class TestCluster implements AsyncDisposable {
   /** What the processes have said so far. */
   get log(): string {
     return this.#lines.join('\n');
+  }
+
+  connect(way: Way = 'holdfast://'): Promise<Client> {
+    const deadlineMs = LONG_DEADLINE_MS;
+    return way === 'http://'
+      ? connect(this.gatewayUrl, { deadlineMs, token: this.rootKey })
+      : connect(this.nodesUrl, { deadlineMs });
+  }
+
+  /** @param build that the process runs */
+  addGateway(settings: Settings = {}, port?: number, build?: string): Promise<RunningApp> {
+    return this.#added.startApp('gateway', { ...this.#appSettings, ...settings }, port, build);
+  }
+
+  /** Starts one more admin process. These take over each other's jobs after two seconds. */
+  addAdmin(settings: Settings = {}): Promise<RunningApp> {
+    return this.#added.startApp('admin', {
+      ...this.#appSettings,
+      HOLDFAST_JOB_LEASE_MS: '2000',
+      ...settings,
+    });
+  }
+
+  get #appSettings(): Settings {
+    return { HOLDFAST_SEEDS: this.addresses.join(), HOLDFAST_ROOT_KEY: this.rootKey };
+  }
+
+  /** Sends a request with the root key to the process at this URL. @throws Error for any status but 2xx. */
+  async call<T>(url: string, method: string, path: string, body?: object): Promise<T> {
+    const response = await fetch(url + path, {
+      method,
+      headers: { authorization: `Bearer ${this.rootKey}`, 'content-type': 'application/json' },
+      ...(body === undefined ? {} : { body: JSON.stringify(body) }),
+    });
+    if (!response.ok) throw new Error(`${response.status}: ${await response.text()}`);
+    return (await response.json()) as T;
   }
 
   /** The node that leads most ranges, as soon as there is one. */
@@ -142,11 +185,7 @@ export class TestCluster implements AsyncDisposable {
    * Ends a process in order, and starts the one of another build in its place, with the same data.
    * @param settings that only this build has
    */
-  async replace(
-    name: string,
-    build: string,
-    settings: Readonly<Record<string, string>> = {},
-  ): Promise<Ending | undefined> {
+  async replace(name: string, build: string, settings: Settings = {}): Promise<Ending | undefined> {
     const ending = await this.#cluster.end(name, 'SIGTERM');
     this.#cluster.replace(name, build, settings);
     this.#cluster.spawn(name);
@@ -160,8 +199,12 @@ export class TestCluster implements AsyncDisposable {
     await this.#cluster.ready(START_MS, [...names, 'gateway']);
   }
 
-  /** Deletes keyspaces, indexes and keys, and starts what a failed test has left dead. Keys for the API and jobs stay. */
+  /**
+   * Deletes keyspaces, indexes and keys, ends added processes, and starts what a failed test has left dead. Keys for the API and
+   * jobs stay.
+   */
   async clear(): Promise<void> {
+    await this.#added[Symbol.asyncDispose]();
     const dead = this.#cluster.names.filter((name) => this.#cluster.getPid(name) === undefined);
     await this.restart(...dead);
     await using db = await connect(this.nodesUrl, { deadlineMs: WAIT_MS_MAX });
@@ -187,12 +230,14 @@ export class TestCluster implements AsyncDisposable {
 
   /** Ends everything at once. */
   kill(): void {
+    this.#added.kill();
     this.#cluster.kill();
     rmSync(this.#directory, { recursive: true, force: true, maxRetries: 10 });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.http.close();
+    await this.#added[Symbol.asyncDispose]();
     await this.#cluster.stop();
     this.#unprepare?.();
     rmSync(this.#directory, { recursive: true, force: true });

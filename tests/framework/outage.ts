@@ -2,7 +2,6 @@ import { freePorts, httpUrl, until } from '@holdfast/launcher';
 import { expect, onTestFinished } from 'vitest';
 import { Balancer, hasBalancer } from './balancer.ts';
 import { WAIT_MS_MAX, type TestCluster } from './cluster.ts';
-import { startGateway } from './further-gateway.ts';
 import { Http, parseBody } from './http.ts';
 import { SteadyClients } from './steady-clients.ts';
 
@@ -32,7 +31,7 @@ export async function outage(
 
   const [, ...others] = cluster.nodes;
   await Promise.all(others.map((name) => cluster.end(name, 'SIGKILL')));
-  const gateway = await startGateway(cluster, port);
+  const { child: gateway } = await cluster.addGateway({}, port);
   onTestFinished(() => gateway.signal('SIGKILL'));
   await balancer?.hasBoth();
   const late = new Http(httpUrl(port), token);

@@ -13,6 +13,9 @@ import {
 import { freePorts, until } from '@holdfast/launcher';
 import { type Member, Node, type NodeObserver, type NodeSettings } from '@holdfast/store';
 import type { HoldfastError } from '@holdfast/wire';
+import { serveClient } from '../../apps/gateway/src/serve-client.ts';
+import type { RunningGateway } from './cluster-under-test.ts';
+import { connect } from './patient-client.ts';
 
 export const CLUSTER_ID = 'c11e27c11e27c11e27c11e27c11e27c1';
 
@@ -39,7 +42,10 @@ export interface StoreNodesOptions {
   readonly versions?: readonly (readonly [min: number, max: number] | undefined)[];
 }
 
-/** Real store nodes in this process, over TCP on this machine, with real files. */
+/**
+ * Real store nodes in this process, over TCP on this machine, with real files. For tests that reach into a `Node`, or give it
+ * settings that a process does not have. All others use a `ClusterUnderTest`.
+ */
 export class StoreNodes {
   readonly nodes: readonly Node[];
   readonly members: readonly Member[];
@@ -131,6 +137,13 @@ export class StoreNodes {
     findLeader(leader)!.raft.tick = () => undefined;
     await Promise.all(this.nodes.filter((node) => node !== leader).map((other) => other.stop(0)));
     return this.addresses[this.nodes.indexOf(leader)];
+  }
+
+  /** Starts a gateway in this process, which requires no token. @param port 0: any free one */
+  async serve(port = 0): Promise<RunningGateway> {
+    const client = await connect(this.target);
+    const gateway = await serveClient(client, port);
+    return { url: gateway.url, stop: () => gateway.close().then(() => client.close()) };
   }
 
   /** Breaks every connection of a node. */

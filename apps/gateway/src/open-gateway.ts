@@ -1,5 +1,12 @@
 import { readFileSync } from 'node:fs';
-import { Auditor, createAccess, openCluster, SystemRecords, TenantMetrics } from '@holdfast/access';
+import {
+  Auditor,
+  type ClusterConnection,
+  createAccess,
+  openCluster,
+  SystemRecords,
+  TenantMetrics,
+} from '@holdfast/access';
 import { KeyspacePurger } from '@holdfast/control';
 import { MetricsTokens, type Environment } from '@holdfast/service';
 import { type Logger, type MetricSource, openSpanExport, createSampler } from '@holdfast/telemetry';
@@ -29,6 +36,8 @@ export interface Gateway {
 }
 
 interface OpenGatewayOptions {
+  /** The connection to the nodes, which the gateway closes at its end. Default: one over TCP, as the settings describe it. */
+  readonly cluster?: ClusterConnection;
   /** The one that the settings were read from. Default: that of the process. */
   readonly environment?: Environment;
   /** Metrics of the server that the gateway runs in. */
@@ -45,12 +54,14 @@ export async function openGateway(
   const spans = await openSpanExport({ service: 'holdfast-gateway', version, environment, log });
   const sampler = createSampler(environment);
   const traces = new RequestTraces({ spans, sampler, slowMs: settings.slowRequestMs, log });
-  const cluster = openCluster(settings, {
-    log,
-    agent: `holdfast-gateway/${version}`,
-    trace: spans && traces.current,
-    environment: options.environment,
-  });
+  const cluster =
+    options.cluster ??
+    openCluster(settings, {
+      log,
+      agent: `holdfast-gateway/${version}`,
+      trace: spans && traces.current,
+      environment: options.environment,
+    });
   const { client, clock, random } = cluster;
   const access = createAccess(settings, client, clock, log, options.environment);
   const { usage } = access.management;

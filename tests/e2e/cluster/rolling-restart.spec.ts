@@ -3,7 +3,6 @@ import { expect, it, onTestFinished } from 'vitest';
 import { Pool } from 'undici';
 import { Balancer, hasBalancer } from '../../framework/balancer.ts';
 import { WAIT_MS_MAX, sharedCluster } from '../../framework/cluster.ts';
-import { startGateway } from '../../framework/further-gateway.ts';
 
 const CALLERS = 8;
 const DEADLINE_MS = 5000;
@@ -19,8 +18,8 @@ it.skipIf(!hasBalancer)(
     const cluster = await sharedCluster();
     const [first = 0, second = 0] = await freePorts(2);
     const ports = [first, second];
-    const start = (port: number): Promise<Child> =>
-      startGateway(cluster, port, { HOLDFAST_LEAVE_MS: '3000' });
+    const start = async (port: number): Promise<Child> =>
+      (await cluster.addGateway({ HOLDFAST_LEAVE_MS: '3000' }, port)).child;
     const gateways = await Promise.all(ports.map(start));
     let stopped = false;
     onTestFinished(() => {

@@ -4,7 +4,8 @@ import request from 'supertest';
 import { type Dispatcher, Pool } from 'undici';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { apiDocument } from '../../../apps/gateway/src/openapi/api-document.ts';
-import { GatewayUnderTest } from '../../framework/gateway-under-test.ts';
+import { WITHOUT_AUTH } from '../../framework/cluster-under-test.ts';
+import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
 import {
   arbitraryNearMiss,
   naughtyText,
@@ -57,17 +58,17 @@ const ajv = new Ajv2020({
 });
 ajv.addSchema(document, 'api');
 
-let gateway: GatewayUnderTest;
+let cluster: SimulatedCluster;
 let pool: Pool;
 beforeAll(async () => {
-  gateway = await GatewayUnderTest.start();
-  pool = new Pool(gateway.url, { connections: 8 });
-  const made = await request(gateway.url).post('/v1/keyspaces').send({ name: 'fuzzed' });
+  cluster = await SimulatedCluster.start(WITHOUT_AUTH);
+  pool = new Pool(cluster.gatewayUrl, { connections: 8 });
+  const made = await request(cluster.gatewayUrl).post('/v1/keyspaces').send({ name: 'fuzzed' });
   expect(made.status).toBe(201);
 });
 afterAll(async () => {
   await pool.close();
-  await gateway[Symbol.asyncDispose]();
+  await cluster[Symbol.asyncDispose]();
 });
 
 interface Sent {
@@ -167,7 +168,7 @@ function absolute(schema: Schema): object {
 
 describe('the document', () => {
   it('is what the gateway serves, and has a page', async () => {
-    const http = request(gateway.url);
+    const http = request(cluster.gatewayUrl);
     const served = (await http.get('/openapi.json').expect(200)).body as typeof document;
     expect(Object.keys(served.paths)).toEqual(Object.keys(document.paths));
     expect(served.openapi).toBe('3.1.0');
@@ -176,7 +177,7 @@ describe('the document', () => {
   });
 
   it('describes what happens to a key from its first write to its last', async () => {
-    const http = request(gateway.url);
+    const http = request(cluster.gatewayUrl);
     const key = '/v1/keyspaces/default/keys/contract';
     const put = await http.put(key).send({ a: 1 }).expect(200).expect('content-type', /json/);
     const etag = put.headers['etag'];

@@ -8,7 +8,7 @@ import { expect, it } from 'vitest';
 import { AcknowledgedWrites } from '../../framework/acknowledged-writes.ts';
 import { BUNDLES, ROOT, TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
 import { findMarkers } from '../../framework/find-markers.ts';
-import { MemberProcesses } from '../../framework/member-processes.ts';
+import { ServerProcesses } from '../../framework/server-processes.ts';
 import { readMetric } from '../../framework/node-metric.ts';
 import { findExamples, iterateBlocks } from '../../framework/page-examples.ts';
 import { expectOutput } from '../../framework/page-output.ts';
@@ -114,12 +114,12 @@ it(
     await cluster.end('node-1', 'SIGKILL');
     const directory = join(cluster.directory, 'node-1');
     const before = digest(directory);
-    await using others = new MemberProcesses();
+    await using others = new ServerProcesses();
     for (const [keys, problem] of [
       [{ HOLDFAST_ENCRYPTION_KEY_COMMAND: `echo ${oldKey}` }, 'cannot be opened with the configured keys'],
       [{}, 'no key is configured'],
     ] as const) {
-      const { child } = await others.start(1, {
+      const { child } = await others.startNode(1, {
         HOLDFAST_JOIN: 'true',
         HOLDFAST_DATA_DIRECTORY: directory,
         ...keys,

@@ -4,7 +4,7 @@ import { builtinModules } from 'node:module';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { StoreNodes } from '../../framework/store-nodes.ts';
+import { sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 import { Stranger } from '../../framework/stranger.ts';
 
 /** The published packages as a stranger has them, run by plain Node and checked by TypeScript. */
@@ -41,15 +41,14 @@ const findExamples = async (page: string): Promise<readonly string[]> =>
 const clientProgram = (await findExamples('libs/client/README.md')).slice(0, 2).join('\n');
 const [levelProgram] = await findExamples('libs/level/README.md');
 
-let cluster: StoreNodes;
+let cluster: TestCluster;
 let stranger: Stranger;
 
 beforeAll(async () => {
-  cluster = await StoreNodes.start();
+  cluster = await sharedCluster();
   stranger = await Stranger.create();
 }, INSTALL_MS_MAX);
 afterAll(async () => {
-  await cluster.stop();
   await stranger[Symbol.asyncDispose]();
 });
 
@@ -146,7 +145,7 @@ it('runs the gateway as a function, as its guide shows', async () => {
 it('connects to what the environment names', async () => {
   const program = `
     import { connect } from '@holdfast/client/node';
-    process.env.HOLDFAST_URL = '${cluster.target}';
+    process.env.HOLDFAST_URL = '${cluster.nodesUrl}';
     const db = await connect();
     console.log((await db.keyspace('default').increment('environment')).value);
     await db.close();

@@ -1,21 +1,26 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import type { Client } from '@holdfast/client';
 import { HoldfastStore } from '@holdfast/adapters/keyv';
 import { Keyv } from 'keyv';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { BothWays } from '../../framework/both-ways.ts';
-import { WAYS } from '../../framework/local-gateway.ts';
+import { sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { type Way, WAYS, WITHOUT_AUTH } from '../../framework/cluster-under-test.ts';
 
-let world: BothWays;
+let cluster: TestCluster;
+let client: Client;
+let urls: Readonly<Record<Way, string>>;
 beforeAll(async () => {
-  world = await BothWays.start();
+  cluster = await sharedCluster();
+  client = await cluster.connect();
+  urls = { 'holdfast://': cluster.nodesUrl, 'http://': (await cluster.addGateway(WITHOUT_AUTH)).url };
 });
-afterAll(() => world.stop());
+afterAll(() => client.close());
 
 describe.each(WAYS)('Keyv over %s', (way) => {
   const prefix = `keyv-${way.slice(0, 4)}/`;
   const cacheOf = (namespace?: string, options = {}): Keyv =>
     new Keyv({
-      store: new HoldfastStore(world.target(way), { prefix }),
+      store: new HoldfastStore(urls[way], { prefix }),
       namespace,
       throwOnErrors: true,
       ...options,
@@ -55,11 +60,11 @@ describe.each(WAYS)('Keyv over %s', (way) => {
 
   it('clears nothing that it has not written', async () => {
     const cache = cacheOf();
-    await world.client.keyspace('default').set('own', 1);
+    await client.keyspace('default').set('own', 1);
     await cache.set('x', 1);
     await cache.clear();
     expect(await cache.get('x')).toBeUndefined();
-    expect((await world.client.keyspace('default').get('own'))?.value).toBe(1);
+    expect((await client.keyspace('default').get('own'))?.value).toBe(1);
     await cache.disconnect();
   });
 
@@ -76,7 +81,7 @@ describe.each(WAYS)('Keyv over %s', (way) => {
   it('stores JSON that other clients can read, and whatever a serializer makes', async () => {
     const cache = cacheOf('json');
     await cache.set('a', { city: 'Bern' });
-    const stored = await world.client.keyspace('default').get(`${prefix}json/a`);
+    const stored = await client.keyspace('default').get(`${prefix}json/a`);
     expect([stored?.contentType, stored?.value]).toEqual(['application/json', { value: { city: 'Bern' } }]);
     await cache.disconnect();
     const plain = cacheOf('plain', { serialization: false });
@@ -87,14 +92,14 @@ describe.each(WAYS)('Keyv over %s', (way) => {
 });
 
 it('uses the client of the application, and leaves it open', async () => {
-  const cache = new Keyv({ store: new HoldfastStore(undefined, { client: world.client }) });
+  const cache = new Keyv({ store: new HoldfastStore(undefined, { client }) });
   await cache.set('shared', 1);
   await cache.disconnect();
-  expect(await world.client.keyspace('default').get('keyv//shared')).toBeDefined();
+  expect(await client.keyspace('default').get('keyv//shared')).toBeDefined();
 });
 
 it('names the failed operation', async () => {
-  const cache = new Keyv({ store: new HoldfastStore(world.cluster.target, { keyspace: 'missing' }) });
+  const cache = new Keyv({ store: new HoldfastStore(cluster.nodesUrl, { keyspace: 'missing' }) });
   const errors: unknown[] = [];
   cache.on('error', (error) => errors.push(error));
   expect(await cache.get('a')).toBeUndefined();

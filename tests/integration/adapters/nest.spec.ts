@@ -7,7 +7,7 @@ import { FastifyAdapter } from '@nestjs/platform-fastify';
 import { HealthCheckService, TerminusModule } from '@nestjs/terminus';
 import { ThrottlerGuard, ThrottlerModule } from '@nestjs/throttler';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { StoreNodes } from '../../framework/store-nodes.ts';
+import { sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 
 const LIMIT = 3;
 
@@ -30,15 +30,15 @@ class PagesController {
   }
 }
 
-let cluster: StoreNodes;
+let cluster: TestCluster;
 let apps: INestApplication[];
 let urls: string[];
 beforeAll(async () => {
-  cluster = await StoreNodes.start();
+  cluster = await sharedCluster();
 
   @Module({
     imports: [
-      HoldfastModule.forRootAsync({ useFactory: () => ({ url: cluster.target }) }),
+      HoldfastModule.forRootAsync({ useFactory: () => ({ url: cluster.nodesUrl }) }),
       HoldfastModule.forFeature(['default']),
       TerminusModule.forRoot({ logger: false }),
       ThrottlerModule.forRootAsync({
@@ -62,7 +62,6 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await Promise.all(apps.map((app) => app.close()));
-  await cluster.stop();
 });
 
 it('injects the client and keyspaces', async () => {

@@ -1,7 +1,8 @@
 import { bytes, type Client, type Keyspace, sql, text } from '@holdfast/client';
 import { utf8 } from '@holdfast/io';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { sharedCluster, type TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { WAYS } from '../../framework/cluster-under-test.ts';
+import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
 import { connect } from '../../framework/patient-client.ts';
 
 interface Item {
@@ -10,20 +11,21 @@ interface Item {
   readonly tags?: readonly string[];
 }
 
-let cluster: TestCluster;
+let cluster: SimulatedCluster;
 beforeAll(async () => {
-  cluster = await sharedCluster();
-}, 2 * WAIT_MS_MAX);
+  cluster = await SimulatedCluster.start();
+});
+afterAll(() => cluster[Symbol.asyncDispose]());
 
 const DECREMENT = [{ op: 'increment', path: '/stock', value: -1 }] as const;
 const refused = (code: string): object => ({ code, outcome: 'not_applied' });
 
-describe.each(['nodesUrl', 'gatewayUrl'] as const)('patches through %s', (way) => {
-  const name = `patches-${way.toLowerCase()}`;
+describe.each(WAYS)('patches through %s', (way) => {
+  const name = `patches-${way.replace('://', '')}`;
   let db: Client;
   let items: Keyspace<Item>;
   beforeAll(async () => {
-    db = await connect(cluster[way], { token: cluster.rootKey });
+    db = await cluster.connect(way);
     await db.keyspaces.create(name);
     items = db.keyspace<Item>(name);
   });
@@ -138,7 +140,7 @@ describe.each(['nodesUrl', 'gatewayUrl'] as const)('patches through %s', (way) =
       ['a', { stock: 1 }],
       ['z', { stock: 1 }],
     ]);
-    await using nodes = await connect(cluster.nodesUrl, { token: cluster.rootKey });
+    await using nodes = await cluster.connect();
     await nodes.cluster.split(name, 'm');
     for (const [first, second] of ['az', 'za']) {
       const failing = items
@@ -229,8 +231,8 @@ describe.each(['nodesUrl', 'gatewayUrl'] as const)('patches through %s', (way) =
 });
 
 it('a transaction that has begun scans a keyspace that its client does not know yet', async () => {
-  await using early = await connect(cluster.nodesUrl, { token: cluster.rootKey });
-  await using other = await connect(cluster.nodesUrl, { token: cluster.rootKey });
+  await using early = await cluster.connect();
+  await using other = await cluster.connect();
   await other.keyspaces.create('patches-late');
   await other.keyspace('patches-late').set('a', { n: 1 });
   const select = (keyspace: string): Promise<unknown> =>
@@ -268,7 +270,7 @@ it('PATCH takes both media types, and keeps the text of the document', async () 
 });
 
 it('a transaction that reads a key without a grant fails with the reason', async () => {
-  await using root = await connect(cluster.gatewayUrl, { token: cluster.rootKey });
+  await using root = await cluster.connect('http://');
   const grants = [{ role: 'write', keyspace: 'default', prefix: 'mine/' }] as const;
   const { key: token } = await root.access.createKey({ tenant: 'shop', grants });
   await using db = await connect(cluster.gatewayUrl, { token });

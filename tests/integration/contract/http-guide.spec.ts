@@ -6,21 +6,22 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { iterateBlocks, findExamples } from '../../framework/page-examples.ts';
 import { expectOutput, lacksJq } from '../../framework/page-output.ts';
-import { GatewayUnderTest } from '../../framework/gateway-under-test.ts';
+import { WITHOUT_AUTH } from '../../framework/cluster-under-test.ts';
+import { TestCluster } from '../../framework/cluster.ts';
 
 /** The examples of the guide are run as they stand, in the order in which they stand, and print what the page says. */
 const GUIDE = join(import.meta.dirname, '..', '..', '..', 'docs', 'guide');
 const PAGES = ['http.md', 'keyspaces.md', 'leaderless.md'];
 const run = promisify(execFile);
 
-let gateway: GatewayUnderTest;
+let cluster: TestCluster;
 let directory: string;
 beforeAll(async () => {
-  gateway = await GatewayUnderTest.start();
+  cluster = await TestCluster.start(undefined, WITHOUT_AUTH);
   directory = await mkdtemp(join(tmpdir(), 'holdfast-guide-'));
 });
 afterAll(async () => {
-  await gateway[Symbol.asyncDispose]();
+  await cluster[Symbol.asyncDispose]();
   await rm(directory, { recursive: true, force: true });
 });
 
@@ -33,7 +34,7 @@ describe.each(PAGES)('%s', async (name) => {
   });
 
   it.skipIf(lacksJq(examples)).each(examples)('$title', async (example) => {
-    const api = `${gateway.url}/v1`;
+    const api = `${cluster.gatewayUrl}/v1`;
     const { stdout } = await run('bash', ['-euo', 'pipefail', '-c', example.code], {
       cwd: directory,
       timeout: 150_000,

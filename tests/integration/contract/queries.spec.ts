@@ -2,8 +2,8 @@ import { type Client, OpKind, sql } from '@holdfast/client';
 import { decodeUtf8, utf8 } from '@holdfast/io';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { HeldBytes, MemoryRefusal } from '../../../apps/gateway/src/exchange/held-bytes.ts';
-import { GatewayUnderTest } from '../../framework/gateway-under-test.ts';
-import { connect } from '../../framework/patient-client.ts';
+import { WAYS, WITHOUT_AUTH } from '../../framework/cluster-under-test.ts';
+import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
 
 interface Person {
   readonly city?: string | null;
@@ -11,7 +11,7 @@ interface Person {
   readonly tags?: readonly string[];
 }
 
-let gateway: GatewayUnderTest;
+let cluster: SimulatedCluster;
 let db: Client;
 const PEOPLE = 400;
 const CITIES = ['Bern', 'Basel', 'Zug', 'Chur'];
@@ -23,8 +23,8 @@ const personOf = (i: number): Person => ({
 });
 
 beforeAll(async () => {
-  gateway = await GatewayUnderTest.start();
-  db = await connect(gateway.cluster.target);
+  cluster = await SimulatedCluster.start(WITHOUT_AUTH);
+  db = await cluster.connect();
   await db.ready();
   await db
     .keyspace<Person>('default')
@@ -32,7 +32,7 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await db.close();
-  await gateway[Symbol.asyncDispose]();
+  await cluster[Symbol.asyncDispose]();
 });
 
 interface Result {
@@ -46,7 +46,7 @@ interface Result {
 }
 
 async function query(text: string, parameters: readonly unknown[] = [], more = {}): Promise<Result> {
-  const response = await fetch(`${gateway.url}/v1/query`, {
+  const response = await fetch(`${cluster.gatewayUrl}/v1/query`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify({ query: text, parameters, ...more }),
@@ -55,7 +55,7 @@ async function query(text: string, parameters: readonly unknown[] = [], more = {
 }
 
 async function createIndex(name: string, fields: readonly unknown[]): Promise<void> {
-  const url = `${gateway.url}/v1/keyspaces/default/indexes/${name}`;
+  const url = `${cluster.gatewayUrl}/v1/keyspaces/default/indexes/${name}`;
   const put = await fetch(url, {
     method: 'PUT',
     headers: { 'content-type': 'application/json' },
@@ -68,9 +68,9 @@ async function createIndex(name: string, fields: readonly unknown[]): Promise<vo
 }
 
 describe('the client library', () => {
-  it.each(['nodes', 'gateway'])('reads and changes rows over the %s', async (way) => {
-    await using over = await connect(way === 'nodes' ? gateway.cluster.target : gateway.url);
-    const key = `q-${way}`;
+  it.each(WAYS)('reads and changes rows over %s', async (way) => {
+    await using over = await cluster.connect(way);
+    const key = `q-${way.replace('://', '')}`;
     await over.keyspace<Person>('default').set(key, { city: 'Genf', age: 7 });
     const found = over.query<{ age: number }>(
       sql`SELECT age FROM default WHERE city = ${'Genf'} AND key = ${key}`,
@@ -89,8 +89,8 @@ describe('the client library', () => {
     await over.keyspace('default').delete(key);
   });
 
-  it.each(['nodes', 'gateway'])('gives up atomicity on request, over the %s', async (way) => {
-    await using over = await connect(way === 'nodes' ? gateway.cluster.target : gateway.url);
+  it.each(WAYS)('gives up atomicity on request, over %s', async (way) => {
+    await using over = await cluster.connect(way);
     const statement = sql`UPDATE default SET age = age WHERE key = ${keyOf(0)}`;
     expect(await over.query(statement, [], { atomic: false }).changes()).toMatchObject({
       changed: 1,
@@ -109,8 +109,8 @@ describe('the client library', () => {
     expect(await db.keyspace('default').get('padded')).toBeUndefined();
   });
 
-  it.each(['nodes', 'gateway'])('changes rows whose keys are not text, over the %s', async (way) => {
-    await using over = await connect(way === 'nodes' ? gateway.cluster.target : gateway.url);
+  it.each(WAYS)('changes rows whose keys are not text, over %s', async (way) => {
+    await using over = await cluster.connect(way);
     const key = Uint8Array.of(0xff, 0x00, 0x80, 0x22);
     const contentType = utf8('application/json');
     await db.execute({
@@ -129,10 +129,10 @@ describe('the client library', () => {
     });
   });
 
-  it.each(['nodes', 'gateway'])('makes and checks an index over the %s', async (way) => {
-    await using over = await connect(way === 'nodes' ? gateway.cluster.target : gateway.url);
+  it.each(WAYS)('makes and checks an index over %s', async (way) => {
+    await using over = await cluster.connect(way);
     const { indexes } = over;
-    const name = `tags-${way}`;
+    const name = `tags-${way.replace('://', '')}`;
     expect(await indexes.create('default', name, ['tags'])).toMatchObject({ name });
     await vi.waitFor(async () => {
       expect(await indexes.describe('default', name)).toMatchObject({ state: 'ready' });
@@ -199,7 +199,7 @@ describe('a query', () => {
   });
 
   it('agrees with its index after all that', async () => {
-    const url = `${gateway.url}/v1/keyspaces/default/indexes/by-city:verify`;
+    const url = `${cluster.gatewayUrl}/v1/keyspaces/default/indexes/by-city:verify`;
     const verified = await (await fetch(url, { method: 'POST' })).json();
     expect(verified).toMatchObject({ rows: 300, entries: 300, missing: [], foreign: [] });
   });
@@ -215,14 +215,14 @@ describe('a query', () => {
 
 describe('statements and values through a gateway', () => {
   const send = (method: string, path: string, body?: string, headers = {}): Promise<Response> =>
-    fetch(`${gateway.url}/v1/${path}`, {
+    fetch(`${cluster.gatewayUrl}/v1/${path}`, {
       method,
       body,
       headers: { 'content-type': 'application/json', ...headers },
     });
 
   it('rejects another statement under a used idempotency key, and knows the first', async () => {
-    await using over = await connect(gateway.url);
+    await using over = await cluster.connect('http://');
     await over.keyspaces.create('once', { defaultTtlMs: 600_000 });
     expect((await send('PUT', 'keyspaces/once/keys/a?ttl=never', '{\n  "n": 1\n}')).status).toBe(200);
     await over.keyspace('once').set('b', { n: 1 }, { ttlMs: 'never' });
@@ -269,7 +269,7 @@ describe('statements and values through a gateway', () => {
     expect(new Set(await statuses(nested(256)))).toEqual(new Set([200]));
     expect(new Set(await statuses(nested(257)))).toEqual(new Set([400]));
     expect(new Set(await statuses('{"a":1,}'))).toEqual(new Set([400]));
-    await using over = await connect(gateway.url);
+    await using over = await cluster.connect('http://');
     const deepest: unknown = JSON.parse(nested(256));
     expect(await over.query('SELECT * FROM deep WHERE value = $1', [deepest]).all()).toEqual([
       { key: 'k', value: deepest },
@@ -279,7 +279,7 @@ describe('statements and values through a gateway', () => {
 });
 
 describe.each(['tcp', 'http'])('over %s', (transport) => {
-  const open = (): Promise<Client> => connect(transport === 'tcp' ? gateway.cluster.target : gateway.url);
+  const open = (): Promise<Client> => cluster.connect(transport === 'tcp' ? 'holdfast://' : 'http://');
 
   it('warns about a path that names a member of an array', async () => {
     await using client = await open();

@@ -5,7 +5,8 @@ import { buffer } from 'node:stream/consumers';
 import type { Client } from '@holdfast/client';
 import { request } from 'undici';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { GatewayUnderTest } from '../../framework/gateway-under-test.ts';
+import { WITHOUT_AUTH } from '../../framework/cluster-under-test.ts';
+import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
 import { connect } from '../../framework/patient-client.ts';
 
 /**
@@ -51,18 +52,18 @@ class RepeatingProxy implements AsyncDisposable {
   }
 }
 
-let gateway: GatewayUnderTest;
+let cluster: SimulatedCluster;
 let proxy: RepeatingProxy;
 let db: Client;
 beforeAll(async () => {
-  gateway = await GatewayUnderTest.start();
-  proxy = await RepeatingProxy.before(gateway.url);
+  cluster = await SimulatedCluster.start(WITHOUT_AUTH);
+  proxy = await RepeatingProxy.before(cluster.gatewayUrl);
   db = await connect(proxy.url);
 });
 afterAll(async () => {
   await db.close();
   await proxy[Symbol.asyncDispose]();
-  await gateway[Symbol.asyncDispose]();
+  await cluster[Symbol.asyncDispose]();
 });
 
 describe('a client behind a proxy that sends every write twice', () => {
@@ -116,7 +117,7 @@ describe('a plain request behind it', () => {
 });
 
 describe('the same request under its Idempotency-Key', () => {
-  const keyspaces = (): string => `${gateway.url}/v1/keyspaces`;
+  const keyspaces = (): string => `${cluster.gatewayUrl}/v1/keyspaces`;
   const send = async (
     method: 'PUT' | 'POST' | 'PATCH' | 'GET' | 'DELETE',
     url: string,
@@ -142,7 +143,7 @@ describe('the same request under its Idempotency-Key', () => {
     await send('POST', keyspaces(), '{"name":"payments"}');
     const pay = () => send('PUT', `${keyspaces()}/payments/keys/order-7`, '"paid"', 'pay-7');
     const transfer = '{"then": [{"op": "put", "keyspace": "payments", "key": "a", "value": 1}]}';
-    const commit = () => send('POST', `${gateway.url}/v1/transactions`, transfer, 'tx-7');
+    const commit = () => send('POST', `${cluster.gatewayUrl}/v1/transactions`, transfer, 'tx-7');
     /** Whether the gateway gives new values a time to live. For a name that it does not know, it asks for a new map. */
     const expires = async (): Promise<boolean> => {
       await send('GET', `${keyspaces()}/unknown/keys/probe`);
@@ -168,13 +169,13 @@ describe('the same request under its Idempotency-Key', () => {
     for (const part of ['a', 'b']) {
       const named = operations.map((operation) => ({ ...operation, key: `${operation.key}${part}` }));
       expect(
-        (await send('POST', `${gateway.url}/v1/batch`, JSON.stringify({ operations: named }))).status,
+        (await send('POST', `${cluster.gatewayUrl}/v1/batch`, JSON.stringify({ operations: named }))).status,
       ).toBe(200);
     }
     const removed = await send('DELETE', `${rows}?prefix=many/&limit=5000`, undefined, 'clean-up');
     expect(removed.json).toMatchObject({ deleted: 2000 });
-    const known = await send('GET', `${gateway.url}/v1/operations/clean-up`);
+    const known = await send('GET', `${cluster.gatewayUrl}/v1/operations/clean-up`);
     expect(known.json).toMatchObject({ operation: 'delete_range', outcome: 'applied', value: 2000 });
-    expect((await send('GET', `${gateway.url}/v1/operations/nothing`)).status).toBe(404);
+    expect((await send('GET', `${cluster.gatewayUrl}/v1/operations/nothing`)).status).toBe(404);
   });
 });

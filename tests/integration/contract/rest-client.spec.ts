@@ -4,14 +4,15 @@ import type { AddressInfo } from 'node:net';
 import { connect, open } from '@holdfast/client/node';
 import { freePorts } from '@holdfast/launcher';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { GatewayUnderTest } from '../../framework/gateway-under-test.ts';
+import { WITHOUT_AUTH } from '../../framework/cluster-under-test.ts';
+import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
 
 /** What the client does over HTTP only. The cases for both transports are in `tests/long/client/conformance.spec.ts`. */
-let gateway: GatewayUnderTest;
+let cluster: SimulatedCluster;
 beforeAll(async () => {
-  gateway = await GatewayUnderTest.start();
+  cluster = await SimulatedCluster.start(WITHOUT_AUTH);
 });
-afterAll(() => gateway[Symbol.asyncDispose]());
+afterAll(() => cluster[Symbol.asyncDispose]());
 
 /** Another address of the gateway, which records its requests and can lose their responses. */
 async function front() {
@@ -19,7 +20,7 @@ async function front() {
   const server = createServer((request, response) => {
     const { method, url = '', headers } = request;
     if (url !== '/readyz') state.requests.push(`${method} ${url}`);
-    const onward = httpRequest(gateway.url + url, { method, headers, agent: false }, (answer) => {
+    const onward = httpRequest(cluster.gatewayUrl + url, { method, headers, agent: false }, (answer) => {
       if (state.losesResponses) request.socket.destroy();
       answer.pipe(response.writeHead(answer.statusCode ?? 0, answer.headers));
     });
@@ -44,7 +45,7 @@ it('needs one request for a thousand keys', async () => {
 
 it('skips an address without a gateway, also for watches and administration', async () => {
   const [port] = await freePorts(1);
-  const target = `http://127.0.0.1:${port},${gateway.url}`;
+  const target = `http://127.0.0.1:${port},${cluster.gatewayUrl}`;
   await using writer = open(target);
   const { revision } = await writer.keyspace('default').set('skipped', 1);
   await using administrator = open(target);
@@ -87,8 +88,8 @@ it('does not repeat a change without an idempotency key that may have arrived', 
 });
 
 it('rejects what needs the nodes, and the nodes what needs a gateway', async () => {
-  await using db = await connect(gateway.url);
-  await using direct = await connect(gateway.cluster.target);
+  await using db = await connect(cluster.gatewayUrl);
+  await using direct = await cluster.connect();
   const calls = [
     db.keyspaces.purge('a'),
     db.cluster.record(),

@@ -6,7 +6,8 @@ import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
 import { findGaps } from '../../../tools/sdk/completeness.ts';
 import { generateTypeScript, GENERATED } from '../../../tools/sdk/typescript.ts';
-import { GatewayUnderTest } from '../../framework/gateway-under-test.ts';
+import { WITHOUT_AUTH } from '../../framework/cluster-under-test.ts';
+import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..', '..');
 const PACKAGE = join(ROOT, 'sdks', 'typescript');
@@ -36,7 +37,7 @@ it('the SDK compiles, and works against a cluster', async () => {
   const tsc = join(ROOT, 'node_modules', '.bin', 'tsc');
   await run(tsc, ['-p', PACKAGE]);
   await run(tsc, ['-p', join(PACKAGE, 'smoke')]);
-  await using gateway = await GatewayUnderTest.start();
-  const { stdout } = await run(process.execPath, [join(PACKAGE, 'smoke', 'smoke.ts'), gateway.url]);
+  await using cluster = await SimulatedCluster.start(WITHOUT_AUTH);
+  const { stdout } = await run(process.execPath, [join(PACKAGE, 'smoke', 'smoke.ts'), cluster.gatewayUrl]);
   expect(stdout).toBe('every call did what it says\n');
 });

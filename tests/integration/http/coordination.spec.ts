@@ -4,7 +4,7 @@ import { OpKind } from '@holdfast/wire';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 import { Http, keyPath, parseBody } from '../../framework/http.ts';
-import { LocalGateway } from '../../framework/local-gateway.ts';
+import { WITHOUT_AUTH } from '../../framework/cluster-under-test.ts';
 import { connect } from '../../framework/patient-client.ts';
 
 const DEFAULT = '/v1/keyspaces/default';
@@ -331,7 +331,7 @@ describe('a waiting request', () => {
 
   it('ends when its gateway shuts down', async () => {
     await root('POST locks/s:acquire', { ttl_ms: LONG_MS });
-    const gateway = await LocalGateway.start(cluster.nodesUrl);
+    const gateway = await cluster.addGateway({ ...WITHOUT_AUTH, HOLDFAST_LEAVE_MS: '0' });
     const http = new Http(gateway.url);
     onTestFinished(() => http.close());
     const acquiring = sender(http)('POST locks/s:acquire', { wait_ms: LONG_MS, ttl_ms: LONG_MS });

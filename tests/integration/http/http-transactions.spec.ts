@@ -1,12 +1,13 @@
 import { TRANSACTION_STEPS_MAX } from '@holdfast/wire';
-import { beforeAll, describe, expect, it } from 'vitest';
-import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
 import { keyPath } from '../../framework/http.ts';
 
-let cluster: TestCluster;
+let cluster: SimulatedCluster;
 beforeAll(async () => {
-  cluster = await sharedCluster();
-}, 2 * WAIT_MS_MAX);
+  cluster = await SimulatedCluster.start();
+});
+afterAll(() => cluster[Symbol.asyncDispose]());
 
 type Fields = Readonly<Record<string, string>>;
 async function post(path: string, body: unknown, headers: Fields = {}) {
@@ -153,7 +154,7 @@ describe('an Idempotency-Key', () => {
     await http.request('POST', `${keyPath('resolved')}:increment`, { headers });
     const { json } = await operation('resolve#1/%');
     expect(json).toMatchObject({ operation: 'increment', outcome: 'applied', status: 200, value: 1 });
-    const kept = Date.parse(String(json['expires_at'])) - Date.now();
+    const kept = Date.parse(String(json['expires_at'])) - cluster.nowMs;
     expect(kept).toBeGreaterThan(20 * 3600 * 1000);
     await http.put('resolved', 'x', { 'idempotency-key': 'refused', 'if-none-match': '*' });
     expect((await operation('refused')).json).toMatchObject({
@@ -238,13 +239,13 @@ describe('the past', () => {
   it('hides expired values, and returns the time of expiry', async () => {
     const { http } = cluster;
     // The time of the nodes can differ from the wall clock by the delays with which they compare it.
-    const before = Date.now() - 1000;
+    const before = cluster.nowMs - 1000;
     await http.put('short', 'x', { 'holdfast-ttl': '60s' });
     const { headers } = await http.get('short');
     expect(Date.parse(String(headers['holdfast-expires-at']))).toBeGreaterThanOrEqual(before + 60_000);
-    const soonest = Date.now() + 200;
+    const soonest = cluster.nowMs + 200;
     await http.request('PUT', `${keyPath('shorter')}?ttl=300ms`, { body: 'x' });
     while ((await http.get('shorter')).status === 200) await new Promise(setImmediate);
-    expect(Date.now()).toBeGreaterThanOrEqual(soonest);
+    expect(cluster.nowMs).toBeGreaterThanOrEqual(soonest);
   });
 });

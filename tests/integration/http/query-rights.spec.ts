@@ -1,16 +1,17 @@
 import { until } from '@holdfast/launcher';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
 import { Http, parseBody } from '../../framework/http.ts';
 
 const HEADERS = { 'content-type': 'application/json' };
 
-let cluster: TestCluster;
+let cluster: SimulatedCluster;
 /** With a token that may write `acme/` and nothing else. */
 let acme: Http;
 
 beforeAll(async () => {
-  cluster = await sharedCluster();
+  cluster = await SimulatedCluster.start();
   await writeRows('acme/', 30);
   await writeRows('beta/', 30);
   await createIndex('by-pay', ['pay']);
@@ -19,9 +20,10 @@ beforeAll(async () => {
   const body = JSON.stringify({ name: 'query', tenant: 'acme', grants });
   const made = await cluster.http.request('POST', '/v1/api-keys', { headers: HEADERS, body });
   acme = new Http(cluster.gatewayUrl, (parseBody(made) as { readonly key: string }).key);
-}, 2 * WAIT_MS_MAX);
+});
 afterAll(async () => {
   await acme.close();
+  await cluster[Symbol.asyncDispose]();
 });
 
 async function writeRows(prefix: string, count: number): Promise<void> {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { HoldfastStore } from '@holdfast/adapters/keyv';
 import { Keyv } from 'keyv';
 import * as vitest from 'vitest';
-import { StoreNodes } from '../../framework/store-nodes.ts';
+import { sharedCluster } from '../../framework/cluster.ts';
 
 /**
  * The suite that Keyv has for its adapters. It is installed here, since it brings a native SQLite and a Vitest of its own,
@@ -35,11 +35,10 @@ execFileSync('npm', ['install', ...flags, `${SUITE}@2.1.2`, 'keyv@6.1.0'], {
   cwd: folder,
   timeout: INSTALL_MS_MAX,
 });
-const cluster = await StoreNodes.start();
+const cluster = await sharedCluster();
 const stores: HoldfastStore[] = [];
 vitest.afterAll(async () => {
   await Promise.all(stores.map((store) => store.disconnect()));
-  await cluster.stop();
   rmSync(folder, { recursive: true, force: true });
 });
 
@@ -47,7 +46,7 @@ const { default: keyvTestSuite, keyvIteratorTests } = (await import(
   join(folder, 'node_modules', SUITE, 'dist', 'index.js')
 )) as Suite & { readonly default: Suite['keyvTestSuite'] };
 const store = (): HoldfastStore => {
-  const made = new HoldfastStore(cluster.target);
+  const made = new HoldfastStore(cluster.nodesUrl);
   stores.push(made);
   return made;
 };

@@ -1,19 +1,24 @@
+import type { Client } from '@holdfast/client';
 import { holdfastDriver } from '@holdfast/adapters/unstorage';
 import { createStorage, restoreSnapshot, type Storage } from 'unstorage';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { BothWays } from '../../framework/both-ways.ts';
-import { WAYS } from '../../framework/local-gateway.ts';
+import { sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { type Way, WAYS, WITHOUT_AUTH } from '../../framework/cluster-under-test.ts';
 
-let world: BothWays;
+let cluster: TestCluster;
+let client: Client;
+let urls: Readonly<Record<Way, string>>;
 beforeAll(async () => {
-  world = await BothWays.start();
+  cluster = await sharedCluster();
+  client = await cluster.connect();
+  urls = { 'holdfast://': cluster.nodesUrl, 'http://': (await cluster.addGateway(WITHOUT_AUTH)).url };
 });
-afterAll(() => world.stop());
+afterAll(() => client.close());
 
 describe.each(WAYS)('unstorage over %s', (way) => {
   let storage: Storage;
   beforeAll(() => {
-    const url = world.target(way);
+    const url = urls[way];
     storage = createStorage({ driver: holdfastDriver({ url, prefix: `un-${way.slice(0, 4)}/` }) });
   });
   afterEach(() => storage.clear());
@@ -105,7 +110,7 @@ describe.each(WAYS)('unstorage over %s', (way) => {
       if (events.push(`${event} ${key}`) === 1)
         throw new Error('a listener that fails does not end the watch');
     });
-    const items = world.client.keyspace('default');
+    const items = client.keyspace('default');
     await items.set(`un-${way.slice(0, 4)}/w:0`, 1);
     await expect.poll(() => events).toEqual(['update w:0']);
     await items.delete(`un-${way.slice(0, 4)}/w:0`);

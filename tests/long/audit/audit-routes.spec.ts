@@ -10,17 +10,14 @@ import type { AuditPage, AuditRecord } from '@holdfast/audit';
 import { writeSnapshotRead } from '@holdfast/deno-kv';
 import { freePorts } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { AdminProcesses } from '../../framework/admin-processes.ts';
 import { START_MS, TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
 import { command, startCommand } from '../../framework/command.ts';
-import { startGateway } from '../../framework/further-gateway.ts';
 
 /** Is part of every key, value and literal that the tests send. */
 const MARKER = 'c0nfidential';
 const POLL = { timeout: WAIT_MS_MAX };
 
 let cluster: TestCluster;
-let admins: AdminProcesses;
 let adminUrl: string;
 let folder: string;
 /** Every token that the tests have seen. */
@@ -30,13 +27,11 @@ let requests = 0;
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'holdfast-audit-'));
   cluster = await TestCluster.start();
-  admins = new AdminProcesses(cluster);
-  ({ url: adminUrl } = await admins.start({ HOLDFAST_BACKUP_TO: folder }));
+  ({ url: adminUrl } = await cluster.addAdmin({ HOLDFAST_BACKUP_TO: folder }));
   secrets.push(cluster.rootKey);
 }, 2 * START_MS);
 
 afterAll(async () => {
-  admins[Symbol.dispose]();
   await cluster[Symbol.asyncDispose]();
   rmSync(folder, { recursive: true });
 });
@@ -371,7 +366,7 @@ describe('denials', () => {
       const { id, key: token } = (await send('POST /v1/api-keys', { tenant: 'acme', grants: [] })).body;
       expect((await send(`GET /v1/api-keys/${id}`)).body).not.toHaveProperty('last_used_at');
       const [port] = await freePorts(1);
-      const gateway = await startGateway(cluster, port, { HOLDFAST_LEAVE_MS: '0' });
+      const { child: gateway } = await cluster.addGateway({ HOLDFAST_LEAVE_MS: '0' }, port);
       onTestFinished(() => gateway.signal('SIGKILL'));
       for (let i = 0; i < 200; i++)
         await send('GET /v1/cluster', undefined, { token, url: `http://127.0.0.1:${port}` });

@@ -8,7 +8,6 @@ import { until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WAIT_MS_MAX, ROOT, TestCluster } from '../../framework/cluster.ts';
 import { mayMount, mountSmallDisks } from '../../framework/small-disks.ts';
-import { AdminProcesses } from '../../framework/admin-processes.ts';
 import { S3Server } from '../../framework/s3-server.ts';
 import { connect } from '../../framework/patient-client.ts';
 
@@ -23,10 +22,8 @@ interface Job {
 }
 
 let cluster: TestCluster;
-let admins: AdminProcesses;
 beforeAll(async () => {
   cluster = await TestCluster.start();
-  admins = new AdminProcesses(cluster);
   const db = await connect(cluster.nodesUrl);
   await db
     .keyspace('default')
@@ -34,13 +31,12 @@ beforeAll(async () => {
   await db.close();
 }, 2 * WAIT_MS_MAX);
 afterAll(async () => {
-  admins[Symbol.dispose]();
   await cluster[Symbol.asyncDispose]();
 });
 
 function ended(url: string, { id }: Job): Promise<Job> {
   return until(`the job ${id} ends`, WAIT_MS_MAX, async () => {
-    const job = await admins.call<Job>(url, 'GET', `/v1/jobs/${id}`);
+    const job = await cluster.call<Job>(url, 'GET', `/v1/jobs/${id}`);
     return !['waiting', 'running'].includes(job.state) && job;
   });
 }
@@ -48,20 +44,20 @@ function ended(url: string, { id }: Job): Promise<Job> {
 describe('backups as jobs', () => {
   it('are made, proven, listed and restored', async () => {
     const { adminUrl } = cluster;
-    const backup = await ended(adminUrl, await admins.call<Job>(adminUrl, 'POST', '/v1/backups', {}));
+    const backup = await ended(adminUrl, await cluster.call<Job>(adminUrl, 'POST', '/v1/backups', {}));
     expect(backup).toMatchObject({ state: 'done', attempts: 1 });
     const drill = await ended(
       adminUrl,
-      await admins.call<Job>(adminUrl, 'POST', '/v1/jobs', { kind: 'backup-drill' }),
+      await cluster.call<Job>(adminUrl, 'POST', '/v1/jobs', { kind: 'backup-drill' }),
     );
     expect(drill).toMatchObject({ state: 'done', result: { problems: [], depth: 'restored' } });
-    const { keyspaces } = await admins.call<{ readonly keyspaces: readonly { readonly name: string }[] }>(
+    const { keyspaces } = await cluster.call<{ readonly keyspaces: readonly { readonly name: string }[] }>(
       cluster.gatewayUrl,
       'GET',
       '/v1/keyspaces',
     );
     expect(keyspaces.map(({ name }) => name)).toEqual(['default']);
-    const { backups, last_proven: proven } = await admins.call<{
+    const { backups, last_proven: proven } = await cluster.call<{
       readonly backups: readonly { readonly id: string }[];
       readonly last_proven: { readonly backup: string; readonly rows: number };
     }>(adminUrl, 'GET', '/v1/backups');
@@ -71,7 +67,7 @@ describe('backups as jobs', () => {
     const parameters = { keyspace: 'default', prefix: 'order/1', to: 'again' };
     const restore = await ended(
       adminUrl,
-      await admins.call<Job>(adminUrl, 'POST', '/v1/jobs', { kind: 'restore', parameters }),
+      await cluster.call<Job>(adminUrl, 'POST', '/v1/jobs', { kind: 'restore', parameters }),
     );
     expect(restore).toMatchObject({ state: 'done', result: { rows: 1111 } });
     const metrics = await until('a scrape that knows the proof', WAIT_MS_MAX, async () => {
@@ -86,7 +82,7 @@ describe('backups as jobs', () => {
     const s3 = await S3Server.start();
     const directory = mkdtempSync(join(tmpdir(), 'holdfast-log-'));
     const place = typeof s3 === 'string' ? directory : s3.place('log');
-    const admin = await admins.start({ HOLDFAST_BACKUP_TO: place, HOLDFAST_BACKUP_LOG: 'true' });
+    const admin = await cluster.addAdmin({ HOLDFAST_BACKUP_TO: place, HOLDFAST_BACKUP_LOG: 'true' });
     const backup = async (...args: readonly string[]): Promise<string> => {
       const program = [join(ROOT, 'apps/cli/bin/holdfast.js'), 'backup', ...args, '--url', cluster.nodesUrl];
       const { stdout, stderr } = await promisify(execFile)(process.execPath, program);
@@ -116,7 +112,7 @@ describe('backups as jobs', () => {
       );
       expect(await backup('create', '--to', place, '--incremental')).toContain('changes since');
     } finally {
-      admin.process.signal('SIGKILL');
+      admin.child.signal('SIGKILL');
       if (typeof s3 !== 'string') await s3.stop();
       rmSync(directory, { recursive: true, force: true });
     }
@@ -132,15 +128,15 @@ describe('backups as jobs', () => {
       expect(() => {
         for (;;) appendFileSync(filler, Buffer.alloc(4096));
       }).toThrow('ENOSPC');
-      const { url } = await admins.start({ HOLDFAST_BACKUP_TO: place });
-      const job = await admins.call<Job>(url, 'POST', '/v1/backups', {});
+      const { url } = await cluster.addAdmin({ HOLDFAST_BACKUP_TO: place });
+      const job = await cluster.call<Job>(url, 'POST', '/v1/backups', {});
       const waiting = await until('the job has found no space', WAIT_MS_MAX, async () => {
-        const found = await admins.call<Job>(url, 'GET', `/v1/jobs/${job.id}`);
+        const found = await cluster.call<Job>(url, 'GET', `/v1/jobs/${job.id}`);
         return found.error !== undefined && found;
       });
       expect(waiting).toMatchObject({ state: 'waiting', error: { code: 'HF_DISK_FULL' } });
       rmSync(filler);
-      await admins.call(url, 'POST', `/v1/jobs/${job.id}:retry`, {});
+      await cluster.call(url, 'POST', `/v1/jobs/${job.id}:retry`, {});
       expect(await ended(url, job)).toMatchObject({ state: 'done', attempts: 2 });
     } finally {
       unmount();
@@ -159,14 +155,14 @@ describe('backups as jobs', () => {
         writes.resolve();
         return { until: held.promise };
       };
-      const first = await admins.start({ HOLDFAST_BACKUP_TO: s3.place('cluster') });
-      const job = await admins.call<Job>(first.url, 'POST', '/v1/backups', {});
+      const first = await cluster.addAdmin({ HOLDFAST_BACKUP_TO: s3.place('cluster') });
+      const job = await cluster.call<Job>(first.url, 'POST', '/v1/backups', {});
       await writes.promise;
-      first.process.signal('SIGKILL');
-      const second = await admins.start({ HOLDFAST_BACKUP_TO: s3.place('cluster') });
+      first.child.signal('SIGKILL');
+      const second = await cluster.addAdmin({ HOLDFAST_BACKUP_TO: s3.place('cluster') });
       held.resolve();
       expect(await ended(second.url, job)).toMatchObject({ state: 'done', attempts: 2 });
-      const verify = await admins.call<Job>(second.url, 'POST', '/v1/jobs', { kind: 'backup-verify' });
+      const verify = await cluster.call<Job>(second.url, 'POST', '/v1/jobs', { kind: 'backup-verify' });
       expect(await ended(second.url, verify)).toMatchObject({ state: 'done', result: { problems: [] } });
     } finally {
       await s3.stop();

@@ -11,18 +11,18 @@ import { nodeId, utf8 } from '@holdfast/io';
 import { PROTOCOL_VERSION_MAX, wallMsOfRevision } from '@holdfast/wire';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { StoreNodes } from '../../framework/store-nodes.ts';
-import { LocalGateway, WAYS } from '../../framework/local-gateway.ts';
+import { type RunningGateway, WAYS } from '../../framework/cluster-under-test.ts';
 import { connect } from '../../framework/patient-client.ts';
 
 /** The default deadline is too short for thousands of writes on a machine with other work. */
 const WAIT_MS_MAX = 30_000;
 
 let cluster: StoreNodes;
-let gateway: LocalGateway;
+let gateway: RunningGateway;
 
 beforeAll(async () => {
   cluster = await StoreNodes.start();
-  gateway = await LocalGateway.start(cluster.target);
+  gateway = await cluster.serve();
 });
 afterAll(async () => {
   await gateway.stop();

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { iterateBlocks, findExamples } from '../../framework/page-examples.ts';
-import { LocalGateway } from '../../framework/local-gateway.ts';
-import { StoreNodes } from '../../framework/store-nodes.ts';
+import { type RunningGateway, WITHOUT_AUTH } from '../../framework/cluster-under-test.ts';
+import { sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 
-/** The examples of the guide are programs: each runs as a process of its own, against this process's nodes and gateway. */
+/** The examples of the guide are programs: each runs as a process of its own, against a cluster of processes. */
 const ROOT = join(import.meta.dirname, '..', '..', '..');
 const SCRATCH = join(ROOT, '.holdfast', 'guide');
 const pageOf = (name: string): Promise<string> => readFile(join(ROOT, 'docs', 'guide', name), 'utf8');
@@ -16,17 +16,15 @@ const pages = await Promise.all(
 );
 const run = promisify(execFile);
 
-let cluster: StoreNodes;
-let gateway: LocalGateway;
+let cluster: TestCluster;
+let gateway: RunningGateway;
 
 beforeAll(async () => {
   await mkdir(SCRATCH, { recursive: true });
-  cluster = await StoreNodes.start();
-  gateway = await LocalGateway.start(cluster.target);
+  cluster = await sharedCluster();
+  gateway = await cluster.addGateway(WITHOUT_AUTH);
 });
 afterAll(async () => {
-  await gateway.stop();
-  await cluster.stop();
   await rm(SCRATCH, { recursive: true, force: true });
 });
 

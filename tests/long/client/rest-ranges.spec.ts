@@ -1,26 +1,21 @@
 import { bytes, type Client, type Row, text } from '@holdfast/client';
 import { Prng, randomInteger, randomPick } from '@holdfast/io';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { StoreNodes } from '../../framework/store-nodes.ts';
-import { LocalGateway } from '../../framework/local-gateway.ts';
-import { connect } from '../../framework/patient-client.ts';
+import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
 
-let cluster: StoreNodes;
+let cluster: SimulatedCluster;
 let direct: Client;
 let rest: Client;
-let gateway: LocalGateway;
 
 beforeAll(async () => {
-  cluster = await StoreNodes.start();
-  direct = await connect(cluster.target);
-  gateway = await LocalGateway.start(cluster.target);
-  rest = await connect(gateway.url);
+  cluster = await SimulatedCluster.start();
+  direct = await cluster.connect();
+  rest = await cluster.connect('http://');
 });
 afterAll(async () => {
   await rest.close();
-  await gateway.stop();
   await direct.close();
-  await cluster.stop();
+  await cluster[Symbol.asyncDispose]();
 });
 
 async function all<T>(rows: AsyncIterable<Row<T>>): Promise<Row<T>[]> {

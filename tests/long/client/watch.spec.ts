@@ -3,18 +3,18 @@ import type { Client, HoldfastError, WatchCallOptions, WatchEvent } from '@holdf
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { FragilePath } from '../../framework/fragile-path.ts';
 import { StoreNodes } from '../../framework/store-nodes.ts';
-import { LocalGateway, WAYS } from '../../framework/local-gateway.ts';
+import { type RunningGateway, WAYS } from '../../framework/cluster-under-test.ts';
 import { connect } from '../../framework/patient-client.ts';
 
 /** Far above what anything here needs on a machine with other work. */
 const WAIT_MS_MAX = 30_000;
 
 let cluster: StoreNodes;
-let gateway: LocalGateway;
+let gateway: RunningGateway;
 
 beforeAll(async () => {
   cluster = await StoreNodes.start();
-  gateway = await LocalGateway.start(cluster.target);
+  gateway = await cluster.serve();
 });
 afterAll(async () => {
   await gateway.stop();
@@ -236,7 +236,7 @@ describe('a watch over a gateway', () => {
   });
 
   it('goes on at the gateway that comes back', async () => {
-    const first = await LocalGateway.start(cluster.target);
+    const first = await cluster.serve();
     const port = Number(new URL(first.url).port);
     await using over = await connect(first.url);
     const follower = new Follower(over, { prefix: 'drained-' });
@@ -246,7 +246,7 @@ describe('a watch over a gateway', () => {
     await follower.has(1);
     await first.stop();
     await values.set('drained-2', 2);
-    const second = await LocalGateway.start(cluster.target, port);
+    const second = await cluster.serve(port);
     await values.set('drained-3', 3);
     await follower.has(3);
     expect(follower.events.map((event) => event.type === 'put' && event.value)).toEqual([1, 2, 3]);

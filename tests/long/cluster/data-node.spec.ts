@@ -6,7 +6,7 @@ import { findEntryPoint, freeClusterPorts, freePorts, until } from '@holdfast/la
 import { afterAll, expect, it } from 'vitest';
 import { TestAuthority } from '../../../libs/io-node/testing/certificates.ts';
 import { BUNDLES, WAIT_MS_MAX } from '../../framework/cluster.ts';
-import { MemberProcesses } from '../../framework/member-processes.ts';
+import { ServerProcesses } from '../../framework/server-processes.ts';
 import { connect } from '../../framework/patient-client.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'holdfast-node-'));
@@ -85,11 +85,11 @@ it('rejects a directory that is in use, and one of another node', async () => {
 });
 
 it('joins a cluster by the DNS name of a member, although another seed is gone', async () => {
-  await using processes = new MemberProcesses();
-  const founder = await processes.start(1);
+  await using processes = new ServerProcesses();
+  const founder = await processes.startNode(1);
   const [gone] = await freePorts(1);
   const seeds = `127.0.0.1:${gone},${founder.address.replace('127.0.0.1', 'localhost')}`;
-  await processes.start(2, { HOLDFAST_SEEDS: seeds });
+  await processes.startNode(2, { HOLDFAST_SEEDS: seeds });
   await until('node 2 joins', WAIT_MS_MAX, () =>
     processes.log.some((line) => line.includes('joins the cluster')),
   );

@@ -10,7 +10,7 @@ import { DEFAULT_KEYSPACE } from '@holdfast/store';
 import { expect, it, onTestFinished } from 'vitest';
 import { START_MS, WAIT_MS_MAX } from '../../framework/cluster.ts';
 import { findMarkers } from '../../framework/find-markers.ts';
-import { MemberProcesses, type RunningNode } from '../../framework/member-processes.ts';
+import { ServerProcesses, type RunningNode } from '../../framework/server-processes.ts';
 import { readMetric } from '../../framework/node-metric.ts';
 import { connect } from '../../framework/patient-client.ts';
 
@@ -35,7 +35,7 @@ function metricAbove0({ http }: RunningNode, name: string): Promise<boolean> {
 async function writeMarkers(isEncrypted: boolean): Promise<readonly string[]> {
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-markers-'));
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
-  await using processes = new MemberProcesses();
+  await using processes = new ServerProcesses();
   const found = new Set<string>();
   const search = (): void =>
     findMarkers(directory, Object.values(MARKERS)).forEach((place) => found.add(place));
@@ -44,7 +44,7 @@ async function writeMarkers(isEncrypted: boolean): Promise<readonly string[]> {
       HOLDFAST_DATA_DIRECTORY: join(directory, `node-${id}`),
       ...(isEncrypted && { HOLDFAST_ENCRYPTION_KEY: randomBytes(32).toString('hex') }),
     };
-    const node = await processes.start(
+    const node = await processes.startNode(
       id,
       seeds === undefined ? undefined : { HOLDFAST_SEEDS: seeds },
       settings,

@@ -1,14 +1,14 @@
 import { answersOk, until } from '@holdfast/launcher';
 import { expect, it } from 'vitest';
 import { START_MS } from '../../framework/cluster.ts';
-import { MemberProcesses } from '../../framework/member-processes.ts';
+import { ServerProcesses } from '../../framework/server-processes.ts';
 
 it('a node that joins a cluster logs no error', async () => {
-  await using processes = new MemberProcesses();
-  const first = await processes.start(1);
+  await using processes = new ServerProcesses();
+  const first = await processes.startNode(1);
   await until('the first node is ready', START_MS, () => answersOk(`${first.http}/readyz`));
   const settings = { HOLDFAST_MEMBERS: `1=${first.address}`, HOLDFAST_SEEDS: first.address };
-  const second = await processes.start(2, settings);
+  const second = await processes.startNode(2, settings);
   await until('the second node is ready', START_MS, () => answersOk(`${second.http}/readyz`));
   expect(processes.log.filter((line) => line.includes('"level":"error"'))).toEqual([]);
   expect(processes.log.join('\n')).toContain('"level":"info"');

@@ -1,15 +1,15 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createHandler, type Handler } from '../../../apps/gateway/src/create-handler.ts';
-import { StoreNodes } from '../../framework/store-nodes.ts';
+import { sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 
 const KEYS = 'http://function.example/v1/keyspaces/default/keys';
 const ROOT_KEY = 'root-key-of-this-test-0123456789abcdef';
 const headers = { authorization: `Bearer ${ROOT_KEY}` };
 
-let cluster: StoreNodes;
+let cluster: TestCluster;
 let handle: Handler;
 beforeAll(async () => {
-  cluster = await StoreNodes.start();
+  cluster = await sharedCluster();
   handle = await createHandler({
     HOLDFAST_SEEDS: cluster.addresses.join(','),
     HOLDFAST_ROOT_KEY: ROOT_KEY,
@@ -18,7 +18,6 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await handle.close();
-  await cluster.stop();
 });
 
 interface Call {

@@ -2,27 +2,28 @@ import { connect } from 'node:net';
 import fc from 'fast-check';
 import { Pool } from 'undici';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { GatewayUnderTest } from '../../framework/gateway-under-test.ts';
+import { WITHOUT_AUTH } from '../../framework/cluster-under-test.ts';
+import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
 import { naughtyText } from '../../framework/schema-arbitrary.ts';
 
 /** What clients do wrong, by accident and by intent: each is answered or cut off, and the gateway goes on. */
 const KEYS = '/v1/keyspaces/default/keys';
 const HEAD = 'HTTP/1.1\r\nHost: x\r\n';
 
-let gateway: GatewayUnderTest;
+let cluster: SimulatedCluster;
 let pool: Pool;
 beforeAll(async () => {
-  gateway = await GatewayUnderTest.start();
-  pool = new Pool(gateway.url, { connections: 8 });
+  cluster = await SimulatedCluster.start(WITHOUT_AUTH);
+  pool = new Pool(cluster.gatewayUrl, { connections: 8 });
 });
 afterAll(async () => {
   await pool.close();
-  await gateway[Symbol.asyncDispose]();
+  await cluster[Symbol.asyncDispose]();
 });
 
 /** Sends bytes, and gives back all that comes until the gateway ends the connection. */
 function exchange(...parts: readonly (string | Buffer)[]): Promise<string> {
-  const { hostname, port } = new URL(gateway.url);
+  const { hostname, port } = new URL(cluster.gatewayUrl);
   return new Promise((resolve) => {
     const chunks: Buffer[] = [];
     const socket = connect({ host: hostname, port: Number(port) }, () => {

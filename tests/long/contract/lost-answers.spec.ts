@@ -3,7 +3,8 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { Prng, randomChance } from '@holdfast/io';
 import { Agent, request } from 'undici';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { GatewayUnderTest } from '../../framework/gateway-under-test.ts';
+import { WITHOUT_AUTH } from '../../framework/cluster-under-test.ts';
+import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
 
 /**
  * Between a caller and the gateway, answers get lost: the write happened, or did not, and the caller cannot tell. With
@@ -14,11 +15,11 @@ const CALLERS = 8;
 const LOST = 0.25;
 const COUNTERS = ['lost/a', 'lost/b', 'lost/z'];
 
-let gateway: GatewayUnderTest;
+let cluster: SimulatedCluster;
 beforeAll(async () => {
-  gateway = await GatewayUnderTest.start();
+  cluster = await SimulatedCluster.start(WITHOUT_AUTH);
 });
-afterAll(() => gateway[Symbol.asyncDispose]());
+afterAll(() => cluster[Symbol.asyncDispose]());
 
 /** Passes everything on, but ends some connections instead of giving an answer back, and some before they ask. */
 async function lossyProxy(target: string, random: Prng) {
@@ -50,7 +51,7 @@ async function lossyProxy(target: string, random: Prng) {
 
 it('counters are exactly what was acknowledged or resolved, however many answers are lost', async () => {
   const random = new Prng(7);
-  const proxy = await lossyProxy(gateway.url, random);
+  const proxy = await lossyProxy(cluster.gatewayUrl, random);
   const dispatcher = new Agent({ connections: CALLERS, pipelining: 1 });
   let acknowledged = 0;
   let replayed = 0;
@@ -103,7 +104,9 @@ it('counters are exactly what was acknowledged or resolved, however many answers
   expect(replayed).toBeGreaterThan(0);
   expect(resolved).toBeGreaterThan(0);
   for (const [name, count] of meant) {
-    const answer = await request(`${gateway.url}/v1/keyspaces/default/keys/${encodeURIComponent(name)}`);
+    const answer = await request(
+      `${cluster.gatewayUrl}/v1/keyspaces/default/keys/${encodeURIComponent(name)}`,
+    );
     expect([name, Number(await answer.body.text())]).toEqual([name, count]);
   }
 });

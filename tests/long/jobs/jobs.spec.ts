@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WAIT_MS_MAX, ROOT, TestCluster } from '../../framework/cluster.ts';
-import { AdminProcesses } from '../../framework/admin-processes.ts';
 import { connect } from '../../framework/patient-client.ts';
 
 const ROWS = 30_000;
@@ -17,13 +16,10 @@ interface Job {
 }
 
 let cluster: TestCluster;
-let admins: AdminProcesses;
 beforeAll(async () => {
   cluster = await TestCluster.start();
-  admins = new AdminProcesses(cluster);
 }, 2 * WAIT_MS_MAX);
 afterAll(async () => {
-  admins[Symbol.dispose]();
   await cluster[Symbol.asyncDispose]();
 });
 
@@ -53,20 +49,20 @@ describe('jobs of real processes', () => {
     );
     await db.indexes.create('default', 'by-city', ['city']);
     await db.close();
-    const first = await admins.start();
+    const first = await cluster.addAdmin();
     const parameters = { keyspace: 'default', index: 'by-city' };
-    const { id } = await admins.call<Job>(first.url, 'POST', '/v1/jobs', {
+    const { id } = await cluster.call<Job>(first.url, 'POST', '/v1/jobs', {
       kind: 'index-rebuild',
       parameters,
     });
     const running = await until('the job runs', WAIT_MS_MAX, async () => {
-      const job = await admins.call<Job>(first.url, 'GET', `/v1/jobs/${id}`);
+      const job = await cluster.call<Job>(first.url, 'GET', `/v1/jobs/${id}`);
       return job.runner !== undefined && job;
     });
-    first.process.signal('SIGKILL');
-    const second = await admins.start();
+    first.child.signal('SIGKILL');
+    const second = await cluster.addAdmin();
     const done = await until('the job is done', WAIT_MS_MAX, async () => {
-      const job = await admins.call<Job>(second.url, 'GET', `/v1/jobs/${id}`);
+      const job = await cluster.call<Job>(second.url, 'GET', `/v1/jobs/${id}`);
       return job.state === 'done' && job;
     });
     expect(running.state).toBe('running');

@@ -10,7 +10,6 @@ import { type Child, freePorts, httpUrl } from '@holdfast/launcher';
 import { expect, it, onTestFinished } from 'vitest';
 import { sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 import { command } from '../../framework/command.ts';
-import { startGateway } from '../../framework/further-gateway.ts';
 import { connect } from '../../framework/patient-client.ts';
 import { pythonSkipReason, runPython } from '../../framework/python.ts';
 
@@ -77,7 +76,7 @@ function createControl(cluster: TestCluster): Server {
   const actions: Readonly<Record<string, (keyspace: string) => Promise<string | void>>> = {
     'start-gateway': async () => {
       const [port] = await freePorts(1);
-      gateway = await startGateway(cluster, port);
+      ({ child: gateway } = await cluster.addGateway({}, port));
       return httpUrl(port);
     },
     'kill-gateway': async () => void (await gateway?.kill()),

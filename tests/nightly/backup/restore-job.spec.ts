@@ -5,7 +5,6 @@ import type { Client } from '@holdfast/client';
 import { until } from '@holdfast/launcher';
 import { expect, it } from 'vitest';
 import { WAIT_MS_MAX, TestCluster } from '../../framework/cluster.ts';
-import { AdminProcesses } from '../../framework/admin-processes.ts';
 import { connect } from '../../framework/patient-client.ts';
 
 const ROWS = 40_000;
@@ -29,16 +28,11 @@ it(
   async () => {
     const directory = mkdtempSync(join(tmpdir(), 'holdfast-restore-'));
     const place = { HOLDFAST_BACKUP_TO: directory };
-    const call = async (admins: AdminProcesses, url: string, kind: string, parameters = {}): Promise<Job> =>
-      admins.call<Job>(url, 'POST', '/v1/jobs', { kind, parameters });
-    const watch = (
-      admins: AdminProcesses,
-      url: string,
-      { id }: Job,
-      states: readonly string[],
-    ): Promise<Job> =>
+    const call = async (cluster: TestCluster, url: string, kind: string, parameters = {}): Promise<Job> =>
+      cluster.call<Job>(url, 'POST', '/v1/jobs', { kind, parameters });
+    const watch = (cluster: TestCluster, url: string, { id }: Job, states: readonly string[]): Promise<Job> =>
       until(`the job is ${states.join(' or ')}`, 4 * WAIT_MS_MAX, async () => {
-        const job = await admins.call<Job>(url, 'GET', `/v1/jobs/${id}`);
+        const job = await cluster.call<Job>(url, 'GET', `/v1/jobs/${id}`);
         return states.includes(job.state) && job;
       });
     const ends = ['done', 'failed'];
@@ -53,20 +47,18 @@ it(
           await db.keyspace('default').setMany(rows);
         }
         expected = await rowsOf(db);
-        using admins = new AdminProcesses(source);
-        const { url } = await admins.start(place);
-        backup = await watch(admins, url, await call(admins, url, 'backup'), ends);
+        const { url } = await source.addAdmin(place);
+        backup = await watch(source, url, await call(source, url, 'backup'), ends);
         expect(backup.state).toBe('done');
       }
       await using target = await TestCluster.start();
-      using admins = new AdminProcesses(target);
-      const first = await admins.start(place);
-      const job = await call(admins, first.url, 'restore', { backup: backup.result?.id });
-      await watch(admins, first.url, job, ['running', ...ends]);
-      first.process.signal('SIGKILL');
-      const second = await admins.start(place);
+      const first = await target.addAdmin(place);
+      const job = await call(target, first.url, 'restore', { backup: backup.result?.id });
+      await watch(target, first.url, job, ['running', ...ends]);
+      first.child.signal('SIGKILL');
+      const second = await target.addAdmin(place);
       await target.end(await target.leader(), 'SIGKILL');
-      expect(await watch(admins, second.url, job, ends)).toMatchObject({ state: 'done' });
+      expect(await watch(target, second.url, job, ends)).toMatchObject({ state: 'done' });
       await using db = await connect(target.nodesUrl, { deadlineMs: WAIT_MS_MAX });
       expect(await rowsOf(db)).toEqual(expected);
       await db.keyspace('default').set('row-0', 'writes go on');

@@ -3,21 +3,21 @@ import { answersOk, until } from '@holdfast/launcher';
 import { expect, it } from 'vitest';
 import { AcknowledgedWrites } from '../../framework/acknowledged-writes.ts';
 import { WAIT_MS_MAX } from '../../framework/cluster.ts';
-import { CLUSTER_ID, clusterCommand as cluster, MemberProcesses } from '../../framework/member-processes.ts';
+import { CLUSTER_ID, clusterCommand as cluster, ServerProcesses } from '../../framework/server-processes.ts';
 
 it(
   'grows from one node to three to five and shrinks to three, under load, and loses nothing',
   { timeout: 240_000 },
   async () => {
-    await using processes = new MemberProcesses();
-    const first = await processes.start(1);
+    await using processes = new ServerProcesses();
+    const first = await processes.startNode(1);
     await until('the first node is ready', WAIT_MS_MAX, () => answersOk(`${first.http}/readyz`));
     const seed = `holdfast://${first.address}`;
     await using db = await connect(seed, { clusterId: CLUSTER_ID });
     const load = new AcknowledgedWrites(db);
     const joiners = [];
     for (const id of [2, 3, 4, 5]) {
-      const node = await processes.start(id, { HOLDFAST_JOIN: 'true' });
+      const node = await processes.startNode(id, { HOLDFAST_JOIN: 'true' });
       joiners.push(node);
       const members = await cluster(seed, 'add', String(id), node.address);
       expect(members.map((member) => `${member.id} ${member.state}`)).toContain(`${id} voter`);

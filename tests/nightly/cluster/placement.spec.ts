@@ -1,16 +1,15 @@
 import { connect } from '@holdfast/client/node';
-import { answersOk, freePorts, httpUrl, until } from '@holdfast/launcher';
+import { answersOk, until } from '@holdfast/launcher';
 import { expect, it, onTestFinished } from 'vitest';
 import { AcknowledgedWrites } from '../../framework/acknowledged-writes.ts';
 import { WAIT_MS_MAX } from '../../framework/cluster.ts';
-import { startGateway } from '../../framework/further-gateway.ts';
 import { Http } from '../../framework/http.ts';
 import {
   CLUSTER_ID,
   clusterCommand as cluster,
-  MemberProcesses,
+  ServerProcesses,
   type RunningNode,
-} from '../../framework/member-processes.ts';
+} from '../../framework/server-processes.ts';
 import { SteadyClients } from '../../framework/steady-clients.ts';
 
 const SETTINGS = { HOLDFAST_REPLACE_AFTER_MS: '2000' };
@@ -40,24 +39,25 @@ it(
   'keeps three replicas on five nodes while nodes join, are drained, killed and removed under load',
   { timeout: 300_000 },
   async () => {
-    await using processes = new MemberProcesses();
-    const first = await processes.start(1);
+    await using processes = new ServerProcesses();
+    const first = await processes.startNode(1);
     await until('the first node is ready', WAIT_MS_MAX, () => answersOk(`${first.http}/readyz`));
     // One address is enough, and each node adds itself.
     const joins = { ...SETTINGS, HOLDFAST_SEEDS: first.address };
     const nodes = [first];
     for (const id of [2, 3, 4, 5]) {
-      const node = await processes.start(id, joins);
+      const node = await processes.startNode(id, joins);
       await until(`node ${id} is ready`, 2 * WAIT_MS_MAX, () => answersOk(`${node.http}/readyz`));
       nodes.push(node);
     }
     const url = `holdfast://${nodes.map(({ address }) => address).join(',')}`;
     await using db = await connect(url, { clusterId: CLUSTER_ID });
     const load = new AcknowledgedWrites(db);
-    const [port = 0] = await freePorts(1);
-    const gateway = await startGateway({ nodesUrl: url, rootKey: ROOT_KEY }, port);
-    onTestFinished(() => gateway.signal('SIGKILL'));
-    const http = new SteadyClients(new Http(httpUrl(port), ROOT_KEY), 'default', 4);
+    const gateway = await processes.startApp('gateway', {
+      HOLDFAST_SEEDS: first.address,
+      HOLDFAST_ROOT_KEY: ROOT_KEY,
+    });
+    const http = new SteadyClients(new Http(gateway.url, ROOT_KEY), 'default', 4);
     onTestFinished(() => http.stop());
     const isPlaced = async (among: readonly RunningNode[]): Promise<boolean> =>
       (await poll(among)).holders.every((count) => count === 3);
@@ -86,7 +86,7 @@ it(
     const [[leader]] = [...(await poll(rest)).leads].sort(([, a], [, b]) => b - a);
     rest.find(({ id }) => id === leader)!.child.signal('SIGKILL');
     const left = rest.filter(({ id }) => id !== leader);
-    const added = await processes.start(6, { ...SETTINGS, HOLDFAST_SEEDS: left[0]!.address });
+    const added = await processes.startNode(6, { ...SETTINGS, HOLDFAST_SEEDS: left[0]!.address });
     await until('the new node is ready', 2 * WAIT_MS_MAX, () => answersOk(`${added.http}/readyz`));
     await until('its replicas are replaced, too', 3 * WAIT_MS_MAX, () => isPlaced([...left, added]));
     const before = load.acknowledged.length;

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { freeClusterPorts } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { StoreNodes } from '../../framework/store-nodes.ts';
-import { LocalGateway } from '../../framework/local-gateway.ts';
+import { sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { type RunningGateway, WITHOUT_AUTH } from '../../framework/cluster-under-test.ts';
 import { nodeBinary } from '../../framework/node-versions.ts';
 import { Stranger } from '../../framework/stranger.ts';
 
@@ -20,18 +20,16 @@ const page = await readFile(
 );
 const [, RECIPE = ''] = /^## Test runners\s+```ts\n([\s\S]*?)^```/m.exec(page) ?? [];
 
-let cluster: StoreNodes;
-let gateway: LocalGateway;
+let cluster: TestCluster;
+let gateway: RunningGateway;
 let stranger: Stranger;
 
 beforeAll(async () => {
-  cluster = await StoreNodes.start();
-  gateway = await LocalGateway.start(cluster.target);
+  cluster = await sharedCluster();
+  gateway = await cluster.addGateway(WITHOUT_AUTH);
   stranger = await Stranger.create(RUNNERS);
 }, 300_000);
 afterAll(async () => {
-  await gateway.stop();
-  await cluster.stop();
   await stranger[Symbol.asyncDispose]();
 });
 
@@ -83,7 +81,7 @@ describe.each(VERSIONS)('Node %s', (version) => {
   }, 180_000);
 
   it('runs the client, over TCP and over HTTP', async () => {
-    const overTcp = await stranger.run('tcp.js', clientProgram(cluster.target, ''), node);
+    const overTcp = await stranger.run('tcp.js', clientProgram(cluster.nodesUrl, ''), node);
     expect(overTcp).toEqual({ stdout: CLIENT_OUTPUT, stderr: '' });
     const overHttp = await stranger.run('http.js', clientProgram(gateway.url, TOKEN), node);
     expect(overHttp).toEqual({ stdout: CLIENT_OUTPUT, stderr: '' });
@@ -92,7 +90,7 @@ describe.each(VERSIONS)('Node %s', (version) => {
   it('runs the blocking client', async () => {
     const code = `
       import { connectSync } from '@holdfast/client/sync';
-      const db = connectSync('${cluster.target}');
+      const db = connectSync('${cluster.nodesUrl}');
       db.keyspace('default').set('blocking', 5);
       console.log(db.keyspace('default').get('blocking').value);
       db.close();
@@ -124,7 +122,7 @@ describe.each(VERSIONS)('Node %s', (version) => {
       import { Keyv } from 'keyv';
       import { createStorage } from 'unstorage';
 
-      const app = await NestFactory.createApplicationContext(HoldfastModule.forRoot({ url: '${cluster.target}' }), { logger: false });
+      const app = await NestFactory.createApplicationContext(HoldfastModule.forRoot({ url: '${cluster.nodesUrl}' }), { logger: false });
       const client = app.get(Client);
       const cache = new Keyv({ store: new HoldfastStore(undefined, { client }) });
       await cache.set('a', 1);

@@ -11,7 +11,6 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { prepareBuild, obstacleTo, buildNextVersion } from '../../../tools/release/prepare-build.ts';
 import { command } from '../../framework/command.ts';
 import { WAIT_MS_MAX, START_MS, TestCluster } from '../../framework/cluster.ts';
-import { startGateway } from '../../framework/further-gateway.ts';
 import { Http, keyPath } from '../../framework/http.ts';
 import { type KeyHttp, Workload } from '../../framework/workload.ts';
 import { VariousWrites } from './various-writes.ts';
@@ -57,7 +56,7 @@ describe.skipIf(obstacle !== undefined)(
       next = buildNextVersion();
       cluster = await TestCluster.start(undefined, {}, earlier);
       [sparePort] = await freePorts(1);
-      spare = await startGateway(cluster, sparePort, {}, earlier);
+      ({ child: spare } = await cluster.addGateway({}, sparePort, earlier));
       http = new Http(cluster.gatewayUrl, cluster.rootKey);
       db = await connect(cluster.nodesUrl);
       requests = new Workload(balanced, 'upgrade').start();
@@ -111,7 +110,7 @@ describe.skipIf(obstacle !== undefined)(
       await sendTo(cluster.gatewayUrl);
       spare.signal('SIGTERM');
       expect(await spare.ended).toEqual({ code: 0, signal: null });
-      spare = await startGateway(cluster, sparePort, {}, build);
+      ({ child: spare } = await cluster.addGateway({}, sparePort, build));
       await goOn();
     };
 

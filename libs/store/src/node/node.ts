@@ -131,9 +131,12 @@ export class Node {
       const kernels = options.kernels ?? pureKernels;
       const services = new Services();
       await checkLogEnds(disk, directory, kernels, identity);
-      const { tree, log, groups } = await openStorage(options, settings, kernels, (event) => {
-        for (const service of services) service.treeEvent?.(event);
-      });
+      // The tree flushes and compacts from its opening on, before there are services to hear of it.
+      const earlyEvents: TreeEvent[] = [];
+      let onTreeEvent = (event: TreeEvent): void => void earlyEvents.push(event);
+      const { tree, log, groups } = await openStorage(options, settings, kernels, (event) =>
+        onTreeEvent(event),
+      );
       if (identity.content.logEnds.log === undefined) await identity.update({ logEnds: { log: log.end } });
       const time = new NodeTime(clock);
       const context: NodeContext = {
@@ -183,7 +186,13 @@ export class Node {
         await identity.update({ firstAddress: undefined });
       const release = (): Promise<void> => lock.release();
       const recovered = { options, context, services, identity, log, replicaParts, replicas, unborn };
-      return new Node({ ...recovered, memberList, release });
+      for (const event of earlyEvents) if (event.type === 'broken') throw asError(event.error);
+      const node = new Node({ ...recovered, memberList, release });
+      onTreeEvent = (event) => {
+        for (const service of services) service.treeEvent?.(event);
+      };
+      for (const event of earlyEvents) onTreeEvent(event);
+      return node;
     } catch (error) {
       await lock.release();
       throw error;

@@ -106,9 +106,12 @@ export function encodeProperties(info: Omit<TableInfo, 'fileBytes'>): Uint8Array
 /** Undefined when the bytes are not properties. */
 export function decodeProperties(bytes: Uint8Array, fileBytes: number): TableInfo | undefined {
   const reader = new VarintReader(bytes);
-  const [binding, entries, tombstones, rawBytes, revisionMin, revisionMax] = Array.from({ length: 6 }, () =>
-    reader.u53(),
-  ) as [number, number, number, number, number, number];
+  const binding = reader.u53();
+  const entries = reader.u53();
+  const tombstones = reader.u53();
+  const rawBytes = reader.u53();
+  const revisionMin = reader.u53();
+  const revisionMax = reader.u53();
   const smallestKey = reader.take(reader.next())?.slice();
   const largestKey = reader.take(reader.next())?.slice();
   if (smallestKey === undefined || largestKey === undefined || reader.offset !== bytes.length)

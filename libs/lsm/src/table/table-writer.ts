@@ -28,6 +28,8 @@ const SYNC_BYTES = 1024 * 1024;
 
 /** Bytes collected before they are written: about a millisecond of work between two awaits. */
 const CHUNK_BYTES = 256 * 1024;
+/** The first buffer of a run grows from this size, so that a small table does not pay for a whole chunk. */
+const FIRST_BUFFER_BYTES = 8 * 1024;
 /** Keys added to the filter in about a millisecond. */
 const BREATHE_KEYS = 16_384;
 /** A block is stored uncompressed when compression saves less than an eighth. */
@@ -56,7 +58,7 @@ export class TableWriter {
   #syncedTo = 0;
   #spare: Uint8Array = new Uint8Array(0);
   #inFlight: Promise<void> | undefined;
-  #hashes = new Uint32Array(4_096);
+  #hashes = new Uint32Array(256);
   #hashCount = 0;
   #entries = 0;
   #tombstones = 0;
@@ -80,7 +82,10 @@ export class TableWriter {
     this.#options = options;
     this.#kernels = kernels;
     this.#checksum = new BlockChecksum(kernels, binding);
-    this.#blocks = new BlockWriter(buffers?.[0] ?? new Uint8Array(CHUNK_BYTES * 2), options.restartInterval);
+    this.#blocks = new BlockWriter(
+      buffers?.[0] ?? new Uint8Array(FIRST_BUFFER_BYTES),
+      options.restartInterval,
+    );
     if (buffers !== undefined) this.#spare = buffers[1];
   }
 

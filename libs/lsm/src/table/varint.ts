@@ -1,3 +1,5 @@
+import { loadU32, storeU32 } from '@holdfast/io';
+
 /** LEB128 for integers in 0 .. 2^31-1: seven bits per byte, low bits first, high bit set on all but the last byte. */
 
 /** Longest encoded integer in a table, in bytes. */
@@ -53,17 +55,16 @@ export class VarintReader {
 
   /** The next 8 bytes as an integer below 2^53, or -1. */
   u53(): number {
-    const bytes = this.take(8);
-    if (bytes === undefined) return -1;
-    let value = 0;
-    for (let i = 7; i >= 0; i--) value = value * 256 + bytes[i]!;
+    if (!this.skip(8)) return -1;
+    const value = loadU32(this.bytes, this.offset - 4) * 2 ** 32 + loadU32(this.bytes, this.offset - 8);
     return Number.isSafeInteger(value) ? value : -1;
   }
 }
 
 /** A growing buffer for small structures: manifest edits, properties. */
 export class ByteWriter {
-  #bytes = new Uint8Array(256);
+  /** V8 allocates an array of this size in its heap, which is much faster than the memory of a larger one. */
+  #bytes = new Uint8Array(64);
   length = 0;
 
   varint(value: number): this {
@@ -74,11 +75,9 @@ export class ByteWriter {
 
   u53(value: number): this {
     this.#reserve(8);
-    let rest = value;
-    for (let i = 0; i < 8; i++) {
-      this.#bytes[this.length++] = rest % 256;
-      rest = Math.floor(rest / 256);
-    }
+    storeU32(this.#bytes, this.length, value >>> 0);
+    storeU32(this.#bytes, this.length + 4, Math.floor(value / 2 ** 32));
+    this.length += 8;
     return this;
   }
 
@@ -102,7 +101,7 @@ export class ByteWriter {
   #reserve(more: number): void {
     if (this.length + more <= this.#bytes.length) return;
     const grown = new Uint8Array(Math.max(this.length + more, this.#bytes.length * 2));
-    grown.set(this.#bytes.subarray(0, this.length));
+    grown.set(this.#bytes);
     this.#bytes = grown;
   }
 }

@@ -99,11 +99,6 @@ const BENCH: Cases = {
 };
 
 const FUZZ: Cases = {
-  model: {
-    about: 'the model test over HTTP against real processes, with kills and pauses',
-    file: 'tests/model/model.ts',
-    needsBuild: true,
-  },
   cost: {
     about: 'a search for requests that block an event loop or take much memory',
     file: 'tests/cost/cost.ts',

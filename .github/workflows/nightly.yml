@@ -76,7 +76,7 @@ jobs:
           cache: npm
       - run: npm ci --ignore-scripts
       - run: npm run chaos -- --minutes 30 --seed "$GITHUB_RUN_NUMBER"
-      - run: npm run fuzz -- model --minutes 10 --seed "$GITHUB_RUN_NUMBER"
+      - run: npm run chaos -- --workload model --minutes 10 --seed "$GITHUB_RUN_NUMBER"
 
   restore:
     runs-on: ubuntu-latest

@@ -7,7 +7,7 @@ const FOR_TOOLS = ['tools', 'apps', 'packages'];
 /** Tests may also look inside of libraries. */
 const FOR_TESTS = [...FOR_TOOLS, 'libs', 'infra', 'examples', 'sdks', 'tests/framework'];
 /** Test programs, which have commands of their own. */
-const PROGRAMS = ['tests/chaos', 'tests/cost', 'tests/maelstrom', 'tests/model'];
+const PROGRAMS = ['tests/chaos', 'tests/cost', 'tests/maelstrom'];
 /** The folders that decide when a test runs. What two of them share belongs in `tests/framework`. */
 const STAGES = ['tests/unit', 'tests/integration', 'tests/long', 'tests/e2e', 'tests/nightly'];
 

@@ -1,11 +1,14 @@
+import { Prng } from '@holdfast/io';
 import { freePorts, httpUrl, until } from '@holdfast/launcher';
+import { addWorkers, LatestWorker, leaderlessProblems, LeaderlessWorkload, TestRun } from '@holdfast/sim';
 import { expect, onTestFinished } from 'vitest';
 import { Balancer, hasBalancer } from './balancer.ts';
 import { WAIT_MS_MAX, type TestCluster } from './cluster.ts';
 import { Http, parseBody } from './http.ts';
-import { SteadyClients } from './steady-clients.ts';
+import { LONG_DEADLINE_MS } from './patient-client.ts';
+import { ProcessCluster } from './process-cluster.ts';
 
-const CLIENTS = 4;
+const WORKERS = 4;
 
 /**
  * Kills two of three nodes. Meanwhile, clients write and read a leaderless keyspace through a balancer, behind which one
@@ -13,21 +16,33 @@ const CLIENTS = 4;
  * everything that was acknowledged.
  *
  * @param during called when both gateways serve, with a client of the newer one
- * @returns what was seen, for people
  */
 export async function outage(
   cluster: TestCluster,
   keyspace: string,
   token: string,
   during: (late: Http) => Promise<void>,
-): Promise<string> {
+): Promise<void> {
   const [port = 0] = await freePorts(1);
   const older = Number(new URL(cluster.gatewayUrl).port);
   const balancer = hasBalancer ? await Balancer.start([older, port]) : undefined;
-  const front = new Http(balancer?.url ?? cluster.gatewayUrl, token);
-  const clients = new SteadyClients(front, keyspace, CLIENTS);
-  onTestFinished(() => clients.stop());
-  await works(clients);
+  await using processes = new ProcessCluster(cluster.nodesUrl);
+  let retries = 0;
+  const observer = { retried: () => retries++ };
+  const client = processes.newGatewayClient(balancer?.url ?? cluster.gatewayUrl, token, { observer });
+  const target = { keyspace, countRepeats: () => retries, levels: ['one'] } as const;
+  const workload = new LeaderlessWorkload('leaderless', processes.clock, LatestWorker, target);
+  const pace = { thinkMs: 40, deadlineMs: LONG_DEADLINE_MS };
+  addWorkers([workload], WORKERS, [client], { cluster: processes, random: new Prng(1), pace });
+  const run = new TestRun({ cluster: processes, workloads: [workload] });
+  const awaitProgress = async (): Promise<void> => {
+    const { isMade } = workload.expectProgress();
+    await processes.pass(WAIT_MS_MAX, isMade);
+    expect(isMade(), processes.errors.join('\n')).toBe(true);
+  };
+  await run.start();
+  onTestFinished(() => run.stop());
+  await awaitProgress();
 
   const [, ...others] = cluster.nodes;
   await Promise.all(others.map((name) => cluster.end(name, 'SIGKILL')));
@@ -36,32 +51,24 @@ export async function outage(
   await balancer?.hasBoth();
   const late = new Http(httpUrl(port), token);
   await during(late);
-  await works(clients);
+  await awaitProgress();
   await cluster.restart(...others);
-  const backMs = performance.now();
-  await works(clients);
-  await clients.stop();
+  await awaitProgress();
+  await run.stop();
   await until('all replicas are equal', WAIT_MS_MAX, async () => {
     const repair = await cluster.http.request('POST', `/v1/keyspaces/${keyspace}/repair`);
     const { differences, unreachable } = parseBody(repair) as Readonly<Record<string, unknown>>;
     return differences === 0 && Array.isArray(unreachable) && unreachable.length === 0;
   });
-  const equalMs = performance.now() - backMs;
-  expect(clients.failures.slice(0, 10), cluster.log.slice(-10_000)).toEqual([]);
-  for (const [key, value] of clients.written) {
-    const read = await front.request('GET', `/v1/keyspaces/${keyspace}/keys/${key}?consistency=all`);
-    expect([key, read.body.toString()]).toEqual([key, value]);
+  expect([processes.errors.slice(0, 10), retries], cluster.log.slice(-10_000)).toEqual([[], 0]);
+  const { operations } = workload.history;
+  const last = new Map<string, number>();
+  for (const key of new Set(operations.map((operation) => operation.key))) {
+    const item = await client.keyspace(keyspace).get(key, { consistency: 'all' });
+    if (item !== undefined) last.set(key, item.revision);
   }
-  await Promise.all([front.close(), late.close()]);
+  expect(leaderlessProblems(operations, last, false)).toEqual([]);
+  await late.close();
   gateway.signal('SIGKILL');
   await gateway.ended;
-  const { done, written, slowestMs } = clients;
-  const requests = `${done} requests for ${written.size} keys, none failed, the slowest took ${Math.round(slowestMs)} ms`;
-  return `${requests}; replicas equal ${Math.round(equalMs)} ms after the nodes were back`;
-}
-
-/** Resolves when every client has had some answers. */
-async function works(clients: SteadyClients): Promise<void> {
-  const before = clients.done;
-  await until('the clients work', WAIT_MS_MAX, () => clients.done > before + 20 * CLIENTS);
 }

@@ -1,8 +1,8 @@
 import type { Client, ClientObserver } from '@holdfast/client';
-import { Coverage } from '../src/checkers/violation.ts';
-import { settled } from '../src/cluster/final-state.ts';
-import { StoreCluster, type StoreClusterOptions } from '../src/cluster/store-cluster.ts';
-import { Scheduler } from '../src/world/scheduler.ts';
+import type { Coverage } from '../src/checkers/violation.ts';
+import { SimulatedCluster } from '../src/cluster/simulated-cluster.ts';
+import type { StoreClusterOptions } from '../src/cluster/store-cluster.ts';
+import type { Scheduler } from '../src/world/scheduler.ts';
 
 /** A fast network, and clocks without deviations. */
 const CALM: StoreClusterOptions = {
@@ -18,18 +18,19 @@ const WAIT_MS_MAX = 30_000;
 
 /** Real nodes on simulated machines, without faults except those of the test. */
 export class CalmCluster {
-  readonly scheduler = new Scheduler();
-  readonly coverage = new Coverage();
-  readonly cluster: StoreCluster;
+  readonly scheduler: Scheduler;
+  readonly coverage: Coverage;
+  readonly cluster: SimulatedCluster;
 
   /** @param different options that differ from a calm cluster of three nodes */
   constructor(different: Partial<StoreClusterOptions> = {}) {
-    const report = (violation: Error): void => this.scheduler.fail(violation);
-    this.cluster = new StoreCluster(this.scheduler, { ...CALM, ...different }, this.coverage, report);
+    this.cluster = new SimulatedCluster({ ...CALM, ...different });
+    this.scheduler = this.cluster.scheduler;
+    this.coverage = this.cluster.coverage;
   }
 
   start(): this {
-    for (const server of this.cluster.servers) this.cluster.start(server);
+    this.cluster.startAll();
     return this;
   }
 
@@ -38,12 +39,12 @@ export class CalmCluster {
     return this.cluster.connect(index, observer);
   }
 
-  async pass(ms: number): Promise<void> {
-    await this.scheduler.runUntil(this.scheduler.nowUs + ms * 1000);
+  pass(ms: number): Promise<void> {
+    return this.cluster.pass(ms);
   }
 
   /** Lets time pass until the work has settled. @throws Violation when it does not */
   within<T>(work: Promise<T>, timeoutMs: number = WAIT_MS_MAX): Promise<T> {
-    return settled(this.scheduler, work, 'what the test waits for', timeoutMs);
+    return this.cluster.settle(work, 'what the test waits for', timeoutMs);
   }
 }

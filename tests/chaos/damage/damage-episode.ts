@@ -1,10 +1,10 @@
 import { text } from '@holdfast/client';
 import { type Random, randomChance, randomFraction } from '@holdfast/io';
 import { DeadlineError, describeEnding, pause, until } from '@holdfast/launcher';
-import type { ChaosCluster, ChaosNode } from '../cluster/chaos-cluster.ts';
-import { clientOfOne } from '../checks/replicas.ts';
-import { expectedContent } from '../workloads/set-worker.ts';
-import type { Workload } from '../workloads/workload.ts';
+import { buildSetValue } from '@holdfast/sim';
+import type { ChaosCluster } from '../cluster/chaos-cluster.ts';
+import type { ChaosNode } from '../cluster/chaos-node.ts';
+import { clientOfOne } from '../cluster/replicas.ts';
 import { type Damage, damageLog, damageTable } from './damage-file.ts';
 
 /** From the start of a damaged node to its refusal. */
@@ -14,12 +14,10 @@ const READY_MS_MAX = 30_000;
 const WRITES_MEANWHILE = 20;
 const WRITES_MS_MAX = 20_000;
 
-/** The input and the reports of an episode. */
 export interface DamageWorld {
   readonly cluster: ChaosCluster;
-  readonly workload: Workload;
-  note(what: string): void;
-  report(lastFailure: Error): void;
+  /** The number of acknowledged writes so far. */
+  readonly countWrites: () => number;
 }
 
 /**
@@ -36,15 +34,15 @@ export async function logEpisode(node: ChaosNode, world: DamageWorld): Promise<v
       const ended = node.process.ended();
       const ending = await Promise.race([ended, pause(REFUSAL_MS_MAX)]);
       if (ending === undefined) {
-        world.report(
+        world.cluster.fail(
           new Error(`node ${node.id} started over a damaged log: ${damage.path} at byte ${damage.offset}`),
         );
         return;
       }
       const log = node.process.log();
-      world.note(`node ${node.id} refused to start: ${describeEnding(ending)}, ${wordOnDamage(log)}`);
+      world.cluster.note(`node ${node.id} refused to start: ${describeEnding(ending)}, ${wordOnDamage(log)}`);
       if (ending.code === 0 || !/damaged log \S+ at byte \d+/.test(log)) {
-        world.report(
+        world.cluster.fail(
           new Error(`node ${node.id} did not say what is damaged, ${describeEnding(ending)}: ${log}`),
         );
       }
@@ -70,21 +68,21 @@ export async function tableEpisode(node: ChaosNode, world: DamageWorld, random: 
     ]);
     if (outcome === true) {
       const answers = await readEverything(node, world);
-      world.note(
+      world.cluster.note(
         `node ${node.id} runs over a damaged table; ${answers}; ${wordOnDamage(node.process.log())}`,
       );
       return;
     }
     if (outcome instanceof DeadlineError) {
-      world.report(
+      world.cluster.fail(
         new Error(`node ${node.id} neither runs nor refuses over ${damage.path}`, { cause: outcome }),
       );
       return;
     }
     const log = node.process.log();
-    world.note(`node ${node.id} refused to start over a damaged table, ${wordOnDamage(log)}`);
+    world.cluster.note(`node ${node.id} refused to start over a damaged table, ${wordOnDamage(log)}`);
     if (!/damaged (table|manifest) \S+ at byte \d+/.test(log)) {
-      world.report(new Error(`node ${node.id} did not say what is damaged: ${log}`));
+      world.cluster.fail(new Error(`node ${node.id} did not say what is damaged: ${log}`));
     }
   });
 }
@@ -99,18 +97,18 @@ async function episode(
   const { process, dataDirectory, id } = node;
   await process.terminate();
   const damage = await harm(dataDirectory);
-  world.note(`damaged ${what} of node ${id}: byte ${damage.offset} of ${damage.path}`);
+  world.cluster.note(`damaged ${what} of node ${id}: byte ${damage.offset} of ${damage.path}`);
   process.start(true);
-  const writesBefore = world.workload.writes;
+  const writesBefore = world.countWrites();
   await judge(damage);
   await until('the others write while one is damaged', WRITES_MS_MAX, () => {
-    return world.workload.writes >= writesBefore + WRITES_MEANWHILE;
+    return world.countWrites() >= writesBefore + WRITES_MEANWHILE;
   });
   await process.kill();
   damage.repair();
   process.start();
-  await world.cluster.ready(READY_MS_MAX);
-  world.note(`node ${id} is back`);
+  await world.cluster.recover(READY_MS_MAX);
+  world.cluster.note(`node ${id} is back`);
 }
 
 /** What a process has written about damage. */
@@ -128,8 +126,10 @@ async function readEverything(node: ChaosNode, world: DamageWorld): Promise<stri
       const keyspace = client.keyspace('default', text);
       for await (const { key = '', value } of keyspace.scan({ consistency: 'eventual', pageSize: 50 })) {
         rows++;
-        if (/^(box|hat|pot|urn)-/.test(key) && value !== expectedContent(key)) {
-          world.report(new Error(`node ${node.id} served a wrong value of ${key} from a damaged table`));
+        if (/^(box|hat|pot|urn)-/.test(key) && value !== buildSetValue(key)) {
+          world.cluster.fail(
+            new Error(`node ${node.id} served a wrong value of ${key} from a damaged table`),
+          );
         }
       }
     } finally {

@@ -26,6 +26,5 @@ export async function loseWrites(cluster: ChaosCluster, ms: number): Promise<voi
 async function whileAllAreDead(cluster: ChaosCluster, work: () => void): Promise<void> {
   await Promise.all(cluster.nodes.map(({ process }) => process.kill()));
   work();
-  for (const { process } of cluster.nodes) process.start();
-  await cluster.ready(READY_MS_MAX);
+  await cluster.recover(READY_MS_MAX);
 }

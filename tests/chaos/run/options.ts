@@ -1,7 +1,7 @@
 import { parseArgs } from 'node:util';
 import { Prng, randomChance, randomPick } from '@holdfast/io';
 import type { NodeSettings } from '@holdfast/store';
-import { FAULT_NAMES, type FaultName, swarm } from '../faults/plan.ts';
+import { FAULT_NAMES, type FaultName } from '../faults/process-faults.ts';
 
 /**
  * Bugs that are planted to show that they would be found. `lost-writes`: all disks go back to what they held a moment ago,
@@ -14,12 +14,13 @@ export const USAGE = `Usage: npm run chaos -- [options]
 
   --minutes N        how long faults come (default 1; fractions are fine)
   --seed S           plan of the faults, choices of the clients, settings (default: a fresh one, printed)
+  --workload KIND    focused: registers, sets, lists, counters and a bank (default); model: the model test over HTTP
   --faults NAMES     all, or names separated by commas (default: the seed chooses)
   --storage KIND     app: the data node as it is shipped; small: small memtables, segments and logs
                      (default: the seed chooses)
   --encryption MODE  on or off: encryption at rest (default: the seed chooses)
   --canary NAME      plant a bug, which the run must then find: ${CANARIES.join(', ')}
-  --verbose          every fault as it comes
+  --verbose          the steps of the run as they happen
 
 Faults: ${FAULT_NAMES.join(', ')}`;
 
@@ -28,6 +29,7 @@ type Storage = 'app' | 'small';
 export interface ChaosOptions {
   readonly seed: number;
   readonly minutes: number;
+  readonly workload: 'focused' | 'model';
   readonly faults: readonly FaultName[];
   readonly storage: Storage;
   readonly isEncrypted: boolean;
@@ -46,6 +48,7 @@ export function readOptions(argv: readonly string[], freshSeed: number): ChaosOp
     options: {
       seed: { type: 'string' },
       minutes: { type: 'string' },
+      workload: { type: 'string', default: 'focused' },
       faults: { type: 'string' },
       storage: { type: 'string' },
       encryption: { type: 'string' },
@@ -61,9 +64,12 @@ export function readOptions(argv: readonly string[], freshSeed: number): ChaosOp
     throw new Error(`--minutes takes a number up to ${MINUTES_MAX}`);
   const canary = CANARIES.find((known) => known === values.canary);
   if (canary !== values.canary) throw new Error(`there is no canary ${values.canary}`);
+  const { workload } = values;
+  if (workload !== 'focused' && workload !== 'model') throw new Error('--workload is focused or model');
   const asked = [
     `--minutes ${minutes}`,
     `--seed ${seed}`,
+    `--workload ${workload}`,
     ...(values.faults === undefined ? [] : [`--faults ${values.faults}`]),
     ...(values.storage === undefined ? [] : [`--storage ${values.storage}`]),
     ...(values.encryption === undefined ? [] : [`--encryption ${values.encryption}`]),
@@ -72,6 +78,7 @@ export function readOptions(argv: readonly string[], freshSeed: number): ChaosOp
   return {
     seed,
     minutes,
+    workload,
     faults: parseFaults(values.faults, seed),
     storage: parseStorage(values.storage, seed),
     isEncrypted: parseEncryption(values.encryption, seed),
@@ -82,13 +89,19 @@ export function readOptions(argv: readonly string[], freshSeed: number): ChaosOp
 }
 
 function parseFaults(names: string | undefined, seed: number): readonly FaultName[] {
-  if (names === undefined) return swarm(seed);
+  if (names === undefined) return drawFaults(new Prng(seed).fork());
   if (names === 'all') return FAULT_NAMES;
   return names.split(',').map((name) => {
     const known = FAULT_NAMES.find((candidate) => candidate === name);
     if (known === undefined) throw new Error(`there is no fault ${name}`);
     return known;
   });
+}
+
+/** Swarm testing (Groce et al. 2012): two of three seeds have only some faults, so that none hides the effects of others. */
+function drawFaults(random: Prng): readonly FaultName[] {
+  const some = randomChance(random, 1 / 3) ? [] : FAULT_NAMES.filter(() => randomChance(random, 0.5));
+  return some.length === 0 ? FAULT_NAMES : some;
 }
 
 function parseStorage(name: string | undefined, seed: number): Storage {

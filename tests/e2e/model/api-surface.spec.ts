@@ -1,7 +1,12 @@
-import { expect, it } from 'vitest';
+import { join } from 'node:path';
+import { Prng } from '@holdfast/io';
+import { TestRun } from '@holdfast/sim';
+import { expect, it, onTestFinished } from 'vitest';
 import { TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
-import { API_SURFACE, RecordingProxy } from '../../model/api-surface.ts';
-import { runRealModelTest } from '../../model/real-model-test.ts';
+import { Http } from '../../framework/http.ts';
+import { createModelOverHttp } from '../../framework/model-over-http.ts';
+import { ProcessCluster } from '../../framework/process-cluster.ts';
+import { API_SURFACE, RecordingProxy } from './api-surface.ts';
 
 /**
  * What the model test does not send, and why. An entry that names an operation also stands for its options. A new
@@ -55,15 +60,29 @@ it('lists no exception that the OpenAPI document does not have', () => {
 it(
   'the model test sends every operation and option of the OpenAPI document, and the cluster agrees with the model',
   async () => {
-    await using cluster = await TestCluster.start();
-    await using proxy = await RecordingProxy.start(cluster.gatewayUrl);
-    const options = { seed: 1, gatewayUrl: proxy.url, thinkMs: 10, deadlineMs: WAIT_MS_MAX, isMixEven: true };
+    await using processes = await TestCluster.start();
+    await using proxy = await RecordingProxy.start(processes.gatewayUrl);
+    await using cluster = new ProcessCluster(processes.nodesUrl);
+    const http = new Http(proxy.url, processes.rootKey);
+    onTestFinished(() => http.close());
+    const model = createModelOverHttp(cluster, {
+      random: new Prng(1),
+      gatewayUrl: proxy.url,
+      token: processes.rootKey,
+      http,
+      backupDirectory: join(processes.directory, 'model-backups'),
+      thinkMs: 10,
+      deadlineMs: WAIT_MS_MAX,
+      isMixEven: true,
+    });
     const missing = (): readonly string[] =>
       API_SURFACE.filter((name) => isGenerated(name) && !proxy.used.has(name));
-    const { violations } = await runRealModelTest(cluster, options, () =>
-      expect.poll(missing, { timeout: RUN_MS_MAX }).toEqual([]),
-    );
-    expect(violations).toEqual([]);
+    const run = new TestRun({ cluster, workloads: [model] });
+    await run.start();
+    await cluster.pass(RUN_MS_MAX, () => missing().length === 0);
+    await run.stop();
+    expect(missing()).toEqual([]);
+    await run.check();
   },
   RUN_MS_MAX + 4 * WAIT_MS_MAX,
 );

@@ -5,9 +5,9 @@ import { keyspaceId } from '@holdfast/io';
 import { until } from '@holdfast/launcher';
 import { DEFAULT_KEYSPACE } from '@holdfast/store';
 import { expect, it } from 'vitest';
-import { AcknowledgedWrites } from '../../framework/acknowledged-writes.ts';
 import { BUNDLES, ROOT, TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
 import { findMarkers } from '../../framework/find-markers.ts';
+import { Load } from '../../framework/load.ts';
 import { ServerProcesses } from '../../framework/server-processes.ts';
 import { readMetric } from '../../framework/node-metric.ts';
 import { findExamples, iterateBlocks } from '../../framework/page-examples.ts';
@@ -74,7 +74,7 @@ it(
     await shell(cluster, 'holdfast job start backup');
 
     await using overHttp = await connect(cluster.gatewayUrl, { token: cluster.rootKey });
-    const load = new AcknowledgedWrites(overHttp);
+    await using load = await Load.start(cluster.nodesUrl, { client: overHttp });
     let oldKey: string;
     try {
       await runNextExample();
@@ -94,8 +94,9 @@ it(
     } finally {
       await load.stop();
     }
-    expect([examples, load.failures, await load.lost()]).toEqual([[], [], []]);
-    expect(load.acknowledged.length).toBeGreaterThan(100);
+    await load.check();
+    expect([examples, load.errors]).toEqual([[], []]);
+    expect(load.writes).toBeGreaterThan(100);
     for (const target of cluster.metricsTargets.node) {
       expect(await readMetric(target, 'holdfast_encryption_enabled')).toBe(1);
       expect(await readMetric(target, 'holdfast_encryption_pending_files')).toBe(0);

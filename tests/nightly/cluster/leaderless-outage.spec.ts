@@ -19,6 +19,6 @@ it(
       headers: { 'content-type': 'application/json' },
     });
     expect(created.status).toBe(201);
-    console.log(await outage(cluster, 'carts', cluster.rootKey, () => pause(MINUTES * 60_000)));
+    await outage(cluster, 'carts', cluster.rootKey, () => pause(MINUTES * 60_000));
   },
 );

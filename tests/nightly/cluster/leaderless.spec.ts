@@ -62,7 +62,7 @@ it('a leaderless keyspace serves its clients while two of three nodes are dead',
     expect.any(String),
   ]);
 
-  const figures = await outage(cluster, 'carts', token, async (shop) => {
+  await outage(cluster, 'carts', token, async (shop) => {
     const written = await shop.request('PUT', `${KEYS}/42`, { body: '["pen"]', headers: JSON_TYPE });
     expect([written.status, written.headers[LEVEL]]).toEqual([200, 'requested=one, served=one']);
     const read = await shop.request('GET', `${KEYS}/42`);
@@ -80,7 +80,6 @@ it('a leaderless keyspace serves its clients while two of three nodes are dead',
       return (await http.request('GET', '/readyz?strong')).status === 503;
     });
   });
-  console.log(figures);
 
   const all = await http.request('GET', `${KEYS}/42?consistency=all`);
   expect([all.status, all.body.toString()]).toEqual([200, '["pen"]']);

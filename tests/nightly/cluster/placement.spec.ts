@@ -1,16 +1,13 @@
-import { connect } from '@holdfast/client/node';
 import { answersOk, until } from '@holdfast/launcher';
-import { expect, it, onTestFinished } from 'vitest';
-import { AcknowledgedWrites } from '../../framework/acknowledged-writes.ts';
+import { expect, it } from 'vitest';
 import { WAIT_MS_MAX } from '../../framework/cluster.ts';
 import { Http } from '../../framework/http.ts';
+import { Load } from '../../framework/load.ts';
 import {
-  CLUSTER_ID,
   clusterCommand as cluster,
   ServerProcesses,
   type RunningNode,
 } from '../../framework/server-processes.ts';
-import { SteadyClients } from '../../framework/steady-clients.ts';
 
 const SETTINGS = { HOLDFAST_REPLACE_AFTER_MS: '2000' };
 const ROOT_KEY = 'root_'.padEnd(48, 'k');
@@ -51,14 +48,12 @@ it(
       nodes.push(node);
     }
     const url = `holdfast://${nodes.map(({ address }) => address).join(',')}`;
-    await using db = await connect(url, { clusterId: CLUSTER_ID });
-    const load = new AcknowledgedWrites(db);
+    await using load = await Load.start(url);
     const gateway = await processes.startApp('gateway', {
       HOLDFAST_SEEDS: first.address,
       HOLDFAST_ROOT_KEY: ROOT_KEY,
     });
-    const http = new SteadyClients(new Http(gateway.url, ROOT_KEY), 'default', 4);
-    onTestFinished(() => http.stop());
+    await using plainLoad = await Load.start(url, { http: new Http(gateway.url, ROOT_KEY) });
     const isPlaced = async (among: readonly RunningNode[]): Promise<boolean> =>
       (await poll(among)).holders.every((count) => count === 3);
     await until('each range has three replicas', 2 * WAIT_MS_MAX, () => isPlaced(nodes));
@@ -72,7 +67,7 @@ it(
       polls = (await poll(nodes)).leads.get(busiest) === 0 ? polls + 1 : 0;
       return polls >= 5;
     });
-    expect(load.failures).toEqual([]);
+    expect(load.errors).toEqual([]);
 
     // The drained node can be killed without an effect on clients.
     const victim = nodes.find(({ id }) => id === busiest)!;
@@ -80,7 +75,7 @@ it(
     const rest = nodes.filter((node) => node !== victim);
     await until('its replicas are replaced', 3 * WAIT_MS_MAX, () => isPlaced(rest));
     await cluster(url, 'decommission', String(busiest));
-    expect(load.failures).toEqual([]);
+    expect(load.errors).toEqual([]);
 
     // The death of a leader comes without a warning, and a new node takes its place.
     const [[leader]] = [...(await poll(rest)).leads].sort(([, a], [, b]) => b - a);
@@ -89,16 +84,10 @@ it(
     const added = await processes.startNode(6, { ...SETTINGS, HOLDFAST_SEEDS: left[0]!.address });
     await until('the new node is ready', 2 * WAIT_MS_MAX, () => answersOk(`${added.http}/readyz`));
     await until('its replicas are replaced, too', 3 * WAIT_MS_MAX, () => isPlaced([...left, added]));
-    const before = load.acknowledged.length;
-    await until('writes go on', WAIT_MS_MAX, () => load.acknowledged.length > before + 100);
-    await Promise.all([load.stop(), http.stop()]);
-    const failed = http.failures.length;
-    console.log(
-      `${load.acknowledged.length} writes and as many strong reads by the client library, ${load.failures.length} failed; ` +
-        `${http.done} requests over HTTP, ${failed} failed (${((100 * failed) / http.done).toFixed(2)} %)\n` +
-        http.failures.slice(0, 10).join('\n'),
-    );
-    expect(load.failures).toEqual([]);
-    expect(await load.lost()).toEqual([]);
+    await load.awaitWrites(100);
+    await plainLoad.stop();
+    await load.check();
+    await plainLoad.check();
+    expect(load.errors).toEqual([]);
   },
 );

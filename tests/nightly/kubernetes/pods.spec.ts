@@ -1,8 +1,8 @@
 import { connect } from '@holdfast/client/node';
 import { until } from '@holdfast/launcher';
 import { expect, it } from 'vitest';
-import { AcknowledgedWrites } from '../../framework/acknowledged-writes.ts';
 import { WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { Load } from '../../framework/load.ts';
 import { LocalStatefulSet } from './local-stateful-set.ts';
 
 it(
@@ -11,7 +11,7 @@ it(
   async () => {
     await using set = await LocalStatefulSet.start(1);
     await using db = await connect(set.target);
-    const load = new AcknowledgedWrites(db);
+    await using load = await Load.start(set.target);
     const members = async (): Promise<readonly number[]> => {
       await db.cluster.settled();
       return (await db.cluster.members()).map(({ id }) => id);
@@ -43,21 +43,17 @@ it(
       await set.scale(3);
       await until('the lost node is removed', 2 * WAIT_MS_MAX, async () => (await members()).length === 3);
 
-      const written = load.acknowledged.length;
-      await until('writes go on', WAIT_MS_MAX, () => load.acknowledged.length > written + 100);
-      await load.stop();
-      expect(await load.lost()).toEqual([]);
-      expect(load.acknowledged.length).toBeGreaterThan(1000);
+      await load.awaitWrites(100);
+      await load.check();
+      expect(load.writes).toBeGreaterThan(1000);
 
       // All pods stop, and come back with their data.
       await set.scale(0);
       await set.scale(3);
       expect(await members()).toHaveLength(3);
-      expect(await load.lost()).toEqual([]);
+      await load.check();
     } catch (error) {
       throw new Error(`${String(error)}\n${set.log.slice(-150).join('\n')}`, { cause: error });
-    } finally {
-      await load.stop();
     }
   },
 );

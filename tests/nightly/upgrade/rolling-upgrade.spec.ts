@@ -4,15 +4,14 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Client } from '@holdfast/client';
 import { connect } from '@holdfast/client/node';
-import { type KeyspaceId, keyspaceId, nodeId } from '@holdfast/io';
 import { type Child, freePorts, httpUrl, until } from '@holdfast/launcher';
 import { PROTOCOL_VERSION_MAX } from '@holdfast/wire';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { prepareBuild, obstacleTo, buildNextVersion } from '../../../tools/release/prepare-build.ts';
 import { command } from '../../framework/command.ts';
 import { WAIT_MS_MAX, START_MS, TestCluster } from '../../framework/cluster.ts';
-import { Http, keyPath } from '../../framework/http.ts';
-import { type KeyHttp, Workload } from '../../framework/workload.ts';
+import { Http } from '../../framework/http.ts';
+import { Load } from '../../framework/load.ts';
 import { VariousWrites } from './various-writes.ts';
 
 /**
@@ -23,12 +22,11 @@ const PREVIOUS = 'f82e40fa';
 const EARLIER = process.env['HOLDFAST_UPGRADE_FROM'] ?? PREVIOUS;
 /** How often the cluster is upgraded and returns. `ROUNDS=10` gives a figure. */
 const ROUNDS = Number(process.env['ROUNDS'] ?? 1);
-const DEADLINE = { 'holdfast-deadline-ms': '5000' };
+const DEADLINE_MS = 5_000;
 const WITH_WAY_BACK = { HOLDFAST_FINALIZE: 'manual' };
 /** The end of the log, when a step has failed. */
 const LOG_CHARACTERS_SHOWN = 30_000;
 const NODES = ['node-1', 'node-2', 'node-3'];
-const DEFAULT_KEYSPACE: KeyspaceId = keyspaceId(1);
 
 const obstacle = obstacleTo(EARLIER);
 
@@ -42,14 +40,8 @@ describe.skipIf(obstacle !== undefined)(
     let sparePort: number;
     let http: Http;
     let db: Client;
-    let requests: Workload;
+    let requests: Load;
     let writes: VariousWrites;
-
-    /** Each request is sent once, to the gateway that a balancer would choose. */
-    const balanced: KeyHttp = {
-      get: (key) => http.request('GET', keyPath(key), { headers: DEADLINE }),
-      put: (key, body) => http.request('PUT', keyPath(key), { body, headers: DEADLINE }),
-    };
 
     beforeAll(async () => {
       earlier = prepareBuild(EARLIER);
@@ -59,11 +51,13 @@ describe.skipIf(obstacle !== undefined)(
       ({ child: spare } = await cluster.addGateway({}, sparePort, earlier));
       http = new Http(cluster.gatewayUrl, cluster.rootKey);
       db = await connect(cluster.nodesUrl);
-      requests = new Workload(balanced, 'upgrade').start();
+      // Each request is sent once, to the gateway that a balancer would choose.
+      const balanced = { request: (...request: Parameters<Http['request']>) => http.request(...request) };
+      requests = await Load.start(cluster.nodesUrl, { http: balanced, deadlineMs: DEADLINE_MS });
       writes = new VariousWrites(db);
     }, 3 * START_MS);
     afterAll(async () => {
-      await Promise.all([requests?.stop(), writes?.stop()]);
+      await Promise.all([requests?.[Symbol.asyncDispose](), writes?.stop()]);
       await db?.close();
       await http?.close();
       spare?.signal('SIGKILL');
@@ -80,11 +74,11 @@ describe.skipIf(obstacle !== undefined)(
     });
 
     const goOn = async (): Promise<void> => {
-      const [acknowledged, done] = [requests.acknowledged, writes.done];
+      const [acknowledged, done] = [requests.writes, writes.done];
       await until('requests go on', WAIT_MS_MAX, () => {
-        return requests.acknowledged > acknowledged + 200 && writes.done > done + 40;
+        return requests.writes > acknowledged + 200 && writes.done > done + 40;
       });
-      const failures = { http: requests.failures.splice(0), client: writes.failures.splice(0) };
+      const failures = { http: requests.errors.splice(0), client: writes.failures.splice(0) };
       expect(failures).toEqual({ http: [], client: [] });
     };
 
@@ -100,7 +94,7 @@ describe.skipIf(obstacle !== undefined)(
         const settings = build === next ? WITH_WAY_BACK : {};
         expect(await cluster.replace(name, build, settings)).toEqual({ code: 0, signal: null });
         await goOn();
-        await expectEqualReplicas(db);
+        await requests.cluster.checkReplicas();
       }
     };
 
@@ -161,7 +155,7 @@ describe.skipIf(obstacle !== undefined)(
           return identity.includes(`"formatVersion": ${PROTOCOL_VERSION_MAX + 1}`);
         });
         await goOn();
-        await expectEqualReplicas(db);
+        await requests.cluster.checkReplicas();
       },
     );
 
@@ -173,20 +167,7 @@ describe.skipIf(obstacle !== undefined)(
 
     it('no acknowledged write is lost', async () => {
       await Promise.all([requests.stop(), writes.stop()]);
-      await requests.verify();
-      expect(requests.violations).toEqual([]);
-      console.log(
-        `${requests.acknowledged} writes and ${requests.reads} reads over HTTP, ${writes.done} operations of the client library`,
-      );
+      await requests.check();
     });
   },
 );
-
-async function expectEqualReplicas(db: Client): Promise<void> {
-  const nodes = NODES.map((_, i) => nodeId(i + 1));
-  for (let from: Uint8Array | undefined = new Uint8Array(0); from !== undefined;) {
-    const compared = await db.replicas.compare(DEFAULT_KEYSPACE, from, nodes, { deadlineMs: WAIT_MS_MAX });
-    expect(compared).toMatchObject({ agree: true, digests: nodes.map(() => ({ failure: undefined })) });
-    from = compared.next;
-  }
-}

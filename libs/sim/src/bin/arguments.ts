@@ -11,7 +11,7 @@ export const USAGE = `Usage: npm run sim -- [options]
   --from M           first seed of a batch (default 1)
   --once             run each seed of a batch once, without the check that runs are repeatable
   --jobs K           threads of a batch (default 1)
-  --world NAME       ${WORLD_NAMES.join(' | ')} (default model): the whole API against a reference model, focused workloads under all faults, a leaderless keyspace, or the Raft core alone
+  --world NAME       ${WORLD_NAMES.join(' | ')} (default model): the whole API against a reference model, focused workloads under all faults, large and slow clusters, a leaderless keyspace, or the Raft core alone
   --canary NAME      plant a bug; succeeds when a seed finds it
   --canaries         plant every known bug, one after the other; succeeds when each is found
   --history FILE     with --seed: write what the clients did as JSON lines

@@ -17,10 +17,13 @@ export interface Batch {
   readonly onReport: (report: RunReport) => void;
 }
 
-/** The task of a worker, which runs every `jobs`-th seed. */
+/** The task of the workers. Each takes the next seed when it is free, because some seeds take ten times as long as others. */
 export interface WorkerTask {
   readonly world: WorldName;
-  readonly seeds: readonly number[];
+  readonly from: number;
+  readonly seeds: number;
+  /** One shared counter: the number of seeds that have been taken. */
+  readonly taken: Int32Array;
   readonly times: 'once' | 'twice';
 }
 
@@ -41,20 +44,19 @@ export async function runBatch(batch: Batch): Promise<BatchReport> {
     }
     return sum;
   }
-  await Promise.all(Array.from({ length: batch.jobs }, (_, job) => runWorker(batch, job, take, sum)));
+  const taken = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+  await Promise.all(Array.from({ length: batch.jobs }, () => runWorker(batch, taken, take, sum)));
   return sum;
 }
 
 function runWorker(
   batch: Batch,
-  job: number,
+  taken: Int32Array,
   take: (report: RunReport) => void,
   sum: BatchReport,
 ): Promise<void> {
-  const seeds: number[] = [];
-  for (let seed = batch.from + job; seed < batch.from + batch.seeds; seed += batch.jobs) seeds.push(seed);
-  const { world, canary } = batch;
-  const task: WorkerTask = { world, seeds, times: runsPerSeed(batch) };
+  const { world, from, seeds, canary } = batch;
+  const task: WorkerTask = { world, from, seeds, taken, times: runsPerSeed(batch) };
   const worker = new Worker(new URL('./worker.ts', import.meta.url), {
     workerData: task,
     ...(canary !== undefined && plantingOptions(canary)),
@@ -62,7 +64,9 @@ function runWorker(
   return new Promise((resolve, reject) => {
     worker.on('message', (report: RunReport) => {
       take(report);
-      if (batch.untilFailure && sum.failures.length > 0) void worker.terminate();
+      if (!batch.untilFailure || sum.failures.length === 0) return;
+      Atomics.store(taken, 0, seeds);
+      void worker.terminate();
     });
     worker.on('error', reject);
     worker.on('exit', () => resolve());

@@ -14,6 +14,7 @@ export interface Finding {
 export const SEEDS_MAX: Readonly<Record<WorldName, number>> = {
   model: 100,
   cluster: 200,
+  large: 20,
   leaderless: 200,
   raft: 1_000,
 };

@@ -1,4 +1,4 @@
-import { COVERAGE_SEEDS_MIN, EXPECTED } from '../runs/coverage-rule.ts';
+import { findUncovered } from '../runs/coverage-rule.ts';
 import type { BatchReport, RunReport } from '../runs/report.ts';
 import { formatNumbers, formatSteps, type Kept } from '../runs/mask.ts';
 import { hex, type WorldName } from '../runs/worlds.ts';
@@ -29,15 +29,13 @@ export function printBatch(
   console.log('\ncoverage');
   for (const [name, count] of batch.coverage.entries())
     console.log(`  ${String(count).padStart(9)}  ${name}`);
-  const missing =
-    batch.seeds < COVERAGE_SEEDS_MIN
-      ? []
-      : EXPECTED[world].filter((name) => batch.coverage.count(name) === 0);
+  const missing = findUncovered(world, batch);
   for (const name of missing) console.log(`    NEVER SEEN  ${name}`);
   const simulated = batch.simulatedMs / 1000;
   console.log(
     `\n${batch.seeds} seeds, each ${once ? 'once' : 'twice'}, in ${seconds.toFixed(1)} s: ${(batch.seeds / seconds).toFixed(1)} seeds/s, ` +
-      `${(((once ? 1 : 2) * simulated) / seconds).toFixed(0)} simulated seconds per second, ${batch.ok} operations completed, ` +
+      `${(((once ? 1 : 2) * simulated) / seconds).toFixed(0)} simulated seconds per second, ${batch.ok} operations completed ` +
+      `(${(((once ? 1 : 2) * batch.ok) / seconds).toFixed(0)} per second), ` +
       `${batch.failures.length} failed`,
   );
   return missing;

@@ -64,7 +64,8 @@ async function runOne({ world, from, canary, history, kept }: Arguments): Promis
     onHistory: (recorded) => (lines = recorded),
   });
   printRun(world, report, canary, kept);
-  for (const [name, count] of report.coverage) console.log(`  ${String(count).padStart(9)}  ${name}`);
+  for (const [name, count] of report.coverage)
+    if (count > 0) console.log(`  ${String(count).padStart(9)}  ${name}`);
   if (history !== undefined) {
     const file = createWriteStream(history);
     for (const line of lines) file.write(`${line}\n`);

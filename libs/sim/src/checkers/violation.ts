@@ -21,6 +21,11 @@ export class Coverage {
     this.#counts.set(name, (this.#counts.get(name) ?? 0) + times);
   }
 
+  /** Lists an event that may never happen, with the count 0. */
+  declare(name: string): void {
+    this.hit(name, 0);
+  }
+
   count(name: string): number {
     return this.#counts.get(name) ?? 0;
   }

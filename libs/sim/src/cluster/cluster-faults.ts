@@ -1,5 +1,5 @@
 import { type Random, randomChance, randomInteger, randomPick, rangeId } from '@holdfast/io';
-import type { Fault } from '../faults/nemesis.ts';
+import { type Fault, shuffled } from '../faults/nemesis.ts';
 import type { Death } from '../world/machine.ts';
 import type { Link } from '../world/network-link.ts';
 import { Phase } from '../world/scheduler.ts';
@@ -16,6 +16,7 @@ export function clusterFaults(cluster: StoreCluster): readonly Fault[] {
     ...clockFaults(cluster),
     ...networkFaults(cluster),
     ...diskFaults(cluster),
+    ...spaceFaults(cluster),
   ];
 }
 
@@ -236,11 +237,6 @@ function swizzleClog(cluster: StoreCluster): Fault {
   };
 }
 
-function shuffled<T>(random: Random, items: readonly T[]): readonly T[] {
-  const left = [...items];
-  return items.map(() => left.splice(randomInteger(random, 0, left.length - 1), 1)[0]);
-}
-
 /**
  * The leader goes down, and the first node that votes for another one loses power as the vote leaves. One bit of its
  * stored promises flips before it restarts. The vote may have counted.
@@ -276,7 +272,8 @@ function hardStateRots(cluster: StoreCluster): Fault {
   };
 }
 
-function diskFaults(cluster: StoreCluster): readonly Fault[] {
+/** Disks are slow, fail, or lose their content. */
+export function diskFaults(cluster: StoreCluster): readonly Fault[] {
   const knob = <Name extends keyof DiskFaults>(
     name: string,
     durationMs: readonly [number, number],
@@ -323,6 +320,12 @@ function diskFaults(cluster: StoreCluster): readonly Fault[] {
     tableDamage('table rots', 'bit flip'),
     tableDamage('write of a table lost', 'lost write'),
     tableDamage('write of a table misdirected', 'misdirected write'),
+  ];
+}
+
+/** Disks fill up. */
+function spaceFaults(cluster: StoreCluster): readonly Fault[] {
+  return [
     {
       name: 'disk full',
       durationMs: [500, 4_000],

@@ -5,6 +5,7 @@ import { type MembershipCall, membershipProblems, type MembershipResult } from '
 import { type Coverage, Violation } from '../checkers/violation.ts';
 import { RecordedWorkload } from '../workloads/recorded-workload.ts';
 import { Worker, type WorkerWorld } from '../workloads/worker.ts';
+import type { SimulatedCluster } from './simulated-cluster.ts';
 import type { StoreCluster } from './store-cluster.ts';
 
 type MembershipHistory = History<MembershipCall, MembershipResult>;
@@ -22,18 +23,19 @@ const SETTLED_WITH_LOST_MS = 10_000;
 /** Adds, removes and replaces nodes and cancels changes, while the other workloads run. */
 export class MembershipWorkload extends RecordedWorkload<MembershipCall, MembershipResult> {
   readonly name = 'membership';
+  override readonly changesCluster = true;
   readonly #cluster: StoreCluster;
   readonly #coverage: Coverage;
   readonly #founders: readonly NodeId[];
 
-  constructor(cluster: StoreCluster, coverage: Coverage) {
-    super(() => cluster.scheduler.nowUs);
+  constructor(cluster: SimulatedCluster) {
+    super(cluster.clock);
     this.#cluster = cluster;
-    this.#coverage = coverage;
+    this.#coverage = cluster.coverage;
     this.#founders = cluster.servers.map(({ id }) => id);
   }
 
-  worker(world: WorkerWorld): Worker {
+  protected createWorker(world: WorkerWorld): Worker {
     return new MembershipWorker(world, this.history, this.#cluster, this.#coverage);
   }
 

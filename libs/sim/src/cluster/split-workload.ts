@@ -13,7 +13,7 @@ import type { History } from '../checkers/history.ts';
 import { type Coverage, Violation } from '../checkers/violation.ts';
 import { RecordedWorkload } from '../workloads/recorded-workload.ts';
 import { Worker, type WorkerWorld } from '../workloads/worker.ts';
-import { Phase } from '../world/scheduler.ts';
+import type { SimulatedCluster } from './simulated-cluster.ts';
 import type { StoreCluster } from './store-cluster.ts';
 
 /**
@@ -47,7 +47,7 @@ const KEY_PREFIX = Uint8Array.of(2, 0, 0, 0, 1);
 
 /** Longest time until all members have applied all splits, and the interval of checks. */
 const CAUGHT_UP_MS = 30_000;
-const POLL_INTERVAL_US = 200_000;
+const POLL_INTERVAL_MS = 200;
 
 /** Share of the steps that merge two ranges. */
 const MERGE_CHANCE = 0.5;
@@ -60,28 +60,27 @@ type SplitHistory = History<SplitCall, 'done' | 'refused'>;
 /** Splits and merges ranges while the other workloads run. */
 export class SplitWorkload extends RecordedWorkload<SplitCall, 'done' | 'refused'> {
   readonly name = 'split';
+  override readonly changesCluster = true;
   readonly #cluster: StoreCluster;
   readonly #coverage: Coverage;
 
-  constructor(cluster: StoreCluster, coverage: Coverage) {
-    super(() => cluster.scheduler.nowUs);
+  constructor(cluster: SimulatedCluster) {
+    super(cluster.clock);
     this.#cluster = cluster;
-    this.#coverage = coverage;
+    this.#coverage = cluster.coverage;
   }
 
-  worker(world: WorkerWorld): Worker {
+  protected createWorker(world: WorkerWorld): Worker {
     return new SplitWorker(world, this.history, this.#coverage);
   }
 
   /** A range begins where the last request was to split, and none where it was to merge, on every member. */
   async judge(): Promise<void> {
-    const { scheduler } = this.#cluster;
-    const deadlineMs = scheduler.nowMs + CAUGHT_UP_MS;
+    const { clock } = this;
+    const deadlineMs = clock.nowMs() + CAUGHT_UP_MS;
     for (let missing = this.#missing(); missing !== undefined; missing = this.#missing()) {
-      if (scheduler.nowMs > deadlineMs) throw new Violation('split-stays', missing);
-      await new Promise<void>((resolve) => {
-        scheduler.schedule(POLL_INTERVAL_US, Phase.input, undefined, resolve);
-      });
+      if (clock.nowMs() > deadlineMs) throw new Violation('split-stays', missing);
+      await clock.sleep(POLL_INTERVAL_MS);
     }
   }
 

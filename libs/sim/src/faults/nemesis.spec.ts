@@ -2,6 +2,7 @@ import { Prng } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
 import { Coverage } from '../checkers/violation.ts';
 import { Scheduler } from '../world/scheduler.ts';
+import { trueClock } from '../world/true-clock.ts';
 import { type Fault, Nemesis, swarm } from './nemesis.ts';
 
 describe('Nemesis', () => {
@@ -22,7 +23,7 @@ describe('Nemesis', () => {
       },
     };
     const idle: Fault = { name: 'nothing to do', durationMs: [0, 0], begin: () => undefined };
-    const nemesis = new Nemesis(scheduler, new Prng(1), coverage, {
+    const nemesis = new Nemesis({ clock: trueClock(scheduler), coverage }, new Prng(1), {
       enabled: [fault, idle],
       intervalMs: 100,
     });
@@ -35,6 +36,23 @@ describe('Nemesis', () => {
     expect(ended).toBe(coverage.count('fault: trouble'));
     expect(ended).toBeGreaterThan(50);
     expect(coverage.count('fault: nothing to do')).toBe(0);
+  });
+
+  it('begins every fault once before any again when they take turns', async () => {
+    const scheduler = new Scheduler();
+    const begun: string[] = [];
+    const names = ['a', 'b', 'c', 'd', 'e'];
+    const enabled = names.map((name, weight): Fault => ({
+      name,
+      weight,
+      durationMs: [0, 0],
+      begin: () => void begun.push(name),
+    }));
+    const cluster = { clock: trueClock(scheduler), coverage: new Coverage() };
+    new Nemesis(cluster, new Prng(1), { enabled, intervalMs: 100, takesTurns: true }).start();
+    await scheduler.runUntil(20_000_000, () => begun.length === 10);
+    expect([begun.slice(0, 5).sort(), begun.slice(5).sort()]).toEqual([names, names]);
+    expect(begun.slice(0, 5)).not.toEqual(begun.slice(5));
   });
 });
 

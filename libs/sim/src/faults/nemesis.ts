@@ -1,7 +1,7 @@
 import { type Cancel, type Prng, type Random, randomInteger, randomPick } from '@holdfast/io';
-import type { Coverage } from '../checkers/violation.ts';
+import type { Cluster } from '../rig/cluster.ts';
+import type { FaultSource } from '../rig/test-run.ts';
 import { KEEP_ALL, type Mask } from '../runs/mask.ts';
-import { Phase, type Scheduler } from '../world/scheduler.ts';
 
 /** A kind of fault. A harness has a table of these, from which the seed chooses. */
 export interface Fault {
@@ -23,44 +23,45 @@ export interface NemesisPlan {
   readonly enabled: readonly Fault[];
   /** Mean time between the beginnings of faults. */
   readonly intervalMs: number;
+  /** Every fault is chosen once before any is chosen again, whatever its weight. For short runs that must have all of them. */
+  readonly takesTurns?: boolean;
 }
 
 /** Begins enabled faults at random times and ends each after its time. */
-export class Nemesis {
-  readonly #scheduler: Scheduler;
+export class Nemesis implements FaultSource {
+  readonly #cluster: Pick<Cluster, 'clock' | 'coverage'>;
   readonly #random: Prng;
   readonly #mask: Mask;
-  readonly #coverage: Coverage;
   readonly #plan: NemesisPlan;
   /** Functions that end the active faults, in the order of their beginning. */
   readonly #active = new Set<() => void>();
   #cancel: Cancel | undefined;
+  /** The faults that have not had their turn yet. */
+  #waiting: Fault[] = [];
   /** The latest faults, for the report of a failure. */
   readonly log: string[] = [];
   /** Number of faults so far, including those that the mask omits. */
   due = 0;
 
   constructor(
-    scheduler: Scheduler,
+    cluster: Pick<Cluster, 'clock' | 'coverage'>,
     random: Prng,
-    coverage: Coverage,
     plan: NemesisPlan,
     mask: Mask = KEEP_ALL,
   ) {
-    this.#scheduler = scheduler;
+    this.#cluster = cluster;
     this.#random = random;
-    this.#coverage = coverage;
     this.#plan = plan;
     this.#mask = mask;
   }
 
   start(): void {
     if (this.#plan.enabled.length === 0) return;
-    const delayUs = randomInteger(this.#random, 1, this.#plan.intervalMs * 2000);
-    this.#cancel = this.#scheduler.schedule(delayUs, Phase.input, undefined, () => {
+    const delayMs = randomInteger(this.#random, 1, this.#plan.intervalMs * 2000) / 1000;
+    this.#cancel = this.#cluster.clock.schedule(delayMs, () => {
       // Each fault has its own random stream, so that omitting one does not change the others.
       const random = this.#random.fork();
-      const fault = pickWeighted(random, this.#plan.enabled);
+      const fault = this.#pick(random);
       if (this.#mask.keepsFault(this.due++)) this.#begin(fault, random);
       this.start();
     });
@@ -73,10 +74,17 @@ export class Nemesis {
     for (const end of this.#active) end();
   }
 
+  #pick(random: Random): Fault {
+    const { enabled, takesTurns = false } = this.#plan;
+    if (!takesTurns) return pickWeighted(random, enabled);
+    if (this.#waiting.length === 0) this.#waiting = shuffled(random, enabled);
+    return this.#waiting.pop()!;
+  }
+
   #begin(fault: Fault, random: Random): void {
     const end = fault.begin(random);
     if (end === undefined) return;
-    this.#coverage.hit(`fault: ${fault.name}`);
+    this.#cluster.coverage.hit(`fault: ${fault.name}`);
     this.#note(fault.name);
     const [low, high] = fault.durationMs;
     let ended = false;
@@ -88,16 +96,21 @@ export class Nemesis {
       end();
     };
     this.#active.add(endOnce);
-    this.#scheduler.schedule(randomInteger(random, low * 1000, high * 1000), Phase.input, undefined, endOnce);
+    this.#cluster.clock.schedule(randomInteger(random, low * 1000, high * 1000) / 1000, endOnce);
   }
 
   #note(what: string): void {
-    this.log.push(`${(this.#scheduler.nowMs / 1000).toFixed(3)} s  ${what}`);
+    this.log.push(`${(this.#cluster.clock.nowMs() / 1000).toFixed(3)} s  ${what}`);
     if (this.log.length > LOG_LINES_MAX) this.log.shift();
   }
 }
 
 const LOG_LINES_MAX = 200;
+
+export function shuffled<T>(random: Random, items: readonly T[]): T[] {
+  const left = [...items];
+  return items.map(() => left.splice(randomInteger(random, 0, left.length - 1), 1)[0]);
+}
 
 function pickWeighted(random: Random, faults: readonly Fault[]): Fault {
   let total = 0;

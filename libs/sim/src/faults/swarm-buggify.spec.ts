@@ -9,6 +9,7 @@ const POINTS = ['early', 'late', 'lost', 'small', 'large'] as const;
 function counts(seed: number): { readonly coverage: Coverage; readonly buggify: SwarmBuggify<string> } {
   const coverage = new Coverage();
   const buggify = new SwarmBuggify<string>(POINTS, new Prng(seed), coverage);
+  buggify.start();
   for (let i = 0; i < 1_000; i++) for (const point of POINTS) buggify.ask(point);
   return { coverage, buggify };
 }

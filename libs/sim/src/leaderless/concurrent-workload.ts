@@ -2,7 +2,7 @@ import type { SetOptions, Written } from '@holdfast/client';
 import { type Random, randomInteger, randomPick } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import type { ConcurrentCall, ConcurrentResult } from '../checkers/concurrent-values.ts';
-import { KEYS, LeaderlessWorker, LEVELS } from './leaderless-workload.ts';
+import { KEYS, LeaderlessWorker } from './leaderless-workload.ts';
 
 /** What a client has seen of a key. */
 interface Seen {
@@ -19,7 +19,7 @@ export class ConcurrentWorker extends LeaderlessWorker<ConcurrentCall, Concurren
 
   protected async step(random: Random): Promise<void> {
     const key = randomPick(random, KEYS);
-    const level = randomPick(random, LEVELS);
+    const level = randomPick(random, this.levels);
     const choice = randomInteger(random, 0, 9);
     // Without a context, a value stands beside all others.
     const seen = choice === 0 ? NOTHING : (this.#seen.get(key) ?? NOTHING);

@@ -2,21 +2,22 @@ import { json, type Keyspace } from '@holdfast/client';
 import { type Random, randomInteger, randomPick } from '@holdfast/io';
 import type { History } from '../checkers/history.ts';
 import type { CalledLevel, LeaderlessCall, LeaderlessResult } from '../checkers/leaderless.ts';
+import type { TestClock } from '../rig/cluster.ts';
 import { RecordedWorkload } from '../workloads/recorded-workload.ts';
 import { Worker, type WorkerWorld } from '../workloads/worker.ts';
 
 export const KEYS: readonly string[] = ['pen', 'ink', 'mat', 'map', 'cup', 'bag'];
-export const LEVELS: readonly CalledLevel[] = ['one', 'quorum', 'all', 'quorum'];
+const LEVELS: readonly CalledLevel[] = ['one', 'quorum', 'all', 'quorum'];
 
 /** The operations of one kind of worker on a leaderless keyspace. */
 export class LeaderlessWorkload<Call, Result> extends RecordedWorkload<Call, Result> {
   readonly name: string;
-  readonly worker: (world: WorkerWorld) => Worker;
+  protected readonly createWorker: (world: WorkerWorld) => Worker;
 
-  constructor(name: string, nowUs: () => number, Kind: WorkerKind<Call, Result>, target: WorkerTarget) {
-    super(nowUs);
+  constructor(name: string, clock: TestClock, Kind: WorkerKind<Call, Result>, target: WorkerTarget) {
+    super(clock);
     this.name = name;
-    this.worker = (world) => new Kind(world, this.history, target);
+    this.createWorker = (world) => new Kind(world, this.history, target);
   }
 
   /** The run compares the replicas, and checks the history with what they have. */
@@ -29,6 +30,8 @@ interface WorkerTarget {
   readonly keyspace: string;
   /** How often the client of a worker has sent an operation again. */
   readonly countRepeats: (process: number) => number;
+  /** The levels from which the workers draw. Default: all of them. */
+  readonly levels?: readonly CalledLevel[];
 }
 
 type WorkerKind<Call, Result> = new (
@@ -40,10 +43,16 @@ type WorkerKind<Call, Result> = new (
 export abstract class LeaderlessWorker<Call, Result, Value> extends Worker<History<Call, Result>> {
   protected readonly keyspace: Keyspace<Value>;
   protected readonly repeats: () => number;
+  protected readonly levels: readonly CalledLevel[];
 
-  constructor(world: WorkerWorld, history: History<Call, Result>, { keyspace, countRepeats }: WorkerTarget) {
+  constructor(
+    world: WorkerWorld,
+    history: History<Call, Result>,
+    { keyspace, countRepeats, levels = LEVELS }: WorkerTarget,
+  ) {
     super(world, history);
     this.keyspace = this.client.keyspace(keyspace, json<Value>());
+    this.levels = levels;
     this.repeats = () => countRepeats(world.process);
   }
 }
@@ -55,7 +64,7 @@ export class LatestWorker extends LeaderlessWorker<LeaderlessCall, LeaderlessRes
   protected async step(random: Random): Promise<void> {
     const { deadlineMs } = this.pace;
     const key = randomPick(random, KEYS);
-    const level = randomPick(random, LEVELS);
+    const level = randomPick(random, this.levels);
     const options = { deadlineMs, consistency: level };
     const choice = randomInteger(random, 0, 9);
     if (choice < 4) {

@@ -1,6 +1,6 @@
 import { type Random, randomInteger, randomPick } from '@holdfast/io';
 import type { SetCall, SetResult } from '../checkers/merging-sets.ts';
-import { LeaderlessWorker, LEVELS } from './leaderless-workload.ts';
+import { LeaderlessWorker } from './leaderless-workload.ts';
 
 /** Few, so that clients add and remove the same element at the same time. */
 export const SET_KEYS: readonly string[] = ['pen', 'ink'];
@@ -10,7 +10,7 @@ const ELEMENTS: readonly string[] = ['red', 'green', 'blue'];
 export class SetWorker extends LeaderlessWorker<SetCall, SetResult, readonly string[]> {
   protected async step(random: Random): Promise<void> {
     const key = randomPick(random, SET_KEYS);
-    const level = randomPick(random, LEVELS);
+    const level = randomPick(random, this.levels);
     const options = { deadlineMs: this.pace.deadlineMs, consistency: level };
     const element = randomPick(random, ELEMENTS);
     const kind = randomPick(random, ['add', 'add', 'remove', 'get'] as const);

@@ -1,8 +1,12 @@
 import type { BackupWorld } from '@holdfast/backup';
 import { type Client, HoldfastError } from '@holdfast/client';
-import { Prng, type Random, randomChance, randomInteger, randomPick } from '@holdfast/io';
-import { type Coverage, Violation } from '../checkers/violation.ts';
-import { KEEP_ALL, type Mask } from '../runs/mask.ts';
+import { Prng, type Random, randomChance, randomPick } from '@holdfast/io';
+import { Violation } from '../checkers/violation.ts';
+import type { Fault } from '../faults/nemesis.ts';
+import type { Cluster } from '../rig/cluster.ts';
+import type { Mask } from '../runs/mask.ts';
+import type { Worker } from '../workloads/worker.ts';
+import type { Workload } from '../workloads/workload.ts';
 import { checkHistory } from './checker/check-history.ts';
 import { LEADERLESS_KEYSPACES, LEADERLESS_OPERATIONS, LeaderlessClient } from './clients/leaderless.ts';
 import { changeRows, deleteRange } from './clients/mutations.ts';
@@ -15,7 +19,8 @@ import {
 } from './clients/operator.ts';
 import { deleteWithCursor, listWithCursor } from './clients/plain-http.ts';
 import { get, getMany, head, scan, scanLatest, select } from './clients/reads.ts';
-import { type PlainHttp, Session, type SessionContext, type TestClock } from './clients/session.ts';
+import { type PlainHttp, Session, type SessionContext } from './clients/session.ts';
+import { SessionWorker } from './clients/session-worker.ts';
 import { Watcher } from './clients/watches.ts';
 import { batch, insertRow, interactiveTransaction, transaction, writeKey } from './clients/writes.ts';
 import {
@@ -26,14 +31,13 @@ import {
 import { drawFocus, Generator, OPERATION_NAMES, WEIGHTS } from './generator.ts';
 import type { Change, ChangeLog } from './history.ts';
 import { Knowledge } from './knowledge.ts';
-import { EVENTS, pairName, Recorder } from './recorder.ts';
+import { type EventName, EVENTS, isUnknown, pairName, Recorder } from './recorder.ts';
 import type { OperationName, Request } from './request.ts';
 import { KEYSPACE_NAMES, KEYSPACES, type RowKey } from './schema.ts';
 
 export interface ModelTestOptions {
-  readonly clock: TestClock;
+  readonly cluster: Cluster;
   readonly random: Prng;
-  readonly coverage: Coverage;
   /** The clients of the applications, connected to the nodes or to gateways. */
   readonly clients: readonly Client[];
   /** Where there is a gateway: used for the cursors of listings and range deletions, which the library does not send. */
@@ -49,12 +53,12 @@ export interface ModelTestOptions {
   readonly rangeChangeMs: number;
   /** Number of operators that change ranges concurrently. Default: 4. */
   readonly rangeOperators?: number | undefined;
-  /** Called when a session meets an exception that is neither an error of the API nor a violation. */
-  readonly onFailure: (error: unknown) => void;
   /** Draw every operation and option equally often, so that the rare ones are sent soon. By default, the seed chooses the mix. */
   readonly isMixEven?: boolean | undefined;
   /** Further sessions use leases, locks, queues and rate limits. Default: true. */
   readonly hasCoordination?: boolean | undefined;
+  /** Whether a node is lost for good. The final read of the leaderless keys is then left out, because it needs every replica. */
+  readonly hasLostNode?: (() => boolean) | undefined;
   readonly mask?: Mask | undefined;
 }
 
@@ -88,42 +92,47 @@ const INTERNAL_SPLIT_MS = 500;
 /** The time that the healthy cluster gets for each step of the preparation and of the final check. */
 const SETTLE_MS_MAX = 60_000;
 const POLL_MS = 100;
-/** The period of the bursts in which most requests begin, and how long the sessions keep to the same few keys. */
-const BURST_MS = 100;
+/** After a heal, the sessions must get this many more answers. */
+const RECOVERY_ANSWERS = 50;
+/** The limit for the whole final check. */
+const CHECK_MS_MAX = 300_000;
+/** All sessions and operators share the period of their bursts. */
+const BURSTS = { burstMs: 100, burstSpreads: [0.01, 0.04, 0.15, 0.4] };
+/** How long the sessions keep to the same few keys. */
 const FOCUS_MS = 700;
 
 /**
  * The model-based test of the whole public API: sessions send generated requests while an operator changes ranges and
  * indexes and makes backups, and a reference model then predicts every answer. It uses nothing but the client library, so
- * it runs in the simulator and against real processes alike. The caller injects the faults.
+ * it runs in the simulator and against real processes alike.
  */
-export class ModelTest {
+export class ModelTest implements Workload {
+  readonly name = 'model';
   readonly recorder: Recorder;
-  /** Number of steps that each process has begun, including those that the mask omits. */
-  readonly steps: number[] = [];
+  readonly workers: Worker[] = [];
   readonly #options: ModelTestOptions;
   readonly #context: SessionContext;
   readonly #operator: Session;
-  readonly #loops: Promise<void>[] = [];
+  /** The ends of the watches that sessions have begun. */
+  readonly #watches: Promise<void>[] = [];
   readonly #watchers: Watcher[] = [];
   readonly #leaderless: LeaderlessClient[] = [];
   readonly #coordination: CoordinationModel | undefined;
-  /** What sessions have noticed by themselves. They go on, so that one fault does not hide the others. */
-  readonly #violations: Violation[] = [];
   #firstRevision = 0;
-  #isStopped = false;
 
   constructor(options: ModelTestOptions) {
-    const { clock, coverage, deadlineMs, clients, http } = options;
+    const { cluster, deadlineMs, clients, http } = options;
+    const { clock, coverage } = cluster;
     this.#options = options;
     this.recorder = new Recorder(coverage);
     this.#coordination = options.hasCoordination === false ? undefined : new CoordinationModel();
     this.#context = { clock, recorder: this.recorder, knowledge: new Knowledge(), deadlineMs, http };
     this.#operator = new Session(-1, clients[0], { ...this.#context, deadlineMs: SETTLE_MS_MAX / 4 });
+    this.#addWorkers();
   }
 
-  /** Creates the keyspaces and their indexes, and fills `docs`. The cluster must be healthy. */
-  async prepare(): Promise<void> {
+  /** Creates the keyspaces and their indexes, fills `docs`, and starts a watcher of each keyspace. */
+  async setUp(): Promise<void> {
     const session = this.#operator;
     const { client, knowledge, call } = session;
     const succeeds = async (work: Promise<unknown>): Promise<boolean> =>
@@ -157,27 +166,20 @@ export class ModelTest {
       (key) => ({ keyspace: 'docs', key, op: 'put', value: generator.document('docs') }) as const,
     );
     await batch(session, { operation: 'batch', items, idempotencyKey: undefined });
+    this.#startWatchers();
   }
 
-  /** Starts all sessions, the operator, and a watcher of each keyspace. */
-  start(): void {
-    const {
-      clock,
-      clients,
-      backups,
-      sessions,
-      thinkMs,
-      rangeChangeMs,
-      random,
-      isMixEven = false,
-    } = this.#options;
+  /** The sessions and the operators. */
+  #addWorkers(): void {
+    const { clock } = this.#context;
+    const { clients, backups, sessions, thinkMs, rangeChangeMs, random, isMixEven = false } = this.#options;
     const client = (i: number): Client => clients[i % clients.length];
     const operations = isMixEven ? OPERATION_NAMES : drawMix(random);
     const focusSeed = random.nextU32();
     const focus = (): readonly RowKey[] =>
       drawFocus(new Prng(focusSeed + Math.floor(clock.nowMs() / FOCUS_MS)));
     for (let i = 0; i < sessions; i++) {
-      this.#loop(client(i), thinkMs, (session) => (own) => {
+      this.#addWorker(client(i), thinkMs, (session) => (own) => {
         return this.#send(
           session,
           new Generator(own, session.knowledge, focus(), isMixEven).request(randomPick(own, operations)),
@@ -185,7 +187,7 @@ export class ModelTest {
       });
     }
     for (let i = 0; i < LEADERLESS_SESSIONS; i++) {
-      this.#loop(client(i), 3 * thinkMs, (session) => {
+      this.#addWorker(client(i), 3 * thinkMs, (session) => {
         const leaderless = new LeaderlessClient(session);
         this.#leaderless.push(leaderless);
         return (own) => leaderless.step(own);
@@ -194,29 +196,41 @@ export class ModelTest {
     const { rangeOperators = RANGE_OPERATORS } = this.#options;
     // Several operators, so that ranges go on changing while one waits for a range without a leader.
     for (let i = 0; i < rangeOperators; i++) {
-      this.#loop(
+      this.#addWorker(
         backups.client,
         2 * rangeOperators * rangeChangeMs,
         (session) => (own) => changeRange(session, own, focus()),
       );
     }
     const pauseMsMax = (meanMs: number): number => (isMixEven ? thinkMs : 2 * meanMs);
-    this.#loop(client(0), pauseMsMax(INDEX_CHANGE_MS), (session) => (own) => changeIndex(session, own));
-    this.#loop(client(1), pauseMsMax(KEYSPACE_CHANGE_MS), (session) => (own) => changeKeyspace(session, own));
-    this.#loop(backups.client, 2 * BACKUP_MS, (session) => (own) => backUpAndRestore(session, backups, own));
+    this.#addWorker(client(0), pauseMsMax(INDEX_CHANGE_MS), (session) => (own) => changeIndex(session, own));
+    this.#addWorker(
+      client(1),
+      pauseMsMax(KEYSPACE_CHANGE_MS),
+      (session) => (own) => changeKeyspace(session, own),
+    );
+    this.#addWorker(
+      backups.client,
+      2 * BACKUP_MS,
+      (session) => (own) => backUpAndRestore(session, backups, own),
+    );
     const coordination = this.#coordination;
     if (coordination !== undefined) {
       for (const [i, step] of coordination.steps.entries())
-        this.#loop(client(i), COORDINATION_PAUSE_MS, (session) => (own) => step(session, own));
-      this.#loop(
+        this.#addWorker(client(i), COORDINATION_PAUSE_MS, (session) => (own) => step(session, own));
+      this.#addWorker(
         backups.client,
         2 * INTERNAL_SPLIT_MS,
         (session) => (own) => coordination.split(session, own),
       );
     }
+  }
+
+  #startWatchers(): void {
+    const { clients } = this.#options;
     KEYSPACE_NAMES.forEach((keyspace, i) => {
       const watcher = new Watcher(
-        new Session(-2 - i, client(i), this.#context),
+        new Session(-2 - i, clients[i % clients.length], this.#context),
         { keyspace },
         this.#firstRevision,
       );
@@ -225,26 +239,52 @@ export class ModelTest {
     });
   }
 
-  /** What the sessions have noticed so far, without {@link check}. */
-  get violations(): readonly Violation[] {
-    return this.#violations;
+  /** The same fault, whose periods the coverage report counts as an event. */
+  observe(fault: Fault, event: EventName): Fault {
+    const { clock } = this.#context;
+    return {
+      ...fault,
+      begin: (random) => {
+        const startMs = clock.nowMs();
+        const end = fault.begin(random);
+        if (end === undefined) return undefined;
+        return () => {
+          this.recorder.happened(event, { startMs, endMs: clock.nowMs() });
+          end();
+        };
+      },
+    };
   }
 
-  /** Lets every session finish its current request. */
-  async stop(): Promise<void> {
-    this.#isStopped = true;
-    await Promise.all(this.#loops);
+  expectProgress(): { readonly isMade: () => boolean } {
+    const goal = this.recorder.answers + RECOVERY_ANSWERS;
+    const { recorder, workers } = this;
+    return { isMade: () => recorder.answers >= goal || workers.every(({ hasEnded }) => hasEnded) };
   }
 
-  /**
-   * Reads the final state and the change log from the healed cluster, and compares the history with the model.
-   *
-   * @returns the violations; none if the store behaved like the model
-   */
-  async check(): Promise<readonly Violation[]> {
-    for (const client of this.#leaderless)
-      await this.#until('the leaderless keys are read', () => client.readAll()).catch(this.#report);
-    await this.#checkCoordination().catch(this.#report);
+  count(outcome: 'ok' | 'fail' | 'info'): number {
+    const { answers, history, coverage } = this.recorder;
+    if (outcome === 'ok') return answers;
+    if (outcome === 'info') return history.filter(isUnknown).length;
+    return coverage
+      .entries()
+      .reduce((sum, [name, count]) => sum + (name.startsWith('error: ') ? count : 0), 0);
+  }
+
+  lines(): Iterable<string> {
+    return this.recorder.history.map((entry) => JSON.stringify(entry));
+  }
+
+  /** Reads the final state and the change log from the healed cluster, and compares the history with the model. */
+  check(cluster: Cluster): Promise<void> {
+    return cluster.settle(this.#check(), 'the final check', CHECK_MS_MAX);
+  }
+
+  async #check(): Promise<void> {
+    await Promise.all(this.#watches);
+    for (const client of this.#options.hasLostNode?.() === true ? [] : this.#leaderless)
+      await this.#until('the leaderless keys are read', () => client.readAll());
+    await this.#checkCoordination();
     await this.#readAll();
     // A second read of the changes, from the stored versions: the live watchers are compared with it.
     const replays = KEYSPACE_NAMES.map(
@@ -266,7 +306,9 @@ export class ModelTest {
         return [KEYSPACE_NAMES[i], { changes, through: progress }];
       }),
     ) as unknown as ChangeLog;
-    return [...this.#violations, ...checkHistory(this.recorder.history, log)];
+    const violations = checkHistory(this.recorder.history, log);
+    for (const { invariant } of violations) this.recorder.coverage.hit(`violation: ${invariant}`);
+    if (violations.length > 0) throw summarize(violations);
   }
 
   async #checkCoordination(): Promise<void> {
@@ -278,7 +320,7 @@ export class ModelTest {
     } finally {
       // A wrong effect says more about a queue that does not drain than the timeout does.
       const check = (): Promise<boolean> => coordination.check(this.#operator);
-      await this.#until('the effects of locks and queues are read', check).catch(this.#report);
+      await this.#until('the effects of locks and queues are read', check);
     }
   }
 
@@ -328,36 +370,30 @@ export class ModelTest {
         const stopped = Promise.race([watcher.ended, session.clock.sleep(request.durationMs)]).then(() =>
           watcher.stop(),
         );
-        this.#loops.push(stopped.catch(this.#report));
+        this.#watches.push(stopped.catch(this.#report));
       }
     }
   }
 
-  #loop(
+  #addWorker(
     client: Client,
-    pauseMsMax: number,
+    thinkMs: number,
     prepare: (session: Session) => (random: Random) => Promise<void>,
   ): void {
-    const { clock, mask = KEEP_ALL } = this.#options;
-    const random = this.#options.random.fork();
-    const process = this.steps.push(0) - 1;
-    const step = prepare(new Session(process, client, this.#context));
-    const run = async (): Promise<void> => {
-      while (this.steps[process] < mask.stepLimit(process)) {
-        // Each step has its own random stream, so that omitting one does not change the others.
-        const own = random.fork();
-        await clock.sleep(drawPause(own, clock.nowMs(), pauseMsMax));
-        if (this.#isStopped) return;
-        if (mask.keepsStep(process, this.steps[process]++)) await step(own).catch(this.#report);
-      }
+    const { cluster, random, deadlineMs, mask } = this.#options;
+    const process = this.workers.length;
+    const world = {
+      process,
+      client,
+      cluster,
+      random: random.fork(),
+      pace: { thinkMs, deadlineMs, ...BURSTS },
+      mask,
     };
-    this.#loops.push(run());
+    this.workers.push(new SessionWorker(world, prepare(new Session(process, client, this.#context))));
   }
 
-  readonly #report = (error: unknown): void => {
-    if (error instanceof Violation) this.#violations.push(error);
-    else this.#options.onFailure(error);
-  };
+  readonly #report = (error: unknown): void => this.#options.cluster.fail(error);
 
   async #readAll(): Promise<void> {
     for (const keyspace of KEYSPACE_NAMES) {
@@ -369,7 +405,7 @@ export class ModelTest {
 
   /** @throws Violation when the condition does not hold in time */
   async #until(what: string, holds: () => Promise<boolean>): Promise<void> {
-    const { clock } = this.#options;
+    const { clock } = this.#context;
     for (const endMs = clock.nowMs() + SETTLE_MS_MAX; !(await holds()); await clock.sleep(POLL_MS)) {
       if (clock.nowMs() > endMs)
         throw new Violation('liveness', `A healthy cluster did not get to the point where ${what}.`);
@@ -377,17 +413,14 @@ export class ModelTest {
   }
 }
 
-/**
- * Most pauses end close to a multiple of {@link BURST_MS}. Races need requests within milliseconds of each other, which
- * independent pauses would produce only with many times as many requests.
- */
-function drawPause(random: Random, nowMs: number, pauseMsMax: number): number {
-  const pauseMs = randomInteger(random, 1, pauseMsMax);
-  if (pauseMsMax < BURST_MS / 2 || randomChance(random, 0.15)) return pauseMs;
-  const spreadMs = randomPick(random, [1, 4, 15, 40]);
-  const burstMs =
-    Math.round((nowMs + pauseMs) / BURST_MS) * BURST_MS + randomInteger(random, -spreadMs, spreadMs);
-  return burstMs - nowMs + (burstMs > nowMs ? 0 : BURST_MS);
+/** The first violation, followed by the first one of each other invariant. */
+function summarize(violations: readonly Violation[]): Violation {
+  const [first, ...others] = Array.from(
+    Map.groupBy(violations, ({ invariant }) => invariant).values(),
+    ([one]) => one,
+  );
+  first.message = [first, ...others].map(({ message }) => message).join('\n\n');
+  return first;
 }
 
 /** The operations of a run, each as often as it is to be drawn. Each run favours others (swarm testing). */

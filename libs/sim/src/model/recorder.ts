@@ -15,6 +15,7 @@ export const EVENTS = [
   'kill',
   'partition',
   'pause',
+  'disk fault',
 ] as const;
 
 export type EventName = (typeof EVENTS)[number];

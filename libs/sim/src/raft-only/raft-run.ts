@@ -5,6 +5,7 @@ import { Coverage, Violation } from '../checkers/violation.ts';
 import { Nemesis, type NemesisPlan, swarm } from '../faults/nemesis.ts';
 import { toFailure, buildReport, type RunFailure, type RunOptions, type RunReport } from '../runs/report.ts';
 import { Scheduler } from '../world/scheduler.ts';
+import { trueClock } from '../world/true-clock.ts';
 import { RaftCluster, type RaftClusterOptions } from './raft-cluster.ts';
 import { raftFaults } from './raft-faults.ts';
 import { RegisterClient } from './register-client.ts';
@@ -31,7 +32,7 @@ export async function runRaftSeed(seed: number, options: RunOptions = {}): Promi
   );
   const history = new History(() => scheduler.nowUs);
   const plan: NemesisPlan = swarm(random, raftFaults(cluster, cluster.options.membershipChanges));
-  const nemesis = new Nemesis(scheduler, random.fork(), coverage, plan, options.mask);
+  const nemesis = new Nemesis({ clock: trueClock(scheduler), coverage }, random.fork(), plan, options.mask);
   const clients = Array.from(
     { length: randomInteger(random, 2, 5) },
     (_, i) =>
@@ -59,7 +60,7 @@ export async function runRaftSeed(seed: number, options: RunOptions = {}): Promi
   }
   options.onHistory?.(history.lines());
   const decisions = { faults: nemesis.due, steps: [] };
-  return buildReport(seed, { scheduler, coverage, failure, histories: [history], decisions });
+  return buildReport(seed, { scheduler, coverage, failure, history, decisions });
 }
 
 function drawOptions(random: Prng): RaftClusterOptions {

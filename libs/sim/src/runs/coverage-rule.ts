@@ -1,53 +1,18 @@
 import { STORE_BUGGIFY_POINTS } from '@holdfast/store';
 import { EXPECTED_PAIRS } from '../model/model-test.ts';
+import type { BatchReport } from './report.ts';
 import type { WorldName } from './worlds.ts';
 
 /**
- * Events that a batch must have seen at least once to count as a test. If one is missing, a fault does not work or a
- * branch is not reached any more.
+ * Events that a batch must have seen at least once to count as a test, besides the faults and workloads that its runs have
+ * declared. If one is missing, a fault does not work or a branch is not reached any more.
  */
-export const EXPECTED: Readonly<Record<WorldName, readonly string[]>> = {
+const EXPECTED: Readonly<Record<WorldName, readonly string[]>> = {
   model: EXPECTED_PAIRS,
   cluster: [
     ...STORE_BUGGIFY_POINTS.map((point) => `buggify: ${point}`),
-    'fault: asymmetric cut',
-    'fault: bridge',
-    'fault: clog',
-    'fault: connections break',
-    'fault: corrupt bytes',
-    'fault: flaky links',
-    'fault: disk full',
-    'fault: all disks full',
-    'fault: disk hangs',
-    'fault: empty disk',
-    'fault: isolate leader',
-    'fault: log rots',
-    'fault: hard state rots',
-    'fault: table rots',
-    'fault: write of a table lost',
-    'fault: write of a table misdirected',
-    'fault: kill',
-    'fault: leader looks dead',
     'snapshot installed',
     'snapshot without room',
-    'fault: kill all',
-    'fault: kill leader',
-    'fault: partition',
-    'fault: pause',
-    'fault: pause leader',
-    'fault: power off',
-    'fault: power off all',
-    'fault: power off leader',
-    'fault: read fails',
-    'fault: slow disk',
-    'fault: slow process',
-    'fault: swizzle-clog',
-    'fault: sync fails',
-    'fault: wall clock jumps',
-    'fault: wall clock strobes',
-    'fault: machine sleeps',
-    'fault: write fails',
-    'fault: zone lost',
     'disk: no-space',
     'disk: read-error',
     'disk: sync-error',
@@ -82,22 +47,8 @@ export const EXPECTED: Readonly<Record<WorldName, readonly string[]>> = {
     'rotten: vote at the end of the log',
     'tail of a log cut',
     'unsynced log survived a crash',
-    'workload: bank',
-    'workload: counter',
-    'workload: cycle',
-    'workload: expiry',
-    'workload: index',
-    'workload: list-append',
-    'workload: membership',
-    'workload: once',
-    'workload: queue',
-    'workload: register',
-    'workload: session',
-    'workload: set',
-    'workload: split',
-    'workload: unique',
-    'workload: watch',
   ],
+  large: ['hundreds of ranges', 'latency: 150 ms', 'nodes: 7'],
   leaderless: [
     'fault: asymmetric cut',
     'fault: connections break',
@@ -144,4 +95,11 @@ export const EXPECTED: Readonly<Record<WorldName, readonly string[]>> = {
 };
 
 /** Smaller batches are not checked for coverage. */
-export const COVERAGE_SEEDS_MIN = 200;
+const COVERAGE_SEEDS_MIN = 200;
+
+/** The faults, workloads and rare events that have not occurred in a batch. */
+export function findUncovered(world: WorldName, { seeds, coverage }: BatchReport): readonly string[] {
+  if (seeds < COVERAGE_SEEDS_MIN) return [];
+  const declared = coverage.entries().flatMap(([name]) => (/^(fault|workload): /.test(name) ? [name] : []));
+  return [...new Set([...declared, ...EXPECTED[world]])].filter((name) => coverage.count(name) === 0);
+}

@@ -11,7 +11,7 @@ export interface RunOptions {
   readonly onHistory?: (lines: Iterable<string>) => void;
   /** Runs a part only. It then need not do enough to count as a test. */
   readonly mask?: Mask;
-  /** For the worlds `cluster` and `leaderless`. */
+  /** For every world but `raft`. */
   readonly wrapDisk?: WrapDisk;
 }
 
@@ -49,24 +49,22 @@ interface RunParts {
   readonly scheduler: Scheduler;
   readonly coverage: Coverage;
   readonly failure: RunFailure | undefined;
-  /** They count operations by outcome. */
-  readonly histories: readonly { count(outcome: 'ok' | 'fail' | 'info'): number }[];
+  /** It counts operations by outcome. */
+  readonly history: { count(outcome: 'ok' | 'fail' | 'info'): number };
   readonly decisions: Decisions;
 }
 
 export function buildReport(
   seed: number,
-  { scheduler, coverage, failure, histories, decisions }: RunParts,
+  { scheduler, coverage, failure, history, decisions }: RunParts,
 ): RunReport {
-  const total = (outcome: 'ok' | 'fail' | 'info'): number =>
-    histories.reduce((sum, history) => sum + history.count(outcome), 0);
   return {
     seed,
     failure,
     hash: scheduler.hash,
     events: scheduler.eventsRun,
     simulatedMs: scheduler.nowMs,
-    operations: { ok: total('ok'), fail: total('fail'), info: total('info') },
+    operations: { ok: history.count('ok'), fail: history.count('fail'), info: history.count('info') },
     coverage: coverage.entries(),
     decisions,
   };

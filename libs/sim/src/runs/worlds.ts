@@ -1,4 +1,5 @@
 import { runClusterSeed } from '../cluster/cluster-run.ts';
+import { runLargeSeed } from '../cluster/large-run.ts';
 import { runLeaderlessSeed } from '../leaderless/leaderless-run.ts';
 import { runModelSeed } from '../model/model-run.ts';
 import { runRaftSeed } from '../raft-only/raft-run.ts';
@@ -6,14 +7,16 @@ import type { RunOptions, RunReport } from './report.ts';
 
 /**
  * `model`: the whole public API against a reference model. `cluster`: focused workloads under every fault, including those
- * of disks and clocks. `leaderless`: the same for a leaderless keyspace. `raft`: only the consensus core, with a hundred
+ * of disks and clocks. `large`: the same with up to seven nodes, hundreds of ranges and slow links. `leaderless`: the same
+ * for a leaderless keyspace. `raft`: only the consensus core, with a hundred
  * times as many seeds.
  */
-export type WorldName = 'model' | 'cluster' | 'leaderless' | 'raft';
+export type WorldName = 'model' | 'cluster' | 'large' | 'leaderless' | 'raft';
 
 const WORLDS: Readonly<Record<WorldName, (seed: number, options?: RunOptions) => Promise<RunReport>>> = {
   model: runModelSeed,
   cluster: runClusterSeed,
+  large: runLargeSeed,
   leaderless: runLeaderlessSeed,
   raft: runRaftSeed,
 };

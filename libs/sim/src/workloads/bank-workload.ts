@@ -3,6 +3,7 @@ import { type Random, randomChance, randomInteger, randomPick } from '@holdfast/
 import { type Balances, type Bank, type BankCall, bankProblems, type BankResult } from '../checkers/bank.ts';
 import type { History } from '../checkers/history.ts';
 import { Violation } from '../checkers/violation.ts';
+import type { TestClock } from '../rig/cluster.ts';
 import { attempt, checkUnchanged, maybeOnce, drawPrefixes, readTogether } from './transaction.ts';
 import { RecordedWorkload } from './recorded-workload.ts';
 import { Worker, type WorkerWorld } from './worker.ts';
@@ -22,8 +23,8 @@ export class BankWorkload extends RecordedWorkload<BankCall, BankResult> {
   readonly name = 'bank';
   readonly #bank: Bank;
 
-  constructor(nowUs: () => number, random: Random) {
-    super(nowUs);
+  constructor(clock: TestClock, random: Random) {
+    super(clock);
     const prefixes = drawPrefixes(random, PREFIXES);
     const count = randomInteger(random, 2, 6);
     this.#bank = {
@@ -32,7 +33,7 @@ export class BankWorkload extends RecordedWorkload<BankCall, BankResult> {
     };
   }
 
-  worker(world: WorkerWorld): Worker {
+  protected createWorker(world: WorkerWorld): Worker {
     return new BankWorker(world, this.history, this.#bank);
   }
 

@@ -3,6 +3,7 @@ import { type Random, randomInteger, randomPick } from '@holdfast/io';
 import { type CounterCall, counterProblems, type CounterResult } from '../checkers/counter.ts';
 import type { History } from '../checkers/history.ts';
 import { Violation } from '../checkers/violation.ts';
+import type { TestClock } from '../rig/cluster.ts';
 import { RecordedWorkload } from './recorded-workload.ts';
 import { Worker, type WorkerWorld } from './worker.ts';
 import { FINAL_READ_MS } from './workload.ts';
@@ -16,12 +17,12 @@ export class CounterWorkload extends RecordedWorkload<CounterCall, CounterResult
   readonly name = 'counter';
   readonly #keys: readonly string[];
 
-  constructor(nowUs: () => number, random: Random) {
-    super(nowUs);
+  constructor(clock: TestClock, random: Random) {
+    super(clock);
     this.#keys = KEYS.slice(0, randomInteger(random, 1, KEYS.length));
   }
 
-  worker(world: WorkerWorld): Worker {
+  protected createWorker(world: WorkerWorld): Worker {
     return new CounterWorker(world, this.history, this.#keys);
   }
 

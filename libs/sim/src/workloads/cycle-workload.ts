@@ -10,6 +10,7 @@ import { type Random, randomChance, randomInteger } from '@holdfast/io';
 import { type CycleCall, cycleProblems, type CycleResult, type Ring } from '../checkers/cycle.ts';
 import type { History } from '../checkers/history.ts';
 import { Violation } from '../checkers/violation.ts';
+import type { TestClock } from '../rig/cluster.ts';
 import { attempt, checkUnchanged, maybeOnce, drawPrefixes, readTogether } from './transaction.ts';
 import { RecordedWorkload } from './recorded-workload.ts';
 import { Worker, type WorkerWorld } from './worker.ts';
@@ -50,12 +51,12 @@ export class CycleWorkload extends RecordedWorkload<CycleCall, CycleResult> {
   readonly name = 'cycle';
   readonly #keys: RingKeys;
 
-  constructor(nowUs: () => number, random: Random) {
-    super(nowUs);
+  constructor(clock: TestClock, random: Random) {
+    super(clock);
     this.#keys = new RingKeys(drawPrefixes(random, PREFIXES), randomInteger(random, 4, 9));
   }
 
-  worker(world: WorkerWorld): Worker {
+  protected createWorker(world: WorkerWorld): Worker {
     return new CycleWorker(world, this.history, this.#keys);
   }
 

@@ -3,7 +3,6 @@ import { EMPTY_BYTES, type Random, randomChance, randomInteger, randomPick } fro
 import { type ExpiryCall, expiring, expiryProblems, type ExpiryResult } from '../checkers/expiry.ts';
 import type { History } from '../checkers/history.ts';
 import { Violation } from '../checkers/violation.ts';
-import { Phase, type Scheduler } from '../world/scheduler.ts';
 import { RecordedWorkload } from './recorded-workload.ts';
 import { Worker, type WorkerWorld } from './worker.ts';
 import { FINAL_READ_MS } from './workload.ts';
@@ -23,11 +22,9 @@ export class ExpiryWorkload extends RecordedWorkload<ExpiryCall, ExpiryResult> {
   readonly name = 'expiry';
   /** The newest keys of all workers. */
   readonly #keys: string[] = [];
-  #scheduler: Scheduler | undefined;
   #watcher: Watcher | undefined;
 
-  worker(world: WorkerWorld): Worker {
-    this.#scheduler = world.scheduler;
+  protected createWorker(world: WorkerWorld): Worker {
     this.#watcher ??= new Watcher(world.client);
     return new ExpiryWorker(world, this.history, this.#keys);
   }
@@ -36,12 +33,8 @@ export class ExpiryWorkload extends RecordedWorkload<ExpiryCall, ExpiryResult> {
     const [problem] = expiryProblems(this.history.operations);
     if (problem !== undefined) throw new Violation('expiry', problem);
     const keys = expiring(this.history.operations);
-    const scheduler = this.#scheduler;
-    if (scheduler === undefined) return;
-    const delayUs = Math.max(0, ...keys.values()) - scheduler.nowUs + SWEPT_MS * 1000;
-    await new Promise<void>((resolve) => {
-      scheduler.schedule(Math.max(0, delayUs), Phase.input, undefined, resolve);
-    });
+    const lastExpiryMs = Math.max(0, ...keys.values()) / 1000;
+    await this.clock.sleep(Math.max(0, lastExpiryMs + SWEPT_MS - this.clock.nowMs()));
     const keyspace = client.keyspace('default', text);
     for (const key of keys.keys()) {
       const item = await keyspace.get(key, { deadlineMs: FINAL_READ_MS });

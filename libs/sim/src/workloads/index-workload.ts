@@ -1,9 +1,10 @@
 import { type Client, type IndexInfo, json } from '@holdfast/client';
 import { type Random, randomChance, randomInteger, randomPick } from '@holdfast/io';
-import { HoldfastError } from '@holdfast/wire';
+import type { HoldfastError } from '@holdfast/wire';
 import { Violation } from '../checkers/violation.ts';
+import { persistently } from './persistently.ts';
 import { RecordedWorkload } from './recorded-workload.ts';
-import { Worker } from './worker.ts';
+import { Worker, type WorkerWorld } from './worker.ts';
 import { FINAL_READ_MS } from './workload.ts';
 
 interface IndexCall {
@@ -32,8 +33,6 @@ const EXPECTED: ReadonlySet<string> = new Set([
 ]);
 /** Most checks of an index that is being built, at the end. */
 const POLLS_MAX = 3000;
-const TRIES_MAX = 20;
-const REPEATED: ReadonlySet<string> = new Set(['HF_CONNECTION_LOST', 'HF_CONFLICT', 'HF_COMPACTED']);
 
 /**
  * Writes documents in every possible way while indexes of their keyspace are created and dropped. A query with an index
@@ -43,7 +42,7 @@ const REPEATED: ReadonlySet<string> = new Set(['HF_CONNECTION_LOST', 'HF_CONFLIC
 export class IndexWorkload extends RecordedWorkload<IndexCall, true> {
   readonly name = 'index';
 
-  worker(world: ConstructorParameters<typeof Worker>[0]): Worker {
+  protected createWorker(world: WorkerWorld): Worker {
     return new IndexWorker(world, this.history);
   }
 
@@ -51,43 +50,33 @@ export class IndexWorkload extends RecordedWorkload<IndexCall, true> {
     const options = { deadlineMs: FINAL_READ_MS };
     for (const name of NAMES) {
       await persistently(() => client.indexes.create(KEYSPACE, name, INDEXES[name], options));
-      const info = await persistently(() => built(client, name));
-      if (info?.state !== 'ready') throw new Violation('index', `${name} is ${info?.state} at the end`);
-      const verified = await persistently(() => client.indexes.verify(KEYSPACE, name, options));
-      const { missing = [], foreign = [], rows } = verified ?? {};
-      if (missing.length + foreign.length > 0) {
-        const detail = JSON.stringify({ missing, foreign });
-        throw new Violation('index', `${name} disagrees with its ${rows} rows: ${detail}`);
-      }
+      await checkIndex(client, name);
     }
     for (let n = 0; n <= VALUES; n++) await persistently(() => compare(client, n, FINAL_READ_MS));
   }
 }
 
-async function built(client: Client, name: IndexName): Promise<IndexInfo> {
+/** Waits until an index of the default keyspace is built, and compares it with its rows. @throws Violation */
+export async function checkIndex(client: Client, name: string): Promise<void> {
+  const info = await persistently(() => built(client, name));
+  if (info?.state !== 'ready')
+    throw new Violation('index', `${name} is ${info?.state} at the end: ${info?.reason}`);
+  const verified = await persistently(() =>
+    client.indexes.verify(KEYSPACE, name, { deadlineMs: FINAL_READ_MS }),
+  );
+  const { missing = [], foreign = [], rows } = verified ?? {};
+  if (missing.length + foreign.length > 0) {
+    const detail = JSON.stringify({ missing, foreign });
+    throw new Violation('index', `${name} disagrees with its ${rows} rows: ${detail}`);
+  }
+}
+
+async function built(client: Client, name: string): Promise<IndexInfo> {
   const poll = (): Promise<IndexInfo> =>
     client.indexes.describe(KEYSPACE, name, { deadlineMs: FINAL_READ_MS });
   let info = await poll();
   for (let polls = 0; info.state === 'building' && polls < POLLS_MAX; polls++) info = await poll();
   return info;
-}
-
-/**
- * A final check or a change that can be repeated after a lost response. Undefined when versions are kept so briefly
- * that the compared revision is always dropped before the end: no verdict.
- */
-export async function persistently<T>(perform: () => Promise<T>): Promise<T | undefined> {
-  for (let tries = 1; ; tries++) {
-    try {
-      return await perform();
-    } catch (error) {
-      if (!(error instanceof HoldfastError)) throw error;
-      const { code, outcome, retryable } = error;
-      if (tries < TRIES_MAX && (retryable || outcome === 'unknown' || REPEATED.has(code))) continue;
-      if (code === 'HF_COMPACTED') return undefined;
-      throw error;
-    }
-  }
 }
 
 class IndexWorker extends Worker<IndexWorkload['history']> {

@@ -22,7 +22,7 @@ const STEPS_PER_LIST = 10;
 export class KeyspaceWorkload extends RecordedWorkload<NameCall, NameResult> {
   readonly name = 'keyspace';
 
-  worker(world: WorkerWorld): Worker {
+  protected createWorker(world: WorkerWorld): Worker {
     return new KeyspaceWorker(world, this.history);
   }
 

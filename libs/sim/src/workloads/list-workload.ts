@@ -3,6 +3,7 @@ import { type Random, randomChance, randomInteger, randomPick } from '@holdfast/
 import type { History } from '../checkers/history.ts';
 import { checkListAppend, type ListStep, type ListTransaction } from '../checkers/list-append.ts';
 import { Violation } from '../checkers/violation.ts';
+import type { TestClock } from '../rig/cluster.ts';
 import { attempt, checkUnchanged, maybeOnce, drawPrefixes, readTogether } from './transaction.ts';
 import { RecordedWorkload } from './recorded-workload.ts';
 import { Worker, type WorkerWorld } from './worker.ts';
@@ -79,8 +80,8 @@ export class ListWorkload extends RecordedWorkload<ListCall, ListResult> {
   readonly name = 'list-append';
   readonly #groups: readonly ListGroup[];
 
-  constructor(nowUs: () => number, random: Random) {
-    super(nowUs);
+  constructor(clock: TestClock, random: Random) {
+    super(clock);
     const lists = randomInteger(random, 1, 4);
     const near = PREFIXES.slice(0, randomInteger(random, 0, 2)).map(
       (prefix, i) => new ListGroup(`near${i}-`, [prefix], lists),
@@ -88,7 +89,7 @@ export class ListWorkload extends RecordedWorkload<ListCall, ListResult> {
     this.#groups = [...near, new ListGroup('far-', drawPrefixes(random, PREFIXES), lists + 1)];
   }
 
-  worker(world: WorkerWorld): Worker {
+  protected createWorker(world: WorkerWorld): Worker {
     return new ListWorker(world, this.history, this.#groups);
   }
 

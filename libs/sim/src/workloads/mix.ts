@@ -1,4 +1,6 @@
-import { type Random, randomChance, randomPick } from '@holdfast/io';
+import type { Client } from '@holdfast/client';
+import { type Random, randomChance, randomInteger, randomPick } from '@holdfast/io';
+import type { Cluster, TestClock } from '../rig/cluster.ts';
 import { BankWorkload } from './bank-workload.ts';
 import { CounterWorkload } from './counter-workload.ts';
 import { CycleWorkload } from './cycle-workload.ts';
@@ -8,52 +10,65 @@ import { KeyspaceWorkload } from './keyspace-workload.ts';
 import { ListWorkload } from './list-workload.ts';
 import { OnceWorkload } from './once-workload.ts';
 import { QueueWorkload } from './queue-workload.ts';
-import { RegisterWorkload } from './register-workload.ts';
+import type { RecordedWorkload } from './recorded-workload.ts';
+import { IndexedRegisterWorkload, REGISTER_KEYS, RegisterWorkload } from './register-workload.ts';
 import { SessionWorkload } from './session-workload.ts';
-import { SetWorkload } from './set-workload.ts';
+import { SETS, SetWorkload } from './set-workload.ts';
 import { UniqueWorkload } from './unique-workload.ts';
 import { WatchWorkload } from './watch-workload.ts';
+import type { WorkerWorld } from './worker.ts';
 import type { Workload } from './workload.ts';
 
-/** What workloads can access besides their clients. */
-export interface WorldView {
-  /** True virtual time, microseconds. */
-  readonly nowUs: () => number;
-}
+/** A workload that has no workers yet. */
+export type MixedWorkload = Workload & Pick<RecordedWorkload, 'addWorker'>;
 
-type Make = (world: WorldView, random: Random) => Workload;
+type Draw = (clock: TestClock, random: Random) => MixedWorkload;
 
-const OTHERS: readonly Make[] = [
-  ({ nowUs }, random) => new SetWorkload(nowUs, random),
-  ({ nowUs }, random) => new CounterWorkload(nowUs, random),
-  ({ nowUs }) => new OnceWorkload(nowUs),
-  ({ nowUs }) => new SessionWorkload(nowUs),
-  ({ nowUs }) => new WatchWorkload(nowUs),
-  ({ nowUs }, random) => new ListWorkload(nowUs, random),
-  ({ nowUs }, random) => new BankWorkload(nowUs, random),
-  ({ nowUs }, random) => new CycleWorkload(nowUs, random),
-  ({ nowUs }) => new ExpiryWorkload(nowUs),
-  ({ nowUs }, random) => new QueueWorkload(nowUs, random),
-  ({ nowUs }) => new KeyspaceWorkload(nowUs),
-  ({ nowUs }) => new IndexWorkload(nowUs),
+const OTHERS: readonly Draw[] = [
+  (clock, random) => new SetWorkload(clock, drawFirst(random, SETS)),
+  (clock, random) => new CounterWorkload(clock, random),
+  (clock) => new OnceWorkload(clock),
+  (clock) => new SessionWorkload(clock),
+  (clock) => new WatchWorkload(clock),
+  (clock, random) => new ListWorkload(clock, random),
+  (clock, random) => new BankWorkload(clock, random),
+  (clock, random) => new CycleWorkload(clock, random),
+  (clock) => new ExpiryWorkload(clock),
+  (clock, random) => new QueueWorkload(clock, random),
+  (clock) => new KeyspaceWorkload(clock),
+  (clock) => new IndexWorkload(clock),
 ];
 
 /**
  * The workloads of a run. Half of the runs have only registers, whose checker is the most thorough with few keys. The
- * others rarely have registers, and any of the rest.
+ * others rarely have registers, and any of the rest. Some of each kind also have a unique index.
  */
-export function drawMix(world: WorldView, random: Random): readonly Workload[] {
-  const registers = new RegisterWorkload(world.nowUs, random);
-  if (randomChance(random, 0.5)) return [registers];
-  const mix = OTHERS.filter(() => randomChance(random, 0.3)).map((make) => make(world, random));
-  if (mix.length === 0) mix.push(randomPick(random, OTHERS)(world, random));
-  return randomChance(random, 0.3) ? [registers, ...mix] : mix;
+export function drawMix({ clock, coverage }: Cluster, random: Random): readonly MixedWorkload[] {
+  const registers = new RegisterWorkload(clock, drawFirst(random, REGISTER_KEYS));
+  const [unique, indexed] = [new UniqueWorkload(clock), new IndexedRegisterWorkload(clock)];
+  const others = OTHERS.map((draw) => draw(clock, random));
+  for (const { name } of [registers, unique, indexed, ...others]) coverage.declare(`workload: ${name}`);
+  const mix: MixedWorkload[] = randomChance(random, 0.2) ? [unique] : [];
+  if (randomChance(random, 0.5)) return [registers, ...mix];
+  if (randomChance(random, 0.3)) mix.push(registers);
+  if (randomChance(random, 0.15)) mix.push(indexed);
+  const chosen = others.filter(() => randomChance(random, 0.3));
+  return [...mix, ...(chosen.length > 0 ? chosen : [randomPick(random, others)])];
 }
 
-/** Share of the runs with a unique index. */
-const UNIQUE_CHANCE = 0.2;
+/** Distributes workers over the workloads and the clients. Their processes are numbered from 0. */
+export function addWorkers(
+  workloads: readonly MixedWorkload[],
+  count: number,
+  clients: readonly Client[],
+  { random, ...shared }: Omit<WorkerWorld, 'process' | 'client'>,
+): void {
+  for (let process = 0; process < count; process++) {
+    const client = clients[Math.floor((process * clients.length) / count)];
+    workloads[process % workloads.length].addWorker({ ...shared, process, client, random: random.fork() });
+  }
+}
 
-/** Workloads that were added later. Their own stream leaves the other draws of a seed as they are. */
-export function drawLateMix({ nowUs }: WorldView, random: Random): readonly Workload[] {
-  return randomChance(random, UNIQUE_CHANCE) ? [new UniqueWorkload(nowUs)] : [];
+function drawFirst<T>(random: Random, items: readonly T[]): readonly T[] {
+  return items.slice(0, randomInteger(random, 1, items.length));
 }

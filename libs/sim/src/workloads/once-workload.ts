@@ -29,7 +29,7 @@ const KEYS = ['bread', 'flour', 'salt', 'yeast'];
 export class OnceWorkload extends RecordedWorkload<OnceCall, OnceResult> {
   readonly name = 'once';
 
-  worker(world: WorkerWorld): Worker {
+  protected createWorker(world: WorkerWorld): Worker {
     return new OnceWorker(world, this.history);
   }
 

@@ -3,6 +3,7 @@ import { type Random, randomChance, randomInteger, randomPick } from '@holdfast/
 import type { History } from '../checkers/history.ts';
 import { type QueueCall, queueProblems, type QueueResult } from '../checkers/queue.ts';
 import { Violation } from '../checkers/violation.ts';
+import type { TestClock } from '../rig/cluster.ts';
 import { RecordedWorkload } from './recorded-workload.ts';
 import { maybeOnce } from './transaction.ts';
 import { Worker, type WorkerWorld } from './worker.ts';
@@ -23,12 +24,12 @@ export class QueueWorkload extends RecordedWorkload<QueueCall, QueueResult> {
   readonly name = 'queue';
   readonly #prefixes: readonly string[];
 
-  constructor(nowUs: () => number, random: Random) {
-    super(nowUs);
+  constructor(clock: TestClock, random: Random) {
+    super(clock);
     this.#prefixes = PREFIXES.slice(0, randomInteger(random, 1, PREFIXES.length));
   }
 
-  worker(world: WorkerWorld): Worker {
+  protected createWorker(world: WorkerWorld): Worker {
     return new QueueWorker(world, this.history, this.#prefixes);
   }
 

@@ -1,79 +1,122 @@
-import type { Client, Operation, OpResult } from '@holdfast/client';
-import { type Random, randomInteger, randomPick, utf8 } from '@holdfast/io';
-import { Condition, type HoldfastError, OpKind } from '@holdfast/wire';
-import type { History, Operation as Recorded, RegisterCall, RegisterResult } from '../checkers/history.ts';
+import type { Client } from '@holdfast/client';
+import { type Random, randomInteger, randomPick } from '@holdfast/io';
+import type { HoldfastError } from '@holdfast/wire';
+import type { History, Operation, RegisterCall, RegisterResult } from '../checkers/history.ts';
 import { checkRegisters } from '../checkers/linearizable.ts';
 import { checkRevisions } from '../checkers/revisions.ts';
 import { Violation } from '../checkers/violation.ts';
+import type { TestClock } from '../rig/cluster.ts';
+import { checkIndex } from './index-workload.ts';
+import { persistently } from './persistently.ts';
 import { RecordedWorkload } from './recorded-workload.ts';
+import {
+  accessByKey,
+  accessDocuments,
+  NAME_FIELD,
+  type Register,
+  type RegisterAccess,
+} from './register-access.ts';
 import { Worker, type WorkerWorld } from './worker.ts';
+import { FINAL_READ_MS } from './workload.ts';
 
-/** One key in each range of the default keyspace, and one more. */
-const KEYS = ['apple', 'banana', 'cherry', 'kiwi', 'lemon', 'strawberry'];
+/** One key in each range of the default keyspace, and two more. */
+export const REGISTER_KEYS: readonly string[] = ['apple', 'banana', 'cherry', 'kiwi', 'lemon', 'strawberry'];
+/** After this many operations the workers continue with new keys, so that no history is too long for the checker. */
+const GENERATION_OPERATIONS = 25_000;
+/** The process of the final reads in the history. */
+const READER = -1;
+const NAME_INDEX = 'by-register-name';
 
 /**
  * Puts, gets, deletes and comparisons on a few keys. Every value is written once, so that a read identifies the write.
  * Checked for linearizability, key by key.
  */
 export class RegisterWorkload extends RecordedWorkload {
-  readonly name = 'register';
+  readonly name: string = 'register';
   readonly #keys: readonly string[];
+  readonly #getAccess: (client: Client, process: number) => RegisterAccess;
 
-  constructor(nowUs: () => number, random: Random) {
-    super(nowUs);
-    this.#keys = KEYS.slice(0, randomInteger(random, 1, KEYS.length));
+  /** @param getAccess how a worker reaches the keys; the final reads have the process -1 */
+  constructor(
+    clock: TestClock,
+    keys: readonly string[] = REGISTER_KEYS,
+    getAccess = (client: Client, _process: number): RegisterAccess => accessByKey(client),
+  ) {
+    super(clock);
+    this.#keys = keys;
+    this.#getAccess = getAccess;
   }
 
-  worker(world: WorkerWorld): Worker {
-    return new RegisterWorker(world, this.history, this.#keys);
+  protected createWorker(world: WorkerWorld): Worker {
+    return new RegisterWorker(world, this.history, this.#keys, this.#getAccess(world.client, world.process));
   }
 
-  judge(_client: Client): Promise<void> {
-    const { operations } = this.history;
-    checkRevisions(operations);
-    const { verdict, key, stuckAt } = checkRegisters(operations);
-    if (verdict === 'ok') return Promise.resolve();
+  /** A final read of each key joins the history, so that a lost last write is noticed. */
+  async judge(client: Client): Promise<void> {
+    const { history } = this;
+    const access = this.#getAccess(client, READER);
+    for (const key of new Set(history.operations.map((operation) => operation.key))) {
+      const read = history.invoke(READER, key, { kind: 'get' });
+      const found = await persistently(() => access.get(key, FINAL_READ_MS));
+      if (found === undefined) history.fail(read);
+      else history.ok(read, { kind: 'value', ...found });
+    }
+    checkRevisions(history.operations);
+    const { verdict, key, stuckAt } = checkRegisters(history.operations);
+    if (verdict === 'ok') return;
     const invariant = verdict === 'violation' ? 'linearizable' : 'linearizable-unknown';
     throw new Violation(invariant, `key ${key}, no order explains ${JSON.stringify(stuckAt)}`);
   }
 }
 
-interface Known {
-  readonly value: string | undefined;
-  readonly revision: number;
-}
+/** Registers that the first worker reads by their keys, and the others through an index. Both must show one history. */
+export class IndexedRegisterWorkload extends RegisterWorkload {
+  override readonly name = 'indexed register';
 
-const decoder = new TextDecoder();
+  constructor(clock: TestClock) {
+    const keys = REGISTER_KEYS.map((key) => `${key}-document`);
+    let first: number | undefined;
+    const isFirst = (process: number): boolean => process === (first ??= process);
+    super(clock, keys, (client, process) => accessDocuments(client, !isFirst(process)));
+  }
+
+  /** The index is built while the workers write. */
+  async setUp(client: Client): Promise<void> {
+    const options = { deadlineMs: FINAL_READ_MS };
+    await persistently(() => client.indexes.create('default', NAME_INDEX, [NAME_FIELD], options));
+  }
+
+  override async judge(client: Client): Promise<void> {
+    await super.judge(client);
+    await checkIndex(client, NAME_INDEX);
+  }
+}
 
 class RegisterWorker extends Worker<History> {
   readonly #keys: readonly string[];
+  readonly #access: RegisterAccess;
   /** What this worker has last seen of each key, for its comparisons. */
-  readonly #known = new Map<string, Known>();
+  readonly #known = new Map<string, Register>();
 
-  constructor(world: WorkerWorld, history: History, keys: readonly string[]) {
+  constructor(world: WorkerWorld, history: History, keys: readonly string[], access: RegisterAccess) {
     super(world, history);
     this.#keys = keys;
+    this.#access = access;
   }
 
   protected async step(random: Random): Promise<void> {
-    const recorded = this.#choose(random, randomPick(random, this.#keys));
-    const { key, call } = recorded;
-    const { deadlineMs } = this.pace;
-    const request = this.#request(recorded);
-    const isRead = call.kind === 'get';
+    const generation = Math.floor(this.history.operations.length / GENERATION_OPERATIONS);
+    const name = randomPick(random, this.#keys);
+    const operation = this.#choose(random, generation === 0 ? name : `${name}-${generation}`);
     await this.record(
-      recorded,
-      isRead,
-      async () =>
-        this.#seen(
-          recorded,
-          await this.client.execute({ keyspace: 'default', key: utf8(key), deadlineMs, ...request }),
-        ),
-      (error) => this.#meant(recorded, error),
+      operation,
+      operation.call.kind === 'get',
+      () => this.#perform(operation),
+      (error) => this.#toResult(operation, error),
     );
   }
 
-  #choose(random: Random, key: string): Recorded {
+  #choose(random: Random, key: string): Operation {
     const kind = randomInteger(random, 0, 9);
     const value = `${this.process}-${this.steps}`;
     const known = this.#known.get(key);
@@ -84,45 +127,30 @@ class RegisterWorker extends Worker<History> {
     return this.history.invoke(this.process, key, call);
   }
 
-  #request({ key, call }: Recorded): Pick<Operation, 'kind' | 'value' | 'condition' | 'revision'> {
-    switch (call.kind) {
-      case 'get':
-        return { kind: OpKind.get };
-      case 'put':
-        return { kind: OpKind.put, value: utf8(call.value) };
-      case 'delete':
-        return { kind: OpKind.delete };
-      case 'cas': {
-        const value = utf8(call.value);
-        if (call.expected === undefined) return { kind: OpKind.put, value, condition: Condition.absent };
-        const revision = this.#known.get(key)?.revision;
-        return { kind: OpKind.put, value, condition: Condition.revisionEquals, revision };
-      }
-    }
-  }
-
-  #seen({ key, call }: Recorded, result: OpResult): RegisterResult {
-    const { revision } = result;
+  async #perform({ key, call }: Operation): Promise<RegisterResult | undefined> {
+    const { deadlineMs } = this.pace;
     if (call.kind === 'get') {
-      const value = result.found ? decoder.decode(result.value) : undefined;
-      this.#known.set(key, { value, revision });
-      return { kind: 'value', value, revision };
+      const found = await this.#access.get(key, deadlineMs);
+      if (found === undefined) return undefined;
+      this.#known.set(key, found);
+      return { kind: 'value', value: found.value, revision: found.revision };
     }
+    const value = call.kind === 'delete' ? undefined : call.value;
+    let condition: 'absent' | number | undefined;
+    if (call.kind === 'cas')
+      condition = call.expected === undefined ? 'absent' : this.#known.get(key)?.revision;
+    const revision = await (value === undefined
+      ? this.#access.delete(key, deadlineMs)
+      : this.#access.put(key, value, deadlineMs, condition));
     this.writes++;
-    this.#known.set(key, { value: call.kind === 'delete' ? undefined : call.value, revision });
+    this.#known.set(key, { value, revision });
     return { kind: 'done', revision };
   }
 
   /** Converts errors that are results. */
-  #meant({ key, call }: Recorded, { code, revision }: HoldfastError): RegisterResult | undefined {
-    if (code === 'HF_PRECONDITION_FAILED' && call.kind === 'cas') {
-      this.#known.delete(key);
-      return { kind: 'mismatch', ...(revision !== undefined && { revision }) };
-    }
-    if (code === 'HF_KEY_NOT_FOUND' && call.kind === 'get') {
-      this.#known.set(key, { value: undefined, revision: 0 });
-      return { kind: 'value', value: undefined, revision: 0 };
-    }
-    return undefined;
+  #toResult({ key, call }: Operation, { code, revision }: HoldfastError): RegisterResult | undefined {
+    if (code !== 'HF_PRECONDITION_FAILED' || call.kind !== 'cas') return undefined;
+    this.#known.delete(key);
+    return { kind: 'mismatch', ...(revision !== undefined && { revision }) };
   }
 }

@@ -16,7 +16,7 @@ export class SessionWorkload extends RecordedWorkload<SessionCall, SessionResult
   readonly name = 'session';
   readonly #keys: string[] = [];
 
-  worker(world: WorkerWorld): Worker {
+  protected createWorker(world: WorkerWorld): Worker {
     const own = `${PREFIXES[this.#keys.length % PREFIXES.length]}${world.process}`;
     this.#keys.push(own);
     return new SessionWorker(world, this.history, own, this.#keys);

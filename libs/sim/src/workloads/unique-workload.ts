@@ -2,7 +2,8 @@ import { type Client, json } from '@holdfast/client';
 import { decodeUtf8, type Random, randomChance, randomInteger, randomPick } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { Violation } from '../checkers/violation.ts';
-import { persistently } from './index-workload.ts';
+import { checkIndex } from './index-workload.ts';
+import { persistently } from './persistently.ts';
 import { RecordedWorkload } from './recorded-workload.ts';
 import { Worker, type WorkerWorld } from './worker.ts';
 import { FINAL_READ_MS } from './workload.ts';
@@ -22,8 +23,6 @@ const INDEX = 'by-handle';
 const PREFIXES = ['apple-', 'flour-', 'lemon-', 'yeast-'];
 const KEYS_EACH = 3;
 const HANDLES = ['ada', 'bob', 'cyd', 'dan', 'eve'];
-/** Most looks at the build of the index, at the end. */
-const POLLS_MAX = 3000;
 /** Expected errors when several clients change the index, or when a read of an old revision takes too long. */
 const EXPECTED: ReadonlySet<string> = new Set([
   'HF_NOT_UNIQUE',
@@ -41,7 +40,7 @@ export class UniqueWorkload extends RecordedWorkload<UniqueCall, true> {
   /** Writes begin when the index exists everywhere. */
   isReady = false;
 
-  worker(world: WorkerWorld): Worker {
+  protected createWorker(world: WorkerWorld): Worker {
     return new UniqueWorker(world, this.history, this);
   }
 
@@ -50,27 +49,10 @@ export class UniqueWorkload extends RecordedWorkload<UniqueCall, true> {
     await persistently(() =>
       client.indexes.create(KEYSPACE, INDEX, ['handle'], { ...options, unique: true }),
     );
-    let state = await persistently(() => fetchState(client, FINAL_READ_MS));
-    for (let polls = 0; state === 'building' && polls < POLLS_MAX; polls++) {
-      state = await persistently(() => fetchState(client, FINAL_READ_MS));
-    }
-    if (state !== 'ready') throw new Violation('unique', `the index is ${state} at the end`);
+    await checkIndex(client, INDEX);
     await persistently(() => findTwins(client, FINAL_READ_MS));
-    const verified = await persistently(() => client.indexes.verify(KEYSPACE, INDEX, options));
-    const { missing = [], foreign = [] } = verified ?? {};
-    if (missing.length + foreign.length > 0) {
-      throw new Violation(
-        'unique',
-        `the index disagrees with its rows: ${JSON.stringify({ missing, foreign })}`,
-      );
-    }
     for (const handle of HANDLES) await persistently(() => tryHandle(client, handle));
   }
-}
-
-async function fetchState(client: Client, deadlineMs: number): Promise<string> {
-  const { state, reason = '' } = await client.indexes.describe(KEYSPACE, INDEX, { deadlineMs });
-  return reason === '' ? state : `${state}: ${reason}`;
 }
 
 /** @throws Violation when several rows have the same value */
@@ -130,7 +112,8 @@ class UniqueWorker extends Worker<UniqueWorkload['history']> {
   async #begin(): Promise<void> {
     const { deadlineMs } = this.pace;
     await this.client.indexes.create(KEYSPACE, INDEX, ['handle'], { deadlineMs, unique: true });
-    if ((await fetchState(this.client, deadlineMs)) === 'ready') this.#workload.isReady = true;
+    const { state } = await this.client.indexes.describe(KEYSPACE, INDEX, { deadlineMs });
+    if (state === 'ready') this.#workload.isReady = true;
     this.writes++;
   }
 

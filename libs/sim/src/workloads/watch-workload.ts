@@ -45,7 +45,7 @@ export class WatchWorkload extends RecordedWorkload<WatchedCall, WatchedResult> 
   readonly name = 'watch';
   readonly #followers: Follower[] = [];
 
-  worker(world: WorkerWorld): Worker {
+  protected createWorker(world: WorkerWorld): Worker {
     const follower = new Follower(`follower ${world.process}`, world.client, world.random.fork());
     this.#followers.push(follower);
     return new WatchWorker(world, this.history, follower);

@@ -67,7 +67,10 @@ export class DiskImage {
   }
 
   isDirectory(path: string): boolean {
-    return this.#directory(path) !== undefined;
+    const { directory, name } = this.#parent(path);
+    // Most paths are those of files, which the cache of directories does not have.
+    if (name !== '' && name !== '.') return directory?.seen.get(name) instanceof Directory;
+    return directory !== undefined;
   }
 
   create(path: string, operation: string): Inode {

@@ -1,8 +1,6 @@
-import { Prng } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
-import { KEEP_ALL } from '../../src/runs/mask.ts';
-import { RegisterWorkload } from '../../src/workloads/register-workload.ts';
+import { LoadedCluster } from '../../testing/loaded-cluster.ts';
 import type { Server } from '../../src/cluster/server.ts';
 
 it('large values are written in time when all disks are equally slow', async () => {
@@ -24,24 +22,11 @@ it('large values are written in time when all disks are equally slow', async () 
 
 describe('a leader whose disk hangs', () => {
   it('hands over leadership, and no write waits for its disk', async () => {
-    const world = new CalmCluster({ seed: 3 });
-    const { cluster, coverage, scheduler } = world;
-    const random = new Prng(3);
-    const workload = new RegisterWorkload(() => scheduler.nowUs, random.fork());
-    const workers = [0, 1, 2].map((process) =>
-      workload.worker({
-        process,
-        client: world.connect(process),
-        scheduler,
-        random: random.fork(),
-        pace: { thinkMs: 20, deadlineMs: 5_000 },
-        mask: KEEP_ALL,
-      }),
-    );
+    const world = new LoadedCluster({ seed: 3 });
+    const { cluster, coverage } = world;
+    const { workers } = world.workload;
     const led = ({ node }: Server): number =>
       node?.status().ranges.filter(({ role }) => role === 'leader').length ?? 0;
-    world.start();
-    for (const worker of workers) worker.start();
     await world.pass(3_000);
     const slow = cluster.servers.find((server) => led(server) > 0)!;
     const before = led(slow);

@@ -1,5 +1,6 @@
 import { type Client, HoldfastError, type Keyspace, type StoredItem } from '@holdfast/client';
 import { Violation } from '../../checkers/violation.ts';
+import type { TestClock } from '../../rig/cluster.ts';
 import type { Observation } from '../history.ts';
 import type { Knowledge } from '../knowledge.ts';
 import type { Recorder } from '../recorder.ts';
@@ -8,12 +9,6 @@ import type { KeyspaceName, Value } from '../schema.ts';
 
 /** No fault of a process or of the network justifies these, although a retry can succeed or the outcome is unknown. */
 const NEVER_TRANSIENT: readonly string[] = ['HF_CONFLICT', 'HF_INTERNAL', 'HF_CORRUPTION'];
-
-/** True time: that of the simulator, or the monotonic clock of the test's process. */
-export interface TestClock {
-  nowMs(): number;
-  sleep(ms: number): Promise<void>;
-}
 
 /**
  * Sends a request to a gateway without the client library, and returns the JSON body of its response.

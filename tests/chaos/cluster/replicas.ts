@@ -4,7 +4,8 @@ import { type Address, type Connection, type Listener, type Network, Prng } from
 import { nodeKernels, SystemClock, TcpNetwork } from '@holdfast/io-node';
 import { until } from '@holdfast/launcher';
 import { verifyDirectory } from '@holdfast/lsm';
-import type { ChaosCluster, ChaosNode } from '../cluster/chaos-cluster.ts';
+import { Violation } from '@holdfast/sim';
+import type { ChaosNode } from './chaos-node.ts';
 
 const SCAN_MS = 10_000;
 
@@ -46,7 +47,11 @@ export async function clientOfOne({ proxy, id }: ChaosNode, clusterId: string): 
  *
  * @throws DeadlineError when one does not catch up; Error when they differ.
  */
-export async function demandEqualReplicas({ nodes, clusterId }: ChaosCluster, ms: number): Promise<number> {
+export async function demandEqualReplicas(
+  nodes: readonly ChaosNode[],
+  clusterId: string,
+  ms: number,
+): Promise<number> {
   await until('all replicas reach the same index', ms, async () => {
     const states = await Promise.all(nodes.map((node) => node.status()));
     const progress = new Set(
@@ -65,7 +70,8 @@ export async function demandEqualReplicas({ nodes, clusterId }: ChaosCluster, ms
     digests.set(`${count} keys, digest ${digest}`, node.id);
   }
   if (digests.size > 1) {
-    throw new Error(
+    throw new Violation(
+      'equal-replicas',
       `replicas differ: ${[...digests].map(([digest, id]) => `node ${id}: ${digest}`).join('; ')}`,
     );
   }

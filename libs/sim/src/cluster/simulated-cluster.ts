@@ -1,0 +1,71 @@
+import { Client, type HoldfastError } from '@holdfast/client';
+import { rangeId } from '@holdfast/io';
+import { bootstrapRanges } from '@holdfast/store';
+import { Coverage, Violation } from '../checkers/violation.ts';
+import type { Cluster, TestClientOptions, TestClock } from '../rig/cluster.ts';
+import { Scheduler } from '../world/scheduler.ts';
+import { trueClock } from '../world/true-clock.ts';
+import { checkFinalState, settled } from './final-state.ts';
+import { CLUSTER_ID, StoreCluster, type StoreClusterOptions } from './store-cluster.ts';
+
+/** The limits of liveness allow for links with this latency, and are multiplied for slower ones. */
+const LATENCY_MS_ALLOWED = 40;
+
+/** The {@link Cluster} of simulated machines, with a scheduler of its own. */
+export class SimulatedCluster extends StoreCluster implements Cluster {
+  readonly clock: TestClock;
+  readonly coverage: Coverage;
+  readonly slowdown: number;
+
+  constructor(options: StoreClusterOptions, coverage = new Coverage()) {
+    const scheduler = new Scheduler();
+    super(scheduler, options, coverage, (violation) => scheduler.fail(violation));
+    this.clock = trueClock(scheduler);
+    this.coverage = coverage;
+    this.slowdown = Math.max(1, Math.ceil(options.latency.minMs / LATENCY_MS_ALLOWED));
+  }
+
+  startAll(): void {
+    for (const server of this.servers) this.start(server);
+  }
+
+  newClient(options: TestClientOptions = {}): Client {
+    const environment = this.client(this.clientHosts.length);
+    return new Client({ ...environment, seeds: this.addresses, clusterId: CLUSTER_ID, ...options });
+  }
+
+  /** `HF_INTERNAL` is the response to a planted exception. A node reports any other exception by itself. */
+  tolerates({ retryable, outcome, code }: HoldfastError): boolean {
+    return retryable || outcome === 'unknown' || code === 'HF_CANCELLED' || code === 'HF_INTERNAL';
+  }
+
+  fail(error: unknown): void {
+    this.scheduler.fail(error);
+  }
+
+  pass(ms: number, isDone?: () => boolean): Promise<void> {
+    return this.scheduler.runUntil(this.scheduler.nowUs + ms * 1000, isDone);
+  }
+
+  settle<T>(work: Promise<T>, what: string, timeoutMs: number): Promise<T> {
+    return settled(this.scheduler, work, what, timeoutMs);
+  }
+
+  async recover(timeoutMs: number): Promise<void> {
+    this.startAll();
+    const ranges = bootstrapRanges(this.servers).map(({ id }) => rangeId(id));
+    const isLed = (range: (typeof ranges)[number]): boolean =>
+      this.merged.has(range) || this.invariants.leader(range) !== undefined;
+    await this.pass(timeoutMs, () => ranges.every(isLed));
+    const leaderless = ranges.filter((range) => !isLed(range));
+    if (leaderless.length > 0)
+      throw new Violation(
+        'liveness-leader',
+        `no leader in ranges ${leaderless.join(', ')} ${timeoutMs} ms after the heal`,
+      );
+  }
+
+  checkReplicas(): Promise<void> {
+    return checkFinalState(this);
+  }
+}

@@ -1,0 +1,48 @@
+import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
+import { type TestPlan, TestRun } from '../rig/test-run.ts';
+import { buildReport, type RunFailure, type RunOptions, type RunReport, toFailure } from './report.ts';
+
+/** What a world has drawn for one seed. */
+export interface Simulation extends TestPlan {
+  readonly cluster: SimulatedCluster;
+  /** How long the workloads run before the first fault. */
+  readonly warmUpMs: number;
+  /** How long the faults last. */
+  readonly faultsMs: number;
+  /** Ends the faults earlier. */
+  readonly hasDoneEnough?: () => boolean;
+  /** The number of faults so far that a mask can omit. */
+  readonly countFaults: () => number;
+}
+
+/** Runs a simulation to its end or to its first violation. */
+export async function simulate(
+  seed: number,
+  simulation: Simulation,
+  options: RunOptions,
+): Promise<RunReport> {
+  const { cluster, workloads, faults = [], warmUpMs, faultsMs, hasDoneEnough, countFaults } = simulation;
+  const { scheduler, coverage } = cluster;
+  options.onScheduler?.(scheduler);
+  const run = new TestRun(options.mask === undefined ? simulation : { ...simulation, operationsMin: 0 });
+  let failure: RunFailure | undefined;
+  try {
+    cluster.startAll();
+    await run.start();
+    await cluster.pass(warmUpMs);
+    run.startFaults();
+    await cluster.pass(faultsMs, hasDoneEnough);
+    await run.heal();
+    await run.check();
+  } catch (error) {
+    failure = toFailure(
+      error,
+      faults.flatMap(({ log }) => log),
+    );
+  }
+  options.onHistory?.(run.lines());
+  const steps: number[] = [];
+  for (const { workers } of workloads) for (const worker of workers) steps[worker.process] = worker.steps;
+  const decisions = { faults: countFaults(), steps };
+  return buildReport(seed, { scheduler, coverage, failure, history: run, decisions });
+}

@@ -1,0 +1,55 @@
+import { backupWorld, openDirectory } from '@holdfast/backup/node';
+import type { Prng } from '@holdfast/io';
+import { ModelTest } from '@holdfast/sim';
+import { type HttpSender, plainHttp } from './plain-http.ts';
+import type { ProcessCluster } from './process-cluster.ts';
+
+export interface ModelOverHttpOptions {
+  readonly random: Prng;
+  /** Where the sessions send their requests: a gateway, or a proxy in front of it. */
+  readonly gatewayUrl: string;
+  readonly token: string;
+  /** Sends plain requests to the same place. */
+  readonly http: HttpSender;
+  /** An empty directory for backups. */
+  readonly backupDirectory: string;
+  /** The longest pause between two requests of a session, in milliseconds. */
+  readonly thinkMs: number;
+  readonly deadlineMs: number;
+  /** Draw every operation and option equally often. */
+  readonly isMixEven?: boolean;
+}
+
+/** More than four changes a second succeed, although many conflict or wait for a node that is down. */
+const RANGE_CHANGE_MS = 40;
+const RANGE_OPERATORS = 16;
+const SESSIONS = 8;
+
+/** The model test with sessions that use HTTP. Only splits, merges and backups use a connection to the nodes. */
+export function createModelOverHttp(cluster: ProcessCluster, options: ModelOverHttpOptions): ModelTest {
+  const {
+    random,
+    gatewayUrl,
+    token,
+    http,
+    backupDirectory,
+    thinkMs,
+    deadlineMs,
+    isMixEven = false,
+  } = options;
+  return new ModelTest({
+    cluster,
+    random,
+    clients: [cluster.newGatewayClient(gatewayUrl, token), cluster.newGatewayClient(gatewayUrl, token)],
+    http: plainHttp(http),
+    backups: backupWorld(cluster.newClient(), openDirectory(backupDirectory)),
+    sessions: SESSIONS,
+    thinkMs,
+    deadlineMs,
+    isMixEven,
+    // An even mix is for finding every option of keys soon.
+    hasCoordination: !isMixEven,
+    rangeChangeMs: isMixEven ? 10 * RANGE_CHANGE_MS : RANGE_CHANGE_MS,
+    rangeOperators: RANGE_OPERATORS,
+  });
+}

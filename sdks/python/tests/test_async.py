@@ -1,6 +1,7 @@
 """The scenarios of the client. test_sync.py derives their synchronous form."""
 
 import asyncio
+import copy
 import itertools
 import math
 import os
@@ -315,6 +316,48 @@ async def test_a_function_that_only_reads_sees_one_state_and_runs_twice(db: Asyn
 
     await db.transaction(compare)
     assert runs == [(1, 1), (2, 2)]
+
+
+async def test_an_exception_from_an_outdated_read_is_not_passed_on(db: AsyncClient, keys: Keys) -> None:
+    await db.atomic().set(keys, "a", 1).set(keys, "z", 1).commit()
+    seen: list[Any] = []
+
+    async def buy(tx: AsyncTransaction) -> None:
+        await tx.get(keys, "z")
+        if not seen:
+            await keys.set("a", 0)
+        item = await tx.get(keys, "a")
+        seen.append(item and item.value)
+        tx.set(keys, "k", 1)
+        raise LookupError(f"{seen[-1]} left")
+
+    with pytest.raises(LookupError, match="0 left"):
+        await db.transaction(buy)
+    assert seen == [1, 0]
+    assert await keys.get("k") is None
+
+
+async def test_numbers_that_are_not_changed_keep_their_digits(db: AsyncClient, keys: Keys) -> None:
+    numbers = "[12345678901234567.89,0.1234567890123456789012,1e-400,0.5]"
+    texts = db.keyspace(keys.name, codec=Codec("application/json", str.encode, bytes.decode))
+    queue = db.queue("q", keyspace=keys.name)
+    await texts.set("k", f'{{"n":{numbers},"paid":false}}')
+
+    async def pay(tx: AsyncTransaction) -> None:
+        item = await tx.get(keys, "k")
+        assert item is not None
+        tx.set(keys, "k", copy.deepcopy(item.value) | {"paid": True})
+        tx.enqueue(queue, item.value["n"])
+
+    await db.transaction(pay)
+    [row] = await db.query(f'SELECT n FROM "{keys.name}" WHERE key = $1', ["k"]).all()
+    [message] = await queue.receive(wait_ms=PATIENCE_MS)
+    await keys.set("row", row["n"])
+    await keys.set("message", message.body)
+    stored = [await texts.get(key) for key in ("k", "row", "message")]
+    assert [item and item.value for item in stored] == [f'{{"n":{numbers},"paid":true}}', numbers, numbers]
+    assert row["n"][0] + 0 == 1.2345678901234568e16
+    assert type(row["n"][3]) is float
 
 
 async def test_a_function_that_fails_writes_nothing(db: AsyncClient, keys: Keys) -> None:

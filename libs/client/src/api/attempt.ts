@@ -1,4 +1,4 @@
-import { compareBytes, EMPTY_BYTES, type Revision } from '@holdfast/io';
+import { compareBytes, EMPTY_BYTES, equalBytes, type Revision } from '@holdfast/io';
 import {
   type CallOptions,
   execute,
@@ -39,6 +39,8 @@ export class Attempt {
   /** Created by the first statement. */
   statements: TransactionStatements | undefined;
   readonly #operationMs: number;
+  /** The key whose leader has determined the revision. */
+  #pinnedBy: Read | undefined;
 
   constructor(transport: Transport, endsAtMs: number, { deadlineMs, signal }: CallOptions) {
     this.#operationMs = deadlineMs ?? transport.deadlineMs;
@@ -78,8 +80,15 @@ export class Attempt {
     );
   }
 
-  /** The revision of the snapshot, determined by the leader of this key. */
+  /** Whether the leader of this key has determined the snapshot. Other ranges can have acknowledged writes above it. */
+  isPinnedBy({ keyspace, key }: Read): boolean {
+    const pinned = this.#pinnedBy;
+    return pinned !== undefined && pinned.keyspace === keyspace && equalBytes(pinned.key, key);
+  }
+
+  /** The revision of the snapshot, determined by the leader of the first key that is read. */
   snapshot(keyspace: string, key: Uint8Array): Promise<Revision> {
+    if (this.revision === undefined) this.#pinnedBy = { keyspace, key };
     this.revision ??= execute(
       this.transport,
       {

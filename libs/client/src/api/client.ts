@@ -342,7 +342,8 @@ export class Client {
    *
    * **The function may run several times**: again whenever something that it has read was changed before its writes
    * were applied. It should have no other effects. It runs until the deadline; then `HF_CONFLICT` is thrown, and nothing
-   * was applied. After an exception in the function, nothing is applied either. A read that fails aborts the attempt
+   * was applied. After an exception in the function, nothing is applied either. The exception is passed on once
+   * the reads have been validated; if they were outdated, the function runs again. A read that fails aborts the attempt
    * with its error, even if the function catches it.
    *
    * `deadlineMs` covers all attempts. Without it, each read and the commit have the deadline of the client, and the whole

@@ -39,7 +39,7 @@ import { ConflictQueues } from './conflict-queues.ts';
 import { toInterval, isEmptyInterval } from './interval.ts';
 import { bytes as byteCodec } from './codec.ts';
 import { ContentTypes } from './content-type.ts';
-import { toFence } from './coordination/coordinated-parts.ts';
+import { CoordinatedParts, toFence } from './coordination/coordinated-parts.ts';
 import type { MessageOptions, Queue } from './coordination/queue.ts';
 import { KeyOperationMapper } from './key-operation-mapper.ts';
 import type { Keyspace } from './keyspace.ts';
@@ -314,16 +314,13 @@ export class InteractiveTransactions {
       const current = conflict?.current;
       if (current !== undefined) attempt.revision = Promise.resolve(current.revision);
       try {
-        const result = await perform(new Transaction(attempt));
-        attempt.isOver = true;
-        rejectGenerator(result, 'the function of a transaction');
-        if (attempt.failure !== undefined) throw attempt.failure;
-        if (attempt.statements?.isUnfinished === true)
-          throw badRequest(
-            'the function of a transaction has ended before one of its statements: await them',
-          );
-        conflict = await commit(attempt, current?.attempt);
-        if (conflict === undefined) return result;
+        const ending = await runFunction(perform, attempt);
+        // An exception is a conclusion from the reads, like a result. It is passed on only if they were current.
+        conflict = await commit(attempt, current?.attempt, 'result' in ending);
+        if (conflict === undefined) {
+          if ('result' in ending) return ending.result;
+          throw ending.thrown;
+        }
       } catch (error) {
         if (!(error instanceof HoldfastError) || error.outcome !== 'not_applied') throw error;
         // Conflicts have used up the time. The cluster is not to blame for what did not fit into the rest.
@@ -363,6 +360,33 @@ export class InteractiveTransactions {
 }
 
 /**
+ * Runs the function of a transaction once.
+ *
+ * @throws when the attempt cannot be validated: a read has failed or was too large, or the function was misused
+ */
+async function runFunction<R>(
+  perform: (transaction: Transaction) => Promise<R> | R,
+  attempt: Attempt,
+): Promise<{ readonly result: R } | { readonly thrown: unknown }> {
+  let result: R;
+  try {
+    result = await perform(new Transaction(attempt));
+  } catch (thrown) {
+    if (attempt.failure !== undefined) throw attempt.failure;
+    // A statement has read more rows than a check can have.
+    if (thrown instanceof HoldfastError && thrown.code === 'HF_QUERY_TOO_LARGE') throw thrown;
+    return { thrown };
+  } finally {
+    attempt.isOver = true;
+  }
+  rejectGenerator(result, 'the function of a transaction');
+  if (attempt.failure !== undefined) throw attempt.failure;
+  if (attempt.statements?.isUnfinished === true)
+    throw badRequest('the function of a transaction has ended before one of its statements: await them');
+  return { result };
+}
+
+/**
  * Waits between two attempts.
  * @param wait calls `done`, unless it is cancelled
  * @throws HoldfastError `HF_CANCELLED`
@@ -395,19 +419,26 @@ function conflictError(attempts: number, cause: HoldfastError | undefined): Hold
 /**
  * Checks the reads and applies the writes. Undefined: that has succeeded.
  * @param checked the attempt at whose {@link Conflict.current} revision this one has read
+ * @param hasEffects false: only the reads are checked, and the writes, fences and messages are dropped
  */
-async function commit(attempt: Attempt, checked: Attempt | undefined): Promise<Conflict | undefined> {
-  const { reads, intervals, writes, coordinated, transport, signal } = attempt;
+async function commit(
+  attempt: Attempt,
+  checked: Attempt | undefined,
+  hasEffects: boolean,
+): Promise<Conflict | undefined> {
+  const { reads, intervals, transport, signal } = attempt;
+  const success = hasEffects ? [...attempt.writes.values()] : [];
+  const coordinated = hasEffects ? attempt.coordinated : new CoordinatedParts();
   const { target } = coordinated;
-  const isReadOnly = writes.size === 0 && target === undefined;
+  const isReadOnly = success.length === 0 && target === undefined;
   if (isReadOnly && checked !== undefined && attempt.readsWithin(checked)) return undefined;
   const checks = [
     ...Array.from(reads.values(), toCheck),
     ...intervals.flatMap((interval) => buildChecks(transport, interval)),
   ];
   // A single strong read needs no check.
-  if (isReadOnly && checks.length <= (checked === undefined ? 1 : 0)) return undefined;
-  const success = [...writes.values()];
+  if (isReadOnly && checks.length <= 1 && checks.every((check) => attempt.isPinnedBy(check)))
+    return undefined;
   const first = checks[0] ?? success[0] ?? target;
   const operation: Operation = {
     kind: OpKind.transaction,
@@ -426,7 +457,11 @@ async function commit(attempt: Attempt, checked: Attempt | undefined): Promise<C
     const { keyspace, key } = checks[result.transaction().failedCheck ?? 0];
     return { key: readName(keyspace, key) };
   };
-  return execute(transport, operation, toConflict, signal);
+  return execute(transport, operation, toConflict, signal).catch((cause: unknown) => {
+    if (!isReadOnly || !(cause instanceof HoldfastError) || cause.outcome === 'not_applied') throw cause;
+    // Checks have no effect, whatever has become of them.
+    throw new HoldfastError(cause.code, { detail: cause.detail, outcome: 'not_applied', cause });
+  });
 }
 
 function toCheck({ keyspace, key, revision = 0 }: Read): RequestedCheck {

@@ -29,7 +29,7 @@ export type Pointer<T> = unknown extends T
 type PointerToken<Name> = Name extends `${string}${'/' | '~'}${string}` ? string : Name & (string | number);
 
 /**
- * An operation of a JSON Patch (RFC 6902), or one of three more. `increment` adds exactly; a missing member counts as 0.
+ * An operation of a JSON Patch (RFC 6902), or one of three more. `increment` adds like `+` in SQL; a missing member counts as 0.
  * `add_to_set` appends a value unless the array has an equal element; a missing member counts as an empty array.
  * `remove_from_set` removes all equal elements.
  */

@@ -114,6 +114,7 @@ export class Generator {
           reads,
           scan,
           writes: targets.map((key) => ({ ...key, document: this.document(key.keyspace) })),
+          throws: this.#chance(0.3),
         };
       }
       case 'scan':

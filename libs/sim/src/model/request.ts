@@ -56,6 +56,8 @@ export type Request =
       readonly scan: (Interval & { readonly rows: number }) | undefined;
       /** Each run of the function writes the documents with new ids. */
       readonly writes: readonly (RowKey & { readonly document: Document })[];
+      /** The function ends with an exception, so its writes must have no effect, and its reads must still be current. */
+      readonly throws: boolean;
     }
   | {
       readonly operation: 'scan' | 'count';

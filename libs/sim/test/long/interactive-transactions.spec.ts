@@ -1,8 +1,9 @@
-import { type Client, json, type Keyspace, text } from '@holdfast/client';
+import { type Client, json, type Keyspace, text, type Transaction } from '@holdfast/client';
 import { utf8 } from '@holdfast/io';
 import { Condition, OpKind, SeenRowsBuilder } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
+import { findLeader } from '../../testing/range-leader.ts';
 
 let calm: CalmCluster;
 let db: Client;
@@ -136,6 +137,21 @@ describe('an interactive transaction', () => {
     expect((await calm.within(numbers.get('ant')))?.value).toBeLessThan(100);
   });
 
+  it('runs again when it throws because of a value that has changed, and applies no write of either run', async () => {
+    const seen: unknown[] = [];
+    const failing = db.transaction(async (tx) => {
+      const keys = tx.in(numbers);
+      await keys.get('yak');
+      if (seen.length === 0) await numbers.set('ant', 0);
+      seen.push((await keys.get('ant'))?.value);
+      keys.set('fox', 100);
+      throw new Error(`${String(seen.at(-1))} left`);
+    });
+    await expect(calm.within(failing)).rejects.toThrow('0 left');
+    expect(seen).toEqual([1, 0]);
+    expect((await calm.within(numbers.get('fox')))?.value).toBe(2);
+  });
+
   it('protects the rows of a scan that is read with next() and never closed', async () => {
     await calm.within(numbers.setMany([0, 1].map((i) => [`job/${i}`, i] as const)));
     const take = (): Promise<string | undefined> =>
@@ -249,6 +265,65 @@ describe('an interactive transaction', () => {
       ),
     );
     expect(outcomes.filter(Boolean)).toHaveLength(1);
+  });
+});
+
+describe('an interactive transaction whose snapshot comes from a leader with a slow clock', () => {
+  type Perform = (tx: Transaction, written: number) => Promise<unknown>;
+  const demand = (value: unknown, written: number): void => {
+    if (value !== written) throw new Error('sold out');
+  };
+
+  it.each<[string, Perform]>([
+    [
+      'an exception',
+      async (tx, written) => {
+        await tx.in(numbers).get('yak');
+        demand((await tx.in(numbers).get('ant'))?.value, written);
+      },
+    ],
+    [
+      'an exception after a scan',
+      async (tx, written) => {
+        await tx.in(numbers).get('yak');
+        for await (const { value } of tx.in(numbers).scan({ prefix: 'ant' })) demand(value, written);
+      },
+    ],
+    [
+      'the error of a statement',
+      async (tx, written) => {
+        await tx.in(numbers).get('yak');
+        await tx.query('INSERT INTO default (key, value) VALUES ($1, 0)', [`bee/${written}`]);
+      },
+    ],
+    [
+      'an exception while its first read is still under way',
+      async (tx, written) => {
+        void tx.in(numbers).get('yak');
+        demand((await tx.in(numbers).get('ant'))?.value, written);
+      },
+    ],
+  ])('does not end with %s because it has missed an acknowledged write', async (_, perform) => {
+    calm = new CalmCluster({ skewMsMax: 100 }).start();
+    db = calm.connect(0);
+    numbers = db.keyspace('default', json<number>());
+    await calm.within(numbers.setMany(['ant', 'yak'].map((key) => [key, 0] as const)));
+    const { cluster } = calm;
+    const ahead = findLeader(cluster, 'ant').server;
+    const behind = cluster.servers.find((server) => server !== ahead)!;
+    const { server, replica } = findLeader(cluster, 'yak');
+    replica.raft.transferLeadership(behind.id);
+    server.node!.ranges.wake(replica);
+    const rounds = [1, 2, 3, 4, 5].map((i) => 10 * i);
+    await calm.within(numbers.setMany(rounds.map((written) => [`bee/${written}`, 0] as const)));
+    await calm.pass(1000);
+    cluster.network.link(ahead.machine.host, behind.machine.host).clogMs = 80;
+    const writer = calm.connect(1).keyspace('default', json<number>());
+    for (const written of rounds) {
+      await calm.within(writer.atomic().set('ant', written).delete(`bee/${written}`).commit());
+      await calm.within(db.transaction((tx) => perform(tx, written)));
+      await calm.pass(500);
+    }
   });
 });
 

@@ -4,7 +4,8 @@ import json
 import math
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, Generic, TypeVar
+from decimal import Decimal, InvalidOperation
+from typing import Any, Generic, Self, TypeVar
 
 from ._errors import bad_request
 
@@ -20,26 +21,73 @@ class Codec(Generic[T]):
     decode: Callable[[bytes], T]
 
 
+class LongFloat(float):
+    """A stored number that a `float` cannot hold exactly. It is written back with all its digits.
+
+    It calculates and compares like the nearest `float`, and `str` returns the digits.
+    """
+
+    __slots__ = ("_text",)
+    _text: str
+
+    def __new__(cls, text: str) -> Self:
+        number = super().__new__(cls, text)
+        number._text = text
+        return number
+
+    def __repr__(self) -> str:
+        return self._text
+
+    def __reduce__(self) -> tuple[type[Self], tuple[str]]:
+        return type(self), (self._text,)
+
+
+def _parse_float(text: str) -> float:
+    number = float(text)
+    shortest = repr(number)
+    try:
+        is_exact = shortest == text or not math.isfinite(number) or Decimal(shortest) == Decimal(text)
+    except InvalidOperation:
+        # The exponent is beyond the range of a Decimal.
+        is_exact = False
+    return number if is_exact else LongFloat(text)
+
+
 def encode_json(value: Any) -> bytes:
     """Encodes a value, or raises `HF_BAD_REQUEST` if JSON cannot represent it, as with NaN or a set."""
     try:
-        text = json.dumps(value, allow_nan=False, ensure_ascii=False, separators=(",", ":"))
-        _check_names(value)
-        return text.encode()
+        text = _dumps(value)
+        return (_dumps_digits(value) if _check_parts(value) else text).encode()
     except (TypeError, ValueError, RecursionError) as error:
         raise bad_request(f"the value cannot be written as JSON: {error}") from error
 
 
-def _check_names(value: Any) -> None:
-    # json.dumps would turn {1: "a"} into {"1": "a"}, which is read back as another value.
+def _dumps(value: Any) -> str:
+    return json.dumps(value, allow_nan=False, ensure_ascii=False, separators=(",", ":"))
+
+
+def _dumps_digits(value: Any) -> str:
+    """Slower than `json.dumps`, which writes every subclass of `float` as a `float`."""
+    if isinstance(value, dict):
+        return "{" + ",".join(f"{_dumps(name)}:{_dumps_digits(part)}" for name, part in value.items()) + "}"
+    if isinstance(value, list | tuple):
+        return "[" + ",".join(map(_dumps_digits, value)) + "]"
+    return repr(value) if isinstance(value, LongFloat) else _dumps(value)
+
+
+def _check_parts(value: Any) -> bool:
+    """Rejects names that are not strings, and returns whether the value contains a `LongFloat`."""
+    has_long_float = isinstance(value, LongFloat)
     if isinstance(value, dict):
         for name, member in value.items():
+            # json.dumps would turn {1: "a"} into {"1": "a"}, which is read back as another value.
             if not isinstance(name, str):
                 raise TypeError(f"the key {name!r} of a dict is not a string")
-            _check_names(member)
+            has_long_float |= _check_parts(member)
     elif isinstance(value, list | tuple):
         for element in value:
-            _check_names(element)
+            has_long_float |= _check_parts(element)
+    return has_long_float
 
 
 def decode_json(data: bytes) -> Any:
@@ -48,7 +96,7 @@ def decode_json(data: bytes) -> Any:
 
 
 def _finite(text: str) -> float:
-    if not math.isfinite(number := float(text)):
+    if not math.isfinite(number := _parse_float(text)):
         raise ValueError(f"{text[:40]} is not within the range of a float")
     return number
 
@@ -56,9 +104,9 @@ def _finite(text: str) -> float:
 def parse_response(content: bytes | str) -> Any:
     """Reads an integer with too many digits for `int` as infinity, so that it fails only its own value."""
     try:
-        return json.loads(content)
+        return json.loads(content, parse_float=_parse_float)
     except ValueError:
-        return json.loads(content, parse_int=_integer_or_infinity)
+        return json.loads(content, parse_float=_parse_float, parse_int=_integer_or_infinity)
 
 
 def _integer_or_infinity(text: str) -> float:

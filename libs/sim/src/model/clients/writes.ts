@@ -402,6 +402,8 @@ export async function interactiveTransaction(
   // Through a gateway, a function can read only single keys.
   const scan = session.client.topology === undefined ? undefined : request.scan;
   let last: Transaction | undefined;
+  const thrown = new Error('the function of the transaction has thrown');
+  const ended: WriteOutcome = { status: 'decided', results: [] };
   const outcome = await session.client
     .transaction(async (tx) => {
       last = undefined;
@@ -437,11 +439,17 @@ export async function interactiveTransaction(
         }
         success.push({ keyspace, key, op: 'put', value });
       }
-      last = { checks, success, failure: [] };
+      last = { checks, success: request.throws ? [] : success, failure: [] };
+      if (request.throws) throw thrown;
     }, session.call)
     .then(
-      (): WriteOutcome => ({ status: 'decided', results: [] }),
-      (error: unknown) => toOutcome(session, error),
+      () => {
+        if (!request.throws) return ended;
+        throw violation('write', 'A transaction has not passed on the exception of its function.', {
+          request,
+        });
+      },
+      (error: unknown) => (error === thrown ? ended : toOutcome(session, error)),
     );
   if (last !== undefined) recordWrite(session, request.operation, startMs, last, outcome);
 }

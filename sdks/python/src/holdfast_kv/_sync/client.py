@@ -94,8 +94,9 @@ class Client:
         """Runs a function as a strictly serializable transaction, and returns its result.
 
         The function runs again if others change what it has read, so it must have no other effects. If
-        it raises an exception, nothing is written. No run begins after `deadline_ms`, by default six
-        deadlines of the client; the call then raises `HF_CONFLICT`.
+        it raises an exception, nothing is written, and the exception is passed on once the reads have been
+        validated. No run begins after `deadline_ms`, by default six deadlines of the client; the call then
+        raises `HF_CONFLICT`.
         """
         if deadline_ms is None:
             deadline_ms = _TRANSACTION_DEADLINES * self._transport.deadline_ms

@@ -1,14 +1,14 @@
 # Generated from _async/transaction.py by generate.py. Do not edit.
 """Transactions. docs/guide/transactions.md describes their guarantees and limits."""
 
-import json
 from base64 import b64encode
 from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Set as AbstractSet
 from typing import Any, Self, TypeVar, Unpack
 
 from .. import _shapes as shapes
 from .._callbacks import Builder
-from .._codecs import encode_json
+from .._codecs import decode_json, encode_json
 from .._errors import HoldfastError, bad_request
 from .._options import (
     Check,
@@ -41,6 +41,8 @@ from .transport import Transport
 
 T = TypeVar("T")
 R = TypeVar("R")
+# A keyspace and a key.
+_Name = tuple[str, bytes]
 
 # After these errors, nothing was applied, and the function can run again on a newer state.
 _CONFLICTS = ("HF_CONFLICT", "HF_COMPACTED")
@@ -142,7 +144,7 @@ class Atomic(Builder):
 
 def _copy(value: Any) -> Any:
     """The caller can change a value between a step and the commit."""
-    return json.loads(encode_json(value))
+    return decode_json(encode_json(value))
 
 
 class Transaction:
@@ -151,12 +153,14 @@ class Transaction:
     Reads see one state of all keyspaces, and the earlier writes of this run. Writes are sent at its end.
     """
 
-    def __init__(self, transport: Transport, revision: int | None) -> None:
+    def __init__(self, transport: Transport, revision: int | None, current_keys: AbstractSet[_Name]) -> None:
         self._transport = transport
         self._revision = revision
         self._snapshot_mutex = Mutex()
-        self._reads: dict[tuple[str, bytes], int] = {}
-        self._writes: dict[tuple[str, bytes], dict[str, Any]] = {}
+        # The keys for which the snapshot is known to include every acknowledged write.
+        self._current_keys = current_keys
+        self._reads: dict[_Name, int] = {}
+        self._writes: dict[_Name, dict[str, Any]] = {}
         self._atomic = Atomic(transport)
         self._failure: HoldfastError | None = None
         self._is_over = False
@@ -180,6 +184,7 @@ class Transaction:
                         snapshot_request(keyspace.name, {"prefix": key}), shapes.REVISION
                     )
                     self._revision = response.json["revision"]
+                    self._current_keys = {name}
             item = keyspace.get(key, revision=self._revision)
         except HoldfastError as error:
             self._failure = self._failure or error
@@ -222,11 +227,15 @@ class Transaction:
             raise bad_request("a transaction can only be used inside its function")
         return self._atomic
 
-    def _name(self, keyspace: Keyspace[Any], key: Key) -> tuple[str, bytes]:
+    def _name(self, keyspace: Keyspace[Any], key: Key) -> _Name:
         self._open()
         if keyspace._transport is not self._transport:
             raise bad_request("the keyspace belongs to another client")
         return keyspace.name, to_bytes(key)
+
+    def _drop_effects(self) -> None:
+        self._writes = {}
+        self._atomic = Atomic(self._transport)
 
     def _commit(self) -> Committed:
         for (keyspace, key), revision in self._reads.items():
@@ -243,32 +252,36 @@ def run_transaction(
     # A read-only run has been checked at this revision, which was the present for the keys that it read.
     # The next run can read them there without a check, however often they change.
     checked_revision: int | None = None
-    checked_keys: set[tuple[str, bytes]] = set()
+    checked_keys: set[_Name] = set()
     attempts = 0
     while True:
         began_ms = now_ms()
-        tx = Transaction(transport, checked_revision)
+        tx = Transaction(transport, checked_revision, checked_keys)
         cause = None
+        raised: Exception | None = None
         try:
             try:
                 result = checked(function(tx))
+            except Exception as error:
+                # Like a result, it follows from the reads, so it is passed on only if they were current.
+                raised = error
+                tx._drop_effects()
             finally:
                 tx._is_over = True
             tx._check_process()
             if tx._failure is not None:
                 raise tx._failure
             is_read_only = not tx._writes and not tx._atomic._parts
-            is_current = len(tx._reads) <= 1 if checked_revision is None else tx._reads.keys() <= checked_keys
-            if is_read_only and is_current:
-                return result
-            if commit := tx._commit():
+            if (is_read_only and tx._reads.keys() <= tx._current_keys) or (commit := tx._commit()):
+                if raised is not None:
+                    raise raised
                 return result
             checked_revision = commit.revision if is_read_only and commit.revision else None
-            checked_keys = set(tx._reads)
+            checked_keys = set(tx._reads) if checked_revision else set()
         except HoldfastError as error:
             if error.code not in _CONFLICTS or error.outcome != "not_applied":
                 raise
-            cause, checked_revision = error, None
+            cause, checked_revision, checked_keys = error, None, set()
         # Transactions that have failed together must not retry together.
         delay_ms = backoff_ms(attempts, now_ms() - began_ms, _BACKOFF_MS_MAX)
         attempts += 1

@@ -247,6 +247,13 @@ export class DataResponseBuilder implements PayloadSource {
     this.#finish();
   }
 
+  /** Names the leader in the newest response: a follower has served that read. A refusal keeps its own hint. */
+  hintLeader(leader: NodeId): void {
+    const { view } = this.#ops;
+    const at = (this.#count - 1) * OP.bytes;
+    if (view.getUint16(at + OP.status, true) === 0) view.setUint32(at + OP.leaderHint, leader, true);
+  }
+
   /**
    * A frame with the responses. The builder is empty afterwards.
    * @param clock high-water mark of the node's hybrid logical clock.

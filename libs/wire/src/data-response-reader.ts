@@ -128,6 +128,7 @@ export class DataResponseReader {
   }
 
   /** 0 = unknown. */
+  /** Of a refusal, the likely leader. Of a strong read that a follower has served, its leader. Otherwise 0. */
   leaderHint(i: number): NodeId | 0 {
     return this.#view.getUint32(this.#at(i) + OP.leaderHint, true) as NodeId | 0;
   }

@@ -113,7 +113,10 @@ export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, Wat
       cluster: toHex(this.#clusterId),
       connected: links.flatMap(({ ready, nodeId }) => (ready && nodeId !== 0 ? [nodeId] : [])),
       suspended: links.flatMap(({ breaker, nodeId }) => (breaker.closed || nodeId === 0 ? [] : [nodeId])),
-      leaders: this.#router.routes.map(({ rangeId: range, leader }) => ({ range, leader })),
+      leaders: this.#router.routes.map(({ rangeId: range, leader, standIn }) => ({
+        range,
+        leader: standIn?.follower === leader ? standIn.leader : leader,
+      })),
       ranges: this.#router.map?.ranges ?? [],
       leaderless: this.#router.leaderless.flatMap(([keyspace, { range }]) =>
         range.replicas.some((node) => this.#links.of(node)?.ready === true) ? [keyspace] : [],
@@ -284,7 +287,9 @@ export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, Wat
       this.#dispatcher.windows.executed(op, reader.revision(i), this.clock.monotonicMs());
     const { route } = op;
     if (route !== undefined && (!op.needsNoLeader || reader.served(i) === Consistency.strong)) {
-      this.#dispatcher.leaders.found(route, link.nodeId);
+      const leader = reader.leaderHint(i);
+      if (leader === 0) this.#dispatcher.leaders.found(route, link.nodeId);
+      else this.#dispatcher.leaders.servedByFollower(route, link.nodeId, leader);
     }
     const resumeKey = isOfInterval(op.kind) ? this.#router.resumeKey(op, reader.resumeKey(i)) : undefined;
     const { sink, tag, isWrite, keyspace } = op;

@@ -39,6 +39,7 @@ export class Leaders {
 
   /** A response shows that `node` leads the range. 0: the node is unknown. */
   found(route: Route<PendingOp>, node: NodeId | 0): void {
+    route.standIn = undefined;
     if (node === 0 || (route.leader === node && route.search === undefined)) return;
     route.leader = node;
     route.lostLeader = 0;
@@ -46,6 +47,19 @@ export class Leaders {
     this.#stopTimer(route);
     this.#host.observer.leaderFound?.(route.rangeId, node);
     this.release(route);
+  }
+
+  /**
+   * A follower has served a strong read, after `leader` had confirmed it. Further operations go to the leader if it is
+   * connected. Otherwise they go to the follower, so that strong reads still work.
+   */
+  servedByFollower(route: Route<PendingOp>, follower: NodeId | 0, leader: NodeId): void {
+    if (this.#host.getLink(leader)?.ready === true) {
+      this.found(route, leader);
+    } else if (follower !== 0) {
+      this.found(route, follower);
+      route.standIn = { follower, leader };
+    }
   }
 
   /** `node` has responded that it does not lead; `hint` is the likely leader, 0 = unknown. */

@@ -64,7 +64,10 @@ export class OpResponse implements OpResult {
   }
 
   get role(): ReplicaRole {
-    const leads = this.servedLevel === Consistency.strong || this.#reader.leader(this.#index);
+    const leads =
+      this.servedLevel === Consistency.strong
+        ? this.#reader.leaderHint(this.#index) === 0
+        : this.#reader.leader(this.#index);
     return leads ? 'leader' : 'follower';
   }
 

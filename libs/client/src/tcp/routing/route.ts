@@ -10,6 +10,8 @@ export class Route<Op extends Listed<Op>> {
   range: RangeEntry;
   /** 0 = unknown. */
   leader: NodeId | 0;
+  /** Set while `leader` is in fact a follower, which serves strong reads because the client is not connected to its leader. */
+  standIn: { readonly follower: NodeId; readonly leader: NodeId } | undefined = undefined;
   /** The leader before it was lost; 0 = unknown. */
   lostLeader: NodeId | 0 = 0;
   /** Set while the leader is unknown. Operations that need it are parked. */

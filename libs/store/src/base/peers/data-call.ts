@@ -1,4 +1,4 @@
-import type { Kernels } from '@holdfast/io';
+import type { Kernels, NodeId } from '@holdfast/io';
 import {
   type Consistency,
   DataRequestReader,
@@ -121,6 +121,8 @@ export class DataCall implements Work, AnsweredCall {
   #answers: DataResponseBuilder | undefined;
   /** Of each operation: {@link ANSWERED}, or what it waits for. */
   readonly #states: Uint8Array;
+  /** By operation: see {@link hintLeader}. */
+  #leaders: Map<number, NodeId> | undefined;
   #remaining: number;
   #flushOwed = false;
 
@@ -256,6 +258,11 @@ export class DataCall implements Work, AnsweredCall {
     this.#answered(op);
   }
 
+  /** A follower serves this read. Its response will name the leader, to which the client sends its next operations. */
+  hintLeader(op: number, leader: NodeId): void {
+    (this.#leaders ??= new Map()).set(op, leader);
+  }
+
   refuse(op: number, code: ErrorCode, options?: RefusalOptions): void {
     if (this.#states[op] === ANSWERED) return;
     this.#open().refused(op, code, options);
@@ -386,6 +393,8 @@ export class DataCall implements Work, AnsweredCall {
 
   /** Must follow the response: if writing that fails, the operation is still pending and can be rejected. */
   #answered(op: number): void {
+    const leader = this.#leaders?.get(op);
+    if (leader !== undefined) this.#answers?.hintLeader(leader);
     this.#states[op] = ANSWERED;
     this.#last = op;
     this.#remaining--;

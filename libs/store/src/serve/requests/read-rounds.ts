@@ -59,12 +59,13 @@ export class StrongReadGroup implements RangeReadWaiter {
 
   readable(): void {
     const { reader } = this.#call;
+    const { isLeader, leader } = this.replica;
     const latest = {
       served: Consistency.strong,
       stalenessMs: 0,
       nowMs: this.#executor.revisionTimeMs(0),
       revision: 0,
-      flags: AnswerFlag.leader,
+      flags: isLeader ? AnswerFlag.leader : 0,
     };
     const monotonicMs = this.#executor.monotonicMs();
     this.#call.readableMs = monotonicMs;
@@ -82,6 +83,7 @@ export class StrongReadGroup implements RangeReadWaiter {
       const revision = requestedRevision === 0 && reader.pinned(op) ? this.#pinned : requestedRevision;
       const view =
         revision === 0 ? latest : { ...latest, nowMs: this.#executor.revisionTimeMs(revision), revision };
+      if (!isLeader && leader !== 0) this.#call.hintLeader(op, leader);
       this.#executor.serve(this.#call, op, this.replica, view);
     }
   }

@@ -91,6 +91,8 @@ export interface LayoutOptions {
   readonly rootKey: string;
   readonly ports: Ports;
   readonly logLevel: string;
+  /** Further settings of all processes, by the names of their variables. Each ignores those of other programs. */
+  readonly sharedSettings?: Readonly<Record<string, string>> | undefined;
   /** Further settings of the gateway, by the names of their variables. */
   readonly gatewaySettings?: Readonly<Record<string, string>> | undefined;
   /** Further settings of the data nodes. */
@@ -105,6 +107,7 @@ export function listProcesses({
   rootKey,
   ports,
   logLevel,
+  sharedSettings,
   gatewaySettings,
   nodeSettings,
 }: LayoutOptions): ProcessSpec[] {
@@ -126,6 +129,7 @@ export function listProcesses({
         HOLDFAST_MEMBERS: nodes.map((one) => `${one.id}=${formatNodeAddress(one)}`).join(','),
         HOLDFAST_JOIN: String(!FOUNDERS.includes(node.id)),
         HOLDFAST_DATA_DIRECTORY: join(dataDirectory, nodeName(node.id)),
+        ...sharedSettings,
         ...nodeSettings,
       },
       url: httpUrl(node.http),
@@ -141,6 +145,7 @@ export function listProcesses({
         // Nothing stands in front that would have to notice.
         HOLDFAST_LEAVE_MS: '0',
         HOLDFAST_SEEDS: nodes.map(formatNodeAddress).join(','),
+        ...sharedSettings,
         ...gatewaySettings,
       },
       url: httpUrl(gateway),
@@ -157,6 +162,7 @@ export function listProcesses({
         HOLDFAST_NODES: nodes.map((node) => `${node.id}=${httpUrl(node.http)}`).join(','),
         HOLDFAST_BACKUP_TO: join(dataDirectory, 'backups'),
         HOLDFAST_GATEWAYS: httpUrl(gateway),
+        ...sharedSettings,
       },
       url: httpUrl(admin),
       ports: [admin],

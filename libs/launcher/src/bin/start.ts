@@ -3,7 +3,7 @@
  * `npm start -- --replace 3`: with a new node in the place of node 3, whose disk is lost.
  * `npm start -- --single`: one data node, the gateway and the admin app in one process.
  * Ports: `HOLDFAST_PORT_BASE`. Data: `HOLDFAST_DATA_DIR`. How much is logged: `HOLDFAST_LOG_LEVEL`. The gateway's root
- * key: `HOLDFAST_ROOT_KEY`. Web pages that may call it: `HOLDFAST_CORS_ORIGINS`. Memory of a data node: `HOLDFAST_MEMORY`.
+ * key: `HOLDFAST_ROOT_KEY`. The servers get all other settings too: see `selectSettings`.
  */
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
@@ -16,6 +16,7 @@ import { HOST, nodeName, type Ports, readPorts } from '../layout.ts';
 import { LocalCluster, type Missing } from '../local-cluster.ts';
 import { LogPrinter } from './log-printer.ts';
 import { keepNodeIds, parseNodeIds, withReplaced } from '../node-ids.ts';
+import { selectSettings } from '../passed-settings.ts';
 import { isTaken, findPortOwner } from '../port-owner.ts';
 import { readRunFile } from '../run-file.ts';
 import { replaceProcess } from '../runtime-flags.ts';
@@ -62,6 +63,10 @@ try {
 }
 keepNodeIds(dataDirectory, nodeIds);
 
+const { passed, ignored } = selectSettings(process.env);
+if (ignored.length > 0)
+  console.error(`${ignored.join(', ')}: ignored by ${START}; run the servers one by one to set them`);
+
 releaseMemoryWhenIdle();
 const startedMs = performance.now();
 let starting = true;
@@ -73,12 +78,7 @@ const cluster = new LocalCluster({
   ports,
   logLevel: process.env['HOLDFAST_LOG_LEVEL'] ?? 'info',
   rootKey: process.env['HOLDFAST_ROOT_KEY'],
-  gatewaySettings: { HOLDFAST_CORS_ORIGINS: process.env['HOLDFAST_CORS_ORIGINS'] ?? '' },
-  nodeSettings: Object.fromEntries(
-    ['MEMORY', 'BLOCK_CACHE', 'ENCRYPTION_KEY', 'ENCRYPTION_KEY_FILE', 'ENCRYPTION_KEY_COMMAND']
-      .map((name) => `HOLDFAST_${name}`)
-      .map((name) => [name, process.env[name] ?? '']),
-  ),
+  sharedSettings: passed,
   onLine: (name, line) => printer.print(name, line),
   onEnd(name, ending) {
     // Processes that end before the cluster is ready are reported later, with the cause.

@@ -21,6 +21,7 @@ import {
   BACKUPS,
   DASHBOARD,
   JOBS,
+  LOG,
   METRIC_SOURCES,
   NODE_TARGETS,
   RELYING_PARTY,
@@ -70,6 +71,7 @@ export class AdminModule {
       ...(dashboard === undefined ? [DashboardModule] : []),
     ]);
     const dependencies = provideGlobally([
+      [LOG, log],
       [NODE_TARGETS, nodes],
       [METRIC_SOURCES, metrics],
       [JOBS, work?.jobs],

@@ -7,3 +7,4 @@ export const JOBS = Symbol('Jobs');
 export const DASHBOARD = Symbol('Dashboard');
 export const RELYING_PARTY = Symbol('RelyingParty');
 export const TEMPORARY_TOKENS = Symbol('TemporaryTokens');
+export const LOG = Symbol('Logger');

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { certificateGrantsSetting } from './certificates/certificate-grants.ts';
+import { groupGrantsSetting } from './grants/group-grants.ts';
 
 /** Keys with this prefix are for development. Production rejects them. */
 const DEVELOPMENT_KEY_PREFIX = 'hf_dev_';
@@ -66,6 +67,15 @@ export const tokenSettings = {
     .min(1)
     .optional()
     .describe('Public keys that verify JWTs: file or https URL of a JSON Web Key Set.'),
+  jwtKeysMaxAgeMinutes: z.coerce
+    .number()
+    .int()
+    .min(1)
+    .max(30 * 24 * 60)
+    .default(24 * 60)
+    .describe(
+      'How long the last keys from a URL or an issuer stay in use while they cannot be read again, in minutes. After that, JWTs get 503.',
+    ),
   jwtIssuer: z
     .url()
     .optional()
@@ -77,6 +87,16 @@ export const tokenSettings = {
     .min(1)
     .optional()
     .describe('Required audience of JWTs. Must be set when JWTs are accepted.'),
+  jwtGroupsClaim: z
+    .string()
+    .min(1)
+    .default('groups')
+    .describe('Claim with the groups of a JWT. A dot leads into an object: `realm_access.roles`.'),
+  jwtGroupGrants: groupGrantsSetting
+    .optional()
+    .describe(
+      'Grants of the JWTs of each group, as JSON: `{"billing":[{"role":"write","keyspace":"orders"}]}`.',
+    ),
   jwtClockToleranceSeconds: z.coerce
     .number()
     .int()
@@ -136,6 +156,9 @@ export function accessProblems(settings: TokenSettings): string[] {
   }
   if (!takesJwts && jwtAudience !== undefined) {
     problems.push('HOLDFAST_JWT_AUDIENCE: needs HOLDFAST_JWT_KEYS or HOLDFAST_JWT_ISSUER');
+  }
+  if (!takesJwts && settings.jwtGroupGrants !== undefined) {
+    problems.push('HOLDFAST_JWT_GROUP_GRANTS: needs HOLDFAST_JWT_KEYS or HOLDFAST_JWT_ISSUER');
   }
   for (const [name, value] of [
     ['HOLDFAST_JWT_KEYS', jwtKeys],

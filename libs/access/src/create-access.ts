@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Client } from '@holdfast/client';
 import { findClientCaProblem, httpsSettings } from '@holdfast/http';
-import type { Clock } from '@holdfast/io';
+import { asError, type Clock } from '@holdfast/io';
 import { type Environment, SettingsError, SettingsFiles, tlsSettings } from '@holdfast/service';
 import type { Logger } from '@holdfast/telemetry';
 import { Accounts } from './usage/accounts.ts';
@@ -16,13 +16,16 @@ import {
   type TokenSource,
 } from './authenticator.ts';
 import { CertificateGrants } from './certificates/certificate-grants.ts';
-import { JwtKeyFile } from './jwt/jwt-key-file.ts';
-import { keysOfIssuer, keysOfUrl } from './jwt/jwt-keys.ts';
-import { type JwtOptions, JwtTokens } from './jwt/jwt-tokens.ts';
+import { JwtKeys } from './jwt/jwt-keys.ts';
+import { JwtTokens } from './jwt/jwt-tokens.ts';
+import { keysOfFile, keysOfIssuer, keysOfUrl } from './jwt/key-sources.ts';
 import { RestoredKeyspaces } from './grants/restored-keyspaces.ts';
 import { SystemRecords } from './cluster/system-records.ts';
 import { TemporaryTokens } from './temporary/temporary-tokens.ts';
 import { UsageStore } from './usage/usage-store.ts';
+
+/** How often the keys for JWTs are asked whether a refresh is due, in milliseconds. */
+const JWT_KEYS_POLL_MS = 500;
 
 /** The services for the routes that manage access. */
 export interface AccessManagement {
@@ -39,7 +42,7 @@ export interface Access {
   readonly management: AccessManagement;
   /** Undefined when the settings name no issuer. */
   readonly jwts: JwtTokens | undefined;
-  /** Stops following the files of the root key and of the grants and authorities of certificates. */
+  /** Stops following the keys for JWTs, and the files of the root key and of the grants and authorities of certificates. */
   close(): void;
 }
 
@@ -80,14 +83,18 @@ export function createAccess(
     return { authenticator: new OpenAccess(), management, jwts: undefined, close };
   }
   const sources: TokenSource[] = [rootKey, ring, tokens];
-  const jwts = jwtTokens(settings, clock, log, recalled);
+  const { jwts, timer } = openJwts(settings, clock, log, recalled) ?? {};
   if (jwts !== undefined) sources.push(jwts);
   const restored = new RestoredKeyspaces(recalled, clock);
   const authenticator = new TokenAuthenticator(
     sources.map((source) => restored.following(source)),
     certificates,
   );
-  return { authenticator, management, jwts, close };
+  const closeAll = (): void => {
+    clearInterval(timer);
+    close();
+  };
+  return { authenticator, management, jwts, close: closeAll };
 }
 
 /** The credentials that come from settings. Each follows its own file, so that a mistake in one does not block the other. */
@@ -127,40 +134,39 @@ function followCredentials(settings: AccessSettings, log: Logger, environment: E
   return { rootKey, certificates, close };
 }
 
-function jwtTokens(
+/** Undefined when the settings name no issuer. */
+function openJwts(
   settings: AccessSettings,
   clock: Clock,
   log: Logger,
   records: Pick<SystemRecords, 'get'>,
-): JwtTokens | undefined {
-  const {
-    jwtAudience: audience,
-    jwtIssuer: issuer,
-    jwtClockToleranceSeconds: clockToleranceSeconds,
-  } = settings;
-  const keys = jwtKeys(settings, clock, log);
-  if (keys === undefined || audience === undefined) return undefined;
-  return new JwtTokens({ ...keys, audience, issuer, clockToleranceSeconds }, clock, records);
+): { readonly jwts: JwtTokens; readonly timer: NodeJS.Timeout } | undefined {
+  const keys = openJwtKeys(settings, clock, log);
+  if (keys === undefined || settings.jwtAudience === undefined) return undefined;
+  const options = {
+    keys,
+    log,
+    audience: settings.jwtAudience,
+    issuer: settings.jwtIssuer,
+    clockToleranceSeconds: settings.jwtClockToleranceSeconds,
+    groupsClaim: settings.jwtGroupsClaim,
+    groupGrants: new Map(Object.entries(settings.jwtGroupGrants ?? {})),
+  };
+  const timer = setInterval(() => void keys.poll(), JWT_KEYS_POLL_MS).unref();
+  return { jwts: new JwtTokens(options, clock, records), timer };
 }
 
-function jwtKeys(
-  { jwtKeys: place, jwtIssuer: issuer }: AccessSettings,
+function openJwtKeys(
+  { jwtKeys: place, jwtIssuer: issuer, jwtKeysMaxAgeMinutes }: AccessSettings,
   clock: Clock,
   log: Logger,
-): Pick<JwtOptions, 'keys' | 'keyChanges'> | undefined {
-  if (place === undefined) return issuer === undefined ? undefined : { keys: keysOfIssuer(issuer) };
-  if (/^https?:/.test(place)) return { keys: keysOfUrl(new URL(place)) };
+): JwtKeys | undefined {
+  const ageMsMax = jwtKeysMaxAgeMinutes * 60_000;
+  if (place === undefined)
+    return issuer === undefined ? undefined : new JwtKeys(keysOfIssuer(issuer, ageMsMax), clock, log);
   try {
-    const file = new JwtKeyFile(place, clock, ({ message }) =>
-      log.warn(
-        { file: place, reason: message },
-        'the file of JWT keys cannot be used; the keys before it hold',
-      ),
-    );
-    return { keys: file.find, keyChanges: () => file.changes };
+    return new JwtKeys(/^https?:/.test(place) ? keysOfUrl(place, ageMsMax) : keysOfFile(place), clock, log);
   } catch (error) {
-    throw new SettingsError([
-      `HOLDFAST_JWT_KEYS: ${place}: ${error instanceof Error ? error.message : String(error)}`,
-    ]);
+    throw new SettingsError([`HOLDFAST_JWT_KEYS: ${place}: ${asError(error).message}`]);
   }
 }

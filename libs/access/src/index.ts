@@ -16,6 +16,15 @@ export {
 } from './authenticator.ts';
 export type { Span } from './grants/authorize.ts';
 export { Caller } from './grants/caller.ts';
+export {
+  type Claims,
+  describeGroups,
+  grantsOfGroups,
+  groupGrantsSetting,
+  type GroupMapping,
+  readClaim,
+  readGroups,
+} from './grants/group-grants.ts';
 export { CLIENT_METRICS } from './cluster/client-metrics.ts';
 export { type Access, type AccessManagement, createAccess } from './create-access.ts';
 export { JwtTokens } from './jwt/jwt-tokens.ts';

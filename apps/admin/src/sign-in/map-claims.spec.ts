@@ -16,7 +16,12 @@ it.each([
   [['Operators', 'constructor', ['operators']], []],
   [undefined, []],
 ])('maps the groups %j', (groups, grants) => {
-  expect(mapClaims([{ sub: 'ada', groups }], options)).toEqual({ user: 'ada', grants });
+  expect(mapClaims([{ sub: 'ada', groups }], options)).toMatchObject({ user: 'ada', grants });
+});
+
+it('reads nested claims, from the first source that has them', () => {
+  const sources = [{ sub: 'ada', realm_access: {} }, { realm_access: { roles: ['support'] } }];
+  expect(mapClaims(sources, { ...options, groupsClaim: 'realm_access.roles' }).grants).toEqual([READ]);
 });
 
 it.each([undefined, '', 7, 'a\nb', 'a\ud800', 'a\u202eb', 'a'.repeat(256)])('rejects the name %j', (sub) => {

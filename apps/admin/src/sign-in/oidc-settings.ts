@@ -1,5 +1,4 @@
-import { type GrantJson, grantSchema, GRANTS_MAX } from '@holdfast/access';
-import { jsonSetting } from '@holdfast/service';
+import { groupGrantsSetting, type GroupMapping } from '@holdfast/access';
 import { z } from 'zod';
 
 const SESSION_MINUTES = { default: 8 * 60, max: 24 * 60 } as const;
@@ -27,16 +26,19 @@ export const oidcSettings = {
     .refine((scopes) => scopes.split(' ').includes('openid'), 'must include openid')
     .default('openid')
     .describe(
-      'Scopes to request, separated by spaces. Many providers send groups only with `openid groups`.',
+      'Scopes to request, separated by spaces. Dex sends groups only with `openid groups`; Keycloak refuses a scope that it does not have.',
     ),
   oidcUsernameClaim: z
     .string()
     .min(1)
     .default('sub')
     .describe('Claim that names a person in the audit log. `email` is accepted only if it is verified.'),
-  oidcGroupsClaim: z.string().min(1).default('groups').describe('Claim with the groups of a person.'),
-  oidcGroupGrants: jsonSetting(z.record(z.string().min(1), z.array(grantSchema).min(1)))
-    .refine((groups) => Object.values(groups).flat().length <= GRANTS_MAX, `has at most ${GRANTS_MAX} grants`)
+  oidcGroupsClaim: z
+    .string()
+    .min(1)
+    .default('groups')
+    .describe('Claim with the groups of a person. A dot leads into an object: `realm_access.roles`.'),
+  oidcGroupGrants: groupGrantsSetting
     .optional()
     .describe('Grants of each group, as JSON: `{"operators":[{"role":"admin","keyspace":"*"}]}`.'),
   oidcSessionMinutes: z.coerce
@@ -51,15 +53,13 @@ export const oidcSettings = {
 type OidcSettings = z.output<z.ZodObject<typeof oidcSettings>>;
 
 /** A complete configuration of single sign-on. */
-export interface OidcOptions {
+export interface OidcOptions extends GroupMapping {
   readonly issuer: URL;
   readonly clientId: string;
   readonly clientSecret: string | undefined;
   readonly redirectUrl: string;
   readonly scopes: string;
   readonly usernameClaim: string;
-  readonly groupsClaim: string;
-  readonly groupGrants: ReadonlyMap<string, readonly GrantJson[]>;
   readonly sessionMs: number;
 }
 

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
+import { type Claims, readClaim } from '@holdfast/access';
 import { HoldfastError } from '@holdfast/wire';
 import * as oidc from 'openid-client';
-import type { Claims } from './map-claims.ts';
 import type { OidcOptions } from './oidc-settings.ts';
 
 /** Longest wait for one response of the provider, in seconds. */
@@ -81,7 +81,7 @@ export class RelyingParty {
     );
     // An expected nonce makes the ID token mandatory.
     const claims = tokens.claims()!;
-    const isComplete = usernameClaim in claims && groupsClaim in claims;
+    const isComplete = [usernameClaim, groupsClaim].every((path) => readClaim(claims, path) !== undefined);
     if (isComplete || configuration.serverMetadata().userinfo_endpoint === undefined) return [claims];
     // Providers can leave the claims of scopes to this endpoint (section 5.4).
     return [claims, await oidc.fetchUserInfo(configuration, tokens.access_token, claims.sub)];

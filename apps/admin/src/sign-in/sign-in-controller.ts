@@ -1,10 +1,18 @@
-import { AccessDenied, actAsPrincipal, Public, RequireToken, type TemporaryTokens } from '@holdfast/access';
+import {
+  AccessDenied,
+  actAsPrincipal,
+  describeGroups,
+  Public,
+  RequireToken,
+  type TemporaryTokens,
+} from '@holdfast/access';
 import { bearerToken } from '@holdfast/http';
+import type { Logger } from '@holdfast/telemetry';
 import { HoldfastError } from '@holdfast/wire';
 import { Body, Controller, Delete, Get, Header, Headers, HttpCode, Inject, Post } from '@nestjs/common';
 import { z } from 'zod';
 import { BodyLimit } from '../body-parser.ts';
-import { RELYING_PARTY, TEMPORARY_TOKENS } from '../tokens.ts';
+import { LOG, RELYING_PARTY, TEMPORARY_TOKENS } from '../tokens.ts';
 import { mapClaims } from './map-claims.ts';
 import type { AuthorizationRequest, RelyingParty } from './relying-party.ts';
 
@@ -27,6 +35,7 @@ export class SignInController {
   constructor(
     @Inject(RELYING_PARTY) private readonly party: RelyingParty | null,
     @Inject(TEMPORARY_TOKENS) private readonly tokens: TemporaryTokens,
+    @Inject(LOG) private readonly log: Logger,
   ) {}
 
   @Get('methods')
@@ -50,10 +59,14 @@ export class SignInController {
     @Body({ schema: responseSchema }) { response, verifier }: z.output<typeof responseSchema>,
   ): Promise<{ readonly token: string; readonly user: string }> {
     const party = this.#demandParty();
-    const { user, grants } = mapClaims(await party.complete(response, verifier), party.options);
+    const { user, groups, grants } = mapClaims(await party.complete(response, verifier), party.options);
     const principal = `oidc:${user}`;
     if (grants.length === 0) {
       const detail = `${user} is in no group that has rights in this cluster`;
+      this.log.info(
+        { reason: 'no group has grants', user, ...describeGroups(groups, party.options) },
+        'a sign-in was refused',
+      );
       throw new AccessDenied('HF_FORBIDDEN', { principal }, detail);
     }
     const { token } = await actAsPrincipal(principal, () =>

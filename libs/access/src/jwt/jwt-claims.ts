@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { type Claims, grantsOfGroups, type GroupMapping, readGroups } from '../grants/group-grants.ts';
 import {
   type Grant,
   GRANTS_MAX,
@@ -22,22 +23,28 @@ const SCOPE = new RegExp(`^holdfast:(${ROLES.join('|')}):([^:]+)(?::(.+))?$`);
 /**
  * The principal of a verified token. Grants come from the claim `holdfast` (`{ tenant, grants, limits }`) and from
  * scopes (RFC 8693, section 4.2: `scope` is a text of words) like `holdfast:read:users` and
- * `holdfast:write:users:acme%2F`, a keyspace and a prefix, percent-encoded; other scopes are ignored. The tenant is
- * that of `holdfast`, else the claim `tenant`, else the subject; it is never that of an API key.
+ * `holdfast:write:users:acme%2F`, a keyspace and a prefix, percent-encoded; other scopes are ignored. The groups of
+ * the token add theirs. The tenant is that of `holdfast`, else the claim `tenant`, else the subject; it is never that of an API key.
  *
- * @returns undefined when a present claim is invalid: a token is accepted as a whole or not at all.
+ * @returns the problem when a present claim is invalid: a token is accepted as a whole or not at all.
  */
-export function principalOfClaims(claims: Readonly<Record<string, unknown>>): Principal | undefined {
+export function principalOfClaims(
+  claims: Claims,
+  mapping: GroupMapping,
+): Principal | { readonly problem: string } {
   const { sub, exp } = claims;
   // The subject enters the audit log, whose exports must be valid Unicode.
-  if (typeof sub !== 'string' || sub === '' || !sub.isWellFormed()) return undefined;
+  if (typeof sub !== 'string' || sub === '' || !sub.isWellFormed())
+    return { problem: 'the claim sub is not valid' };
   const own = claimSchema.safeParse(claims['holdfast'] ?? {});
-  if (!own.success) return undefined;
+  if (!own.success) return { problem: 'the claim holdfast is not valid' };
   const scoped = grantsOfScope(claims['scope']);
   const tenant = tenantSchema.safeParse(own.data.tenant ?? claims['tenant'] ?? sub);
-  if (scoped === undefined || !tenant.success) return undefined;
-  const grants = [...(own.data.grants ?? []).map(toGrant), ...scoped];
-  if (grants.length > GRANTS_MAX) return undefined;
+  if (scoped === undefined) return { problem: 'the claim scope is not valid' };
+  if (!tenant.success) return { problem: 'the claim tenant, or without it sub, is not the name of a tenant' };
+  const ofGroups = grantsOfGroups(readGroups(claims, mapping.groupsClaim), mapping);
+  const grants = [...(own.data.grants ?? []).map(toGrant), ...scoped, ...ofGroups.map(toGrant)];
+  if (grants.length > GRANTS_MAX) return { problem: `it has more than ${GRANTS_MAX} grants` };
   return {
     id: `jwt:${sub}`,
     tenant: tenantOfJwt(tenant.data),

@@ -7,9 +7,9 @@ import { digestToken } from '@holdfast/http';
 import { createLocalJWKSet, exportJWK, generateKeyPair, type JWTPayload, SignJWT, UnsecuredJWT } from 'jose';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import type { Caller } from '../grants/caller.ts';
-import { JwtKeyFile } from './jwt-key-file.ts';
-import { keysOfIssuer } from './jwt-keys.ts';
+import { JwtKeys } from './jwt-keys.ts';
 import { JwtTokens } from './jwt-tokens.ts';
+import { keysOfFile, keysOfIssuer, type KeySource } from './key-sources.ts';
 import { ANONYMOUS_TENANT, ROOT_TENANT, tenantOfApiKey } from '../grants/principal.ts';
 import type { SystemRecord } from '../cluster/system-records.ts';
 
@@ -33,8 +33,14 @@ const clock = {
     return () => undefined;
   },
 };
+let logged: object[];
+const record = (fields: unknown, msg?: string): void => void logged.push({ ...(fields as object), msg });
+const log = { info: record, warn: record, error: record };
 const options = {
-  keys: createLocalJWKSet(jwks),
+  keys: { find: createLocalJWKSet(jwks), changes: 0 },
+  log,
+  groupsClaim: 'groups',
+  groupGrants: new Map([['billing', [{ role: 'write', keyspace: 'bills', prefix: '' } as const]]]),
   audience: AUDIENCE,
   issuer: ISSUER,
   clockToleranceSeconds: 30,
@@ -46,6 +52,7 @@ let tokens: JwtTokens;
 beforeEach(() => {
   passedMs = 0;
   stored = new Map();
+  logged = [];
   tokens = new JwtTokens(options, clock, records);
 });
 
@@ -109,6 +116,45 @@ describe('a token', () => {
     ['has a tenant that is none', { tenant: 'a/b' }],
   ])('that %s is rejected', async (_what, changes) => {
     expect(await find(await sign({ ...CLAIMS, ...changes }))).toBeUndefined();
+    expect(logged).toMatchObject([{ msg: 'a JWT was refused' }]);
+  });
+
+  it.each<[string, JWTPayload]>([
+    ['groups', { groups: ['sales', 'billing'] }],
+    ['groups', { groups: 'billing' }],
+    ['realm_access.roles', { realm_access: { roles: ['billing'] } }],
+    ['resource_access.api.example.roles', { resource_access: { 'api.example': { roles: ['billing'] } } }],
+    ['https://example.com/roles', { 'https://example.com/roles': ['billing'] }],
+  ])('has the grants of its groups in %s: %j', async (groupsClaim, claims) => {
+    tokens = new JwtTokens({ ...options, groupsClaim }, clock, records);
+    const caller = await find(await sign({ ...CLAIMS, ...claims, scope: 'holdfast:read:users' }));
+    expect(caller?.principal.grants.map(({ keyspace }) => keyspace)).toEqual(['users', 'bills']);
+  });
+
+  it('without rights is logged with the groups that it has', async () => {
+    const groups = ['/billing', 'Billing', 'constructor'];
+    expect((await find(await sign({ ...CLAIMS, groups })))?.principal.grants).toEqual([]);
+    expect(logged).toMatchObject([{ msg: 'a JWT has no rights', sub: 'ada', groupsClaim: 'groups', groups }]);
+  });
+
+  it('that is refused is logged with the reason, once a second, and with claims only if they are signed', async () => {
+    const forAccount = await sign({ ...CLAIMS, aud: 'account', groups: ['billing'] });
+    for (const token of [forAccount, forAccount, await sign(CLAIMS, stranger.privateKey)]) await find(token);
+    expect(logged).toEqual([
+      {
+        msg: 'a JWT was refused',
+        reason: 'unexpected "aud" claim value',
+        sub: 'ada',
+        iss: ISSUER,
+        aud: 'account',
+        groupsClaim: 'groups',
+        groups: ['billing'],
+      },
+      { msg: 'a JWT was refused', reason: 'signature verification failed' },
+    ]);
+    passedMs = 1000;
+    await find(forAccount);
+    expect(logged).toHaveLength(3);
   });
 
   it('that is not signed by the issuer is rejected', async () => {
@@ -224,74 +270,123 @@ describe('keys', () => {
     writeFileSync(path, JSON.stringify(content));
     return path;
   };
-  const opened = (path: string, problems: string[] = []): JwtKeyFile => {
-    const file = new JwtKeyFile(path, clock, ({ message }) => problems.push(message));
-    tokens = new JwtTokens({ ...options, keys: file.find, keyChanges: () => file.changes }, clock, records);
-    return file;
+  const open = (source: KeySource, issuer = ISSUER): JwtKeys => {
+    const keys = new JwtKeys(source, clock, log);
+    tokens = new JwtTokens({ ...options, issuer, keys }, clock, records);
+    return keys;
   };
 
   it('come from a file, which holds public ones only', async () => {
-    opened(fileWith(jwks));
+    open(keysOfFile(fileWith(jwks)));
     expect(await find(await sign(CLAIMS))).toBeDefined();
-    expect(() => opened(fileWith({}))).toThrow('not a JSON Web Key Set');
+    expect(() => open(keysOfFile(fileWith({})))).toThrow('not a JSON Web Key Set');
     const leaked = { keys: [{ ...publicJwk, d: 'secret' }] };
-    expect(() => opened(fileWith(leaked))).toThrow('private key');
-    expect(() => opened(join(folder, 'missing'))).toThrow('ENOENT');
+    expect(() => open(keysOfFile(fileWith(leaked)))).toThrow('private key');
+    expect(() => keysOfFile(join(folder, 'missing'))).toThrow('ENOENT');
   });
 
   it('come and go with the file, without a restart', async () => {
     const next = await generateKeyPair('ES256');
     const nextJwk = { ...(await exportJWK(next.publicKey)), kid: 'two', alg: 'ES256' };
-    opened(fileWith(jwks));
+    const keys = open(keysOfFile(fileWith(jwks)));
     const [old, young] = [await sign(CLAIMS), await sign(CLAIMS, next.privateKey, 'two')];
     expect(await find(old)).toBeDefined();
     expect(await find(young)).toBeUndefined();
     fileWith({ keys: [nextJwk] });
     // The unknown key makes the file be read at once.
-    passedMs = 1000;
+    passedMs = 500;
     expect(await find(young)).toBeDefined();
     expect(await find(old)).toBeUndefined();
-    // A token that is known is a reason to look, too.
     fileWith(jwks);
-    passedMs = 5000;
-    await expect.poll(() => find(young)).toBeUndefined();
+    passedMs = 1500;
+    await keys.poll();
+    expect(await find(young)).toBeUndefined();
     expect(await find(old)).toBeDefined();
     // The only key can be withdrawn before it has a successor.
     fileWith({ keys: [] });
-    passedMs = 10_000;
-    await expect.poll(() => find(old)).toBeUndefined();
+    passedMs = 2500;
+    await keys.poll();
+    expect(await find(old)).toBeUndefined();
   });
 
   it('stay as they were while the file is none', async () => {
-    const problems: string[] = [];
     const path = fileWith(jwks);
-    const file = opened(path, problems);
-    const token = await sign(CLAIMS);
+    const keys = open(keysOfFile(path));
+    const token = await sign({ ...CLAIMS, groups: ['billing'] });
     writeFileSync(path, '{"keys":[');
     for (let poll = 1; poll <= 3; poll++) {
-      passedMs = poll * 3000;
+      passedMs = poll * 100_000;
+      await keys.poll();
       expect(await find(token)).toBeDefined();
-      await expect.poll(() => problems).toHaveLength(1);
     }
-    expect(file.changes).toBe(0);
+    expect(logged).toMatchObject([{ source: path, msg: expect.stringContaining('stay in use') as unknown }]);
   });
 
-  it('come from the issuer, and are asked for again after trouble', async () => {
-    let up = false;
-    let issuer = '';
-    const server = createServer((request, response) => {
-      if (!up) return void response.writeHead(500).end();
-      const discovery = { issuer, jwks_uri: `${issuer}/keys` };
-      const body = request.url === '/keys' ? jwks : discovery;
-      response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(body));
+  describe('of an issuer', () => {
+    const HOUR_MS = 3_600_000;
+    let served: unknown;
+    let requests: number;
+    let keys: JwtKeys;
+    let token: string;
+    beforeEach(async () => {
+      [served, requests] = [jwks, 0];
+      const server = createServer((request, response) => {
+        requests++;
+        if (served === undefined) return void response.writeHead(500).end();
+        response.end(
+          JSON.stringify(request.url === '/keys' ? served : { issuer, jwks_uri: `${issuer}/keys` }),
+        );
+      });
+      await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+      const issuer = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+      keys = open(keysOfIssuer(issuer, HOUR_MS), issuer);
+      token = await sign({ ...CLAIMS, iss: issuer, exp: NOW_S + 86_400, groups: ['billing'] });
+      return () => new Promise((resolve) => server.close(resolve));
     });
-    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-    issuer = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-    tokens = new JwtTokens({ ...options, issuer, keys: keysOfIssuer(issuer) }, clock, records);
-    const token = await sign({ ...CLAIMS, iss: issuer });
-    await expect(find(token)).rejects.toMatchObject({ code: 'HF_UNAVAILABLE' });
-    up = true;
-    expect(await find(token)).toBeDefined();
-    await new Promise((resolve) => server.close(resolve));
+    const pollAt = (ms: number): Promise<void> => {
+      passedMs = ms;
+      return keys.poll();
+    };
+
+    it('are requested again after a failure, but not for every token', async () => {
+      served = undefined;
+      await expect(find(token)).rejects.toMatchObject({ code: 'HF_UNAVAILABLE' });
+      await expect(find(token)).rejects.toMatchObject({ code: 'HF_UNAVAILABLE' });
+      expect(requests).toBe(1);
+      served = jwks;
+      passedMs = 5000;
+      expect(await find(token)).toBeDefined();
+    });
+
+    it('stay in use for the configured time while it is down, which is logged', async () => {
+      await pollAt(0);
+      served = undefined;
+      for (const ms of [HOUR_MS / 4, HOUR_MS / 2, HOUR_MS]) {
+        await pollAt(ms);
+        expect(await find(token)).toBeDefined();
+      }
+      await pollAt(HOUR_MS + 1);
+      await expect(find(token)).rejects.toMatchObject({ code: 'HF_UNAVAILABLE' });
+      served = jwks;
+      await pollAt(HOUR_MS + 5000);
+      expect(await find(token)).toBeDefined();
+      expect(logged).toMatchObject([
+        {
+          msg: 'the keys for JWTs cannot be read: the previous ones stay in use',
+          reason: expect.stringContaining('responds with 500') as unknown,
+        },
+        { msg: expect.stringContaining('older than HOLDFAST_JWT_KEYS_MAX_AGE_MINUTES') as unknown },
+        { msg: 'the keys for JWTs can be read again' },
+      ]);
+    });
+
+    it('are refreshed without requests, so that a withdrawn key ends within five minutes', async () => {
+      await pollAt(0);
+      served = { keys: [] };
+      await pollAt(299_000);
+      expect(await find(token)).toBeDefined();
+      await pollAt(300_000);
+      expect(await find(token)).toBeUndefined();
+    });
   });
 });

@@ -1,10 +1,13 @@
 import type { TokenDigest } from '@holdfast/http';
 import type { Clock } from '@holdfast/io';
+import type { Logger } from '@holdfast/telemetry';
 import { HoldfastError } from '@holdfast/wire';
-import { errors, type JWTPayload, jwtVerify, type JWTVerifyGetKey } from 'jose';
+import { errors, type JWTPayload, jwtVerify } from 'jose';
 import type { TokenSource } from '../authenticator.ts';
 import { Caller } from '../grants/caller.ts';
 import { principalOfClaims } from './jwt-claims.ts';
+import type { JwtKeys } from './jwt-keys.ts';
+import { describeGroups, type GroupMapping, readGroups } from '../grants/group-grants.ts';
 import type { Principal } from '../grants/principal.ts';
 import type { SystemRecords } from '../cluster/system-records.ts';
 import { SECOND_MS, sameSecondMs, tokenGrants } from '../grants/token-grants.ts';
@@ -32,11 +35,14 @@ const VERIFIED_MAX = 10_000;
 const UNBOUND_MS = 1000;
 /** A token without an expiry is rejected; its grants are for keyspaces of the time when it was issued. */
 const REQUIRED_CLAIMS = ['sub', 'exp', 'iat'];
+/** Anybody can send tokens, so each kind of problem is logged at most once in this time, in milliseconds. */
+const LOG_INTERVAL_MS = 1000;
+/** The message of a library can quote the header of a token. */
+const REASON_CHARACTERS_MAX = 200;
 
-export interface JwtOptions {
-  readonly keys: JWTVerifyGetKey;
-  /** How often the keys have changed; absent when unknown. */
-  readonly keyChanges?: (() => number) | undefined;
+export interface JwtOptions extends GroupMapping {
+  readonly keys: Pick<JwtKeys, 'find' | 'changes'>;
+  readonly log: Pick<Logger, 'info'>;
   readonly audience: string;
   /** Undefined: any issuer that signs with the keys. */
   readonly issuer: string | undefined;
@@ -60,6 +66,8 @@ export class JwtTokens implements TokenSource {
   readonly #clock: Pick<Clock, 'wallMs' | 'monotonicMs' | 'schedule'>;
   readonly #records: Pick<SystemRecords, 'get'>;
   readonly #verified = new Map<string, Verified>();
+  /** When each kind of problem was last logged. The kinds are a fixed set. */
+  readonly #loggedAtMs = new Map<string, number>();
 
   constructor(
     options: JwtOptions,
@@ -75,7 +83,7 @@ export class JwtTokens implements TokenSource {
     if (!JWT.test(token)) return undefined;
     const name = digest.toString('base64url');
     const known = this.#verified.get(name);
-    const keys = this.#options.keyChanges?.() ?? 0;
+    const keys = this.#options.keys.changes;
     if (known?.keys === keys && this.#clock.monotonicMs() < known.untilMs) return known.caller;
     return this.#verify(token, name, known);
   }
@@ -90,13 +98,13 @@ export class JwtTokens implements TokenSource {
   }
 
   async #verify(token: string, name: string, before: Verified | undefined): Promise<Caller | undefined> {
-    const { keys, keyChanges, audience, issuer, clockToleranceSeconds } = this.#options;
+    const { keys, audience, issuer, clockToleranceSeconds } = this.#options;
     // Read before the keys are: a change while they are in use is a reason to verify once more.
-    const changes = keyChanges?.() ?? 0;
+    const { changes } = keys;
     const wallMs = this.#clock.wallMs();
     let payload: JWTPayload;
     try {
-      ({ payload } = await jwtVerify(token, keys, {
+      ({ payload } = await jwtVerify(token, keys.find, {
         audience,
         ...(issuer === undefined ? {} : { issuer }),
         algorithms: JWT_ALGORITHMS,
@@ -105,16 +113,26 @@ export class JwtTokens implements TokenSource {
         currentDate: new Date(wallMs),
       }));
     } catch (cause) {
-      if (isRefusal(cause)) return undefined;
+      if (cause instanceof errors.JWTClaimValidationFailed || cause instanceof errors.JWTExpired)
+        return this.#refuse(`${cause.code} ${cause.claim}`, cause.message, cause.payload);
+      if (isRefusal(cause)) return this.#refuse(cause.code, cause.message);
       throw new HoldfastError('HF_UNAVAILABLE', {
         detail: 'the keys of the token issuer cannot be read at the moment',
         cause,
       });
     }
     // A token from the future would get the keyspaces that replace its own until then.
-    if ((payload.iat ?? 0) > wallMs / SECOND_MS + clockToleranceSeconds) return undefined;
-    const principal = principalOfClaims(payload);
-    if (principal === undefined) return undefined;
+    if ((payload.iat ?? 0) > wallMs / SECOND_MS + clockToleranceSeconds)
+      return this.#refuse('iat', 'it was issued in the future', payload);
+    const principal = principalOfClaims(payload, this.#options);
+    if ('problem' in principal) return this.#refuse(principal.problem, principal.problem, payload);
+    if (principal.grants.length === 0 && before === undefined)
+      this.#report(
+        'no grants',
+        'a JWT has no rights',
+        'neither its claims nor its groups have grants',
+        payload,
+      );
     const { caller, isFinal } = before?.isFinal === true ? before : await this.#admit(principal, payload);
     const leftMs = (payload.exp ?? 0) * 1000 + clockToleranceSeconds * 1000 - wallMs;
     const untilMs = this.#clock.monotonicMs() + Math.min(isFinal ? VERIFIED_MS : UNBOUND_MS, leftMs);
@@ -124,6 +142,30 @@ export class JwtTokens implements TokenSource {
     }
     this.#verified.set(name, { caller, isFinal, untilMs, keys: changes });
     return caller;
+  }
+
+  #refuse(kind: string, reason: string, verified?: JWTPayload): undefined {
+    this.#report(kind, 'a JWT was refused', reason, verified);
+    return undefined;
+  }
+
+  /**
+   * The caller learns nothing, so the log tells the operator.
+   *
+   * @param verified the claims, only if the issuer has signed them
+   */
+  #report(kind: string, message: string, reason: string, verified: JWTPayload | undefined): void {
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs - (this.#loggedAtMs.get(kind) ?? Number.NEGATIVE_INFINITY) < LOG_INTERVAL_MS) return;
+    this.#loggedAtMs.set(kind, nowMs);
+    const options = this.#options;
+    const claims = verified && {
+      sub: verified.sub,
+      iss: verified.iss,
+      aud: verified.aud,
+      ...describeGroups(readGroups(verified, options.groupsClaim), options),
+    };
+    options.log.info({ reason: reason.slice(0, REASON_CHARACTERS_MAX), ...claims }, message);
   }
 
   async #admit(principal: Principal, { iat = 0 }: JWTPayload): Promise<Pick<Verified, 'caller' | 'isFinal'>> {
@@ -138,7 +180,7 @@ export class JwtTokens implements TokenSource {
 }
 
 /** The token is wrong; anything else is trouble with the keys. */
-function isRefusal(error: unknown): boolean {
-  if (error instanceof errors.JWKSTimeout || error instanceof errors.JWKSInvalid) return false;
+function isRefusal(error: unknown): error is errors.JOSEError {
+  if (error instanceof errors.JWKSInvalid) return false;
   return error instanceof errors.JOSEError && error.code !== 'ERR_JOSE_GENERIC';
 }

@@ -32,6 +32,7 @@ import { FrameworkLog, type Logger, openSpanExport } from '@holdfast/telemetry';
 import { NestFactory } from '@nestjs/core';
 import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fastify';
 import { convertFiles, openDataDisk } from './data-disk.ts';
+import { checkMasterKeysOnReload } from './master-key-reload.ts';
 import { DataNodeModule } from './data-node-module.ts';
 import { HoldfastTransport } from './holdfast-transport.ts';
 import { joinCluster } from './join-cluster.ts';
@@ -134,6 +135,7 @@ export async function startDataNode(settings: Settings, log: Logger, fatal: Fata
     apply: ({ nodeToken = [], clientToken }) => transport.node.replaceTokens(nodeToken, clientToken),
     log,
   });
+  const endKeyChecks = masterKeys && checkMasterKeysOnReload(masterKeys, settings);
   const seal: Seal = (heat) => {
     const { nodeToken, clientToken = nodeToken } = tokenFiles.current;
     return sealWith(clientToken?.[0], readTls(settings) !== undefined)(heat);
@@ -153,6 +155,7 @@ export async function startDataNode(settings: Settings, log: Logger, fatal: Fata
       hasClientToken: clientToken?.every((token) => nodeToken?.includes(token) === false) === true,
       hasMetricsToken: metricsTokens.current !== undefined,
       certificateExpiresAtMs: tlsFiles.expiresAtMs,
+      certificateValidFromMs: tlsFiles.validFromMs,
     };
     return { security, encryption: encryption?.status };
   };
@@ -200,6 +203,7 @@ export async function startDataNode(settings: Settings, log: Logger, fatal: Fata
       readiness.close();
       tlsFiles.close();
       tokenFiles.close();
+      endKeyChecks?.();
       await transport.close();
       await app.close();
       await compactor.close();

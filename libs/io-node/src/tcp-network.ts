@@ -112,6 +112,7 @@ export class TcpNetwork implements Network {
     const secured = {
       ...options,
       ...this.#tls,
+      allowPartialTrustChain: true,
       servername: serverName(target.host),
       minVersion: TLS_VERSION,
     };

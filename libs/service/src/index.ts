@@ -4,12 +4,19 @@ export { releaseMemoryAfterStart, releaseMemoryWhenIdle } from './memory/idle-me
 export { type LogSettings, logSettings } from './settings/log-settings.ts';
 export { nearestName } from './settings/nearest-name.ts';
 export { type CertificateExpiry, CertificateFiles } from './settings/certificate-files.ts';
-export { findCertificationPath, findValidityProblem, parseCertificates } from './settings/certificates.ts';
+export {
+  expiresSoon,
+  findCertificationPath,
+  findValidityProblem,
+  parseCertificates,
+  toTrustAnchors,
+} from './settings/certificates.ts';
 export {
   type InsecureSettings,
   insecureSettings,
   requireInProduction,
 } from './settings/insecure-settings.ts';
+export { addReloadable } from './settings/reload.ts';
 export { SettingsFiles, type SettingsOf } from './settings/settings-files.ts';
 export { TLS_METRICS, TlsFiles } from './settings/tls-files.ts';
 export { unknownVariables } from './settings/unknown-variables.ts';

@@ -2,7 +2,7 @@ import { createLogger, type Logger } from '@holdfast/telemetry';
 import { type LogSettings, openLog, switchLevelBySignal } from './settings/log-settings.ts';
 import { releaseMemoryWhenIdle } from './memory/idle-memory.ts';
 import { type Fatal, type Running, runProcess } from './run-process.ts';
-import { reloadBySignal } from './settings/settings-files.ts';
+import { reloadBySignal } from './settings/reload.ts';
 import type { Environment } from './settings/settings.ts';
 
 /** Settings that every app has. */

@@ -16,6 +16,10 @@ const WAIT = { timeout: 60_000 };
 const ROOT_KEY = randomBytes(32).toString('hex');
 const AS_ROOT = { authorization: `Bearer ${ROOT_KEY}` };
 const KEYS = '/v1/keyspaces/default/keys';
+const KEYS_AT_REST = {
+  ENCRYPTION_KEY: [1, 2].map(() => randomBytes(32).toString('hex')).join('\n'),
+  BACKUP_KEY: randomBytes(32).toString('hex'),
+};
 const GRANTS = {
   billing: { grants: [{ role: 'write', keyspace: 'default', prefix: 'bills/' }] },
   operator: { grants: [{ role: 'admin', keyspace: '*' }] },
@@ -63,6 +67,7 @@ beforeAll(async () => {
     HTTPS_CLIENT_CA: callers.certificate,
     HTTPS_CLIENT_GRANTS: JSON.stringify(GRANTS),
     ROOT_KEY,
+    ...KEYS_AT_REST,
     NODE_TOKEN: randomBytes(32).toString('hex'),
   };
   const settings = {
@@ -70,7 +75,7 @@ beforeAll(async () => {
       Object.entries(files).map(([name, text]) => [`HOLDFAST_${name}_FILE`, write(name, text)]),
     ),
     HOLDFAST_ENV: 'production',
-    HOLDFAST_ALLOW_INSECURE: 'unencrypted-disk,unencrypted-backups,open-metrics',
+    HOLDFAST_ALLOW_INSECURE: 'open-metrics',
     HOLDFAST_DATA_DIR: join(folder, 'data'),
     HOLDFAST_GATEWAY_PORT: String(gatewayPort),
     HOLDFAST_ADMIN_PORT: String(adminPort),
@@ -225,6 +230,20 @@ describe.each([
     expect(await connect(gateway).status(`${KEYS}/bills/1`, { ...PUT, headers })).toBeLessThan(300);
   });
 
+  it('trusts an intermediate authority without its root, and no other one of that root', async () => {
+    onTestFinished(async () => void (await reload({ HTTPS_CLIENT_CA: callers.certificate })));
+    const [trusted, sibling] = ['trusted', 'sibling'].map((name) => new TestAuthority(name, callers));
+    expect(await reload({ HTTPS_CLIENT_CA: trusted.certificate })).toBe('complete');
+    const put = (issuer: TestAuthority, chain: string): Promise<number> => {
+      const { cert, key } = issuer.issue('billing');
+      return connect(gateway, { cert: cert + chain, key }).status(`${KEYS}/bills/1`, PUT);
+    };
+    for (const chain of ['', trusted.certificate, trusted.certificate + callers.certificate])
+      expect(await put(trusted, chain)).toBeLessThan(300);
+    expect(await put(sibling, sibling.certificate + callers.certificate)).toBe(401);
+    expect(await put(callers, callers.certificate)).toBe(401);
+  });
+
   it('binds a certificate to the authority that has signed it, whatever else its client sends', async () => {
     onTestFinished(async () => void (await reload({ HTTPS_CLIENT_CA: callers.certificate })));
     const next = new TestAuthority('next');
@@ -287,6 +306,17 @@ describe('both servers', { timeout: 70_000 }, () => {
     expect(lines.join()).toContain('shares no name');
     await deploy(servers.issue('both', { hosts: ['other.example', '127.0.0.1'] }));
     expect(lines.join()).not.toContain('shares no name');
+  });
+
+  it('do not report a reload as complete while a new key needs a restart', async () => {
+    const key = randomBytes(32).toString('hex');
+    for (const [name, text] of Object.entries(KEYS_AT_REST)) {
+      expect(await reload({ [name]: `${key}\n${text}` })).toBe('failed');
+      expect(lines.join()).toMatch(new RegExp(`HOLDFAST_${name}: .*restart`));
+      expect(await reload({ [name]: text })).toBe('complete');
+    }
+    // The end of a rotation.
+    expect(await reload({ ENCRYPTION_KEY: KEYS_AT_REST.ENCRYPTION_KEY.slice(0, 64) })).toBe('complete');
   });
 
   it('refuse a truncated authority', async () => {

@@ -1,10 +1,11 @@
 import { generateKeyPairSync } from 'node:crypto';
+import { EventEmitter, once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createSecureContext } from 'node:tls';
-import { httpsSettings } from '@holdfast/http';
-import type { TlsIdentity } from '@holdfast/io-node';
+import { findClientCaProblem, httpsSettings } from '@holdfast/http';
+import { TcpNetwork, type TlsIdentity } from '@holdfast/io-node';
 import { TlsFiles, tlsSettings } from '@holdfast/service';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { TestAuthority } from '../../../libs/io-node/testing/certificates.ts';
@@ -12,6 +13,9 @@ import { TestAuthority } from '../../../libs/io-node/testing/certificates.ts';
 const HOUR_MS = 3_600_000;
 const [authority, next] = [new TestAuthority('cluster'), new TestAuthority('next')];
 const inHours = (hours: number): Date => new Date(Date.now() + hours * HOUR_MS);
+
+const ignore = (): void => undefined;
+const IGNORED = { onOpen: ignore, onData: ignore, onDrain: ignore, onClose: ignore };
 
 /** The files of a node at 127.0.0.1. */
 function follow(first = authority.issue('node')) {
@@ -106,6 +110,53 @@ it('accepts every step of a rotation to an authority with an intermediate', asyn
     { ca: next.certificate },
   ];
   for (const texts of steps) expect(await deploy(texts)).toBe(true);
+});
+
+it('trusts an intermediate authority without its root, in both directions of a connection', async () => {
+  const [intermediate, sibling] = ['intermediate', 'sibling'].map((name) => new TestAuthority(name, next));
+  const { used, deploy } = follow();
+  expect(await deploy(intermediate.issue('node'))).toBe(true);
+  const outcomes = new EventEmitter();
+  const server = new TcpNetwork({ tls: used[0], onTlsRefused: () => outcomes.emit('end', 'refused') });
+  const listener = await server.listen('127.0.0.1:0', (connection) => {
+    outcomes.emit('end', 'accepted');
+    connection.start(IGNORED);
+    connection.destroy();
+  });
+  onTestFinished(() => listener.close());
+  for (const [issuer, expected] of [
+    [intermediate, 'accepted'],
+    [sibling, 'refused'],
+  ] as const) {
+    const { cert, key } = issuer.issue('peer');
+    const tls = { cert: cert + issuer.certificate, key, ca: intermediate.certificate };
+    const connection = new TcpNetwork({ tls }).connect(listener.address);
+    connection.start(IGNORED);
+    expect(await once(outcomes, 'end')).toEqual([expected]);
+    connection.destroy();
+  }
+});
+
+it.each([
+  ['is signed by', new TestAuthority('callers', authority), authority],
+  ['signs', authority, new TestAuthority('nodes', authority)],
+])('refuses an authority of callers that %s that of the cluster', (_relation, callers, cluster) => {
+  const settings = { httpsClientCa: callers.certificate, tlsCa: cluster.certificate };
+  expect(findClientCaProblem(settings)).toContain('must not have an authority of HOLDFAST_TLS_CA');
+});
+
+it('warns of a certificate for one day only in its last fifth', async () => {
+  const [notBefore, notAfter] = [inHours(0), inHours(24)];
+  const { files, warnings, atStart } = follow(authority.issue('node', { notBefore, notAfter }));
+  vi.useFakeTimers({ toFake: ['Date'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const counts = [atStart.length];
+  for (const hoursLeft of [5, 4]) {
+    vi.setSystemTime(notAfter.getTime() - hoursLeft * HOUR_MS);
+    await files.poll();
+    counts.push(warnings.length);
+  }
+  expect(counts).toEqual([0, 0, 1]);
 });
 
 it('warns of an unusable certificate at the start, and still follows the authorities', async () => {

@@ -1,10 +1,10 @@
-import type { NodeView } from '@holdfast/service';
+import { expiresSoon, type NodeView } from '@holdfast/service';
 import type { Finding } from './findings.ts';
 
 const DAY_MS = 86_400_000;
 /** The least number of nodes that tolerates a failure. */
 const NODES_MIN = 3;
-/** Least remaining validity of a node's certificate that passes the production checklist, in days. */
+/** Least remaining validity of a node's certificate that passes the production checklist, in days. A fifth of its lifetime passes too. */
 const CERTIFICATE_DAYS_MIN = 30;
 /** Greatest age of the newest backup that passes the production checklist, in days. */
 const BACKUP_DAYS_MAX = 2;
@@ -73,7 +73,8 @@ export const CHECKLIST: Readonly<Record<string, Check>> = {
   'mutual TLS': eachNode(({ security }, nowMs) => {
     if (security?.certificateExpiresAtMs === undefined) return 'accepts connections without TLS';
     if (security.certificateExpiresAtMs <= nowMs) return 'has a certificate that has expired';
-    const isEnding = security.certificateExpiresAtMs - nowMs < CERTIFICATE_DAYS_MIN * DAY_MS;
+    const { certificateValidFromMs: validFromMs = 0, certificateExpiresAtMs: expiresAtMs } = security;
+    const isEnding = expiresSoon({ validFromMs, expiresAtMs }, nowMs, CERTIFICATE_DAYS_MIN * DAY_MS);
     return isEnding && `has a certificate that expires within ${CERTIFICATE_DAYS_MIN} days`;
   }),
   'node tokens': eachNode(

@@ -69,7 +69,14 @@ export class NodeHttpExchange implements HttpExchange {
     const context =
       tls === undefined
         ? {}
-        : { secureContext: createSecureContext({ ca: tls.ca, cert: tls.cert, key: tls.key }) };
+        : {
+            secureContext: createSecureContext({
+              ca: tls.ca,
+              cert: tls.cert,
+              key: tls.key,
+              allowPartialTrustChain: true,
+            }),
+          };
     const createPool = (maxSockets: number): HttpAgent =>
       new Agent({ ...context, keepAlive: true, maxSockets, scheduling: 'lifo' });
     this.#pool = createPool(CONNECTIONS_MAX);

@@ -7,7 +7,7 @@ import { findCertificationPath } from '@holdfast/service';
 export interface ClientCertificate {
   /** The common name of its subject. */
   readonly name: string;
-  /** The SHA-256 fingerprint of its root authority. */
+  /** The SHA-256 fingerprint of the trusted authority from which it descends. */
   readonly authority: string;
   /** When it or one of its issuers expires, in milliseconds since 1970. */
   readonly expiresAtMs: number;

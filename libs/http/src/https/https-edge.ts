@@ -2,7 +2,7 @@ import { constants, type X509Certificate } from 'node:crypto';
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { createSecureContext, createServer, type SecureContextOptions, type TLSSocket } from 'node:tls';
-import { parseCertificates } from '@holdfast/service';
+import { parseCertificates, toTrustAnchors } from '@holdfast/service';
 import type { FastifyInstance } from 'fastify';
 import { recordCertificate } from './client-certificate.ts';
 import type { HttpsSettings } from './https-settings.ts';
@@ -84,7 +84,7 @@ function toContextOptions({ httpsCert, httpsKey, httpsClientCa }: HttpsSettings)
   // A resumed session lacks the intermediate certificates of its client, so its authority would be unknown.
   return httpsClientCa === undefined
     ? common
-    : { ...common, ca: httpsClientCa, secureOptions: constants.SSL_OP_NO_TICKET };
+    : { ...common, ca: toTrustAnchors(httpsClientCa), secureOptions: constants.SSL_OP_NO_TICKET };
 }
 
 function listAuthorities({ httpsClientCa = '' }: HttpsSettings): ReadonlyMap<string, X509Certificate> {

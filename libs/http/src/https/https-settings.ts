@@ -14,7 +14,7 @@ export const httpsSettings = {
   httpsClientCa: certificatesSetting
     .optional()
     .describe(
-      'Authorities that sign the certificates of callers (PEM), other than that of HOLDFAST_TLS_CA. Callers without a certificate use tokens. Usually set with HOLDFAST_HTTPS_CLIENT_CA_FILE.',
+      'Root or intermediate authorities that sign the certificates of callers (PEM), other than that of HOLDFAST_TLS_CA. Callers without a certificate use tokens. Usually set with HOLDFAST_HTTPS_CLIENT_CA_FILE.',
     ),
 };
 
@@ -48,11 +48,14 @@ export function findClientCaProblem({ httpsClientCa, tlsCa = '' }: CheckedSettin
   if (httpsClientCa === undefined) return undefined;
   try {
     const ofCluster = parseCertificates(tlsCa);
-    const isShared = parseCertificates(httpsClientCa).some(({ publicKey }) =>
-      ofCluster.some((other) => other.publicKey.equals(publicKey)),
+    const isShared = parseCertificates(httpsClientCa).some((one) =>
+      ofCluster.some(
+        (other) =>
+          other.publicKey.equals(one.publicKey) || one.verify(other.publicKey) || other.verify(one.publicKey),
+      ),
     );
     return isShared
-      ? 'must not have an authority of HOLDFAST_TLS_CA: data nodes would accept the certificates of callers, and those of processes would identify callers'
+      ? 'must not have an authority of HOLDFAST_TLS_CA, nor one that signs or is signed by such an authority: data nodes would accept the certificates of callers, and those of processes would identify callers'
       : undefined;
   } catch {
     return 'this or HOLDFAST_TLS_CA has a malformed certificate';

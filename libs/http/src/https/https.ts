@@ -83,4 +83,10 @@ export const HTTPS_METRICS: readonly Metric<CertificateExpiry>[] = [
     help: 'When the certificate for HTTPS expires, since 1970. Absent without HTTPS.',
     read: ({ expiresAtMs }) => (expiresAtMs === undefined ? undefined : expiresAtMs / 1000),
   },
+  {
+    kind: 'gauge',
+    name: 'holdfast_https_certificate_not_before_timestamp_seconds',
+    help: 'When that certificate became valid, since 1970.',
+    read: ({ validFromMs }) => (validFromMs === undefined ? undefined : validFromMs / 1000),
+  },
 ];

@@ -1,5 +1,6 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { Metric, MetricSource, MetricsText } from '@holdfast/telemetry';
+import { expiresSoon, type ValidityPeriod } from './certificates.ts';
 import {
   SettingsFiles,
   type SettingsFilesOptions,
@@ -8,10 +9,12 @@ import {
 } from './settings-files.ts';
 import { variableName } from './settings.ts';
 
-/** How long before its end the log warns of a certificate, as the alert does, in milliseconds. */
+/** The longest time before its end at which the log warns of a certificate, as the alert does, in milliseconds. */
 const WARN_MS = 14 * 86_400_000;
 
 export interface CertificateExpiry {
+  /** Beginning of the certificate in use, in milliseconds since 1970; undefined without one. */
+  readonly validFromMs: number | undefined;
   /** End of the certificate in use, in milliseconds since 1970; undefined without one. */
   readonly expiresAtMs: number | undefined;
 }
@@ -41,7 +44,7 @@ export class CertificateFiles<Shape extends SettingsShape> implements Certificat
   readonly #kind: CertificateKind<Shape>;
   readonly #log: SettingsFilesOptions<Shape>['log'];
   readonly #files: SettingsFiles<Shape>;
-  #expiresAtMs: number | undefined;
+  #period: ValidityPeriod | undefined;
   #warning: string | undefined;
 
   constructor(kind: CertificateKind<Shape>, options: Omit<SettingsFilesOptions<Shape>, 'polled'>) {
@@ -72,12 +75,16 @@ export class CertificateFiles<Shape extends SettingsShape> implements Certificat
     return this.#files.poll();
   }
 
+  get validFromMs(): number | undefined {
+    return this.#period?.validFromMs;
+  }
+
   get expiresAtMs(): number | undefined {
-    return this.#expiresAtMs;
+    return this.#period?.expiresAtMs;
   }
 
   get hasExpired(): boolean {
-    return this.#expiresAtMs !== undefined && this.#expiresAtMs <= Date.now();
+    return this.#period !== undefined && this.#period.expiresAtMs <= Date.now();
   }
 
   addTo(metrics: MetricsText): void {
@@ -91,23 +98,24 @@ export class CertificateFiles<Shape extends SettingsShape> implements Certificat
   /** Logs one line when the end is near, and one when it has come. */
   #checkExpiry(): void {
     const { name, key, consequence } = this.#kind;
-    this.#expiresAtMs = readExpiry(this.#files.current[key]);
-    const expiresAtMs = this.#expiresAtMs ?? Number.POSITIVE_INFINITY;
-    const isNear = expiresAtMs - Date.now() < WARN_MS;
+    const period = (this.#period = readPeriod(this.#files.current[key]));
+    if (period === undefined) return;
+    const isNear = expiresSoon(period, Date.now(), WARN_MS);
     const state = this.hasExpired ? `has expired: ${consequence}` : 'expires soon';
     const warning = isNear ? `the ${name} certificate ${state}; replace its files` : undefined;
     if (warning !== undefined && warning !== this.#warning) {
-      this.#log.warn({ expiresAt: new Date(expiresAtMs).toISOString() }, warning);
+      this.#log.warn({ expiresAt: new Date(period.expiresAtMs).toISOString() }, warning);
     }
     this.#warning = warning;
   }
 }
 
 /** Undefined for text that is no certificate, which the TLS stack reports. */
-function readExpiry(cert: unknown): number | undefined {
+function readPeriod(cert: unknown): ValidityPeriod | undefined {
   if (typeof cert !== 'string') return undefined;
   try {
-    return new X509Certificate(cert).validToDate.getTime();
+    const { validFromDate, validToDate } = new X509Certificate(cert);
+    return { validFromMs: validFromDate.getTime(), expiresAtMs: validToDate.getTime() };
   } catch {
     return undefined;
   }

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { isatty } from 'node:tty';
 import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from '@holdfast/telemetry';
 import type { z } from 'zod';
+import { addReloadable } from './reload.ts';
 import { type Environment, findSettingFile, SettingsError, variableName } from './settings.ts';
 
 /** Interval at which the files are read, in milliseconds. */
@@ -28,9 +28,6 @@ export interface SettingsFilesOptions<Shape extends SettingsShape> {
   readonly environment?: Environment | undefined;
 }
 
-/** The instances of this process, for {@link reloadBySignal}. */
-const OPEN = new Set<{ poll(): Promise<boolean>; readonly failure: string | undefined }>();
-
 /**
  * Follows the files of some settings (the variables with the suffix `_FILE`), so that certificates and secrets can be
  * replaced without a restart. While a file is missing or invalid, all settings of the group keep their values. A setting
@@ -40,7 +37,9 @@ export class SettingsFiles<Shape extends SettingsShape> {
   readonly #options: SettingsFilesOptions<Shape>;
   readonly #files: readonly { readonly key: string; readonly path: string }[];
   readonly #timer: NodeJS.Timeout;
+  readonly #unregister: () => void;
   #current: SettingsOf<Shape>;
+  /** Why the content of the files was not used at the last poll. */
   #failure: string | undefined;
   /** Polls run one after the other, so that older content never replaces newer. */
   #lastPoll = Promise.resolve(true);
@@ -60,17 +59,15 @@ export class SettingsFiles<Shape extends SettingsShape> {
       this.#failed(error);
     }
     this.#timer = setInterval(() => void this.poll(), POLL_INTERVAL_MS).unref();
-    OPEN.add(this);
+    this.#unregister = addReloadable({
+      variables: this.#files.map(({ key }) => variableName(key)),
+      reload: () => this.poll().then(() => this.#failure),
+    });
   }
 
   /** The values in use. */
   get current(): SettingsOf<Shape> {
     return this.#current;
-  }
-
-  /** Why the content of the files was not used at the last poll; undefined when it was. */
-  get failure(): string | undefined {
-    return this.#failure;
   }
 
   /** Reads the files now. Never rejects. @returns whether their content is in use */
@@ -80,7 +77,7 @@ export class SettingsFiles<Shape extends SettingsShape> {
 
   close(): void {
     clearInterval(this.#timer);
-    OPEN.delete(this);
+    this.#unregister();
   }
 
   async #read(): Promise<boolean> {
@@ -124,20 +121,4 @@ export class SettingsFiles<Shape extends SettingsShape> {
     }
     this.#failure = failure;
   }
-}
-
-/**
- * SIGHUP reads the files of all {@link SettingsFiles} at once. One log line then says whether all of them are in use. A process
- * that writes to a terminal ends instead, because there the signal means that the terminal has been closed.
- */
-export function reloadBySignal(log: Pick<Logger, 'info' | 'warn'>): void {
-  if (isatty(1)) return;
-  process.on('SIGHUP', () => {
-    const all = [...OPEN];
-    void Promise.all(all.map((files) => files.poll())).then(() => {
-      const reasons = [...new Set(all.flatMap(({ failure }) => failure ?? []))];
-      if (reasons.length === 0) log.info('reload complete');
-      else log.warn({ reasons }, 'reload failed');
-    });
-  });
 }

@@ -1,5 +1,5 @@
-import { readFileSync } from 'node:fs';
 import { z } from 'zod';
+import { readSettingFile } from './reload.ts';
 import { unknownVariables } from './unknown-variables.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -67,7 +67,7 @@ function readValue(variable: string, environment: Environment, problems: string[
   const path = findSettingFile(variable, environment);
   if (path === undefined) return undefined;
   try {
-    return readFileSync(path, 'utf8').trimEnd();
+    return readSettingFile(variable, path);
   } catch (error) {
     problems.push(`${variable}_FILE: ${errorMessage(error)}`);
     return undefined;
@@ -77,7 +77,7 @@ function readValue(variable: string, environment: Environment, problems: string[
 function readConfigFile(path: string | undefined, problems: string[]): Readonly<Record<string, unknown>> {
   if (path === undefined || path === '') return {};
   try {
-    const content: unknown = JSON.parse(readFileSync(path, 'utf8'));
+    const content: unknown = JSON.parse(readSettingFile(CONFIG_FILE_VARIABLE, path));
     if (typeof content === 'object' && content !== null && !Array.isArray(content)) return { ...content };
     problems.push(`${CONFIG_FILE_VARIABLE}: ${path} does not hold a JSON object`);
   } catch (error) {

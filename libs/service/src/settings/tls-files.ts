@@ -1,7 +1,12 @@
 import { checkServerIdentity } from 'node:tls';
 import type { Logger, Metric } from '@holdfast/telemetry';
 import { type CertificateExpiry, CertificateFiles } from './certificate-files.ts';
-import { findCertificationPath, findValidityProblem, parseCertificates } from './certificates.ts';
+import {
+  findCertificationPath,
+  findValidityProblem,
+  parseCertificates,
+  toTrustAnchors,
+} from './certificates.ts';
 import type { Environment } from './settings.ts';
 import { type TlsSettings, tlsSettings } from './transport-settings.ts';
 
@@ -37,7 +42,8 @@ export class TlsFiles extends CertificateFiles<typeof tlsSettings> {
       {
         ...options,
         shape: tlsSettings,
-        apply: ({ tlsCert: cert = '', tlsKey: key = '', tlsCa: ca = '' }) => renew({ cert, key, ca }),
+        apply: ({ tlsCert: cert = '', tlsKey: key = '', tlsCa: ca = '' }) =>
+          renew({ cert, key, ca: toTrustAnchors(ca) }),
       },
     );
   }
@@ -68,5 +74,11 @@ export const TLS_METRICS: readonly Metric<CertificateExpiry>[] = [
     name: 'holdfast_tls_certificate_expiry_timestamp_seconds',
     help: 'When the certificate of this process expires, since 1970. Absent without TLS.',
     read: ({ expiresAtMs }) => (expiresAtMs === undefined ? undefined : expiresAtMs / 1000),
+  },
+  {
+    kind: 'gauge',
+    name: 'holdfast_tls_certificate_not_before_timestamp_seconds',
+    help: 'When that certificate became valid, since 1970.',
+    read: ({ validFromMs }) => (validFromMs === undefined ? undefined : validFromMs / 1000),
   },
 ];

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { parseCertificates } from './certificates.ts';
+import { parseCertificates, toTrustAnchors } from './certificates.ts';
 
 /** A token between processes of the cluster. Without commas, which separate two tokens. */
 export const nodeTokenSetting = z
@@ -57,5 +57,7 @@ export function readTls({
   tlsKey: key,
   tlsCa: ca,
 }: TlsSettings): { readonly cert: string; readonly key: string; readonly ca: string } | undefined {
-  return cert === undefined || key === undefined || ca === undefined ? undefined : { cert, key, ca };
+  return cert === undefined || key === undefined || ca === undefined
+    ? undefined
+    : { cert, key, ca: toTrustAnchors(ca) };
 }

@@ -45,6 +45,7 @@ export const nodeReportSchema = z.object({
       hasMetricsToken: z.boolean(),
       /** In milliseconds since 1970. Absent without TLS. */
       certificateExpiresAtMs: z.number().optional(),
+      certificateValidFromMs: z.number().optional(),
     })
     .optional(),
   /** Encryption at rest. Absent when it is off. */

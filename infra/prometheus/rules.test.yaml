@@ -58,15 +58,15 @@ tests:
   - interval: 1m
     input_series:
       - {
-          series: 'http_server_request_duration_seconds_count{http_route="/v1/x", http_response_status_code="200"}',
+          series: 'http_server_request_duration_seconds_count{job="holdfast-gateway", http_route="/v1/x", http_response_status_code="200"}',
           values: '0+98x20',
         }
       - {
-          series: 'http_server_request_duration_seconds_count{http_route="/v1/x", http_response_status_code="503"}',
+          series: 'http_server_request_duration_seconds_count{job="holdfast-gateway", http_route="/v1/x", http_response_status_code="503"}',
           values: '0+2x20',
         }
       - {
-          series: 'http_server_request_duration_seconds_count{http_route="/readyz", http_response_status_code="200"}',
+          series: 'http_server_request_duration_seconds_count{job="holdfast-gateway", http_route="/readyz", http_response_status_code="200"}',
           values: '0+1000x20',
         }
     alert_rule_test:
@@ -162,15 +162,15 @@ tests:
   - interval: 1m
     input_series:
       - {
-          series: 'http_server_request_duration_seconds_bucket{http_route="/v1/keyspaces/:keyspace/keys/*", le="0.256"}',
+          series: 'http_server_request_duration_seconds_bucket{job="holdfast-gateway", http_route="/v1/keyspaces/:keyspace/keys/*", le="0.256"}',
           values: '0+90x30',
         }
       - {
-          series: 'http_server_request_duration_seconds_bucket{http_route="/v1/keyspaces/:keyspace/keys/*", le="0.512"}',
+          series: 'http_server_request_duration_seconds_bucket{job="holdfast-gateway", http_route="/v1/keyspaces/:keyspace/keys/*", le="0.512"}',
           values: '0+100x30',
         }
       - {
-          series: 'http_server_request_duration_seconds_bucket{http_route="/v1/keyspaces/:keyspace/keys/*", le="+Inf"}',
+          series: 'http_server_request_duration_seconds_bucket{job="holdfast-gateway", http_route="/v1/keyspaces/:keyspace/keys/*", le="+Inf"}',
           values: '0+100x30',
         }
     alert_rule_test:
@@ -266,6 +266,9 @@ tests:
       - { series: 'holdfast_tls_certificate_expiry_timestamp_seconds{instance="n1"}', values: '867600x90' }
       - { series: 'holdfast_tls_certificate_expiry_timestamp_seconds{instance="g1"}', values: '8676000x90' }
       - { series: 'holdfast_https_certificate_expiry_timestamp_seconds{instance="g1"}', values: '90000x90' }
+      - { series: 'holdfast_tls_certificate_not_before_timestamp_seconds{instance="n1"}', values: '-30000000x90' }
+      - { series: 'holdfast_tls_certificate_not_before_timestamp_seconds{instance="g1"}', values: '-90000000x90' }
+      - { series: 'holdfast_https_certificate_not_before_timestamp_seconds{instance="g1"}', values: '-7000000x90' }
     alert_rule_test:
       - eval_time: 1h
         alertname: HoldfastCertificateExpires
@@ -277,6 +280,21 @@ tests:
           - exp_labels: { instance: 'g1', severity: warning }
             exp_annotations:
               summary: 'The certificate of g1 expires in 1d 0h 0m 0s.'
+              runbook_url: docs/operations/runbooks/certificate-expires.md
+  # Certificates for one day: that of n1 is due for its renewal after 16 hours, and that of g1 has missed it.
+  - interval: 1m
+    input_series:
+      - { series: 'holdfast_tls_certificate_not_before_timestamp_seconds{instance="n1"}', values: '-57000x10' }
+      - { series: 'holdfast_tls_certificate_expiry_timestamp_seconds{instance="n1"}', values: '29400x10' }
+      - { series: 'holdfast_https_certificate_not_before_timestamp_seconds{instance="g1"}', values: '-71400x10' }
+      - { series: 'holdfast_https_certificate_expiry_timestamp_seconds{instance="g1"}', values: '15000x10' }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: HoldfastCertificateExpires
+        exp_alerts:
+          - exp_labels: { instance: 'g1', severity: warning }
+            exp_annotations:
+              summary: 'The certificate of g1 expires in 4h 0m 0s.'
               runbook_url: docs/operations/runbooks/certificate-expires.md
   # One gateway cannot write the audit log, and another fills it.
   - interval: 1m
@@ -335,6 +353,19 @@ tests:
           - exp_labels: { severity: warning }
             exp_annotations:
               summary: 'The last backup is 3d 0h 0m 0s old.'
+              runbook_url: docs/operations/runbooks/backup-old.md
+  # A cluster that has never had a backup.
+  - interval: 1m
+    input_series:
+      - { series: 'holdfast_backup_missing_seconds', values: '259200x90' }
+    alert_rule_test:
+      - { eval_time: 80m, alertname: HoldfastBackupOld, exp_alerts: [] }
+      - eval_time: 80m
+        alertname: HoldfastBackupMissing
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: 'The cluster has had no backup for 3d 0h 0m 0s.'
               runbook_url: docs/operations/runbooks/backup-old.md
   # The log backup has stopped.
   - interval: 1m

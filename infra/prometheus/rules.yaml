@@ -1,6 +1,7 @@
 # Alert rules for Prometheus. Each alert has a page in docs/operations/runbooks; set the base address of your copy with
 # sed 's#docs/operations/#https://…/docs/operations/#'. `severity: critical` needs a reaction at once, `warning` during the day.
 # The jobs of the scrape configuration begin with "holdfast"; a label `cluster` keeps several clusters apart.
+# Other services export the metrics that do not begin with `holdfast_` too, so each use of one selects these jobs.
 groups:
   - name: holdfast-availability
     rules:
@@ -31,8 +32,8 @@ groups:
           runbook_url: docs/operations/runbooks/ranges-under-replicated.md
       - alert: HoldfastRequestsFailing
         expr: |
-          sum by (cluster) (rate(http_server_request_duration_seconds_count{http_route=~"/v1/.*", http_response_status_code=~"5.."}[5m]))
-            / sum by (cluster) (rate(http_server_request_duration_seconds_count{http_route=~"/v1/.*"}[5m])) > 0.01
+          sum by (cluster) (rate(http_server_request_duration_seconds_count{job=~"holdfast.*", http_route=~"/(v1|kv)/.*", http_response_status_code=~"5.."}[5m]))
+            / sum by (cluster) (rate(http_server_request_duration_seconds_count{job=~"holdfast.*", http_route=~"/(v1|kv)/.*"}[5m])) > 0.01
         for: 2m
         labels: { severity: critical }
         annotations:
@@ -95,7 +96,7 @@ groups:
       - alert: HoldfastRequestsSlow
         expr: |
           histogram_quantile(0.99, sum by (cluster, le)
-            (rate(http_server_request_duration_seconds_bucket{http_route="/v1/keyspaces/:keyspace/keys/*"}[5m]))) > 0.25
+            (rate(http_server_request_duration_seconds_bucket{job=~"holdfast.*", http_route="/v1/keyspaces/:keyspace/keys/*"}[5m]))) > 0.25
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -145,17 +146,20 @@ groups:
           summary: '{{ $value | humanizePercentage }} of the disk of {{ $labels.instance }} are free.'
           runbook_url: docs/operations/runbooks/disk-full.md
       - alert: HoldfastMemoryLow
-        expr: nodejs_heap_size_used_bytes{job=~"holdfast.*"} / nodejs_heap_size_limit_bytes > 0.9
+        expr: nodejs_heap_size_used_bytes{job=~"holdfast.*"} / nodejs_heap_size_limit_bytes{job=~"holdfast.*"} > 0.9
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} ({{ $labels.job }}) has used {{ $value | humanizePercentage }} of its heap.'
           runbook_url: docs/operations/runbooks/memory-low.md
       - alert: HoldfastCertificateExpires
-        expr: >-
-          holdfast_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
-          or holdfast_https_certificate_expiry_timestamp_seconds - time() < 14 * 86400
-        for: 1h
+        # Less than two weeks and less than a fifth of the lifetime are left. Automatic renewals begin at a third.
+        expr: |
+          (holdfast_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+            < (holdfast_tls_certificate_expiry_timestamp_seconds - holdfast_tls_certificate_not_before_timestamp_seconds) / 5)
+          or (holdfast_https_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+            < (holdfast_https_certificate_expiry_timestamp_seconds - holdfast_https_certificate_not_before_timestamp_seconds) / 5)
+        for: 5m
         labels: { severity: warning }
         annotations:
           summary: The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.
@@ -198,6 +202,13 @@ groups:
         annotations:
           summary: The last backup is {{ $value | humanizeDuration }} old.
           runbook_url: docs/operations/runbooks/backup-old.md
+      - alert: HoldfastBackupMissing
+        expr: min by (cluster) (holdfast_backup_missing_seconds) > 2 * 86400
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: The cluster has had no backup for {{ $value | humanizeDuration }}.
+          runbook_url: docs/operations/runbooks/backup-old.md
       - alert: HoldfastBackupLogBehind
         expr: min by (cluster) (holdfast_backup_log_lag_seconds) > 300
         for: 5m
@@ -215,7 +226,8 @@ groups:
       - alert: HoldfastBackupUnproven
         expr: |
           min by (cluster) (holdfast_backup_proven_age_seconds) > 14 * 86400
-            or (min by (cluster) (holdfast_backup_age_seconds) unless on (cluster) holdfast_backup_proven_age_seconds)
+            or (min by (cluster) (holdfast_backup_age_seconds or holdfast_backup_missing_seconds)
+              unless on (cluster) holdfast_backup_proven_age_seconds)
         for: 6h
         labels: { severity: warning }
         annotations:

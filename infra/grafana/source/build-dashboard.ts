@@ -63,8 +63,9 @@ function labelVariable(label: string, query: string): QueryVariableBuilder {
     .current({ selected: true, text: ['All'], value: ['$__all'] });
 }
 
-function number({ title, description, unit, queries }: PanelText): NumberBuilder {
+function number({ title, description, unit, queries, noValue = 'No data' }: PanelText): NumberBuilder {
   return new NumberBuilder()
+    .noValue(noValue)
     .title(title)
     .description(description)
     .datasource(DATA_SOURCE)

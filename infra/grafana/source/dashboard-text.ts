@@ -13,6 +13,8 @@ export interface PanelText {
   readonly queries: readonly Query[];
   /** A single number instead of a chart. */
   readonly isNumber?: boolean;
+  /** What a single number shows while its query has no samples. */
+  readonly noValue?: string;
 }
 
 export interface DashboardText {
@@ -27,6 +29,10 @@ export interface DashboardText {
 
 /** Selects the cluster. Matches everything where there is only one, and no such label. */
 export const CLUSTER = 'cluster=~"$cluster"';
+/** Needed for every metric that does not begin with `holdfast_`, because other services export these too. */
+export const JOBS = 'job=~"holdfast.*"';
+/** Leaves out watches and long polls, whose callers decide how long they last. */
+export const WITHOUT_WAITS = 'http_route!~".*(/watch|[?]wait)"';
 export const INSTANCE = `${CLUSTER}, instance=~"$instance"`;
 
 /** The rate of a counter per second, added up over everything but the labels `by`. */

@@ -59,7 +59,8 @@ export const ENGINE: DashboardText = {
       panels: [
         {
           title: 'Block cache, hit rate',
-          description: 'A miss reads from disk.',
+          description:
+            'Blocks of mapped tables count too: their cache is the page cache. Empty while no table is read.',
           unit: 'percentunit',
           queries: [
             {

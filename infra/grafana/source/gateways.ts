@@ -1,6 +1,7 @@
-import { type DashboardText, INSTANCE, quantile, rate } from './dashboard-text.ts';
+import { type DashboardText, INSTANCE, JOBS, quantile, rate, WITHOUT_WAITS } from './dashboard-text.ts';
 
 const REQUESTS = 'http_server_request_duration_seconds';
+const OWN = `${INSTANCE}, ${JOBS}`;
 
 export const GATEWAYS: DashboardText = {
   name: 'gateways',
@@ -17,18 +18,18 @@ export const GATEWAYS: DashboardText = {
           unit: 'reqps',
           queries: [
             {
-              expr: rate(`${REQUESTS}_count`, INSTANCE, 'http_request_method', 'http_route'),
+              expr: rate(`${REQUESTS}_count`, OWN, 'http_request_method', 'http_route'),
               legend: '{{http_request_method}} {{http_route}}',
             },
           ],
         },
         {
           title: 'Latency by route, 99th percentile',
-          description: 'Queries and scans take longer than single keys.',
+          description: 'Queries and scans take longer than single keys. Without watches and long polls.',
           unit: 's',
           queries: [
             {
-              expr: quantile(0.99, REQUESTS, `${INSTANCE}, http_route!~".*/watch"`, 'http_route'),
+              expr: quantile(0.99, REQUESTS, `${OWN}, ${WITHOUT_WAITS}`, 'http_route'),
               legend: '{{http_route}}',
             },
           ],

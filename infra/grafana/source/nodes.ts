@@ -1,4 +1,6 @@
-import { type DashboardText, INSTANCE, quantile, rate } from './dashboard-text.ts';
+import { type DashboardText, INSTANCE, JOBS, quantile, rate } from './dashboard-text.ts';
+
+const OWN = `${INSTANCE}, ${JOBS}`;
 
 export const NODES: DashboardText = {
   name: 'nodes',
@@ -94,9 +96,7 @@ export const NODES: DashboardText = {
           title: 'Processors',
           description: 'All threads: requests, log and compaction.',
           unit: 'short',
-          queries: [
-            { expr: rate('process_cpu_seconds_total', INSTANCE, 'instance'), legend: '{{instance}}' },
-          ],
+          queries: [{ expr: rate('process_cpu_seconds_total', OWN, 'instance'), legend: '{{instance}}' }],
         },
         {
           title: 'Delay of the event loop, 99th percentile',
@@ -104,7 +104,7 @@ export const NODES: DashboardText = {
           unit: 's',
           queries: [
             {
-              expr: quantile(0.99, 'nodejs_eventloop_delay_seconds', INSTANCE, 'instance'),
+              expr: quantile(0.99, 'nodejs_eventloop_delay_seconds', OWN, 'instance'),
               legend: '{{instance}}',
             },
           ],
@@ -114,8 +114,8 @@ export const NODES: DashboardText = {
           description: 'The heap has a limit, at which the process ends.',
           unit: 'bytes',
           queries: [
-            { expr: `process_resident_memory_bytes{${INSTANCE}}`, legend: '{{instance}} in RAM' },
-            { expr: `nodejs_heap_size_used_bytes{${INSTANCE}}`, legend: '{{instance}} heap' },
+            { expr: `process_resident_memory_bytes{${OWN}}`, legend: '{{instance}} in RAM' },
+            { expr: `nodejs_heap_size_used_bytes{${OWN}}`, legend: '{{instance}} heap' },
           ],
         },
         {
@@ -124,7 +124,7 @@ export const NODES: DashboardText = {
           unit: 'percentunit',
           queries: [
             {
-              expr: rate('nodejs_gc_duration_seconds_sum', INSTANCE, 'instance', 'kind'),
+              expr: rate('nodejs_gc_duration_seconds_sum', OWN, 'instance', 'kind'),
               legend: '{{instance}} {{kind}}',
             },
           ],

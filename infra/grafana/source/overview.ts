@@ -1,7 +1,7 @@
-import { CLUSTER, type DashboardText, quantile, rate } from './dashboard-text.ts';
+import { CLUSTER, type DashboardText, JOBS, quantile, rate } from './dashboard-text.ts';
 
 const REQUESTS = 'http_server_request_duration_seconds';
-const API = `${CLUSTER}, http_route=~"/v1/.*", http_route!~".*/watch"`;
+const API = `${CLUSTER}, ${JOBS}, http_route=~"/(v1|kv)/.*", http_route!~".*/watch"`;
 
 export const OVERVIEW: DashboardText = {
   name: 'overview',
@@ -71,7 +71,7 @@ export const OVERVIEW: DashboardText = {
           description: 'From the arrival at the gateway to the end of the response.',
           unit: 's',
           queries: [0.5, 0.95, 0.99].map((q) => ({
-            expr: quantile(q, REQUESTS, `${CLUSTER}, http_route="/v1/keyspaces/:keyspace/keys/*"`),
+            expr: quantile(q, REQUESTS, `${CLUSTER}, ${JOBS}, http_route="/v1/keyspaces/:keyspace/keys/*"`),
             legend: `p${q * 100}`,
           })),
         },
@@ -109,12 +109,7 @@ export const OVERVIEW: DashboardText = {
           unit: 'percentunit',
           queries: [
             {
-              expr: rate(
-                'nodejs_eventloop_active_seconds_total',
-                `${CLUSTER}, job=~"holdfast.*"`,
-                'job',
-                'instance',
-              ),
+              expr: rate('nodejs_eventloop_active_seconds_total', `${CLUSTER}, ${JOBS}`, 'job', 'instance'),
               legend: '{{job}} {{instance}}',
             },
           ],
@@ -138,6 +133,7 @@ export const OVERVIEW: DashboardText = {
         {
           title: 'Age of the last backup',
           description: 'Writes since then are lost when all nodes are lost.',
+          noValue: 'None known',
           unit: 's',
           isNumber: true,
           queries: [{ expr: `min(holdfast_backup_age_seconds{${CLUSTER}})`, legend: 'made' }],
@@ -145,6 +141,7 @@ export const OVERVIEW: DashboardText = {
         {
           title: 'Last proven backup',
           description: 'Time since a backup was restored and compared, row by row.',
+          noValue: 'None known',
           unit: 's',
           isNumber: true,
           queries: [{ expr: `min(holdfast_backup_proven_age_seconds{${CLUSTER}})`, legend: 'proven' }],

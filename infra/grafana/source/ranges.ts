@@ -50,12 +50,14 @@ export const RANGES: DashboardText = {
         },
         {
           title: 'Entries behind the leader',
-          description: 'Committed by any replica, and not yet applied by this one.',
+          description:
+            'What the slowest replica lacks, as the leader counts it. Without replicas on nodes that are down.',
           unit: 'short',
           queries: [
             {
-              expr: `topk(10, max by (cluster, range) (holdfast_range_commit_index{${RANGE}}) - on (cluster, range) group_right holdfast_range_applied_index)`,
-              legend: 'range {{range}} on {{instance}}',
+              // Nodes are scraped at different moments, so the indexes of two of them cannot be compared.
+              expr: `topk(10, holdfast_range_lag_entries{${RANGE}})`,
+              legend: 'range {{range}}, led by {{instance}}',
             },
           ],
         },

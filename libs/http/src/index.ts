@@ -48,7 +48,7 @@ export {
   isHost,
   refuseUnknownRoutes,
 } from './server/http-edge.ts';
-export { type AnsweredRequest, HTTP_METRICS, HttpRequests } from './server/http-requests.ts';
+export { type AnsweredRequest, HTTP_METRICS, HttpRequests, isOpenEnded } from './server/http-requests.ts';
 export { requestIds } from './server/request-id.ts';
 export { sendBeforeClose } from './server/send-before-close.ts';
 export { listenWidely } from './server/wide-listen.ts';

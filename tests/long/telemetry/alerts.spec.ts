@@ -1,7 +1,9 @@
 import { spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { parse, stringify } from 'yaml';
 import { createProgram } from '../../../apps/cli/src/program.ts';
 import { DASHBOARDS } from '../../../infra/grafana/source/dashboards.ts';
 import { METRIC_SECTIONS } from '../../../tools/pages/metrics-page.ts';
@@ -29,13 +31,62 @@ it('alerts and dashboards use metrics that exist', () => {
   expect(used.filter((name) => !known.has(name))).toEqual([]);
 });
 
-it.skipIf(!hasPromtool)('alerts fire when they should (promtool)', () => {
-  const { status, stdout, stderr } = spawnSync('promtool', ['test', 'rules', 'rules.test.yaml'], {
-    cwd: PROMETHEUS,
+function runPromtool(file: string): void {
+  const { status, stdout, stderr } = spawnSync('promtool', ['test', 'rules', file], {
     encoding: 'utf8',
     timeout: PROMTOOL_MS_MAX,
   });
   expect(status, stdout + stderr).toBe(0);
+}
+
+/** The series of another service in the same Prometheus, with every metric of the rules that is not ours alone. */
+function listNeighbour(isFailing: boolean): readonly { series: string; values: string }[] {
+  const labels = 'job="shop", instance="shop-1"';
+  const request = `${labels}, http_route="/v1/keyspaces/:keyspace/keys/*"`;
+  const requests = 'http_server_request_duration_seconds';
+  const [many, none] = ['0+1000000x60', '0x60'];
+  return Object.entries({
+    [`up{${labels}}`]: isFailing ? none : '1x60',
+    [`${requests}_count{${request}, http_response_status_code="${isFailing ? 500 : 200}"}`]: many,
+    [`${requests}_bucket{${request}, le="0.001"}`]: isFailing ? none : many,
+    [`${requests}_bucket{${request}, le="0.256"}`]: isFailing ? none : many,
+    [`${requests}_bucket{${request}, le="0.512"}`]: many,
+    [`${requests}_bucket{${request}, le="+Inf"}`]: many,
+    [`nodejs_eventloop_active_seconds_total{${labels}}`]: isFailing ? '0+60x60' : none,
+    [`nodejs_heap_size_used_bytes{${labels}}`]: isFailing ? '99x60' : '1x60',
+    [`nodejs_heap_size_limit_bytes{${labels}}`]: '100x60',
+  }).map(([series, values]) => ({ series, values }));
+}
+
+describe.skipIf(!hasPromtool)('alerts fire when they should (promtool)', () => {
+  const file = join(PROMETHEUS, 'rules.test.yaml');
+
+  it('alone', () => runPromtool(file));
+
+  it.each([
+    ['that fails in every way', true],
+    ['that is busy and healthy', false],
+  ])('beside a service %s', (_, isFailing) => {
+    const neighbour = listNeighbour(isFailing);
+    const shared = metricsIn(rules).filter((name) => !name.startsWith('holdfast_'));
+    expect(metricsIn(JSON.stringify(neighbour))).toEqual(expect.arrayContaining(shared));
+    const given = parse(readFileSync(file, 'utf8')) as { tests: { input_series: unknown[] }[] };
+    const noAlerts = matches(rules, /alert: (\w+)/g).map((alertname) => ({ alertname, eval_time: '50m' }));
+    const healthy = {
+      interval: '1m',
+      input_series: [{ series: 'holdfast_node_ready{job="holdfast-node"}', values: '1x60' }],
+      alert_rule_test: noAlerts,
+    };
+    const tests = [...given.tests, healthy].map((test) => ({
+      ...test,
+      input_series: [...test.input_series, ...neighbour],
+    }));
+    const directory = mkdtempSync(join(tmpdir(), 'holdfast-alerts-'));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const ruleFiles = [join(PROMETHEUS, 'rules.yaml')];
+    writeFileSync(join(directory, 'test.yaml'), stringify({ ...given, rule_files: ruleFiles, tests }));
+    runPromtool(join(directory, 'test.yaml'));
+  });
 });
 
 it('every alert has a test', () => {

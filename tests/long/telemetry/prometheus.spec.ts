@@ -72,6 +72,10 @@ describe.skipIf(!hasPrometheus)('a real Prometheus that scrapes a live cluster',
       await cluster.http.put('key', 'value');
       await cluster.http.get('key');
       await cluster.http.get('missing');
+      await cluster.http.request('POST', '/v1/keyspaces/default/queues/empty:receive', {
+        headers: { 'content-type': 'application/json' },
+        body: '{"wait_ms":1}',
+      });
       await cluster.http.request('GET', '/v1/keyspaces/default/keys?prefix=k');
       const [scraped] = await query('min(count_over_time(up[1m])) > 4 and count(up == 1) == 5');
       return scraped !== undefined;
@@ -97,6 +101,30 @@ describe.skipIf(!hasPrometheus)('a real Prometheus that scrapes a live cluster',
       const result = await query(asked);
       if (!WITHOUT_SAMPLES.test(expr)) expect(result, asked).not.toEqual([]);
     }
+  });
+
+  const ofPanel = (title: string): string => {
+    const panels = DASHBOARDS.flatMap(({ rows }) => rows.flatMap((row) => row.panels));
+    return panels
+      .find((panel) => panel.title.startsWith(title))!
+      .queries[0].expr.replaceAll(/\$(cluster|instance|range)\b/g, '.*')
+      .replaceAll('$__rate_interval', '1m');
+  };
+
+  it('shows no age of a backup for a cluster that has none', async () => {
+    expect(await query('holdfast_backup_missing_seconds')).toHaveLength(1);
+    expect(await query(ofPanel('Age of the last backup'))).toEqual([]);
+  });
+
+  it('shows long polls among the requests, but not among the latencies', async () => {
+    const queues = ' and on (http_route) {http_route=~".*/queues/.*"}';
+    expect(await query(ofPanel('Requests by route') + queues)).toHaveLength(1);
+    expect(await query(ofPanel('Latency by route') + queues)).toEqual([]);
+  });
+
+  it('takes the lag of a range from its leader alone', async () => {
+    const lag = ofPanel('Entries behind the leader');
+    expect(await query(`${lag} unless holdfast_range_leader == 1`)).toEqual([]);
   });
 
   it('evaluates every rule, on metrics that exist, and the healthy cluster has no alert', async () => {

@@ -22,14 +22,15 @@ it('forgets the last backup when the cluster has another identity', async () => 
   expect((await ledger.read()).made).toBeUndefined();
 });
 
-it('reports a growing age for a cluster without a backup, also after a restart', async () => {
+it('reports for how long a cluster has had no backup, and no age, also after a restart', async () => {
   const ledger = new BackupLedger(memoryRecords(), () => Promise.resolve(undefined));
   for (const seconds of [0, 200_000]) {
     const source = new BackupMetrics(ledger, { wallMs: () => 1000 * (5 + seconds) });
     await vi.waitFor(() => {
       const metrics = new MetricsText();
       source.addTo(metrics);
-      expect(metrics.toString()).toContain(`\nholdfast_backup_age_seconds ${seconds}\n`);
+      expect(metrics.toString()).toContain(`\nholdfast_backup_missing_seconds ${seconds}\n`);
+      expect(metrics.toString()).not.toMatch(/^holdfast_backup_age_seconds/m);
     });
   }
 });

@@ -3,8 +3,8 @@ import type { Metric, MetricSource, MetricsText } from '@holdfast/telemetry';
 import type { BackupLedger } from './backup-ledger.ts';
 
 type State = Awaited<ReturnType<BackupLedger['read']>> & {
-  /** The time of the last backup, or since when there has been none. */
-  readonly sinceMs?: number;
+  /** Since when there has been no backup; undefined when there is one. */
+  readonly missingSinceMs?: number | undefined;
 };
 
 /** The ages of the last backup and of the last proven one. A scrape returns the values of the previous one. */
@@ -30,8 +30,9 @@ export class BackupMetrics implements MetricSource {
     this.#isReading = true;
     try {
       const state = await this.#ledger.read();
-      const sinceMs = state.made?.createdAtMs ?? (await this.#ledger.missingSince(this.#clock.wallMs()));
-      this.#state = { ...state, sinceMs };
+      const missingSinceMs =
+        state.made === undefined ? await this.#ledger.missingSince(this.#clock.wallMs()) : undefined;
+      this.#state = { ...state, missingSinceMs };
     } catch {
       // The old values stay until the cluster responds.
     } finally {
@@ -40,13 +41,19 @@ export class BackupMetrics implements MetricSource {
   }
 }
 
-/** The age has a sample before the first backup too, so that its alert fires for a cluster that makes none. */
 export const BACKUP_METRICS: readonly Metric<State & { readonly nowMs: number }>[] = [
   {
     kind: 'gauge',
     name: 'holdfast_backup_age_seconds',
-    help: 'Age of the state in the last backup that a job has made. Without one: time since the admin app first ran.',
-    read: ({ sinceMs, nowMs }) => (sinceMs === undefined ? undefined : Math.max(0, nowMs - sinceMs) / 1000),
+    help: 'Age of the state in the last backup that a job has made. Absent without one.',
+    read: ({ made, nowMs }) => made && Math.max(0, nowMs - made.createdAtMs) / 1000,
+  },
+  {
+    kind: 'gauge',
+    name: 'holdfast_backup_missing_seconds',
+    help: 'Time since the admin app first ran, as long as no job has made a backup.',
+    read: ({ missingSinceMs, nowMs }) =>
+      missingSinceMs === undefined ? undefined : Math.max(0, nowMs - missingSinceMs) / 1000,
   },
   {
     kind: 'gauge',

@@ -1,4 +1,5 @@
 import { text as readText } from 'node:stream/consumers';
+import { isOpenEnded } from '@holdfast/http';
 import {
   type KeyHeat,
   keyHeatSchema,
@@ -117,12 +118,7 @@ export class HttpClusterSource implements ClusterSource {
       counts: {
         requests: samples(`${REQUESTS}_count`).reduce((sum, { value }) => sum + value, 0),
         failures: collectFailures(samples('holdfast_http_problems_total')),
-        // The duration of a watch depends on its reader.
-        durations: toBuckets(
-          metrics,
-          REQUESTS,
-          ({ http_route: route }) => route?.endsWith('/watch') !== true,
-        ),
+        durations: toBuckets(metrics, REQUESTS, ({ http_route: route = '' }) => !isOpenEnded(route)),
       },
     };
   }

@@ -76,7 +76,7 @@ export const ENGINE_METRICS: readonly Metric<NodeReading>[] = [
   {
     kind: 'counter',
     name: 'holdfast_engine_cache_requests_total',
-    help: 'Blocks of tables that were needed: found in the cache (hit), or read from disk (miss).',
+    help: 'Blocks of tables that were needed: found in the block cache or, of a mapped table, in the page cache (hit), or read from the file (miss).',
     labels: ['result'],
     read: ({ engine: { blockCache } }) => [
       [blockCache.hits, 'hit'],

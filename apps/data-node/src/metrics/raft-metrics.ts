@@ -147,6 +147,16 @@ export const RANGE_METRICS: readonly Metric<NodeReading>[] = [
   },
   {
     ...RANGE,
+    kind: 'gauge',
+    name: 'holdfast_range_lag_entries',
+    help: 'Entries that the slowest replica lacks. Only the leader has a sample. Without replicas on nodes that are down.',
+    read: ({ status, labelled }) =>
+      status.ranges
+        .filter(({ id, role }) => role === 'leader' && labelled.has(id))
+        .map(({ id, missing }) => [missing, id]),
+  },
+  {
+    ...RANGE,
     kind: 'counter',
     name: 'holdfast_range_reads_total',
     help: 'Reads of clients that began at this node.',

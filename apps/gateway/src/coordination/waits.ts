@@ -33,6 +33,7 @@ export class Waits implements BeforeApplicationShutdown {
         detail: 'too many waiting requests',
       });
     context.goOn();
+    reply.isLongPoll = true;
     const { budget } = caller;
     budget?.openWatch();
     const abort = new AbortController();

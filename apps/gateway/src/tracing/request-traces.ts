@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { isPublicRoute } from '@holdfast/access';
 import type { OperationTrace } from '@holdfast/client';
-import type { AnsweredRequest } from '@holdfast/http';
+import { type AnsweredRequest, isOpenEnded } from '@holdfast/http';
 import {
   encodeContext,
   type Logger,
@@ -21,8 +21,6 @@ declare module 'fastify' {
   }
 }
 
-/** The duration of a watch depends on its reader. */
-const WATCH_ROUTE = /\/watch$/;
 /** Most traces of slow and failed requests per second: when all requests are slow, a part shows the cause. */
 const LATE_TRACES_PER_SECOND = 50;
 
@@ -86,7 +84,7 @@ export class RequestTraces {
     const isLate = slowMs > 0 && elapsedMs >= slowMs;
     const isDebugging = log.isLevelEnabled('debug');
     if (!isSampled && !isLate && !isDebugging && status < 500) return;
-    const isSlow = isLate && !WATCH_ROUTE.test(route);
+    const isSlow = isLate && !isOpenEnded(route);
     const endMs = performance.now();
     const ended: EndedRequest = {
       id,

@@ -3,6 +3,21 @@ import { toDurations, type Metric, type MetricsText, type MetricSource } from '@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { Problem } from '../problems/problem.ts';
 
+declare module 'fastify' {
+  interface FastifyReply {
+    /** The caller has asked to wait for an event. */
+    isLongPoll?: boolean;
+  }
+}
+
+/** Ends the route of a long poll, which shares its pattern with requests that do not wait. */
+const LONG_POLL_SUFFIX = '?wait';
+
+/** Whether the caller, and not the server, decides how long the requests of a route last: watches and long polls. */
+export function isOpenEnded(route: string): boolean {
+  return route.endsWith('/watch') || route.endsWith(LONG_POLL_SUFFIX);
+}
+
 /** The methods of the API. Callers can invent others. */
 const METHODS: readonly string[] = ['GET', 'HEAD', 'PUT', 'DELETE', 'POST', 'PATCH', 'OPTIONS'];
 const STATUS_MAX = 600;
@@ -18,7 +33,7 @@ interface Refusals {
 export interface AnsweredRequest {
   readonly id: string;
   readonly method: string;
-  /** The pattern of the route, because paths have keys. */
+  /** The pattern of the route, because paths have keys. That of a long poll ends with `?wait`. */
   readonly route: string;
   readonly status: number;
   readonly problem: Problem | undefined;
@@ -35,10 +50,13 @@ export class HttpRequests implements MetricSource {
   /** Counts all requests of a server. @param ended called for each, with its duration */
   follow(fastify: FastifyInstance, ended?: RequestEnded): void {
     fastify.decorateReply('problem', undefined);
+    fastify.decorateReply('isLongPoll', false);
     fastify.addHook('onResponse', (request, reply, done) => {
       const { elapsedTime, statusCode: status, problem } = reply;
       const { id, method, routeOptions } = request;
-      const answered = { id, method, route: routeOptions.url ?? '', status, problem };
+      const pattern = routeOptions.url ?? '';
+      const route = reply.isLongPoll === true ? pattern + LONG_POLL_SUFFIX : pattern;
+      const answered = { id, method, route, status, problem };
       this.count(answered, elapsedTime);
       ended?.(answered, elapsedTime, request);
       done();
@@ -88,7 +106,7 @@ export const HTTP_METRICS: readonly Metric<HttpRequests>[] = [
   {
     kind: 'histogram',
     name: 'http_server_request_duration_seconds',
-    help: 'From a request to the end of its response. A watch lasts as long as its reader stays.',
+    help: 'From a request to the end of its response. A watch lasts as long as its reader stays. The route of a long poll ends with ?wait.',
     labels: ['http_request_method', 'http_route', 'http_response_status_code'],
     read: (requests) =>
       Array.from(requests.responses(), ([latencies, ...labels]) => [toDurations(latencies), ...labels]),

@@ -81,6 +81,12 @@ export class BlockCache {
     if (frequency < FREQUENCY_MAX) this.#frequency[frame] = frequency + 1;
   }
 
+  /** Counts a block of a mapped file, for which the page cache of the system takes the place of this one. */
+  countMapped(isResident: boolean): void {
+    if (isResident) this.#hits++;
+    else this.#misses++;
+  }
+
   buffer(frame: number): Uint8Array {
     return this.#buffers[frame]!;
   }

@@ -197,10 +197,12 @@ export class TableReader implements CachedTable {
       const start = this.index.blockOffset(block);
       const end = start + this.index.blockLength(block);
       if (!syncReads && !this.#file.isResident(start, end + TRAILER_BYTES)) return false;
-      if (isChecked) return this.#show(map, start, end, -1);
-      const bytes = this.decode(map, start, block);
-      if (map[end] !== COMPRESSION_IDS.none) return this.#keep(block, bytes);
-      this.#checked[block] = 1;
+      if (!isChecked) {
+        const bytes = this.decode(map, start, block);
+        if (map[end] !== COMPRESSION_IDS.none) return this.#keep(block, bytes);
+        this.#checked[block] = 1;
+      }
+      cache.countMapped(true);
       return this.#show(map, start, end, -1);
     }
     const offset = this.index.blockOffset(block);
@@ -219,7 +221,8 @@ export class TableReader implements CachedTable {
     const bytes = this.decode(raw, 0, block);
     // The mapping of an uncompressed block is now in the page cache, so a copy would only take memory.
     const isMapped = this.#map !== undefined && raw[raw.length - TRAILER_BYTES] === COMPRESSION_IDS.none;
-    if (!isMapped) this.#context.cache.put(this, block, bytes, 0, bytes.length);
+    if (isMapped) this.#context.cache.countMapped(false);
+    else this.#context.cache.put(this, block, bytes, 0, bytes.length);
     return bytes;
   }
 

@@ -111,6 +111,17 @@ describe('a table file', () => {
     });
   }
 
+  it('counts the reads of mapped blocks as hits and misses of the cache', async () => {
+    const disk = new SimDisk({ seed: 1, map: 'copy' });
+    await makeTable(disk, '/t.sst', 500, undefined);
+    const context = { ...contextOf(disk), mmap: true };
+    const reader = await TableReader.open('/t.sst', 77, context);
+    await reader.load(0);
+    expect([reader.access(0), reader.access(0)]).toEqual([true, true]);
+    expect(context.cache.stats).toMatchObject({ hits: 2, misses: 1, bytes: 0 });
+    await reader.close();
+  });
+
   it('is refused under another binding', async () => {
     const disk = new SimDisk({ seed: 1 });
     await makeTable(disk, '/t.sst', 50, undefined);

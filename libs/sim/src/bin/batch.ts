@@ -1,7 +1,7 @@
 import { Worker } from 'node:worker_threads';
-import { BatchReport, type RunReport } from '../runs/report.ts';
+import { BatchReport, type RunOptions, type RunReport } from '../runs/report.ts';
 import type { WorldName } from '../runs/worlds.ts';
-import { plantingOptions } from './canaries.ts';
+import { plantingOptions, readCanary } from './canaries.ts';
 import { runWatched } from './seed-runner.ts';
 
 export interface Batch {
@@ -25,6 +25,7 @@ export interface WorkerTask {
   /** One shared counter: the number of seeds that have been taken. */
   readonly taken: Int32Array;
   readonly times: 'once' | 'twice';
+  readonly needs: NonNullable<RunOptions['needs']>;
 }
 
 function runsPerSeed({ untilFailure, once = false }: Batch): WorkerTask['times'] {
@@ -56,7 +57,8 @@ function runWorker(
   sum: BatchReport,
 ): Promise<void> {
   const { world, from, seeds, canary } = batch;
-  const task: WorkerTask = { world, from, seeds, taken, times: runsPerSeed(batch) };
+  const needs = canary === undefined ? [] : readCanary(canary).needs;
+  const task: WorkerTask = { world, from, seeds, taken, needs, times: runsPerSeed(batch) };
   const worker = new Worker(new URL('./worker.ts', import.meta.url), {
     workerData: task,
     ...(canary !== undefined && plantingOptions(canary)),

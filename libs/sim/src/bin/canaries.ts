@@ -17,6 +17,8 @@ export interface Canary {
   readonly foundBy: readonly string[];
   /** The most seeds that a search may take; undefined: the default of the world. */
   readonly seedsMax: number | undefined;
+  /** A search skips the seeds that have not drawn these: see `RunOptions.needs`. */
+  readonly needs: readonly (readonly string[])[];
   readonly edits: readonly Edit[];
 }
 
@@ -43,7 +45,8 @@ export function readCanary(name: string): Canary {
   });
   const seeds = /^Seeds: (\d+)$/m.exec(head)?.[1];
   const foundBy = /^Found-By: (.+)$/m.exec(head)?.[1].split(', ') ?? [];
-  return { name, foundBy, seedsMax: seeds === undefined ? undefined : Number(seeds), edits };
+  const needs = (/^Needs: (.+)$/m.exec(head)?.[1].split(', ') ?? []).map((names) => names.split(' or '));
+  return { name, foundBy, needs, seedsMax: seeds === undefined ? undefined : Number(seeds), edits };
 }
 
 /**

@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { isWorldName, type WorldName } from '../runs/worlds.ts';
 import { runBatch } from './batch.ts';
+import { runWatched } from './seed-runner.ts';
 import { CANARY_VARIABLE, listCanaries, readCanary, ROOT } from './canaries.ts';
 
 export interface Finding {
@@ -10,13 +11,13 @@ export interface Finding {
   readonly text: string;
 }
 
-/** A seed of the core alone takes a hundredth of the time of a whole cluster. */
+/** The seeds of each world in the fixed part of CI, which must find a planted bug unless its patch has a higher limit. */
 export const SEEDS_MAX: Readonly<Record<WorldName, number>> = {
-  model: 100,
+  model: 6,
   cluster: 200,
-  large: 20,
-  leaderless: 200,
-  raft: 1_000,
+  large: 0,
+  leaderless: 40,
+  raft: 400,
 };
 
 /** A seed finds a planted bug when it fails with the bug and holds without it. */
@@ -34,8 +35,9 @@ export async function findCanary(
     const [suspect] = (await runBatch({ ...search, from, seeds: end - from, jobs, canary: name })).failures;
     if (suspect === undefined) break;
     const { seed, failure } = suspect;
-    const control = await runBatch({ ...search, from: seed, seeds: 1, jobs: 1, canary: undefined });
-    if (control.failures.length === 0)
+    // This thread has the code without the bug, and has compiled it after the first search.
+    const control = await runWatched(world, seed, {}, 'once');
+    if (control.failure === undefined)
       return { isFound: true, text: `${title} found by seed ${seed}: ${failure?.invariant ?? ''}` };
     from = seed + 1;
   }

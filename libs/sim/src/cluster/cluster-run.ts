@@ -101,7 +101,7 @@ export function runClusterSeed(seed: number, options: RunOptions = {}): Promise<
     warmUpMs,
     faultsMs: RUN_MS - warmUpMs,
     hasDoneEnough: () => cluster.scheduler.eventsRun >= EVENTS_MAX,
-    countFaults: () => nemesis.due,
+    nemesis,
   };
   return simulate(seed, simulation, options);
 }

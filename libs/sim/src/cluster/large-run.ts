@@ -69,7 +69,7 @@ export function runLargeSeed(seed: number, options: RunOptions = {}): Promise<Ru
     faults: [nemesis],
     warmUpMs: 2_000,
     faultsMs: FAULTS_MS,
-    countFaults: () => nemesis.due,
+    nemesis,
   };
   return simulate(seed, simulation, options);
 }

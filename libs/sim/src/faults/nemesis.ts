@@ -55,6 +55,10 @@ export class Nemesis implements FaultSource {
     this.#mask = mask;
   }
 
+  get enabled(): readonly Fault[] {
+    return this.#plan.enabled;
+  }
+
   start(): void {
     if (this.#plan.enabled.length === 0) return;
     const delayMs = randomInteger(this.#random, 1, this.#plan.intervalMs * 2000) / 1000;

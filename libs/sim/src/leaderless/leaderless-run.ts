@@ -81,7 +81,7 @@ export function runLeaderlessSeed(seed: number, options: RunOptions = {}): Promi
     faults: [nemesis],
     warmUpMs: 0,
     faultsMs: FAULTS_MS,
-    countFaults: () => nemesis.due,
+    nemesis,
   };
   return simulate(seed, simulation, options);
 }

@@ -118,7 +118,8 @@ export function runModelSeed(seed: number, options: RunOptions = {}): Promise<Ru
     warmUpMs: 0,
     faultsMs: FAULTS_MS,
     hasDoneEnough: () => recorder.answers >= ANSWERS_MAX,
-    countFaults: () => nemesis.due,
+    nemesis,
+    parts: hasCoordination ? ['coordination'] : [],
   };
   return simulate(seed, simulation, options);
 }

@@ -11,6 +11,8 @@ export interface RunOptions {
   readonly onHistory?: (lines: Iterable<string>) => void;
   /** Runs a part only. It then need not do enough to count as a test. */
   readonly mask?: Mask;
+  /** The run is skipped, and passes, unless it has drawn a workload or a fault from each of these lists of names. */
+  readonly needs?: readonly (readonly string[])[];
   /** For every world but `raft`. */
   readonly wrapDisk?: WrapDisk;
 }

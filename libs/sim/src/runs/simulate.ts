@@ -1,4 +1,5 @@
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
+import type { Nemesis } from '../faults/nemesis.ts';
 import { type TestPlan, TestRun } from '../rig/test-run.ts';
 import { buildReport, type RunFailure, type RunOptions, type RunReport, toFailure } from './report.ts';
 
@@ -11,8 +12,10 @@ export interface Simulation extends TestPlan {
   readonly faultsMs: number;
   /** Ends the faults earlier. */
   readonly hasDoneEnough?: () => boolean;
-  /** The number of faults so far that a mask can omit. */
-  readonly countFaults: () => number;
+  /** The one among the sources of faults whose faults a mask can omit. */
+  readonly nemesis: Nemesis;
+  /** The names of optional parts of its workloads. */
+  readonly parts?: readonly string[];
 }
 
 /** Runs a simulation to its end or to its first violation. */
@@ -21,12 +24,22 @@ export async function simulate(
   simulation: Simulation,
   options: RunOptions,
 ): Promise<RunReport> {
-  const { cluster, workloads, faults = [], warmUpMs, faultsMs, hasDoneEnough, countFaults } = simulation;
+  const {
+    cluster,
+    workloads,
+    faults = [],
+    warmUpMs,
+    faultsMs,
+    hasDoneEnough,
+    nemesis,
+    parts = [],
+  } = simulation;
   const { scheduler, coverage } = cluster;
   options.onScheduler?.(scheduler);
   const run = new TestRun(options.mask === undefined ? simulation : { ...simulation, operationsMin: 0 });
-  let failure: RunFailure | undefined;
-  try {
+  const drawn = [...parts, ...[...workloads, ...nemesis.enabled].map(({ name }) => name)];
+  const isWanted = (options.needs ?? []).every((names) => names.some((name) => drawn.includes(name)));
+  const execute = async (): Promise<void> => {
     cluster.startAll();
     await run.start();
     await cluster.pass(warmUpMs);
@@ -34,15 +47,17 @@ export async function simulate(
     await cluster.pass(faultsMs, hasDoneEnough);
     await run.heal();
     await run.check();
+  };
+  let failure: RunFailure | undefined;
+  try {
+    if (isWanted) await execute();
   } catch (error) {
-    failure = toFailure(
-      error,
-      faults.flatMap(({ log }) => log),
-    );
+    const events = faults.flatMap(({ log }) => log);
+    failure = toFailure(error, events);
   }
   options.onHistory?.(run.lines());
   const steps: number[] = [];
   for (const { workers } of workloads) for (const worker of workers) steps[worker.process] = worker.steps;
-  const decisions = { faults: countFaults(), steps };
+  const decisions = { faults: nemesis.due, steps };
   return buildReport(seed, { scheduler, coverage, failure, history: run, decisions });
 }

@@ -1,10 +1,11 @@
 import { HoldfastError } from '@holdfast/wire';
 
 const TRIES_MAX = 20;
-const REPEATED: ReadonlySet<string> = new Set(['HF_CONNECTION_LOST', 'HF_CONFLICT', 'HF_COMPACTED']);
+/** `HF_INTERNAL` is the response to an exception that the simulator has planted. */
+const REPEATED: readonly string[] = ['HF_CONNECTION_LOST', 'HF_CONFLICT', 'HF_COMPACTED', 'HF_INTERNAL'];
 
 /**
- * A final check or a change that can be repeated after a lost response. Undefined when versions are kept so briefly
+ * A setup, a final check or a change that can be repeated after a lost response. Undefined when versions are kept so briefly
  * that the compared revision is always dropped before the end: no verdict.
  */
 export async function persistently<T>(perform: () => Promise<T>): Promise<T | undefined> {
@@ -14,7 +15,7 @@ export async function persistently<T>(perform: () => Promise<T>): Promise<T | un
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;
       const { code, outcome, retryable } = error;
-      if (tries < TRIES_MAX && (retryable || outcome === 'unknown' || REPEATED.has(code))) continue;
+      if (tries < TRIES_MAX && (retryable || outcome === 'unknown' || REPEATED.includes(code))) continue;
       if (code === 'HF_COMPACTED') return undefined;
       throw error;
     }

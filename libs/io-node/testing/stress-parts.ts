@@ -43,7 +43,7 @@ export function countedKey(i: number): number {
   return (i % 16) + Math.floor(i / 16) * 2 ** 27;
 }
 
-/** What one round of a `rate-limit` part takes, in ms: far more than the test itself. */
+/** What one round of a `rate-limit` part takes, in ms. The clock of these parts stands at 0. */
 export const ROUND_COST_MS = 1e6;
 
 export function recordLength(i: number): number {

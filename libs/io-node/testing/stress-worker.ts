@@ -73,7 +73,7 @@ function run(part: StressPart): unknown {
     }
     case 'rate-limit': {
       // On a busy machine the holder of the lock may be off the processor for longer than the usual wait.
-      const limit = new SharedRateLimit(part.memory, 0, STRESS_MS_MAX);
+      const limit = new SharedRateLimit(part.memory, 0, STRESS_MS_MAX, () => 0);
       for (let i = 0; i < part.rounds; i++) limit.spend(ROUND_COST_MS);
       return 'done';
     }

@@ -27,17 +27,25 @@ export class SharedRateLimit {
   readonly #due: Float64Array;
   readonly #burstMs: number;
   readonly #lockMsMax: number;
-  #pausedUntilMs = 0;
+  readonly #monotonicMs: () => number;
+  #pausedUntilMs = -Infinity;
 
   /**
    * @param burstMs unused time that can be caught up.
    * @param lockMsMax how long work waits for the lock before it goes on uncounted.
+   * @param monotonicMs a clock that is the same in all threads.
    */
-  constructor(memory: Shareable<SharedArrayBuffer>, burstMs: number, lockMsMax = LOCK_MS_MAX) {
+  constructor(
+    memory: Shareable<SharedArrayBuffer>,
+    burstMs: number,
+    lockMsMax = LOCK_MS_MAX,
+    monotonicMs = processMs,
+  ) {
     this.#mutex = new SharedMutex(memory);
     this.#due = new Float64Array(memory, DUE_OFFSET, 1);
     this.#burstMs = burstMs;
     this.#lockMsMax = lockMsMax;
+    this.#monotonicMs = monotonicMs;
   }
 
   /**
@@ -45,15 +53,15 @@ export class SharedRateLimit {
    * @returns milliseconds until the limit allows more; 0 or less: now.
    */
   spend(costMs: number): number {
-    if (processMs() < this.#pausedUntilMs) return 0;
+    if (this.#monotonicMs() < this.#pausedUntilMs) return 0;
     let waitMs = 0;
     const isCounted = this.#mutex.run(() => {
-      const nowMs = processMs();
-      const dueMs = Math.max(this.#due[0]!, nowMs - this.#burstMs) + costMs;
-      this.#due[0] = dueMs;
-      waitMs = dueMs - nowMs;
+      const nowMs = this.#monotonicMs();
+      // Relative to now: a sum with the clock's reading is rounded, and would let work that just fits the burst wait.
+      waitMs = Math.max(this.#due[0]! - nowMs, -this.#burstMs) + costMs;
+      this.#due[0] = nowMs + waitMs;
     }, this.#lockMsMax);
-    if (!isCounted) this.#pausedUntilMs = processMs() + PAUSE_MS;
+    if (!isCounted) this.#pausedUntilMs = this.#monotonicMs() + PAUSE_MS;
     return waitMs;
   }
 }

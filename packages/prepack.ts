@@ -127,6 +127,9 @@ const SWAGGER_FILES =
   /^(swagger-ui(\.css|-bundle\.js|-standalone-preset\.js)(\.LICENSE\.txt)?|favicon-.*|LICENSE|NOTICE)$/;
 const modules = new Set<string>();
 
+if (name === '@holdfast/sdk')
+  execFileSync(process.execPath, [join(ROOT, 'tools', 'sdk', 'typescript.ts')], { stdio: 'inherit' });
+
 await build({
   config: false,
   cwd: ROOT,

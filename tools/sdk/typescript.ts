@@ -1,10 +1,10 @@
-/** `npm run gen -- sdk`: writes the TypeScript SDK anew from docs/openapi.json. */
+/** Generates the TypeScript SDK from docs/openapi.json. Packing and testing it do so; `npm run gen -- sdk` is for editors. */
 import { copyFile, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createClient } from '@hey-api/openapi-ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
-export const GENERATED = join(ROOT, 'sdks', 'typescript', 'src', 'generated');
+const GENERATED = join(ROOT, 'sdks', 'typescript', 'src', 'generated');
 
 /** The SDK has no dependencies, so it has a copy. */
 const EXACT_JSON = join(ROOT, 'libs', 'json', 'src', 'exact-json.ts');

@@ -1,32 +1,26 @@
 import { execFile } from 'node:child_process';
-import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { cp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { expect, it } from 'vitest';
+import { beforeAll, expect, it } from 'vitest';
 import { findGaps } from '../../../tools/sdk/completeness.ts';
-import { generateTypeScript, GENERATED } from '../../../tools/sdk/typescript.ts';
+import { generateTypeScript } from '../../../tools/sdk/typescript.ts';
 import { WITHOUT_AUTH } from '../../framework/cluster-under-test.ts';
 import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..', '..');
-const PACKAGE = join(ROOT, 'sdks', 'typescript');
+/** A copy, because packing the SDK rewrites its folder. It is inside of the checkout, where it finds the types of Node.js. */
+const PACKAGE = join(ROOT, '.holdfast', 'typescript-sdk');
+const GENERATED = join(PACKAGE, 'src', 'generated');
 const run = promisify(execFile);
 
-async function filesOf(directory: string): Promise<Readonly<Record<string, string>>> {
-  const names = (await readdir(directory, { recursive: true })).filter((name) => name.endsWith('.ts'));
-  const texts = names.toSorted().map(async (name) => [name, await readFile(join(directory, name), 'utf8')]);
-  return Object.fromEntries(await Promise.all(texts)) as Readonly<Record<string, string>>;
-}
-
-it('the SDK is what the API document makes; npm run gen -- sdk renews it', async () => {
-  const directory = await mkdtemp(join(tmpdir(), 'holdfast-sdk-'));
-  try {
-    await generateTypeScript(directory);
-    expect(await filesOf(GENERATED)).toEqual(await filesOf(directory));
-  } finally {
-    await rm(directory, { recursive: true, force: true });
-  }
+beforeAll(async () => {
+  await rm(PACKAGE, { recursive: true, force: true });
+  await cp(join(ROOT, 'sdks', 'typescript'), PACKAGE, {
+    recursive: true,
+    filter: (path) => !/(dist|generated)$/.test(path),
+  });
+  await generateTypeScript(GENERATED);
 });
 
 it('the SDK has every operation', () => {

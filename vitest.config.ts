@@ -1,13 +1,10 @@
+import { relative } from 'node:path';
 import { defineConfig } from 'vitest/config';
+import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { applyCanary, CANARY_VARIABLE, readCanary } from './libs/sim/src/bin/canaries.ts';
+import { COMMITTED, readDurations } from './tools/stages/durations.ts';
+import { FUZZERS, inFolder, inPackages, inTests, STAGE_FOLDERS } from './tools/stages/test-folders.ts';
 
-/** The folder decides when a test runs: docs/TESTING.md. A test outside of these folders is a unit test. */
-const STAGE_FOLDERS = '{integration,long,e2e,nightly}';
-const inPackages = (folder: string): string => `{libs,apps}/*/test/${folder}/**/*.spec.ts`;
-const inTests = (folder: string): string => `tests/${folder}/**/*.spec.ts`;
-const inFolder = (folder: string): string[] => [inPackages(folder), inTests(folder)];
-/** Unit tests that run a second time among the long ones, with more rounds. */
-const fuzzers = ['libs/raft/src/safety.fuzz.spec.ts', 'libs/wire/src/wire.fuzz.spec.ts'];
 /** Tests that replace a module with `vi.mock`, which has no effect on a module that the worker has loaded already. */
 const replaceModules = ['tests/long/client/versions.spec.ts'];
 const never = ['**/node_modules/**', '**/dist/**'];
@@ -38,6 +35,17 @@ const conditions = ['holdfast-source', 'node', 'development|production'];
 /** `npm run sim -- --canaries` runs some tests with a planted bug, and expects them to fail. */
 const canaries = [process.env[CANARY_VARIABLE] ?? []].flat().map(readCanary);
 
+/** Starts the longest files of each project first, so that the workers end at about the same time. */
+class LongestFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const durations = readDurations(COMMITTED);
+    const seconds = ({ moduleId }: TestSpecification): number =>
+      durations.get(relative(import.meta.dirname, moduleId))?.[0] ?? 0;
+    const projects = Map.groupBy(await super.sort(files), (file) => file.project).values();
+    return [...projects].flatMap((own) => own.toSorted((a, b) => seconds(b) - seconds(a)));
+  }
+}
+
 export default defineConfig({
   plugins: canaries.map((canary) => ({
     // The cache of transformed modules distinguishes plugins by their names.
@@ -54,22 +62,27 @@ export default defineConfig({
     chaiConfig: { truncateThreshold: 20_000 },
     // By default, one core stays free, which is half of a small machine.
     maxWorkers: '100%',
+    sequence: { sequencer: LongestFirst },
     projects: [
       project(
         'unit',
         ['{libs,apps,tests}/**/*.spec.ts'],
         [inTests('architecture'), ...inFolder(STAGE_FOLDERS)],
+        { setupFiles: ['tests/framework/unit-setup.ts'] },
       ),
       project('layering', [inTests('architecture')]),
       project('integration', inFolder('integration')),
       // Two projects, so that no test computes for a minute in a worker that has a shared cluster.
-      project('long-unit', [inPackages('long'), ...fuzzers], [], {
+      project('long-unit', [inPackages('long'), ...FUZZERS], [], {
         env: { FUZZ_ROUNDS: '1000000', RAFT_FUZZ_RUNS: '100' },
+        // They get only the processor time that tests with real processes leave.
+        testTimeout: 5 * HANGS_MS,
+        hookTimeout: 5 * HANGS_MS,
       }),
       project('long-integration', [inTests('long')], replaceModules),
       project('long-isolated', replaceModules, [], { isolate: true }),
       project('e2e', inFolder('e2e'), [], oneByOne),
-      project('night-integration', inFolder('nightly'), [], oneByOne),
+      project('nightly', inFolder('nightly')),
     ],
   },
 });

@@ -1,6 +1,6 @@
 name: nightly
 
-# What takes too long for every change.
+# Everything that CI runs in rotation, and far more seeds than it has time for.
 on:
   schedule:
     - cron: '17 2 * * *'
@@ -24,17 +24,25 @@ jobs:
       - run: npm run sim -- --world model --seeds 2000 --once --from $((GITHUB_RUN_NUMBER * 10000)) --jobs 4
       - run: npm run sim -- --world cluster --seeds 2500 --from $((GITHUB_RUN_NUMBER * 10000)) --jobs 4
 
-  canaries:
+  all:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
       - uses: actions/setup-node@v4
         with:
           node-version-file: .nvmrc
           cache: npm
-      - run: npm ci --ignore-scripts
-      - run: npm test -- canaries
+      - uses: actions/setup-python@v5
+        with:
+          python-version: '3.12'
+      - uses: mamba-org/setup-micromamba@v2
+      # Some tests mount file systems and create namespaces, and CI skips no test.
+      - run: sudo --preserve-env env "PATH=$PATH" npm test -- programs all --seed "$GITHUB_RUN_NUMBER"000
+        env:
+          OUTAGE_MINUTES: '10'
 
   properties:
     runs-on: ubuntu-latest
@@ -46,24 +54,9 @@ jobs:
           node-version-file: .nvmrc
           cache: npm
       - run: npm ci --ignore-scripts
-      - run: npm test -- types unit long-unit
+      - run: npm test -- unit long-unit
         env:
           HOLDFAST_TEST_PROPERTY_SEED: ${{ github.run_number }}
-
-  # Pods, placement, and the upgrade of an earlier build.
-  clusters:
-    runs-on: ubuntu-latest
-    timeout-minutes: 60
-    steps:
-      - uses: actions/checkout@v4
-        with:
-          fetch-depth: 0
-      - uses: actions/setup-node@v4
-        with:
-          node-version-file: .nvmrc
-          cache: npm
-      - run: npm ci --ignore-scripts
-      - run: npm test -- night-integration cold-reads
 
   chaos:
     runs-on: ubuntu-latest

@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 const PYTHON_SDK = join(ROOT, 'sdks', 'python');
-/** The environment that `.ci/run` creates. */
+/** The environment that `.ci/programs` creates. */
 const VENV_PYTHON = join(ROOT, '.holdfast', 'python', 'bin', 'python');
 const PYTHON = existsSync(VENV_PYTHON) ? VENV_PYTHON : 'python3';
 const RUN_MS_MAX = 170_000;

@@ -113,11 +113,13 @@ if (!isFresh()) {
   cpSync(join(page, 'dist', 'web'), join(directory, 'web'), { recursive: true });
   const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
   writeFileSync(join(servers, 'package.json'), JSON.stringify({ version, type: 'module' }));
+  // By the clock of the file system, which can differ from that of this process.
+  const keptSinceMs = statSync(begun).mtimeMs - KEPT_MS;
   for (const name of readdirSync(directory)) {
     const path = join(directory, name);
     // Files of another build can be renamed meanwhile.
     const stats = statSync(path, { throwIfNoEntry: false });
-    if (stats !== undefined && stats.mtimeMs < Date.now() - KEPT_MS) rmSync(path, { recursive: true });
+    if (stats !== undefined && stats.mtimeMs < keptSinceMs) rmSync(path, { recursive: true });
   }
   renameSync(begun, stamp);
 }

@@ -1,130 +1,168 @@
-import { spawnSync } from 'node:child_process';
-import { existsSync, readFileSync, rmSync } from 'node:fs';
+/** All stages. Phases run one after the other, their lanes concurrently, and the stages of a lane in the order of this file. */
+import { globSync, readFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
-import { takeUnfinished, TEST_SILENCE_MS, UNFINISHED_TESTS } from './unfinished-tests.ts';
-import { type FileTime, type Outcome, toStageResult, type VitestReport } from './vitest-report.ts';
+import { ROOT } from '../root.ts';
+import type { Placement } from './selection.ts';
+import { CANARIES, runCanaries, runCommand, runVitest, SIMULATOR, type Stage } from './stage.ts';
+import { FUZZERS, inFolder, inPackages, inTests } from './test-folders.ts';
 
-export interface StageResult extends Outcome {
-  /** Of each file of tests, where the stage has such files. */
-  readonly times: readonly FileTime[];
-  /** What failed, as text: tests with their messages, where the stage has tests. */
-  readonly failures: readonly string[];
+const SOURCE = ['node', '--conditions=holdfast-source', '--disable-warning=ExperimentalWarning'];
+const CHAOS_TESTS = 'tests/e2e/chaos/**/*.spec.ts';
+
+type Lane = Pick<Stage, 'phase' | 'lane' | 'isBackground' | 'needs'>;
+
+const BUILD: Lane = { phase: 0, lane: 'build' };
+const INSTALL: Lane = { phase: 1, lane: 'install' };
+const QUICK_COMPUTE: Lane = { phase: 1, lane: 'compute' };
+const QUICK_PROCESSES: Lane = { phase: 1, lane: 'processes' };
+/** Tests with real processes mostly wait. */
+const PROCESSES: Lane = { phase: 2, lane: 'processes', needs: ['page', 'bundles', 'types'] };
+/** What only computes takes the processor time that they leave. */
+const COMPUTE: Lane = { phase: 2, lane: 'compute', isBackground: true };
+/** Measurements need an idle machine. */
+const ALONE: Lane = { phase: 3, lane: 'alone', needs: ['page', 'bundles', 'types'] };
+
+/** @param cores of the machine */
+export function listStages(cores: number = availableParallelism()): readonly Stage[] {
+  const simulate = (name: string, lane: Lane, world: string, seeds: number, ...more: string[]): Stage =>
+    command(name, lane, (seed) => [
+      ...SIMULATOR,
+      ...`--world ${world} --seeds ${seeds} --from ${seed} --jobs ${cores}`.split(' '),
+      ...more,
+    ]);
+  const needsBundles = { needs: ['page', 'bundles'] };
+  return [
+    command('page', BUILD, () => ['node', 'apps/admin/web/build.mjs']),
+    command('bundles', BUILD, () => ['node', 'tools/bundle/bundle.mjs']),
+
+    command('programs', INSTALL, () => ['bash', '.ci/programs']),
+    command('format', QUICK_COMPUTE, () => ['oxfmt', '--check', '.']),
+    command('lint', QUICK_COMPUTE, () => ['oxlint', '--type-aware', '--deny-warnings', '.']),
+    command('types', QUICK_COMPUTE, () => ['tsc', '-b']),
+    project('layering', QUICK_COMPUTE, cores),
+    {
+      ...project('unit-changed', QUICK_COMPUTE, cores),
+      run: (context) => runVitest(context, ['unit'], ['--changed', '--passWithNoTests']),
+    },
+    project('unit', { ...QUICK_COMPUTE, ...needsBundles }, cores),
+    project('integration', { ...QUICK_PROCESSES, ...needsBundles }, Math.ceil(cores / 2)),
+    // The seeds are fixed, so that `npm test` gives the same verdict on every commit with the same code.
+    command('sim', QUICK_PROCESSES, () => [
+      ...SIMULATOR,
+      ...'--world model --seeds 2 --from 3 --once'.split(' '),
+    ]),
+
+    {
+      ...project('chaos', PROCESSES, 1),
+      run: (context) =>
+        runVitest(context, ['e2e'], findFiles([CHAOS_TESTS]), { CHAOS_SEED: String(context.seed) }),
+    },
+    files('long-integration', PROCESSES, 2 * cores, [inTests('long')], [25, 15], ['long-isolated']),
+    files('nightly', PROCESSES, cores, inFolder('nightly'), [90, 60]),
+    {
+      ...files('e2e', PROCESSES, 1, inFolder('e2e'), [40, 40]),
+      listJobs: () => findFiles(inFolder('e2e'), [CHAOS_TESTS]),
+    },
+
+    // A batch of 200 seeds fails if a workload or a kind of fault has never run.
+    simulate('sim-cluster', COMPUTE, 'cluster', 200, '--once'),
+    simulate('sim-repeatable', COMPUTE, 'cluster', 4),
+    simulate('sim-model', COMPUTE, 'model', 4),
+    simulate('sim-leaderless', COMPUTE, 'leaderless', 8),
+    simulate('sim-raft', COMPUTE, 'raft', 400),
+    {
+      name: 'canaries',
+      ...COMPUTE,
+      workers: cores,
+      listJobs: () => findFiles([`${CANARIES}/*.patch`]),
+      listInputs: (patch) => [
+        patch,
+        ...(readFileSync(join(ROOT, patch), 'utf8').match(/(?<=^--- ).+/gm) ?? []),
+      ],
+      byDefault: [20, 20],
+      run: runCanaries,
+    },
+    { ...script('site', COMPUTE, 'tools/site/main.ts'), listInputs: () => ['tools/site/main.ts', 'docs'] },
+    files('long-unit', COMPUTE, cores, [inPackages('long'), ...FUZZERS], [12, 12]),
+
+    script('cost', ALONE, 'tests/cost/cost.ts', (seed) => `--minutes 0.5 --seed ${seed} --block-ms 150`),
+    script('cold-reads', ALONE, 'tools/bench/cold/main.ts', () => '--rows 30000 --rounds 1 --seconds 2'),
+    script('gate', ALONE, 'tools/bench/gate/main.ts'),
+  ];
 }
 
-export interface StageContext {
-  /** The root of the project. */
-  readonly root: string;
-  /** Where reports of test runs are put. */
-  readonly reports: string;
-  /** Time limit of the stage in milliseconds. */
-  readonly limitMs?: number;
+const STATIC = ['format', 'lint', 'types', 'layering'];
+const QUICK = ['unit', 'integration', 'sim'];
+const SEEDS = ['sim-cluster', 'sim-repeatable', 'sim-model', 'sim-leaderless', 'sim-raft'];
+const LONG = ['long-integration', 'long-unit'];
+
+/** What every run of CI has. */
+export const FIXED: readonly string[] = [
+  'programs',
+  'page',
+  'bundles',
+  ...STATIC,
+  ...QUICK,
+  'chaos',
+  ...SEEDS,
+];
+/** The stages of which CI selects jobs. */
+export const SLOW: readonly string[] = [
+  ...LONG,
+  'nightly',
+  'e2e',
+  'canaries',
+  'site',
+  'cost',
+  'cold-reads',
+  'gate',
+];
+
+/** Names for several stages. */
+export const GROUPS: Readonly<Record<string, readonly string[]>> = {
+  check: [...STATIC, 'unit-changed'],
+  quick: QUICK,
+  seeds: SEEDS,
+  long: LONG,
+  all: [...STATIC, ...QUICK, 'chaos', ...SEEDS, ...SLOW],
+};
+
+function findFiles(patterns: readonly string[], exclude: readonly string[] = []): string[] {
+  return globSync(patterns, { cwd: ROOT, exclude }).toSorted();
 }
 
-type Stage = (context: StageContext) => StageResult;
-
-const SIMULATOR = ['--conditions=holdfast-source', 'libs/sim/src/bin/sim.ts'];
-const COST_FUZZER = ['--conditions=holdfast-source', 'tests/cost/cost.ts'];
-const BENCHMARK = ['--conditions=holdfast-source', '--disable-warning=ExperimentalWarning'];
-const SMALL_COLD_RUN = ['tools/bench/cold/main.ts', '--rows', '30000', '--rounds', '1', '--seconds', '2'];
-
-const MINUTE_MS = 60_000;
-/** Longer than any stage takes on a slow machine. A stage that hangs then fails, and the next ones run. */
-const STAGE_MS_MAX = 60 * MINUTE_MS;
-/** For stages that run at night. */
-const NIGHT_MS_MAX = 120 * MINUTE_MS;
-/** Longer than the limits of a test and its hooks together, which allow for a machine whose cores are saturated. */
-const SILENCE_MS_MAX = 10 * MINUTE_MS;
-/** For tests that set limits of their own. */
-const LONG_SILENCE_MS_MAX = 15 * MINUTE_MS;
-
-/** What `npm test` runs: at most four minutes on two cores. */
-export const QUICK: Readonly<Record<string, Stage>> = {
-  format: command('oxfmt', '--check', '.'),
-  lint: command('oxlint', '--type-aware', '--deny-warnings', '.'),
-  types: command('tsc', '-b'),
-  page: command(process.execPath, 'apps/admin/web/build.mjs'),
-  bundles: command(process.execPath, 'tools/bundle/bundle.mjs'),
-  layering: vitest('layering'),
-  unit: vitest('unit'),
-  sim: simulate('--world', 'model', '--seeds', '2', '--from', '3', '--once'),
-  integration: vitest('integration'),
-};
-
-/** What `npm run check` runs instead of all unit tests: those that import a file with uncommitted changes. */
-export const CHANGED: Readonly<Record<string, Stage>> = {
-  'unit-changed': vitest('unit', SILENCE_MS_MAX, ['--changed', '--passWithNoTests']),
-};
-
-/** What CI runs after `npm test`: more seeds, long and end-to-end tests, and the documentation site. */
-export const THOROUGH: Readonly<Record<string, Stage>> = {
-  'sim-model': simulate('--world', 'model', '--seeds', '2'),
-  'sim-model-more': simulate('--world', 'model', '--seeds', '2', '--from', '5', '--once'),
-  'sim-cluster': simulate('--world', 'cluster', '--seeds', '2'),
-  'sim-leaderless': simulate('--world', 'leaderless', '--seeds', '8'),
-  'long-integration': vitest('long-integration', LONG_SILENCE_MS_MAX, ['--project', 'long-isolated']),
-  e2e: vitest('e2e', LONG_SILENCE_MS_MAX),
-  'sim-raft': simulate('--world', 'raft', '--seeds', '200'),
-  'long-unit': vitest('long-unit'),
-  site: command(process.execPath, 'tools/site/main.ts'),
-  cost: command(process.execPath, ...COST_FUZZER, '--minutes', '0.5', '--seed', '1', '--block-ms', '150'),
-};
-
-/** What runs at night. */
-export const NIGHTLY: Readonly<Record<string, Stage>> = {
-  'sim-model-night': longer(simulate('--world', 'model', '--seeds', '400', '--from', '1000', '--once')),
-  'sim-night': longer(simulate('--world', 'cluster', '--seeds', '400', '--from', '1000')),
-  canaries: longer(simulate('--canaries')),
-  'night-integration': longer(vitest('night-integration', LONG_SILENCE_MS_MAX)),
-  'cold-reads': command(process.execPath, ...BENCHMARK, ...SMALL_COLD_RUN),
-  // Last: every process of the stages before is gone, so that the ratios are those of an idle machine.
-  gate: command(process.execPath, ...BENCHMARK, 'tools/bench/gate/main.ts'),
-};
-
-/** The simulator, on both cores. */
-function simulate(...args: readonly string[]): Stage {
-  return command(process.execPath, ...SIMULATOR, ...args, '--jobs', '2');
+function command(name: string, lane: Lane, words: (seed: number) => readonly string[]): Stage {
+  const run: Stage['run'] = (context) => runCommand(context, words(context.seed));
+  return { name, ...lane, workers: 1, byDefault: [60, 60], run };
 }
 
-/** The stage, with the time limit of the night. */
-function longer(stage: Stage): Stage {
-  return (context) => stage({ ...context, limitMs: NIGHT_MS_MAX });
+/** A program in TypeScript, whose imports are its inputs. */
+function script(name: string, lane: Lane, file: string, args?: (seed: number) => string): Stage {
+  const words = (seed: number): string[] => [...SOURCE, file, ...(args?.(seed).split(' ') ?? [])];
+  return { ...command(name, lane, words), listInputs: () => [file] };
 }
 
-/** A stage that is one program: passed when it exits with 0. */
-function command(program: string, ...args: readonly string[]): Stage {
-  return (context) => {
-    const passed = exitsWithZero(context, program, args);
-    return { passed: passed ? 1 : 0, failed: passed ? 0 : 1, skipped: 0, times: [], failures: [] };
+/** A project of Vitest that always runs as a whole. */
+function project(name: string, lane: Lane, workers: Placement['workers']): Stage {
+  return { name, ...lane, workers, byDefault: [60, 60], run: (context) => runVitest(context, [name]) };
+}
+
+/** A project of Vitest in which each file is a job. */
+function files(
+  name: string,
+  lane: Lane,
+  workers: Placement['workers'],
+  patterns: readonly string[],
+  byDefault: Stage['byDefault'],
+  furtherProjects: readonly string[] = [],
+): Stage {
+  return {
+    name,
+    ...lane,
+    workers,
+    listJobs: () => findFiles(patterns),
+    byDefault,
+    run: (context) => runVitest(context, [name, ...furtherProjects], context.jobs),
   };
-}
-
-/** A stage that is a project of `vitest.config.ts`. A file that hangs ends the stage and fails it. */
-function vitest(project: string, silenceMs = SILENCE_MS_MAX, options: readonly string[] = []): Stage {
-  return (context) => {
-    const report = join(context.reports, `${project}.json`);
-    const list = join(context.reports, `${project}.unfinished.txt`);
-    rmSync(report, { force: true });
-    const own = join(import.meta.dirname, 'unfinished-tests.ts');
-    const reporters = ['default', 'json', own].map((reporter) => `--reporter=${reporter}`);
-    const args = ['run', '--project', project, ...options, ...reporters, `--outputFile.json=${report}`];
-    const environment = { [UNFINISHED_TESTS]: list, [TEST_SILENCE_MS]: String(silenceMs) };
-    const ok = exitsWithZero(context, 'vitest', args, environment);
-    const written = existsSync(report)
-      ? (JSON.parse(readFileSync(report, 'utf8')) as VitestReport)
-      : undefined;
-    return toStageResult(written, ok, takeUnfinished(list));
-  };
-}
-
-function exitsWithZero(
-  { root, limitMs = STAGE_MS_MAX }: StageContext,
-  program: string,
-  args: readonly string[],
-  environment: Readonly<Record<string, string>> = {},
-): boolean {
-  const env = { ...process.env, ...environment };
-  const options = { cwd: root, env, stdio: 'inherit', timeout: limitMs, killSignal: 'SIGKILL' } as const;
-  const { status, error } = spawnSync(program, args, options);
-  if (error !== undefined) console.error(`${program}: ${error.message}`);
-  return status === 0;
 }

@@ -1,118 +1,85 @@
-/** The part of Vitest's JSON report that is read here. */
-export interface VitestReport {
-  readonly numPassedTests: number;
-  readonly numFailedTests: number;
-  readonly numPendingTests: number;
-  readonly numTodoTests: number;
-  readonly testResults: readonly VitestFile[];
+import type { StageResult } from './stage.ts';
+
+interface Failure {
+  readonly test: string;
+  readonly message: string;
 }
 
-interface VitestFile {
-  /** Absolute path of the file of tests. */
-  readonly name: string;
-  readonly status: string;
-  /** Milliseconds since the epoch. */
-  readonly startTime: number;
-  readonly endTime: number;
-  /** Why the file did not load. */
-  readonly message?: string;
-  readonly assertionResults: readonly VitestTest[];
+/** What `reporter.ts` writes. Paths are relative to the root of the checkout. */
+export type ReportEvent =
+  | { readonly kind: 'start'; readonly files: readonly string[] }
+  | {
+      readonly kind: 'file';
+      readonly file: string;
+      readonly seconds: number;
+      readonly passed: number;
+      readonly failed: readonly Failure[];
+      /** Errors while the file was loaded, and in hooks of suites. */
+      readonly broken: readonly Failure[];
+      readonly skipped: readonly { readonly test: string; readonly reason?: string | undefined }[];
+    }
+  | { readonly kind: 'hang'; readonly file: string; readonly test: string }
+  | { readonly kind: 'unhandled'; readonly message: string };
+
+const MESSAGE_LINES = 14;
+
+export interface ReportRules {
+  /** Whether a skipped test fails the run, as in CI. A skip without a reason always does. */
+  readonly forbidsSkips: boolean;
+  /** The command that runs one file again. */
+  readonly repeat: (file: string) => string;
 }
 
-interface VitestTest {
-  readonly status: string;
-  readonly fullName?: string;
-  readonly failureMessages?: readonly string[];
+/** The result of a run of Vitest. Each file that hung is a failure, and so is each one that did not begin. */
+export function summarize(
+  events: readonly ReportEvent[],
+  { forbidsSkips, repeat }: ReportRules,
+): StageResult {
+  const failures: string[] = [];
+  const skips: string[] = [];
+  const seconds = new Map<string, number>();
+  const unfinished = new Set<string>();
+  let [passed, skipped] = [0, 0];
+  const fail = (file: string, title: string, message = ''): void =>
+    void failures.push([`${file} > ${title}`, ...indent(message), `    repeat: ${repeat(file)}`].join('\n'));
+
+  for (const event of events) {
+    switch (event.kind) {
+      case 'start':
+        for (const file of event.files) unfinished.add(file);
+        break;
+      case 'unhandled':
+        failures.push(['an error outside of any test', ...indent(event.message)].join('\n'));
+        break;
+      case 'hang':
+        unfinished.delete(event.file);
+        fail(event.file, `${event.test} hangs`);
+        break;
+      case 'file': {
+        const { file, failed, broken } = event;
+        if (!unfinished.delete(file)) break;
+        passed += event.passed;
+        for (const { test, message } of [...broken, ...failed]) fail(file, test, message);
+        // Vitest skips the tests after a failed hook.
+        if (broken.length > 0) break;
+        for (const [reason, tests] of Map.groupBy(event.skipped, (one) => one.reason)) {
+          const which = tests.length === 1 ? tests[0].test : `${tests.length} tests`;
+          if (reason === undefined) fail(file, `${which}: skipped without a reason`);
+          else if (forbidsSkips) fail(file, `${which}: skipped, which CI does not allow: ${reason}`);
+          else {
+            skipped += tests.length;
+            skips.push(`${file} > ${which}: ${reason}`);
+          }
+        }
+        if (failed.length === 0 && event.skipped.length === 0) seconds.set(file, event.seconds);
+      }
+    }
+  }
+  for (const file of unfinished) failures.push(`${file} did not run`);
+  return { passed, skipped, failures, skips, seconds };
 }
 
-export interface Outcome {
-  readonly passed: number;
-  readonly failed: number;
-  readonly skipped: number;
-}
-
-/**
- * The result of a run. Each file that hung is a failure, and so is each one that did not begin because of that.
- *
- * @param report undefined when Vitest has written none
- * @param ok the run ended with exit code 0
- * @param hung `PATH > TEST` for each file that was running when the run was cancelled
- */
-export function toStageResult(
-  report: VitestReport | undefined,
-  ok: boolean,
-  hung: readonly string[],
-): Outcome & { readonly times: readonly FileTime[]; readonly failures: readonly string[] } {
-  const hangs = hung.map((line) => `hangs: ${line}`);
-  if (report === undefined)
-    return { passed: 0, failed: Math.max(1, hung.length), skipped: 0, times: [], failures: hangs };
-  const hungFiles = hung.map((line) => line.replace(/ > .*/s, ''));
-  const waiting = hung.length === 0 ? [] : notBegun(report).filter((file) => !hungFiles.includes(file));
-  const unfinished = new Set([...hungFiles, ...waiting]);
-  const ended = { ...report, testResults: report.testResults.filter(({ name }) => !unfinished.has(name)) };
-  const outcome = toOutcome(ended, ok || unfinished.size > 0);
-  return {
-    ...outcome,
-    failed: outcome.failed + unfinished.size,
-    times: fileTimes(ended),
-    failures: [...failures(ended), ...hangs, ...waiting.map((file) => `not run: ${file}`)],
-  };
-}
-
-/** Counts tests, and a file that did not load as one failure. `ok`: the run ended with exit code 0. */
-export function toOutcome(report: VitestReport, ok: boolean): Outcome {
-  const notLoaded = report.testResults.filter(
-    ({ status, assertionResults }) =>
-      status === 'failed' && !assertionResults.some((result) => result.status === 'failed'),
-  ).length;
-  const failed = report.numFailedTests + notLoaded;
-  return {
-    passed: report.numPassedTests,
-    // A run can fail without a failed test or file: an unhandled rejection, a worker that died.
-    failed: failed === 0 && !ok ? 1 : failed,
-    skipped: report.numPendingTests + report.numTodoTests,
-  };
-}
-
-/** The files that a cancelled run has not begun. Vitest reports them as failed, without a test and without a message. */
-export function notBegun({ testResults }: VitestReport): string[] {
-  return testResults
-    .filter(
-      ({ status, message = '', assertionResults }) =>
-        status === 'failed' && message === '' && assertionResults.length === 0,
-    )
-    .map(({ name }) => name);
-}
-
-export interface FileTime {
-  readonly file: string;
-  readonly seconds: number;
-}
-
-/** How long each file of tests took, its hooks included. */
-export function fileTimes({ testResults }: VitestReport): FileTime[] {
-  return testResults.map(({ name, startTime, endTime }) => ({
-    file: name,
-    seconds: (endTime - startTime) / 1000,
-  }));
-}
-
-export function slowest(times: readonly FileTime[], count: number): FileTime[] {
-  return times.toSorted((a, b) => b.seconds - a.seconds).slice(0, count);
-}
-
-const MESSAGE_LINES = 12;
-
-/** Each failed test, or file that did not load, with the first lines of its messages. */
-export function failures({ testResults }: VitestReport): string[] {
-  return testResults.flatMap(({ name, status, message = '', assertionResults }) => {
-    const failed = assertionResults.filter((test) => test.status === 'failed');
-    if (failed.length === 0) return status === 'failed' ? [shown(name, 'did not load', [message])] : [];
-    return failed.map((test) => shown(name, test.fullName ?? '', test.failureMessages ?? []));
-  });
-}
-
-function shown(file: string, test: string, messages: readonly string[]): string {
-  const lines = messages.join('\n').split('\n').slice(0, MESSAGE_LINES);
-  return [`${file} > ${test}`, ...lines.map((line) => `    ${line}`)].join('\n');
+function indent(message: string): string[] {
+  const lines = message.split('\n').filter((line) => line !== '' && !line.includes('/node_modules/'));
+  return lines.slice(0, MESSAGE_LINES).map((line) => `    ${line}`);
 }

@@ -1,7 +1,6 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { execFileSync, spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import { ClusterError, toExitCode } from './cluster-error.ts';
 import { completionScript } from './commands/completion-command.ts';
@@ -161,18 +160,6 @@ it('lists backups without a cluster', async () => {
 
 describe('completion', async () => {
   const program = await createProgram(silent);
-
-  it.skipIf(spawnSync('bash', ['--version']).status !== 0).each([
-    ['holdfast ge', 'get'],
-    ['holdfast api-key c', 'create'],
-    ['holdfast get k --cons', '--consistency'],
-    ['holdfast api-key create --te', '--tenant'],
-  ])('in bash: %s', (line, word) => {
-    const words = line.split(' ');
-    const script = `${completionScript(program, 'bash')}
-COMP_WORDS=(${words.map((one) => `'${one}'`).join(' ')}); COMP_CWORD=${words.length - 1}; _holdfast; echo "\${COMPREPLY[*]}"`;
-    expect(execFileSync('bash', ['-c', script]).toString().split(/\s+/)).toContain(word);
-  });
 
   it('names every command in every shell', () => {
     for (const shell of ['bash', 'zsh', 'fish'] as const) {

@@ -15,7 +15,8 @@ it.each([
   expect(LOWER(`${text} `.repeat(3000))).toBe(`${lower} `.repeat(3000));
 });
 
-it.runIf(process.versions['unicode'] === '17.0')('agrees with JavaScript for every character', () => {
+it('agrees with JavaScript for every character', ({ skip }) => {
+  skip(process.versions['unicode'] !== '17.0', 'needs a Node.js with Unicode 17.0');
   const wrong: number[] = [];
   for (let code = 0; code < 0x110000; code++) {
     const one = String.fromCodePoint(code);

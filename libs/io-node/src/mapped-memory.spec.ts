@@ -10,27 +10,25 @@ const PART = 4 * 2 ** 20;
 
 afterEach(() => vi.useRealTimers());
 
-it.runIf(process.platform === 'linux' && loadLibc() !== undefined)(
-  'knows which parts of a file are in the page cache',
-  () => {
-    vi.useFakeTimers();
-    using directory = mkdtempDisposableSync(join(tmpdir(), 'holdfast-mapping-'));
-    const fd = openSync(join(directory.path, 'file'), 'w+');
-    // A hole that was never read has no pages in the cache.
-    ftruncateSync(fd, 3 * PART);
-    const fill = (part: number): number => writeSync(fd, new Uint8Array(PART).fill(1), 0, PART, part * PART);
-    fill(0);
-    const mapping = MappedMemory.of(fd, 3 * PART)!;
-    expect(mapping.isResident(1, PART)).toBe(true);
-    expect(mapping.isResident(PART - 1, PART + 1)).toBe(false);
-    fill(1);
-    expect(mapping.isResident(PART - 1, PART + 1)).toBe(true);
+it('knows which parts of a file are in the page cache', ({ skip }) => {
+  skip(process.platform !== 'linux' || loadLibc() === undefined, 'needs Linux and node:ffi');
+  vi.useFakeTimers();
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'holdfast-mapping-'));
+  const fd = openSync(join(directory.path, 'file'), 'w+');
+  // A hole that was never read has no pages in the cache.
+  ftruncateSync(fd, 3 * PART);
+  const fill = (part: number): number => writeSync(fd, new Uint8Array(PART).fill(1), 0, PART, part * PART);
+  fill(0);
+  const mapping = MappedMemory.of(fd, 3 * PART)!;
+  expect(mapping.isResident(1, PART)).toBe(true);
+  expect(mapping.isResident(PART - 1, PART + 1)).toBe(false);
+  fill(1);
+  expect(mapping.isResident(PART - 1, PART + 1)).toBe(true);
 
-    ftruncateSync(fd, 0);
-    ftruncateSync(fd, 3 * PART);
-    vi.runOnlyPendingTimers();
-    expect(mapping.isResident(1, 2)).toBe(false);
-    mapping.release();
-    closeSync(fd);
-  },
-);
+  ftruncateSync(fd, 0);
+  ftruncateSync(fd, 3 * PART);
+  vi.runOnlyPendingTimers();
+  expect(mapping.isResident(1, 2)).toBe(false);
+  mapping.release();
+  closeSync(fd);
+});

@@ -98,7 +98,8 @@ describe('OpenFile', () => {
     expect((await readFile(path)).length).toBe(20_000);
   });
 
-  it.runIf(existsSync('/dev/full'))('reports a full device and goes on', async () => {
+  it('reports a full device and goes on', async ({ skip }) => {
+    skip(!existsSync('/dev/full'), 'needs /dev/full');
     const writer = new LogWriter();
     for (const by of [undefined, writer]) {
       const state = new FileState(0);

@@ -9,7 +9,9 @@ import { modeForOthers } from './private-files.ts';
 
 const modeOf = (path: string): string => (statSync(path).mode & 0o777).toString(8);
 
-describe.skipIf(process.platform === 'win32')('what is stored', () => {
+describe('what is stored', () => {
+  beforeEach(({ skip }) => skip(process.platform === 'win32', 'needs POSIX permissions'));
+
   let root: string;
   let umask: number;
   beforeEach(async () => {

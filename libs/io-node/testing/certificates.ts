@@ -16,6 +16,8 @@ import {
 
 const ECDSA_WITH_SHA256 = sequence(objectId('1.2.840.10045.4.3.2'));
 const DAY_MS = 24 * 60 * 60 * 1000;
+/** The default validity. OpenSSL reads the clock of the machine, whatever clock a test has. */
+const VALID = { from: new Date('2020-01-01'), until: new Date('2099-01-01') };
 
 export interface CertificateOptions {
   /** Names and IPv4 addresses of the owner. */
@@ -38,7 +40,7 @@ export class TestAuthority {
     this.#name = encodeName(name);
     const isAuthority = extension('2.5.29.19', sequence(boolean(true)), true);
     const signer = issuer ?? this;
-    this.certificate = signer.#certify(this.#name, publicKey, [isAuthority], new Date(Date.now() + DAY_MS));
+    this.certificate = signer.#certify(this.#name, publicKey, [isAuthority], VALID.until);
   }
 
   /** A certificate that peers accept when they trust this authority. */
@@ -50,7 +52,7 @@ export class TestAuthority {
         : tagged(0x82, Buffer.from(host, 'ascii')),
     );
     const extensions = [extension('2.5.29.17', sequence(...names), false)];
-    const until = notAfter ?? new Date(Date.now() + DAY_MS);
+    const until = notAfter ?? VALID.until;
     return {
       cert: this.#certify(encodeName(name), publicKey, extensions, until, notBefore),
       key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
@@ -63,7 +65,7 @@ export class TestAuthority {
     publicKey: KeyObject,
     extensions: readonly Uint8Array[],
     notAfter: Date,
-    notBefore = new Date(Math.min(Date.now(), notAfter.getTime()) - DAY_MS),
+    notBefore = new Date(Math.min(VALID.from.getTime(), notAfter.getTime() - DAY_MS)),
   ): string {
     const content = sequence(
       tagged(0xa0, integer(2)),

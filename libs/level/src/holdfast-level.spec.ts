@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { utf8 } from '@holdfast/io';
 import { SimDisk } from '@holdfast/sim';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { HoldfastLevel } from './holdfast-level.ts';
 
 const tree = {
@@ -208,6 +208,9 @@ describe('HoldfastLevel', () => {
   it('lets the event loop run during loops of awaited calls', async () => {
     const db = levelOn(new SimDisk({ seed: 12 }));
     await fill(db, 1_000);
+    let seconds = 0;
+    const uptime = vi.spyOn(process, 'uptime').mockImplementation(() => (seconds += 0.000_1));
+    onTestFinished(() => uptime.mockRestore());
     let entries = db.iterator();
     // abstract-level answers calls after the end without the database.
     const next = async () => (await entries.next()) ?? (entries = db.iterator());
@@ -215,7 +218,7 @@ describe('HoldfastLevel', () => {
     for (const call of calls) {
       let hasTurned = false;
       setImmediate(() => (hasTurned = true));
-      for (let i = 0; i < 1e7 && !hasTurned; i++) await call();
+      for (let i = 0; i < 1e4 && !hasTurned; i++) await call();
       expect(hasTurned).toBe(true);
     }
     await db.close();

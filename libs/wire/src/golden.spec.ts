@@ -57,12 +57,11 @@ for (let version = PROTOCOL_VERSION_MIN; version <= PROTOCOL_VERSION_MAX; versio
       expect(`${decode(parse(bytes))}\n`).toBe(meaning);
     });
 
-    it.runIf(version === PROTOCOL_VERSION_MAX).each([...SAMPLE_FRAMES.keys()])(
-      '%s is written as it was',
-      (name) => {
+    if (version === PROTOCOL_VERSION_MAX) {
+      it.each([...SAMPLE_FRAMES.keys()])('%s is written as it was', (name) => {
         const [bytes] = readFileSync(join(directory, `${name}.txt`), 'utf8').split('\n\n');
         expect(dump(SAMPLE_FRAMES.get(name)!)).toBe(bytes);
-      },
-    );
+      });
+    }
   });
 }

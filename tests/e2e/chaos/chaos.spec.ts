@@ -1,5 +1,4 @@
 import { spawnSync } from 'node:child_process';
-import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
 
@@ -26,11 +25,11 @@ beforeAll(() => {
   expect(status, output).toBe(0);
 }, BUILD_MS_MAX);
 
-/** A fresh seed: every run of the tests sees other faults, one of two sizes of storage, and encryption or none. A failure prints the command that repeats it. */
+/** CI derives the seed from the commit, so that each one sees other faults, one of two sizes of storage, and encryption or none. */
 it(
   'three nodes hold under faults',
   () => {
-    const seed = randomInt(1, 2 ** 31);
+    const seed = Number(process.env['CHAOS_SEED'] ?? 1);
     const { status, output } = node(
       ['--conditions=holdfast-source', join('tests', 'chaos', 'chaos.ts')].concat(
         ['--minutes', '0.5', '--seed', String(seed)],

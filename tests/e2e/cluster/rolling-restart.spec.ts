@@ -3,6 +3,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { Pool } from 'undici';
 import { Balancer, hasBalancer } from '../../framework/balancer.ts';
 import { WAIT_MS_MAX, sharedCluster } from '../../framework/cluster.ts';
+import { skipIf } from '../../framework/skip-if.ts';
 
 const CALLERS = 8;
 const DEADLINE_MS = 5000;
@@ -11,9 +12,9 @@ const LOG_CHARACTERS_SHOWN = 20_000;
 /** Restarts of every process. `ROUNDS=10` gives a figure. */
 const ROUNDS = Number(process.env['ROUNDS'] ?? 1);
 
-it.skipIf(!hasBalancer)(
+it(
   'two gateways behind a balancer and three data nodes are restarted in turn, and no request fails',
-  { timeout: ROUNDS * 8 * WAIT_MS_MAX },
+  { ...skipIf(!hasBalancer, 'needs haproxy'), timeout: ROUNDS * 8 * WAIT_MS_MAX },
   async () => {
     const cluster = await sharedCluster();
     const [first = 0, second = 0] = await freePorts(2);

@@ -6,6 +6,7 @@ import { promisify } from 'node:util';
 import { answersOk, freePorts, until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WAIT_MS_MAX, ROOT, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { skipIf } from '../../framework/skip-if.ts';
 
 interface Proxy {
   readonly name: string;
@@ -131,9 +132,9 @@ it('finds nothing without a proxy', async () => {
 });
 
 describe.each(PROXIES)('$name', (proxy) => {
-  it.skipIf(!isInstalled(proxy.program))(
+  it(
     'changes nothing with the configuration of the guide',
-    { timeout: 3 * WAIT_MS_MAX },
+    { ...skipIf(!isInstalled(proxy.program), `needs ${proxy.program}`), timeout: 3 * WAIT_MS_MAX },
     async () => {
       try {
         expect(await doctor(await start(proxy), '--hold', proxy.hold ?? '0s')).toEqual([]);
@@ -144,7 +145,7 @@ describe.each(PROXIES)('$name', (proxy) => {
   );
 });
 
-it.skipIf(!isInstalled('nginx'))('names what a careless configuration changes', async () => {
+it('names what a careless configuration changes', skipIf(!isInstalled('nginx'), 'needs nginx'), async () => {
   const [nginx] = PROXIES;
   const careless = {
     ...nginx,

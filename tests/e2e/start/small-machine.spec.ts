@@ -6,6 +6,7 @@ import { freePorts, until } from '@holdfast/launcher';
 import { afterAll, expect, it } from 'vitest';
 import { nodeBinary } from '../../framework/node-versions.ts';
 import { ROOT } from '../../framework/cluster.ts';
+import { skipIf } from '../../framework/skip-if.ts';
 
 /** Installs, builds and starts. */
 const START_MS = 180_000;
@@ -21,8 +22,12 @@ const canHide = library !== '' && spawnSync('unshare', [...WITHOUT, 'true']).sta
 const directory = mkdtempSync(join(tmpdir(), 'holdfast-small-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-it.skipIf(!canHide)(
+it(
   'npm start brings a Node.js that runs where the usual one does not',
+  {
+    ...skipIf(!canHide, 'needs the right to mount, and a Node.js that loads libatomic'),
+    timeout: 2 * START_MS,
+  },
   async () => {
     expect(spawnSync('unshare', [...WITHOUT, node, '--version']).status).not.toBe(0);
     const installed = await nodeBinary('20.19.0');
@@ -55,5 +60,4 @@ it.skipIf(!canHide)(
     await ended;
     expect(output).toContain('Holdfast is ready');
   },
-  2 * START_MS,
 );

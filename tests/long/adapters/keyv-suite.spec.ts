@@ -50,8 +50,9 @@ const store = (): HoldfastStore => {
   stores.push(made);
   return made;
 };
-const it = (name: string, test: vitest.TestFunction): void =>
-  OF_KEYV_5.includes(name) ? vitest.it.skip(name, test) : vitest.it(name, test);
+const it = (name: string, test: vitest.TestFunction): void => {
+  if (!OF_KEYV_5.includes(name)) vitest.it(name, test);
+};
 
 vitest.describe('the suite of Keyv', () => {
   keyvTestSuite({ ...vitest, it }, Keyv, store);

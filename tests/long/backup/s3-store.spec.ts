@@ -9,7 +9,7 @@ const MIB = 1024 * 1024;
 const server = await S3Server.start();
 
 if (typeof server === 'string') {
-  it.skip(`S3 is not tested: ${server}`);
+  it('stores objects in S3', ({ skip }) => skip(server));
 } else {
   afterAll(() => server.stop());
   afterEach(() => {
@@ -115,23 +115,25 @@ if (typeof server === 'string') {
       await expect(request(open(), abort.signal)).rejects.toMatchObject({ code: 'HF_CANCELLED' });
     });
 
-    it('what a killed process has left is found and removed', async ({ skip }) => {
-      skip(!server.listsUploads, 'this service lists the uploads of one object only');
-      const place = parseS3Place(server.place('killed'));
-      const { bucket: Bucket, endpoint = '', region } = place;
-      const client = new S3Client({ endpoint, region, forcePathStyle: true });
-      const Key = 'killed/parts/a';
-      const { UploadId } = await client.send(new CreateMultipartUploadCommand({ Bucket, Key }));
-      const part = { Bucket, Key, UploadId, PartNumber: 1, Body: Buffer.alloc(5 * MIB) };
-      await client.send(new UploadPartCommand(part));
-      client.destroy();
-      const store = new S3Store(place);
-      expect(await allOf(store.list('parts/'))).toEqual([]);
-      const uploads = await store.uploads('parts/');
-      expect(uploads.map(({ name }) => name)).toEqual(['parts/a']);
-      await uploads[0].discard();
-      expect(await store.uploads('parts/')).toEqual([]);
-    });
+    // MinIO lists the uploads of one object only.
+    if (server.listsUploads) {
+      it('what a killed process has left is found and removed', async () => {
+        const place = parseS3Place(server.place('killed'));
+        const { bucket: Bucket, endpoint = '', region } = place;
+        const client = new S3Client({ endpoint, region, forcePathStyle: true });
+        const Key = 'killed/parts/a';
+        const { UploadId } = await client.send(new CreateMultipartUploadCommand({ Bucket, Key }));
+        const part = { Bucket, Key, UploadId, PartNumber: 1, Body: Buffer.alloc(5 * MIB) };
+        await client.send(new UploadPartCommand(part));
+        client.destroy();
+        const store = new S3Store(place);
+        expect(await allOf(store.list('parts/'))).toEqual([]);
+        const uploads = await store.uploads('parts/');
+        expect(uploads.map(({ name }) => name)).toEqual(['parts/a']);
+        await uploads[0].discard();
+        expect(await store.uploads('parts/')).toEqual([]);
+      });
+    }
   });
 }
 

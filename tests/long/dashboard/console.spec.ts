@@ -4,12 +4,13 @@ import type { Browser, Route } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CHROMIUM, openBrowser } from '../../../tools/dashboard/open-browser.ts';
 import { TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { skipIf } from '../../framework/skip-if.ts';
 import { ConsolePage, replaceText } from './console-page.ts';
 
 const LARGE = '9007199254740993';
 const ADA = `{"name":"Ada","city":"Bern","id":${LARGE},"note":"=1+1"}`;
 
-describe.skipIf(CHROMIUM === undefined)('the console, in a browser', () => {
+describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chromium'), () => {
   let cluster: TestCluster;
   let browser: Browser;
   let tab: ConsolePage;

@@ -3,11 +3,12 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CHROMIUM, openBrowser } from '../../../tools/dashboard/open-browser.ts';
 import { WAIT_MS_MAX, TestCluster } from '../../framework/cluster.ts';
+import { skipIf } from '../../framework/skip-if.ts';
 import { replaceText } from './console-page.ts';
 
 const VALUE = '<img src=x onerror="document.title = 1">';
 
-describe.skipIf(CHROMIUM === undefined)('the dashboard, in a browser', () => {
+describe('the dashboard, in a browser', skipIf(CHROMIUM === undefined, 'needs Chromium'), () => {
   let cluster: TestCluster;
   let browser: Browser;
   let page: Page;

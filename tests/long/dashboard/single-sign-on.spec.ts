@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CHROMIUM, openBrowser } from '../../../tools/dashboard/open-browser.ts';
 import { BUNDLES, TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
 import { type IdentityProvider, startIdentityProvider } from '../../framework/identity-provider.ts';
+import { skipIf } from '../../framework/skip-if.ts';
 
 const GROUPS = { ada: ['operators'], grace: ['on-call', 'sales'], mallory: ['sales'] };
 const GRANTS = {
@@ -13,7 +14,7 @@ const GRANTS = {
 const METRICS_TOKEN = 'a-token-for-prometheus';
 const KEY = 'confidential-key';
 
-describe.skipIf(CHROMIUM === undefined)('single sign-on, in a browser', () => {
+describe('single sign-on, in a browser', skipIf(CHROMIUM === undefined, 'needs Chromium'), () => {
   let cluster: TestCluster;
   let provider: IdentityProvider;
   let browser: Browser;

@@ -4,6 +4,7 @@ import { OpKind } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { FragilePath } from '../../framework/fragile-path.ts';
 import { sharedCluster } from '../../framework/cluster.ts';
+import { skipIf } from '../../framework/skip-if.ts';
 import { type DenoClient, denoPrograms } from '../../../tools/deno/deno-programs.ts';
 
 const run = await denoPrograms();
@@ -15,7 +16,7 @@ const PARTS: readonly (readonly [DenoClient, number])[] = [
   ['node', 14],
 ];
 
-describe.skipIf(run === undefined)('the client of Deno KV', () => {
+describe('the client of Deno KV', skipIf(run === undefined, 'Deno cannot be installed from npm'), () => {
   const linesOf = async (...args: Parameters<NonNullable<typeof run>>): Promise<readonly string[]> => {
     const lines: string[] = [];
     for await (const line of run?.(...args) ?? []) lines.push(line);

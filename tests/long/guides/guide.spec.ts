@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { iterateBlocks, findExamples } from '../../framework/page-examples.ts';
 import { expectOutput, lacksJq } from '../../framework/page-output.ts';
 import { WAIT_MS_MAX, ROOT, TestCluster } from '../../framework/cluster.ts';
+import { skipIf } from '../../framework/skip-if.ts';
 
 /** Pages whose examples need tokens: they are run as they stand, in their order, and print what the page says. */
 const PAGES = [
@@ -60,7 +61,7 @@ describe.each(PAGES)('%s', (name) => {
     expect(examples.length).toBe(iterateBlocks(page, 'bash'));
   });
 
-  it.skipIf(lacksJq(examples)).each(examples)('$title', async (example) => {
+  it.each(examples)('$title', skipIf(lacksJq(examples), 'needs jq'), async (example) => {
     // Some examples end with a command that fails on purpose.
     const script = `${example.code}\nexit 0`;
     const { stdout, stderr } = await run('bash', ['-uo', 'pipefail', '-c', script], {

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { freePorts, until } from '@holdfast/launcher';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { WAIT_MS_MAX, ROOT, TestCluster } from '../../framework/cluster.ts';
+import { skipIf } from '../../framework/skip-if.ts';
 
 const CHROMIUM = ['chromium', 'chromium-browser', 'google-chrome'].find(
   (name) => spawnSync(name, ['--version']).status === 0,
@@ -69,48 +70,52 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
 });
 
-it.skipIf(CHROMIUM === undefined)('a page of another origin lists and follows keys', async () => {
-  const put = (key: string, item: string) =>
-    cluster.http.request('PUT', `/v1/keyspaces/default/keys/orders/${key}`, {
-      body: JSON.stringify({ item }),
-      headers: { 'content-type': 'application/json' },
+it(
+  'a page of another origin lists and follows keys',
+  skipIf(CHROMIUM === undefined, 'needs Chromium'),
+  async () => {
+    const put = (key: string, item: string) =>
+      cluster.http.request('PUT', `/v1/keyspaces/default/keys/orders/${key}`, {
+        body: JSON.stringify({ item }),
+        headers: { 'content-type': 'application/json' },
+      });
+    await put('1', 'tea');
+    writeFileSync(join(directory, 'server.mjs'), exampleIn('js'));
+    writeFileSync(join(directory, 'page.html'), pageThatTells());
+    start(process.execPath, ['server.mjs'], {
+      PORT: String(pagePort),
+      HOLDFAST_URL: cluster.gatewayUrl,
+      HOLDFAST_TOKEN: cluster.rootKey,
     });
-  await put('1', 'tea');
-  writeFileSync(join(directory, 'server.mjs'), exampleIn('js'));
-  writeFileSync(join(directory, 'page.html'), pageThatTells());
-  start(process.execPath, ['server.mjs'], {
-    PORT: String(pagePort),
-    HOLDFAST_URL: cluster.gatewayUrl,
-    HOLDFAST_TOKEN: cluster.rootKey,
-  });
-  const address = `http://127.0.0.1:${pagePort}/`;
-  await until(
-    'the page is served',
-    WAIT_MS_MAX,
-    async () => (await fetch(address).catch(() => undefined))?.ok,
-  );
-  start(
-    CHROMIUM ?? '',
-    [
-      '--headless',
-      '--disable-gpu',
-      '--disable-quic',
-      '--no-first-run',
-      '--disable-background-networking',
-      '--disable-component-update',
-      '--disable-sync',
-      `--user-data-dir=${join(directory, 'profile')}`,
-      // Chromium does not start as root with its sandbox.
-      ...(process.getuid?.() === 0 ? ['--no-sandbox'] : []),
-      '--remote-debugging-port=0',
-      address,
-    ],
-    {},
-  );
-  await until('the page has listed', WAIT_MS_MAX, () => shown === 'orders/1: tea');
-  await put('2', 'rice');
-  await until('the page has followed', WAIT_MS_MAX, () => shown === 'orders/1: tea\norders/2: rice');
-  await cluster.http.request('DELETE', '/v1/keyspaces/default/keys/orders/1');
-  await until('the page has followed', WAIT_MS_MAX, () => shown === 'orders/2: rice');
-  expect(cluster.log).not.toContain('hft_');
-});
+    const address = `http://127.0.0.1:${pagePort}/`;
+    await until(
+      'the page is served',
+      WAIT_MS_MAX,
+      async () => (await fetch(address).catch(() => undefined))?.ok,
+    );
+    start(
+      CHROMIUM ?? '',
+      [
+        '--headless',
+        '--disable-gpu',
+        '--disable-quic',
+        '--no-first-run',
+        '--disable-background-networking',
+        '--disable-component-update',
+        '--disable-sync',
+        `--user-data-dir=${join(directory, 'profile')}`,
+        // Chromium does not start as root with its sandbox.
+        ...(process.getuid?.() === 0 ? ['--no-sandbox'] : []),
+        '--remote-debugging-port=0',
+        address,
+      ],
+      {},
+    );
+    await until('the page has listed', WAIT_MS_MAX, () => shown === 'orders/1: tea');
+    await put('2', 'rice');
+    await until('the page has followed', WAIT_MS_MAX, () => shown === 'orders/1: tea\norders/2: rice');
+    await cluster.http.request('DELETE', '/v1/keyspaces/default/keys/orders/1');
+    await until('the page has followed', WAIT_MS_MAX, () => shown === 'orders/2: rice');
+    expect(cluster.log).not.toContain('hft_');
+  },
+);

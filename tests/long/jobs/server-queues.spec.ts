@@ -13,7 +13,7 @@ for (const [name, start] of [
   const server = await start();
   if ('missing' in server) {
     describe(`jobs over ${name}`, () => {
-      it.skip(`not tested: ${server.missing}`);
+      it('run', ({ skip }) => skip(server.missing));
     });
     continue;
   }

@@ -9,6 +9,7 @@ import { parse } from 'yaml';
 import { settingsSchema as admin } from '../../../apps/admin/src/settings.ts';
 import { podSettingsSchema } from '../../../apps/data-node/src/pod/pod-settings.ts';
 import { settingsSchema as gateway } from '../../../apps/gateway/src/settings.ts';
+import { skipIf } from '../../framework/skip-if.ts';
 
 /** A call that blocks the process escapes the limit of its test. */
 const PROGRAM_MS_MAX = 50_000;
@@ -71,7 +72,7 @@ function mountPod(objects: ReadonlyMap<string, string>, workload: string): Recor
   );
 }
 
-describe.skipIf(!has('helm'))('the chart', () => {
+describe('the chart', skipIf(!has('helm'), 'needs helm'), () => {
   it('passes the strict lint', () => {
     const { status, stdout, stderr } = helm('lint', '--strict', CHART);
     expect(status, stdout + stderr).toBe(0);
@@ -167,16 +168,20 @@ describe.skipIf(!has('helm'))('the chart', () => {
     expect(set).toContain('HOLDFAST_MEMORY\n              value: "1638MiB"');
   });
 
-  it.skipIf(!has('kubernetes-validate'))('has only fields that Kubernetes accepts', () => {
-    const file = join(MANIFESTS, 'holdfast.yaml');
-    const { status, stdout, stderr } = spawnSync('kubernetes-validate', ['--strict', file], {
-      encoding: 'utf8',
-      timeout: PROGRAM_MS_MAX,
-    });
-    expect(status, stdout + stderr).toBe(0);
-    // An object without a schema is only a warning.
-    expect(stdout.match(/ passed for resource /g)?.length).toBe(
-      readFileSync(file, 'utf8').match(/^kind: /gm)?.length,
-    );
-  });
+  it(
+    'has only fields that Kubernetes accepts',
+    skipIf(!has('kubernetes-validate'), 'needs kubernetes-validate'),
+    () => {
+      const file = join(MANIFESTS, 'holdfast.yaml');
+      const { status, stdout, stderr } = spawnSync('kubernetes-validate', ['--strict', file], {
+        encoding: 'utf8',
+        timeout: PROGRAM_MS_MAX,
+      });
+      expect(status, stdout + stderr).toBe(0);
+      // An object without a schema is only a warning.
+      expect(stdout.match(/ passed for resource /g)?.length).toBe(
+        readFileSync(file, 'utf8').match(/^kind: /gm)?.length,
+      );
+    },
+  );
 });

@@ -4,14 +4,15 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { WantedReplicas } from '../../../apps/data-node/src/pod/wanted-replicas.ts';
 import { ROOT } from '../../framework/cluster.ts';
+import { skipIf } from '../../framework/skip-if.ts';
 import { KubeApi, MISSING_PROGRAMS } from './kube-api.ts';
 
 const CHART = join(ROOT, 'infra', 'helm', 'holdfast');
 const NAMESPACE = ['--namespace', 'store'];
 
-it.skipIf(MISSING_PROGRAMS.length > 0)(
+it(
   'a real Kubernetes API takes the chart, keeps the scale of an operator, and tells pods the wanted number',
-  { timeout: 300_000 },
+  { ...skipIf(MISSING_PROGRAMS.length > 0, `needs ${MISSING_PROGRAMS.join(', ')}`), timeout: 300_000 },
   async () => {
     await using api = await KubeApi.start();
     const set = (path: string): Promise<string> =>

@@ -211,17 +211,19 @@ describe.each([
   });
 
   // Both versions share this code, and the test has to wait for the end of a certificate.
-  it.runIf(allowH2)('ends them when the certificate expires', async () => {
-    const notAfter = new Date((Math.floor(Date.now() / 1000) + 15) * 1000);
-    const { cert, key } = callers.issue('billing', { notAfter });
-    const { request, status } = connect(gateway, { cert, key });
-    const watch = await request('/v1/keyspaces/default/watch?prefix=bills/');
-    const { headers, endMs } = await createToken({ cert, key });
-    expect([watch.statusCode, endMs]).toEqual([200, notAfter.getTime()]);
-    expect(await watch.body.text()).toContain('HF_UNAUTHENTICATED');
-    expect(await status(`${KEYS}/bills/1`)).toBe(401);
-    expect(await status(`${KEYS}/bills/1`, { headers })).toBe(401);
-  });
+  if (allowH2) {
+    it('ends them when the certificate expires', async () => {
+      const notAfter = new Date((Math.floor(Date.now() / 1000) + 15) * 1000);
+      const { cert, key } = callers.issue('billing', { notAfter });
+      const { request, status } = connect(gateway, { cert, key });
+      const watch = await request('/v1/keyspaces/default/watch?prefix=bills/');
+      const { headers, endMs } = await createToken({ cert, key });
+      expect([watch.statusCode, endMs]).toEqual([200, notAfter.getTime()]);
+      expect(await watch.body.text()).toContain('HF_UNAUTHENTICATED');
+      expect(await status(`${KEYS}/bills/1`)).toBe(401);
+      expect(await status(`${KEYS}/bills/1`, { headers })).toBe(401);
+    });
+  }
 
   it('accepts a certificate of an intermediate authority', async () => {
     const intermediate = new TestAuthority('department', callers);

@@ -6,6 +6,7 @@ import { isAlive, readRunFile, until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WAIT_MS_MAX, ROOT } from '../../framework/cluster.ts';
 import { CLUSTER, NpmStart, START } from '../../framework/npm-start.ts';
+import { skipIf } from '../../framework/skip-if.ts';
 
 let npm: NpmStart;
 beforeAll(async () => {
@@ -40,7 +41,7 @@ describe('npm start', () => {
 
   const hasCurl = spawnSync('curl', ['--version']).status === 0;
 
-  it.skipIf(!hasCurl)('prints three commands that work', async () => {
+  it('prints three commands that work', skipIf(!hasCurl, 'needs curl'), async () => {
     const lines = npm.script.output.split('\n').filter((line) => line.startsWith('  curl '));
     expect(lines).toHaveLength(3);
     const answers: string[] = [];

@@ -7,6 +7,7 @@ import { parse, stringify } from 'yaml';
 import { createProgram } from '../../../apps/cli/src/program.ts';
 import { DASHBOARDS } from '../../../infra/grafana/source/dashboards.ts';
 import { METRIC_SECTIONS } from '../../../tools/pages/metrics-page.ts';
+import { skipIf } from '../../framework/skip-if.ts';
 
 const ROOT = dirname(dirname(dirname(import.meta.dirname)));
 const PROMETHEUS = join(ROOT, 'infra', 'prometheus');
@@ -58,7 +59,7 @@ function listNeighbour(isFailing: boolean): readonly { series: string; values: s
   }).map(([series, values]) => ({ series, values }));
 }
 
-describe.skipIf(!hasPromtool)('alerts fire when they should (promtool)', () => {
+describe('alerts fire when they should (promtool)', skipIf(!hasPromtool, 'needs promtool'), () => {
   const file = join(PROMETHEUS, 'rules.test.yaml');
 
   it('alone', () => runPromtool(file));

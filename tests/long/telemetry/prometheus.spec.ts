@@ -6,6 +6,7 @@ import { answersOk, freePorts, until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { DASHBOARDS } from '../../../infra/grafana/source/dashboards.ts';
 import { WAIT_MS_MAX, TestCluster } from '../../framework/cluster.ts';
+import { skipIf } from '../../framework/skip-if.ts';
 
 const PROMETHEUS = join(dirname(dirname(dirname(import.meta.dirname))), 'infra', 'prometheus');
 const hasPrometheus = spawnSync('prometheus', ['--version']).status === 0;
@@ -30,7 +31,7 @@ interface Rule {
   readonly lastError?: string;
 }
 
-describe.skipIf(!hasPrometheus)('a real Prometheus that scrapes a live cluster', () => {
+describe('a real Prometheus that scrapes a live cluster', skipIf(!hasPrometheus, 'needs prometheus'), () => {
   let cluster: TestCluster;
   let prometheus: ChildProcess;
   let directory: string;

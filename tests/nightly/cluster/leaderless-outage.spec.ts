@@ -3,8 +3,8 @@ import { expect, it, onTestFailed } from 'vitest';
 import { WAIT_MS_MAX, sharedCluster } from '../../framework/cluster.ts';
 import { outage } from '../../framework/outage.ts';
 
-/** How long two of three nodes are dead. */
-const MINUTES = Number(process.env['OUTAGE_MINUTES'] ?? 10);
+/** How long two of three nodes are dead. The nightly workflow sets 10. */
+const MINUTES = Number(process.env['OUTAGE_MINUTES'] ?? 2);
 /** The end of the log of the nodes. */
 const LOG_CHARACTERS_SHOWN = 20_000;
 

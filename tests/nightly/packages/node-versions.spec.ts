@@ -162,10 +162,12 @@ describe.each(VERSIONS)('Node %s', (version) => {
   });
 
   // Vitest 5 needs Node 22.12.
-  it.skipIf(version.startsWith('20.'))('runs the recipe for Vitest', async () => {
-    const vitest = [join(stranger.installed('vitest'), 'vitest.mjs'), 'run', '--no-color'];
-    expect((await stranger.run('vitest.test.ts', RECIPE, node, vitest)).stdout).toMatch(/Tests +1 passed/);
-  });
+  if (!version.startsWith('20.')) {
+    it('runs the recipe for Vitest', async () => {
+      const vitest = [join(stranger.installed('vitest'), 'vitest.mjs'), 'run', '--no-color'];
+      expect((await stranger.run('vitest.test.ts', RECIPE, node, vitest)).stdout).toMatch(/Tests +1 passed/);
+    });
+  }
 
   const inJest = async (file: string, code: string): Promise<string> => {
     const jest = [join(stranger.installed('jest'), 'bin', 'jest.js'), '--no-colors', '--no-cache'];
@@ -177,57 +179,63 @@ describe.each(VERSIONS)('Node %s', (version) => {
     expect(await inJest('jest-module.test.js', forJest)).toMatch(/Tests: +1 passed/);
   });
 
-  it.skipIf(Number.parseInt(version) < 24)('runs the recipe for Jest in CommonJS', async () => {
-    const code = forJest.replaceAll(/^import (.+) from (.+);/gm, 'const $1 = require($2);');
-    expect(await inJest('jest-common.test.cjs', code)).toMatch(/Tests: +1 passed/);
-  });
+  if (Number.parseInt(version) >= 24) {
+    it('runs the recipe for Jest in CommonJS', async () => {
+      const code = forJest.replaceAll(/^import (.+) from (.+);/gm, 'const $1 = require($2);');
+      expect(await inJest('jest-common.test.cjs', code)).toMatch(/Tests: +1 passed/);
+    });
+  }
 
-  it.skipIf(version.startsWith('20.'))('runs a whole cluster', async () => {
-    const command = join(stranger.installed('holdfast'), 'dist', 'holdfast.js');
-    const { gateway: port, admin, nodes } = await freeClusterPorts();
-    const env = {
-      PATH: process.env['PATH'],
-      HOLDFAST_DATA_DIR: `cluster-${version}`,
-      HOLDFAST_GATEWAY_PORT: String(port),
-      HOLDFAST_ADMIN_PORT: String(admin),
-      ...Object.fromEntries(
-        nodes.flatMap(({ id, tcp, http }) => [
-          [`HOLDFAST_NODE_${id}_PORT`, String(tcp)],
-          [`HOLDFAST_NODE_${id}_HTTP_PORT`, String(http)],
-        ]),
-      ),
-    };
-    const start = spawn(node, [command, 'start'], { cwd: stranger.directory, env });
-    let output = '';
-    start.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()));
-    const ended = new Promise((resolve) => start.once('close', resolve));
-    await expect.poll(() => output).toContain('Holdfast is ready');
-    const keyFile = join(stranger.directory, `cluster-${version}`, 'development-key');
-    const holdfast = async (...args: readonly string[]): Promise<string> => {
-      const options = ['--url', `http://127.0.0.1:${port}`, '--token-file', keyFile];
-      return (await promisify(execFile)(node, [command, ...args, ...options])).stdout;
-    };
-    expect(await holdfast('put', 'hello', 'world')).toMatch(/^revision \d+/);
-    expect(await holdfast('get', 'hello')).toBe('world');
-    start.kill('SIGTERM');
-    expect(await ended).toBe(0);
-  });
+  if (!version.startsWith('20.')) {
+    it('runs a whole cluster', async () => {
+      const command = join(stranger.installed('holdfast'), 'dist', 'holdfast.js');
+      const { gateway: port, admin, nodes } = await freeClusterPorts();
+      const env = {
+        PATH: process.env['PATH'],
+        HOLDFAST_DATA_DIR: `cluster-${version}`,
+        HOLDFAST_GATEWAY_PORT: String(port),
+        HOLDFAST_ADMIN_PORT: String(admin),
+        ...Object.fromEntries(
+          nodes.flatMap(({ id, tcp, http }) => [
+            [`HOLDFAST_NODE_${id}_PORT`, String(tcp)],
+            [`HOLDFAST_NODE_${id}_HTTP_PORT`, String(http)],
+          ]),
+        ),
+      };
+      const start = spawn(node, [command, 'start'], { cwd: stranger.directory, env });
+      let output = '';
+      start.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()));
+      const ended = new Promise((resolve) => start.once('close', resolve));
+      await expect.poll(() => output).toContain('Holdfast is ready');
+      const keyFile = join(stranger.directory, `cluster-${version}`, 'development-key');
+      const holdfast = async (...args: readonly string[]): Promise<string> => {
+        const options = ['--url', `http://127.0.0.1:${port}`, '--token-file', keyFile];
+        return (await promisify(execFile)(node, [command, ...args, ...options])).stdout;
+      };
+      expect(await holdfast('put', 'hello', 'world')).toMatch(/^revision \d+/);
+      expect(await holdfast('get', 'hello')).toBe('world');
+      start.kill('SIGTERM');
+      expect(await ended).toBe(0);
+    });
+  }
 
-  it.skipIf(version.startsWith('20.'))('runs the embedded engine and the command line', async () => {
-    const code = `
+  if (!version.startsWith('20.')) {
+    it('runs the embedded engine and the command line', async () => {
+      const code = `
       import { HoldfastLevel } from '@holdfast/level';
       const db = new HoldfastLevel('./data-${version}', { valueEncoding: 'json' });
       await db.put('user!1', { name: 'Ada' }, { sync: true });
       console.log((await db.get('user!1')).name);
       await db.close();
     `;
-    expect((await stranger.run('level.js', code, node)).stdout).toBe('Ada\n');
-    const cli = await readFile(join(stranger.installed('@holdfast/cli'), 'dist', 'main.js'), 'utf8');
-    expect(cli.startsWith('#!/usr/bin/env node\n')).toBe(true);
-    const command = `
+      expect((await stranger.run('level.js', code, node)).stdout).toBe('Ada\n');
+      const cli = await readFile(join(stranger.installed('@holdfast/cli'), 'dist', 'main.js'), 'utf8');
+      expect(cli.startsWith('#!/usr/bin/env node\n')).toBe(true);
+      const command = `
       process.argv.push('get', 'versions', '--url', '${gateway.url}', '--token', '${TOKEN}');
       await import('${stranger.installed('@holdfast/cli')}/dist/main.js');
     `;
-    expect((await stranger.run('cli.js', command, node)).stdout).toContain('Ada');
-  });
+      expect((await stranger.run('cli.js', command, node)).stdout).toContain('Ada');
+    });
+  }
 });

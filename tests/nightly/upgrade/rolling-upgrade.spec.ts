@@ -12,6 +12,7 @@ import { command } from '../../framework/command.ts';
 import { WAIT_MS_MAX, START_MS, TestCluster } from '../../framework/cluster.ts';
 import { Http } from '../../framework/http.ts';
 import { Load } from '../../framework/load.ts';
+import { skipIf } from '../../framework/skip-if.ts';
 import { VariousWrites } from './various-writes.ts';
 
 /**
@@ -30,8 +31,9 @@ const NODES = ['node-1', 'node-2', 'node-3'];
 
 const obstacle = obstacleTo(EARLIER);
 
-describe.skipIf(obstacle !== undefined)(
-  `rolling upgrade from ${EARLIER}${obstacle ? `: ${obstacle}` : ''}`,
+describe(
+  `rolling upgrade from ${EARLIER}`,
+  skipIf(obstacle !== undefined, `needs the earlier build: ${obstacle}`),
   () => {
     let earlier: string;
     let next: string;

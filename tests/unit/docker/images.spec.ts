@@ -1,4 +1,3 @@
-import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
@@ -9,12 +8,6 @@ const ROOT = join(import.meta.dirname, '..', '..', '..');
 const DOCKERFILE = join(ROOT, 'infra', 'docker', 'Dockerfile');
 const dockerfile = readFileSync(DOCKERFILE, 'utf8');
 const workflow = readFileSync(join(ROOT, '.github', 'workflows', 'images.yml'), 'utf8');
-const hasHadolint = spawnSync('hadolint', ['--version']).status === 0;
-
-it.skipIf(!hasHadolint)('the Dockerfile passes hadolint', () => {
-  const { status, stdout } = spawnSync('hadolint', [DOCKERFILE], { encoding: 'utf8', timeout: 150_000 });
-  expect({ status, stdout }).toEqual({ status: 0, stdout: '' });
-});
 
 it('the workflow builds on every base image by its digest', () => {
   const digest = `sha256:${'0'.repeat(64)}`;

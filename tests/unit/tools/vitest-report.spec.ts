@@ -1,80 +1,77 @@
 import { expect, it } from 'vitest';
-import {
-  failures,
-  fileTimes,
-  notBegun,
-  toOutcome,
-  toStageResult,
-  slowest,
-  type VitestReport,
-} from '../../../tools/stages/vitest-report.ts';
+import { type ReportEvent, summarize } from '../../../tools/stages/vitest-report.ts';
 
-const file = (name: string, seconds: number, status: string, ...tests: readonly string[]) => ({
-  name,
-  status,
-  startTime: 5000,
-  endTime: 5000 + seconds * 1000,
-  assertionResults: tests.map((test) => ({ status: test })),
-});
-const report = (...testResults: VitestReport['testResults']): VitestReport => ({
-  numPassedTests: 2,
-  numFailedTests: 1,
-  numPendingTests: 1,
-  numTodoTests: 1,
-  testResults,
-});
+type FileEvent = Extract<ReportEvent, { kind: 'file' }>;
 
-it('counts a file that did not load as a failure', () => {
-  const files = report(file('a', 1, 'failed', 'failed'), file('b', 1, 'failed'));
-  expect(toOutcome(files, false)).toEqual({ passed: 2, failed: 2, skipped: 2 });
+const start = (...files: string[]): ReportEvent => ({ kind: 'start', files });
+const ended = (file: string, parts: Partial<FileEvent> = {}): ReportEvent => ({
+  kind: 'file',
+  file,
+  seconds: 2,
+  passed: 1,
+  failed: [],
+  broken: [],
+  skipped: [],
+  ...parts,
+});
+const LOCAL = { forbidsSkips: false, repeat: (file: string) => `run ${file}` };
+
+it('names each failed test with its message and the command that repeats it', () => {
+  const failed = [{ test: 'divides', message: 'expected 1\nat line 3\nat /node_modules/vitest' }];
+  expect(summarize([start('a', 'b'), ended('a', { failed }), ended('b')], LOCAL)).toEqual({
+    passed: 2,
+    skipped: 0,
+    failures: ['a > divides\n    expected 1\n    at line 3\n    repeat: run a'],
+    skips: [],
+    seconds: new Map([['b', 2]]),
+  });
 });
 
-it('distinguishes files that a cancelled run has not begun from those that failed', () => {
-  const broken = { ...file('broken', 0, 'failed'), message: 'SyntaxError' };
-  const files = report(
-    file('waiting', 0, 'failed'),
-    broken,
-    file('a', 1, 'failed', 'failed'),
-    file('b', 1, 'passed'),
-  );
-  expect(notBegun(files)).toEqual(['waiting']);
+it('counts a failed hook once, and not the tests that it has kept from running', () => {
+  const parts = {
+    passed: 0,
+    broken: [{ test: 'suite', message: 'no cluster' }],
+    skipped: [{ test: 'reads' }],
+  };
+  expect(summarize([start('a'), ended('a', parts)], LOCAL)).toMatchObject({
+    failures: ['a > suite\n    no cluster\n    repeat: run a'],
+    skipped: 0,
+  });
 });
 
-it('counts a run that failed without a failed test', () => {
-  const files = { ...report(file('a', 1, 'passed', 'passed')), numFailedTests: 0 };
-  expect(toOutcome(files, true).failed).toBe(0);
-  expect(toOutcome(files, false).failed).toBe(1);
+it('fails for an error outside of any test', () => {
+  const events = [start('a'), ended('a'), { kind: 'unhandled', message: 'rejected' } as const];
+  expect(summarize(events, LOCAL).failures).toEqual(['an error outside of any test\n    rejected']);
 });
 
 it('fails a run in which a file hangs, and names that file and those that did not run', () => {
-  const files = report(file('a', 1, 'passed', 'passed'), file('b', 1, 'passed'), file('c', 0, 'failed'));
-  expect(toStageResult({ ...files, numFailedTests: 0 }, true, ['b > waits'])).toMatchObject({
-    failed: 2,
-    failures: ['hangs: b > waits', 'not run: c'],
-  });
-  expect(toStageResult(undefined, false, ['b > waits'])).toMatchObject({
-    failed: 1,
-    failures: ['hangs: b > waits'],
+  const events = [
+    start('a', 'b', 'c'),
+    ended('a'),
+    { kind: 'hang', file: 'b', test: 'waits' } as const,
+    ended('b'),
+  ];
+  expect(summarize(events, LOCAL)).toMatchObject({
+    passed: 1,
+    failures: ['b > waits hangs\n    repeat: run b', 'c did not run'],
   });
 });
 
-it('names the slowest files first', () => {
-  const files = report(file('a', 1, 'passed'), file('b', 9, 'passed'), file('c', 2.5, 'passed'));
-  expect(slowest(fileTimes(files), 2)).toEqual([
-    { file: 'b', seconds: 9 },
-    { file: 'c', seconds: 2.5 },
+it('prints skipped tests with their reason, and fails for them in CI', () => {
+  const skipped = ['one', 'two'].map((test) => ({ test, reason: 'needs helm' }));
+  const events = [start('a'), ended('a', { skipped })];
+  expect(summarize(events, LOCAL)).toMatchObject({
+    skipped: 2,
+    skips: ['a > 2 tests: needs helm'],
+    failures: [],
+  });
+  expect(summarize(events, { ...LOCAL, forbidsSkips: true }).failures).toEqual([
+    expect.stringContaining('needs helm'),
   ]);
 });
 
-it('names each failed test with its message, and each file that did not load', () => {
-  const failed = { status: 'failed', fullName: 'divides', failureMessages: ['expected 1\nat line 3'] };
-  const files = report(
-    { ...file('a', 1, 'failed', 'passed'), assertionResults: [{ status: 'passed' }, failed] },
-    { ...file('b', 1, 'failed'), message: 'no such module' },
-    file('c', 1, 'passed', 'passed'),
-  );
-  expect(failures(files)).toEqual([
-    'a > divides\n    expected 1\n    at line 3',
-    'b > did not load\n    no such module',
+it('always fails for a skip without a reason', () => {
+  expect(summarize([start('a'), ended('a', { skipped: [{ test: 'one' }] })], LOCAL).failures).toEqual([
+    'a > one: skipped without a reason\n    repeat: run a',
   ]);
 });

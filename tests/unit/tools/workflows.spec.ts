@@ -1,4 +1,3 @@
-import { spawnSync } from 'node:child_process';
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -7,18 +6,8 @@ import { checkVersions } from '../../../packages/check-versions.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..', '..');
 const workflows = globSync('.github/workflows/*.yml', { cwd: ROOT });
-const hasActionlint = spawnSync('actionlint', ['--version']).status === 0;
 
 describe('the workflows', () => {
-  it.skipIf(!hasActionlint)('are valid for actionlint', () => {
-    const { status, stdout } = spawnSync('actionlint', workflows, {
-      cwd: ROOT,
-      encoding: 'utf8',
-      timeout: 150_000,
-    });
-    expect({ status, stdout }).toEqual({ status: 0, stdout: '' });
-  });
-
   it.each(workflows)('%s leaves logic to scripts: every step is one command', (path) => {
     const { jobs } = parse(readFileSync(join(ROOT, path), 'utf8')) as {
       readonly jobs: Readonly<Record<string, { readonly steps?: readonly { readonly run?: string }[] }>>;

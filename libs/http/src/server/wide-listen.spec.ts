@@ -25,21 +25,19 @@ async function start() {
   return { server, port, clients, waiting };
 }
 
-it.runIf(process.platform === 'linux')(
-  'accepts several connections in one turn of the event loop',
-  async () => {
-    const { server, waiting } = await start();
-    let [accepted, most] = [0, 0];
-    server.on('connection', () => (most = Math.max(most, ++accepted)));
-    const turn = (): void => {
-      accepted = 0;
-      if (waiting.length < CLIENTS) setImmediate(turn);
-    };
-    turn();
-    await expect.poll(() => waiting.length).toBe(CLIENTS);
-    expect(most).toBeGreaterThan(1);
-  },
-);
+it('accepts several connections in one turn of the event loop', async ({ skip }) => {
+  skip(process.platform !== 'linux', 'needs Linux');
+  const { server, waiting } = await start();
+  let [accepted, most] = [0, 0];
+  server.on('connection', () => (most = Math.max(most, ++accepted)));
+  const turn = (): void => {
+    accepted = 0;
+    if (waiting.length < CLIENTS) setImmediate(turn);
+  };
+  turn();
+  await expect.poll(() => waiting.length).toBe(CLIENTS);
+  expect(most).toBeGreaterThan(1);
+});
 
 it('closes when the last request of any socket has ended', async () => {
   const { server, clients, waiting } = await start();

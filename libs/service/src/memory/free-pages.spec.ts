@@ -8,7 +8,8 @@ const { header } = process.report.getReport() as {
 };
 const canTrim = header.glibcVersionRuntime !== undefined && builtinModules.includes('node:ffi');
 
-it.runIf(canTrim)('returns the holes between buffers to the system, but only above the limit', () => {
+it('returns the holes between buffers to the system, but only above the limit', ({ skip }) => {
+  skip(!canTrim, 'needs glibc and node:ffi');
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   // 120 MiB. The buffers that stay keep the C library from shrinking its heap by itself.

@@ -2,18 +2,18 @@ import { type DiskFile, pureKernels, storeU32, utf8 } from '@holdfast/io';
 import { SimDisk } from '@holdfast/sim';
 import fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { BlockCache } from '../cache/block-cache.ts';
-import { CorruptionError } from '../errors.ts';
-import { Found } from '../memtable/memtable.ts';
-import { Source } from '../read/source.ts';
-import { isBlock } from './block-check.ts';
-import { BlockChecksum } from './block-checksum.ts';
-import { BlockCursor } from './block-cursor.ts';
-import { findInBlock, PRESENT } from './block-search.ts';
-import { BlockWriter } from './block-writer.ts';
-import { TableReader } from './table-reader.ts';
-import { TableWriter } from './table-writer.ts';
-import { verifyTable } from './verify-table.ts';
+import { BlockCache } from '../../src/cache/block-cache.ts';
+import { CorruptionError } from '../../src/errors.ts';
+import { Found } from '../../src/memtable/memtable.ts';
+import { Source } from '../../src/read/source.ts';
+import { isBlock } from '../../src/table/block-check.ts';
+import { BlockChecksum } from '../../src/table/block-checksum.ts';
+import { BlockCursor } from '../../src/table/block-cursor.ts';
+import { findInBlock, PRESENT } from '../../src/table/block-search.ts';
+import { BlockWriter } from '../../src/table/block-writer.ts';
+import { TableReader } from '../../src/table/table-reader.ts';
+import { TableWriter } from '../../src/table/table-writer.ts';
+import { verifyTable } from '../../src/table/verify-table.ts';
 
 /**
  * Blocks with wrong contents and a valid checksum, as after a bug or a memory error before the checksum was computed.

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WAIT_MS_MAX, ROOT, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 import { command } from '../../framework/command.ts';
+import { skipIf } from '../../framework/skip-if.ts';
 
 const hasScript = spawnSync('script', ['--version']).stdout?.toString().includes('util-linux') ?? false;
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-terminal-'));
@@ -53,7 +54,7 @@ async function inTerminal(
   return { output, screen: screenOf(output) };
 }
 
-describe.skipIf(!hasScript)('in a terminal (skipped without `script` of util-linux)', () => {
+describe('in a terminal', skipIf(!hasScript, 'needs script of util-linux'), () => {
   const holdfast = (...args: string[]) => command(args, { HOLDFAST_URL: cluster.nodesUrl });
   beforeAll(async () => {
     cluster = await sharedCluster();

@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { PAGE_MS_MAX, PageSession, run } from '../../framework/page-session.ts';
+import { skipIf } from '../../framework/skip-if.ts';
 
 const session = new PageSession('cluster.md');
 beforeAll(() => session.prepare(), PAGE_MS_MAX);
@@ -11,7 +12,7 @@ afterAll(() => session.remove());
 it('prints the output of the page', { timeout: PAGE_MS_MAX }, () => session.check());
 
 const hasSystemd = spawnSync('systemd-analyze', ['--version']).status === 0;
-it.skipIf(!hasSystemd)('has a unit that systemd understands', async () => {
+it('has a unit that systemd understands', skipIf(!hasSystemd, 'needs systemd-analyze'), async () => {
   const [, unit = ''] = /^```ini\n([\s\S]*?)^```/m.exec(session.page) ?? [];
   const file = join(session.directory, 'holdfast-node.service');
   writeFileSync(file, unit.replace('/usr/local/bin/holdfast', join(session.directory, 'holdfast')));

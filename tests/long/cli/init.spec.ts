@@ -16,6 +16,7 @@ import { settingsSchema as gatewaySchema } from '../../../apps/gateway/src/setti
 import { GRANTS_MAX } from '../../../libs/access/src/grants/principal.ts';
 import { ROOT } from '../../framework/cluster.ts';
 import { command } from '../../framework/command.ts';
+import { skipIf } from '../../framework/skip-if.ts';
 
 let parent: string;
 let directory: string;
@@ -150,21 +151,25 @@ describe('later commands', () => {
     expect(readAll()).toEqual(before);
   });
 
-  it.runIf(process.platform === 'linux')('leave no lock or draft behind when nothing can be written', () => {
-    const before = readAll();
-    // With a file size limit of 0, files can be created but not filled, as on a full disk.
-    const args = [
-      join(ROOT, 'apps/cli/bin/holdfast.js'),
-      'secret',
-      'rotate',
-      directory,
-      'root-key',
-      'prepare',
-    ];
-    const { stderr } = spawnSync('sh', ['-c', 'ulimit -f 0 && exec "$@"', 'sh', process.execPath, ...args]);
-    expect(String(stderr)).toContain('EFBIG');
-    expect(readAll()).toEqual(before);
-  });
+  it(
+    'leave no lock or draft behind when nothing can be written',
+    skipIf(process.platform !== 'linux', 'needs Linux'),
+    () => {
+      const before = readAll();
+      // With a file size limit of 0, files can be created but not filled, as on a full disk.
+      const args = [
+        join(ROOT, 'apps/cli/bin/holdfast.js'),
+        'secret',
+        'rotate',
+        directory,
+        'root-key',
+        'prepare',
+      ];
+      const { stderr } = spawnSync('sh', ['-c', 'ulimit -f 0 && exec "$@"', 'sh', process.execPath, ...args]);
+      expect(String(stderr)).toContain('EFBIG');
+      expect(readAll()).toEqual(before);
+    },
+  );
 
   it('leave settings and master keys to the operator', async () => {
     writeFileSync(join(directory, 'node-1/gateway.env'), 'edited');

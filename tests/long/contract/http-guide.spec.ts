@@ -8,6 +8,7 @@ import { iterateBlocks, findExamples } from '../../framework/page-examples.ts';
 import { expectOutput, lacksJq } from '../../framework/page-output.ts';
 import { WITHOUT_AUTH } from '../../framework/cluster-under-test.ts';
 import { TestCluster } from '../../framework/cluster.ts';
+import { skipIf } from '../../framework/skip-if.ts';
 
 /** The examples of the guide are run as they stand, in the order in which they stand, and print what the page says. */
 const GUIDE = join(import.meta.dirname, '..', '..', '..', 'docs', 'guide');
@@ -33,7 +34,7 @@ describe.each(PAGES)('%s', async (name) => {
     expect(examples.length).toBe(iterateBlocks(page, 'bash'));
   });
 
-  it.skipIf(lacksJq(examples)).each(examples)('$title', async (example) => {
+  it.each(examples)('$title', skipIf(lacksJq(examples), 'needs jq'), async (example) => {
     const api = `${cluster.gatewayUrl}/v1`;
     const { stdout } = await run('bash', ['-euo', 'pipefail', '-c', example.code], {
       cwd: directory,

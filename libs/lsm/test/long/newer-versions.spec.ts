@@ -1,9 +1,9 @@
 import { concatBytes, Prng, randomChance, randomInteger, utf8 } from '@holdfast/io';
 import { SimDisk } from '@holdfast/sim';
 import { expect, it } from 'vitest';
-import { WriteBatch } from '../memtable/write-batch.ts';
-import { Tree } from '../tree/tree.ts';
-import type { CursorOptions } from './cursor.ts';
+import { WriteBatch } from '../../src/memtable/write-batch.ts';
+import { Tree } from '../../src/tree/tree.ts';
+import type { CursorOptions } from '../../src/read/cursor.ts';
 
 async function versionsIn(tree: Tree, options: CursorOptions): Promise<string[]> {
   const found: string[] = [];

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { describeRelease } from '../../../tools/release/pack.ts';
 import { type ScriptRun, StandIns } from '../../framework/stand-ins.ts';
+import { skipIf } from '../../framework/skip-if.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..', '..');
 const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as {
@@ -58,24 +59,28 @@ describe('the page of a release', () => {
     return standIns.run('tools/release/page.ts', [tag, '.'], variables);
   }
 
-  it.skipIf(HELM === '')('has notes, evidence and packages, after the chart is published', () => {
-    using standIns = new StandIns(programs);
-    const { status, stderr, calls } = makePage(standIns, `v${version}`);
-    expect(status, stderr).toBe(0);
-    expect(calls.slice(1)).toEqual([
-      'helm registry login ghcr.io --username ada --password-stdin',
-      `helm push holdfast-${version}.tgz oci://ghcr.io/example/charts`,
-      `gh release create v${version} --verify-tag --notes-file notes.md evidence.tgz ` +
-        'packages/SHA256SUMS packages/a-adapter.tgz packages/python.whl packages/release.json packages/z-client.tgz',
-    ]);
-    const read = (name: string): string => readFileSync(join(standIns.directory, name), 'utf8');
-    const list = (name: string): string =>
-      execFileSync('tar', ['-tzf', name], { cwd: standIns.directory, encoding: 'utf8' });
-    expect(read('password')).toBe('token');
-    expect(read('notes.md')).toMatch(/^### [^]+\n\n## Evidence\n$/m);
-    expect(list('evidence.tgz')).toContain('evidence/evidence.md');
-    expect(list(`holdfast-${version}.tgz`)).toContain('holdfast/templates/data-node.yaml');
-  });
+  it(
+    'has notes, evidence and packages, after the chart is published',
+    skipIf(HELM === '', 'needs helm'),
+    () => {
+      using standIns = new StandIns(programs);
+      const { status, stderr, calls } = makePage(standIns, `v${version}`);
+      expect(status, stderr).toBe(0);
+      expect(calls.slice(1)).toEqual([
+        'helm registry login ghcr.io --username ada --password-stdin',
+        `helm push holdfast-${version}.tgz oci://ghcr.io/example/charts`,
+        `gh release create v${version} --verify-tag --notes-file notes.md evidence.tgz ` +
+          'packages/SHA256SUMS packages/a-adapter.tgz packages/python.whl packages/release.json packages/z-client.tgz',
+      ]);
+      const read = (name: string): string => readFileSync(join(standIns.directory, name), 'utf8');
+      const list = (name: string): string =>
+        execFileSync('tar', ['-tzf', name], { cwd: standIns.directory, encoding: 'utf8' });
+      expect(read('password')).toBe('token');
+      expect(read('notes.md')).toMatch(/^### [^]+\n\n## Evidence\n$/m);
+      expect(list('evidence.tgz')).toContain('evidence/evidence.md');
+      expect(list(`holdfast-${version}.tgz`)).toContain('holdfast/templates/data-node.yaml');
+    },
+  );
 
   it('publishes nothing for a version without notes', () => {
     using standIns = new StandIns(programs);

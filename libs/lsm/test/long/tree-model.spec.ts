@@ -2,8 +2,8 @@ import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { type DiskTimer, SimDisk, ssdDelayMs } from '@holdfast/sim';
 import { describe, expect, it } from 'vitest';
 import { TreeHistory } from '../../testing/tree-history.ts';
-import type { BlockCodec } from '../table/codec.ts';
-import type { TreeOptions } from './options.ts';
+import type { BlockCodec } from '../../src/table/codec.ts';
+import type { TreeOptions } from '../../src/tree/options.ts';
 
 const tiny: TreeOptions = {
   memtableBytes: 8_192,

@@ -6,6 +6,7 @@ import { beforeAll, expect, it } from 'vitest';
 import { findExamples } from '../../framework/page-examples.ts';
 import { expectOutput, lacksJq } from '../../framework/page-output.ts';
 import { WAIT_MS_MAX, ROOT, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { skipIf } from '../../framework/skip-if.ts';
 
 const run = promisify(execFile);
 const FILE = join(ROOT, 'docs', 'guide', 'watch.md');
@@ -21,7 +22,7 @@ it('has examples', () => {
   expect(examples).toHaveLength(2);
 });
 
-it.skipIf(lacksJq(examples)).each(examples)('$title', async (example) => {
+it.each(examples)('$title', skipIf(lacksJq(examples), 'needs jq'), async (example) => {
   const env = {
     ...process.env,
     API: `${cluster.gatewayUrl}/v1`,

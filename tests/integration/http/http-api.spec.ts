@@ -1,19 +1,20 @@
 import { connect } from 'node:net';
-import { beforeAll, describe, expect, it, onTestFailed } from 'vitest';
-import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { sharedCluster } from '../../framework/cluster.ts';
 import { keyPath } from '../../framework/http.ts';
+import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
 
-let cluster: TestCluster;
+let cluster: SimulatedCluster;
 beforeAll(async () => {
-  cluster = await sharedCluster();
-}, 2 * WAIT_MS_MAX);
+  cluster = await SimulatedCluster.start();
+});
+afterAll(() => cluster[Symbol.asyncDispose]());
 
 const KEYS = '/v1/keyspaces/default/keys';
 const VALUE_BYTES_MAX = 1024 * 1024;
 
 describe('a value', () => {
   it('comes back with its bytes, its content type and its revision', async () => {
-    onTestFailed(() => console.log(cluster.log));
     const { http } = cluster;
     const value = Buffer.from(Array.from({ length: 1000 }, (_, i) => (i * 7) % 256));
     const put = await http.put('binary', value, { 'content-type': 'image/x-odd; q="ö"' });
@@ -175,7 +176,7 @@ describe('what is refused', () => {
 
 describe('the edges', () => {
   it('return health, metrics, the API and the state of the cluster', async () => {
-    const { http } = cluster;
+    const { http, adminUrl, rootKey } = await sharedCluster();
     expect((await http.request('GET', '/healthz')).status).toBe(200);
     expect((await http.request('GET', '/readyz')).status).toBe(200);
     expect((await http.request('GET', '/metrics')).body.toString()).toContain(
@@ -183,10 +184,10 @@ describe('the edges', () => {
     );
     const api = JSON.parse((await http.request('GET', '/openapi.json')).body.toString()) as { paths: object };
     expect(Object.keys(api.paths)).toContain('/v1/keyspaces/{keyspace}/keys/{key}');
-    expect((await fetch(`${cluster.adminUrl}/v1/nodes`)).status).toBe(401);
-    const headers = { authorization: `Bearer ${cluster.rootKey}` };
+    expect((await fetch(`${adminUrl}/v1/nodes`)).status).toBe(401);
+    const headers = { authorization: `Bearer ${rootKey}` };
     const summary = async (): Promise<unknown> => {
-      const view = (await (await fetch(`${cluster.adminUrl}/v1/nodes`, { headers })).json()) as {
+      const view = (await (await fetch(`${adminUrl}/v1/nodes`, { headers })).json()) as {
         nodes: { id: number; state: string }[];
         ranges: { leader: number }[];
       };

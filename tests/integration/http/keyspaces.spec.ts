@@ -1,13 +1,14 @@
 import { until } from '@holdfast/launcher';
-import { beforeAll, describe, expect, it } from 'vitest';
-import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { WAIT_MS_MAX, sharedCluster } from '../../framework/cluster.ts';
 import { type Answer, Http, parseBody } from '../../framework/http.ts';
-import { connect } from '../../framework/patient-client.ts';
+import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
 
-let cluster: TestCluster;
+let cluster: SimulatedCluster;
 beforeAll(async () => {
-  cluster = await sharedCluster();
-}, 2 * WAIT_MS_MAX);
+  cluster = await SimulatedCluster.start();
+});
+afterAll(() => cluster[Symbol.asyncDispose]());
 
 const PATH = '/v1/keyspaces';
 const JSON_HEADERS = { 'content-type': 'application/json' };
@@ -126,7 +127,9 @@ describe('keyspaces over HTTP', () => {
   });
 
   it('leave nothing behind although the gateway that took the request is killed', async () => {
-    expect((await send('POST', PATH, { name: 'orphaned' })).status).toBe(201);
+    const processes = await sharedCluster();
+    const { http } = processes;
+    expect((await send('POST', PATH, { name: 'orphaned' }, http)).status).toBe(201);
     for (let round = 0; round < 4; round++) {
       const operations = Array.from({ length: 1000 }, (_, i) => ({
         op: 'put',
@@ -134,15 +137,15 @@ describe('keyspaces over HTTP', () => {
         key: `${round}-${i}`,
         value: i,
       }));
-      const { results } = parseBody(await send('POST', '/v1/batch', { operations })) as {
+      const { results } = parseBody(await send('POST', '/v1/batch', { operations }, http)) as {
         results: { status: number }[];
       };
       expect(results.find(({ status }) => status !== 200)).toBeUndefined();
     }
-    expect((await cluster.http.request('DELETE', `${PATH}/orphaned?confirm=orphaned`)).status).toBe(202);
-    await cluster.end('gateway', 'SIGKILL');
-    await cluster.restart('gateway');
-    await using db = await connect(cluster.nodesUrl);
+    expect((await http.request('DELETE', `${PATH}/orphaned?confirm=orphaned`)).status).toBe(202);
+    await processes.end('gateway', 'SIGKILL');
+    await processes.restart('gateway');
+    await using db = await processes.connect();
     await until(
       'its values to be gone',
       WAIT_MS_MAX,

@@ -74,7 +74,7 @@ export class IndexedRegisterWorkload extends RegisterWorkload {
   override readonly name = 'indexed register';
 
   constructor(clock: TestClock) {
-    const keys = REGISTER_KEYS.map((key) => `${key}-document`);
+    const keys = REGISTER_KEYS.map((key) => `${key}.document`);
     let first: number | undefined;
     const isFirst = (process: number): boolean => process === (first ??= process);
     super(clock, keys, (client, process) => accessDocuments(client, !isFirst(process)));
@@ -107,7 +107,7 @@ class RegisterWorker extends Worker<History> {
   protected async step(random: Random): Promise<void> {
     const generation = Math.floor(this.history.operations.length / GENERATION_OPERATIONS);
     const name = randomPick(random, this.#keys);
-    const operation = this.#choose(random, generation === 0 ? name : `${name}-${generation}`);
+    const operation = this.#choose(random, generation === 0 ? name : `${name}.${generation}`);
     await this.record(
       operation,
       operation.call.kind === 'get',

@@ -269,61 +269,59 @@ describe('an interactive transaction', () => {
 });
 
 describe('an interactive transaction whose snapshot comes from a leader with a slow clock', () => {
-  type Perform = (tx: Transaction, written: number) => Promise<unknown>;
-  const demand = (value: unknown, written: number): void => {
-    if (value !== written) throw new Error('sold out');
+  const WRITTEN = 7;
+  type Perform = (tx: Transaction) => Promise<unknown>;
+  const demand = (value: unknown): void => {
+    if (value !== WRITTEN) throw new Error('sold out');
   };
 
   it.each<[string, Perform]>([
     [
       'an exception',
-      async (tx, written) => {
+      async (tx) => {
         await tx.in(numbers).get('yak');
-        demand((await tx.in(numbers).get('ant'))?.value, written);
+        demand((await tx.in(numbers).get('ant'))?.value);
       },
     ],
     [
       'an exception after a scan',
-      async (tx, written) => {
+      async (tx) => {
         await tx.in(numbers).get('yak');
-        for await (const { value } of tx.in(numbers).scan({ prefix: 'ant' })) demand(value, written);
+        for await (const { value } of tx.in(numbers).scan({ prefix: 'ant' })) demand(value);
       },
     ],
     [
       'the error of a statement',
-      async (tx, written) => {
+      async (tx) => {
         await tx.in(numbers).get('yak');
-        await tx.query('INSERT INTO default (key, value) VALUES ($1, 0)', [`bee/${written}`]);
+        await tx.query('INSERT INTO default (key, value) VALUES ($1, 0)', ['bee']);
       },
     ],
     [
       'an exception while its first read is still under way',
-      async (tx, written) => {
+      async (tx) => {
         void tx.in(numbers).get('yak');
-        demand((await tx.in(numbers).get('ant'))?.value, written);
+        demand((await tx.in(numbers).get('ant'))?.value);
       },
     ],
   ])('does not end with %s because it has missed an acknowledged write', async (_, perform) => {
-    calm = new CalmCluster({ skewMsMax: 100 }).start();
-    db = calm.connect(0);
-    numbers = db.keyspace('default', json<number>());
-    await calm.within(numbers.setMany(['ant', 'yak'].map((key) => [key, 0] as const)));
     const { cluster } = calm;
     const ahead = findLeader(cluster, 'ant').server;
     const behind = cluster.servers.find((server) => server !== ahead)!;
     const { server, replica } = findLeader(cluster, 'yak');
     replica.raft.transferLeadership(behind.id);
     server.node!.ranges.wake(replica);
-    const rounds = [1, 2, 3, 4, 5].map((i) => 10 * i);
-    await calm.within(numbers.setMany(rounds.map((written) => [`bee/${written}`, 0] as const)));
     await calm.pass(1000);
-    cluster.network.link(ahead.machine.host, behind.machine.host).clogMs = 80;
     const writer = calm.connect(1).keyspace('default', json<number>());
-    for (const written of rounds) {
-      await calm.within(writer.atomic().set('ant', written).delete(`bee/${written}`).commit());
-      await calm.within(db.transaction((tx) => perform(tx, written)));
-      await calm.pass(500);
-    }
+    // Both clients find the leaders, so that nothing delays the transaction.
+    for (const keys of [numbers, writer])
+      await calm.within(keys.setMany(['bee', 'yak'].map((key) => [key, 0] as const)));
+    await calm.pass(100);
+    const { host, clock } = ahead.machine;
+    cluster.network.link(host, behind.machine.host).clogMs = 80;
+    Object.assign(clock, { monotonicStartMs: clock.monotonicStartMs + 100 });
+    await calm.within(writer.atomic().set('ant', WRITTEN).delete('bee').commit());
+    await expect(calm.within(db.transaction(perform))).resolves.toBeUndefined();
   });
 });
 

@@ -5,7 +5,7 @@ import { connectSync } from '@holdfast/client/sync';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { TestAuthority } from '../../../libs/io-node/testing/certificates.ts';
 import { StoreNodes } from '../../framework/store-nodes.ts';
-import { connect } from '../../framework/patient-client.ts';
+import { connect, LONG_DEADLINE_MS } from '../../framework/patient-client.ts';
 import { RawPeer } from '../../framework/raw-peer.ts';
 
 const authority = new TestAuthority();
@@ -129,6 +129,8 @@ describe('a cluster that speaks TLS and asks for a token', () => {
   it('refuses certificate and key of two owners before anything is sent', async () => {
     const { key } = authority.issue('another');
     await expect(connect(cluster.target, { tls: { ...identity, key }, token: NEW })).rejects.toThrow(/key/);
-    expect(() => connectSync(cluster.target, { tls: { ...identity, key }, token: NEW })).toThrow(/key/);
+    // Its deadline includes the start of a thread, which loads the sources.
+    const options = { tls: { ...identity, key }, token: NEW, deadlineMs: 4 * LONG_DEADLINE_MS };
+    expect(() => connectSync(cluster.target, options)).toThrow(/key/);
   });
 });

@@ -266,9 +266,18 @@ tests:
       - { series: 'holdfast_tls_certificate_expiry_timestamp_seconds{instance="n1"}', values: '867600x90' }
       - { series: 'holdfast_tls_certificate_expiry_timestamp_seconds{instance="g1"}', values: '8676000x90' }
       - { series: 'holdfast_https_certificate_expiry_timestamp_seconds{instance="g1"}', values: '90000x90' }
-      - { series: 'holdfast_tls_certificate_not_before_timestamp_seconds{instance="n1"}', values: '-30000000x90' }
-      - { series: 'holdfast_tls_certificate_not_before_timestamp_seconds{instance="g1"}', values: '-90000000x90' }
-      - { series: 'holdfast_https_certificate_not_before_timestamp_seconds{instance="g1"}', values: '-7000000x90' }
+      - {
+          series: 'holdfast_tls_certificate_not_before_timestamp_seconds{instance="n1"}',
+          values: '-30000000x90',
+        }
+      - {
+          series: 'holdfast_tls_certificate_not_before_timestamp_seconds{instance="g1"}',
+          values: '-90000000x90',
+        }
+      - {
+          series: 'holdfast_https_certificate_not_before_timestamp_seconds{instance="g1"}',
+          values: '-7000000x90',
+        }
     alert_rule_test:
       - eval_time: 1h
         alertname: HoldfastCertificateExpires
@@ -284,9 +293,15 @@ tests:
   # Certificates for one day: that of n1 is due for its renewal after 16 hours, and that of g1 has missed it.
   - interval: 1m
     input_series:
-      - { series: 'holdfast_tls_certificate_not_before_timestamp_seconds{instance="n1"}', values: '-57000x10' }
+      - {
+          series: 'holdfast_tls_certificate_not_before_timestamp_seconds{instance="n1"}',
+          values: '-57000x10',
+        }
       - { series: 'holdfast_tls_certificate_expiry_timestamp_seconds{instance="n1"}', values: '29400x10' }
-      - { series: 'holdfast_https_certificate_not_before_timestamp_seconds{instance="g1"}', values: '-71400x10' }
+      - {
+          series: 'holdfast_https_certificate_not_before_timestamp_seconds{instance="g1"}',
+          values: '-71400x10',
+        }
       - { series: 'holdfast_https_certificate_expiry_timestamp_seconds{instance="g1"}', values: '15000x10' }
     alert_rule_test:
       - eval_time: 10m
@@ -330,6 +345,19 @@ tests:
             exp_annotations:
               summary: 'n1 has 2 damaged parts that no other replica has repaired.'
               runbook_url: docs/operations/runbooks/data-damaged.md
+  # One stopped replica stays, and another is replaced at once.
+  - interval: 1m
+    input_series:
+      - { series: 'holdfast_raft_replica_stopped_entry{instance="n1",range="5"}', values: '12345678x10' }
+      - { series: 'holdfast_raft_replica_stopped_entry{instance="n2",range="6"}', values: '_ _ 7 stale' }
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: HoldfastReplicaStopped
+        exp_alerts:
+          - exp_labels: { instance: 'n1', range: '5', severity: critical }
+            exp_annotations:
+              summary: 'Range 5 has stopped at entry 12345678 of its log on n1.'
+              runbook_url: docs/operations/runbooks/replica-stopped.md
   # A wrong clock.
   - interval: 1m
     input_series:

@@ -188,6 +188,13 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has {{ $value }} damaged parts that no other replica has repaired.'
           runbook_url: docs/operations/runbooks/data-damaged.md
+      - alert: HoldfastReplicaStopped
+        expr: holdfast_raft_replica_stopped_entry
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Range {{ $labels.range }} has stopped at entry {{ $value | printf "%.0f" }} of its log on {{ $labels.instance }}.'
+          runbook_url: docs/operations/runbooks/replica-stopped.md
       - alert: HoldfastClockDisagrees
         expr: holdfast_node_clock_agreed == 0
         for: 5m

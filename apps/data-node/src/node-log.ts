@@ -44,6 +44,12 @@ export function logNode(
       counts.raft.snapshots++;
       log.info({ range, index }, 'a snapshot has replaced the replica of a range');
     },
+    replicaStopped(range, entry, error) {
+      log.error({ err: error, range, entry }, 'an exception has stopped the replica of a range');
+    },
+    entrySkipped(range, entry) {
+      log.warn({ range, entry }, 'skipped an entry of the log, as an operator has requested');
+    },
     repaired(range) {
       counts.repairs++;
       log.info({ range }, 'repaired damaged data from another replica');

@@ -32,6 +32,7 @@ export {
   keyspaceRecordKey,
   LEASES_KEYSPACE,
   restoreLeaseKey,
+  KEYSPACES_MAX,
   RETENTION_MS_MAX,
   type StagingState,
   SYSTEM_KEYSPACE_ID,

@@ -7,6 +7,7 @@ export {
   isStorageError,
 } from './errors.ts';
 export { LSM_BUGGIFY_POINTS, type LsmBuggifyPoint } from './buggify.ts';
+export { removeReserve } from './tree/disk-reserve.ts';
 export { BATCH_BYTES_MAX, KEY_BYTES_MAX, MARK_BYTES_MAX, REVISION_MAX, VALUE_BYTES_MAX } from './limits.ts';
 export { isBefore, type LogPosition, type LogRecord, readLogTail } from './log/log-recovery.ts';
 export { WAL_DIRECTORY } from './tree/wal.ts';

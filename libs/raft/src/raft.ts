@@ -21,7 +21,7 @@ import { becomeFollower, resetElectionTimer } from './role.ts';
 import { type RaftStatus, buildStatus } from './status.ts';
 import { step } from './step.ts';
 import { tick } from './tick.ts';
-import { transferLeadership, type TransferResult } from './transfer.ts';
+import { resign, transferLeadership, type TransferResult } from './transfer.ts';
 
 type ProposeRefusal =
   /** `leader` may be known. */
@@ -176,6 +176,16 @@ export class Raft {
    */
   transferLeadership(to?: NodeId, suits?: (node: NodeId) => boolean): TransferResult {
     return transferLeadership(this.#core, to, suits);
+  }
+
+  /** Whether a log with this last entry is at least as new as the own one, so that its owner can get this vote (paper 5.4.1). */
+  isUpToDate(lastTerm: number, lastIndex: number): boolean {
+    return this.#core.log.upToDate(lastTerm, lastIndex);
+  }
+
+  /** A leader becomes a follower at once, and asks the most advanced voter to take over. Without effect on other roles. */
+  resign(): void {
+    if (this.#core.role === 'leader') resign(this.#core);
   }
 
   /**

@@ -16,7 +16,9 @@ function tickFollower(core: RaftCore): void {
   core.reads.expireForwarded(core.now - core.settings.electionTicks, core.readsDropped);
   if (waitsForOwnVote(core)) return;
   // When it may not campaign yet, every tick tries again.
-  if (core.now - core.electionStart >= core.electionTimeout) campaign(core);
+  if (core.now - core.electionStart < core.electionTimeout || campaign(core)) return;
+  // A campaign would have ended its belief in a leader that has gone silent.
+  if (!core.settings.mayLead()) core.leader = 0;
 }
 
 function tickLeader(core: RaftCore): void {

@@ -48,7 +48,7 @@ function orderCampaign(core: RaftCore, transferee: Progress): void {
   core.messages.push(core.message(MessageKind.timeoutNow, transferee.id, core.term, 0, 0, false, 0, 0));
 }
 
-/** This leader does not vote any more, and a quorum knows it: the most advanced voter takes over at once. */
+/** This leader cannot go on, or does not vote any more and a quorum knows it: the most advanced voter takes over at once. */
 export function resign(core: RaftCore): void {
   const transferee = bestTransferee(core);
   if (transferee !== undefined) orderCampaign(core, transferee);

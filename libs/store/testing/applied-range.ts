@@ -5,7 +5,7 @@ import { CommandBuilder } from '../src/log/commands/command-builder.ts';
 import { CommandReader } from '../src/log/commands/command-reader.ts';
 import type { MutationOutcome } from '../src/range/state/writes/outcome.ts';
 import { ClosedKeyspaces } from '../src/range/state/closed-keyspaces.ts';
-import { describedBy } from '../src/range/state/described-by.ts';
+import { effectOf } from '../src/range/state/described-by.ts';
 import type { RangeDescriptor } from '../src/range/state/descriptor.ts';
 import { StateMachine } from '../src/range/state/state-machine.ts';
 import type { RangeTransactions } from '../src/range/state/transactions/range-transactions.ts';
@@ -73,7 +73,7 @@ export class AppliedRange {
       builder.finish(this.revision, wallMsOfRevision(this.revision + builder.ops - 1)),
     );
     const mark = (this.#mark = markAt({ index: this.#mark.index + 1, term: 1 }, this.#mark, command));
-    const descriptor = describedBy(command, this.#descriptor);
+    const effect = effectOf(command, this.#descriptor);
     await this.#machine.apply(
       command,
       mark,
@@ -81,9 +81,9 @@ export class AppliedRange {
         applied: (op) => outcomes.set(op, 'applied'),
         settled: (op, outcome) => outcomes.set(op, outcome),
       },
-      descriptor,
+      effect,
     );
-    if (descriptor !== undefined) this.#descriptor = descriptor;
+    this.#descriptor = effect.descriptor ?? this.#descriptor;
     this.#machine.follow(this.#descriptor);
     this.revision = command.lastRevision + 100;
     return outcomes;

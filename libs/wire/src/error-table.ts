@@ -442,6 +442,14 @@ export const ERRORS = {
     'Write arrived too late',
     'A write to a leaderless keyspace could not get a revision below `Holdfast-Before-Revision`; `revision` is the current one.',
   ),
+  HF_RANGE_STOPPED: define(
+    411,
+    503,
+    true,
+    'not_applied',
+    'Range has stopped',
+    'The replicas of the range could not apply an entry of their log, which `detail` names. Other ranges work; this one needs an operator.',
+  ),
 
   // 5xx: authentication and authorization.
   HF_UNAUTHENTICATED: define(

@@ -234,6 +234,7 @@ export {
 export { decodeReplicaReport, encodeReplicaReport, type ReplicaReport } from './replica-report.ts';
 export {
   encodeMaintenanceRequest,
+  type EntryRequest,
   type MaintenanceRequest,
   readMaintenanceRequest,
 } from './maintenance-request.ts';
@@ -241,14 +242,17 @@ export {
   type ClaimPage,
   encodeClaimPage,
   encodeCompactionStatus,
+  encodeEntryStatus,
   encodeIndexStates,
   encodeIndexVerification,
   encodeRepairResult,
   encodeRowDigest,
+  type EntryStatus,
   type IndexProgress,
   type IndexVerification,
   readClaimPage,
   readCompactionStatus,
+  readEntryStatus,
   readIndexStates,
   readIndexVerification,
   readRepairResult,

@@ -1,6 +1,6 @@
 import { copyBytes, EMPTY_BYTES } from '@holdfast/io';
 import { Encoding } from 'flatbuffers';
-import { buildTable, openTable, toText } from './control-codec.ts';
+import { buildTable, openTable, toText, toU53 } from './control-codec.ts';
 import { MAINTENANCE_REQUEST } from './generated/layout.ts';
 import { MaintenanceRequest as RequestTable } from './generated/maintenance-request.ts';
 import { ProtocolError } from './holdfast-error.ts';
@@ -21,7 +21,17 @@ export type MaintenanceRequest =
   /** For replicas of leaderless keyspaces: returns a `ReplicaReport`. */
   | { readonly kind: 'report' }
   /** Likewise: compares all versions with the other replicas. Returns how many some replica lacked. */
-  | { readonly kind: 'repair' };
+  | { readonly kind: 'repair' }
+  | EntryRequest;
+
+/**
+ * For the replica of a range on one node, about an entry of its log. Each returns an `EntryStatus`. After `fence-entry`, the
+ * replica never applies the entry, not even after a restart. After `skip-entry`, which needs that fence, it continues behind it.
+ */
+export interface EntryRequest {
+  readonly kind: 'inspect-entry' | 'fence-entry' | 'skip-entry';
+  readonly entry: number;
+}
 
 /** In the order of their numbers, which begin at 1 and are part of the protocol. */
 export const MAINTENANCE_KINDS = [
@@ -32,6 +42,9 @@ export const MAINTENANCE_KINDS = [
   'compact',
   'report',
   'repair',
+  'inspect-entry',
+  'fence-entry',
+  'skip-entry',
 ] as const;
 
 /** The name of a compaction is cut to this length. */
@@ -45,7 +58,8 @@ export function encodeMaintenanceRequest(request: MaintenanceRequest): Uint8Arra
     const name = 'name' in request ? builder.createString(request.name.slice(0, NAME_CHARS_MAX)) : 0;
     const kind = MAINTENANCE_KINDS.indexOf(request.kind) + 1;
     const index = 'index' in request ? request.index : 0;
-    return RequestTable.createMaintenanceRequest(builder, kind, index, position, name);
+    const entry = BigInt('entry' in request ? request.entry : 0);
+    return RequestTable.createMaintenanceRequest(builder, kind, index, position, name, entry);
   });
 }
 
@@ -61,6 +75,10 @@ export function readMaintenanceRequest(bytes: Uint8Array): MaintenanceRequest {
       return { kind, index: table.indexId(), from: copyBytes(table.positionArray() ?? EMPTY_BYTES) };
     case 'compact':
       return { kind, name: toText(table.name(Encoding.UTF8_BYTES), NAME_BYTES_MAX, 'name') };
+    case 'inspect-entry':
+    case 'fence-entry':
+    case 'skip-entry':
+      return { kind, entry: toU53(table.entry(), 'entry') };
     default:
       return { kind };
   }

@@ -4,12 +4,14 @@ import { buildTable, openTable, toText, toU53 } from './control-codec.ts';
 import { ClaimPage as ClaimPageTable } from './generated/claim-page.ts';
 import { Claim as ClaimTable } from './generated/claim.ts';
 import { CompactionStatus } from './generated/compaction-status.ts';
+import { EntryStatus as EntryTable } from './generated/entry-status.ts';
 import { IndexProgress as ProgressTable } from './generated/index-progress.ts';
 import { IndexStates } from './generated/index-states.ts';
 import { IndexVerification as VerificationTable } from './generated/index-verification.ts';
 import {
   CLAIM_PAGE,
   COMPACTION_STATUS,
+  ENTRY_STATUS,
   INDEX_STATES,
   INDEX_VERIFICATION,
   REPAIR_RESULT,
@@ -165,6 +167,36 @@ export function encodeCompactionStatus(hasEnded: boolean): Uint8Array {
 /** Whether the compaction has ended. @throws ProtocolError */
 export function readCompactionStatus(bytes: Uint8Array): boolean {
   return CompactionStatus.getRootAsCompactionStatus(openTable(bytes, COMPACTION_STATUS)).hasEnded();
+}
+
+/** What a replica has done with an entry of its log. */
+export interface EntryStatus {
+  /** Index of the last entry that it has applied. */
+  readonly applied: number;
+  /** Index of the entry at which an exception has stopped it; 0: none has. */
+  readonly stoppedAt: number;
+  /** It has applied the entry, or cannot rule out that it did before its last restart. */
+  readonly mayHaveApplied: boolean;
+  /** The voters and learners of the range, as far as it has applied their changes. */
+  readonly members: readonly number[];
+}
+
+export function encodeEntryStatus({ applied, stoppedAt, mayHaveApplied, members }: EntryStatus): Uint8Array {
+  return buildTable((builder) => {
+    const nodes = EntryTable.createMembersVector(builder, [...members]);
+    return EntryTable.createEntryStatus(builder, BigInt(applied), BigInt(stoppedAt), mayHaveApplied, nodes);
+  });
+}
+
+/** @throws ProtocolError */
+export function readEntryStatus(bytes: Uint8Array): EntryStatus {
+  const table = EntryTable.getRootAsEntryStatus(openTable(bytes, ENTRY_STATUS));
+  return {
+    applied: toU53(table.applied(), 'applied'),
+    stoppedAt: toU53(table.stoppedAt(), 'stopped_at'),
+    mayHaveApplied: table.mayHaveApplied(),
+    members: Array.from({ length: table.membersLength() }, (_, i) => table.members(i) ?? 0),
+  };
 }
 
 export function encodeRepairResult(differences: number): Uint8Array {

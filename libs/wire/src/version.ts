@@ -4,7 +4,7 @@
  */
 export const PROTOCOL_VERSION_MIN: number = 1;
 /** The newest version of the protocol that this build speaks. It also numbers the format of the commands in the log. */
-export const PROTOCOL_VERSION_MAX: number = 4;
+export const PROTOCOL_VERSION_MAX: number = 5;
 /** From this version of the protocol and of the commands, a row can have the id of a lease in place of an expiry. */
 export const LEASES_VERSION: number = 4;
 

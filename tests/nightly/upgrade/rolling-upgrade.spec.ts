@@ -19,7 +19,7 @@ import { VariousWrites } from './various-writes.ts';
  * The build that the cluster begins with: the last one with the previous version of the protocol.
  * `npm run release -- test-upgrade` names another one.
  */
-const PREVIOUS = 'f82e40fa';
+const PREVIOUS = '82058db9';
 const EARLIER = process.env['HOLDFAST_UPGRADE_FROM'] ?? PREVIOUS;
 /** How often the cluster is upgraded and returns. `ROUNDS=10` gives a figure. */
 const ROUNDS = Number(process.env['ROUNDS'] ?? 1);

@@ -2,7 +2,7 @@ import { type Command, Option } from 'commander';
 import { type AdminOptions, adminOptions } from '../admin-connection.ts';
 import { ClusterError } from '../cluster-error.ts';
 import { resolveHttpTarget } from '../connection.ts';
-import { checkProduction } from '../doctor/checklist.ts';
+import { checkProduction, describeStoppedReplicas } from '../doctor/checklist.ts';
 import { readClusterFacts } from '../doctor/cluster-facts.ts';
 import { type Finding, findings } from '../doctor/findings.ts';
 import { HttpConnection } from '../http-connection.ts';
@@ -19,7 +19,7 @@ interface DoctorOptions extends AdminOptions {
 export function addDoctorCommand(program: Command, output: Output): void {
   adminOptions(program.command('doctor'))
     .description(
-      'find what proxies in front of a gateway change; writes and removes keys below holdfast-doctor/',
+      'find stopped ranges, and what proxies in front of a gateway change; writes and removes keys below holdfast-doctor/',
     )
     .argument('[url]', 'the address that applications use')
     .option('--hold <time>', 'hold a watch open for this long, to find time limits', duration, 0)
@@ -31,8 +31,8 @@ export function addDoctorCommand(program: Command, output: Output): void {
     )
     .action(async (url: string | undefined, options: DoctorOptions) => {
       const target = resolveHttpTarget(url === undefined ? options : { ...options, url });
+      const admin = resolveHttpTarget({ ...options, url: options.admin });
       if (options.production === true) {
-        const admin = resolveHttpTarget({ ...options, url: options.admin });
         await report(
           checkProduction(readClusterFacts(target, admin)),
           'operations/checklist',
@@ -41,6 +41,15 @@ export function addDoctorCommand(program: Command, output: Output): void {
         );
         return;
       }
+      // The token for another address may be that of another cluster.
+      if (url === undefined) {
+        // Only operators can ask the admin app. The requests below could fail in a stopped range without an explanation.
+        const nodes = await readClusterFacts(target, admin)
+          .nodes()
+          .catch(() => []);
+        const stopped = describeStoppedReplicas(nodes).map((text) => ({ ok: false, text }));
+        if (stopped.length > 0) await report(stopped, 'operations/runbooks/replica-stopped', options, output);
+      }
       await using gateway = new HttpConnection(target);
       await report(findings(gateway, options.hold), 'guide/proxies', options, output);
     });
@@ -48,7 +57,7 @@ export function addDoctorCommand(program: Command, output: Output): void {
 
 /** @param page of the documentation, which explains the checks @throws ClusterError when a check has failed */
 async function report(
-  checks: AsyncIterable<Finding>,
+  checks: AsyncIterable<Finding> | Iterable<Finding>,
   page: string,
   { json }: DoctorOptions,
   output: Output,

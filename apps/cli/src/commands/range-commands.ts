@@ -1,5 +1,5 @@
 import type { Client, ClusterRange } from '@holdfast/client';
-import { type NodeId, nodeId } from '@holdfast/io';
+import { type NodeId, nodeId, rangeId } from '@holdfast/io';
 import { type Command, InvalidArgumentError } from 'commander';
 import { ClusterError } from '../cluster-error.ts';
 import { columns } from '../columns.ts';
@@ -15,6 +15,11 @@ interface RangeRow {
   readonly end: string | undefined;
   readonly leader: number;
   readonly nodes: readonly number[];
+}
+
+interface SkipOptions {
+  readonly lostNodes?: readonly NodeId[];
+  readonly acceptLoss?: boolean;
 }
 
 /** `range`: the parts into which the keys of a cluster are divided. */
@@ -76,6 +81,22 @@ export function addRangeCommands(program: Command, output: Output): void {
         else output.line(`${formatTable([row])}\n${reason ?? 'No move of this range is recorded.'}`);
       }),
     );
+
+  connectionOptions(ranges.command('skip-entry'))
+    .description(
+      'let a stopped range continue without the log entry that it cannot apply; needs a holdfast:// URL',
+    )
+    .argument('<range>', 'as `holdfast doctor` names it', positiveInteger)
+    .argument('<entry>', 'as `holdfast doctor` names it', positiveInteger)
+    .option('--lost-nodes <nodes>', 'members of the range that will never be started again: 2,3', nodeIds)
+    .option('--accept-loss', 'also if a node may have applied the entry before a restart')
+    .action(async (range: number, entry: number, options: ConnectionOptions & SkipOptions) => {
+      const { lostNodes, acceptLoss } = options;
+      await using client = await connectTo(resolveTarget(options, process.env));
+      const nodes = await client.replicas.skipEntry(rangeId(range), entry, { lostNodes, acceptLoss });
+      if (options.json === true) output.json({ range, entry, nodes });
+      else output.line(`range ${range} continues without entry ${entry} on nodes ${nodes.join(', ')}`);
+    });
 }
 
 async function withRanges(
@@ -92,6 +113,11 @@ function nodeIds(text: string): readonly NodeId[] {
   const ids = text.split(',').map(Number);
   if (ids.every((id) => Number.isInteger(id) && id > 0)) return ids.map(nodeId);
   throw new InvalidArgumentError('the ids of nodes: 1,2,3.');
+}
+
+function positiveInteger(text: string): number {
+  if (/^[1-9]\d{0,14}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError('a positive integer.');
 }
 
 function keyOptions(command: Command): Command {

@@ -95,6 +95,7 @@ export const CHECKLIST: Readonly<Record<string, Check>> = {
     return [
       nodes.length < NODES_MIN && `the cluster has fewer than ${NODES_MIN} nodes`,
       ...nodes.map(({ id, ready }) => !ready && `node ${id} is not ready`),
+      ...describeStoppedReplicas(nodes),
     ];
   },
   'administrator keys': async (facts) =>
@@ -130,6 +131,17 @@ export const CHECKLIST: Readonly<Record<string, Check>> = {
   },
   'audit log': (facts) => facts.auditProblems(),
 };
+
+/** A sentence for each replica that an exception has stopped. */
+export function describeStoppedReplicas(nodes: readonly NodeView[]): readonly string[] {
+  return nodes.flatMap(({ id: node, report }) =>
+    (report?.ranges ?? []).flatMap(({ id, stopped }) =>
+      stopped === undefined
+        ? []
+        : `range ${id} has stopped at entry ${stopped.index} on node ${node} (${stopped.reason})`,
+    ),
+  );
+}
 
 /** Checks every item. One that cannot be checked fails. */
 export async function* checkProduction(facts: ClusterFacts): AsyncGenerator<Finding> {

@@ -29,6 +29,16 @@ export const RAFT_METRICS: readonly Metric<NodeReading>[] = [
   },
   {
     kind: 'gauge',
+    name: 'holdfast_raft_replica_stopped_entry',
+    help: 'For each replica of this node that an exception has stopped: the index of the entry that it cannot apply.',
+    labels: ['range'],
+    read: ({ status }) =>
+      status.ranges
+        .flatMap(({ id, stopped }): Sample[] => (stopped === undefined ? [] : [[stopped.index, id]]))
+        .slice(0, LABELLED_RANGES_MAX),
+  },
+  {
+    kind: 'gauge',
     name: 'holdfast_raft_ranges_under_replicated',
     help: 'Ranges of the whole cluster with fewer live voters than configured, as this node sees them.',
     read: ({ replication }) => replication.underReplicated,

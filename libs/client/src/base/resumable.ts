@@ -13,4 +13,5 @@ export const RESUMABLE: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'HF_TIMEOUT',
   'HF_DEADLINE_EXCEEDED',
   'HF_CORRUPTION',
+  'HF_RANGE_STOPPED',
 ]);

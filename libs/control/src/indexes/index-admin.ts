@@ -133,7 +133,13 @@ export class IndexAdmin implements Indexes {
       const detail = `a keyspace has at most ${KEYSPACE_INDEXES_MAX} indexes`;
       throw new HoldfastError('HF_INDEX_INVALID', { detail });
     }
-    await this.#begin({ keyspace: id, name, ...wanted }, unique, undefined, options);
+    const refused = await this.#begin({ keyspace: id, name, ...wanted }, unique, undefined, options);
+    if (refused !== undefined) {
+      await afterChange('a range has refused the index, which is listed as failed', () =>
+        this.#drop(refused, options),
+      );
+      throw new HoldfastError('HF_INDEX_INVALID', { detail: refused.record.reason ?? '' });
+    }
     return { info: await afterChange(BUILDING, () => describe(options)), isNew: true, describe };
   }
 
@@ -285,13 +291,16 @@ export class IndexAdmin implements Indexes {
     }
   }
 
-  /** @param before the index that it replaces */
+  /**
+   * @param before the index that it replaces
+   * @returns see `#define`
+   */
   async #begin(
     { keyspace, name, fields, where }: Pick<IndexRecord, 'keyspace' | 'name' | 'fields' | 'where'>,
     unique: boolean,
     before: Stored | undefined,
     options: CallOptions,
-  ): Promise<void> {
+  ): Promise<Stored | undefined> {
     const id = await this.#records.count(INDEX_COUNTER_KEY, options);
     // As for the ids of other keyspaces.
     const claims = unique ? (await this.#records.count(KEYSPACE_COUNTER_KEY, options)) + 1 : undefined;
@@ -301,9 +310,10 @@ export class IndexAdmin implements Indexes {
     const record: IndexRecord = { id, keyspace, name, fields, where, state: 'defining', claims, replaces };
     const revision = before?.revision ?? (0 as Revision);
     const defined = await this.#change({ record, revision }, record, options, endOfClaims(givenUp));
-    await afterChange(BUILDING, async () => {
-      await this.#define(defined, options).catch(ignoreChange);
+    return afterChange(BUILDING, async () => {
+      const refused = await this.#define(defined, options).catch(ignoreChange);
       if (givenUp !== undefined) await this.#sendRequest(record, { do: 'drop', id: givenUp.id }, options);
+      return refused ?? undefined;
     });
   }
 
@@ -362,7 +372,8 @@ export class IndexAdmin implements Indexes {
       await this.#sendRequest(record, { do: 'drop', id: record.replaces.id }, options);
   }
 
-  async #define(stored: Stored, options: CallOptions): Promise<void> {
+  /** Returns the record of the failure if a range has refused the index. */
+  async #define(stored: Stored, options: CallOptions): Promise<Stored | undefined> {
     const { record } = stored;
     const { id, name, fields, where, claims } = record;
     try {
@@ -373,14 +384,14 @@ export class IndexAdmin implements Indexes {
       );
     } catch (error) {
       if (!(error instanceof HoldfastError) || error.code !== 'HF_INDEX_INVALID') throw error;
-      await this.#fail(stored, error.detail, options);
-      return;
+      return this.#fail(stored, error.detail, options);
     }
     // Until a unique index is complete, only the previous one has all rows.
     const keepsReplaced = claims !== undefined;
     if (!keepsReplaced) await this.#dropReplaced(record, options);
     const rest = keepsReplaced ? record : { ...record, replaces: undefined };
     await this.#change(stored, { ...rest, state: 'active' }, options);
+    return undefined;
   }
 
   async #drop(stored: Stored, options: CallOptions): Promise<void> {

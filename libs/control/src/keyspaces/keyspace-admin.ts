@@ -15,6 +15,7 @@ import {
   KEYSPACE_RECORDS,
   type KeyspaceRecord,
   keyspaceRecordKey,
+  KEYSPACES_MAX,
   LEASES_KEYSPACE,
   MEMBERSHIP_KEY,
   placeKeyspace,
@@ -206,6 +207,15 @@ export class KeyspaceAdmin implements Keyspaces {
     if (existing !== undefined) await this.#close(existing, options);
     await checkNotRestoring(this.#transport, options);
     const id = (await this.#records.count(KEYSPACE_COUNTER_KEY, options)) + 1;
+    // Ids are never reused, so most clusters need not count.
+    if (
+      id > KEYSPACES_MAX &&
+      marks.staging === undefined &&
+      (await this.list(options)).length >= KEYSPACES_MAX
+    )
+      throw new HoldfastError('HF_KEYSPACE_INVALID', {
+        detail: `a cluster has at most ${KEYSPACES_MAX} keyspaces`,
+      });
     const replication = await this.place(wanted.replication, id, options);
     const record: KeyspaceRecord = { id, name, state: 'active', ...wanted, replication, ...marks };
     const revision = await this.#change(record, 0, options);

@@ -1,4 +1,11 @@
-import { copyBytes, EMPTY_BYTES, type KeyspaceId, type NodeId, type Revision } from '@holdfast/io';
+import {
+  copyBytes,
+  EMPTY_BYTES,
+  type KeyspaceId,
+  type NodeId,
+  type RangeId,
+  type Revision,
+} from '@holdfast/io';
 import {
   type Operation,
   type OpResult,
@@ -16,6 +23,7 @@ import {
   readCompactionStatus,
   readRowDigest,
 } from '@holdfast/wire';
+import { skipEntry, type SkipEntryOptions } from './skip-entry.ts';
 
 /** What one node has of some rows, or why it has not responded. */
 export interface ReplicaDigest {
@@ -131,6 +139,18 @@ export class Replicas {
       key = resumeKey === undefined ? undefined : copyBytes(resumeKey);
     }
     return true;
+  }
+
+  /**
+   * Makes a stopped range continue without the entry of its log that its replicas cannot apply. The writes in that entry have no
+   * effect, and none of them was acknowledged. It can be repeated after a failure, and needs neither a leader nor `meta`.
+   *
+   * @returns the nodes whose replicas skip the entry
+   * @throws HoldfastError `HF_CONFLICT` unless a replica has stopped at the entry and none has applied it; `HF_DEADLINE_EXCEEDED`
+   * when a member of the range does not respond
+   */
+  skipEntry(range: RangeId, entry: number, options: SkipEntryOptions = {}): Promise<readonly NodeId[]> {
+    return skipEntry(this.#transport, range, entry, options);
   }
 
   #sendRequest(

@@ -98,10 +98,10 @@ export class WriteBatch {
 
   /**
    * Sets the mark of a group: opaque bytes that become durable together with this batch, never before it. An empty
-   * state removes the mark. `group` is an integer in 0 .. 2^32-1.
+   * state removes the mark. `group` is an integer in 0 .. 2^53-1.
    */
   mark(group: number, state: Uint8Array): void {
-    assert(group >>> 0 === group, 'a group is an integer in 0 .. 2^32-1');
+    assert(Number.isSafeInteger(group) && group >= 0, 'a group is an integer in 0 .. 2^53-1');
     assert(state.length <= MARK_BYTES_MAX, 'a mark has at most MARK_BYTES_MAX bytes');
     this.#append(EMPTY, group, state, KIND_MARK);
   }

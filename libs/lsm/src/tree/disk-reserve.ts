@@ -4,13 +4,25 @@ export const RESERVE_NAME = 'RESERVE';
 /** Bytes that are filled and synced at a time. */
 const PIECE_BYTES = 1024 * 1024;
 
+/** Deletes the reserve of a tree that is not open. False when there is none. @throws DiskError */
+export async function removeReserve(disk: Disk, directory: string): Promise<boolean> {
+  try {
+    await disk.remove(joinPath(directory, RESERVE_NAME));
+    return true;
+  } catch (error) {
+    if (error instanceof DiskError && error.code === 'ENOENT') return false;
+    throw error;
+  }
+}
+
 /**
  * A file of zeros that is deleted when the disk is full, so that a flush and a compaction can finish: the flush allows
- * log segments to be dropped, and the compaction turns deletions into free space. It is created again when there is
- * space, completely or not at all.
+ * log segments to be dropped, and the compaction turns deletions into free space. It is created again, completely or
+ * not at all, when it leaves as much space as it takes.
  */
 export class DiskReserve {
   readonly #disk: Disk;
+  readonly #directory: string;
   readonly #path: string;
   readonly #bytes: number;
   #isThere = false;
@@ -21,6 +33,7 @@ export class DiskReserve {
   /** @param bytes 0: no reserve. */
   constructor(disk: Disk, directory: string, bytes: number) {
     this.#disk = disk;
+    this.#directory = directory;
     this.#path = joinPath(directory, RESERVE_NAME);
     this.#bytes = bytes;
   }
@@ -49,7 +62,13 @@ export class DiskReserve {
   /** After any failure there is no reserve. Other users of the disk get the error themselves. */
   async #fill(): Promise<void> {
     try {
-      const file = await this.#disk.open(this.#path, 'if-missing');
+      // Otherwise it would take the space that its deletion has just made. One from an earlier process is kept.
+      const hasSpace = await this.#disk.space(this.#directory).then(
+        ({ freeBytes }) => freeBytes >= 2 * this.#bytes,
+        // Some file systems do not report their free space.
+        () => true,
+      );
+      const file = await this.#disk.open(this.#path, hasSpace ? 'if-missing' : 'never');
       try {
         for (let size = file.size; size < this.#bytes && !this.#isClosed;) {
           size = Math.min(this.#bytes, size + PIECE_BYTES);

@@ -90,6 +90,11 @@ export class MemtableQueue {
     return 2 * level0.length >= level0CompactionTables + level0StallTables;
   }
 
+  /** See `Tree.isNearStallForSpace`. */
+  get isNearStallForSpace(): boolean {
+    return this.isDiskFull && 2 * this.#active.bytes >= this.#world.options.memtableBytes;
+  }
+
   /** The last flush found no space, and none has succeeded since. */
   get isDiskFull(): boolean {
     return this.#diskFull !== undefined;
@@ -112,7 +117,13 @@ export class MemtableQueue {
     const active = this.#active;
     if (active.isEmpty && position !== undefined) active.walFirst = position;
     const tombstones = active.rangeTombstones.length;
-    active.apply(batch, this.#marks, this.#world.emptySpans);
+    try {
+      active.apply(batch, this.#marks, this.#world.emptySpans);
+    } catch (error) {
+      // The memtable can have a part of the batch, which must never reach a table.
+      this.break(error);
+      throw new BrokenError('the tree', error);
+    }
     if (active.rangeTombstones.length > tombstones) this.refreshView();
   }
 
@@ -160,13 +171,14 @@ export class MemtableQueue {
   }
 
   /**
-   * Starts to flush everything applied so far; during a flush, when that has ended. Otherwise a few small memtables would
-   * fill the queue, and writes would stall.
+   * Starts to flush everything applied so far; during a flush, or while one waits for space, when that has ended. Otherwise a few
+   * small memtables would fill the queue, and writes would stall.
    */
   retireActive(): void {
     if (this.#active.isEmpty) return;
-    if (this.#flushing === undefined) this.#rotate(0);
-    else this.#isActiveDue = true;
+    if (this.#flushing === undefined && this.#full.length === 0) return this.#rotate(0);
+    this.#isActiveDue = true;
+    this.startFlush();
   }
 
   /**

@@ -189,6 +189,11 @@ export class Tree implements Reads {
     return this.#memtables.isNearStall;
   }
 
+  /** A flush waits for disk space, and the active memtable is half full. A stall would last until there is space. */
+  get isNearStallForSpace(): boolean {
+    return this.#memtables.isNearStallForSpace;
+  }
+
   /** The durable end of the WAL; undefined without one. */
   get walEnd(): LogPosition | undefined {
     return this.#wal?.durablePosition;

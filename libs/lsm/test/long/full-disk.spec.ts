@@ -171,8 +171,15 @@ describe('a disk that is full', () => {
     await tree.compactionIdle();
     expect(disk.usedBytes).toBeLessThan(before);
     expect((await contentOf(tree)).size).toBe(200);
+    // It comes back only when it leaves as much space as it takes.
+    expect(disk.freeBytes).toBeGreaterThan(options.reserveBytes);
     tree.apply(batch);
     await tree.flush();
+    expect(hasReserve()).toBe(false);
+    faults.capacityBytes = disk.usedBytes + 3 * options.reserveBytes;
+    tree.apply(batch);
+    await tree.flush();
+    await tree.compactRange();
     await tree.close();
     expect(hasReserve()).toBe(true);
   });

@@ -73,6 +73,8 @@ export const nodeReportSchema = z.object({
       commit: z.number(),
       applied: z.number(),
       last: z.number(),
+      /** The entry at which an exception has stopped the replica, and its message. Absent when none has. */
+      stopped: z.object({ index: z.number(), reason: z.string() }).optional(),
     }),
   ),
 });

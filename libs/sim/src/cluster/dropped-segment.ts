@@ -15,8 +15,9 @@ export function neededEntryIn({ path, inode }: FoundFile, { ranges }: Node): str
   for (const { type, payload } of records.flatMap((record) => expandRecord(record, runLengthCodec))) {
     if (type !== LogRecordType.entries) continue;
     const { group, entries } = readEntriesRecord(payload);
-    const log = ranges.get(group)?.log;
-    if (log === undefined) continue;
+    const { log, applier } = ranges.get(group) ?? {};
+    // The entries of a stopped replica are copied to a later segment.
+    if (log === undefined || applier?.failure !== undefined) continue;
     // Entries that a later leader has replaced have another term.
     const needed = entries.find(({ index, term }) => index >= log.firstIndex() && log.term(index) === term);
     if (needed !== undefined) return `${path} with entry ${needed.index} of range ${group}`;

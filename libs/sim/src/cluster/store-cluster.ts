@@ -100,6 +100,8 @@ export class StoreCluster implements DamagedCluster {
   readonly onReady = new Set<(server: Server, range: RangeId, ready: Ready) => void>();
   /** Called with the receiver when a node has voted for another one. */
   onVote: ((server: Server) => void) | undefined;
+  /** Called before a replica writes the records of an entry, and can throw. Without it, a stopped replica is a violation. */
+  plantException: ((server: Server, records: Uint8Array) => void) | undefined;
 
   constructor(scheduler: Scheduler, options: StoreClusterOptions, coverage: Coverage, report: Report) {
     this.scheduler = scheduler;
@@ -391,6 +393,16 @@ export class StoreCluster implements DamagedCluster {
       answerFailed: (step, error) => {
         if (error instanceof PlantedError) this.#coverage.hit(`exception ended a request: ${step}`);
         else this.#report(new Violation('answer-failed', `node ${server.id}, ${step}: ${describe(error)}`));
+      },
+      wrote: (range, index, records) => {
+        this.plantException?.(server, records);
+        observer.wrote(range, index, records);
+      },
+      replicaStopped: (range, index, error) => {
+        const invariant = error instanceof AssertionError ? 'assertion' : 'unexpected-end';
+        const detail = `node ${server.id} stopped range ${range} at entry ${index}: ${describe(error)}`;
+        if (this.plantException === undefined || invariant === 'assertion')
+          this.#report(new Violation(invariant, detail));
       },
       fatal: (error) => this.#ended(server, process, error),
     };

@@ -11,6 +11,11 @@ export const COMMAND_VERSION_MAX: CommandVersion = PROTOCOL_VERSION_MAX;
 export const SESSIONS_VERSION: CommandVersion = 2;
 /** From this version, replicas evaluate patches and expressions on documents when they apply an entry. */
 export const DOCUMENTS_VERSION: CommandVersion = 3;
+/**
+ * From this version, each index of a range has a record of its own, replicas refuse a command that would exceed the limits of
+ * a descriptor, and the node log can have rewritten entries.
+ */
+export const BOUNDED_VERSION: CommandVersion = 5;
 
 /**
  * A newer release has written this, and its effect is unknown here. Other replicas have applied it, so the node ends instead

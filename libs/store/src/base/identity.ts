@@ -55,6 +55,18 @@ export interface DirectoryIdentity extends NodeIdentity {
   readonly losses?: readonly RangeLoss[] | undefined;
   /** Present after the cluster has been recovered from the loss of a majority. */
   readonly recovery?: AppliedRecovery | undefined;
+  /** Entries at which replicas have stopped. See `FailedEntries`. */
+  readonly failedEntries?: readonly FailedEntry[] | undefined;
+}
+
+/** A committed entry in the log of a range that this node has not applied. */
+export interface FailedEntry {
+  readonly range: number;
+  readonly index: number;
+  /** `failed`: it is tried again after a restart. `fenced`: it is never applied. `skipped`: the replica continues behind it. */
+  readonly state: 'failed' | 'fenced' | 'skipped';
+  /** An earlier process of this node may have applied it, without making that durable. */
+  readonly mayHaveApplied: boolean;
 }
 
 /** For each log that has been created, a position up to which it is durable. The names are those of the directories. */
@@ -256,9 +268,20 @@ function decodeIdentity(bytes: Uint8Array, path: string): DirectoryIdentity {
     throw new IdentityError(`${path} lacks clusterId, nodeId or storage`);
   }
   const { isRecovering, losses, recovery, firstAddress, ...rest } = fields as Partial<DirectoryIdentity>;
-  const { epoch = 1, peerEpochs = {}, isStale = false, logEnds = {} } = rest;
+  const { epoch = 1, peerEpochs = {}, isStale = false, logEnds = {}, failedEntries } = rest;
   const identity = { clusterId, nodeId: nodeId(id), diskId: storage, removed: removed === true, format };
-  return { ...identity, epoch, peerEpochs, isStale, logEnds, isRecovering, losses, recovery, firstAddress };
+  return {
+    ...identity,
+    epoch,
+    peerEpochs,
+    isStale,
+    logEnds,
+    isRecovering,
+    losses,
+    recovery,
+    firstAddress,
+    failedEntries,
+  };
 }
 
 function parseObject(text: string | undefined): Readonly<Record<string, unknown>> | undefined {

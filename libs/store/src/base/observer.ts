@@ -56,6 +56,10 @@ export interface NodeObserver {
   merges?(range: RangeId, reason: string): void;
   /** A range has taken over its right neighbour, which has ended on this node. */
   merged?(left: RangeId, right: RangeId): void;
+  /** An exception, that is a bug, has stopped the replica at this entry of its log. The node continues (ADR 0032). */
+  replicaStopped?(range: RangeId, index: number, error: Error): void;
+  /** The replica has continued without this entry, because an operator has requested that. */
+  entrySkipped?(range: RangeId, index: number): void;
   /** A damaged part of the range was replaced from another replica. */
   repaired?(range: RangeId): void;
   /** The log ends with a torn or damaged group, which is cut off from here on. */
@@ -113,7 +117,7 @@ export interface NodeObserver {
   noSpaceForSnapshot?(range: RangeId): void;
   /** The wall clock has jumped by this many milliseconds. The time of the node does not follow it. */
   clockJumped?(jumpMs: number): void;
-  /** The node cannot continue because of a disk failure or a violated invariant (ADR 0008). It serves nothing after this. */
+  /** The node cannot continue because of a disk failure, or a violated invariant outside of a state machine (ADR 0032). It serves nothing after this. */
   fatal?(error: Error): void;
 }
 

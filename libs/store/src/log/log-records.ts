@@ -19,6 +19,7 @@ import type { Entry, EntryKind, HardState } from '@holdfast/raft';
  * entries     u32 group | u32 count | u64 first index | count x (u64 term | u32 data bytes | u32 kind) | data …
  * hard state  u32 group | u32 vote  | u64 term | u64 commit
  * base        u32 group | u32 flags | u64 index | u64 term      the log of the group starts after `index`
+ * rewritten   as entries: a copy of earlier ones, which replaces nothing
  * compressed  several of these records: see `record-compression.ts`
  * ```
  *
@@ -26,7 +27,7 @@ import type { Entry, EntryKind, HardState } from '@holdfast/raft';
  * the group has no replica here any more, and its next log has nothing in common with the earlier one. Flag 2: the node
  * has never had entries or state of the group.
  */
-export const LogRecordType = { entries: 1, hardState: 2, base: 3, compressed: 4 } as const;
+export const LogRecordType = { entries: 1, hardState: 2, base: 3, compressed: 4, rewritten: 5 } as const;
 
 const ENTRIES_HEAD_BYTES = 16;
 const ENTRY_HEAD_BYTES = 16;

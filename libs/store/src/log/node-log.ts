@@ -1,4 +1,4 @@
-import { type Buggify, type Disk, type Kernels, neverBuggify, type RangeId } from '@holdfast/io';
+import { assert, type Buggify, type Disk, type Kernels, neverBuggify, type RangeId } from '@holdfast/io';
 import {
   type BlockCodec,
   CorruptionError,
@@ -75,6 +75,8 @@ export class NodeLog {
   readonly #contents: SegmentContents;
   /** Highest index of each group in the records of the next commit. */
   #collecting = new Map<RangeId, number>();
+  /** Groups whose entries are all in these records again. */
+  readonly #rewriting: RangeId[] = [];
   #dropping: Promise<void> | undefined;
 
   /**
@@ -174,10 +176,26 @@ export class NodeLog {
     this.#collecting.set(group, last.index);
   }
 
+  /**
+   * Appends a copy of all entries of a group that cannot compact its log, so that it needs no older segment after the next commit.
+   * @param entries from the one after its base to the last one that was appended
+   */
+  rewrite(group: RangeId, entries: readonly Entry[]): void {
+    assert(
+      entries[0]?.index === this.#state(group).baseIndex + 1,
+      'a rewrite begins after the base of its group',
+    );
+    for (const part of recordSized(entries))
+      this.#records.append(LogRecordType.rewritten, entriesRecord(group, part));
+    this.#collecting.set(group, entries[entries.length - 1].index);
+    this.#rewriting.push(group);
+  }
+
   /** Makes everything appended so far durable: in the log, and terms and votes in both copies as well. */
   commit(done: (error: Error | undefined) => void): void {
     const collected = this.#collecting;
     this.#collecting = new Map();
+    const rewritten = this.#rewriting.splice(0);
     const ended = this.#copies.settled ? done : this.#alsoCopied(done);
     const savedBytes = this.#records.flush();
     this.#log.commit((error, place) => {
@@ -185,6 +203,7 @@ export class NodeLog {
         for (let segment = place.firstSegment; segment <= place.lastSegment; segment++) {
           for (const [group, index] of collected) this.#contents.addEntry(segment, group, index);
         }
+        for (const group of rewritten) this.#contents.forgetGroup(group, place.firstSegment);
         const saved = this.#contents.addSavedBytes(place.lastSegment, savedBytes);
         if (saved > SAVED_SEGMENTS_MAX * this.segmentBytes) this.#log.endSegment(place.lastSegment);
       }
@@ -259,8 +278,14 @@ export class NodeLog {
   takes(entries: readonly Entry[]): boolean {
     if (!this.#log.isShort) return true;
     const dataBytes = entries.reduce((sum, { data }) => sum + data.length, 0);
+    return this.takesBytes(dataBytes, entries.length);
+  }
+
+  /** As {@link takes}, by the bytes of the data. */
+  takesBytes(dataBytes: number, entries = 1): boolean {
+    if (!this.#log.isShort) return true;
     const size = dataBytes === 0 ? 'empty' : dataBytes <= this.segmentBytes / SMALL_SHARE ? 'small' : 'large';
-    return this.#holds(dataBytes + entries.length * ENTRY_BYTES, size);
+    return this.#holds(dataBytes + entries * ENTRY_BYTES, size);
   }
 
   /** Whether a leader can propose small entries. Needs a little more space than followers need to accept them. */

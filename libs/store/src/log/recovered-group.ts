@@ -15,6 +15,8 @@ export class RecoveredGroup {
   entries: Entry[] = [];
   /** The node has never had entries or state of the group, at most a term and vote. */
   isFirstReplica = false;
+  /** The last base record, also if a gap begins after it. */
+  #recorded = { index: 0, term: 0 };
 
   get lastIndex(): number {
     return this.baseIndex + this.entries.length;
@@ -38,8 +40,21 @@ export class RecoveredGroup {
     for (const entry of entries) if (entry.index > this.baseIndex) this.entries.push(entry);
   }
 
+  /**
+   * Adds copies of entries whose first records may have been dropped. A rewrite has several records and can be torn, so they
+   * replace nothing. Segments are dropped only after a complete one, which therefore closes every gap.
+   */
+  fillIn(entries: readonly Entry[]): void {
+    if (this.baseTerm === TERM_UNKNOWN && entries[0]?.index === this.#recorded.index + 1) {
+      ({ index: this.baseIndex, term: this.baseTerm } = this.#recorded);
+      this.entries = [];
+    }
+    this.append(entries.filter(({ index }) => index > this.lastIndex));
+  }
+
   /** The log now starts after `index`, because of a compaction or a snapshot. */
   rebase(index: number, term: number): void {
+    this.#recorded = { index, term };
     const covered = index - this.baseIndex;
     if (covered < 0) return;
     const own = covered === 0 ? this.baseTerm : this.entries[covered - 1]?.term;
@@ -50,6 +65,7 @@ export class RecoveredGroup {
 
   /** The replica was removed: only its term and vote stay. */
   clear(): void {
+    this.#recorded = { index: 0, term: 0 };
     this.baseIndex = 0;
     this.baseTerm = 0;
     this.entries = [];

@@ -27,9 +27,11 @@ export function replay(
   for (const { type, payload } of expandRecord(record, codec)) {
     originalBytes += payload.length;
     switch (type) {
-      case LogRecordType.entries: {
+      case LogRecordType.entries:
+      case LogRecordType.rewritten: {
         const { group, entries } = readEntriesRecord(payload);
-        getGroup(group).append(entries);
+        if (type === LogRecordType.entries) getGroup(group).append(entries);
+        else getGroup(group).fillIn(entries);
         contents.addEntry(record.segment, group, entries.at(-1)!.index);
         break;
       }

@@ -32,8 +32,9 @@ export class SegmentContents {
     return (this.#of(segment).savedBytes += bytes);
   }
 
-  forgetGroup(group: RangeId): void {
-    for (const { lastIndexes } of this.#segments.values()) lastIndexes.delete(group);
+  /** @param before only in the segments before this one */
+  forgetGroup(group: RangeId, before = Number.POSITIVE_INFINITY): void {
+    for (const [segment, { lastIndexes }] of this.#segments) if (segment < before) lastIndexes.delete(group);
   }
 
   forgetSegment(segment: number): void {

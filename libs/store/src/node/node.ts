@@ -11,7 +11,7 @@ import {
 } from '@holdfast/io';
 import type { Tree, TreeEvent } from '@holdfast/lsm';
 import { Pacer } from '@holdfast/query';
-import { type EntryPlace, revisionOfWallMs } from '@holdfast/wire';
+import { type EntryPlace, isInternalKeyspace, revisionOfWallMs } from '@holdfast/wire';
 import { Activity, type KeyHeat, type NodeActivity } from '../control/activity/activity.ts';
 import { RemoteSpans } from '../control/activity/remote-spans.ts';
 import { CommandBuilders } from '../log/commands/command-builders.ts';
@@ -44,6 +44,7 @@ import { ExpirySweeper } from '../control/expiry-sweep.ts';
 import { RaftMessages } from '../range/raft-messages.ts';
 import { ClosedRevisions } from '../range/closed-revisions.ts';
 import { BatchedReadIndex } from '../range/batched-read-index.ts';
+import { FailedEntries } from '../range/failed-entries.ts';
 import { RangeLayout } from '../range/range-layout.ts';
 import { Ranges } from '../range/ranges.ts';
 import { Repairs } from '../control/repair/repairs.ts';
@@ -65,7 +66,7 @@ import type { NodeContext } from '../base/node-context.ts';
 import { NodeLife, type NodeState } from '../base/node-life.ts';
 import type { NodeOptions } from '../base/node-options.ts';
 import { checkLogEnds } from './recovery/check-log-ends.ts';
-import { openStorage } from './recovery/open-storage.ts';
+import { lockDirectory, openStorage } from './recovery/open-storage.ts';
 import type { RecoveredNode } from './recovery/recovered-node.ts';
 import { keepBases, openReplicas } from './recovery/recovery.ts';
 import type { ReplicaParts } from '../range/open-replica.ts';
@@ -119,7 +120,7 @@ export class Node {
       'a node that does not join is among the founders',
     );
     await disk.makeDirectory(directory);
-    const lock = await disk.lock(directory);
+    const lock = await lockDirectory(disk, directory);
     try {
       const owner = { clusterId: options.clusterId, nodeId: options.nodeId, firstAddress: options.address };
       const identity = new IdentityFile(
@@ -166,6 +167,7 @@ export class Node {
       const replicaParts: ReplicaParts = {
         ...context,
         builders: new CommandBuilders(),
+        failedEntries: new FailedEntries(identity, tree),
         layout: new RangeLayout(),
         pacing: context.pacing,
       };
@@ -205,7 +207,9 @@ export class Node {
     const turn = new Turn(context.clock);
     const peers = new Peers(context, memberList, services);
     const ranges = new Ranges(context, turn, peers, memberList, replicas, replicaParts.layout);
-    const diskSpace = new DiskSpaceMonitor(context, log, peers, ranges);
+    const diskSpace = new DiskSpaceMonitor(context, log, peers, ranges, (keyspace): boolean =>
+      isInternalKeyspace(catalog.keyspaceName(keyspace as KeyspaceId) ?? ''),
+    );
     const retention = new Retention(context, { diskSpace, memberList }, () => {
       const leader = ranges.get(META_RANGE)?.leader ?? 0;
       return leader === context.self.nodeId || (leader !== 0 && peers.connected(leader));
@@ -221,7 +225,7 @@ export class Node {
     );
     const transactions = new Transactions(context, ranges, peers, diskSpace, records);
     const rangeIds = new RangeIds(context, ranges, peers, memberList);
-    const splits = new Splits(context, ranges, diskSpace, rangeIds);
+    const splits = new Splits(context, ranges, diskSpace, rangeIds, records);
     const merges = new Merges(context, ranges, records, splits, peers);
     const endedRanges = new SubsumedRanges(context, ranges, log);
     const leaderless = new Leaderless(context, {
@@ -243,6 +247,7 @@ export class Node {
       merges,
       leaderless,
       leaderships,
+      failedEntries: replicaParts.failedEntries,
     };
     const requests = new DataExecutor(context, turn, parts, options.onData);
     const snapshots = new Snapshots(context, ranges, peers, endedRanges);

@@ -1,4 +1,5 @@
 import type { Address, NodeId, RangeId } from '@holdfast/io';
+import type { ApplyFailure } from '../range/applier.ts';
 import type { Replica } from '../range/replica.ts';
 import type { ClockStatus } from '../base/time/node-time.ts';
 import type { NodeState } from '../base/node-life.ts';
@@ -18,6 +19,8 @@ export interface RangeStatus {
   readonly learners: readonly NodeId[];
   /** On the leader: entries that the slowest member lacks, of those that respond. Otherwise 0. */
   readonly missing: number;
+  /** Absent unless an exception has stopped the replica. */
+  readonly stopped?: ApplyFailure;
 }
 
 export interface NodeStatus {
@@ -26,7 +29,8 @@ export interface NodeStatus {
   readonly state: NodeState;
   /**
    * Every range of this node has a leader that it knows, so strong operations are possible, and has caught up since the
-   * start. A node that joins is not ready yet: others must not be stopped because of it.
+   * start. A node that joins is not ready yet: others must not be stopped because of it. Stopped replicas do not count,
+   * because the node serves its other ranges, and a rolling restart may bring the repair.
    */
   readonly ready: boolean;
   /** The record of the cluster has this node as a full member. False while it joins. */
@@ -58,13 +62,14 @@ export function nodeStatus(
 
 /** See {@link NodeStatus.ready}. Allocates nothing, since a node can have thousands of ranges. */
 export function isReady(
-  replicas: Iterable<Pick<Replica, 'isMember' | 'leader' | 'hasCaughtUp'>>,
+  replicas: Iterable<Pick<Replica, 'isMember' | 'leader' | 'hasCaughtUp' | 'applier'>>,
   { state, isMember }: Pick<NodeStatus, 'state' | 'isMember'>,
 ): boolean {
   if (state !== 'serving' || !isMember) return false;
   for (const replica of replicas) {
     // Ranges that have moved to other nodes have no leader here, until their replicas are deleted.
-    if (replica.isMember && (replica.leader === 0 || !replica.hasCaughtUp)) return false;
+    const isWaiting = replica.isMember && (replica.leader === 0 || !replica.hasCaughtUp);
+    if (isWaiting && replica.applier.failure === undefined) return false;
   }
   return true;
 }
@@ -90,5 +95,6 @@ function rangeStatus(replica: Replica): RangeStatus {
     voters: replica.descriptor.conf.voters,
     learners: replica.descriptor.conf.learners,
     missing: responding.reduce((most, { match }) => Math.max(most, last - match), 0),
+    ...(replica.applier.failure && { stopped: replica.applier.failure }),
   };
 }

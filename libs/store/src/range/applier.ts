@@ -1,11 +1,19 @@
-import { assert, type Buggify, type RangeId, type KeyInterval, overlaps } from '@holdfast/io';
-import { CorruptionError } from '@holdfast/lsm';
+import {
+  asError,
+  assert,
+  type Buggify,
+  isDiskFull,
+  type RangeId,
+  type KeyInterval,
+  overlaps,
+} from '@holdfast/io';
+import { CorruptionError, isStorageError } from '@holdfast/lsm';
 import { decodeConfChange, type Entry, EntryKind, type Raft } from '@holdfast/raft';
 import { CommandReader } from '../log/commands/command-reader.ts';
-import { MutationKind } from '../log/commands/command.ts';
-import { mergedBy } from './state/merge/merged-by.ts';
-import { mergeStepIn } from '../log/commands/merging.ts';
+import { type MergeStep, mergeStepIn } from '../log/commands/merging.ts';
 import type { NodeBuggifyPoint } from '../base/buggify.ts';
+import { NewerFormatError } from '../base/format-version.ts';
+import type { FailedEntry } from '../base/identity.ts';
 import type { NodeObserver } from '../base/observer.ts';
 import type { StagedSnapshot } from './state/snapshot-head.ts';
 import type { HybridClock } from '../base/time/hybrid-clock.ts';
@@ -15,9 +23,11 @@ import { type AppliedMark, markAt } from './state/applied-mark.ts';
 import type { ChangeListener } from './state/change-listener.ts';
 import { hasMember, hasVoter } from './state/conf-state.ts';
 import { readConfRevision } from './state/conf-revision.ts';
-import { createdBy, describedBy, isOutdated } from './state/described-by.ts';
+import { type DescriptorEffect, effectOf } from './state/described-by.ts';
 import type { RangeDescriptor } from './state/descriptor.ts';
-import type { Proposals } from './proposals.ts';
+import type { FailedEntries } from './failed-entries.ts';
+import { HeldOutcomes } from './held-outcomes.ts';
+import type { CommittedProposal, Proposals } from './proposals.ts';
 import type { Reads } from './reads.ts';
 import type { AbsorbedRanges, StateMachine } from './state/state-machine.ts';
 import type { LayoutListener, TurnOutput } from './turn-output.ts';
@@ -31,8 +41,16 @@ const TURN_BYTES_MAX = 256 * 1024;
 /** Tables of restored rows that are written ahead. */
 const ROWS_EXPECTED_MAX = 4;
 
+/** The exception that has stopped a replica. */
+export interface ApplyFailure {
+  /** The entry that could not be applied, or the last applied one if the state after it cannot be loaded. */
+  readonly index: number;
+  readonly reason: string;
+}
+
 export interface ApplierParts {
-  readonly raft: Pick<Raft, 'id' | 'applied' | 'applyConfChange'>;
+  readonly raft: Pick<Raft, 'id' | 'last' | 'applied' | 'applyConfChange'>;
+  readonly failedEntries: FailedEntries;
   readonly stateMachine: StateMachine;
   readonly proposals: Proposals;
   readonly reads: Pick<Reads, 'serve'>;
@@ -47,6 +65,8 @@ export interface ApplierParts {
 /**
  * Applies the committed entries of one range in the order of the log, or a snapshot in their place, and completes the
  * requests that wait for them. Has the state that results: the applied position, the descriptor and the members.
+ *
+ * An exception of the state machine stops the replica before that entry, of which nothing becomes visible (ADR 0032).
  */
 export class Applier {
   readonly #raft: ApplierParts['raft'];
@@ -57,6 +77,13 @@ export class Applier {
   readonly #observer: NodeObserver;
   readonly #layout: LayoutListener;
   readonly #buggify: Buggify<NodeBuggifyPoint>;
+  readonly #failedEntries: FailedEntries;
+  /** The last index of the log when the replica was opened. An earlier process may have applied entries up to it. */
+  readonly #lastAtStart: number;
+  /** The record of the entry that this process has tried again. */
+  #retried: FailedEntry | undefined;
+  #failure: ApplyFailure | undefined;
+  #isResumed = false;
   #descriptor: RangeDescriptor;
   #confIndex = 0;
   #isMember: boolean;
@@ -70,7 +97,7 @@ export class Applier {
   /** Committed entries that are not applied yet, in order. */
   #toApply: Entry[] = [];
   #applying = false;
-  /** An entry could not be applied because data that it reads are damaged. A snapshot repairs this. */
+  /** An entry could not be applied, because data that it reads are damaged or because of an exception. A snapshot repairs this. */
   #stuck = false;
   #held = false;
   /** False: the locks of the range cannot be read here, so any revision can lack writes. */
@@ -92,14 +119,16 @@ export class Applier {
     this.#layout = parts.layout;
     this.#buggify = parts.buggify;
     const { descriptor, applied } = parts;
+    this.#failedEntries = parts.failedEntries;
+    this.#lastAtStart = parts.raft.last;
     this.#descriptor = descriptor;
-    this.#stateMachine.follow(descriptor);
     this.#proposals.generation = descriptor.generation % 2 ** 32;
     this.#isMember = hasMember(descriptor.conf, parts.raft.id);
     this.#isVoter = hasVoter(descriptor.conf, parts.raft.id);
     this.#applied = applied;
     this.#baseRevision = applied.revision;
     this.#proposals.version = applied.commandVersion;
+    this.#follow();
   }
 
   get descriptor(): RangeDescriptor {
@@ -177,9 +206,43 @@ export class Applier {
     return this.#toApply.length === 0 && !this.#applying && !this.#stuck && !this.#held;
   }
 
-  /** Data that an entry reads are damaged here. Nothing is applied until a snapshot arrives. */
+  /** Data that an entry reads are damaged here, or there is a {@link failure}. Nothing is applied until a snapshot arrives. */
   get isStuck(): boolean {
     return this.#stuck;
+  }
+
+  /** Undefined unless an exception has stopped the replica. It then serves nothing and does not lead, but still votes. */
+  get failure(): ApplyFailure | undefined {
+    return this.#failure;
+  }
+
+  /** Whether this node has applied the entry, or cannot rule that out: a restart undoes what was not flushed. */
+  mayHaveApplied(index: number): boolean {
+    if (index <= this.#applied.index) return true;
+    const retried = this.#retried?.index === index ? this.#retried : undefined;
+    const record = this.#failedEntries.find(this.#descriptor.id, index) ?? retried;
+    return record?.mayHaveApplied ?? index <= this.#lastAtStart;
+  }
+
+  /** Its last stop was ended by {@link resume}, and not by a snapshot. */
+  get isResumed(): boolean {
+    return this.#isResumed;
+  }
+
+  /** Lets a stopped replica try its next entry again, with its state read from the tree. */
+  async resume(): Promise<void> {
+    if (this.#failure === undefined || this.#applying) return;
+    this.#applying = true;
+    try {
+      await this.#stateMachine.readState();
+      [this.#failure, this.#stuck, this.#held, this.#hasLocks] = [undefined, false, false, true];
+      this.#isResumed = true;
+      // The changes that the failed entry has reported were never written.
+      this.#tap?.replaced(this.#applied.revision);
+      this.#follow();
+    } finally {
+      this.#applying = false;
+    }
   }
 
   /** Whether another node could have an undamaged copy. */
@@ -218,7 +281,7 @@ export class Applier {
     try {
       await this.#stateMachine.readState();
     } catch (error) {
-      this.#stopAt(error);
+      this.#stopAt(this.#applied.index, error);
       this.#hasLocks = false;
     }
   }
@@ -271,8 +334,8 @@ export class Applier {
       }
       const entry = this.#toApply[next];
       if (this.#waitsForRight(entry, replica, out)) break;
-      pending = this.#stateMachine.writable() ?? this.#tryEntry(entry);
-      if (pending !== undefined || this.#stuck) continue;
+      pending = this.#stateMachine.writable() ?? this.#applyEntry(entry);
+      if (pending !== undefined || entry.index > this.#applied.index) continue;
       bytes += entry.data.length;
       next++;
     }
@@ -280,8 +343,7 @@ export class Applier {
     if (pending !== undefined) {
       this.#applying = true;
       this.#expectRows();
-      const ended = pending.catch((error: unknown) => this.#stopAt(error));
-      ended.then(
+      pending.then(
         () => {
           this.#applying = false;
           out.wake(replica);
@@ -296,6 +358,8 @@ export class Applier {
 
   /** Whether a snapshot at `index` would be useful. A damaged copy can be replaced by one of the same index. */
   wants(index: number): boolean {
+    // An earlier one would lead to the same exception.
+    if (this.#failure !== undefined) return index >= this.#failure.index;
     const isDamaged = this.#held || this.#stuck;
     if (isDamaged && index === this.#applied.index) return true;
     // The right half of a split has a state before its first entry.
@@ -318,6 +382,8 @@ export class Applier {
       this.#applied = mark;
       this.#baseRevision = mark.revision;
       this.#proposals.upgrade(mark.commandVersion);
+      this.#failure = undefined;
+      this.#isResumed = false;
       this.#stuck = !isReadable;
       this.#hasLocks = isReadable;
       this.#describe(descriptor);
@@ -363,41 +429,110 @@ export class Applier {
   #expectRows(): void {
     if (!this.#applying || this.#descriptor.restoring !== 'cleared') return;
     for (const { kind, data } of this.#toApply.slice(1, 1 + ROWS_EXPECTED_MAX)) {
-      if (kind === EntryKind.normal && data.length > 0) this.#stateMachine.expect(new CommandReader(data));
+      try {
+        if (kind === EntryKind.normal && data.length > 0) this.#stateMachine.expect(new CommandReader(data));
+      } catch {
+        // The entry throws again when it is applied.
+      }
     }
   }
 
   /** Before the range takes over its neighbour, that must be applied to its end here. */
-  #waitsForRight<Replica>({ kind, data }: Entry, left: Replica, out: TurnOutput<Replica>): boolean {
+  #waitsForRight<Replica>({ index, kind, data }: Entry, left: Replica, out: TurnOutput<Replica>): boolean {
     const { merging } = this.#descriptor;
     if (merging === undefined || kind !== EntryKind.normal) return false;
-    const step = mergeStepIn(data);
-    // Without an effect, the neighbour goes on.
-    const isEffective = step?.kind === 'absorb' && mergedBy(this.#descriptor, step, 0, false) !== undefined;
-    if (!isEffective) return false;
+    if (this.#failedEntries.find(this.#descriptor.id, index) !== undefined) return false;
+    let step: MergeStep | undefined;
+    try {
+      step = mergeStepIn(data);
+      // Without an effect, the neighbour goes on.
+      if (
+        step?.kind !== 'absorb' ||
+        effectOf(new CommandReader(data), this.#descriptor).descriptor === undefined
+      )
+        return false;
+    } catch (error) {
+      this.#stopAt(index, error);
+      return true;
+    }
     const end = out.findEnd(left, merging.right, step.index, step.term);
     // A snapshot of this range will include the other one.
     if (end === 'unreachable') this.#stuck = true;
     return end !== 'reached';
   }
 
-  #tryEntry(entry: Entry): Promise<void> | undefined {
+  /** Calls `done` when the entry is in the tree: at once, or before the returned promise resolves. Otherwise the replica stops. */
+  #attempt(
+    entry: Entry,
+    work: () => Promise<void> | undefined,
+    done: () => void,
+    proposal?: CommittedProposal,
+  ): Promise<void> | undefined {
+    const stop = (error: unknown): void => {
+      this.#stopAt(entry.index, error);
+      proposal?.fail(this.#failure === undefined ? 'stopped' : 'threw');
+    };
+    let pending: Promise<void> | undefined;
     try {
-      return this.#applyEntry(entry)?.then(() => void this.#toApply.shift());
+      pending = work();
     } catch (error) {
-      this.#stopAt(error);
+      stop(error);
       return undefined;
     }
+    if (pending === undefined) {
+      done();
+      return undefined;
+    }
+    return pending.then(() => {
+      done();
+      this.#toApply.shift();
+    }, stop);
   }
 
   /**
-   * Data that an entry reads are damaged. The applied index does not advance; a snapshot will contain the effect of the
-   * entry.
+   * The applied index does not advance. A snapshot of another replica will contain the effect of the entry.
+   * @throws the error if the whole node must end: its disk has failed, it has the only copy of damaged data, or it is too old
    */
-  #stopAt(error: unknown): void {
-    if (!(error instanceof CorruptionError) || !this.hasOtherVoters) throw error;
+  #stopAt(index: number, error: unknown): void {
+    const isDamaged = error instanceof CorruptionError;
+    if (isDamaged ? !this.hasOtherVoters : isStorageError(error) || error instanceof NewerFormatError)
+      throw error;
     this.#stateMachine.discard();
     this.#stuck = true;
+    if (isDamaged) return;
+    const { id } = this.#descriptor;
+    const cause = asError(error);
+    this.#failure = { index, reason: cause.message };
+    // The locks in memory can have a part of the entry.
+    this.#hasLocks = false;
+    this.#observer.replicaStopped?.(id, index, cause);
+    if (index <= this.#applied.index || this.#failedEntries.find(id, index) !== undefined) return;
+    const record = { range: id, index, state: 'failed', mayHaveApplied: this.mayHaveApplied(index) } as const;
+    // Without the record, the next process assumes that the entry may have been applied.
+    this.#failedEntries.put(record).catch(() => undefined);
+  }
+
+  /** Applies an entry at which the replica has stopped before, or that an operator has excluded. */
+  #applyFailedEntry(entry: Entry, record: FailedEntry): Promise<void> | undefined {
+    if (record.state === 'failed') {
+      this.#retried = record;
+      // The entry stays the next one, and is tried again when its record is gone.
+      return this.#failedEntries.remove(record).catch((error: unknown) => {
+        const isFull = isDiskFull(error);
+        this.#stopAt(entry.index, isFull ? new Error('the disk is too full for another attempt') : error);
+      });
+    }
+    if (record.state === 'fenced') {
+      this.#stopAt(entry.index, new Error('an operator has begun to skip the entry'));
+      return undefined;
+    }
+    const mark = markAt(entry, this.#applied);
+    const done = (): void => {
+      this.#proposals.abandonUpTo(entry.index);
+      this.#observer.entrySkipped?.(this.#descriptor.id, entry.index);
+      this.#finish(entry, mark);
+    };
+    return this.#attempt(entry, () => this.#stateMachine.skip(mark), done);
   }
 
   #applyEntry(entry: Entry): Promise<void> | undefined {
@@ -408,45 +543,48 @@ export class Applier {
       return undefined;
     }
     assert(entry.index === this.#applied.index + 1, 'entries are applied without a gap');
-    const { frozen } = this.#descriptor;
-    const isFrozen = frozen !== undefined && entry.kind === EntryKind.normal;
-    if (isFrozen && mergeStepIn(entry.data)?.kind !== 'thaw') {
-      this.#proposals.refuse(entry);
-      this.#applyMark(entry);
-      return undefined;
-    }
-    // For every kind of entry: this fails the waiters of other proposals at its index.
-    const sink = this.#proposals.take(entry);
     if (entry.kind === EntryKind.confChange) {
+      // This fails the waiters of other proposals at its index.
+      this.#proposals.take(entry);
       this.#applyConfChange(entry);
       return undefined;
     }
-    if (entry.data.length === 0) {
-      this.#applyMark(entry);
-      return undefined;
-    }
-    const command = new CommandReader(entry.data);
-    this.#clock.observe(command.lastRevision);
-    this.#proposals.upgrade(command.version);
-    const mark = markAt(entry, this.#applied, command);
-    this.#clock.time.observe(mark.timeMs);
-    const outdated = isOutdated(command, this.#descriptor);
-    const descriptor = describedBy(command, this.#descriptor, outdated, this.locks.held.size > 0);
-    const created = descriptor === undefined ? undefined : createdBy(command, this.#descriptor);
-    const pending = this.#stateMachine.apply(command, mark, sink, descriptor, created);
-    if (pending === undefined) {
+    const record = this.#failedEntries.find(this.#descriptor.id, entry.index);
+    if (record !== undefined) return this.#applyFailedEntry(entry, record);
+    const isFrozen = this.#descriptor.frozen !== undefined;
+    const isRefused = isFrozen && mergeStepIn(entry.data)?.kind !== 'thaw';
+    if (isRefused) this.#proposals.refuse(entry);
+    const proposal = this.#proposals.take(entry);
+    return isRefused || entry.data.length === 0
+      ? this.#applyMark(entry)
+      : this.#applyCommand(entry, proposal);
+  }
+
+  #applyCommand(entry: Entry, proposal: CommittedProposal | undefined): Promise<void> | undefined {
+    const before = this.#descriptor;
+    const outcomes = proposal && new HeldOutcomes(proposal);
+    let mark = this.#applied;
+    let effect: DescriptorEffect = {};
+    let isMergeStep = false;
+    const work = (): Promise<void> | undefined => {
+      const command = new CommandReader(entry.data);
+      this.#clock.observe(command.lastRevision);
+      this.#proposals.upgrade(command.version);
+      mark = markAt(entry, this.#applied, command);
+      this.#clock.time.observe(mark.timeMs);
+      effect = effectOf(command, before, this.locks.held.size > 0);
+      isMergeStep = command.isMergeStep;
+      return this.#stateMachine.apply(command, mark, outcomes, effect);
+    };
+    const done = (): void => {
+      const { descriptor, created } = effect;
+      outcomes?.deliver();
       this.#finish(entry, mark, descriptor);
-      return undefined;
-    }
-    const { merging } = this.#descriptor;
-    return pending.then(() => {
-      const { end } = this.#descriptor;
-      this.#finish(entry, mark, descriptor);
-      if (command.onlyOp(MutationKind.merge) !== undefined) {
+      if (isMergeStep) {
         this.#hasStepped = true;
-        if (merging === undefined || this.#descriptor.end === end) return;
+        if (before.merging === undefined || this.#descriptor.end === before.end) return;
         this.#tap?.widened(mark.revision);
-        this.#absorbed.push(merging.right);
+        this.#absorbed.push(before.merging.right);
         return;
       }
       if (created === undefined) return;
@@ -455,14 +593,17 @@ export class Applier {
       this.#tap?.narrowed(this.#descriptor);
       this.#reportProgress();
       this.#created.push({ range: created, given: this.#stateMachine.given ?? NO_TRANSACTIONS });
-    });
+    };
+    return this.#attempt(entry, work, done, proposal);
   }
 
   /** The entry only advances the applied position. */
-  #applyMark(entry: Entry): void {
+  #applyMark(entry: Entry): Promise<void> | undefined {
     const mark = markAt(entry, this.#applied);
-    this.#stateMachine.applyMark(mark);
-    this.#finish(entry, mark);
+    const work = (): undefined => {
+      this.#stateMachine.applyMark(mark);
+    };
+    return this.#attempt(entry, work, () => this.#finish(entry, mark));
   }
 
   #applyConfChange(entry: Entry): void {
@@ -485,16 +626,24 @@ export class Applier {
     const { start, end } = this.#descriptor;
     this.#layout.changed(descriptor.start !== start || descriptor.end !== end);
     this.#descriptor = descriptor;
-    this.#stateMachine.follow(descriptor);
     this.#proposals.generation = descriptor.generation % 2 ** 32;
     this.#isMember = hasMember(descriptor.conf, this.#raft.id);
     this.#isVoter = hasVoter(descriptor.conf, this.#raft.id);
+    this.#follow();
+  }
+
+  #follow(): void {
+    try {
+      this.#stateMachine.follow(this.#descriptor);
+    } catch (error) {
+      this.#stopAt(this.#applied.index, error);
+    }
   }
 
   /** @param descriptor the changed descriptor; undefined: unchanged */
   #finish(entry: Entry, mark: AppliedMark, descriptor?: RangeDescriptor): void {
-    if (descriptor !== undefined) this.#describe(descriptor);
     this.#applied = mark;
+    if (descriptor !== undefined) this.#describe(descriptor);
     this.#observer.applied?.(this.#descriptor.id, entry);
     this.#raft.applied(entry.index);
   }

@@ -9,6 +9,7 @@ import { ClosedKeyspaces } from './state/closed-keyspaces.ts';
 import { CommandReader } from '../log/commands/command-reader.ts';
 import type { CommandBuilders } from '../log/commands/command-builders.ts';
 import type { RangeDescriptor } from './state/descriptor.ts';
+import type { FailedEntries } from './failed-entries.ts';
 import type { RangeLayout } from './range-layout.ts';
 import { Replica } from './replica.ts';
 import { StateMachine } from './state/state-machine.ts';
@@ -24,6 +25,7 @@ export interface ReplicaParts extends Pick<
   'tree' | 'self' | 'settings' | 'random' | 'clock' | 'hybridClock' | 'time' | 'observer'
 > {
   readonly builders: CommandBuilders;
+  readonly failedEntries: FailedEntries;
   /** Divides the work of all ranges on their indexes into turns of the event loop. */
   readonly pacing: Pacing;
   readonly layout: RangeLayout;
@@ -109,7 +111,7 @@ function makeReplica(
       // Changes of the map are rare and should be visible on all nodes at once.
       commitNotice: descriptor.id === META_RANGE ? 'at-once' : 'deferred',
       clock: hybridClock,
-      mayLead: () => time.mayLead,
+      mayLead: () => time.mayLead && replica.mayCampaign,
       buggify: parts.settings.buggify,
     },
     log,
@@ -123,7 +125,7 @@ function makeReplica(
     conf: descriptor.conf,
   });
   const { buggify } = parts.settings;
-  return new Replica({
+  const replica: Replica = new Replica({
     raft,
     log,
     stateMachine: new StateMachine(tree, descriptor.id, {
@@ -138,7 +140,9 @@ function makeReplica(
     observer,
     builders: parts.builders,
     layout: parts.layout,
+    failedEntries: parts.failedEntries,
   });
+  return replica;
 }
 
 /**

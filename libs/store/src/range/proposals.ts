@@ -7,13 +7,30 @@ import type { CommandBuilders } from '../log/commands/command-builders.ts';
 import type { MutationOutcome } from './state/writes/outcome.ts';
 import type { MutationSink } from './state/writes/mutation-sink.ts';
 
-/** Why a mutation was rejected without effect, or has an unknown outcome. */
-export type WriteFailure = 'not-leader' | 'overloaded' | 'superseded' | 'moved' | 'unwanted' | 'stopped';
+/** Why a mutation was rejected without effect, or has an unknown outcome. `threw`: its entry has stopped the replica. */
+export type WriteFailure =
+  | 'not-leader'
+  | 'overloaded'
+  | 'superseded'
+  | 'moved'
+  | 'unwanted'
+  | 'stopped'
+  | 'threw';
+
+/** Whether the mutation is in the log, where other replicas can apply it. */
+export function hasUnknownOutcome(failure: WriteFailure): boolean {
+  return failure === 'stopped' || failure === 'threw';
+}
+
+/** The waiters of a committed command. */
+export interface CommittedProposal extends MutationSink {
+  fail(failure: WriteFailure): void;
+}
 
 /** Waits for mutations. Exactly one of its methods is called for each op of a request. */
 export interface WriteWaiter extends MutationSink {
   /**
-   * The op had no effect, except with `stopped`: then the outcome is unknown.
+   * The op had no effect, unless {@link hasUnknownOutcome}.
    * @param leader with `not-leader`: the likely leader; 0 when unknown
    */
   failed(op: number, failure: WriteFailure, leader: NodeId | 0): void;
@@ -39,7 +56,7 @@ class OpenCommand {
 }
 
 /** A command in the log that is not applied yet. */
-class Proposal implements MutationSink {
+class Proposal implements CommittedProposal {
   readonly term: number;
   readonly #waiters: readonly WriteWaiter[];
   readonly #requestOps: readonly number[];
@@ -199,7 +216,7 @@ export class Proposals {
    * The proposal that the committed `entry` carries; undefined when there is no waiter here. Proposals of other terms
    * at its index can no longer be applied: their waiters fail now, and not before.
    */
-  take(entry: Entry): MutationSink | undefined {
+  take(entry: Entry): CommittedProposal | undefined {
     const proposals = this.#remove(entry.index);
     for (const proposal of proposals) if (proposal.term !== entry.term) proposal.fail('superseded');
     return proposals.find((proposal) => proposal.term === entry.term);
@@ -219,7 +236,7 @@ export class Proposals {
     }
   }
 
-  /** Fails everything, because the node stops. */
+  /** Fails everything, because the node or the replica stops. */
   abandon(): void {
     this.#failAll('not-leader', 'stopped');
   }
@@ -257,4 +274,6 @@ export const WRITE_FAILURE: Readonly<Record<WriteFailure, ErrorCode>> = {
   unwanted: 'HF_CANCELLED',
   overloaded: 'HF_OVERLOADED',
   stopped: 'HF_UNAVAILABLE',
+  // Clients do not retry this code. The same write would stop the range again.
+  threw: 'HF_INTERNAL',
 };

@@ -13,14 +13,14 @@ export class RaftMessages implements Service {
   readonly peerFrames = [
     [FrameType.raftBatch, (from: NodeId, frame: Frame) => this.#receive(from, frame.payload)],
   ] as const;
-  readonly #context: Pick<NodeContext, 'life' | 'self'>;
+  readonly #context: Pick<NodeContext, 'life' | 'self' | 'settings'>;
   readonly #replicaFactory: Pick<ReplicaFactory, 'early'>;
   readonly #log: Pick<NodeLog, 'takes'>;
   readonly #ranges: Ranges;
   readonly #snapshots: Snapshots;
 
   constructor(
-    context: Pick<NodeContext, 'life' | 'self'>,
+    context: Pick<NodeContext, 'life' | 'self' | 'settings'>,
     log: Pick<NodeLog, 'takes'>,
     ranges: Ranges,
     snapshots: Snapshots,
@@ -43,6 +43,12 @@ export class RaftMessages implements Service {
       }
       // Messages for which the log has no space are dropped like lost ones.
       if (message.entries.length > 0 && !this.#log.takes(message.entries)) continue;
+      if (replica.applier.failure !== undefined) {
+        // A stopped replica cannot compact its log. It will get a snapshot instead.
+        if (message.entries.length > 0 && replica.log.bytes > this.#context.settings.logBytesMax) continue;
+        if (message.kind === MessageKind.preVoteRequest)
+          replica.noteCandidate(message.logTerm, message.index);
+      }
       if (message.kind === MessageKind.snapshotRequest) this.#snapshots.announced(replica, message);
       else this.#ranges.step(replica, message);
     }

@@ -22,6 +22,7 @@ import { CommandBuilders } from '../log/commands/command-builders.ts';
 import { closeCommand, HEAD_BYTES } from '../log/commands/command.ts';
 import { COMMAND_VERSION_MAX } from '../base/format-version.ts';
 import type { WriteFailure } from './proposals.ts';
+import { FailedEntries } from './failed-entries.ts';
 import { RangeLayout } from './range-layout.ts';
 import { Replica } from './replica.ts';
 import { StateMachine } from './state/state-machine.ts';
@@ -67,6 +68,7 @@ async function follower(
     log,
     stateMachine: new StateMachine(tree, RANGE),
     admission: { tree, pacing: UNPACED },
+    failedEntries: new FailedEntries({ content: {}, update: async () => undefined }, tree),
     descriptor: {
       id: RANGE,
       start: EMPTY_BYTES,

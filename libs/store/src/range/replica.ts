@@ -15,6 +15,7 @@ import { type AdmissionParts, IndexAdmission } from './index-admission.ts';
 import type { ReleasedValues } from './state/unique/released-values.ts';
 import type { UniqueRows } from './state/unique/unique-rows.ts';
 import type { AppliedMark } from './state/applied-mark.ts';
+import type { FailedEntries } from './failed-entries.ts';
 import { Applier } from './applier.ts';
 import type { RangeDescriptor } from './state/descriptor.ts';
 import type { ExpiryBound } from './state/expiry-bound.ts';
@@ -27,6 +28,9 @@ import type { LayoutListener, TurnOutput } from './turn-output.ts';
 
 /** Ticks without progress of the disk after which a follower counts as overtaken. A healthy one syncs in less. */
 const STALLED_TICKS = 2;
+
+/** Longest time for which a stopped leader sends its log to the others before it resigns, in ticks. */
+const RESIGN_TICKS = 10;
 
 /** While the log is writing, at least this many mutations are collected before the next entry. */
 const HELD_OPS_MIN = 8;
@@ -56,6 +60,10 @@ export class Replica {
   #isOver = false;
   #leadTicks = 0;
   #stalledTicks = 0;
+  /** Ticks for which this replica has led since it stopped. */
+  #stoppedTicks = 0;
+  /** This replica has stopped, and a candidate needs entries from its log. */
+  #isLogWanted = false;
   /** Last entry on disk at the last tick. */
   #stable = 0;
   /** The node to which this leader transfers the range, or did when it led last; otherwise 0. */
@@ -66,6 +74,7 @@ export class Replica {
     readonly log: GroupLog;
     readonly stateMachine: StateMachine;
     readonly admission: AdmissionParts;
+    readonly failedEntries: FailedEntries;
     readonly descriptor: RangeDescriptor;
     readonly applied: AppliedMark;
     readonly clock: HybridClock;
@@ -161,7 +170,17 @@ export class Replica {
   }
 
   get isLeader(): boolean {
-    return this.raft.isLeader && !this.#isOver;
+    return this.raft.isLeader && !this.#isOver && this.applier.failure === undefined;
+  }
+
+  /** A stopped replica campaigns only to pass its log to one that cannot be elected without it. */
+  get mayCampaign(): boolean {
+    return this.applier.failure === undefined || this.#isLogWanted;
+  }
+
+  /** Tells a stopped replica of a candidate, by the last entry of its log. */
+  noteCandidate(lastTerm: number, lastIndex: number): void {
+    if (!this.raft.isUpToDate(lastTerm, lastIndex)) this.#isLogWanted = true;
   }
 
   /** The range takes part in a merge, or will when its log is applied. Its members must not change. */
@@ -240,6 +259,7 @@ export class Replica {
     this.#stalledTicks = raft.commit > stable && stable === this.#stable ? this.#stalledTicks + 1 : 0;
     this.#stable = stable;
     const isAdmitting = this.admission.tick();
+    if (this.applier.failure !== undefined) this.#tickStopped();
     if (raft.quiet) {
       this.#sleep.tickAsleep();
       return isAdmitting;
@@ -288,6 +308,7 @@ export class Replica {
     const mayGo = logIsIdle || proposals.openOps >= heldOps || !raft.isLeader;
     // A frozen range accepts nothing. Its writes wait for the neighbour that takes it over.
     const isFrozen = this.applier.descriptor.frozen !== undefined && raft.isLeader;
+    if (this.applier.failure !== undefined) this.stop();
     const due = proposals.hasOpen && mayGo && !isGivenAway && !isFrozen;
     if (due) this.locks.join();
     if (due && this.#buggify('propose-late')) {
@@ -323,6 +344,10 @@ export class Replica {
   apply(out: TurnOutput<Replica>): void {
     this.applier.apply(this, out);
     this.admission.applied(this.applier.applied.index);
+    if (this.applier.failure === undefined) return;
+    this.stop();
+    this.locks.restart();
+    this.locks.resume();
   }
 
   /**
@@ -365,10 +390,22 @@ export class Replica {
     this.locks.resume();
   }
 
-  /** Fails all waiting requests, because the node stops. */
+  /** Fails all waiting requests, because the node or this replica stops. */
   stop(): void {
     this.proposals.abandon();
     this.#reads.failAll('stopped');
+  }
+
+  /** A healthy replica can only be elected with the whole log, and the others learn here which of its entries are committed. */
+  #tickStopped(): void {
+    const { raft } = this;
+    this.#stoppedTicks = raft.isLeader ? this.#stoppedTicks + 1 : 0;
+    if (raft.leader !== 0) this.#isLogWanted = false;
+    if (!raft.isLeader) return;
+    this.rouse();
+    const isSent = this.#stoppedTicks > 1 && raft.matchedByAll() >= raft.last;
+    if (isSent || this.#stoppedTicks > RESIGN_TICKS) raft.resign();
+    else raft.announceCommit();
   }
 
   /** Varies between calls. */

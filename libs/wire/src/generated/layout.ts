@@ -638,6 +638,24 @@ export const COMPACTION_STATUS_SLOT = {
   hasEnded: 0,
 } as const;
 
+export const ENTRY_STATUS: TableShape = {
+  name: 'EntryStatus',
+  fields: [
+    { name: 'applied', kind: 'scalar', bytes: 8, required: false },
+    { name: 'stoppedAt', kind: 'scalar', bytes: 8, required: false },
+    { name: 'mayHaveApplied', kind: 'scalar', bytes: 1, required: false },
+    { name: 'members', kind: 'vector', bytes: 4, required: true },
+  ],
+};
+
+/** Slots of the table `EntryStatus`. */
+export const ENTRY_STATUS_SLOT = {
+  applied: 0,
+  stoppedAt: 1,
+  mayHaveApplied: 2,
+  members: 3,
+} as const;
+
 export const INDEX_PROGRESS: TableShape = {
   name: 'IndexProgress',
   fields: [
@@ -707,6 +725,7 @@ export const MAINTENANCE_REQUEST: TableShape = {
     { name: 'indexId', kind: 'scalar', bytes: 4, required: false },
     { name: 'position', kind: 'vector', bytes: 1, required: false },
     { name: 'name', kind: 'text', bytes: 1, required: false },
+    { name: 'entry', kind: 'scalar', bytes: 8, required: false },
   ],
 };
 
@@ -716,6 +735,7 @@ export const MAINTENANCE_REQUEST_SLOT = {
   indexId: 1,
   position: 2,
   name: 3,
+  entry: 4,
 } as const;
 
 export const OTHER_REPLICA: TableShape = {

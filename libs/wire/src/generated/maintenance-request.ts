@@ -26,7 +26,8 @@ static getSizePrefixedRootAsMaintenanceRequest(bb:flatbuffers.ByteBuffer, obj?:M
 }
 
 /**
- * 1 IndexStates, 2 IndexVerification, 3 ClaimPage, 4 RowDigest, 5 CompactionStatus, 6 ReplicaReport, 7 RepairResult.
+ * 1 IndexStates, 2 IndexVerification, 3 ClaimPage, 4 RowDigest, 5 CompactionStatus, 6 ReplicaReport, 7 RepairResult,
+ * 8 to 10 EntryStatus.
  */
 kind():number {
   const offset = this.bb!.__offset(this.bb_pos, 4);
@@ -66,8 +67,16 @@ name(optionalEncoding?:any):string|Uint8Array|null {
   return offset ? this.bb!.__string(this.bb_pos + offset, optionalEncoding) : null;
 }
 
+/**
+ * Kinds 8 to 10: the index of an entry in the log of the range.
+ */
+entry():bigint {
+  const offset = this.bb!.__offset(this.bb_pos, 12);
+  return offset ? this.bb!.readUint64(this.bb_pos + offset) : BigInt('0');
+}
+
 static startMaintenanceRequest(builder:flatbuffers.Builder) {
-  builder.startObject(4);
+  builder.startObject(5);
 }
 
 static addKind(builder:flatbuffers.Builder, kind:number) {
@@ -98,17 +107,22 @@ static addName(builder:flatbuffers.Builder, nameOffset:flatbuffers.Offset) {
   builder.addFieldOffset(3, nameOffset, 0);
 }
 
+static addEntry(builder:flatbuffers.Builder, entry:bigint) {
+  builder.addFieldInt64(4, entry, BigInt('0'));
+}
+
 static endMaintenanceRequest(builder:flatbuffers.Builder):flatbuffers.Offset {
   const offset = builder.endObject();
   return offset;
 }
 
-static createMaintenanceRequest(builder:flatbuffers.Builder, kind:number, indexId:number, positionOffset:flatbuffers.Offset, nameOffset:flatbuffers.Offset):flatbuffers.Offset {
+static createMaintenanceRequest(builder:flatbuffers.Builder, kind:number, indexId:number, positionOffset:flatbuffers.Offset, nameOffset:flatbuffers.Offset, entry:bigint):flatbuffers.Offset {
   MaintenanceRequest.startMaintenanceRequest(builder);
   MaintenanceRequest.addKind(builder, kind);
   MaintenanceRequest.addIndexId(builder, indexId);
   MaintenanceRequest.addPosition(builder, positionOffset);
   MaintenanceRequest.addName(builder, nameOffset);
+  MaintenanceRequest.addEntry(builder, entry);
   return MaintenanceRequest.endMaintenanceRequest(builder);
 }
 }

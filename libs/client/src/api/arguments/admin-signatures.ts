@@ -10,6 +10,7 @@ import type {
   Replicas,
   NewIndexOptions,
   Indexes,
+  SkipEntryOptions,
 } from '@holdfast/control';
 import type { Access, ApiKeyLimits, Grant, NewApiKey, UsageQuery } from '../access.ts';
 import { CALL, callOptions, milliseconds, nameOrId, U32_MAX } from './common-rules.ts';
@@ -113,6 +114,11 @@ export const CLUSTER: Signatures<Cluster> = {
 export const REPLICAS: Signatures<Replicas> = {
   compare: rejects({ keyspace: id, from: byteArray, nodes: ids, options: callOptions }),
   compact: rejects({ keyspace: id, node: id, name: unicode, options: callOptions }),
+  skipEntry: rejects({
+    range: id,
+    entry: integer(1),
+    options: options<SkipEntryOptions>({ ...CALL, lostNodes: ids, acceptLoss: boolean }),
+  }),
 };
 
 /** JSON would turn `NaN` into `null`. */

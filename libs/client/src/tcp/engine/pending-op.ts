@@ -92,7 +92,7 @@ export class PendingOp
   isKeyTransaction = false;
   /** The transaction of the latest attempt, with the ids of its keyspaces. */
   resolved: Transaction | undefined = undefined;
-  /** Lookup: the range to ask; 0 = any. */
+  /** Lookup and maintenance: the range to ask; 0 = any, or that of the key. */
   range: RangeId | 0 = 0;
   consistency: Consistency = Consistency.strong;
   /** The level that the caller has named; undefined: the default. */

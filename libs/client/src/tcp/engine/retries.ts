@@ -150,6 +150,11 @@ export class Retries {
       this.#dispatcher.dispatch(op);
       return true;
     }
+    if (code === 'HF_RANGE_STOPPED' && route !== undefined && nodeId !== 0) {
+      // The other replicas may be healthy. The attempts are counted, so that the caller gets this error if they are not.
+      this.#dispatcher.leaders.lost(route, nodeId);
+      op.avoid = nodeId;
+    }
     // The client stays with one replica of a leaderless keyspace. This one is behind, or has handed the keyspace over.
     if (
       (code === 'HF_REPLICA_BEHIND' || code === 'HF_WRONG_RANGE') &&

@@ -132,7 +132,7 @@ export class Router {
   resolve(op: PendingOp): RoutingMiss | undefined {
     const map = this.#map;
     if (map === undefined) return 'range';
-    if (isOfRange(op.kind)) {
+    if (isOfRange(op.kind) || (op.kind === OpKind.maintenance && op.range !== 0)) {
       op.route = this.#routes.find(({ rangeId }) => rangeId === op.range);
       op.keyspace = 0 as KeyspaceId;
       return op.route === undefined ? 'range-id' : undefined;

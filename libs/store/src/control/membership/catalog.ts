@@ -63,6 +63,7 @@ export class Catalog implements Service {
   readonly #ranges: Ranges;
   readonly #retention: Pick<Retention, 'learn'>;
   #keyspaces: readonly Keyspace[] = [];
+  #names: ReadonlyMap<KeyspaceId, string> = new Map();
   /** Keyspaces with limits of their own. */
   #limited: ReadonlyMap<number, Keyspace> = new Map();
   #leaderless: ReadonlyMap<KeyspaceId, LeaderlessReplication> = new Map();
@@ -97,7 +98,7 @@ export class Catalog implements Service {
 
   /** Undefined: the keyspace does not exist, or this node has not read it yet. */
   keyspaceName(id: KeyspaceId): string | undefined {
-    return this.#keyspaces.find((keyspace) => keyspace.keyspaceId === id)?.name;
+    return this.#names.get(id);
   }
 
   /**
@@ -259,6 +260,7 @@ export class Catalog implements Service {
     if (read < this.#readInstalled) return;
     this.#readInstalled = read;
     this.#nameFreed = nameFreed;
+    this.#names = new Map(keyspaces.map(({ keyspaceId: id, name }) => [id, name]));
     this.#keyspacesRevision = revision;
     this.#keyspaces = keyspaces.map((keyspace) => ({
       ...keyspace,

@@ -1,12 +1,9 @@
 import type { KeyspaceId } from '@holdfast/io';
-import type { DiskSpaceMonitor } from '../space/disk-space-monitor.ts';
+import { type DiskSpaceMonitor, SHORT_RETENTION_MS } from '../space/disk-space-monitor.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 import { revisionOfWallMs } from '@holdfast/wire';
 import type { MemberList } from '../../base/member-list.ts';
-
-/** How long old versions are kept while the disk is nearly full, in milliseconds: enough for running requests. */
-const SHORT_RETENTION_MS = 10_000;
 
 /** Ticks without the leader of `meta` after which nothing is dropped: a backup may need versions by now. */
 const SILENT_TICKS_MAX = 600;

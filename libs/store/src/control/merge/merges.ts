@@ -12,7 +12,7 @@ import { nextStepEnd } from '../../range/state/split/local-steps.ts';
 import type { Splits } from '../split/splits.ts';
 import { localKeys } from '../../base/tree-keys.ts';
 import { innerKey } from './inner-key.ts';
-import { joinRanges } from '../../range/state/merge/join-ranges.ts';
+import { fitTogether, joinRanges } from '../../range/state/merge/join-ranges.ts';
 import { isAtRest } from '../../range/state/merge/merged-by.ts';
 import type { Merging } from '../../log/commands/merging.ts';
 import { isFree, mustThaw, nextStep } from './next-step.ts';
@@ -38,7 +38,7 @@ const REST_TICKS_MAX = 1200;
  * the cluster itself, and nothing else. `unreachable`: a merge needs all replicas, and this node has no connection to one.
  */
 export type MergeResult =
-  | { readonly kind: 'done' | 'apart' | 'busy' | 'too-large' | 'reserved' }
+  | { readonly kind: 'done' | 'apart' | 'busy' | 'too-large' | 'too-many-indexes' | 'reserved' }
   | { readonly kind: 'elsewhere'; readonly leader: NodeId | 0 }
   | { readonly kind: 'unreachable'; readonly node: NodeId };
 
@@ -226,6 +226,10 @@ export class Merges implements Service {
       this.#settle(right.id, { kind: 'busy' });
       return;
     }
+    if (!fitTogether(left.descriptor, right.descriptor)) {
+      this.#settle(right.id, { kind: 'too-many-indexes' });
+      return;
+    }
     const { start } = localKeys(right.id);
     const { tree, settings, life } = this.#context;
     const keysMax = LOCAL_STEPS_MAX * settings.stepRows;
@@ -275,6 +279,9 @@ export class Merges implements Service {
       const { attempt, generation } = merging;
       right.proposeStep({ kind: 'freeze', attempt, left: left.id, generation, nodes });
       this.#ranges.wake(right);
+    } else if (step === 'absorb' && right !== undefined && !fitTogether(left.descriptor, right.descriptor)) {
+      // One of them has grown since the merge began.
+      left.proposeStep({ kind: 'abandon', attempt: merging.attempt });
     } else if (step === 'absorb' && right !== undefined) {
       const { index, term } = right.applied;
       const content = decodeUtf8(encodeDescriptor(right.descriptor)) ?? '';

@@ -7,7 +7,7 @@ import {
   RANGE_RECORDS,
   type RangeRecord,
 } from '@holdfast/catalog';
-import { compareBytes, fromHex, type RangeId } from '@holdfast/io';
+import { compareBytes, fromHex, type RangeId, type KeyInterval } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
 import { readStoredValue } from '../../base/stored-value.ts';
 import { SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
@@ -32,6 +32,11 @@ export class PlacementRecords {
 
   constructor(tree: Pick<Tree, 'get' | 'iterator'>) {
     this.#tree = tree;
+  }
+
+  /** The keys of each range. */
+  get bounds(): readonly KeyInterval[] {
+    return this.#sorted;
   }
 
   get orders(): ReadonlyMap<RangeId, PlacementOrder> {

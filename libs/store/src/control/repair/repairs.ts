@@ -26,6 +26,8 @@ export interface RepairsContext {
  * range with keys in its span transfers its leadership, requests a snapshot from the new leader, and applies nothing
  * until it has installed it, even if it is not newer than its own state.
  *
+ * A replica that an exception has stopped is replaced in the same way, if the range has a healthy leader.
+ *
  * A table stays in the tree while one of its ranges has no other voter, because most of it is still readable.
  */
 export class Repairs implements Service {
@@ -71,7 +73,7 @@ export class Repairs implements Service {
       if (replica.applier.isStuck || (spans.length > 0 && touchesAny(replica, spans))) this.#step(replica);
       else if (this.#waited.delete(replica)) {
         replica.applier.hold(false);
-        this.#context.observer.repaired?.(replica.id);
+        if (!replica.applier.isResumed) this.#context.observer.repaired?.(replica.id);
         this.#ranges.wake(replica);
       }
     }

@@ -1,10 +1,18 @@
 import type { DiskSpace, NodeId } from '@holdfast/io';
 import type { TreeEvent } from '@holdfast/lsm';
-import { encodeNodeState, type Frame, FrameType, readNodeState } from '@holdfast/wire';
+import {
+  allSteps,
+  encodeNodeState,
+  type Frame,
+  FrameType,
+  readNodeState,
+  type Transaction,
+} from '@holdfast/wire';
 import type { NodeLog } from '../../log/node-log.ts';
 import type { Replica } from '../../range/replica.ts';
 import { META_RANGE } from '../../range/bootstrap.ts';
 import { FlushRetry } from './flush-retry.ts';
+import { classifyTransaction, measureSteps, type SpaceUse } from './space-use.ts';
 import { LeadershipShedder } from '../leadership/leadership-shedder.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { PeerLink } from '../../base/peers/peer-link.ts';
@@ -24,22 +32,29 @@ const SAVE_MS = 1_000;
 /** A small memtable is flushed later. */
 const SMALL_FLUSH_MS = 20_000;
 const SMALL_FLUSH_BYTES = 64 * 1024;
+/** Writes that move rows can use one byte in this many of the needed space. A flush that leaves the needed space renews this share. */
+const MOVED_SHARE = 4;
+/** How long old versions are kept while the disk is nearly full, in milliseconds: enough for running requests. */
+export const SHORT_RETENTION_MS = 10_000;
+/** Otherwise the share is renewed when compactions work and have had time to drop the old versions of the rows. */
+const SHARE_RENEWAL_MS = SHORT_RETENTION_MS + 2 * SAVE_MS;
 
 /**
  * Tracks the free disk space of all nodes, and decides which writes are accepted when it is low.
  *
  * Flushes and merges free space in the end, but need some first, so a disk must never fill completely. A node is *short
- * of space* when less is free than these need. It then accepts only deletions and the records of the cluster itself,
- * and offers the ranges that it leads to nodes with space.
+ * of space* when less is free than these need. It then accepts only the records of the cluster itself and writes that
+ * do not grow the data (see {@link SpaceUse}), and offers the ranges that it leads to nodes with space.
  */
 export class DiskSpaceMonitor implements Service {
   readonly peerFrames = [
     [FrameType.nodeState, (peer: NodeId, frame: Frame) => this.#learn(peer, frame.payload)],
   ] as const;
   readonly #context: NodeContext;
-  readonly #log: Pick<NodeLog, 'isShort' | 'takesSmall' | 'segmentBytes'>;
+  readonly #log: Pick<NodeLog, 'isShort' | 'takesSmall' | 'takesBytes' | 'segmentBytes'>;
   readonly #peers: Peers;
   readonly #ranges: Ranges;
+  readonly #isInternal: (keyspace: number) => boolean;
   readonly #flushRetry: FlushRetry;
   readonly #offers = new LeadershipShedder();
   readonly #shortPeers = new Set<NodeId>();
@@ -53,13 +68,21 @@ export class DiskSpaceMonitor implements Service {
   #savedMs = Number.NEGATIVE_INFINITY;
   #flushedMs = Number.NEGATIVE_INFINITY;
   #isShort = false;
+  /** Bytes that moving writes have used of their share. */
+  #movedBytes = 0;
+  #movedMs = Number.NEGATIVE_INFINITY;
+  /** A compaction has finished since the last moving write. */
+  #hasCompacted = false;
 
+  /** @param isInternal whether a keyspace has the rows of leases, locks and queues */
   constructor(
     context: NodeContext,
-    log: Pick<NodeLog, 'isShort' | 'takesSmall' | 'segmentBytes'>,
+    log: Pick<NodeLog, 'isShort' | 'takesSmall' | 'takesBytes' | 'segmentBytes'>,
     peers: Peers,
     ranges: Ranges,
+    isInternal: (keyspace: number) => boolean,
   ) {
+    this.#isInternal = isInternal;
     this.#context = context;
     this.#log = log;
     this.#peers = peers;
@@ -77,13 +100,15 @@ export class DiskSpaceMonitor implements Service {
     return this.#space;
   }
 
-  /** There is space for deletions. */
+  /** There is space for deletions. They must not stall the tree, because strong reads wait until committed entries are applied. */
   get takesDeletions(): boolean {
-    return this.#log.takesSmall;
+    return this.#log.takesSmall && !this.#context.tree.isNearStallForSpace;
   }
 
   treeEvent(event: TreeEvent): void {
     this.#flushRetry.heard(event);
+    if (event.type === 'compaction-end') this.#hasCompacted = true;
+    if (event.type === 'flush-end' && this.#freeBytes >= this.#neededBytes) this.#movedBytes = 0;
   }
 
   #learn(peer: NodeId, payload: Uint8Array): void {
@@ -106,6 +131,26 @@ export class DiskSpaceMonitor implements Service {
     // A write that a majority has no space for would never be committed.
     const withFreeSpace = voters.filter((voter) => voter === self || this.hasSpaceAt(voter));
     return withFreeSpace.length * 2 > voters.length;
+  }
+
+  /**
+   * As {@link hasSpaceFor}, for a transaction. One that moves rows is charged to their share.
+   * @param isPart it is the part for this range of a transaction that another range decides
+   */
+  admits(replica: Replica, transaction: Transaction, isPart: boolean): boolean {
+    if (this.hasSpaceFor(replica, false)) return true;
+    const use: SpaceUse = classifyTransaction(transaction, this.#isInternal, isPart);
+    if (use !== 'moves') return use === 'frees' && this.takesDeletions;
+    const bytes = measureSteps(allSteps(transaction));
+    // The share must be enough to start a flush.
+    const shareBytes = Math.max(2 * SMALL_FLUSH_BYTES, this.#neededBytes / MOVED_SHARE);
+    if (this.#movedBytes >= shareBytes || !this.takesDeletions || !this.#log.takesBytes(bytes)) return false;
+    // Other nodes protect their logs themselves, and this one does not flush for their sake.
+    if (!this.#isShort) return true;
+    this.#movedBytes += bytes;
+    this.#movedMs = this.#context.clock.monotonicMs();
+    this.#hasCompacted = false;
+    return true;
   }
 
   /** A newly connected peer does not have the state of this node. */
@@ -135,11 +180,13 @@ export class DiskSpaceMonitor implements Service {
     const isShort = this.#log.isShort || this.#flushRetry.isDiskFull || this.#freeBytes < wantedBytes;
     if (isShort !== this.#isShort) {
       this.#isShort = isShort;
+      this.#movedBytes = 0;
       if (!isShort) tree.saveSpace(false);
       for (const link of this.#peers.links.values()) this.#outdated.add(link);
       observer.shortOfSpace?.(isShort, this.#freeBytes, wantedBytes);
     }
     for (const link of this.#outdated) this.#sendState(link);
+    if (this.#hasCompacted && nowMs - this.#movedMs >= SHARE_RENEWAL_MS) this.#movedBytes = 0;
     if (isShort && nowMs - this.#savedMs >= SAVE_MS) this.#saveSpace(nowMs);
     const offered = this.#offers.tick(isShort, this.#ranges.values(), (peer) => this.hasSpaceAt(peer));
     for (const replica of offered) this.#ranges.wake(replica);

@@ -1,4 +1,5 @@
 import type { TreeEvent } from '@holdfast/lsm';
+import { BOUNDED_VERSION } from '../../base/format-version.ts';
 import { SHORT_LOG_LIMITS } from '../../base/settings.ts';
 import type { DiskSpaceMonitor } from './disk-space-monitor.ts';
 import type { IdleReclaimer } from './idle-reclaimer.ts';
@@ -16,21 +17,22 @@ const POLL_TICKS = 4;
 /**
  * Drops log entries that are in SSTables, and segments that no range needs. A range with few writes could keep its
  * entries for ever, and with them a segment and all later ones. Above `logDiskBytesKeep`, such a range therefore drops
- * them.
+ * them. A stopped replica needs its entries, which are copied to the end of the log instead.
  */
 export class LogCompaction implements Service {
-  readonly #context: Pick<NodeContext, 'tree' | 'settings'>;
+  readonly #context: Pick<NodeContext, 'tree' | 'settings' | 'life'>;
   readonly #log: NodeLog;
-  readonly #ranges: Pick<Ranges, 'values'>;
+  readonly #ranges: Pick<Ranges, 'values' | 'get'>;
   readonly #rounds: RangeScanner;
   readonly #diskSpace: Pick<DiskSpaceMonitor, 'isShort'>;
   readonly #idleReclaimer: Pick<IdleReclaimer, 'isIdle'>;
   #ticks = 0;
+  #isRewriting = false;
 
   constructor(
-    context: Pick<NodeContext, 'tree' | 'settings'>,
+    context: Pick<NodeContext, 'tree' | 'settings' | 'life'>,
     log: NodeLog,
-    ranges: Pick<Ranges, 'values' | 'rounds'>,
+    ranges: Pick<Ranges, 'values' | 'rounds' | 'get'>,
     diskSpace: Pick<DiskSpaceMonitor, 'isShort'>,
     idleReclaimer: Pick<IdleReclaimer, 'isIdle'>,
   ) {
@@ -69,7 +71,29 @@ export class LogCompaction implements Service {
       const base = replica.log.firstIndex() - 1;
       if (base + 1 > before) log.compacted(replica.id, base, replica.log.term(base) ?? 0);
     }
+    for (const range of pinned.keys()) {
+      const replica = this.#ranges.get(range);
+      if (replica?.applier.failure !== undefined) this.#rewrite(replica, limits.logDiskBytesKeep);
+    }
     log.dropSegments();
     if (isIdle) log.releaseSpares();
+  }
+
+  /** @param keepBytes the size of the node log up to which old segments may stay */
+  #rewrite({ id, log: own, raft, applied }: Replica, keepBytes: number): void {
+    const log = this.#log;
+    // The log must shrink by more than the copy adds, or it would be copied again and again.
+    const isWorthwhile = log.uncompressedBytes > keepBytes + 2 * (own.bytes + log.segmentBytes);
+    const isSynced = !raft.hasReady() && raft.stable === raft.last && raft.last === own.lastIndex();
+    // Until an upgrade is finalized, the previous release must be able to read the log.
+    if (this.#isRewriting || !isWorthwhile || !isSynced || applied.commandVersion < BOUNDED_VERSION) return;
+    const entries = own.entries(own.firstIndex(), own.lastIndex() + 1, Number.POSITIVE_INFINITY) ?? [];
+    if (entries.length === 0 || !log.takes(entries)) return;
+    this.#isRewriting = true;
+    log.rewrite(id, entries);
+    log.commit((error) => {
+      this.#isRewriting = false;
+      if (error !== undefined) this.#context.life.fail(error);
+    });
   }
 }

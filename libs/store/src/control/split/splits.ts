@@ -9,11 +9,13 @@ import type { Replica } from '../../range/replica.ts';
 import { decodeKeyspaceId, localKeys, decodeUserKey } from '../../base/tree-keys.ts';
 import { nextStepEnd } from '../../range/state/split/local-steps.ts';
 import type { RangeIds } from './range-ids.ts';
+import type { PlacementRecords } from '../placement/placement-records.ts';
+import { hasRoomInMap } from './map-size.ts';
 import { restAfterStep } from './pace.ts';
 import { encodeSplitStep, type SplitStep } from '../../log/commands/splitting.ts';
 
 /** The result of a requested split. `moved`: the range no longer has the key, or this node no longer leads it. */
-export type SplitResult = 'done' | 'moved' | 'busy';
+export type SplitResult = 'done' | 'moved' | 'busy' | 'map-full';
 
 interface Wanted {
   readonly key: Uint8Array;
@@ -31,6 +33,7 @@ export class Splits implements Service {
   readonly #ranges: Ranges;
   readonly #diskSpace: Pick<DiskSpaceMonitor, 'isShort'>;
   readonly #ids: RangeIds;
+  readonly #records: Pick<PlacementRecords, 'bounds'>;
   readonly #wanted = new Map<Replica, Wanted>();
   readonly #busy = new Set<Replica>();
   /** The latest series of steps of each range, and the time of its first step in monotonic milliseconds. */
@@ -41,7 +44,9 @@ export class Splits implements Service {
     ranges: Ranges,
     diskSpace: Pick<DiskSpaceMonitor, 'isShort'>,
     ids: RangeIds,
+    records: Pick<PlacementRecords, 'bounds'>,
   ) {
+    this.#records = records;
     this.#context = context;
     this.#ranges = ranges;
     this.#diskSpace = diskSpace;
@@ -62,6 +67,8 @@ export class Splits implements Service {
       (known !== undefined && !equalBytes(known.key, key));
     if (isOther || isChanging) {
       done('busy');
+    } else if (known === undefined && !hasRoomInMap(this.#records.bounds, key)) {
+      done('map-full');
     } else if (known?.isMergeable === true && !isMergeable) {
       // The range exists soon. The caller then finds it, and it is kept.
       done('moved');

@@ -37,7 +37,7 @@ it('ends the lock of a transaction in one range although it still waits for one 
   const parts = [
     { clock, tree: { writable: () => undefined }, hybridClock: { observe: () => undefined }, settings: {} },
     { wake: () => undefined },
-    { hasSpaceFor: () => true },
+    { admits: () => true },
     { locate },
     () => undefined,
   ] as unknown as ConstructorParameters<typeof Participant>;

@@ -29,7 +29,7 @@ import {
 } from '../unique/claim-messages.ts';
 import type { PlannedWrite } from '../../range/state/writes/planned-write.ts';
 import { lookUpClaims, toTransaction } from '../unique/claimed-values.ts';
-import { hasIntervals, countOps, partition, collectUsedKeys, onlyDeletes } from './partition.ts';
+import { hasIntervals, countOps, partition, collectUsedKeys } from './partition.ts';
 import { type RangeAnswer, type RangeRpc, type RangeRequest, refusal, type Reply } from './range-rpc.ts';
 import type { RangeLocator } from './range-locator.ts';
 import type { PreparedPart } from '../../range/state/transactions/records.ts';
@@ -56,7 +56,7 @@ interface Watched {
 export class Participant {
   readonly #context: ParticipantContext;
   readonly #ranges: Pick<Ranges, 'due' | 'wake'>;
-  readonly #diskSpace: Pick<DiskSpaceMonitor, 'hasSpaceFor'>;
+  readonly #diskSpace: Pick<DiskSpaceMonitor, 'admits'>;
   readonly #locator: RangeLocator;
   readonly #calls: () => RangeRpc;
   /** Requests that wait for a lock, by range and transaction: it can have locked its keys in another range of this node. */
@@ -66,7 +66,7 @@ export class Participant {
   constructor(
     context: ParticipantContext,
     ranges: Pick<Ranges, 'due' | 'wake'>,
-    diskSpace: Pick<DiskSpaceMonitor, 'hasSpaceFor'>,
+    diskSpace: Pick<DiskSpaceMonitor, 'admits'>,
     locator: RangeLocator,
     calls: () => RangeRpc,
   ) {
@@ -182,8 +182,7 @@ export class Participant {
     };
     const replica = this.#locator.locate(request.key)?.replica;
     if (replica?.isLeader !== true) return reply(refusal('HF_NOT_LEADER'));
-    if (!this.#diskSpace.hasSpaceFor(replica, onlyDeletes(transaction)))
-      return reply(refusal('HF_DISK_FULL'));
+    if (!this.#diskSpace.admits(replica, transaction, true)) return reply(refusal('HF_DISK_FULL'));
     if (this.#context.tree.writable() !== undefined) return reply(refusal('HF_OVERLOADED'));
     if (usesDocuments(transaction) && replica.proposals.version < DOCUMENTS_VERSION)
       return reply(refusal('HF_UNSUPPORTED'));

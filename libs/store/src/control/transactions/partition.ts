@@ -6,7 +6,7 @@ import {
   keySuccessor,
   type RangeId,
 } from '@holdfast/io';
-import { allSteps, type CheckStep, Condition, OpKind, readSeenRows, type Transaction } from '@holdfast/wire';
+import { type CheckStep, Condition, OpKind, readSeenRows, type Transaction } from '@holdfast/wire';
 import type { RangeDescriptor } from '../../range/state/descriptor.ts';
 import { dataKey } from '../../base/tree-keys.ts';
 import type { UsedKeys } from '../../range/state/transactions/lock-table.ts';
@@ -135,9 +135,4 @@ export function withoutIntervals(part: TransactionPart): TransactionPart {
 /** The number of ops that the steps of a transaction take in a command, with their head. */
 export function countOps({ checks, success, failure }: Transaction): number {
   return 1 + checks.length + success.length + failure.length;
-}
-
-/** Whether all steps are deletions, which are accepted on an almost full disk. */
-export function onlyDeletes(transaction: Transaction): boolean {
-  return allSteps(transaction).every(({ kind }) => kind === OpKind.delete);
 }

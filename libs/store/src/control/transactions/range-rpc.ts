@@ -79,7 +79,7 @@ export class RangeRpc implements Service {
     }
     const leader = range?.leader ?? 0;
     if (leader === 0 || !this.#peers.connected(leader)) {
-      reply(refusal('HF_NOT_LEADER'));
+      reply(refusal(range?.replica?.applier.failure === undefined ? 'HF_NOT_LEADER' : 'HF_RANGE_STOPPED'));
       return;
     }
     this.#lastId = (this.#lastId + 1) % 2 ** 32;

@@ -5,7 +5,7 @@ import { MutationKind } from '../../log/commands/command.ts';
 import { outcomeOfRead } from '../../range/state/writes/decide-transaction.ts';
 import { APPLIED, type MutationOutcome } from '../../range/state/writes/outcome.ts';
 import type { NodeContext } from '../../base/node-context.ts';
-import type { WriteFailure, WriteWaiter } from '../../range/proposals.ts';
+import { hasUnknownOutcome, type WriteFailure, type WriteWaiter } from '../../range/proposals.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
 import { addTransaction } from './add-transaction.ts';
@@ -59,6 +59,8 @@ export interface TransactionRequest {
   readonly deadlineMs: number;
   /** It has an idempotency key, so an earlier attempt may have been applied. */
   readonly isNamed: boolean;
+  /** It only reads, and the log has no space for it. */
+  readonly avoidsLog?: boolean | undefined;
   /** The command for its part in this range: with the idempotency key, if any. */
   command(waiter: WriteWaiter, ops: number, isAlone: boolean): CommandBuilder;
   /** The client still waits. */
@@ -178,7 +180,7 @@ export class RunningTransaction {
     this.#holdsSinceMs = Number.POSITIVE_INFINITY;
     this.#readAt = undefined;
     const takesNoLocks = parts.length > 1 && this.#overtaken < OVERTAKEN_MAX && isReadOnly(transaction);
-    if (takesNoLocks) {
+    if (takesNoLocks || this.#request.avoidsLog === true) {
       const id = this.#id;
       this.#read(id, parts).catch(() => this.#attemptFailed(id, 'HF_INTERNAL'));
       return;
@@ -476,11 +478,11 @@ export class RunningTransaction {
     }
   }
 
-  /** The decision was not proposed or not applied; with `stopped`, that is unknown. */
+  /** The decision was not proposed or not applied; after some failures, that is unknown. */
   #fail(failure: WriteFailure, leader: Parameters<WriteWaiter['failed']>[2] = 0): void {
     if (this.#isOver) return;
     this.#end();
-    if (failure !== 'stopped') this.#release(() => true);
+    if (!hasUnknownOutcome(failure)) this.#release(() => true);
     this.#request.failed(
       failure,
       failure === 'not-leader' ? leader || this.#request.replica.likelyLeader : leader,

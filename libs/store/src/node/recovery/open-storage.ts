@@ -1,5 +1,5 @@
-import { joinPath, type Kernels, type RangeId } from '@holdfast/io';
-import { Tree, type TreeListener } from '@holdfast/lsm';
+import { type Disk, type DiskLock, isDiskFull, joinPath, type Kernels, type RangeId } from '@holdfast/io';
+import { removeReserve, Tree, type TreeListener } from '@holdfast/lsm';
 import { NodeLog } from '../../log/node-log.ts';
 import type { RecoveredGroup } from '../../log/recovered-group.ts';
 import type { NodeOptions } from '../../base/node-options.ts';
@@ -8,6 +8,31 @@ import { clearScratch, SCRATCH_DIRECTORY } from '../../range/snapshot/scratch-di
 
 /** The reserve has at most this fraction of the disk: one byte in 16. */
 const RESERVE_SHARE = 16;
+
+/** With less free space, a node gives up its reserve to start: it rewrites its manifest and hard states, and may need a segment. */
+const START_BYTES = 4 * 1024 * 1024;
+
+/**
+ * Locks a data directory, and deletes the reserve of its tree if the disk is too full for a start. The tree creates it again when
+ * there is space.
+ *
+ * @throws DiskError
+ */
+export async function lockDirectory(disk: Disk, directory: string): Promise<DiskLock> {
+  const release = (): Promise<boolean> => removeReserve(disk, joinPath(directory, 'tree'));
+  // The lock itself needs a block. A directory that is in use fails with `ELOCKED` before that.
+  const lock = await disk.lock(directory).catch(async (error: unknown) => {
+    if (!isDiskFull(error) || !(await release())) throw error;
+    return disk.lock(directory);
+  });
+  try {
+    if ((await disk.space(directory)).freeBytes < START_BYTES) await release();
+    return lock;
+  } catch (error) {
+    await lock.release();
+    throw error;
+  }
+}
 
 /** The recovered files of a node. */
 export interface Storage {

@@ -11,6 +11,7 @@ import { appliedMarkId, encodeAppliedMark } from '../../range/state/applied-mark
 import { CommandBuilders } from '../../log/commands/command-builders.ts';
 import { NodeTime } from '../../base/time/node-time.ts';
 import { UNPACED } from '../../range/state/indexes/paced-work.ts';
+import { FailedEntries } from '../../range/failed-entries.ts';
 import { RangeLayout } from '../../range/range-layout.ts';
 import { META_RANGE } from '../../range/bootstrap.ts';
 import { handshakeSelf } from '../../base/peers/handshake-self.ts';
@@ -81,6 +82,7 @@ class Directory {
       time,
       observer: {},
       builders: new CommandBuilders(),
+      failedEntries: new FailedEntries({ content: {}, update: async () => undefined }, tree),
       layout: new RangeLayout(),
       pacing: UNPACED,
     };

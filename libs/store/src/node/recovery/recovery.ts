@@ -4,14 +4,14 @@ import type { NodeLog } from '../../log/node-log.ts';
 import type { RecoveredGroup } from '../../log/recovered-group.ts';
 import {
   appliedMarkId,
-  descriptorMarkId,
   encodeAppliedMark,
   isAbsorbedMark,
   isRemovalMark,
   rangeOfDescriptorMark,
 } from '../../range/state/applied-mark.ts';
 import type { CommandVersion } from '../../base/format-version.ts';
-import { decodeDescriptor, encodeDescriptor, type RangeDescriptor } from '../../range/state/descriptor.ts';
+import type { RangeDescriptor } from '../../range/state/descriptor.ts';
+import { addMarks, descriptorMarks, readDescriptor } from '../../range/state/descriptor-marks.ts';
 import { createsRange } from '../../log/commands/splitting.ts';
 import type { Replica } from '../../range/replica.ts';
 import { membershipTreeKey, type Member, storedMembership } from '../../base/member-list.ts';
@@ -118,10 +118,9 @@ export function keepBases(log: NodeLog, replicas: ReadonlyMap<RangeId, Replica>)
 export function readDescriptors(tree: Tree): readonly RangeDescriptor[] {
   const descriptors: RangeDescriptor[] = [];
   for (const mark of tree.markedGroups()) {
-    if (rangeOfDescriptorMark(mark) === undefined || isRemovalMark(tree.mark(mark)!)) continue;
-    const descriptor = decodeDescriptor(tree.mark(mark)!);
-    assert(descriptor !== undefined, 'a stored descriptor is readable');
-    descriptors.push(descriptor);
+    const range = rangeOfDescriptorMark(mark);
+    if (range !== undefined && !isRemovalMark(tree.mark(mark)!))
+      descriptors.push(readDescriptor(tree, range));
   }
   return descriptors;
 }
@@ -138,7 +137,7 @@ async function writeInitialState(
 ): Promise<void> {
   const batch = new WriteBatch();
   for (const descriptor of ranges) {
-    batch.mark(descriptorMarkId(descriptor.id), encodeDescriptor(descriptor));
+    addMarks(batch, descriptorMarks(tree, descriptor));
     if (descriptor.id === META_RANGE) {
       batch.put(keyspaceKey(DEFAULT_KEYSPACE.name), INITIAL_REVISION, encodeKeyspace(DEFAULT_KEYSPACE));
       const membership = storedMembership(bootstrapMembership(founders, ranges, commandVersion));

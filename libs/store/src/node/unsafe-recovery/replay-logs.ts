@@ -4,9 +4,8 @@ import { CommandReader } from '../../log/commands/command-reader.ts';
 import { mergeStepIn } from '../../log/commands/merging.ts';
 import { readAppliedMark } from '../../range/open-replica.ts';
 import { type AppliedMark, firstMark, markAt } from '../../range/state/applied-mark.ts';
-import { createdBy, describedBy, isOutdated } from '../../range/state/described-by.ts';
+import { effectOf } from '../../range/state/described-by.ts';
 import type { RangeDescriptor } from '../../range/state/descriptor.ts';
-import { mergedBy } from '../../range/state/merge/merged-by.ts';
 import { StateMachine } from '../../range/state/state-machine.ts';
 import type { Storage } from '../recovery/open-storage.ts';
 
@@ -81,7 +80,7 @@ export async function replayLogs(
     const step = kind === EntryKind.normal ? mergeStepIn(data) : undefined;
     if (step?.kind === 'thaw') left.thawedAt = left.applied.index + 1;
     if (merging === undefined || step?.kind !== 'absorb') return true;
-    if (mergedBy(left.descriptor, step, 0, false) === undefined) return true;
+    if (effectOf(new CommandReader(data), left.descriptor).descriptor === undefined) return true;
     const right = replicas.get(merging.right);
     if (right === undefined) return false;
     await replay(right);
@@ -105,10 +104,10 @@ async function applyEntry(
   if (isCommand && (before.frozen === undefined || mergeStepIn(entry.data)?.kind === 'thaw')) {
     const command = new CommandReader(entry.data);
     const isLocked = (machine?.transactions.locks.held.size ?? 0) > 0;
-    after = describedBy(command, before, isOutdated(command, before), isLocked);
-    created = after && createdBy(command, before);
+    const effect = effectOf(command, before, isLocked);
+    ({ descriptor: after, created } = effect);
     replica.applied = markAt(entry, replica.applied, command);
-    await machine?.apply(command, replica.applied, undefined, after, created);
+    await machine?.apply(command, replica.applied, undefined, effect);
   } else {
     if (entry.kind === EntryKind.confChange) {
       // An earlier recovery can have replaced the configuration that the change refers to.

@@ -14,7 +14,8 @@ import {
   REMOVAL_MARK,
 } from '../../range/state/applied-mark.ts';
 import { ClosedKeyspaces } from '../../range/state/closed-keyspaces.ts';
-import { encodeDescriptor, type RangeDescriptor } from '../../range/state/descriptor.ts';
+import type { RangeDescriptor } from '../../range/state/descriptor.ts';
+import { addMarks, descriptorMarks } from '../../range/state/descriptor-marks.ts';
 import type { Storage } from '../recovery/open-storage.ts';
 import { readDescriptors } from '../recovery/recovery.ts';
 import type { RecoveryPlan } from './plan-recovery.ts';
@@ -78,13 +79,12 @@ export async function rewriteRanges(storage: Storage, plan: RecoveryPlan, self: 
       frozen: undefined,
     };
     own.push(descriptor);
-    batch.mark(descriptorMarkId(id), encodeDescriptor(descriptor));
     batch.mark(appliedMarkId(id), encodeAppliedMark(latest));
   }
   const follower = isMetaLearner ? stored.find(({ id }) => id === META_RANGE) : undefined;
-  if (follower !== undefined)
-    batch.mark(descriptorMarkId(META_RANGE), encodeDescriptor({ ...follower, conf: metaConf }));
+  if (follower !== undefined) addMarks(batch, descriptorMarks(tree, { ...follower, conf: metaConf }));
   for (const old of replaced) await deleteReplicaData(tree, old, own);
+  for (const descriptor of own) addMarks(batch, descriptorMarks(tree, descriptor));
   tree.apply(batch);
   for (const old of local.values()) await deleteReplicaData(tree, old, own);
   await tree.flush();

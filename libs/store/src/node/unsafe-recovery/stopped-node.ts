@@ -16,7 +16,7 @@ import { MemberList } from '../../base/member-list.ts';
 import type { NodeOptions } from '../../base/node-options.ts';
 import { DEFAULT_SETTINGS } from '../../base/settings.ts';
 import { checkLogEnds, hasLostTree } from '../recovery/check-log-ends.ts';
-import { openStorage, type Storage } from '../recovery/open-storage.ts';
+import { lockDirectory, openStorage, type Storage } from '../recovery/open-storage.ts';
 import { readDescriptors } from '../recovery/recovery.ts';
 import { SCRATCH_DIRECTORY } from '../../range/snapshot/scratch-directory.ts';
 import { readAppliedMark } from '../../range/open-replica.ts';
@@ -98,7 +98,7 @@ async function withStorage<R>(
   if (identity === undefined) throw new RecoveryError(`${directory} is not the data directory of a node`);
   if (identity.removed)
     throw new RecoveryError(`node ${identity.nodeId} was removed from the cluster: leave its directory out`);
-  const lock = await disk.lock(directory);
+  const lock = await lockDirectory(disk, directory);
   try {
     if (await hasLostTree(disk, directory, identity))
       throw new RecoveryError(

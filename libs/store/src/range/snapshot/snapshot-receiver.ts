@@ -52,7 +52,9 @@ class Staging {
   /** Ticks since the last chunk. */
   idleTicks = 0;
   head: SnapshotHead | undefined;
-  headBytes: Uint8Array = new Uint8Array(0);
+  /** The chunks so far while the head is incomplete, and their bytes. They are joined once, because a head can have hundreds. */
+  headParts: Uint8Array[] = [];
+  headBytes = 0;
   readonly paths: string[] = [];
   file: DiskFile | undefined;
   /** Received bytes of the current file. */
@@ -166,7 +168,8 @@ export class SnapshotReceiver {
     if (chunk.offset === 0) await this.#scratch.take(staging.directory);
     let data = chunk.data;
     if (staging.head === undefined) {
-      staging.headBytes = concatBytes([staging.headBytes, data]);
+      staging.headParts.push(data.slice());
+      staging.headBytes += data.length;
       data = this.#readHead(staging);
     }
     while (data.length > 0) data = await this.#storeInFile(staging, data);
@@ -186,15 +189,19 @@ export class SnapshotReceiver {
 
   /** Reads the head when it is complete, and returns the rest of the data. */
   #readHead(staging: Staging): Uint8Array {
-    const bytes = staging.headBytes;
-    if (bytes.length < HEAD_LENGTH_BYTES) return new Uint8Array(0);
-    const end = HEAD_LENGTH_BYTES + toDataView(bytes).getUint32(0, true);
+    const { headParts, headBytes } = staging;
+    if (headBytes < HEAD_LENGTH_BYTES) return new Uint8Array(0);
+    const start = concatBytes(
+      headParts.slice(0, HEAD_LENGTH_BYTES).map((part) => part.subarray(0, HEAD_LENGTH_BYTES)),
+    );
+    const end = HEAD_LENGTH_BYTES + toDataView(start).getUint32(0, true);
     if (end > SNAPSHOT_HEAD_BYTES_MAX + HEAD_LENGTH_BYTES) throw new Error('a snapshot head above its limit');
-    if (bytes.length < end) return new Uint8Array(0);
+    if (headBytes < end) return new Uint8Array(0);
+    const bytes = concatBytes(headParts);
     const head = decodeSnapshotHead(bytes.subarray(HEAD_LENGTH_BYTES, end));
     if (head === undefined) throw new Error('a snapshot head that this version does not read');
     staging.head = head;
-    staging.headBytes = new Uint8Array(0);
+    staging.headParts = [];
     return bytes.subarray(end);
   }
 

@@ -12,13 +12,9 @@ import {
 import type { Tree } from '@holdfast/lsm';
 import type { SnapshotMeta } from '@holdfast/raft';
 import type { SnapshotAck, SnapshotChunk } from '@holdfast/wire';
-import {
-  type AppliedMark,
-  appliedMarkId,
-  decodeAppliedMark,
-  descriptorMarkId,
-} from '../state/applied-mark.ts';
-import { decodeDescriptor, type RangeDescriptor } from '../state/descriptor.ts';
+import { type AppliedMark, appliedMarkId, decodeAppliedMark } from '../state/applied-mark.ts';
+import type { RangeDescriptor } from '../state/descriptor.ts';
+import { readDescriptor } from '../state/descriptor-marks.ts';
 import type { NodeBuggifyPoint } from '../../base/buggify.ts';
 import type { Replica } from '../replica.ts';
 import { SPANS_MAX, listSpans } from '../../base/tree-keys.ts';
@@ -284,11 +280,9 @@ function readState(
   tree: Tree,
   range: RangeId,
 ): { readonly mark: AppliedMark; readonly descriptor: RangeDescriptor } {
-  const [mark, described] = [tree.mark(appliedMarkId(range)), tree.mark(descriptorMarkId(range))];
-  assert(mark !== undefined && described !== undefined, 'a leader has the state of its range');
-  const descriptor = decodeDescriptor(described);
-  assert(descriptor !== undefined, 'a stored descriptor is readable');
-  return { mark: decodeAppliedMark(mark), descriptor };
+  const mark = tree.mark(appliedMarkId(range));
+  assert(mark !== undefined, 'a leader has the state of its range');
+  return { mark: decodeAppliedMark(mark), descriptor: readDescriptor(tree, range) };
 }
 
 async function openAll(

@@ -33,8 +33,9 @@ type MarkedCommand = Pick<CommandReader, 'version' | 'lastRevision' | 'timeMs'> 
 
 const MARK_BYTES = 40;
 const UPGRADE_BYTES = 8;
-/** Range ids are lower than this, because each range has two marks in the tree. */
+/** Range ids are lower than this. The id of a mark is the id of its range plus a multiple of it. */
 const RANGE_ID_LIMIT = 2 ** 31;
+const INDEX_POSITION_LIMIT = 2 ** 20;
 
 /** The mark of a range that the entry at `mark` creates: its own log is empty. */
 export function firstMark(mark: AppliedMark): AppliedMark {
@@ -69,6 +70,12 @@ export function descriptorMarkId(range: RangeId): number {
   return appliedMarkId(range) + RANGE_ID_LIMIT;
 }
 
+/** The mark of the tree with the index at this position in the descriptor of the range. */
+export function indexMarkId(range: RangeId, position: number): number {
+  assert(position < INDEX_POSITION_LIMIT, 'a range has fewer than 2^20 indexes');
+  return (2 + position) * RANGE_ID_LIMIT + appliedMarkId(range);
+}
+
 /** In place of the descriptor: the replica was removed, and its log may not be deleted yet. */
 export const REMOVAL_MARK: Uint8Array = Uint8Array.of(0);
 
@@ -86,7 +93,7 @@ export function isAbsorbedMark(descriptor: Uint8Array | undefined): boolean {
 
 /** The range of a descriptor mark; undefined for other marks. */
 export function rangeOfDescriptorMark(mark: number): RangeId | undefined {
-  return mark >= RANGE_ID_LIMIT ? rangeId(mark - RANGE_ID_LIMIT) : undefined;
+  return Math.floor(mark / RANGE_ID_LIMIT) === 1 ? rangeId(mark - RANGE_ID_LIMIT) : undefined;
 }
 
 export function encodeAppliedMark(mark: AppliedMark): Uint8Array {

@@ -15,6 +15,9 @@ import { rightHalf, splitBy } from './split/halves.ts';
 import { decodeSplitStep } from '../../log/commands/splitting.ts';
 import { ClosedKeyspaces } from './closed-keyspaces.ts';
 import { type RangeDescriptor, rangeCovers } from './descriptor.ts';
+import { findExcess } from './descriptor-limits.ts';
+import { BOUNDED_VERSION } from '../../base/format-version.ts';
+import type { MutationOutcome } from './writes/outcome.ts';
 import { undecidedFences, withoutFence } from './write-fence.ts';
 
 /**
@@ -28,16 +31,39 @@ export function isOutdated(
   return generation !== descriptor.generation % 2 ** 32;
 }
 
-/**
- * The effect of a command on the descriptor of its range; undefined: none.
- * @param outdated see {@link isOutdated}
- * @param isLocked transactions have locked keys of the range
- */
-export function describedBy(
+/** What a command does to the descriptor of its range. It is determined before anything is changed. */
+export interface DescriptorEffect {
+  /** The descriptor after the command. Absent: unchanged. */
+  readonly descriptor?: RangeDescriptor;
+  /** The range that the command creates. */
+  readonly created?: RangeDescriptor | undefined;
+  /** The outcome of a command that would exceed a limit of the descriptor. It has no effect at all. */
+  readonly refusal?: MutationOutcome;
+}
+
+const NO_EFFECT: DescriptorEffect = {};
+
+/** @param isLocked transactions have locked keys of the range */
+export function effectOf(
+  command: CommandReader,
+  before: RangeDescriptor,
+  isLocked = false,
+): DescriptorEffect {
+  const after = describedBy(command, before, isOutdated(command, before), isLocked);
+  if (after === undefined) return NO_EFFECT;
+  const created = createdBy(command, before);
+  if (command.version < BOUNDED_VERSION) return { descriptor: after, created };
+  const refusal = findExcess(before, after);
+  if (refusal !== undefined) return { refusal };
+  return { descriptor: after.indexes.length === 0 ? after : { ...after, hasIndexMarks: true }, created };
+}
+
+/** The descriptor after a command, whatever its size; undefined: unchanged. @param outdated see {@link isOutdated} */
+function describedBy(
   command: CommandReader,
   descriptor: RangeDescriptor,
-  outdated = false,
-  isLocked = false,
+  outdated: boolean,
+  isLocked: boolean,
 ): RangeDescriptor | undefined {
   const { closed } = descriptor;
   const changing = command.onlyOp(MutationKind.index);
@@ -76,7 +102,7 @@ export function describedBy(
 }
 
 /** The range that a command creates; undefined: none. @param descriptor before the command */
-export function createdBy(command: CommandReader, descriptor: RangeDescriptor): RangeDescriptor | undefined {
+function createdBy(command: CommandReader, descriptor: RangeDescriptor): RangeDescriptor | undefined {
   const splitting = command.onlyOp(MutationKind.split);
   if (splitting === undefined) return undefined;
   const step = decodeSplitStep(splitting.value);

@@ -39,6 +39,8 @@ export interface RangeDescriptor {
   readonly closed: ClosedKeyspaces;
   /** The indexes that writes maintain, and which of them queries can use. */
   readonly indexes: readonly RangeIndex[];
+  /** Each index is stored in a mark of its own. Absent until the range has applied a change of version 5. */
+  readonly hasIndexMarks?: true | undefined;
   /** The range accepts only rows of a backup, with their original revisions. Absent in normal operation. */
   readonly restoring?: Exclude<RestoreState, 'none'> | undefined;
   /** While `restoring` is `cleared`: the fencing token of the restore whose rows are accepted. */
@@ -87,6 +89,7 @@ interface DescriptorJson {
   readonly closed?: string;
   /** Absent if empty. */
   readonly indexes?: readonly RangeIndexJson[];
+  readonly hasIndexMarks?: true;
   /** Absent in normal operation. */
   readonly restoring?: RangeDescriptor['restoring'];
   readonly restoreEpoch?: number;
@@ -128,6 +131,7 @@ export function encodeDescriptor(descriptor: RangeDescriptor): Uint8Array {
     ...(descriptor.confRevision > 0 && { confRevision: descriptor.confRevision }),
     ...(descriptor.closed.runs > 0 && { closed: descriptor.closed.toString() }),
     ...(descriptor.indexes.length > 0 && { indexes: descriptor.indexes.map(encodeRangeIndex) }),
+    ...(descriptor.hasIndexMarks && { hasIndexMarks: true }),
     ...(descriptor.restoring !== undefined && { restoring: descriptor.restoring }),
     ...(descriptor.restoreEpoch !== undefined && { restoreEpoch: descriptor.restoreEpoch }),
     ...(descriptor.fences !== undefined && { fences: descriptor.fences }),
@@ -178,6 +182,7 @@ export function decodeDescriptor(bytes: Uint8Array): RangeDescriptor | undefined
     confRevision: json.confRevision ?? 0,
     closed: ClosedKeyspaces.parse(json.closed ?? ''),
     indexes: (json.indexes ?? []).map(decodeRangeIndex),
+    ...(json.hasIndexMarks && { hasIndexMarks: true }),
     ...(json.restoring !== undefined && { restoring: json.restoring }),
     ...(json.restoreEpoch !== undefined && { restoreEpoch: json.restoreEpoch }),
     ...(json.fences !== undefined && { fences: json.fences }),

@@ -3,8 +3,9 @@ import { type Tree, WriteBatch } from '@holdfast/lsm';
 import type { Pacing } from '@holdfast/query';
 import { UNPACED } from './indexes/paced-work.ts';
 import { RangeTransactions, type TransactionState } from './transactions/range-transactions.ts';
-import { type AppliedMark, appliedMarkId, descriptorMarkId, encodeAppliedMark } from './applied-mark.ts';
-import { encodeDescriptor, type RangeDescriptor } from './descriptor.ts';
+import { type AppliedMark, appliedMarkId, encodeAppliedMark } from './applied-mark.ts';
+import type { RangeDescriptor } from './descriptor.ts';
+import { addMarks, descriptorMarks } from './descriptor-marks.ts';
 import type { CommandOverlay } from './writes/command-overlay.ts';
 import { DocumentWork } from './writes/document-work.ts';
 import { RecordedOutcomes } from './writes/recorded-outcomes.ts';
@@ -97,7 +98,7 @@ export class RangeState {
 
   /** The current command changes the descriptor. */
   describe(descriptor: RangeDescriptor): void {
-    this.batch.mark(descriptorMarkId(this.range), encodeDescriptor(descriptor));
+    addMarks(this.batch, descriptorMarks(this.tree, descriptor, this.#descriptor));
   }
 
   /** Writes the batch, together with the position of its command. */

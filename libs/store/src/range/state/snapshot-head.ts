@@ -19,8 +19,8 @@ export interface SnapshotHead {
   readonly files: readonly number[];
 }
 
-/** Most bytes of a head. The largest descriptor takes half of it. */
-export const SNAPSHOT_HEAD_BYTES_MAX = 4 * 1024 * 1024;
+/** Most bytes of a head. The largest descriptor fits: all its indexes with the longest definitions, each in the middle of a build. */
+export const SNAPSHOT_HEAD_BYTES_MAX: number = 256 * 1024 * 1024;
 export const HEAD_LENGTH_BYTES = 4;
 
 interface HeadJson {

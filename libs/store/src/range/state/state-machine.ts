@@ -7,6 +7,7 @@ import { ConditionKind, MutationKind } from '../../log/commands/command.ts';
 import type { MutationSink } from './writes/mutation-sink.ts';
 import { APPLIED, refused } from './writes/outcome.ts';
 import { applyIndexChange } from './indexes/apply-change.ts';
+import { undoEntries } from './indexes/undo-entries.ts';
 import { applyMergeStep } from './merge/apply-step.ts';
 import { applyRestoreStep } from './restore/restore-steps.ts';
 import { unclaimed } from '../../base/key-spans.ts';
@@ -22,13 +23,13 @@ import {
   ABSORBED_MARK,
   type AppliedMark,
   appliedMarkId,
-  descriptorMarkId,
   encodeAppliedMark,
   firstMark,
 } from './applied-mark.ts';
 import type { ChangeListener } from './change-listener.ts';
-import { isOutdated } from './described-by.ts';
-import { encodeDescriptor, type RangeDescriptor } from './descriptor.ts';
+import { type DescriptorEffect, isOutdated } from './described-by.ts';
+import type { RangeDescriptor } from './descriptor.ts';
+import { addMarks, closingMarks, descriptorMarks } from './descriptor-marks.ts';
 import { expireKey } from './writes/expire-key.ts';
 import type { ExpiryBound } from './expiry-bound.ts';
 import { type ApplyOptions, RangeState } from './range-state.ts';
@@ -109,26 +110,29 @@ export class StateMachine {
    * Returns a promise only when it must read from disk, or has much to do for indexes. The caller applies nothing else to this range before
    * it settles.
    *
-   * @param descriptor the descriptor after the command; undefined: unchanged
-   * @param created the range that the command creates; it begins with the time and revision of this one
+   * @param effect from `effectOf`. A range that the command creates begins with the time and revision of this one
    */
   apply(
     command: CommandReader,
     mark: AppliedMark,
     sink: MutationSink | undefined,
-    descriptor?: RangeDescriptor,
-    created?: RangeDescriptor,
+    { descriptor, created, refusal }: DescriptorEffect = {},
   ): Promise<void> | undefined {
     const state = this.#state;
     const { batch, rules } = state;
     assert(batch.count === 0, 'one command at a time');
     const isFrozen = state.descriptor?.frozen !== undefined;
     assert(!isFrozen || command.onlyOp(MutationKind.merge) !== undefined, 'a frozen range takes no writes');
+    if (refusal !== undefined) {
+      state.commit(mark);
+      sink?.settled(0, refusal);
+      return undefined;
+    }
     state.begin(mark);
     state.transactions.locks.held.locksAppends = command.version >= LEASES_VERSION;
     rules.isOutdated = state.descriptor !== undefined && isOutdated(command, state.descriptor);
     if (created !== undefined) {
-      batch.mark(descriptorMarkId(created.id), encodeDescriptor(created));
+      addMarks(batch, descriptorMarks(state.tree, created));
       batch.mark(appliedMarkId(created.id), encodeAppliedMark(firstMark(mark)));
     }
     const restoring = command.onlyOp(MutationKind.restoreStep);
@@ -145,6 +149,18 @@ export class StateMachine {
   /** Records an entry without data: a no-op, or a configuration change with `descriptor`. */
   applyMark(mark: AppliedMark, descriptor?: RangeDescriptor): void {
     if (descriptor !== undefined) this.#state.describe(descriptor);
+    this.#state.commit(mark);
+  }
+
+  /**
+   * Records an entry without its effect, and removes what an earlier attempt to apply it has left in the tree.
+   * @param mark has the revision of the entry before
+   */
+  async skip(mark: AppliedMark): Promise<void> {
+    const { tree, range, descriptor } = this.#state;
+    await undoEntries(tree, range, mark.revision);
+    if (descriptor?.splitting !== undefined)
+      await undoEntries(tree, descriptor.splitting.right, mark.revision);
     this.#state.commit(mark);
   }
 
@@ -168,10 +184,10 @@ export class StateMachine {
     await tree.ingest(paths, {
       marks: new Map([
         [appliedMarkId(range), encodeAppliedMark(mark)],
-        [descriptorMarkId(range), encodeDescriptor(descriptor)],
+        ...descriptorMarks(tree, descriptor),
         ...absorbed.ranges.flatMap((ended) => [
           [appliedMarkId(ended), EMPTY_BYTES] as const,
-          [descriptorMarkId(ended), ABSORBED_MARK] as const,
+          ...closingMarks(tree, ended, ABSORBED_MARK),
         ]),
       ]),
       rangeTombstones,

@@ -80,6 +80,10 @@ export class MaintenanceExecutor {
         throw new HoldfastError('HF_BAD_REQUEST', {
           detail: 'only leaderless keyspaces support this request',
         });
+      case 'inspect-entry':
+      case 'fence-entry':
+      case 'skip-entry':
+        throw new Error('a request about an entry is executed by `EntryRequests`');
       case 'indexes':
         return encodeIndexStates(descriptor.indexes.filter((index) => index.keyspace === keyspace));
       case 'digest': {

@@ -17,6 +17,8 @@ import type { Retention } from '../../control/membership/retention.ts';
 import { containsOpKeys } from '../../range/state/held-keys.ts';
 import type { Replica } from '../../range/replica.ts';
 import type { BatchedReadIndex } from '../../range/batched-read-index.ts';
+import type { FailedEntries } from '../../range/failed-entries.ts';
+import { EntryRequests, readEntryRequest } from '../maintenance/entry-requests.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import { mayBreak } from '../../base/buggify.ts';
 import type { NodeContext } from '../../base/node-context.ts';
@@ -70,6 +72,7 @@ export interface DataExecutorParts {
   readonly merges: Merges;
   readonly leaderless: Leaderless;
   readonly leaderships: BatchedReadIndex;
+  readonly failedEntries: FailedEntries;
 }
 
 /**
@@ -93,6 +96,7 @@ export class DataExecutor implements CallHost, Service {
   readonly #leaderless: Leaderless;
   readonly #reads: ReadExecutor;
   readonly #writes: WriteExecutor;
+  readonly #entries: EntryRequests;
   /** Calls with pending operations. */
   readonly #inFlight = new TransientMap<DataCall, Waiting>();
   #inFlightBytes = 0;
@@ -114,6 +118,7 @@ export class DataExecutor implements CallHost, Service {
       merges,
       leaderless,
       leaderships,
+      failedEntries,
     }: DataExecutorParts,
     onData?: (call: DataCall) => void,
   ) {
@@ -126,6 +131,7 @@ export class DataExecutor implements CallHost, Service {
     this.#onData = onData ?? ((call) => this.execute(call));
     this.#reads = new ReadExecutor(context, ranges, diskSpace, retention, leaderships, catalog);
     this.#writes = new WriteExecutor(context, ranges, diskSpace, catalog, transactions, { splits, merges });
+    this.#entries = new EntryRequests(ranges, failedEntries);
   }
 
   get inFlight(): number {
@@ -193,6 +199,8 @@ export class DataExecutor implements CallHost, Service {
       this.#leaderless.execute(call, op);
       return;
     }
+    const ofEntry = readEntryRequest(call.reader, op);
+    if (ofEntry !== undefined) return this.#entries.execute(call, op, ofEntry);
     const replica = this.#route(call, op);
     if (replica === undefined) return;
     replica.load.begin(call.reader, op);
@@ -285,11 +293,25 @@ export class DataExecutor implements CallHost, Service {
     }
     const replica = this.#ranges.get(reader.rangeId(op));
     if (replica?.isMember === true && !this.#context.buggify('wrong-range')) {
-      if (containsOpKeys(replica.descriptor, reader, op)) return replica;
+      if (containsOpKeys(replica.descriptor, reader, op))
+        return refusesStopped(call, op, replica) ? undefined : replica;
     }
     call.refuse(op, 'HF_WRONG_RANGE');
     return undefined;
   }
+}
+
+/** Whether the operation was rejected, because an exception has stopped the replica. A healthy leader may serve it. */
+function refusesStopped(
+  call: DataCall,
+  op: number,
+  { id, applier: { failure }, leader, raft }: Replica,
+): boolean {
+  if (failure === undefined) return false;
+  const detail = `range ${id} has stopped at entry ${failure.index} of its log on node ${raft.id}: see docs/operations/runbooks/replica-stopped.md`;
+  if (leader === 0 || leader === raft.id) call.refuse(op, 'HF_RANGE_STOPPED', { detail });
+  else call.refuse(op, 'HF_NOT_LEADER', { leaderHint: leader, detail });
+  return true;
 }
 
 /** Whether an operation of a range names a leaderless keyspace, which has no keys in ranges. */

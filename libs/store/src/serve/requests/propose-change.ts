@@ -1,6 +1,6 @@
 import { EMPTY_BYTES } from '@holdfast/io';
 import { isPlainIndex } from '@holdfast/index';
-import { DOCUMENTS_VERSION } from '../../base/format-version.ts';
+import { BOUNDED_VERSION, DOCUMENTS_VERSION } from '../../base/format-version.ts';
 import { MutationKind } from '../../log/commands/command.ts';
 import type { WriteWaiter } from '../../range/proposals.ts';
 import type { Replica } from '../../range/replica.ts';
@@ -21,7 +21,12 @@ export function proposeIndexChange(
   const change = requestedChange(reader.value(op));
   if (typeof change === 'string') {
     call.refuse(op, 'HF_INDEX_INVALID', { detail: change });
-  } else if (change.kind === 'define' && replica.descriptor.indexes.length >= RANGE_INDEXES_MAX) {
+  } else if (
+    change.kind === 'define' &&
+    replica.proposals.version < BOUNDED_VERSION &&
+    replica.descriptor.indexes.length >= RANGE_INDEXES_MAX
+  ) {
+    // Replicas check the limits of later commands themselves.
     call.refuse(op, 'HF_INDEX_INVALID', { detail: `a range has at most ${RANGE_INDEXES_MAX} indexes` });
   } else if (
     change.kind === 'define' &&

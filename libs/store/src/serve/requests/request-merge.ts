@@ -39,6 +39,9 @@ function answer(call: DataCall, op: number, right: Replica, result: MergeResult)
     case 'too-large':
       refuse('one key has more idempotency records than a merge can move: try again when they have expired');
       break;
+    case 'too-many-indexes':
+      refuse('the ranges have more indexes or deleted keyspaces than a merge can combine');
+      break;
     case 'reserved':
       call.refuse(op, 'HF_BAD_REQUEST', { detail: 'the records of the cluster itself stay in one range' });
   }

@@ -50,6 +50,11 @@ export function requestSplit(
       case 'moved':
         call.refuse(op, 'HF_WRONG_RANGE');
         break;
+      case 'map-full':
+        call.refuse(op, 'HF_UNSUPPORTED', {
+          detail: 'the map of the cluster has no room for another range: merge some',
+        });
+        break;
       case 'busy':
         call.refuse(op, 'HF_CONFLICT', { detail: 'the range is being split at another key, or restored' });
     }

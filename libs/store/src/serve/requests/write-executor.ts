@@ -42,6 +42,7 @@ import { findExcess } from './keyspace-limits.ts';
 import { blockerOfWrite } from './lock-wait.ts';
 import { READ_FAILURE } from '../../range/reads.ts';
 import { RequestFingerprints } from './request-fingerprint.ts';
+import { isReadOnly } from '../../control/transactions/read-only.ts';
 import { toTransaction } from '../../control/transactions/to-transaction.ts';
 import { addPut, refusesTtl, findWriteKind } from './write-kinds.ts';
 import { RETRY_AFTER_MS } from './write-waiter.ts';
@@ -53,7 +54,7 @@ const INDEX_RULES = `in unique indexes, a write adds at most ${CLAIMS_MAX} value
 export class WriteExecutor implements WriteProposer {
   readonly #context: Pick<NodeContext, 'kernels' | 'clock' | 'time' | 'tree' | 'hybridClock' | 'buggify'>;
   readonly #ranges: Pick<Ranges, 'wake' | 'get'>;
-  readonly #diskSpace: Pick<DiskSpaceMonitor, 'hasSpaceFor'>;
+  readonly #diskSpace: Pick<DiskSpaceMonitor, 'hasSpaceFor' | 'admits'>;
   readonly keyspaces: Pick<Catalog, 'hasLimits' | 'getLimits' | 'current' | 'keyspaceName'>;
   readonly #transactions: Pick<Transactions, 'begin'>;
   readonly splits: Pick<Splits, 'request'>;
@@ -64,7 +65,7 @@ export class WriteExecutor implements WriteProposer {
   constructor(
     context: Pick<NodeContext, 'kernels' | 'clock' | 'time' | 'tree' | 'hybridClock' | 'buggify'>,
     ranges: Pick<Ranges, 'wake' | 'get'>,
-    diskSpace: Pick<DiskSpaceMonitor, 'hasSpaceFor'>,
+    diskSpace: Pick<DiskSpaceMonitor, 'hasSpaceFor' | 'admits'>,
     keyspaces: Pick<Catalog, 'hasLimits' | 'getLimits' | 'current' | 'keyspaceName'>,
     transactions: Pick<Transactions, 'begin'>,
     { splits, merges }: Pick<WriteExecutor, 'splits' | 'merges'>,
@@ -82,8 +83,13 @@ export class WriteExecutor implements WriteProposer {
 
   /** @param waiter that of the call */
   execute(call: DataCall, op: number, replica: Replica, waiter: WriteWaiter): void {
-    if (!this.#takesWrites(call, op, replica)) return;
     const { reader } = call;
+    const read = this.#diskSpace.hasSpaceFor(replica, false) ? undefined : toReadOnly(reader, op);
+    if (read !== undefined) {
+      this.#begin(call, op, replica, waiter, read, undefined, true);
+      return;
+    }
+    if (!this.#takesWrites(call, op, replica)) return;
     if (refusesTtl(call, op, reader.ttlMs(op))) return;
     const keyspaces = this.keyspaces;
     const exceeds = keyspaces.hasLimits && findExcess(reader, op, keyspaces.getLimits) !== undefined;
@@ -187,7 +193,10 @@ export class WriteExecutor implements WriteProposer {
     this.#begin(call, op, replica, waiter, transaction);
   }
 
-  /** @param single adds a write of one key to a command */
+  /**
+   * @param single adds a write of one key to a command
+   * @param avoidsLog it only reads, and its result is not stored under its idempotency key
+   */
   #begin(
     call: DataCall,
     op: number,
@@ -195,6 +204,7 @@ export class WriteExecutor implements WriteProposer {
     waiter: WriteWaiter,
     transaction: Transaction,
     single?: (command: CommandBuilder) => void,
+    avoidsLog = false,
   ): void {
     const { reader } = call;
     const deadlineMs = reader.opDeadlineMs(op) || DEADLINE_MS_DEFAULT;
@@ -209,7 +219,8 @@ export class WriteExecutor implements WriteProposer {
       transaction,
       single,
       deadlineMs: deadlineMs - (this.#context.clock.monotonicMs() - call.sinceMs),
-      isNamed: reader.idempotencyLength(op) > 0,
+      isNamed: !avoidsLog && reader.idempotencyLength(op) > 0,
+      avoidsLog,
       command: (own, ops, isAlone) => this.command(reader, op, replica, own, ops, isAlone),
       wants: () => call.waitsFor(op),
       settled: (outcome) => {
@@ -330,18 +341,21 @@ export class WriteExecutor implements WriteProposer {
       call.refuse(op, 'HF_NOT_LEADER', { leaderHint: replica.likelyLeader });
       return false;
     }
-    const { reader } = call;
-    const diskSpace = this.#diskSpace;
-    if (
-      !diskSpace.hasSpaceFor(replica, false) &&
-      !(findWriteKind(reader, op).frees(reader, op) && diskSpace.hasSpaceFor(replica, true))
-    ) {
+    if (!this.#hasSpace(call.reader, op, replica)) {
       call.refuse(op, 'HF_DISK_FULL', { retryAfterMs: RETRY_AFTER_MS });
       return false;
     }
     if (this.#context.tree.writable() === undefined) return true;
     call.refuse(op, 'HF_OVERLOADED', { retryAfterMs: RETRY_AFTER_MS, detail: 'writes wait for the disk' });
     return false;
+  }
+
+  #hasSpace(reader: DataRequestReader, op: number, replica: Replica): boolean {
+    const diskSpace = this.#diskSpace;
+    if (diskSpace.hasSpaceFor(replica, false)) return true;
+    const transaction = reader.kind(op) === OpKind.transaction ? toTransaction(reader, op) : undefined;
+    if (transaction !== undefined) return diskSpace.admits(replica, transaction, false);
+    return diskSpace.hasSpaceFor(replica, findWriteKind(reader, op).frees(reader, op));
   }
 
   command(
@@ -433,6 +447,12 @@ export class WriteExecutor implements WriteProposer {
       throw error;
     }
   }
+}
+
+/** Undefined unless the operation is a transaction that writes nothing. */
+function toReadOnly(reader: DataRequestReader, op: number): Transaction | undefined {
+  const transaction = reader.kind(op) === OpKind.transaction ? toTransaction(reader, op) : undefined;
+  return transaction !== undefined && isReadOnly(transaction) ? transaction : undefined;
 }
 
 /** Whether the outcome of a write fits into the record of a client session. */

@@ -1,3 +1,4 @@
+import { decodeIndexRequest } from '@holdfast/catalog';
 import { compareBytes, EMPTY_BYTES, minKey, prefixEnd } from '@holdfast/io';
 import {
   AnswerFlag,
@@ -12,7 +13,7 @@ import {
   usesDocuments,
   usesLeases,
 } from '@holdfast/wire';
-import { DOCUMENTS_VERSION } from '../../base/format-version.ts';
+import { BOUNDED_VERSION, DOCUMENTS_VERSION } from '../../base/format-version.ts';
 import { hasLimits, withLimits } from './keyspace-limits.ts';
 import type { CommandBuilder } from '../../log/commands/command-builder.ts';
 import type { MutationOutcome } from '../../range/state/writes/outcome.ts';
@@ -24,7 +25,7 @@ import { rangeContains } from '../../range/state/descriptor.ts';
 import type { WriteWaiter } from '../../range/proposals.ts';
 import type { Replica } from '../../range/replica.ts';
 import { proposeRestoredRows, proposeRestoreStep } from './propose-restore.ts';
-import { comparedInterval, hasIntervals, onlyDeletes } from '../../control/transactions/partition.ts';
+import { comparedInterval, hasIntervals } from '../../control/transactions/partition.ts';
 import { requestMerge } from './request-merge.ts';
 import { requestSplit } from './request-split.ts';
 import { dataKey } from '../../base/tree-keys.ts';
@@ -35,7 +36,7 @@ import type { WriteProposer } from './write-proposer.ts';
 
 /** The implementation of one kind of write. */
 export interface WriteKind {
-  /** Whether the operation only deletes. Such operations are accepted on an almost full disk. */
+  /** Whether the operation only deletes. Such operations are accepted on an almost full disk. Transactions: see `SpaceUse`. */
   frees(reader: DataRequestReader, op: number): boolean;
   /** Adds the operation to the next command of its range, or rejects it. */
   propose(writes: WriteProposer, call: DataCall, op: number, replica: Replica, waiter: WriteWaiter): void;
@@ -91,17 +92,20 @@ const KINDS: Readonly<Partial<Record<number, WriteKind>>> = {
     answer: (call, op, { revision, counter }, flags) => call.incremented(op, revision, counter, flags),
   },
   [OpKind.transaction]: {
-    frees(reader, op) {
-      const transaction = toTransaction(reader, op);
-      return transaction === undefined || onlyDeletes(transaction);
-    },
+    // Only a malformed one gets here, and is rejected as such.
+    frees: always,
     propose: proposeTransaction,
     answer: transacted,
   },
   [OpKind.deleteRange]: { frees: always, propose: proposeDeletion, answer: counted },
-  [OpKind.dropKeyspace]: { frees: never, propose: proposeDrop, answer: counted },
-  [OpKind.index]: { frees: never, propose: proposeIndexChange, answer: counted },
-  [OpKind.fence]: { frees: never, propose: proposeRestoreStep, answer: counted },
+  [OpKind.dropKeyspace]: { frees: always, propose: proposeDrop, answer: counted },
+  [OpKind.index]: {
+    frees: (reader, op) => decodeIndexRequest(reader.value(op))?.do === 'drop',
+    propose: proposeIndexChange,
+    answer: counted,
+  },
+  // The deletion of a staging keyspace lifts its fence.
+  [OpKind.fence]: { frees: always, propose: proposeRestoreStep, answer: counted },
   [OpKind.restoreStep]: { frees: never, propose: proposeRestoreStep, answer: counted },
   [OpKind.restoreRows]: { frees: never, propose: proposeRestoredRows, answer: counted },
   [OpKind.splitRange]: { frees: never, propose: requestSplit, answer: written },
@@ -288,7 +292,9 @@ function proposeDrop(
     call.refuse(op, 'HF_UNSUPPORTED', { detail: 'the system keyspace cannot be deleted' });
     return;
   }
-  if (descriptor.closed.runs >= CLOSED_RUNS_MAX && !descriptor.closed.has(keyspace)) {
+  // Replicas check the limits of later commands themselves.
+  const isUnchecked = replica.proposals.version < BOUNDED_VERSION;
+  if (isUnchecked && descriptor.closed.runs >= CLOSED_RUNS_MAX && !descriptor.closed.has(keyspace)) {
     const detail = `a range keeps at most ${CLOSED_RUNS_MAX} runs of deleted keyspace ids`;
     call.refuse(op, 'HF_UNSUPPORTED', { detail });
     return;

@@ -5,11 +5,23 @@ import { OF_CONDITION } from '../../range/state/writes/document-work.ts';
 import { RECORD_PAYLOAD_BYTES_MAX } from '../../range/state/writes/idempotency-record.ts';
 import { isDocumentVerdict, type MutationOutcome, VERDICT_CODE } from '../../range/state/writes/outcome.ts';
 import { mayBreak, type NodeBuggifyPoint } from '../../base/buggify.ts';
-import { type WriteFailure, type WriteWaiter, WRITE_FAILURE } from '../../range/proposals.ts';
+import {
+  hasUnknownOutcome,
+  type WriteFailure,
+  type WriteWaiter,
+  WRITE_FAILURE,
+} from '../../range/proposals.ts';
 import type { DataCall } from '../../base/peers/data-call.ts';
 import { toAnswerFlags, findWriteKind } from './write-kinds.ts';
 /** Suggested delay with `HF_OVERLOADED`: the duration of one or two group commits. */
 export const RETRY_AFTER_MS = 50;
+
+const FAILURE_DETAILS: Readonly<Partial<Record<WriteFailure, { detail: string; retryAfterMs?: number }>>> = {
+  overloaded: { retryAfterMs: RETRY_AFTER_MS, detail: 'writes wait for a majority' },
+  threw: {
+    detail: 'the log entry with this write could not be applied, and has stopped a replica of its range',
+  },
+};
 
 /**
  * Sends the responses to the writes of a call. Replicas call it while they apply entries, so an exception here only
@@ -57,11 +69,9 @@ export class CallWriteWaiter implements WriteWaiter {
   }
 
   failed(op: number, failure: WriteFailure, leaderHint: NodeId | 0): void {
-    const outcome = failure === 'stopped' ? 'unknown' : 'not_applied';
-    const overload =
-      failure === 'overloaded' ? { retryAfterMs: RETRY_AFTER_MS, detail: 'writes wait for a majority' } : {};
+    const outcome = hasUnknownOutcome(failure) ? 'unknown' : 'not_applied';
     try {
-      this.#call.refuse(op, WRITE_FAILURE[failure], { leaderHint, outcome, ...overload });
+      this.#call.refuse(op, WRITE_FAILURE[failure], { leaderHint, outcome, ...FAILURE_DETAILS[failure] });
     } catch (error) {
       this.#call.broke(op, 'verdict', error, outcome);
     }
@@ -87,6 +97,8 @@ export class CallWriteWaiter implements WriteWaiter {
         !reason.startsWith(OF_CONDITION) && transaction !== undefined && allSteps(transaction).length > 1;
       const detail = isOfStep ? `step ${outcome.counter}: ${reason}` : reason;
       call.refuse(op, VERDICT_CODE[verdict], { flags, detail });
+    } else if (verdict === 'too-many-indexes' || verdict === 'range-full') {
+      call.refuse(op, VERDICT_CODE[verdict], { detail: decodeUtf8(outcome.payload) ?? '' });
     } else {
       const detail = verdict === 'restoring' ? { detail: 'a backup is being restored into this range' } : {};
       call.refuse(op, VERDICT_CODE[verdict], { revision, flags, ...detail });

@@ -8,7 +8,7 @@ import { decodeIndexChange, isRequested } from './index-change.ts';
 import { clearEntries, fillEntries } from './index-steps.ts';
 import { keyspaceRowBounds } from './row-bounds.ts';
 
-/** Changes an index of the range. The descriptor has the new state of the index: see `describedBy`. */
+/** Changes an index of the range. The descriptor has the new state of the index: see `effectOf`. */
 export async function applyIndexChange(
   { tree, range, batch, rules, rows, descriptor }: RangeState,
   command: CommandReader,

@@ -65,6 +65,10 @@ export class EntryWriter {
     const byKeyspace = Map.groupBy(maintained, ({ keyspace }) => keyspace);
     this.#maintained = new Map(
       [...byKeyspace].map(([keyspace, own]) => {
+        // A change of one index must not cost as much as all indexes of the range.
+        const known = this.#maintained.get(keyspace);
+        if (known?.indexes.length === own.length && known.indexes.every(({ index }, i) => index === own[i]))
+          return [keyspace, known];
         const paths = new IndexedPaths(own);
         return [keyspace, { paths, indexes: own.map((index) => new RowEntries(index, paths)) }];
       }),

@@ -182,7 +182,9 @@ export function changeIndexes(
       return changed({ state: 'failed', next: EMPTY_BYTES, reason: change.reason });
     case 'clear':
       if (index.state !== 'dropping') return indexes;
-      return change.end.length === 0 ? indexes.toSpliced(at, 1) : changed({ next: change.end });
+      if (change.end.length > 0) return changed({ next: change.end });
+      // The last index takes the position, so that all others keep their marks.
+      return indexes.with(at, indexes[indexes.length - 1]).slice(0, -1);
   }
 }
 

@@ -8,7 +8,7 @@ import {
   parsePath,
 } from '@holdfast/index';
 
-/** Most indexes per range, for all its keyspaces. They are part of its descriptor. */
+/** Most indexes per range, for all its keyspaces. */
 export const RANGE_INDEXES_MAX = 4096;
 
 /**

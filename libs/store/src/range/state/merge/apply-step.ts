@@ -1,13 +1,14 @@
-import { assert, EMPTY_BYTES, equalBytes, type RangeId, rangeId, utf8 } from '@holdfast/io';
+import { assert, EMPTY_BYTES, equalBytes, type RangeId, utf8 } from '@holdfast/io';
 import type { CommandReader } from '../../../log/commands/command-reader.ts';
 import { ClientSession } from '../writes/client-session.ts';
 import { joinRecords } from '../writes/idempotency-record.ts';
 import type { MutationSink } from '../writes/mutation-sink.ts';
 import { APPLIED } from '../writes/outcome.ts';
 import { readExpiry } from '../../../base/stored-value.ts';
-import { ABSORBED_MARK, descriptorMarkId } from '../applied-mark.ts';
+import { ABSORBED_MARK } from '../applied-mark.ts';
 import type { ClosedKeyspaces } from '../closed-keyspaces.ts';
 import { decodeDescriptor } from '../descriptor.ts';
+import { addMarks, closingMarks } from '../descriptor-marks.ts';
 import type { RangeState } from '../range-state.ts';
 import { RangeTransactions } from '../transactions/range-transactions.ts';
 import {
@@ -30,7 +31,7 @@ import {
 import { mergedBy } from './merged-by.ts';
 import { decodeMergeStep } from '../../../log/commands/merging.ts';
 
-/** Applies a step of a merge. The descriptor after it is part of the batch: see `describedBy`. */
+/** Applies a step of a merge. The descriptor after it is part of the batch: see `effectOf`. */
 export async function applyMergeStep(
   state: RangeState,
   command: CommandReader,
@@ -91,7 +92,7 @@ async function takeOver(
   await given.load(tree);
   transactions.absorb(given, batch, revision);
   batch.deleteRange(start, end, revision);
-  batch.mark(descriptorMarkId(rangeId(right)), ABSORBED_MARK);
+  addMarks(batch, closingMarks(tree, right, ABSORBED_MARK));
   rows.expiry.lower(0);
 }
 

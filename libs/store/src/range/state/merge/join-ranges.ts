@@ -2,6 +2,7 @@ import { compareBytes } from '@holdfast/io';
 import type { RangeIndex } from '../indexes/range-index.ts';
 import { keyspaceRowBounds } from '../indexes/row-bounds.ts';
 import type { RangeDescriptor } from '../descriptor.ts';
+import { findExcess, measureDefinitions, MERGED_INDEX_BYTES_MAX } from '../descriptor-limits.ts';
 import { joinFences } from '../write-fence.ts';
 import { originsAfterMerge } from '../split/entry-space.ts';
 
@@ -29,6 +30,13 @@ export function joinRanges(
     merging: undefined,
     ...originsAfterMerge(left, right, indexes, revision),
   };
+}
+
+/** Whether one log entry can describe the right range, and one descriptor can have the lists of both. */
+export function fitTogether(left: RangeDescriptor, right: RangeDescriptor): boolean {
+  if (measureDefinitions(right.indexes) > MERGED_INDEX_BYTES_MAX) return false;
+  const joined = joinRanges(left, right, 0);
+  return joined === undefined || findExcess(left, joined) === undefined;
 }
 
 /** An index of a keyspace in both ranges must have the entries of both. */

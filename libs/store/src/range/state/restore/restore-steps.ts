@@ -12,8 +12,9 @@ import type { CommandReader } from '../../../log/commands/command-reader.ts';
 import type { MutationSink } from '../writes/mutation-sink.ts';
 import { APPLIED, type MutationOutcome, refused } from '../writes/outcome.ts';
 import type { AtomicMutation } from '../writes/atomic-mutation.ts';
-import { type AppliedMark, appliedMarkId, descriptorMarkId, encodeAppliedMark } from '../applied-mark.ts';
-import { encodeDescriptor, type RangeDescriptor } from '../descriptor.ts';
+import { type AppliedMark, appliedMarkId, encodeAppliedMark } from '../applied-mark.ts';
+import type { RangeDescriptor } from '../descriptor.ts';
+import { descriptorMarks } from '../descriptor-marks.ts';
 import { keyBehind } from '../writes/deletions.ts';
 import type { RangeState } from '../range-state.ts';
 import { localKeys } from '../../../base/tree-keys.ts';
@@ -38,10 +39,7 @@ export async function applyRestoreStep(
     const data = { start: descriptor.start, end: descriptor.end };
     state.announce(mark);
     await tree.ingest([], {
-      marks: new Map([
-        [appliedMarkId(range), encodeAppliedMark(mark)],
-        [descriptorMarkId(range), encodeDescriptor(descriptor)],
-      ]),
+      marks: new Map([[appliedMarkId(range), encodeAppliedMark(mark)], ...descriptorMarks(tree, descriptor)]),
       replace: [data, localKeys(range)],
     });
     await transactions.load(tree);

@@ -9,7 +9,7 @@ import { splitBy } from './halves.ts';
 import { copyLocalKeys, trimLocalKeys } from './local-steps.ts';
 import { decodeSplitStep } from '../../../log/commands/splitting.ts';
 
-/** Applies a step of a split. The descriptor after it is part of the batch: see `describedBy`. */
+/** Applies a step of a split. The descriptor after it is part of the batch: see `effectOf`. */
 export async function applySplitStep(
   state: RangeState,
   command: CommandReader,

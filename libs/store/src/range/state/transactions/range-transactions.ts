@@ -38,6 +38,8 @@ export class RangeTransactions {
   readonly #released = new BytesMap<Uint8Array>();
   /** Locks that get other keys with the current command. */
   readonly #replaced: PreparedPart[] = [];
+  /** Decisions that the current command adds, and ids of those that it removes. No other range may learn of them before its end. */
+  readonly #deciding: (DecidedTransaction | Uint8Array)[] = [];
 
   constructor(range: RangeId) {
     this.#range = range;
@@ -81,12 +83,12 @@ export class RangeTransactions {
   remember(decided: DecidedTransaction, revision: number, batch: WriteBatch): void {
     const record = encodeDecidedTransaction(decided);
     batch.put(encodeDecidedKey(this.#range, decided.id), revision, record);
-    this.#remembered(decodeDecidedTransaction(record));
+    this.#deciding.push(decodeDecidedTransaction(record));
   }
 
   forget(id: Uint8Array, revision: number, batch: WriteBatch): void {
     batch.delete(encodeDecidedKey(this.#range, id), revision);
-    this.#decided.delete(id);
+    this.#deciding.push(id);
   }
 
   /**
@@ -144,6 +146,12 @@ export class RangeTransactions {
 
   /** The writes of the current command are visible. */
   committed(): void {
+    if (this.#deciding.length > 0) {
+      for (const change of this.#deciding.splice(0)) {
+        if ('id' in change) this.#remembered(change);
+        else this.#decided.delete(change);
+      }
+    }
     if (this.#replaced.length > 0) for (const part of this.#replaced.splice(0)) this.locks.held.add(part);
     if (this.#released.size === 0) return;
     const released = this.#released.values();
@@ -158,6 +166,7 @@ export class RangeTransactions {
   async load(tree: Pick<Tree, 'iterator'>): Promise<void> {
     this.#released.clear();
     this.#replaced.length = 0;
+    this.#deciding.length = 0;
     this.#decided.clear();
     this.locks.held.clear();
     const start = encodeLockKey(this.#range, EMPTY_BYTES);

@@ -11,6 +11,8 @@ import type { ErrorCode } from '@holdfast/wire';
  * value. `abandoned`: a delayed copy of a write for which its client has stopped waiting. `postponed`: earlier patches of
  * the command have used its share of work, so the leader has to propose this one again. Only `applied` writes anything.
  *
+ * `too-many-indexes`, `range-full`: a list in the descriptor of the range would exceed its limit, and the payload says which.
+ *
  * `answer-not-kept`: the repetition of an applied transaction whose answer was too large to be stored.
  */
 export type MutationVerdict =
@@ -28,7 +30,9 @@ export type MutationVerdict =
   | 'locked'
   | 'undecidable'
   | 'moved'
-  | 'unclaimed';
+  | 'unclaimed'
+  | 'too-many-indexes'
+  | 'range-full';
 
 /** Why a patch or a condition on fields has refused its transaction. */
 export const DOCUMENT_VERDICTS = {
@@ -92,4 +96,6 @@ export const VERDICT_CODE: Readonly<Record<Exclude<MutationVerdict, 'applied'>, 
   undecidable: 'HF_CONFLICT',
   moved: 'HF_WRONG_RANGE',
   unclaimed: 'HF_CONFLICT',
+  'too-many-indexes': 'HF_INDEX_INVALID',
+  'range-full': 'HF_UNSUPPORTED',
 };

@@ -1,0 +1,71 @@
+/**
+ * A descriptor is stored as marks of the tree, so that it becomes durable together with the data: one for each index, by its
+ * position, and one for everything else. A change of an index therefore writes that index and not the others.
+ */
+import { assert, decodeUtf8, EMPTY_BYTES, type RangeId, utf8 } from '@holdfast/io';
+import { MARK_BYTES_MAX, type Tree, type WriteBatch } from '@holdfast/lsm';
+import { descriptorMarkId, indexMarkId } from './applied-mark.ts';
+import { decodeDescriptor, encodeDescriptor, type RangeDescriptor } from './descriptor.ts';
+import {
+  decodeRangeIndex,
+  encodeRangeIndex,
+  type RangeIndex,
+  type RangeIndexJson,
+} from './indexes/range-index.ts';
+
+/** Changes of marks, by their ids. Empty bytes remove a mark. */
+export type Marks = readonly (readonly [id: number, content: Uint8Array])[];
+
+/**
+ * The marks that store a descriptor in place of what the tree has of its range.
+ * @param before the descriptor in the tree. Indexes that are the same objects in both are not written again
+ */
+export function descriptorMarks(
+  tree: Pick<Tree, 'mark'>,
+  descriptor: RangeDescriptor,
+  before?: RangeDescriptor,
+): Marks {
+  const { id, indexes, hasIndexMarks } = descriptor;
+  // Earlier releases read only this form. What does not fit into it, they could not have stored either.
+  const whole = hasIndexMarks ? undefined : encodeDescriptor(descriptor);
+  if (whole !== undefined && whole.length <= MARK_BYTES_MAX) return closingMarks(tree, id, whole);
+  const stored = tree.mark(indexMarkId(id, 0)) === undefined ? undefined : before?.indexes;
+  const changed: [number, Uint8Array][] = [];
+  for (const [position, index] of indexes.entries()) {
+    if (index === stored?.[position]) continue;
+    changed.push([indexMarkId(id, position), utf8(JSON.stringify(encodeRangeIndex(index)))]);
+  }
+  const rest = encodeDescriptor({ ...descriptor, indexes: [] });
+  return [...changed, ...closingMarks(tree, id, rest, indexes.length)];
+}
+
+/**
+ * The marks that set the mark of the descriptor, and remove those of indexes.
+ * @param content a descriptor, `REMOVAL_MARK` or `ABSORBED_MARK`
+ * @param keptIndexes the positions below this stay
+ */
+export function closingMarks(
+  tree: Pick<Tree, 'mark'>,
+  range: RangeId,
+  content: Uint8Array,
+  keptIndexes = 0,
+): Marks {
+  const marks: [number, Uint8Array][] = [[descriptorMarkId(range), content]];
+  for (let position = keptIndexes; tree.mark(indexMarkId(range, position)) !== undefined; position++)
+    marks.push([indexMarkId(range, position), EMPTY_BYTES]);
+  return marks;
+}
+
+export function addMarks(batch: WriteBatch, marks: Marks): void {
+  for (const [id, content] of marks) batch.mark(id, content);
+}
+
+/** The descriptor of a range that the tree has. */
+export function readDescriptor(tree: Pick<Tree, 'mark'>, range: RangeId): RangeDescriptor {
+  const descriptor = decodeDescriptor(tree.mark(descriptorMarkId(range)) ?? EMPTY_BYTES);
+  assert(descriptor !== undefined, 'a stored descriptor is readable');
+  const indexes: RangeIndex[] = [];
+  for (let mark; (mark = tree.mark(indexMarkId(range, indexes.length))) !== undefined;)
+    indexes.push(decodeRangeIndex(JSON.parse(decodeUtf8(mark) ?? '') as RangeIndexJson));
+  return indexes.length === 0 ? descriptor : { ...descriptor, indexes };
+}

@@ -56,6 +56,6 @@ export {
   type FieldCondition,
   matchesCondition,
 } from './patch/field-condition.ts';
-export { applyPatch, checkPatch, createDocumentBudget } from './patch/patch.ts';
+export { applyPatch, checkPatch, createDocumentBudget, UNROUNDED_SUMS } from './patch/patch.ts';
 export { PatchError, type PatchFailure } from './patch/patch-error.ts';
 export type { WorkBudget } from './value/work-budget.ts';

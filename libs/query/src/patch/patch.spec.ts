@@ -1,13 +1,15 @@
 import { DatabaseSync } from 'node:sqlite';
 import { decodeUtf8, utf8 } from '@holdfast/io';
-import { findJsonProblem } from '@holdfast/json';
+import { findJsonProblem, parseExactJson } from '@holdfast/json';
 import { PatchFlag, VALUE_BYTES_MAX } from '@holdfast/wire';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { createCalculator } from '../value/arithmetic.ts';
 import { CostError } from '../value/cost-error.ts';
+import { type Numeric, numericText, parseNumeric } from '../value/decimal.ts';
 import { JSON_PATCH_OPERATIONS_MAX, JSON_PATCH_TOKENS_MAX } from './json-patch-parser.ts';
 import { MERGE_PATCH_MEMBERS_MAX } from './merge-patch.ts';
-import { applyPatch, createDocumentBudget } from './patch.ts';
+import { applyPatch, createDocumentBudget, UNROUNDED_SUMS } from './patch.ts';
 import { PatchError } from './patch-error.ts';
 
 // The results in this file are part of the format of commands, byte for byte. A release must not change them.
@@ -124,20 +126,22 @@ describe('a JSON Patch', () => {
     [
       '[9007199254740992,999999999999999999999,1.50,1e21]',
       [0, 1, 2, 3].map((i) => `increment /${i} 1`),
-      '[9007199254740993,1000000000000000000000,2.5,1000000000000000000001]',
+      '[9007199254740993,1000000000000000000000,2.5,1e+21]',
     ],
     [
       '[0.12345678901234567890123,1e21]',
       ['increment /0 1', 'increment /1 1e21'],
-      '[1.12345678901234567890123,2000000000000000000000]',
+      '[1.1234567890123457,2e+21]',
     ],
+    ['{"total":100}', [`increment /total ${0.1 + 0.2}`], '{"total":100.3}'],
+    ['[1e308]', ['increment /0 1e308'], /beyond the range of doubles/],
     ['{"a":null}', ['increment /a 1'], /is null, not a number/],
     ['{"a":"5"}', ['increment /a 1'], /is a string, not a number/],
     ['{"a":null}', ['increment /a/b 1'], /is below null/],
     ['[]', ['increment /0 1'], /not a position/],
     ['{}', ['increment /a "1"'], /^malformed/],
     ['[1e5000]', ['increment /0 1'], /at most 1000 digits/],
-    ['[1e99999999999999]', ['increment /0 1e99999999999999'], /at most 1000 digits/],
+    ['[1e99999999999999]', ['increment /0 1e99999999999999'], /beyond the range of doubles/],
     [`[${'9'.repeat(1000)}]`, ['increment /0 1'], /at most 1000 digits/],
     [
       '{"t":[1,"a"]}',
@@ -238,5 +242,35 @@ describe('a JSON Patch', () => {
       }),
       { numRuns: 200 },
     );
+  });
+});
+
+describe('an increment', () => {
+  it('has the result of + in SQL, which a client reads without a loss', () => {
+    const plus = createCalculator('+');
+    const double = fc.double({ min: -1e12, max: 1e12, noNaN: true });
+    fc.assert(
+      fc.property(fc.array(double, { maxLength: 24 }), (deltas) => {
+        let document = '[0]';
+        for (const delta of deltas.map(String)) {
+          const [a, b] = [document.slice(1, -1), delta].map(parseNumeric);
+          const expected = plus(a, b, createDocumentBudget('adding')) as Numeric;
+          document = patch(document, `increment /0 ${delta}`);
+          expect(document).toBe(`[${numericText(expected)}]`);
+          expect(() => parseExactJson(document)).not.toThrow();
+        }
+      }),
+      { numRuns: 50 },
+    );
+  });
+
+  it.each([
+    ['1e21', '1', '[1000000000000000000001]'],
+    ['1e21', '1e21', '[2000000000000000000000]'],
+    ['0.12345678901234567890123', '1', '[1.12345678901234567890123]'],
+    ['1e99999999999999', '1e99999999999999', expect.stringContaining('at most 1000 digits')],
+  ])('in a command before version 5 keeps all digits of %s + %s', (stored, delta, expected: unknown) => {
+    const operations = `[{"op":"increment","path":"/0","value":${delta}}]`;
+    expect(run(`[${stored}]`, operations, PatchFlag.jsonPatch | UNROUNDED_SUMS)).toEqual(expected);
   });
 });

@@ -333,10 +333,16 @@ export class RunningTransaction {
     const { context, locator, calls } = this.#node;
     const { clock, time, tree, hybridClock } = context;
     const since = replica.applied.revision;
-    const foreseen = await foreseeClaims(context, replica.unique, time.nowMs(), (command) => {
-      command.note(MutationKind.decide, encodeVotes(this.#collected(id)));
-      this.#addOwn(command);
-    });
+    const foreseen = await foreseeClaims(
+      context,
+      replica.unique,
+      replica.proposals.version,
+      time.nowMs(),
+      (command) => {
+        command.note(MutationKind.decide, encodeVotes(this.#collected(id)));
+        this.#addOwn(command);
+      },
+    );
     if (this.#isOver || id !== this.#id) return;
     const { succeeded } = foreseen;
     const votes = this.#votes.map((vote) => vote?.[succeeded ? 'success' : 'failure'].claims);

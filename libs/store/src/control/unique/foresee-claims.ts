@@ -4,6 +4,7 @@ import { CommandBuilder } from '../../log/commands/command-builder.ts';
 import { CommandOverlay } from '../../range/state/writes/command-overlay.ts';
 import { CommandReader } from '../../log/commands/command-reader.ts';
 import { decide } from '../../range/state/writes/decide.ts';
+import type { CommandVersion } from '../../base/format-version.ts';
 import { DocumentWork } from '../../range/state/writes/document-work.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import { VERDICT_CODE } from '../../range/state/writes/outcome.ts';
@@ -30,11 +31,13 @@ export interface ForeseenClaims {
 
 /**
  * What a write will change about claims, if it is applied to the current state of its leader.
+ * @param version of the commands of its range
  * @param addUnit adds the write to a command
  */
 export async function foreseeClaims(
   { tree, pacing }: Pick<NodeContext, 'tree' | 'pacing'>,
   unique: UniqueRows | undefined,
+  version: CommandVersion,
   nowMs: number,
   addUnit: (command: CommandBuilder) => void,
 ): Promise<ForeseenClaims> {
@@ -45,7 +48,7 @@ export async function foreseeClaims(
   const read = readUnit(command);
   const unit = comparesRows(read) ? await withRowsCompared(tree, read, nowMs) : read;
   const overlay = new CommandOverlay(tree);
-  const documents = new DocumentWork(pacing).begin(nowMs);
+  const documents = new DocumentWork(pacing).begin(nowMs, version);
   const { outcome, writes } = await decide(unit, (key) => overlay.live(key, nowMs), false, documents);
   const succeeded = hasSucceeded(unit, outcome);
   const refusal = outcome.verdict === 'applied' ? undefined : VERDICT_CODE[outcome.verdict];

@@ -80,7 +80,7 @@ export class RangeState {
   /** A command begins. */
   begin(mark: AppliedMark): void {
     this.timeMs = mark.timeMs;
-    this.documents.begin(mark.timeMs);
+    this.documents.begin(mark.timeMs, mark.commandVersion);
     this.term = mark.term;
     this.#mark = mark;
   }

@@ -7,9 +7,11 @@ import {
   type Pacing,
   PatchError,
   QueryError,
+  UNROUNDED_SUMS,
   type WorkBudget,
 } from '@holdfast/query';
 import { PatchFlag } from '@holdfast/wire';
+import type { CommandVersion } from '../../../base/format-version.ts';
 import { readStoredValue, storedValueBytes, writeStoredValue } from '../../../base/stored-value.ts';
 import { decodeUserKey } from '../../../base/tree-keys.ts';
 import { ConditionKind, MutationKind, PATCH_HEAD_BYTES } from '../../../log/commands/command.ts';
@@ -25,6 +27,9 @@ import { type DocumentVerdict, type MutationOutcome, refused } from './outcome.t
  */
 const COMMAND_DOCUMENT_STEPS = 2 ** 24;
 
+/** From this version of the commands, increments round their sums as SQL does. */
+const ROUNDED_SUMS_VERSION: CommandVersion = 5;
+
 /** The beginning of a reason that is about a check, and not about a step. */
 export const OF_CONDITION = 'a condition: ';
 
@@ -39,6 +44,8 @@ export interface Patched {
 export class DocumentWork {
   readonly #pacing: Pacing;
   #nowMs = 0;
+  /** What the version of the current command adds to the flags of its patches. */
+  #versionFlags = 0;
   /** Of the current command. Equal on all replicas. */
   #steps = 0;
 
@@ -46,8 +53,9 @@ export class DocumentWork {
     this.#pacing = pacing;
   }
 
-  /** A command begins. @param nowMs its time */
-  begin(nowMs: number): this {
+  /** A command begins. @param nowMs its time @param version of the commands of its range. It matters only for patches */
+  begin(nowMs: number, version = ROUNDED_SUMS_VERSION): this {
+    this.#versionFlags = version < ROUNDED_SUMS_VERSION ? UNROUNDED_SUMS : 0;
     this.#nowMs = nowMs;
     this.#steps = 0;
     return this;
@@ -118,7 +126,7 @@ export class DocumentWork {
     const document = yield* patchDocument(
       current?.value,
       given.value,
-      value[0],
+      value[0] | this.#versionFlags,
       loadU32(value, 1),
       budget,
       this.#pacing,

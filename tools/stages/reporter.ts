@@ -1,5 +1,6 @@
 import { appendFileSync } from 'node:fs';
 import { relative } from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
 import type { Reporter, TestCase, TestModule, TestSpecification, TestSuite, Vitest } from 'vitest/node';
 import { ROOT } from '../root.ts';
 import type { ReportEvent } from './vitest-report.ts';
@@ -103,7 +104,9 @@ function pathOf({ moduleId }: { readonly moduleId: string }): string {
 }
 
 function format(errors: readonly ReportedError[]): string {
-  return errors.map(({ message, stack = message, diff = '' }) => `${stack}\n${diff}`.trim()).join('\n');
+  return stripVTControlCharacters(
+    errors.map(({ message, stack = message, diff = '' }) => `${stack}\n${diff}`.trim()).join('\n'),
+  );
 }
 
 /** The note of `context.skip`, or the reason of `skipIf` in `tests/framework` on the test or one of its suites. */

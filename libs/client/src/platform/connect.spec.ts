@@ -6,6 +6,9 @@ import { FakeCluster } from '../../testing/fake-cluster.ts';
 import { TcpNodes } from '../../testing/tcp-nodes.ts';
 import { connect } from './connect.ts';
 
+/** The default deadline is too short on a saturated machine. */
+const PATIENT = { deadlineMs: 120_000 };
+
 describe('connect', () => {
   let cluster: FakeCluster;
   let nodes: TcpNodes;
@@ -18,7 +21,10 @@ describe('connect', () => {
   afterEach(() => nodes.stop());
 
   it('works over TCP', async () => {
-    await using db = await connect(`holdfast://${cluster.node(1).address},${cluster.node(2).address}`);
+    await using db = await connect(
+      `holdfast://${cluster.node(1).address},${cluster.node(2).address}`,
+      PATIENT,
+    );
     const users = db.keyspace<string>('users');
     await users.setMany(['a', 'h', 'q'].map((key) => [key, `value of ${key}`] as const));
     expect((await users.get('h'))?.value).toBe('value of h');
@@ -28,7 +34,7 @@ describe('connect', () => {
   });
 
   it('carries large values in both directions', async () => {
-    await using db = await connect(`holdfast://${cluster.node(3).address}`);
+    await using db = await connect(`holdfast://${cluster.node(3).address}`, PATIENT);
     const users = db.keyspace<string>('users');
     const large = 'x'.repeat(1024 * 1024 - 2);
     const keys = Array.from({ length: 20 }, (_, i) => `k${i}`);
@@ -46,7 +52,7 @@ describe('connect', () => {
     await once(gateway, 'listening');
     const target = `http://127.0.0.1:${(gateway.address() as AddressInfo).port}`;
     {
-      await using db = await connect(target);
+      await using db = await connect(target, PATIENT);
       const users = db.keyspace<number>('users');
       expect((await users.set('a', 1)).revision).toBe(7);
       await Promise.all([users.set('a', 1), users.set('a', 1, { idempotencyKey: 'mine' })]);

@@ -2,13 +2,16 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { LineOutput } from './line-output.ts';
 import { LogFile } from './log-file.ts';
 
 let directory: string;
 beforeEach(() => void (directory = mkdtempSync(join(tmpdir(), 'holdfast-log-'))));
-afterEach(() => rmSync(directory, { recursive: true, force: true }));
+afterEach(() => {
+  vi.restoreAllMocks();
+  rmSync(directory, { recursive: true, force: true });
+});
 
 const open = (options: Partial<ConstructorParameters<typeof LogFile>[0]> = {}): LogFile =>
   new LogFile({
@@ -39,6 +42,7 @@ it('continues the file of an earlier process, and archives its other files', asy
   writeFileSync(join(directory, 'node.log'), 'before\n');
   writeFileSync(join(directory, 'node.log.2026-12-22T10-00-00.000Z'), 'left over\n');
   writeFileSync(join(directory, 'node.log.notes'), 'of another program\n');
+  vi.spyOn(Date, 'now').mockReturnValue(Math.ceil(statSync(join(directory, 'node.log')).birthtimeMs));
   const file = open();
   file.write(Buffer.from('after\n'));
   await file.settled();
@@ -48,12 +52,12 @@ it('continues the file of an earlier process, and archives its other files', asy
 });
 
 it('replaces an old file, and removes the oldest beyond the limit', async () => {
+  let nowMs = Date.now();
+  vi.spyOn(Date, 'now').mockImplementation(() => nowMs);
   const file = open({ hoursMax: 1e-9, archiveBytesMax: 200 });
   for (let i = 0; i < 20; i++) {
     file.write(Buffer.from(`line ${i}\n`));
-    // The next millisecond.
-    const nowMs = Date.now();
-    while (Date.now() <= nowMs);
+    nowMs++;
   }
   await file.settled();
   const names = archived();

@@ -21,13 +21,13 @@ import {
   REVISIONS_PER_MS,
 } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
-import { encodeStoredValue } from '../../base/stored-value.ts';
-import { dataKey } from '../../base/tree-keys.ts';
-import { readPiece } from './catch-up.ts';
-import type { FeedHost } from './feed-host.ts';
-import type { FeedLimits } from '../../base/watch-limits.ts';
-import { RangeFeed } from './range-feed.ts';
-import type { WatchPort } from './watcher.ts';
+import { encodeStoredValue } from '../../src/base/stored-value.ts';
+import { dataKey } from '../../src/base/tree-keys.ts';
+import { readPiece } from '../../src/serve/watch/catch-up.ts';
+import type { FeedHost } from '../../src/serve/watch/feed-host.ts';
+import type { FeedLimits } from '../../src/base/watch-limits.ts';
+import { RangeFeed } from '../../src/serve/watch/range-feed.ts';
+import type { WatchPort } from '../../src/serve/watch/watcher.ts';
 
 const LIMITS: FeedLimits = {
   ringBytesMax: 4096,

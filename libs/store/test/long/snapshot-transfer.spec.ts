@@ -13,19 +13,19 @@ import type { SnapshotMeta } from '@holdfast/raft';
 import { SimDisk } from '@holdfast/sim';
 import type { SnapshotAck, SnapshotChunk } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
-import { ClosedKeyspaces } from '../state/closed-keyspaces.ts';
-import { encodeDescriptor, type RangeDescriptor } from '../state/descriptor.ts';
-import type { Replica } from '../replica.ts';
-import { StateMachine } from '../state/state-machine.ts';
+import { ClosedKeyspaces } from '../../src/range/state/closed-keyspaces.ts';
+import { encodeDescriptor, type RangeDescriptor } from '../../src/range/state/descriptor.ts';
+import type { Replica } from '../../src/range/replica.ts';
+import { StateMachine } from '../../src/range/state/state-machine.ts';
 import {
   appliedMarkId,
   decodeAppliedMark,
   descriptorMarkId,
   encodeAppliedMark,
-} from '../state/applied-mark.ts';
-import { SnapshotReceiver } from './snapshot-receiver.ts';
-import { SnapshotSender } from './snapshot-sender.ts';
-import { testMark } from '../../../testing/test-mark.ts';
+} from '../../src/range/state/applied-mark.ts';
+import { SnapshotReceiver } from '../../src/range/snapshot/snapshot-receiver.ts';
+import { SnapshotSender } from '../../src/range/snapshot/snapshot-sender.ts';
+import { testMark } from '../../testing/test-mark.ts';
 
 const RANGE = rangeId(2);
 const [LEADER, FOLLOWER] = [nodeId(1), nodeId(2)];

@@ -4,17 +4,17 @@ import { SimDisk } from '@holdfast/sim';
 import { readTransactionAnswer, REVISION_EPOCH_MS, revisionOfWallMs } from '@holdfast/wire';
 import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
-import { dataKey, encodeExpiryKey, decodeUserKey } from '../../base/tree-keys.ts';
-import { type AppliedMark, decodeAppliedMark } from './applied-mark.ts';
-import { CommandBuilder } from '../../log/commands/command-builder.ts';
-import { CommandReader } from '../../log/commands/command-reader.ts';
-import { ConditionKind } from '../../log/commands/command.ts';
-import { endOfDeletion } from './writes/delete-range.ts';
-import type { MutationOutcome, MutationVerdict } from './writes/outcome.ts';
-import type { MutationSink } from './writes/mutation-sink.ts';
-import { StateMachine } from './state-machine.ts';
-import { readStoredValue } from '../../base/stored-value.ts';
-import { testMark } from '../../../testing/test-mark.ts';
+import { dataKey, encodeExpiryKey, decodeUserKey } from '../../src/base/tree-keys.ts';
+import { type AppliedMark, decodeAppliedMark } from '../../src/range/state/applied-mark.ts';
+import { CommandBuilder } from '../../src/log/commands/command-builder.ts';
+import { CommandReader } from '../../src/log/commands/command-reader.ts';
+import { ConditionKind } from '../../src/log/commands/command.ts';
+import { endOfDeletion } from '../../src/range/state/writes/delete-range.ts';
+import type { MutationOutcome, MutationVerdict } from '../../src/range/state/writes/outcome.ts';
+import type { MutationSink } from '../../src/range/state/writes/mutation-sink.ts';
+import { StateMachine } from '../../src/range/state/state-machine.ts';
+import { readStoredValue } from '../../src/base/stored-value.ts';
+import { testMark } from '../../testing/test-mark.ts';
 
 const RANGE = rangeId(2);
 

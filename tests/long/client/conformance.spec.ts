@@ -55,7 +55,8 @@ describe.each(WAYS)('over %s', (way) => {
   });
 
   it('rejects a message or the value of a lock with duplicate members', async () => {
-    const named = { keyspace: 'default', name: 'duplicates' };
+    // A queue for each transport, because the received message returns after its visibility timeout.
+    const named = { keyspace: 'default', name: `duplicates-${way.replace('://', '')}` };
     const text = '[{"a":1,"\\u0061":2}]';
     const refusal = { code: 'HF_BAD_REQUEST', outcome: 'not_applied' };
     await expect(db.coordination.enqueue(named, [{ body: text }])).rejects.toMatchObject(refusal);

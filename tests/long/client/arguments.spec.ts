@@ -492,6 +492,7 @@ const SURFACES: Readonly<Record<string, Surface>> = {
         call(),
       ],
       compact: [count, count, name, call()],
+      skipEntry: [count, count, call({ lostNodes: list([1]), acceptLoss: flag })],
     }),
   },
   access: {

@@ -237,7 +237,9 @@ describe('an exception on all replicas', () => {
       detail: expect.stringContaining(`node ${away.id}`) as string,
     });
     world.faulty = world.faulty.filter((id) => id !== away.id);
-    await world.restart([away]);
+    // It could apply the entry, but promises not to before it gets it.
+    world.cluster.start(away);
+    await world.pass(100);
     await world.skip(failed);
     await world.expectHealthy();
     expect(await world.read('z')).toBe('before');

@@ -69,7 +69,7 @@ export function listStages(cores: number = availableParallelism()): readonly Sta
     simulate('sim-cluster', COMPUTE, 'cluster', 200, '--once'),
     simulate('sim-repeatable', COMPUTE, 'cluster', 4),
     simulate('sim-model', COMPUTE, 'model', 4),
-    simulate('sim-leaderless', COMPUTE, 'leaderless', 8),
+    simulate('sim-leaderless', COMPUTE, 'leaderless', 40),
     simulate('sim-raft', COMPUTE, 'raft', 400),
     {
       name: 'canaries',

@@ -3,6 +3,7 @@ import {
   decodeReplicaReport,
   encodeClaimPage,
   encodeCompactionStatus,
+  encodeEntryStatus,
   encodeIndexStates,
   encodeIndexVerification,
   encodeRepairResult,
@@ -11,6 +12,7 @@ import {
   type MaintenanceRequest,
   readClaimPage,
   readCompactionStatus,
+  readEntryStatus,
   readIndexStates,
   readIndexVerification,
   readRepairResult,
@@ -67,4 +69,12 @@ export const MAINTENANCE_SAMPLES: readonly MaintenanceSample[] = [
     ],
   }),
   sample({ kind: 'repair' }, encodeRepairResult, readRepairResult, 5),
+  ...(['inspect-entry', 'fence-entry', 'skip-entry'] as const).map((kind) =>
+    sample({ kind, entry: 2 ** 33 }, encodeEntryStatus, readEntryStatus, {
+      applied: 2 ** 33 - 1,
+      stoppedAt: 2 ** 33,
+      mayHaveApplied: true,
+      members: [1, 2, 3],
+    }),
+  ),
 ];

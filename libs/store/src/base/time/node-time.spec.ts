@@ -133,6 +133,14 @@ describe('a node alone', () => {
 });
 
 describe('a cluster that starts', () => {
+  it('is not set back by a wrong clock whose log is only a moment old', () => {
+    const nodes = new Nodes(-HOUR_MS, 0, 0);
+    nodes.times[0].observe(START_MS - 500);
+    nodes.connect(0, 1).pass(TICK_MS);
+    nodes.connect(2).pass(2 * TICK_MS);
+    for (const error of nodes.errors()) expect(Math.abs(error)).toBeLessThanOrEqual(1);
+  });
+
   it.each([
     ['ahead', HOUR_MS],
     ['behind', -HOUR_MS],

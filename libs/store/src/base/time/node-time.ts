@@ -3,8 +3,11 @@ import { ClockHealth } from '@holdfast/wire';
 import { ElapsedTime } from './elapsed-time.ts';
 import { agreement, lowerMedian, PeerTimes, type TimeOpinion } from './peer-times.ts';
 
-/** The wall clocks of a starting majority agree when they differ by at most this. Milliseconds. */
-const AGREEMENT_MS = 1000;
+/**
+ * The wall clocks of a starting majority agree when they differ by at most this. Milliseconds. One wrong clock can set the
+ * cluster back by as much, and values then expire that much too early after the next start, which corrects the time.
+ */
+const AGREEMENT_MS = 250;
 /** How long a majority without agreement waits for other nodes, in milliseconds. */
 const AGREEMENT_WAIT_MS = 3000;
 /** A node that is further ahead of the majority does not lead, because values would expire too early. Milliseconds. */

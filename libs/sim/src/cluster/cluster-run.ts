@@ -40,8 +40,6 @@ export function runClusterSeed(seed: number, options: RunOptions = {}): Promise<
   const random = new Prng(seed);
   const coverage = new Coverage();
   const buggify = new SwarmBuggify(STORE_BUGGIFY_POINTS, random.fork(), coverage);
-  // The start of the nodes has rare events too.
-  buggify.start();
   const drawn = drawOptions(random, buggify.ask);
   const cluster = new SimulatedCluster({ ...drawn, wrapDisk: options.wrapDisk }, coverage);
   const [faults, moments] = [clusterFaults(cluster), momentFaults(cluster, coverage)];

@@ -1,8 +1,7 @@
 import { HoldfastError } from '@holdfast/wire';
 
 const TRIES_MAX = 20;
-/** `HF_INTERNAL` is the response to an exception that the simulator has planted. */
-const REPEATED: readonly string[] = ['HF_CONNECTION_LOST', 'HF_CONFLICT', 'HF_COMPACTED', 'HF_INTERNAL'];
+const REPEATED: readonly string[] = ['HF_CONNECTION_LOST', 'HF_CONFLICT', 'HF_COMPACTED'];
 
 /**
  * A setup, a final check or a change that can be repeated after a lost response. Undefined when versions are kept so briefly

@@ -303,7 +303,8 @@ describe('a recovery from the loss of a majority', () => {
       restoreBackup(target.backups, { backup, onWarning: (text) => warnings.push(text) }),
       60_000,
     );
-    expect(warnings).toEqual([expect.stringContaining('"ant" and "yak"')]);
+    // The ranges of the two rows race for the value.
+    expect(warnings).toEqual([expect.stringMatching(/"ant" and "yak"|"yak" and "ant"/)]);
     await target.within(target.client.keyspace('default').delete('yak'));
     for (let i = 0; i < 2; i++) {
       await world.within(client.indexes.settle());

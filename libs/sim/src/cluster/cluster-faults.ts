@@ -304,7 +304,7 @@ export function diskFaults(cluster: StoreCluster): readonly Fault[] {
     {
       name: 'empty disk',
       durationMs: [10, 3_000],
-      weight: 0.3,
+      weight: 0.6,
       begin: (random) => {
         const server = randomPick(random, cluster.servers);
         return cluster.damage.disk(server) ? () => cluster.start(server) : undefined;

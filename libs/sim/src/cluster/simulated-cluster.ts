@@ -31,7 +31,9 @@ export class SimulatedCluster extends StoreCluster implements Cluster {
 
   newClient(options: TestClientOptions = {}): Client {
     const environment = this.client(this.clientHosts.length);
-    return new Client({ ...environment, seeds: this.addresses, clusterId: CLUSTER_ID, ...options });
+    // By the end of a run, all founders can be lost or removed.
+    const seeds = this.members.map(({ address }) => address);
+    return new Client({ ...environment, seeds, clusterId: CLUSTER_ID, ...options });
   }
 
   /** `HF_INTERNAL` is the response to a planted exception. A node reports any other exception by itself. */

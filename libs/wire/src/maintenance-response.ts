@@ -175,7 +175,10 @@ export interface EntryStatus {
   readonly applied: number;
   /** Index of the entry at which an exception has stopped it; 0: none has. */
   readonly stoppedAt: number;
-  /** It has applied the entry, or cannot rule out that it did before its last restart. */
+  /**
+   * It has applied the entry, or cannot rule out that it did before its last restart, or the entry is the part of transactions
+   * that other ranges have applied.
+   */
   readonly mayHaveApplied: boolean;
   /** The voters and learners of the range, as far as it has applied their changes. */
   readonly members: readonly number[];

@@ -89,7 +89,7 @@ export function addRangeCommands(program: Command, output: Output): void {
     .argument('<range>', 'as `holdfast doctor` names it', positiveInteger)
     .argument('<entry>', 'as `holdfast doctor` names it', positiveInteger)
     .option('--lost-nodes <nodes>', 'members of the range that will never be started again: 2,3', nodeIds)
-    .option('--accept-loss', 'also if a node may have applied the entry before a restart')
+    .option('--accept-loss', 'also if the writes of the entry may have been acknowledged')
     .action(async (range: number, entry: number, options: ConnectionOptions & SkipOptions) => {
       const { lostNodes, acceptLoss } = options;
       await using client = await connectTo(resolveTarget(options, process.env));

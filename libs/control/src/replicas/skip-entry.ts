@@ -15,7 +15,7 @@ import {
 export interface SkipEntryOptions extends CallOptions {
   /** Members of the range that are not asked. They must never be started again, because they may have applied the entry. */
   readonly lostNodes?: readonly NodeId[] | undefined;
-  /** Skips the entry although a replica may have applied it before a restart, which can lose acknowledged writes. */
+  /** Skips the entry although its writes may have been acknowledged: before a restart, or by the range that decides their transaction. */
   readonly acceptLoss?: boolean | undefined;
 }
 
@@ -68,7 +68,7 @@ export async function skipEntry(
       throw conflict(`node ${node} is past entry ${entry}, and the stopped replicas are replaced from it`);
     if (mayHaveApplied && !acceptLoss)
       throw conflict(
-        `node ${node} may have applied entry ${entry} before it was restarted, so its writes may have been acknowledged`,
+        `the writes of entry ${entry} may have been acknowledged: node ${node} may have applied it before it was restarted, or it completes transactions that other ranges have committed`,
       );
   };
   for (const [node, status] of statuses) check(node, status);

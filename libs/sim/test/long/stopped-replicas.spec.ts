@@ -265,6 +265,34 @@ describe('an exception on all replicas', () => {
     ]);
   });
 
+  it.each(['corrected', 'discarded'])(
+    'keeps the part of an acknowledged transaction until it is %s',
+    async (how) => {
+      const world = await World.open();
+      // The first write of the value is that of the lock, and the second one that of the row.
+      const { plantException } = world.cluster;
+      const seen = new Set<NodeId>();
+      world.cluster.plantException = (server, records) => {
+        if (seen.has(server.id)) plantException?.(server, records);
+        else if (Buffer.from(records).includes(POISON)) seen.add(server.id);
+      };
+      await world.within(world.keys.atomic().set('a', POISON).set('z', 'new').commit());
+      await world.pass(5000);
+      expect(world.stopped).toHaveLength(3);
+      await expect(world.skip(world.stopped[0])).rejects.toThrow('other ranges have committed');
+      if (how === 'discarded') await world.skip(world.stopped[0], { acceptLoss: true });
+      await world.pass(3000);
+      expect(world.stopped).toHaveLength(how === 'discarded' ? 0 : 3);
+      world.faulty = [];
+      await world.restart();
+      await world.expectHealthy();
+      expect([await world.read('a'), await world.read('z')]).toEqual([
+        how === 'discarded' ? 'before' : POISON,
+        'new',
+      ]);
+    },
+  );
+
   it('refuses a transaction in which the range only takes part', async () => {
     const world = await World.open();
     await world.stopWith(world.keys.set('a', POISON));

@@ -10,6 +10,7 @@ import {
 import { CorruptionError, isStorageError } from '@holdfast/lsm';
 import { decodeConfChange, type Entry, EntryKind, type Raft } from '@holdfast/raft';
 import { CommandReader } from '../log/commands/command-reader.ts';
+import { readResolutions } from './state/transactions/part-applier.ts';
 import { type MergeStep, mergeStepIn } from '../log/commands/merging.ts';
 import type { NodeBuggifyPoint } from '../base/buggify.ts';
 import { NewerFormatError } from '../base/format-version.ts';
@@ -222,6 +223,13 @@ export class Applier {
     const retried = this.#retried?.index === index ? this.#retried : undefined;
     const record = this.#failedEntries.find(this.#descriptor.id, index) ?? retried;
     return record?.mayHaveApplied ?? index <= this.#lastAtStart;
+  }
+
+  /** Whether it has stopped at this entry, and the entry has the writes of transactions that are decided already. */
+  isStoppedAtResolutions(index: number): boolean {
+    const entry =
+      this.#failure?.index === index ? this.#toApply.find((next) => next.index === index) : undefined;
+    return entry !== undefined && readResolutions(entry.data) !== undefined;
   }
 
   /** Its last stop was ended by {@link resume}, and not by a snapshot. */
@@ -526,13 +534,16 @@ export class Applier {
       this.#stopAt(entry.index, new Error('an operator has begun to skip the entry'));
       return undefined;
     }
-    const mark = markAt(entry, this.#applied);
+    const resolutions = readResolutions(entry.data);
+    if (resolutions !== undefined) this.#clock.observe(resolutions.lastRevision);
+    const { revision } = this.#applied;
+    const mark = markAt(entry, this.#applied, resolutions);
     const done = (): void => {
       this.#proposals.abandonUpTo(entry.index);
       this.#observer.entrySkipped?.(this.#descriptor.id, entry.index);
       this.#finish(entry, mark);
     };
-    return this.#attempt(entry, () => this.#stateMachine.skip(mark), done);
+    return this.#attempt(entry, () => this.#stateMachine.skip(mark, revision, resolutions), done);
   }
 
   #applyEntry(entry: Entry): Promise<void> | undefined {

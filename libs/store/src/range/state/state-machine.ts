@@ -154,13 +154,14 @@ export class StateMachine {
 
   /**
    * Records an entry without its effect, and removes what an earlier attempt to apply it has left in the tree.
-   * @param mark has the revision of the entry before
+   * @param revision that of the entry before
+   * @param resolutions the entry, if it only resolves transactions. Their locks end, or it would be proposed again for ever
    */
-  async skip(mark: AppliedMark): Promise<void> {
+  async skip(mark: AppliedMark, revision: number, resolutions: CommandReader | undefined): Promise<void> {
     const { tree, range, descriptor } = this.#state;
-    await undoEntries(tree, range, mark.revision);
-    if (descriptor?.splitting !== undefined)
-      await undoEntries(tree, descriptor.splitting.right, mark.revision);
+    await undoEntries(tree, range, revision);
+    if (descriptor?.splitting !== undefined) await undoEntries(tree, descriptor.splitting.right, revision);
+    while (resolutions?.next() === true) this.#parts.abandon(resolutions);
     this.#state.commit(mark);
   }
 

@@ -47,7 +47,8 @@ export class EntryRequests {
         const value = encodeEntryStatus({
           applied: applier.applied.index,
           stoppedAt: applier.failure?.index ?? 0,
-          mayHaveApplied: applier.mayHaveApplied(request.entry),
+          mayHaveApplied:
+            applier.mayHaveApplied(request.entry) || applier.isStoppedAtResolutions(request.entry),
           members: [...new Set([...voters, ...votersOutgoing, ...learners])],
         });
         const response = { value, contentType: EMPTY_BYTES, expiresAtMs: 0 };

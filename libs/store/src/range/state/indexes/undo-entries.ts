@@ -6,7 +6,7 @@ import { encodeEntryKey, endOfEntryKeys } from '../../../base/tree-keys.ts';
 /**
  * Cancels the index entries that a skipped command has written ahead of its rows (see `EntryBatch`): each gets the content from
  * before the command, at its own revision. Steps of builds and resolutions of transactions write at older revisions. They need
- * no undo, because they are proposed again.
+ * no undo, because they are proposed again. Only an operator who accepts the loss of a resolution must rebuild the indexes.
  *
  * @param applied the revision of the range before the command
  */

@@ -1,7 +1,7 @@
 import { assert } from '@holdfast/io';
 import type { CommandOverlay } from '../writes/command-overlay.ts';
-import type { CommandReader } from '../../../log/commands/command-reader.ts';
-import { Resolution } from '../../../log/commands/command.ts';
+import { CommandReader } from '../../../log/commands/command-reader.ts';
+import { MutationKind, Resolution } from '../../../log/commands/command.ts';
 import type { MutationSink } from '../writes/mutation-sink.ts';
 import { APPLIED, refused } from '../writes/outcome.ts';
 import { atRevision } from '../writes/planned-write.ts';
@@ -11,6 +11,18 @@ import type { MutationApplier } from '../writes/mutation-applier.ts';
 import { decodeKeyspaceId } from '../../../base/tree-keys.ts';
 import { prepare, type Prepared } from './prepare.ts';
 import { TRANSACTION_ID_BYTES } from './transaction-id.ts';
+
+/** The command of an entry if it only resolves transactions, which other ranges may have committed and acknowledged. */
+export function readResolutions(entry: Uint8Array): CommandReader | undefined {
+  try {
+    const command = new CommandReader(entry);
+    while (command.next()) if (command.kind !== MutationKind.resolve) return undefined;
+    return command.ops > 0 ? command.restart() : undefined;
+  } catch {
+    // An entry can be skipped because it is unreadable.
+    return undefined;
+  }
+}
 
 /** Applies the part of a range in transactions that another range decides. */
 export class PartApplier {
@@ -64,6 +76,13 @@ export class PartApplier {
     if (prepared instanceof Promise) return prepared.then(hold);
     hold(prepared);
     return undefined;
+  }
+
+  /** Ends a prepared part without its writes, whatever the decision is. */
+  abandon({ value, revision }: CommandReader): void {
+    const { transactions, batch } = this.#state;
+    const id = value.subarray(0, TRANSACTION_ID_BYTES);
+    if (transactions.getPart(id) !== undefined) transactions.release(id, revision, batch);
   }
 
   /** Ends a prepared part. Its writes get the revision of the transaction, which is below that of this op. */

@@ -114,7 +114,7 @@ export class ChaosRun {
       new BankWorkload(clock, random),
     ];
     const pace = {
-      thinkMs: randomPick(random, [10, 30]),
+      thinkMs: randomPick(random, [30, 80]),
       deadlineMs: randomPick(random, [500, 2_000, 5_000]),
     };
     // Each client has two workers on the registers, and one on each other workload.

@@ -34,5 +34,5 @@ describe('a scan of one moment', () => {
     scan().catch(fail);
     await scheduler.runUntil(60_000_000, () => done);
     expect(sums).toEqual(Array.from({ length: SCANS }, () => 0));
-  }, 60_000);
+  });
 });

@@ -32,4 +32,4 @@ it('a watch that is too old can begin at the revision of its error, in every ran
   const told = await world.within(begin(client, revision - 1));
   expect(told).toBeGreaterThan(revision);
   expect(await world.within(begin(client, told))).toBe(0);
-}, 60_000);
+});

@@ -157,7 +157,7 @@ describe('a backup', () => {
     await target.within(restoreBackup(target.backups, { backup: backup.id }), WAIT_MS_MAX);
     const values = (await target.rows('default')).map((row) => (row as readonly unknown[])[1]);
     expect(new Set(values)).toEqual(new Set(['old'.repeat(40)]));
-  }, 60_000);
+  });
 
   it('says that it lacks later writes when it is continued after an interruption', async () => {
     const world = new World(1, new DirectoryStore(new SimDisk({ seed: 1 }), '/backups'));
@@ -173,7 +173,7 @@ describe('a backup', () => {
     expect(warnings).toEqual([
       expect.stringContaining('complete backup was continued: it has no writes after'),
     ]);
-  }, 60_000);
+  });
 
   it('begins anew after an interruption in which the nodes have dropped what it still had to read', async () => {
     const objects = new DirectoryStore(new SimDisk({ seed: 1 }), '/backups');
@@ -194,7 +194,7 @@ describe('a backup', () => {
     const begun = checkpoint as unknown as { readonly backup: { readonly id: string } };
     expect(backup.id).not.toBe(begun.backup.id);
     expect((await world.within(verifyBackup(world.backups))).backup.id).toBe(backup.id);
-  }, 60_000);
+  });
 
   it('does not wait for a range that was merged with its neighbour', async () => {
     const world = new World(1, new DirectoryStore(new SimDisk({ seed: 1 }), '/backups'));
@@ -258,7 +258,7 @@ describe('a backup', () => {
     late.resolve();
     await expect(world.within(earlier, WAIT_MS_MAX)).rejects.toThrow('another process');
     expect((await world.within(verifyBackup(backups))).problems).toEqual([]);
-  }, 60_000);
+  });
 
   it('begins anew when it goes on with another key, or without one', async () => {
     const world = new World(1, new DirectoryStore(new SimDisk({ seed: 1 }), '/backups'));
@@ -284,7 +284,7 @@ describe('a backup', () => {
     await expect(world.within(interrupted, WAIT_MS_MAX)).rejects.toThrow('interrupted');
     await world.within(createBackup(world.backups, { checkpoint }), WAIT_MS_MAX);
     expect((await world.within(verifyBackup(world.backups))).problems).toEqual([]);
-  }, 60_000);
+  });
 
   it('leaves no keyspace of another backup whose restore was interrupted', async () => {
     const objects = new DirectoryStore(new SimDisk({ seed: 1 }), '/backups');
@@ -313,7 +313,7 @@ describe('a backup', () => {
     expect(await names()).toEqual(['default', 'later']);
     await target.within(restoreBackup(target.backups, { backup }), WAIT_MS_MAX);
     expect(await names()).toEqual(['default']);
-  }, 60_000);
+  });
 
   it('a part of it goes on where its restore was interrupted, however early that was', async () => {
     const objects = new DirectoryStore(new SimDisk({ seed: 1 }), '/backups');
@@ -349,7 +349,7 @@ describe('a backup', () => {
     );
     await world.within(restoreBackup(world.backups, { ...options, checkpoint }), WAIT_MS_MAX);
     expect((await world.rows('copy')).map((row) => (row as readonly unknown[])[0])).toEqual(keys);
-  }, 60_000);
+  });
 
   it('restores rows of a unique index with their right to the values', async () => {
     const objects = new DirectoryStore(new SimDisk({ seed: 1 }), '/backups');
@@ -391,7 +391,7 @@ describe('a backup', () => {
     await expect(source.within(restoreBackup(source.backups, again), WAIT_MS_MAX)).rejects.toThrow(
       'HF_NOT_UNIQUE: index by-mail',
     );
-  }, 60_000);
+  });
 
   it('brings API keys back only when asked to', async () => {
     const objects = new DirectoryStore(new SimDisk({ seed: 1 }), '/backups');
@@ -406,5 +406,5 @@ describe('a backup', () => {
       const { found } = await target.within(target.client.execute({ kind: OpKind.get, ...record }));
       expect(found).toBe(apiKeys);
     }
-  }, 60_000);
+  });
 });

@@ -46,7 +46,7 @@ describe('ranges without work', () => {
     expect(again - asleep).toBeLessThan(300);
     await world.pass(20_000);
     expect(sent() - again).toBe(0);
-  }, 60_000);
+  });
 
   it('miss a leader that dies or vanishes, and a follower that comes back gets what it missed', async () => {
     const { world } = start();
@@ -64,5 +64,5 @@ describe('ranges without work', () => {
       node?.status().ranges.map((range) => `${range.id}: ${range.applied}`),
     );
     expect(applied[0]).toEqual(applied[1]);
-  }, 60_000);
+  });
 });

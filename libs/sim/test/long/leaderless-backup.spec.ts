@@ -81,7 +81,7 @@ it('a backup has what any replica of a leaderless keyspace had, and restores it 
   await target.pass(1000);
   const [, ...merging] = expected;
   expect(await target.within(seen(target.client))).toEqual([[['a', 'new']], ...merging]);
-}, 120_000);
+});
 
 it('a leaderless keyspace rejects writes until a complete restore has ended', async () => {
   const objects = new DirectoryStore(new SimDisk({ seed: 1 }), '/backups');
@@ -104,7 +104,7 @@ it('a leaderless keyspace rejects writes until a complete restore has ended', as
   expect(answers).toMatchObject([rejected, rejected]);
   await target.within(carts.set('a', 'after', { consistency: 'all' }));
   expect(await target.within(carts.get('a'))).toMatchObject({ value: 'after' });
-}, 60_000);
+});
 
 it('a backup does not wait for a replica that dies while it compares', async () => {
   const source = new BackupCluster(1, new DirectoryStore(new SimDisk({ seed: 1 }), '/backups'));
@@ -125,4 +125,4 @@ it('a backup does not wait for a replica that dies while it compares', async () 
   cluster.kill(victim!, 'power');
   expect((await source.within(making, WAIT_MS_MAX)).rows).toBeGreaterThanOrEqual(rows.length);
   expect(scheduler.nowUs - sinceUs).toBeLessThan(60_000_000);
-}, 60_000);
+});

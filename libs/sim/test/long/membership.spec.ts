@@ -64,7 +64,7 @@ describe('the members of a cluster', () => {
     expect(new Map(world.coverage.entries()).get('removed node ended')).toBe(2);
     expect(cluster.members).toHaveLength(3);
     await world.judge();
-  }, 60_000);
+  });
 
   it('are all exchanged in one change', async () => {
     const world = new World(4, 3);
@@ -74,7 +74,7 @@ describe('the members of a cluster', () => {
     await world.pass(10_000);
     expect(world.cluster.membership?.removed).toEqual([1, 2, 3]);
     await world.judge();
-  }, 60_000);
+  });
 
   it('take one back that was down while all others were exchanged', async () => {
     const world = new World(7, 3);
@@ -93,7 +93,7 @@ describe('the members of a cluster', () => {
     await world.pass(5_000);
     expect(world.votersOf(away).every((voters) => voters.join() === '3,4,5')).toBe(true);
     await world.judge();
-  }, 60_000);
+  });
 
   it('lose one that is down, and it is not let in again', async () => {
     const world = new World(5, 3);
@@ -109,7 +109,7 @@ describe('the members of a cluster', () => {
     await world.pass(5_000);
     expect(gone.out).toBe(true);
     await world.judge();
-  }, 60_000);
+  });
 
   it('do not lose their last majority: the change waits, and can be taken back', async () => {
     const world = new World(6, 3);
@@ -124,7 +124,7 @@ describe('the members of a cluster', () => {
     await world.until(world.admin.cluster.cancelChange());
     await world.change({ remove: [third.id] });
     await world.judge();
-  }, 60_000);
+  });
 
   it('receive a change in time, also a leaving leader that lags behind the meta range', async () => {
     const world = new World(8, 3);
@@ -152,7 +152,7 @@ describe('the members of a cluster', () => {
     await world.pass(5_000);
     expect(goes.out).toBe(true);
     await world.judge();
-  }, 60_000);
+  });
 
   it('do not let in a node that has lost its disk', async () => {
     const world = new World(7, 3);
@@ -166,5 +166,5 @@ describe('the members of a cluster', () => {
     const added = cluster.addServer();
     await world.change({ add: [added], remove: [first.id] });
     await world.judge();
-  }, 60_000);
+  });
 });

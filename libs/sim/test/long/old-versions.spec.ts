@@ -61,7 +61,7 @@ describe.each(['strong', 'eventual'] as const)('old versions, read with level %s
     await expect(world.read('k', old.revision, consistency)).rejects.toMatchObject(refusal);
     await world.restart(LONG_MS);
     await expect(world.read('k', old.revision, consistency)).rejects.toMatchObject(refusal);
-  }, 60_000);
+  });
 
   it('stay when their keyspace keeps versions longer from now on, but for those that are gone', async () => {
     const world = new World();
@@ -76,7 +76,7 @@ describe.each(['strong', 'eventual'] as const)('old versions, read with level %s
     await world.set('k', 'new');
     await world.keep(2 * LONG_MS);
     expect(await world.read('k', old.revision, consistency)).toBe('old');
-  }, 60_000);
+  });
 
   it('are there again after a restart when nothing was dropped yet and they are now kept longer', async () => {
     const world = new World();
@@ -86,5 +86,5 @@ describe.each(['strong', 'eventual'] as const)('old versions, read with level %s
     await world.pass(SHORT_MS * 2);
     await world.restart(LONG_MS);
     expect(await world.read('k', old.revision, consistency)).toBe('old');
-  }, 60_000);
+  });
 });

@@ -50,7 +50,7 @@ describe('ranges on some of the nodes', () => {
     await world.placed();
     expect(getLoad(3)).toBe(DATA_RANGES.length);
     await world.judge();
-  }, 60_000);
+  });
 
   it('are recorded where they live while a change to as many nodes as replicas waits', async () => {
     const world = new World(3, 4);
@@ -73,7 +73,7 @@ describe('ranges on some of the nodes', () => {
     }
     world.cluster.start(third);
     await world.within(client.cluster.settled());
-  }, 60_000);
+  });
 
   it('record that an operator has moved them, in place of an earlier reason', async () => {
     const calm = new CalmCluster({ nodes: 4 }).start();
@@ -89,7 +89,7 @@ describe('ranges on some of the nodes', () => {
       after = await calm.within(cluster.getPlacement(rangeId(2)));
     }
     expect(after).toMatchObject({ voters: others, decision: { reason: 'it was requested' } });
-  }, 60_000);
+  });
 
   it('leave a dead node, which deletes its replicas when it returns', async () => {
     const world = new World(2, 5);
@@ -102,7 +102,7 @@ describe('ranges on some of the nodes', () => {
     world.cluster.start(victim);
     await world.placed();
     await world.judge();
-  }, 60_000);
+  });
 
   it('use a new node, and leave one that is removed', async () => {
     const world = new World(3, 3);
@@ -129,7 +129,7 @@ describe('ranges on some of the nodes', () => {
     await world.until(() => gone.every(({ out }) => out));
     await world.placed([first, ...gone]);
     await world.judge();
-  }, 60_000);
+  });
 });
 
 it('small neighbours on different nodes come together, and merge', async () => {
@@ -162,4 +162,4 @@ it('small neighbours on different nodes come together, and merge', async () => {
   for (const { node } of calm.cluster.servers) await calm.within(node!.tree.compactRange());
   for (let i = 0; i < 20 && placesNow().length > before; i++) await calm.pass(30_000);
   expect(placesNow()).toHaveLength(before);
-}, 60_000);
+});

@@ -87,7 +87,7 @@ describe('under treacherous nodes', () => {
       }),
       { numRuns: 40 },
     );
-  }, 60_000);
+  });
 
   it('the same seed gives the same run', async () => {
     const [first, second] = [await runChaos(77), await runChaos(77)];

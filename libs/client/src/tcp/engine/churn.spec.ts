@@ -60,7 +60,7 @@ describe('while nodes die, fall silent and come back', () => {
       }),
       { numRuns: 40 },
     );
-  }, 60_000);
+  });
 
   it('finds keyspaces by their names again in a cluster that was rebuilt meanwhile', async () => {
     const cluster = await FakeCluster.start(3);

@@ -4,6 +4,8 @@ import type { MasterKeys } from './master-keys.ts';
 
 /** Ends the name of an encrypted copy until it replaces its original. */
 export const COPY_SUFFIX = '.encrypting';
+/** The file of `Disk.lock`. It has no data and is written in plaintext again at every start, which must need no space. */
+const LOCK_NAME = 'LOCK';
 
 /** A file that is not encrypted, or whose header is not as the active master key would write it. */
 export type OutdatedFile =
@@ -37,7 +39,7 @@ export async function scanFiles(
     const file = await openUnlessDirectory(disk, path);
     if (file === undefined) {
       scan.directories.push(path);
-      for (const name of await disk.list(path)) await visit(joinPath(path, name));
+      for (const name of await disk.list(path)) if (name !== LOCK_NAME) await visit(joinPath(path, name));
       return;
     }
     try {

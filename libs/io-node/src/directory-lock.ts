@@ -77,9 +77,7 @@ function lockByKernel(path: string, directory: string, libc: Libc): () => void {
     if (holder.endsWith(' file') && isAlive(holder)) throw refused(directory, holder);
     if (statSync(path, { throwIfNoEntry: false })?.ino !== fstatSync(fd).ino)
       throw refused(directory, holder);
-    ftruncateSync(fd, 0);
-    // Not synced: only processes of this boot read it.
-    writeSync(fd, `${ownIdentity()} kernel`);
+    writeHolder(fd);
   } catch (error) {
     closeSync(fd);
     throw error;
@@ -89,6 +87,17 @@ function lockByKernel(path: string, directory: string, libc: Libc): () => void {
     ftruncateSync(fd, 0);
     closeSync(fd);
   };
+}
+
+/** A full disk leaves the file empty. The lock of the kernel holds without it, against all processes with `node:ffi`. */
+function writeHolder(fd: number): void {
+  ftruncateSync(fd, 0);
+  try {
+    // Not synced: only processes of this boot read it.
+    writeSync(fd, `${ownIdentity()} kernel`);
+  } catch (error) {
+    if (getErrorCode(error) !== 'ENOSPC' && getErrorCode(error) !== 'EDQUOT') throw error;
+  }
 }
 
 function lockByFile(path: string, directory: string): () => void {

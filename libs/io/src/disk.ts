@@ -151,10 +151,16 @@ export async function replaceFile(disk: Disk, path: string, bytes: Uint8Array): 
   const temporary = `${path}.tmp`;
   const file = await disk.open(temporary, 'if-missing');
   try {
-    await file.truncate(0);
-    await file.write([bytes], 0, true);
-  } finally {
-    await file.close();
+    try {
+      await file.truncate(0);
+      await file.write([bytes], 0, true);
+    } finally {
+      await file.close();
+    }
+  } catch (error) {
+    // The incomplete file would keep the last free space.
+    if (isDiskFull(error)) await disk.remove(temporary).catch(() => undefined);
+    throw error;
   }
   await disk.rename(temporary, path);
   await disk.syncDirectory(parentDirectory(path));

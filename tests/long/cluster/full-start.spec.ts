@@ -8,7 +8,7 @@ import { mayMount, mountSmallDisks } from '../../framework/small-disks.ts';
 
 it(
   'nodes start on completely full disks, and serve reads and deletions',
-  { timeout: 2 * START_MS },
+  { timeout: 3 * START_MS },
   async ({ skip }) => {
     skip(!mayMount(), 'needs the right to mount: run it as root, or under `unshare -rm`');
     await using cluster = await TestCluster.start((directory) =>
@@ -32,5 +32,12 @@ it(
     await until('the key is readable', WAIT_MS_MAX, async () => (await http.get('key')).status === 200);
     expect((await http.delete('key')).status).toBe(200);
     expect((await http.get('key')).status).toBe(404);
+
+    // Now there is no reserve to give up.
+    for (const [i, name] of nodes.entries()) await cluster.end(name, i === 2 ? 'SIGKILL' : 'SIGTERM');
+    for (const name of nodes)
+      spawnSync('dd', ['if=/dev/zero', `of=${join(directory, name, 'another')}`, 'bs=4096']);
+    await cluster.restart(...nodes);
+    await until('the key is missing', WAIT_MS_MAX, async () => (await http.get('key')).status === 404);
   },
 );

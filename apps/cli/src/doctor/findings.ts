@@ -47,6 +47,12 @@ export async function* findings(gateway: HttpConnection, holdMs: number): AsyncG
     yield* tags(gateway, `${plain}tag`);
     yield* body(gateway);
     yield* watch(gateway, plain, folder, holdMs);
+  } catch (error) {
+    if (!isDiskFull(error)) throw error;
+    yield {
+      ok: false,
+      text: 'the disks are full, so no check can write: see docs/operations/runbooks/disk-full.md',
+    };
   } finally {
     await gateway.json({ method: 'DELETE', path: `${KEYSPACE}/keys?prefix=${folder}` });
   }
@@ -58,6 +64,7 @@ async function* keys(gateway: HttpConnection, plain: string, folder: string): As
     try {
       await gateway.request({ method: 'PUT', path: plain + path, body: key });
     } catch (error) {
+      if (isDiskFull(error)) throw error;
       refused.set(key, describeReason(error));
     }
   }
@@ -175,6 +182,10 @@ async function* sendPuts(
 
 function prefixQuery(prefix: string): string {
   return `key_encoding=base64url&prefix=${Buffer.from(prefix).toString('base64url')}`;
+}
+
+function isDiskFull(error: unknown): boolean {
+  return error instanceof ClusterError && error.code === 'HF_DISK_FULL';
 }
 
 function describeReason(error: unknown): string {

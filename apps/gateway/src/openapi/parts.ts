@@ -48,7 +48,7 @@ export const IDEMPOTENCY: readonly Json[] = [
   parameter(
     'header',
     'Idempotency-Key',
-    'Names this write, 1 to 255 bytes: sent again, it is not applied again, and the first answer is given once more.',
+    'Names this write, 1 to 255 bytes: sent again, it is not applied again, and the first answer is given once more. While disks are full, a transaction that only reads is not recorded, and reads again.',
     { ...text, minLength: 1, maxLength: 255 },
   ),
   duration(

@@ -24,32 +24,34 @@ export class DiskReserve {
   readonly #disk: Disk;
   readonly #directory: string;
   readonly #path: string;
-  readonly #bytes: number;
-  #isThere = false;
+  readonly #wantedBytes: () => number;
+  /** Of the complete file; 0 while there is none. */
+  #bytes = 0;
   #busy: Promise<unknown> = Promise.resolve();
   #isFilling = false;
   #isClosed = false;
 
-  /** @param bytes 0: no reserve. */
-  constructor(disk: Disk, directory: string, bytes: number) {
+  /** @param wantedBytes 0: no reserve. The file grows with it. */
+  constructor(disk: Disk, directory: string, wantedBytes: () => number) {
     this.#disk = disk;
     this.#directory = directory;
     this.#path = joinPath(directory, RESERVE_NAME);
-    this.#bytes = bytes;
+    this.#wantedBytes = wantedBytes;
   }
 
-  /** Creates the file in the background if it is missing. */
+  /** Creates the file in the background if it is missing or too small. */
   fill(): void {
-    if (this.#bytes === 0 || this.#isThere || this.#isFilling || this.#isClosed) return;
+    const bytes = this.#wantedBytes();
+    if (bytes <= this.#bytes || this.#isFilling || this.#isClosed) return;
     this.#isFilling = true;
-    this.#busy = this.#fill().finally(() => (this.#isFilling = false));
+    this.#busy = this.#fill(bytes).finally(() => (this.#isFilling = false));
   }
 
   /** Deletes the file. False when there was none. */
   async release(): Promise<boolean> {
     await this.#busy;
-    if (!this.#isThere) return false;
-    this.#isThere = false;
+    if (this.#bytes === 0) return false;
+    this.#bytes = 0;
     await this.#disk.remove(this.#path);
     return true;
   }
@@ -60,27 +62,29 @@ export class DiskReserve {
   }
 
   /** After any failure there is no reserve. Other users of the disk get the error themselves. */
-  async #fill(): Promise<void> {
+  async #fill(bytes: number): Promise<void> {
     try {
       // Otherwise it would take the space that its deletion has just made. One from an earlier process is kept.
       const hasSpace = await this.#disk.space(this.#directory).then(
-        ({ freeBytes }) => freeBytes >= 2 * this.#bytes,
+        ({ freeBytes }) => freeBytes >= 2 * bytes,
         // Some file systems do not report their free space.
         () => true,
       );
+      if (!hasSpace && this.#bytes > 0) return;
       const file = await this.#disk.open(this.#path, hasSpace ? 'if-missing' : 'never');
       try {
-        for (let size = file.size; size < this.#bytes && !this.#isClosed;) {
-          size = Math.min(this.#bytes, size + PIECE_BYTES);
+        for (let size = file.size; size < bytes && !this.#isClosed;) {
+          size = Math.min(bytes, size + PIECE_BYTES);
           await file.allocate(size);
           await file.sync();
         }
-        this.#isThere = file.size >= this.#bytes;
+        if (file.size >= bytes) this.#bytes = file.size;
       } finally {
         await file.close();
       }
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
+      this.#bytes = 0;
       await this.#disk.remove(this.#path).catch(() => undefined);
     }
   }

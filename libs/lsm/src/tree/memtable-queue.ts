@@ -41,6 +41,8 @@ interface Stall {
  * Also has the health of the tree: after a failed flush or manifest nothing is written any more.
  */
 export class MemtableQueue {
+  /** The last compaction failed because the disk was full. */
+  compactionLacksSpace = false;
   readonly #world: QueueWorld;
   readonly #versions: VersionSet;
   readonly #pool: MemtablePool;
@@ -319,6 +321,8 @@ export class MemtableQueue {
     if (this.#full.length >= memtableQueueMax) return 'memtables';
     const [level0 = []] = this.#versions.current.levels;
     if (level0.length < level0StallTables) return undefined;
+    // Only further writes can delete data, and so make the space that the compaction waits for.
+    if (this.compactionLacksSpace) return undefined;
     // Level 0 cannot be compacted past a damaged table until that is repaired. Slow reads are better than no writes.
     return level0.some(({ damage }) => damage !== undefined) ? undefined : 'level-0';
   }

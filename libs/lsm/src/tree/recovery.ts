@@ -1,4 +1,4 @@
-import { type Disk, DiskError, joinPath, type Kernels } from '@holdfast/io';
+import { type Disk, DiskError, isDiskFull, joinPath, type Kernels } from '@holdfast/io';
 import { CorruptionError } from '../errors.ts';
 import { LEVEL_COUNT } from '../limits.ts';
 import type { LogCondition } from '../log/log-options.ts';
@@ -76,7 +76,13 @@ export async function recoverDirectory({
   // Otherwise the manifest may be in the page cache only, because the previous process ended during its change or after
   // a failed sync. Nothing may rely on it before it is durable.
   const isKept = isClean && state === found;
-  if (!isKept) await writeManifest(disk, directory, state, kernels);
+  try {
+    if (!isKept) await writeManifest(disk, directory, state, kernels);
+  } catch (error) {
+    if (!isDiskFull(error) || state !== found) throw error;
+    // An opening must need no space. A manifest is synced before it gets its name, so only the name can be volatile.
+    await disk.syncDirectory(directory);
+  }
   const orphans: string[] = [];
   let { nextFileNumber } = state;
   // Listed again: an incomplete manifest of the previous process has been replaced.

@@ -1,7 +1,8 @@
-import type { Disk, DiskLock, Kernels, KeyInterval } from '@holdfast/io';
+import { type Disk, type DiskLock, isDiskFull, type Kernels, type KeyInterval } from '@holdfast/io';
 import type { BlockCache } from '../cache/block-cache.ts';
 import type { TableCache } from '../cache/table-cache.ts';
 import { CompactionDriver } from '../compaction/compaction-driver.ts';
+import { totalBytes } from '../compaction/pick-compaction.ts';
 import { ClosedError, type CorruptionError } from '../errors.ts';
 import type { LogCondition } from '../log/log-options.ts';
 import { WriteBatch } from '../memtable/write-batch.ts';
@@ -86,13 +87,18 @@ export class Tree implements Reads {
     this.#reader = new ViewReader(tables, cache, options.readAheadBytes, cursors);
     const emit = (event: TreeEvent): void => {
       if (event.type === 'flush-end') this.#flushedBytes += event.fileBytes;
+      if (event.type === 'compaction-end') this.#memtables.compactionLacksSpace = false;
+      if (event.type === 'compaction-failed') this.#memtables.compactionLacksSpace = isDiskFull(event.error);
       // Only after a success: while the disk is full, the space is needed elsewhere.
       const isSuccess = event.type === 'flush-end' || event.type === 'compaction-end';
       if (isSuccess && !this.#memtables.isDiskFull) this.#reserve.fill();
       world.emit(event);
     };
     this.#emit = emit;
-    this.#reserve = new DiskReserve(disk, directory, options.reserveBytes);
+    // Every flush and compaction writes a second manifest, besides its tables.
+    this.#reserve = new DiskReserve(disk, directory, () =>
+      options.reserveBytes === 0 ? 0 : Math.max(options.reserveBytes, Math.ceil(1.5 * this.#markBytes)),
+    );
     const releaseReserve = this.#reserve.release.bind(this.#reserve);
     const horizon = (): number => this.#horizon;
     this.#memtables = new MemtableQueue({
@@ -461,7 +467,23 @@ export class Tree implements Reads {
   /** Free disk space that flushes and compactions may need. */
   get spaceNeeded(): number {
     const { tableBytes } = this.#options;
-    return spaceNeeded(this.#versions.current, this.#memtables.bytes, tableBytes, this.#compaction.limits);
+    const { limits } = this.#compaction;
+    return spaceNeeded(this.#versions.current, this.#memtables.bytes, tableBytes, limits) + this.#markBytes;
+  }
+
+  /** Bytes of all tables and memtables. */
+  get storedBytes(): number {
+    return this.#versions.current.levels.reduce(
+      (sum, level) => sum + totalBytes(level),
+      this.#memtables.bytes,
+    );
+  }
+
+  /** Marks are the part of the manifest that can be large in a small tree. */
+  get #markBytes(): number {
+    let bytes = 0;
+    for (const mark of this.#memtables.marks.values()) bytes += mark.length;
+    return bytes;
   }
 
   /** Bytes in memory that are not in tables yet. */

@@ -145,6 +145,57 @@ describe('a disk that is full', () => {
     });
   }
 
+  it('does not prevent the opening, and keeps no incomplete manifest', async () => {
+    const faults = noDiskFaults();
+    const disk = new SimDisk({ seed: 1, faults });
+    const open = { disk, directory: '/t', options: tiny };
+    const tree = await Tree.open(open);
+    const batch = new WriteBatch();
+    batch.put(utf8('key'), 1, utf8('value'));
+    tree.apply(batch);
+    await tree.flush();
+    await tree.close();
+    faults.capacityBytes = disk.usedBytes;
+    const reopened = await Tree.open(open);
+    expect(await contentOf(reopened)).toEqual(new Map([['key', 'value']]));
+    expect(disk.files('/t').filter(({ path }) => path.endsWith('.tmp'))).toEqual([]);
+    await reopened.close();
+  });
+
+  it('finds a reserve that holds a second manifest', async () => {
+    const disk = new SimDisk({ seed: 1 });
+    const tree = await Tree.open({ disk, directory: '/t', options: { ...tiny, reserveBytes: 4_096 } });
+    const batch = new WriteBatch();
+    batch.mark(1, new Uint8Array(50_000));
+    tree.apply(batch);
+    await tree.flush();
+    await tree.compactRange();
+    await tree.close();
+    expect(await disk.size(`/t/${RESERVE_NAME}`)).toBeGreaterThan((await disk.size('/t/MANIFEST'))!);
+  });
+
+  it('does not stall writes for a compaction that it has no space for', async () => {
+    const faults = noDiskFaults();
+    const disk = new SimDisk({ seed: 1, faults });
+    const options = { ...tiny, memtableBytes: 262_144, level0StallTables: 3 };
+    const tree = await Tree.open({ disk, directory: '/t', options });
+    const random = new Prng(1);
+    for (const [round, keys] of [1_000, 1, 1, 1].entries()) {
+      const batch = new WriteBatch();
+      for (let i = 0; i < keys; i++) {
+        const value = Uint8Array.from({ length: 100 }, () => randomInteger(random, 0, 255));
+        batch.put(utf8(`key${i}`), round + 1, value);
+      }
+      tree.apply(batch);
+      await tree.flush();
+      await tree.compactionIdle();
+      if (round === 0) faults.capacityBytes = disk.usedBytes + 32_768;
+    }
+    expect(tree.stats().levels[0]!.tables).toBe(4);
+    expect(tree.writable()).toBeUndefined();
+    await tree.close();
+  });
+
   it('is given the reserve, so that what was deleted frees its space', async () => {
     const faults = noDiskFaults();
     const disk = new SimDisk({ seed: 1, faults });

@@ -1,4 +1,5 @@
 import type { Client, Queue } from '@holdfast/client';
+import { Prng, randomInteger } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
 import { CoordinationCluster } from '../../testing/coordination-cluster.ts';
 
@@ -45,6 +46,12 @@ function receive(queue: Queue<string>, visibilityMs: number): Promise<Received> 
     expect(error).toMatchObject(FULL);
     return [];
   });
+}
+
+/** Text that does not compress. */
+function noise(seed: number, length: number): string {
+  const random = new Prng(seed);
+  return Array.from({ length }, () => String.fromCodePoint(randomInteger(random, 48, 122))).join('');
 }
 
 /** Other files take all free space. */
@@ -127,6 +134,57 @@ describe('with all disks full', () => {
       await db.keyspaces.purge('large');
       await world.sleep(60_000);
       await db.keyspace('default').set('k', BODY);
+    }));
+
+  it.each<[string, (db: Client, i: number) => Promise<unknown>]>([
+    [
+      'the values that they read',
+      (db, i) =>
+        db
+          .keyspace('default')
+          .atomic()
+          .get('doc')
+          .delete(`${i}`)
+          .commit({ idempotencyKey: `${i}` }),
+    ],
+    ['their keys', (db, i) => db.keyspace('default').delete(noise(i, 4000), { idempotencyKey: `${i}` })],
+  ])('deletions that store %s leave the space to delete a keyspace', (_, write) =>
+    onSmallDisks(async (db, world) => {
+      await db.keyspaces.create('large');
+      await db.keyspace('default').set('doc', noise(0, 30_000));
+      await db.queue('jobs', { keyspace: 'large' }).enqueue(1);
+      const lock = await db.lock('held', { ttlMs: 10_000 });
+      await fill(world, (i) => db.keyspace('large').set(`k${i}`, noise(i, 20_000)));
+      await fill(world, (i) => write(db, i));
+      for (const { machine } of world.cluster.servers)
+        expect(machine.disk.freeBytes).toBeGreaterThan(256 * KIB);
+      await db.keyspace('large').delete('k0');
+      await db.keyspaces.delete('large');
+      await db.keyspaces.purge('large');
+      await world.sleep(30_000);
+      await db.keyspace('default').set('k', BODY);
+      expect(lock.signal.aborted).toBe(false);
+    }),
+  );
+
+  it('nodes start after their reserves have gone to other files, and need little space to delete a keyspace', () =>
+    onSmallDisks(async (db, world) => {
+      const { cluster } = world;
+      await db.keyspaces.create('large');
+      await fill(world, (i) => db.keyspace('large').set(`k${i}`, noise(i, 20_000)));
+      for (let starts = 0; starts < 2; starts++) {
+        for (const server of cluster.servers) cluster.kill(server, 'kill');
+        takeTheRest(world);
+        for (const server of cluster.servers) cluster.start(server);
+        await world.sleep(10_000);
+        expect(await db.keyspace('large').get('k0')).toMatchObject({ value: noise(0, 20_000) });
+      }
+      takeTheRest(world);
+      for (const { machine } of cluster.servers) machine.faults.capacityBytes += 64 * KIB;
+      await db.keyspaces.delete('large');
+      await db.keyspaces.purge('large');
+      await world.sleep(60_000);
+      for (const { machine } of cluster.servers) expect(machine.disk.freeBytes).toBeGreaterThan(512 * KIB);
     }));
 
   it('reads and transactions that only read are answered when there is no space even for deletions', () =>

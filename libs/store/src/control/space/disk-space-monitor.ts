@@ -1,5 +1,5 @@
 import type { DiskSpace, NodeId } from '@holdfast/io';
-import type { TreeEvent } from '@holdfast/lsm';
+import type { Tree, TreeEvent } from '@holdfast/lsm';
 import {
   allSteps,
   encodeNodeState,
@@ -12,7 +12,14 @@ import type { NodeLog } from '../../log/node-log.ts';
 import type { Replica } from '../../range/replica.ts';
 import { META_RANGE } from '../../range/bootstrap.ts';
 import { FlushRetry } from './flush-retry.ts';
-import { classifyTransaction, measureSteps, type SpaceUse } from './space-use.ts';
+import { GrowthBudget } from './growth-budget.ts';
+import {
+  classifyTransaction,
+  estimateDeletion,
+  estimateTransaction,
+  measureSteps,
+  type SpaceUse,
+} from './space-use.ts';
 import { LeadershipShedder } from '../leadership/leadership-shedder.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { PeerLink } from '../../base/peers/peer-link.ts';
@@ -44,7 +51,8 @@ const SHARE_RENEWAL_MS = SHORT_RETENTION_MS + 2 * SAVE_MS;
  *
  * Flushes and merges free space in the end, but need some first, so a disk must never fill completely. A node is *short
  * of space* when less is free than these need. It then accepts only the records of the cluster itself and writes that
- * do not grow the data (see {@link SpaceUse}), and offers the ranges that it leads to nodes with space.
+ * do not grow the data (see {@link SpaceUse}), and offers the ranges that it leads to nodes with space. What these writes store
+ * is bounded by a {@link GrowthBudget}, except for the deletion of keyspaces and indexes, which must always be possible.
  */
 export class DiskSpaceMonitor implements Service {
   readonly peerFrames = [
@@ -56,6 +64,8 @@ export class DiskSpaceMonitor implements Service {
   readonly #ranges: Ranges;
   readonly #isInternal: (keyspace: number) => boolean;
   readonly #flushRetry: FlushRetry;
+  readonly #growth = new GrowthBudget();
+  readonly #leaderlessGrowth = new GrowthBudget();
   readonly #offers = new LeadershipShedder();
   readonly #shortPeers = new Set<NodeId>();
   /** Links to peers that do not have the newest state of this node. */
@@ -134,17 +144,38 @@ export class DiskSpaceMonitor implements Service {
   }
 
   /**
-   * As {@link hasSpaceFor}, for a transaction. One that moves rows is charged to their share.
+   * As {@link hasSpaceFor}, for the deletion of a key or a span, which is charged for what it stores.
+   * @param isRecorded its outcome is kept for a day
+   */
+  admitsDeletion(replica: Replica, keyBytes: number, isRecorded: boolean): boolean {
+    if (this.hasSpaceFor(replica, false)) return true;
+    const kind = isRecorded ? 'recorded' : 'deletion';
+    return this.takesDeletions && this.#growth.charge(kind, estimateDeletion(keyBytes));
+  }
+
+  /** Whether this node accepts a deletion in a leaderless keyspace. @param tree the one of these keyspaces, once it exists */
+  admitsLeaderlessDeletion(keyBytes: number, tree: Pick<Tree, 'storedBytes'> | undefined): boolean {
+    if (!this.#isShort) return true;
+    const nowMs = this.#context.clock.monotonicMs();
+    this.#leaderlessGrowth.measure(nowMs, tree?.storedBytes ?? 0, this.#neededBytes, this.#freeBytes);
+    return this.#leaderlessGrowth.charge('deletion', estimateDeletion(keyBytes));
+  }
+
+  /**
+   * As {@link admitsDeletion}, for a transaction. One that moves rows is also charged to their share.
    * @param isPart it is the part for this range of a transaction that another range decides
    */
-  admits(replica: Replica, transaction: Transaction, isPart: boolean): boolean {
+  admits(replica: Replica, transaction: Transaction, isPart: boolean, isRecorded = false): boolean {
     if (this.hasSpaceFor(replica, false)) return true;
     const use: SpaceUse = classifyTransaction(transaction, this.#isInternal, isPart);
-    if (use !== 'moves') return use === 'frees' && this.takesDeletions;
+    if (use === 'grows' || !this.takesDeletions) return false;
+    const stored = estimateTransaction(transaction, this.#isInternal, { use, isRecorded, isPart });
+    if (use === 'frees') return this.#growth.charge(stored.kind, stored.bytes);
     const bytes = measureSteps(allSteps(transaction));
     // The share must be enough to start a flush.
     const shareBytes = Math.max(2 * SMALL_FLUSH_BYTES, this.#neededBytes / MOVED_SHARE);
-    if (this.#movedBytes >= shareBytes || !this.takesDeletions || !this.#log.takesBytes(bytes)) return false;
+    if (this.#movedBytes >= shareBytes || !this.#log.takesBytes(bytes)) return false;
+    if (!this.#growth.charge(stored.kind, stored.bytes)) return false;
     // Other nodes protect their logs themselves, and this one does not flush for their sake.
     if (!this.#isShort) return true;
     this.#movedBytes += bytes;
@@ -181,10 +212,12 @@ export class DiskSpaceMonitor implements Service {
     if (isShort !== this.#isShort) {
       this.#isShort = isShort;
       this.#movedBytes = 0;
+      this.#leaderlessGrowth.reset();
       if (!isShort) tree.saveSpace(false);
       for (const link of this.#peers.links.values()) this.#outdated.add(link);
       observer.shortOfSpace?.(isShort, this.#freeBytes, wantedBytes);
     }
+    if (!isShort && this.#shortPeers.size === 0) this.#growth.reset();
     for (const link of this.#outdated) this.#sendState(link);
     if (this.#hasCompacted && nowMs - this.#movedMs >= SHARE_RENEWAL_MS) this.#movedBytes = 0;
     if (isShort && nowMs - this.#savedMs >= SAVE_MS) this.#saveSpace(nowMs);
@@ -216,6 +249,7 @@ export class DiskSpaceMonitor implements Service {
       this.#freeBytes = Number.POSITIVE_INFINITY;
       this.#space = undefined;
     }
+    this.#growth.measure(nowMs, this.#context.tree.storedBytes, this.#neededBytes, this.#freeBytes);
     this.#isPolling = false;
   }
 }

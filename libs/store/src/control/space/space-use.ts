@@ -1,5 +1,13 @@
-import { allSteps, OpKind, StepKind, type Transaction, type TransactionStep } from '@holdfast/wire';
+import {
+  allSteps,
+  OpKind,
+  StepKind,
+  type Transaction,
+  type TransactionStep,
+  VALUE_BYTES_MAX,
+} from '@holdfast/wire';
 import { SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
+import type { WriteClass } from './growth-budget.ts';
 
 /**
  * What a write does to the space on disk, once compactions have dropped the versions that it replaces.
@@ -12,6 +20,8 @@ export type SpaceUse = 'frees' | 'moves' | 'grows';
 
 /** The acknowledgements of one request append fewer bytes than this for their message groups. */
 const NOTE_BYTES = 8 * 1024;
+/** Bytes of a row in a memtable and of its part in a record, besides key and value. */
+const ROW_BYTES = 256;
 
 /**
  * Classifies a transaction by its steps alone. New leases, lock requests and messages are all appended at their revision, and
@@ -39,6 +49,39 @@ export function classifyTransaction(
     if (!deletes) return isPart ? 'moves' : 'grows';
   }
   return has(OpKind.put) ? 'moves' : 'frees';
+}
+
+/** Most bytes that the deletion of a key stores: a tombstone, and the record of its outcome, which names the key. */
+export function estimateDeletion(keyBytes: number): number {
+  return 2 * keyBytes + ROW_BYTES;
+}
+
+/**
+ * The class of a transaction that does not grow the data, and the most bytes that it stores. The record of its outcome has the
+ * values that it reads. Those of leases and queues are small.
+ *
+ * @param isRecorded its outcome is kept for a day
+ * @param isPart as for {@link classifyTransaction}: the other range records the outcome
+ */
+export function estimateTransaction(
+  transaction: Transaction,
+  isInternal: (keyspace: number) => boolean,
+  {
+    use,
+    isRecorded,
+    isPart,
+  }: { readonly use: SpaceUse; readonly isRecorded: boolean; readonly isPart: boolean },
+): { readonly kind: WriteClass; readonly bytes: number } {
+  const steps = allSteps(transaction);
+  const ofUsers = steps.filter(({ keyspace, lease }) => lease === undefined && !isInternal(keyspace));
+  const values = isPart ? 0 : ofUsers.filter(({ kind }) => kind === OpKind.get).length;
+  const bytes = [...transaction.checks, ...steps].reduce(
+    (sum, { key, value }) => sum + estimateDeletion(key.length) + value.length,
+    values * VALUE_BYTES_MAX + ROW_BYTES,
+  );
+  if (isRecorded || values > 0) return { kind: 'recorded', bytes };
+  if (use === 'moves') return { kind: 'move', bytes };
+  return { kind: ofUsers.length > 0 ? 'deletion' : 'coordination', bytes };
 }
 
 /** Bytes of their keys and values. */

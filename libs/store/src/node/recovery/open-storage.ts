@@ -20,7 +20,7 @@ const START_BYTES = 4 * 1024 * 1024;
  */
 export async function lockDirectory(disk: Disk, directory: string): Promise<DiskLock> {
   const release = (): Promise<boolean> => removeReserve(disk, joinPath(directory, 'tree'));
-  // The lock itself needs a block. A directory that is in use fails with `ELOCKED` before that.
+  // Without `node:ffi`, the lock itself needs a block. A directory that is in use fails with `ELOCKED` before that.
   const lock = await disk.lock(directory).catch(async (error: unknown) => {
     if (!isDiskFull(error) || !(await release())) throw error;
     return disk.lock(directory);

@@ -44,7 +44,7 @@ function increment(state: DottedValues, delta: number, isComplete = true): reado
     time: { nowMs: () => 1, computeExpiry: (ttlMs: number) => ttlMs && 1 + ttlMs },
   };
   const parts = {
-    diskSpace: { isShort: false },
+    diskSpace: { isShort: false, admitsLeaderlessDeletion: () => true },
     tree: { tree: { writable: () => undefined } },
     stamps: { next: () => 5 * REPLICA_PLACES },
     writes: { change: (_keyspace: unknown, { apply }: StateChange) => (after = apply(state)) },

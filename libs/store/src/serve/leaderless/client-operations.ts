@@ -49,7 +49,7 @@ const SETS_PAGE_BYTES = 256 * 1024;
 type OperationContext = Pick<NodeContext, 'clock' | 'time' | 'hybridClock' | 'self'>;
 
 interface Parts {
-  readonly diskSpace: Pick<DiskSpaceMonitor, 'isShort'>;
+  readonly diskSpace: Pick<DiskSpaceMonitor, 'isShort' | 'admitsLeaderlessDeletion'>;
   readonly tree: LeaderlessTree;
   readonly requests: Pick<ReplicaRequests, 'canReach' | 'send'>;
   readonly stamps: RevisionStamps;
@@ -129,7 +129,10 @@ export class ClientOperations {
     const { diskSpace, tree } = this.#parts;
     if (refusesTtl(call, op, reader.ttlMs(op))) return;
     const isDeletion = reader.kind(op) === OpKind.delete || reader.kind(op) === OpKind.deleteRange;
-    if (diskSpace.isShort && !isDeletion) {
+    const hasSpace = isDeletion
+      ? diskSpace.admitsLeaderlessDeletion(reader.key(op).length, tree.tree)
+      : !diskSpace.isShort;
+    if (!hasSpace) {
       call.refuse(op, 'HF_DISK_FULL', { retryAfterMs: RETRY_AFTER_MS });
       return;
     }

@@ -29,7 +29,7 @@ import { WriteGroups } from './write-groups.ts';
 
 interface Parts {
   readonly peers: Pick<Peers, 'sendFrame' | 'connected'>;
-  readonly diskSpace: Pick<DiskSpaceMonitor, 'isShort'>;
+  readonly diskSpace: Pick<DiskSpaceMonitor, 'isShort' | 'admitsLeaderlessDeletion'>;
   readonly catalog: Pick<Catalog, 'leaderless' | 'current' | 'keyspaceName' | 'isRestoring'>;
   readonly memberList: Pick<MemberList, 'knows' | 'membership' | 'wasRemoved'>;
   readonly ranges: Pick<Ranges, 'get' | 'wake'>;

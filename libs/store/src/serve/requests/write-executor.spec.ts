@@ -95,7 +95,7 @@ function begin(fill: (batch: DataRequestBuilder) => void, keyspaces = NO_LIMITS)
   const ranges = { get: () => undefined, wake: none };
   const transactions = { begin: none };
   const requests = { splits: { request: none }, merges: { request: none } };
-  const diskSpace = { hasSpaceFor: () => true, admits: () => true };
+  const diskSpace = { hasSpaceFor: () => true, admits: () => true, admitsDeletion: () => true };
   const writes = new WriteExecutor(context, ranges, diskSpace, keyspaces, transactions, requests);
   writes.execute(call, 0, replica, new CallWriteWaiter(call, neverBuggify, none));
   return () => {

@@ -54,7 +54,7 @@ const INDEX_RULES = `in unique indexes, a write adds at most ${CLAIMS_MAX} value
 export class WriteExecutor implements WriteProposer {
   readonly #context: Pick<NodeContext, 'kernels' | 'clock' | 'time' | 'tree' | 'hybridClock' | 'buggify'>;
   readonly #ranges: Pick<Ranges, 'wake' | 'get'>;
-  readonly #diskSpace: Pick<DiskSpaceMonitor, 'hasSpaceFor' | 'admits'>;
+  readonly #diskSpace: Pick<DiskSpaceMonitor, 'hasSpaceFor' | 'admits' | 'admitsDeletion'>;
   readonly keyspaces: Pick<Catalog, 'hasLimits' | 'getLimits' | 'current' | 'keyspaceName'>;
   readonly #transactions: Pick<Transactions, 'begin'>;
   readonly splits: Pick<Splits, 'request'>;
@@ -65,7 +65,7 @@ export class WriteExecutor implements WriteProposer {
   constructor(
     context: Pick<NodeContext, 'kernels' | 'clock' | 'time' | 'tree' | 'hybridClock' | 'buggify'>,
     ranges: Pick<Ranges, 'wake' | 'get'>,
-    diskSpace: Pick<DiskSpaceMonitor, 'hasSpaceFor' | 'admits'>,
+    diskSpace: Pick<DiskSpaceMonitor, 'hasSpaceFor' | 'admits' | 'admitsDeletion'>,
     keyspaces: Pick<Catalog, 'hasLimits' | 'getLimits' | 'current' | 'keyspaceName'>,
     transactions: Pick<Transactions, 'begin'>,
     { splits, merges }: Pick<WriteExecutor, 'splits' | 'merges'>,
@@ -354,7 +354,13 @@ export class WriteExecutor implements WriteProposer {
     const diskSpace = this.#diskSpace;
     if (diskSpace.hasSpaceFor(replica, false)) return true;
     const transaction = reader.kind(op) === OpKind.transaction ? toTransaction(reader, op) : undefined;
-    if (transaction !== undefined) return diskSpace.admits(replica, transaction, false);
+    const isRecorded = isRecordedForLong(reader, op);
+    if (transaction !== undefined) return diskSpace.admits(replica, transaction, false, isRecorded);
+    if (reader.kind(op) === OpKind.delete || reader.kind(op) === OpKind.deleteRange) {
+      const keyBytes = reader.key(op).length + reader.idempotencyLength(op);
+      const endBytes = reader.kind(op) === OpKind.deleteRange ? reader.endKey(op).length : 0;
+      return diskSpace.admitsDeletion(replica, keyBytes + endBytes, isRecorded);
+    }
     return diskSpace.hasSpaceFor(replica, findWriteKind(reader, op).frees(reader, op));
   }
 
@@ -453,6 +459,11 @@ export class WriteExecutor implements WriteProposer {
 function toReadOnly(reader: DataRequestReader, op: number): Transaction | undefined {
   const transaction = reader.kind(op) === OpKind.transaction ? toTransaction(reader, op) : undefined;
   return transaction !== undefined && isReadOnly(transaction) ? transaction : undefined;
+}
+
+/** Whether the outcome of a write is kept for the whole window of idempotency keys. */
+function isRecordedForLong(reader: DataRequestReader, op: number): boolean {
+  return reader.idempotencyLength(op) > 0 && !reader.briefRecord(op);
 }
 
 /** Whether the outcome of a write fits into the record of a client session. */

@@ -1,0 +1,20 @@
+import { expect, it } from 'vitest';
+import { ClusterError } from '../cluster-error.ts';
+import type { HttpConnection } from '../http-connection.ts';
+import { type Finding, findings } from './findings.ts';
+
+it('reports full disks once, and blames no key', async () => {
+  const full = new ClusterError({
+    status: 507,
+    code: 'HF_DISK_FULL',
+    detail: 'Disk full',
+    outcome: 'not_applied',
+  });
+  const gateway: Pick<HttpConnection, 'request' | 'json'> = {
+    request: () => Promise.reject(full),
+    json: () => Promise.resolve({ rows: [] }),
+  };
+  const all: Finding[] = [];
+  for await (const finding of findings(gateway as HttpConnection, 0)) all.push(finding);
+  expect(all).toEqual([{ ok: false, text: expect.stringContaining('the disks are full') as string }]);
+});

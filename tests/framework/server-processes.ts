@@ -13,7 +13,7 @@ export const BUNDLES = join(ROOT, '.holdfast', 'servers');
 export const WAIT_MS_MAX = 60_000;
 /** Likewise for the start of a process. It needs a second of processor time, which can take 20 s on a crowded machine. */
 export const START_MS = 4 * WAIT_MS_MAX;
-export const CLUSTER_ID = '0a1b2c3d4e5f60718293a4b5c6d7e8f9';
+const CLUSTER_ID = '0a1b2c3d4e5f60718293a4b5c6d7e8f9';
 const run = promisify(execFile);
 
 export interface RunningNode {

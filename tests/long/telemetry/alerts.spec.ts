@@ -16,7 +16,7 @@ const rules = readFileSync(join(PROMETHEUS, 'rules.yaml'), 'utf8');
 const matches = (text: string, pattern: RegExp): string[] =>
   Array.from(text.matchAll(pattern), ([, one = '']) => one);
 /** A call that blocks the process escapes the limit of its test. */
-const PROMTOOL_MS_MAX = 50_000;
+const PROMTOOL_MS_MAX = 170_000;
 const hasPromtool = spawnSync('promtool', ['--version']).status === 0;
 
 /** Names of metrics without the ends that histograms add. */

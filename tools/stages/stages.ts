@@ -80,7 +80,7 @@ export function listStages(cores: number = availableParallelism()): readonly Sta
         patch,
         ...(readFileSync(join(ROOT, patch), 'utf8').match(/(?<=^--- ).+/gm) ?? []),
       ],
-      byDefault: [20, 20],
+      byDefault: [60, 60],
       run: runCanaries,
     },
     { ...script('site', COMPUTE, 'tools/site/main.ts'), listInputs: () => ['tools/site/main.ts', 'docs'] },

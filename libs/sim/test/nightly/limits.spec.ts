@@ -11,11 +11,17 @@ import { limitOf } from '../../testing/documented-limits.ts';
 import { longestDefinition, refused, times } from '../../testing/limit-cases.ts';
 import { LimitsCluster } from '../../testing/limits-cluster.ts';
 
+/**
+ * The creation of an index takes time in proportion to the indexes of its range, so CI has no time to reach the limits of a
+ * range. It stops at an eighth of them, and the nightly workflow goes to the limit and one beyond.
+ */
+const SHARE = process.env['WHOLE_LIMITS'] === '1' ? 1 : 1 / 8;
+
 it('a range takes the most partial indexes, refuses the next one, and survives with them', async () => {
   const world = new LimitsCluster();
   const [count, perKeyspace] = ['store/ RANGE_INDEXES_MAX', 'catalog/ KEYSPACE_INDEXES_MAX'].map(limitOf);
   const where = `project IN (${times(30, (i) => `'${String(i).padStart(24, '0')}'`).join()})`;
-  const names = times(count / perKeyspace, (i) => `k${i}`);
+  const names = times((SHARE * count) / perKeyspace, (i) => `k${i}`);
   await world.run(async (db) => {
     for (const name of names) {
       await db.keyspaces.create(name);
@@ -23,13 +29,14 @@ it('a range takes the most partial indexes, refuses the next one, and survives w
         times(perKeyspace, (i) => db.indexes.create(name, `i${i}`, ['created_at'], { where })),
       );
     }
+    await db.keyspace(names[0]).set('z', { project: '0'.repeat(24), created_at: 1 });
+    if (SHARE < 1) return;
     await db.keyspaces.create('more');
     await expect(db.indexes.create('more', 'i', ['a'])).rejects.toMatchObject({
       code: 'HF_INDEX_INVALID',
       outcome: 'not_applied',
       detail: expect.stringContaining(`at most ${count} indexes`) as string,
     });
-    await db.keyspace(names[0]).set('z', { project: '0'.repeat(24), created_at: 1 });
   });
   await world.pass(10_000);
   await world.expectToSurvive(names.slice(-1));
@@ -43,20 +50,25 @@ it('a range takes the longest definitions up to its limit, refuses the next one,
   );
   const perKeyspace = limitOf('catalog/ KEYSPACE_INDEXES_MAX');
   const keyspaceOf = (i: number): string => `k${Math.floor(i / perKeyspace)}`;
+  // Each definition has more than 20 KiB, so the whole limit is reached before this count.
+  const countMax = Math.ceil((SHARE * limitOf('store/ RANGE_INDEX_BYTES_MAX')) / 20_480) + 1;
   let count = 0;
   const error: unknown = await world
     .run(async (db) => {
-      for (; ; count++) {
+      for (; count < countMax; count++) {
         if (count % perKeyspace === 0) await db.keyspaces.create(keyspaceOf(count));
         await db.indexes.create(keyspaceOf(count), `i${count}`, ...definition);
       }
     })
     .catch((thrown: unknown) => thrown);
-  expect(error).toMatchObject({
-    code: 'HF_INDEX_INVALID',
-    outcome: 'not_applied',
-    detail: expect.stringContaining(`the limit is ${limitOf('store/ RANGE_INDEX_BYTES_MAX')}`) as string,
-  });
+  if (SHARE < 1) expect(error).toBeUndefined();
+  else {
+    expect(error).toMatchObject({
+      code: 'HF_INDEX_INVALID',
+      outcome: 'not_applied',
+      detail: expect.stringContaining(`the limit is ${limitOf('store/ RANGE_INDEX_BYTES_MAX')}`) as string,
+    });
+  }
   const last = keyspaceOf(count);
   expect(await world.run((db) => db.indexes.list(last))).toHaveLength(count % perKeyspace);
   await world.run((db) => db.keyspace(last).set('z', { c: '1' }));

@@ -96,7 +96,12 @@ export class RateLimits {
     const sentMs = call.transport.clock.monotonicMs();
     const { succeeded, revision, results } = await call.commit(draft);
     if (call.transport.clock.monotonicMs() - sentMs <= SAMPLE_DELAY_MS_MAX) this.#observe(revision, call);
-    return toResult(rate, !succeeded, parseValue<number>(results[results.length - 1].value) - nowUs);
+    const arrivalUs = parseValue<number>(results[results.length - 1].value);
+    if (succeeded) return toResult(rate, false, arrivalUs - nowUs);
+    // This estimate can be behind that of another process that came earlier, which would count a unit too many as taken. The time
+    // of the commit is behind neither.
+    const committedUs = Math.max(nowUs, wallMsOfRevision(revision) * 1000);
+    return toResult(rate, true, Math.max(rate.costUs, arrivalUs - committedUs));
   }
 
   /** The time of the cluster. The wall clock of this machine only shows whether it has been suspended. */

@@ -104,10 +104,10 @@ describe.each(WAYS)('patches through %s', (way) => {
   });
 
   it('are reported as applied when their document cannot be read', async () => {
-    await items.set('third', { stock: 100 });
-    const patched = await items.patch('third', [{ op: 'increment', path: '/stock', value: 1 / 3 }], {
-      returning: 'new',
-    });
+    // No JavaScript number has the digits of this price.
+    const document = utf8('{"stock":100,"price":100.30000000000000004}');
+    await items.with(bytes).set('third', document, { contentType: 'application/json' });
+    const patched = await items.patch('third', DECREMENT, { returning: 'new' });
     expect(() => patched.value).toThrow(expect.objectContaining({ outcome: 'applied' }));
     const { results } = await items.atomic().get('third').delete('third').commit();
     expect(() => (results[0] as { value: unknown }).value).toThrow(

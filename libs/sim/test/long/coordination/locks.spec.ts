@@ -190,6 +190,19 @@ describe('a rate limit', () => {
       });
     }));
 
+  it('counts the units of a client whose estimate of the time is behind that of another one', () =>
+    inCluster(async (db, world) => {
+      const rate = { limit: 3, periodMs: 60_000 };
+      const late = world.open();
+      for (const client of [db, late.db]) await client.rateLimit('warm-up', rate);
+      const { network } = world.cluster;
+      for (const link of network.links) if (link.to === late.host) link.clogMs = 80;
+      await late.db.rateLimit('warm-up', rate);
+      network.healAll();
+      expect((await db.rateLimit('login', rate)).remaining).toBe(2);
+      expect((await late.db.rateLimit('login', rate)).remaining).toBe(1);
+    }));
+
   it('allows its burst to concurrent clients, and then one unit per interval', () =>
     inCluster(async (db, world) => {
       const clients = [db, world.open().db];

@@ -1,4 +1,4 @@
-import { utf8 } from '@holdfast/io';
+import { EMPTY_BYTES, utf8 } from '@holdfast/io';
 import { BrokenError, CorruptionError, type DamagedSpan } from '@holdfast/lsm';
 import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
@@ -68,6 +68,33 @@ it('forgets a damaged range that has left the node', () => {
   repairs.tick();
   // A healthy node only checks the ranges that are due.
   expect(visits).toBe(1);
+});
+
+it.each([
+  ['removes a damaged table although an empty replica has no other voter', 0, [SPAN.table]],
+  ['keeps a damaged table while a replica with data has no other voter', 1, []],
+])('%s', (_, generation, expected) => {
+  const { context } = contextWith([]);
+  const quarantined: number[] = [];
+  context.tree.damagedSpans = () => [];
+  context.tree.quarantine = async (table) => void quarantined.push(table);
+  const replica = {
+    descriptor: { id: 5, generation, start: utf8('a'), end: utf8('c') },
+    applier: { hasOtherVoters: false },
+  } as unknown as Replica;
+  const repairs = new Repairs(
+    context,
+    { due: [], get: () => replica, values: () => [replica].values(), wake: () => undefined },
+    { ask: () => undefined },
+  );
+  const table = { ...SPAN, start: EMPTY_BYTES, end: Uint8Array.of(0xff) };
+  repairs.treeEvent({
+    type: 'corruption',
+    error: new CorruptionError('table', '000007.sst', 0, 'checksum'),
+    table,
+  });
+  repairs.tick();
+  expect(quarantined).toEqual(expected);
 });
 
 describe('giving up a damaged span that belongs to no range', () => {

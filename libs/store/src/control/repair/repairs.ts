@@ -98,7 +98,9 @@ export class Repairs implements Service {
     if (this.#damaged.size === 0 || !this.#mayWork) return;
     for (const span of this.#damaged.values()) {
       const owners = [...this.#ranges.values()].filter((replica) => touchesAny(replica, [span]));
-      if (!owners.every((replica) => replica.applier.hasOtherVoters)) continue;
+      // A replica that waits for its first snapshot knows no voters, and has nothing to lose.
+      if (owners.some(({ descriptor, applier }) => descriptor.generation > 0 && !applier.hasOtherVoters))
+        continue;
       this.#damaged.delete(span.table);
       this.#work(this.#context.tree.quarantine(span.table), () => this.#damaged.set(span.table, span));
       return;

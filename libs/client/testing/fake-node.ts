@@ -104,7 +104,7 @@ export class FakeNode {
       if (this.answersPings) connection.write(encodePong(pureKernels, frame));
     } else if (frame.type === FrameType.rangeMapRequest) {
       this.maps++;
-      const map = this.cluster.mapFor(this.nodeId, readRangeMapRequest(frame.payload));
+      const map = this.cluster.mapFor(this.nodeId, readRangeMapRequest(frame.payload).generation);
       connection.write(encodeRangeMap(pureKernels, frame.version, frame.requestId, map));
     } else if (frame.type === FrameType.dataRequest) {
       this.#onRequest(connection, frame);

@@ -84,7 +84,10 @@ describe('the range map', () => {
   });
 
   it('is asked for by generation', () => {
-    expect(readRangeMapRequest(frameOf(encodeRangeMapRequest(kernels, 1, 1, 2 ** 50)).payload)).toBe(2 ** 50);
+    const request = { generation: 2 ** 50, takesChanges: false, isLinearizable: true };
+    expect(readRangeMapRequest(frameOf(encodeRangeMapRequest(kernels, 1, 1, request)).payload)).toEqual(
+      request,
+    );
   });
 });
 

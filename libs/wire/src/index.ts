@@ -119,7 +119,7 @@ export {
   rangeMapPayload,
   readRangeMap,
   readRangeMapRequest,
-  takesMapChanges,
+  type RangeMapRequest,
   type RangeDescriptor,
 } from './range-map.ts';
 export {

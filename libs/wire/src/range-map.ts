@@ -77,34 +77,39 @@ export interface RangeMap {
   readonly base?: number;
 }
 
-/** @param generation of the sender's map, 0 = none. An equal map is returned empty, with the same generation.
- * @param takesChanges the answer can have a `base` */
+export interface RangeMapRequest {
+  /** Of the sender's map, 0 = none. An equal map is returned empty, with the same generation. */
+  readonly generation: number;
+  /** The answer can have a `base`. */
+  readonly takesChanges?: boolean;
+  /** The answer has every change of a keyspace that was complete before the request, or is an error. */
+  readonly isLinearizable?: boolean;
+}
+
 export function encodeRangeMapRequest(
   kernels: Kernels,
   version: number,
   requestId: number,
-  generation: number,
-  takesChanges = false,
+  { generation, takesChanges = false, isLinearizable = false }: RangeMapRequest,
 ): Uint8Array {
   const payload = buildTable((builder) => {
     RangeMapRequestTable.startRangeMapRequest(builder);
     RangeMapRequestTable.addGeneration(builder, BigInt(generation));
     RangeMapRequestTable.addTakesChanges(builder, takesChanges);
+    RangeMapRequestTable.addIsLinearizable(builder, isLinearizable);
     return RangeMapRequestTable.endRangeMapRequest(builder);
   });
   return encodeFrame(kernels, { type: FrameType.rangeMapRequest, requestId, version }, payload);
 }
 
-/** @returns the generation of the sender's map. @throws ProtocolError */
-export function readRangeMapRequest(payload: Uint8Array): number {
+/** @throws ProtocolError */
+export function readRangeMapRequest(payload: Uint8Array): Required<RangeMapRequest> {
   const table = RangeMapRequestTable.getRootAsRangeMapRequest(openTable(payload, RANGE_MAP_REQUEST));
-  return toU53(table.generation(), 'generation');
-}
-
-/** Whether the answer can have a `base`. @throws ProtocolError */
-export function takesMapChanges(payload: Uint8Array): boolean {
-  const table = RangeMapRequestTable.getRootAsRangeMapRequest(openTable(payload, RANGE_MAP_REQUEST));
-  return table.takesChanges();
+  return {
+    generation: toU53(table.generation(), 'generation'),
+    takesChanges: table.takesChanges(),
+    isLinearizable: table.isLinearizable(),
+  };
 }
 
 export function encodeRangeMap(

@@ -26,7 +26,7 @@ export function describePayload(type: FrameType, payload: Uint8Array): unknown {
       return { code, outcome, detail, retryAfterMs, leaderHint };
     }
     case FrameType.rangeMapRequest:
-      return readRangeMapRequest(payload);
+      return readRangeMapRequest(payload).generation;
     case FrameType.rangeMap:
       return plain(readRangeMap(payload));
     case FrameType.dataRequest:

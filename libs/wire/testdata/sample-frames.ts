@@ -284,7 +284,7 @@ export const SAMPLE_FRAMES: ReadonlyMap<string, Uint8Array> = new Map([
     'error',
     encodeError(kernels, VERSION, 3, new HoldfastError('HF_OVERLOADED', { retryAfterMs: 40, leaderHint: node(2), revision: 0 as Revision })),
   ],
-  ['range-map-request', encodeRangeMapRequest(kernels, VERSION, 4, 11)],
+  ['range-map-request', encodeRangeMapRequest(kernels, VERSION, 4, { generation: 11 })],
   ['range-map', encodeRangeMap(kernels, VERSION, 4, rangeMap)],
   ['data-request', dataRequest()],
   ['data-response', dataResponse()],

@@ -86,6 +86,8 @@ export const MAP_AGE_WRITES_MS = 2 * MAP_AGE_MAX_MS;
 export const MAP_DOUBT_MS = 2 * MAP_AGE_MAX_MS;
 /** Silence of a node after which another one is asked for the map. */
 export const MAP_TIMEOUT_MS = 300;
+/** The same for a linearizable map, for which the node asks the leader of `meta`, and that leader a majority. */
+export const LINEARIZABLE_MAP_TIMEOUT_MS = 1500;
 /** Delay between failed requests for the map (full jitter). */
 export const MAP_RETRY_MS = { base: 10, cap: 500 } as const;
 /** Connections that are opened in advance when the nodes are known. */

@@ -32,7 +32,8 @@ async function alone(different: ConstructorParameters<typeof CalmCluster>[0] = {
 it('a client that asks for the map all the time gets it as often as it takes it', async () => {
   const latency = { minMs: 0.1, meanMs: 0.1, spikes: 0, bandwidth: 1_000 };
   const { calm, client } = await alone({ latency });
-  for (let id = 1; id <= 10_000; id++) client.send(encodeRangeMapRequest(pureKernels, VERSION, id, 0));
+  for (let id = 1; id <= 10_000; id++)
+    client.send(encodeRangeMapRequest(pureKernels, VERSION, id, { generation: 0 }));
   await calm.pass(20_000);
   const refused = client.frames.filter(({ type }) => type === FrameType.error);
   expect(client.frames.length).toBeGreaterThan(1000);

@@ -17,8 +17,6 @@ import { KEYS, LatestWorker, LeaderlessWorkload } from './leaderless-workload.ts
 import { replicaContents } from './replica-contents.ts';
 import { SET_KEYS, SetWorker } from './set-workload.ts';
 
-/** A node that restarts before the keyspace is on its disk denies that it exists: see `lagging-catalog.spec.ts`. */
-const WARM_UP_MS = 3_000;
 /** Duration of the phase with faults. */
 const FAULTS_MS = 12_000;
 /** Limit after the last heal until all replicas are equal. */
@@ -81,7 +79,7 @@ export function runLeaderlessSeed(seed: number, options: RunOptions = {}): Promi
     cluster,
     workloads: [workload, { ...convergence, setUp }, hints],
     faults: [nemesis],
-    warmUpMs: WARM_UP_MS,
+    warmUpMs: 0,
     faultsMs: FAULTS_MS,
     nemesis,
   };

@@ -161,7 +161,11 @@ class Hostile {
       tenant: this.#number(2 ** 32 - 1),
     };
     return this.#pick([
-      () => encodeRangeMapRequest(pureKernels, version, id, this.#number()),
+      () =>
+        encodeRangeMapRequest(pureKernels, version, id, {
+          generation: this.#number(),
+          isLinearizable: id % 2 === 0,
+        }),
       () => encodeWatchStart(pureKernels, version, this.#requestId++, watch),
       () => encodeWatchCredit(pureKernels, version, id, this.#number(2 ** 32 - 1)),
       () => encodeWatchCancel(pureKernels, version, id),

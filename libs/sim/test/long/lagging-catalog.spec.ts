@@ -1,22 +1,65 @@
-import { expect, it } from 'vitest';
+import { type KeyspaceId, utf8 } from '@holdfast/io';
+import { Consistency, OpKind } from '@holdfast/wire';
+import { describe, expect, it } from 'vitest';
 import { isolate } from '../../src/cluster/isolation.ts';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 
-// A known fault: a client takes three maps without a keyspace for the proof that it does not exist. When the absence is
-// confirmed by the leader of `meta`, this test fails. It must then require an error that can be retried, and the world
-// `leaderless` needs no warm-up any more.
-it('a client that reaches only a node without a majority does not yet find a keyspace that this node has missed', async () => {
+const LEADERLESS = { replication: { mode: 'leaderless', factor: 3, write: 1, read: 1 } } as const;
+const UNCONFIRMED = {
+  code: 'HF_DEADLINE_EXCEEDED',
+  outcome: 'not_applied',
+  detail: expect.stringContaining('no majority has confirmed') as string,
+};
+
+/** A cluster in which `reader` reaches only one node, and `creator` only the other two. */
+async function divided() {
   const world = new CalmCluster().start();
   const { cluster } = world;
+  const [creator, reader] = [cluster.newClient(), cluster.newClient()];
+  await world.within(creator.keyspaces.create('carts', LEADERLESS));
   await world.pass(2_000);
   const [lagging, ...others] = cluster.serverHosts.toReversed();
-  const [creator, reader] = [cluster.newClient(), cluster.newClient()];
-  isolate(cluster, lagging, [...others, cluster.clientHosts[0]]);
+  const heal = isolate(cluster, lagging, [...others, cluster.clientHosts[0]]);
   isolate(cluster, cluster.clientHosts[1], others);
-  await world.within(creator.keyspaces.create('orders', {}, { deadlineMs: 20_000 }));
-  await expect(
-    world.within(reader.keyspace('orders').get('a', { deadlineMs: 20_000 })),
-  ).rejects.toMatchObject({
-    code: 'HF_KEYSPACE_NOT_FOUND',
+  return { world, creator, reader, heal };
+}
+
+describe('a client that reaches only a node without a majority', () => {
+  it('does not deny a keyspace that this node has missed, and finds it after the partition', async () => {
+    const { world, creator, reader, heal } = await divided();
+    await world.within(creator.keyspaces.create('orders', {}, { deadlineMs: 20_000 }));
+    await world.within(creator.keyspace('orders').set('a', 1, { deadlineMs: 20_000 }));
+    const orders = reader.keyspace('orders');
+    const eventual = { consistency: 'eventual', deadlineMs: 10_000 } as const;
+    await expect(world.within(orders.get('a', eventual))).rejects.toMatchObject(UNCONFIRMED);
+    await expect(world.within(orders.set('b', 2))).rejects.toMatchObject(UNCONFIRMED);
+    heal();
+    expect(await world.within(orders.get('a', { deadlineMs: 20_000 }))).toMatchObject({ value: 1 });
+    await expect(world.within(reader.keyspace('absent').get('a'))).rejects.toMatchObject({
+      code: 'HF_KEYSPACE_NOT_FOUND',
+    });
+  });
+
+  it('does not take an unknown id for that of a strong keyspace', async () => {
+    const { world, creator, reader } = await divided();
+    const { id } = await world.within(creator.keyspaces.create('visits', LEADERLESS, { deadlineMs: 20_000 }));
+    const read = reader.execute({
+      kind: OpKind.get,
+      keyspace: id as KeyspaceId,
+      key: utf8('a'),
+      consistency: Consistency.eventual,
+    });
+    await expect(world.within(read)).rejects.toMatchObject(UNCONFIRMED);
+  });
+
+  it('keeps writing to a leaderless keyspace while other calls wait for the confirmation', async () => {
+    const { world, reader } = await divided();
+    const waiting = reader.keyspace('absent').get('a', { deadlineMs: 29_000 });
+    const refused = expect(waiting).rejects.toMatchObject(UNCONFIRMED);
+    for (let i = 0; i < 4; i++) {
+      await world.within(reader.keyspace('carts').set('a', i));
+      await world.pass(6_000);
+    }
+    await world.within(refused);
   });
 });

@@ -499,6 +499,7 @@ export const RANGE_MAP_REQUEST: TableShape = {
   fields: [
     { name: 'generation', kind: 'scalar', bytes: 8, required: false },
     { name: 'takesChanges', kind: 'scalar', bytes: 1, required: false },
+    { name: 'isLinearizable', kind: 'scalar', bytes: 1, required: false },
   ],
 };
 
@@ -506,6 +507,7 @@ export const RANGE_MAP_REQUEST: TableShape = {
 export const RANGE_MAP_REQUEST_SLOT = {
   generation: 0,
   takesChanges: 1,
+  isLinearizable: 2,
 } as const;
 
 /** Byte positions in the struct `WatchEvent`, and its size. */

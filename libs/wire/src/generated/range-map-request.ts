@@ -38,8 +38,17 @@ takesChanges():boolean {
   return offset ? !!this.bb!.readInt8(this.bb_pos + offset) : false;
 }
 
+/**
+ * The answer has every change of a keyspace that was complete before the request, or is an error. A node of an
+ * earlier release ignores this, and answers from its own state.
+ */
+isLinearizable():boolean {
+  const offset = this.bb!.__offset(this.bb_pos, 8);
+  return offset ? !!this.bb!.readInt8(this.bb_pos + offset) : false;
+}
+
 static startRangeMapRequest(builder:flatbuffers.Builder) {
-  builder.startObject(2);
+  builder.startObject(3);
 }
 
 static addGeneration(builder:flatbuffers.Builder, generation:bigint) {
@@ -50,15 +59,20 @@ static addTakesChanges(builder:flatbuffers.Builder, takesChanges:boolean) {
   builder.addFieldInt8(1, +takesChanges, +false);
 }
 
+static addIsLinearizable(builder:flatbuffers.Builder, isLinearizable:boolean) {
+  builder.addFieldInt8(2, +isLinearizable, +false);
+}
+
 static endRangeMapRequest(builder:flatbuffers.Builder):flatbuffers.Offset {
   const offset = builder.endObject();
   return offset;
 }
 
-static createRangeMapRequest(builder:flatbuffers.Builder, generation:bigint, takesChanges:boolean):flatbuffers.Offset {
+static createRangeMapRequest(builder:flatbuffers.Builder, generation:bigint, takesChanges:boolean, isLinearizable:boolean):flatbuffers.Offset {
   RangeMapRequest.startRangeMapRequest(builder);
   RangeMapRequest.addGeneration(builder, generation);
   RangeMapRequest.addTakesChanges(builder, takesChanges);
+  RangeMapRequest.addIsLinearizable(builder, isLinearizable);
   return RangeMapRequest.endRangeMapRequest(builder);
 }
 }

@@ -74,13 +74,13 @@ describe('the range map', () => {
     await client.close();
   });
 
-  it('is requested three times for an unknown keyspace, since a node can lag behind', async () => {
+  it('is requested again, as a linearizable one, for an unknown keyspace, since a node can lag behind', async () => {
     const cluster = await FakeCluster.start(1);
     const client = await cluster.readyClient();
     const asked = cluster.node(1).maps;
     const error = await cluster.clock.failure(client.execute(put('a', { keyspace: 'orders' })));
     expect(error).toMatchObject({ code: 'HF_KEYSPACE_NOT_FOUND', outcome: 'not_applied' });
-    expect(cluster.node(1).maps).toBe(asked + 3);
+    expect(cluster.node(1).maps).toBe(asked + 2);
     cluster.keyspaces = [
       ...cluster.keyspaces,
       {

@@ -73,9 +73,15 @@ export class Dispatcher implements LeadersHost, MapSourceHost {
     const refusal =
       miss === 'range-id' && asksKnownRange(op)
         ? new HoldfastError('HF_WRONG_RANGE')
-        : routingRefusal(miss, op.mapRequests);
+        : routingRefusal(miss, op);
     if (refusal !== undefined) {
       this.#pending.fail(op, refusal);
+      return;
+    }
+    if (miss === 'keyspace' || miss === 'keyspace-id') {
+      // The map of any node comes first, because it needs no majority.
+      if (op.mapRequests > 0) op.linearizableMap = 'needed';
+      this.wantMap(op, 'the keyspace is unknown, and no majority has confirmed that it does not exist');
       return;
     }
     const { route } = op;

@@ -1,5 +1,5 @@
 import { type Cancel, type Clock, type Random, fullJitterMs } from '@holdfast/io';
-import { MAP_TIMEOUT_MS, MAP_RETRY_MS } from '../../base/limits.ts';
+import { LINEARIZABLE_MAP_TIMEOUT_MS, MAP_TIMEOUT_MS, MAP_RETRY_MS } from '../../base/limits.ts';
 import type { NodeLink } from '../link/node-link.ts';
 import { OpList } from './op-list.ts';
 import type { PendingOp } from './pending-op.ts';
@@ -17,6 +17,9 @@ export interface MapSourceHost {
 /**
  * Requests the range map, one request at a time, and from another node if one does not respond. Operations wait for a
  * request that started after their arrival, because an earlier response may lack what they need.
+ *
+ * A request is linearizable if one of its operations needs that. If it fails, those operations back off, so that the others
+ * get the map of any node.
  */
 export class MapSource {
   readonly #host: MapSourceHost;
@@ -27,6 +30,10 @@ export class MapSource {
   readonly #requestedFrom = new Set<NodeLink>();
   #wanted = false;
   #link: NodeLink | undefined;
+  /** Of the current request. */
+  #isLinearizable = false;
+  /** The last linearizable request has failed here, so the next one prefers other links. */
+  #linkWithoutQuorum: NodeLink | undefined;
   #failures = 0;
   #cancelTimer: Cancel | undefined;
   #closed = false;
@@ -61,7 +68,10 @@ export class MapSource {
     this.#requestedFrom.clear();
     this.#stopTimer();
     const settled = new OpList<PendingOp>();
-    this.#waiting.moveTo(settled);
+    for (let op = this.#waiting.shift(); op !== undefined; op = this.#waiting.shift()) {
+      if (this.#isLinearizable) op.linearizableMap = 'received';
+      settled.push(op);
+    }
     this.#late.moveTo(this.#waiting);
     if (this.#waiting.length > 0) this.refresh();
     for (let op = settled.shift(); op !== undefined; op = settled.shift()) this.#host.dispatch(op);
@@ -70,10 +80,24 @@ export class MapSource {
   failed(link: NodeLink): void {
     if (link !== this.#link) return;
     this.#link = undefined;
+    this.#stopTimer();
     // Operations that arrived during the last request get the result of the next one.
     this.#late.moveTo(this.#waiting);
-    this.#stopTimer();
+    const postponed = this.#isLinearizable ? this.#needingLinearizable() : [];
+    for (const op of postponed) this.#waiting.remove(op);
+    if (this.#isLinearizable) {
+      this.#linkWithoutQuorum = link;
+      this.#requestedFrom.delete(link);
+    }
     this.#sendRequest();
+    for (const op of postponed) this.#host.dispatch(op);
+  }
+
+  #needingLinearizable(): PendingOp[] {
+    const ops: PendingOp[] = [];
+    for (let op = this.#waiting.first; op !== undefined; op = op.listNext)
+      if (op.linearizableMap === 'needed') ops.push(op);
+    return ops;
   }
 
   /** Removes all waiting operations and calls `each` for them. */
@@ -94,20 +118,24 @@ export class MapSource {
     if (this.#closed) return;
     const { clock } = this.#host;
     const nowMs = clock.monotonicMs();
-    for (const link of this.#host.linksToAsk(this.#waiting.length > 0)) {
+    const isLinearizable = this.#needingLinearizable().length > 0;
+    const isLast = (link: NodeLink): number => Number(isLinearizable && link === this.#linkWithoutQuorum);
+    const links = this.#host.linksToAsk(this.#waiting.length > 0).toSorted((a, b) => isLast(a) - isLast(b));
+    for (const link of links) {
       if (this.#requestedFrom.has(link)) continue;
       if (link.ready) {
-        if (!link.requestMap(this.#host.mapKnownTo(link))) continue;
+        if (!link.requestMap(this.#host.mapKnownTo(link), isLinearizable)) continue;
         this.#requestedFrom.add(link);
         this.#link = link;
+        this.#isLinearizable = isLinearizable;
         this.#stopTimer();
-        this.#cancelTimer = clock.schedule(MAP_TIMEOUT_MS, () => {
-          link.cancelMapRequest();
-          this.#cancelTimer = undefined;
-          this.#link = undefined;
-          this.#late.moveTo(this.#waiting);
-          this.#sendRequest();
-        });
+        this.#cancelTimer = clock.schedule(
+          isLinearizable ? LINEARIZABLE_MAP_TIMEOUT_MS : MAP_TIMEOUT_MS,
+          () => {
+            link.cancelMapRequest();
+            this.failed(link);
+          },
+        );
         return;
       }
       // After connecting, the link calls `linkReady`.

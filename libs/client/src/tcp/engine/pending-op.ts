@@ -134,6 +134,8 @@ export class PendingOp
   expirations = 0;
   /** Requests for the range map that it has caused. */
   mapRequests = 0;
+  /** A keyspace is missing in the map. Any node can lag behind its creation, so only a linearizable map proves that there is none. */
+  linearizableMap: 'unneeded' | 'needed' | 'received' = 'unneeded';
   /** When it wakes, it needs a new range map first. */
   wantsMap = false;
   /** A weak read that any replica can serve. */
@@ -250,6 +252,7 @@ export class PendingOp
     this.afterRevision = operation.afterRevision ?? 0;
     this.expirations = 0;
     this.mapRequests = 0;
+    this.linearizableMap = 'unneeded';
     this.wantsMap = false;
     this.lastError = '';
   }

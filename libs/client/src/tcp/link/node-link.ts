@@ -183,11 +183,12 @@ export class NodeLink implements Initiator, WatchedLink {
   }
 
   /** Requests the range map; false when this is not possible now. The result is passed to `mapArrived` or `mapFailed`. */
-  requestMap(generation: number): boolean {
+  requestMap(generation: number, isLinearizable: boolean): boolean {
     if (this.#state !== 'ready' || this.#mapRequestId !== 0) return false;
     this.#mapRequestId = this.nextRequestId();
     const { kernels } = this.#owner;
-    this.#write(encodeRangeMapRequest(kernels, this.#version, this.#mapRequestId, generation, true));
+    const request = { generation, takesChanges: true, isLinearizable };
+    this.#write(encodeRangeMapRequest(kernels, this.#version, this.#mapRequestId, request));
     return true;
   }
 

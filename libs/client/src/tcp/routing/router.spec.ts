@@ -124,8 +124,7 @@ it('requests a newer map when any step of a transaction names an unknown keyspac
     0,
     0,
   );
-  expect(router.resolve(op)).toBe('range');
-  op.mapRequests++;
+  expect(router.resolve(op)).toBe('keyspace-id');
   install(known, { keyspaceId: 8 as KeyspaceId, name: 'carts', ...settings, replicas: [1 as NodeId] });
   expect(router.resolve(op)).toBe('HF_UNSUPPORTED');
 });

@@ -38,26 +38,30 @@ interface Excess {
   readonly detail: string;
 }
 
-/** What is missing in the map, or why the operation is not possible. `range-id`: the range that the operation names. */
-export type RoutingMiss = 'keyspace' | 'range' | 'range-id' | Excess | 'HF_UNSUPPORTED';
+/**
+ * What is missing in the map, or why the operation is not possible. `keyspace-id`, `range-id`: the operation names the id of a
+ * keyspace or a range that can be newer than the map.
+ */
+export type RoutingMiss = 'keyspace' | 'keyspace-id' | 'range' | 'range-id' | Excess | 'HF_UNSUPPORTED';
 
 /** The detail of `HF_UNSUPPORTED`. */
 const NOT_LEADERLESS =
   'transactions, patches, conditions, fences, leases, keeping the expiry, and the levels strong and bounded need a keyspace that is not leaderless; changes of sets, contexts and the levels one, quorum and all need a leaderless one';
 
-/** Maps without a keyspace or a range before it counts as missing: a node can lag behind one that was created a moment ago. */
-const MAPS_WITHOUT_ENTRY_MIN = 3;
+/** Maps without a range before it counts as missing: a node can lag behind one that was created a moment ago. */
+const MAPS_WITHOUT_RANGE_MIN = 3;
 
 /** The final error of an operation without a route; undefined while a newer map may have one. */
 export function routingRefusal(
   miss: RoutingMiss | undefined,
-  mapRequests: number,
+  { mapRequests, linearizableMap }: Pick<PendingOp, 'mapRequests' | 'linearizableMap'>,
 ): HoldfastError | undefined {
-  if (miss === undefined || miss === 'range') return undefined;
+  if (miss === undefined || miss === 'range' || miss === 'keyspace-id') return undefined;
   if (typeof miss === 'object') return new HoldfastError(miss.code, { detail: miss.detail });
   if (miss === 'HF_UNSUPPORTED') return new HoldfastError(miss, { detail: NOT_LEADERLESS });
-  if (mapRequests < MAPS_WITHOUT_ENTRY_MIN) return undefined;
-  return new HoldfastError(miss === 'keyspace' ? 'HF_KEYSPACE_NOT_FOUND' : 'HF_WRONG_RANGE');
+  if (miss === 'keyspace')
+    return linearizableMap === 'received' ? new HoldfastError('HF_KEYSPACE_NOT_FOUND') : undefined;
+  return mapRequests < MAPS_WITHOUT_RANGE_MIN ? undefined : new HoldfastError('HF_WRONG_RANGE');
 }
 
 /** Assigns operations to ranges: the current map, and the state of each of its ranges. */
@@ -147,7 +151,7 @@ export class Router {
       if (!accepts(map, op, op.keyspace)) return 'keyspace';
       // Maps contain only keyspaces with a name.
       const entry = map.keyspace(op.keyspace);
-      if (isOfData(op.kind) && isNewer(map, op.keyspace, op.mapRequests)) return 'range';
+      if (isOfData(op.kind) && isNewer(map, op, op.keyspace)) return 'keyspace-id';
       const excess = entry === undefined ? undefined : applySettings(map, entry, op);
       if (excess !== undefined) return excess;
     }
@@ -188,7 +192,7 @@ export class Router {
     let last = -1;
     for (const step of [...checks, ...success, ...failure]) {
       if (this.#leaderless.has(step.keyspace)) return 'HF_UNSUPPORTED';
-      if (isNewer(map, step.keyspace, op.mapRequests)) return 'range';
+      if (isNewer(map, op, step.keyspace)) return 'keyspace-id';
       if (isReplacement(map, op, step.keyspace)) return 'keyspace';
       const index = map.find(step.keyspace, step.key);
       if (index < 0) return 'range';
@@ -265,12 +269,10 @@ function isReplacement(map: RangeMap, { repeatedSince }: PendingOp, keyspace: Ke
 /**
  * Whether a keyspace can be newer than the map. It can be leaderless: a range would acknowledge its writes for a moment, and
  * no read would find them.
- *
- * @param mapAsks how often the operation has asked for a map. Each can be from a node that lags behind
  */
-function isNewer(map: RangeMap, keyspace: KeyspaceId, mapRequests: number): boolean {
+function isNewer(map: RangeMap, op: PendingOp, keyspace: KeyspaceId): boolean {
   const isUnknown = keyspace !== SYSTEM_KEYSPACE_ID && map.keyspace(keyspace) === undefined;
-  return isUnknown && mapRequests < MAPS_WITHOUT_ENTRY_MIN;
+  return isUnknown && op.linearizableMap !== 'received';
 }
 
 /** Any replica executes an operation of a leaderless keyspace, with the level that the caller has named. */

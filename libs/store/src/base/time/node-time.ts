@@ -8,7 +8,7 @@ import { agreement, lowerMedian, PeerTimes, type TimeOpinion } from './peer-time
  * cluster back by as much, and values then expire that much too early after the next start, which corrects the time.
  */
 const AGREEMENT_MS = 250;
-/** How long a majority without agreement waits for other nodes, in milliseconds. */
+/** How long a starting node, or a majority without agreement, waits for other nodes, in milliseconds. */
 const AGREEMENT_WAIT_MS = 3000;
 /** A node that is further ahead of the majority does not lead, because values would expire too early. Milliseconds. */
 export const AHEAD_MS_MAX = 500;
@@ -52,6 +52,7 @@ export class NodeTime {
   #isAhead = false;
   /** Elapsed time since which a majority is present but does not agree. */
   #disagreesSinceMs: number | undefined;
+  readonly #startedMs: number;
   #tickedMs: number;
   #wallOffsetMs = 0;
   #jumps = 0;
@@ -59,7 +60,8 @@ export class NodeTime {
   constructor(clock: MachineClock) {
     this.#clock = clock;
     this.#elapsed = new ElapsedTime(clock);
-    this.#tickedMs = this.#elapsed.nowMs();
+    this.#startedMs = this.#elapsed.nowMs();
+    this.#tickedMs = this.#startedMs;
     this.#offsetMs = -this.#tickedMs;
   }
 
@@ -77,7 +79,8 @@ export class NodeTime {
   computeExpiry(ttlMs: number): number {
     if (ttlMs === 0) return 0;
     this.#elapsed.checkAfterSleep();
-    return this.nowMs() + ttlMs;
+    // Until the time is settled, it continues from the last log entry, and lacks the time in which the node was down.
+    return this.opinion().ms + ttlMs;
   }
 
   /** Elapsed time of this node, to measure the response time of a peer. */
@@ -93,6 +96,16 @@ export class NodeTime {
     // steps, as the entries of a log bring it.
     this.#elapsed.poll();
     if (ms > this.nowMs()) this.#offsetMs = ms - this.#elapsed.nowMs();
+  }
+
+  /** False until the node has compared its time with a majority. Until then, the time can be arbitrarily far behind. */
+  get isSettled(): boolean {
+    return this.#isSettled;
+  }
+
+  /** Whether the time is not settled, although the node has had enough time to reach a majority. */
+  get isAlone(): boolean {
+    return !this.#isSettled && this.#elapsed.nowMs() - this.#startedMs > AGREEMENT_WAIT_MS;
   }
 
   /** Whether this node can lead ranges. */

@@ -21,8 +21,8 @@ import {
   FrameType,
   HoldfastError,
   type Keyspace,
+  type RangeMapRequest,
   readRangeMapRequest,
-  takesMapChanges,
 } from '@holdfast/wire';
 import { encodeStoredValue, readStoredValue } from '../../base/stored-value.ts';
 import { dataKey } from '../../base/tree-keys.ts';
@@ -162,17 +162,16 @@ export class Catalog implements Service {
 
   /** Answers a range map request, at once or when `meta` has been read. @throws ProtocolError */
   #request(session: Session, { payload, requestId }: Frame): void {
-    const generation = readRangeMapRequest(payload);
-    void this.#answer(session, requestId, takesMapChanges(payload) ? generation : 0);
+    void this.#answer(session, requestId, readRangeMapRequest(payload));
   }
 
   /** Never rejects: an error is returned as the response. */
-  async #answer(session: Session, requestId: number, known: number): Promise<void> {
+  async #answer(session: Session, requestId: number, request: RangeMapRequest): Promise<void> {
     const { kernels, observer } = this.#context;
     const { version } = session;
     let answer: Uint8Array;
     try {
-      const map = await this.#map(known);
+      const map = await this.#map(request);
       // A request has a few bytes, and thousands of them may have come at once.
       if (session.bytesQueued > MAP_QUEUE_BYTES_MAX) throw new HoldfastError('HF_OVERLOADED');
       answer = encodeRangeMap(kernels, version, requestId, map);
@@ -182,9 +181,11 @@ export class Catalog implements Service {
     session.reply(answer);
   }
 
-  async #map(known: number): Promise<Uint8Array> {
+  async #map({ generation, takesChanges, isLinearizable }: RangeMapRequest): Promise<Uint8Array> {
     mayBreak(this.#context.buggify, 'map-breaks');
+    if (isLinearizable === true && !(await this.current())) throw new HoldfastError('HF_NO_QUORUM');
     await this.#readKeyspaces();
+    const known = takesChanges === true ? generation : 0;
     // Both of one read, because the payload is cached under the revision, and reads can overlap.
     return this.#clusterMap.payload({ list: this.#keyspaces, revision: this.#keyspacesRevision }, known);
   }

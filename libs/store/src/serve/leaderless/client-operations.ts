@@ -18,7 +18,7 @@ import { encodeStoredValue, readExpiry } from '../../base/stored-value.ts';
 import type { DiskSpaceMonitor } from '../../control/space/disk-space-monitor.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import { type DataCall, OpWait } from '../../base/peers/data-call.ts';
-import { refuseFuture } from '../requests/future-revision.ts';
+import { refuseFuture, refuseUnsettled } from '../requests/future-revision.ts';
 import { LARGE_VALUE_BYTES, LargeReads } from '../requests/large-reads.ts';
 import { scanRange } from '../requests/scan.ts';
 import { refusesTtl } from '../requests/write-kinds.ts';
@@ -109,7 +109,7 @@ export class ClientOperations {
     }
     const waitMs = wallMsOfRevision(after) + 1 - time.nowMs();
     if (waitMs > (call.reader.opDeadlineMs(op) || DEADLINE_MS_DEFAULT)) {
-      refuseFuture(call, op, after, time.nowMs());
+      refuseFuture(call, op, after, time);
       return;
     }
     call.awaits(op, OpWait.node);
@@ -142,6 +142,13 @@ export class ClientOperations {
     }
     const needed = this.#neededFor(call, op, keyspace);
     if (needed === undefined) return;
+    // A revision from an unsettled time would lose against the writes that this node has missed. That is an acceptable end of a
+    // conflict only for a write that no other replica could have taken or confirmed.
+    const { time } = this.#context;
+    if (!time.isSettled && !(time.isAlone && needed === 1)) {
+      refuseUnsettled(call, op);
+      return;
+    }
     if (reader.kind(op) === OpKind.deleteRange) {
       this.#deleteInterval(call, op, keyspace, needed);
       return;
@@ -193,7 +200,7 @@ export class ClientOperations {
     while (revisions.length < count) {
       const revision = this.#parts.stamps.next(place, after, versions.horizon);
       if (revision === undefined) {
-        refuseFuture(call, op, after, this.#context.time.nowMs());
+        refuseFuture(call, op, after, this.#context.time);
         return undefined;
       }
       if (before > 0 && revision >= before) {

@@ -135,7 +135,7 @@ export class ReadExecutor implements ReadServer {
     }
     if (this.#isAboveClock(reader.minRevision)) {
       // Another node may have assigned the minimum.
-      if (hasClocks) refuseFuture(call, op, reader.minRevision, this.#context.time.nowMs());
+      if (hasClocks) refuseFuture(call, op, reader.minRevision, this.#context.time);
       else void this.#leaderships.observeClocks().then(() => this.#executeLater(call, op, replica));
       return;
     }
@@ -197,7 +197,7 @@ export class ReadExecutor implements ReadServer {
     const revision = call.reader.revision(op);
     call.awaits(op, OpWait.quorum);
     if (revision <= this.#context.hybridClock.now()) this.#executeAlone(call, op, replica);
-    else refuseFuture(call, op, revision, this.#context.time.nowMs());
+    else refuseFuture(call, op, revision, this.#context.time);
   }
 
   revisionTimeMs(revision: number): number {

@@ -25,6 +25,13 @@ interface Rate {
   readonly costUs: number;
 }
 
+interface Attempt {
+  readonly result: RateLimitResult;
+  /** From this time, another request of the same cost is allowed. */
+  readonly allowedAtUs: number;
+  readonly committedUs: number;
+}
+
 /** @throws HoldfastError `HF_BAD_REQUEST` */
 function toRate({
   limit,
@@ -76,7 +83,14 @@ export class RateLimits {
       // The state of another rate would mean another number of units.
       key: `r${request.name}\0${rate.intervalUs}`,
     };
-    const nowUs = (await this.#readTimeMs(place, call)) * 1000;
+    const estimatedUs = (await this.#readTimeMs(place, call)) * 1000;
+    const first = await this.#takeAt(estimatedUs, rate, place, call);
+    // An estimate can be behind that of another process that came earlier. That must not deny the last request of a burst.
+    const isPremature = !first.result.allowed && first.allowedAtUs <= first.committedUs;
+    return isPremature ? (await this.#takeAt(first.committedUs, rate, place, call)).result : first.result;
+  }
+
+  async #takeAt(nowUs: number, rate: Rate, place: Place, call: Call): Promise<Attempt> {
     // The check is for a denial, because a condition never holds for a key without a value.
     const isDenied = { text: 'value > $1', parameters: [String(nowUs + rate.capacityUs - rate.costUs)] };
     const draft = new Draft().check(place, encodeFieldCondition(isDenied, place.keyspace)).get(place);
@@ -97,11 +111,12 @@ export class RateLimits {
     const { succeeded, revision, results } = await call.commit(draft);
     if (call.transport.clock.monotonicMs() - sentMs <= SAMPLE_DELAY_MS_MAX) this.#observe(revision, call);
     const arrivalUs = parseValue<number>(results[results.length - 1].value);
-    if (succeeded) return toResult(rate, false, arrivalUs - nowUs);
     // This estimate can be behind that of another process that came earlier, which would count a unit too many as taken. The time
     // of the commit is behind neither.
     const committedUs = Math.max(nowUs, wallMsOfRevision(revision) * 1000);
-    return toResult(rate, true, Math.max(rate.costUs, arrivalUs - committedUs));
+    const aheadUs = succeeded ? arrivalUs - nowUs : Math.max(rate.costUs, arrivalUs - committedUs);
+    const allowedAtUs = arrivalUs + rate.costUs - rate.capacityUs;
+    return { result: toResult(rate, !succeeded, aheadUs), allowedAtUs, committedUs };
   }
 
   /** The time of the cluster. The wall clock of this machine only shows whether it has been suspended. */

@@ -190,7 +190,7 @@ describe('a rate limit', () => {
       });
     }));
 
-  it('counts the units of a client whose estimate of the time is behind that of another one', () =>
+  it('allows and counts the whole burst for a client whose estimate of the time is behind that of another one', () =>
     inCluster(async (db, world) => {
       const rate = { limit: 3, periodMs: 60_000 };
       const late = world.open();
@@ -201,6 +201,21 @@ describe('a rate limit', () => {
       network.healAll();
       expect((await db.rateLimit('login', rate)).remaining).toBe(2);
       expect((await late.db.rateLimit('login', rate)).remaining).toBe(1);
+      expect(await late.db.rateLimit('login', rate)).toMatchObject({ allowed: true, remaining: 0 });
+    }));
+
+  it('allows the last unit of a burst as the first request of a client whose estimate is behind', () =>
+    inCluster(async (db, world) => {
+      const rate = { limit: 2, periodMs: 60_000 };
+      const late = world.open();
+      for (const client of [db, late.db]) await client.rateLimit('warm-up', rate);
+      const { network } = world.cluster;
+      for (const link of network.links) if (link.to === late.host) link.clogMs = 80;
+      await late.db.rateLimit('warm-up', rate);
+      network.healAll();
+      await db.rateLimit('login', rate);
+      expect(await late.db.rateLimit('login', rate)).toMatchObject({ allowed: true, remaining: 0 });
+      expect(await late.db.rateLimit('login', rate)).toMatchObject({ allowed: false });
     }));
 
   it('allows its burst to concurrent clients, and then one unit per interval', () =>

@@ -43,7 +43,6 @@ jobs:
       - run: sudo --preserve-env env "PATH=$PATH" npm test -- programs all --seed "$GITHUB_RUN_NUMBER"000
         env:
           OUTAGE_MINUTES: '10'
-          WHOLE_LIMITS: '1'
 
   properties:
     runs-on: ubuntu-latest

@@ -1,8 +1,6 @@
 import { HoldfastError } from '@holdfast/wire';
 
 const TRIES_MAX = 20;
-/** Each of these attempts outlasts the retention, so more of them would use up the time that a final check has. */
-const COMPACTED_TRIES_MAX = 8;
 const REPEATED: readonly string[] = ['HF_CONNECTION_LOST', 'HF_CONFLICT', 'HF_COMPACTED'];
 
 /**
@@ -10,13 +8,12 @@ const REPEATED: readonly string[] = ['HF_CONNECTION_LOST', 'HF_CONFLICT', 'HF_CO
  * that the compared revision is always dropped before the end: no verdict.
  */
 export async function persistently<T>(perform: () => Promise<T>): Promise<T | undefined> {
-  for (let tries = 1, compacted = 0; ; tries++) {
+  for (let tries = 1; ; tries++) {
     try {
       return await perform();
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;
       const { code, outcome, retryable } = error;
-      if (code === 'HF_COMPACTED' && ++compacted === COMPACTED_TRIES_MAX) return undefined;
       if (tries < TRIES_MAX && (retryable || outcome === 'unknown' || REPEATED.includes(code))) continue;
       if (code === 'HF_COMPACTED') return undefined;
       throw error;

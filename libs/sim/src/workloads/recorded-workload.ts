@@ -6,8 +6,8 @@ import type { Workload } from './workload.ts';
 
 /** After a heal, every worker completes this many writes. */
 const LIVENESS_WRITES = 10;
-/** Longest duration of a final check. */
-const JUDGE_MS = 70_000;
+/** Longest duration of a final check. It allows for all attempts of `persistently`, each of which can outlast the retention. */
+const JUDGE_MS = 200_000;
 
 /** A workload that records all its operations in one history. */
 export abstract class RecordedWorkload<Call = RegisterCall, Result = RegisterResult> implements Workload {

@@ -11,17 +11,11 @@ import { limitOf } from '../../testing/documented-limits.ts';
 import { longestDefinition, refused, times } from '../../testing/limit-cases.ts';
 import { LimitsCluster } from '../../testing/limits-cluster.ts';
 
-/**
- * The creation of an index takes time in proportion to the indexes of its range, so CI has no time to reach the limits of a
- * range. It stops at an eighth of them, and the nightly workflow goes to the limit and one beyond.
- */
-const SHARE = process.env['WHOLE_LIMITS'] === '1' ? 1 : 1 / 8;
-
 it('a range takes the most partial indexes, refuses the next one, and survives with them', async () => {
   const world = new LimitsCluster();
   const [count, perKeyspace] = ['store/ RANGE_INDEXES_MAX', 'catalog/ KEYSPACE_INDEXES_MAX'].map(limitOf);
   const where = `project IN (${times(30, (i) => `'${String(i).padStart(24, '0')}'`).join()})`;
-  const names = times((SHARE * count) / perKeyspace, (i) => `k${i}`);
+  const names = times(count / perKeyspace, (i) => `k${i}`);
   await world.run(async (db) => {
     for (const name of names) {
       await db.keyspaces.create(name);
@@ -30,7 +24,6 @@ it('a range takes the most partial indexes, refuses the next one, and survives w
       );
     }
     await db.keyspace(names[0]).set('z', { project: '0'.repeat(24), created_at: 1 });
-    if (SHARE < 1) return;
     await db.keyspaces.create('more');
     await expect(db.indexes.create('more', 'i', ['a'])).rejects.toMatchObject({
       code: 'HF_INDEX_INVALID',
@@ -51,7 +44,7 @@ it('a range takes the longest definitions up to its limit, refuses the next one,
   const perKeyspace = limitOf('catalog/ KEYSPACE_INDEXES_MAX');
   const keyspaceOf = (i: number): string => `k${Math.floor(i / perKeyspace)}`;
   // Each definition has more than 20 KiB, so the whole limit is reached before this count.
-  const countMax = Math.ceil((SHARE * limitOf('store/ RANGE_INDEX_BYTES_MAX')) / 20_480) + 1;
+  const countMax = Math.ceil(limitOf('store/ RANGE_INDEX_BYTES_MAX') / 20_480) + 1;
   let count = 0;
   const error: unknown = await world
     .run(async (db) => {
@@ -61,14 +54,11 @@ it('a range takes the longest definitions up to its limit, refuses the next one,
       }
     })
     .catch((thrown: unknown) => thrown);
-  if (SHARE < 1) expect(error).toBeUndefined();
-  else {
-    expect(error).toMatchObject({
-      code: 'HF_INDEX_INVALID',
-      outcome: 'not_applied',
-      detail: expect.stringContaining(`the limit is ${limitOf('store/ RANGE_INDEX_BYTES_MAX')}`) as string,
-    });
-  }
+  expect(error).toMatchObject({
+    code: 'HF_INDEX_INVALID',
+    outcome: 'not_applied',
+    detail: expect.stringContaining(`the limit is ${limitOf('store/ RANGE_INDEX_BYTES_MAX')}`) as string,
+  });
   const last = keyspaceOf(count);
   expect(await world.run((db) => db.indexes.list(last))).toHaveLength(count % perKeyspace);
   await world.run((db) => db.keyspace(last).set('z', { c: '1' }));

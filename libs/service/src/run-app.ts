@@ -4,6 +4,7 @@ import { releaseMemoryWhenIdle } from './memory/idle-memory.ts';
 import { type Fatal, type Running, runProcess } from './run-process.ts';
 import { reloadBySignal } from './settings/reload.ts';
 import type { Environment } from './settings/settings.ts';
+import { errorMessage } from './error-message.ts';
 
 /** Settings that every app has. */
 interface AppSettings extends LogSettings {
@@ -28,7 +29,7 @@ export async function runApp<S extends AppSettings>(
     settings = read(process.env);
     log = openLog(app, settings);
   } catch (error) {
-    createLogger({ app, level: 'info' }).fatal(error instanceof Error ? error.message : String(error));
+    createLogger({ app, level: 'info' }).fatal(errorMessage(error));
     process.exit(1);
   }
   // On a busy machine, loading the program can take longer than everything after it.

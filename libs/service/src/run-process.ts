@@ -1,5 +1,6 @@
 import type { Logger } from '@holdfast/telemetry';
 import { launched } from './launch.ts';
+import { errorMessage } from './error-message.ts';
 
 /** How to stop a started process. */
 export interface Running {
@@ -30,7 +31,7 @@ export async function runProcess(
   start: (fatal: Fatal) => Promise<Running>,
 ): Promise<void> {
   const fatal: Fatal = (reason, error) => {
-    log.fatal({ err: error }, `${reason}: ${error instanceof Error ? error.message : String(error)}`);
+    log.fatal({ err: error }, `${reason}: ${errorMessage(error)}`);
     process.exit(1);
   };
   process.on('uncaughtException', (error) => fatal('unexpected error', error));

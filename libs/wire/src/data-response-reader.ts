@@ -127,7 +127,6 @@ export class DataResponseReader {
     return this.#view.getUint32(this.#at(i) + OP.stalenessMs, true);
   }
 
-  /** 0 = unknown. */
   /** Of a refusal, the likely leader. Of a strong read that a follower has served, its leader. Otherwise 0. */
   leaderHint(i: number): NodeId | 0 {
     return this.#view.getUint32(this.#at(i) + OP.leaderHint, true) as NodeId | 0;

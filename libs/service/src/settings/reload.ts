@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import { isatty } from 'node:tty';
 import type { Logger } from '@holdfast/telemetry';
+import { errorMessage } from '../error-message.ts';
 
 /** A part of a process that takes care of some settings when it is asked to reload them. */
 export interface Reloadable {
@@ -56,9 +57,7 @@ async function reloadAll(): Promise<readonly string[]> {
           return undefined;
         return `${variable}: its file has changed, which only a restart applies`;
       }),
-    ].map((reason) =>
-      reason.catch((error: unknown) => (error instanceof Error ? error.message : String(error))),
-    ),
+    ].map((reason) => reason.catch(errorMessage)),
   );
   return [...new Set(reasons.filter((reason) => reason !== undefined))];
 }

@@ -5,6 +5,7 @@ import type { Logger } from '@holdfast/telemetry';
 import type { z } from 'zod';
 import { addReloadable } from './reload.ts';
 import { type Environment, findSettingFile, SettingsError, variableName } from './settings.ts';
+import { errorMessage } from '../error-message.ts';
 
 /** Interval at which the files are read, in milliseconds. */
 const POLL_INTERVAL_MS = 10_000;
@@ -111,7 +112,7 @@ export class SettingsFiles<Shape extends SettingsShape> {
   }
 
   #failed(error: unknown): void {
-    const failure = error instanceof Error ? error.message : String(error);
+    const failure = errorMessage(error);
     if (failure !== this.#failure) {
       const settings = this.#files.map(({ key }) => variableName(key));
       this.#options.log.warn(

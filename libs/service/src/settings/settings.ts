@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { readSettingFile } from './reload.ts';
 import { unknownVariables } from './unknown-variables.ts';
+import { errorMessage } from '../error-message.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -84,10 +85,6 @@ function readConfigFile(path: string | undefined, problems: string[]): Readonly<
     problems.push(`${CONFIG_FILE_VARIABLE}: ${path}: ${errorMessage(error)}`);
   }
   return {};
-}
-
-function errorMessage(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 const NODE_ID_MAX = 0xffff_ffff;

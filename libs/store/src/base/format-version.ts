@@ -15,7 +15,9 @@ export const DOCUMENTS_VERSION: CommandVersion = 3;
  * From this version, each index of a range has a record of its own, replicas refuse a command that would exceed the limits of
  * a descriptor, and the node log can have rewritten entries.
  */
-export const BOUNDED_VERSION: CommandVersion = 5;
+export const INDEX_MARKS_VERSION: CommandVersion = 5;
+/** From this version, increments round their sums as SQL does. */
+export const ROUNDED_SUMS_VERSION: CommandVersion = 5;
 
 /**
  * A newer release has written this, and its effect is unknown here. Other replicas have applied it, so the node ends instead

@@ -478,7 +478,7 @@ export class Applier {
   ): Promise<void> | undefined {
     const stop = (error: unknown): void => {
       this.#stopAt(entry.index, error);
-      proposal?.fail(this.#failure === undefined ? 'stopped' : 'threw');
+      proposal?.fail(this.#failure === undefined ? 'stopped' : 'apply-failed');
     };
     let pending: Promise<void> | undefined;
     try {

@@ -7,7 +7,7 @@ import type { CommandBuilders } from '../log/commands/command-builders.ts';
 import type { MutationOutcome } from './state/writes/outcome.ts';
 import type { MutationSink } from './state/writes/mutation-sink.ts';
 
-/** Why a mutation was rejected without effect, or has an unknown outcome. `threw`: its entry has stopped the replica. */
+/** Why a mutation was rejected without effect, or has an unknown outcome. `apply-failed`: its entry has stopped the replica. */
 export type WriteFailure =
   | 'not-leader'
   | 'overloaded'
@@ -15,11 +15,11 @@ export type WriteFailure =
   | 'moved'
   | 'unwanted'
   | 'stopped'
-  | 'threw';
+  | 'apply-failed';
 
 /** Whether the mutation is in the log, where other replicas can apply it. */
 export function hasUnknownOutcome(failure: WriteFailure): boolean {
-  return failure === 'stopped' || failure === 'threw';
+  return failure === 'stopped' || failure === 'apply-failed';
 }
 
 /** The waiters of a committed command. */
@@ -275,5 +275,5 @@ export const WRITE_FAILURE: Readonly<Record<WriteFailure, ErrorCode>> = {
   overloaded: 'HF_OVERLOADED',
   stopped: 'HF_UNAVAILABLE',
   // Clients do not retry this code. The same write would stop the range again.
-  threw: 'HF_INTERNAL',
+  'apply-failed': 'HF_INTERNAL',
 };

@@ -113,9 +113,9 @@ export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, Wat
       cluster: toHex(this.#clusterId),
       connected: links.flatMap(({ ready, nodeId }) => (ready && nodeId !== 0 ? [nodeId] : [])),
       suspended: links.flatMap(({ breaker, nodeId }) => (breaker.closed || nodeId === 0 ? [] : [nodeId])),
-      leaders: this.#router.routes.map(({ rangeId: range, leader, standIn }) => ({
+      leaders: this.#router.routes.map(({ rangeId: range, leader, followerRead }) => ({
         range,
-        leader: standIn?.follower === leader ? standIn.leader : leader,
+        leader: followerRead?.follower === leader ? followerRead.leader : leader,
       })),
       ranges: this.#router.map?.ranges ?? [],
       leaderless: this.#router.leaderless.flatMap(([keyspace, { range }]) =>

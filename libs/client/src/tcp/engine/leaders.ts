@@ -39,7 +39,7 @@ export class Leaders {
 
   /** A response shows that `node` leads the range. 0: the node is unknown. */
   found(route: Route<PendingOp>, node: NodeId | 0): void {
-    route.standIn = undefined;
+    route.followerRead = undefined;
     if (node === 0 || (route.leader === node && route.search === undefined)) return;
     route.leader = node;
     route.lostLeader = 0;
@@ -58,7 +58,7 @@ export class Leaders {
       this.found(route, leader);
     } else if (follower !== 0) {
       this.found(route, follower);
-      route.standIn = { follower, leader };
+      route.followerRead = { follower, leader };
     }
   }
 

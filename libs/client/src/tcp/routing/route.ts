@@ -11,7 +11,7 @@ export class Route<Op extends Listed<Op>> {
   /** 0 = unknown. */
   leader: NodeId | 0;
   /** Set while `leader` is in fact a follower, which serves strong reads because the client is not connected to its leader. */
-  standIn: { readonly follower: NodeId; readonly leader: NodeId } | undefined = undefined;
+  followerRead: { readonly follower: NodeId; readonly leader: NodeId } | undefined = undefined;
   /** The leader before it was lost; 0 = unknown. */
   lostLeader: NodeId | 0 = 0;
   /** Set while the leader is unknown. Operations that need it are parked. */

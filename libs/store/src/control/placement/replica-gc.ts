@@ -16,7 +16,7 @@ import type { Service } from '../../base/service.ts';
 import type { Peers } from '../../base/peers/peers.ts';
 import { appliedMarkId, descriptorMarkId, REMOVAL_MARK } from '../../range/state/applied-mark.ts';
 import type { RangeDescriptor } from '../../range/state/descriptor.ts';
-import { closingMarks } from '../../range/state/descriptor-marks.ts';
+import { replaceDescriptorMark } from '../../range/state/descriptor-marks.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
 import type { RangeScanner } from '../../range/range-scanner.ts';
@@ -231,7 +231,7 @@ export async function deleteReplicaData(
   await tree.ingest([], {
     marks: new Map([
       [appliedMarkId(descriptor.id), EMPTY_BYTES],
-      ...closingMarks(tree, descriptor.id, REMOVAL_MARK),
+      ...replaceDescriptorMark(tree, descriptor.id, REMOVAL_MARK),
     ]),
     replace: [...unclaimed([descriptor], others), ...locals],
   });

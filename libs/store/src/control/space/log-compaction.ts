@@ -1,5 +1,5 @@
 import type { TreeEvent } from '@holdfast/lsm';
-import { BOUNDED_VERSION } from '../../base/format-version.ts';
+import { INDEX_MARKS_VERSION } from '../../base/format-version.ts';
 import { SHORT_LOG_LIMITS } from '../../base/settings.ts';
 import type { DiskSpaceMonitor } from './disk-space-monitor.ts';
 import type { IdleReclaimer } from './idle-reclaimer.ts';
@@ -86,7 +86,8 @@ export class LogCompaction implements Service {
     const isWorthwhile = log.uncompressedBytes > keepBytes + 2 * (own.bytes + log.segmentBytes);
     const isSynced = !raft.hasReady() && raft.stable === raft.last && raft.last === own.lastIndex();
     // Until an upgrade is finalized, the previous release must be able to read the log.
-    if (this.#isRewriting || !isWorthwhile || !isSynced || applied.commandVersion < BOUNDED_VERSION) return;
+    if (this.#isRewriting || !isWorthwhile || !isSynced || applied.commandVersion < INDEX_MARKS_VERSION)
+      return;
     const entries = own.entries(own.firstIndex(), own.lastIndex() + 1, Number.POSITIVE_INFINITY) ?? [];
     if (entries.length === 0 || !log.takes(entries)) return;
     this.#isRewriting = true;

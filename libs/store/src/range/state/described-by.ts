@@ -16,7 +16,7 @@ import { decodeSplitStep } from '../../log/commands/splitting.ts';
 import { ClosedKeyspaces } from './closed-keyspaces.ts';
 import { type RangeDescriptor, rangeCovers } from './descriptor.ts';
 import { findExcess } from './descriptor-limits.ts';
-import { BOUNDED_VERSION } from '../../base/format-version.ts';
+import { INDEX_MARKS_VERSION } from '../../base/format-version.ts';
 import type { MutationOutcome } from './writes/outcome.ts';
 import { undecidedFences, withoutFence } from './write-fence.ts';
 
@@ -52,7 +52,7 @@ export function effectOf(
   const after = describedBy(command, before, isOutdated(command, before), isLocked);
   if (after === undefined) return NO_EFFECT;
   const created = createdBy(command, before);
-  if (command.version < BOUNDED_VERSION) return { descriptor: after, created };
+  if (command.version < INDEX_MARKS_VERSION) return { descriptor: after, created };
   const refusal = findExcess(before, after);
   if (refusal !== undefined) return { refusal };
   return { descriptor: after.indexes.length === 0 ? after : { ...after, hasIndexMarks: true }, created };

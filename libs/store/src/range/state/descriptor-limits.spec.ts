@@ -6,7 +6,7 @@ import { KEY_BYTES_MAX, REPLICAS_MAX } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { AppliedRange } from '../../../testing/applied-range.ts';
 import { testMark } from '../../../testing/test-mark.ts';
-import { BOUNDED_VERSION } from '../../base/format-version.ts';
+import { INDEX_MARKS_VERSION } from '../../base/format-version.ts';
 import { MutationKind } from '../../log/commands/command.ts';
 import { descriptorMarkId, indexMarkId } from './applied-mark.ts';
 import { CLOSED_RUNS_MAX, ClosedKeyspaces } from './closed-keyspaces.ts';
@@ -57,7 +57,7 @@ describe('the marks of a descriptor', () => {
 
   it('keep the form of earlier releases for older commands, as long as that has room', async () => {
     const tree = await openTree();
-    const range = new AppliedRange(tree, {}, BOUNDED_VERSION - 1);
+    const range = new AppliedRange(tree, {}, INDEX_MARKS_VERSION - 1);
     await define(range, 1, MARK_BYTES_MAX / 2);
     expect(decodeDescriptor(tree.mark(descriptorMarkId(AppliedRange.id))!)?.indexes).toHaveLength(1);
     expect(tree.mark(indexMarkId(AppliedRange.id, 0))).toBeUndefined();

@@ -28,7 +28,7 @@ export function descriptorMarks(
   const { id, indexes, hasIndexMarks } = descriptor;
   // Earlier releases read only this form. What does not fit into it, they could not have stored either.
   const whole = hasIndexMarks ? undefined : encodeDescriptor(descriptor);
-  if (whole !== undefined && whole.length <= MARK_BYTES_MAX) return closingMarks(tree, id, whole);
+  if (whole !== undefined && whole.length <= MARK_BYTES_MAX) return replaceDescriptorMark(tree, id, whole);
   const stored = tree.mark(indexMarkId(id, 0)) === undefined ? undefined : before?.indexes;
   const changed: [number, Uint8Array][] = [];
   for (const [position, index] of indexes.entries()) {
@@ -36,7 +36,7 @@ export function descriptorMarks(
     changed.push([indexMarkId(id, position), utf8(JSON.stringify(encodeRangeIndex(index)))]);
   }
   const rest = encodeDescriptor({ ...descriptor, indexes: [] });
-  return [...changed, ...closingMarks(tree, id, rest, indexes.length)];
+  return [...changed, ...replaceDescriptorMark(tree, id, rest, indexes.length)];
 }
 
 /**
@@ -44,7 +44,7 @@ export function descriptorMarks(
  * @param content a descriptor, `REMOVAL_MARK` or `ABSORBED_MARK`
  * @param keptIndexes the positions below this stay
  */
-export function closingMarks(
+export function replaceDescriptorMark(
   tree: Pick<Tree, 'mark'>,
   range: RangeId,
   content: Uint8Array,

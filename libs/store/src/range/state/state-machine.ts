@@ -29,7 +29,7 @@ import {
 import type { ChangeListener } from './change-listener.ts';
 import { type DescriptorEffect, isOutdated } from './described-by.ts';
 import type { RangeDescriptor } from './descriptor.ts';
-import { addMarks, closingMarks, descriptorMarks } from './descriptor-marks.ts';
+import { addMarks, replaceDescriptorMark, descriptorMarks } from './descriptor-marks.ts';
 import { expireKey } from './writes/expire-key.ts';
 import type { ExpiryBound } from './expiry-bound.ts';
 import { type ApplyOptions, RangeState } from './range-state.ts';
@@ -188,7 +188,7 @@ export class StateMachine {
         ...descriptorMarks(tree, descriptor),
         ...absorbed.ranges.flatMap((ended) => [
           [appliedMarkId(ended), EMPTY_BYTES] as const,
-          ...closingMarks(tree, ended, ABSORBED_MARK),
+          ...replaceDescriptorMark(tree, ended, ABSORBED_MARK),
         ]),
       ]),
       rangeTombstones,

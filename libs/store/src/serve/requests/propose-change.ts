@@ -1,6 +1,6 @@
 import { EMPTY_BYTES } from '@holdfast/io';
 import { isPlainIndex } from '@holdfast/index';
-import { BOUNDED_VERSION, DOCUMENTS_VERSION } from '../../base/format-version.ts';
+import { INDEX_MARKS_VERSION, DOCUMENTS_VERSION } from '../../base/format-version.ts';
 import { MutationKind } from '../../log/commands/command.ts';
 import type { WriteWaiter } from '../../range/proposals.ts';
 import type { Replica } from '../../range/replica.ts';
@@ -23,7 +23,7 @@ export function proposeIndexChange(
     call.refuse(op, 'HF_INDEX_INVALID', { detail: change });
   } else if (
     change.kind === 'define' &&
-    replica.proposals.version < BOUNDED_VERSION &&
+    replica.proposals.version < INDEX_MARKS_VERSION &&
     replica.descriptor.indexes.length >= RANGE_INDEXES_MAX
   ) {
     // Replicas check the limits of later commands themselves.

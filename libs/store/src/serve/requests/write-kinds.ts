@@ -13,7 +13,7 @@ import {
   usesDocuments,
   usesLeases,
 } from '@holdfast/wire';
-import { BOUNDED_VERSION, DOCUMENTS_VERSION } from '../../base/format-version.ts';
+import { INDEX_MARKS_VERSION, DOCUMENTS_VERSION } from '../../base/format-version.ts';
 import { hasLimits, withLimits } from './keyspace-limits.ts';
 import type { CommandBuilder } from '../../log/commands/command-builder.ts';
 import type { MutationOutcome } from '../../range/state/writes/outcome.ts';
@@ -293,7 +293,7 @@ function proposeDrop(
     return;
   }
   // Replicas check the limits of later commands themselves.
-  const isUnchecked = replica.proposals.version < BOUNDED_VERSION;
+  const isUnchecked = replica.proposals.version < INDEX_MARKS_VERSION;
   if (isUnchecked && descriptor.closed.runs >= CLOSED_RUNS_MAX && !descriptor.closed.has(keyspace)) {
     const detail = `a range keeps at most ${CLOSED_RUNS_MAX} runs of deleted keyspace ids`;
     call.refuse(op, 'HF_UNSUPPORTED', { detail });

@@ -18,7 +18,7 @@ export const RETRY_AFTER_MS = 50;
 
 const FAILURE_DETAILS: Readonly<Partial<Record<WriteFailure, { detail: string; retryAfterMs?: number }>>> = {
   overloaded: { retryAfterMs: RETRY_AFTER_MS, detail: 'writes wait for a majority' },
-  threw: {
+  'apply-failed': {
     detail: 'the log entry with this write could not be applied, and has stopped a replica of its range',
   },
 };

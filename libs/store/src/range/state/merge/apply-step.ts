@@ -8,7 +8,7 @@ import { readExpiry } from '../../../base/stored-value.ts';
 import { ABSORBED_MARK } from '../applied-mark.ts';
 import type { ClosedKeyspaces } from '../closed-keyspaces.ts';
 import { decodeDescriptor } from '../descriptor.ts';
-import { addMarks, closingMarks } from '../descriptor-marks.ts';
+import { addMarks, replaceDescriptorMark } from '../descriptor-marks.ts';
 import type { RangeState } from '../range-state.ts';
 import { RangeTransactions } from '../transactions/range-transactions.ts';
 import {
@@ -92,7 +92,7 @@ async function takeOver(
   await given.load(tree);
   transactions.absorb(given, batch, revision);
   batch.deleteRange(start, end, revision);
-  addMarks(batch, closingMarks(tree, right, ABSORBED_MARK));
+  addMarks(batch, replaceDescriptorMark(tree, right, ABSORBED_MARK));
   rows.expiry.lower(0);
 }
 

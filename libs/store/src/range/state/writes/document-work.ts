@@ -11,7 +11,7 @@ import {
   type WorkBudget,
 } from '@holdfast/query';
 import { PatchFlag } from '@holdfast/wire';
-import type { CommandVersion } from '../../../base/format-version.ts';
+import { ROUNDED_SUMS_VERSION } from '../../../base/format-version.ts';
 import { readStoredValue, storedValueBytes, writeStoredValue } from '../../../base/stored-value.ts';
 import { decodeUserKey } from '../../../base/tree-keys.ts';
 import { ConditionKind, MutationKind, PATCH_HEAD_BYTES } from '../../../log/commands/command.ts';
@@ -26,9 +26,6 @@ import { type DocumentVerdict, type MutationOutcome, refused } from './outcome.t
  * command, which its own size does not.
  */
 const COMMAND_DOCUMENT_STEPS = 2 ** 24;
-
-/** From this version of the commands, increments round their sums as SQL does. */
-const ROUNDED_SUMS_VERSION: CommandVersion = 5;
 
 /** The beginning of a reason that is about a check, and not about a step. */
 export const OF_CONDITION = 'a condition: ';

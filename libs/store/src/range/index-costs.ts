@@ -30,6 +30,11 @@ interface CostedIndex {
   readonly passes: number;
 }
 
+interface CostedKeyspace {
+  readonly paths: IndexedPaths;
+  readonly indexes: readonly CostedIndex[];
+}
+
 /** A row that is written. `value` is its new document; undefined: it is deleted. */
 export interface RowWrite {
   /** Tree key. */
@@ -50,24 +55,15 @@ export interface RowWrite {
 export class IndexCosts {
   readonly #tree: Pick<Tree, 'get'>;
   readonly #pacing: Pacing;
-  readonly #indexes = new Map<
-    number,
-    { readonly paths: IndexedPaths; readonly indexes: readonly CostedIndex[] }
-  >();
+  readonly #indexes: ReadonlyMap<number, readonly RangeIndex[]>;
+  /** Compiled at the first write to a keyspace, so that a change of one index does not cost as much as all of the range. */
+  readonly #compiled = new Map<number, CostedKeyspace>();
 
   /** @param indexes those that are not maintained cost nothing */
   constructor(tree: Pick<Tree, 'get'>, pacing: Pacing, indexes: readonly RangeIndex[]) {
     this.#tree = tree;
     this.#pacing = pacing;
-    for (const [keyspace, own] of Map.groupBy(indexes.filter(isMaintained), (index) => index.keyspace)) {
-      const paths = new IndexedPaths(own);
-      const costed = own.map((index) => ({
-        maker: new EntryMaker(index, paths),
-        index,
-        passes: index.claims === undefined ? 1 : UNIQUE_PASSES,
-      }));
-      this.#indexes.set(keyspace, { paths, indexes: costed });
-    }
+    this.#indexes = Map.groupBy(indexes.filter(isMaintained), (index) => index.keyspace);
   }
 
   get isEmpty(): boolean {
@@ -167,12 +163,26 @@ export class IndexCosts {
     return steps;
   }
 
+  #compile(keyspace: number): CostedKeyspace | undefined {
+    const known = this.#compiled.get(keyspace);
+    const own = this.#indexes.get(keyspace);
+    if (known !== undefined || own === undefined) return known;
+    const paths = new IndexedPaths(own);
+    const indexes = own.map((index) => ({
+      maker: new EntryMaker(index, paths),
+      index,
+      passes: index.claims === undefined ? 1 : UNIQUE_PASSES,
+    }));
+    this.#compiled.set(keyspace, { paths, indexes });
+    return { paths, indexes };
+  }
+
   *#ofVersion(key: Uint8Array, document: Uint8Array): Work<number> {
     const userKey = decodeUserKey(key);
     // Without an array, a row has at most one entry in each index, and nothing has to be parsed.
     const mayHaveArray = document.includes(Char.openArray);
     this.#pacing.charge(rowSteps(EMPTY_BYTES) + (document.length >>> 2));
-    const maintained = this.#indexes.get(decodeKeyspaceId(key));
+    const maintained = this.#compile(decodeKeyspaceId(key));
     if (maintained === undefined) return 0;
     const opened = maintained.paths.open(document);
     let steps = 0;

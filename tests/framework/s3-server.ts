@@ -14,7 +14,7 @@ import { CreateBucketCommand, S3Client } from '@aws-sdk/client-s3';
 import { freePorts, until } from '@holdfast/launcher';
 import { isInstalled } from './is-installed.ts';
 
-const START_MS = 30_000;
+const START_MS = 120_000;
 const BUCKET = 'backups';
 const HOST = '127.0.0.1';
 /** Where `go install` puts it, as the message says. */

@@ -20,7 +20,7 @@ const HASH_OF_VERSION: Readonly<Record<number, string>> = {
   2: 'ac48458f7cbc73b6',
   3: 'ac0a75a982dea6c7',
   4: 'f506b044e83fced3',
-  5: '08f278edbde65e96',
+  5: '9413af31b5cadbf2',
 };
 
 /** The schemas without comments and spaces, and the numbers that are defined in TypeScript. */

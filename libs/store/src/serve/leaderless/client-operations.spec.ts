@@ -41,7 +41,7 @@ function increment(state: DottedValues, delta: number, isComplete = true): reado
   const context = {
     self: { nodeId: nodeId(1) },
     settings: {},
-    time: { nowMs: () => 1, computeExpiry: (ttlMs: number) => ttlMs && 1 + ttlMs },
+    time: { isSettled: true, nowMs: () => 1, computeExpiry: (ttlMs: number) => ttlMs && 1 + ttlMs },
   };
   const parts = {
     diskSpace: { isShort: false, admitsLeaderlessDeletion: () => true },
@@ -85,7 +85,7 @@ it('a read after a deletion asks no other replica when all have had the deletion
   const context = {
     self: { nodeId: nodeId(1) },
     settings: {},
-    time: { nowMs: () => 1, computeExpiry: (ttlMs: number) => ttlMs && 1 + ttlMs },
+    time: { isSettled: true, nowMs: () => 1, computeExpiry: (ttlMs: number) => ttlMs && 1 + ttlMs },
   };
   const operations = new ClientOperations(
     context as never,

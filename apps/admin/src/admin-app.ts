@@ -74,6 +74,6 @@ export function addAdminHttp2(app: NestFastifyApplication, authenticator: Authen
     readsPublicBody: ({ method, url }) => method === 'POST' && url === '/auth/session',
     collects: () => false,
     serve: () => false,
-    broke: (error) => log.error({ err: error }, 'an HTTP/2 request has failed'),
+    onException: (error) => log.error({ err: error }, 'an HTTP/2 request has failed'),
   });
 }

@@ -16,7 +16,7 @@ export abstract class ResultSink implements OpSink {
       if (error instanceof HoldfastError && error.code === 'HF_OVERLOADED') {
         this.failed(withOutcome(error, result.outcome), tag);
       } else {
-        this.broke(error, result.outcome, tag);
+        this.onException(error, result.outcome, tag);
       }
     }
   }
@@ -25,7 +25,7 @@ export abstract class ResultSink implements OpSink {
     try {
       this.refuse(error, tag);
     } catch (thrown) {
-      this.broke(thrown, error.outcome, tag);
+      this.onException(thrown, error.outcome, tag);
     }
   }
 
@@ -34,7 +34,7 @@ export abstract class ResultSink implements OpSink {
   protected abstract refuse(error: HoldfastError, tag: number): void;
 
   /** @param outcome of the operation whose response could not be built */
-  protected abstract broke(thrown: unknown, outcome: Outcome, tag: number): void;
+  protected abstract onException(thrown: unknown, outcome: Outcome, tag: number): void;
 }
 
 /** Responds through the framework. */
@@ -50,7 +50,7 @@ export abstract class ReplySink extends ResultSink {
     replyProblem(this.reply, error, readableBy(getCaller(this.reply.request)));
   }
 
-  protected broke(thrown: unknown, outcome: Outcome, _tag: number): void {
+  protected onException(thrown: unknown, outcome: Outcome, _tag: number): void {
     const { reply } = this;
     reply.server.faults.note('answer', thrown, reply.request.id);
     replyFault(reply, new HoldfastError('HF_INTERNAL', { outcome, cause: thrown }));

@@ -215,7 +215,7 @@ class RestoreRun {
       signal,
     );
     const system = await this.#system();
-    const isWritten = (await cluster.adoptWritten()) || this.#from?.isWritten === true;
+    const isWritten = (await cluster.resumeOpening()) || this.#from?.isWritten === true;
     if (isWritten && this.#from === undefined)
       onWarning?.('An interrupted restore has written all rows already. It is completed.');
     if (!isWritten && this.#from === undefined) {

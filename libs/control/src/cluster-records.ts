@@ -28,7 +28,7 @@ const SPREAD_MS_MAX = 2000;
 
 const keyspace = SYSTEM_KEYSPACE_ID as KeyspaceId;
 
-function briefly({ deadlineMs = SPREAD_MS_MAX, signal }: CallOptions): CallOptions {
+function capDeadline({ deadlineMs = SPREAD_MS_MAX, signal }: CallOptions): CallOptions {
   return { deadlineMs: Math.min(deadlineMs, SPREAD_MS_MAX), signal };
 }
 
@@ -74,18 +74,18 @@ export class ClusterRecords<R> {
       consistency: Consistency.eventual,
       minRevision: revision,
     };
-    await Promise.allSettled(nodes.map((node) => this.#execute({ ...read, node }, briefly(options))));
+    await Promise.allSettled(nodes.map((node) => this.#execute({ ...read, node }, capDeadline(options))));
   }
 
   /**
    * Like {@link spread}, and then waits for up to two more seconds until the range map of this client has those records too.
    */
-  async adopt(revision: number, nodes: readonly NodeId[], options: CallOptions): Promise<void> {
+  async spreadAndRefreshMap(revision: number, nodes: readonly NodeId[], options: CallOptions): Promise<void> {
     // The map can come from any connected node.
     const { connected = [] } = this.#transport.topology ?? {};
     await this.spread(revision, [...new Set([...nodes, ...connected])], options);
     const read = { kind: OpKind.get, key: KEYSPACE_CHANGES_KEY, needsNewMap: true };
-    await this.#execute(read, briefly(options)).catch(() => undefined);
+    await this.#execute(read, capDeadline(options)).catch(() => undefined);
   }
 
   async delete(key: Uint8Array, options: CallOptions): Promise<void> {

@@ -26,3 +26,8 @@ export interface MachineClock extends Clock {
    */
   uptimeMs(): number;
 }
+
+/** Resolves after at least `delayMs` on this clock. It cannot be cancelled. */
+export function sleep(clock: Pick<Clock, 'schedule'>, delayMs: number): Promise<void> {
+  return new Promise((resolve) => void clock.schedule(delayMs, resolve));
+}

@@ -24,7 +24,7 @@ export {
   writeU53,
 } from './bytes.ts';
 export { BytesMap } from './bytes-map.ts';
-export type { Cancel, Clock, MachineClock } from './clock.ts';
+export { type Cancel, type Clock, type MachineClock, sleep } from './clock.ts';
 export { crc32, crc32Over } from './crc32.ts';
 export {
   type Disk,

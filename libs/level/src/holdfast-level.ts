@@ -30,7 +30,7 @@ import { Scratch } from './scratch.ts';
 import type { Place } from './range-cursor.ts';
 import { storedKey } from './stored-key.ts';
 import { TreeWriter } from './tree-writer.ts';
-import { Pacer } from './pacer.ts';
+import { EventLoopYielder } from './event-loop-yielder.ts';
 
 const MANIFEST = {
   encodings: { buffer: true, utf8: true, view: true },
@@ -66,7 +66,7 @@ export class HoldfastLevel<K = string, V = string> extends AbstractLevel<string 
   readonly #sync: boolean;
   readonly #keys = new Scratch();
   readonly #format = new FormatReader();
-  readonly #turns = new Pacer();
+  readonly #turns = new EventLoopYielder();
   #open: OpenedTree | undefined;
   #writer: TreeWriter | undefined;
   #inFlight = new RunningOperations();

@@ -6,7 +6,7 @@ import { isInRange, type KeyRange, keyRange } from './key-range.ts';
 import { LevelError, levelError } from './level-error.ts';
 import type { IteratorOptions } from './level-options.ts';
 import { storedKey, storedKeyEnd } from './stored-key.ts';
-import type { Pacer } from './pacer.ts';
+import type { EventLoopYielder } from './event-loop-yielder.ts';
 
 /** Default size of the result of `nextv`, in bytes. */
 const NEXTV_BYTES = 64 * 1024;
@@ -36,7 +36,7 @@ export class EntryReader {
 /** What the iterators of a database share. */
 export interface Place {
   readonly reads: Reads;
-  readonly turns: Pacer;
+  readonly turns: EventLoopYielder;
 }
 
 /** The common implementation of iterators over entries, keys and values. */
@@ -55,7 +55,7 @@ export class RangeCursor<T> {
   #given = 0;
   /** Size of the entry that {@link next} has returned last. */
   #lastBytes = 0;
-  readonly #turns: Pacer;
+  readonly #turns: EventLoopYielder;
   /** Most bytes of one {@link take}. */
   readonly bytesMax: number;
 

@@ -1,5 +1,5 @@
 import { type BackupWorld, MissingObjectError, type ObjectStore } from '@holdfast/backup';
-import { type Clock, concatBytes, Prng, randomChance, randomInteger } from '@holdfast/io';
+import { type Clock, concatBytes, Prng, randomChance, randomInteger, sleep } from '@holdfast/io';
 
 /** The objects of a bucket, by name. */
 export type Bucket = Map<string, Uint8Array>;
@@ -59,7 +59,7 @@ export class BackupProcess {
   }
 
   #sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => void this.#clock.schedule(ms, resolve));
+    return sleep(this.#clock, ms);
   }
 
   async #request(kind: 'put' | 'get' | 'list' | 'delete', name: string): Promise<void> {

@@ -1,4 +1,5 @@
 import { Client } from '@holdfast/client';
+import { sleep } from '@holdfast/io';
 import { CLUSTER_ID } from '../src/cluster/store-cluster.ts';
 import { CalmCluster } from './calm-cluster.ts';
 
@@ -23,7 +24,7 @@ export class CoordinationCluster extends CalmCluster {
   }
 
   sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => this.#clock.schedule(ms, resolve));
+    return sleep(this.#clock, ms);
   }
 }
 

@@ -1,6 +1,6 @@
 import { createBackup, DirectoryStore, restoreBackup } from '@holdfast/backup';
 import { bytes, type Client } from '@holdfast/client';
-import { pureKernels, utf8 } from '@holdfast/io';
+import { pureKernels, sleep, utf8 } from '@holdfast/io';
 import { dataKey } from '@holdfast/store';
 import { expect } from 'vitest';
 import { checkFinalState } from '../src/cluster/final-state.ts';
@@ -27,7 +27,7 @@ export class LimitsCluster extends BackupCluster {
   }
 
   sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => void this.backups.clock.schedule(ms, resolve));
+    return sleep(this.backups.clock, ms);
   }
 
   /** Resolves when the index is built. */

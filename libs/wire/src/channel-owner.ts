@@ -19,7 +19,7 @@ interface ChannelOwner {
    *
    * @param channel the owner may have detached it before the exception
    */
-  broke(error: unknown, channel: ConnectionHandler): void;
+  onException(error: unknown, channel: ConnectionHandler): void;
   /** The connection has ended, or could not be established. Once, and last. */
   closed(reason: Error | undefined): void;
 }

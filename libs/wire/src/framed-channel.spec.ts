@@ -76,7 +76,8 @@ class End {
       accepted: ({ version }, { token }) => log(`accepted ${version} ${token}`),
       frame: (frame) => log(`got ${nameOf(frame)} of ${frame.payload.length}`),
       drained: () => log('drained'),
-      broke: (error) => log(`broke ${error instanceof ProtocolError ? error.violation : String(error)}`),
+      onException: (error) =>
+        log(`exception ${error instanceof ProtocolError ? error.violation : String(error)}`),
       closed: (reason) => log(`closed ${reason?.message}`),
       ...overrides,
     };
@@ -121,7 +122,7 @@ function expectAtEveryCut(side: Side, frames: readonly Uint8Array[], expected: r
   const eventsOf = (chunks: readonly Uint8Array[]): readonly string[] => {
     const { channel, events } = new End(side);
     // The owner of a broken channel ends the connection.
-    for (const chunk of chunks) if (events.at(-1)?.startsWith('broke') !== true) channel.onData(chunk);
+    for (const chunk of chunks) if (events.at(-1)?.startsWith('exception') !== true) channel.onData(chunk);
     return events;
   };
   for (let cut = 0; cut < bytes.length; cut++) {
@@ -145,11 +146,11 @@ describe.each([
   });
 
   it('rejects any other frame before the handshake', () => {
-    expectAtEveryCut(side, [ping, first], [...before, 'broke unexpected']);
+    expectAtEveryCut(side, [ping, first], [...before, 'exception unexpected']);
   });
 
   it('rejects frames of another version than the negotiated one', () => {
-    expectAtEveryCut(side, [first, data(2, 5, 1), data(3)], [...opened, 'broke version']);
+    expectAtEveryCut(side, [first, data(2, 5, 1), data(3)], [...opened, 'exception version']);
   });
 
   it('passes on the frames before a damaged one, and none after it', () => {
@@ -157,12 +158,12 @@ describe.each([
     expectAtEveryCut(
       side,
       [first, data(2), damaged, data(4)],
-      [...opened, 'got dataRequest 2 of 5', 'broke checksum'],
+      [...opened, 'got dataRequest 2 of 5', 'exception checksum'],
     );
   });
 
   it('takes large frames only after the handshake', () => {
-    expectAtEveryCut(side, [large.subarray(0, FRAME_HEADER_BYTES)], [...before, 'broke length']);
+    expectAtEveryCut(side, [large.subarray(0, FRAME_HEADER_BYTES)], [...before, 'exception length']);
     const { channel, events } = new End(side);
     channel.onData(concatBytes([first, large]));
     expect(events).toEqual([...opened, `got dataRequest 3 of ${HANDSHAKE_FRAME_BYTES_MAX}`]);
@@ -212,7 +213,7 @@ describe.each([
     const { channel, events } = new End(side, { frame }).open(first);
     channel.onData(concatBytes([data(2), ping]));
     channel.onClose(new Error('reset'));
-    expect(events).toEqual(['broke Error: a bug', 'closed reset']);
+    expect(events).toEqual(['exception Error: a bug', 'closed reset']);
     expect(channel.detach()).toBeUndefined();
   });
 

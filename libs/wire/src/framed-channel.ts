@@ -148,7 +148,7 @@ export class FramedChannel implements ConnectionHandler {
     try {
       if (this.#decoder.push(chunk, this.#onFrame)) this.connection.free?.(chunk);
     } catch (error) {
-      this.#owner.broke(error, this);
+      this.#owner.onException(error, this);
     }
   }
 

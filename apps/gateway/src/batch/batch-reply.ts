@@ -115,9 +115,9 @@ export class BatchReply extends ReplySink implements BatchSink {
   }
 
   /** Fails one operation only, while others are in progress. */
-  protected override broke(thrown: unknown, outcome: Outcome, tag: number): void {
+  protected override onException(thrown: unknown, outcome: Outcome, tag: number): void {
     if (this.#left === 0) {
-      super.broke(thrown, outcome, tag);
+      super.onException(thrown, outcome, tag);
       return;
     }
     const { server, request } = this.reply;
@@ -169,7 +169,7 @@ export class BatchReply extends ReplySink implements BatchSink {
         this.reply.raw.once('finish', () => freeMemory(body));
         replyWhole(this.reply, fields, body, status);
       })
-      .catch((error: unknown) => super.broke(error, 'unknown', tag));
+      .catch((error: unknown) => super.onException(error, 'unknown', tag));
   }
 
   *#bodyInSteps(): Generator<undefined, Buffer, undefined> {

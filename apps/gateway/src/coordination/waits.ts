@@ -32,7 +32,7 @@ export class Waits implements BeforeApplicationShutdown {
         retryAfterMs: RETRY_AFTER_MS,
         detail: 'too many waiting requests',
       });
-    context.goOn();
+    context.throwIfEnded();
     reply.isLongPoll = true;
     const { budget } = caller;
     budget?.openWatch();

@@ -122,7 +122,7 @@ export class RequestContext {
       this.giveBack(Math.max(0, this.#held - heldBefore));
       if (!(await this.#overdraw(waitMs))) throw error;
     }
-    this.goOn();
+    this.throwIfEnded();
     return read(() => undefined);
   }
 
@@ -248,7 +248,7 @@ export class RequestContext {
   }
 
   /** Call this between the steps of long work. @throws HoldfastError when the work should stop. */
-  goOn(): void {
+  throwIfEnded(): void {
     if (this.#ended !== undefined) throw this.#ended;
     if (this.responseWriter.isOver) throw new HoldfastError('HF_CANCELLED', { outcome: 'not_applied' });
   }

@@ -118,7 +118,7 @@ export class FastExchange extends ResultSink implements AnsweredRequest, Respons
         this.#exchange.noteRefusal(error);
         this.failed(error, 0);
       } else {
-        this.broke(error, toHoldfastError(error).outcome);
+        this.onException(error, toHoldfastError(error).outcome);
       }
     }
   }
@@ -178,7 +178,7 @@ export class FastExchange extends ResultSink implements AnsweredRequest, Respons
     }
   }
 
-  protected broke(thrown: unknown, outcome: Outcome): void {
+  protected onException(thrown: unknown, outcome: Outcome): void {
     this.#path.faults.note('answer', thrown, this.id);
     if (this.hasBegun) this.cut();
     else this.refuse(new HoldfastError('HF_INTERNAL', { outcome, cause: thrown }));

@@ -88,13 +88,13 @@ export class DirectConnect implements DirectService {
       });
     } catch (error) {
       // Otherwise it would end all requests of the connection.
-      this.broke(error);
+      this.onException(error);
       response.cut();
     }
     return true;
   }
 
-  broke(error: unknown): void {
+  onException(error: unknown): void {
     this.parts.faults.note('answer', error, '');
   }
 }

@@ -210,7 +210,7 @@ async function readRange(
       if (at === 0) at = result.revision;
       exchange.spendOperations(result.rowCount / PER_OPERATION.returned);
       exchange.spendReads(result.reads ?? 0);
-      exchange.goOn();
+      exchange.throwIfEnded();
       return result;
     };
     caller.usage?.operation(OpKind.scan);

@@ -59,7 +59,7 @@ export class LineStream {
   }
 
   /** Closes the connection after `text` without the regular end of the body, so that the response counts as incomplete. */
-  breakOff(text: string): void {
+  abort(text: string): void {
     if (this.closed) return;
     this.#response.write(text, () => this.#response.destroy());
   }

@@ -203,7 +203,7 @@ export class ListingController {
       const leftMs = Math.floor(endsAtMs - performance.now());
       // Deleted keys stay deleted: the response has the progress, also when a later part fails.
       if (leftMs < 1 && part > 0) break;
-      exchange.goOn();
+      exchange.throwIfEnded();
       // Each key costs an operation: a caller beyond its limits continues later with the cursor.
       if (part > 0 && exchange.debtMs > 0) break;
       let result: OpResult;
@@ -325,9 +325,9 @@ export class ListingController {
     const first = await next();
     addHead(reply, listing, wanted);
     const stream = new LineStream(reply, NDJSON);
-    const breakOff = (error: HoldfastError): void =>
-      stream.breakOff(`${JSON.stringify({ problem: toProblem(error, reply.request.id) })}\n`);
-    exchange.onEnd(breakOff);
+    const abort = (error: HoldfastError): void =>
+      stream.abort(`${JSON.stringify({ problem: toProblem(error, reply.request.id) })}\n`);
+    exchange.onEnd(abort);
     try {
       for (let text = first; ; text = await next()) {
         if (text !== '') await stream.write(text);
@@ -337,7 +337,7 @@ export class ListingController {
     } catch (error) {
       const { server, request } = reply;
       if (!(error instanceof HoldfastError)) server.faults.note('stream', error, request.id);
-      breakOff(toHoldfastError(error));
+      abort(toHoldfastError(error));
     }
   }
 }

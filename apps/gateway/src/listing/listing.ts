@@ -105,7 +105,7 @@ export class Listing {
   async next({ rows, bytes, endsAtMs }: PageLimits): Promise<OpResult> {
     const { keyspace, start, end, reverse, keysOnly, countOnly, isSnapshot, level } = this.#request;
     const { revision, keyspaceId, key } = this.#position ?? { revision: 0, keyspaceId: 0, key: start };
-    this.#exchange.goOn();
+    this.#exchange.throwIfEnded();
     // Each page costs the nodes something, even without rows.
     if (this.#pages > 0) this.#exchange.spendOperations(1);
     const leftMs = Math.floor(endsAtMs - performance.now());

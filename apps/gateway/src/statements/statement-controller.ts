@@ -165,19 +165,19 @@ async function stream(
   let { changes, warnings } = page;
   reply.header('holdfast-revision', String(page.revision));
   const lines = new LineStream(reply, NDJSON);
-  const breakOff = (error: HoldfastError): void => {
+  const abort = (error: HoldfastError): void => {
     // The outcome of the error is that of one page.
     const whole = changes === undefined ? error : new StatementError(changes, error);
-    lines.breakOff(`${JSON.stringify({ problem: toProblem(whole, reply.request.id), changes })}\n`);
+    lines.abort(`${JSON.stringify({ problem: toProblem(whole, reply.request.id), changes })}\n`);
   };
-  exchange.onEnd(breakOff);
+  exchange.onEnd(abort);
   try {
     for (;;) {
       count += page.rows.length;
       if (page.rows.length > 0) await lines.write(`${page.rows.map(oneLine).join('\n')}\n`);
       // With a limit, the caller requests each page itself.
       if (page.cursor === undefined || wanted.rowsMax !== undefined) break;
-      exchange.goOn();
+      exchange.throwIfEnded();
       page = await fetchPage(statements, { ...wanted, cursor: page.cursor, isStreamed: true }, exchange);
       if (page.changes !== undefined) changes = sumOfChanges(changes, page.changes);
       warnings ??= page.warnings;
@@ -186,7 +186,7 @@ async function stream(
   } catch (error) {
     const { server, request } = reply;
     if (!(error instanceof HoldfastError)) server.faults.note('stream', error, request.id);
-    breakOff(toHoldfastError(error));
+    abort(toHoldfastError(error));
   }
 }
 

@@ -77,7 +77,7 @@ export class EventStream implements WatchSink {
       if (this.#isHeld) this.#keep(change);
       else this.#tell(change);
     } catch (error) {
-      this.#broke(error);
+      this.#onException(error);
     }
   }
 
@@ -144,12 +144,12 @@ export class EventStream implements WatchSink {
     try {
       work();
     } catch (error) {
-      this.#broke(error);
+      this.#onException(error);
     }
   }
 
   /** An exception ends only this stream. The callers, client and timers, would not catch it. */
-  #broke(thrown: unknown): void {
+  #onException(thrown: unknown): void {
     const { server, request } = this.#reply;
     server.faults.note('stream', thrown, request.id);
     this.end(new HoldfastError('HF_INTERNAL'));

@@ -1,5 +1,5 @@
 import type { TokenDigest } from '@holdfast/http';
-import type { Clock } from '@holdfast/io';
+import { type Clock, sleep } from '@holdfast/io';
 import type { Logger } from '@holdfast/telemetry';
 import { HoldfastError } from '@holdfast/wire';
 import { errors, type JWTPayload, jwtVerify } from 'jose';
@@ -94,7 +94,7 @@ export class JwtTokens implements TokenSource {
    */
   async settle(keyspace: string): Promise<void> {
     const leftMs = await sameSecondMs(this.#records, keyspace, this.#clock.wallMs()).catch(() => SECOND_MS);
-    if (leftMs > 0) await new Promise<void>((resolve) => this.#clock.schedule(leftMs, resolve));
+    if (leftMs > 0) await sleep(this.#clock, leftMs);
   }
 
   async #verify(token: string, name: string, before: Verified | undefined): Promise<Caller | undefined> {

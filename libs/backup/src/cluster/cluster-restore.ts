@@ -19,7 +19,15 @@ import {
   readInterval,
   type RequestedStep,
 } from '@holdfast/client';
-import { decodeUtf8, EMPTY_BYTES, equalBytes, type KeyspaceId, type RangeId, utf8 } from '@holdfast/io';
+import {
+  decodeUtf8,
+  EMPTY_BYTES,
+  equalBytes,
+  type KeyspaceId,
+  type RangeId,
+  sleep,
+  utf8,
+} from '@holdfast/io';
 import {
   Condition,
   encodeRestoreRequest,
@@ -35,7 +43,7 @@ import type { SystemRow, SystemRows } from '../format/system-rows.ts';
 import { awaitIndexes, backedUpIndexes } from '../restore/restored-indexes.ts';
 import { checkReplicas } from '../restore/staging.ts';
 import type { BackupWorld } from '../task.ts';
-import { execute, RETRY_TIMEOUT_MS, pause } from './retry.ts';
+import { execute, RETRY_TIMEOUT_MS } from './retry.ts';
 import {
   readRestoreRecord,
   replaceRestoreRecord,
@@ -81,7 +89,7 @@ export class ClusterRestore {
    *
    * @throws HoldfastError `HF_CONFLICT` when the rows are those of another backup or moment
    */
-  async adoptWritten(): Promise<boolean> {
+  async resumeOpening(): Promise<boolean> {
     const record = await readRestoreRecord(this.#cluster, this.#signal);
     if (record?.state !== 'opening') return false;
     const { id, backup, revision } = record;
@@ -138,7 +146,7 @@ export class ClusterRestore {
       // The clearing removes the indexes from the ranges. Another backup can use their ids for other indexes.
       await this.#deleteIndexRecords(own);
       // Whoever has just read one of these records is about to define its index in the ranges.
-      await pause(this.#cluster.clock, TAKEOVER_MS);
+      await sleep(this.#cluster.clock, TAKEOVER_MS);
     }
     const count = Math.max(await this.#keyspaceCount(), ...system.counters.map(readKeyspaceCount));
     await this.#step({
@@ -243,7 +251,7 @@ export class ClusterRestore {
     await this.#removeOthers(own, new Set(keyspaces.map(({ name }) => name)));
     await this.#announceChanges();
     // A client that knows the old id of an internal keyspace would write into another one. After this time it needs a new map.
-    if (reassignsId) await pause(this.#cluster.clock, MAP_AGE_WRITES_MS + TAKEOVER_MS);
+    if (reassignsId) await sleep(this.#cluster.clock, MAP_AGE_WRITES_MS + TAKEOVER_MS);
     for (const record of indexes) {
       // A unique index is complete when the restored rows have their claims, which are not part of the backup.
       const value = encodeIndexRecord({

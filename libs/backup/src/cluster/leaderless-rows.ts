@@ -1,5 +1,5 @@
 import type { AbortSignalLike, OpResult, ReplicaState } from '@holdfast/client';
-import { copyBytes, EMPTY_BYTES, equalBytes, type KeyspaceId, type NodeId } from '@holdfast/io';
+import { copyBytes, EMPTY_BYTES, equalBytes, type KeyspaceId, type NodeId, sleep } from '@holdfast/io';
 import {
   Consistency,
   encodeJoinedRecords,
@@ -11,7 +11,7 @@ import {
 import { encodeStoredValue } from '../format/stored-value.ts';
 import type { BackupWorld } from '../task.ts';
 import type { ExportedBlock, RowSection } from './exported-block.ts';
-import { execute, kept, pause } from './retry.ts';
+import { execute, kept } from './retry.ts';
 
 /** The content type of a row with several concurrent values: each is a stored value after its length, as in joined records. */
 export const CONCURRENT_VALUES_TYPE: Uint8Array = Uint8Array.of(4);
@@ -54,7 +54,7 @@ export async function mergeReplicas(
       const detail = `the replicas of ${info.name} cannot compare what they have`;
       throw new HoldfastError('HF_NO_QUORUM', { detail });
     }
-    await pause(clock, PAUSE_MS);
+    await sleep(clock, PAUSE_MS);
   }
 }
 

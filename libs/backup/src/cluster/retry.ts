@@ -1,5 +1,5 @@
 import type { AbortSignalLike } from '@holdfast/client';
-import { backoffCeilingMs, type Clock, copyBytes, type NodeId } from '@holdfast/io';
+import { backoffCeilingMs, type Clock, copyBytes, type NodeId, sleep } from '@holdfast/io';
 import type { Client, Operation, OpResult } from '@holdfast/client';
 import { HoldfastError } from '@holdfast/wire';
 
@@ -43,7 +43,7 @@ export async function execute(
         !(error instanceof HoldfastError) || !error.retryable || error.code === 'HF_CONFLICT';
       if (isHopeless || isOver) throw error;
       nodes.push(...nodes.splice(0, 1));
-      await pause(clock, Math.max(backoffCeilingMs(PAUSE_MS, attempt), error.retryAfterMs ?? 0));
+      await sleep(clock, Math.max(backoffCeilingMs(PAUSE_MS, attempt), error.retryAfterMs ?? 0));
     }
   }
 }
@@ -55,10 +55,6 @@ export function isGone({ topology }: Client, range: Operation['range']): boolean
 
 export function isCompacted(error: unknown): boolean {
   return error instanceof HoldfastError && error.code === 'HF_COMPACTED';
-}
-
-export function pause(clock: Clock, ms: number): Promise<void> {
-  return new Promise((resolve) => void clock.schedule(ms, resolve));
 }
 
 export function throwIfAborted(signal: AbortSignalLike | undefined): void {

@@ -1,7 +1,6 @@
 import type { AbortSignalLike } from '@holdfast/client';
-import { type Cancel, decodeUtf8, randomHex, utf8 } from '@holdfast/io';
+import { type Cancel, decodeUtf8, randomHex, sleep, utf8 } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
-import { pause } from '../cluster/retry.ts';
 import { listNames, readObject, writeObject } from '../objects/whole-objects.ts';
 import type { BackupWorld } from '../task.ts';
 import { withTimeout } from './with-timeout.ts';
@@ -128,7 +127,7 @@ export class RepositoryLock {
     const living: FoundLock[] = [];
     const undecided = new Set(locks);
     while (undecided.size > 0) {
-      await pause(clock, POLL_MS);
+      await sleep(clock, POLL_MS);
       const isOver = clock.monotonicMs() - sinceMs > STALE_MS;
       for (const lock of undecided) {
         const found = await readLock(this.#repository, lock.name, signal);

@@ -1,8 +1,8 @@
 import type { IndexRecord } from '@holdfast/catalog';
 import type { AbortSignalLike, IndexInfo, KeyspaceInfo } from '@holdfast/client';
-import type { KeyspaceId } from '@holdfast/io';
+import { type KeyspaceId, sleep } from '@holdfast/io';
 import { indexFailureCode, HoldfastError } from '@holdfast/wire';
-import { pause, throwIfAborted } from '../cluster/retry.ts';
+import { throwIfAborted } from '../cluster/retry.ts';
 import type { BackupWorld, TaskOptions } from '../task.ts';
 
 const POLL_MS = { first: 20, longest: 1000 } as const;
@@ -92,7 +92,7 @@ export async function awaitIndexes(
       if (clock.monotonicMs() - sinceMs > BUILD_MS_MAX) {
         throw new HoldfastError('HF_TIMEOUT', { detail: `the index ${name} is not complete after a day` });
       }
-      await pause(clock, pauseMs);
+      await sleep(clock, pauseMs);
       throwIfAborted(signal);
       pauseMs = Math.min(POLL_MS.longest, 1.5 * pauseMs);
       info = await client.indexes.describe(keyspace, name, { signal });

@@ -144,7 +144,7 @@ export class RestWatch implements WatchHandle, HttpStreamReader {
         ? errorOfAnswer(outcome, false)
         : (this.#reason ?? lost(outcome?.reason.message ?? 'the stream ended'));
     this.#stream = undefined;
-    this.#again(error);
+    this.#reconnect(error);
   }
 
   #open(): void {
@@ -178,7 +178,7 @@ export class RestWatch implements WatchHandle, HttpStreamReader {
     this.#cancelSilence = clock.schedule(delayMs, () => {
       const quietMs = this.#paused ? 0 : clock.monotonicMs() - this.#heardMs;
       if (quietMs < STREAM_SILENCE_MS) this.#listen(STREAM_SILENCE_MS - quietMs);
-      else this.#again(lost(`the gateway was silent for ${STREAM_SILENCE_MS} ms`));
+      else this.#reconnect(lost(`the gateway was silent for ${STREAM_SILENCE_MS} ms`));
     });
   }
 
@@ -240,7 +240,7 @@ export class RestWatch implements WatchHandle, HttpStreamReader {
     });
   }
 
-  #again(error: HoldfastError): void {
+  #reconnect(error: HoldfastError): void {
     if (this.#over) return;
     this.#drop();
     if (!RESUMABLE.has(error.code) && error.code !== 'HF_QUOTA_EXCEEDED') {

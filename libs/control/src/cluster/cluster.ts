@@ -1,5 +1,5 @@
 import type { MembershipChange } from '@holdfast/catalog';
-import type { Address, Clock, KeyspaceId, NodeId, RangeId } from '@holdfast/io';
+import { type Address, type Clock, type KeyspaceId, type NodeId, type RangeId, sleep } from '@holdfast/io';
 import type { CallOptions } from '@holdfast/transport';
 import { HoldfastError } from '@holdfast/wire';
 
@@ -154,8 +154,6 @@ export async function awaitSettled(
         detail: `the change has not finished: ${detail}`,
       });
     }
-    await new Promise<void>((resolve) => {
-      clock.schedule(POLL_MS, resolve);
-    });
+    await sleep(clock, POLL_MS);
   }
 }

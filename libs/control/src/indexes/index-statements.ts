@@ -1,4 +1,4 @@
-import type { Clock, KeyspaceId, Revision } from '@holdfast/io';
+import { type Clock, type KeyspaceId, type Revision, sleep } from '@holdfast/io';
 import {
   CostError,
   type CreateIndexStatement,
@@ -134,7 +134,7 @@ export class IndexStatements implements StatementRunner {
     let info = first;
     let pauseMs: number = POLL_MS.first;
     while (info.state === 'building' && this.#clock.monotonicMs() + pauseMs < untilMs) {
-      await this.#pause(pauseMs);
+      await sleep(this.#clock, pauseMs);
       pauseMs = Math.min(POLL_MS.longest, 2 * pauseMs);
       try {
         info = await describe();
@@ -146,10 +146,6 @@ export class IndexStatements implements StatementRunner {
     }
     if (info.state !== 'dropping') return info;
     throw new HoldfastError('HF_INDEX_NOT_FOUND', { detail: 'another request has dropped the index' });
-  }
-
-  #pause(ms: number): Promise<void> {
-    return new Promise((resolve) => void this.#clock.schedule(ms, resolve));
   }
 }
 

@@ -256,7 +256,7 @@ export class KeyspaceAdmin implements Keyspaces {
     const revision = await this.#change(record, stored.revision, options);
     if (revision === undefined) throw new HoldfastError('HF_CONFLICT');
     // Clients apply the default time to live, and leaderless replicas their levels. The caller's next write relies on both.
-    await this.#records.adopt(revision, listReplicaNodes(record), options);
+    await this.#records.spreadAndRefreshMap(revision, listReplicaNodes(record), options);
     return toKeyspaceInfo({ record, revision });
   }
 

@@ -50,5 +50,5 @@ export interface DirectService {
    */
   serve(request: DirectRequest, body: Uint8Array, response: DirectResponse): boolean;
   /** An unexpected exception ends a request. */
-  broke(error: unknown): void;
+  onException(error: unknown): void;
 }

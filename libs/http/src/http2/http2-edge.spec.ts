@@ -22,7 +22,7 @@ const NOTHING_DIRECT = {
   authenticate: () => 'ada',
   collects: () => false,
   serve: () => false,
-  broke: () => undefined,
+  onException: () => undefined,
 };
 
 afterEach(() => {

@@ -288,7 +288,7 @@ export class Http2Server {
       try {
         if (!request.stream.closed && !request.stream.destroyed) this.#options.route(request, response);
       } catch (error) {
-        this.#options.service.broke(error);
+        this.#options.service.onException(error);
         abort(request.stream);
       }
     }

@@ -143,7 +143,7 @@ export class RequestStream implements DirectResponse {
       this.#stream.respond(responseHeaders(status, fields));
       return true;
     } catch (error) {
-      this.#parts.service.broke(error);
+      this.#parts.service.onException(error);
       this.cut();
       return false;
     }

@@ -8,7 +8,7 @@ import type { BlockCodec, Compression } from '../table/codec.ts';
 import { RunCursor } from '../table/run-cursor.ts';
 import type { TableMeta } from '../table/table-info.ts';
 import type { RangeTombstone } from '../version/range-tombstones.ts';
-import { LocalRateLimit, pacer, type RateLimit } from './rate-limit.ts';
+import { LocalRateLimit, turnQueue, type RateLimit } from './rate-limit.ts';
 import { VersionFilter } from './version-filter.ts';
 import { writeRun } from './write-run.ts';
 
@@ -119,7 +119,7 @@ export async function runCompaction(job: CompactionJob, world: CompactionWorld):
   const pace =
     clock === undefined || limit === undefined
       ? undefined
-      : pacer(clock, limit, job.bytesPerSecond, checkCancelled);
+      : turnQueue(clock, limit, job.bytesPerSecond, checkCancelled);
   const cache = new BlockCache(CACHE_BYTES);
   // Inputs are not mapped: V8 counts mapped files as its own memory and would collect the whole heap of this thread for
   // every second table, with helper threads that compete with the tree's thread.

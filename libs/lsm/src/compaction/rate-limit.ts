@@ -1,4 +1,4 @@
-import type { Clock } from '@holdfast/io';
+import { type Clock, sleep } from '@holdfast/io';
 
 /** A limit of bytes per second for all background writes that share it. */
 export interface RateLimit {
@@ -32,7 +32,7 @@ export class LocalRateLimit implements RateLimit {
 }
 
 /** Counts each chunk of a job, and returns a promise when the job has to wait. */
-export function pacer(
+export function turnQueue(
   clock: Clock,
   limit: RateLimit,
   bytesPerSecond: number,
@@ -41,7 +41,7 @@ export function pacer(
   const waitUntil = async (dueMs: number): Promise<void> => {
     for (let leftMs = dueMs - clock.monotonicMs(); leftMs >= 1; leftMs = dueMs - clock.monotonicMs()) {
       const sliceMs = Math.min(leftMs, WAIT_MS_MAX);
-      await new Promise<void>((resolve) => void clock.schedule(sliceMs, resolve));
+      await sleep(clock, sliceMs);
       checkCancelled();
     }
   };

@@ -9,7 +9,7 @@ import { type EmptySpans } from './empty-spans.ts';
 import { EntryCopy, type EntryView } from './entry-view.ts';
 import type { Merge } from './merge.ts';
 import { BLOCKED, END, ENTRY, type Source, type Status } from './source.ts';
-import type { Pacer } from './pacer.ts';
+import type { TurnQueue } from './turn-queue.ts';
 import type { View } from './view.ts';
 
 export interface CursorOptions {
@@ -54,7 +54,7 @@ export interface EntryExpiry {
 /** What a cursor shares with others of its tree. */
 export interface CursorWorld {
   /** Undefined: the cursor never yields to the event loop, except while it waits for the disk. */
-  readonly turns: Pacer | undefined;
+  readonly turns: TurnQueue | undefined;
   /** Versions that are read in one turn. */
   readonly readsPerTurn: number;
   /** Only for a cursor over the current state. */

@@ -3,7 +3,7 @@ import { BlockCache } from '../cache/block-cache.ts';
 import { TableCache } from '../cache/table-cache.ts';
 import { InlineCompactor } from '../compaction/compaction-job.ts';
 import type { CorruptionError } from '../errors.ts';
-import { Pacer } from '../read/pacer.ts';
+import { TurnQueue } from '../read/turn-queue.ts';
 import { VersionSet } from '../version/version-set.ts';
 import type { TreeOpenOptions } from './open-options.ts';
 import { resolveOptions } from './options.ts';
@@ -42,7 +42,7 @@ export async function openWorld(
     const inline = { disk, kernels, codecs: options.codecs };
     const compactor =
       open.compactor ?? new InlineCompactor(clock === undefined ? inline : { ...inline, clock });
-    const turns = clock === undefined ? undefined : new Pacer(clock);
+    const turns = clock === undefined ? undefined : new TurnQueue(clock);
     for (const { error, table } of found.lost) emit({ type: 'corruption', error, table });
     const parts = { lock, tables, cache, versions, compactor, turns };
     return { disk, directory, kernels, options, emit, ...parts, logCondition: found.logCondition };

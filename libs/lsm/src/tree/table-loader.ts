@@ -1,6 +1,6 @@
 import type { CompactionDriver } from '../compaction/compaction-driver.ts';
 import type { TableEntry } from '../read/source.ts';
-import type { Pacer } from '../read/pacer.ts';
+import type { TurnQueue } from '../read/turn-queue.ts';
 import {
   loadTable,
   packTable,
@@ -18,7 +18,7 @@ export interface TableLoaderParts {
   readonly world: IngestWorld;
   readonly memtables: Pick<MemtableQueue, 'checkWritable' | 'retireActive'>;
   readonly compaction: Pick<CompactionDriver, 'exclusively'>;
-  readonly turns: Pacer | undefined;
+  readonly turns: TurnQueue | undefined;
   /** @throws ClosedError */
   readonly checkOpen: () => void;
 }

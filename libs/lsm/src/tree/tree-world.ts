@@ -2,7 +2,7 @@ import type { Disk, DiskLock, Kernels } from '@holdfast/io';
 import type { BlockCache } from '../cache/block-cache.ts';
 import type { TableCache } from '../cache/table-cache.ts';
 import type { Compactor } from '../compaction/compaction-job.ts';
-import type { Pacer } from '../read/pacer.ts';
+import type { TurnQueue } from '../read/turn-queue.ts';
 import type { LogCondition } from '../log/log-options.ts';
 import type { VersionSet } from '../version/version-set.ts';
 import type { TreeListener } from './events.ts';
@@ -21,6 +21,6 @@ export interface TreeWorld {
   readonly versions: VersionSet;
   readonly compactor: Compactor;
   /** Undefined without a clock. */
-  readonly turns: Pacer | undefined;
+  readonly turns: TurnQueue | undefined;
   readonly logCondition: LogCondition;
 }

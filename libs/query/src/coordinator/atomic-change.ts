@@ -1,4 +1,12 @@
-import { equalBytes, fullJitterMs, type KeyInterval, keyText, Prng, type Revision } from '@holdfast/io';
+import {
+  equalBytes,
+  fullJitterMs,
+  type KeyInterval,
+  keyText,
+  Prng,
+  type Revision,
+  sleep,
+} from '@holdfast/io';
 import { asIs, execute, type Operation } from '@holdfast/transport';
 import {
   HoldfastError,
@@ -293,7 +301,7 @@ export class AtomicChange {
       const detail = `${attempt + 1} attempts conflicted with other writes; nothing was changed`;
       throw new HoldfastError('HF_CONFLICT', { detail });
     }
-    await new Promise<void>((resolve) => clock.schedule(delayMs, resolve));
+    await sleep(clock, delayMs);
   }
 
   #tooLarge({ excess }: Excess): HoldfastError {

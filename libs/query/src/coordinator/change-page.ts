@@ -40,7 +40,7 @@ export interface ChangingStatement {
   readonly permitWrite: PermitWrite;
   readonly endsAtMs: number;
   /** The current row if it still matches the condition. */
-  readonly again: (key: Uint8Array) => Promise<string | undefined>;
+  readonly reread: (key: Uint8Array) => Promise<string | undefined>;
 }
 
 /**
@@ -131,7 +131,7 @@ class RowChange {
         // All rows of a page can conflict at once, and each of them then sends the whole statement again.
         if (pacing.isOver) await pacing.wait();
         pacing.charge(ROW_STEPS + planned.plan.steps);
-        this.#text = await this.#statement.again(row.key);
+        this.#text = await this.#statement.reread(row.key);
         if (pacing.isOver) await pacing.wait();
       }
       return new HoldfastError('HF_CONFLICT', {

@@ -46,9 +46,9 @@ export class QueryCoordinator implements StatementRunner {
   readonly #transport: Transport;
   readonly #clock: Clock;
   /** Shared by all statements of the client. */
-  readonly #turns: Pacer;
+  readonly #pacer: Pacer;
   /** Parsing and planning cannot pause, so concurrent statements take turns. They do not wait for running ones. */
-  readonly #planning: Pacer;
+  readonly #planningPacer: Pacer;
   readonly #memory = new GroupMemory();
   readonly #buffer: BufferWrites | undefined;
 
@@ -57,8 +57,8 @@ export class QueryCoordinator implements StatementRunner {
     this.#buffer = buffer;
     this.#transport = transport;
     this.#clock = clock;
-    this.#turns = Pacer.on(clock);
-    this.#planning = Pacer.on(clock);
+    this.#pacer = Pacer.on(clock);
+    this.#planningPacer = Pacer.on(clock);
   }
 
   async page(given: StatementRequest): Promise<StatementPage> {
@@ -74,40 +74,26 @@ export class QueryCoordinator implements StatementRunner {
     const nowMs = cursor?.nowMs ?? this.#clock.wallMs();
     try {
       // The caller has just parsed the parameters, so long ones are planned in a turn of their own.
-      this.#planning.charge(
+      this.#planningPacer.charge(
         request.parameters.reduce((sum, { length }) => sum + PARAMETER_STEPS * length, 0),
       );
-      const planned = await planRequest(request, nowMs, this.#planning);
-      if ('parsed' in planned) {
-        const endsAtMs = this.#clock.monotonicMs() + (request.deadlineMs ?? this.#transport.deadlineMs);
-        const scope = {
-          transport: this.#transport,
-          clock: this.#clock,
-          pacing: this.#turns,
-          memory: this.#memory,
-          request,
-          endsAtMs,
-          warn,
-        };
-        return await new CompoundRun(scope, planned, cursor).page();
-      }
+      const planned = await planRequest(request, nowMs, this.#planningPacer);
+      const scope = {
+        transport: this.#transport,
+        clock: this.#clock,
+        pacing: this.#pacer,
+        memory: this.#memory,
+        request,
+        endsAtMs: this.#clock.monotonicMs() + (request.deadlineMs ?? this.#transport.deadlineMs),
+        warn,
+      };
+      if ('parsed' in planned) return await new CompoundRun(scope, planned, cursor).page();
       const { keyspace } = planned.plan;
       const rows = request.permit?.(keyspace, planned.kind) ?? {
         keyspace: userKeyspace(keyspace),
         keys: undefined,
       };
-      return await new StatementRun(
-        this.#transport,
-        this.#clock,
-        this.#turns,
-        this.#memory,
-        request,
-        planned,
-        nowMs,
-        rows,
-        this.#buffer,
-        warn,
-      ).page(cursor);
+      return await new StatementRun(scope, { planned, nowMs, rows, buffer: this.#buffer }).page(cursor);
     } catch (error) {
       throw toApiError(error);
     }
@@ -151,53 +137,40 @@ function toApiError(error: unknown): unknown {
   });
 }
 
+/** A statement on one keyspace, planned and authorized. */
+interface RunnableStatement {
+  readonly planned: PlannedStatement;
+  /** The time with which it was planned, in milliseconds since 1970. */
+  readonly nowMs: number;
+  readonly rows: GrantedRows;
+  readonly buffer: BufferWrites | undefined;
+}
+
 /** One page of one statement. */
 class StatementRun {
-  readonly #transport: Transport;
-  readonly #clock: Clock;
-  readonly #turns: Pacer;
-  readonly #memory: GroupMemory;
-  readonly #request: StatementRequest;
+  readonly #scope: RequestScope;
   /** A repeated change takes the time of the first request, and is planned again with it. */
   #planned: PlannedStatement;
   #nowMs: number;
   readonly #buffer: BufferWrites | undefined;
   readonly #rows: GrantedRows;
-  readonly #endsAtMs: number;
   readonly #reader: KeyspaceReader;
   readonly #pause: Pause;
   /** What a change has read after its first selection: see `StatementPage.reads`. */
   #laterReads = 0;
 
-  constructor(
-    transport: Transport,
-    clock: Clock,
-    turns: Pacer,
-    memory: GroupMemory,
-    request: StatementRequest,
-    planned: PlannedStatement,
-    nowMs: number,
-    rows: GrantedRows,
-    buffer: BufferWrites | undefined,
-    warn: RequestScope['warn'],
-  ) {
-    this.#buffer = buffer;
-    this.#transport = transport;
-    this.#clock = clock;
-    this.#turns = turns;
-    this.#memory = memory;
-    this.#request = request;
+  constructor(scope: RequestScope, { planned, nowMs, rows, buffer }: RunnableStatement) {
+    this.#scope = scope;
     this.#planned = planned;
     this.#nowMs = nowMs;
     this.#rows = rows;
-    this.#endsAtMs = clock.monotonicMs() + (request.deadlineMs ?? transport.deadlineMs);
-    const scope = { transport, clock, pacing: turns, memory, request, endsAtMs: this.#endsAtMs, warn };
+    this.#buffer = buffer;
     this.#reader = new KeyspaceReader(scope, rows);
     this.#pause = createPause(scope, [rows]);
   }
 
   page(cursor: StatementCursor | undefined): Promise<StatementPage> {
-    return this.#page(cursor).finally(() => this.#memory.release(this));
+    return this.#page(cursor).finally(() => this.#scope.memory.release(this));
   }
 
   async #page(cursor: StatementCursor | undefined): Promise<StatementPage> {
@@ -207,8 +180,10 @@ class StatementRun {
       const detail = 'EXPLAIN ANALYZE runs a SELECT only; EXPLAIN shows the plan of a change';
       throw new HoldfastError('HF_QUERY_INVALID', { detail });
     }
-    if (kind !== 'select') checkReadsLatest(this.#request);
-    const pageRows = choosePageRows(kind === 'select' ? this.#request : { rowsMax: this.#request.rowsMax });
+    if (kind !== 'select') checkReadsLatest(this.#scope.request);
+    const pageRows = choosePageRows(
+      kind === 'select' ? this.#scope.request : { rowsMax: this.#scope.request.rowsMax },
+    );
     this.#reader.id = cursor?.keyspaceId ?? 0;
     if (kind === 'select') return this.#toPage(await this.#find(cursor, pageRows));
     return this.#change(cursor, pageRows);
@@ -217,7 +192,7 @@ class StatementRun {
   #toPage({ position, orders: _orders, isLate: _isLate, ...page }: SelectPage): StatementPage {
     if (position === undefined) return page;
     const next = { ...position, nowMs: this.#nowMs, keyspaceId: this.#keyspaceId };
-    return { ...page, cursor: encodeStatementCursor(this.#request, next) };
+    return { ...page, cursor: encodeStatementCursor(this.#scope.request, next) };
   }
 
   get #mustBeAtomic(): boolean {
@@ -226,7 +201,7 @@ class StatementRun {
 
   /** False when each row is changed by itself, however few there are. */
   get #mayBeAtomic(): boolean {
-    return this.#request.cursor === undefined && this.#request.atomic !== false;
+    return this.#scope.request.cursor === undefined && this.#scope.request.atomic !== false;
   }
 
   /** The rows for one page of a change. If it may be atomic, the page has a position only because of its size. */
@@ -288,7 +263,7 @@ class StatementRun {
       : ', or set atomic to false (--no-atomic) to change each row by itself';
     const detail = `the statement has not found all its rows in time, so this request has changed none: use an index or a longer deadline${optOut}`;
     // A retry in the rest of this deadline could only replace this error by one without advice.
-    const retryAfterMs = Math.max(1, Math.ceil(this.#endsAtMs - this.#clock.monotonicMs()));
+    const retryAfterMs = Math.max(1, Math.ceil(this.#scope.endsAtMs - this.#scope.clock.monotonicMs()));
     throw new HoldfastError('HF_DEADLINE_EXCEEDED', { detail, outcome: 'not_applied', retryAfterMs });
   }
 
@@ -296,10 +271,10 @@ class StatementRun {
     const page = this.#toPage(await this.#findChanged(cursor, pageRows));
     const record = this.#record();
     const statement: ChangingStatement = {
-      transport: this.#transport,
-      clock: this.#clock,
-      pacing: this.#turns,
-      request: this.#request,
+      transport: this.#scope.transport,
+      clock: this.#scope.clock,
+      pacing: this.#scope.pacing,
+      request: this.#scope.request,
       record,
       planned: this.#planned,
       keyspace: this.#rows.keyspace,
@@ -311,9 +286,9 @@ class StatementRun {
         if (!isGranted) onDenied?.();
         return isGranted;
       },
-      endsAtMs: this.#endsAtMs,
+      endsAtMs: this.#scope.endsAtMs,
       // A weak read could return the version that has just failed the condition of the write.
-      again: async (key) =>
+      reread: async (key) =>
         (await this.#select([spanOfKey(key)], Consistency.strong).page(undefined, 1, 0)).rows[0],
     };
     const atomic = new AtomicChange(statement, (...wanted) => this.#selectAgain(...wanted), this.#buffer);
@@ -356,7 +331,7 @@ class StatementRun {
 
   async #planAt(nowMs: number): Promise<void> {
     if (nowMs === this.#nowMs) return;
-    const planned = await planRequest(this.#request, nowMs, this.#turns);
+    const planned = await planRequest(this.#scope.request, nowMs, this.#scope.pacing);
     assert('plan' in planned, 'a change has neither joins nor subqueries');
     this.#planned = planned;
     this.#nowMs = nowMs;
@@ -369,15 +344,15 @@ class StatementRun {
 
   #reserve(rows: readonly string[]): void {
     const chars = rows.reduce((sum, { length }) => sum + length, 0);
-    this.#memory.resize(this, UPDATE_COPIES * chars, SMALL_UPDATE_BYTES);
+    this.#scope.memory.resize(this, UPDATE_COPIES * chars, SMALL_UPDATE_BYTES);
   }
 
   #record(): StatementRecord | undefined {
-    const { idempotencyKey } = this.#request;
-    const leftMs = (): number => Math.max(1, this.#endsAtMs - this.#clock.monotonicMs());
+    const { idempotencyKey } = this.#scope.request;
+    const leftMs = (): number => Math.max(1, this.#scope.endsAtMs - this.#scope.clock.monotonicMs());
     return (
       idempotencyKey &&
-      new StatementRecord(this.#transport, this.#request, idempotencyKey, this.#rows, leftMs)
+      new StatementRecord(this.#scope.transport, this.#scope.request, idempotencyKey, this.#rows, leftMs)
     );
   }
 
@@ -389,15 +364,15 @@ class StatementRun {
     cursor: StatementCursor | undefined,
     pageRows: number,
     share = 1,
-    revision = this.#request.revision ?? 0,
+    revision = this.#scope.request.revision ?? 0,
   ): Promise<SelectPage> {
-    const refusal = revisionRefusal(this.#request);
+    const refusal = revisionRefusal(this.#scope.request);
     if (refusal !== undefined) throw refusal;
-    const { consistency } = this.#request;
+    const { consistency } = this.#scope.request;
     // A change must not take a weak default from its keyspace.
     const level = this.#planned.kind === 'select' ? consistency : Consistency.strong;
-    const spareMs = (1 - share) * (this.#endsAtMs - this.#clock.monotonicMs());
-    const run = this.#select(this.#rows.keys, level, this.#endsAtMs - spareMs);
+    const spareMs = (1 - share) * (this.#scope.endsAtMs - this.#scope.clock.monotonicMs());
+    const run = this.#select(this.#rows.keys, level, this.#scope.endsAtMs - spareMs);
     try {
       return await run.page(cursor, pageRows, revision);
     } catch (error) {
@@ -412,7 +387,7 @@ class StatementRun {
   #select(
     keys: readonly KeyInterval[] | undefined,
     consistency: Consistency | undefined,
-    endsAtMs = this.#endsAtMs,
+    endsAtMs = this.#scope.endsAtMs,
   ): SelectRun {
     const { plan, explain, kind } = this.#planned;
     const pause = kind === 'select' && explain === 'no' ? this.#pause : undefined;
@@ -425,7 +400,7 @@ class StatementRun {
   }
 
   async #explain(): Promise<StatementPage> {
-    const { revision = 0 } = this.#request;
+    const { revision = 0 } = this.#scope.request;
     return {
       rows: [],
       ...(await this.#reader.explain(this.#sent(this.#rows.keys), this.#planned.plan, revision)),
@@ -433,7 +408,7 @@ class StatementRun {
   }
 
   #sent(keys: readonly KeyInterval[] | undefined): SentStatement {
-    const { text, parameters } = this.#request;
+    const { text, parameters } = this.#scope.request;
     return { text, parameters, nowMs: this.#nowMs, keys };
   }
 

@@ -1,5 +1,6 @@
 import { EVERYTHING, UnnestVariable } from './ast.ts';
 import type {
+  ColumnName,
   Expression,
   JoinedTable,
   JoinStatement,
@@ -41,6 +42,19 @@ export function parseQuery(text: string, givens: Bindings): ParsedQuery {
   const expressions = new ExpressionParser(tokens, givens);
   const query = new StatementParser(tokens, expressions).query(givens.subqueries);
   return { ...query, unusedParameter: expressions.finish() };
+}
+
+/** Whether a statement names this column of its rows. False for an invalid statement, whose execution reports why. */
+export function usesColumn(text: string, givens: Bindings, column: ColumnName): boolean {
+  try {
+    const tokens = new TokenStream(text);
+    const expressions = new ExpressionParser(tokens, givens);
+    new StatementParser(tokens, expressions).query(givens.subqueries);
+    return expressions.scope.rowColumns.has(column);
+  } catch (error) {
+    if (error instanceof QueryError) return false;
+    throw error;
+  }
 }
 
 /**

@@ -20,6 +20,8 @@ const EXCLUDED = 'excluded';
 
 /** Parses paths, and knows what their first names stand for: the keyspace, a variable, a column or a field. */
 export class Scope {
+  /** The columns of rows that the statement has named so far, also in its subqueries. */
+  readonly rowColumns: Set<ColumnName>;
   readonly #tokens: TokenStream;
   #keyspace: string | undefined;
   #alias: string | undefined;
@@ -43,6 +45,7 @@ export class Scope {
   constructor(tokens: TokenStream, outer?: Scope) {
     this.#tokens = tokens;
     this.#outer = outer;
+    this.rowColumns = outer?.rowColumns ?? new Set();
   }
 
   /** The name that can stand before the fields of a row. */
@@ -145,7 +148,10 @@ export class Scope {
       if (kind === 'word' && first !== 'value') this.#refuseRowName(first, at);
       this.#prefixes.add(first);
     }
-    if (rest.length === 0 && isColumn(first)) return { kind: 'column', at, name: first, ...table };
+    if (rest.length === 0 && isColumn(first)) {
+      this.rowColumns.add(first);
+      return { kind: 'column', at, name: first, ...table };
+    }
     const steps = first === 'value' ? rest : [first, ...rest];
     if (typeof steps[0] === 'string' && !('table' in table)) this.#fields.add(steps[0]);
     const found = steps.findIndex((step) => step === ALL_ELEMENTS || (typeof step === 'number' && step < 0));

@@ -58,7 +58,7 @@ export class Incarnation implements EventOwner, MachineClock {
     if (this.#costUs > 0) {
       const now = this.#scheduler.nowUs;
       if (now < this.#busyUntilUs) {
-        this.#scheduler.again(event, this.#busyUntilUs - now);
+        this.#scheduler.reschedule(event, this.#busyUntilUs - now);
         return 'hold';
       }
       this.#busyUntilUs = now + this.#costUs;
@@ -83,7 +83,7 @@ export class Incarnation implements EventOwner, MachineClock {
     this.#state = 'running';
     const held = this.#held;
     this.#held = [];
-    for (const event of held) this.#scheduler.again(event, 0);
+    for (const event of held) this.#scheduler.reschedule(event, 0);
   }
 
   /** Every event of this process takes `costUs` of its only thread. 0: no time. */

@@ -95,7 +95,7 @@ export class Scheduler {
   }
 
   /** Plans an event again that its owner held. It runs after `delayUs`, behind events that are already planned. */
-  again(event: SimEvent, delayUs: Microseconds): void {
+  reschedule(event: SimEvent, delayUs: Microseconds): void {
     event.at = this.#now + Math.max(0, Math.round(delayUs));
     event.sequence = ++this.#sequence;
     this.#push(event);

@@ -198,7 +198,9 @@ describe('a unique index', () => {
     await within(people.deleteRange({ prefix: 'p' }));
     await calm.pass(5000);
     const left = calm.cluster.servers.map(({ node }) =>
-      [...(node?.ranges.values() ?? [])].some(({ leftValues, isLeader }) => isLeader && leftValues.mayExist),
+      [...(node?.ranges.values() ?? [])].some(
+        ({ releasedValues, isLeader }) => isLeader && releasedValues.mayExist,
+      ),
     );
     expect(left).toEqual([false, false, false]);
   });

@@ -236,7 +236,7 @@ export class Node {
       ranges,
       tree: options.tree,
     });
-    const leaderships = new BatchedReadIndex(context, ranges, peers);
+    const readIndex = new BatchedReadIndex(context, ranges, peers);
     const parts = {
       ranges,
       diskSpace,
@@ -246,7 +246,7 @@ export class Node {
       splits,
       merges,
       leaderless,
-      leaderships,
+      readIndex,
       failedEntries: replicaParts.failedEntries,
     };
     const requests = new DataExecutor(context, turn, parts, options.onData);
@@ -320,8 +320,8 @@ export class Node {
       new LeaderBalance(context, { memberList, ranges, peers, liveness, diskSpace }),
       snapshots,
       new RaftMessages(context, log, ranges, snapshots, replicaFactory),
-      leaderships,
-      new ClosedRevisions(context, ranges, peers, leaderships),
+      readIndex,
+      new ClosedRevisions(context, ranges, peers, readIndex),
       replicaFactory,
       rangeIds,
       splits,

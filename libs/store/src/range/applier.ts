@@ -94,7 +94,7 @@ export class Applier {
   /** The last revision of {@link close} whose index is applied, and a later one that waits for its index. */
   #closed = 0;
   #closing = { revision: 0, index: 0 };
-  #tap: ChangeListener | undefined;
+  #listener: ChangeListener | undefined;
   /** Committed entries that are not applied yet, in order. */
   #toApply: Entry[] = [];
   #applying = false;
@@ -246,7 +246,7 @@ export class Applier {
       [this.#failure, this.#stuck, this.#held, this.#hasLocks] = [undefined, false, false, true];
       this.#isResumed = true;
       // The changes that the failed entry has reported were never written.
-      this.#tap?.replaced(this.#applied.revision);
+      this.#listener?.replaced(this.#applied.revision);
       this.#follow();
     } finally {
       this.#applying = false;
@@ -269,11 +269,11 @@ export class Applier {
     return this.#created.some(({ range }) => overlaps(range, keys));
   }
 
-  /** Reports all further changes to `tap`. Not while a command is partly applied. */
-  tap(tap: ChangeListener | undefined): void {
-    assert(tap === undefined || !this.#applying, 'a tap starts between two commands');
-    this.#tap = tap;
-    this.#stateMachine.tap = tap;
+  /** Reports all further changes to `listener`. Not while a command is partly applied. */
+  setListener(listener: ChangeListener | undefined): void {
+    assert(listener === undefined || !this.#applying, 'a listener starts between two commands');
+    this.#listener = listener;
+    this.#stateMachine.listener = listener;
   }
 
   /** While held, nothing is applied, so that a snapshot in transfer stays newer. Votes and appends continue. */
@@ -307,7 +307,7 @@ export class Applier {
   end(): void {
     const { end } = this.#descriptor;
     this.#reportProgress();
-    this.#tap?.narrowed({ start: end, end });
+    this.#listener?.narrowed({ start: end, end });
   }
 
   /** The entry is committed, and will be applied after all earlier ones. */
@@ -399,7 +399,7 @@ export class Applier {
       this.#clock.observe(mark.revision);
       this.#clock.time.observe(mark.timeMs);
       this.#proposals.abandonUpTo(mark.index);
-      this.#tap?.replaced(mark.revision);
+      this.#listener?.replaced(mark.revision);
       // It may begin or end a merge.
       this.#hasStepped = true;
       this.#observer.installed?.(descriptor.id, {
@@ -425,7 +425,7 @@ export class Applier {
   }
 
   #reportProgress(): void {
-    if (this.#hasLocks) this.#tap?.advanced(this.completeRevision);
+    if (this.#hasLocks) this.#listener?.advanced(this.completeRevision);
   }
 
   /** Reads of a frozen range wait: its neighbour may have taken it over, and have accepted writes. */
@@ -594,14 +594,14 @@ export class Applier {
       if (isMergeStep) {
         this.#hasStepped = true;
         if (before.merging === undefined || this.#descriptor.end === before.end) return;
-        this.#tap?.widened(mark.revision);
+        this.#listener?.widened(mark.revision);
         this.#absorbed.push(before.merging.right);
         return;
       }
       if (created === undefined) return;
       // The closed revision now ignores the locks that went to the other range. Watches of its keys must end before
       // they learn of that revision, or they would resume after the writes of those transactions.
-      this.#tap?.narrowed(this.#descriptor);
+      this.#listener?.narrowed(this.#descriptor);
       this.#reportProgress();
       this.#created.push({ range: created, given: this.#stateMachine.given ?? NO_TRANSACTIONS });
     };

@@ -35,7 +35,7 @@ class FakeNode {
   readonly id: NodeId;
   readonly clock = new HybridClock(new NodeTime(new SetClock()));
   readonly replicas: ReadonlyMap<RangeId, FakeReplica>;
-  readonly leaderships: BatchedReadIndex;
+  readonly readIndex: BatchedReadIndex;
   isConnected = true;
   /** Frames that this node has received. */
   received = 0;
@@ -52,7 +52,7 @@ class FakeNode {
     };
     const get = (range: RangeId): Replica | undefined => this.replicas.get(range) as unknown as Replica;
     const isLinked = (to: NodeId): boolean => this.isConnected && nodes.get(to)?.isConnected === true;
-    this.leaderships = new BatchedReadIndex(
+    this.readIndex = new BatchedReadIndex(
       context,
       { get },
       {
@@ -71,14 +71,14 @@ class FakeNode {
 
   receive(from: NodeId, bytes: Uint8Array): void {
     this.received++;
-    const [request, answer] = this.leaderships.peerFrames;
+    const [request, answer] = this.readIndex.peerFrames;
     const take = bytes[8] === FrameType.leaderRequest ? request[1] : answer[1];
     take(from, { payload: bytes.subarray(FRAME_HEADER_BYTES) } as Parameters<typeof take>[1]);
   }
 
   async confirmed(revision = 1, kind: keyof ConfirmedRanges = 'readable'): Promise<readonly RangeId[]> {
     const replicas = [...this.replicas.values()] as unknown as readonly Replica[];
-    return Array.from((await this.leaderships.confirm(replicas, revision))[kind], ({ id }) => id);
+    return Array.from((await this.readIndex.confirm(replicas, revision))[kind], ({ id }) => id);
   }
 }
 
@@ -155,15 +155,15 @@ describe('BatchedReadIndex', () => {
   it('brings the clocks of all nodes that respond, with one round for all calls of a turn', async () => {
     const [node, second, third] = cluster();
     const latest = third.clock.stamp(1);
-    await Promise.all([1, 2, 3].map(() => node.leaderships.observeClocks()));
+    await Promise.all([1, 2, 3].map(() => node.readIndex.observeClocks()));
     expect(node.clock.read()).toBeGreaterThanOrEqual(latest);
     expect([node.received, second.received, third.received]).toEqual([2, 1, 1]);
     // A node that hangs delays a round by a few ticks.
     second.receive = () => undefined;
     const later = third.clock.stamp(1);
-    const round = node.leaderships.observeClocks();
+    const round = node.readIndex.observeClocks();
     await new Promise((resolve) => setImmediate(resolve));
-    for (let i = 0; i < 4; i++) node.leaderships.tick();
+    for (let i = 0; i < 4; i++) node.readIndex.tick();
     await round;
     expect(node.clock.read()).toBeGreaterThanOrEqual(later);
   });

@@ -34,7 +34,7 @@ export class ClosedRevisions implements Service {
   readonly #context: Pick<NodeContext, 'kernels' | 'hybridClock' | 'life'>;
   readonly #ranges: Pick<Ranges, 'get' | 'values' | 'due'>;
   readonly #peers: Pick<Peers, 'sendFrame'>;
-  readonly #leaderships: Pick<BatchedReadIndex, 'confirmComplete'>;
+  readonly #readIndex: Pick<BatchedReadIndex, 'confirmComplete'>;
   /** Since the beginning of the last round. */
   #ticks = IDLE_TICKS;
   #pauseTicks = 0;
@@ -46,12 +46,12 @@ export class ClosedRevisions implements Service {
     context: Pick<NodeContext, 'kernels' | 'hybridClock' | 'life'>,
     ranges: Pick<Ranges, 'get' | 'values' | 'due'>,
     peers: Pick<Peers, 'sendFrame'>,
-    leaderships: Pick<BatchedReadIndex, 'confirmComplete'>,
+    readIndex: Pick<BatchedReadIndex, 'confirmComplete'>,
   ) {
     this.#context = context;
     this.#ranges = ranges;
     this.#peers = peers;
-    this.#leaderships = leaderships;
+    this.#readIndex = readIndex;
   }
 
   tick(): void {
@@ -74,7 +74,7 @@ export class ClosedRevisions implements Service {
     this.#pauseTicks = Math.min(PAUSE_TICKS_MAX, Math.floor(led.length / RANGES_PER_TICK));
     const revision = hybridClock.now();
     const indexes = led.map(({ raft }) => raft.last);
-    const confirmed = await this.#leaderships.confirmComplete(led);
+    const confirmed = await this.#readIndex.confirmComplete(led);
     if (life.isOver) return;
     // The others had writes or an election in progress, and are tried again.
     if (confirmed.size === led.length) this.#closed = revision;

@@ -155,8 +155,8 @@ export class Replica {
   }
 
   /** Values of unique indexes that rows have left. */
-  get leftValues(): ReleasedValues {
-    return this.#stateMachine.leftValues;
+  get releasedValues(): ReleasedValues {
+    return this.#stateMachine.releasedValues;
   }
 
   /** The time recorded in the log, in milliseconds since 1970. Every later leader has it too. */

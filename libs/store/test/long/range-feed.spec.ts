@@ -122,7 +122,7 @@ class World {
         this.lastDelayMs = delayMs;
         this.#deferred.push(task);
       },
-      broke: (thrown) => expect.fail(String(thrown)),
+      onException: (thrown) => expect.fail(String(thrown)),
     };
     this.feed = new RangeFeed(host, this.revision);
   }

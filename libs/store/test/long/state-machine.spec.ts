@@ -316,7 +316,7 @@ describe('StateMachine', () => {
     const machine = new StateMachine(tree, RANGE);
     const command = (revision: number): Uint8Array => {
       const builder = new CommandBuilder();
-      builder.once(utf8('op'), new Uint8Array(16), RECORD_EXPIRES_MS);
+      builder.idempotencyKey(utf8('op'), new Uint8Array(16), RECORD_EXPIRES_MS);
       builder.put(1, utf8('a'), EMPTY_BYTES, utf8('1'), 0, ConditionKind.exists, 0);
       return builder.finish(revision);
     };
@@ -459,7 +459,7 @@ async function settledBy(
 
 function onceCommands(): Record<'counter' | 'again' | 'other', (revision: number) => Uint8Array> {
   const add = (builder: CommandBuilder, delta: number, fingerprint: number): void => {
-    builder.once(utf8('op-1'), new Uint8Array(16).fill(fingerprint), RECORD_EXPIRES_MS);
+    builder.idempotencyKey(utf8('op-1'), new Uint8Array(16).fill(fingerprint), RECORD_EXPIRES_MS);
     builder.increment(1, utf8('n'), delta);
   };
   const finished = (revision: number, fill: (builder: CommandBuilder) => void): Uint8Array => {

@@ -1,5 +1,5 @@
 import { actAs } from '@holdfast/access';
-import { asError, type Clock, type Random } from '@holdfast/io';
+import { asError, type Clock, type Random, sleep } from '@holdfast/io';
 import type { Logger } from '@holdfast/telemetry';
 import { HoldfastError } from '@holdfast/wire';
 import type { JobKind, JobKinds } from '../kinds/job-kind.ts';
@@ -145,9 +145,7 @@ export class JobRunner {
         const isOver = error instanceof ClaimLostError || clock.monotonicMs() > endMs;
         if (isOver) throw asError(error);
       }
-      await new Promise<void>((resolve) => {
-        clock.schedule(END_RETRY_MS, resolve);
-      });
+      await sleep(clock, END_RETRY_MS);
     }
   }
 }

@@ -1,5 +1,5 @@
 import { signal } from '@preact/signals';
-import { go, parameters } from '../app/address.ts';
+import { navigate, parameters } from '../app/address.ts';
 import { describeError, request, RequestError } from './request.ts';
 import { forgetKey, signIn, user } from './session.ts';
 
@@ -63,5 +63,7 @@ export async function signOut(): Promise<void> {
   }
   forgetKey();
   // The address can have a statement or a key of this user.
-  go(Object.fromEntries(Array.from(parameters.value.keys(), (name) => [name, undefined])), { replace: true });
+  navigate(Object.fromEntries(Array.from(parameters.value.keys(), (name) => [name, undefined])), {
+    replace: true,
+  });
 }

@@ -44,7 +44,7 @@ export const timeQuery = computed(() =>
 type Change = Readonly<Record<string, string | undefined>>;
 
 /** Changes parameters of the address; undefined removes one. */
-export function go(change: Change, { replace = false } = {}): void {
+export function navigate(change: Change, { replace = false } = {}): void {
   const next = new URLSearchParams(parameters.value);
   for (const [name, value] of Object.entries(change)) {
     if (value === undefined) next.delete(name);
@@ -69,7 +69,7 @@ function toView(next: View, change: Change): Change {
 }
 
 export function show(next: View, change: Change = {}): void {
-  go(toView(next, change));
+  navigate(toView(next, change));
   scrollTo(0, 0);
 }
 

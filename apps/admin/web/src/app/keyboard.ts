@@ -1,5 +1,5 @@
 import { signal } from '@preact/signals';
-import { go, show, span, SPANS } from './address.ts';
+import { navigate, show, span, SPANS } from './address.ts';
 import { nextTheme } from './theme.ts';
 import { LISTED_VIEWS } from './views.ts';
 
@@ -18,13 +18,13 @@ export const SHORTCUTS: readonly (readonly [keys: string, effect: string])[] = [
 
 function longer(by: 1 | -1): void {
   const next = SPANS[SPANS.indexOf(span.value) + by];
-  if (next !== undefined) go({ last: next, from: undefined, to: undefined }, { replace: true });
+  if (next !== undefined) navigate({ last: next, from: undefined, to: undefined }, { replace: true });
 }
 
 const ACTIONS: Readonly<Record<string, () => void>> = {
   '[': () => longer(-1),
   ']': () => longer(1),
-  l: () => go({ from: undefined, to: undefined }),
+  l: () => navigate({ from: undefined, to: undefined }),
   t: nextTheme,
   '?': () => {
     helpIsOpen.value = true;

@@ -3,7 +3,7 @@ import { signOut } from '../api/single-sign-on.ts';
 import { connection, state, lastFailure } from '../live/live.ts';
 import { timeOfDay } from '../parts/format.ts';
 import { Icon } from '../parts/icon.tsx';
-import { go, past, show, span, SPANS, view } from './address.ts';
+import { navigate, past, show, span, SPANS, view } from './address.ts';
 import { helpIsOpen } from './keyboard.ts';
 import { Mark } from './mark.tsx';
 import { nextTheme, theme } from './theme.ts';
@@ -67,7 +67,7 @@ export function TopBar() {
 function TimePicker() {
   const { value: shown } = past;
   if (shown !== undefined) {
-    const live = (): void => go({ from: undefined, to: undefined });
+    const live = (): void => navigate({ from: undefined, to: undefined });
     return (
       <button type="button" class="pill" onClick={live} title="Back to now (L)">
         {timeOfDay(shown.fromMs)} – {timeOfDay(shown.toMs)} ×
@@ -81,7 +81,7 @@ function TimePicker() {
           key={name}
           type="button"
           aria-pressed={span.value === name}
-          onClick={() => go({ last: name })}
+          onClick={() => navigate({ last: name })}
         >
           {name}
         </button>

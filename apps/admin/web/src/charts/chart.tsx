@@ -1,7 +1,7 @@
 import { effect, signal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import uPlot from 'uplot';
-import { go, past } from '../app/address.ts';
+import { navigate, past } from '../app/address.ts';
 import { colour, paint } from '../app/theme.ts';
 import { events, series, state, times } from '../live/live.ts';
 import type { Explained } from '../parts/explanations.ts';
@@ -187,7 +187,7 @@ function select(plot: uPlot): void {
   const [first, last] = [times.value[from], times.value[to]];
   plot.setSelect({ left: 0, width: 0, top: 0, height: 0 }, false);
   if (width === 0 || to - from < SELECTED_MIN || first === undefined || last === undefined) return;
-  go({ from: String(first * 1000), to: String(last * 1000) });
+  navigate({ from: String(first * 1000), to: String(last * 1000) });
 }
 
 /** Draws a line for each event that is more than informational, because it can explain the curves. */

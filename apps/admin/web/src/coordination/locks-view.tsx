@@ -1,5 +1,5 @@
 import type { LockFigures } from '../../../src/dashboard/messages.ts';
-import { go } from '../app/address.ts';
+import { navigate } from '../app/address.ts';
 import { filter } from '../parts/filters.tsx';
 import { count } from '../parts/format.ts';
 import { Page } from '../parts/page.tsx';
@@ -38,7 +38,7 @@ export function LocksView() {
           key={name}
           type="button"
           aria-pressed={kind === name}
-          onClick={() => go({ kind: name, after: undefined })}
+          onClick={() => navigate({ kind: name, after: undefined })}
         >
           {title}
         </button>

@@ -2,7 +2,7 @@ import type { ComponentChildren } from 'preact';
 import type { NamedPage } from '../../../src/dashboard/messages.ts';
 import { useResource } from '../api/resource.ts';
 import { may } from '../api/rights.ts';
-import { go } from '../app/address.ts';
+import { navigate } from '../app/address.ts';
 import { activeKeyspaces, keyspaces } from '../keyspaces/keyspaces.ts';
 import { filter, Pagination, toQuery } from '../parts/filters.tsx';
 import { Forbidden, Loaded } from '../parts/page.tsx';
@@ -34,7 +34,7 @@ export function InKeyspace({ tools, children }: InKeyspaceProps) {
               <select
                 aria-label="Keyspace"
                 value={keyspace}
-                onChange={({ currentTarget }) => go({ ...reset, keyspace: currentTarget.value })}
+                onChange={({ currentTarget }) => navigate({ ...reset, keyspace: currentTarget.value })}
               >
                 {[...new Set([...names, keyspace])].map((name) => (
                   <option key={name}>{name}</option>
@@ -48,7 +48,7 @@ export function InKeyspace({ tools, children }: InKeyspaceProps) {
                 spellcheck={false}
                 value={filter('prefix') ?? ''}
                 onInput={({ currentTarget }) =>
-                  go({ ...reset, prefix: currentTarget.value || undefined }, { replace: true })
+                  navigate({ ...reset, prefix: currentTarget.value || undefined }, { replace: true })
                 }
               />
               {tools}

@@ -4,7 +4,7 @@ import { type Action, keyspacePath } from '../api/action.ts';
 import { request } from '../api/request.ts';
 import { useResource } from '../api/resource.ts';
 import { maySome } from '../api/rights.ts';
-import { go } from '../app/address.ts';
+import { navigate } from '../app/address.ts';
 import { ActionButton } from '../parts/action-button.tsx';
 import { filter, toQuery } from '../parts/filters.tsx';
 import { count, dateTime, duration, NOTHING } from '../parts/format.ts';
@@ -29,7 +29,11 @@ const COLUMNS: readonly Column<QueueFigures>[] = [
     kind: 'actions',
     cell: ({ name, dead }) =>
       dead > 0 && (
-        <button type="button" aria-label={`Show dead letters of ${name}`} onClick={() => go({ queue: name })}>
+        <button
+          type="button"
+          aria-label={`Show dead letters of ${name}`}
+          onClick={() => navigate({ queue: name })}
+        >
           Show dead letters
         </button>
       ),

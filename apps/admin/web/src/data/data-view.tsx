@@ -1,5 +1,5 @@
 import { may, maySome } from '../api/rights.ts';
-import { go, parameters } from '../app/address.ts';
+import { navigate, parameters } from '../app/address.ts';
 import { acceptsPuts, activeKeyspaces, keyspaces } from '../keyspaces/keyspaces.ts';
 import { Forbidden, Loaded } from '../parts/page.tsx';
 import { KeyList } from './key-list.tsx';
@@ -40,7 +40,7 @@ export function DataView() {
             aria-label="Keyspace"
             value={keyspace}
             onChange={({ currentTarget }) =>
-              go({
+              navigate({
                 keyspace: currentTarget.value,
                 prefix: undefined,
                 key: undefined,
@@ -63,11 +63,11 @@ export function DataView() {
             spellcheck={false}
             value={parameters.value.get('prefix') ?? ''}
             onInput={({ currentTarget }) =>
-              go({ prefix: currentTarget.value || undefined }, { replace: true })
+              navigate({ prefix: currentTarget.value || undefined }, { replace: true })
             }
           />
           {mayWrite && (
-            <button type="button" onClick={() => go({ new: '', key: undefined, key64: undefined })}>
+            <button type="button" onClick={() => navigate({ new: '', key: undefined, key64: undefined })}>
               New key
             </button>
           )}

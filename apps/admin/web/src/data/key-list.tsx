@@ -3,7 +3,7 @@ import { useEffect, useRef } from 'preact/hooks';
 import { gatewayUrl } from '../api/action.ts';
 import { describeError } from '../api/request.ts';
 import { changes } from '../api/resource.ts';
-import { go, parameters } from '../app/address.ts';
+import { navigate, parameters } from '../app/address.ts';
 import { bytes, duration, NOTHING, quantity } from '../parts/format.ts';
 import { Problem } from '../parts/page.tsx';
 import { Shell } from '../parts/shell.tsx';
@@ -92,7 +92,7 @@ function KeyRow({ row, isChosen }: { readonly row: ListedKey; readonly isChosen:
   const ttl = expiresAtMs === undefined ? undefined : duration((expiresAtMs - Date.now()) / 1000);
   // A click on the button, also by the keyboard, reaches the row.
   const open = (): void =>
-    go({ key: text, key64: text === undefined ? base64url : undefined, new: undefined });
+    navigate({ key: text, key64: text === undefined ? base64url : undefined, new: undefined });
   return (
     <tr class={isChosen ? 'chosen' : undefined} onClick={open}>
       <th scope="row">

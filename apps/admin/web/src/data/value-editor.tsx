@@ -4,7 +4,7 @@ import { useMemo, useRef } from 'preact/hooks';
 import { gatewayUrl } from '../api/action.ts';
 import { describeChangeError, describeError, mayHaveApplied, RequestError } from '../api/request.ts';
 import { changes } from '../api/resource.ts';
-import { go } from '../app/address.ts';
+import { navigate } from '../app/address.ts';
 import { CodeEditor } from '../editor/code-editor.tsx';
 import {
   defaultTtlMs,
@@ -78,7 +78,7 @@ export function ValueEditor({ keyspace, name, stored, keyspaceCheck, onEnd }: Va
     try {
       await writeValue(keyspace, written, wanted(current));
       changes.value++;
-      if (name === undefined) go({ new: undefined, key: key.value, key64: undefined });
+      if (name === undefined) navigate({ new: undefined, key: key.value, key64: undefined });
       else onEnd();
     } catch (error) {
       hasChanged.value = error instanceof RequestError && error.status === 412;

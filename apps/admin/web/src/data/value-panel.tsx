@@ -5,7 +5,7 @@ import { gatewayUrl } from '../api/action.ts';
 import { describeChangeError, describeError, RequestError } from '../api/request.ts';
 import { changes } from '../api/resource.ts';
 import { may, maySome } from '../api/rights.ts';
-import { go } from '../app/address.ts';
+import { navigate } from '../app/address.ts';
 import { CodeEditor } from '../editor/code-editor.tsx';
 import { acceptsPuts, isStrong, type KeyspaceCheck, rememberKeyspaces } from '../keyspaces/keyspaces.ts';
 import { bytes, duration } from '../parts/format.ts';
@@ -56,7 +56,7 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
         keyspace={keyspace}
         name={undefined}
         stored={undefined}
-        onEnd={() => go({ new: undefined })}
+        onEnd={() => navigate({ new: undefined })}
       />
     );
   if (name === undefined) {

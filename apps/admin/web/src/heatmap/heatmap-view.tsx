@@ -2,7 +2,7 @@ import { useSignal, useSignalEffect } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import type { Heatmap, HeatRow } from '../../../src/dashboard/messages.ts';
 import { request } from '../api/request.ts';
-import { go, parameters, show, timeQuery } from '../app/address.ts';
+import { navigate, parameters, show, timeQuery } from '../app/address.ts';
 import { paint } from '../app/theme.ts';
 import { keyspaceName } from '../keyspaces/keyspaces.ts';
 import { heatAtMs } from '../live/live.ts';
@@ -49,7 +49,7 @@ export function HeatmapView() {
               key={name}
               type="button"
               aria-pressed={kind === name}
-              onClick={() => go({ kind: name }, { replace: true })}
+              onClick={() => navigate({ kind: name }, { replace: true })}
             >
               {name}
             </button>

@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact';
-import { go, parameters } from '../app/address.ts';
+import { navigate, parameters } from '../app/address.ts';
 
 /** A form whose fields become parameters of the address. Its fields take their initial values from {@link filter}. */
 export function Filters({ children }: { readonly children: ComponentChildren }) {
@@ -12,7 +12,7 @@ export function Filters({ children }: { readonly children: ComponentChildren }) 
       onSubmit={(event) => {
         event.preventDefault();
         const fields = [...new FormData(event.currentTarget)] as [string, string][];
-        go({
+        navigate({
           after: undefined,
           ...Object.fromEntries(fields.map(([name, text]) => [name, text || undefined])),
         });
@@ -41,10 +41,10 @@ export function Pagination({ next }: { readonly next: string | undefined }) {
   if (isFirst && next === undefined) return null;
   return (
     <div class="buttons">
-      <button type="button" disabled={isFirst} onClick={() => go({ after: undefined })}>
+      <button type="button" disabled={isFirst} onClick={() => navigate({ after: undefined })}>
         First page
       </button>
-      <button type="button" disabled={next === undefined} onClick={() => go({ after: next })}>
+      <button type="button" disabled={next === undefined} onClick={() => navigate({ after: next })}>
         Next page
       </button>
     </div>

@@ -5,7 +5,7 @@ import { describeError, mayHaveApplied, RequestError } from '../api/request.ts';
 import { changes } from '../api/resource.ts';
 import { maySome } from '../api/rights.ts';
 import { key } from '../api/session.ts';
-import { go, parameters } from '../app/address.ts';
+import { navigate, parameters } from '../app/address.ts';
 import { once } from '../data/gateway.ts';
 import { CodeEditor } from '../editor/code-editor.tsx';
 import type { SqlSchema } from '../editor/sql-language.ts';
@@ -168,7 +168,7 @@ export function QueryView() {
       if (!(await ask({ ...question, code: text, lines: toShellLines(text) }))) return;
     }
     remember(statement);
-    go({ q: statement }, { replace: true });
+    navigate({ q: statement }, { replace: true });
     await attempt(async (aborted) => {
       result.value = undefined;
       await check();
@@ -208,7 +208,7 @@ export function QueryView() {
           text={statement}
           schema={SCHEMA}
           error={at !== undefined && of === statement ? { at, message } : undefined}
-          onChange={(text) => go({ q: text }, { replace: true })}
+          onChange={(text) => navigate({ q: text }, { replace: true })}
           onSubmit={() => void run(statement)}
         />
         <div class="buttons">
@@ -253,7 +253,7 @@ function History() {
       <ol>
         {history.value.map((statement) => (
           <li key={statement}>
-            <button type="button" title={statement} onClick={() => go({ q: statement })}>
+            <button type="button" title={statement} onClick={() => navigate({ q: statement })}>
               <code class="clamped">{statement}</code>
             </button>
           </li>

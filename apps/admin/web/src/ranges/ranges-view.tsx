@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import type { KeyspaceLoad, NodeFigures, RangeRow } from '../../../src/dashboard/messages.ts';
-import { go, parameters } from '../app/address.ts';
+import { navigate, parameters } from '../app/address.ts';
 import { activeKeyspaces, findKeyspace, keyspaceName } from '../keyspaces/keyspaces.ts';
 import { ranges, state } from '../live/live.ts';
 import { bytes, count, NOTHING, percent } from '../parts/format.ts';
@@ -62,7 +62,9 @@ export function RangeTable({ node }: { readonly node?: number }) {
           placeholder="keyspace/key, number, or “node 2”"
           aria-label="Find ranges by key, number or node"
           value={find}
-          onInput={({ currentTarget }) => go({ find: currentTarget.value || undefined }, { replace: true })}
+          onInput={({ currentTarget }) =>
+            navigate({ find: currentTarget.value || undefined }, { replace: true })
+          }
         />
         <span class="quiet-text" role="status">
           {rows.length === held.length
@@ -99,7 +101,7 @@ export function RangeTable({ node }: { readonly node?: number }) {
                   class={`${column} ${NUMBERS.has(column) ? 'number' : ''}`}
                   aria-sort={column === sort ? (NUMBERS.has(column) ? 'descending' : 'ascending') : undefined}
                 >
-                  <button type="button" onClick={() => go({ sort: column }, { replace: true })}>
+                  <button type="button" onClick={() => navigate({ sort: column }, { replace: true })}>
                     {HEADS[column][0]}
                   </button>
                   {HEADS[column][1] !== undefined && <Term of={HEADS[column][1]}>?</Term>}

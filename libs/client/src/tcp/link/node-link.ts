@@ -231,7 +231,7 @@ export class NodeLink implements Initiator, WatchedLink {
     if (sent !== batch) return;
     this.#inFlightOps--;
     if (sent.live === 0) this.#batchEnded(sent);
-    this.#goOn();
+    this.#sendWaiting();
   }
 
   /** Closes an unused connection. The link reconnects when needed. */
@@ -283,7 +283,7 @@ export class NodeLink implements Initiator, WatchedLink {
     this.failed(reason);
   }
 
-  broke(error: unknown, channel: ConnectionHandler): void {
+  onException(error: unknown, channel: ConnectionHandler): void {
     const reason = endReason(error, this.#owner.observer);
     if (channel === this.#channel) this.failed(reason);
   }
@@ -355,7 +355,7 @@ export class NodeLink implements Initiator, WatchedLink {
         `last answer to a request, and ${batch.live} operations without one`,
       );
     }
-    this.#goOn();
+    this.#sendWaiting();
   }
 
   #onError(frame: Frame): void {
@@ -379,11 +379,11 @@ export class NodeLink implements Initiator, WatchedLink {
       this.#owner.refused(op, this, error);
     }
     this.#batchEnded(batch);
-    this.#goOn();
+    this.#sendWaiting();
   }
 
   /** Sends waiting operations after others have ended, because no further response may arrive. */
-  #goOn(): void {
+  #sendWaiting(): void {
     if (this.#queue.length > 0) this.#owner.linkDirty(this);
   }
 

@@ -99,14 +99,14 @@ export class WatchPart implements Source, OpSink {
   done(): void {
     if (this.#over) return;
     const place = this.#world.place(this.#owner.keyspace, this.start, this.end);
-    if (place === undefined || !this.#startAt(place)) this.#again();
+    if (place === undefined || !this.#startAt(place)) this.#reconnect();
   }
 
   failed(error: HoldfastError): void {
     if (this.#over) return;
     const isPast = this.#isAhead && error.code === 'HF_COMPACTED';
     if (isPast) this.#isAhead = false;
-    if (isPast || RESUMABLE.has(error.code)) this.#again();
+    if (isPast || RESUMABLE.has(error.code)) this.#reconnect();
     else this.#fail(error);
   }
 
@@ -133,7 +133,7 @@ export class WatchPart implements Source, OpSink {
     this.#isAhead = end.reason === 'HF_REPLICA_BEHIND';
     if (end.reason === 'HF_WRONG_RANGE') this.#world.outdated();
     if (RESUMABLE.has(end.reason)) {
-      this.#again();
+      this.#reconnect();
       return;
     }
     const revision = end.oldest === 0 ? {} : { revision: end.oldest as Revision };
@@ -143,7 +143,7 @@ export class WatchPart implements Source, OpSink {
   /** The connection has ended. */
   lost(): void {
     this.#link = undefined;
-    this.#again();
+    this.#reconnect();
   }
 
   /** Skips changes up to `revision`, which need not be requested. */
@@ -204,7 +204,7 @@ export class WatchPart implements Source, OpSink {
     return this.progress === 0 ? this.#after : this.progress;
   }
 
-  #again(): void {
+  #reconnect(): void {
     if (this.#over) return;
     const { clock, random } = this.#world;
     const delayMs = equalJitterMs(RETRY_MS, this.#failures++, random);

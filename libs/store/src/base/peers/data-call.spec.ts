@@ -245,7 +245,7 @@ describe('a batch whose operations have deadlines of their own', () => {
     );
     broken.written(0, 5, 0);
     expect(() => broken.flush()).toThrow('u53');
-    broken.breakOff('reply', new Error('planted'));
+    broken.abort('reply', new Error('planted'));
     broken.written(0, 5, 0);
     expect(told).toEqual(['9 HF_INTERNAL unknown']);
     expect([failures, broken.finished, finished]).toEqual([['reply'], true, 1]);

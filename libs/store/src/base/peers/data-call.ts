@@ -279,13 +279,13 @@ export class DataCall implements Work, AnsweredCall {
    *
    * @param outcome the effect of the operation so far
    */
-  broke(op: number, step: AnswerStep, thrown: unknown, outcome: Outcome): void {
+  onException(op: number, step: AnswerStep, thrown: unknown, outcome: Outcome): void {
     this.#host.answerFailed(step, thrown);
     this.refuse(op, 'HF_INTERNAL', { outcome });
   }
 
   /** Ends all operations without a response after an exception. Their outcome is unknown. */
-  breakOff(step: AnswerStep, thrown: unknown): void {
+  abort(step: AnswerStep, thrown: unknown): void {
     this.#host.answerFailed(step, thrown);
     this.#answers = undefined;
     this.#states.fill(ANSWERED);

@@ -174,7 +174,7 @@ export class PeerLink implements Initiator {
     }
   }
 
-  broke(error: unknown): void {
+  onException(error: unknown): void {
     if (error instanceof ProtocolError) this.#channel?.connection.destroy(error);
     else this.#context.life.fail(asError(error));
   }

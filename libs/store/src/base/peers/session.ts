@@ -166,7 +166,7 @@ export class Session implements Acceptor, ReplyPort {
     this.#connection.resume();
   }
 
-  broke(error: unknown): void {
+  onException(error: unknown): void {
     if (error instanceof ProtocolError) {
       this.#connection.destroy(error);
     } else if (this.#peer === 0) {

@@ -34,7 +34,7 @@ const endOne = (): void => {
   if (job === undefined) return;
   job.finished = true;
   shares.ended(job);
-  shares.go();
+  shares.startWaiting();
 };
 
 describe('work that a node has no capacity for', () => {
@@ -53,7 +53,7 @@ describe('work that a node has no capacity for', () => {
     const [stuck] = begun;
     expect(begun).toHaveLength(1);
     shares.release(stuck);
-    shares.go();
+    shares.startWaiting();
     expect([begun.length, shares.waiting]).toEqual([2, 0]);
     // The late end is not counted twice: the limit stays the same.
     shares.ended(stuck);

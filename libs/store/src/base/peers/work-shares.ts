@@ -93,7 +93,7 @@ export class WorkShares<W extends Work> {
   }
 
   /** Starts as much waiting work as allowed. */
-  go(): void {
+  startWaiting(): void {
     while (this.#waiting > 0) {
       let next: Share | undefined;
       for (const share of this.#shares.values()) {

@@ -38,10 +38,10 @@ export class IndexWork implements Service {
   }
 
   tick(): void {
-    for (const replica of this.#ranges.due) this.#goOn(replica);
+    for (const replica of this.#ranges.due) this.#advance(replica);
   }
 
-  #goOn(replica: Replica): void {
+  #advance(replica: Replica): void {
     const { tree } = this.#context;
     if (!replica.isLeader || this.#busy.has(replica.id) || tree.writable() !== undefined) return;
     // When the disk is nearly full, only removals continue.
@@ -83,7 +83,7 @@ export class IndexWork implements Service {
     const ended = (isApplied: boolean): void => {
       this.#busy.delete(replica.id);
       // The replica updates its descriptor after the responses of an entry.
-      if (isApplied) clock.defer(() => this.#goOn(replica));
+      if (isApplied) clock.defer(() => this.#advance(replica));
     };
     const waiter: WriteWaiter = {
       applied: () => ended(true),

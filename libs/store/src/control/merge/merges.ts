@@ -118,7 +118,7 @@ export class Merges implements Service {
   stepped(replica: Replica): void {
     if (replica.descriptor.merging !== undefined) {
       if (!this.#active.has(replica)) this.#begun(replica);
-      this.#goOn(replica);
+      this.#advance(replica);
       return;
     }
     this.#active.delete(replica);
@@ -140,7 +140,7 @@ export class Merges implements Service {
     }
     for (const [left, active] of this.#active) {
       active.ticks++;
-      this.#goOn(left);
+      this.#advance(left);
       if (active.ticks % RETRY_TICKS === 0) this.#followRight(left);
     }
   }
@@ -252,7 +252,7 @@ export class Merges implements Service {
   }
 
   /** Takes the next step of a merge, as far as this node leads one of its ranges. */
-  #goOn(left: Replica): void {
+  #advance(left: Replica): void {
     const { merging } = left.descriptor;
     if (merging === undefined || this.#context.life.isOver) return;
     const right = this.#ranges.get(merging.right);
@@ -311,7 +311,7 @@ export class Merges implements Service {
     this.#polling.add(left);
     this.#context.clock.schedule(FROZEN_POLL_INTERVAL_MS, () => {
       this.#polling.delete(left);
-      this.#goOn(left);
+      this.#advance(left);
     });
   }
 }

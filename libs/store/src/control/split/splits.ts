@@ -75,7 +75,7 @@ export class Splits implements Service {
     } else {
       if (known === undefined) this.#wanted.set(replica, { key: key.slice(), isMergeable, done: [done] });
       else known.done.push(done);
-      this.#goOn(replica);
+      this.#advance(replica);
     }
   }
 
@@ -83,11 +83,11 @@ export class Splits implements Service {
     for (const replica of this.#ranges.due) {
       const { splitting, foreignFrom } = replica.descriptor;
       if (splitting !== undefined || foreignFrom !== undefined || this.#wanted.has(replica))
-        this.#goOn(replica);
+        this.#advance(replica);
     }
   }
 
-  #goOn(replica: Replica): void {
+  #advance(replica: Replica): void {
     const { descriptor } = replica;
     const wanted = this.#wanted.get(replica);
     if (wanted !== undefined) {
@@ -148,7 +148,7 @@ export class Splits implements Service {
     const begunMs = this.#begunAt(replica, step, sinceMs);
     const goOn = (): void => {
       this.#busy.delete(replica);
-      if (!life.isOver) this.#goOn(replica);
+      if (!life.isOver) this.#advance(replica);
     };
     const ended = (): void => {
       const pauseMs =

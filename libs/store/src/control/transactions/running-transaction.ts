@@ -155,7 +155,7 @@ export class RunningTransaction {
     if (!this.#request.replica.isLeader) this.#fail('not-leader');
     else if (nowMs >= this.#endsAtMs || !this.#request.wants()) this.#giveUp(this.#lastFailure);
     else if (nowMs >= this.#retryAtMs) this.#attempt();
-    else if (nowMs - this.#holdsSinceMs > HOLD_MS_MAX) this.#again(RETRY_MS);
+    else if (nowMs - this.#holdsSinceMs > HOLD_MS_MAX) this.#restart(RETRY_MS);
   }
 
   #attempt(): void {
@@ -200,7 +200,7 @@ export class RunningTransaction {
     if (this.#isOver || id !== this.#id) return;
     if (snapshot === 'HF_CONFLICT') {
       this.#overtaken++;
-      return this.#again(0);
+      return this.#restart(0);
     }
     if (typeof snapshot === 'string') return this.#attemptFailed(id, snapshot);
     if (this.#request.isNamed) {
@@ -258,7 +258,7 @@ export class RunningTransaction {
       if (!UNCERTAIN.has(failure))
         this.#requestedParts = this.#requestedParts.filter((other) => other !== part);
       if (failure === 'HF_CONFLICT') this.#coordination.conflicted();
-      if (PASSING.has(failure)) this.#again(failure === 'HF_CONFLICT' ? 0 : RETRY_MS);
+      if (PASSING.has(failure)) this.#restart(failure === 'HF_CONFLICT' ? 0 : RETRY_MS);
       else this.#giveUp(failure);
       return;
     }
@@ -274,7 +274,7 @@ export class RunningTransaction {
     const { replica } = this.#request;
     if (this.#isOver || id !== this.#id || this.#own === undefined) return;
     if (!replica.isLeader) return this.#fail('not-leader');
-    if (replica.raft.term !== this.#term) return this.#again(0);
+    if (replica.raft.term !== this.#term) return this.#restart(0);
     // The client may already have the response that the transaction was not applied.
     if (!this.#request.wants()) return this.#giveUp(this.#lastFailure);
     const usesKeys = !isOver && this.#readAt === undefined;
@@ -396,7 +396,7 @@ export class RunningTransaction {
   #attemptFailed(id: Uint8Array, code: ErrorCode): void {
     if (this.#isOver || id !== this.#id) return;
     this.#lastFailure = code;
-    if (PASSING.has(code)) this.#again(randomInteger(this.#node.context.random, 1, RETRY_MS));
+    if (PASSING.has(code)) this.#restart(randomInteger(this.#node.context.random, 1, RETRY_MS));
     else this.#giveUp(code);
   }
 
@@ -411,7 +411,7 @@ export class RunningTransaction {
       this.#isDeciding = false;
       // Another range has the record of an earlier request.
       if (isOver) this.#refuse(verdict === 'moved' ? 'HF_WRONG_RANGE' : this.#lastFailure);
-      else this.#again(0);
+      else this.#restart(0);
       return;
     }
     this.#end();
@@ -431,7 +431,7 @@ export class RunningTransaction {
   }
 
   /** Releases all locks and begins again, after a delay. */
-  #again(delayMs: number): void {
+  #restart(delayMs: number): void {
     this.#drop();
     this.#retryAtMs = this.#node.context.clock.monotonicMs() + delayMs;
     if (delayMs === 0)

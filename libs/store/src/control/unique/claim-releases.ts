@@ -50,8 +50,8 @@ export class ClaimReleases {
       else if (ticks > 1) this.#busy.set(range, ticks - 1);
     }
     for (const replica of this.#ranges.due) {
-      const { leftValues, descriptor } = replica;
-      if (!leftValues.mayExist || !replica.isLeader || this.#busy.has(replica.id)) continue;
+      const { releasedValues, descriptor } = replica;
+      if (!releasedValues.mayExist || !replica.isLeader || this.#busy.has(replica.id)) continue;
       if (descriptor.restoring !== undefined || this.#context.tree.writable() !== undefined) continue;
       this.#busy.set(replica.id, 0);
       this.#step(replica).then(
@@ -62,18 +62,18 @@ export class ClaimReleases {
   }
 
   async #step(replica: Replica): Promise<void> {
-    const { leftValues } = replica;
+    const { releasedValues } = replica;
     // Later writes set it again.
-    leftValues.mayExist = false;
+    releasedValues.mayExist = false;
     try {
-      const left = await leftValues.read(this.#context.tree, STEP_VALUES_MAX);
+      const left = await releasedValues.read(this.#context.tree, STEP_VALUES_MAX);
       if (left.length === 0) return;
       const groups = Map.groupBy(left, ({ key }) => this.#locator.locate(key)?.id);
       for (const group of groups.values()) await this.#release(group);
       await this.#forget(replica, left);
-      leftValues.mayExist = true;
+      releasedValues.mayExist = true;
     } catch (error) {
-      leftValues.mayExist = true;
+      releasedValues.mayExist = true;
       throw error;
     }
   }

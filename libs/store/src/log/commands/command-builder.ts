@@ -160,8 +160,8 @@ export class CommandBuilder {
   }
 
   /** Applies the next op at most once. Its outcome is stored under `key` until `expiresAtMs`. */
-  once(key: Uint8Array, fingerprint: Uint8Array, expiresAtMs: number): void {
-    const at = this.#openRaw(MutationKind.once, key, fingerprint.length + MOMENT_BYTES, 0);
+  idempotencyKey(key: Uint8Array, fingerprint: Uint8Array, expiresAtMs: number): void {
+    const at = this.#openRaw(MutationKind.idempotencyKey, key, fingerprint.length + MOMENT_BYTES, 0);
     this.#bytes.set(fingerprint, at);
     writeU53(this.#view, at + fingerprint.length, expiresAtMs);
     this.#length = at + fingerprint.length + MOMENT_BYTES;

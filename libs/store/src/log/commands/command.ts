@@ -16,7 +16,7 @@ import type { CommandVersion } from '../../base/format-version.ts';
  * increment      tree key            i64 delta | u64 expiry of a counter that begins, ms since 1970, 0 = never
  * check          tree key            value to compare with (`valueEquals`), `SeenRows` (`sameRows`), or an expression (`matches`)
  * transaction                        u16 checks | u16 success | u16 failure: numbers of its steps, which follow
- * once           idempotency key     fingerprint | u64 expiry, ms since 1970: applies to the next op
+ * idempotencyKey idempotency key     fingerprint | u64 expiry, ms since 1970: applies to the next op
  * expire         expiry key          condition revision: the version to remove
  * deleteRange    first tree key      u32 most keys | tree key after the last; the only op of its command
  * dropKeyspace   first tree key      like deleteRange
@@ -80,7 +80,7 @@ export const MutationKind = {
   /** Its steps follow: checks, then the steps if all checks hold, then the steps if not. */
   transaction: 4,
   /** Applies the next op at most once, however often it is proposed. */
-  once: 5,
+  idempotencyKey: 5,
   /** Removes one version of a key if it has expired and is still the newest. */
   expire: 6,
   deleteRange: 7,

@@ -2,7 +2,7 @@ import type { KeyInterval, KeyspaceId } from '@holdfast/io';
 import type { ChangeKind } from '@holdfast/wire';
 
 /**
- * Receives the changes of a range while it has watches. Without a tap, a write costs one branch.
+ * Receives the changes of a range while it has watches. Without a listener, a write costs one branch.
  *
  * Changes are in the order of the log. The changes of a transaction have the same revision; if it has written in several
  * ranges, that can be below earlier ones. Changes are final after `advanced` with their revision, which follows the write

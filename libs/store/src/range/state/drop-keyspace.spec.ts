@@ -31,7 +31,7 @@ it('refuses every write to a closed keyspace, and does what stands beside it in 
     put(command, OPEN, 'put');
     command.delete(CLOSED, utf8('delete'), ConditionKind.none, 0, true);
     command.increment(CLOSED, utf8('increment'), 1);
-    command.once(name, new Uint8Array(FINGERPRINT_BYTES), 2 ** 50);
+    command.idempotencyKey(name, new Uint8Array(FINGERPRINT_BYTES), 2 ** 50);
     put(command, CLOSED, 'once');
     command.transaction(0, 2, 0);
     put(command, OPEN, 'beside');
@@ -66,7 +66,7 @@ it('refuses every write to a closed keyspace, and does what stands beside it in 
 it('takes a write under the name of one that went with its keyspace', async () => {
   const write = async (keyspace: number): Promise<unknown> => {
     const outcomes = await range.apply((command) => {
-      command.once(utf8('request'), new Uint8Array(FINGERPRINT_BYTES).fill(keyspace), 2 ** 50);
+      command.idempotencyKey(utf8('request'), new Uint8Array(FINGERPRINT_BYTES).fill(keyspace), 2 ** 50);
       command.increment(keyspace, utf8('n'), 1);
     });
     return outcomes.get(1);

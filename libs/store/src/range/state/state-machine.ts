@@ -52,13 +52,13 @@ export interface AbsorbedRanges {
  */
 export class StateMachine {
   readonly #state: RangeState;
-  readonly #units: MutationApplier;
+  readonly #mutationApplier: MutationApplier;
   readonly #parts: PartApplier;
 
   constructor(tree: Tree, range: RangeId, options: ApplyOptions = {}) {
     this.#state = new RangeState(tree, range, options);
-    this.#units = new MutationApplier(this.#state);
-    this.#parts = new PartApplier(this.#state, this.#units);
+    this.#mutationApplier = new MutationApplier(this.#state);
+    this.#parts = new PartApplier(this.#state, this.#mutationApplier);
   }
 
   get transactions(): RangeTransactions {
@@ -76,8 +76,8 @@ export class StateMachine {
   }
 
   /** For the removal of claims. */
-  get leftValues(): ReleasedValues {
-    return this.#state.rows.entries.leftValues;
+  get releasedValues(): ReleasedValues {
+    return this.#state.rows.entries.releasedValues;
   }
 
   /** What the last command has given to the range that it created. */
@@ -86,13 +86,13 @@ export class StateMachine {
   }
 
   /** Receives every change while there are watches. */
-  set tap(tap: ChangeListener | undefined) {
-    this.#state.rows.tap = tap;
+  set listener(listener: ChangeListener | undefined) {
+    this.#state.rows.listener = listener;
   }
 
   /** Reads the state that is kept in memory, before the first command. */
   readState(): Promise<void> {
-    this.leftValues.mayExist = true;
+    this.releasedValues.mayExist = true;
     return this.transactions.load(this.#state.tree);
   }
 
@@ -103,7 +103,7 @@ export class StateMachine {
 
   /** Prepares for a command that will be applied soon. */
   expect(command: CommandReader): void {
-    this.#units.expect(command);
+    this.#mutationApplier.expect(command);
   }
 
   /**
@@ -286,7 +286,7 @@ export class StateMachine {
       case MutationKind.released:
         return removeReleasedValues(this.#state, command, sink);
       default:
-        return this.#units.apply(command, overlay, sink);
+        return this.#mutationApplier.apply(command, overlay, sink);
     }
   }
 }

@@ -1,4 +1,4 @@
-import type { Clock } from '@holdfast/io';
+import { type Clock, sleep } from '@holdfast/io';
 
 /** A node that applies more entries per second than this has other work than exports. */
 const BUSY_ENTRIES_PER_S = 100;
@@ -24,7 +24,7 @@ export class ExportPace {
   /** Exports a page when the pause after the previous one is over. */
   async run(page: () => Promise<void>): Promise<void> {
     const pauseMs = this.#pauseUntilMs - this.#clock.monotonicMs();
-    if (pauseMs > 0) await new Promise<void>((resolve) => void this.#clock.schedule(pauseMs, resolve));
+    if (pauseMs > 0) await sleep(this.#clock, pauseMs);
     const sinceMs = this.#clock.monotonicMs();
     try {
       await page();

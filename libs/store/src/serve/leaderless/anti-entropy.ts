@@ -1,4 +1,4 @@
-import type { NodeId } from '@holdfast/io';
+import { type NodeId, sleep } from '@holdfast/io';
 import { encodeComparison, LeaderlessKind, revisionOfWallMs } from '@holdfast/wire';
 import type { NodeContext } from '../../base/node-context.ts';
 import { type LeaderlessKeyspace, otherReplicas, findReplica } from './keyspace-replicas.ts';
@@ -209,7 +209,7 @@ export class AntiEntropy {
   ): Promise<Uint8Array | undefined> {
     const { clock } = this.#context;
     const restMs = this.#restUntilMs - clock.monotonicMs();
-    if (restMs > 0) await new Promise<void>((resolve) => clock.schedule(restMs, resolve));
+    if (restMs > 0) await sleep(clock, restMs);
     const answer = await new Promise<Uint8Array | undefined>((resolve) => {
       this.#requests.send(node, kind, keyspace.id, content, resolve);
     });

@@ -162,7 +162,7 @@ it('a page has few large sets', async () => {
     takesAnswer: () => true,
     awaits: () => undefined,
     rows: (_op: number, { count }: ScanRowsBuilder) => answered.resolve(count),
-    broke: (_op: number, _step: string, error: unknown) => answered.reject(error),
+    onException: (_op: number, _step: string, error: unknown) => answered.reject(error),
   };
   const operations = new ClientOperations(
     { clock: {}, time: { nowMs: () => 1 } } as never,

@@ -74,5 +74,5 @@ export function readAtLevel(
 
 export function failRead(call: DataCall, op: number, error: unknown): void {
   if (isStorageError(error)) call.refuse(op, 'HF_CORRUPTION', { detail: asError(error).message });
-  else call.broke(op, 'read', error, 'not_applied');
+  else call.onException(op, 'read', error, 'not_applied');
 }

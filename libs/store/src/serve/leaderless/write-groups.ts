@@ -120,7 +120,7 @@ class WriteGroup {
     const isDisk = isStorageError(error);
     for (const { call, op } of this.#writes) {
       if (isDisk) call.refuse(op, 'HF_DISK_FULL', { outcome: 'unknown', detail: asError(error).message });
-      else call.broke(op, 'request', error, 'unknown');
+      else call.onException(op, 'request', error, 'unknown');
     }
   }
 }

@@ -23,7 +23,7 @@ export function confirmBounds(
         if (call.waitsFor(op) && !refusesMoved(call, op, replica))
           call.written(op, replica.applied.revision, 0);
       } catch (error) {
-        call.broke(op, 'read', error, 'not_applied');
+        call.onException(op, 'read', error, 'not_applied');
       }
     },
     failed: (failure) =>

@@ -71,7 +71,7 @@ export interface DataExecutorParts {
   readonly splits: Splits;
   readonly merges: Merges;
   readonly leaderless: Leaderless;
-  readonly leaderships: BatchedReadIndex;
+  readonly readIndex: BatchedReadIndex;
   readonly failedEntries: FailedEntries;
 }
 
@@ -117,7 +117,7 @@ export class DataExecutor implements CallHost, Service {
       splits,
       merges,
       leaderless,
-      leaderships,
+      readIndex,
       failedEntries,
     }: DataExecutorParts,
     onData?: (call: DataCall) => void,
@@ -129,7 +129,7 @@ export class DataExecutor implements CallHost, Service {
     this.#catalog = catalog;
     this.#leaderless = leaderless;
     this.#onData = onData ?? ((call) => this.execute(call));
-    this.#reads = new ReadExecutor(context, ranges, diskSpace, retention, leaderships, catalog);
+    this.#reads = new ReadExecutor(context, ranges, diskSpace, retention, readIndex, catalog);
     this.#writes = new WriteExecutor(context, ranges, diskSpace, catalog, transactions, { splits, merges });
     this.#entries = new EntryRequests(ranges, failedEntries);
   }
@@ -147,7 +147,7 @@ export class DataExecutor implements CallHost, Service {
       if (this.#context.life.isServing) this.#take(call);
       else call.refuseAll('HF_UNAVAILABLE', { retryAfterMs: NOT_SERVING_RETRY_MS });
     } catch (error) {
-      call.breakOff('request', error);
+      call.abort('request', error);
     }
   }
 
@@ -178,7 +178,7 @@ export class DataExecutor implements CallHost, Service {
     const waiter: CallWriteWaiter = new CallWriteWaiter(call, this.#context.buggify, (op) => {
       const replica = this.#ranges.get(reader.rangeId(op));
       if (replica === undefined) call.refuse(op, 'HF_WRONG_RANGE');
-      else this.#writes.again(call, op, replica, waiter);
+      else this.#writes.retry({ call, op, replica, waiter });
     });
     const rounds = new ReadRounds();
     for (let op = 0; op < reader.count; op++) {
@@ -188,7 +188,7 @@ export class DataExecutor implements CallHost, Service {
       } catch (error) {
         // The operation is not in the log yet, because commands are proposed at the end of the turn.
         this.#ranges.get(reader.rangeId(op))?.proposals.withdraw(waiter, op);
-        call.broke(op, 'request', error, 'not_applied');
+        call.onException(op, 'request', error, 'not_applied');
       }
     }
     this.#reads.confirm(rounds);
@@ -204,7 +204,7 @@ export class DataExecutor implements CallHost, Service {
     const replica = this.#route(call, op);
     if (replica === undefined) return;
     replica.load.begin(call.reader, op);
-    if (isWrite(call.reader.kind(op))) this.#writes.execute(call, op, replica, waiter);
+    if (isWrite(call.reader.kind(op))) this.#writes.execute({ call, op, replica, waiter });
     else this.#reads.execute(call, op, replica, rounds);
     mayBreak(this.#context.buggify, 'request-breaks');
   }
@@ -222,10 +222,10 @@ export class DataExecutor implements CallHost, Service {
       try {
         waiting.nextMs = call.sinceMs + call.expire(now - call.sinceMs);
       } catch (error) {
-        call.breakOff('reply', error);
+        call.abort('reply', error);
       }
     }
-    this.#shares.go();
+    this.#shares.startWaiting();
   }
 
   /** Sends the responses of this turn. */
@@ -240,11 +240,11 @@ export class DataExecutor implements CallHost, Service {
           mayBreak(this.#context.buggify, 'reply-breaks');
           call.flush();
         } catch (error) {
-          call.breakOff('reply', error);
+          call.abort('reply', error);
         }
       }
     }
-    this.#shares.go();
+    this.#shares.startWaiting();
   }
 
   clockMark(): number {

@@ -17,7 +17,7 @@ export function refuseWhatFails(
 ): void {
   work.catch((error: unknown) => {
     if (!isStorageError(error)) {
-      call.broke(op, 'read', error, 'not_applied');
+      call.onException(op, 'read', error, 'not_applied');
       return;
     }
     const { isLeader, leader } = replica;

@@ -2,21 +2,13 @@ import { EMPTY_BYTES } from '@holdfast/io';
 import { isPlainIndex } from '@holdfast/index';
 import { INDEX_MARKS_VERSION, DOCUMENTS_VERSION } from '../../base/format-version.ts';
 import { MutationKind } from '../../log/commands/command.ts';
-import type { WriteWaiter } from '../../range/proposals.ts';
-import type { Replica } from '../../range/replica.ts';
-import type { DataCall } from '../../base/peers/data-call.ts';
-import type { WriteProposer } from './write-proposer.ts';
+import type { PendingWrite, WriteProposer } from './write-proposer.ts';
 import { encodeIndexChange, requestedChange } from '../../range/state/indexes/index-change.ts';
 import { RANGE_INDEXES_MAX } from '../../range/state/indexes/range-index.ts';
 
 /** Proposes to create or drop an index in one range, for a client. */
-export function proposeIndexChange(
-  writes: WriteProposer,
-  call: DataCall,
-  op: number,
-  replica: Replica,
-  waiter: WriteWaiter,
-): void {
+export function proposeIndexChange(writes: WriteProposer, write: PendingWrite): void {
+  const { call, op, replica, waiter } = write;
   const { reader } = call;
   const change = requestedChange(reader.value(op));
   if (typeof change === 'string') {

@@ -14,10 +14,8 @@ import {
 import { MutationKind } from '../../log/commands/command.ts';
 import { META_RANGE } from '../../range/bootstrap.ts';
 import { rangeContains } from '../../range/state/descriptor.ts';
-import type { WriteWaiter } from '../../range/proposals.ts';
 import type { Replica } from '../../range/replica.ts';
-import type { DataCall } from '../../base/peers/data-call.ts';
-import type { WriteProposer } from './write-proposer.ts';
+import type { PendingWrite, WriteProposer } from './write-proposer.ts';
 import { dataKey } from '../../base/tree-keys.ts';
 import { StoredPuts } from './stored-puts.ts';
 
@@ -31,13 +29,8 @@ const AHEAD_MS_MAX = 365 * 24 * 60 * 60 * 1000;
 const CLIENT_FLAGS_MAX = 7;
 
 /** A step of restoring a range: the op of a client. */
-export function proposeRestoreStep(
-  writes: WriteProposer,
-  call: DataCall,
-  op: number,
-  replica: Replica,
-  waiter: WriteWaiter,
-): void {
+export function proposeRestoreStep(writes: WriteProposer, write: PendingWrite): void {
+  const { call, op, replica, waiter } = write;
   const { reader } = call;
   const value = reader.value(op);
   const request = attempt(() => readRestoreRequest(value));
@@ -60,13 +53,8 @@ export function proposeRestoreStep(
  * Rows of a backup: the op of a client. They stand alone in their command, and are applied without checking each row. Many
  * rows become a table here, once for all replicas.
  */
-export function proposeRestoredRows(
-  writes: WriteProposer,
-  call: DataCall,
-  op: number,
-  replica: Replica,
-  waiter: WriteWaiter,
-): void {
+export function proposeRestoredRows(writes: WriteProposer, write: PendingWrite): void {
+  const { call, op, replica } = write;
   const { reader } = call;
   const value = reader.value(op);
   const keyspace = reader.keyspaceId(op);
@@ -93,7 +81,7 @@ export function proposeRestoredRows(
     return;
   }
   const propose = (content: Uint8Array): void => {
-    const command = writes.command(reader, op, replica, waiter, 1, true);
+    const command = writes.command(write, 1, true);
     command.write(MutationKind.restoreRows, keyspace, EMPTY_BYTES, content);
     writes.wake(replica);
   };
@@ -105,7 +93,7 @@ export function proposeRestoredRows(
   const table = writes.tree.loader.pack(puts);
   const flags = value[0] | RestoreFlag.table | (checked.expires ? RestoreFlag.expiring : 0);
   const header = encodeRestoredRowsHeader(flags, readRestoreEpoch(value));
-  writes.proposeAfter(table, call, op, replica, waiter, (made) => propose(concatBytes([header, made])));
+  writes.proposeAfter(table, write, (made) => propose(concatBytes([header, made])));
 }
 
 /**

@@ -67,7 +67,7 @@ export class ReadExecutor implements ReadServer {
   readonly #ranges: Pick<Ranges, 'get' | 'wake' | 'values'>;
   readonly #expired: ExpiredValues;
   readonly #retention: Pick<Retention, 'horizon' | 'recoveredAt'>;
-  readonly #leaderships: Pick<BatchedReadIndex, 'confirm' | 'observeClocks'>;
+  readonly #readIndex: Pick<BatchedReadIndex, 'confirm' | 'observeClocks'>;
   readonly #catalog: Pick<Catalog, 'nameFreedAt' | 'refresh'>;
   readonly #quorums: ReadQuorums;
   readonly #queries: QueryExecutor;
@@ -84,7 +84,7 @@ export class ReadExecutor implements ReadServer {
     ranges: Pick<Ranges, 'get' | 'wake' | 'keepAwake' | 'values'>,
     diskSpace: Pick<DiskSpaceMonitor, 'takesDeletions'>,
     retention: Pick<Retention, 'horizon' | 'recoveredAt'>,
-    leaderships: Pick<BatchedReadIndex, 'confirm' | 'confirmComplete' | 'observeClocks'>,
+    readIndex: Pick<BatchedReadIndex, 'confirm' | 'confirmComplete' | 'observeClocks'>,
     catalog: Pick<Catalog, 'nameFreedAt' | 'refresh'>,
   ) {
     this.#catalog = catalog;
@@ -92,8 +92,8 @@ export class ReadExecutor implements ReadServer {
     this.#ranges = ranges;
     this.#expired = new ExpiredValues(ranges, diskSpace);
     this.#retention = retention;
-    this.#leaderships = leaderships;
-    this.#quorums = new ReadQuorums(context, ranges, leaderships);
+    this.#readIndex = readIndex;
+    this.#quorums = new ReadQuorums(context, ranges, readIndex);
     const pacer = Pacer.on(context.clock);
     this.#queries = new QueryExecutor(context, ranges, pacer);
     this.#maintenance = new MaintenanceExecutor(context, ranges, pacer);
@@ -136,12 +136,12 @@ export class ReadExecutor implements ReadServer {
     if (this.#isAboveClock(reader.minRevision)) {
       // Another node may have assigned the minimum.
       if (hasClocks) refuseFuture(call, op, reader.minRevision, this.#context.time);
-      else void this.#leaderships.observeClocks().then(() => this.#executeLater(call, op, replica));
+      else void this.#readIndex.observeClocks().then(() => this.#executeLater(call, op, replica));
       return;
     }
     if (atRevision && this.#servesJointly(call, op, replica)) return;
     if (atRevision && revision === 0 && !hasClocks && showsOtherRanges(reader, op, replica)) {
-      void this.#leaderships.observeClocks().then(() => this.#executeLater(call, op, replica));
+      void this.#readIndex.observeClocks().then(() => this.#executeLater(call, op, replica));
       return;
     }
     const round = rounds.of(this, call, replica);
@@ -172,7 +172,7 @@ export class ReadExecutor implements ReadServer {
       if (!call.stillWants(op, this.monotonicMs()) || refusesMoved(call, op, replica)) return;
       this.#executeAlone(call, op, replica, true);
     } catch (error) {
-      call.broke(op, 'read', error, 'not_applied');
+      call.onException(op, 'read', error, 'not_applied');
     }
   }
 
@@ -254,7 +254,7 @@ export class ReadExecutor implements ReadServer {
       mayBreak(this.#context.buggify, 'read-breaks');
       this.#serve(call, op, replica, view);
     } catch (error) {
-      call.broke(op, 'read', error, 'not_applied');
+      call.onException(op, 'read', error, 'not_applied');
     }
   }
 
@@ -411,7 +411,7 @@ export class ReadExecutor implements ReadServer {
       if (replica.isMember) this.serve(call, op, replica, view);
       else call.refuse(op, 'HF_WRONG_RANGE');
     } catch (error) {
-      call.broke(op, 'read', error, 'not_applied');
+      call.onException(op, 'read', error, 'not_applied');
     }
   }
 
@@ -460,9 +460,9 @@ export class ReadExecutor implements ReadServer {
   /** For requests to several ranges. */
   #jointReads(view: ReadView, common: Omit<SourceView, 'hide'>): JointReads {
     return {
-      confirm: (replicas, revision) => this.#leaderships.confirm(replicas, revision),
+      confirm: (replicas, revision) => this.#readIndex.confirm(replicas, revision),
       latest: async () =>
-        (await this.#leaderships.observeClocks()) ? this.#context.hybridClock.read() : undefined,
+        (await this.#readIndex.observeClocks()) ? this.#context.hybridClock.read() : undefined,
       getReplica: (range) => this.#ranges.get(range as RangeId),
       createView: (replica, since) => ({
         ...common,

@@ -14,16 +14,16 @@ const JOINT_RANGES_MIN = 8;
 export class ReadQuorums {
   readonly #context: Pick<NodeContext, 'buggify' | 'life'>;
   readonly #ranges: Pick<Ranges, 'get' | 'wake' | 'keepAwake'>;
-  readonly #leaderships: Pick<BatchedReadIndex, 'confirmComplete'>;
+  readonly #readIndex: Pick<BatchedReadIndex, 'confirmComplete'>;
 
   constructor(
     context: Pick<NodeContext, 'buggify' | 'life'>,
     ranges: Pick<Ranges, 'get' | 'wake' | 'keepAwake'>,
-    leaderships: Pick<BatchedReadIndex, 'confirmComplete'>,
+    readIndex: Pick<BatchedReadIndex, 'confirmComplete'>,
   ) {
     this.#context = context;
     this.#ranges = ranges;
-    this.#leaderships = leaderships;
+    this.#readIndex = readIndex;
   }
 
   /** @param reads of one request */
@@ -41,7 +41,7 @@ export class ReadQuorums {
   }
 
   async #sendCombined(reads: readonly StrongReadGroup[]): Promise<void> {
-    const complete = await this.#leaderships.confirmComplete(reads.map(({ replica }) => replica));
+    const complete = await this.#readIndex.confirmComplete(reads.map(({ replica }) => replica));
     for (const read of reads) {
       const { replica } = read;
       // Its load is counted.

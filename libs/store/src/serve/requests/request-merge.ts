@@ -2,12 +2,12 @@ import { equalBytes } from '@holdfast/io';
 import type { Replica } from '../../range/replica.ts';
 import { confirmBounds } from './confirm-bounds.ts';
 import type { DataCall } from '../../base/peers/data-call.ts';
-import type { WriteProposer } from './write-proposer.ts';
+import type { PendingWrite, WriteProposer } from './write-proposer.ts';
 import { dataKey } from '../../base/tree-keys.ts';
 import type { MergeResult } from '../../control/merge/merges.ts';
 
 /** A client requests that no range begins at a key. Succeeds if none does, so it can be repeated. */
-export function requestMerge(writes: WriteProposer, call: DataCall, op: number, right: Replica): void {
+export function requestMerge(writes: WriteProposer, { call, op, replica: right }: PendingWrite): void {
   const { reader } = call;
   if (!equalBytes(dataKey(reader.keyspaceId(op), reader.key(op)), right.descriptor.start)) {
     confirmBounds(writes, call, op, right);

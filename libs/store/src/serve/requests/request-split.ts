@@ -3,21 +3,13 @@ import { isKeyOfNextRevision } from '@holdfast/wire';
 import { MutationKind } from '../../log/commands/command.ts';
 import { META_RANGE } from '../../range/bootstrap.ts';
 import { encodeMergeStep } from '../../log/commands/merging.ts';
-import type { WriteWaiter } from '../../range/proposals.ts';
-import type { Replica } from '../../range/replica.ts';
 import { confirmBounds } from './confirm-bounds.ts';
-import type { DataCall } from '../../base/peers/data-call.ts';
-import type { WriteProposer } from './write-proposer.ts';
+import type { PendingWrite, WriteProposer } from './write-proposer.ts';
 import { dataKey } from '../../base/tree-keys.ts';
 
 /** A client requests that a range begins at a key. Succeeds if one does, so it can be repeated. */
-export function requestSplit(
-  writes: WriteProposer,
-  call: DataCall,
-  op: number,
-  replica: Replica,
-  waiter: WriteWaiter,
-): void {
+export function requestSplit(writes: WriteProposer, write: PendingWrite): void {
+  const { call, op, replica, waiter } = write;
   const { reader } = call;
   const key = dataKey(reader.keyspaceId(op), reader.key(op));
   const isThere = equalBytes(key, replica.descriptor.start);

@@ -91,7 +91,7 @@ export async function scanRange(
         ? count === countMax
         : rows.count >= rowsMax || (rows.count > 0 && rows.byteLength >= bytesMax);
       if (full) {
-        resumeKey = keyToGoOn(cursor.key, reverse);
+        resumeKey = toResumeKey(cursor.key, reverse);
       } else if (countOnly) {
         count++;
       } else if (expiresAtMs === 0 && readLease(entry.value, entry.valueStart) === undefined) {
@@ -110,7 +110,7 @@ export async function scanRange(
       }
     }
     if (cursor.stoppedAt !== undefined) {
-      resumeKey = keyToGoOn(cursor.stoppedAt, reverse);
+      resumeKey = toResumeKey(cursor.stoppedAt, reverse);
       isExhausted = true;
     }
   } finally {
@@ -141,7 +141,7 @@ function behindRange(
 }
 
 /** @param key tree key of the next row */
-function keyToGoOn(key: Uint8Array, reverse: boolean): Uint8Array {
+function toResumeKey(key: Uint8Array, reverse: boolean): Uint8Array {
   const userKey = decodeUserKey(key);
   return reverse ? keySuccessor(userKey) : userKey.slice();
 }

@@ -97,7 +97,7 @@ function begin(fill: (batch: DataRequestBuilder) => void, keyspaces = NO_LIMITS)
   const requests = { splits: { request: none }, merges: { request: none } };
   const diskSpace = { hasSpaceFor: () => true, admits: () => true, admitsDeletion: () => true };
   const writes = new WriteExecutor(context, ranges, diskSpace, keyspaces, transactions, requests);
-  writes.execute(call, 0, replica, new CallWriteWaiter(call, neverBuggify, none));
+  writes.execute({ call, op: 0, replica, waiter: new CallWriteWaiter(call, neverBuggify, none) });
   return () => {
     call.flush();
     return heard;

@@ -28,7 +28,6 @@ import type { Catalog } from '../../control/membership/catalog.ts';
 import type { DiskSpaceMonitor } from '../../control/space/disk-space-monitor.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import { rangeContains } from '../../range/state/descriptor.ts';
-import type { WriteWaiter } from '../../range/proposals.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
 import type { Transactions } from '../../control/transactions/transactions.ts';
@@ -46,7 +45,7 @@ import { isReadOnly } from '../../control/transactions/read-only.ts';
 import { toTransaction } from '../../control/transactions/to-transaction.ts';
 import { addPut, refusesTtl, findWriteKind } from './write-kinds.ts';
 import { RETRY_AFTER_MS } from './write-waiter.ts';
-import type { WriteProposer, Deletion } from './write-proposer.ts';
+import type { Deletion, PendingWrite, WriteProposer } from './write-proposer.ts';
 
 const INDEX_RULES = `in unique indexes, a write adds at most ${CLAIMS_MAX} values; ${TRANSACTION_INDEX_RULE}`;
 
@@ -81,12 +80,12 @@ export class WriteExecutor implements WriteProposer {
     this.#fingerprints = new RequestFingerprints(context.kernels);
   }
 
-  /** @param waiter that of the call */
-  execute(call: DataCall, op: number, replica: Replica, waiter: WriteWaiter): void {
+  execute(write: PendingWrite): void {
+    const { call, op, replica } = write;
     const { reader } = call;
     const read = this.#diskSpace.hasSpaceFor(replica, false) ? undefined : toReadOnly(reader, op);
     if (read !== undefined) {
-      this.#begin(call, op, replica, waiter, read, undefined, true);
+      this.#begin(write, read, undefined, true);
       return;
     }
     if (!this.#takesWrites(call, op, replica)) return;
@@ -94,41 +93,36 @@ export class WriteExecutor implements WriteProposer {
     const keyspaces = this.keyspaces;
     const exceeds = keyspaces.hasLimits && findExcess(reader, op, keyspaces.getLimits) !== undefined;
     if (exceeds || reader.exceedsLimits(op)) {
-      this.#refuseExcess(call, op, replica, waiter);
+      this.#refuseExcess(write);
       return;
     }
     const blocker = blockerOfWrite(reader, op, replica);
     if (blocker === undefined) {
-      this.#propose(call, op, replica, waiter);
+      this.#propose(write);
       return;
     }
     call.awaits(op, OpWait.transaction);
-    replica.locks.wait(blocker, () => this.again(call, op, replica, waiter));
+    replica.locks.wait(blocker, () => this.retry(write));
   }
 
-  #propose(call: DataCall, op: number, replica: Replica, waiter: WriteWaiter): void {
+  #propose(write: PendingWrite): void {
+    const { call, op, replica } = write;
     const estimate = createEstimate(call.reader, op, replica);
     if (estimate === undefined) {
-      this.#proposeNow(call, op, replica, waiter);
+      this.#proposeNow(write);
       return;
     }
-    this.#admit(call, op, replica, waiter, estimate, (steps) => {
+    this.#admit(write, estimate, (steps) => {
       const excess = { code: 'HF_BATCH_TOO_LARGE', detail: TRANSACTION_INDEX_RULE } as const;
       if (call.reader.kind(op) === OpKind.transaction && steps > TRANSACTION_INDEX_STEPS_MAX)
-        this.refuseByLimit(call, op, replica, waiter, excess);
-      else this.#proposeNow(call, op, replica, waiter);
+        this.refuseByLimit(write, excess);
+      else this.#proposeNow(write);
     });
   }
 
   /** Proposes when the range has capacity for the index work of the tenant. */
-  #admit(
-    call: DataCall,
-    op: number,
-    replica: Replica,
-    waiter: WriteWaiter,
-    estimate: IndexedWrite['estimate'],
-    propose: (steps: number) => void,
-  ): void {
+  #admit(write: PendingWrite, estimate: IndexedWrite['estimate'], propose: (steps: number) => void): void {
+    const { call, op, replica } = write;
     const { end } = replica.descriptor;
     call.awaits(op, OpWait.indexes);
     replica.admission.add(call.tenant, {
@@ -137,32 +131,32 @@ export class WriteExecutor implements WriteProposer {
       start: (steps) => {
         this.#ranges.wake(replica);
         try {
-          this.#resume(call, op, replica, waiter, end, () => propose(steps));
+          this.#resume(write, end, () => propose(steps));
         } catch (error) {
-          call.broke(op, 'request', error, 'not_applied');
+          call.onException(op, 'request', error, 'not_applied');
         }
       },
     });
   }
 
-  #proposeNow(call: DataCall, op: number, replica: Replica, waiter: WriteWaiter): void {
+  #proposeNow(write: PendingWrite): void {
+    const { call, op, replica } = write;
     const { reader } = call;
     const { unique } = replica;
     const isUnique =
       unique !== undefined && reader.kind(op) === OpKind.put && unique.has(reader.keyspaceId(op));
-    if (isUnique) this.#putUnique(call, op, replica, waiter);
-    else findWriteKind(reader, op).propose(this, call, op, replica, waiter);
+    if (isUnique) this.#putUnique(write);
+    else findWriteKind(reader, op).propose(this, write);
   }
 
   /** Writes a row that may get a value of a unique index: then, other ranges can be involved. */
-  #putUnique(call: DataCall, op: number, replica: Replica, waiter: WriteWaiter): void {
+  #putUnique(write: PendingWrite): void {
+    const { call, op } = write;
     const { reader } = call;
     const [keyspace, key, ttlMs] = [reader.keyspaceId(op), reader.key(op), reader.ttlMs(op)];
     const put = { kind: OpKind.put, keyspace, key, value: EMPTY_BYTES, contentType: EMPTY_BYTES, ttlMs };
     const transaction = { checks: [], success: [put], failure: [] };
-    this.#begin(call, op, replica, waiter, transaction, (command) =>
-      addPut(command, reader, op, this.expiryOfPut(reader, op)),
-    );
+    this.#begin(write, transaction, (command) => addPut(command, reader, op, this.expiryOfPut(reader, op)));
   }
 
   async isInUse(keyspace: KeyspaceId): Promise<boolean | undefined> {
@@ -172,25 +166,20 @@ export class WriteExecutor implements WriteProposer {
   }
 
   /** Executes an operation that had to wait for a transaction. Never throws. */
-  again(call: DataCall, op: number, replica: Replica, waiter: WriteWaiter): void {
+  retry(write: PendingWrite): void {
+    const { call, op, replica, waiter } = write;
     if (!call.waitsFor(op)) return;
     call.awaits(op, OpWait.quorum);
     try {
-      this.execute(call, op, replica, waiter);
+      this.execute(write);
     } catch (error) {
       replica.proposals.withdraw(waiter, op);
-      call.broke(op, 'request', error, 'not_applied');
+      call.onException(op, 'request', error, 'not_applied');
     }
   }
 
-  coordinate(
-    call: DataCall,
-    op: number,
-    replica: Replica,
-    waiter: WriteWaiter,
-    transaction: Transaction,
-  ): void {
-    this.#begin(call, op, replica, waiter, transaction);
+  coordinate(write: PendingWrite, transaction: Transaction): void {
+    this.#begin(write, transaction);
   }
 
   /**
@@ -198,14 +187,12 @@ export class WriteExecutor implements WriteProposer {
    * @param avoidsLog it only reads, and its result is not stored under its idempotency key
    */
   #begin(
-    call: DataCall,
-    op: number,
-    replica: Replica,
-    waiter: WriteWaiter,
+    write: PendingWrite,
     transaction: Transaction,
     single?: (command: CommandBuilder) => void,
     avoidsLog = false,
   ): void {
+    const { call, op, replica, waiter } = write;
     const { reader } = call;
     const deadlineMs = reader.opDeadlineMs(op) || DEADLINE_MS_DEFAULT;
     const release = replica.admission.hold();
@@ -221,7 +208,7 @@ export class WriteExecutor implements WriteProposer {
       deadlineMs: deadlineMs - (this.#context.clock.monotonicMs() - call.sinceMs),
       isNamed: !avoidsLog && reader.idempotencyLength(op) > 0,
       avoidsLog,
-      command: (own, ops, isAlone) => this.command(reader, op, replica, own, ops, isAlone),
+      command: (own, ops, isAlone) => this.command({ ...write, waiter: own }, ops, isAlone),
       wants: () => call.waitsFor(op),
       settled: (outcome) => {
         ended();
@@ -233,8 +220,7 @@ export class WriteExecutor implements WriteProposer {
       },
       refused: (code, conflicts) => {
         ended();
-        if (code === 'HF_BATCH_TOO_LARGE')
-          return this.refuseByLimit(call, op, replica, waiter, { code, detail: INDEX_RULES });
+        if (code === 'HF_BATCH_TOO_LARGE') return this.refuseByLimit(write, { code, detail: INDEX_RULES });
         const conflict = conflicts?.[0];
         call.refuse(op, code, {
           outcome: 'not_applied',
@@ -257,23 +243,22 @@ export class WriteExecutor implements WriteProposer {
    * This node or the client has found that the write exceeds a limit. Either can have outdated limits, so the node first reads
    * all completed changes. If it cannot, it neither accepts the write nor rejects it for good.
    */
-  #refuseExcess(call: DataCall, op: number, replica: Replica, waiter: WriteWaiter): void {
+  #refuseExcess(write: PendingWrite): void {
+    const { call, op } = write;
     const { reader } = call;
-    this.proposeAfter(this.keyspaces.current(), call, op, replica, waiter, (isCurrent) => {
+    this.proposeAfter(this.keyspaces.current(), write, (isCurrent) => {
       const excess = findExcess(reader, op, this.keyspaces.getLimits);
       if (!isCurrent) call.refuse(op, 'HF_UNAVAILABLE', { retryAfterMs: RETRY_AFTER_MS });
-      else if (excess === undefined) this.#propose(call, op, replica, waiter);
-      else this.refuseByLimit(call, op, replica, waiter, excess);
+      else if (excess === undefined) this.#propose(write);
+      else this.refuseByLimit(write, excess);
     });
   }
 
   refuseByLimit(
-    call: DataCall,
-    op: number,
-    replica: Replica,
-    waiter: WriteWaiter,
+    write: PendingWrite,
     { code, detail }: { readonly code: ErrorCode; readonly detail: string },
   ): void {
+    const { call, op, replica, waiter } = write;
     const { reader } = call;
     const refuse = (): void => call.refuse(op, code, { outcome: 'not_applied', detail });
     if (reader.idempotencyLength(op) === 0) return refuse();
@@ -364,14 +349,9 @@ export class WriteExecutor implements WriteProposer {
     return diskSpace.hasSpaceFor(replica, findWriteKind(reader, op).frees(reader, op));
   }
 
-  command(
-    reader: DataRequestReader,
-    op: number,
-    replica: Replica,
-    waiter: WriteWaiter,
-    ops: number,
-    alone = false,
-  ): CommandBuilder {
+  command(write: PendingWrite, ops: number, alone = false): CommandBuilder {
+    const { call, op, replica, waiter } = write;
+    const { reader } = call;
     if (reader.idempotencyLength(op) === 0) return replica.mutation(waiter, op, ops, alone);
     const command = replica.mutation(waiter, op, ops + 1, alone);
     const windowMs = reader.briefRecord(op) ? IDEMPOTENCY_BRIEF_WINDOW_MS : IDEMPOTENCY_WINDOW_MS;
@@ -379,23 +359,18 @@ export class WriteExecutor implements WriteProposer {
     const key = reader.idempotencyKey(op);
     const isInSession =
       command.version >= SESSIONS_VERSION && isSequencedKey(key) && takesSession(reader, op);
-    command.once(key, isInSession ? EMPTY_BYTES : this.#fingerprints.of(reader, op), expiresAtMs);
+    command.idempotencyKey(key, isInSession ? EMPTY_BYTES : this.#fingerprints.of(reader, op), expiresAtMs);
     return command;
   }
 
-  proposeBounded(
-    call: DataCall,
-    op: number,
-    replica: Replica,
-    waiter: WriteWaiter,
-    { last, keysMax, propose }: Deletion,
-  ): void {
+  proposeBounded(write: PendingWrite, { last, keysMax, propose }: Deletion): void {
+    const { call, op, replica } = write;
     const { reader } = call;
     const { tree } = this.#context;
     const start = dataKey(reader.keyspaceId(op), reader.key(op));
     // The deletion of a keyspace leaves the entries to the removal of its indexes.
     if (reader.kind(op) === OpKind.dropKeyspace || !replica.admission.costs.concerns(start)) {
-      this.proposeAfter(endOfDeletion(tree, start, last, keysMax), call, op, replica, waiter, propose);
+      this.proposeAfter(endOfDeletion(tree, start, last, keysMax), write, propose);
       return;
     }
     let end: Uint8Array | undefined;
@@ -410,35 +385,21 @@ export class WriteExecutor implements WriteProposer {
       await found;
       return steps;
     };
-    this.#admit(call, op, replica, waiter, estimate, () => {
+    this.#admit(write, estimate, () => {
       if (end !== undefined) propose(end);
     });
   }
 
-  proposeAfter<T>(
-    found: Promise<T>,
-    call: DataCall,
-    op: number,
-    replica: Replica,
-    waiter: WriteWaiter,
-    propose: (found: T) => void,
-  ): void {
+  proposeAfter<T>(found: Promise<T>, write: PendingWrite, propose: (found: T) => void): void {
+    const { call, op, replica } = write;
     const { end } = replica.descriptor;
-    const proposed = found.then((value) =>
-      this.#resume(call, op, replica, waiter, end, () => propose(value)),
-    );
+    const proposed = found.then((value) => this.#resume(write, end, () => propose(value)));
     refuseWhatFails(this.#ranges, call, op, replica, proposed);
   }
 
   /** Proposes after a wait. @param end of the range before it */
-  #resume(
-    call: DataCall,
-    op: number,
-    replica: Replica,
-    waiter: WriteWaiter,
-    end: Uint8Array,
-    propose: () => void,
-  ): void {
+  #resume(write: PendingWrite, end: Uint8Array, propose: () => void): void {
+    const { call, op, replica, waiter } = write;
     // Since then, the client may have disconnected, or another node may have become the leader.
     if (!call.waitsFor(op) || !this.#takesWrites(call, op, replica)) return;
     if (replica.descriptor.end !== end) {

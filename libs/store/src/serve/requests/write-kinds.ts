@@ -22,8 +22,6 @@ import { proposeIndexChange } from './propose-change.ts';
 import { SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
 import { CLOSED_RUNS_MAX } from '../../range/state/closed-keyspaces.ts';
 import { rangeContains } from '../../range/state/descriptor.ts';
-import type { WriteWaiter } from '../../range/proposals.ts';
-import type { Replica } from '../../range/replica.ts';
 import { proposeRestoredRows, proposeRestoreStep } from './propose-restore.ts';
 import { comparedInterval, hasIntervals } from '../../control/transactions/partition.ts';
 import { requestMerge } from './request-merge.ts';
@@ -32,14 +30,14 @@ import { dataKey } from '../../base/tree-keys.ts';
 import { addTransaction } from '../../control/transactions/add-transaction.ts';
 import type { DataCall } from '../../base/peers/data-call.ts';
 import { toTransaction } from '../../control/transactions/to-transaction.ts';
-import type { WriteProposer } from './write-proposer.ts';
+import type { PendingWrite, WriteProposer } from './write-proposer.ts';
 
 /** The implementation of one kind of write. */
 export interface WriteKind {
   /** Whether the operation only deletes. Such operations are accepted on an almost full disk. Transactions: see `SpaceUse`. */
   frees(reader: DataRequestReader, op: number): boolean;
   /** Adds the operation to the next command of its range, or rejects it. */
-  propose(writes: WriteProposer, call: DataCall, op: number, replica: Replica, waiter: WriteWaiter): void;
+  propose(writes: WriteProposer, write: PendingWrite): void;
   /** Responds to the operation after it was applied. */
   answer(call: DataCall, op: number, outcome: MutationOutcome, flags: number): void;
 }
@@ -50,17 +48,21 @@ const never = (): boolean => false;
 const KINDS: Readonly<Partial<Record<number, WriteKind>>> = {
   [OpKind.put]: {
     frees: never,
-    propose(writes, { reader }, op, replica, waiter) {
-      addPut(writes.command(reader, op, replica, waiter, 1), reader, op, writes.expiryOfPut(reader, op));
+    propose(writes, write) {
+      const { call, op, replica } = write;
+      const { reader } = call;
+      addPut(writes.command(write, 1), reader, op, writes.expiryOfPut(reader, op));
       writes.wake(replica);
     },
     answer: written,
   },
   [OpKind.delete]: {
     frees: always,
-    propose(writes, { reader }, op, replica, waiter) {
+    propose(writes, write) {
+      const { call, op, replica } = write;
+      const { reader } = call;
       writes
-        .command(reader, op, replica, waiter, 1)
+        .command(write, 1)
         .delete(
           reader.keyspaceId(op),
           reader.key(op),
@@ -74,10 +76,12 @@ const KINDS: Readonly<Partial<Record<number, WriteKind>>> = {
   },
   [OpKind.increment]: {
     frees: never,
-    propose(writes, { reader }, op, replica, waiter) {
+    propose(writes, write) {
+      const { call, op, replica } = write;
+      const { reader } = call;
       const expiresAtMs = writes.computeExpiry(reader.ttlMs(op));
       writes
-        .command(reader, op, replica, waiter, 1)
+        .command(write, 1)
         .increment(
           reader.keyspaceId(op),
           reader.key(op),
@@ -183,16 +187,11 @@ function counted(
   });
 }
 
-function proposeTransaction(
-  writes: WriteProposer,
-  call: DataCall,
-  op: number,
-  replica: Replica,
-  waiter: WriteWaiter,
-): void {
+function proposeTransaction(writes: WriteProposer, write: PendingWrite): void {
+  const { call, op, replica } = write;
   const transaction = toTransaction(call.reader, op);
   if (transaction === undefined) return call.refuse(op, 'HF_BAD_REQUEST', { detail: 'not a transaction' });
-  const propose = (valid: Transaction): void => proposeSteps(writes, call, op, replica, waiter, valid);
+  const propose = (valid: Transaction): void => proposeSteps(writes, write, valid);
   if (usesLeases(transaction) && !writes.takesLeases(replica)) {
     const detail = 'leases need an upgrade of all nodes, which has to be finalized';
     return call.refuse(op, 'HF_UNSUPPORTED', { detail });
@@ -205,20 +204,14 @@ function proposeTransaction(
   const { keyspaces } = writes;
   if (hasLimits(transaction, keyspaces.getLimits)) return propose(transaction);
   // Either the client or this node has outdated limits.
-  writes.proposeAfter(keyspaces.current(), call, op, replica, waiter, (isCurrent) => {
+  writes.proposeAfter(keyspaces.current(), write, (isCurrent) => {
     if (isCurrent) propose(withLimits(transaction, keyspaces.getLimits));
     else call.refuse(op, 'HF_UNAVAILABLE', { detail: 'the records of the keyspaces cannot be read' });
   });
 }
 
-function proposeSteps(
-  writes: WriteProposer,
-  call: DataCall,
-  op: number,
-  replica: Replica,
-  waiter: WriteWaiter,
-  transaction: Transaction,
-): void {
+function proposeSteps(writes: WriteProposer, write: PendingWrite, transaction: Transaction): void {
+  const { call, op, replica } = write;
   const { reader } = call;
   const { checks } = transaction;
   const steps = allSteps(transaction);
@@ -229,18 +222,18 @@ function proposeSteps(
   const isUnique = unique !== undefined && steps.some(({ keyspace }) => unique.has(keyspace));
   if (isUnique && steps.some((step) => unique.forbids(step))) {
     const detail = 'keys with their revision cannot be in a keyspace with a unique index';
-    writes.refuseByLimit(call, op, replica, waiter, { code: 'HF_UNSUPPORTED', detail });
+    writes.refuseByLimit(write, { code: 'HF_UNSUPPORTED', detail });
     return;
   }
   if (isUnique || checks.some(isElsewhere) || steps.some(isElsewhere)) {
-    writes.coordinate(call, op, replica, waiter, transaction);
+    writes.coordinate(write, transaction);
     return;
   }
   const intervals = checks.map(comparedInterval).filter((interval) => interval !== undefined);
   const hasAll = hasIntervals(descriptor, intervals);
   if (!hasAll && reader.idempotencyLength(op) > 0) {
     // An earlier request can have been applied before the range was divided.
-    writes.coordinate(call, op, replica, waiter, transaction);
+    writes.coordinate(write, transaction);
     return;
   }
   if (!hasAll) {
@@ -249,18 +242,13 @@ function proposeSteps(
   }
   // Rows are compared with the tree, so it must have all writes before.
   const isAlone = intervals.length > 0;
-  const command = writes.command(reader, op, replica, waiter, 1 + checks.length + steps.length, isAlone);
+  const command = writes.command(write, 1 + checks.length + steps.length, isAlone);
   addTransaction(command, transaction, (ttlMs) => writes.computeExpiry(ttlMs));
   writes.wake(replica);
 }
 
-function proposeDeletion(
-  writes: WriteProposer,
-  call: DataCall,
-  op: number,
-  replica: Replica,
-  waiter: WriteWaiter,
-): void {
+function proposeDeletion(writes: WriteProposer, write: PendingWrite): void {
+  const { call, op, replica } = write;
   const { reader } = call;
   const keyspace = reader.keyspaceId(op);
   const endKey = reader.endKey(op);
@@ -269,22 +257,17 @@ function proposeDeletion(
   const wanted = endKey.length === 0 ? endOfKeyspace(keyspace) : dataKey(keyspace, endKey);
   const last = minKey(wanted, replica.descriptor.end);
   const propose = (end: Uint8Array): void => {
-    const command = writes.command(reader, op, replica, waiter, 1, true);
+    const command = writes.command(write, 1, true);
     // Where the request continues in the next range, the response says so: the map of the client can be outdated.
     const goesOn = compareBytes(end, wanted) < 0;
     command.deleteRange(keyspace, reader.key(op), end, keysMax, goesOn);
     writes.wake(replica);
   };
-  writes.proposeBounded(call, op, replica, waiter, { last, keysMax, propose });
+  writes.proposeBounded(write, { last, keysMax, propose });
 }
 
-function proposeDrop(
-  writes: WriteProposer,
-  call: DataCall,
-  op: number,
-  replica: Replica,
-  waiter: WriteWaiter,
-): void {
+function proposeDrop(writes: WriteProposer, write: PendingWrite): void {
+  const { call, op, replica, waiter } = write;
   const { reader } = call;
   const { descriptor } = replica;
   const keyspace = reader.keyspaceId(op);
@@ -313,10 +296,10 @@ function proposeDrop(
     else if (isInUse || replica.descriptor.restoring === 'cleared')
       call.refuse(op, 'HF_CONFLICT', { detail: 'the keyspace is not deleted' });
     else if (keysMax === 0) propose(last);
-    else writes.proposeBounded(call, op, replica, waiter, { last, keysMax, propose });
+    else writes.proposeBounded(write, { last, keysMax, propose });
   };
   if (descriptor.closed.has(keyspace)) proposeIfDeleted(false);
-  else writes.proposeAfter(writes.isInUse(keyspace), call, op, replica, waiter, proposeIfDeleted);
+  else writes.proposeAfter(writes.isInUse(keyspace), write, proposeIfDeleted);
 }
 
 /** The first tree key after a keyspace. */

@@ -10,6 +10,16 @@ import type { Merges } from '../../control/merge/merges.ts';
 import type { Splits } from '../../control/split/splits.ts';
 import type { DataCall } from '../../base/peers/data-call.ts';
 
+/** A write of a call on its way into the log of its range. */
+export interface PendingWrite {
+  readonly call: DataCall;
+  /** Its index in the call. */
+  readonly op: number;
+  readonly replica: Replica;
+  /** Receives the outcome once the entry has been applied. */
+  readonly waiter: WriteWaiter;
+}
+
 /** A deletion whose end must still be determined. */
 export interface Deletion {
   /** The first tree key after the requested interval. */
@@ -28,24 +38,12 @@ export interface WriteProposer {
   /** Whether a keyspace exists and is not being deleted. Undefined when this node takes it for one and cannot confirm that. */
   isInUse(keyspace: KeyspaceId): Promise<boolean | undefined>;
   /** Executes a transaction over several ranges. This node leads that with the greatest key. */
-  coordinate(
-    call: DataCall,
-    op: number,
-    replica: Replica,
-    waiter: WriteWaiter,
-    transaction: Transaction,
-  ): void;
+  coordinate(write: PendingWrite, transaction: Transaction): void;
   /**
    * Rejects a write because of the settings or the indexes of its keyspace. They can have changed since an earlier request with
    * the same idempotency key was applied: then the write gets the recorded response instead.
    */
-  refuseByLimit(
-    call: DataCall,
-    op: number,
-    replica: Replica,
-    waiter: WriteWaiter,
-    details: { readonly code: ErrorCode; readonly detail: string },
-  ): void;
+  refuseByLimit(write: PendingWrite, details: { readonly code: ErrorCode; readonly detail: string }): void;
   wake(replica: Replica): void;
   /** Whether rows of the range may get leases. All nodes must know them, because any of them can pass on the result of a read. */
   takesLeases(replica: Replica): boolean;
@@ -59,23 +57,9 @@ export interface WriteProposer {
   observe(revision: number): void;
   readonly tree: Tree;
   /** The command for the operation. If it has an idempotency key, its record comes first. */
-  command(
-    reader: DataRequestReader,
-    op: number,
-    replica: Replica,
-    waiter: WriteWaiter,
-    ops: number,
-    alone?: boolean,
-  ): CommandBuilder;
+  command(write: PendingWrite, ops: number, alone?: boolean): CommandBuilder;
   /** Determines how many keys one command can delete, then proposes it. */
-  proposeBounded(call: DataCall, op: number, replica: Replica, waiter: WriteWaiter, deletion: Deletion): void;
+  proposeBounded(write: PendingWrite, deletion: Deletion): void;
   /** Proposes when `found` is there, if the client still waits and this node still leads. */
-  proposeAfter<T>(
-    found: Promise<T>,
-    call: DataCall,
-    op: number,
-    replica: Replica,
-    waiter: WriteWaiter,
-    propose: (found: T) => void,
-  ): void;
+  proposeAfter<T>(found: Promise<T>, write: PendingWrite, propose: (found: T) => void): void;
 }

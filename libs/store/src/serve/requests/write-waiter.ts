@@ -30,16 +30,16 @@ const FAILURE_DETAILS: Readonly<Partial<Record<WriteFailure, { detail: string; r
 export class CallWriteWaiter implements WriteWaiter {
   readonly #call: DataCall;
   readonly #buggify: Buggify<NodeBuggifyPoint>;
-  readonly #again: (op: number) => void;
+  readonly #retry: (op: number) => void;
 
   /**
-   * @param again called for an op without effect, because a transaction has locked its keys, or because its row needs a claim,
+   * @param retry called for an op without effect, because a transaction has locked its keys, or because its row needs a claim,
    * or because it was postponed: executes it again
    */
-  constructor(call: DataCall, buggify: Buggify<NodeBuggifyPoint>, again: (op: number) => void) {
+  constructor(call: DataCall, buggify: Buggify<NodeBuggifyPoint>, retry: (op: number) => void) {
     this.#call = call;
     this.#buggify = buggify;
-    this.#again = again;
+    this.#retry = retry;
   }
 
   wants(op: number): boolean {
@@ -51,20 +51,20 @@ export class CallWriteWaiter implements WriteWaiter {
       mayBreak(this.#buggify, 'verdict-breaks');
       this.#call.written(op, revision, 0);
     } catch (error) {
-      this.#call.broke(op, 'verdict', error, 'applied');
+      this.#call.onException(op, 'verdict', error, 'applied');
     }
   }
 
   settled(op: number, outcome: MutationOutcome): void {
     if (outcome.verdict === 'locked' || outcome.verdict === 'unclaimed' || outcome.verdict === 'postponed') {
-      this.#again(op);
+      this.#retry(op);
       return;
     }
     try {
       mayBreak(this.#buggify, 'verdict-breaks');
       this.#answer(op, outcome);
     } catch (error) {
-      this.#call.broke(op, 'verdict', error, outcome.verdict === 'applied' ? 'applied' : 'not_applied');
+      this.#call.onException(op, 'verdict', error, outcome.verdict === 'applied' ? 'applied' : 'not_applied');
     }
   }
 
@@ -73,7 +73,7 @@ export class CallWriteWaiter implements WriteWaiter {
     try {
       this.#call.refuse(op, WRITE_FAILURE[failure], { leaderHint, outcome, ...FAILURE_DETAILS[failure] });
     } catch (error) {
-      this.#call.broke(op, 'verdict', error, outcome);
+      this.#call.onException(op, 'verdict', error, outcome);
     }
   }
 

@@ -6,48 +6,48 @@ import type { ChangeListener } from '../../range/state/change-listener.ts';
  * Passes on the changes of a range, and catches exceptions of the receiver so that they never reach the state machine.
  */
 export class CatchingChangeListener implements ChangeListener {
-  readonly #tap: ChangeListener;
-  readonly #broke: (thrown: unknown) => void;
+  readonly #listener: ChangeListener;
+  readonly #onException: (thrown: unknown) => void;
 
-  /** @param broke removes the tap */
-  constructor(tap: ChangeListener, broke: (thrown: unknown) => void) {
-    this.#tap = tap;
-    this.#broke = broke;
+  /** @param onException removes the listener */
+  constructor(listener: ChangeListener, onException: (thrown: unknown) => void) {
+    this.#listener = listener;
+    this.#onException = onException;
   }
 
   changed(kind: ChangeKind, key: Uint8Array, revision: number, stored: Uint8Array | undefined): void {
     try {
-      this.#tap.changed(kind, key, revision, stored);
+      this.#listener.changed(kind, key, revision, stored);
     } catch (error) {
-      this.#broke(error);
+      this.#onException(error);
     }
   }
 
   closed(keyspace: KeyspaceId): void {
-    this.#guard(() => this.#tap.closed(keyspace));
+    this.#guard(() => this.#listener.closed(keyspace));
   }
 
   advanced(revision: number): void {
-    this.#guard(() => this.#tap.advanced(revision));
+    this.#guard(() => this.#listener.advanced(revision));
   }
 
   narrowed(bounds: KeyInterval): void {
-    this.#guard(() => this.#tap.narrowed(bounds));
+    this.#guard(() => this.#listener.narrowed(bounds));
   }
 
   widened(revision: number): void {
-    this.#guard(() => this.#tap.widened(revision));
+    this.#guard(() => this.#listener.widened(revision));
   }
 
   replaced(revision: number): void {
-    this.#guard(() => this.#tap.replaced(revision));
+    this.#guard(() => this.#listener.replaced(revision));
   }
 
   #guard(call: () => void): void {
     try {
       call();
     } catch (error) {
-      this.#broke(error);
+      this.#onException(error);
     }
   }
 }

@@ -26,5 +26,5 @@ export interface FeedHost {
   /** Calls `task` after `delayMs`; with 0, at the end of this turn. */
   later(delayMs: number, task: () => void): void;
   /** A callback of the feed threw an exception. The feed must not be used any more. */
-  broke(thrown: unknown): void;
+  onException(thrown: unknown): void;
 }

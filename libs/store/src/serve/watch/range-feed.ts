@@ -397,7 +397,7 @@ export class RangeFeed implements ChangeListener {
           for (const watcher of waiting()) this.#end(watcher, { reason: 'HF_CORRUPTION', detail });
         },
       )
-      .catch((error: unknown) => this.#host.broke(error));
+      .catch((error: unknown) => this.#host.onException(error));
   }
 
   /**

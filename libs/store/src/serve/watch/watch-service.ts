@@ -264,7 +264,9 @@ export class WatchService implements Service {
     const replica = this.#ranges.get(range);
     if (replica === undefined || replica.applier.applying) return undefined;
     const feed = new RangeFeed(this.#feedHost(range), replica.completeRevision, replica.applied.revision);
-    replica.applier.tap(new CatchingChangeListener(feed, (thrown) => this.#broke(range, thrown)));
+    replica.applier.setListener(
+      new CatchingChangeListener(feed, (thrown) => this.#onException(range, thrown)),
+    );
     const watched: Watched = { replica, feed, closing: 0, emptySinceMs: undefined };
     this.#watched.set(range, watched);
     return watched;
@@ -274,7 +276,7 @@ export class WatchService implements Service {
     const watched = this.#watched.get(range);
     if (watched === undefined) return;
     this.#watched.delete(range);
-    watched.replica.applier.tap(undefined);
+    watched.replica.applier.setListener(undefined);
     watched.feed.endAll(end);
   }
 
@@ -303,11 +305,11 @@ export class WatchService implements Service {
       work();
     } catch (error) {
       if (error instanceof ProtocolError) throw error;
-      this.#broke(range, error);
+      this.#onException(range, error);
     }
   }
 
-  #broke(range: RangeId, thrown: unknown): void {
+  #onException(range: RangeId, thrown: unknown): void {
     reportException(this.#context.observer, 'watch', thrown);
     this.#close(range, { reason: 'HF_UNAVAILABLE', detail: 'internal error; resume from the last progress' });
   }
@@ -334,7 +336,7 @@ export class WatchService implements Service {
         if (delayMs === 0) clock.defer(guarded);
         else clock.schedule(delayMs, guarded);
       },
-      broke: (thrown) => this.#broke(range, thrown),
+      onException: (thrown) => this.#onException(range, thrown),
     };
   }
 

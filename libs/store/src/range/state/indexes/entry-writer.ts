@@ -42,7 +42,7 @@ export class EntryWriter {
   right: LocalKeyCopier | undefined;
   /** Undefined when no index of the range is unique. */
   unique: UniqueRows | undefined;
-  readonly leftValues: ReleasedValues;
+  readonly releasedValues: ReleasedValues;
   #origins: readonly Origin[] = [];
   #maintained: ReadonlyMap<number, KeyspaceIndexes> = new Map();
   #changes: RowChange[] = [];
@@ -51,7 +51,7 @@ export class EntryWriter {
     this.batch = new EntryBatch(tree, pacing);
     this.#tree = tree;
     this.#range = range;
-    this.leftValues = new ReleasedValues(range);
+    this.releasedValues = new ReleasedValues(range);
   }
 
   /**
@@ -132,7 +132,7 @@ export class EntryWriter {
         const old = written?.has(text) === true ? written.get(text) : before.at(i);
         written?.set(text, value);
         if (this.unique !== undefined && old !== undefined)
-          this.leftValues.add(batch, (yield* this.unique.changes(key, old, value)).left, revision);
+          this.releasedValues.add(batch, (yield* this.unique.changes(key, old, value)).left, revision);
         yield* this.#writeRow(change, old);
       }
     }

@@ -34,7 +34,7 @@ async function add(
   expiresAtMs = NEVER,
 ): Promise<MutationOutcome> {
   const outcomes = await range.apply((command) => {
-    command.once(utf8(name), new Uint8Array(FINGERPRINT_BYTES).fill(keyspace), expiresAtMs);
+    command.idempotencyKey(utf8(name), new Uint8Array(FINGERPRINT_BYTES).fill(keyspace), expiresAtMs);
     command.increment(keyspace, utf8('n'), 1);
   });
   return [...outcomes.values()][0] as MutationOutcome;

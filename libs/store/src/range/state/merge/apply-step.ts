@@ -82,7 +82,7 @@ async function takeOver(
       } else if (isSessionKey(key)) {
         await takeSession(state, key.slice(LOCAL_HEAD_BYTES), cursor.value.slice(), revision);
       } else if (isLeftValueKey(key)) {
-        rows.entries.leftValues.take(batch, key.subarray(LOCAL_HEAD_BYTES), revision);
+        rows.entries.releasedValues.take(batch, key.subarray(LOCAL_HEAD_BYTES), revision);
       }
     }
   } finally {

@@ -55,7 +55,7 @@ export async function applyRestoreStep(
   if (descriptor !== undefined && step === 'end') {
     // The restored rows have older revisions, so reads and watches of earlier revisions would miss them.
     tree.setHorizon(revision);
-    rows.tap?.replaced(mark.revision);
+    rows.listener?.replaced(mark.revision);
   }
   if (!isFenceStep(step)) sink?.settled(op, { ...APPLIED, revision, counter });
   else if (descriptor === undefined) sink?.settled(op, refused('moved', 0));

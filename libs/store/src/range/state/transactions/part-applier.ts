@@ -27,11 +27,11 @@ export function readResolutions(entry: Uint8Array): CommandReader | undefined {
 /** Applies the part of a range in transactions that another range decides. */
 export class PartApplier {
   readonly #state: RangeState;
-  readonly #units: Pick<MutationApplier, 'withRowsCompared'>;
+  readonly #mutationApplier: Pick<MutationApplier, 'withRowsCompared'>;
 
-  constructor(state: RangeState, units: Pick<MutationApplier, 'withRowsCompared'>) {
+  constructor(state: RangeState, mutationApplier: Pick<MutationApplier, 'withRowsCompared'>) {
     this.#state = state;
-    this.#units = units;
+    this.#mutationApplier = mutationApplier;
   }
 
   /** Locks the keys of the transaction that follows in the command. */
@@ -45,7 +45,7 @@ export class PartApplier {
     const anchor = value.subarray(TRANSACTION_ID_BYTES);
     const more = command.next();
     assert(more, 'a transaction follows in the same command');
-    return this.#units.withRowsCompared(readUnit(command), sink, (unit) =>
+    return this.#mutationApplier.withRowsCompared(readUnit(command), sink, (unit) =>
       this.#prepare(unit, id, anchor, overlay, sink),
     );
   }

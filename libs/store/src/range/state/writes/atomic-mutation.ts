@@ -40,7 +40,7 @@ export interface AtomicMutation {
   readonly op: number;
   readonly kind: MutationKind;
   readonly revision: number;
-  readonly once: IdempotencyKey | undefined;
+  readonly idempotencyKey: IdempotencyKey | undefined;
   /** With a write that this range decides for others, too. */
   readonly votes?: Votes | undefined;
   readonly checks: readonly Step[];
@@ -61,7 +61,7 @@ export function readUnit(command: CommandReader): AtomicMutation {
   const recorded = readOnce(command);
   const votes = readVotes(command);
   const { index: op, kind, revision } = command;
-  const once =
+  const idempotencyKey =
     recorded?.sequenced === undefined || hasSmallOutcome(kind) || recorded.fingerprint.length === 0
       ? recorded
       : { ...recorded, sequenced: undefined };
@@ -71,7 +71,7 @@ export function readUnit(command: CommandReader): AtomicMutation {
       op,
       kind,
       revision,
-      once,
+      idempotencyKey,
       votes,
       checks: readSteps(command, checks),
       success: readSteps(command, success),
@@ -80,11 +80,11 @@ export function readUnit(command: CommandReader): AtomicMutation {
   }
   const step = readStep(command);
   const checks = step.condition === ConditionKind.none ? [] : [step];
-  return { op, kind, revision, once, votes, checks, success: [step], failure: [] };
+  return { op, kind, revision, idempotencyKey, votes, checks, success: [step], failure: [] };
 }
 
 function readOnce(command: CommandReader): IdempotencyKey | undefined {
-  if (command.kind !== MutationKind.once) return undefined;
+  if (command.kind !== MutationKind.idempotencyKey) return undefined;
   const { key, fingerprint, recordExpiresAtMs } = command;
   const more = command.next();
   assert(more, 'an op follows in the same command');

@@ -17,7 +17,7 @@ const REVISION = 100;
 
 function unitOf(success: readonly Step[], checks: readonly Step[] = []): AtomicMutation {
   const kind = MutationKind.transaction;
-  return { op: 0, kind, revision: REVISION, once: undefined, checks, success, failure: [] };
+  return { op: 0, kind, revision: REVISION, idempotencyKey: undefined, checks, success, failure: [] };
 }
 
 /** A state that counts its reads. */

@@ -46,7 +46,7 @@ export function dropKeyspace(
   sink: MutationSink | undefined,
 ): Promise<void> | undefined {
   const keyspace = decodeKeyspaceId(start);
-  state.rows.tap?.closed(keyspace);
+  state.rows.listener?.closed(keyspace);
   const nextRange = keyBehind(keyspace, end);
   const settle = (counter: number, resumeKey: Uint8Array): void =>
     sink?.settled(op, { ...APPLIED, revision, counter, payload: resumeKey });

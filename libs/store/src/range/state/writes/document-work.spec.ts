@@ -46,7 +46,11 @@ it('a client session answers the repetitions of a patch and of a refused one', a
   const range = new AppliedRange(await openTree());
   const send = async (sequence: number, text: string): Promise<unknown> => {
     const outcomes = await range.apply((command) => {
-      command.once(encodeSequencedKey(new Uint8Array(SESSION_ID_BYTES), sequence, 0), EMPTY_BYTES, 2 ** 45);
+      command.idempotencyKey(
+        encodeSequencedKey(new Uint8Array(SESSION_ID_BYTES), sequence, 0),
+        EMPTY_BYTES,
+        2 ** 45,
+      );
       patch(command, 'key', text);
     });
     return outcomes.get(1);

@@ -32,7 +32,7 @@ describe('the record of a write that happens once', () => {
     name = NAME,
   ): Promise<readonly string[]> {
     const builder = new CommandBuilder();
-    builder.once(utf8(name), new Uint8Array(16).fill(id), EXPIRES_MS);
+    builder.idempotencyKey(utf8(name), new Uint8Array(16).fill(id), EXPIRES_MS);
     add(builder);
     const heard: string[] = [];
     const reader = new CommandReader(builder.finish(++index * 10));

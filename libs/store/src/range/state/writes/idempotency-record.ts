@@ -59,7 +59,7 @@ const RECORD_TYPE = Uint8Array.of(2);
  */
 export function encodeIdempotencyRecord(
   unit: AtomicMutation,
-  once: IdempotencyKey,
+  idempotencyKey: IdempotencyKey,
   outcome: MutationOutcome,
   slab: Slab,
 ): Uint8Array {
@@ -70,11 +70,11 @@ export function encodeIdempotencyRecord(
     counter: outcome.counter,
     existed: outcome.existed,
     succeeded: outcome.succeeded,
-    expiresAtMs: once.recordExpiresAtMs,
+    expiresAtMs: idempotencyKey.recordExpiresAtMs,
     keys: touchedKeys(unit),
     payload: isKept(outcome) ? outcome.payload : EMPTY_BYTES,
   };
-  const { fingerprint, recordExpiresAtMs } = once;
+  const { fingerprint, recordExpiresAtMs } = idempotencyKey;
   const valueBytes = fingerprint.length + operationRecordBytes(record);
   const stored = slab.allocate(storedValueBytes(RECORD_TYPE.length, valueBytes, recordExpiresAtMs));
   const at = writeStoredValue(stored, 0, RECORD_TYPE, fingerprint, recordExpiresAtMs);

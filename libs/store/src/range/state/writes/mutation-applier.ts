@@ -88,7 +88,7 @@ export class MutationApplier {
       sink?.settled(unit.op, refused(refusal, 0));
       return undefined;
     }
-    const { once } = unit;
+    const { idempotencyKey } = unit;
     const settle = (recorded: MutationOutcome | undefined): Promise<void> | undefined => {
       if (recorded !== undefined) {
         sink?.settled(unit.op, recorded);
@@ -100,8 +100,8 @@ export class MutationApplier {
       }
       return this.#perform(unit, deletion, overlay, sink);
     };
-    if (once === undefined) return settle(undefined);
-    const recorded = this.#state.getOutcomes(overlay).find(once);
+    if (idempotencyKey === undefined) return settle(undefined);
+    const recorded = this.#state.getOutcomes(overlay).find(idempotencyKey);
     return recorded instanceof Promise ? recorded.then(settle) : settle(recorded);
   }
 
@@ -150,7 +150,7 @@ export class MutationApplier {
     sink: MutationSink | undefined,
   ): Decision | Promise<Decision> {
     const nowMs = this.#state.timeMs;
-    const isAnswered = sink !== undefined || unit.once !== undefined;
+    const isAnswered = sink !== undefined || unit.idempotencyKey !== undefined;
     return decide(unit, (key) => overlay.live(key, nowMs), isAnswered, this.#state.documents);
   }
 
@@ -178,8 +178,8 @@ export class MutationApplier {
     overlay: CommandOverlay,
     sink: MutationSink | undefined,
   ): void {
-    if (unit.once !== undefined)
-      this.#state.getOutcomes(overlay).add(unit, unit.once, outcome, this.#state.rows);
+    if (unit.idempotencyKey !== undefined)
+      this.#state.getOutcomes(overlay).add(unit, unit.idempotencyKey, outcome, this.#state.rows);
     sink?.settled(unit.op, outcome);
   }
 

@@ -14,7 +14,7 @@ export async function prefetchKeys({ tree, range }: RangeState, command: Command
   while (command.next()) {
     const { kind, key, conditionKind, returnsExisted } = command;
     const isBlind = kind === MutationKind.put && conditionKind === ConditionKind.none && !returnsExisted;
-    if (kind === MutationKind.once) {
+    if (kind === MutationKind.idempotencyKey) {
       const session = decodeSequencedKey(key)?.session;
       reads.push(
         read(session === undefined ? encodeRecordKey(range, key) : encodeSessionKey(range, session)),

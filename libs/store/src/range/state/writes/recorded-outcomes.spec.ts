@@ -34,7 +34,7 @@ beforeEach(async () => {
 function addKey(command: CommandBuilder, sequence: number, watermark = 0): void {
   const fingerprint = command.version === 1 ? new Uint8Array(FINGERPRINT_BYTES).fill(1) : EMPTY_BYTES;
   const expiresAtMs = wallMsOfRevision(range.revision) + IDEMPOTENCY_BRIEF_WINDOW_MS;
-  command.once(encodeSequencedKey(SESSION, sequence, watermark), fingerprint, expiresAtMs);
+  command.idempotencyKey(encodeSequencedKey(SESSION, sequence, watermark), fingerprint, expiresAtMs);
 }
 
 async function increment(sequence: number, watermark = 0, on = range): Promise<MutationOutcome> {

@@ -65,9 +65,10 @@ export class RecordedOutcomes {
   }
 
   /** Records the outcome of a request that {@link find} has found to be new. */
-  add(unit: AtomicMutation, once: IdempotencyKey, outcome: MutationOutcome, rows: RowWriter): void {
-    const { sequenced } = once;
-    if (sequenced === undefined || !this.#hasSessions) return rows.record(unit, once, outcome, this.#overlay);
+  add(unit: AtomicMutation, idempotencyKey: IdempotencyKey, outcome: MutationOutcome, rows: RowWriter): void {
+    const { sequenced } = idempotencyKey;
+    if (sequenced === undefined || !this.#hasSessions)
+      return rows.record(unit, idempotencyKey, outcome, this.#overlay);
     const open = this.#open.get(sequenced.session);
     assert(open !== undefined, 'a session is read before it is changed');
     // A transaction of a session has one step. Its response is built again from the revision and this flag.
@@ -75,7 +76,7 @@ export class RecordedOutcomes {
     const small = hasStep
       ? { ...outcome, existed: readTransactionAnswer(outcome.payload).results[0].found }
       : outcome;
-    open.session.add(sequenced, small, once.recordExpiresAtMs);
+    open.session.add(sequenced, small, idempotencyKey.recordExpiresAtMs);
     open.revision = unit.revision;
   }
 

@@ -26,7 +26,7 @@ export class RowWriter {
   /** For the expiry sweep. */
   readonly expiry = new ExpiryBound();
   /** Receives every change while there are watches. */
-  tap: ChangeListener | undefined;
+  listener: ChangeListener | undefined;
   readonly #range: RangeId;
   readonly #pacing: Pacing;
   /** Memory for idempotency records until the command is applied. */
@@ -74,7 +74,7 @@ export class RowWriter {
   ): void {
     overlay?.write(key, revision, value);
     this.entries.changed(key, value, revision);
-    if (this.tap !== undefined && isDataKey(key)) this.tap.changed(kind, key, revision, value);
+    if (this.listener !== undefined && isDataKey(key)) this.listener.changed(kind, key, revision, value);
     if (value === undefined) {
       this.batch.delete(key, revision);
       return;
@@ -85,13 +85,13 @@ export class RowWriter {
   /** Records the outcome of a mutation for repetitions of its request. */
   record(
     unit: AtomicMutation,
-    once: IdempotencyKey,
+    idempotencyKey: IdempotencyKey,
     outcome: MutationOutcome,
     overlay: CommandOverlay,
   ): void {
-    const record = encodeIdempotencyRecord(unit, once, outcome, this.#records);
-    this.write(encodeRecordKey(this.#range, once.key), record, unit.revision, overlay);
-    this.#right?.recorded(once.key, touchedKeys(unit), record, unit.revision, this.batch);
+    const record = encodeIdempotencyRecord(unit, idempotencyKey, outcome, this.#records);
+    this.write(encodeRecordKey(this.#range, idempotencyKey.key), record, unit.revision, overlay);
+    this.#right?.recorded(idempotencyKey.key, touchedKeys(unit), record, unit.revision, this.batch);
   }
 
   /** Writes the record of a client session. */

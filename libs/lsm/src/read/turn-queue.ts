@@ -1,7 +1,7 @@
 import type { Clock } from '@holdfast/io';
 
 /** Turns of the event loop for long reads, one reader at a time: other work waits for at most one of them. */
-export class Pacer {
+export class TurnQueue {
   readonly #clock: Pick<Clock, 'defer'>;
   readonly #waiting: (() => void)[] = [];
 

@@ -11,7 +11,7 @@ const CALL_BYTES_LOG2 = 14;
  * Gives the event loop its turns during loops of awaited calls. Their promises are settled already, so the loops would
  * run as one sequence of microtasks, and timers and sockets would wait for their end.
  */
-export class Pacer {
+export class EventLoopYielder {
   #calls = 0;
   /** Start of the work since the last turn. */
   #startMs = 0;

@@ -22,6 +22,8 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
     entry: {
       index: 'libs/client/src/index.ts',
       node: 'libs/client/src/platform/connect.ts',
+      http: 'libs/client/src/platform/connect-http.ts',
+      direct: 'libs/client/src/direct/direct-client.ts',
       sync: 'libs/client/src/platform/connect-sync.ts',
       'sync-worker': 'libs/client/src/platform/sync/sync-worker.ts',
     },
@@ -115,6 +117,10 @@ const oldestNode = /\d+/.exec(engines.node)?.[0] ?? '20';
  */
 const isServer = name === 'holdfast';
 const isOwn = (id: string): boolean => id.startsWith('@holdfast/');
+const isPublished = (id: string): boolean => {
+  const [scope, library, entry = 'index'] = id.split('/');
+  return BUNDLES[`${scope}/${library}`]?.entry[entry] !== undefined;
+};
 /** Modules that only define things, so that unused ones can be left out. */
 const DEFINITIONS = /\/libs\/[^/]+\/src\/|\/node_modules\/zod\//;
 const NODE_20 = join(ROOT, 'packages', 'node-20.ts');
@@ -145,11 +151,11 @@ await build({
   inputOptions: {
     resolve: { conditionNames: ['holdfast-source', 'node', 'import', 'default'] },
     ...(oldestNode === '20' && { transform: { inject: FOR_NODE_20 } }),
+    treeshake: { moduleSideEffects: (id: string) => !DEFINITIONS.test(id) },
     checks: { pluginTimings: false, eval: !isServer },
     ...(isServer && {
       // Frameworks import optional packages, and find out at run time that these are missing.
       onLog: (level, log, report) => log.code !== 'UNRESOLVED_IMPORT' && report(level, log),
-      treeshake: { moduleSideEffects: (id: string) => !DEFINITIONS.test(id) },
     }),
   },
   ...(isServer && {
@@ -160,8 +166,13 @@ await build({
   plugins: {
     name: 'modules',
     generateBundle(_options, bundle) {
-      for (const file of Object.values(bundle))
-        if (file.type === 'chunk') for (const id of file.moduleIds) modules.add(id);
+      for (const file of Object.values(bundle)) {
+        if (file.type !== 'chunk') continue;
+        for (const id of file.moduleIds) modules.add(id);
+        // The library has entries for this repository alone, whose import would fail only where the code first runs.
+        for (const id of [...file.imports, ...file.dynamicImports])
+          if (isOwn(id) && !isPublished(id)) throw new Error(`${name} imports ${id}, which is not published`);
+      }
     },
   },
   deps: {

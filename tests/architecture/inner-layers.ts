@@ -9,6 +9,9 @@ export interface InnerLayers {
   readonly forbidden?: Readonly<Record<string, readonly string[]>>;
 }
 
+/** What uses the cluster of a gateway without checking the rights of a caller. */
+const UNCHECKED = ['core/core-module', 'core/dependencies', 'core/store-client', 'core/caller/services'];
+
 export const INNER_LAYERS: Readonly<Record<string, InnerLayers>> = {
   'libs/store': {
     order: ['base/', 'log/', 'range/state/', 'range/', 'control/', 'serve/', 'node/', 'index.ts'],
@@ -18,8 +21,15 @@ export const INNER_LAYERS: Readonly<Record<string, InnerLayers>> = {
     },
   },
   'libs/client': {
-    order: ['base/', 'tcp/', 'http/', 'api/', 'platform/', 'index.ts'],
-    forbidden: { 'http/': ['tcp/'] },
+    order: ['base/', 'tcp/', 'http/', 'api/', 'direct/', 'platform/', 'index.ts'],
+    // An application that connects over HTTP has nothing of `tcp` and `direct` in its bundle.
+    forbidden: { 'http/': ['tcp/'], 'api/': ['tcp/'] },
+  },
+  'apps/gateway': {
+    // The files beside the folders compose them.
+    order: ['core/', 'rest/', 'deno-kv/', ''],
+    // Protocols do not know each other, and reach the cluster only through a `CallerClient`.
+    forbidden: { 'rest/': UNCHECKED, 'deno-kv/': ['rest/', ...UNCHECKED] },
   },
 };
 

@@ -1,9 +1,11 @@
-import type { Client } from '@holdfast/client';
+import type { GatewayClient } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import type { Http } from './http.ts';
 
 /** The two transports of a client, which are to behave alike. */
 export const WAYS = ['holdfast://', 'http://'] as const;
 export type Way = (typeof WAYS)[number];
+export type ClientOver<W extends Way> = W extends 'http://' ? GatewayClient : DirectClient;
 
 /** Settings of a server by the names of their variables, such as `HOLDFAST_AUTH`. */
 export type Settings = Readonly<Record<string, string>>;
@@ -26,7 +28,7 @@ export interface ClusterUnderTest extends AsyncDisposable {
   readonly nowMs: number;
 
   /** A client with all rights and a deadline that allows for a busy machine. The caller closes it. Default: to the nodes. */
-  connect(way?: Way): Promise<Client>;
+  connect<W extends Way = 'holdfast://'>(way?: W): Promise<ClientOver<W>>;
 
   /**
    * Starts one more gateway, which ends with the cluster at the latest.

@@ -1,8 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Client, OpResult } from '@holdfast/client';
-import { connect } from '@holdfast/client/node';
+import type { OpResult } from '@holdfast/client';
 import {
   describeEnding,
   type Ending,
@@ -13,9 +12,9 @@ import {
   until,
 } from '@holdfast/launcher';
 import { DELETE_RANGE_KEYS_MAX, isInternalKeyspace, OpKind } from '@holdfast/wire';
-import type { ClusterUnderTest, Settings, Way } from './cluster-under-test.ts';
+import type { ClientOver, ClusterUnderTest, Settings, Way } from './cluster-under-test.ts';
 import { Http } from './http.ts';
-import { LONG_DEADLINE_MS } from './patient-client.ts';
+import { connectToGateway, connectToNodes } from './patient-client.ts';
 import { BUNDLES, type RunningApp, ServerProcesses, START_MS, WAIT_MS_MAX } from './server-processes.ts';
 
 export { BUNDLES, ROOT, START_MS, WAIT_MS_MAX } from './server-processes.ts';
@@ -122,11 +121,12 @@ export class TestCluster implements ClusterUnderTest {
     return this.#lines.join('\n');
   }
 
-  connect(way: Way = 'holdfast://'): Promise<Client> {
-    const deadlineMs = LONG_DEADLINE_MS;
-    return way === 'http://'
-      ? connect(this.gatewayUrl, { deadlineMs, token: this.rootKey })
-      : connect(this.nodesUrl, { deadlineMs });
+  connect<W extends Way = 'holdfast://'>(way?: W): Promise<ClientOver<W>> {
+    const client =
+      way === 'http://'
+        ? connectToGateway(this.gatewayUrl, { token: this.rootKey })
+        : connectToNodes(this.nodesUrl);
+    return client as Promise<ClientOver<W>>;
   }
 
   /** @param build that the process runs */
@@ -207,7 +207,7 @@ export class TestCluster implements ClusterUnderTest {
     await this.#added[Symbol.asyncDispose]();
     const dead = this.#cluster.names.filter((name) => this.#cluster.getPid(name) === undefined);
     await this.restart(...dead);
-    await using db = await connect(this.nodesUrl, { deadlineMs: WAIT_MS_MAX });
+    await using db = await connectToNodes(this.nodesUrl, { deadlineMs: WAIT_MS_MAX });
     for (const { name, state } of await db.keyspaces.list()) {
       if (name !== 'default' && state === 'active') await db.keyspaces.delete(name);
     }

@@ -1,6 +1,6 @@
 import { backupWorld, openDirectory } from '@holdfast/backup/node';
 import type { Prng } from '@holdfast/io';
-import { ModelTest } from '@holdfast/sim';
+import { asDirect, ModelTest } from '@holdfast/sim';
 import { type HttpSender, plainHttp } from './plain-http.ts';
 import type { ProcessCluster } from './process-cluster.ts';
 
@@ -42,7 +42,7 @@ export function createModelOverHttp(cluster: ProcessCluster, options: ModelOverH
     random,
     clients: [cluster.newGatewayClient(gatewayUrl, token), cluster.newGatewayClient(gatewayUrl, token)],
     http: plainHttp(http),
-    backups: backupWorld(cluster.newClient(), openDirectory(backupDirectory)),
+    backups: backupWorld(asDirect(cluster.newClient()), openDirectory(backupDirectory)),
     sessions: SESSIONS,
     thinkMs,
     deadlineMs,

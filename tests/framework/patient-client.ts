@@ -1,5 +1,11 @@
-import type { Client } from '@holdfast/client';
-import { connect as connectClient, type ConnectOptions } from '@holdfast/client/node';
+import type { Client, GatewayClient } from '@holdfast/client';
+import { connect as connectOverHttp } from '@holdfast/client/http';
+import {
+  connect as connectClient,
+  type ConnectOptions,
+  connectToNodes as connectDirectly,
+  type DirectClient,
+} from '@holdfast/client/node';
 
 /** The deadline of requests whose test is not about deadlines. The default of five seconds is too short on a saturated machine. */
 export const LONG_DEADLINE_MS = 30_000;
@@ -7,4 +13,14 @@ export const LONG_DEADLINE_MS = 30_000;
 /** `connect` of the client library, with {@link LONG_DEADLINE_MS} as the default deadline. */
 export function connect(target: string, options: ConnectOptions = {}): Promise<Client> {
   return connectClient(target, { deadlineMs: LONG_DEADLINE_MS, ...options });
+}
+
+/** {@link connect} for `holdfast://`. */
+export function connectToNodes(target: string, options: ConnectOptions = {}): Promise<DirectClient> {
+  return connectDirectly(target, { deadlineMs: LONG_DEADLINE_MS, ...options });
+}
+
+/** {@link connect} for `http://` and `https://`. */
+export function connectToGateway(target: string, options: ConnectOptions = {}): Promise<GatewayClient> {
+  return connectOverHttp(target, { deadlineMs: LONG_DEADLINE_MS, ...options });
 }

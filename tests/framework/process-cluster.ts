@@ -1,9 +1,17 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client, HoldfastError } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { open } from '@holdfast/client/node';
 import { compareBytes, EMPTY_BYTES, keyspaceId } from '@holdfast/io';
 import { until } from '@holdfast/launcher';
-import { type Cluster, Coverage, type TestClientOptions, type TestClock, Violation } from '@holdfast/sim';
+import {
+  asDirect,
+  type Cluster,
+  Coverage,
+  type TestClientOptions,
+  type TestClock,
+  Violation,
+} from '@holdfast/sim';
 import { DEFAULT_KEYSPACE } from '@holdfast/store';
 
 const POLL_MS = 10;
@@ -40,15 +48,15 @@ export class ProcessCluster implements Cluster, AsyncDisposable {
   /** `holdfast://…`, where new clients find the nodes. */
   nodesUrl: string;
   readonly #clients: Client[] = [];
-  #client: Client | undefined;
+  #client: DirectClient | undefined;
   #failure: { readonly error: unknown } | undefined;
 
   constructor(nodesUrl: string) {
     this.nodesUrl = nodesUrl;
   }
 
-  newClient(options: TestClientOptions = {}): Client {
-    return this.#own(open(this.nodesUrl, options));
+  newClient(options: TestClientOptions = {}): DirectClient {
+    return asDirect(this.#own(open(this.nodesUrl, options)));
   }
 
   /** A further client that is connected to a gateway. The cluster closes it. */

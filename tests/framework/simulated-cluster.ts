@@ -6,7 +6,7 @@ import { createLogger } from '@holdfast/telemetry';
 import { startTestCluster, type TestCluster as SimulatedNodes } from '@holdfast/testing';
 import { openGateway } from '../../apps/gateway/src/open-gateway.ts';
 import { settingsSchema } from '../../apps/gateway/src/settings.ts';
-import type { ClusterUnderTest, RunningGateway, Settings, Way } from './cluster-under-test.ts';
+import type { ClientOver, ClusterUnderTest, RunningGateway, Settings, Way } from './cluster-under-test.ts';
 import { Http } from './http.ts';
 import { connect, LONG_DEADLINE_MS } from './patient-client.ts';
 
@@ -39,7 +39,11 @@ export class SimulatedCluster implements ClusterUnderTest {
     return this.#nodes.nowMs;
   }
 
-  async connect(way: Way = 'holdfast://'): Promise<Client> {
+  connect<W extends Way = 'holdfast://'>(way?: W): Promise<ClientOver<W>> {
+    return this.#connect(way) as Promise<ClientOver<W>>;
+  }
+
+  async #connect(way: Way | undefined): Promise<Client> {
     if (way === 'http://') return connect(this.gatewayUrl, { token: ROOT_KEY });
     const client = this.#nodes.connect({ deadlineMs: LONG_DEADLINE_MS });
     await client.ready();

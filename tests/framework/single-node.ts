@@ -1,5 +1,5 @@
 import { dirname } from 'node:path/posix';
-import { Client } from '@holdfast/client';
+import { DirectClient } from '@holdfast/client/direct';
 import { type Clock, nodeId, readWholeFile, replaceFile } from '@holdfast/io';
 import { nodeCodecs } from '@holdfast/lsm-node';
 import {
@@ -73,9 +73,9 @@ export class SingleNode {
     return new Promise((resolve) => this.#world.clock.schedule(ms, resolve));
   }
 
-  connect(): Client {
+  connect(): DirectClient {
     const machine = new Machine(this.#scheduler, this.#network, 50, { host: '10.0.1.1', seed: 7 });
-    return new Client({ ...machine.start(), seeds: [MEMBER.address] });
+    return new DirectClient({ ...machine.start(), seeds: [MEMBER.address] });
   }
 
   async write(files: Files): Promise<void> {

@@ -15,7 +15,7 @@ import { type Member, Node, type NodeObserver, type NodeSettings } from '@holdfa
 import type { HoldfastError } from '@holdfast/wire';
 import { serveClient } from '../../apps/gateway/src/serve-client.ts';
 import type { RunningGateway } from './cluster-under-test.ts';
-import { connect } from './patient-client.ts';
+import { connectToNodes } from './patient-client.ts';
 
 export const CLUSTER_ID = 'c11e27c11e27c11e27c11e27c11e27c1';
 
@@ -141,7 +141,7 @@ export class StoreNodes {
 
   /** Starts a gateway in this process, which requires no token. @param port 0: any free one */
   async serve(port = 0): Promise<RunningGateway> {
-    const client = await connect(this.target);
+    const client = await connectToNodes(this.target);
     const gateway = await serveClient(client, port);
     return { url: gateway.url, stop: () => gateway.close().then(() => client.close()) };
   }

@@ -3,7 +3,7 @@
  * --seconds 3 --clients 64,256 --cases memtables,tables,uncached]`. It prints the medians of their ratios.
  */
 import { parseArgs } from 'node:util';
-import { connect } from '@holdfast/client/node';
+import { connectToNodes } from '@holdfast/client/node';
 import { keyspaceId } from '@holdfast/io';
 import { until } from '@holdfast/launcher';
 import { DEFAULT_KEYSPACE } from '@holdfast/store';
@@ -44,7 +44,7 @@ const CASES: Readonly<Record<string, Case>> = {
 /** A compaction flushes the memtables first. */
 async function moveToTables({ running: { target, children } }: Bench): Promise<void> {
   if (target.kind !== 'holdfast') throw new Error('the system has no data nodes');
-  await using db = await connect(`holdfast://${target.addresses.join(',')}`);
+  await using db = await connectToNodes(`holdfast://${target.addresses.join(',')}`);
   for (const { id } of await db.cluster.members())
     await until('a compaction ends', COMPACTION_MS_MAX, () =>
       db.replicas.compact(keyspaceId(DEFAULT_KEYSPACE.id), id, 'benchmark'),

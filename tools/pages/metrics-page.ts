@@ -10,8 +10,8 @@ import { ENGINE_METRICS } from '../../apps/data-node/src/metrics/engine-metrics.
 import { LEADERLESS_METRICS } from '../../apps/data-node/src/metrics/leaderless-metrics.ts';
 import { NODE_METRICS } from '../../apps/data-node/src/metrics/node-metrics.ts';
 import { RAFT_METRICS, RANGE_METRICS } from '../../apps/data-node/src/metrics/raft-metrics.ts';
-import { FAULT_METRICS } from '../../apps/gateway/src/faults.ts';
-import { QUEUE_METRICS } from '../../apps/gateway/src/queues/queue-metrics.ts';
+import { FAULT_METRICS } from '../../apps/gateway/src/core/faults.ts';
+import { QUEUE_METRICS } from '../../apps/gateway/src/core/queue-metrics.ts';
 
 const HEAD = `# Metrics
 

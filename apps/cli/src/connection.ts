@@ -2,7 +2,8 @@ import { readFileSync } from 'node:fs';
 import { hostname, userInfo } from 'node:os';
 import { join } from 'node:path';
 import type { AuditOrigin } from '@holdfast/audit';
-import type { Client } from '@holdfast/client';
+import type { Client, GatewayClient } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import type { TlsIdentity, TlsOptions } from '@holdfast/client/node';
 import type { Command } from 'commander';
 import { homeDirectory } from './home-directory.ts';
@@ -133,8 +134,8 @@ export async function withClient(
 }
 
 /** {@link openClient} for commands that need a gateway. */
-export async function openGateway(options: ConnectionOptions): Promise<Client> {
-  return await connectTo(resolveHttpTarget(options));
+export async function openGateway(options: ConnectionOptions): Promise<GatewayClient> {
+  return await connectToGateways(resolveHttpTarget(options));
 }
 
 /** @throws UsageError for the address of data nodes. */
@@ -145,15 +146,24 @@ export function resolveHttpTarget(options: ConnectionOptions): Target {
 }
 
 /** @throws HoldfastError. */
-export async function connectTo(target: Target): Promise<Client> {
-  // Loaded on demand, because some commands need no cluster.
-  const { connect, open } = await import('@holdfast/client/node');
-  const { url, token, tls, https, deadlineMs } = target;
-  const options = { token, deadlineMs, agent: 'holdfast-cli' };
+export function connectTo(target: Target): Promise<Client> {
+  return isGateway(target) ? connectToGateways(target) : connectToNodes(target);
+}
+
+// The clients are loaded on demand, because some commands need no cluster.
+
+async function connectToGateways({ url, token, https: tls, deadlineMs }: Target): Promise<GatewayClient> {
   // A gateway without a majority is not ready, and still serves weak reads and the status.
-  return isGateway(target)
-    ? open(url, { ...options, tls: https })
-    : await connect(url, { ...options, tls, auditOrigin });
+  return (await import('@holdfast/client/http')).open(url, { token, deadlineMs, tls });
+}
+
+/** {@link connectTo} for commands that need the data nodes. @throws UsageError for the address of a gateway; HoldfastError. */
+export async function connectToNodes(target: Target): Promise<DirectClient> {
+  if (isGateway(target))
+    throw new UsageError('this command needs the data nodes: --url holdfast://host:port');
+  const { url, token, tls, deadlineMs } = target;
+  const options = { token, deadlineMs, tls, agent: 'holdfast-cli', auditOrigin };
+  return (await import('@holdfast/client/node')).connectToNodes(url, options);
 }
 
 /** The author of changes that bypass the gateways. Nothing verifies it. */

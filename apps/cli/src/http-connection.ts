@@ -23,7 +23,7 @@ interface Request {
 
 /**
  * Requests that are sent once and exactly as given, over the HTTP connections of the client library. They are for routes that
- * the library has no methods for: the admin app, ranges, and the probes of `doctor`. Failures are `ClusterError`s.
+ * the library has no methods for: the admin app, the audit log, and the probes of `doctor`. Failures are `ClusterError`s.
  */
 export class HttpConnection implements AsyncDisposable {
   readonly #exchange: HttpExchange;

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Client } from '@holdfast/client';
+import { DirectClient } from '@holdfast/client/direct';
 import { nodeId, Prng } from '@holdfast/io';
 import { FileDisk, nodeKernels, SystemClock, TcpNetwork } from '@holdfast/io-node';
 import { createLogger, FrameworkLog } from '@holdfast/telemetry';
@@ -60,7 +60,7 @@ it('carries batches through a handler of NestJS, and stops in order', async () =
     },
   );
   await app.listen();
-  const client = new Client({ network, clock, random, seeds: [address], kernels: nodeKernels });
+  const client = new DirectClient({ network, clock, random, seeds: [address], kernels: nodeKernels });
   const deliver = vi.spyOn(transport, 'deliver');
   const values = client.keyspace('default');
   const { revision } = await values.set('k', 'v');

@@ -3,7 +3,7 @@ import type { ReadableStream } from 'node:stream/web';
 import { readSettings } from '@holdfast/service';
 import { createLogger } from '@holdfast/telemetry';
 import { VALUE_BYTES_MAX } from '@holdfast/wire';
-import { BATCH_BYTES_MAX } from './batch/batch-controller.ts';
+import { BATCH_BYTES_MAX } from './rest/batch/batch-controller.ts';
 import { openGateway } from './open-gateway.ts';
 import { handlerSettingsSchema } from './settings.ts';
 

@@ -1,23 +1,17 @@
-import { OpenAccess } from '@holdfast/access';
 import type { KeyspaceInfo, Operation, OpResult, OpSink, WatchHandle, WatchSink } from '@holdfast/client';
 import { EMPTY_BYTES, keyspaceId, revision } from '@holdfast/io';
 import { headerName } from '@holdfast/http';
 import type { Json } from '@holdfast/http/openapi';
-import { createLogger } from '@holdfast/telemetry';
 import { Consistency, HoldfastError, isWrite, OpKind, ScanRowsReader } from '@holdfast/wire';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import request from 'supertest';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { createGatewayApp } from './gateway-app.ts';
-import type { KeyspaceManagement } from './keyspaces/keyspace-module.ts';
-import { Readiness } from './readiness.ts';
-import type { StoreClient, WatchClient } from './store-client.ts';
-import { PATHS } from './openapi/api-document.ts';
+import type { StoreClient } from './core/store-client.ts';
+import { PATHS } from './rest/openapi/api-document.ts';
+import { createApp, type KeyStore } from '../test/create-app.ts';
 
 /** Accepts every operation. */
-class WillingClient implements StoreClient, WatchClient {
-  readonly pendingOps = 0;
-
+class WillingClient implements KeyStore {
   inOrder(): this {
     return this;
   }
@@ -93,7 +87,7 @@ const keyspaces = {
     deleted.push(name);
     return { ...KEYSPACE, state: 'deleting' };
   },
-} as unknown as KeyspaceManagement['keyspaces'];
+} as unknown as StoreClient['keyspaces'];
 
 const INDEX = {
   name: 'x',
@@ -110,8 +104,8 @@ const indexes = {
   delete: async () => undefined,
   rebuild: async () => INDEX,
   verify: async () => ({ revision: 7, rows: 1, entries: 1, missing: [], foreign: [] }),
-} as unknown as KeyspaceManagement['indexes'];
-const statements: KeyspaceManagement['statements'] = {
+} as unknown as StoreClient['indexes'];
+const statements: StoreClient['statements'] = {
   page: async () => ({ rows: ['{"key":"k"}'], revision: revision(7) }),
 };
 
@@ -144,13 +138,13 @@ let app: NestFastifyApplication;
 let http: ReturnType<typeof request>;
 beforeAll(async () => {
   const client = new WillingClient();
-  const log = createLogger({ app: 'gateway', level: 'silent' });
-  app = await createGatewayApp(client, new Readiness(client), log, new OpenAccess(), undefined, {
-    keyspaces,
-    purger: { wake: () => undefined },
-    indexes,
-    statements,
-  });
+  app = await createApp(
+    Object.assign(client, {
+      keyspaces,
+      indexes,
+      statements,
+    }),
+  );
   await app.listen(0, '127.0.0.1');
   http = request(await app.getUrl());
 });

@@ -1,8 +1,6 @@
 import { connect } from 'node:net';
-import { OpenAccess } from '@holdfast/access';
 import type { Operation, OpResult, OpSink, WatchHandle } from '@holdfast/client';
 import { EMPTY_BYTES, revision } from '@holdfast/io';
-import { createLogger } from '@holdfast/telemetry';
 import {
   Condition,
   Consistency,
@@ -15,15 +13,12 @@ import {
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import request from 'supertest';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { createGatewayApp } from './gateway-app.ts';
-import { Readiness } from './readiness.ts';
-import type { StoreClient, WatchClient } from './store-client.ts';
+import { createApp, type KeyStore } from '../test/create-app.ts';
 
 const KEYS = '/v1/keyspaces/default/keys';
 
 /** Returns the responses that the test defines, and records all operations. */
-class FakeClient implements StoreClient, WatchClient {
-  readonly pendingOps = 0;
+class FakeClient implements KeyStore {
   readonly seen: Operation[] = [];
   answer: Partial<OpResult> | HoldfastError | Error = {};
 
@@ -91,12 +86,7 @@ let app: NestFastifyApplication;
 let http: ReturnType<typeof request>;
 
 beforeAll(async () => {
-  app = await createGatewayApp(
-    client,
-    new Readiness(client),
-    createLogger({ app: 'gateway', level: 'silent' }),
-    new OpenAccess(),
-  );
+  app = await createApp(client);
   await app.listen(0, '127.0.0.1');
   http = request(await app.getUrl());
 });

@@ -1,16 +1,9 @@
 import type { Server } from 'node:http';
-import {
-  type AccessManagement,
-  addAuditHooks,
-  type Auditor,
-  type Authenticator,
-  takeTokenFromAddress,
-} from '@holdfast/access';
-import type { Cluster } from '@holdfast/client';
+import { addAuditHooks, takeTokenFromAddress } from '@holdfast/access';
 import {
   addEdgeHook,
+  addHttp2,
   applyRouteOptions,
-  type DirectService,
   httpEdgeOptions,
   HttpRequests,
   limitConnections,
@@ -18,63 +11,35 @@ import {
   requireMetricsToken,
   sendBeforeClose,
 } from '@holdfast/http';
-import type { MetricsTokens } from '@holdfast/service';
-import { FrameworkLog, type Logger, type MetricSource } from '@holdfast/telemetry';
+import { FrameworkLog, type Logger } from '@holdfast/telemetry';
 import { VALUE_BYTES_MAX } from '@holdfast/wire';
+import type { Provider } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fastify';
 import type { FastifyHttpOptions } from 'fastify';
-import { addAccessGate } from './access/access-gate.ts';
-import { type CursorSecret, PROCESS_CURSOR_SECRET } from './cursors/cursor-secret.ts';
-import { readBody } from './exchange/read-body.ts';
-import { FastPath } from './fast-path/fast-path.ts';
-import { Faults } from './faults.ts';
+import { addAccessGate } from './core/access-gate.ts';
+import { readBody } from './core/exchange/read-body.ts';
+import { FastPath } from './rest/fast-path/fast-path.ts';
+import { Faults } from './core/faults.ts';
 import { GatewayModule } from './gateway-module.ts';
-import { prepareBody } from './json-body.ts';
-import type { KeyspaceManagement } from './keyspaces/keyspace-module.ts';
-import { ConnectOperations } from './kv-connect/connect-operations.ts';
-import { DirectConnect } from './kv-connect/direct-connect.ts';
-import type { Readiness } from './readiness.ts';
-import { ROUTE_INPUTS } from './route-inputs.ts';
-import { errorAtRoute } from './routing-error.ts';
-import type { StoreClient, WatchClient } from './store-client.ts';
-import type { RequestTraces } from './tracing/request-traces.ts';
-
-declare module 'fastify' {
-  interface FastifyInstance {
-    /** For `addHttp2`. */
-    readonly direct: DirectService;
-    /** For `allowOrigins`. */
-    readonly fastPath: FastPath;
-  }
-}
-
-export interface GatewayOptions {
-  /** Default: there is no `/v1/audit`, and neither denials nor the callers of changes are recorded. */
-  readonly auditor?: Auditor;
-  /** Default: cursors are valid in this process only. */
-  readonly cursors?: CursorSecret;
-  /** Metrics of other parts of the process. */
-  readonly metrics?: readonly MetricSource[];
-  /** The tokens of which `/metrics` requires one. Default: it is public. */
-  readonly metricsTokens?: MetricsTokens;
-  /** Default: no request is traced. */
-  readonly traces?: RequestTraces;
-}
+import { prepareBody } from './core/json-body.ts';
+import { DirectConnect } from './deno-kv/direct-connect.ts';
+import { Readiness } from './core/readiness.ts';
+import { ROUTE_INPUTS } from './rest/route-inputs.ts';
+import { errorAtRoute } from './rest/routing-error.ts';
+import { DEPENDENCIES, type Dependencies } from './core/dependencies.ts';
+import { Exchanges } from './core/exchange/exchanges.ts';
+import { LongWork } from './core/exchange/long-work.ts';
+import { KEY_ROUTE } from './rest/keys/key-target.ts';
 
 /**
- * Creates the HTTP application for a client, without listening. The routes for API keys require `management`, those for
- * keyspaces `keyspaces`, and those for nodes `cluster`.
+ * Creates the HTTP application, without listening.
+ *
+ * @param dependencies providers, of which one has the token `DEPENDENCIES`
  */
 export async function createGatewayApp(
-  client: StoreClient & WatchClient,
-  readiness: Readiness,
   log: Logger,
-  authenticator: Authenticator,
-  management?: AccessManagement,
-  keyspaces?: KeyspaceManagement,
-  cluster?: Cluster,
-  { metrics = [], auditor, metricsTokens, traces, cursors = PROCESS_CURSOR_SECRET }: GatewayOptions = {},
+  dependencies: readonly Provider[],
 ): Promise<NestFastifyApplication> {
   const options: FastifyHttpOptions<Server> = {
     ...httpEdgeOptions(),
@@ -83,10 +48,32 @@ export async function createGatewayApp(
     frameworkErrors: (error, request, reply) => replyProblem(reply, errorAtRoute(error, request, reply)),
   };
   const adapter = new FastifyAdapter({ ...options, skipMiddie: true });
-  const fastify = adapter.getInstance();
-  const requests = new HttpRequests();
-  const faults = new Faults(log);
-  fastify.decorate('faults', faults);
+  const app = await NestFactory.create<NestFastifyApplication>(
+    GatewayModule.forRoot(log, dependencies),
+    adapter,
+    {
+      logger: new FrameworkLog(log),
+      bodyParser: false,
+      abortOnError: false,
+    },
+  );
+  addHooks(app);
+  return app;
+}
+
+/** Also serves HTTP/2 on the port of the application. @returns see `addHttp2` */
+export function serveHttp2(app: NestFastifyApplication, idleMs: number): () => void {
+  return addHttp2(app.getHttpAdapter().getInstance(), idleMs, app.get(DirectConnect));
+}
+
+/** The steps before the guard, in their order. NestJS adds the routes later, when the application is initialized. */
+function addHooks(app: NestFastifyApplication): void {
+  const fastify = app.getHttpAdapter().getInstance();
+  const dependencies = app.get<Dependencies>(DEPENDENCIES);
+  const { auditor, metricsTokens, traces } = dependencies;
+  const readiness = app.get(Readiness);
+  fastify.decorate('faults', app.get<Faults>(Faults));
+  fastify.decorate('longWork', app.get<LongWork>(LongWork));
   const connections = limitConnections(fastify);
   addEdgeHook(fastify);
   fastify.addHook('onRequest', ({ raw }, reply, done) => {
@@ -94,23 +81,15 @@ export async function createGatewayApp(
     done();
   });
   if (auditor !== undefined) addAuditHooks(fastify, auditor);
-  const exchanges = addAccessGate(fastify, authenticator, management, auditor);
+  addAccessGate(fastify, app.get(Exchanges), dependencies);
   if (metricsTokens !== undefined) requireMetricsToken(fastify, metricsTokens);
-  traces?.follow(fastify);
+  traces?.follow(fastify, KEY_ROUTE);
   ROUTE_INPUTS.check(fastify);
-  requests.follow(fastify, traces && ((answered, ms, { trace }) => traces.ended(answered, ms, trace)));
-  const fastPath = new FastPath({
-    client,
-    authenticator,
-    connections,
-    exchanges,
-    requests,
-    traces,
-    faults,
-    readiness,
-  });
-  fastify.decorate('fastPath', fastPath);
-  fastPath.attach(fastify.server);
+  app
+    .get(HttpRequests)
+    .follow(fastify, traces && ((answered, ms, { trace }) => traces.ended(answered, ms, trace)));
+  const fastPath = app.get(FastPath);
+  fastPath.attach(fastify.server, connections);
   fastify.addHook('preClose', () => fastPath.close());
   sendBeforeClose(fastify);
   // Values are bytes of any media type.
@@ -122,24 +101,4 @@ export async function createGatewayApp(
     });
   });
   applyRouteOptions(fastify);
-  const app = await NestFactory.create<NestFastifyApplication>(
-    GatewayModule.forRoot({
-      client,
-      readiness,
-      cursors,
-      longWork: fastify.longWork,
-      metrics: [requests, faults, ...metrics],
-      log,
-      management,
-      keyspaces,
-      cluster,
-      auditor,
-    }),
-    adapter,
-    { logger: new FrameworkLog(log), bodyParser: false, abortOnError: false },
-  );
-  const operations = app.get(ConnectOperations);
-  const direct = new DirectConnect({ operations, authenticator, exchanges, requests, traces, faults });
-  fastify.decorate('direct', direct);
-  return app;
 }

@@ -1,9 +1,9 @@
 import { OpenAccess } from '@holdfast/access';
-import type { Client } from '@holdfast/client';
-import { addHttp2 } from '@holdfast/http';
+import type { DirectClient } from '@holdfast/client/direct';
 import { createLogger } from '@holdfast/telemetry';
-import { createGatewayApp } from './gateway-app.ts';
-import { Readiness } from './readiness.ts';
+import { createGatewayApp, serveHttp2 } from './gateway-app.ts';
+import { Readiness } from './core/readiness.ts';
+import { DEPENDENCIES, type Dependencies } from './core/dependencies.ts';
 
 const IDLE_MS = 60_000;
 
@@ -19,28 +19,16 @@ export interface ServedClient {
  *
  * @param port 0: any that is free
  */
-export async function serveClient(client: Client, port = 0): Promise<ServedClient> {
-  const { keyspaces, indexes, statements, cluster } = client;
+export async function serveClient(client: DirectClient, port = 0): Promise<ServedClient> {
   const log = createLogger({ app: 'gateway', level: 'silent' });
-  // Keys of deleted keyspaces stay: nothing of a test lasts.
-  const management = { keyspaces, indexes, statements, purger: { wake: () => undefined }, jwts: undefined };
-  const readiness = new Readiness(client);
-  const app = await createGatewayApp(
-    client,
-    readiness,
-    log,
-    new OpenAccess(),
-    undefined,
-    management,
-    cluster,
-  );
-  const fastify = app.getHttpAdapter().getInstance();
-  addHttp2(fastify, IDLE_MS, fastify.direct);
+  const dependencies: Dependencies = { client, log, authenticator: new OpenAccess() };
+  const app = await createGatewayApp(log, [{ provide: DEPENDENCIES, useValue: dependencies }]);
+  serveHttp2(app, IDLE_MS);
   await app.listen(port, '127.0.0.1');
   return {
     url: await app.getUrl(),
     async close() {
-      readiness.drain();
+      app.get(Readiness).drain();
       await app.close();
     },
   };

@@ -1,10 +1,11 @@
 import type { Server } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { addHttp2, Https, listenWidely } from '@holdfast/http';
+import { Https, listenWidely } from '@holdfast/http';
 import { type Running, readTls } from '@holdfast/service';
 import type { Logger } from '@holdfast/telemetry';
 import { openGateway } from './open-gateway.ts';
 import type { Settings } from './settings.ts';
+import { serveHttp2 } from './gateway-app.ts';
 
 /** Starts a gateway with its own HTTP server. */
 export async function startGateway(settings: Settings, log: Logger): Promise<Running> {
@@ -14,7 +15,7 @@ export async function startGateway(settings: Settings, log: Logger): Promise<Run
   const server = gateway.app.getHttpServer() as Server;
   server.keepAliveTimeout = idleMs;
   const fastify = gateway.app.getHttpAdapter().getInstance();
-  const endHttp2 = addHttp2(fastify, idleMs, fastify.direct);
+  const endHttp2 = serveHttp2(gateway.app, idleMs);
   https.attach(fastify);
   await listenWidely(server, { port: httpPort, host: httpHost }, (address) => gateway.app.listen(address));
   const toNodes = { tls: readTls(settings) !== undefined, token: (clientToken ?? nodeToken) !== undefined };

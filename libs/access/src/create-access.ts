@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import type { Client } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { findClientCaProblem, httpsSettings } from '@holdfast/http';
 import { asError, type Clock } from '@holdfast/io';
 import { type Environment, SettingsError, SettingsFiles, tlsSettings } from '@holdfast/service';
@@ -54,7 +54,7 @@ export interface Access {
  */
 export function createAccess(
   settings: AccessSettings,
-  client: Pick<Client, 'execute'>,
+  client: Pick<DirectClient, 'execute'>,
   clock: Clock,
   log: Logger,
   environment?: Environment,

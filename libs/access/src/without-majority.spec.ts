@@ -1,4 +1,4 @@
-import type { Client } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { digestToken } from '@holdfast/http';
 import { EMPTY_BYTES, utf8 } from '@holdfast/io';
 import { SystemClock } from '@holdfast/io-node';
@@ -26,7 +26,13 @@ let current: Map<string, Uint8Array>;
 let stale: Map<string, Uint8Array>;
 let hasMajority: boolean;
 
-async function execute({ kind, key, value, consistency, transaction }: Parameters<Client['execute']>[0]) {
+async function execute({
+  kind,
+  key,
+  value,
+  consistency,
+  transaction,
+}: Parameters<DirectClient['execute']>[0]) {
   await Promise.resolve();
   const isWeak = consistency === Consistency.eventual;
   if (!hasMajority && !isWeak) throw new HoldfastError('HF_NO_QUORUM');
@@ -38,7 +44,7 @@ async function execute({ kind, key, value, consistency, transaction }: Parameter
 
 function startGateway(settings = {}): Access {
   const parsed = z.object(accessSettings).parse({ rootKey: 'r'.repeat(32), ...settings });
-  return createAccess(parsed, { execute } as unknown as Client, new TestClock(), log, {});
+  return createAccess(parsed, { execute } as unknown as DirectClient, new TestClock(), log, {});
 }
 
 /** The answer of a gateway when all its caches have expired. */

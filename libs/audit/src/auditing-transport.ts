@@ -2,12 +2,15 @@ import { equalBytes, type Revision } from '@holdfast/io';
 import {
   changeResult,
   ForwardingTransport,
+  isKeyWrite,
+  type KeyWrite,
   type Operation,
   type OpSink,
   type RequestedCheck,
   type RequestedStep,
   type Ticket,
-  type TransactionRequest,
+  toKeyTransaction,
+  type TransactionOperation,
   type Transport,
 } from '@holdfast/transport';
 import { Condition, HoldfastError, OpKind } from '@holdfast/wire';
@@ -37,16 +40,15 @@ export class AuditingTransport extends ForwardingTransport {
   }
 
   submit(operation: Operation, sink: OpSink, tag: number): Ticket | undefined {
-    const { kind, keyspace, transaction } = operation;
+    const { kind, keyspace } = operation;
     if (kind === OpKind.splitRange || kind === OpKind.mergeRange) {
       const place = typeof keyspace === 'string' ? { keyspace } : { details: { keyspace_id: keyspace } };
       const event = { action: RANGE_ACTIONS.get(kind) ?? '', ...place };
       return this.#submitAfter([{ ...this.#origin(), ...event, outcome: 'requested' }], operation, sink, tag);
     }
     if (keyspace !== SYSTEM_KEYSPACE) return this.inner.submit(operation, sink, tag);
-    if (transaction !== undefined) return this.#submitTransaction(operation, transaction, sink, tag);
-    if (kind === OpKind.put || kind === OpKind.delete || kind === OpKind.increment)
-      return this.#submitWrite(operation, { ...operation, kind, ttlMs: undefined }, sink, tag);
+    if (kind === OpKind.transaction) return this.#submitTransaction(operation, sink, tag);
+    if (isKeyWrite(operation)) return this.#submitWrite(operation, sink, tag);
     return this.inner.submit(operation, sink, tag);
   }
 
@@ -55,12 +57,8 @@ export class AuditingTransport extends ForwardingTransport {
     else super.cancel(ticket, serial, cause);
   }
 
-  #submitTransaction(
-    operation: Operation,
-    requested: TransactionRequest,
-    sink: OpSink,
-    tag: number,
-  ): Ticket | undefined {
+  #submitTransaction(operation: TransactionOperation, sink: OpSink, tag: number): Ticket | undefined {
+    const requested = operation.transaction;
     const extend = (steps: readonly RequestedStep[]): readonly RequestedStep[] => {
       const entries = this.#describe(steps, requested.checks);
       return entries.length === 0 ? steps : [...steps, appendStep(entries)];
@@ -84,37 +82,21 @@ export class AuditingTransport extends ForwardingTransport {
     );
   }
 
-  #submitWrite(operation: Operation, write: RequestedStep, sink: OpSink, tag: number): Ticket | undefined {
-    const { key, ttlMs, where, condition = Condition.none, revision, ...others } = operation;
-    const checks: RequestedCheck[] = condition === Condition.none ? [] : [{ key, condition, revision }];
-    if (where !== undefined) checks.push({ key, condition: Condition.matches, value: where });
-    const entries = this.#describe([write], checks);
-    if (entries.length === 0) return this.inner.submit(operation, sink, tag);
+  #submitWrite(write: KeyWrite, sink: OpSink, tag: number): Ticket | undefined {
     // Steps have no fixed time of expiry.
-    if (typeof ttlMs === 'object') {
+    const isStep = typeof write.ttlMs !== 'object';
+    const { transaction, ...common } = toKeyTransaction(
+      isStep ? write : { ...write, ttlMs: undefined },
+      'read',
+    );
+    const entries = this.#describe(transaction.success, transaction.checks);
+    if (entries.length === 0) return this.inner.submit(write, sink, tag);
+    if (!isStep) {
       const requested = entries.map((entry): AuditEntry => ({ ...entry, outcome: 'requested' }));
-      return this.#submitAfter(requested, operation, sink, tag);
+      return this.#submitAfter(requested, write, sink, tag);
     }
-    const { kind, value, contentType, patchFlags } = write;
-    const { keyspace, idempotencyKey, briefRecord, deadlineMs, tenant, trace } = others;
-    const transaction = {
-      checks,
-      success: [{ kind, key, value, contentType, patchFlags, ttlMs }, appendStep(entries)],
-      // For the revision in the error.
-      failure: checks.length === 0 ? [] : [{ kind: OpKind.get, key }],
-    };
     return this.inner.submit(
-      {
-        kind: OpKind.transaction,
-        keyspace,
-        key,
-        transaction,
-        idempotencyKey,
-        briefRecord,
-        deadlineMs,
-        tenant,
-        trace,
-      },
+      { ...common, transaction: { ...transaction, success: [...transaction.success, appendStep(entries)] } },
       {
         done(result) {
           const [own] = result.transaction().results;

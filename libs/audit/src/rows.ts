@@ -11,7 +11,7 @@
  */
 import { SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import { type KeyspaceId, keyText, utf8 } from '@holdfast/io';
-import type { Operation, OpResult, RequestedStep } from '@holdfast/transport';
+import type { Operation, OpResult, RequestedStep, TransactionOperation } from '@holdfast/transport';
 import { keyOfNextRevision, OpKind, StepKind } from '@holdfast/wire';
 import type { AuditEntry } from './record.ts';
 import { redactSecrets } from './secrets.ts';
@@ -52,7 +52,7 @@ export function appendStep(entries: readonly AuditEntry[]): RequestedStep {
 }
 
 /** The operation that stores entries without a change. */
-export function appendOperation(entries: readonly AuditEntry[]): Operation {
+export function appendOperation(entries: readonly AuditEntry[]): TransactionOperation {
   const step = appendStep(entries);
   const transaction = { checks: [], success: [step], failure: [] };
   return { kind: OpKind.transaction, keyspace: SYSTEM_KEYSPACE, key: step.key, transaction };

@@ -1,4 +1,4 @@
-import type { Client } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { expect, it } from 'vitest';
 import { OURS, Place, THEIRS } from '../testing/place.ts';
 import { encodeCheckpoint } from './backup-checkpoint.ts';
@@ -17,7 +17,7 @@ const BACKUP = {
 
 it('a task of another cluster is not continued: its checkpoint leaves out what that one has', async () => {
   const place = new Place();
-  const world = { ...place.world, client: { topology: { cluster: OURS } } as unknown as Client };
+  const world = { ...place.world, client: { topology: { cluster: OURS } } as unknown as DirectClient };
   const refusal = { code: 'HF_BAD_REQUEST', detail: expect.stringContaining('another cluster') as string };
   const making = createBackup(world, { checkpoint: encodeCheckpoint({ backup: BACKUP, sections: [] }) });
   await expect(making).rejects.toMatchObject(refusal);

@@ -1,4 +1,5 @@
-import type { AbortSignalLike, Client } from '@holdfast/client';
+import type { AbortSignalLike } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import type { Clock, Random } from '@holdfast/io';
 import type { BackupInfo } from './backup-info.ts';
 import type { BackupCipher, BackupCodec } from './codec.ts';
@@ -7,7 +8,7 @@ import type { ObjectStore } from './objects/object-store.ts';
 /** The environment of backups. On Node.js, it is created by `backupWorld` of `@holdfast/backup/node`. */
 export interface BackupWorld {
   /** Connected to the nodes directly, because a gateway does not return rows in their storage format. */
-  readonly client: Client;
+  readonly client: DirectClient;
   readonly objects: ObjectStore;
   readonly clock: Clock;
   readonly random: Random;

@@ -7,7 +7,7 @@ export type { Access, ApiKey, ApiKeyLimits, Grant, NewApiKey, Usage, UsageQuery 
 export { Atomic, type AtomicResult, type Check } from './api/atomic.ts';
 export { BatchError, BatchWriteError } from './api/batch-error.ts';
 export { Batch } from './api/batch.ts';
-export { Client, type ClientOptions, type TransportOptions } from './api/client.ts';
+export { Client } from './api/client.ts';
 export { bytes, type Codec, json, type JsonOptions, text } from './api/codec.ts';
 export type { Election, Leader } from './api/coordination/election.ts';
 export type { Lease } from './api/coordination/lease.ts';
@@ -31,6 +31,7 @@ export type {
   QueueStats,
   RateLimitResult,
 } from '@holdfast/coordination';
+export type { GatewayClient } from './api/gateway-client.ts';
 export type { Transaction, TransactionKeys } from './api/interaction.ts';
 export type { Bounds } from './api/interval.ts';
 export type { Keyspace } from './api/keyspace.ts';
@@ -62,13 +63,14 @@ export { UnreadableValueError } from './api/unreadable-value.ts';
 export type { Watch, WatchEvent } from './api/watch-stream.ts';
 export { MAP_AGE_WRITES_MS } from './base/limits.ts';
 export type { Traceparent } from './base/caller-trace.ts';
+export type { ClientOptions, VersionRange } from './base/client-options.ts';
 export type { ClientObserver } from './base/observer.ts';
 export type { MergePatch, PatchOperation, Pointer } from './api/patch.ts';
 export type { Patched } from './api/results.ts';
 export { checkPatch, encodeFieldCondition, LANGUAGE_WORDS } from '@holdfast/query';
 export { checkedStep } from './base/refusal.ts';
+export { type KeyspaceJson, keyspaceJson, type ReplicaJson, replicaJson } from './http/keyspace-json.ts';
 export { GatewayError } from './http/gateway-error.ts';
-export type { VersionRange } from './tcp/link/hello.ts';
 export type { MembershipChange } from '@holdfast/catalog';
 export {
   type Cluster,
@@ -76,7 +78,6 @@ export {
   type ClusterRange,
   type ClusterRecord,
   type ClusterStatus,
-  type ComparedRows,
   type Indexes,
   type IndexFieldOption,
   type IndexInfo,
@@ -85,10 +86,15 @@ export {
   type Keyspaces,
   type KeyspaceSettings,
   type NewIndexOptions,
-  type ReplicaDigest,
-  Replicas,
+  type PlacementDecision,
   type ReplicaState,
   type VerifiedIndex,
+  type ComparedRows,
+  type DirectCluster,
+  type DirectIndexes,
+  type DirectKeyspaces,
+  type ReplicaDigest,
+  type Replicas,
 } from '@holdfast/control';
 export { JSON_DEPTH_MAX } from '@holdfast/json';
 export type { KeyInterval as KeySpan } from '@holdfast/io';
@@ -112,23 +118,36 @@ export {
   type CallOptions,
   type Change,
   type ChangeRecord,
+  type ChangeSetOperation,
   type ClusterTopology,
   type CoordinatedSteps,
+  type DataOperation,
+  type DeleteOperation,
+  type DeleteRangeOperation,
   type Delivery,
+  type Exact,
   type ExpiryTime,
   type Fence,
+  type GetOperation,
+  type Idempotency,
+  type IdempotencyScope,
   keepExpiry,
   type Key,
+  type KeyWrite,
   type Named,
   type Operation,
   type OperationTrace,
+  type OperationWithout,
   type OpResult,
   type OpSink,
+  type PutOperation,
+  type ReadFields,
   readInterval,
   type ReplicaRole,
   type RequestedCheck,
   type RequestedStep,
   type RowInterval,
+  type ScanOperation,
   type SentFrame,
   type Submitter,
   type Ticket,

@@ -20,10 +20,11 @@ import {
   type RangeMap,
   ScanRowsBuilder,
 } from '@holdfast/wire';
-import { Client, type ClientOptions } from '../src/index.ts';
+import type { ClientOptions } from '../src/index.ts';
 import { FakeNode, type NodeHost } from './fake-node.ts';
 import { MemoryNetwork } from './memory-network.ts';
 import { VirtualClock } from './virtual-clock.ts';
+import { DirectClient } from '../src/direct/direct-client.ts';
 
 export const USERS = 7 as KeyspaceId;
 
@@ -108,8 +109,8 @@ export class FakeCluster implements NodeHost {
     return this.nodes.get(id)!;
   }
 
-  client(options: Partial<ClientOptions> = {}): Client {
-    return new Client({
+  client(options: Partial<ClientOptions> = {}): DirectClient {
+    return new DirectClient({
       network: this.network,
       clock: this.clock,
       random: new Prng(42),
@@ -118,7 +119,7 @@ export class FakeCluster implements NodeHost {
     });
   }
 
-  async readyClient(options: Partial<ClientOptions> = {}): Promise<Client> {
+  async readyClient(options: Partial<ClientOptions> = {}): Promise<DirectClient> {
     const client = this.client(options);
     await this.clock.settle(client.ready());
     // Connections that are opened in advance.

@@ -6,15 +6,15 @@ import {
 } from '@holdfast/catalog';
 import { decodeInt64, encodeInt64, type KeyspaceId, type NodeId, type Revision } from '@holdfast/io';
 import {
-  type Operation,
-  type OpResult,
-  type RequestedStep,
-  type Transport,
-  readInterval,
-  type RowInterval,
-  type CallOptions,
   asIs,
+  type CallOptions,
   execute,
+  type OperationWithout,
+  type OpResult,
+  readInterval,
+  type RequestedStep,
+  type RowInterval,
+  type Transport,
 } from '@holdfast/transport';
 import { Condition, Consistency, HoldfastError, OpKind } from '@holdfast/wire';
 
@@ -120,7 +120,7 @@ export class ClusterRecords<R> {
     return result.succeeded ? result.revision : undefined;
   }
 
-  #execute(operation: Omit<Operation, 'keyspace'>, { deadlineMs, signal }: CallOptions): Promise<OpResult> {
+  #execute(operation: OperationWithout<'keyspace'>, { deadlineMs, signal }: CallOptions): Promise<OpResult> {
     return execute(this.#transport, { ...operation, keyspace, deadlineMs }, asIs, signal);
   }
 }

@@ -6,17 +6,20 @@ export {
   type ClusterRange,
   type ClusterRecord,
   type ClusterStatus,
+  type DirectCluster,
+  type PlacementDecision,
 } from './cluster/cluster.ts';
 export { IndexAdmin } from './indexes/index-admin.ts';
 export type { IndexFieldOption, IndexInfo, NewIndexOptions, VerifiedIndex } from './indexes/index-info.ts';
 export { IndexStatements } from './indexes/index-statements.ts';
-export type { Indexes } from './indexes/indexes.ts';
+export type { DirectIndexes, Indexes } from './indexes/indexes.ts';
 export { KeyspaceAdmin } from './keyspaces/keyspace-admin.ts';
 export { KeyspacePurger, PURGE_INTERVAL_MS } from './keyspaces/keyspace-purger.ts';
 export {
   changeSettings,
   checkedSettings,
   checkKeyspaceName,
+  type DirectKeyspaces,
   type KeyspaceInfo,
   type Keyspaces,
   type KeyspaceSettings,

@@ -1,18 +1,20 @@
 /** Writes with a lease, a fence or messages. Each becomes one ordinary transaction, with checks and steps on internal rows. */
-import type { Revision } from '@holdfast/io';
+import { assert, EMPTY_BYTES, type Kernels, type Revision } from '@holdfast/io';
 import {
   changeResult,
+  computeFingerprint,
+  isKeyWrite,
   type Operation,
   type OpResult,
   type RequestedCheck,
   type RequestedStep,
+  toKeyTransaction,
+  type TransactionOperation,
   type TransactionRequest,
 } from '@holdfast/transport';
 import {
   allSteps,
   badRequest,
-  Condition,
-  hasCode,
   HoldfastError,
   isWrite,
   OpKind,
@@ -32,6 +34,7 @@ import type { Directory } from './rows/directory.ts';
 import { Draft } from './rows/draft.ts';
 
 interface Parts {
+  readonly kernels: Pick<Kernels, 'sha256'>;
   readonly directory: Directory;
   readonly leases: Leases;
   readonly locks: Locks;
@@ -48,41 +51,70 @@ export function isCoordinated({ lease, fence, transaction }: Operation): boolean
   return (fences ?? enqueue ?? acknowledge) !== undefined || allSteps(transaction).some(attaches);
 }
 
-export async function executeCoordinated(operation: Operation, parts: Parts, call: Call): Promise<OpResult> {
-  const requested = operation.transaction ?? toTransaction(operation);
-  if (operation.transaction !== undefined && (operation.lease ?? operation.fence) !== undefined)
-    throw badRequest('a transaction has its leases in its steps, and a list of fences');
+export async function executeCoordinated(write: Operation, parts: Parts, call: Call): Promise<OpResult> {
+  const operation = isKeyWrite(write) ? toKeyTransaction(write, 'read') : write;
+  assert(operation.kind === OpKind.transaction, 'no other kind has leases, fences or messages');
+  const requested = operation.transaction;
   if (requested.failure.some(({ kind }) => isWrite(kind)))
     throw badRequest('a transaction with a lease, a fence or messages cannot write after a failed check');
-  const attachments = await listAttachments(operation, requested, parts, call);
+  const attachments = await listAttachments(operation, parts, call);
   const known = await Promise.all(
     attachments.map(([lease, entries]) => parts.leases.prepare(lease, entries, call)),
   );
-  const send = async (areKnown: boolean): Promise<OpResult> => {
-    const draft = new Draft();
-    const writers = await addLocksAndQueues(draft, requested, parts, call);
-    for (const [lease, entries] of attachments) parts.leases.attach(draft, lease, entries, areKnown);
-    const result = await commit(operation, requested, draft, call);
-    if (result.succeeded) for (const [keys, writer] of writers) parts.queues.committed(keys, writer);
-    return result;
+  const draft = new Draft();
+  const writers = await addLocksAndQueues(draft, requested, parts, call);
+  for (const [lease, entries] of attachments)
+    parts.leases.attach(draft, lease, entries, !known.includes(false));
+  const fingerprint = operation.idempotencyKey && (await identify(operation, parts, call));
+  const result = await commit({ ...operation, fingerprint }, draft, call);
+  if (result.succeeded) for (const [keys, writer] of writers) parts.queues.committed(keys, writer);
+  return operation === write ? result : toSingleResult(result, result.transaction().results[0]);
+}
+
+/**
+ * The fingerprint of the request. The internal steps cannot identify it, because they depend on which keys its leases have already.
+ * It has the names of keyspaces, because tokens of one tenant can refer to the same keyspace by name and by id.
+ */
+async function identify(
+  { keyspace, transaction }: TransactionOperation,
+  { directory, kernels }: Parts,
+  call: Call,
+): Promise<Uint8Array> {
+  const { checks, success, failure, fences = [], enqueue = [], acknowledge = [] } = transaction;
+  const describe = async <Part extends { readonly keyspace?: Operation['keyspace'] | undefined }>(
+    parts: readonly Part[],
+    toFields: (part: Part) => unknown,
+  ): Promise<unknown[]> => {
+    const described: unknown[] = [];
+    for (const part of parts)
+      described.push([await directory.name(part.keyspace ?? keyspace, call), toFields(part)]);
+    return described;
   };
-  // A write with leases has two forms, and its repetition may have chosen the other one.
-  const areKnown = !known.includes(false);
-  try {
-    return await send(areKnown);
-  } catch (error) {
-    if (attachments.length === 0 || !hasCode(error, 'HF_IDEMPOTENCY_MISMATCH')) throw error;
-    return send(!areKnown);
-  }
+  const withoutKeyspace = (part: object): object => ({ ...part, keyspace: undefined });
+  return computeFingerprint(kernels, [
+    await describe(checks, listCheckFields),
+    await describe(success, listStepFields),
+    await describe(failure, listStepFields),
+    await describe(fences, ({ name, isElection = false, token }) => [name, isElection, token]),
+    await describe(enqueue, withoutKeyspace),
+    await describe(acknowledge, withoutKeyspace),
+  ]);
+}
+
+// A write can be retried alone or in a batch, whose routes spell the defaults differently.
+
+function listCheckFields({ key, condition, revision = 0, value = EMPTY_BYTES }: RequestedCheck): unknown[] {
+  return [key, condition, revision, value];
+}
+
+function listStepFields(step: RequestedStep): unknown[] {
+  const { kind, key, value = EMPTY_BYTES, contentType = EMPTY_BYTES, ttlMs, patchFlags, lease } = step;
+  return [kind, key, value, contentType, ttlMs === 'never' ? 0 : ttlMs, patchFlags, lease];
 }
 
 /** Executes the requested transaction together with internal checks and steps, and leaves those out of the result. */
-async function commit(
-  operation: Operation,
-  requested: TransactionRequest,
-  draft: Draft,
-  call: Call,
-): Promise<OpResult> {
+async function commit(operation: TransactionOperation, draft: Draft, call: Call): Promise<OpResult> {
+  const requested = operation.transaction;
   const placed = <Part extends RequestedCheck | RequestedStep>(part: Part): Part => ({
     ...part,
     keyspace: part.keyspace ?? operation.keyspace,
@@ -92,34 +124,16 @@ async function commit(
   const success = [...requested.success.map(placed), ...draft.success];
   const first: RequestedCheck | RequestedStep | undefined = checks[0] ?? success[0];
   if (first?.keyspace === undefined) throw badRequest('a transaction needs at least one step');
-  const {
-    idempotencyKey,
-    briefRecord,
-    maybeApplied,
-    repeatedSince,
-    consistency,
-    minRevision,
-    context,
-    trace,
-  } = operation;
   const result = await call.execute({
-    kind: OpKind.transaction,
+    ...operation,
     keyspace: first.keyspace,
+    keyspaceId: undefined,
     key: first.key,
     transaction: { checks, success, failure: requested.failure.map(placed) },
-    idempotencyKey,
-    briefRecord,
-    maybeApplied,
-    repeatedSince,
-    consistency,
-    minRevision,
-    context,
-    trace,
   });
   const { failedCheck, results } = result.transaction();
   const refusal = failedCheck === undefined ? undefined : draft.refusals[failedCheck];
   if (refusal !== undefined) throw refusal();
-  if (operation.transaction === undefined) return toSingleResult(result, results[0]);
   const answer: TransactionAnswer =
     failedCheck === undefined
       ? { failedCheck, results: results.slice(0, requested.success.length) }
@@ -156,8 +170,7 @@ async function addLocksAndQueues(
 
 /** Each lease of the transaction, with the distinct entries for its keys. */
 async function listAttachments(
-  { keyspace }: Operation,
-  { success }: TransactionRequest,
+  { keyspace, transaction: { success } }: TransactionOperation,
   { directory }: Parts,
   call: Call,
 ): Promise<readonly (readonly [number, readonly string[]])[]> {
@@ -169,37 +182,6 @@ async function listAttachments(
     attachments.push([lease, [...entries]]);
   }
   return attachments;
-}
-
-/** The transaction that stands for a put, a deletion or an increment. It reads the key to report the revision of a mismatch. */
-function toTransaction(operation: Operation): TransactionRequest {
-  const {
-    kind,
-    key,
-    value,
-    contentType,
-    ttlMs,
-    patchFlags,
-    where,
-    lease,
-    fence,
-    revision,
-    condition = Condition.none,
-  } = operation;
-  if (kind !== OpKind.put && kind !== OpKind.increment && (kind !== OpKind.delete || lease !== undefined))
-    throw badRequest(
-      'only puts, patches and increments take a lease, and only they and deletions take a fence',
-    );
-  if (typeof ttlMs === 'object') throw badRequest('a write with a lease or a fence takes no time of expiry');
-  const checks: RequestedCheck[] = [];
-  if (condition !== Condition.none) checks.push({ key, condition, revision });
-  if (where !== undefined) checks.push({ key, condition: Condition.matches, value: where });
-  return {
-    checks,
-    success: [{ kind, key, value, contentType, ttlMs, patchFlags, lease }],
-    failure: checks.length === 0 ? [] : [{ kind: OpKind.get, key }],
-    fences: fence === undefined ? [] : [fence],
-  };
 }
 
 function toSingleResult(

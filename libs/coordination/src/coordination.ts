@@ -15,6 +15,7 @@ import type {
   CallOptions,
   Delivery,
   Fence,
+  Idempotency,
   LockName,
   Named,
   NewMessage,
@@ -26,7 +27,7 @@ export interface RequestOptions
   extends CallOptions, Pick<Operation, 'tenant' | 'leaseTenant' | 'repeatedSince'> {}
 
 /** For the requests that are one transaction, which can be repeated under an idempotency key. */
-export interface WriteOptions extends RequestOptions, Pick<Operation, 'idempotencyKey' | 'briefRecord'> {}
+export interface WriteOptions extends RequestOptions, Idempotency {}
 
 export interface LeaseGrant {
   readonly id: number;

@@ -1,4 +1,4 @@
-import type { KeyspaceId, Random } from '@holdfast/io';
+import { type Kernels, type KeyspaceId, pureKernels, type Random } from '@holdfast/io';
 import type { Delivery, Fence, Named, NewMessage, Operation, OpResult, Transport } from '@holdfast/transport';
 import { HoldfastError } from '@holdfast/wire';
 import { executeCoordinated } from './coordinated-write.ts';
@@ -28,6 +28,7 @@ type Result<Method extends keyof Coordination> = ReturnType<Coordination[Method]
 /** {@link Coordination} over connections to the nodes. It has no state that matters, so any number of them can work together. */
 export class Coordinator implements Coordination {
   readonly #transport: Transport;
+  readonly #kernels: Kernels;
   readonly #directory: Directory;
   readonly #leases: Leases;
   readonly #locks: Locks;
@@ -35,8 +36,14 @@ export class Coordinator implements Coordination {
   readonly #rateLimits: RateLimits;
 
   /** @param transport must apply every write once, also after a lost response */
-  constructor(transport: Transport, keyspaces: InternalKeyspaces, random: Random) {
+  constructor(
+    transport: Transport,
+    keyspaces: InternalKeyspaces,
+    random: Random,
+    kernels: Kernels = pureKernels,
+  ) {
     this.#transport = transport;
+    this.#kernels = kernels;
     this.#directory = new Directory(keyspaces);
     this.#leases = new Leases(this.#directory);
     this.#locks = new Locks(this.#directory, this.#leases, random);
@@ -132,6 +139,7 @@ export class Coordinator implements Coordination {
     const { deadlineMs, tenant, leaseTenant, repeatedSince, fence, transaction } = operation;
     const { fences = [], enqueue = [], acknowledge = [] } = transaction ?? {};
     const parts = {
+      kernels: this.#kernels,
       directory: this.#directory,
       leases: this.#leases,
       locks: this.#locks,

@@ -49,6 +49,7 @@ export {
   refuseUnknownRoutes,
 } from './server/http-edge.ts';
 export { type AnsweredRequest, HTTP_METRICS, HttpRequests, isOpenEnded } from './server/http-requests.ts';
+export { type InterceptedInput, interceptInput } from './server/node-internals.ts';
 export { requestIds } from './server/request-id.ts';
 export { sendBeforeClose } from './server/send-before-close.ts';
 export { listenWidely } from './server/wide-listen.ts';

@@ -29,7 +29,7 @@ export {
   QueryRequestError,
 } from './message/query-request.ts';
 export { planStatement } from './plan/plan-statement.ts';
-export { listResultColumns } from './plan/result-columns.ts';
+export { listResultColumns, usesColumn } from './plan/result-columns.ts';
 export { checkLookup, IndexNotReadyError } from './plan/table-plan.ts';
 export type { SelectPlan } from './plan/select-plan.ts';
 export type { KeyStatistics } from './plan/statistics.ts';

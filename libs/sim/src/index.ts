@@ -21,3 +21,4 @@ export { buildSetValue, SetWorkload } from './workloads/set-workload.ts';
 export type { Workload } from './workloads/workload.ts';
 export { leaderlessProblems } from './checkers/leaderless.ts';
 export { LatestWorker, LeaderlessWorkload } from './leaderless/leaderless-workload.ts';
+export { asDirect } from './rig/as-direct.ts';

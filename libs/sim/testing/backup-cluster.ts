@@ -1,5 +1,5 @@
 import type { BackupWorld, ObjectStore } from '@holdfast/backup';
-import type { Client } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { Prng } from '@holdfast/io';
 import type { NodeSettings } from '@holdfast/store';
 import { uncompressedCodec } from '../src/world/backup-codec.ts';
@@ -7,7 +7,7 @@ import { CalmCluster } from './calm-cluster.ts';
 
 /** A simulated cluster with a client, and a place for backups. */
 export class BackupCluster extends CalmCluster {
-  readonly client: Client;
+  readonly client: DirectClient;
   readonly backups: BackupWorld;
 
   constructor(seed: number, objects: ObjectStore, settings: Partial<NodeSettings> = {}) {

@@ -1,6 +1,6 @@
 import { type BackupWorld, type ChosenBackup, listBackups, restoreBackup } from '@holdfast/backup';
 import type { RestoreBackupOptions } from '@holdfast/backup';
-import type { Client } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { decodeUtf8 } from '@holdfast/io';
 import type { NodeSettings } from '@holdfast/store';
 import { expect } from 'vitest';
@@ -19,7 +19,7 @@ export interface StoredManifest {
 
 /** A cluster of one node whose processes share a bucket, and a record of what was written to it. */
 export class RepositoryCluster extends CalmCluster {
-  readonly client: Client;
+  readonly client: DirectClient;
   readonly bucket: Bucket;
   readonly #writes: { readonly revision: number; readonly key: string; readonly value?: number }[] = [];
   #names: number;

@@ -1,4 +1,5 @@
-import type { Client, ClientObserver } from '@holdfast/client';
+import type { ClientObserver } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import type { Coverage } from '../src/checkers/violation.ts';
 import { SimulatedCluster } from '../src/cluster/simulated-cluster.ts';
 import type { StoreClusterOptions } from '../src/cluster/store-cluster.ts';
@@ -35,7 +36,7 @@ export class CalmCluster {
   }
 
   /** A client on its own machine. */
-  connect(index: number, observer: ClientObserver = {}): Client {
+  connect(index: number, observer: ClientObserver = {}): DirectClient {
     return this.cluster.connect(index, observer);
   }
 

@@ -1,4 +1,4 @@
-import { Client } from '@holdfast/client';
+import { DirectClient } from '@holdfast/client/direct';
 import { sleep } from '@holdfast/io';
 import { CLUSTER_ID } from '../src/cluster/store-cluster.ts';
 import { CalmCluster } from './calm-cluster.ts';
@@ -8,9 +8,9 @@ export class CoordinationCluster extends CalmCluster {
   readonly #clock = this.cluster.client(0).clock;
 
   /** A client as `connect` returns it, on a machine of its own. */
-  open(): { readonly db: Client; readonly host: string } {
+  open(): { readonly db: DirectClient; readonly host: string } {
     const environment = this.cluster.client(this.cluster.clientHosts.length);
-    const db = new Client({
+    const db = new DirectClient({
       ...environment,
       seeds: this.cluster.addresses,
       clusterId: CLUSTER_ID,
@@ -30,7 +30,7 @@ export class CoordinationCluster extends CalmCluster {
 
 /** Runs `test` with a client of a new cluster, for at most an hour of virtual time. */
 export async function inCluster(
-  test: (db: Client, world: CoordinationCluster) => Promise<void>,
+  test: (db: DirectClient, world: CoordinationCluster) => Promise<void>,
 ): Promise<void> {
   const world = new CoordinationCluster().start();
   const { db } = world.open();

@@ -1,4 +1,4 @@
-import { Client } from '@holdfast/client';
+import { DirectClient } from '@holdfast/client/direct';
 import { nodeId, readWholeFile, replaceFile } from '@holdfast/io';
 import {
   applyRecovery,
@@ -68,9 +68,9 @@ export class DisasterCluster extends CalmCluster {
   }
 
   /** A new client that knows the running nodes. */
-  client(): Client {
+  client(): DirectClient {
     const seeds = Array.from(this.nodes.values(), ({ address }) => address);
-    return new Client({
+    return new DirectClient({
       ...this.cluster.client(this.#clients++),
       seeds,
       clusterId: CLUSTER_ID,

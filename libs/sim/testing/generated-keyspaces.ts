@@ -1,5 +1,6 @@
-import type { Client, KeyspaceSettings } from '@holdfast/client';
+import type { KeyspaceSettings } from '@holdfast/client';
 import { HoldfastError } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { type Random, randomChance, randomInteger, randomPick } from '@holdfast/io';
 
 const KINDS = ['plain', 'indexed', 'unique', 'latest', 'counter', 'set', 'concurrent'] as const;
@@ -21,7 +22,7 @@ export interface SeenRow {
 
 /** Creates one keyspace of every kind, with random settings. The default keyspace is one of the strong ones. */
 export async function generateKeyspaces(
-  client: Client,
+  client: DirectClient,
   random: Random,
 ): Promise<readonly GeneratedKeyspace[]> {
   const defaultKind = randomPick(random, KINDS.slice(0, 3));
@@ -60,7 +61,7 @@ export async function generateKeyspaces(
 
 /** Gives a keyspace a default time to live and limits that many of its rows do not meet. */
 export async function tightenSettings(
-  client: Client,
+  client: DirectClient,
   random: Random,
   { name, kind }: GeneratedKeyspace,
 ): Promise<void> {
@@ -74,7 +75,7 @@ export async function tightenSettings(
 
 /** One random write. Unique values move between rows. Refusals that the data explain are ignored. */
 export async function writeRandomly(
-  client: Client,
+  client: DirectClient,
   random: Random,
   { name, kind }: GeneratedKeyspace,
 ): Promise<void> {
@@ -95,7 +96,7 @@ export async function writeRandomly(
 }
 
 /** Writes one row of each leaderless keyspace again, with the same value. Concurrent values would add up, and are left out. */
-export async function rewriteLeaderless(client: Client): Promise<void> {
+export async function rewriteLeaderless(client: DirectClient): Promise<void> {
   await Promise.all([
     client.keyspace('latest').set('w', 1, { ttlMs: 'never' }),
     client.keyspace('counter').increment('w', 0),
@@ -105,7 +106,7 @@ export async function rewriteLeaderless(client: Client): Promise<void> {
 
 /** The rows of a keyspace as an application sees them, each with its revision. */
 export async function readRows(
-  client: Client,
+  client: DirectClient,
   name: string,
   revision?: number,
 ): Promise<readonly (readonly [SeenRow, number])[]> {
@@ -118,7 +119,7 @@ export async function readRows(
 }
 
 /** The settings and the indexes of a keyspace, without what differs between clusters. */
-export async function readDefinition(client: Client, name: string): Promise<object> {
+export async function readDefinition(client: DirectClient, name: string): Promise<object> {
   const info = await client.keyspaces.describe(name);
   if (info === undefined) throw new Error(`there is no keyspace ${name}`);
   const { replication, defaultTtlMs, keyBytesMax, valueBytesMax, retentionMs } = info;

@@ -1,19 +1,13 @@
 /** Requests that go to the limits of docs/limits.md and one beyond. Each case has a keyspace, and all are in one range. */
 import { companionName } from '@holdfast/catalog';
-import {
-  bytes,
-  type Client,
-  HoldfastError,
-  type Keyspace,
-  type KeyspaceSettings,
-  text,
-} from '@holdfast/client';
+import { bytes, HoldfastError, type Keyspace, type KeyspaceSettings, text } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { decodeUtf8, EMPTY_BYTES, utf8 } from '@holdfast/io';
 import { keyWithRevision, OpKind, REVISION_SUFFIX_BYTES } from '@holdfast/wire';
 import { expect } from 'vitest';
 
 export interface CaseContext {
-  readonly db: Client;
+  readonly db: DirectClient;
   readonly name: string;
   readonly keys: Keyspace<unknown>;
   /** Resolves when the index is built. */
@@ -21,7 +15,7 @@ export interface CaseContext {
 }
 
 type IndexArguments =
-  Parameters<Client['indexes']['create']> extends [unknown, unknown, ...infer Rest] ? Rest : never;
+  Parameters<DirectClient['indexes']['create']> extends [unknown, unknown, ...infer Rest] ? Rest : never;
 
 export interface LimitCase {
   /** Ids for `limitOf`. Their values are passed to `run` in this order. */

@@ -1,5 +1,6 @@
 import { createBackup, DirectoryStore, restoreBackup } from '@holdfast/backup';
-import { bytes, type Client } from '@holdfast/client';
+import { bytes } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { pureKernels, sleep, utf8 } from '@holdfast/io';
 import { dataKey } from '@holdfast/store';
 import { expect } from 'vitest';
@@ -19,7 +20,7 @@ export class LimitsCluster extends BackupCluster {
     this.#objects = objects;
   }
 
-  run<T>(work: (db: Client) => Promise<T>): Promise<T> {
+  run<T>(work: (db: DirectClient) => Promise<T>): Promise<T> {
     return this.within(
       this.client.ready(WAIT_MS_MAX).then(() => work(this.client)),
       WAIT_MS_MAX,
@@ -31,7 +32,7 @@ export class LimitsCluster extends BackupCluster {
   }
 
   /** Resolves when the index is built. */
-  async createIndex(...wanted: Parameters<Client['indexes']['create']>): Promise<void> {
+  async createIndex(...wanted: Parameters<DirectClient['indexes']['create']>): Promise<void> {
     const { indexes } = this.client;
     for (let { state } = await indexes.create(...wanted); state !== 'ready'; await this.sleep(50)) {
       ({ state } = await indexes.describe(wanted[0], wanted[1]));
@@ -85,7 +86,7 @@ export class LimitsCluster extends BackupCluster {
   }
 
   /** Ranges refuse a change while they complete the previous one. */
-  #retry(change: (db: Client) => Promise<void>): Promise<void> {
+  #retry(change: (db: DirectClient) => Promise<void>): Promise<void> {
     return this.run(async (db) => {
       for (let tries = 1; ; tries++) {
         try {

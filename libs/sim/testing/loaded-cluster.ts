@@ -1,4 +1,4 @@
-import type { Client } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { Prng } from '@holdfast/io';
 import { expect } from 'vitest';
 import type { StoreClusterOptions } from '../src/cluster/store-cluster.ts';
@@ -8,7 +8,7 @@ import { CalmCluster } from './calm-cluster.ts';
 
 /** A running cluster with a load of reads and writes, and a client that changes it. */
 export class LoadedCluster extends CalmCluster {
-  readonly admin: Client;
+  readonly admin: DirectClient;
   readonly workload: RegisterWorkload;
 
   constructor(options: Partial<StoreClusterOptions> & Pick<StoreClusterOptions, 'seed'>) {

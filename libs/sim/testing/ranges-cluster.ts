@@ -1,4 +1,5 @@
-import { Client, type WatchEvent } from '@holdfast/client';
+import type { WatchEvent } from '@holdfast/client';
+import { DirectClient } from '@holdfast/client/direct';
 import { expect } from 'vitest';
 import { CLUSTER_ID } from '../src/cluster/store-cluster.ts';
 import type { Server } from '../src/cluster/server.ts';
@@ -24,7 +25,7 @@ export async function collect<T>(rows: AsyncIterable<T>): Promise<readonly T[]> 
 
 /** A running cluster for tests that change its ranges while their keys are in use. */
 export class RangesCluster extends CalmCluster {
-  readonly client: Client;
+  readonly client: DirectClient;
 
   constructor() {
     super();
@@ -41,7 +42,7 @@ export class RangesCluster extends CalmCluster {
    * Cuts the node that leads most ranges off from the others, which elect new leaders. It notices that only after seconds.
    * @returns that node, and a client that knows the others only
    */
-  async replaceLeaderUnnoticed(): Promise<{ readonly old: Server; readonly other: Client }> {
+  async replaceLeaderUnnoticed(): Promise<{ readonly old: Server; readonly other: DirectClient }> {
     const { servers, network } = this.cluster;
     const led = (server: Server): number =>
       [...server.node!.ranges.values()].filter(({ isLeader }) => isLeader).length;
@@ -53,7 +54,7 @@ export class RangesCluster extends CalmCluster {
     }
     await this.pass(1000);
     const seeds = others.map(({ address }) => address);
-    return { old, other: new Client({ ...this.cluster.client(1), seeds, clusterId: CLUSTER_ID }) };
+    return { old, other: new DirectClient({ ...this.cluster.client(1), seeds, clusterId: CLUSTER_ID }) };
   }
 
   /** Keys with a time to live are watched while their range changes: each expires, and no event is lost or repeated. */

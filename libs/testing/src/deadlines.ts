@@ -1,4 +1,5 @@
-import { type Activity, type Client, HoldfastError, type Keyspace } from '@holdfast/client';
+import { type Activity, HoldfastError, type Keyspace } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import type { Clock } from '@holdfast/io';
 import { wallMsOfRevision } from '@holdfast/wire';
 
@@ -22,14 +23,14 @@ interface Deadline {
  * the machines sleep. This class finds them in the rows, and does what those clocks would have caused.
  */
 export class Deadlines {
-  readonly #connect: () => Client;
+  readonly #connect: () => DirectClient;
   readonly #clock: Clock;
-  #client: Client | undefined;
+  #client: DirectClient | undefined;
   /** By id: when a lease was last known to have a holder who would have renewed it. */
   #aliveMs = new Map<number, number>();
   #caughtUpMs = 0;
 
-  constructor(connect: () => Client, clock: Clock) {
+  constructor(connect: () => DirectClient, clock: Clock) {
     this.#connect = connect;
     this.#clock = clock;
   }
@@ -62,7 +63,7 @@ export class Deadlines {
     }
   }
 
-  get #db(): Client {
+  get #db(): DirectClient {
     return (this.#client ??= this.#connect());
   }
 

@@ -1,4 +1,5 @@
-import { Client, type ClientOptions } from '@holdfast/client';
+import type { ClientOptions } from '@holdfast/client';
+import { DirectClient } from '@holdfast/client/direct';
 import type { ServedClient } from '@holdfast/gateway/serve-client';
 import { type Clock, Prng, type RangeId } from '@holdfast/io';
 import { CLUSTER_ID, Coverage, Scheduler, StoreCluster, type StoreClusterOptions } from '@holdfast/sim';
@@ -66,7 +67,7 @@ export class TestCluster implements AsyncDisposable {
   readonly #faults: SeededFaultInjector;
   /** Of a machine without a process of its own. */
   readonly #clock: Clock;
-  readonly #clients: Client[] = [];
+  readonly #clients: DirectClient[] = [];
   readonly #gateways: ServedClient[] = [];
   #failure: Error | undefined;
 
@@ -115,7 +116,7 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /** An ordinary client, as `connect` of `@holdfast/client` returns it. The cluster closes it. */
-  connect(options: TestClientOptions = {}): Client {
+  connect(options: TestClientOptions = {}): DirectClient {
     return this.#travel.follow(this.#client({ exactlyOnce: true, ...options }), 'test');
   }
 
@@ -170,10 +171,10 @@ export class TestCluster implements AsyncDisposable {
     return this.close();
   }
 
-  #client(options: Partial<ClientOptions>): Client {
+  #client(options: Partial<ClientOptions>): DirectClient {
     const environment = this.#cluster.client(this.#cluster.clientHosts.length);
     const { host } = environment.process;
-    const client = new Client({
+    const client = new DirectClient({
       ...environment,
       seeds: this.#cluster.addresses,
       clusterId: CLUSTER_ID,

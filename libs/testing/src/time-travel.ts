@@ -1,6 +1,7 @@
 // Imported, so that the fake timers of a test runner do not replace them.
 import { clearTimeout, setImmediate, setTimeout } from 'node:timers';
-import type { Activity, Client } from '@holdfast/client';
+import type { Activity } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { asError, type Clock } from '@holdfast/io';
 import type { Deadlines } from './deadlines.ts';
 import type { VirtualTime } from './virtual-time.ts';
@@ -30,7 +31,7 @@ export interface TimeTravelParts {
  */
 export class TimeTravel {
   readonly #parts: TimeTravelParts;
-  readonly #clients: Client[] = [];
+  readonly #clients: DirectClient[] = [];
   /** Requests of `client.coordination` that wait. */
   readonly #polls = { test: new Set<Activity>(), gateway: new Set<Activity>() };
   /** The end of the journeys that have begun or are due. They run one after the other. */
@@ -51,7 +52,7 @@ export class TimeTravel {
   }
 
   /** Takes the holds and the waits of a client into account. */
-  follow(client: Client, user: 'test' | 'gateway'): Client {
+  follow(client: DirectClient, user: 'test' | 'gateway'): DirectClient {
     this.#clients.push(client);
     const polls = this.#polls[user];
     for (const name of ['acquire', 'inspectLock', 'receive'] as const) {

@@ -1,4 +1,4 @@
-import type { OpResult } from './operation.ts';
+import type { OpResult } from './op-result.ts';
 
 /**
  * The result of a write with some members replaced. The members of a result are getters with private state, which neither a spread

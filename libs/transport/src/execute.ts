@@ -1,7 +1,8 @@
 import type { HoldfastError } from '@holdfast/wire';
-import type { Operation, OpResult, OpSink } from './operation.ts';
+import type { Operation } from './operation.ts';
 import type { Transport } from './transport.ts';
 import type { AbortSignalLike } from './call-options.ts';
+import type { OpResult, OpSink } from './op-result.ts';
 
 /** Converts a result for the caller. */
 export type MapResult<T> = (result: OpResult, operation: Operation) => T;

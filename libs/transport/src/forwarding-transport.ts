@@ -1,8 +1,9 @@
 import type { Cancel, Clock } from '@holdfast/io';
 import type { HoldfastError } from '@holdfast/wire';
-import type { Operation, OpSink } from './operation.ts';
+import type { Operation } from './operation.ts';
 import type { ClusterTopology, ReadyCallback, Ticket, Transport } from './transport.ts';
 import type { WatchHandle, WatchQuery, WatchSink } from './watch-query.ts';
+import type { OpSink } from './op-result.ts';
 
 /** The base of transports that change some operations, and pass everything else on to another one. */
 export abstract class ForwardingTransport implements Transport {

@@ -2,22 +2,43 @@ export type { AbortSignalLike, CallOptions } from './call-options.ts';
 export { capture } from './capture.ts';
 export { changeResult } from './change-result.ts';
 export type { CoordinatedSteps, Delivery, Fence, LockName, Named, NewMessage } from './coordinated.ts';
+export { computeFingerprint } from './fingerprint.ts';
 export { ForwardingTransport } from './forwarding-transport.ts';
 export { asIs, execute, type MapResult } from './execute.ts';
 export { readInterval, type RowInterval } from './interval-rows.ts';
 export { type Key, keyBytes } from './key.ts';
+export { isKeyWrite, toKeyTransaction } from './key-transaction.ts';
+export type { OpResult, OpSink, ReplicaRole } from './op-result.ts';
 export {
+  type ChangeSetOperation,
+  type ConditionFields,
+  type DataOperation,
+  type DeleteOperation,
+  type DeleteRangeOperation,
+  type EvaluateOperation,
+  type Exact,
   type ExpiryTime,
+  type GetOperation,
+  type Idempotency,
+  type IdempotencyScope,
+  type IncrementOperation,
   keepExpiry,
+  type KeyWrite,
+  type LookupOperation,
   type Operation,
-  type OpResult,
-  type OpSink,
-  type ReplicaRole,
+  type OperationWithout,
+  type PutOperation,
+  type RangeChangeOperation,
+  type ReadFields,
   type RequestedCheck,
   type RequestedStep,
+  type RestoreRowsOperation,
   revisionRefusal,
+  type ScanOperation,
+  type TransactionOperation,
   type TransactionRequest,
   type Ttl,
+  type WriteFields,
 } from './operation.ts';
 export { boundInKeyspace, rangeKey, readRangeKey } from './range-key.ts';
 export type { OperationTrace, SentFrame } from './trace.ts';

@@ -1,6 +1,7 @@
 import { copyBytes } from '@holdfast/io';
 import { OpKind, type ScanRowsReader } from '@holdfast/wire';
-import type { Operation, OpResult } from './operation.ts';
+import type { ScanOperation } from './operation.ts';
+import type { OpResult } from './op-result.ts';
 
 export interface RowInterval {
   readonly start: Uint8Array;
@@ -12,7 +13,7 @@ export interface RowInterval {
   readonly limit?: number;
 }
 
-type Page = Pick<Operation, 'kind' | 'keyspaceId' | 'key' | 'endKey' | 'reverse' | 'limit'>;
+type Page = Pick<ScanOperation, 'kind' | 'keyspaceId' | 'key' | 'endKey' | 'reverse' | 'limit'>;
 
 /**
  * Reads an interval page by page. All pages are of one keyspace, even if its name is reused in between.

@@ -1,13 +1,9 @@
-import type { KeyspaceId, NodeId, RangeId, Revision } from '@holdfast/io';
+import type { KeyspaceId, NodeId, RangeId } from '@holdfast/io';
 import {
   type Condition,
   type Consistency,
   HoldfastError,
-  type OperationRecord,
   type OpKind,
-  type Outcome,
-  type ScanRowsReader,
-  type TransactionAnswer,
   type TransactionStep,
   type WriteWindow,
 } from '@holdfast/wire';
@@ -31,100 +27,28 @@ export function keepExpiry(expiresAtMs: number): ExpiryTime | 'never' {
   return expiresAtMs === 0 ? 'never' : { atMs: expiresAtMs };
 }
 
-/**
- * One operation on bytes. Keys and values are not copied: do not change them until the operation has settled, because a
- * retry reads them again. The client chooses a `WriteWindow` for each attempt itself; a proxy passes on that of its caller.
- */
-export interface Operation extends WriteWindow {
-  readonly kind: OpKind;
+/** What every operation has. */
+interface BaseOperation<Kind extends OpKind> {
+  readonly kind: Kind;
   /** Its name, or its id if known. */
   readonly keyspace: string | KeyspaceId;
   /**
-   * For an operation that continues an earlier one, such as the next page of a scan: its {@link OpResult.keyspaceId}. If `keyspace` has
-   * another id now, the operation fails with `HF_KEYSPACE_NOT_FOUND`. Default 0: any id.
+   * For an operation that continues an earlier one, such as the next page of a scan: the `keyspaceId` of its result. If `keyspace`
+   * has another id now, the operation fails with `HF_KEYSPACE_NOT_FOUND`. Default 0: any id.
    */
   readonly keyspaceId?: number | undefined;
-  /** 1 to KEY_BYTES_MAX bytes. Scan: the first key, may be empty. */
+  /** 1 to KEY_BYTES_MAX bytes. For an interval, it is the first key, and may be empty. */
   readonly key: Uint8Array;
-  /** Put: at most VALUE_BYTES_MAX bytes. Increment: 8 bytes, two's complement, little-endian. */
-  readonly value?: Uint8Array | undefined;
-  /** Put: ASCII bytes, at most CONTENT_TYPE_BYTES_MAX. */
-  readonly contentType?: Uint8Array | undefined;
-  /**
-   * Put: `PatchFlag`s, with which `value` is a patch. The result has the returned document, if any, and always says whether the key had
-   * a value. Not in leaderless keyspaces.
-   */
-  readonly patchFlags?: number | undefined;
-  /** Put, deletion: a condition on fields, from `encodeFieldCondition`, which must hold besides `condition`. Likewise. */
-  readonly where?: Uint8Array | undefined;
-  /** Put, increment: attaches the key to this lease, in place of an expiry. Otherwise `HF_LEASE_NOT_FOUND`. */
-  readonly lease?: number | undefined;
-  /** For proxies: the name of a tenant. Leases that it grants belong to it, and it finds no others. Default: all leases. */
-  readonly leaseTenant?: string | undefined;
-  /** Put, deletion, increment: only while this grant holds its lock. Otherwise `HF_LOCK_NOT_HELD`. */
-  readonly fence?: Fence | undefined;
-  /** Write: its condition. */
-  readonly condition?: Condition | undefined;
-  /** Write: the revision that `Condition.revisionEquals` compares with. Read: read at this revision. */
-  readonly revision?: number | undefined;
-  /** Put, and increment of a new counter. Default: that of the keyspace. An {@link ExpiryTime} is for puts, and not over HTTP. */
-  readonly ttlMs?: Ttl | ExpiryTime | undefined;
-  /** Write: 1 to IDEMPOTENCY_KEY_BYTES_MAX bytes. With it, a write with an unknown outcome is repeated. */
-  readonly idempotencyKey?: Uint8Array | undefined;
-  /**
-   * Write: the idempotency key belongs to this call only, so its record is kept for five minutes instead of a day.
-   * `long-call`: it belongs to this call, but the call can outlast a brief record. Leaderless keyspaces keep no records,
-   * and accept only keys that belong to one call.
-   */
-  readonly briefRecord?: boolean | 'long-call' | undefined;
-  /** An earlier attempt of the caller may have been applied. Leaderless keyspaces then reject an increment as `unknown`. */
-  readonly maybeApplied?: boolean | undefined;
-  /** The operation waits for a range map that is requested after its submission. No effect when a gateway stands between. */
-  readonly needsNewMap?: boolean | undefined;
-  /** For restores into leaderless keyspaces: the limits of the keyspace are for new values, not for those that it had. */
-  readonly ignoresLimits?: boolean | undefined;
-  /** A write of the restore of a whole cluster. A leaderless keyspace accepts it only until that restore has ended. */
-  readonly isCompleteRestore?: boolean | undefined;
-  /**
-   * For a proxy whose caller repeats a write: a revision from before the first attempt, or 0. If one of the keyspaces has replaced
-   * another one of its name since then, the operation fails with `HF_KEYSPACE_NOT_FOUND`, because the record of the first attempt
-   * is gone. Default: this is no repetition.
-   */
-  readonly repeatedSince?: number | undefined;
-  /** Read: default strong. */
-  readonly consistency?: Consistency | undefined;
-  /** Bounded read: greatest age of the response. */
-  readonly maxStalenessMs?: number | undefined;
-  /** Weaker read: only this node answers, from its own replica. Default: any. */
-  readonly node?: NodeId | undefined;
-  /** Weaker read: the lowest acceptable revision. A strong read includes all completed writes anyway. */
-  readonly minRevision?: number | undefined;
-  /** Write in a leaderless keyspace that keeps concurrent values: {@link OpResult.context} of a read, whose values it replaces. */
-  readonly context?: Uint8Array | undefined;
   /** Longest time until the caller gets a result, in milliseconds. Default: that of the client. */
   readonly deadlineMs?: number | undefined;
-  /** Scan: the key after the last, above `key`; empty = to the end of the keyspace. */
-  readonly endKey?: Uint8Array | undefined;
-  /** Scan: most rows in this response; 0 = the limit of the node. */
-  readonly limit?: number | undefined;
-  /** Scan: most bytes of rows in this response; 0 = the limit of the node. */
-  readonly limitBytes?: number | undefined;
-  /** Scan: from the last key to the first. */
-  readonly reverse?: boolean | undefined;
-  /** Scan: without values. */
-  readonly keysOnly?: boolean | undefined;
-  /** Scan: return only the number of rows: {@link OpResult.count}. */
-  readonly countOnly?: boolean | undefined;
-  /** Strong scan of the latest state: the response has the revision of the snapshot. */
-  readonly pinned?: boolean | undefined;
-  /** Write: set {@link OpResult.found} to whether the key had a value before. Costs a read. */
-  readonly returnExisted?: boolean | undefined;
-  /** Transaction: its steps; `key` is that of the first one, or any key if it has nothing but {@link CoordinatedSteps}. */
-  readonly transaction?: TransactionRequest | undefined;
-  /** Statement for a gateway: it may change rows or indexes, so a lost response leaves its outcome unknown. */
-  readonly isChange?: boolean | undefined;
-  /** Lookup: the range to ask. Default: all. */
-  readonly range?: RangeId | undefined;
+  /**
+   * For a gateway whose caller retries a request with an unknown outcome: a revision from before the first attempt, or 0. What could
+   * apply the request twice is then refused: a keyspace that has replaced another one of its name since that revision
+   * (`HF_KEYSPACE_NOT_FOUND`), and an increment in a leaderless keyspace. Default: this is no retry.
+   */
+  readonly repeatedSince?: number | undefined;
+  /** The operation waits for a range map that is requested after its submission. No effect over HTTP. */
+  readonly needsNewMap?: boolean | undefined;
   /**
    * For clients that act for several tenants: the tenant of the operation, a number above 0, u32. A tenant with many
    * operations waits for its turn, here and at the nodes, without delaying the others. Default: none.
@@ -133,6 +57,218 @@ export interface Operation extends WriteWindow {
   /** Follows the operation. Default: that of `ClientOptions.trace`. */
   readonly trace?: OperationTrace | undefined;
 }
+
+/** Which state a read sees, and which replica may serve it. */
+export interface ReadFields {
+  /** Default: strong, or the level of a leaderless keyspace. */
+  readonly consistency?: Consistency | undefined;
+  /** Reads the state at this revision. Default 0: the latest one. */
+  readonly revision?: number | undefined;
+  /** For a bounded read: the greatest age of the response, in milliseconds. */
+  readonly maxStalenessMs?: number | undefined;
+  /** For a weaker read: the lowest acceptable revision. A strong read includes all completed writes anyway. */
+  readonly minRevision?: number | undefined;
+  /** For a weaker read: only this node answers, from its own replica. Default: any. */
+  readonly node?: NodeId | undefined;
+}
+
+/**
+ * Who has chosen an idempotency key, if not the application. `call`: it was generated for the attempts of one call, so its record is
+ * kept for five minutes instead of a day. `long-call`: likewise, but the call can last longer than that. Leaderless keyspaces keep
+ * no records, and accept only generated keys.
+ */
+export type IdempotencyScope = 'call' | 'long-call';
+
+/** What makes a retry of a write recognizable (docs/retries.md). */
+export interface Idempotency {
+  /** 1 to IDEMPOTENCY_KEY_BYTES_MAX bytes. With it, a write with an unknown outcome is retried. */
+  readonly idempotencyKey?: Uint8Array | undefined;
+  readonly idempotencyScope?: IdempotencyScope | undefined;
+}
+
+/**
+ * What all writes of data have. The client chooses a `WriteWindow` for each attempt itself; a gateway passes on that of its caller.
+ * A strong keyspace refuses a level and a context.
+ */
+export interface WriteFields extends Idempotency, WriteWindow {
+  /** In a leaderless keyspace: how many replicas must have the write. Default: the level of the keyspace. */
+  readonly consistency?: Consistency | undefined;
+  /** In a leaderless keyspace: a revision that the write must follow. */
+  readonly minRevision?: number | undefined;
+  /** Where concurrent values are kept: the `context` of a read, whose values the write replaces. */
+  readonly context?: Uint8Array | undefined;
+  /** For gateways: the name of a tenant. The write finds only the leases of that tenant. Default: all leases. */
+  readonly leaseTenant?: string | undefined;
+  /** For restores into leaderless keyspaces: the limits of the keyspace are for new values, not for those that it had. */
+  readonly ignoresLimits?: boolean | undefined;
+  /** A write of the restore of a whole cluster. A leaderless keyspace accepts it only until that restore has ended. */
+  readonly isCompleteRestore?: boolean | undefined;
+}
+
+/** The conditions of a write of one key. */
+export interface ConditionFields {
+  readonly condition?: Condition | undefined;
+  /** What `Condition.revisionEquals` compares with. */
+  readonly revision?: number | undefined;
+  /** The write is applied only while this grant holds its lock. Otherwise `HF_LOCK_NOT_HELD`. */
+  readonly fence?: Fence | undefined;
+  /** Sets `found` of the result to whether the key had a value before. Costs a read. */
+  readonly returnExisted?: boolean | undefined;
+}
+
+/** The keys from `key` up to `endKey`. */
+export interface IntervalFields {
+  /** The key after the last one, above `key`. Default and empty: the end of the keyspace. */
+  readonly endKey?: Uint8Array | undefined;
+  /** Most keys for one response. Default 0: the limit of the node. */
+  readonly limit?: number | undefined;
+}
+
+/** Reads one key. `getRevision` leaves out the value. */
+export interface GetOperation
+  extends BaseOperation<typeof OpKind.get | typeof OpKind.getRevision>, ReadFields {}
+
+export interface ScanOperation extends BaseOperation<typeof OpKind.scan>, ReadFields, IntervalFields {
+  /** Most bytes of rows in the response. Default 0: the limit of the node. */
+  readonly limitBytes?: number | undefined;
+  /** From the last key to the first. */
+  readonly reverse?: boolean | undefined;
+  readonly keysOnly?: boolean | undefined;
+  /** The result has only the `count` of the rows. */
+  readonly countOnly?: boolean | undefined;
+  /** Without a revision: the result has that of its snapshot, for the following pages. */
+  readonly pinned?: boolean | undefined;
+}
+
+export interface PutOperation extends BaseOperation<typeof OpKind.put>, WriteFields, ConditionFields {
+  /** At most VALUE_BYTES_MAX bytes. Default: empty. */
+  readonly value?: Uint8Array | undefined;
+  /** ASCII, at most CONTENT_TYPE_BYTES_MAX bytes. */
+  readonly contentType?: Uint8Array | undefined;
+  /** Default: that of the keyspace. An {@link ExpiryTime} is not available over HTTP. */
+  readonly ttlMs?: Ttl | ExpiryTime | undefined;
+  /**
+   * `PatchFlag`s, with which `value` is a patch. The result has the returned document, if any, and always says whether the key had
+   * a value. Not in leaderless keyspaces.
+   */
+  readonly patchFlags?: number | undefined;
+  /** A condition on fields, from `encodeFieldCondition`, which must hold besides `condition`. Not in leaderless keyspaces. */
+  readonly where?: Uint8Array | undefined;
+  /** Attaches the key to this lease, in place of an expiry. Otherwise `HF_LEASE_NOT_FOUND`. */
+  readonly lease?: number | undefined;
+}
+
+export interface DeleteOperation
+  extends BaseOperation<typeof OpKind.delete>, WriteFields, ConditionFields, Pick<PutOperation, 'where'> {}
+
+export interface IncrementOperation
+  extends BaseOperation<typeof OpKind.increment>, WriteFields, ConditionFields, Pick<PutOperation, 'lease'> {
+  /** The number to add: 8 bytes, two's complement, little-endian. */
+  readonly value: Uint8Array;
+  /** For a new counter. Default: that of the keyspace. */
+  readonly ttlMs?: Ttl | undefined;
+}
+
+/** Changes a set in a leaderless keyspace. A condition and a time to live are passed on only to be refused there. */
+export interface ChangeSetOperation
+  extends
+    BaseOperation<typeof OpKind.changeSet>,
+    WriteFields,
+    Pick<ConditionFields, 'condition' | 'revision'> {
+  /** From `encodeSetChange`. */
+  readonly value: Uint8Array;
+  readonly ttlMs?: Ttl | undefined;
+}
+
+export interface DeleteRangeOperation
+  extends BaseOperation<typeof OpKind.deleteRange>, WriteFields, IntervalFields {}
+
+/** Its `key` is that of the first step, or any key if it has nothing but {@link CoordinatedSteps}. */
+export interface TransactionOperation extends BaseOperation<typeof OpKind.transaction>, WriteFields {
+  readonly transaction: TransactionRequest;
+  /**
+   * For a layer that compiles requests to transactions: FINGERPRINT_BYTES bytes that identify the request. A retry under the same
+   * idempotency key is then recognized even if it compiles to other steps. These must have the same keyspaces and the same greatest
+   * key, and their results the same meaning. Default: the steps identify it. Not over HTTP.
+   */
+  readonly fingerprint?: Uint8Array | undefined;
+}
+
+/** Finds the outcome of the write whose idempotency key is `key`. */
+export interface LookupOperation extends BaseOperation<typeof OpKind.lookup>, ReadFields {
+  /** The range to ask. Default: all. */
+  readonly range?: RangeId | undefined;
+  /** With `range`: the generation that it must have. Default 0: any. */
+  readonly generation?: number | undefined;
+}
+
+/** A request in `value` that the replica of `key` evaluates on its part of an interval: see {@link OpKind}. */
+export interface EvaluateOperation
+  extends
+    BaseOperation<
+      typeof OpKind.query | typeof OpKind.maintenance | typeof OpKind.exportRows | typeof OpKind.exportRecords
+    >,
+    ReadFields,
+    Pick<ScanOperation, 'endKey' | 'reverse' | 'pinned'> {
+  readonly value: Uint8Array;
+  /** The range to ask. Default: that of `key`. */
+  readonly range?: RangeId | undefined;
+}
+
+/** Changes a range as a whole: its bounds, its indexes, its closed keyspaces or the state of its restore. See {@link OpKind}. */
+export interface RangeChangeOperation extends BaseOperation<
+  | typeof OpKind.splitRange
+  | typeof OpKind.mergeRange
+  | typeof OpKind.index
+  | typeof OpKind.dropKeyspace
+  | typeof OpKind.fence
+  | typeof OpKind.restoreStep
+> {
+  /** The request, for the kinds that have one. */
+  readonly value?: Uint8Array | undefined;
+  /** For `restoreStep`, which has no key. */
+  readonly range?: RangeId | undefined;
+  /** For `dropKeyspace`: most keys to remove. */
+  readonly limit?: number | undefined;
+}
+
+/** Writes stored rows of a backup, all in the range of `key`. */
+export interface RestoreRowsOperation extends BaseOperation<typeof OpKind.restoreRows>, Idempotency {
+  readonly value: Uint8Array;
+}
+
+type KeyWriteKinds = PutOperation | DeleteOperation | IncrementOperation;
+type DataKinds =
+  | GetOperation
+  | ScanOperation
+  | KeyWriteKinds
+  | ChangeSetOperation
+  | DeleteRangeOperation
+  | TransactionOperation
+  | LookupOperation;
+type AllKinds = DataKinds | EvaluateOperation | RangeChangeOperation | RestoreRowsOperation;
+type FieldName<T> = T extends unknown ? keyof T : never;
+
+/**
+ * Declares the fields of other kinds as absent. TypeScript would otherwise accept them in a spread or a variable, where the operation
+ * would ignore them. Code that treats all kinds alike can then also read any field.
+ */
+export type Exact<T> = T extends unknown
+  ? T & { readonly [Name in Exclude<FieldName<AllKinds>, keyof T>]?: undefined }
+  : never;
+
+/**
+ * One operation on bytes. Keys and values are not copied: do not change them until the operation has settled, because a retry reads
+ * them again.
+ */
+export type Operation = Exact<AllKinds>;
+/** The operations of applications. Both transports support them. */
+export type DataOperation = Exact<DataKinds>;
+export type KeyWrite = Exact<KeyWriteKinds>;
+/** An operation of any kind that still lacks some fields. */
+export type OperationWithout<Name extends keyof Operation, Kind = Operation> = Kind extends unknown
+  ? Omit<Kind, Name>
+  : never;
 
 /** Checks and dependent steps, on any keys. At most TRANSACTION_STEPS_MAX in total. */
 export interface TransactionRequest extends CoordinatedSteps {
@@ -174,73 +310,6 @@ export interface RequestedStep {
    * the flag that keeps the expiry are refused. Delete: the key is deleted only if it has this lease, and only then is its result `found`; not over HTTP.
    */
   readonly lease?: number | undefined;
-}
-
-/** The role of the replica that responded. */
-export type ReplicaRole = 'leader' | 'follower';
-
-/**
- * The result of a successful operation. Byte fields are views of the received frame, which is never written again. Copy
- * a field to keep it: a view keeps the whole frame in memory.
- */
-export interface OpResult {
-  /** Write: `applied`. Read: `not_applied`. */
-  readonly outcome: Outcome;
-  /** Read: the key has a value. Write: it had one before; determined only with a condition or `returnExisted`. */
-  readonly found: boolean;
-  /** Write: its revision. Read: that of the value, 0 if absent. */
-  readonly revision: Revision;
-  readonly contentType: Uint8Array;
-  /** The value; empty if absent. Increment: the new one, 8 bytes, two's complement, little-endian. */
-  readonly value: Uint8Array;
-  /** This is the stored result of an earlier request with the same idempotency key. */
-  readonly replayed: boolean;
-  /** The consistency that was achieved, which may be weaker than requested. */
-  readonly servedLevel: Consistency;
-  /** The response is at most this old; 0 for strong reads. */
-  readonly stalenessMs: number;
-  /** The role of the replica in its range. Strong reads and writes are answered by the leader. */
-  readonly role: ReplicaRole;
-  /** When the value expires, milliseconds since 1970; 0 = never. */
-  readonly expiresAtMs: number;
-  /** Get: the id of the lease that the key is attached to, if any. Such a key has no time of expiry. */
-  readonly lease?: number | undefined;
-  /**
-   * Where concurrent values are kept: what a later write of this client replaces. After a write, only if the key has no other
-   * values. Otherwise empty.
-   */
-  readonly context: Uint8Array;
-  /** Counting scan: number of rows. Deletion of a range: number of deleted keys. Otherwise 0. */
-  readonly count: number;
-  /** Transaction: all checks held. */
-  readonly succeeded: boolean;
-  /** Transaction: the results of its steps; byte fields are views. @throws ProtocolError */
-  transaction(): TransactionAnswer;
-  /** Successful lookup: the outcome of the write. @throws ProtocolError */
-  record(): OperationRecord;
-  /** Scan: a new cursor before the first row. Get: the same for concurrent values, if there are several. */
-  rows(): ScanRowsReader;
-  readonly rowCount: number;
-  /** Scan: stored versions that were read, if there were so many that the response ended early. Not over HTTP. */
-  readonly reads?: number;
-  /**
-   * Scan: where to continue, as the next `key`, or in reverse as the next `endKey`; undefined = the scan is complete. A
-   * page also ends at the end of a range, so an empty page can have a resume key.
-   */
-  readonly resumeKey: Uint8Array | undefined;
-  /** The id of the keyspace that has answered. Over HTTP, it is known only together with a `resumeKey`. */
-  readonly keyspaceId?: number | undefined;
-}
-
-/**
- * Receives the result of an operation: exactly one call, never during the submission. One sink can serve many
- * operations and distinguish them by their tags.
- */
-export interface OpSink {
-  /** Nothing refers to a result after `done`, so that the memory of a large response can be freed at once. */
-  readonly isDoneWithResults?: boolean;
-  done(result: OpResult, tag: number): void;
-  failed(error: HoldfastError, tag: number): void;
 }
 
 /** The error for a read at a revision below its own minimum, or undefined. */

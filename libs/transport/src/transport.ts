@@ -1,7 +1,8 @@
 import type { Cancel, Clock, KeyspaceId, NodeId, RangeId } from '@holdfast/io';
 import { type HoldfastError, type RangeDescriptor } from '@holdfast/wire';
-import type { Operation, OpSink } from './operation.ts';
+import type { Operation } from './operation.ts';
 import type { WatchHandle, WatchQuery, WatchSink } from './watch-query.ts';
+import type { OpSink } from './op-result.ts';
 
 /**
  * An operation in progress, for {@link Transport.cancel}. Objects are reused; the serial distinguishes the operations.

@@ -50,6 +50,8 @@ export interface WriteOptions extends WriteWindow {
   readonly level?: number;
   /** What the write replaces, where concurrent values are kept: at most KEY_BYTES_MAX bytes; empty = nothing. */
   readonly context?: Uint8Array;
+  /** Transaction: FINGERPRINT_BYTES bytes that identify its request; empty = its steps do. */
+  readonly fingerprint?: Uint8Array;
 }
 
 export interface DeleteRangeOptions extends WriteWindow, Pick<WriteOptions, 'level' | 'revision'> {
@@ -468,7 +470,9 @@ export class DataRequestBuilder implements PayloadSource {
       'value above VALUE_BYTES_MAX, or above the limit of its operation',
     );
     const { ttlMs = 0, contentType = EMPTY_BYTES, idempotencyKey = EMPTY_BYTES } = options;
-    const { context = EMPTY_BYTES, expiresAtMs = 0 } = options;
+    const { expiresAtMs = 0 } = options;
+    // Both take the place of the end key.
+    const context = (kind === OpKind.transaction ? options.fingerprint : options.context) ?? EMPTY_BYTES;
     assert(context.length <= KEY_BYTES_MAX, 'context longer than KEY_BYTES_MAX');
     assert(contentType.length <= CONTENT_TYPE_BYTES_MAX, 'content type longer than CONTENT_TYPE_BYTES_MAX');
     assert(idempotencyKey.length <= IDEMPOTENCY_KEY_BYTES_MAX, 'idempotency key too long');

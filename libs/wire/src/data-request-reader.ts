@@ -35,6 +35,7 @@ import { EXPORTED_VERSIONS_BYTES } from './stored-rows.ts';
 import { getU53, isU53 } from './u53.ts';
 import { scalarU32, scalarU53, scalarU8, vectorAt, verifyTable } from './verifier.ts';
 import { WRITE_WINDOW_STEP } from './write-window.ts';
+import { FINGERPRINT_BYTES } from './fingerprint.ts';
 
 /**
  * A verified batch of operations, read in place without an object per operation. The caller keeps indexes below
@@ -288,6 +289,14 @@ export class DataRequestReader {
   endKey(index: number): Uint8Array {
     const start = this.#start(index) + this.keyLength(index);
     return this.#bytes.subarray(start, start + this.#view.getUint16(this.#at(index) + OP.endKeyLength, true));
+  }
+
+  /** The fingerprint that the sender of a transaction has supplied, if any. */
+  fingerprint(index: number): Uint8Array | undefined {
+    const length = this.#view.getUint16(this.#at(index) + OP.endKeyLength, true);
+    return length === FINGERPRINT_BYTES && this.kind(index) === OpKind.transaction
+      ? this.endKey(index)
+      : undefined;
   }
 
   contentType(index: number): Uint8Array {

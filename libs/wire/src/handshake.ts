@@ -16,7 +16,7 @@ import {
   HANDSHAKE_FRAME_BYTES_MAX,
   TOKEN_BYTES_MAX,
 } from './limits.ts';
-import { commonVersion, PROTOCOL_VERSION_MIN } from './version.ts';
+import { commonVersion } from './version.ts';
 
 export const PeerRole = { client: 1, node: 2 } as const;
 export type PeerRole = (typeof PeerRole)[keyof typeof PeerRole];
@@ -70,8 +70,8 @@ export interface HandshakeSelf {
   readonly agent: string;
 }
 
-/** Handshake frames use the lowest version of the format, because none has been negotiated. */
-const HANDSHAKE_VERSION = PROTOCOL_VERSION_MIN;
+/** Handshake frames have this version in every release, because none has been negotiated. */
+const HANDSHAKE_VERSION = 1;
 
 export function encodeHello(kernels: Kernels, requestId: number, hello: Hello): Uint8Array {
   assert(hello.versionMin <= hello.versionMax, 'version range');

@@ -61,6 +61,7 @@ export {
   type ScanOptions,
   type WriteOptions,
 } from './data-request-builder.ts';
+export { FINGERPRINT_BYTES } from './fingerprint.ts';
 export { DataRequestReader } from './data-request-reader.ts';
 export { DataResponseBuilder, type RefusalOptions } from './data-response-builder.ts';
 export { DataResponseReader } from './data-response-reader.ts';
@@ -177,7 +178,6 @@ export {
   hasSmallOutcome,
   usesDocuments,
   usesLeases,
-  withoutLeases,
   type Transaction,
   TRANSACTION_ANSWER_HEAD_BYTES,
   type TransactionAnswer,
@@ -211,7 +211,12 @@ export {
   SESSION_WRITES_MAX,
   takesSequencedKey,
 } from './sequenced-key.ts';
-export { LEASES_VERSION, PROTOCOL_VERSION_MAX, PROTOCOL_VERSION_MIN } from './version.ts';
+export {
+  FINGERPRINTS_VERSION,
+  LEASES_VERSION,
+  PROTOCOL_VERSION_MAX,
+  PROTOCOL_VERSION_MIN,
+} from './version.ts';
 export {
   encodeWatchCancel,
   encodeWatchCredit,

@@ -15,10 +15,6 @@ import { INDEX_STATE_NAMES } from './maintenance-response.ts';
  * released one add a version and a line (docs/formats/frame.md, "Evolution").
  */
 const HASH_OF_VERSION: Readonly<Record<number, string>> = {
-  1: 'ac48458f7cbc73b6',
-  // Only the commands in the log have changed.
-  2: 'ac48458f7cbc73b6',
-  3: 'ac0a75a982dea6c7',
   4: 'f506b044e83fced3',
   5: '9413af31b5cadbf2',
 };

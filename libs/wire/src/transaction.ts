@@ -379,16 +379,6 @@ export function encodeTransactionAnswer({ failedCheck, results }: TransactionAns
   return bytes;
 }
 
-/** The response to a transaction for a client before version 4, which would take a lease for a time of expiry. */
-export function withoutLeases(bytes: Uint8Array): Uint8Array {
-  const { failedCheck, results } = readTransactionAnswer(bytes);
-  if (results.every(({ lease }) => lease === undefined)) return bytes;
-  return encodeTransactionAnswer({
-    failedCheck,
-    results: results.map((result) => ({ ...result, lease: undefined })),
-  });
-}
-
 /** Decodes the response to a transaction. Its byte fields are views. @throws ProtocolError */
 export function readTransactionAnswer(bytes: Uint8Array): TransactionAnswer {
   if (bytes.length < ANSWER.bytes) throw new ProtocolError('malformed', 'answer to a transaction');

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
-import { bytes, Client } from '@holdfast/client';
+import { bytes } from '@holdfast/client';
+import { DirectClient } from '@holdfast/client/direct';
 import { type Address, type Connection, type Listener, type Network, Prng } from '@holdfast/io';
 import { nodeKernels, SystemClock, TcpNetwork } from '@holdfast/io-node';
 import { until } from '@holdfast/launcher';
@@ -28,8 +29,8 @@ class OneNodeNetwork implements Network {
 }
 
 /** A client that knows one node only; its weak reads show what that replica holds. */
-export async function clientOfOne({ proxy, id }: ChaosNode, clusterId: string): Promise<Client> {
-  const client = new Client({
+export async function clientOfOne({ proxy, id }: ChaosNode, clusterId: string): Promise<DirectClient> {
+  const client = new DirectClient({
     network: new OneNodeNetwork(proxy.address),
     clock: new SystemClock(),
     random: new Prng(id),

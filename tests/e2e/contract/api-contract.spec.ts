@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import request from 'supertest';
 import { type Dispatcher, Pool } from 'undici';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { apiDocument } from '../../../apps/gateway/src/openapi/api-document.ts';
+import { apiDocument } from '../../../apps/gateway/src/rest/openapi/api-document.ts';
 import { WITHOUT_AUTH } from '../../framework/cluster-under-test.ts';
 import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
 import {

@@ -12,7 +12,7 @@ import { ServerProcesses } from '../../framework/server-processes.ts';
 import { readMetric } from '../../framework/node-metric.ts';
 import { findExamples, iterateBlocks } from '../../framework/page-examples.ts';
 import { expectOutput } from '../../framework/page-output.ts';
-import { connect } from '../../framework/patient-client.ts';
+import { connect, connectToNodes } from '../../framework/patient-client.ts';
 import { run } from '../../framework/page-session.ts';
 
 const FILE = join(ROOT, 'docs', 'operations', 'encryption.md');
@@ -61,7 +61,7 @@ it(
     };
     const restartAdmin = () => cluster.replace('admin', BUNDLES, { HOLDFAST_BACKUP_KEY_FILE: backupKey });
 
-    await using db = await connect(cluster.nodesUrl);
+    await using db = await connectToNodes(cluster.nodesUrl);
     const rows = db.keyspace<string>('default');
     await rows.setMany(Array.from({ length: 500 }, (_, i) => [`old/${i}`, `${MARKER} ${i}`] as const));
     for (const { id } of await db.cluster.members())

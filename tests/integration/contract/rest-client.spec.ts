@@ -6,6 +6,7 @@ import { freePorts } from '@holdfast/launcher';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { WITHOUT_AUTH } from '../../framework/cluster-under-test.ts';
 import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
+import { connectToGateway } from '../../framework/patient-client.ts';
 
 /** What the client does over HTTP only. The cases for both transports are in `tests/long/client/conformance.spec.ts`. */
 let cluster: SimulatedCluster;
@@ -78,24 +79,11 @@ it('repeats writes whose response is lost at the next gateway, where they are ap
 it('does not repeat a change without an idempotency key that may have arrived', async () => {
   using first = await front();
   using second = await front();
-  await using db = await connect(`http://${first.address},${second.address}`);
+  await using db = await connectToGateway(`http://${first.address},${second.address}`);
   first.losesResponses = true;
   await expect(db.access.createKey({ tenant: 'acme', grants: [] })).rejects.toMatchObject({
     outcome: 'unknown',
   });
   expect(second.requests).toEqual([]);
   expect(await db.access.listKeys()).toMatchObject([{ tenant: 'acme', state: 'active' }]);
-});
-
-it('rejects what needs the nodes, and the nodes what needs a gateway', async () => {
-  await using db = await connect(cluster.gatewayUrl);
-  await using direct = await cluster.connect();
-  const calls = [
-    db.keyspaces.purge('a'),
-    db.cluster.record(),
-    db.cluster.split('default', 'k'),
-    direct.access.usage(),
-  ];
-  const unsupported = { reason: { code: 'HF_UNSUPPORTED' } };
-  expect(await Promise.allSettled(calls)).toMatchObject(calls.map(() => unsupported));
 });

@@ -12,10 +12,10 @@ import {
   verifyBackup,
 } from '@holdfast/backup';
 import { backupWorld, openDirectory } from '@holdfast/backup/node';
-import type { Client } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { StoreNodes } from '../../framework/store-nodes.ts';
-import { connect } from '../../framework/patient-client.ts';
+import { connectToNodes } from '../../framework/patient-client.ts';
 
 interface Row {
   readonly key: string | undefined;
@@ -24,7 +24,7 @@ interface Row {
 }
 
 /** Everything that a keyspace holds, at a revision. */
-async function rowsOf(db: Client, keyspace: string, revision?: number): Promise<Row[]> {
+async function rowsOf(db: DirectClient, keyspace: string, revision?: number): Promise<Row[]> {
   const rows: Row[] = [];
   for await (const row of db.keyspace(keyspace).scan(revision === undefined ? {} : { revision })) {
     rows.push({ key: row.key, value: row.value, revision: row.revision });
@@ -36,9 +36,11 @@ async function rowsOf(db: Client, keyspace: string, revision?: number): Promise<
 async function clusterWith(
   directory: string,
   key?: Uint8Array,
-): Promise<{ readonly db: Client; readonly world: BackupWorld; readonly url: string } & AsyncDisposable> {
+): Promise<
+  { readonly db: DirectClient; readonly world: BackupWorld; readonly url: string } & AsyncDisposable
+> {
   const cluster = await StoreNodes.start();
-  const db = await connect(cluster.target);
+  const db = await connectToNodes(cluster.target);
   return {
     db,
     url: cluster.target,
@@ -178,7 +180,7 @@ describe('a backup of a cluster', () => {
     const { db, url } = source;
     const place = await mkdtemp(join(tmpdir(), 'holdfast-backups-'));
     // The client that makes the backup has a map from before the splits.
-    const other = await connect(url);
+    const other = await connectToNodes(url);
     try {
       const world = backupWorld(db, openDirectory(place));
       const things = db.keyspace<number>('default');

@@ -1,6 +1,6 @@
 import { type BackupWorld, createBackup, listBackups, restoreBackup, shipLog } from '@holdfast/backup';
 import type { Json, RestoreBackupOptions } from '@holdfast/backup';
-import type { Client } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import type { Node } from '@holdfast/store';
 import { expect, it } from 'vitest';
 import { uncompressedCodec } from '../../../libs/sim/src/world/backup-codec.ts';
@@ -13,7 +13,7 @@ const NEW_IDENTITY: unknown = expect.stringContaining('continues with the new id
 /** A single node that writes `kept`, has its disk copied, and can return to that copy. */
 class RevertedNode {
   readonly cluster = new SingleNode();
-  readonly db: Client = this.cluster.connect();
+  readonly db: DirectClient = this.cluster.connect();
   readonly bucket: Bucket = new Map();
   readonly warnings: string[] = [];
   readonly onWarning = (warning: string): void => void this.warnings.push(warning);

@@ -9,7 +9,7 @@ import type { Client } from '@holdfast/client';
 import { until } from '@holdfast/launcher';
 import { afterAll, expect, it } from 'vitest';
 import { WAIT_MS_MAX, ROOT, TestCluster } from '../../framework/cluster.ts';
-import { connect } from '../../framework/patient-client.ts';
+import { connectToNodes } from '../../framework/patient-client.ts';
 
 const run = promisify(execFile);
 const COMMAND = ['--disable-warning=ExperimentalWarning', join(ROOT, 'apps/cli/bin/holdfast.js')];
@@ -40,7 +40,7 @@ it(
   'a backup survives its own death and that of a node, and comes back in a new cluster',
   async () => {
     await using source = await TestCluster.start();
-    await using db = await connect(source.nodesUrl, { deadlineMs: WAIT_MS_MAX, exactlyOnce: true });
+    await using db = await connectToNodes(source.nodesUrl, { deadlineMs: WAIT_MS_MAX, exactlyOnce: true });
     const rows = db.keyspace('default');
     await rows.setMany(Array.from({ length: ROWS }, (_, i) => [`${'aeiou'[i % 5]}${i}`, { i }] as const));
     let isOver = false;
@@ -79,7 +79,7 @@ it(
     const from = [directory, '--from-cluster', backup.identity];
     expect(await json(target, 'backup', 'verify', ...from)).toMatchObject({ problems: [], backup });
     expect(await json(target, 'backup', 'restore', ...from)).toMatchObject({ backup: { id: backup.id } });
-    await using copy = await connect(target.nodesUrl);
+    await using copy = await connectToNodes(target.nodesUrl);
     expect(await rowsAt(copy)).toEqual(expected);
     expect((await copy.keyspace('default').set('a0', 'new')).revision).toBeGreaterThan(backup.revision);
   },

@@ -1,4 +1,15 @@
-import { bytes, type Client, HoldfastError, json, OpKind, sql, text } from '@holdfast/client';
+import {
+  bytes,
+  type Client,
+  type GatewayClient,
+  HoldfastError,
+  json,
+  OpKind,
+  sql,
+  text,
+} from '@holdfast/client';
+import { DirectClient } from '@holdfast/client/direct';
+import { open as openOverHttp } from '@holdfast/client/http';
 import { connect, open } from '@holdfast/client/node';
 import { SyncClient } from '@holdfast/client/sync';
 import { startTestCluster, type TestCluster } from '@holdfast/testing';
@@ -185,8 +196,12 @@ const SURFACES: Readonly<Record<string, Surface>> = {
   client: {
     visit: (db, work) => work(db),
     others: ['close', 'reapLeases', 'internalKeyspace'],
-    methods: () => ({
-      parts: [nameOrId],
+    methods: (db) => ({
+      ...(db instanceof DirectClient && {
+        parts: [nameOrId],
+        submit: [operation, sink, optional(ofType(0))],
+        inOrder: [],
+      }),
       ready: [optional(milliseconds)],
       keyspace: [name, optional(instance(text))],
       query: [
@@ -198,12 +213,10 @@ const SURFACES: Readonly<Record<string, Surface>> = {
       batch: [],
       operation: [name, call()],
       execute: [operation, optional(instance(undefined))],
-      submit: [operation, sink, optional(ofType(0))],
       watch: [
         instance({ keyspace: 'default', start: new Uint8Array(), end: new Uint8Array(), after: 0 }),
         instance(undefined),
       ],
-      inOrder: [],
       lease: [record({ ...CALL, ttlMs: amount }, { ttlMs: 1000 })],
       lock: [name, call(LOCK)],
       tryLock: [name, call({ ...LOCK, waitMs: unsupported })],
@@ -426,7 +439,7 @@ const SURFACES: Readonly<Record<string, Surface>> = {
     }),
   },
   'ordered operations': {
-    visit: (db, work) => work(db.inOrder()),
+    visit: (_, work) => work(direct.inOrder()),
     methods: () => ({
       submit: [operation, sink, optional(ofType(0))],
       cancel: [instance(undefined), ofType(0), value],
@@ -434,21 +447,20 @@ const SURFACES: Readonly<Record<string, Surface>> = {
   },
   keyspaces: {
     visit: (db, work) => work(db.keyspaces),
-    methods: () => ({
+    methods: (db) => ({
       create: [ofType('created'), optional(settings), call()],
       update: [name, settings, call()],
       list: [call()],
-      deleted: [call()],
       describe: ofKeyspace,
       delete: ofKeyspace,
       replicas: ofKeyspace,
       repair: ofKeyspace,
-      purge: ofKeyspace,
+      ...(db instanceof DirectClient && { deleted: [call()], purge: ofKeyspace }),
     }),
   },
   indexes: {
     visit: (db, work) => work(db.indexes),
-    methods: () => ({
+    methods: (db) => ({
       create: [
         nameOrId,
         name,
@@ -460,18 +472,18 @@ const SURFACES: Readonly<Record<string, Surface>> = {
       delete: ofIndex,
       rebuild: ofIndex,
       verify: ofIndex,
-      settle: [call()],
+      ...(db instanceof DirectClient && { settle: [call()] }),
     }),
   },
   cluster: {
     visit: (db, work) => work(db.cluster),
-    methods: () => ({
+    methods: (db) => ({
       members: [],
       record: [],
       status: [],
-      ranges: [],
       fetchRanges: [],
-      getPlacement: [count],
+      explain: [count],
+      ...(db instanceof DirectClient && { ranges: [], getPlacement: [count] }),
       split: [nameOrId, key, call()],
       merge: [nameOrId, key, call()],
       move: [count, list([1], ['1'])],
@@ -483,7 +495,7 @@ const SURFACES: Readonly<Record<string, Surface>> = {
     }),
   },
   replicas: {
-    visit: (db, work) => work(db.replicas),
+    visit: (_, work) => work(direct.replicas),
     methods: () => ({
       compare: [
         count,
@@ -496,7 +508,7 @@ const SURFACES: Readonly<Record<string, Surface>> = {
     }),
   },
   access: {
-    visit: (db, work) => work(db.access),
+    visit: (_, work) => work(overHttp.access),
     methods: () => ({
       createKey: [record({ tenant: name, expiresInSeconds: count }, { tenant: 'shop', grants: [] }), call()],
       listKeys: [call()],
@@ -551,11 +563,18 @@ async function keysIn(rows: AsyncIterable<{ readonly key: string | undefined }>)
 
 let cluster: TestCluster;
 let gateway: string;
+let direct: DirectClient;
+let overHttp: GatewayClient;
 beforeAll(async () => {
   cluster = await startTestCluster({ nodes: 1 });
   gateway = await cluster.listen();
+  direct = cluster.connect();
+  overHttp = openOverHttp(gateway);
 });
-afterAll(() => cluster.close());
+afterAll(async () => {
+  await overHttp.close();
+  await cluster.close();
+});
 
 describe.each(['holdfast://', 'http://'])('over %s', (way) => {
   let db: Client;
@@ -586,7 +605,9 @@ describe.each(['holdfast://', 'http://'])('over %s', (way) => {
         const found = propertiesOf(target).filter(
           (property) => typeof Reflect.get(target, property) === 'function',
         );
-        expect(found.toSorted()).toEqual([...Object.keys(methods(db)), ...others].toSorted());
+        expect(found.toSorted()).toEqual(
+          [...Object.keys(methods(db)), ...others.filter((other) => other in target)].toSorted(),
+        );
         for (const [method, parameters] of Object.entries(methods(db))) {
           const isRejected = async (given: unknown[]): Promise<void> => {
             const error = await failureOf(() =>
@@ -715,7 +736,7 @@ it('scans in a transaction with intersected bounds, and with keys of the greates
 });
 
 it('does not grant a whole keyspace for an undefined prefix', async () => {
-  const db = open(gateway);
+  const db = overHttp;
   const grants = [{ role: 'write', keyspace: 'default', prefix: undefined as never }];
   await expect(db.access.createKey({ tenant: 'acme', grants })).rejects.toThrow('prefix is undefined');
   await db.close();

@@ -12,7 +12,7 @@ import { PROTOCOL_VERSION_MAX, wallMsOfRevision } from '@holdfast/wire';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { StoreNodes } from '../../framework/store-nodes.ts';
 import { type RunningGateway, WAYS } from '../../framework/cluster-under-test.ts';
-import { connect } from '../../framework/patient-client.ts';
+import { connect, connectToNodes } from '../../framework/patient-client.ts';
 
 /** The default deadline is too short for thousands of writes on a machine with other work. */
 const WAIT_MS_MAX = 30_000;
@@ -528,7 +528,7 @@ describe.each(WAYS)('over %s', (way) => {
 
   describe('keyspaces', () => {
     it('are made, used, changed and deleted, and every client learns of it', async () => {
-      await using direct = await connect(cluster.target);
+      await using direct = await connectToNodes(cluster.target);
       const other = await connect(target);
       const made = await db.keyspaces.create('orders', { defaultTtlMs: 60_000, valueBytesMax: 100 });
       expect(made).toMatchObject({ name: 'orders', state: 'active', replication: 'raft' });
@@ -601,12 +601,12 @@ describe.each(WAYS)('over %s', (way) => {
       const tooHigh = db.keyspaces.update(name, { replication: { mode: 'leaderless', write: 3 } });
       await expect(tooHigh).rejects.toMatchObject({ code: 'HF_KEYSPACE_INVALID' });
       await db.keyspaces.delete(name);
-      await using direct = await connect(cluster.target);
+      await using direct = await connectToNodes(cluster.target);
       await direct.keyspaces.purge(name);
     });
 
     it('without a leader have replicas, which are repaired, and concurrent values', async () => {
-      await using direct = await connect(cluster.target);
+      await using direct = await connectToNodes(cluster.target);
       const name = `carts-${way.slice(0, 4)}`;
       const replication = { mode: 'leaderless', factor: 3, write: 3, read: 1, values: 'concurrent' } as const;
       const made = await db.keyspaces.create(name, { replication: { ...replication, mode: 'async' } });

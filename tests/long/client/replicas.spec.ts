@@ -1,18 +1,18 @@
-import type { Client } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { type KeyspaceId, nodeId } from '@holdfast/io';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { StoreNodes } from '../../framework/store-nodes.ts';
-import { connect } from '../../framework/patient-client.ts';
+import { connectToNodes } from '../../framework/patient-client.ts';
 
 const ROWS = 12_000;
 const nodes = [1, 2, 3].map(nodeId);
 
 let cluster: StoreNodes;
-let db: Client;
+let db: DirectClient;
 let keyspace: KeyspaceId;
 beforeAll(async () => {
   cluster = await StoreNodes.start();
-  db = await connect(cluster.target);
+  db = await connectToNodes(cluster.target);
   await db.keyspace('default').setMany(Array.from({ length: ROWS }, (_, i) => [`row/${i}`, i] as const));
   keyspace = (await db.keyspaces.describe('default'))?.id as KeyspaceId;
 });

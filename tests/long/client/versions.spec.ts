@@ -1,4 +1,5 @@
-import { Client, type VersionRange } from '@holdfast/client';
+import type { VersionRange } from '@holdfast/client';
+import { DirectClient } from '@holdfast/client/direct';
 import { keyspaceId, nodeId, pureKernels, rangeId, utf8 } from '@holdfast/io';
 import { Node } from '@holdfast/store';
 import {
@@ -154,9 +155,9 @@ describe('version 2 among version 1, in the simulator', () => {
   });
   afterEach(() => expect(nodes.map(({ state }) => state)).toEqual(['serving', 'serving', 'serving']));
 
-  const clientOf = (versions: VersionRange): Client => {
+  const clientOf = (versions: VersionRange): DirectClient => {
     const machine = new Machine(scheduler, network, 50, { host: '10.0.1.1', seed: 7 });
-    return new Client({ ...machine.start(), seeds: members.map(({ address }) => address), versions });
+    return new DirectClient({ ...machine.start(), seeds: members.map(({ address }) => address), versions });
   };
   const settled = async <T>(promise: Promise<T>): Promise<PromiseSettledResult<T>> => {
     let result: PromiseSettledResult<T> | undefined;

@@ -12,7 +12,7 @@ import { START_MS, WAIT_MS_MAX } from '../../framework/cluster.ts';
 import { findMarkers } from '../../framework/find-markers.ts';
 import { ServerProcesses, type RunningNode } from '../../framework/server-processes.ts';
 import { readMetric } from '../../framework/node-metric.ts';
-import { connect } from '../../framework/patient-client.ts';
+import { connectToNodes } from '../../framework/patient-client.ts';
 
 /** Only the entries of an index have `index`: the rows have it in upper case. A replica misses `hinted`. */
 const MARKERS = {
@@ -54,7 +54,7 @@ async function writeMarkers(isEncrypted: boolean): Promise<readonly string[]> {
   };
 
   const first = await start(1);
-  await using db = await connect(`holdfast://${first.address}`);
+  await using db = await connectToNodes(`holdfast://${first.address}`);
   await db.query('CREATE INDEX lower_name ON default (LOWER(name))');
   for (const round of ['first', 'second']) {
     const row = { name: MARKERS.index.toUpperCase(), text: MARKERS.value, round };

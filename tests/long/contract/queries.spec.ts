@@ -1,7 +1,7 @@
 import { type Client, OpKind, sql } from '@holdfast/client';
 import { decodeUtf8, utf8 } from '@holdfast/io';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { HeldBytes, MemoryRefusal } from '../../../apps/gateway/src/exchange/held-bytes.ts';
+import { HeldBytes, MemoryRefusal } from '../../../apps/gateway/src/core/exchange/held-bytes.ts';
 import { WAYS, WITHOUT_AUTH } from '../../framework/cluster-under-test.ts';
 import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
 

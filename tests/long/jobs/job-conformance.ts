@@ -112,7 +112,7 @@ export function jobConformance(title: string, openQueue: () => Promise<JobQueue>
         runner: 'process-1',
       });
       expect(fences).toEqual([1]);
-      expect(await jobs.list(undefined, 1)).toEqual([job]);
+      expect((await jobs.list(caller, { limit: 1 })).jobs).toEqual([job]);
     });
 
     it('refuses what it does not know', async () => {
@@ -263,7 +263,7 @@ export function jobConformance(title: string, openQueue: () => Promise<JobQueue>
         return lastJob;
       });
       await reached(two.jobs, made, 'done');
-      const jobs = await two.jobs.list(undefined, 100);
+      const { jobs } = await two.jobs.list(caller, { limit: 100 });
       expect(jobs.filter((job) => job.schedule === 'nightly').map(({ id }) => id)).toEqual([made]);
       expect((await two.jobs.schedules(caller))[0].nextAtMs).toBeGreaterThan(schedule.nextAtMs);
       await one.jobs.unschedule(caller, 'nightly');

@@ -10,7 +10,7 @@ import { type Child, freePorts, httpUrl } from '@holdfast/launcher';
 import { expect, it, onTestFinished } from 'vitest';
 import { sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 import { command } from '../../framework/command.ts';
-import { connect } from '../../framework/patient-client.ts';
+import { connect, connectToNodes } from '../../framework/patient-client.ts';
 import { pythonSkipReason, runPython } from '../../framework/python.ts';
 
 const skipReason = pythonSkipReason('flit_core', 'mypy', 'pip', 'pytest', 'ruff', 'unasync');
@@ -81,7 +81,7 @@ function createControl(cluster: TestCluster): Server {
     },
     'kill-gateway': async () => void (await gateway?.kill()),
     'kill-leader': async (keyspace) => {
-      await using db = await connect(cluster.nodesUrl);
+      await using db = await connectToNodes(cluster.nodesUrl);
       const { id = 0 } = (await db.keyspaces.describe(keyspace)) ?? {};
       // A new keyspace has not been split.
       const range = db.cluster.ranges().findLast(({ start }) => start.keyspace <= id);

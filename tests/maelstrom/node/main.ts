@@ -6,7 +6,7 @@
  *   maelstrom test -w lin-kv --bin tests/maelstrom/lin-kv --node-count 3 --nemesis partition
  */
 import { createInterface } from 'node:readline';
-import { Client } from '@holdfast/client';
+import { DirectClient } from '@holdfast/client/direct';
 import { nodeId, Prng } from '@holdfast/io';
 import { SystemClock, systemRandomSeed } from '@holdfast/io-node';
 import { SimDisk } from '@holdfast/sim';
@@ -69,7 +69,7 @@ async function begin(name: string, names: readonly string[]): Promise<void> {
   });
   await node.listen();
   const seeds = members.map(({ address }) => address);
-  const client = new Client({
+  const client = new DirectClient({
     network: streams,
     clock,
     random: random.fork(),

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createBackup, verifyBackup } from '@holdfast/backup';
 import { backupWorld, openDirectory } from '@holdfast/backup/node';
-import { connect } from '@holdfast/client/node';
+import { connectToNodes } from '@holdfast/client/node';
 import { FOUNDERS, nodeName, until } from '@holdfast/launcher';
 import { expect, it } from 'vitest';
 import { TestCluster } from '../../framework/cluster.ts';
@@ -35,7 +35,7 @@ it(
     expect(written).toBeGreaterThan(100);
 
     // Nodes drop old versions now if they have to: a backup fails then, and is made again.
-    await using db = await connect(cluster.nodesUrl);
+    await using db = await connectToNodes(cluster.nodesUrl);
     const place = mkdtempSync(join(tmpdir(), 'holdfast-backups-'));
     const world = backupWorld(db, openDirectory(place));
     expect((await createBackup(world)).rows).toBeGreaterThanOrEqual(written);

@@ -1,4 +1,4 @@
-import { type Caller, CurrentCaller, RequireGrants } from '@holdfast/access';
+import { type Caller, CurrentCaller, RequireToken } from '@holdfast/access';
 import { NAME_BYTES_MAX } from '@holdfast/coordination';
 import { HoldfastError, KEYSPACE_NAME_BYTES_MAX } from '@holdfast/wire';
 import { Controller, Get, Inject, Query } from '@nestjs/common';
@@ -20,7 +20,7 @@ export class CoordinationController {
   constructor(@Inject(DASHBOARD) private readonly dashboard: Dashboard) {}
 
   @Get()
-  @RequireGrants()
+  @RequireToken()
   list(
     @CurrentCaller() caller: Caller,
     @Query({ schema: selectionSchema }) { kind, ...selection }: z.output<typeof selectionSchema>,

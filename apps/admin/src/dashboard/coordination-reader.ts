@@ -1,6 +1,6 @@
 import type { Caller } from '@holdfast/access';
 import { companionName } from '@holdfast/catalog';
-import type { Client } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { listNames, type NamesRequest } from '@holdfast/coordination';
 import type { KeyspaceId } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
@@ -16,9 +16,9 @@ export interface Selection extends Pick<NamesRequest, 'prefix' | 'after'> {
 
 /** Lists the queues, locks and elections of a keyspace with their state, for callers that may read all of it. */
 export class CoordinationReader {
-  readonly #client: Client;
+  readonly #client: DirectClient;
 
-  constructor(client: Client) {
+  constructor(client: DirectClient) {
     this.#client = client;
   }
 

@@ -1,5 +1,5 @@
 import { fileURLToPath } from 'node:url';
-import type { Client } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { httpsSettings } from '@holdfast/http';
 import { SettingsFiles, tlsSettings } from '@holdfast/service';
 import type { Logger } from '@holdfast/telemetry';
@@ -12,7 +12,7 @@ import { Dashboard } from './dashboard.ts';
 import { GatewayConnections } from './gateway-connections.ts';
 
 interface DashboardParts {
-  readonly client: Client;
+  readonly client: DirectClient;
   /** The current tokens that nodes accept from clients. */
   readonly tokens: () => readonly string[];
   /** The current token for the metrics of gateways. */

@@ -26,6 +26,19 @@ interface JobRequest {
   readonly parameters: JobRecord['parameters'];
 }
 
+/** Most jobs of one page. */
+export const JOB_PAGE_MAX = 200;
+/** Most jobs that one request reads to find matching ones. */
+const SEEN_MAX = 1000;
+
+export interface JobQuery {
+  readonly state?: JobRecord['state'] | undefined;
+  readonly kind?: string | undefined;
+  /** Only jobs that are older than the one with this id. */
+  readonly before?: string | undefined;
+  readonly limit: number;
+}
+
 /** The API for the jobs of the cluster, and the execution of jobs in this process. */
 export class Jobs {
   readonly kinds: JobKinds;
@@ -78,9 +91,27 @@ export class Jobs {
     return stored.job;
   }
 
-  /** The newest jobs before the one with the id `before`, without a check of rights. */
-  list(before: string | undefined, limit: number): Promise<readonly JobRecord[]> {
-    return this.#store.list(before, limit);
+  /** The newest jobs that the caller may see. A page can have fewer jobs than requested, or none, and still have a `next`. */
+  async list(
+    caller: Caller,
+    { state, kind, before, limit }: JobQuery,
+  ): Promise<{ readonly jobs: readonly JobRecord[]; readonly next?: string | undefined }> {
+    const isWanted = (job: JobRecord): boolean =>
+      (state === undefined || job.state === state) &&
+      (kind === undefined || job.kind === kind) &&
+      this.maySee(caller, job);
+    const jobs: JobRecord[] = [];
+    let next = before;
+    for (let seen = 0; seen < SEEN_MAX; seen += JOB_PAGE_MAX) {
+      const page = await this.#store.list(next, JOB_PAGE_MAX);
+      for (const job of page) {
+        if (jobs.length === limit) return { jobs, next };
+        if (isWanted(job)) jobs.push(job);
+        next = job.id;
+      }
+      if (page.length < JOB_PAGE_MAX) return { jobs };
+    }
+    return { jobs, next };
   }
 
   /** Cancels a waiting or running job. A completed one stays unchanged. @throws HoldfastError */

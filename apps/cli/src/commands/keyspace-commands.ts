@@ -1,6 +1,12 @@
-import { HoldfastError, type KeyspaceInfo, type KeyspaceSettings, type ReplicaState } from '@holdfast/client';
+import {
+  HoldfastError,
+  type KeyspaceInfo,
+  keyspaceJson,
+  type KeyspaceSettings,
+  replicaJson,
+  type ReplicaState,
+} from '@holdfast/client';
 import { type Command, Option } from 'commander';
-import { keyspaceJson, replicaJson } from '@holdfast/client/keyspace-json';
 import { columns } from '../columns.ts';
 import { confirmName } from '../confirm.ts';
 import { connectionOptions, type ConnectionOptions, openClient } from '../connection.ts';

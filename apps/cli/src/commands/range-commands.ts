@@ -3,9 +3,14 @@ import { type NodeId, nodeId, rangeId } from '@holdfast/io';
 import { type Command, InvalidArgumentError } from 'commander';
 import { ClusterError } from '../cluster-error.ts';
 import { columns } from '../columns.ts';
-import { connectionOptions, type ConnectionOptions, connectTo, resolveTarget } from '../connection.ts';
+import {
+  connectionOptions,
+  type ConnectionOptions,
+  connectToNodes,
+  resolveTarget,
+  withClient,
+} from '../connection.ts';
 import type { Output } from '../output.ts';
-import { openRangeAdmin, type RangeAdmin } from '../range-admin.ts';
 
 /** A range with the names of its keyspaces. */
 interface RangeRow {
@@ -31,8 +36,8 @@ export function addRangeCommands(program: Command, output: Output): void {
   connectionOptions(ranges.command('list'))
     .description('all ranges in the order of their keys')
     .action((options: ConnectionOptions) =>
-      withRanges(options, async (admin, client) => {
-        const rows = await fetchRows(client, await admin.list());
+      withClient(options, async (client) => {
+        const rows = await fetchRows(client, await client.cluster.fetchRanges());
         if (options.json === true) output.json(rows);
         else output.line(formatTable(rows));
       }),
@@ -41,8 +46,8 @@ export function addRangeCommands(program: Command, output: Output): void {
   keyOptions(ranges.command('split'))
     .description('split a range at this key; ranges also split by themselves')
     .action((keyspace: string, key: string, options: ConnectionOptions) =>
-      withRanges(options, async (admin) => {
-        await admin.split(keyspace, key);
+      withClient(options, async (client) => {
+        await client.cluster.split(keyspace, key);
         if (options.json === true) output.json({ keyspace, key });
         else output.line(`a range begins at ${keyspace}/${key}`);
       }),
@@ -51,8 +56,8 @@ export function addRangeCommands(program: Command, output: Output): void {
   keyOptions(ranges.command('merge'))
     .description('merge the range that begins at this key into the one before it')
     .action((keyspace: string, key: string, options: ConnectionOptions) =>
-      withRanges(options, async (admin) => {
-        await admin.merge(keyspace, key);
+      withClient(options, async (client) => {
+        await client.cluster.merge(keyspace, key);
         if (options.json === true) output.json({ keyspace, key });
         else output.line(`no range begins at ${keyspace}/${key}`);
       }),
@@ -62,9 +67,9 @@ export function addRangeCommands(program: Command, output: Output): void {
     .description('move the range of a key, in a cluster with more nodes than replicas')
     .argument('<nodes>', 'the ids of its nodes afterwards: 1,2,3', nodeIds)
     .action((keyspace: string, key: string, nodes: readonly NodeId[], options: ConnectionOptions) =>
-      withRanges(options, async (admin, client) => {
-        const { id } = await findRange(admin, client, keyspace, key);
-        await admin.move(id, nodes);
+      withClient(options, async (client) => {
+        const { id } = await findRange(client, keyspace, key);
+        await client.cluster.move(id, nodes);
         if (options.json === true) output.json({ range: id, nodes });
         else output.line(`range ${id} moves to nodes ${nodes.join(', ')}: see 'holdfast range explain'`);
       }),
@@ -73,10 +78,10 @@ export function addRangeCommands(program: Command, output: Output): void {
   keyOptions(ranges.command('explain'))
     .description('the range of a key, its nodes, and the reason for them')
     .action((keyspace: string, key: string, options: ConnectionOptions) =>
-      withRanges(options, async (admin, client) => {
-        const range = await findRange(admin, client, keyspace, key);
+      withClient(options, async (client) => {
+        const range = await findRange(client, keyspace, key);
         const [row] = await fetchRows(client, [range]);
-        const reason = await admin.fetchReason(range.id);
+        const reason = (await client.cluster.explain(range.id))?.reason;
         if (options.json === true) output.json({ ...row, reason });
         else output.line(`${formatTable([row])}\n${reason ?? 'No move of this range is recorded.'}`);
       }),
@@ -92,21 +97,11 @@ export function addRangeCommands(program: Command, output: Output): void {
     .option('--accept-loss', 'also if the writes of the entry may have been acknowledged')
     .action(async (range: number, entry: number, options: ConnectionOptions & SkipOptions) => {
       const { lostNodes, acceptLoss } = options;
-      await using client = await connectTo(resolveTarget(options, process.env));
+      await using client = await connectToNodes(resolveTarget(options, process.env));
       const nodes = await client.replicas.skipEntry(rangeId(range), entry, { lostNodes, acceptLoss });
       if (options.json === true) output.json({ range, entry, nodes });
       else output.line(`range ${range} continues without entry ${entry} on nodes ${nodes.join(', ')}`);
     });
-}
-
-async function withRanges(
-  options: ConnectionOptions,
-  work: (admin: RangeAdmin, client: Client) => Promise<void>,
-): Promise<void> {
-  const target = resolveTarget(options, process.env);
-  await using client = await connectTo(target);
-  await using admin = await openRangeAdmin(target, client);
-  await work(admin, client);
 }
 
 function nodeIds(text: string): readonly NodeId[] {
@@ -124,17 +119,12 @@ function keyOptions(command: Command): Command {
   return connectionOptions(command).argument('<keyspace>').argument('<key>');
 }
 
-async function findRange(
-  admin: RangeAdmin,
-  client: Client,
-  name: string,
-  key: string,
-): Promise<ClusterRange> {
+async function findRange(client: Client, name: string, key: string): Promise<ClusterRange> {
   const keyspace = (await client.keyspaces.list()).find((one) => one.name === name);
   if (keyspace === undefined) throw new ClusterError({ status: 404, code: 'HF_KEYSPACE_NOT_FOUND' });
   const wanted = { keyspace: keyspace.id, key: new TextEncoder().encode(key) };
   // The last range that does not begin after the key.
-  return (await admin.list()).findLast(({ start }) => compare(start, wanted) <= 0)!;
+  return (await client.cluster.fetchRanges()).findLast(({ start }) => compare(start, wanted) <= 0)!;
 }
 
 interface Place {

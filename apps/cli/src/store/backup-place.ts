@@ -9,7 +9,14 @@ import {
   type PlaceAddress,
 } from '@holdfast/backup/node';
 import { ClusterError } from '../cluster-error.ts';
-import { type ConnectionOptions, connectTo, isGateway, type Target, resolveTarget } from '../connection.ts';
+import {
+  type ConnectionOptions,
+  connectTo,
+  connectToNodes,
+  isGateway,
+  resolveTarget,
+  type Target,
+} from '../connection.ts';
 import { UsageError } from '../usage-error.ts';
 
 export interface BackupOptions extends ConnectionOptions {
@@ -35,7 +42,7 @@ export function withBackups<T>(
     const [url, token] = isGateway(target)
       ? [await fetchNodes(target), clientToken()]
       : [target.url, target.token];
-    await using client = await connectTo({ ...target, url, token });
+    await using client = await connectToNodes({ ...target, url, token });
     return await work(backupWorld(client, objects, readKeys(options.keyFile)));
   });
 }

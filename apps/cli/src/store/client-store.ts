@@ -3,15 +3,16 @@ import {
   bytes as asBytes,
   type Client,
   Condition,
-  Consistency,
   encodeFieldCondition,
   HoldfastError,
+  type Keyspace,
   type KeyspaceInfo,
-  type Operation,
+  type KeyWrite,
   OpKind,
   type OpResult,
+  type PutOperation,
 } from '@holdfast/client';
-import { decodeInt64, EMPTY_BYTES, encodeInt64, prefixEnd } from '@holdfast/io';
+import { EMPTY_BYTES } from '@holdfast/io';
 import { toPatchFlags, TTL_MS_MAX, userKeyspace } from '@holdfast/wire';
 import { toClusterError, isOfConnection } from '../client-error.ts';
 import { type ConnectionOptions, connectTo, isGateway, resolveTarget } from '../connection.ts';
@@ -30,7 +31,6 @@ import {
   toTtlMs,
 } from './store.ts';
 
-const PAGE_ROWS = 1000;
 const DAY_MS = 24 * 60 * 60 * 1000;
 
 /** The keys of a cluster as commands use them: bytes with a media type. Failures are `HoldfastError`s. */
@@ -70,11 +70,13 @@ export class ClientStore implements AsyncDisposable {
   }
 
   /** Undefined when the key has no value. */
-  async get(keyspace: string, key: Buffer, options: ReadOptions): Promise<StoredValue | undefined> {
-    const result = await this.#execute({ kind: OpKind.get, keyspace, key, ...read(options) });
-    if (!result.found) return undefined;
-    if (result.rowCount > 1) throw new HoldfastError('HF_CONCURRENT_VALUES');
-    return { bytes: copy(result.value), contentType: latin1(result.contentType), revision: result.revision };
+  async get(
+    keyspace: string,
+    key: Buffer,
+    { consistency, revision }: ReadOptions,
+  ): Promise<StoredValue | undefined> {
+    const item = await this.#keyspace(keyspace).get(key, { consistency, revision });
+    return item && { bytes: copy(item.value), contentType: item.contentType, revision: item.revision };
   }
 
   async put(keyspace: string, key: Buffer, value: Buffer, options: PutOptions): Promise<number> {
@@ -119,61 +121,32 @@ export class ClientStore implements AsyncDisposable {
       .revision;
   }
 
-  async increment(keyspace: string, key: Buffer, delta: number, options: IncrementOptions) {
-    const operand = encodeInt64(delta);
-    const { value, revision } = await this.#execute({
-      kind: OpKind.increment,
-      keyspace,
-      key,
-      value: operand,
-      ttlMs: options.ttlMs,
-      ...write(keyspace, options),
+  async increment(keyspace: string, key: Buffer, delta: number, { ttlMs, idempotencyKey }: IncrementOptions) {
+    const { value, revision } = await this.#keyspace(keyspace).increment(key, delta, {
+      ttlMs,
+      idempotencyKey,
     });
-    return { value: decodeInt64(value), revision };
+    return { value, revision };
   }
 
   async *scan(keyspace: string, options: ScanOptions): AsyncGenerator<Row> {
-    const { prefix, reverse = false, keysOnly = false, limit = Number.POSITIVE_INFINITY } = options;
-    if (prefix !== undefined && (options.start ?? options.end) !== undefined) {
+    const { prefix, start, end, reverse, keysOnly, limit, consistency, revision } = options;
+    if (prefix !== undefined && (start ?? end) !== undefined) {
       throw new HoldfastError('HF_BAD_REQUEST', { detail: 'prefix cannot be combined with start or end' });
     }
-    let key: Uint8Array = prefix ?? options.start ?? EMPTY_BYTES;
-    let endKey: Uint8Array = (prefix === undefined ? options.end : prefixEnd(prefix)) ?? EMPTY_BYTES;
-    let { revision } = options;
-    // Later pages must not come from another keyspace of the same name.
-    let keyspaceId: number | undefined;
-    for (let left = limit; left > 0;) {
-      const page = await this.#execute({
-        kind: OpKind.scan,
-        keyspace,
-        keyspaceId,
-        key,
-        endKey,
-        reverse,
-        keysOnly,
-        limit: Math.min(PAGE_ROWS, left),
-        ...(revision === undefined && { pinned: options.snapshot !== false }),
-        ...read({ ...options, revision }),
-      });
-      // All pages show the revision of the first one, if the cluster returns it.
-      revision ??= page.revision === 0 ? undefined : page.revision;
-      ({ keyspaceId } = page);
-      left -= page.rowCount;
-      const rows = page.rows();
-      while (rows.next()) {
-        yield {
-          key: copy(rows.key),
-          expiresAtMs: rows.expiresAtMs || undefined,
-          lease: rows.lease,
-          bytes: copy(rows.value),
-          revision: rows.revision,
-          contentType: latin1(rows.contentType),
-        };
-      }
-      if (page.resumeKey === undefined) return;
-      if (reverse) endKey = copy(page.resumeKey);
-      else key = copy(page.resumeKey);
-    }
+    const rows = this.#keyspace(keyspace).scan({
+      ...(prefix && { prefix }),
+      ...(start && { start }),
+      ...(end && { end }),
+      ...(options.snapshot === false && revision === undefined && { snapshot: false }),
+      reverse,
+      keysOnly,
+      limit,
+      consistency,
+      revision,
+    });
+    for await (const { keyBytes, value = EMPTY_BYTES, ...row } of rows)
+      yield { ...row, key: copy(keyBytes), bytes: copy(value) };
   }
 
   /**
@@ -182,7 +155,7 @@ export class ClientStore implements AsyncDisposable {
    * @throws ClusterError when the outcome of an entry is unknown.
    */
   async putMany(keyspace: string, entries: readonly Entry[]): Promise<readonly (WriteFailure | undefined)[]> {
-    const values = this.#client.keyspace(keyspace, asBytes);
+    const values = this.#keyspace(keyspace);
     const batch = this.#client.batch();
     const exact = await Promise.all(entries.map((entry) => this.#putWithExactExpiry(keyspace, entry)));
     const settled = entries.map((entry, i) => {
@@ -246,7 +219,7 @@ export class ClientStore implements AsyncDisposable {
     // A watch tries to connect for ever, so a wrong address must fail here.
     await this.#client.ready();
     const options = { prefix, signal, ...(from === undefined ? {} : { from }) };
-    for await (const event of this.#client.keyspace(keyspace, asBytes).watch(options)) {
+    for await (const event of this.#keyspace(keyspace).watch(options)) {
       if (event.type === 'progress') continue;
       const { type, revision, resume } = event;
       const [value, contentType] = type === 'put' ? [event.value, event.contentType] : [EMPTY_BYTES, ''];
@@ -254,7 +227,12 @@ export class ClientStore implements AsyncDisposable {
     }
   }
 
-  #execute(operation: Operation): Promise<OpResult> {
+  #keyspace(name: string): Keyspace<Uint8Array> {
+    return this.#client.keyspace(name, asBytes);
+  }
+
+  /** For writes that combine conditions, or whose documents must stay as they are written. */
+  #execute(operation: KeyWrite): Promise<OpResult> {
     if (typeof operation.keyspace === 'string') userKeyspace(operation.keyspace);
     return this.#client.execute(operation);
   }
@@ -264,14 +242,10 @@ export class ClientStore implements AsyncDisposable {
   }
 }
 
-function read({ consistency, revision }: ReadOptions): Partial<Operation> {
-  return { consistency: consistency && Consistency[consistency], revision };
-}
-
 function write(
   keyspace: string,
   { ifRevision, ifAbsent = false, idempotencyKey, where }: WriteOptions,
-): Partial<Operation> {
+): Pick<PutOperation, 'where' | 'condition' | 'revision' | 'idempotencyKey'> {
   return {
     ...(where === undefined
       ? {}

@@ -12,7 +12,7 @@ import {
   EventSummarizer,
 } from '@holdfast/audit';
 import { isKeyspaceName } from '@holdfast/catalog';
-import type { Client } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { bearerToken } from '@holdfast/http';
 import { asError, type Cancel, type Clock, Slots, utf8 } from '@holdfast/io';
 import type { Logger, Metric, MetricSource, MetricsText } from '@holdfast/telemetry';
@@ -37,7 +37,7 @@ const WRITE_ENTRIES_MAX = 100;
 const WRITE_MS_MAX = 5000;
 
 export interface AuditorParts {
-  readonly client: Pick<Client, 'execute'>;
+  readonly client: Pick<DirectClient, 'execute'>;
   readonly keys: Pick<AccessManagement, 'ring' | 'store'>;
   readonly clock: Clock;
   readonly log: Logger;

@@ -1,4 +1,4 @@
-import type { Client } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import type { Metric, MetricSource, MetricsText } from '@holdfast/telemetry';
 import type { ErrorCode } from '@holdfast/wire';
 
@@ -18,16 +18,16 @@ export class ClientCounts {
   }
 }
 
-interface ClientReading extends Pick<Client, 'pendingOps' | 'topology'> {
+interface ClientReading extends Pick<DirectClient, 'pendingOps' | 'topology'> {
   readonly counts: ClientCounts;
 }
 
 /** The client library of a process: its way to the data nodes. */
 export class ClientMetrics implements MetricSource {
-  readonly #client: Pick<Client, 'pendingOps' | 'topology'>;
+  readonly #client: Pick<DirectClient, 'pendingOps' | 'topology'>;
   readonly #counts: ClientCounts;
 
-  constructor(client: Pick<Client, 'pendingOps' | 'topology'>, counts: ClientCounts) {
+  constructor(client: Pick<DirectClient, 'pendingOps' | 'topology'>, counts: ClientCounts) {
     this.#client = client;
     this.#counts = counts;
   }

@@ -1,5 +1,6 @@
 import { hostname } from 'node:os';
-import { Client, type ClientOptions } from '@holdfast/client';
+import type { ClientOptions } from '@holdfast/client';
+import { DirectClient } from '@holdfast/client/direct';
 import { type Clock, Prng, type Random } from '@holdfast/io';
 import { nodeKernels, systemRandomSeed, TcpNetwork } from '@holdfast/io-node';
 import {
@@ -44,7 +45,7 @@ type ClusterSettings = z.output<z.ZodObject<typeof clusterSettings>>;
 
 /** The connection of an app to its cluster. */
 export interface ClusterConnection {
-  readonly client: Client;
+  readonly client: DirectClient;
   /** Names this process in the audit log. */
   readonly name: string;
   readonly clock: Clock;
@@ -92,7 +93,7 @@ export function openCluster(
   });
   const tokens = (): readonly string[] => tokenFile.current[key] ?? [];
   const counts = new ClientCounts();
-  const client = new Client({
+  const client = new DirectClient({
     network,
     clock,
     random,

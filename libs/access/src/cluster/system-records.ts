@@ -1,4 +1,5 @@
-import { type Client, readInterval, type RequestedCheck, type RequestedStep } from '@holdfast/client';
+import { readInterval, type RequestedCheck, type RequestedStep } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { EMPTY_BYTES, keyspaceId, prefixEnd, utf8 } from '@holdfast/io';
 import { Condition, Consistency, type ErrorCode, HoldfastError, OpKind } from '@holdfast/wire';
 
@@ -49,12 +50,12 @@ const WITHOUT_QUORUM_MS = 5000;
 
 /** JSON records in the system keyspace, by text keys. */
 export class SystemRecords {
-  readonly #client: Pick<Client, 'execute'>;
+  readonly #client: Pick<DirectClient, 'execute'>;
   readonly #needsMajority: boolean;
   #withoutQuorumUntilMs = 0;
 
   /** @param options.needsMajority {@link recall} fails without a majority of the nodes */
-  constructor(client: Pick<Client, 'execute'>, { needsMajority = false } = {}) {
+  constructor(client: Pick<DirectClient, 'execute'>, { needsMajority = false } = {}) {
     this.#client = client;
     this.#needsMajority = needsMajority;
   }

@@ -45,7 +45,7 @@ export interface RequestedOperation {
 const HIDDEN_STEP = 'the transaction reads or checks a key that this token may not read';
 
 /**
- * The caller of a request. Every route checks all keys of its operation here before it does anything.
+ * The caller of a request. The handle of a request checks each operation here before it is sent.
  *
  * Errors: `HF_KEYSPACE_NOT_FOUND` in a keyspace without any grant, as if it did not exist; `HF_KEY_NOT_FOUND` for reads
  * of a single key without a grant, as if it had no value; otherwise `HF_FORBIDDEN`.
@@ -100,7 +100,7 @@ export class Caller {
     this.#budgeted = true;
   }
 
-  /** Returns the operation as it must be sent if it is allowed. @throws HoldfastError. */
+  /** Changes the operation to what must be sent if it is allowed, and returns it. @throws HoldfastError. */
   permit<T extends RequestedOperation>(
     operation: T,
   ): Omit<T, 'keyspace'> & Pick<RequestedOperation, 'keyspace'> {

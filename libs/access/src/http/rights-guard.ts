@@ -1,5 +1,5 @@
 import { getRouteConfig } from '@holdfast/http';
-import { assert, type KeyspaceId } from '@holdfast/io';
+import { assert } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { type CanActivate, createParamDecorator, type ExecutionContext } from '@nestjs/common';
 import type { FastifyRequest } from 'fastify';
@@ -29,22 +29,13 @@ export function CurrentCaller(): ParameterDecorator {
   return createParamDecorator((_: unknown, context): Caller => getCaller(getRequest(context)))();
 }
 
-/** The keyspace that `@RequireKeyspace()` has granted: its name, or its id if the grant is bound to one. */
-export function GrantedKeyspace(): ParameterDecorator {
-  return createParamDecorator((_: unknown, context) => {
-    const { right } = getRouteConfig(context.getHandler());
-    assert(right?.scope === 'keyspace', 'the method has @RequireKeyspace()');
-    return permitKeyspace(getRequest(context), right);
-  })();
-}
-
 function permitKeyspace(
   request: FastifyRequest,
   { role, parameter }: Extract<Right, { scope: 'keyspace' }>,
-): string | KeyspaceId {
+): void {
   const name = (request.params as Readonly<Partial<Record<string, string>>>)[parameter];
   assert(name !== undefined, 'the path has the parameter of @RequireKeyspace()');
-  return getCaller(request).permitKeyspace(role, { name });
+  getCaller(request).permitKeyspace(role, { name });
 }
 
 function getRequest(context: ExecutionContext): FastifyRequest {

@@ -9,7 +9,7 @@ declare module 'fastify' {
 }
 
 export type Right =
-  | { readonly scope: 'token' | 'grants' }
+  | { readonly scope: 'token' }
   | { readonly scope: 'cluster'; readonly role: Role }
   | { readonly scope: 'keyspace'; readonly role: Role; readonly parameter: string };
 
@@ -18,7 +18,7 @@ export function Public(): MethodDecorator {
   return (_target, _name, { value }) => extendRouteConfig(value as object, { isPublic: true });
 }
 
-/** Any valid token is sufficient. */
+/** Any valid token is sufficient for the route. Its operations are checked by the handle through which it reaches the cluster. */
 export function RequireToken(): MethodDecorator {
   return requireRight({ scope: 'token' });
 }
@@ -31,14 +31,6 @@ export function RequireCluster(role: Role): MethodDecorator {
 /** The caller needs this role for all keys of a keyspace. @param parameter the path parameter with its name */
 export function RequireKeyspace(role: Role, parameter = 'keyspace'): MethodDecorator {
   return requireRight({ scope: 'keyspace', role, parameter });
-}
-
-/**
- * The necessary grants depend on the keys, statement or job in the request, which the guard does not know. The method
- * must pass each of them through the `Caller`, which also assigns the tenant and the keyspace of an operation.
- */
-export function RequireGrants(): MethodDecorator {
-  return requireRight({ scope: 'grants' });
 }
 
 function requireRight(right: Right): MethodDecorator {

@@ -1,4 +1,5 @@
-import type { Client, Operation, ReplicaState } from '@holdfast/client';
+import type { Operation, ReplicaState } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { type Clock, type KeyspaceId, nodeId, type NodeId } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
@@ -20,7 +21,7 @@ class World {
       return () => undefined;
     },
   } as unknown as Clock;
-  readonly client: Client;
+  readonly client: DirectClient;
 
   /** @param states after so many repairs */
   constructor(states: (repairs: number) => readonly ReplicaState[]) {
@@ -33,7 +34,7 @@ class World {
       },
       replicas: async () => states(this.repairs),
     };
-    this.client = { keyspaces } as unknown as Client;
+    this.client = { keyspaces } as unknown as DirectClient;
   }
 }
 
@@ -81,7 +82,7 @@ it('only merged replicas list keys, another one after a failure', async () => {
     if (node === FIRST) throw new HoldfastError('HF_UNAVAILABLE');
     return page(asked.length === 2 ? Uint8Array.of(1) : undefined);
   };
-  const client = { execute } as unknown as Client;
+  const client = { execute } as unknown as DirectClient;
   const section = { keyspace: KEYSPACE, replicas: [FIRST, THIRD] };
   for await (const { count } of listed({ clock: world.clock, client }, section, undefined, undefined)) {
     expect(count).toBe(0);

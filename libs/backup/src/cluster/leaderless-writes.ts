@@ -1,5 +1,13 @@
 import type { KeyspaceValues } from '@holdfast/catalog';
-import { type AbortSignalLike, keepExpiry, type Operation } from '@holdfast/client';
+import {
+  type AbortSignalLike,
+  type ChangeSetOperation,
+  type Exact,
+  keepExpiry,
+  type KeyWrite,
+  type Operation,
+  type OperationWithout,
+} from '@holdfast/client';
 import { decodeUtf8, equalBytes, type KeyspaceId, toDataView } from '@holdfast/io';
 import {
   CHANGED_ELEMENTS_MAX,
@@ -18,7 +26,7 @@ import { InFlightWrites } from './in-flight-writes.ts';
 /** An increment without a known outcome is taken back, and sent again. */
 const ATTEMPTS_MAX = 5;
 
-type Step = Pick<Operation, 'kind' | 'value' | 'contentType' | 'ttlMs'>;
+type Step = OperationWithout<'keyspace' | 'key', KeyWrite | Exact<ChangeSetOperation>>;
 
 /**
  * Writes rows into a leaderless keyspace with new revisions, each on a majority of the replicas. They keep their expiry, and

@@ -1,6 +1,7 @@
 import { equalBytes } from '@holdfast/io';
 import {
   encodeJoinedRecords,
+  FINGERPRINT_BYTES,
   JOINED_RECORDS_TYPE,
   readJoinedRecords,
   readOperationRecord,
@@ -9,9 +10,6 @@ import {
 } from '@holdfast/wire';
 import type { RowBlock } from '../format/part.ts';
 import { encodeStoredValue, readStoredValue } from '../format/stored-value.ts';
-
-/** Length of the request fingerprint before the record. */
-export const FINGERPRINT_BYTES = 16;
 
 /**
  * Selects the records of idempotency keys that belong to a backup from those that a range has later. A merge stores the records

@@ -1,8 +1,9 @@
 import type { AbortSignalLike } from '@holdfast/client';
 import { compareBytes, concatBytes, equalBytes, type KeyspaceId } from '@holdfast/io';
 import {
-  JOINED_RECORDS_TYPE,
   encodeRestoredRowsHeader,
+  FINGERPRINT_BYTES,
+  JOINED_RECORDS_TYPE,
   OpKind,
   readJoinedRecords,
   readOperationRecord,
@@ -14,7 +15,6 @@ import {
 import type { StreamedRow } from '../format/row-stream.ts';
 import { readStoredValue } from '../format/stored-value.ts';
 import type { BackupWorld } from '../task.ts';
-import { FINGERPRINT_BYTES } from './merged-records.ts';
 import { execute } from './retry.ts';
 
 const FLAGS = RestoreFlag.keepRevisions | RestoreFlag.records;

@@ -158,7 +158,10 @@ export class RestoredRows {
       // Writing rows with their revisions is idempotent.
       ...(this.#keepsRevisions
         ? {}
-        : { idempotencyKey: utf8(`${this.#name}/${this.#keyspace}/${block}`), briefRecord: true }),
+        : {
+            idempotencyKey: utf8(`${this.#name}/${this.#keyspace}/${block}`),
+            idempotencyScope: 'call' as const,
+          }),
     };
     try {
       const { count, revision } = await execute(this.#world, operation, this.#signal);

@@ -1,6 +1,7 @@
 import type { AbortSignalLike } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { backoffCeilingMs, type Clock, copyBytes, type NodeId, sleep } from '@holdfast/io';
-import type { Client, Operation, OpResult } from '@holdfast/client';
+import type { Operation, OpResult } from '@holdfast/client';
 import { HoldfastError } from '@holdfast/wire';
 
 /** Timeout of one attempt, in milliseconds. */
@@ -10,14 +11,14 @@ export const RETRY_TIMEOUT_MS = 120_000;
 const PAUSE_MS = { base: 50, cap: 2000 };
 
 interface RetryContext {
-  readonly client: Client;
+  readonly client: DirectClient;
   readonly clock: Clock;
 }
 
 /**
  * Runs one operation of a long task and repeats it after temporary errors. Only for idempotent operations.
  *
- * @param nodes the only ones that may run it. The first one does; after an error it becomes the last. Empty: any node
+ * @param nodes for a read: the only ones that may run it. The first one does; after an error it becomes the last. Empty: any node
  * @throws HoldfastError the last failure; `HF_CANCELLED` when `signal` is aborted
  */
 export async function execute(
@@ -30,7 +31,8 @@ export async function execute(
   for (let attempt = 0; ; attempt++) {
     throwIfAborted(signal);
     try {
-      return await client.execute({ deadlineMs: TRY_MS, node: nodes[0], ...operation }, signal);
+      const placed = nodes.length === 0 ? operation : ({ node: nodes[0], ...operation } as Operation);
+      return await client.execute({ deadlineMs: TRY_MS, ...placed }, signal);
     } catch (error) {
       if (isGone(client, operation.range)) {
         throw new HoldfastError('HF_COMPACTED', {
@@ -49,7 +51,7 @@ export async function execute(
 }
 
 /** Whether the range was merged into another one. */
-export function isGone({ topology }: Client, range: Operation['range']): boolean {
+export function isGone({ topology }: DirectClient, range: Operation['range']): boolean {
   return range !== undefined && topology?.leaders.every((known) => known.range !== range) === true;
 }
 

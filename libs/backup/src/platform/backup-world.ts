@@ -1,7 +1,7 @@
 import { createCipheriv, createDecipheriv, createHash, createHmac, randomBytes } from 'node:crypto';
 import { constants, zstdCompress, zstdDecompress } from 'node:zlib';
 import { promisify } from 'node:util';
-import type { Client } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { concatBytes, fromHex, Prng, utf8 } from '@holdfast/io';
 import { FileDisk, nodeKernels, SystemClock, systemRandomSeed } from '@holdfast/io-node';
 import type { BackupCipher, BackupCodec } from '../codec.ts';
@@ -164,7 +164,7 @@ export function openRepository(objects: ObjectStore): Repository {
  * @param keys of the operator, 32 bytes each. With any, only encrypted backups can be read, and the first one encrypts new ones
  */
 export function backupWorld(
-  client: Client,
+  client: DirectClient,
   objects: ObjectStore,
   keys: readonly Uint8Array[] = [],
 ): BackupWorld {

@@ -1,5 +1,4 @@
 import type { CallOptions } from '@holdfast/transport';
-import { HoldfastError } from '@holdfast/wire';
 import type { AdminRoutes } from '../http/admin-routes.ts';
 
 /** A role in a keyspace (`*`: in all), for the keys with a prefix. */
@@ -67,16 +66,13 @@ export interface Usage {
 
 const KEYS = '/v1/api-keys';
 
-/**
- * API keys, for administrators of the cluster, and the usage of tenants. Both belong to gateways: over `holdfast://`,
- * every method fails with `HF_UNSUPPORTED`.
- */
+/** API keys, for administrators of the cluster, and the usage of tenants. Both belong to gateways. */
 export class Access {
-  readonly #gateway: AdminRoutes | undefined;
+  readonly #routes: AdminRoutes;
 
   /** @internal */
-  constructor(gateway: AdminRoutes | undefined) {
-    this.#gateway = gateway;
+  constructor(routes: AdminRoutes) {
+    this.#routes = routes;
   }
 
   /** Creates a key. `key` is its secret, which no other call returns. */
@@ -99,10 +95,5 @@ export class Access {
       value === undefined ? [] : [`${name}=${encodeURIComponent(value)}`],
     );
     return await this.#routes.ask({ method: 'GET', target: `/v1/usage?${query.join('&')}` }, options);
-  }
-
-  get #routes(): AdminRoutes {
-    if (this.#gateway !== undefined) return this.#gateway;
-    throw new HoldfastError('HF_UNSUPPORTED', { detail: 'API keys and usage need a gateway; use http://' });
   }
 }

@@ -8,7 +8,7 @@ import {
 } from '@holdfast/transport';
 import { badRequest, Consistency, HoldfastError, keyBehind, OpKind } from '@holdfast/wire';
 import { CoordinatedParts } from './coordination/coordinated-parts.ts';
-import type { TransactionStatements } from './query/transaction-statements.ts';
+import type { CreateLocalRunner, TransactionStatements } from './query/transaction-statements.ts';
 import { UnreadableValueError } from './unreadable-value.ts';
 
 /** A key that an attempt has read, with its revision; 0 = it had no value. */
@@ -26,6 +26,7 @@ export interface ReadInterval {
 export class Attempt {
   readonly transport: Transport;
   readonly endsAtMs: number;
+  readonly createLocalRunner: CreateLocalRunner;
   readonly signal: CallOptions['signal'];
   /** All reads see the state at this revision. */
   revision: Promise<Revision> | undefined;
@@ -42,7 +43,13 @@ export class Attempt {
   /** The key whose leader has determined the revision. */
   #pinnedBy: Read | undefined;
 
-  constructor(transport: Transport, endsAtMs: number, { deadlineMs, signal }: CallOptions) {
+  constructor(
+    transport: Transport,
+    endsAtMs: number,
+    { deadlineMs, signal }: CallOptions,
+    createLocalRunner: CreateLocalRunner,
+  ) {
+    this.createLocalRunner = createLocalRunner;
     this.#operationMs = deadlineMs ?? transport.deadlineMs;
     this.transport = transport;
     this.endsAtMs = endsAtMs;

@@ -1,57 +1,23 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import { AuditingTransport, type AuditOrigin } from '@holdfast/audit';
+import type { Indexes, Cluster, Keyspaces } from '@holdfast/control';
+import type { Coordination, RateLimitRequest, RateLimitResult } from '@holdfast/coordination';
+import { EMPTY_BYTES, type KeyspaceId, type Random } from '@holdfast/io';
+import { type StatementRunner, findOperation } from '@holdfast/query';
 import {
-  type Indexes,
-  IndexAdmin,
-  IndexStatements,
-  ClusterAdmin,
-  type Cluster,
-  KeyspaceAdmin,
-  type Keyspaces,
-  Replicas,
-} from '@holdfast/control';
-import {
-  CoordinatingTransport,
-  type Coordination,
-  Coordinator,
-  type RateLimitRequest,
-  type RateLimitResult,
-  type LeaseReaper,
-  startLeaseReaper,
-} from '@holdfast/coordination';
-import {
-  type Address,
-  assert,
-  type Clock,
-  EMPTY_BYTES,
-  type Kernels,
-  type KeyInterval,
-  type KeyspaceId,
-  type Network,
-  Prng,
-  pureKernels,
-  type Random,
-} from '@holdfast/io';
-import { QueryCoordinator, type StatementRunner, findOperation } from '@holdfast/query';
-import {
+  type AbortSignalLike,
+  asIs,
+  type CallOptions,
+  capture,
+  type DataOperation,
+  execute,
   type Operation,
   type OpResult,
-  type OpSink,
-  type CallOptions,
-  type AbortSignalLike,
-  capture,
-  type OperationTrace,
-  type ClusterTopology,
   type Transport,
   type WatchHandle,
   type WatchQuery,
   type WatchSink,
-  asIs,
-  execute,
 } from '@holdfast/transport';
 import {
-  CLUSTER_ID_BYTES,
-  DEADLINE_MS_DEFAULT,
   DEADLINE_MS_MAX,
   hasCode,
   HoldfastError,
@@ -59,21 +25,12 @@ import {
   OpKind,
   userKeyspace,
 } from '@holdfast/wire';
-import { ACCESS, CLUSTER, INDEXES, KEYSPACES, REPLICAS } from './arguments/admin-signatures.ts';
-import { CLIENT, IN_ORDER, STATEMENTS, SUBMIT } from './arguments/client-signatures.ts';
-import { checkCall, checked, checkMethods } from './arguments/signature.ts';
-import { callerTrace, type Traceparent } from '../base/caller-trace.ts';
-import { Engine } from '../tcp/engine/engine.ts';
-import { HedgedReads } from '../tcp/engine/hedged-reads.ts';
-import { SPOKEN_VERSIONS, type VersionRange } from '../tcp/link/hello.ts';
-import type { ClientObserver } from '../base/observer.ts';
+import { CLIENT, STATEMENTS } from './arguments/client-signatures.ts';
+import { checked, checkMethods } from './arguments/signature.ts';
 import { type Query, queryOver, toStatement } from './query/query.ts';
 import type { QueryOptions } from './options.ts';
 import type { Statement } from './query/sql-template.ts';
 import { checkedValues } from '../base/refusal.ts';
-import { joinsSession } from '../tcp/engine/write-session.ts';
-import { IdempotentWrites } from '../base/retry/idempotent-writes.ts';
-import { Access } from './access.ts';
 import { Batch } from './batch.ts';
 import { type Codec, json } from './codec.ts';
 import { COORDINATION } from './arguments/coordination-signatures.ts';
@@ -86,90 +43,27 @@ import { type Activity, Session } from './coordination/session.ts';
 import { ContentTypes } from './content-type.ts';
 import { idempotencyKeyBytes } from './idempotency-key.ts';
 import { InteractiveTransactions, type Transaction } from './interaction.ts';
-import { PerKeySequencer } from './per-key-sequencer.ts';
 import { KeyOperationMapper } from './key-operation-mapper.ts';
 import { Keyspace } from './keyspace.ts';
+import type { CreateLocalRunner } from './query/transaction-statements.ts';
 
-export interface ClientOptions {
-  readonly network: Network;
-  readonly clock: Clock;
-  readonly random: Random;
-  /** Nodes to contact first, `host:port`. At least one; one that responds is sufficient. */
-  readonly seeds: readonly Address[];
-  /** 32 hexadecimal digits. Without it, the client accepts the first cluster that responds, and no other one later. */
-  readonly clusterId?: string | undefined;
-  /** Bearer token, if the nodes require one. */
-  readonly token?: string | undefined;
-  /** In place of `token`, for one that is rotated: called for every new connection to a node. */
-  readonly currentToken?: (() => string) | undefined;
-  /** Default deadline of operations in milliseconds. Default: DEADLINE_MS_DEFAULT (5 s). */
-  readonly deadlineMs?: number | undefined;
-  /** Faster checksums, if the platform has them. */
-  readonly kernels?: Kernels | undefined;
-  readonly observer?: ClientObserver | undefined;
-  /**
-   * Called for each operation without a trace of its own, in the context of its caller, so that an `AsyncLocalStorage`
-   * can find the trace.
-   */
-  readonly trace?: (() => OperationTrace | undefined) | undefined;
-  /**
-   * Called for each operation, in the context of its caller. The work of the cluster becomes a part of the trace that it
-   * names, if that is sampled.
-   */
-  readonly traceparent?: Traceparent | undefined;
-  /** Name and version of the application, for the logs of the nodes. */
-  readonly agent?: string | undefined;
-  /**
-   * Names the author of an administrative change for the audit log of the cluster. It is called in the context of the caller.
-   * `connect` and `open` default to an actor of the type `client` with the `agent`. Otherwise, changes are not recorded without it.
-   */
-  readonly auditOrigin?: (() => AuditOrigin) | undefined;
-  /** Whether slow weak reads are also sent to a second replica. Default true. */
-  readonly hedging?: boolean | undefined;
-  /**
-   * Makes every write idempotent. After a lost response the client can then repeat the write instead of reporting `unknown`,
-   * and it is applied once. Puts, deletions and increments are numbered in a session, which costs little. Any other write, and
-   * one whose deadline is longer than two minutes, costs a record of its own. Default true for `connect` and `open`, otherwise
-   * false; always on over a gateway, because proxies repeat requests.
-   */
-  readonly exactlyOnce?: boolean | undefined;
-  /**
-   * For clients that act for other callers, who did not choose the token, certificate or cluster. When nodes reject it
-   * for one of these, operations fail with `HF_UNAVAILABLE` and the reason in `cause`; {@link Client.ready} throws the
-   * reason itself. Such a client builds its operations from input that it has validated, so {@link Client.submit} and
-   * {@link Client.inOrder} check only their limits, which saves about 0.5 µs per operation. Default: false.
-   */
-  readonly proxy?: boolean | undefined;
-  /** Protocol versions to offer. Default: those of this release. Tests of upgrades use others. */
-  readonly versions?: VersionRange | undefined;
-}
-
-/** Options of a client with a custom transport. */
-export interface TransportOptions {
+/** What a client is made of. Each transport has its own implementation of these. @internal */
+export interface ClientParts {
   readonly transport: Transport;
-  /** Default: sends queries to the ranges over the transport. */
-  readonly statements?: StatementRunner | undefined;
-  /** Default: changes the indexes of the ranges over the transport. */
-  readonly indexes?: Indexes | undefined;
-  /** Default: changes the records of keyspaces over the transport. */
-  readonly keyspaces?: Keyspaces | undefined;
-  /** Default: changes the record of members over the transport. */
-  readonly cluster?: Cluster | undefined;
-  /** Default: uses transactions on internal keyspaces over the transport. */
-  readonly coordination?: Coordination | undefined;
-  /** Default: not supported. */
-  readonly access?: Access | undefined;
-  readonly clock: Clock;
-  /** For the jitter of retries. Defaults to a generator that is seeded with the time. */
-  readonly random?: Random | undefined;
-  readonly deadlineMs?: number | undefined;
+  /** For the jitter of retries. */
+  readonly random: Random;
+  /** These three check their arguments themselves, because their signatures depend on the transport. */
+  readonly cluster: Cluster;
+  readonly keyspaces: Keyspaces;
+  readonly indexes: Indexes;
+  readonly statements: StatementRunner;
+  readonly coordination: Coordination;
+  readonly createLocalRunner: CreateLocalRunner;
 }
-
-const AGENT = 'holdfast-client/0.1';
 
 /**
- * A client of one cluster. Create one per process and share it: it has one connection per node, and batches the
- * operations of a turn. Operations can be started before {@link ready}; they wait for the range map.
+ * A client of one cluster. Create one per process and share it: it keeps its connections open. Every method works
+ * the same over `holdfast://` and over HTTP. Operations can be started before {@link ready}; they wait for a connection.
  *
  * Operations in progress are concurrent: await the first one if the order matters.
  *
@@ -178,18 +72,11 @@ const AGENT = 'holdfast-client/0.1';
  */
 export class Client {
   static {
-    checkMethods<Omit<Client, 'close' | 'submit' | 'reapLeases' | 'internalKeyspace'>>(
-      this.prototype,
-      CLIENT,
-    );
+    checkMethods<Omit<Client, 'close'>>(this.prototype, CLIENT);
   }
 
   readonly #transport: Transport;
-  readonly #clock: Clock;
-  readonly #deadlineMs: number;
-  readonly #isProxy: boolean;
   readonly #interactions: InteractiveTransactions;
-  readonly #keyspaceAdmin: KeyspaceAdmin;
   readonly #session: Session;
   readonly #contentTypes = new ContentTypes();
   /** The members of the cluster, and changes to them. */
@@ -198,85 +85,26 @@ export class Client {
   readonly keyspaces: Keyspaces;
   /** The indexes of keyspaces. */
   readonly indexes: Indexes;
-  /** API keys and usage. */
-  readonly access: Access;
-  /** The replicas of rows, one by one. */
-  readonly replicas: Replicas;
   /** Runs statements page by page; see {@link query} for all rows at once. */
   readonly statements: StatementRunner;
   /** The single requests for leases, locks, queues and rate limits, without renewals and retries. Prefer {@link lock} and the like. */
   readonly coordination: Coordination;
 
-  constructor(options: ClientOptions | TransportOptions) {
-    this.#clock = options.clock;
-    this.#deadlineMs = options.deadlineMs ?? DEADLINE_MS_DEFAULT;
-    const inner = 'transport' in options ? options.transport : engineTransport(options, this.#deadlineMs);
-    const given: Partial<TransportOptions> = 'transport' in options ? options : {};
-    const random = options.random ?? new Prng(Math.floor(options.clock.wallMs()));
-    this.#isProxy = 'proxy' in options && options.proxy === true;
-    const auditOrigin = 'transport' in options ? undefined : options.auditOrigin;
-    // Above `IdempotentWrites`, which must see the transaction that a write becomes.
-    const audited = auditOrigin === undefined ? inner : new AuditingTransport(inner, auditOrigin);
-    this.#keyspaceAdmin = new KeyspaceAdmin(audited);
-    const coordination =
-      given.coordination ??
-      new Coordinator(
-        inner instanceof IdempotentWrites ? inner : new IdempotentWrites(inner, random),
-        this.#keyspaceAdmin,
-        random,
-      );
-    this.#transport =
-      coordination instanceof Coordinator ? new CoordinatingTransport(audited, coordination) : audited;
+  /** Use `connect` or `open`. @internal */
+  constructor({ transport, random, coordination, ...parts }: ClientParts) {
+    this.#transport = transport;
+    this.#session = new Session(coordination, transport.clock, random);
+    this.#interactions = new InteractiveTransactions(transport, random, parts.createLocalRunner);
+    this.cluster = parts.cluster;
+    this.keyspaces = parts.keyspaces;
+    this.indexes = parts.indexes;
+    this.statements = checked(parts.statements, STATEMENTS);
     this.coordination = checked(coordination, COORDINATION);
-    this.#session = new Session(coordination, options.clock, random);
-    this.#interactions = new InteractiveTransactions(this.#transport, random);
-    const keyspaces = given.keyspaces ?? this.#keyspaceAdmin;
-    this.cluster = checked(given.cluster ?? new ClusterAdmin(this.#transport), CLUSTER);
-    this.keyspaces = checked(keyspaces, KEYSPACES);
-    const indexAdmin = new IndexAdmin(this.#transport, keyspaces);
-    this.indexes = checked(given.indexes ?? indexAdmin, INDEXES);
-    this.access = checked(given.access ?? new Access(undefined), ACCESS);
-    this.replicas = checked(new Replicas(this.#transport), REPLICAS);
-    this.statements = checked(
-      given.statements ??
-        new IndexStatements(
-          new QueryCoordinator(this.#transport, options.clock),
-          indexAdmin,
-          options.clock,
-          this.#deadlineMs,
-        ),
-      STATEMENTS,
-    );
-  }
-
-  /** For restores and the purger, which need connections to the nodes. @internal */
-  get keyspaceAdmin(): KeyspaceAdmin {
-    return this.#keyspaceAdmin;
-  }
-
-  /** For the process that ends expired leases, which is the leader of `meta`. Close the result before this client. @internal */
-  reapLeases(failed?: (error: Error) => void): LeaseReaper {
-    return startLeaseReaper(this.#transport, failed);
-  }
-
-  /** For test clusters: like {@link keyspace}, for the rows of leases, locks and queues. @internal */
-  internalKeyspace<T>(name: string): Keyspace<T> {
-    return new Keyspace(this.#transport, new KeyOperationMapper(name, json<T>(), this.#contentTypes));
   }
 
   /** For test clusters: what this client keeps alive or waits for. @internal */
   get activities(): ReadonlySet<Activity> {
     return this.#session.activities;
-  }
-
-  /** The state of the cluster as seen over the connections to its nodes; undefined over a gateway. */
-  get topology(): ClusterTopology | undefined {
-    return this.#transport.topology;
-  }
-
-  /** The parts of a keyspace by range, in order; undefined while they are unknown, and over a gateway. */
-  parts(keyspace: string | KeyspaceId): readonly KeyInterval[] | undefined {
-    return this.#transport.parts(keyspace, EMPTY_BYTES, EMPTY_BYTES);
   }
 
   /** Number of operations in progress. */
@@ -290,9 +118,9 @@ export class Client {
    * @throws HoldfastError `HF_UNAVAILABLE` when no seed responds within `deadlineMs`. At once after a permanent
    * rejection (`HF_UNAUTHENTICATED`, `HF_WRONG_CLUSTER`, `HF_VERSION_MISMATCH`).
    */
-  ready(deadlineMs: number = this.#deadlineMs): Promise<void> {
+  ready(deadlineMs: number = this.#transport.deadlineMs): Promise<void> {
     return new Promise((resolve, reject) => {
-      const cancel = this.#clock.schedule(Math.min(deadlineMs, DEADLINE_MS_MAX), () => {
+      const cancel = this.#transport.clock.schedule(Math.min(deadlineMs, DEADLINE_MS_MAX), () => {
         forget();
         const cause = this.#transport.lastError;
         const detail = `no seed responded within ${deadlineMs} ms${cause === undefined ? '' : `; last: ${cause.message}`}`;
@@ -360,7 +188,7 @@ export class Client {
    * ```
    *
    * @throws HoldfastError with outcome `unknown` when the response to the writes was lost; never with
-   * {@link ClientOptions.exactlyOnce}, unless the deadline has passed. `HF_DEADLINE_EXCEEDED` when the function itself
+   * the option `exactlyOnce`, unless the deadline has passed. `HF_DEADLINE_EXCEEDED` when the function itself
    * outlasts the deadline.
    */
   transaction<R>(
@@ -469,28 +297,13 @@ export class Client {
    *
    * @throws HoldfastError with its code and outcome, at the latest shortly after the deadline.
    */
-  execute(operation: Operation, signal?: AbortSignalLike): Promise<OpResult> {
+  execute(operation: DataOperation, signal?: AbortSignalLike): Promise<OpResult> {
     return execute(this.#transport, capture(operation, checkedValues), asIs, signal);
   }
 
   /** Watches changes as bytes. `sink` is never called before this returns. */
   watch(query: WatchQuery, sink: WatchSink): WatchHandle {
     return this.#transport.watch(capture(query), sink);
-  }
-
-  /** {@link execute} without a promise: `sink` is called once with `tag`, and never before this returns. */
-  submit(operation: Operation, sink: OpSink, tag = 0, ...surplus: never[]): void {
-    if (!this.#isProxy) checkCall('submit', SUBMIT, [operation, sink, tag, ...surplus]);
-    this.#transport.submit(operation, sink, tag);
-  }
-
-  /**
-   * For the operations of one batch. Operations on the same key are executed in the order of submission, all others
-   * concurrently, as by {@link submit}. An operation can be given up with the ticket that `submit` returns.
-   */
-  inOrder(): Pick<Transport, 'submit' | 'cancel'> {
-    const order: Pick<Transport, 'submit' | 'cancel'> = new PerKeySequencer(this.#transport);
-    return this.#isProxy ? order : checked(order, IN_ORDER);
   }
 
   /**
@@ -506,35 +319,4 @@ export class Client {
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
-}
-
-function engineTransport(options: ClientOptions, deadlineMs: number): Transport {
-  const { network, clock, random, seeds, clusterId, traceparent } = options;
-  assert(seeds.length > 0, 'at least one seed');
-  const observer = options.observer ?? {};
-  const engine = new Engine({
-    network,
-    clock,
-    random,
-    kernels: options.kernels ?? pureKernels,
-    observer,
-    seeds,
-    clusterId: clusterId === undefined ? EMPTY_BYTES : clusterIdBytes(clusterId),
-    token: options.currentToken ?? options.token ?? '',
-    agent: options.agent ?? AGENT,
-    versions: options.versions ?? SPOKEN_VERSIONS,
-    deadlineMs,
-    proxy: options.proxy ?? false,
-    hasSessions: options.exactlyOnce === true,
-    trace: options.trace ?? (traceparent && (() => callerTrace(traceparent()))),
-  });
-  const transport = options.hedging === false ? engine : new HedgedReads(engine, observer);
-  return options.exactlyOnce === true ? new IdempotentWrites(transport, random, joinsSession) : transport;
-}
-
-function clusterIdBytes(text: string): Uint8Array {
-  assert(/^[0-9a-fA-F]{32}$/.test(text), 'a cluster id has 32 hexadecimal digits');
-  const bytes = new Uint8Array(CLUSTER_ID_BYTES);
-  for (let i = 0; i < bytes.length; i++) bytes[i] = Number.parseInt(text.slice(2 * i, 2 * i + 2), 16);
-  return bytes;
 }

@@ -48,7 +48,7 @@ import type { QueryOptions, ScanCallOptions, SetStepOptions } from './options.ts
 import { type Query, queryOver, toStatement, writes as isWriting } from './query/query.ts';
 import type { Statement } from './query/sql-template.ts';
 import { StatementError } from './query/statement-error.ts';
-import { TransactionStatements } from './query/transaction-statements.ts';
+import { type CreateLocalRunner, TransactionStatements } from './query/transaction-statements.ts';
 import { type Row, scanPages } from './scan.ts';
 
 /**
@@ -115,6 +115,7 @@ function createStatements(attempt: Attempt): TransactionStatements {
   const contentTypes = new ContentTypes();
   return new TransactionStatements({
     clock: attempt.transport.clock,
+    createRunner: attempt.createLocalRunner,
     deadlineMs: () => attempt.open().deadlineMs,
     revision: () => attempt.revision,
     stored: (name) =>
@@ -291,9 +292,11 @@ interface Conflict {
 export class InteractiveTransactions {
   readonly #transport: Transport;
   readonly #random: Random;
+  readonly #createLocalRunner: CreateLocalRunner;
   readonly #queues: ConflictQueues;
 
-  constructor(transport: Transport, random: Random) {
+  constructor(transport: Transport, random: Random, createLocalRunner: CreateLocalRunner) {
+    this.#createLocalRunner = createLocalRunner;
     this.#transport = transport;
     this.#random = random;
     this.#queues = new ConflictQueues(transport.clock);
@@ -310,7 +313,7 @@ export class InteractiveTransactions {
     let endTurn: Cancel | undefined;
     for (let attempts = 1; ; attempts++) {
       const beganMs = clock.monotonicMs();
-      const attempt = new Attempt(transport, endsAtMs, options);
+      const attempt = new Attempt(transport, endsAtMs, options, this.#createLocalRunner);
       const current = conflict?.current;
       if (current !== undefined) attempt.revision = Promise.resolve(current.revision);
       try {

@@ -1,5 +1,15 @@
 import { copyBytes, decodeInt64, encodeInt64, type Revision, Slab } from '@holdfast/io';
-import type { Operation, OpResult, RequestedStep, Transport, WatchQuery } from '@holdfast/transport';
+import type {
+  Exact,
+  GetOperation,
+  IncrementOperation,
+  Operation,
+  OpResult,
+  PutOperation,
+  RequestedStep,
+  Transport,
+  WatchQuery,
+} from '@holdfast/transport';
 import {
   badRequest,
   Condition,
@@ -35,7 +45,7 @@ import type { Row } from './scan.ts';
 import { fillValue, readValue } from './unreadable-value.ts';
 
 /** A write that can also be a step of a transaction. */
-type KeyWrite = Operation & Pick<RequestedStep, 'ttlMs'>;
+type StepWrite<Kind> = Exact<Kind> & Pick<RequestedStep, 'ttlMs'>;
 
 const LEVELS: readonly ConsistencyName[] = ['strong', 'bounded', 'eventual', 'one', 'quorum', 'all'];
 
@@ -97,7 +107,7 @@ export class KeyOperationMapper<T> {
     return fillValue(item, this.#codec, key, result.value, outcome);
   };
 
-  readonly get = (key: Uint8Array, options: ReadOptions, revision: number | undefined): Operation => ({
+  readonly get = (key: Uint8Array, options: ReadOptions, revision: number | undefined): GetOperation => ({
     kind: OpKind.get,
     keyspace: this.keyspace,
     key,
@@ -108,7 +118,7 @@ export class KeyOperationMapper<T> {
     deadlineMs: options.deadlineMs,
   });
 
-  readonly set = (key: Uint8Array, value: T, options: SetOptions): KeyWrite => ({
+  readonly set = (key: Uint8Array, value: T, options: SetOptions): StepWrite<PutOperation> => ({
     kind: OpKind.put,
     keyspace: this.keyspace,
     key,
@@ -133,7 +143,7 @@ export class KeyOperationMapper<T> {
     patch: unknown,
     isJsonPatch: boolean,
     options: PatchOptions,
-  ): KeyWrite => {
+  ): StepWrite<PutOperation> => {
     const { value, patchFlags, ttlMs } = encodePatch(patch, isJsonPatch, options);
     return {
       kind: OpKind.put,
@@ -195,7 +205,11 @@ export class KeyOperationMapper<T> {
     };
   };
 
-  readonly increment = (key: Uint8Array, delta: number, options: IncrementOptions): KeyWrite => {
+  readonly increment = (
+    key: Uint8Array,
+    delta: number,
+    options: IncrementOptions,
+  ): StepWrite<IncrementOperation> => {
     const value = encodeInt64(delta);
     return {
       kind: OpKind.increment,

@@ -1,6 +1,6 @@
 import { keyText } from '@holdfast/io';
 import type { Operation, OpResult, OpSink, Submitter, Ticket, Transport } from '@holdfast/transport';
-import { Consistency, HoldfastError, isWrite } from '@holdfast/wire';
+import { Consistency, HoldfastError, isWrite, OpKind } from '@holdfast/wire';
 
 /** The effect of earlier operations on the same key. */
 interface Before {
@@ -138,8 +138,8 @@ function findRefusal({ kind }: Operation, leftMs: number, { isOpen }: Before): H
 }
 
 function following(operation: Operation, deadlineMs: number, { revision }: Before): Operation {
+  const isGet = operation.kind === OpKind.get || operation.kind === OpKind.getRevision;
   const isWeak = (operation.consistency ?? Consistency.strong) !== Consistency.strong;
-  if (!isWeak || isWrite(operation.kind) || (operation.revision ?? 0) > 0)
-    return { ...operation, deadlineMs };
+  if (!isWeak || !isGet || (operation.revision ?? 0) > 0) return { ...operation, deadlineMs };
   return { ...operation, deadlineMs, minRevision: Math.max(operation.minRevision ?? 0, revision) };
 }

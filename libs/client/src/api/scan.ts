@@ -1,5 +1,12 @@
 import { copyBytes, type KeyspaceId, type Revision } from '@holdfast/io';
-import { type Operation, type OpResult, type Transport, asIs, execute } from '@holdfast/transport';
+import {
+  asIs,
+  execute,
+  type GetOperation,
+  type Operation,
+  type OpResult,
+  type Transport,
+} from '@holdfast/transport';
 import {
   COUNT_ROWS_MAX,
   DELETE_RANGE_KEYS_MAX,
@@ -77,7 +84,7 @@ class PagedScan<T> extends RowIterator<Row<T>> {
  */
 export function scanPages<T>(
   transport: Transport,
-  read: Operation,
+  read: GetOperation,
   end: Uint8Array,
   options: ScanCallOptions,
   decodeRow: (rows: ScanRowsReader) => Row<T>,
@@ -87,7 +94,7 @@ export function scanPages<T>(
 
 class ScanPages<T> implements RowSource<Row<T>> {
   readonly #transport: Transport;
-  readonly #read: Operation;
+  readonly #read: GetOperation;
   readonly #options: ScanCallOptions;
   readonly #decodeRow: (rows: ScanRowsReader) => Row<T>;
   #from: Uint8Array;
@@ -103,7 +110,7 @@ class ScanPages<T> implements RowSource<Row<T>> {
 
   constructor(
     transport: Transport,
-    read: Operation,
+    read: GetOperation,
     end: Uint8Array,
     options: ScanCallOptions & { readonly [KEYSPACE_ID]?: number | undefined },
     decodeRow: (rows: ScanRowsReader) => Row<T>,
@@ -181,7 +188,7 @@ class ScanPages<T> implements RowSource<Row<T>> {
 
 /** The revision at which a page is read. The node that serves the first page of a snapshot chooses it. */
 function moment(
-  { revision: requested = 0, minRevision = 0 }: Operation,
+  { revision: requested = 0, minRevision = 0 }: GetOperation,
   snapshot: boolean | undefined,
   revision: number | undefined,
 ): Pick<Operation, 'revision' | 'minRevision' | 'pinned'> {
@@ -200,7 +207,7 @@ function snapshotRevision({ revision }: OpResult, snapshot: boolean | undefined)
 /** Counts the rows of an interval in the cluster. */
 export async function countPages(
   transport: Transport,
-  read: Operation,
+  read: GetOperation,
   end: Uint8Array,
   options: Omit<ScanCallOptions, 'reverse' | 'keysOnly' | 'pageSize'>,
 ): Promise<number> {

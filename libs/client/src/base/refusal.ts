@@ -8,8 +8,11 @@ import {
   revisionRefusal,
 } from '@holdfast/transport';
 import {
+  allSteps,
+  badRequest,
   CONTENT_TYPE_BYTES_MAX,
   EXPIRES_AT_MS_MAX,
+  FINGERPRINT_BYTES,
   HoldfastError,
   IDEMPOTENCY_KEY_BYTES_MAX,
   isOfInterval,
@@ -19,7 +22,6 @@ import {
   OP_KIND_MAX,
   OpKind,
   PatchFlag,
-  allSteps,
   TRANSACTION_BYTES_MAX,
   TRANSACTION_KEY_BYTES_MAX,
   TRANSACTION_STEPS_MAX,
@@ -59,22 +61,14 @@ export function validateOperation(operation: Operation): HoldfastError | undefin
     return new HoldfastError('HF_BAD_REQUEST', { detail: 'the end of an interval is not above its start' });
   }
   if (kind < OpKind.get || kind > OP_KIND_MAX) return new HoldfastError('HF_UNSUPPORTED');
-  if ((kind === OpKind.transaction) !== (operation.transaction !== undefined)) {
-    return new HoldfastError('HF_BAD_REQUEST', {
-      detail: 'a transaction needs steps; other operations take none',
-    });
-  }
   if (operation.transaction !== undefined) {
     const refusal = transactionRefusal(operation.transaction);
     if (refusal !== undefined) return refusal;
   }
-  if (operation.patchFlags !== undefined || operation.where !== undefined) {
-    const isPossible = kind === OpKind.put || (kind === OpKind.delete && operation.patchFlags === undefined);
-    if (!isPossible || typeof operation.ttlMs === 'object')
-      return new HoldfastError('HF_BAD_REQUEST', {
-        detail: 'this operation takes no patch and no condition on fields',
-      });
-  }
+  if (typeof operation.ttlMs === 'object' && (operation.patchFlags ?? operation.where) !== undefined)
+    return badRequest('a time of expiry cannot be combined with a patch or a condition on fields');
+  if (operation.fingerprint !== undefined && operation.fingerprint.length !== FINGERPRINT_BYTES)
+    return badRequest(`a fingerprint has ${FINGERPRINT_BYTES} bytes`);
   if (kind === OpKind.increment && value?.length !== 8) {
     return new HoldfastError('HF_BAD_REQUEST', { detail: 'the value of an increment must have 8 bytes' });
   }
@@ -100,6 +94,14 @@ export function validateOperation(operation: Operation): HoldfastError | undefin
 }
 
 const SPACE = 0x20;
+
+/** Whether HTTP can carry the bytes as the value of a header field, which it trims (RFC 9110, section 5.5). */
+export function fitsHeader(bytes: Uint8Array): boolean {
+  return (
+    bytes[0] !== SPACE && bytes.at(-1) !== SPACE && bytes.every((byte) => byte >= SPACE && byte !== 0x7f)
+  );
+}
+
 /** A gateway copies the steps when it checks their rights, so it is their values that are remembered. */
 export const checkedValues: WeakSet<Uint8Array> = new WeakSet<Uint8Array>();
 

@@ -14,7 +14,6 @@ import {
   type TransactionAnswer,
 } from '@holdfast/wire';
 import type { HttpAnswer } from './http-exchange.ts';
-import { changesData } from './rest-call.ts';
 import { readOperationRecord } from './rest-lookup.ts';
 import { errorOfAnswer, parseJson, strangerError } from './rest-problem.ts';
 import { type RangeAnswer, readRangeAnswer } from './rest-range.ts';
@@ -109,13 +108,11 @@ class RestResult implements OpResult {
 export function readRestAnswer(operation: Operation, answer: HttpAnswer): OpResult | HoldfastError {
   const { status } = answer;
   const { kind } = operation;
-  const writes = changesData(operation);
+  const writes = isWrite(kind);
   if (status === 200) {
     if (isRange(operation)) return readRange(operation, answer);
     if (kind === OpKind.lookup) return readLookup(operation, answer);
-    // A statement that reads no rows, such as CREATE INDEX, has no revision.
-    const readsNothing = kind === OpKind.query && answer.header('holdfast-revision') === '0';
-    if (readRevision(answer) === 0 && !readsNothing) return strangerError(answer, writes);
+    if (readRevision(answer) === 0) return strangerError(answer, writes);
     if (kind === OpKind.transaction) return readCommit(operation, answer);
     if (findReturned(operation) !== undefined) return readPatched(operation, answer);
     return new RestResult(operation, answer, true);

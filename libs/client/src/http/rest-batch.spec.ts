@@ -4,11 +4,11 @@ import { divideIntoRequests } from './rest-batch.ts';
 
 it('an operation with little time left does not share a request with operations that have long deadlines', () => {
   const attempts = [5000, 5, 4900, 7].map((deadlineMs) => ({
-    operation: { ...put('k'), deadlineMs },
+    request: { ...put('k'), deadlineMs },
     maybeApplied: false,
   }));
   const requests = divideIntoRequests(attempts).map((members) =>
-    members.map(({ operation }) => operation.deadlineMs),
+    members.map(({ request }) => request.deadlineMs),
   );
   expect(requests).toEqual([
     [5000, 4900],

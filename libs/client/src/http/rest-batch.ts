@@ -4,16 +4,13 @@ import { Condition, type ErrorCode, findReturned, HoldfastError, isWrite, OpKind
 import { REST_BATCH_BYTES_MAX, REST_BATCH_OPS_MAX, REST_BATCH_VALUE_BYTES_MAX } from '../base/limits.ts';
 import type { HttpAnswer, HttpRequest } from './http-exchange.ts';
 import { readRestAnswer } from './rest-answer.ts';
-import type { RestCall } from './rest-call.ts';
+import type { AttemptResult, RestCall } from './rest-call.ts';
 import { fenceJson } from './rest-coordinated.ts';
 import { errorOfAnswer, type JsonObject, parseJson, strangerError } from './rest-problem.ts';
-import { addLevel, addWindow, commonHeaders, PAGE_BYTES_MAX } from './rest-request.ts';
+import { addLevel, commonHeaders, PAGE_BYTES_MAX, scopeHeaders } from './rest-request.ts';
 import { stepJson, withCondition } from './rest-transaction.ts';
 
-type Attempt = Pick<RestCall, 'operation' | 'maybeApplied'>;
-
-/** The result of an operation in a batch. `alone`: it had no effect, and needs a request of its own. */
-export type BatchResult = OpResult | HoldfastError | 'alone';
+type Attempt = Pick<RestCall<Operation>, 'request' | 'maybeApplied'>;
 
 const KINDS: ReadonlySet<OpKind> = new Set<OpKind>([OpKind.get, OpKind.put, OpKind.delete, OpKind.increment]);
 /** Upper bound for the names and numbers of an operation in JSON, in bytes. */
@@ -51,12 +48,13 @@ export function divideIntoRequests<A extends Attempt>(attempts: readonly A[]): r
   const requests: A[][] = [];
   const open = new Map<string, { readonly members: A[]; bytes: number }>();
   for (const attempt of attempts) {
-    if (!fitsBatch(attempt)) {
+    if (!fitsBatch(attempt.request)) {
       requests.push([attempt]);
       continue;
     }
-    const shared = sharedBy(attempt.operation);
-    const bytes = bytesAtMost(attempt.operation);
+    // `Holdfast-Repeated-Since` applies to all operations of a request.
+    const shared = `${attempt.maybeApplied} ${sharedBy(attempt.request)}`;
+    const bytes = bytesAtMost(attempt.request);
     let batch = open.get(shared);
     if (
       batch === undefined ||
@@ -78,28 +76,28 @@ const URL_CONDITION_BYTES_MAX = 1024;
 
 /** Whether a group of {@link divideIntoRequests} is sent to `POST /v1/batch`, which has conditions in its body. */
 export function isBatch(attempts: readonly Attempt[]): boolean {
-  const { where = EMPTY_BYTES, context = EMPTY_BYTES } = attempts[0].operation;
+  const { where = EMPTY_BYTES, context = EMPTY_BYTES } = attempts[0].request;
   return attempts.length > 1 || (where.length > URL_CONDITION_BYTES_MAX && context.length === 0);
 }
 
-function fitsBatch({ operation, maybeApplied }: Attempt): boolean {
+function fitsBatch(operation: Operation): boolean {
   const {
     kind,
     value = EMPTY_BYTES,
     contentType = EMPTY_BYTES,
     context = EMPTY_BYTES,
     minRevision = 0,
+    idempotencyKey = EMPTY_BYTES,
   } = operation;
   if (!KINDS.has(kind)) return false;
   if (!isWrite(kind)) return true;
   // A document could displace the results of other writes.
   if (findReturned(operation) !== undefined) return false;
-  // The route has no `Holdfast-Repeated`.
-  if (kind === OpKind.increment && maybeApplied) return false;
   return (
     value.length <= REST_BATCH_VALUE_BYTES_MAX &&
     context.length === 0 &&
     minRevision === 0 &&
+    idempotencyKey.every((byte) => byte > 0x20 && byte < 0x7f) &&
     contentType.every((byte) => byte >= 0x20 && byte < 0x7f)
   );
 }
@@ -110,12 +108,12 @@ function sharedBy({
   consistency,
   maxStalenessMs = 0,
   minRevision = 0,
-  briefRecord = false,
+  idempotencyScope,
   deadlineMs,
 }: Operation): string {
   // The earliest deadline is that of the request, so others must not be much longer.
   const deadlineBucket = deadlineMs === undefined ? '' : Math.ceil(Math.log2(Math.max(1, deadlineMs)));
-  return `${isWrite(kind)} ${consistency} ${maxStalenessMs} ${minRevision} ${briefRecord} ${deadlineBucket}`;
+  return `${isWrite(kind)} ${consistency} ${maxStalenessMs} ${minRevision} ${idempotencyScope} ${deadlineBucket}`;
 }
 
 function bytesAtMost({ keyspace, key, value, contentType, idempotencyKey, where, fence }: Operation): number {
@@ -131,17 +129,16 @@ function bytesAtMost({ keyspace, key, value, contentType, idempotencyKey, where,
  *
  * @param leftMs time for the gateway, in milliseconds
  */
-export function batchRequest(
-  operations: readonly Operation[],
-  leftMs: number,
-  authorization: string,
-): HttpRequest {
+export function batchRequest(operations: readonly Operation[], leftMs: number): HttpRequest {
   const [first] = operations;
-  const headers = commonHeaders(leftMs, authorization);
-  headers['content-type'] = 'application/json';
-  addWindow(headers, first);
+  const headers = {
+    ...commonHeaders(leftMs),
+    ...scopeHeaders(first.idempotencyScope),
+    'content-type': 'application/json',
+  };
   const query: string[] = [];
-  addLevel(query, headers, { ...first, revision: 0 });
+  // Each read has its own revision.
+  addLevel(query, headers, first.kind === OpKind.get ? { ...first, revision: 0 } : first);
   const texts = operations.map((operation) => withCondition(operationJson(operation), operation.where));
   return {
     method: 'POST',
@@ -172,7 +169,7 @@ function operationJson(operation: Operation): JsonObject {
 export function readBatchAnswer(
   operations: readonly Operation[],
   answer: HttpAnswer,
-): readonly BatchResult[] {
+): readonly AttemptResult<OpResult>[] {
   const writes = isWrite(operations[0].kind);
   if (answer.status !== 200 && answer.status !== 207) {
     const error = errorOfAnswer(answer, writes);

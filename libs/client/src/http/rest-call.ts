@@ -1,41 +1,66 @@
 import type { Cancel } from '@holdfast/io';
-import type { Operation, OpSink, Ticket } from '@holdfast/transport';
-import { isWrite, OpKind } from '@holdfast/wire';
+import type { Ticket } from '@holdfast/transport';
+import type { ErrorCode, HoldfastError } from '@holdfast/wire';
 import type { WindowedWrite } from '../base/retry/write-windows.ts';
+import type { HttpAnswer, HttpRequest } from './http-exchange.ts';
 
-/** Whether a lost response leaves the outcome unknown. */
-export function changesData({ kind, isChange = false }: Operation): boolean {
-  return isWrite(kind) || isChange;
+/** What a response means for one call. `alone`: the call has had no effect, and needs a request of its own. */
+export type AttemptResult<Result> = Result | HoldfastError | 'alone';
+
+/** Translates the calls of one kind to requests and back. It decides nothing about retries. */
+export interface CallCodec<Request, Result> {
+  /** Divides calls into those that can share a request. */
+  group(calls: readonly RestCall<Request, Result>[]): readonly (readonly RestCall<Request, Result>[])[];
+  /** The next attempt of a group. @param leftMs the time until the earliest deadline */
+  encode(calls: readonly RestCall<Request, Result>[], leftMs: number): HttpRequest;
+  /** One result for each call, in order. */
+  decode(calls: readonly RestCall<Request, Result>[], answer: HttpAnswer): readonly AttemptResult<Result>[];
 }
 
-/** One operation in progress through a gateway. */
-export class RestCall implements Ticket, WindowedWrite {
-  readonly serial = 0;
-  readonly operation: Operation;
-  readonly sink: OpSink;
-  readonly tag: number;
+/** What the retry loop needs to know about a call. */
+export interface RetryTraits {
+  /** A lost response leaves its outcome unknown. */
   readonly isWrite: boolean;
-  /** Its attempts have a `WriteWindow`. Those of a statement do not, because the gateway writes its rows. */
-  readonly hasWindow: boolean;
+  /** It is applied once, however often it is sent. */
   readonly idempotent: boolean;
-  /** Its size for the limits of the client. */
-  readonly bytes: number;
+  /** Sent as `Holdfast-Repeated-Since` after an unknown outcome. Default: the route does not take that field. */
+  readonly sinceRevision?: number | undefined;
+  /** An error that is the result of this request, although it is retryable for others. */
+  readonly finalCode?: ErrorCode | undefined;
+  /** It keeps a lease or a wait alive, so the failures of other calls must not use up its retries. */
+  readonly isExemptFromBudget?: boolean | undefined;
+  /** Its size for the limits of the client. Default 0. */
+  readonly bytes?: number | undefined;
+}
+
+/** Receives the end of a call, exactly once. */
+export interface CallSink<Result> {
+  done(result: Result, tag: number): void;
+  failed(error: HoldfastError, tag: number): void;
+}
+
+/** One call through a gateway, across its attempts. */
+export class RestCall<Request = unknown, Result = unknown> implements Ticket, WindowedWrite {
+  readonly serial = 0;
+  readonly codec: CallCodec<Request, Result>;
+  readonly request: Request;
+  readonly traits: RetryTraits;
+  readonly sink: CallSink<Result>;
+  readonly tag: number;
   deadlineAtMs = 0;
   attempts = 0;
   /** Those of the attempts that no gateway has answered while the outcome was unknown. They have no limit. */
   attemptsWithoutGateway = 0;
   /** An attempt ended without a known outcome. */
   maybeApplied = false;
-  /** A revision from before the first attempt. */
-  sinceRevision = 0;
   beforeRevision = 0;
   afterRevision = 0;
   attemptAtMs = 0;
   expirations = 0;
   lastError = '';
-  /** Leaves the current request, which is cancelled when no other operation shares it. */
-  underWay: Cancel | undefined = undefined;
-  /** Cancels the current request for all its operations if none of it has been sent, and clears their `underWay`. */
+  /** Leaves the current request, which is cancelled when no other call shares it. */
+  leaveRequest: Cancel | undefined = undefined;
+  /** Cancels the current request for all its calls if none of it has been sent, and clears their `leaveRequest`. */
   withdraw: (() => void) | undefined = undefined;
   /** Some attempt has got an HTTP response. */
   hasResponse = false;
@@ -43,13 +68,17 @@ export class RestCall implements Ticket, WindowedWrite {
   cancelRetry: Cancel | undefined = undefined;
   cancelDeadline: Cancel | undefined = undefined;
 
-  constructor(operation: Operation, sink: OpSink, tag: number) {
-    this.operation = operation;
+  constructor(
+    codec: CallCodec<Request, Result>,
+    request: Request,
+    traits: RetryTraits,
+    sink: CallSink<Result>,
+    tag = 0,
+  ) {
+    this.codec = codec;
+    this.request = request;
+    this.traits = traits;
     this.sink = sink;
     this.tag = tag;
-    this.isWrite = changesData(operation);
-    this.hasWindow = isWrite(operation.kind);
-    this.idempotent = (operation.idempotencyKey?.length ?? 0) > 0 || operation.kind === OpKind.changeSet;
-    this.bytes = 64 + operation.key.length + (operation.value?.length ?? 0);
   }
 }

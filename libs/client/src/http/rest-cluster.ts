@@ -1,20 +1,46 @@
 import type { MembershipChange } from '@holdfast/catalog';
-import { awaitSettled, type Cluster, type ClusterMember, type ClusterStatus } from '@holdfast/control';
-import type { Address, Clock, NodeId } from '@holdfast/io';
+import {
+  awaitSettled,
+  type Cluster,
+  type ClusterMember,
+  type ClusterRange,
+  type ClusterRecord,
+  type ClusterStatus,
+  type PlacementDecision,
+} from '@holdfast/control';
+import {
+  type Address,
+  base64Url,
+  type Clock,
+  fromBase64,
+  type KeyspaceId,
+  type NodeId,
+  type RangeId,
+} from '@holdfast/io';
+import { type CallOptions, keyBytes } from '@holdfast/transport';
+import { HoldfastError } from '@holdfast/wire';
 import type { AdminRoutes } from './admin-routes.ts';
-import { notOverHttp, unsupported } from './rest-request.ts';
 
 const PATH = '/v1/cluster';
 /** Each response has the status, for which a gateway waits some seconds while a range has no leader. */
 const STEPS = 3;
 
-/** The members of the cluster through a gateway, which does not expose ranges. */
+const RANGES = `${PATH}/ranges`;
+
+interface BoundJson {
+  readonly keyspace: KeyspaceId;
+  /** Absent for a caller that may not read all keyspaces. */
+  readonly key_base64url?: string;
+}
+
+interface RangeJson extends Omit<ClusterRange, 'start' | 'end'> {
+  readonly start: BoundJson;
+  readonly end?: BoundJson;
+  readonly decision?: { readonly reason: string; readonly at: string };
+}
+
+/** The members and the ranges of the cluster through a gateway. */
 export class RestCluster implements Cluster {
-  readonly record = unsupported('the ids of former members');
-  readonly getPlacement = unsupported('ranges');
-  readonly split = unsupported('ranges');
-  readonly merge = unsupported('ranges');
-  readonly move = unsupported('ranges');
   readonly #clock: Clock;
   readonly #routes: AdminRoutes;
 
@@ -23,12 +49,56 @@ export class RestCluster implements Cluster {
     this.#routes = routes;
   }
 
-  ranges(): never {
-    throw notOverHttp('ranges');
+  async record(): Promise<ClusterRecord> {
+    const { members, removed = [], formats, lacksMajority } = await this.status();
+    if (lacksMajority === true) throw new HoldfastError('HF_NO_QUORUM', { outcome: 'not_applied' });
+    return { members: members.map(toMember), removed, formats };
   }
 
-  fetchRanges(): Promise<never> {
-    return Promise.reject(notOverHttp('fetchRanges'));
+  async fetchRanges(): Promise<readonly ClusterRange[]> {
+    const ranges = await this.#routes.list<RangeJson>(RANGES, 'ranges', {}, STEPS);
+    return ranges.map(({ start, end, ...range }) => ({
+      ...range,
+      start: parseBound(start),
+      end: end && parseBound(end),
+    }));
+  }
+
+  async explain(range: RangeId): Promise<PlacementDecision | undefined> {
+    const { decision } = await this.#routes.ask<RangeJson>({
+      method: 'GET',
+      target: `${RANGES}/${range}`,
+      steps: STEPS,
+    });
+    return decision && { reason: decision.reason, at: new Date(decision.at) };
+  }
+
+  split(keyspace: string, key: string | Uint8Array, options?: CallOptions): Promise<void> {
+    return this.#changeBound('splits', keyspace, key, options);
+  }
+
+  merge(keyspace: string, key: string | Uint8Array, options?: CallOptions): Promise<void> {
+    return this.#changeBound('merges', keyspace, key, options);
+  }
+
+  async #changeBound(
+    resource: string,
+    keyspace: string,
+    key: string | Uint8Array,
+    options?: CallOptions,
+  ): Promise<void> {
+    const body = { keyspace, key_base64url: base64Url(keyBytes(key)) };
+    await this.#routes.ask({ method: 'POST', target: `${RANGES}/${resource}`, body, isEmpty: true }, options);
+  }
+
+  async move(range: RangeId, nodes: readonly NodeId[]): Promise<void> {
+    await this.#routes.ask({
+      method: 'POST',
+      target: `${RANGES}/${range}/moves`,
+      body: { nodes },
+      steps: STEPS,
+      isEmpty: true,
+    });
   }
 
   addNode(id: NodeId, address: Address): Promise<void> {
@@ -44,13 +114,7 @@ export class RestCluster implements Cluster {
   }
 
   async members(): Promise<readonly ClusterMember[]> {
-    const { members } = await this.status();
-    return members.map(({ id, address, state, drained }) => ({
-      id,
-      address,
-      state,
-      ...(drained && { drained }),
-    }));
+    return (await this.status()).members.map(toMember);
   }
 
   async status(): Promise<ClusterStatus> {
@@ -64,4 +128,14 @@ export class RestCluster implements Cluster {
   async cancelChange(): Promise<void> {
     await this.#routes.ask({ method: 'DELETE', target: `${PATH}/changes`, steps: STEPS });
   }
+}
+
+function toMember({ id, address, state, drained }: ClusterMember): ClusterMember {
+  return { id, address, state, ...(drained && { drained }) };
+}
+
+function parseBound({ keyspace, key_base64url: key }: BoundJson): ClusterRange['start'] {
+  if (key !== undefined) return { keyspace, key: fromBase64(key) };
+  const detail = 'the bounds of ranges are keys, which need the role read for all keyspaces';
+  throw new HoldfastError('HF_FORBIDDEN', { detail });
 }

@@ -1,24 +1,11 @@
 /** The leases, fences and messages of writes, as a gateway takes them. */
 import { checkJson, checkName, MESSAGE_BYTES_MAX, toJsonForm } from '@holdfast/coordination';
 import type { CoordinatedSteps, Fence, NewMessage, Operation } from '@holdfast/transport';
-import { HoldfastError, OpKind } from '@holdfast/wire';
+import { HoldfastError } from '@holdfast/wire';
 import type { JsonObject } from './rest-problem.ts';
 
-/** Why the request of an operation could not express its lease, its fence or its messages; undefined if it can. */
-export function coordinatedRefusal({
-  kind,
-  lease,
-  fence,
-  transaction,
-}: Operation): HoldfastError | undefined {
-  const takesLease = kind === OpKind.put || kind === OpKind.increment;
-  if (
-    (lease !== undefined && !takesLease) ||
-    (fence !== undefined && !takesLease && kind !== OpKind.delete)
-  ) {
-    const detail = 'only puts, patches and increments take a lease, and only they and deletions take a fence';
-    return new HoldfastError('HF_BAD_REQUEST', { detail });
-  }
+/** Why the fence or a message of an operation is invalid; undefined if they are valid. */
+export function coordinatedRefusal({ fence, transaction }: Operation): HoldfastError | undefined {
   try {
     if (fence !== undefined) checkName('the name', fence.name);
     for (const message of transaction?.enqueue ?? []) checkBody(message);

@@ -4,6 +4,7 @@ import { VirtualClock } from '../../testing/virtual-clock.ts';
 import { CoordinationRoutes } from './coordination-routes.ts';
 import type { HttpAnswer, HttpExchange, HttpFailure, HttpRequest } from './http-exchange.ts';
 import { RestCoordination } from './rest-coordination.ts';
+import { RestTransport } from './rest-transport.ts';
 
 const NAMED = { keyspace: 'default', name: 'a' };
 const LOST: HttpFailure = { kind: 'failure', sent: true, reason: new Error('reset') };
@@ -20,8 +21,10 @@ function gateway(...script: readonly (readonly [number, HttpAnswer | HttpFailure
     const [afterMs, outcome] = script[requests.push(request) - 1];
     return clock.schedule(afterMs, () => done(outcome));
   };
-  const options = { clock, random: new Prng(1), token: '', deadlineMs: 5000, isClosed: () => false };
-  const routes = new CoordinationRoutes({ ...options, http: { send } as HttpExchange });
+  const random = new Prng(1);
+  const http = { send } as HttpExchange;
+  const transport = new RestTransport({ http, clock, random, observer: {}, token: '', deadlineMs: 5000 });
+  const routes = new CoordinationRoutes(transport.routes, random);
   return { clock, requests, coordination: new RestCoordination(routes) };
 }
 

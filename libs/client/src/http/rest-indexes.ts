@@ -1,7 +1,5 @@
 import type { IndexFieldOption, IndexInfo, NewIndexOptions, VerifiedIndex, Indexes } from '@holdfast/control';
-import type { KeyspaceId } from '@holdfast/io';
 import type { CallOptions } from '@holdfast/transport';
-import { HoldfastError } from '@holdfast/wire';
 import type { AdminRequest, AdminRoutes } from './admin-routes.ts';
 
 /** An index as a gateway describes it. */
@@ -16,7 +14,7 @@ export class RestIndexes implements Indexes {
   }
 
   async create(
-    keyspace: string | KeyspaceId,
+    keyspace: string,
     name: string,
     fields: readonly IndexFieldOption[],
     { unique, where, ...options }: NewIndexOptions = {},
@@ -29,7 +27,7 @@ export class RestIndexes implements Indexes {
     return toIndexInfo(await this.#routes.ask<Described>(request, options));
   }
 
-  async list(keyspace: string | KeyspaceId, options: CallOptions = {}): Promise<readonly IndexInfo[]> {
+  async list(keyspace: string, options: CallOptions = {}): Promise<readonly IndexInfo[]> {
     const { indexes } = await this.#ask<{ readonly indexes: readonly Described[] }>(
       'GET',
       buildPath(keyspace),
@@ -38,28 +36,20 @@ export class RestIndexes implements Indexes {
     return indexes.map(toIndexInfo);
   }
 
-  async describe(keyspace: string | KeyspaceId, name: string, options: CallOptions = {}): Promise<IndexInfo> {
+  async describe(keyspace: string, name: string, options: CallOptions = {}): Promise<IndexInfo> {
     return toIndexInfo(await this.#ask('GET', `${buildPath(keyspace, name)}?settings`, options));
   }
 
-  async delete(keyspace: string | KeyspaceId, name: string, options: CallOptions = {}): Promise<void> {
+  async delete(keyspace: string, name: string, options: CallOptions = {}): Promise<void> {
     await this.#ask('DELETE', `${buildPath(keyspace, name)}?confirm=${encodeURIComponent(name)}`, options);
   }
 
-  async rebuild(keyspace: string | KeyspaceId, name: string, options: CallOptions = {}): Promise<IndexInfo> {
+  async rebuild(keyspace: string, name: string, options: CallOptions = {}): Promise<IndexInfo> {
     return toIndexInfo(await this.#ask('POST', `${buildPath(keyspace, name)}:rebuild`, options));
   }
 
-  async verify(
-    keyspace: string | KeyspaceId,
-    name: string,
-    options: CallOptions = {},
-  ): Promise<VerifiedIndex> {
+  async verify(keyspace: string, name: string, options: CallOptions = {}): Promise<VerifiedIndex> {
     return await this.#ask<VerifiedIndex>('POST', `${buildPath(keyspace, name)}:verify`, options);
-  }
-
-  settle(): Promise<void> {
-    return Promise.resolve();
   }
 
   #ask<T extends object = Described>(
@@ -71,10 +61,7 @@ export class RestIndexes implements Indexes {
   }
 }
 
-function buildPath(keyspace: string | KeyspaceId, name?: string): string {
-  if (typeof keyspace !== 'string') {
-    throw new HoldfastError('HF_UNSUPPORTED', { detail: 'keyspaces by number are not available over HTTP' });
-  }
+function buildPath(keyspace: string, name?: string): string {
   const indexes = `/v1/keyspaces/${encodeURIComponent(keyspace)}/indexes`;
   return name === undefined ? indexes : `${indexes}/${encodeURIComponent(name)}`;
 }

@@ -13,7 +13,6 @@ import type { CallOptions } from '@holdfast/transport';
 import { HoldfastError, LEADERLESS_REPLICAS_MAX } from '@holdfast/wire';
 import type { AdminRoutes } from './admin-routes.ts';
 import { isErrorCode } from './rest-problem.ts';
-import { unsupported } from './rest-request.ts';
 import { type KeyspaceJson, type ReplicaJson } from './keyspace-json.ts';
 
 /** Only the gateway knows the factor of a keyspace, and compares the levels of an update with it. */
@@ -24,8 +23,6 @@ const STEPS = 2;
 
 /** Keyspaces through a gateway, which shows only those in which the token has a right, and purges deleted ones by itself. */
 export class RestKeyspaces implements Keyspaces {
-  readonly deleted = unsupported('deleted keyspaces');
-  readonly purge = unsupported('deleted keyspaces');
   readonly #routes: AdminRoutes;
 
   constructor(routes: AdminRoutes) {

@@ -5,17 +5,17 @@ import { describe, expect, it } from 'vitest';
 import { readRestAnswer } from './rest-answer.ts';
 import { restRequest } from './rest-request.ts';
 
-const scan: Operation = {
+const scan = {
   kind: OpKind.scan,
   keyspace: 'users',
   key: utf8('a'),
   endKey: utf8('c'),
   limit: 5000,
 };
-const remove: Operation = { ...scan, kind: OpKind.deleteRange, limit: 1000 };
+const remove = { ...scan, kind: OpKind.deleteRange, limit: 1000 };
 const answered = (operation: Operation, body: string): OpResult | HoldfastError =>
   readRestAnswer(operation, { kind: 'answer', status: 200, header: () => undefined, body: utf8(body) });
-const target = (operation: Operation): string => restRequest(operation, 1000, '').target;
+const target = (operation: Operation): string => restRequest(operation, 1000).target;
 
 describe('the request for an interval', () => {
   it('names its bounds, and never more rows than a page has', () => {
@@ -29,7 +29,7 @@ describe('the request for an interval', () => {
 
   it('asks by name for the removal of everything', () => {
     expect(target({ ...remove, key: utf8(''), endKey: utf8('') })).toContain('prefix=&limit=1000');
-    expect(restRequest(remove, 1000, '').method).toBe('DELETE');
+    expect(restRequest(remove, 1000).method).toBe('DELETE');
   });
 });
 

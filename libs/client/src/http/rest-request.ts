@@ -1,6 +1,6 @@
 import { decodeUtf8, EMPTY_BYTES, encodeUtf8, utf8, base64Url } from '@holdfast/io';
 import { decodeFieldCondition } from '@holdfast/query';
-import type { Operation } from '@holdfast/transport';
+import type { Idempotency, IdempotencyScope, Operation, ReadFields } from '@holdfast/transport';
 import {
   Condition,
   Consistency,
@@ -18,6 +18,7 @@ import { coordinatedRefusal } from './rest-coordinated.ts';
 import { rangeQuery } from './rest-range.ts';
 import { readDelta, missingInTransaction, transactionBody } from './rest-transaction.ts';
 import type { HttpRequest } from './http-exchange.ts';
+import { fitsHeader } from '../base/refusal.ts';
 
 const JSON_TYPE = 'application/json';
 /** Longest deadline that a gateway accepts, in milliseconds. The client itself can wait longer. */
@@ -42,7 +43,6 @@ const METHODS: { readonly [K in OpKind]?: HttpRequest['method'] } = {
   [OpKind.scan]: 'GET',
   [OpKind.deleteRange]: 'DELETE',
   [OpKind.lookup]: 'GET',
-  [OpKind.query]: 'POST',
   [OpKind.changeSet]: 'POST',
 };
 
@@ -73,9 +73,10 @@ const MISSING: readonly (readonly [string, (operation: Operation) => boolean])[]
   ['this operation', ({ kind }) => METHODS[kind] === undefined],
   ['keyspaces by number', ({ kind, keyspace }) => kind !== OpKind.lookup && typeof keyspace !== 'string'],
   [
-    'idempotency keys beyond ASCII',
-    ({ idempotencyKey }) => idempotencyKey?.some((byte) => byte <= 0x20 || byte >= 0x7f) === true,
+    'these idempotency keys',
+    ({ idempotencyKey }) => idempotencyKey !== undefined && !fitsHeader(idempotencyKey),
   ],
+  ['fingerprints', ({ fingerprint }) => fingerprint !== undefined],
   ['keyspaces by number', ({ fence }) => typeof fence?.keyspace === 'number'],
   ['fixed times of expiry', ({ ttlMs }) => typeof ttlMs === 'object'],
   [
@@ -103,42 +104,15 @@ export function notOverHttp(missing: string): HoldfastError {
   });
 }
 
-/** A method for which a gateway has no route. */
-export function unsupported(missing: string): () => Promise<never> {
-  return () => Promise.reject(notOverHttp(missing));
-}
-
-/**
- * The request for a supported operation.
- *
- * @param leftMs time until its deadline, in milliseconds
- * @param maybeApplied an earlier attempt has no known outcome
- */
-export function restRequest(
-  operation: Operation,
-  leftMs: number,
-  authorization: string,
-  maybeApplied = false,
-): HttpRequest {
-  const { kind, keyspace, key, value, contentType, idempotencyKey, ttlMs } = operation;
-  const headers = commonHeaders(leftMs, authorization);
+/** The request for a supported operation. @param leftMs time for the gateway, in milliseconds */
+export function restRequest(operation: Operation, leftMs: number): HttpRequest {
+  const { kind, keyspace, key, value, contentType, ttlMs } = operation;
+  const headers = Object.assign(commonHeaders(leftMs), idempotencyHeaders(operation));
   if (RETURN_VALUES.has(kind)) Object.assign(headers, EXACT_VALUES);
-  if (idempotencyKey !== undefined && idempotencyKey.length > 0) {
-    headers['idempotency-key'] = String.fromCharCode(...idempotencyKey);
-    addWindow(headers, operation);
-  }
   if (kind === OpKind.transaction) {
     headers['content-type'] = JSON_TYPE;
     const body = utf8(transactionBody(operation));
     return { method: 'POST', target: '/v1/transactions', headers, body, answerBytesMax: PAGE_BYTES_MAX };
-  }
-  if (kind === OpKind.query) {
-    const query: string[] = [];
-    addLevel(query, headers, operation);
-    headers['content-type'] = JSON_TYPE;
-    headers['accept'] = 'application/x-ndjson';
-    const target = query.length === 0 ? '/v1/query' : `/v1/query?${query.join('&')}`;
-    return { method: 'POST', target, headers, body: value, answerBytesMax: PAGE_BYTES_MAX };
   }
   if (kind === OpKind.lookup) {
     return { method: 'GET', target: `/v1/operations/${percentEncoded(key)}`, headers, body: undefined };
@@ -177,7 +151,6 @@ export function restRequest(
   }
   addLevel(query, headers, operation);
   if (action !== undefined) headers['content-type'] = JSON_TYPE;
-  if (increment && maybeApplied) headers['holdfast-repeated'] = 'true';
   const path = `${keyspacePath(String(keyspace))}/keys/${plain ? text : base64Url(key)}${action?.name ?? ''}`;
   return {
     method: isPatch ? 'PATCH' : (METHODS[kind] ?? 'GET'),
@@ -218,19 +191,23 @@ export function gatewayMs(leftMs: number): number {
 }
 
 /** The header fields of every request. @param leftMs time for the gateway, in milliseconds */
-export function commonHeaders(leftMs: number, authorization: string): Record<string, string> {
+export function commonHeaders(leftMs: number): Record<string, string> {
   const deadlineMs = Math.min(REST_DEADLINE_MS_MAX, Math.max(1, Math.ceil(leftMs)));
-  const headers: Record<string, string> = { 'holdfast-deadline-ms': String(deadlineMs) };
-  if (authorization !== '') headers['authorization'] = authorization;
-  return headers;
+  return { 'holdfast-deadline-ms': String(deadlineMs) };
 }
 
-/** Tells the gateway that the idempotency key belongs to one call. */
-export function addWindow(
-  headers: Record<string, string>,
-  { briefRecord = false }: Pick<Operation, 'briefRecord'>,
-): void {
-  if (briefRecord !== false) headers['holdfast-idempotency-window'] = briefRecord === true ? '5m' : 'call';
+/** `Idempotency-Key` and its window; nothing without a key. */
+export function idempotencyHeaders({
+  idempotencyKey = EMPTY_BYTES,
+  idempotencyScope,
+}: Idempotency): Record<string, string> {
+  if (idempotencyKey.length === 0) return {};
+  return { 'idempotency-key': String.fromCharCode(...idempotencyKey), ...scopeHeaders(idempotencyScope) };
+}
+
+/** Tells the gateway that the idempotency keys of a request belong to one call. */
+export function scopeHeaders(scope: IdempotencyScope | undefined): Record<string, string> {
+  return scope === undefined ? {} : { 'holdfast-idempotency-window': scope === 'call' ? '5m' : 'call' };
 }
 
 /** Whether the operation is on an interval of keys. */
@@ -238,15 +215,17 @@ export function isRange({ kind }: Operation): boolean {
   return kind === OpKind.scan || kind === OpKind.deleteRange;
 }
 
-/** Adds the consistency and the revision of a read. */
+/** Adds the consistency of an operation, and the revision of a read. */
 export function addLevel(query: string[], headers: Record<string, string>, operation: Operation): void {
-  const { kind, revision = 0, minRevision = 0, maxStalenessMs = 0, consistency } = operation;
-  if (isWrite(kind)) {
-    if (consistency !== undefined && isLeaderlessLevel(consistency))
-      query.push(`consistency=${NAMES[consistency]}`);
-    if (minRevision > 0) headers['holdfast-min-revision'] = String(minRevision);
-    return;
-  }
+  const { kind, minRevision = 0, consistency } = operation;
+  if (!isWrite(kind)) return addReadLevel(query, headers, operation);
+  if (consistency !== undefined && isLeaderlessLevel(consistency))
+    query.push(`consistency=${NAMES[consistency]}`);
+  if (minRevision > 0) headers['holdfast-min-revision'] = String(minRevision);
+}
+
+export function addReadLevel(query: string[], headers: Record<string, string>, read: ReadFields): void {
+  const { revision = 0, minRevision = 0, maxStalenessMs = 0, consistency } = read;
   if (revision > 0) query.push(`revision=${revision}`);
   if (consistency !== undefined) query.push(`consistency=${NAMES[consistency]}`);
   if (consistency === Consistency.bounded) query.push(`max_staleness=${maxStalenessMs}ms`);

@@ -5,9 +5,12 @@ import {
   type StatementRequest,
   type StatementRunner,
 } from '@holdfast/query';
-import { execute, capture, type Transport } from '@holdfast/transport';
-import { HoldfastError, OpKind } from '@holdfast/wire';
+import { type Idempotency, revisionRefusal } from '@holdfast/transport';
+import { HoldfastError } from '@holdfast/wire';
 import { parseJson } from './rest-problem.ts';
+import type { HttpRequest } from './http-exchange.ts';
+import { addReadLevel, idempotencyHeaders, PAGE_BYTES_MAX } from './rest-request.ts';
+import type { RestTransport } from './rest-transport.ts';
 
 /**
  * Executes statements through a gateway. Each page is a request, and its response has one row per line, so that rows
@@ -17,55 +20,58 @@ import { parseJson } from './rest-problem.ts';
  * the request arrives.
  */
 export class RestStatements implements StatementRunner {
-  readonly #transport: Transport;
+  readonly #transport: Pick<RestTransport, 'routes' | 'pastRevision'>;
   readonly #random: Random;
 
-  constructor(transport: Transport, random: Random) {
+  constructor(transport: Pick<RestTransport, 'routes' | 'pastRevision'>, random: Random) {
     this.#transport = transport;
     this.#random = random;
   }
 
-  async page(request: StatementRequest): Promise<StatementPage> {
-    const kind = classifyStatement(request.text);
-    const {
-      text,
-      parameters,
-      cursor,
-      atomic,
-      rowsMax = 1000,
-      idempotencyKey = kind === 'read' || kind === 'explain' ? undefined : this.#newKey(),
-      ...others
-    } = capture(request);
-    const { isStreamed: _, ...options } = others;
-    const members = JSON.stringify({ query: text, cursor, limit: rowsMax, atomic }).slice(0, -1);
-    const value = utf8(`${members},"parameters":[${parameters.join(',')}]}`);
-    const briefRecord = request.idempotencyKey === undefined ? 'long-call' : request.briefRecord;
-    const operation = {
-      kind: OpKind.query,
-      keyspace: '',
-      key: utf8(''),
-      value,
-      // A key has no effect on DROP INDEX, whose retry could drop a successor. Without a key, a change is sent only once.
-      idempotencyKey: kind === 'drop' ? undefined : idempotencyKey,
-      isChange: idempotencyKey !== undefined,
-      ...options,
-      briefRecord,
+  async page(given: StatementRequest): Promise<StatementPage> {
+    const { text, parameters, cursor, atomic, rowsMax = 1000, deadlineMs } = given;
+    const refusal = revisionRefusal(given);
+    if (refusal !== undefined) throw refusal;
+    const kind = classifyStatement(text);
+    const isWrite = given.idempotencyKey !== undefined || (kind !== 'read' && kind !== 'explain');
+    // A key has no effect on DROP INDEX, whose retry could drop a successor. Without a key, a change is sent only once.
+    const idempotent = isWrite && kind !== 'drop';
+    const headers = {
+      ...(idempotent && idempotencyHeaders(given.idempotencyKey === undefined ? this.#generateKey() : given)),
+      'content-type': 'application/json',
+      accept: 'application/x-ndjson',
     };
-    const body = await execute(this.#transport, operation, (result) => result.value, undefined);
+    const query: string[] = [];
+    addReadLevel(query, headers, given);
+    const members = JSON.stringify({ query: text, cursor, limit: rowsMax, atomic }).slice(0, -1);
+    const request: HttpRequest = {
+      method: 'POST',
+      target: query.length === 0 ? '/v1/query' : `/v1/query?${query.join('&')}`,
+      headers,
+      body: utf8(`${members},"parameters":[${parameters.join(',')}]}`),
+      answerBytesMax: PAGE_BYTES_MAX,
+    };
+    const { routes, pastRevision: sinceRevision } = this.#transport;
+    const { body } = await routes.send(
+      {
+        isWrite,
+        idempotent,
+        sinceRevision,
+        encode: () => request,
+        decode: (answer) => (answer.header('holdfast-revision') === undefined ? undefined : answer),
+      },
+      { deadlineMs },
+    );
     const lines = (decodeUtf8(body) ?? '').trimEnd().split('\n');
     const end = parseJson(utf8(lines.pop() ?? ''))?.['end'] as Partial<StatementPage> | undefined;
     if (end?.revision === undefined) {
       throw new HoldfastError('HF_PROTOCOL', { outcome: 'unknown', detail: 'the response is incomplete' });
     }
-    // Earlier gateways do not send `atomic`.
-    const changes = end.changes && {
-      changes: { ...end.changes, atomic: Object.is(end.changes.atomic, true) },
-    };
-    return { ...end, ...changes, rows: lines, revision: end.revision as Revision };
+    return { ...end, rows: lines, revision: end.revision as Revision };
   }
 
-  #newKey(): Uint8Array {
+  #generateKey(): Idempotency {
     const digits = Array.from({ length: 4 }, () => this.#random.nextU32().toString(36));
-    return utf8(`query-${digits.join('')}`);
+    return { idempotencyKey: utf8(`query-${digits.join('')}`), idempotencyScope: 'long-call' };
   }
 }

@@ -1,11 +1,11 @@
 import { decodeUtf8, Prng, utf8 } from '@holdfast/io';
-import type { Operation } from '@holdfast/transport';
+import type { DataOperation } from '@holdfast/transport';
 import { Consistency, type HoldfastError, OpKind, WRITE_WINDOW_STEP } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { get, put } from '../../testing/ops.ts';
 import { VirtualClock } from '../../testing/virtual-clock.ts';
 import type { BatchError } from '../api/batch-error.ts';
-import { Client } from '../api/client.ts';
+import { Client, type ClientParts } from '../api/client.ts';
 import { READY_PROBE_MS, REST_BATCH_BYTES_MAX, STREAMS_MAX } from '../base/limits.ts';
 import { CoordinationRoutes } from './coordination-routes.ts';
 import type {
@@ -80,20 +80,14 @@ beforeEach(() => {
     token: 'secret',
     deadlineMs: 5000,
   });
-  const routes = new CoordinationRoutes({
-    http,
-    clock,
-    random,
-    token: 'secret',
-    deadlineMs: 5000,
-    isClosed: () => transport.isClosed,
-  });
-  client = new Client({
+  // Unlike a `GatewayClient`, it gives writes no idempotency keys.
+  const parts = {
     transport,
-    clock,
+    random,
     statements: new RestStatements(transport, random),
-    coordination: new RestCoordination(routes),
-  });
+    coordination: new RestCoordination(new CoordinationRoutes(transport.routes, random)),
+  };
+  client = new Client(parts as unknown as ClientParts);
 });
 
 const failing = (promise: Promise<unknown>): Promise<HoldfastError> =>
@@ -296,10 +290,10 @@ describe('every call', () => {
     expect(swap).toEqual({ swapped: false, revision: 3 });
   });
 
-  it('that requests what REST does not offer is refused', async () => {
+  it('with an idempotency key that no header can carry is refused', async () => {
     const users = client.keyspace('users');
-    const odd = { idempotencyKey: 'not ascii: é' };
-    expect(await failing(users.set('a', 1, odd))).toMatchObject({ code: 'HF_UNSUPPORTED' });
+    const odd = { idempotencyKey: 'two\nlines' };
+    expect(await failing(users.set('a', 1, odd))).toMatchObject({ code: 'HF_IDEMPOTENCY_KEY_INVALID' });
     expect(http.seen).toHaveLength(0);
   });
 });
@@ -462,8 +456,9 @@ describe('a transaction', () => {
           '{"revision":9,"value":3},{"found":false}]}',
       ),
     ];
-    const request: Operation = {
-      ...get('a'),
+    const request: DataOperation = {
+      keyspace: 'users',
+      key: utf8('a'),
       kind: OpKind.transaction,
       transaction: { checks: [], success: [{ kind: OpKind.get, key: utf8('a') }], failure: [] },
     };

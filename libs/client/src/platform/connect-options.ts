@@ -1,4 +1,4 @@
-import type { ClientOptions } from '../api/client.ts';
+import type { ClientOptions } from '../base/client-options.ts';
 
 /** Certificates and a key, in PEM. */
 export interface TlsOptions {

@@ -14,12 +14,20 @@ export interface Platform {
   readonly kernels: Kernels;
 }
 
+export function createClock(): Clock {
+  return new SystemClock();
+}
+
+export function createRandom(): Random {
+  return new Prng(systemRandomSeed());
+}
+
 /** Sockets, clock and random numbers. @param tls the identity of this process, for nodes with TLS */
 export function realPlatform(tls?: TlsIdentity): Platform {
   return {
     network: new TcpNetwork(tls === undefined ? {} : { tls }),
-    clock: new SystemClock(),
-    random: new Prng(systemRandomSeed()),
+    clock: createClock(),
+    random: createRandom(),
     kernels: nodeKernels,
   };
 }

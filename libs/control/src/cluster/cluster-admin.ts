@@ -20,26 +20,28 @@ import {
   utf8,
 } from '@holdfast/io';
 import {
+  asIs,
+  type CallOptions,
   type ClusterTopology,
+  execute,
+  keyBytes,
   type Operation,
+  type OperationWithout,
   type OpResult,
   readRangeKey,
   type Transport,
-  keyBytes,
-  type CallOptions,
-  asIs,
-  execute,
 } from '@holdfast/transport';
 import { Condition, Consistency, HoldfastError, OpKind } from '@holdfast/wire';
 import { orderMove } from './move-range.ts';
 import {
+  awaitSettled,
   type ClusterMember,
-  type RangePlacement,
   type ClusterRange,
   type ClusterRecord,
   type ClusterStatus,
-  type Cluster,
-  awaitSettled,
+  type DirectCluster,
+  type PlacementDecision,
+  type RangePlacement,
 } from './cluster.ts';
 const KEYSPACE = MEMBERSHIP_KEYSPACE as KeyspaceId;
 const TYPE = utf8('application/json');
@@ -51,7 +53,7 @@ const STATUS_MS = 2000;
 const CONNECT_MS = 1000;
 
 /** Changes the record of members and the bounds of ranges, over connections to the nodes. */
-export class ClusterAdmin implements Cluster {
+export class ClusterAdmin implements DirectCluster {
   readonly #transport: Transport;
   readonly #clock: Clock;
 
@@ -71,13 +73,14 @@ export class ClusterAdmin implements Cluster {
   async status(): Promise<ClusterStatus> {
     const current = await this.#read(STATUS_MS).catch(() => undefined);
     const { membership } = current ?? (await this.#read(undefined, Consistency.eventual));
-    const { members, formats } = toClusterRecord(membership);
+    const { members, removed, formats } = toClusterRecord(membership);
     // A node that leads no range gets no operations, so nothing else would reconnect to it.
     await Promise.all([this.#askAllRanges(), this.#transport.connectAll(CONNECT_MS)]);
     const { connected, leaders } = this.#topology;
     return {
       members: members.map((member) => ({ ...member, connected: connected.includes(member.id) })),
       ranges: leaders.map(({ range: id, leader }) => ({ id, leader })).sort((a, b) => a.id - b.id),
+      ...(removed.length > 0 && { removed }),
       formats,
       ...(current === undefined && { lacksMajority: true }),
     };
@@ -112,6 +115,13 @@ export class ClusterAdmin implements Cluster {
     }));
   }
 
+  async explain(range: RangeId): Promise<PlacementDecision | undefined> {
+    const isKnown = (ranges: readonly ClusterRange[]): boolean => ranges.some(({ id }) => id === range);
+    if (!isKnown(this.ranges()) && !isKnown(await this.fetchRanges()))
+      throw new HoldfastError('HF_NOT_FOUND', { detail: `there is no range ${range}` });
+    return (await this.getPlacement(range))?.decision;
+  }
+
   async getPlacement(range: RangeId): Promise<RangePlacement | undefined> {
     const { found, value } = await this.#execute({
       kind: OpKind.get,
@@ -142,7 +152,7 @@ export class ClusterAdmin implements Cluster {
   async move(range: RangeId, nodes: readonly NodeId[]): Promise<void> {
     for (let tries = 1; tries <= TRIES_MAX; tries++) {
       const { membership } = await this.#read();
-      const execute = (operation: Omit<Operation, 'keyspace'>): Promise<OpResult> =>
+      const execute = (operation: OperationWithout<'keyspace'>): Promise<OpResult> =>
         this.#execute({ ...operation, keyspace: KEYSPACE });
       if (await orderMove(execute, membership, range, nodes)) return;
     }
@@ -150,7 +160,7 @@ export class ClusterAdmin implements Cluster {
   }
 
   async #changeBound(
-    kind: OpKind,
+    kind: typeof OpKind.splitRange | typeof OpKind.mergeRange,
     keyspace: string | KeyspaceId,
     key: string | Uint8Array,
     { deadlineMs, signal }: CallOptions,

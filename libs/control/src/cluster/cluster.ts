@@ -16,13 +16,19 @@ export interface ClusterMember {
   readonly drained?: true;
 }
 
+/** Why and when a range was moved. */
+export interface PlacementDecision {
+  readonly reason: string;
+  readonly at: Date;
+}
+
 /** Where a range lives, when there are more nodes than replicas. */
 export interface RangePlacement {
   readonly voters: readonly NodeId[];
   /** Probable leader; 0 = unknown. */
   readonly leader: NodeId | 0;
   /** Why it was moved last; undefined: never. */
-  readonly decision: { readonly reason: string; readonly at: Date } | undefined;
+  readonly decision: PlacementDecision | undefined;
 }
 
 /** A part of the keys of the cluster, with a log and a leader of its own. */
@@ -54,6 +60,8 @@ export interface ClusterStatus {
   readonly members: readonly (ClusterMember & { readonly connected: boolean })[];
   /** By id. The leader of each range; 0 = none was found. */
   readonly ranges: readonly { readonly id: RangeId; readonly leader: NodeId | 0 }[];
+  /** As in {@link ClusterRecord}. Absent while there are none. */
+  readonly removed?: readonly NodeId[];
   /** As in {@link ClusterRecord}. */
   readonly formats: number;
   /** The nodes that respond have no majority: these are the members in the record of one of them. */
@@ -70,8 +78,6 @@ const SETTLED_MS_DEFAULT = 60_000;
  * a time; requesting the same change again has no effect.
  *
  * Start a new node with an empty directory and `join`, before or after it is added. Ids are never reused.
- *
- * Over a gateway, {@link record} and the methods for ranges fail with `HF_UNSUPPORTED`.
  */
 export interface Cluster {
   /** The nodes, by id. */
@@ -83,19 +89,17 @@ export interface Cluster {
    * without a majority.
    */
   status(): Promise<ClusterStatus>;
-  /** All ranges in the order of their keys, by the current map of this client: a recent split may be missing. */
-  ranges(): readonly ClusterRange[];
-  /** Like {@link ranges}, after asking every range, which updates the map. Takes some seconds while a range has no leader. */
+  /** All ranges in the order of their keys. Takes some seconds while a range has no leader. */
   fetchRanges(): Promise<readonly ClusterRange[]>;
-  /** Where a range lives, and why. Undefined: on every node. */
-  getPlacement(range: RangeId): Promise<RangePlacement | undefined>;
+  /** Why a range was last moved; undefined if it never was. @throws HoldfastError `HF_NOT_FOUND` */
+  explain(range: RangeId): Promise<PlacementDecision | undefined>;
   /**
    * Divides the range of a key, so that a range begins at it. Succeeds at once if one does.
    *
    * @param key empty: the first key of the keyspace
    * @throws HoldfastError `HF_CONFLICT` while the range is being split at another key
    */
-  split(keyspace: string | KeyspaceId, key: string | Uint8Array, options?: CallOptions): Promise<void>;
+  split(keyspace: string, key: string | Uint8Array, options?: CallOptions): Promise<void>;
   /**
    * Merges the range that begins at a key into the one before it. Succeeds at once if none begins there. Both must live
    * on the same nodes.
@@ -104,7 +108,7 @@ export interface Cluster {
    * @throws HoldfastError `HF_CONFLICT` when they live on different nodes, while one of them is changing, or while one of
    * their nodes is not reachable
    */
-  merge(keyspace: string | KeyspaceId, key: string | Uint8Array, options?: CallOptions): Promise<void>;
+  merge(keyspace: string, key: string | Uint8Array, options?: CallOptions): Promise<void>;
   /**
    * Moves a range to other nodes, in a cluster with more nodes than replicas. Resolves when the order is recorded; the move
    * takes as long as a copy of the data. The cluster can move the range again, to repair or to balance.
@@ -135,6 +139,16 @@ export interface Cluster {
    * @throws HoldfastError `HF_TIMEOUT` after `timeoutMs` (60 s); the change continues.
    */
   settled(timeoutMs?: number): Promise<void>;
+}
+
+/** A {@link Cluster} over connections to the nodes. It has a range map of its own, and also takes the ids of keyspaces. */
+export interface DirectCluster extends Cluster {
+  /** Like {@link Cluster.fetchRanges}, by the current map of this client: a recent split may be missing. */
+  ranges(): readonly ClusterRange[];
+  /** Where a range lives, and why. Undefined: on every node. */
+  getPlacement(range: RangeId): Promise<RangePlacement | undefined>;
+  split(keyspace: string | KeyspaceId, key: string | Uint8Array, options?: CallOptions): Promise<void>;
+  merge(keyspace: string | KeyspaceId, key: string | Uint8Array, options?: CallOptions): Promise<void>;
 }
 
 /** Implements {@link Cluster.settled} by polling the members. */

@@ -9,7 +9,7 @@ import {
   rangeRecordKey,
 } from '@holdfast/catalog';
 import { type NodeId, type RangeId, utf8 } from '@holdfast/io';
-import type { Operation, OpResult, RequestedStep } from '@holdfast/transport';
+import type { OperationWithout, OpResult, RequestedStep } from '@holdfast/transport';
 import { Condition, HoldfastError, OpKind } from '@holdfast/wire';
 
 /** Why the cluster has a range on these nodes, for `explain`. */
@@ -17,7 +17,7 @@ const REASON = 'it was requested';
 
 const JSON_TYPE = utf8('application/json');
 
-type SystemOperation = Omit<Operation, 'keyspace'>;
+type SystemOperation = OperationWithout<'keyspace'>;
 
 /**
  * Orders that a range lives on these nodes. Its leader follows the order, in competition with those of the cluster itself.

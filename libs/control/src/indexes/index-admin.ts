@@ -27,10 +27,10 @@ import {
   base64Url,
 } from '@holdfast/io';
 import {
-  type CallOptions,
   asIs,
+  type CallOptions,
   execute,
-  type Operation,
+  type OperationWithout,
   type OpResult,
   type RequestedStep,
   type Transport,
@@ -47,7 +47,7 @@ import {
   readIndexStates,
   readIndexVerification,
 } from '@holdfast/wire';
-import type { Keyspaces } from '../keyspaces/keyspaces.ts';
+import type { DirectKeyspaces } from '../keyspaces/keyspaces.ts';
 import { checkNotRestoring, ClusterRecords } from '../cluster-records.ts';
 import {
   checkExpressionsAllowed,
@@ -58,7 +58,7 @@ import {
   succession,
 } from './index-records.ts';
 import { ignoreChange, IndexChangedError, retryOnChange } from './index-conflict.ts';
-import type { Indexes } from './indexes.ts';
+import type { DirectIndexes } from './indexes.ts';
 import {
   BUILDING,
   type EnsuredIndex,
@@ -79,23 +79,23 @@ const NAME_RULE = `an index name has at most ${INDEX_NAME_BYTES_MAX} letters, di
  * Manages indexes on the nodes directly. The list of indexes is a record of the cluster. Each range has its own part of
  * an index, and builds it itself.
  */
-export class IndexAdmin implements Indexes {
+export class IndexAdmin implements DirectIndexes {
   readonly #transport: Transport;
-  readonly #keyspaces: Pick<Keyspaces, 'describe' | 'list'>;
+  readonly #keyspaces: Pick<DirectKeyspaces, 'describe' | 'list'>;
   readonly #records: ClusterRecords<IndexRecord>;
 
-  constructor(transport: Transport, keyspaces: Pick<Keyspaces, 'describe' | 'list'>) {
+  constructor(transport: Transport, keyspaces: Pick<DirectKeyspaces, 'describe' | 'list'>) {
     this.#transport = transport;
     this.#keyspaces = keyspaces;
     this.#records = new ClusterRecords(transport, decodeIndexRecord);
   }
 
-  async create(...wanted: Parameters<Indexes['create']>): Promise<IndexInfo> {
+  async create(...wanted: Parameters<DirectIndexes['create']>): Promise<IndexInfo> {
     return (await this.ensure(...wanted)).info;
   }
 
   /** As {@link create}, and tells whether this call has created the index. */
-  ensure(...wanted: Parameters<Indexes['create']>): Promise<EnsuredIndex> {
+  ensure(...wanted: Parameters<DirectIndexes['create']>): Promise<EnsuredIndex> {
     return retryOnChange(() => this.#ensure(...wanted));
   }
 
@@ -383,7 +383,10 @@ export class IndexAdmin implements Indexes {
         options,
       );
     } catch (error) {
-      if (!(error instanceof HoldfastError) || error.code !== 'HF_INDEX_INVALID') throw error;
+      if (!(error instanceof HoldfastError)) throw error;
+      // A range has dropped this id or a later one. If the record is still current, the index begins again with a new id.
+      if (error.code === 'HF_INDEX_EXISTS') return this.#begin(record, claims !== undefined, stored, options);
+      if (error.code !== 'HF_INDEX_INVALID') throw error;
       return this.#fail(stored, error.detail, options);
     }
     // Until a unique index is complete, only the previous one has all rows.
@@ -437,7 +440,7 @@ export class IndexAdmin implements Indexes {
   }
 
   async #eachRange(
-    operation: Omit<Operation, 'key'>,
+    operation: OperationWithout<'key'>,
     { deadlineMs, signal }: CallOptions,
   ): Promise<readonly Uint8Array[]> {
     const responses: Uint8Array[] = [];

@@ -5,10 +5,10 @@ import type { IndexFieldOption, IndexInfo, NewIndexOptions, VerifiedIndex } from
 /**
  * The indexes of keyspaces, for administrators of a keyspace.
  *
- * Every method throws a HoldfastError, `HF_KEYSPACE_NOT_FOUND` and `HF_INDEX_NOT_FOUND` among others. Over HTTP, keyspaces
- * have names only. A change that fails after it has been recorded has the outcome `unknown`, and gateways complete it.
+ * Every method throws a HoldfastError, `HF_KEYSPACE_NOT_FOUND` and `HF_INDEX_NOT_FOUND` among others.
+ * A change that fails after it has been recorded has the outcome `unknown`, and gateways complete it.
  */
-export interface Indexes {
+export interface Indexes<Keyspace = string> {
   /**
    * Creates an index. Writes maintain it from then on, and queries use it once it is `ready`. If an index with this
    * name and this definition exists, it is returned unchanged.
@@ -20,27 +20,31 @@ export interface Indexes {
    * `where` until the cluster has version 3
    */
   create(
-    keyspace: string | KeyspaceId,
+    keyspace: Keyspace,
     name: string,
     fields: readonly IndexFieldOption[],
     options?: NewIndexOptions,
   ): Promise<IndexInfo>;
   /** Sorted by name. */
-  list(keyspace: string | KeyspaceId, options?: CallOptions): Promise<readonly IndexInfo[]>;
-  describe(keyspace: string | KeyspaceId, name: string, options?: CallOptions): Promise<IndexInfo>;
+  list(keyspace: Keyspace, options?: CallOptions): Promise<readonly IndexInfo[]>;
+  describe(keyspace: Keyspace, name: string, options?: CallOptions): Promise<IndexInfo>;
   /** Deletes an index. Queries and writes stop using it immediately; each range removes its entries in the background. */
-  delete(keyspace: string | KeyspaceId, name: string, options?: CallOptions): Promise<void>;
+  delete(keyspace: Keyspace, name: string, options?: CallOptions): Promise<void>;
   /**
    * Builds the index again. Until it is complete, no query uses it. A unique index stays in force meanwhile, and also if the
    * rebuild fails: it then returns to the state `ready`, with the failure as its `reason`.
    */
-  rebuild(keyspace: string | KeyspaceId, name: string, options?: CallOptions): Promise<IndexInfo>;
+  rebuild(keyspace: Keyspace, name: string, options?: CallOptions): Promise<IndexInfo>;
   /**
    * Compares the index with the rows in parts, each at one revision.
    *
    * @throws HoldfastError `HF_BAD_REQUEST` while it is being built; `HF_CONFLICT` when it is rebuilt meanwhile
    */
-  verify(keyspace: string | KeyspaceId, name: string, options?: CallOptions): Promise<VerifiedIndex>;
+  verify(keyspace: Keyspace, name: string, options?: CallOptions): Promise<VerifiedIndex>;
+}
+
+/** {@link Indexes} over connections to the nodes, which also takes the ids of keyspaces. */
+export interface DirectIndexes extends Indexes<string | KeyspaceId> {
   /** Completes interrupted changes. Any number of clients can call it at the same time, and gateways do so regularly. */
   settle(options?: CallOptions): Promise<void>;
 }

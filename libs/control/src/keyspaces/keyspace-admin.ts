@@ -38,7 +38,7 @@ import { checkNotRestoring, ClusterRecords, type StoredRecord } from '../cluster
 import {
   type KeyspaceSettings,
   type KeyspaceInfo,
-  type Keyspaces,
+  type DirectKeyspaces,
   type Chosen,
   changeSettings,
   checkKeyspaceName,
@@ -56,7 +56,7 @@ const CHANGED: RequestedStep = { kind: OpKind.put, key: KEYSPACE_CHANGES_KEY, va
  * Changes the records of keyspaces in the system keyspace. Beyond {@link Keyspaces}, it has the steps of restores,
  * and the internal keyspaces, which the methods of {@link Keyspaces} neither show nor change.
  */
-export class KeyspaceAdmin implements Keyspaces {
+export class KeyspaceAdmin implements DirectKeyspaces {
   readonly #transport: Transport;
   readonly #records: ClusterRecords<KeyspaceRecord>;
   readonly fences: WriteFences;

@@ -1,6 +1,6 @@
 import { type Cancel, type Clock, type Random, equalJitterMs } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
-import type { Indexes } from '../indexes/indexes.ts';
+import type { DirectIndexes } from '../indexes/indexes.ts';
 import type { KeyspaceAdmin } from './keyspace-admin.ts';
 
 /** Longest interval between checks for deleted keyspaces, in milliseconds. A check wakes a sleeping range. */
@@ -11,7 +11,7 @@ const FAILED_MS = { base: 1000, cap: PURGE_INTERVAL_MS };
 export interface PurgerOptions {
   readonly keyspaces: Pick<KeyspaceAdmin, 'abortStalledRestores' | 'deleted' | 'purge'>;
   /** The indexes of the keyspaces: interrupted changes of them are completed, too. */
-  readonly indexes?: Pick<Indexes, 'settle'> | undefined;
+  readonly indexes?: Pick<DirectIndexes, 'settle'> | undefined;
   readonly clock: Clock;
   readonly random: Random;
   /** All data of a keyspace were removed. */

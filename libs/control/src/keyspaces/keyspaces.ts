@@ -178,8 +178,6 @@ export interface Keyspaces {
   create(name: string, settings?: KeyspaceSettings, options?: CallOptions): Promise<KeyspaceInfo>;
   /** All keyspaces by name, including those whose deletion has not reached every range. */
   list(options?: CallOptions): Promise<readonly KeyspaceInfo[]>;
-  /** Deleted keyspaces with remaining data. Their names can belong to new keyspaces. */
-  deleted(options?: CallOptions): Promise<readonly KeyspaceInfo[]>;
   /** Undefined if there is none with this name. */
   describe(name: string, options?: CallOptions): Promise<KeyspaceInfo | undefined>;
   /**
@@ -191,7 +189,7 @@ export interface Keyspaces {
   update(name: string, settings: KeyspaceSettings, options?: CallOptions): Promise<KeyspaceInfo>;
   /**
    * Deletes a keyspace. When this resolves, it is neither readable nor writable, its watches have ended, and its name
-   * is free. A {@link purge} by a gateway or by the caller removes its data. The deadline applies to each step.
+   * is free. Gateways remove its data in the background. The deadline applies to each step.
    *
    * The deletion is final after the first step. After a later failure the outcome is `unknown` and the keyspace is not
    * found any more; the same call, {@link create} or a purge completes the deletion.
@@ -211,6 +209,12 @@ export interface Keyspaces {
    * @throws HoldfastError as {@link replicas}
    */
   repair(name: string, options?: CallOptions): Promise<KeyspaceRepair>;
+}
+
+/** {@link Keyspaces} over connections to the nodes, with the work that gateways do in the background. */
+export interface DirectKeyspaces extends Keyspaces {
+  /** Deleted keyspaces with remaining data. Their names can belong to new keyspaces. */
+  deleted(options?: CallOptions): Promise<readonly KeyspaceInfo[]>;
   /**
    * Removes the remaining data of deleted keyspaces of this name. After an interruption, call it again from any client:
    * it continues. Returns the number of removed keys; the deadline applies to each step.

@@ -7,12 +7,12 @@ import {
   type Revision,
 } from '@holdfast/io';
 import {
-  type Operation,
+  asIs,
+  type CallOptions,
+  type EvaluateOperation,
+  execute,
   type OpResult,
   type Transport,
-  type CallOptions,
-  asIs,
-  execute,
 } from '@holdfast/transport';
 import {
   Consistency,
@@ -44,7 +44,7 @@ export interface ComparedRows {
   readonly next: Uint8Array | undefined;
 }
 
-type Place = Pick<Operation, 'keyspace' | 'key' | 'node'>;
+type Place = Pick<EvaluateOperation, 'keyspace' | 'key' | 'node'>;
 
 /** Comparisons of the same rows, when writes and the end of the retention come between. */
 const TRIES_MAX = 5;
@@ -154,7 +154,7 @@ export class Replicas {
   }
 
   #sendRequest(
-    place: Omit<Operation, 'kind' | 'value'>,
+    place: Omit<EvaluateOperation, 'kind' | 'value'>,
     request: MaintenanceRequest,
     { deadlineMs, signal }: CallOptions,
   ): Promise<OpResult> {

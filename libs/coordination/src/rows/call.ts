@@ -113,7 +113,7 @@ export class Call {
   }
 
   /** @throws HoldfastError the refusal of the check that has failed, if it has one */
-  async commit(draft: Draft, { idempotencyKey, briefRecord }: WriteOptions = {}): Promise<Commit> {
+  async commit(draft: Draft, { idempotencyKey, idempotencyScope }: WriteOptions = {}): Promise<Commit> {
     const { checks, success, failure } = draft;
     const { keyspace, key } = checks[0] ?? success[0];
     const result = await this.execute({
@@ -122,7 +122,7 @@ export class Call {
       key,
       transaction: { checks, success, failure },
       idempotencyKey,
-      briefRecord,
+      idempotencyScope,
     });
     const { failedCheck, results } = result.transaction();
     const refusal = failedCheck === undefined ? undefined : draft.refusals[failedCheck];

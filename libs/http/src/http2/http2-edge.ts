@@ -7,12 +7,13 @@ import {
   type Server,
 } from 'node:http';
 import type { Socket } from 'node:net';
-import { type Duplex, duplexPair } from 'node:stream';
+import { Duplex, duplexPair } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
 import { inheritTls } from '../https/client-certificate.ts';
 import { HTTP_HEADER_BYTES_MAX } from '../server/http-edge.ts';
 import type { DirectResponse, DirectService } from './direct-service.ts';
 import { Http2Server } from './http2-server.ts';
+import { detachConnectionListeners } from '../server/node-internals.ts';
 
 /** The first bytes of every HTTP/2 connection (RFC 9113, section 3.4). */
 const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
@@ -20,13 +21,23 @@ const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
 const FIRST_BYTES_MS_MAX = 10_000;
 
 /**
- * Makes one side of a pair of streams copy what it sends. Routes free the memory of a large response when it is sent, and the
- * other side has not read all of it by then.
+ * Copies what is written to one side of a pair of streams. Routes free the memory of a large response when it is sent, and the other
+ * side has not read all of it by then.
  */
 function copying(side: Duplex): Duplex {
-  const write = side._write.bind(side);
-  side._write = (chunk: Buffer, encoding, done) => write(Buffer.from(chunk), encoding, done);
-  return side;
+  const wrapper = new Duplex({
+    read: () => void side.resume(),
+    write: (chunk: Buffer, _encoding, done) => void side.write(Buffer.from(chunk), done),
+    final: (done) => void side.end(done),
+    destroy(error, done) {
+      side.destroy(error ?? undefined);
+      done(error);
+    },
+  });
+  side.on('data', (chunk) => wrapper.push(chunk) || side.pause());
+  side.on('end', () => wrapper.push(null));
+  side.on('error', (error) => wrapper.destroy(error)).on('close', () => wrapper.destroy());
+  return wrapper;
 }
 
 /**
@@ -39,16 +50,16 @@ function copying(side: Duplex): Duplex {
  */
 export function addHttp2(fastify: FastifyInstance, idleMs: number, service: DirectService): () => void {
   const http1 = fastify.server as Server;
-  // Node.js adds the first listener.
-  const listeners = http1.listeners('connection') as ((this: Server, socket: Duplex) => void)[];
+  const listeners = detachConnectionListeners(http1);
   const ordinary = (options: RequestOptions, connection: DirectResponse['connection']): ClientRequest =>
     request({
       ...options,
       maxHeaderSize: HTTP_HEADER_BYTES_MAX,
       createConnection() {
-        const [near, far] = duplexPair();
+        const [near, side] = duplexPair();
+        const far = copying(side);
         inheritTls(far, connection);
-        listeners[0].call(http1, Object.assign(copying(far), { remoteAddress: connection.remoteAddress }));
+        listeners.parse(Object.assign(far, { remoteAddress: connection.remoteAddress }));
         return near;
       },
     });
@@ -62,7 +73,6 @@ export function addHttp2(fastify: FastifyInstance, idleMs: number, service: Dire
     idleMs,
   });
 
-  http1.removeAllListeners('connection');
   http1.on('connection', (socket: Socket) => {
     const drop = (): void => void socket.destroy();
     fastify.connections?.accept(socket);
@@ -84,7 +94,7 @@ export function addHttp2(fastify: FastifyInstance, idleMs: number, service: Dire
       socket.off('error', drop);
       if (length > 0) socket.unshift(first);
       if (first.subarray(0, PREFACE.length).equals(PREFACE)) http2.serve(socket);
-      else for (const listener of listeners) listener.call(http1, socket);
+      else listeners.emit(socket);
     };
     socket.once('readable', poll);
   });

@@ -155,7 +155,7 @@ export class AtomicChange {
       deadlineMs: Math.max(1, this.#leftMs),
       ...(record && {
         idempotencyKey: record.attemptKey(keyspaceId, attempt),
-        briefRecord: request.briefRecord,
+        idempotencyScope: request.idempotencyScope,
       }),
     };
     let revision: number;

@@ -120,11 +120,12 @@ export class StatementRecord {
     keyspaceId: number,
     intent: Intent,
   ): Promise<{ readonly intent?: Intent; readonly result?: PageResult }> {
-    const { briefRecord = false } = this.#request;
+    const { idempotencyScope } = this.#request;
     const lookupMs = Math.min(LOOKUP_MS_MAX, Math.ceil(this.#leftMs() / 4));
-    const earlier = briefRecord
-      ? undefined
-      : await this.#find(this.#idempotencyKey, lookupMs).catch(ignoreFailure);
+    const earlier =
+      idempotencyScope !== undefined
+        ? undefined
+        : await this.#find(this.#idempotencyKey, lookupMs).catch(ignoreFailure);
     const key = earlier && statementKeyIn(earlier);
     if (earlier !== undefined && (key === undefined || !equalBytes(key, this.#statementKey))) {
       throw new HoldfastError('HF_IDEMPOTENCY_MISMATCH');
@@ -179,7 +180,7 @@ export class StatementRecord {
 
   /** Nobody can reuse or look up a key that was generated for one call, so only the retries of its page need records. */
   get #isPublic(): boolean {
-    return this.#request.briefRecord !== 'long-call';
+    return this.#request.idempotencyScope !== 'long-call';
   }
 
   async #endAfter({ cursor }: PageResult): Promise<void> {
@@ -225,7 +226,7 @@ export class StatementRecord {
 
   /** @returns whether the record existed already */
   #write(idempotencyKey: Uint8Array, keys = [this.#statementKey]): Promise<boolean> {
-    const { tenant, briefRecord } = this.#request;
+    const { tenant, idempotencyScope } = this.#request;
     const checks = keys.map((key) => ({ key, condition: Condition.absent }));
     const operation: Operation = {
       kind: OpKind.transaction,
@@ -233,7 +234,7 @@ export class StatementRecord {
       key: keys[0],
       transaction: { checks, success: [], failure: [] },
       idempotencyKey,
-      briefRecord,
+      idempotencyScope,
       tenant,
       deadlineMs: this.#leftMs(),
     };

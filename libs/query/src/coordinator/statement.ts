@@ -1,4 +1,5 @@
 import type { KeyInterval, KeyspaceId, Revision } from '@holdfast/io';
+import type { IdempotencyScope } from '@holdfast/transport';
 import type { PlanStep } from '../plan/explain.ts';
 import type { StatementKind } from '../plan/plan-statement.ts';
 import type { Consistency } from '@holdfast/wire';
@@ -35,8 +36,7 @@ export interface StatementRequest {
   readonly idempotencyKey?: Uint8Array | undefined;
   /** See `Operation.repeatedSince`. */
   readonly repeatedSince?: number | undefined;
-  /** As `Operation.briefRecord`. */
-  readonly briefRecord?: boolean | 'long-call' | undefined;
+  readonly idempotencyScope?: IdempotencyScope | undefined;
   readonly tenant?: number | undefined;
   /**
    * Returns the rows that exist for the caller.

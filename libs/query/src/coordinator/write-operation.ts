@@ -1,5 +1,14 @@
 import { utf8 } from '@holdfast/io';
-import { keepExpiry, type Operation, type RequestedCheck, type RequestedStep } from '@holdfast/transport';
+import {
+  type DeleteOperation,
+  type Exact,
+  keepExpiry,
+  type OperationWithout,
+  type PutOperation,
+  type RequestedCheck,
+  type RequestedStep,
+  type TransactionOperation,
+} from '@holdfast/transport';
 import { Condition, KEEP_TTL, OpKind } from '@holdfast/wire';
 import type { RowWrite } from '../change/row-writes.ts';
 
@@ -8,10 +17,16 @@ import type { RowWrite } from '../change/row-writes.ts';
  *
  * @param writes at least one
  */
-export function toOperation(writes: readonly RowWrite[]): Omit<Operation, 'keyspace'> {
+export function toOperation(
+  writes: readonly RowWrite[],
+): OperationWithout<'keyspace', Exact<PutOperation | DeleteOperation | TransactionOperation>> {
   const [first] = writes;
   if (writes.length === 1) {
-    return { ...toCheck(first), ...toPlainWrite(first), ...(first.kind === 'update' && keepLifetime(first)) };
+    const { condition, revision } = toCheck(first);
+    const write = { ...toPlainWrite(first), condition, revision };
+    return write.kind === OpKind.put && first.kind === 'update'
+      ? { ...write, ...keepLifetime(first) }
+      : write;
   }
   const transaction = { checks: writes.map(toCheck), success: writes.map(toStep), failure: [] };
   return { kind: OpKind.transaction, key: first.key, transaction };
@@ -21,7 +36,7 @@ export function toOperation(writes: readonly RowWrite[]): Omit<Operation, 'keysp
 export function keepLifetime({
   expiresAtMs,
   lease,
-}: Pick<RowWrite, 'expiresAtMs' | 'lease'>): Pick<Operation, 'ttlMs' | 'patchFlags'> {
+}: Pick<RowWrite, 'expiresAtMs' | 'lease'>): Pick<PutOperation, 'ttlMs' | 'patchFlags'> {
   return lease === undefined ? { ttlMs: keepExpiry(expiresAtMs) } : { patchFlags: KEEP_TTL };
 }
 

@@ -247,6 +247,8 @@ export interface ParsedQuery {
   readonly statement: Statement | JoinStatement;
   /** Those that have to run before the statement can be planned. */
   readonly subqueries: readonly Subquery[];
+  /** The columns of rows that it names, also in its subqueries. */
+  readonly rowColumns: ReadonlySet<ColumnName>;
   /** The keyspaces in FROM of a SELECT and of those subqueries, each once. */
   readonly keyspaces: readonly string[];
 }

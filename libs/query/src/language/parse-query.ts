@@ -1,6 +1,5 @@
 import { EVERYTHING, UnnestVariable } from './ast.ts';
 import type {
-  ColumnName,
   Expression,
   JoinedTable,
   JoinStatement,
@@ -41,20 +40,7 @@ export function parseQuery(text: string, givens: Bindings): ParsedQuery {
   const tokens = new TokenStream(text);
   const expressions = new ExpressionParser(tokens, givens);
   const query = new StatementParser(tokens, expressions).query(givens.subqueries);
-  return { ...query, unusedParameter: expressions.finish() };
-}
-
-/** Whether a statement names this column of its rows. False for an invalid statement, whose execution reports why. */
-export function usesColumn(text: string, givens: Bindings, column: ColumnName): boolean {
-  try {
-    const tokens = new TokenStream(text);
-    const expressions = new ExpressionParser(tokens, givens);
-    new StatementParser(tokens, expressions).query(givens.subqueries);
-    return expressions.scope.rowColumns.has(column);
-  } catch (error) {
-    if (error instanceof QueryError) return false;
-    throw error;
-  }
+  return { ...query, rowColumns: expressions.scope.rowColumns, unusedParameter: expressions.finish() };
 }
 
 /**
@@ -98,7 +84,7 @@ class StatementParser {
     this.#expressions = expressions;
   }
 
-  query(results: Bindings['subqueries']): ParsedQuery {
+  query(results: Bindings['subqueries']): Omit<ParsedQuery, 'rowColumns'> {
     const tokens = this.#tokens;
     const isExplained = tokens.tookWords('EXPLAIN');
     const explain = !isExplained

@@ -15,6 +15,7 @@ import { SimulatedCluster } from './simulated-cluster.ts';
 import { SplitWorkload } from './split-workload.ts';
 import { staleLeader } from './stale-leader.ts';
 import type { StoreClusterOptions } from './store-cluster.ts';
+import { asDirect } from '../rig/as-direct.ts';
 
 /** The time from the start of the workloads to the heal. */
 const RUN_MS = 20_000;
@@ -82,7 +83,7 @@ export function runClusterSeed(seed: number, options: RunOptions = {}): Promise<
   const late = random.fork();
   drawFirst(
     RETURN_CHANCE,
-    scenario('leader returns', (client) => leaderReturns(cluster, client, late, coverage)),
+    scenario('leader returns', (client) => leaderReturns(cluster, asDirect(client), late, coverage)),
   );
   drawFirst(
     STALE_CHANCE,

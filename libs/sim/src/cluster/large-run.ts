@@ -1,4 +1,4 @@
-import type { Client } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { Prng, randomChance, randomInteger, randomPick } from '@holdfast/io';
 import { Nemesis, swarm } from '../faults/nemesis.ts';
 import type { RunOptions, RunReport } from '../runs/report.ts';
@@ -60,7 +60,7 @@ export function runLargeSeed(seed: number, options: RunOptions = {}): Promise<Ru
   addWorkers(workloads, 2 * workloads.length, clients, { cluster, random, pace, mask });
   const layout = {
     ...scenario('tenants', () => Promise.resolve()),
-    setUp: (client: Client) => createTenants(client, tenants),
+    setUp: (client: DirectClient) => createTenants(client, tenants),
   };
   const nemesis = new Nemesis(cluster, random.fork(), swarm(random, clusterFaults(cluster)), mask);
   const simulation = {
@@ -75,7 +75,7 @@ export function runLargeSeed(seed: number, options: RunOptions = {}): Promise<Ru
 }
 
 /** Each keyspace gets a range of its own. */
-async function createTenants(client: Client, tenants: readonly string[]): Promise<void> {
+async function createTenants(client: DirectClient, tenants: readonly string[]): Promise<void> {
   const options = { deadlineMs: FINAL_READ_MS };
   const waiting = tenants.values();
   const create = async (): Promise<void> => {

@@ -1,4 +1,5 @@
-import { type Client, text } from '@holdfast/client';
+import { text } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { type Random, randomInteger, rangeId } from '@holdfast/io';
 import { type Coverage, Violation } from '../checkers/violation.ts';
 import { settled } from './final-state.ts';
@@ -29,7 +30,7 @@ const SWEPT_MS = 10_000;
  */
 export async function leaderReturns(
   cluster: StoreCluster,
-  client: Client,
+  client: DirectClient,
   random: Random,
   coverage: Coverage,
 ): Promise<void> {

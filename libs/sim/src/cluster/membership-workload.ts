@@ -1,4 +1,5 @@
-import { type Client, HoldfastError } from '@holdfast/client';
+import { HoldfastError } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { type NodeId, type Random, randomChance, randomInteger, randomPick, rangeId } from '@holdfast/io';
 import type { History, Operation } from '../checkers/history.ts';
 import { type MembershipCall, membershipProblems, type MembershipResult } from '../checkers/membership.ts';
@@ -40,7 +41,7 @@ export class MembershipWorkload extends RecordedWorkload<MembershipCall, Members
   }
 
   /** Every change ends, all members agree on the members, and each of them votes in every range. */
-  async judge(client: Client): Promise<void> {
+  async judge(client: DirectClient): Promise<void> {
     try {
       await this.#replaceLost(client);
       await client.cluster.settled(SETTLED_MS);
@@ -58,7 +59,7 @@ export class MembershipWorkload extends RecordedWorkload<MembershipCall, Members
    * A node that found damage stays down. When ranges need it as a replacement for leaving ones, no change can finish, so
    * it is replaced, as an operator would do.
    */
-  async #replaceLost({ cluster }: Client): Promise<void> {
+  async #replaceLost({ cluster }: DirectClient): Promise<void> {
     const { servers, membership } = this.#cluster;
     const lost = servers.filter(({ id, out }) => out && membership?.nodes.some((node) => node.id === id));
     const isDone = (): Promise<boolean> =>

@@ -1,4 +1,5 @@
-import { Client, type HoldfastError } from '@holdfast/client';
+import type { HoldfastError } from '@holdfast/client';
+import { DirectClient } from '@holdfast/client/direct';
 import { rangeId } from '@holdfast/io';
 import { bootstrapRanges } from '@holdfast/store';
 import { Coverage, Violation } from '../checkers/violation.ts';
@@ -29,11 +30,11 @@ export class SimulatedCluster extends StoreCluster implements Cluster {
     for (const server of this.servers) this.start(server);
   }
 
-  newClient(options: TestClientOptions = {}): Client {
+  newClient(options: TestClientOptions = {}): DirectClient {
     const environment = this.client(this.clientHosts.length);
     // By the end of a run, all founders can be lost or removed.
     const seeds = this.members.map(({ address }) => address);
-    return new Client({ ...environment, seeds, clusterId: CLUSTER_ID, ...options });
+    return new DirectClient({ ...environment, seeds, clusterId: CLUSTER_ID, ...options });
   }
 
   /** `HF_INTERNAL` is the response to a planted exception. A node reports any other exception by itself. */

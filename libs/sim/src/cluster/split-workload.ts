@@ -15,6 +15,7 @@ import { RecordedWorkload } from '../workloads/recorded-workload.ts';
 import { Worker, type WorkerWorld } from '../workloads/worker.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 import type { StoreCluster } from './store-cluster.ts';
+import { asDirect } from '../rig/as-direct.ts';
 
 /**
  * Keys at which ranges are split and merged: those of a new cluster, keys of the other workloads, and keys between them. Not inside the groups of keys that
@@ -122,7 +123,11 @@ class SplitWorker extends Worker<SplitHistory> {
   }
 
   protected async step(random: Random): Promise<void> {
-    const starts = new Set(this.client.cluster.ranges().map(({ start }) => decodeUtf8(start.key)));
+    const starts = new Set(
+      asDirect(this.client)
+        .cluster.ranges()
+        .map(({ start }) => decodeUtf8(start.key)),
+    );
     const begun = KEYS.filter((key) => starts.has(key));
     const kind = begun.length > 0 && randomChance(random, MERGE_CHANCE) ? 'merge' : 'split';
     const key = randomPick(random, kind === 'merge' ? begun : KEYS);

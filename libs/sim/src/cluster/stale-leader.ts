@@ -1,4 +1,5 @@
-import { type Client, text } from '@holdfast/client';
+import { text } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { type Random, randomPick, rangeId } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { type Coverage, Violation } from '../checkers/violation.ts';
@@ -31,7 +32,7 @@ export async function staleLeader(cluster: StoreCluster, random: Random, coverag
   const key = `${prefix}stale`;
   const [reader, writer] = [cluster.connect(READER), cluster.connect(WRITER)];
   const [readerHost, writerHost] = cluster.clientHosts.slice(-2);
-  const write = async (client: Client, value: string): Promise<boolean> => {
+  const write = async (client: DirectClient, value: string): Promise<boolean> => {
     const written = client.keyspace('default', text).set(key, value, { deadlineMs: WRITE_MS });
     return (await settled(scheduler, orNothing(written), 'a write around a partition')) !== undefined;
   };
@@ -57,7 +58,7 @@ export async function staleLeader(cluster: StoreCluster, random: Random, coverag
 }
 
 /** The value of the key by each kind of read; undefined after an error. */
-function strongReads(client: Client, key: string): readonly Promise<string | undefined>[] {
+function strongReads(client: DirectClient, key: string): readonly Promise<string | undefined>[] {
   const keyspace = client.keyspace('default', text);
   const options = { deadlineMs: READ_MS };
   const scan = async (): Promise<string> => {

@@ -1,6 +1,7 @@
 import type { Membership } from '@holdfast/catalog';
+import { DirectClient } from '@holdfast/client/direct';
 import { reapWhile } from '@holdfast/coordination';
-import { Client, type ClientObserver } from '@holdfast/client';
+import type { ClientObserver } from '@holdfast/client';
 import {
   AssertionError,
   type Address,
@@ -219,8 +220,13 @@ export class StoreCluster implements DamagedCluster {
   }
 
   /** A client of the library on such a machine. */
-  connect(index: number, observer: ClientObserver = {}): Client {
-    return new Client({ ...this.client(index), seeds: this.addresses, clusterId: CLUSTER_ID, observer });
+  connect(index: number, observer: ClientObserver = {}): DirectClient {
+    return new DirectClient({
+      ...this.client(index),
+      seeds: this.addresses,
+      clusterId: CLUSTER_ID,
+      observer,
+    });
   }
 
   /** The member that leads the range in its highest term so far. */
@@ -448,7 +454,7 @@ function reapLeases(node: Node, environment: Environment): void {
     environment.clock,
     () => node.reapsLeases,
     () => {
-      const client = new Client({ ...environment, seeds: [node.address], clusterId: CLUSTER_ID });
+      const client = new DirectClient({ ...environment, seeds: [node.address], clusterId: CLUSTER_ID });
       const reaper = client.reapLeases();
       return {
         close() {

@@ -1,4 +1,4 @@
-import type { Client } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { HoldfastError } from '@holdfast/wire';
 import { expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
@@ -6,7 +6,7 @@ import { CalmCluster } from '../../testing/calm-cluster.ts';
 const RETENTION_MS = 30_000;
 
 /** The oldest revision from which a watch of everything can begin, or 0 when it has begun. */
-async function begin(client: Client, from: number): Promise<number> {
+async function begin(client: DirectClient, from: number): Promise<number> {
   try {
     for await (const _ of client.keyspace('default').watch({ from, progress: true })) return 0;
   } catch (error) {

@@ -14,6 +14,7 @@ import { Ambush } from '../cluster/ambush.ts';
 import type { StoreCluster } from '../cluster/store-cluster.ts';
 import type { Server } from '../cluster/server.ts';
 import type { Fault } from '../faults/nemesis.ts';
+import { asDirect } from '../rig/as-direct.ts';
 
 /**
  * Both halves of a split have the same leader, and ranges that share a leader exchange their messages without delay. So
@@ -76,10 +77,12 @@ export function rangeChangeUnderLock(cluster: StoreCluster, client: Client): Fau
         const bound = change === 'split' ? key : start;
         ambush.after(randomInteger(random, 1_000, link.clogMs * 900), () => {
           const keyspace = keyspaceId(toDataView(bound).getUint32(1));
-          client.cluster[change](keyspace, bound.subarray(TREE_PREFIX_BYTES)).catch((error: unknown) => {
-            // The operator may be changing the same range, and other faults go on.
-            if (!(error instanceof HoldfastError)) cluster.scheduler.fail(error);
-          });
+          asDirect(client)
+            .cluster[change](keyspace, bound.subarray(TREE_PREFIX_BYTES))
+            .catch((error: unknown) => {
+              // The operator may be changing the same range, and other faults go on.
+              if (!(error instanceof HoldfastError)) cluster.scheduler.fail(error);
+            });
         });
       };
       ambush.at((server, range) => findRemoteLock(cluster, server, range) !== undefined, strike);

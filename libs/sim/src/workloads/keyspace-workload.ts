@@ -7,6 +7,7 @@ import { Violation } from '../checkers/violation.ts';
 import { RecordedWorkload } from './recorded-workload.ts';
 import { Worker, type WorkerWorld } from './worker.ts';
 import { FINAL_READ_MS } from './workload.ts';
+import { asDirect } from '../rig/as-direct.ts';
 
 type NameHistory = History<NameCall, NameResult>;
 
@@ -70,7 +71,7 @@ class KeyspaceWorker extends Worker<NameHistory> {
       return { kind: 'deleted' };
     });
     await this.#create();
-    if (purges) await this.client.keyspaces.purge(NAME, options).catch(ignoreFailure);
+    if (purges) await asDirect(this.client).keyspaces.purge(NAME, options).catch(ignoreFailure);
   }
 
   async #create(): Promise<void> {

@@ -7,6 +7,7 @@ import { persistently } from './persistently.ts';
 import { RecordedWorkload } from './recorded-workload.ts';
 import { Worker, type WorkerWorld } from './worker.ts';
 import { FINAL_READ_MS } from './workload.ts';
+import { asDirect } from '../rig/as-direct.ts';
 
 interface UniqueCall {
   readonly kind: 'write' | 'look' | 'define';
@@ -100,7 +101,7 @@ class UniqueWorker extends Worker<UniqueWorkload['history']> {
       const { indexes } = this.client;
       const rebuild = (): Promise<unknown> => indexes.rebuild(KEYSPACE, INDEX, { deadlineMs });
       await this.#perform('define', () =>
-        randomChance(random, 0.3) ? rebuild() : indexes.settle({ deadlineMs }),
+        randomChance(random, 0.3) ? rebuild() : asDirect(this.client).indexes.settle({ deadlineMs }),
       );
     } else if (randomChance(random, 0.2)) {
       await this.#perform('look', () => findTwins(this.client, deadlineMs));

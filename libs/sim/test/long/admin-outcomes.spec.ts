@@ -1,4 +1,5 @@
-import { type CallOptions, type Client, HoldfastError } from '@holdfast/client';
+import { type CallOptions, HoldfastError } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { IndexAdmin, IndexStatements } from '@holdfast/control';
 import type { Clock } from '@holdfast/io';
 import type { Transport } from '@holdfast/transport';
@@ -6,7 +7,7 @@ import { beforeAll, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 
 const calm = new CalmCluster();
-let client: Client;
+let client: DirectClient;
 
 beforeAll(async () => {
   calm.start();

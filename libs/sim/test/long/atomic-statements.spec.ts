@@ -1,4 +1,5 @@
-import { bytes, type Client, type QueryOptions } from '@holdfast/client';
+import { bytes, type QueryOptions } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { type Clock, decodeUtf8, utf8 } from '@holdfast/io';
 import { QueryCoordinator, type StatementPage, type StatementRequest } from '@holdfast/query';
 import type { Operation, OpSink, Transport } from '@holdfast/transport';
@@ -7,7 +8,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 
 const calm = new CalmCluster({ skewMsMax: 50 });
-let client: Client;
+let client: DirectClient;
 let clock: Clock;
 
 beforeAll(() => {

@@ -1,9 +1,10 @@
-import { type Client, json, type Keyspace, type SetOptions } from '@holdfast/client';
+import { json, type Keyspace, type SetOptions } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 
 let calm: CalmCluster;
-let client: Client;
+let client: DirectClient;
 let rows: Keyspace<unknown>;
 beforeEach(async () => {
   calm = new CalmCluster().start();
@@ -13,7 +14,7 @@ beforeEach(async () => {
 });
 
 describe('a changed default time to live', () => {
-  const expires = async (through: Client): Promise<boolean> => {
+  const expires = async (through: DirectClient): Promise<boolean> => {
     const keys = through.keyspace<number>('rows');
     await calm.within(keys.set('key', 1));
     return (await calm.within(keys.get('key')))?.expiresAtMs !== undefined;

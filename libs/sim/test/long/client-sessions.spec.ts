@@ -1,4 +1,4 @@
-import { Client } from '@holdfast/client';
+import { DirectClient } from '@holdfast/client/direct';
 import { Prng, randomChance, randomInteger, randomPick } from '@holdfast/io';
 import { type HoldfastError, PROTOCOL_VERSION_MAX } from '@holdfast/wire';
 import { expect, it } from 'vitest';
@@ -32,8 +32,8 @@ it.each(SEEDS)(
       },
     }).start();
     const { cluster } = world;
-    const connect = (index: number): Client =>
-      new Client({
+    const connect = (index: number): DirectClient =>
+      new DirectClient({
         ...cluster.client(index),
         seeds: cluster.addresses,
         clusterId: CLUSTER_ID,

@@ -1,5 +1,5 @@
 import { createBackup, DirectoryStore, restoreBackup } from '@holdfast/backup';
-import type { Client } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { nodeId, Prng, rangeId, utf8 } from '@holdfast/io';
 import { dataKey, DEFAULT_KEYSPACE } from '@holdfast/store';
 import { encodeExportedVersions, OpKind } from '@holdfast/wire';
@@ -23,16 +23,16 @@ async function startWithRows(nodes: number): Promise<DisasterCluster> {
   return world;
 }
 
-async function write(world: DisasterCluster, client: Client, value: number): Promise<void> {
+async function write(world: DisasterCluster, client: DirectClient, value: number): Promise<void> {
   for (const key of KEYS) await world.within(client.keyspace('default').set(key, value));
 }
 
-async function values(world: DisasterCluster, client: Client): Promise<readonly unknown[]> {
+async function values(world: DisasterCluster, client: DirectClient): Promise<readonly unknown[]> {
   const items = await world.within(client.keyspace('default').getMany(KEYS));
   return items.map((item) => item?.value);
 }
 
-async function memberIds(world: DisasterCluster, client: Client): Promise<readonly number[]> {
+async function memberIds(world: DisasterCluster, client: DirectClient): Promise<readonly number[]> {
   await world.pass(3_000);
   await world.within(client.cluster.settled(60_000), 70_000);
   return (await world.within(client.cluster.members())).map(({ id }) => id);

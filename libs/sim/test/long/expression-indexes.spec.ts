@@ -1,5 +1,6 @@
 import { createBackup, DirectoryStore, restoreBackup } from '@holdfast/backup';
-import { type Client, HoldfastError } from '@holdfast/client';
+import { HoldfastError } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { expect, it } from 'vitest';
 import { SimDisk } from '../../src/world/sim-disk.ts';
 import { BackupCluster } from '../../testing/backup-cluster.ts';
@@ -11,7 +12,7 @@ const BY_SKU = 'CREATE INDEX sku ON users (items[*].sku DESC)';
 
 const newObjects = (): DirectoryStore => new DirectoryStore(new SimDisk({ seed: 1 }), '/backups');
 
-function run<T>(world: BackupCluster, work: (client: Client) => Promise<T>): Promise<T> {
+function run<T>(world: BackupCluster, work: (client: DirectClient) => Promise<T>): Promise<T> {
   const { client } = world;
   return world.within(
     client.ready(WAIT_MS_MAX).then(() => work(client)),
@@ -30,7 +31,7 @@ async function outcome(work: PromiseLike<unknown>): Promise<string> {
 }
 
 /** 200 users in two ranges, of whom every tenth is deleted and has the address of the next one. */
-async function createUsers(client: Client): Promise<void> {
+async function createUsers(client: DirectClient): Promise<void> {
   await client.keyspaces.create('users');
   const user = (i: number): object =>
     i % 10 === 0
@@ -43,7 +44,7 @@ async function createUsers(client: Client): Promise<void> {
 }
 
 /** Leaves the rows as they are. */
-async function expectIndexesInForce(client: Client, keyspace = 'users'): Promise<void> {
+async function expectIndexesInForce(client: DirectClient, keyspace = 'users'): Promise<void> {
   const users = client.keyspace(keyspace);
   expect(await client.indexes.describe(keyspace, 'mail')).toMatchObject({
     fields: [{ path: 'LOWER(mail)' }],

@@ -1,4 +1,5 @@
-import type { Client, Queue } from '@holdfast/client';
+import type { Queue } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { Prng, randomInteger } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
 import { CoordinationCluster } from '../../testing/coordination-cluster.ts';
@@ -10,7 +11,9 @@ const BODY = Array.from({ length: 2000 }, (_, i) => i).join();
 const FULL = { code: 'HF_DISK_FULL', outcome: 'not_applied' };
 
 /** Runs `test` with nodes that have 2 MiB free, and a reserve. */
-async function onSmallDisks(test: (db: Client, world: CoordinationCluster) => Promise<void>): Promise<void> {
+async function onSmallDisks(
+  test: (db: DirectClient, world: CoordinationCluster) => Promise<void>,
+): Promise<void> {
   const world = new CoordinationCluster({
     settings: { segmentBytes: 256 * KIB, memtableBytes: 64 * KIB },
     tree: { tableBytes: 16 * KIB, levelBaseBytes: 64 * KIB, reserveBytes: 256 * KIB },
@@ -136,7 +139,7 @@ describe('with all disks full', () => {
       await db.keyspace('default').set('k', BODY);
     }));
 
-  it.each<[string, (db: Client, i: number) => Promise<unknown>]>([
+  it.each<[string, (db: DirectClient, i: number) => Promise<unknown>]>([
     [
       'the values that they read',
       (db, i) =>

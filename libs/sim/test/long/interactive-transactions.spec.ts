@@ -1,4 +1,5 @@
-import { type Client, json, type Keyspace, text, type Transaction } from '@holdfast/client';
+import { json, type Keyspace, text, type Transaction } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { utf8 } from '@holdfast/io';
 import { Condition, OpKind, SeenRowsBuilder } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
@@ -6,7 +7,7 @@ import { CalmCluster } from '../../testing/calm-cluster.ts';
 import { findLeader } from '../../testing/range-leader.ts';
 
 let calm: CalmCluster;
-let db: Client;
+let db: DirectClient;
 let numbers: Keyspace<number>;
 beforeEach(async () => {
   calm = new CalmCluster().start();

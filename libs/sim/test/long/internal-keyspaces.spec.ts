@@ -1,6 +1,6 @@
 import { createBackup, listBackups, restoreBackup, verifyBackup } from '@holdfast/backup';
 import { LEASES_KEYSPACE } from '@holdfast/catalog';
-import { Client } from '@holdfast/client';
+import { DirectClient } from '@holdfast/client/direct';
 import { EMPTY_BYTES, type KeyspaceId, utf8 } from '@holdfast/io';
 import { OpKind } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
@@ -12,24 +12,28 @@ const NOT_FOUND = { code: 'HF_KEYSPACE_NOT_FOUND' };
 const key = utf8('row');
 
 /** Runs `use` with two clients of a new cluster. */
-async function inCluster(use: (a: Client, b: Client) => Promise<void>): Promise<void> {
+async function inCluster(use: (a: DirectClient, b: DirectClient) => Promise<void>): Promise<void> {
   const world = new CalmCluster({ seed: 1 }).start();
   const [a, b] = [0, 1].map(
     (index) =>
-      new Client({ ...world.cluster.client(index), seeds: world.cluster.addresses, clusterId: CLUSTER_ID }),
+      new DirectClient({
+        ...world.cluster.client(index),
+        seeds: world.cluster.addresses,
+        clusterId: CLUSTER_ID,
+      }),
   );
   await world.within(use(a, b), 120_000);
 }
 
-function put(client: Client, keyspace: string | KeyspaceId): Promise<unknown> {
+function put(client: DirectClient, keyspace: string | KeyspaceId): Promise<unknown> {
   return client.execute({ kind: OpKind.put, keyspace, key, value: EMPTY_BYTES });
 }
 
-async function has(client: Client, keyspace: string): Promise<boolean> {
+async function has(client: DirectClient, keyspace: string): Promise<boolean> {
   return (await client.execute({ kind: OpKind.get, keyspace, key })).found;
 }
 
-async function allNames(client: Client): Promise<readonly string[]> {
+async function allNames(client: DirectClient): Promise<readonly string[]> {
   return (await client.keyspaceAdmin.listAll()).map(({ name }) => name);
 }
 
@@ -37,7 +41,7 @@ describe('internal keyspaces', () => {
   it('are created once by racing clients, and are usable at once', () =>
     inCluster(async (a, b) => {
       const { id } = await a.keyspaces.create('jobs');
-      const open = async (client: Client): Promise<void> => {
+      const open = async (client: DirectClient): Promise<void> => {
         await put(client, await client.keyspaceAdmin.openLeases({}));
         await put(client, await client.keyspaceAdmin.openCompanion('jobs', id, {}));
         await put(client, await client.keyspaceAdmin.openCompanion('default', undefined, {}));

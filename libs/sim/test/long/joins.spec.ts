@@ -1,9 +1,10 @@
-import { type Client, json } from '@holdfast/client';
+import { json } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 
 const calm = new CalmCluster({ settings: { leaders: 'spread' }, skewMsMax: 50 });
-let client: Client;
+let client: DirectClient;
 
 const keyOf = (i: number): string => `k${String(i).padStart(4, '0')}`;
 const all = (text: string): Promise<Record<string, unknown>[]> => calm.within(client.query(text).all());

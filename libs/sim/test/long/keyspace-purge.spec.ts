@@ -1,4 +1,4 @@
-import { Client } from '@holdfast/client';
+import { DirectClient } from '@holdfast/client/direct';
 import { KeyspacePurger, PURGE_INTERVAL_MS } from '@holdfast/control';
 import { Prng, randomPick } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
@@ -10,9 +10,12 @@ const KEPT_KEYS = 300;
 const WAIT_MS_MAX = 5 * PURGE_INTERVAL_MS;
 
 class World extends CalmCluster {
-  client(index: number): { readonly client: Client; readonly purger: (purged: string[]) => KeyspacePurger } {
+  client(index: number): {
+    readonly client: DirectClient;
+    readonly purger: (purged: string[]) => KeyspacePurger;
+  } {
     const environment = this.cluster.client(index);
-    const client = new Client({ ...environment, seeds: this.cluster.addresses, clusterId: CLUSTER_ID });
+    const client = new DirectClient({ ...environment, seeds: this.cluster.addresses, clusterId: CLUSTER_ID });
     const { clock } = environment;
     const purger = (purged: string[]): KeyspacePurger =>
       new KeyspacePurger({

@@ -1,4 +1,5 @@
-import { Client, type HoldfastError, type Keyspace, text } from '@holdfast/client';
+import { type HoldfastError, type Keyspace, text } from '@holdfast/client';
+import { DirectClient } from '@holdfast/client/direct';
 import { utf8 } from '@holdfast/io';
 import { dataKey } from '@holdfast/store';
 import { describe, expect, it } from 'vitest';
@@ -7,7 +8,7 @@ import { CLUSTER_ID } from '../../src/cluster/store-cluster.ts';
 
 /** Two clients: one changes keyspaces, and the other one has an old map. Each test has a name of its own. */
 class World extends CalmCluster {
-  readonly admin: Client = this.connect(0);
+  readonly admin: DirectClient = this.connect(0);
   readonly #late = this.connect(1);
   #tests = 0;
   /** Of the keyspace. */
@@ -147,7 +148,7 @@ it.each(['check', 'write'])(
     const calm = new CalmCluster().start();
     const { network, servers, addresses: seeds } = calm.cluster;
     const admin = calm.connect(0);
-    const client = new Client({ ...calm.cluster.client(1), seeds, clusterId: CLUSTER_ID });
+    const client = new DirectClient({ ...calm.cluster.client(1), seeds, clusterId: CLUSTER_ID });
     await calm.within(admin.keyspaces.create('accounts'));
     const { id } = await calm.within(admin.keyspaces.create('receipts'));
     // Newer keyspaces are in another range, which has no record of the transaction.

@@ -1,4 +1,5 @@
-import type { Client, KeyspaceSettings } from '@holdfast/client';
+import type { KeyspaceSettings } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { HoldfastError } from '@holdfast/wire';
 import { expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
@@ -19,7 +20,7 @@ async function start(replication: Replication, options: ConstructorParameters<ty
 }
 
 /** Writes new keys until it is stopped, and reads each one and an old one back. Resolves with the number of new keys. */
-function writeAndRead(client: Client): () => Promise<number> {
+function writeAndRead(client: DirectClient): () => Promise<number> {
   const data = client.keyspace<number>('data');
   const state = { isStopped: false };
   const work = (async () => {

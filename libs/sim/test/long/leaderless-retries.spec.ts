@@ -1,5 +1,6 @@
 import { type KeyspaceValues, REPLICA_PLACES } from '@holdfast/catalog';
-import { Client, type Keyspace } from '@holdfast/client';
+import type { Keyspace } from '@holdfast/client';
+import { DirectClient } from '@holdfast/client/direct';
 import { describe, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 
@@ -122,7 +123,7 @@ describe('a replica that has missed writes', () => {
     await calm.within(missed(data));
     calm.cluster.start(first!);
     await calm.pass(700);
-    const late = new Client({ ...calm.cluster.client(1), seeds: [first!.address] });
+    const late = new DirectClient({ ...calm.cluster.client(1), seeds: [first!.address] });
     for (const { id } of others) calm.cluster.network.link('10.0.1.1', `10.0.0.${id}`).sever();
     return { calm, data: late.keyspace<unknown>('data') };
   }

@@ -1,5 +1,6 @@
 import { createBackup, DirectoryStore, restoreBackup, verifyBackup } from '@holdfast/backup';
-import { Client, type RequestedStep, type Row, type StepResult } from '@holdfast/client';
+import type { RequestedStep, Row, StepResult } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { encodeInt64, utf8 } from '@holdfast/io';
 import { KEEP_TTL, OpKind, PatchFlag, StepKind, U64_TYPE } from '@holdfast/wire';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
@@ -22,7 +23,7 @@ const remove = (key: string, lease: number): RequestedStep => ({
 });
 const get = (key: string): RequestedStep => ({ kind: OpKind.get, key: utf8(key) });
 
-async function scan(client: Client, keyspace: string): Promise<readonly Row<unknown>[]> {
+async function scan(client: DirectClient, keyspace: string): Promise<readonly Row<unknown>[]> {
   const rows: Row<unknown>[] = [];
   for await (const row of client.keyspace(keyspace).scan()) rows.push(row);
   return rows;
@@ -75,7 +76,7 @@ class World extends BackupCluster {
 
 describe('a row with a lease', () => {
   let world: World;
-  let client: Client;
+  let client: DirectClient;
   let mine: number;
   let other: number;
   beforeAll(() => {
@@ -185,21 +186,6 @@ describe('a row with a lease', () => {
       await world.commit('steps', [put('a', 1, mine), put('b', 1)]);
       await world.commit('steps', [put('a', 2), remove('a', mine), put('b', 2, mine), remove('b', mine)]);
       expect(await world.lifetimes('steps')).toEqual({ a: 'never' });
-    }));
-
-  it('is shown without it to a client of version 3', () =>
-    world.run(async () => {
-      await world.commit('default', [put('old', 1, mine)]);
-      const seeds = world.cluster.servers.map(({ address }) => address);
-      const old = new Client({ ...world.cluster.client(2), seeds, versions: { min: 3, max: 3 } });
-      const [item, [row], [step]] = [
-        await old.keyspace('default').get('old'),
-        await scan(old, 'default'),
-        await world.commit('default', [get('old')], old),
-      ];
-      expect([item?.value, row.value, step.value]).toEqual([1, 1, utf8('1')]);
-      expect([item?.lease, row.lease, step.lease]).toEqual([undefined, undefined, undefined]);
-      await old.close();
     }));
 
   it('cannot have a time to live or be leaderless', () =>

@@ -1,4 +1,4 @@
-import type { Client } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { rangeId } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
 import { LoadedCluster } from '../../testing/loaded-cluster.ts';
@@ -24,7 +24,7 @@ class World extends LoadedCluster {
   }
 
   /** Begins the change and waits for its end. */
-  async change(change: Parameters<Client['cluster']['change']>[0]): Promise<void> {
+  async change(change: Parameters<DirectClient['cluster']['change']>[0]): Promise<void> {
     // The tests pass whole servers.
     const add = change.add?.map(({ id, address }) => ({ id, address }));
     await this.until(this.admin.cluster.change({ ...change, ...(add && { add }) }));

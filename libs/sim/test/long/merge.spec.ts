@@ -1,4 +1,5 @@
-import { type Client, json, sql } from '@holdfast/client';
+import { json, sql } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { EMPTY_BYTES, utf8 } from '@holdfast/io';
 import { encodeMaintenanceRequest, OpKind } from '@holdfast/wire';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -8,7 +9,7 @@ import { collect, keysOf, RangesCluster, SHORT_LOG } from '../../testing/ranges-
 import { checkFinalState } from '../../src/cluster/final-state.ts';
 
 let calm: RangesCluster;
-let client: Client;
+let client: DirectClient;
 
 beforeAll(async () => {
   calm = new RangesCluster();

@@ -1,11 +1,12 @@
-import type { Client, OpResult, RequestedStep } from '@holdfast/client';
+import type { OpResult, RequestedStep } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { copyBytes, utf8 } from '@holdfast/io';
 import { BIGINT_TYPE, keyOfNextRevision, keyWithRevision, OpKind, StepKind, U64_TYPE } from '@holdfast/wire';
 import { beforeEach, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 
 let calm: CalmCluster;
-let client: Client;
+let client: DirectClient;
 beforeEach(() => {
   calm = new CalmCluster().start();
   client = calm.connect(0);

@@ -1,9 +1,10 @@
-import { type Client, json } from '@holdfast/client';
+import { json } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { describe, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 import { RangesCluster } from '../../testing/ranges-cluster.ts';
 
-type StatementPage = Awaited<ReturnType<Client['statements']['page']>>;
+type StatementPage = Awaited<ReturnType<DirectClient['statements']['page']>>;
 
 interface Row {
   readonly a: number;

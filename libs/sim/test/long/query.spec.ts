@@ -1,4 +1,5 @@
-import { type Client, json, sql } from '@holdfast/client';
+import { json, sql } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 import { leaderFrom, type RangeLeader, separate } from '../../testing/range-leader.ts';
@@ -18,7 +19,7 @@ const partOf = (i: number): number =>
 
 // The clocks of the nodes differ by more than a request takes.
 const calm = new CalmCluster({ settings: { leaders: 'spread' }, skewMsMax: 50 });
-let client: Client;
+let client: DirectClient;
 
 beforeAll(async () => {
   calm.start();
@@ -101,7 +102,7 @@ describe('a write that is acknowledged by a leader with a later clock', () => {
   /** Of the range with the key. */
   const leader = (): RangeLeader => leaderFrom(cluster, keyOf(100));
 
-  const write = async (writer: Client, n: number): Promise<void> => {
+  const write = async (writer: DirectClient, n: number): Promise<void> => {
     await calm.pass(5);
     const { time } = leader().node;
     time.observe(time.nowMs() + 10);

@@ -9,7 +9,7 @@ import {
   type RestoreBackupOptions,
   verifyBackup,
 } from '@holdfast/backup';
-import type { Client } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { Prng, randomChance, randomPick } from '@holdfast/io';
 import { expect, it } from 'vitest';
 import { BackupCluster } from '../../testing/backup-cluster.ts';
@@ -36,7 +36,7 @@ interface State {
   readonly definition: object;
 }
 
-async function stateOf(client: Client, name: string, revision?: number): Promise<State> {
+async function stateOf(client: DirectClient, name: string, revision?: number): Promise<State> {
   const rows = await readRows(client, name, revision);
   return {
     rows: rows.map(([row]) => row),
@@ -49,7 +49,7 @@ const mailOf = ({ value }: SeenRow): string | undefined => (value as { readonly 
 
 /** Requires the rows, the definition, complete indexes, and a unique index that is in force at once. */
 async function expectState(
-  client: Client,
+  client: DirectClient,
   name: string,
   { rows, definition }: Omit<State, 'revisions'>,
 ): Promise<void> {

@@ -7,7 +7,8 @@ import {
   verifyBackup,
 } from '@holdfast/backup';
 import { endedKeyspaceKey, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
-import { type Client, HoldfastError } from '@holdfast/client';
+import { HoldfastError } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { decodeUtf8, type KeyspaceId, Prng, utf8 } from '@holdfast/io';
 import { OpKind, readRestoreRequest } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
@@ -39,7 +40,7 @@ class World extends BackupCluster {
   }
 }
 
-async function createUsers(client: Client, count: number): Promise<void> {
+async function createUsers(client: DirectClient, count: number): Promise<void> {
   await client.keyspaces.create('users');
   await client
     .keyspace('users')
@@ -144,14 +145,14 @@ describe('a restore into a new cluster', () => {
   async function interrupt(
     target: World,
     backup: string,
-    isLast: (operation: Parameters<Client['execute']>[0]) => boolean,
+    isLast: (operation: Parameters<DirectClient['execute']>[0]) => boolean,
   ): Promise<(() => Promise<string>) | undefined> {
     const client = target.connect(2);
     const execute = client.execute.bind(client);
     const [suspended, continued] = [Promise.withResolvers<true>(), Promise.withResolvers<void>()];
     let isSuspended = false;
     Object.defineProperty(client, 'execute', {
-      value: async (...[operation, signal]: Parameters<Client['execute']>) => {
+      value: async (...[operation, signal]: Parameters<DirectClient['execute']>) => {
         if ((isSuspended ||= isLast(operation))) await (suspended.resolve(true), continued.promise);
         return execute(operation, signal);
       },
@@ -388,7 +389,7 @@ describe('a complete restore with a leaderless keyspace', () => {
       const [stalled, resumed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
       const isDescribed = async () => (await target.client.keyspaces.describe('carts')) !== undefined;
       Object.defineProperty(client, 'execute', {
-        value: async (...[operation, signal]: Parameters<Client['execute']>) => {
+        value: async (...[operation, signal]: Parameters<DirectClient['execute']>) => {
           const isRow = operation.keyspace !== SYSTEM_KEYSPACE_ID;
           if (operation.kind === kind && isRow === (kind === OpKind.put) && (await isDescribed())) {
             stalled.resolve();
@@ -524,7 +525,7 @@ describe('overwriting a keyspace', () => {
       await createBackup(world.backups);
       const execute = client.execute.bind(client);
       Object.defineProperty(client, 'execute', {
-        value: (...[operation, signal]: Parameters<Client['execute']>) =>
+        value: (...[operation, signal]: Parameters<DirectClient['execute']>) =>
           operation.kind === OpKind.put && operation.key.length === 1 && operation.key[0] === 0x62
             ? Promise.reject(new HoldfastError('HF_FORBIDDEN'))
             : execute(operation, signal),
@@ -578,7 +579,7 @@ describe('overwriting a keyspace', () => {
           await world.sleep(1);
         }
       };
-      const changeRanges = async ({ cluster }: Client): Promise<void> => {
+      const changeRanges = async ({ cluster }: DirectClient): Promise<void> => {
         while (!state.isOver) {
           await cluster.split('users', 'y').catch(codeOf);
           await cluster.merge('users', 'y').catch(codeOf);

@@ -1,4 +1,5 @@
-import { type Client, json, type Operation, type OpResult, sql } from '@holdfast/client';
+import { json, type Operation, type OpResult, sql } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { Prng, utf8 } from '@holdfast/io';
 import { OpKind } from '@holdfast/wire';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -7,7 +8,7 @@ import { collect, keysOf, RangesCluster, SHORT_LOG } from '../../testing/ranges-
 import { checkFinalState } from '../../src/cluster/final-state.ts';
 
 let calm: RangesCluster;
-let client: Client;
+let client: DirectClient;
 
 beforeAll(async () => {
   calm = new RangesCluster();

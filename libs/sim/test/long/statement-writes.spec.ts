@@ -1,10 +1,11 @@
-import { bytes, type Client, json, type Keyspace, OpKind, type RequestedStep, sql } from '@holdfast/client';
+import { bytes, json, type Keyspace, OpKind, type RequestedStep, sql } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { utf8 } from '@holdfast/io';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 
 const calm = new CalmCluster({ skewMsMax: 50 });
-let client: Client;
+let client: DirectClient;
 
 beforeAll(() => {
   client = calm.start().connect(0);
@@ -12,7 +13,10 @@ beforeAll(() => {
 
 const within = <T>(work: Promise<T>): Promise<T> => calm.within(work);
 const failure = (work: Promise<unknown>): Promise<unknown> => within(work.catch((error: unknown) => error));
-const change = (text: string, idempotencyKey?: string): ReturnType<ReturnType<Client['query']>['changes']> =>
+const change = (
+  text: string,
+  idempotencyKey?: string,
+): ReturnType<ReturnType<DirectClient['query']>['changes']> =>
   client.query(text, [], { idempotencyKey }).changes();
 
 async function createIndex(keyspace: string, name: string, field: string, unique: boolean): Promise<void> {
@@ -264,7 +268,7 @@ it('the retry of a page under a key that belongs to one call returns the first c
     text: 'UPDATE retried SET n = 1 WHERE n = 0',
     parameters: [],
     idempotencyKey: utf8('generated'),
-    briefRecord: 'long-call',
+    idempotencyScope: 'long-call',
   } as const;
   await within(client.statements.page(request));
   expect((await within(client.statements.page(request))).changes).toMatchObject({ changed: 1 });

@@ -1,4 +1,4 @@
-import type { Client } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import type { NodeId, RangeId } from '@holdfast/io';
 import { META_RANGE, type NodeSettings } from '@holdfast/store';
 import { afterEach, describe, expect, it } from 'vitest';
@@ -23,8 +23,8 @@ afterEach(async () => {
 
 /** A cluster whose replicas throw when they write {@link POISON}. Keys that begin with `a` and `z` are in different ranges. */
 class World extends CalmCluster {
-  readonly db: Client;
-  readonly keys: ReturnType<Client['keyspace']>;
+  readonly db: DirectClient;
+  readonly keys: ReturnType<DirectClient['keyspace']>;
   /** The nodes that have the bug. */
   faulty: readonly number[] = [1, 2, 3];
   isHealed = false;

@@ -1,17 +1,11 @@
-import {
-  type AtomicResult,
-  type Client,
-  json,
-  type Keyspace,
-  type StoredItem,
-  type WatchEvent,
-} from '@holdfast/client';
+import { type AtomicResult, json, type Keyspace, type StoredItem, type WatchEvent } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 import { findLeader, separate } from '../../testing/range-leader.ts';
 
 let calm: CalmCluster;
-let client: Client;
+let client: DirectClient;
 let numbers: Keyspace<number>;
 beforeEach(async () => {
   calm = new CalmCluster().start();

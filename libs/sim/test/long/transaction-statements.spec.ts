@@ -1,10 +1,11 @@
-import { type Client, sql, type Transaction } from '@holdfast/client';
+import { sql, type Transaction } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { Prng, randomPick } from '@holdfast/io';
 import { beforeAll, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 
 const calm = new CalmCluster({ skewMsMax: 50 });
-let client: Client;
+let client: DirectClient;
 
 beforeAll(() => {
   client = calm.start().connect(0);
@@ -52,7 +53,11 @@ it('gives the results and the state that the same statements give one after the 
       `SELECT key FROM @ WHERE n IN (SELECT n FROM @ WHERE ${where()})`,
       `SELECT l.key, r.n FROM @ l LEFT JOIN @ r ON r.key = CASE WHEN l.n > 2 THEN ${key()} ELSE ${key()} END`,
     ]);
-  const run = async (db: Client | Transaction, name: string, texts: readonly string[]): Promise<unknown> => {
+  const run = async (
+    db: DirectClient | Transaction,
+    name: string,
+    texts: readonly string[],
+  ): Promise<unknown> => {
     const results: unknown[] = [];
     for (const text of texts) results.push([text, await db.query(text.replaceAll('@', name))]);
     return results;

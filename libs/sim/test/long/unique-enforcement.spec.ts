@@ -1,5 +1,6 @@
 import { serialize } from 'node:v8';
-import { type Client, type IndexInfo, json, type Keyspace } from '@holdfast/client';
+import { type IndexInfo, json, type Keyspace } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { EMPTY_BYTES, type KeyspaceId, utf8 } from '@holdfast/io';
 import { type HoldfastError, OpKind, V8_TYPE } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
@@ -12,7 +13,7 @@ interface User {
 }
 
 let calm: CalmCluster;
-let client: Client;
+let client: DirectClient;
 let users: Keyspace<User>;
 beforeEach(async () => {
   calm = new CalmCluster().start();

@@ -1,4 +1,5 @@
-import { type Client, json, type Keyspace } from '@holdfast/client';
+import { json, type Keyspace } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import type { KeyspaceId } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
@@ -11,7 +12,7 @@ interface User {
 }
 
 let calm: CalmCluster;
-let client: Client;
+let client: DirectClient;
 let users: Keyspace<User>;
 beforeEach(async () => {
   calm = new CalmCluster().start();

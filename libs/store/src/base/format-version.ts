@@ -16,6 +16,8 @@ export const DOCUMENTS_VERSION: CommandVersion = 3;
  * a descriptor, and the node log can have rewritten entries.
  */
 export const INDEX_MARKS_VERSION: CommandVersion = 5;
+/** From this version, a range remembers the highest id of a dropped index. */
+export const DROPPED_INDEXES_VERSION: CommandVersion = 5;
 /** From this version, increments round their sums as SQL does. */
 export const ROUNDED_SUMS_VERSION: CommandVersion = 5;
 

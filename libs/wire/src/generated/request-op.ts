@@ -81,7 +81,8 @@ keyLength():number {
 
 /**
  * Scan: the key after the last one (empty = to the end of the keyspace). Write in a leaderless keyspace
- * that keeps concurrent values: the context of the read whose values it replaces.
+ * that keeps concurrent values: the context of the read whose values it replaces. Transaction: empty, or the 16 bytes
+ * that identify its request in place of its steps.
  */
 endKeyLength():number {
   return this.bb!.readUint16(this.bb_pos + 46);

@@ -32,7 +32,6 @@ class Request:
         wait_ms: How long the gateway may wait in a long poll, in addition to the deadline.
         reads_value: Whether the body of the response is a stored value, and not a JSON object.
         sends_repeated_since: Whether a retry could change a keyspace that has replaced the original one.
-        retry_headers: Added once an attempt has had an unknown outcome.
     """
 
     method: str
@@ -45,7 +44,6 @@ class Request:
     wait_ms: int = 0
     reads_value: bool = False
     sends_repeated_since: bool = False
-    retry_headers: dict[str, str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)

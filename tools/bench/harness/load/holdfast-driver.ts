@@ -1,6 +1,7 @@
+import { DirectClient } from '@holdfast/client/direct';
 import { Prng } from '@holdfast/io';
 import { nodeKernels, SystemClock, systemRandomSeed, TcpNetwork } from '@holdfast/io-node';
-import { bytes, Client, type Keyspace } from '@holdfast/client';
+import { bytes, type Keyspace } from '@holdfast/client';
 import { type OpName, SCAN_ROWS, VALUE_BYTES } from '../workloads.ts';
 import type { Done, Driver } from './driver.ts';
 import type { Keys } from './keys.ts';
@@ -8,7 +9,7 @@ import type { LoadTarget } from './protocol.ts';
 
 /** Our own client library as an application uses it: promises of the typed keyspace, one connection per node. */
 export class HoldfastDriver implements Driver {
-  readonly #client: Client;
+  readonly #client: DirectClient;
   readonly #keyspace: Keyspace<Uint8Array>;
   readonly #keys: Keys;
   readonly #isLeaderless: boolean;
@@ -19,7 +20,7 @@ export class HoldfastDriver implements Driver {
   ) {
     this.#keys = keys;
     this.#isLeaderless = isLeaderless;
-    this.#client = new Client({
+    this.#client = new DirectClient({
       network: new TcpNetwork(),
       clock: new SystemClock(),
       random: new Prng(systemRandomSeed()),

@@ -1,4 +1,4 @@
-import { type Caller, CurrentCaller, RequireGrants } from '@holdfast/access';
+import { type Caller, CurrentCaller, RequireToken } from '@holdfast/access';
 import { Endpoint, Resource } from '@holdfast/http';
 import { parameter, problem, ref, REQUEST_ID, toJsonSchema, success, text } from '@holdfast/http/openapi';
 import { HoldfastError } from '@holdfast/wire';
@@ -6,14 +6,10 @@ import { Body, Controller, Get, HttpCode, Inject, Param, Post, Query, Res } from
 import type { FastifyReply } from 'fastify';
 import { z } from 'zod';
 import { JOBS } from '../../tokens.ts';
-import type { Jobs } from '../jobs.ts';
-import { JOB_ID, JOB_STATES, type JobRecord } from '../record/job-record.ts';
+import { JOB_PAGE_MAX, type Jobs } from '../jobs.ts';
+import { JOB_ID, JOB_STATES } from '../record/job-record.ts';
 import { CHANGE_PROBLEMS, listSchema, MISSING, PROBLEMS } from './job-docs.ts';
 import { jobJson, type JobJson, jobSchema, newJobSchema } from './job-schema.ts';
-
-const PAGE_MAX = 200;
-/** Maximum number of jobs that one request reads to find matching ones. */
-const SEEN_MAX = 1000;
 
 /** The parameters of `GET /v1/jobs`. */
 const jobPageSchema = z.strictObject({
@@ -24,7 +20,7 @@ const jobPageSchema = z.strictObject({
     .regex(JOB_ID, 'not the id of a job')
     .optional()
     .describe('Only jobs that are older than the one with this id.'),
-  limit: z.coerce.number().int().min(1).max(PAGE_MAX).default(50).describe('Jobs at most.'),
+  limit: z.coerce.number().int().min(1).max(JOB_PAGE_MAX).default(50).describe('Jobs at most.'),
 });
 const ID = parameter('path', 'id', 'Id of the job.', text);
 
@@ -35,7 +31,7 @@ export class JobController {
   constructor(@Inject(JOBS) private readonly jobs: Jobs) {}
 
   @Post()
-  @RequireGrants()
+  @RequireToken()
   @Endpoint({
     operationId: 'startJob',
     summary: 'Start a job',
@@ -57,7 +53,7 @@ export class JobController {
 
   /** The newest first. A page can have fewer jobs than requested, or none, and still have a `next`. */
   @Get()
-  @RequireGrants()
+  @RequireToken()
   @Endpoint({
     operationId: 'listJobs',
     summary: 'List jobs',
@@ -72,28 +68,14 @@ export class JobController {
   })
   async list(
     @CurrentCaller() caller: Caller,
-    @Query({ schema: jobPageSchema }) { state, kind, before, limit }: z.output<typeof jobPageSchema>,
+    @Query({ schema: jobPageSchema }) query: z.output<typeof jobPageSchema>,
   ): Promise<{ readonly jobs: readonly JobJson[]; readonly next?: string | undefined }> {
-    const isWanted = (job: JobRecord): boolean =>
-      (state === undefined || job.state === state) &&
-      (kind === undefined || job.kind === kind) &&
-      this.jobs.maySee(caller, job);
-    const found: JobRecord[] = [];
-    let next = before;
-    for (let seen = 0; seen < SEEN_MAX; seen += PAGE_MAX) {
-      const page = await this.jobs.list(next, PAGE_MAX);
-      for (const job of page) {
-        if (found.length === limit) return { jobs: found.map(jobJson), next };
-        if (isWanted(job)) found.push(job);
-        next = job.id;
-      }
-      if (page.length < PAGE_MAX) return { jobs: found.map(jobJson) };
-    }
-    return { jobs: found.map(jobJson), next };
+    const page = await this.jobs.list(caller, query);
+    return { ...page, jobs: page.jobs.map(jobJson) };
   }
 
   @Get(':id')
-  @RequireGrants()
+  @RequireToken()
   @Endpoint({
     operationId: 'getJob',
     summary: 'Describe a job',
@@ -107,7 +89,7 @@ export class JobController {
   /** `:id` includes the action after a colon, which ids cannot contain. */
   @Post(':id')
   @HttpCode(200)
-  @RequireGrants()
+  @RequireToken()
   @Endpoint({
     operationId: 'cancelJob',
     action: 'cancel',

@@ -1,4 +1,4 @@
-import { type Caller, CurrentCaller, RequireGrants } from '@holdfast/access';
+import { type Caller, CurrentCaller, RequireToken } from '@holdfast/access';
 import { Endpoint, Resource } from '@holdfast/http';
 import { parameter, ref, REQUEST_ID, toJsonSchema, success, text } from '@holdfast/http/openapi';
 import { Body, Controller, Delete, Get, HttpCode, Inject, Param, Put } from '@nestjs/common';
@@ -19,7 +19,7 @@ export class ScheduleController {
   constructor(@Inject(JOBS) private readonly jobs: Jobs) {}
 
   @Get()
-  @RequireGrants()
+  @RequireToken()
   @Endpoint({
     operationId: 'listSchedules',
     summary: 'List schedules',
@@ -32,7 +32,7 @@ export class ScheduleController {
 
   /** Creates or replaces the schedule. */
   @Put(':name')
-  @RequireGrants()
+  @RequireToken()
   @Endpoint({
     operationId: 'putSchedule',
     summary: 'Make or replace a schedule',
@@ -52,7 +52,7 @@ export class ScheduleController {
   /** Deletes the schedule, but not its jobs. */
   @Delete(':name')
   @HttpCode(204)
-  @RequireGrants()
+  @RequireToken()
   @Endpoint({
     operationId: 'deleteSchedule',
     summary: 'Delete a schedule',

@@ -1,5 +1,5 @@
 import { Caller, toGrant, type SystemRecords } from '@holdfast/access';
-import type { Client } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { Prng } from '@holdfast/io';
 import { SystemClock } from '@holdfast/io-node';
 import { createLogger } from '@holdfast/telemetry';
@@ -20,7 +20,7 @@ it('jobs are for administrators of the keyspace that has the name now', async ()
   const records = { list: async () => [], get: async () => undefined, change: async () => 1 };
   const jobs = new Jobs({
     records: records as unknown as SystemRecords,
-    kinds: jobKinds(indexKinds({ keyspaces, indexes: {} } as unknown as Client)),
+    kinds: jobKinds(indexKinds({ keyspaces, indexes: {} } as unknown as DirectClient)),
     isRevoked: async () => false,
     queue: new LocalQueue(),
     clock: new SystemClock(),

@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Caller } from '@holdfast/access';
 import { INDEX_NAME_BYTES_MAX, isIndexName } from '@holdfast/catalog';
-import type { Client, IndexInfo, Indexes } from '@holdfast/client';
+import type { DirectIndexes, IndexInfo } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import type { KeyspaceId } from '@holdfast/io';
 import { HoldfastError, KEYSPACE_NAME_BYTES_MAX } from '@holdfast/wire';
 import { z } from 'zod';
@@ -40,7 +41,7 @@ function keyspaceReference({ keyspace, keyspace_id: id }: Named): string | Keysp
 export function indexKinds({
   indexes,
   keyspaces,
-}: Pick<Client, 'indexes' | 'keyspaces'>): readonly JobKind[] {
+}: Pick<DirectClient, 'indexes' | 'keyspaces'>): readonly JobKind[] {
   /** Common rules: one job at a time per index, for administrators of its keyspace. */
   const onIndex = {
     target: ({ keyspace, index }: Named): string => `index/${keyspace}/${index}`,
@@ -95,7 +96,7 @@ export function indexKinds({
 }
 
 async function untilReady(
-  indexes: Indexes,
+  indexes: DirectIndexes,
   context: JobContext<Named>,
 ): Promise<Pick<IndexInfo, 'rows' | 'reason'>> {
   const { parameters, signal } = context;

@@ -1,9 +1,9 @@
-import type { Client } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { z } from 'zod';
 import type { JobKind } from './job-kind.ts';
 
 /** Removes the data of deleted keyspaces now. Gateways do this themselves within minutes. */
-export function purgeKind({ keyspaces, indexes }: Pick<Client, 'keyspaces' | 'indexes'>): JobKind {
+export function purgeKind({ keyspaces, indexes }: Pick<DirectClient, 'keyspaces' | 'indexes'>): JobKind {
   return {
     name: 'purge',
     description: 'Removes the data of deleted keyspaces now instead of within minutes.',

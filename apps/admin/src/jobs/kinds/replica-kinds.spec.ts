@@ -1,4 +1,5 @@
-import type { Client, ComparedRows } from '@holdfast/client';
+import type { ComparedRows } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { nodeId, revision } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { expect, it } from 'vitest';
@@ -35,7 +36,7 @@ async function scan(
     keyspaceAdmin: {
       listAll: async () => [{ id: 5, name: 'default', state: 'active', replication: 'raft' }],
     },
-  } as unknown as Client;
+  } as unknown as DirectClient;
   const [kind] = replicaKinds(client, () => 0);
   const context = {
     parameters: {},
@@ -104,7 +105,7 @@ it('leaves out leaderless keyspaces, and one that is deleted meanwhile', async (
           replication: id === 8 ? { mode: 'leaderless' } : 'raft',
         })),
     },
-  } as unknown as Client;
+  } as unknown as DirectClient;
   const [scanning, compaction] = replicaKinds(client, () => 0);
   const run = (keyspace?: string, kind = scanning): Promise<unknown> =>
     kind.run({

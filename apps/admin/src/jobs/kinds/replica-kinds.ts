@@ -1,4 +1,5 @@
-import type { Client, ComparedRows, KeyspaceInfo } from '@holdfast/client';
+import type { ComparedRows, KeyspaceInfo } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import type { KeyspaceId, NodeId } from '@holdfast/io';
 import { HoldfastError, KEYSPACE_NAME_BYTES_MAX, userKeyspace } from '@holdfast/wire';
 import { z } from 'zod';
@@ -29,7 +30,11 @@ const BEGINNING: Place = { keyspace: 0, from: '', rows: 0, bytes: 0, absent: [],
 
 /** Jobs that process each replica. */
 export function replicaKinds(
-  { replicas, cluster, keyspaceAdmin: keyspaces }: Pick<Client, 'replicas' | 'cluster' | 'keyspaceAdmin'>,
+  {
+    replicas,
+    cluster,
+    keyspaceAdmin: keyspaces,
+  }: Pick<DirectClient, 'replicas' | 'cluster' | 'keyspaceAdmin'>,
   monotonicMs: () => number,
 ): readonly JobKind[] {
   const scan: JobKind<z.output<typeof chosen>> = {
@@ -132,7 +137,7 @@ async function whileThere(comparing: Promise<ComparedRows>): Promise<ComparedRow
  * @throws HoldfastError HF_KEYSPACE_NOT_FOUND; HF_UNSUPPORTED for a leaderless keyspace
  */
 async function wanted(
-  keyspaces: Client['keyspaceAdmin'],
+  keyspaces: DirectClient['keyspaceAdmin'],
   name: string | undefined,
 ): Promise<readonly [KeyspaceInfo, ...KeyspaceInfo[]]> {
   const all = (await keyspaces.listAll()).filter(({ state }) => state === 'active');

@@ -5,11 +5,14 @@
 import type { MembershipChange } from '@holdfast/catalog';
 import type {
   Cluster,
+  DirectCluster,
+  DirectIndexes,
+  DirectKeyspaces,
+  Indexes,
   Keyspaces,
   KeyspaceSettings,
-  Replicas,
   NewIndexOptions,
-  Indexes,
+  Replicas,
   SkipEntryOptions,
 } from '@holdfast/control';
 import type { Access, ApiKeyLimits, Grant, NewApiKey, UsageQuery } from '../access.ts';
@@ -25,6 +28,7 @@ import {
   oneOf,
   optional,
   options,
+  type Rule,
   string,
   stringOr,
   unicode,
@@ -57,29 +61,40 @@ const ofKeyspace = rejects({ name: string, options: callOptions });
 export const KEYSPACES: Signatures<Keyspaces> = {
   create: rejects({ name: string, settings: optional(settings), options: callOptions }),
   list: rejects({ options: callOptions }),
-  deleted: rejects({ options: callOptions }),
   describe: ofKeyspace,
   update: rejects({ name: string, settings, options: callOptions }),
   delete: ofKeyspace,
   replicas: ofKeyspace,
   repair: ofKeyspace,
+};
+
+export const DIRECT_KEYSPACES: Signatures<DirectKeyspaces> = {
+  ...KEYSPACES,
+  deleted: rejects({ options: callOptions }),
   purge: ofKeyspace,
 };
 
-const ofIndex = rejects({ keyspace: nameOrId, name: unicode, options: callOptions });
+function describeIndexes(keyspace: Rule): Signatures<Indexes> {
+  const ofIndex = rejects({ keyspace, name: unicode, options: callOptions });
+  return {
+    create: rejects({
+      keyspace,
+      name: unicode,
+      fields: arrayOf(stringOr(unicode, object({ path: unicode, order: oneOf('asc', 'desc') }, 'path'))),
+      options: options<NewIndexOptions>({ ...CALL, unique: boolean, where: unicode }),
+    }),
+    list: rejects({ keyspace, options: callOptions }),
+    describe: ofIndex,
+    delete: ofIndex,
+    rebuild: ofIndex,
+    verify: ofIndex,
+  };
+}
 
-export const INDEXES: Signatures<Indexes> = {
-  create: rejects({
-    keyspace: nameOrId,
-    name: unicode,
-    fields: arrayOf(stringOr(unicode, object({ path: unicode, order: oneOf('asc', 'desc') }, 'path'))),
-    options: options<NewIndexOptions>({ ...CALL, unique: boolean, where: unicode }),
-  }),
-  list: rejects({ keyspace: nameOrId, options: callOptions }),
-  describe: ofIndex,
-  delete: ofIndex,
-  rebuild: ofIndex,
-  verify: ofIndex,
+export const INDEXES: Signatures<Indexes> = describeIndexes(unicode);
+
+export const DIRECT_INDEXES: Signatures<DirectIndexes> = {
+  ...describeIndexes(nameOrId),
   settle: rejects({ options: callOptions }),
 };
 
@@ -89,11 +104,10 @@ export const CLUSTER: Signatures<Cluster> = {
   members: rejects(),
   record: rejects(),
   status: rejects(),
-  ranges: throws(),
   fetchRanges: rejects(),
-  getPlacement: rejects({ range: id }),
-  split: rejects({ keyspace: nameOrId, key: rangeBound, options: callOptions }),
-  merge: rejects({ keyspace: nameOrId, key: rangeBound, options: callOptions }),
+  explain: rejects({ range: id }),
+  split: rejects({ keyspace: unicode, key: rangeBound, options: callOptions }),
+  merge: rejects({ keyspace: unicode, key: rangeBound, options: callOptions }),
   move: rejects({ range: id, nodes: ids }),
   addNode: rejects({ id, address: unicode }),
   removeNode: rejects({ id }),
@@ -109,6 +123,14 @@ export const CLUSTER: Signatures<Cluster> = {
   }),
   cancelChange: rejects(),
   settled: rejects({ timeoutMs: optional(milliseconds) }),
+};
+
+export const DIRECT_CLUSTER: Signatures<DirectCluster> = {
+  ...CLUSTER,
+  ranges: throws(),
+  getPlacement: rejects({ range: id }),
+  split: rejects({ keyspace: nameOrId, key: rangeBound, options: callOptions }),
+  merge: rejects({ keyspace: nameOrId, key: rangeBound, options: callOptions }),
 };
 
 export const REPLICAS: Signatures<Replicas> = {

@@ -1,14 +1,26 @@
 /** The arguments of the methods of the client itself. */
 import type { StatementRequest, StatementRunner } from '@holdfast/query';
 import type {
+  ChangeSetOperation,
+  DeleteOperation,
+  DeleteRangeOperation,
+  EvaluateOperation,
   ExpiryTime,
+  GetOperation,
+  IncrementOperation,
+  LookupOperation,
   Operation,
+  PutOperation,
+  RangeChangeOperation,
   RequestedCheck,
   RequestedStep,
+  RestoreRowsOperation,
+  ScanOperation,
+  TransactionOperation,
   TransactionRequest,
   WatchQuery,
 } from '@holdfast/transport';
-import { Condition, Consistency } from '@holdfast/wire';
+import { Condition, Consistency, OpKind } from '@holdfast/wire';
 import type { QueryOptions } from '../options.ts';
 import type { Statement } from '../query/sql-template.ts';
 import {
@@ -29,6 +41,7 @@ import {
   boolean,
   byteArray,
   callable,
+  type Fields,
   implementing,
   integer,
   number,
@@ -37,6 +50,7 @@ import {
   optional,
   options,
   rule,
+  type Rule,
   string,
   stringOr,
   unicode,
@@ -75,60 +89,118 @@ const steps = arrayOf(
   ),
 );
 
-const operation = object<Operation>(
-  {
-    patchFlags: integer(0, 255),
-    where: byteArray,
-    lease: integer(1),
-    leaseTenant: string,
-    fence,
-    kind,
-    keyspace,
-    keyspaceId: number,
-    key: byteArray,
-    value: byteArray,
-    contentType: byteArray,
-    condition,
-    revision: number,
-    ttlMs: (given) => (typeof given === 'object' ? expiryTime : ttlMs)(given),
-    idempotencyKey: byteArray,
-    briefRecord: oneOf(true, false, 'long-call'),
-    maybeApplied: boolean,
-    repeatedSince: number,
-    needsNewMap: boolean,
-    ignoresLimits: boolean,
-    isCompleteRestore: boolean,
-    beforeRevision: number,
-    afterRevision: number,
-    consistency,
-    maxStalenessMs: number,
-    node: number,
-    minRevision: number,
-    context: byteArray,
-    deadlineMs: number,
-    endKey: byteArray,
-    limit: number,
+const BASE = {
+  kind,
+  keyspace,
+  keyspaceId: number,
+  key: byteArray,
+  deadlineMs: number,
+  repeatedSince: number,
+  needsNewMap: boolean,
+  tenant: number,
+  trace: implementing('a trace'),
+};
+const READ = {
+  ...BASE,
+  consistency,
+  revision: number,
+  maxStalenessMs: number,
+  minRevision: number,
+  node: number,
+};
+const IDEMPOTENCY = { idempotencyKey: byteArray, idempotencyScope: oneOf('call', 'long-call') };
+const WRITE = {
+  ...BASE,
+  ...IDEMPOTENCY,
+  beforeRevision: number,
+  afterRevision: number,
+  consistency,
+  minRevision: number,
+  context: byteArray,
+  leaseTenant: string,
+  ignoresLimits: boolean,
+  isCompleteRestore: boolean,
+};
+const KEY_WRITE = { ...WRITE, condition, revision: number, fence, returnExisted: boolean };
+const INTERVAL = { endKey: byteArray, limit: number };
+
+function ofKind<T extends Pick<Operation, 'kind' | 'keyspace' | 'key'>>(
+  fields: Fields<T>,
+  ...required: readonly (keyof T & string)[]
+): Rule {
+  return object<T>(fields, 'kind', 'keyspace', 'key', ...required);
+}
+
+const get = ofKind<GetOperation>(READ);
+const evaluate = ofKind<EvaluateOperation>(
+  { ...READ, value: byteArray, endKey: byteArray, reverse: boolean, pinned: boolean, range: number },
+  'value',
+);
+const rangeChange = ofKind<RangeChangeOperation>({ ...BASE, value: byteArray, range: number, limit: number });
+
+const OPERATIONS: Readonly<Record<OpKind, Rule>> = {
+  [OpKind.get]: get,
+  [OpKind.getRevision]: get,
+  [OpKind.scan]: ofKind<ScanOperation>({
+    ...READ,
+    ...INTERVAL,
     limitBytes: number,
     reverse: boolean,
     keysOnly: boolean,
     countOnly: boolean,
     pinned: boolean,
-    returnExisted: boolean,
-    isChange: boolean,
-    transaction: object<TransactionRequest>(
-      { checks, success: steps, failure: steps, ...COORDINATED_STEPS },
-      'checks',
-      'success',
-      'failure',
-    ),
-    range: number,
-    tenant: number,
-    trace: implementing('a trace'),
-  },
-  'kind',
-  'keyspace',
-  'key',
-);
+  }),
+  [OpKind.put]: ofKind<PutOperation>({
+    ...KEY_WRITE,
+    value: byteArray,
+    contentType: byteArray,
+    ttlMs: (given) => (typeof given === 'object' ? expiryTime : ttlMs)(given),
+    patchFlags: integer(0, 255),
+    where: byteArray,
+    lease: integer(1),
+  }),
+  [OpKind.delete]: ofKind<DeleteOperation>({ ...KEY_WRITE, where: byteArray }),
+  [OpKind.increment]: ofKind<IncrementOperation>(
+    { ...KEY_WRITE, value: byteArray, ttlMs, lease: integer(1) },
+    'value',
+  ),
+  [OpKind.changeSet]: ofKind<ChangeSetOperation>(
+    { ...WRITE, value: byteArray, condition, revision: number, ttlMs },
+    'value',
+  ),
+  [OpKind.deleteRange]: ofKind<DeleteRangeOperation>({ ...WRITE, ...INTERVAL }),
+  [OpKind.transaction]: ofKind<TransactionOperation>(
+    {
+      ...WRITE,
+      fingerprint: byteArray,
+      transaction: object<TransactionRequest>(
+        { checks, success: steps, failure: steps, ...COORDINATED_STEPS },
+        'checks',
+        'success',
+        'failure',
+      ),
+    },
+    'transaction',
+  ),
+  [OpKind.lookup]: ofKind<LookupOperation>({ ...READ, range: number, generation: number }),
+  [OpKind.query]: evaluate,
+  [OpKind.maintenance]: evaluate,
+  [OpKind.exportRows]: evaluate,
+  [OpKind.exportRecords]: evaluate,
+  [OpKind.splitRange]: rangeChange,
+  [OpKind.mergeRange]: rangeChange,
+  [OpKind.index]: rangeChange,
+  [OpKind.dropKeyspace]: rangeChange,
+  [OpKind.fence]: rangeChange,
+  [OpKind.restoreStep]: rangeChange,
+  [OpKind.restoreRows]: ofKind<RestoreRowsOperation>({ ...BASE, ...IDEMPOTENCY, value: byteArray }, 'value'),
+};
+
+/** An operation has the fields of its kind and no others, which it would ignore. The transport refuses an unknown kind. */
+const operation: Rule = (given) => {
+  const { kind: own = 0 } = (given ?? {}) as { readonly kind?: number };
+  return (Object.hasOwn(OPERATIONS, own) ? OPERATIONS[own as OpKind] : get)(given);
+};
 const sink = implementing('an OpSink', 'done', 'failed');
 
 const parameters = arrayOf(rule('a JSON value (use null for NULL)', (given) => given !== undefined));
@@ -145,7 +217,6 @@ export const SUBMIT = throws({ operation, sink, tag: optional(number) });
 /** `close` is missing on purpose: it is also used as a listener, and must not fail. */
 export const CLIENT = {
   ...COORDINATION_HANDLES,
-  parts: throws({ keyspace: nameOrId }),
   ready: rejects({ deadlineMs: optional(milliseconds) }),
   keyspace: throws({ name: unicode, codec: optional(codec) }),
   query: throws({
@@ -174,8 +245,9 @@ export const CLIENT = {
     ),
     sink: implementing('a WatchSink', 'change', 'progress', 'ended'),
   }),
-  inOrder: throws(),
 };
+
+export const DIRECT_CLIENT = { parts: throws({ keyspace: nameOrId }), inOrder: throws() };
 
 export const IN_ORDER = {
   submit: SUBMIT,
@@ -206,7 +278,7 @@ export const STATEMENTS: Signatures<StatementRunner> = {
         minRevision: number,
         revision: number,
         deadlineMs: number,
-        briefRecord: oneOf(true, false, 'long-call'),
+        idempotencyScope: oneOf('call', 'long-call'),
         idempotencyKey: byteArray,
         repeatedSince: number,
         tenant: number,

@@ -76,7 +76,7 @@ const requestOptions = options(REQUEST);
 const writeOptions = options({
   ...REQUEST,
   idempotencyKey: byteArray,
-  briefRecord: oneOf(true, false, 'long-call'),
+  idempotencyScope: oneOf('call', 'long-call'),
 });
 const ofLease = rejects({ id: number, options: requestOptions });
 

@@ -12,7 +12,7 @@ const transport = {
 const writes = new IdempotentWrites(transport, new Prng(1));
 const submitted = (operation: Partial<Operation>): Operation => {
   const sink = { done: () => undefined, failed: () => undefined };
-  writes.submit({ kind: OpKind.put, keyspace: 'users', key: utf8('a'), ...operation }, sink, 0);
+  writes.submit({ kind: OpKind.put, keyspace: 'users', key: utf8('a'), ...operation } as Operation, sink, 0);
   return seen.at(-1)!;
 };
 
@@ -23,13 +23,13 @@ it('gives every kind of write a key of its own, and leaves those of callers alon
   expect(names.every((name) => name !== undefined && name.length > 22)).toBe(true);
   const own = utf8('order-7');
   expect(submitted({ idempotencyKey: own })).toMatchObject({ idempotencyKey: own });
-  expect(submitted({ idempotencyKey: own }).briefRecord).toBeUndefined();
+  expect(submitted({ idempotencyKey: own }).idempotencyScope).toBeUndefined();
 });
 
 it('has a key remembered for minutes only when the call is over by then', () => {
-  expect(submitted({}).briefRecord).toBe(true);
-  expect(submitted({ deadlineMs: 120_000 }).briefRecord).toBe(true);
-  expect(submitted({ deadlineMs: 120_001 }).briefRecord).toBe('long-call');
+  expect(submitted({}).idempotencyScope).toBe('call');
+  expect(submitted({ deadlineMs: 120_000 }).idempotencyScope).toBe('call');
+  expect(submitted({ deadlineMs: 120_001 }).idempotencyScope).toBe('long-call');
 });
 
 it('leaves alone what changes nothing, and what cannot carry a key', () => {

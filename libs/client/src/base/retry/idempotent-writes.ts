@@ -1,14 +1,21 @@
 import { type Random, storeU32, utf8, base64Url } from '@holdfast/io';
 import {
+  type DeleteRangeOperation,
+  type Exact,
   ForwardingTransport,
-  type Submitter,
-  type Ticket,
-  type Transport,
+  type IdempotencyScope,
+  type KeyWrite,
   type Operation,
   type OpSink,
+  type Submitter,
+  type Ticket,
+  type TransactionOperation,
+  type Transport,
 } from '@holdfast/transport';
 import { isWrite, allSteps, takesIdempotencyKey } from '@holdfast/wire';
 import { BRIEF_CALL_MS_MAX } from '../limits.ts';
+
+type RecordedWrite = KeyWrite | Exact<TransactionOperation | DeleteRangeOperation>;
 
 /** Size of the random part of the keys, in bytes. */
 const ID_BYTES = 16;
@@ -37,7 +44,7 @@ export class IdempotentWrites extends ForwardingTransport {
   }
 
   submit(operation: Operation, sink: OpSink, tag: number): Ticket | undefined {
-    return this.inner.submit(this.#isUnnamed(operation) ? this.#named(operation) : operation, sink, tag);
+    return this.inner.submit(this.#needsKey(operation) ? this.#addKey(operation) : operation, sink, tag);
   }
 
   together(): Submitter {
@@ -47,13 +54,13 @@ export class IdempotentWrites extends ForwardingTransport {
       clock: inner.clock,
       deadlineMs: inner.deadlineMs,
       submit: (operation, sink, tag) =>
-        inner.submit(this.#isUnnamed(operation) ? this.#named(operation) : operation, sink, tag),
+        inner.submit(this.#needsKey(operation) ? this.#addKey(operation) : operation, sink, tag),
       cancel: (ticket, serial, cause) => inner.cancel(ticket, serial, cause),
     };
   }
 
   /** A transaction without writes can be repeated anyway, and its response may be too large to be stored. */
-  #isUnnamed(operation: Operation): boolean {
+  #needsKey(operation: Operation): operation is RecordedWrite {
     const { kind, idempotencyKey, transaction, deadlineMs = this.deadlineMs } = operation;
     if (!takesIdempotencyKey(kind) || (idempotencyKey !== undefined && idempotencyKey.length > 0))
       return false;
@@ -62,12 +69,17 @@ export class IdempotentWrites extends ForwardingTransport {
     return (enqueue ?? acknowledge) !== undefined || allSteps(transaction).some((step) => isWrite(step.kind));
   }
 
-  #named(operation: Operation): Operation {
+  #addKey(operation: RecordedWrite): Operation {
     const { deadlineMs = this.deadlineMs } = operation;
     return {
       ...operation,
       idempotencyKey: utf8(`${this.#prefix}${(++this.#count).toString(36)}`),
-      briefRecord: deadlineMs <= BRIEF_CALL_MS_MAX ? true : 'long-call',
+      idempotencyScope: chooseScope(deadlineMs),
     };
   }
+}
+
+/** The scope of a key that is generated for a call with this deadline. */
+export function chooseScope(deadlineMs: number): IdempotencyScope {
+  return deadlineMs <= BRIEF_CALL_MS_MAX ? 'call' : 'long-call';
 }

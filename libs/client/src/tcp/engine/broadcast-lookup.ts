@@ -1,5 +1,5 @@
 import { type Cancel, type Clock, type Random, equalJitterMs } from '@holdfast/io';
-import type { Operation, OpResult, OpSink, RangeEntry, Ticket } from '@holdfast/transport';
+import type { LookupOperation, Operation, OpResult, OpSink, RangeEntry, Ticket } from '@holdfast/transport';
 import { HoldfastError, OpKind } from '@holdfast/wire';
 import { RETRY_MS } from '../../base/limits.ts';
 import type { PendingOp } from './pending-op.ts';
@@ -33,7 +33,7 @@ export class BroadcastLookup implements OpSink, Ticket {
   #inFlight: { readonly op: PendingOp; readonly serial: number }[] = [];
   readonly #cancelDeadline: Cancel;
   readonly #endsAtMs: number;
-  readonly #operation: Operation;
+  readonly #operation: LookupOperation;
   /** Number of the round whose responses count. */
   #round = 0;
   #cancelRetry: Cancel | undefined;
@@ -43,7 +43,7 @@ export class BroadcastLookup implements OpSink, Ticket {
   #over = false;
   #failure: HoldfastError | undefined;
 
-  constructor(host: LookupHost, operation: Operation, sink: OpSink, tag: number, deadlineMs: number) {
+  constructor(host: LookupHost, operation: LookupOperation, sink: OpSink, tag: number, deadlineMs: number) {
     this.#host = host;
     this.#sink = sink;
     this.#tag = tag;
@@ -97,7 +97,7 @@ export class BroadcastLookup implements OpSink, Ticket {
     this.#failure = undefined;
     const round = this.#round;
     for (const { rangeId: range, generation } of ranges) {
-      const operation = { ...this.#operation, range, limit: generation, deadlineMs };
+      const operation = { ...this.#operation, range, generation, deadlineMs };
       const op = this.#host.submitTo(operation, this, round);
       if (op !== undefined) this.#inFlight.push({ op, serial: op.serial });
     }

@@ -89,7 +89,7 @@ export class Dispatcher implements LeadersHost, MapSourceHost {
       this.wantMap(op, 'no range for the key');
       return;
     }
-    if (op.isLeaderless && op.maybeApplied && !op.idempotent) {
+    if (op.isLeaderless && op.isRetry && !op.idempotent) {
       const detail = 'a leaderless keyspace cannot tell whether the first attempt was counted';
       this.#pending.fail(op, new HoldfastError('HF_TIMEOUT', { outcome: 'unknown', detail }));
       return;

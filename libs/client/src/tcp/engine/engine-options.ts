@@ -1,6 +1,6 @@
 import type { Address, Clock, Kernels, Network, Random } from '@holdfast/io';
 import type { OperationTrace } from '@holdfast/transport';
-import type { VersionRange } from '../link/hello.ts';
+import type { VersionRange } from '../../base/client-options.ts';
 import type { ClientObserver } from '../../base/observer.ts';
 
 export interface EngineOptions {
@@ -18,6 +18,8 @@ export interface EngineOptions {
   readonly versions: VersionRange;
   readonly deadlineMs: number;
   readonly proxy: boolean;
+  /** Slow weak reads are also sent to a second replica. */
+  readonly hedging: boolean;
   /** Writes of single keys without an idempotency key join a session: see `joinsSession`. */
   readonly hasSessions?: boolean;
   readonly trace?: (() => OperationTrace | undefined) | undefined;

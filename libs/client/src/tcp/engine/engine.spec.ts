@@ -8,6 +8,7 @@ import { Engine } from './engine.ts';
 
 const engineOf = ({ network, clock, nodes }: FakeCluster): Engine =>
   new Engine({
+    hedging: false,
     network,
     clock,
     random: new Prng(1),

@@ -40,7 +40,7 @@ import { Watches, type WatchesHost } from '../watch/watches.ts';
 import { OpResponse, StepResponse } from './op-response.ts';
 import { Dispatcher } from './dispatcher.ts';
 import type { EngineOptions } from './engine-options.ts';
-import type { HedgeTarget } from './hedged-reads.ts';
+import { HedgedRead, HedgedReads, type HedgeTarget, isHedged } from './hedged-reads.ts';
 import { closedError, FATAL } from '../../base/error-classification.ts';
 import { deadlineError, PendingOps } from './pending-ops.ts';
 import { LinkTable } from './link-table.ts';
@@ -58,7 +58,7 @@ import { Retries } from './retries.ts';
  * An operation always has an alarm (deadline or retry). Besides, it is in at most one of: the queue of a link, a sent
  * batch, the parked list of a route, a list of the map source.
  */
-export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, WatchesHost {
+export class Engine implements Transport, HedgeTarget, LinkOwner<NodeLink>, LookupHost, WatchesHost {
   readonly network: Network;
   readonly clock: Clock;
   readonly random: Random;
@@ -72,6 +72,7 @@ export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, Wat
   readonly #router: Router;
   readonly #retries: Retries;
   readonly #watches: Watches;
+  readonly #hedgedReads: HedgedReads | undefined;
   readonly #dirty: NodeLink[] = [];
   #flushPlanned = false;
   #clusterId: Uint8Array;
@@ -97,6 +98,7 @@ export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, Wat
     this.#router = this.#dispatcher.router;
     this.#retries = new Retries(options, this.#pending, this.#dispatcher);
     this.#watches = new Watches(this, this.#router, this.#dispatcher.leaders);
+    this.#hedgedReads = options.hedging ? new HedgedReads(this, options.observer) : undefined;
   }
 
   get pendingOps(): number {
@@ -152,8 +154,10 @@ export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, Wat
   }
 
   submit(operation: Operation, sink: OpSink, tag: number): Ticket | undefined {
-    const everywhere = operation.kind === OpKind.lookup && operation.range === undefined;
-    if (!everywhere || this.#closed || validateOperation(operation) !== undefined)
+    if (this.#hedgedReads !== undefined && isHedged(operation))
+      return this.#hedgedReads.submit(operation, sink, tag);
+    const isBroadcast = operation.kind === OpKind.lookup && operation.range === undefined;
+    if (!isBroadcast || this.#closed || validateOperation(operation) !== undefined)
       return this.submitTo(operation, sink, tag);
     return new BroadcastLookup(this, operation, sink, tag, this.#resolveDeadline(operation));
   }
@@ -181,6 +185,7 @@ export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, Wat
 
   cancel(ticket: Ticket, serial: number, cause: unknown): void {
     if (ticket instanceof BroadcastLookup) ticket.cancel(cause);
+    else if (ticket instanceof HedgedRead) ticket.cancel(this, cause);
     else this.#cancelOp(ticket as PendingOp, serial, cause);
   }
 
@@ -193,6 +198,7 @@ export class Engine implements HedgeTarget, LinkOwner<NodeLink>, LookupHost, Wat
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
+    this.#hedgedReads?.close();
     this.#watches.close(closedError());
     this.#dispatcher.close();
     this.#pending.drain((op) => this.cancel(op, op.serial, undefined));

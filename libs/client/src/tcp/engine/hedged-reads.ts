@@ -1,12 +1,5 @@
-import { assert, type Cancel, type NodeId, TransientSet } from '@holdfast/io';
-import {
-  ForwardingTransport,
-  type Operation,
-  type OpResult,
-  type OpSink,
-  type Ticket,
-  type Transport,
-} from '@holdfast/transport';
+import { assert, type Cancel, type Clock, type NodeId, TransientSet } from '@holdfast/io';
+import type { Operation, OpResult, OpSink, Ticket, Transport } from '@holdfast/transport';
 import {
   Consistency,
   type HoldfastError,
@@ -22,7 +15,7 @@ import { RetryBudget } from '../../base/retry/retry-budget.ts';
 import type { PendingOp } from './pending-op.ts';
 
 /** The part of the engine that hedging needs. */
-export interface HedgeTarget extends Transport {
+export interface HedgeTarget extends Pick<Transport, 'clock' | 'deadlineMs' | 'cancel'> {
   /** Submits to one replica. @param avoid the node that must not respond; 0 = none */
   submitTo(operation: Operation, sink: OpSink, tag: number, avoid?: NodeId | 0): PendingOp | undefined;
 }
@@ -30,12 +23,22 @@ export interface HedgeTarget extends Transport {
 const FIRST = 0;
 const SECOND = 1;
 
+/** Whether a second replica can serve the operation just as well. */
+export function isHedged({ kind, consistency = Consistency.strong, node }: Operation): boolean {
+  // A replica of a leaderless keyspace contacts the others itself.
+  if (consistency === Consistency.strong || isLeaderlessLevel(consistency) || node !== undefined)
+    return false;
+  // A page of an export is large, and two replicas would do the same work.
+  return !isWrite(kind) && !isOfRange(kind) && !isExport(kind);
+}
+
 /**
  * Reduces the tail latency of weak reads: a read that takes longer than 95 % of earlier ones is also sent to a second
  * replica, and the first response is used (Dean and Barroso, "The Tail at Scale", 2013). A budget limits the additional
- * load to 5 %, so that a slow cluster does not get twice the load. Strong reads and writes are passed on unchanged.
+ * load to 5 %, so that a slow cluster does not get twice the load.
  */
-export class HedgedReads extends ForwardingTransport {
+export class HedgedReads {
+  readonly clock: Clock;
   readonly #engine: HedgeTarget;
   readonly #observer: ClientObserver;
   readonly #p95 = new LatencyQuantile(0.95);
@@ -45,25 +48,13 @@ export class HedgedReads extends ForwardingTransport {
   #cancelTimer: Cancel | undefined;
 
   constructor(engine: HedgeTarget, observer: ClientObserver) {
-    super(engine);
+    this.clock = engine.clock;
     this.#engine = engine;
     this.#observer = observer;
   }
 
+  /** @param operation one for which {@link isHedged} is true */
   submit(operation: Operation, sink: OpSink, tag: number): Ticket | undefined {
-    const { consistency = Consistency.strong } = operation;
-    // A replica of a leaderless keyspace contacts the others itself.
-    const weak = consistency !== Consistency.strong && !isLeaderlessLevel(consistency);
-    const isElsewhere = operation.node !== undefined;
-    // A page of an export is large, and two replicas would do the same work.
-    if (
-      !weak ||
-      isElsewhere ||
-      isWrite(operation.kind) ||
-      isOfRange(operation.kind) ||
-      isExport(operation.kind)
-    )
-      return this.#engine.submit(operation, sink, tag);
     const read = new HedgedRead(this, operation, sink, tag);
     if (!read.send(this.#engine, FIRST, operation, 0)) return undefined;
     this.#waiting.add(read);
@@ -71,15 +62,9 @@ export class HedgedReads extends ForwardingTransport {
     return read;
   }
 
-  override cancel(ticket: Ticket, serial: number, cause: unknown): void {
-    if (ticket instanceof HedgedRead) ticket.cancel(this.#engine, cause);
-    else this.#engine.cancel(ticket, serial, cause);
-  }
-
-  override close(): void {
+  close(): void {
     this.#cancelTimer?.();
     this.#waiting.clear();
-    this.#engine.close();
   }
 
   /** Delay before a read is sent to a second replica, in milliseconds. */
@@ -100,10 +85,10 @@ export class HedgedReads extends ForwardingTransport {
   }
 
   #plan(delayMs: number): void {
-    this.#cancelTimer = this.clock.schedule(delayMs, this.#ring);
+    this.#cancelTimer = this.clock.schedule(delayMs, this.#sendDue);
   }
 
-  readonly #ring = (): void => {
+  readonly #sendDue = (): void => {
     this.#cancelTimer = undefined;
     const { delayMs } = this;
     const nowMs = this.clock.monotonicMs();
@@ -123,7 +108,7 @@ export class HedgedReads extends ForwardingTransport {
     const node = read.requestedNode;
     if (node === 0) return;
     const { operation } = read;
-    const leftMs = read.startedMs + (operation.deadlineMs ?? this.deadlineMs) - nowMs;
+    const leftMs = read.startedMs + (operation.deadlineMs ?? this.#engine.deadlineMs) - nowMs;
     if (leftMs <= 0 || !this.#budget.spend()) return;
     if (read.send(this.#engine, SECOND, { ...operation, deadlineMs: leftMs }, node))
       this.#observer.hedged?.(node);
@@ -136,7 +121,7 @@ interface Try {
 }
 
 /** One weak read with one or two attempts. */
-class HedgedRead implements OpSink, Ticket {
+export class HedgedRead implements OpSink, Ticket {
   readonly serial = 0;
   readonly operation: Operation;
   readonly startedMs: number;

@@ -41,7 +41,13 @@ it('an increment that may have been counted before is not counted again', async 
   let asked = 0;
   for (const node of cluster.nodes.values()) node.script = () => ++asked > 0;
   const client = await cluster.readyClient();
-  const increment = { ...get('a'), kind: OpKind.increment, value: new Uint8Array(8), maybeApplied: true };
+  const increment = {
+    kind: OpKind.increment,
+    keyspace: 'users',
+    key: Uint8Array.of(1),
+    value: new Uint8Array(8),
+    repeatedSince: 0,
+  };
   const outcome = cluster.clock.settle(client.execute(increment));
   await expect(outcome).rejects.toMatchObject({ code: 'HF_TIMEOUT', outcome: 'unknown' });
   expect(asked).toBe(0);

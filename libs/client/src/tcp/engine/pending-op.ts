@@ -1,10 +1,12 @@
 import { type Address, EMPTY_BYTES, type KeyspaceId, type NodeId, type RangeId } from '@holdfast/io';
-import type {
-  OperationTrace,
-  Operation,
-  OpSink,
-  RequestedStep,
-  TransactionRequest,
+import {
+  isKeyWrite,
+  type Operation,
+  type OperationTrace,
+  type OpSink,
+  type RequestedStep,
+  toKeyTransaction,
+  type TransactionRequest,
 } from '@holdfast/transport';
 import {
   Condition,
@@ -21,7 +23,6 @@ import type { CircuitBreaker } from '../../base/retry/circuit-breaker.ts';
 import type { TenantLoad } from '../link/tenant-load.ts';
 import type { WindowedWrite } from '../../base/retry/write-windows.ts';
 import type { Route } from '../routing/route.ts';
-import { toKeyTransaction } from './key-transaction.ts';
 import type { Listed, OpList } from './op-list.ts';
 import type { WriteSession } from './write-session.ts';
 import type { Timed } from './timer-wheel.ts';
@@ -60,6 +61,7 @@ export class PendingOp
   contentType: Uint8Array = EMPTY_BYTES;
   idempotencyKey: Uint8Array = EMPTY_BYTES;
   context: Uint8Array = EMPTY_BYTES;
+  fingerprint: Uint8Array = EMPTY_BYTES;
   condition: Condition = Condition.none;
   revision = 0;
   /** As on the wire: 0 = no expiry. */
@@ -176,14 +178,21 @@ export class PendingOp
     return transaction !== undefined && !allSteps(transaction).some(isWriteStep);
   }
 
+  /** Whether an attempt of this client, or of the caller of its gateway, has had an unknown outcome. */
+  get isRetry(): boolean {
+    return this.maybeApplied || this.repeatedSince !== Number.POSITIVE_INFINITY;
+  }
+
   /** Any replica can execute it. */
   get needsNoLeader(): boolean {
     return this.anyReplica || this.isLeaderless;
   }
 
   begin(requested: Operation, sink: OpSink, tag: number, deadlineAtMs: number, avoid: NodeId | 0): void {
-    const operation = toKeyTransaction(requested) ?? requested;
-    this.isKeyTransaction = operation !== requested;
+    // Nodes evaluate patches and conditions on fields only in transactions.
+    const needsTransaction = isKeyWrite(requested) && (requested.patchFlags ?? requested.where) !== undefined;
+    const operation: Operation = needsTransaction ? toKeyTransaction(requested, 'fail') : requested;
+    this.isKeyTransaction = needsTransaction;
     const { kind, keyspace } = operation;
     this.kind = kind;
     this.isWrite = isWrite(kind);
@@ -200,6 +209,7 @@ export class PendingOp
     this.contentType = operation.contentType ?? EMPTY_BYTES;
     this.idempotencyKey = operation.idempotencyKey ?? EMPTY_BYTES;
     this.context = operation.context ?? EMPTY_BYTES;
+    this.fingerprint = operation.fingerprint ?? EMPTY_BYTES;
     this.condition = operation.condition ?? Condition.none;
     this.revision = operation.revision ?? 0;
     const { ttlMs } = operation;
@@ -210,11 +220,11 @@ export class PendingOp
     this.isCompleteRestore = operation.isCompleteRestore === true;
     this.needsNewMap = operation.needsNewMap === true;
     this.ignoresLimits = operation.ignoresLimits === true;
-    this.briefRecord = operation.briefRecord === true;
-    this.isLongCall = operation.briefRecord === 'long-call';
+    this.briefRecord = operation.idempotencyScope === 'call';
+    this.isLongCall = operation.idempotencyScope === 'long-call';
     this.requiredKeyspace = operation.keyspaceId ?? 0;
     this.repeatedSince = operation.repeatedSince ?? Number.POSITIVE_INFINITY;
-    this.limit = operation.limit ?? 0;
+    this.limit = operation.limit ?? operation.generation ?? 0;
     this.limitBytes = operation.limitBytes ?? 0;
     this.reverse = operation.reverse ?? false;
     this.keysOnly = operation.keysOnly ?? false;
@@ -246,7 +256,7 @@ export class PendingOp
     this.node = this.anyReplica ? (operation.node ?? 0) : 0;
     this.attempts = 0;
     this.connectionsLost = 0;
-    this.maybeApplied = operation.maybeApplied ?? false;
+    this.maybeApplied = false;
     this.revisionLimit = operation.beforeRevision || Number.POSITIVE_INFINITY;
     this.beforeRevision = 0;
     this.afterRevision = operation.afterRevision ?? 0;

@@ -1,8 +1,8 @@
 import { Prng } from '@holdfast/io';
 import type { Operation, OpSink } from '@holdfast/transport';
-import { decodeSequencedKey, OpKind, SESSION_WRITES_MAX } from '@holdfast/wire';
+import { decodeSequencedKey, SESSION_WRITES_MAX } from '@holdfast/wire';
 import { expect, it } from 'vitest';
-import { put } from '../../../testing/ops.ts';
+import { get, put } from '../../../testing/ops.ts';
 import { VirtualClock } from '../../../testing/virtual-clock.ts';
 import { BRIEF_CALL_MS_MAX } from '../../base/limits.ts';
 import type { PendingOp } from './pending-op.ts';
@@ -49,7 +49,7 @@ it('one session serves any number of writes, unless one of them stays behind', (
 it('reads, long calls and writes with a key of their caller are not part of a session', () => {
   const { begin } = start();
   const idempotencyKey = Uint8Array.of(7);
-  expect(begin({ ...put('a'), kind: OpKind.get }).idempotencyKey).toHaveLength(0);
+  expect(begin(get('a')).idempotencyKey).toHaveLength(0);
   expect(begin(put('a'), BRIEF_CALL_MS_MAX + 1).idempotencyKey).toHaveLength(0);
   expect(begin(put('a', { idempotencyKey })).idempotencyKey).toEqual(idempotencyKey);
 });

@@ -33,7 +33,13 @@ const queueOf = (...operations: readonly Partial<Operation>[]): OpList<PendingOp
   const queue = new OpList<PendingOp>();
   for (const [i, more] of operations.entries()) {
     const op = new PendingOp();
-    op.begin({ kind: OpKind.get, keyspace: 7 as KeyspaceId, key: utf8(`k${i}`), ...more }, sink, i, 5000, 0);
+    op.begin(
+      { kind: OpKind.get, keyspace: 7 as KeyspaceId, key: utf8(`k${i}`), ...more } as Operation,
+      sink,
+      i,
+      5000,
+      0,
+    );
     op.route = route;
     queue.push(op);
   }

@@ -6,12 +6,7 @@ import {
   PROTOCOL_VERSION_MAX,
   PROTOCOL_VERSION_MIN,
 } from '@holdfast/wire';
-
-/** Protocol versions that one side supports, both ends included. */
-export interface VersionRange {
-  readonly min: number;
-  readonly max: number;
-}
+import type { VersionRange } from '../../base/client-options.ts';
 
 /** The versions of this release. */
 export const SPOKEN_VERSIONS: VersionRange = { min: PROTOCOL_VERSION_MIN, max: PROTOCOL_VERSION_MAX };

@@ -1,5 +1,5 @@
 import { EMPTY_BYTES, type KeyspaceId, type NodeId, type RangeId, utf8 } from '@holdfast/io';
-import type { Operation, RequestedStep } from '@holdfast/transport';
+import type { OperationWithout, RequestedStep } from '@holdfast/transport';
 import { Consistency, OpKind } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { PendingOp } from '../engine/pending-op.ts';
@@ -31,7 +31,7 @@ describe('the limits of a keyspace', () => {
   });
 
   const resolve = (
-    operation: Omit<Operation, 'keyspace'>,
+    operation: OperationWithout<'keyspace'>,
     keyspace: string | KeyspaceId = 'small',
   ): string | undefined => {
     const op = new PendingOp();
@@ -40,7 +40,7 @@ describe('the limits of a keyspace', () => {
     const miss = router.resolve(op);
     return typeof miss === 'object' ? miss.code : miss;
   };
-  const steps = (...success: readonly RequestedStep[]): Omit<Operation, 'keyspace'> => ({
+  const steps = (...success: readonly RequestedStep[]): OperationWithout<'keyspace'> => ({
     kind: OpKind.transaction,
     key: utf8('key'),
     transaction: { checks: [], success, failure: [] },

@@ -1,6 +1,7 @@
 /** What an operator does beside the applications: changes of ranges and indexes, backups and restores. */
 import { type BackupWorld, createBackup, restoreBackup } from '@holdfast/backup';
 import { type Client, HoldfastError, type IndexFieldOption } from '@holdfast/client';
+import { DirectClient } from '@holdfast/client/direct';
 import { type Random, randomChance, randomInteger, randomPick } from '@holdfast/io';
 import { violation } from '../checker/compare.ts';
 import type { EventName } from '../recorder.ts';
@@ -14,6 +15,7 @@ import {
 } from '../schema.ts';
 import { LEADERLESS_KEYSPACES } from './leaderless.ts';
 import { type Session, toRow } from './session.ts';
+import { asDirect } from '../../rig/as-direct.ts';
 
 /** Splits and merges are equally likely at this number of ranges. */
 const RANGES_USUAL = 10;
@@ -26,7 +28,8 @@ const FOLLOW_MS_MAX = 3_000;
  * @param focus the keys that most requests use at the moment
  */
 export async function changeRange(session: Session, random: Random, focus: readonly RowKey[]): Promise<void> {
-  const { client, clock, call } = session;
+  const { clock, call } = session;
+  const client = asDirect(session.client);
   const startMs = clock.nowMs();
   // The first range has the records of the cluster, and the second one cannot be merged into it.
   const ranges = client.cluster.ranges().slice(2);
@@ -111,7 +114,7 @@ export async function changeIndex(session: Session, random: Random): Promise<voi
       throw violation('index-lost', `The index ${name} of ${keyspace} is no longer in force.`, { info });
     }
     // A gateway does this regularly.
-    if (client.topology !== undefined) await client.indexes.settle(call);
+    if (client instanceof DirectClient) await client.indexes.settle(call);
     if (info?.state === 'dropping') return;
     if (info?.state === 'ready' && randomChance(random, 0.4)) {
       const verified = await client.indexes.verify(keyspace, name, call);
@@ -207,7 +210,7 @@ export async function backUpAndRestore(session: Session, world: BackupWorld, ran
   await session.attempt(work(), 'HF_CONFLICT');
   const remove = async (): Promise<void> => {
     await client.keyspaces.delete(copy, call);
-    await client.keyspaces.purge(copy, call);
+    await asDirect(client).keyspaces.purge(copy, call);
   };
   await session.attempt(remove(), 'HF_CONFLICT', 'HF_KEYSPACE_NOT_FOUND');
 }

@@ -7,7 +7,7 @@ import {
   encodeFieldCondition,
   HoldfastError,
   type Item,
-  type Operation,
+  type KeyWrite as KeyOperation,
   OpKind,
   type Patched,
   type PatchOperation,
@@ -17,6 +17,7 @@ import {
   type SwapResult,
   type Written,
 } from '@holdfast/client';
+import { DirectClient } from '@holdfast/client/direct';
 import { decodeInt64, decodeUtf8, utf8 } from '@holdfast/io';
 import { ERRORS, KEEP_TTL, toPatchFlags } from '@holdfast/wire';
 import { canonical, violation } from '../checker/compare.ts';
@@ -179,7 +180,7 @@ function toWhere({ aMin }: FieldCheck): { readonly where: ReturnType<typeof sql>
 export function writeKey(session: Session, request: RequestFor<'put'>): Promise<void> {
   const { write } = request;
   const { keyspace, condition, returnExisted } = write;
-  const operation: Operation = {
+  const operation = {
     kind: OpKind[write.op === 'patch' ? 'put' : write.op],
     keyspace,
     key: utf8(write.key),
@@ -213,7 +214,7 @@ export function writeKey(session: Session, request: RequestFor<'put'>): Promise<
     ...(write.op === 'increment' && { value: new Uint8Array(BigInt64Array.of(BigInt(write.delta)).buffer) }),
     ...(write.op !== 'delete' && { ttlMs: write.ttlMs }),
     ...session.call,
-  };
+  } as KeyOperation;
   return sendAndFollowUp(session, request, toTransaction(write), async (key) => {
     const { revision, found, value } = await session.client.execute({
       ...operation,
@@ -400,7 +401,7 @@ export async function interactiveTransaction(
 ): Promise<void> {
   const startMs = session.clock.nowMs();
   // Through a gateway, a function can read only single keys.
-  const scan = session.client.topology === undefined ? undefined : request.scan;
+  const scan = session.client instanceof DirectClient ? request.scan : undefined;
   let last: Transaction | undefined;
   const thrown = new Error('the function of the transaction has thrown');
   const ended: WriteOutcome = { status: 'decided', results: [] };

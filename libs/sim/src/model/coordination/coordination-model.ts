@@ -6,6 +6,7 @@ import { CONFLICT, KEYSPACE, OTHER_KEYSPACE, send } from './context.ts';
 import { LeaseModel } from './lease-model.ts';
 import { LockModel } from './lock-model.ts';
 import { QueueModel } from './queue-model.ts';
+import { asDirect } from '../../rig/as-direct.ts';
 
 export const COORDINATION_KEYSPACES: readonly string[] = [KEYSPACE, OTHER_KEYSPACE];
 export const COORDINATION_OPERATIONS: readonly string[] = [
@@ -55,7 +56,7 @@ export class CoordinationModel {
     const { client, call } = session;
     const kind = randomPick(random, ['leases', 'companion', 'companion'] as const);
     const split = async (): Promise<void> => {
-      const admin = client.keyspaceAdmin;
+      const admin = asDirect(client).keyspaceAdmin;
       const keyspace = await (kind === 'leases'
         ? admin.openLeases(call)
         : admin.openCompanion(KEYSPACE, undefined, call));

@@ -10,8 +10,6 @@ import {
   isWrite,
   type Outcome,
   type RefusalOptions,
-  LEASES_VERSION,
-  withoutLeases,
 } from '@holdfast/wire';
 import type { StoredValue } from '../stored-value.ts';
 import type { AnsweredCall, AnswerStep } from '../observer.ts';
@@ -189,12 +187,7 @@ export class DataCall implements Work, AnsweredCall {
   transacted(op: number, revision: number, answer: Uint8Array, flags: number): void {
     if (this.#states[op] === ANSWERED) return;
     this.#makeRoom(answer.length);
-    this.#open().transacted(
-      op,
-      revision,
-      this.version < LEASES_VERSION ? withoutLeases(answer) : answer,
-      flags,
-    );
+    this.#open().transacted(op, revision, answer, flags);
     this.#answered(op);
   }
 
@@ -228,8 +221,7 @@ export class DataCall implements Work, AnsweredCall {
   ): void {
     if (this.#states[op] === ANSWERED) return;
     this.#makeRoom(stored.value.length + stored.contentType.length);
-    const { value, contentType, expiresAtMs } = stored;
-    const lease = this.version < LEASES_VERSION ? undefined : stored.lease;
+    const { value, contentType, expiresAtMs, lease } = stored;
     this.#open().value(
       op,
       revision,

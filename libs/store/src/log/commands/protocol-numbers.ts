@@ -25,7 +25,7 @@ export function conditionInLog(condition: Condition): ConditionKind {
 type AnsweredKind = Exclude<
   MutationKind,
   (typeof MutationKind)[
-    | 'once'
+    | 'idempotencyKey'
     | 'expire'
     | 'check'
     | 'get'

@@ -16,8 +16,8 @@ import { decodeSplitStep } from '../../log/commands/splitting.ts';
 import { ClosedKeyspaces } from './closed-keyspaces.ts';
 import { type RangeDescriptor, rangeCovers } from './descriptor.ts';
 import { findExcess } from './descriptor-limits.ts';
-import { INDEX_MARKS_VERSION } from '../../base/format-version.ts';
-import type { MutationOutcome } from './writes/outcome.ts';
+import { DROPPED_INDEXES_VERSION, INDEX_MARKS_VERSION } from '../../base/format-version.ts';
+import { type MutationOutcome, refused } from './writes/outcome.ts';
 import { undecidedFences, withoutFence } from './write-fence.ts';
 
 /**
@@ -37,7 +37,7 @@ export interface DescriptorEffect {
   readonly descriptor?: RangeDescriptor;
   /** The range that the command creates. */
   readonly created?: RangeDescriptor | undefined;
-  /** The outcome of a command that would exceed a limit of the descriptor. It has no effect at all. */
+  /** The outcome of a command that is refused, such as one that would exceed a limit of the descriptor. It has no effect at all. */
   readonly refusal?: MutationOutcome;
 }
 
@@ -53,9 +53,25 @@ export function effectOf(
   if (after === undefined) return NO_EFFECT;
   const created = createdBy(command, before);
   if (command.version < INDEX_MARKS_VERSION) return { descriptor: after, created };
-  const refusal = findExcess(before, after);
+  const refusal = isDelayedDefinition(command, before, after)
+    ? refused('index-dropped', 0)
+    : findExcess(before, after);
   if (refusal !== undefined) return { refusal };
   return { descriptor: after.indexes.length === 0 ? after : { ...after, hasIndexMarks: true }, created };
+}
+
+/**
+ * Whether a command adds an index whose id may have been dropped already. Nobody would drop it again, and the deletions of its former
+ * entries would hide the new ones, which have the revisions of their rows.
+ */
+function isDelayedDefinition(
+  command: CommandReader,
+  before: RangeDescriptor,
+  after: RangeDescriptor,
+): boolean {
+  if (command.onlyOp(MutationKind.index) === undefined || after.indexes.length <= before.indexes.length)
+    return false;
+  return after.indexes[after.indexes.length - 1].id <= (before.droppedIndexId ?? 0);
 }
 
 /** The descriptor after a command, whatever its size; undefined: unchanged. @param outdated see {@link isOutdated} */
@@ -73,6 +89,10 @@ function describedBy(
     if (outdated && isRequested(change)) return undefined;
     if (change.kind === 'define' && closed.has(keyspace)) return undefined;
     const indexes = changeIndexes(descriptor.indexes, keyspace, change, revision);
+    // A restore defines the indexes of its backup in any order.
+    const isRemembered = command.version >= DROPPED_INDEXES_VERSION && descriptor.restoring === undefined;
+    if (isRemembered && change.kind === 'drop' && change.id > (descriptor.droppedIndexId ?? 0))
+      return { ...descriptor, indexes, droppedIndexId: change.id };
     return indexes === descriptor.indexes ? undefined : { ...descriptor, indexes };
   }
   const restoring = command.onlyOp(MutationKind.restoreStep);
@@ -128,6 +148,7 @@ function restoredBy(request: RestoreRequest, descriptor: RangeDescriptor): Range
         ...descriptor,
         restoring: 'cleared',
         indexes: [],
+        droppedIndexId: undefined,
         restoreEpoch: epoch,
         closed: ClosedKeyspaces.allBut(keyspaces, lastKeyspace),
         fences: undefined,

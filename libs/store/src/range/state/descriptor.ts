@@ -41,6 +41,8 @@ export interface RangeDescriptor {
   readonly indexes: readonly RangeIndex[];
   /** Each index is stored in a mark of its own. Absent until the range has applied a change of version 5. */
   readonly hasIndexMarks?: true | undefined;
+  /** The highest id of an index that the range was asked to drop. It accepts no new index up to this id. Absent: none. */
+  readonly droppedIndexId?: number | undefined;
   /** The range accepts only rows of a backup, with their original revisions. Absent in normal operation. */
   readonly restoring?: Exclude<RestoreState, 'none'> | undefined;
   /** While `restoring` is `cleared`: the fencing token of the restore whose rows are accepted. */
@@ -90,6 +92,7 @@ interface DescriptorJson {
   /** Absent if empty. */
   readonly indexes?: readonly RangeIndexJson[];
   readonly hasIndexMarks?: true;
+  readonly droppedIndexId?: number;
   /** Absent in normal operation. */
   readonly restoring?: RangeDescriptor['restoring'];
   readonly restoreEpoch?: number;
@@ -132,6 +135,7 @@ export function encodeDescriptor(descriptor: RangeDescriptor): Uint8Array {
     ...(descriptor.closed.runs > 0 && { closed: descriptor.closed.toString() }),
     ...(descriptor.indexes.length > 0 && { indexes: descriptor.indexes.map(encodeRangeIndex) }),
     ...(descriptor.hasIndexMarks && { hasIndexMarks: true }),
+    ...(descriptor.droppedIndexId !== undefined && { droppedIndexId: descriptor.droppedIndexId }),
     ...(descriptor.restoring !== undefined && { restoring: descriptor.restoring }),
     ...(descriptor.restoreEpoch !== undefined && { restoreEpoch: descriptor.restoreEpoch }),
     ...(descriptor.fences !== undefined && { fences: descriptor.fences }),
@@ -183,6 +187,7 @@ export function decodeDescriptor(bytes: Uint8Array): RangeDescriptor | undefined
     closed: ClosedKeyspaces.parse(json.closed ?? ''),
     indexes: (json.indexes ?? []).map(decodeRangeIndex),
     ...(json.hasIndexMarks && { hasIndexMarks: true }),
+    ...(json.droppedIndexId !== undefined && { droppedIndexId: json.droppedIndexId }),
     ...(json.restoring !== undefined && { restoring: json.restoring }),
     ...(json.restoreEpoch !== undefined && { restoreEpoch: json.restoreEpoch }),
     ...(json.fences !== undefined && { fences: json.fences }),

@@ -1,6 +1,7 @@
 import { EMPTY_BYTES, type KeyspaceId, utf8 } from '@holdfast/io';
 import { Tree } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
+import { FINGERPRINT_BYTES } from '@holdfast/wire';
 import { beforeEach, expect, it } from 'vitest';
 import { AppliedRange } from '../../../testing/applied-range.ts';
 import { dataKey, encodeRecordKey } from '../../base/tree-keys.ts';
@@ -8,7 +9,6 @@ import { descriptorMarkId } from './applied-mark.ts';
 import type { CommandBuilder } from '../../log/commands/command-builder.ts';
 import { ConditionKind } from '../../log/commands/command.ts';
 import { decodeDescriptor } from './descriptor.ts';
-import { FINGERPRINT_BYTES } from './writes/idempotency-record.ts';
 import type { MutationOutcome } from './writes/outcome.ts';
 
 const RANGE = AppliedRange.id;

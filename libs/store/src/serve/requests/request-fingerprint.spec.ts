@@ -5,8 +5,10 @@ import {
   DataRequestBuilder,
   DataRequestReader,
   encodeTransaction,
+  FINGERPRINT_BYTES,
   FRAME_HEADER_BYTES,
   OpKind,
+  PROTOCOL_VERSION_MAX,
   type TransactionStep,
 } from '@holdfast/wire';
 import { expect, it } from 'vitest';
@@ -22,9 +24,9 @@ function of(add: (batch: DataRequestBuilder) => void): string {
   const batch = new DataRequestBuilder();
   add(batch);
   const frame = batch.toFrame(pureKernels, 1, 2, HEAD);
-  return Buffer.from(fingerprints.of(DataRequestReader.read(frame.subarray(FRAME_HEADER_BYTES)), 0)).toString(
-    'hex',
-  );
+  return Buffer.from(
+    fingerprints.of(DataRequestReader.read(frame.subarray(FRAME_HEADER_BYTES)), 0, PROTOCOL_VERSION_MAX),
+  ).toString('hex');
 }
 const put = (value: string, options = {}, key = 'k'): string =>
   of((batch) => batch.put(RANGE, SPACE, utf8(key), utf8(value), options));
@@ -86,4 +88,22 @@ it('distinguishes the default time to live from one in the steps of a transactio
   const byDefault = transaction({ ...step, ttlMs: 0, ttlByDefault: true }, asked);
   expect(transaction({ ...step, ttlMs: 60_000, ttlByDefault: true }, asked)).toBe(byDefault);
   for (const ttlMs of [0, 60_000]) expect(transaction({ ...step, ttlMs }, asked)).not.toBe(byDefault);
+});
+
+it('is that of the request and its keyspaces, if the sender supplies one', () => {
+  const compiled = (request: number, key: string, keyspace = SPACE): string => {
+    const step = {
+      kind: OpKind.delete,
+      keyspace,
+      key: utf8(key),
+      value: EMPTY_BYTES,
+      contentType: EMPTY_BYTES,
+    };
+    const steps = encodeTransaction({ checks: [], success: [{ ...step, ttlMs: 0 }], failure: [] });
+    const fingerprint = new Uint8Array(FINGERPRINT_BYTES).fill(request);
+    return of((batch) => batch.write(OpKind.transaction, RANGE, keyspace, utf8(key), steps, { fingerprint }));
+  };
+  expect(compiled(1, 'b')).toBe(compiled(1, 'a'));
+  expect(compiled(2, 'a')).not.toBe(compiled(1, 'a'));
+  expect(compiled(1, 'a', 2 as KeyspaceId)).not.toBe(compiled(1, 'a'));
 });

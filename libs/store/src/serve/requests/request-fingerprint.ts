@@ -1,6 +1,14 @@
 import { type Kernels, storeU16, storeU32, storeU53 } from '@holdfast/io';
-import { clearDefaults, type DataRequestReader, OpKind } from '@holdfast/wire';
-import { FINGERPRINT_BYTES } from '../../range/state/writes/idempotency-record.ts';
+import {
+  allSteps,
+  clearDefaults,
+  type DataRequestReader,
+  FINGERPRINT_BYTES,
+  FINGERPRINTS_VERSION,
+  OpKind,
+  type Transaction,
+} from '@holdfast/wire';
+import { toTransaction } from '../../control/transactions/to-transaction.ts';
 
 const HEAD_BYTES = 41;
 /** Requests up to this size are hashed in a reusable buffer. Bytes. */
@@ -22,8 +30,25 @@ export class RequestFingerprints {
     this.#kernels = kernels;
   }
 
-  /** The fingerprint of a write. */
-  of(reader: DataRequestReader, op: number): Uint8Array {
+  /** The fingerprint of a write. @param version that of the commands of its range, so that all its leaders agree */
+  of(reader: DataRequestReader, op: number, version: number): Uint8Array {
+    const supplied = version >= FINGERPRINTS_VERSION ? reader.fingerprint(op) : undefined;
+    const transaction = supplied && toTransaction(reader, op);
+    return supplied && transaction ? this.#bind(supplied, transaction) : this.#hash(reader, op);
+  }
+
+  /** Senders know keyspaces by name. With the ids, a request for keyspaces that were recreated is another one. */
+  #bind(supplied: Uint8Array, transaction: Transaction): Uint8Array {
+    const ids = new Set([...transaction.checks, ...allSteps(transaction)].map(({ keyspace }) => keyspace));
+    // The first byte stays 0, which is no kind of operation.
+    const bytes = new Uint8Array(1 + supplied.length + 4 * ids.size);
+    bytes.set(supplied, 1);
+    for (const [i, id] of [...ids].sort((a, b) => a - b).entries())
+      storeU32(bytes, 1 + supplied.length + 4 * i, id);
+    return this.#kernels.sha256(bytes).subarray(0, FINGERPRINT_BYTES);
+  }
+
+  #hash(reader: DataRequestReader, op: number): Uint8Array {
     const content = reader.content(op);
     const length = HEAD_BYTES + content.length;
     const bytes = length <= KEPT_BYTES ? this.#kept.subarray(0, length) : new Uint8Array(length);

@@ -1,6 +1,6 @@
 import { compareBytes, type KeyInterval, keySuccessor, maxKey, minKey } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
-import { AnswerFlag, COUNT_ROWS_MAX, type ScanRowsBuilder, LEASES_VERSION } from '@holdfast/wire';
+import { AnswerFlag, COUNT_ROWS_MAX, type ScanRowsBuilder } from '@holdfast/wire';
 import type { RangeDescriptor } from '../../range/state/descriptor.ts';
 import { readExpiry, readLease, readStoredValue, STORED_HEAD_BYTES } from '../../base/stored-value.ts';
 import { DATA_KEY_PREFIX_BYTES, dataKey, decodeUserKey } from '../../base/tree-keys.ts';
@@ -105,7 +105,7 @@ export async function scanRange(
           cursor.revision,
           contentType,
           expiresAtMs,
-          call.version < LEASES_VERSION ? undefined : lease,
+          lease,
         );
       }
     }

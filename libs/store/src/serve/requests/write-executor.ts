@@ -275,7 +275,8 @@ export class WriteExecutor implements WriteProposer {
       );
       const key = reader.idempotencyKey(op);
       const sequenced = takesSession(reader, op) ? decodeSequencedKey(key) : undefined;
-      const outcome = await outcomes.find({ key, fingerprint: this.#fingerprints.of(reader, op), sequenced });
+      const fingerprint = this.#fingerprints.of(reader, op, replica.proposals.version);
+      const outcome = await outcomes.find({ key, fingerprint, sequenced });
       if (!call.waitsFor(op)) return;
       // A split may have given the record to another range.
       if (replica.descriptor.end !== end) return call.refuse(op, 'HF_WRONG_RANGE');
@@ -359,7 +360,11 @@ export class WriteExecutor implements WriteProposer {
     const key = reader.idempotencyKey(op);
     const isInSession =
       command.version >= SESSIONS_VERSION && isSequencedKey(key) && takesSession(reader, op);
-    command.idempotencyKey(key, isInSession ? EMPTY_BYTES : this.#fingerprints.of(reader, op), expiresAtMs);
+    command.idempotencyKey(
+      key,
+      isInSession ? EMPTY_BYTES : this.#fingerprints.of(reader, op, command.version),
+      expiresAtMs,
+    );
     return command;
   }
 

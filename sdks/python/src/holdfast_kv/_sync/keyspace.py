@@ -99,7 +99,6 @@ class Keyspace(Generic[T]):
         """Adds to a counter, which begins at 0. `ttl_ms` applies only when this creates the counter."""
         request = key_request("POST", self.name, key, given(options, IncrementOptions), ":increment")
         request.body = {"delta": delta}
-        request.retry_headers = {"holdfast-repeated": "true"}
         response = self._transport.send(request, shapes.COUNTED)
         return Counted(response.json["revision"], response.replayed, response.json["value"])
 

@@ -101,7 +101,7 @@ class Transport:
         """
         deadline_ms = positive("deadline_ms", request.options.get("deadline_ms", self.deadline_ms))
         headers = request.headers | _idempotency_headers(request, deadline_ms)
-        retry_headers = dict(request.retry_headers)
+        retry_headers: dict[str, str] = {}
         if request.sends_repeated_since:
             # A keyspace that has been replaced since then has no record of the first attempt.
             retry_headers["holdfast-repeated-since"] = str(max(0, self._revision - _CLOCKS_APART_REVISIONS))

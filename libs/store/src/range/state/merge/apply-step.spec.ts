@@ -1,11 +1,16 @@
 import { EMPTY_BYTES, rangeId, utf8 } from '@holdfast/io';
 import { Tree } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
-import { readExportPage, StoredRowsBuilder, StoredRowsReader, wallMsOfRevision } from '@holdfast/wire';
+import {
+  FINGERPRINT_BYTES,
+  readExportPage,
+  StoredRowsBuilder,
+  StoredRowsReader,
+  wallMsOfRevision,
+} from '@holdfast/wire';
 import { beforeEach, expect, it } from 'vitest';
 import { AppliedRange } from '../../../../testing/applied-range.ts';
 import { MutationKind } from '../../../log/commands/command.ts';
-import { FINGERPRINT_BYTES } from '../writes/idempotency-record.ts';
 import type { MutationOutcome } from '../writes/outcome.ts';
 import { exportRecords } from '../../../serve/export/export-page.ts';
 import { encodeDescriptor } from '../descriptor.ts';

@@ -19,8 +19,10 @@ export function joinRanges(
   const indexes = joinIndexes(left, right);
   if (indexes === undefined) return undefined;
   const [less, more] = [left.generation, right.generation].sort((a, b) => a - b);
+  const droppedIndexId = Math.max(left.droppedIndexId ?? 0, right.droppedIndexId ?? 0);
   return {
     ...left,
+    ...(droppedIndexId > 0 && { droppedIndexId }),
     end: right.end,
     generation: more + 1,
     absorbed: (left.absorbed ?? 0) + (right.absorbed ?? 0) + less,

@@ -1,6 +1,7 @@
 import { EMPTY_BYTES, equalBytes, keyText, type Slab } from '@holdfast/io';
 import {
   encodeJoinedRecords,
+  FINGERPRINT_BYTES,
   JOINED_RECORDS_TYPE,
   KEY_BYTES_MAX,
   type OperationRecord,
@@ -35,8 +36,6 @@ import type { IdempotencyKey, AtomicMutation } from './atomic-mutation.ts';
 
 /** Larger responses to transactions are not stored for repetitions, only that the transaction was applied. Bytes. */
 export const RECORD_PAYLOAD_BYTES_MAX = 64 * 1024;
-/** Size of a fingerprint: the first bytes of a SHA-256 of the whole request. */
-export const FINGERPRINT_BYTES = 16;
 
 /** Most requests with one idempotency key whose outcomes a merge keeps. Repetitions of others are refused. */
 const JOINED_RECORDS_MAX = 16;

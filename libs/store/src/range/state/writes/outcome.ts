@@ -13,6 +13,8 @@ import type { ErrorCode } from '@holdfast/wire';
  *
  * `too-many-indexes`, `range-full`: a list in the descriptor of the range would exceed its limit, and the payload says which.
  *
+ * `index-dropped`: the range has dropped an index with this id or a higher one.
+ *
  * `answer-not-kept`: the repetition of an applied transaction whose answer was too large to be stored.
  */
 export type MutationVerdict =
@@ -31,6 +33,7 @@ export type MutationVerdict =
   | 'undecidable'
   | 'moved'
   | 'unclaimed'
+  | 'index-dropped'
   | 'too-many-indexes'
   | 'range-full';
 
@@ -96,6 +99,7 @@ export const VERDICT_CODE: Readonly<Record<Exclude<MutationVerdict, 'applied'>, 
   undecidable: 'HF_CONFLICT',
   moved: 'HF_WRONG_RANGE',
   unclaimed: 'HF_CONFLICT',
+  'index-dropped': 'HF_INDEX_EXISTS',
   'too-many-indexes': 'HF_INDEX_INVALID',
   'range-full': 'HF_UNSUPPORTED',
 };

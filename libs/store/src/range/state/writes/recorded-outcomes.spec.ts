@@ -3,9 +3,10 @@ import { Tree } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
 import {
   encodeSequencedKey,
+  FINGERPRINT_BYTES,
   IDEMPOTENCY_BRIEF_WINDOW_MS,
-  SESSION_ID_BYTES,
   revisionOfWallMs,
+  SESSION_ID_BYTES,
   wallMsOfRevision,
 } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
@@ -16,7 +17,6 @@ import type { CommandBuilder } from '../../../log/commands/command-builder.ts';
 import { ConditionKind, MutationKind } from '../../../log/commands/command.ts';
 import { encodeMergeStep, type MergeStep } from '../../../log/commands/merging.ts';
 import { encodeDescriptor } from '../descriptor.ts';
-import { FINGERPRINT_BYTES } from './idempotency-record.ts';
 import type { MutationOutcome } from './outcome.ts';
 
 const [LEFT, RIGHT] = [3, 2000];

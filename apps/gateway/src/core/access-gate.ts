@@ -1,0 +1,71 @@
+import { addTokenGate, getCaller, type GateHook, refuse } from '@holdfast/access';
+import type { Cancel, Clock } from '@holdfast/io';
+import type { FastifyInstance } from 'fastify';
+import { FastifyResponseWriter } from './exchange/response-writer.ts';
+import { EXCHANGES_TICK_MS, type Exchanges } from './exchange/exchanges.ts';
+import type { Dependencies } from './dependencies.ts';
+
+/** Routes with long responses; their number has a limit of its own. */
+const WATCH_ROUTE = /\/watch$/;
+
+/**
+ * Rejects requests without a valid token, except for public routes, and requests beyond the caller's limits; and counts
+ * usage. Must be called before any route is added: it is attached to each route, so that nothing is decided from the
+ * path of a request.
+ */
+export function addAccessGate(
+  fastify: FastifyInstance,
+  exchanges: Exchanges,
+  { authenticator, management }: Pick<Dependencies, 'authenticator' | 'management'>,
+): void {
+  fastify.decorateRequest('exchange');
+  // Must be added before the token gate, which inserts its hook before this one.
+  fastify.addHook('onRoute', (route) => {
+    if (!WATCH_ROUTE.test(route.url)) return;
+    const others = route.onRequest ?? [];
+    route.onRequest = [openWatch, ...(Array.isArray(others) ? others : [others])];
+  });
+  addTokenGate(fastify, {
+    authenticator,
+    admit(caller, request, reply) {
+      request.exchange = exchanges.begin(caller, new FastifyResponseWriter(request, reply));
+      request.caller = request.exchange.caller;
+      exchanges.admit(request.exchange);
+    },
+  });
+  fastify.addHook('onResponse', ({ exchange }, _reply, done) => {
+    if (exchange !== undefined) exchanges.end(exchange);
+    done();
+  });
+  if (management !== undefined) tickExchanges(fastify, exchanges, management.clock);
+}
+
+function tickExchanges(fastify: FastifyInstance, exchanges: Exchanges, clock: Pick<Clock, 'schedule'>): void {
+  let cancel: Cancel;
+  const schedule = (): void => {
+    cancel = clock.schedule(EXCHANGES_TICK_MS, () => {
+      schedule();
+      exchanges.tick();
+    });
+  };
+  schedule();
+  fastify.addHook('onClose', (_fastify, done) => {
+    cancel();
+    done();
+  });
+}
+
+/** Counts an open watch of the caller until its response has ended. */
+const openWatch: GateHook = (request, reply, done) => {
+  // The reader has left while its token was checked, and `close` was emitted before.
+  if (reply.raw.destroyed) return;
+  const { budget } = getCaller(request);
+  try {
+    budget?.openWatch();
+  } catch (error) {
+    refuse(reply, error);
+    return;
+  }
+  if (budget !== undefined) reply.raw.once('close', () => budget.closeWatch());
+  done();
+};

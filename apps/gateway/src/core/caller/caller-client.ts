@@ -1,0 +1,232 @@
+import {
+  type AccessManagement,
+  AccessDenied,
+  type Auditor,
+  type Caller,
+  type TemporaryTokens,
+  type UsageStore,
+} from '@holdfast/access';
+import {
+  type DataOperation,
+  type DirectCluster,
+  findOperation,
+  type Indexes,
+  type OpResult,
+  type OpSink,
+  type StatementRunner,
+  type Transport,
+  type WatchHandle,
+  type WatchSink,
+} from '@holdfast/client';
+import { keyspaceId } from '@holdfast/io';
+import { HoldfastError, isOfData, type OperationRecord, OpKind } from '@holdfast/wire';
+import { scopedKey } from '../idempotency.ts';
+import type { SlowQueryLog } from '../slow-query-log.ts';
+import { CallerCoordination } from './caller-coordination.ts';
+import { bindIndexes, CallerKeyspaces } from './caller-keyspaces.ts';
+import { bindStatements } from './caller-statements.ts';
+import { GrantedKeys } from './granted-keys.ts';
+import { isCoordinated, mayKnow, recordedWrite } from './recorded-write.ts';
+import type { CallerRequest, Services } from './services.ts';
+
+/** An operation on keys of keyspaces that it names. */
+export type CallerOperation = Exclude<DataOperation, { readonly kind: typeof OpKind.lookup }>;
+
+/** The operations of one batch. Those on the same key keep their order. */
+export interface OrderedOperations extends Pick<Transport, 'submit' | 'cancel'> {
+  /** Checks an operation, which `submit` accepts only afterwards. @throws HoldfastError */
+  permit(operation: CallerOperation): void;
+}
+
+/** A permitted watch. @param after a revision; 0: from now on */
+export type StartWatch = (after: number, sink: WatchSink) => WatchHandle;
+
+/** What only administrators of the cluster can use. */
+export interface Administration {
+  readonly cluster: DirectCluster;
+  readonly slowQueries: Pick<SlowQueryLog, 'queries' | 'thresholdMs'>;
+  readonly apiKeys: Pick<AccessManagement, 'store' | 'ring'>;
+  readonly auditLog: Pick<Auditor, 'read' | 'readSettings' | 'configure'>;
+}
+
+const NO_RECORD =
+  'no write with this key has happened so far, or this token may not read its keys; one that is still under way may come. Operation i of a batch has the key <key>#<i>';
+
+/**
+ * The cluster as the caller of one request may use it, and the only way from a protocol to the cluster (ADR 0117). Every method checks
+ * the grants of the caller, binds keyspaces to the ids in those grants, and assigns the work to its tenant. The errors are those of
+ * {@link Caller}.
+ */
+export class CallerClient {
+  readonly caller: Caller;
+  readonly #services: Services;
+  readonly #request: CallerRequest;
+
+  constructor(services: Services, request: CallerRequest) {
+    this.caller = request.caller;
+    this.#services = services;
+    this.#request = request;
+  }
+
+  /** Takes over the operation, which it changes. @throws HoldfastError instead of calling `sink` if it is not allowed */
+  submit(operation: CallerOperation, sink: OpSink): void {
+    this.#permit(operation);
+    this.#services.client.submit(operation, sink);
+  }
+
+  /** {@link submit} with a promise. */
+  async execute(operation: CallerOperation): Promise<OpResult> {
+    this.#permit(operation);
+    return this.#services.client.execute(operation);
+  }
+
+  inOrder(): OrderedOperations {
+    const ordered = this.#services.client.inOrder();
+    const permitted = new Set<object>();
+    return {
+      permit: (operation) => {
+        this.#permit(operation);
+        permitted.add(operation);
+      },
+      submit(operation, sink, tag) {
+        if (!permitted.delete(operation)) throw new HoldfastError('HF_FORBIDDEN');
+        return ordered.submit(operation, sink, tag);
+      },
+      cancel: (ticket, serial, cause) => ordered.cancel(ticket, serial, cause),
+    };
+  }
+
+  /** For a listing or a deletion in several pages, which counts as one operation. @param end empty: that of the keyspace */
+  openInterval(
+    kind: typeof OpKind.scan | typeof OpKind.deleteRange,
+    name: string,
+    start: Uint8Array,
+    end: Uint8Array,
+  ): GrantedKeys {
+    const { keyspace } = this.caller.permit({ kind, keyspace: name, key: start, endKey: end });
+    return new GrantedKeys(this.#services.client, this.caller.tenant, kind, {
+      keyspace,
+      keys: [{ start, end }],
+    });
+  }
+
+  /** All keys of a keyspace that the caller may read. */
+  openReadable(name: string): GrantedKeys {
+    return new GrantedKeys(
+      this.#services.client,
+      this.caller.tenant,
+      OpKind.scan,
+      this.caller.grantedRows('read', name),
+    );
+  }
+
+  /** @param end empty: that of the keyspace */
+  openWatch(name: string, start: Uint8Array, end: Uint8Array): StartWatch {
+    const keyspace = this.caller.permitWatch(name, start, end);
+    const { tenant } = this.caller;
+    return (after, sink) => this.#services.client.watch({ keyspace, start, end, after, tenant }, sink);
+  }
+
+  /** For the pages of one statement. @param onAdministration called before the right to change the indexes of a keyspace is checked */
+  openStatement(onAdministration: (keyspace: string) => void): StatementRunner {
+    return bindStatements(this.#services.slowQueries, this.#request, onAdministration);
+  }
+
+  /**
+   * The record of the write with an idempotency key of the tenant. Every range is asked, at the expense of the caller.
+   *
+   * @returns `isCoordinated`: it is a transaction with a lease, a fence or messages, whose checks have failed
+   * @throws HoldfastError `HF_NOT_FOUND` if there is none, or the caller may not read all its keys
+   */
+  async findWrite(
+    idempotencyKey: string,
+    deadlineMs: number,
+  ): Promise<{ readonly record: OperationRecord; readonly isCoordinated: boolean }> {
+    const { client, keyspaceNames } = this.#services;
+    const endsAtMs = performance.now() + deadlineMs;
+    const lookUp = async (key: Uint8Array): Promise<OperationRecord | undefined> => {
+      this.#request.spendOperations((client.topology?.leaders.length ?? 1) - 1);
+      const leftMs = Math.max(1, Math.floor(endsAtMs - performance.now()));
+      const result = await client.execute({
+        kind: OpKind.lookup,
+        keyspace: keyspaceId(0),
+        key,
+        deadlineMs: leftMs,
+      });
+      return result.found ? result.record() : undefined;
+    };
+    const record = await recordedWrite(
+      (key) => findOperation(lookUp, scopedKey(this.caller, key)),
+      idempotencyKey,
+    );
+    if (record === undefined) throw new HoldfastError('HF_NOT_FOUND', { detail: NO_RECORD });
+    if (!(await mayKnow(this.caller, record, keyspaceNames)))
+      throw new AccessDenied('HF_NOT_FOUND', {}, NO_RECORD);
+    return { record, isCoordinated: await isCoordinated(record, keyspaceNames) };
+  }
+
+  get coordination(): CallerCoordination {
+    return new CallerCoordination(this.#services, this.#request);
+  }
+
+  get keyspaces(): CallerKeyspaces {
+    return new CallerKeyspaces(this.#services, this.caller);
+  }
+
+  get indexes(): Indexes {
+    return bindIndexes(this.#services.client.indexes, this.caller);
+  }
+
+  /** A temporary token with some of the rights of the caller. */
+  createToken(request: Parameters<TemporaryTokens['create']>[1]): ReturnType<TemporaryTokens['create']> {
+    return provided(this.#services.management, 'temporary tokens').tokens.create(this.caller, request);
+  }
+
+  /** That of another tenant is for administrators of the cluster. */
+  readUsage(tenant: string, from: string, to: string): ReturnType<UsageStore['read']> {
+    if (tenant !== this.caller.principal.tenant) this.caller.permitCluster('admin');
+    return provided(this.#services.management, 'usage').usage.read(tenant, from, to);
+  }
+
+  /** The members and ranges, for callers that may monitor the cluster. The bounds of ranges are keys, which not all of them may see. */
+  asMonitor(): Pick<DirectCluster, 'status' | 'ranges' | 'fetchRanges' | 'explain'> {
+    this.caller.permitCluster('monitor');
+    const { cluster } = this.#services.client;
+    return {
+      status: () => cluster.status(),
+      ranges: () => cluster.ranges(),
+      fetchRanges: () => cluster.fetchRanges(),
+      explain: (range) => cluster.explain(range),
+    };
+  }
+
+  asAdministrator(): Administration {
+    this.caller.permitCluster('admin');
+    const { client, slowQueries, management, auditor } = this.#services;
+    return {
+      cluster: client.cluster,
+      slowQueries,
+      get apiKeys() {
+        return provided(management, 'API keys');
+      },
+      get auditLog() {
+        return provided(auditor, 'audit log');
+      },
+    };
+  }
+
+  #permit(operation: CallerOperation): void {
+    // Grants are for keys, and say nothing about operations on ranges or records.
+    if (!isOfData(operation.kind)) throw new HoldfastError('HF_FORBIDDEN');
+    const { transaction } = operation;
+    this.caller.permit(operation);
+    if (transaction === undefined) return;
+    for (const queue of [...(transaction.enqueue ?? []), ...(transaction.acknowledge ?? [])])
+      this.#services.queueMetrics.used(String(queue.keyspace), this.caller.permitName('write', queue));
+  }
+}
+
+function provided<T>(service: T | undefined, name: string): T {
+  if (service !== undefined) return service;
+  throw new HoldfastError('HF_NOT_FOUND', { detail: `this gateway has no ${name}` });
+}

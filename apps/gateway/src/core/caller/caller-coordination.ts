@@ -1,0 +1,155 @@
+import type { Caller, Role } from '@holdfast/access';
+import type { Named } from '@holdfast/client';
+import type {
+  Coordination,
+  LeaseGrant,
+  LeaseInfo,
+  RequestOptions,
+  WriteOptions,
+} from '@holdfast/coordination';
+import { utf8 } from '@holdfast/io';
+import { HoldfastError } from '@holdfast/wire';
+import type { CallerRequest, Services } from './services.ts';
+
+/**
+ * Leases, locks, queues and rate limits for one caller. The name of a lock, a queue or a rate limit needs the same grant as a key. A
+ * lease belongs to the tenant that has requested it, and does not exist for other tenants.
+ */
+export class CallerCoordination implements Coordination {
+  readonly #services: Services;
+  readonly #inner: Coordination;
+  readonly #request: CallerRequest;
+  readonly #caller: Caller;
+
+  constructor(services: Services, request: CallerRequest) {
+    this.#services = services;
+    this.#inner = services.client.coordination;
+    this.#request = request;
+    this.#caller = request.caller;
+  }
+
+  async grantLease(ttlMs: number, options?: WriteOptions): Promise<LeaseGrant> {
+    this.#caller.permitLease('write');
+    return this.#inner.grantLease(ttlMs, {
+      ...this.#bind(options),
+      leaseTenant: this.#caller.principal.tenant,
+    });
+  }
+
+  async renewLease(id: number, options?: RequestOptions): Promise<LeaseGrant> {
+    this.#caller.permitLease('write');
+    return this.#inner.renewLease(id, this.#bind(options));
+  }
+
+  /** Lists only the keys and locks that the caller may read. */
+  async inspectLease(id: number, options?: RequestOptions): Promise<LeaseInfo> {
+    const caller = this.#caller;
+    caller.permitLease('read');
+    const { keys, locks, ...lease } = await this.#inner.inspectLease(id, this.#bind(options));
+    this.#request.spendOperations(keys.length + locks.length);
+    const ids = await this.#findBoundIds(options);
+    const mayRead = (name: string, key: Uint8Array): boolean => {
+      const isVisible = caller.mayRead({ name, id: ids.get(name) }, { key });
+      if (isVisible) caller.noteAccess('read', name);
+      return isVisible;
+    };
+    return {
+      ...lease,
+      keys: keys.filter(({ keyspace, key }) => mayRead(keyspace, key)),
+      locks: locks.filter(({ keyspace, name }) => mayRead(keyspace, utf8(name))),
+    };
+  }
+
+  /** Needs the right to write all keys and locks of the lease. */
+  async revokeLease(id: number, options?: RequestOptions): Promise<{ readonly revision: number }> {
+    const caller = this.#caller;
+    caller.permitLease('write');
+    const ids = await this.#findBoundIds(options);
+    const permit = (name: string, key: Uint8Array): void => {
+      this.#request.spendOperations(1);
+      if (!caller.mayWrite({ name, id: ids.get(name) }, { key })) throw new HoldfastError('HF_FORBIDDEN');
+      caller.noteAccess('write', name);
+    };
+    return this.#inner.revokeLease(id, { ...this.#bind(options), permit });
+  }
+
+  readonly inspectLock: Coordination['inspectLock'] = async (named, options) =>
+    this.#inner.inspectLock(this.#permit('read', named), this.#bind(options));
+
+  readonly acquire: Coordination['acquire'] = async (named, options) =>
+    this.#inner.acquire(this.#permit('write', named), this.#bind(options));
+
+  readonly renewLock: Coordination['renewLock'] = async (named, options) =>
+    this.#inner.renewLock(this.#permit('write', named), this.#bind(options));
+
+  readonly release: Coordination['release'] = async (named, options) =>
+    this.#inner.release(this.#permit('write', named), this.#bind(options));
+
+  readonly take: Coordination['take'] = async (named, options) =>
+    this.#inner.take(this.#permit('write', named), this.#bind(options));
+
+  readonly queueStats: Coordination['queueStats'] = async (named, options) =>
+    this.#inner.queueStats(this.#permit('read', named), this.#bind(options));
+
+  readonly listDeadLetters: Coordination['listDeadLetters'] = async (named, options) =>
+    this.#inner.listDeadLetters(this.#permit('read', named), this.#bind(options));
+
+  readonly enqueue: Coordination['enqueue'] = (named, messages, options) =>
+    this.#changeQueue(named, (queue) => this.#inner.enqueue(queue, messages, this.#bind(options)));
+
+  readonly extend: Coordination['extend'] = (named, visibilityMs, options) =>
+    this.#changeQueue(named, (queue) => this.#inner.extend(queue, visibilityMs, this.#bind(options)));
+
+  readonly acknowledge: Coordination['acknowledge'] = (named, options) =>
+    this.#changeQueue(named, (queue) => this.#inner.acknowledge(queue, this.#bind(options)));
+
+  readonly retry: Coordination['retry'] = (named, options) =>
+    this.#changeQueue(named, (queue) => this.#inner.retry(queue, this.#bind(options)));
+
+  readonly redrive: Coordination['redrive'] = (named, options) =>
+    this.#changeQueue(named, (queue) => this.#inner.redrive(queue, this.#bind(options)));
+
+  readonly discard: Coordination['discard'] = (named, options) =>
+    this.#changeQueue(named, (queue) => this.#inner.discard(queue, this.#bind(options)));
+
+  readonly receive: Coordination['receive'] = (named, options) =>
+    this.#changeQueue(named, (queue) => {
+      this.#caller.noteAccess('read', String(named.keyspace));
+      return this.#inner.receive(queue, this.#bind(options));
+    });
+
+  async #changeQueue<N extends Named, R>(named: N, change: (queue: N) => Promise<R>): Promise<R> {
+    const queue = this.#permit('write', named);
+    const result = await change(queue);
+    this.#services.queueMetrics.used(String(named.keyspace), queue);
+    return result;
+  }
+
+  #permit<N extends Named>(role: Role, named: N): N {
+    const { keyspace } = this.#caller.permitName(role, named);
+    this.#caller.countCoordination(role);
+    return { ...named, keyspace };
+  }
+
+  #bind<Options extends RequestOptions>(options: Options | undefined): Partial<Options> & RequestOptions {
+    const { tenant, leaseTenant } = this.#caller;
+    return { ...(options as Options), tenant, leaseTenant };
+  }
+
+  /**
+   * The present ids of the keyspaces to which grants of the caller are bound; 0: there is none. A lease knows only names, and a
+   * grant must not apply to a later keyspace of the same name.
+   */
+  async #findBoundIds({ deadlineMs }: RequestOptions = {}): Promise<ReadonlyMap<string, number>> {
+    const names = new Set(
+      this.#caller.principal.grants.flatMap(({ keyspace, keyspaceId }) =>
+        keyspaceId === undefined ? [] : keyspace,
+      ),
+    );
+    const describe = async (name: string): Promise<[string, number]> => [
+      name,
+      (await this.#services.client.keyspaceAdmin.describe(name, { deadlineMs }))?.id ?? 0,
+    ];
+    return new Map(await Promise.all([...names].map(describe)));
+  }
+}

@@ -1,0 +1,109 @@
+import { AccessDenied, type Caller, type Role } from '@holdfast/access';
+import type {
+  CallOptions,
+  DirectIndexes,
+  Indexes,
+  KeyspaceInfo,
+  KeyspaceRepair,
+  Keyspaces,
+  KeyspaceSettings,
+  ReplicaState,
+} from '@holdfast/client';
+import type { KeyspaceId } from '@holdfast/io';
+import { HoldfastError } from '@holdfast/wire';
+import type { Services } from './services.ts';
+
+/**
+ * The longest retention that the administrator of a keyspace can set without rights on the cluster, in milliseconds. It is
+ * the default of the nodes: all keyspaces share one tree, so a longer one keeps the old versions of all of them.
+ */
+export const TENANT_RETENTION_MS_MAX: number = 10 * 60 * 1000;
+
+/** Keyspaces are created by administrators of the cluster, changed by their own ones, and visible to every caller with a grant in them. */
+export class CallerKeyspaces implements Keyspaces {
+  readonly #services: Services;
+  readonly #keyspaces: Keyspaces;
+  readonly #caller: Caller;
+
+  constructor(services: Services, caller: Caller) {
+    this.#services = services;
+    this.#keyspaces = services.client.keyspaces;
+    this.#caller = caller;
+  }
+
+  async create(name: string, settings?: KeyspaceSettings, options?: CallOptions): Promise<KeyspaceInfo> {
+    this.#caller.permitCluster('admin');
+    const info = await this.#keyspaces.create(name, settings, options);
+    await this.#services.jwts?.settle(name);
+    return info;
+  }
+
+  async list(options?: CallOptions): Promise<readonly KeyspaceInfo[]> {
+    return (await this.#keyspaces.list(options)).filter((info) => this.#caller.maySee(info));
+  }
+
+  /** @throws HoldfastError `HF_KEYSPACE_NOT_FOUND`, whether it is missing or hidden */
+  async describe(name: string, options?: CallOptions): Promise<KeyspaceInfo> {
+    if (!this.#caller.maySee({ name })) throw new AccessDenied('HF_KEYSPACE_NOT_FOUND');
+    const info = await this.#find(name, options);
+    if (!this.#caller.maySee(info)) throw new AccessDenied('HF_KEYSPACE_NOT_FOUND');
+    return info;
+  }
+
+  async update(name: string, settings: KeyspaceSettings, options?: CallOptions): Promise<KeyspaceInfo> {
+    const known = await this.#permit('admin', name, options);
+    const retentionMsMax = Math.max(TENANT_RETENTION_MS_MAX, known.retentionMs);
+    if ((settings.retentionMs ?? 0) > retentionMsMax && !this.#caller.mayCluster('admin')) {
+      const detail = `Only an administrator of the cluster can raise retention_ms above ${retentionMsMax}, because that keeps old versions of all keyspaces.`;
+      throw new HoldfastError('HF_FORBIDDEN', { detail });
+    }
+    return this.#keyspaces.update(name, settings, options);
+  }
+
+  async delete(name: string, options?: CallOptions): Promise<KeyspaceInfo> {
+    await this.#permit('admin', name, options);
+    try {
+      return await this.#keyspaces.delete(name, options);
+    } finally {
+      this.#services.purger?.wake();
+    }
+  }
+
+  /** Their reports count all keys. */
+  async replicas(name: string, options?: CallOptions): Promise<readonly ReplicaState[]> {
+    await this.#permit('read', name, options);
+    return this.#keyspaces.replicas(name, options);
+  }
+
+  async repair(name: string, options?: CallOptions): Promise<KeyspaceRepair> {
+    await this.#permit('admin', name, options);
+    return this.#keyspaces.repair(name, options);
+  }
+
+  /** Checks the name, and then the id too, because a grant can belong to an earlier keyspace of the same name. */
+  async #permit(role: Role, name: string, options: CallOptions | undefined): Promise<KeyspaceInfo> {
+    this.#caller.permitKeyspace(role, { name });
+    const info = await this.#find(name, options);
+    this.#caller.permitKeyspace(role, info);
+    return info;
+  }
+
+  async #find(name: string, options: CallOptions | undefined): Promise<KeyspaceInfo> {
+    const info = await this.#keyspaces.describe(name, options);
+    if (info === undefined) throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
+    return info;
+  }
+}
+
+/** Indexes are changed by the administrators of their keyspace, and visible to readers of all its keys. */
+export function bindIndexes(indexes: DirectIndexes, caller: Caller): Indexes {
+  const permit = (role: Role, name: string): string | KeyspaceId => caller.permitKeyspace(role, { name });
+  return {
+    list: async (keyspace, ...rest) => indexes.list(permit('read', keyspace), ...rest),
+    describe: async (keyspace, ...rest) => indexes.describe(permit('read', keyspace), ...rest),
+    create: async (keyspace, ...rest) => indexes.create(permit('admin', keyspace), ...rest),
+    delete: async (keyspace, ...rest) => indexes.delete(permit('admin', keyspace), ...rest),
+    rebuild: async (keyspace, ...rest) => indexes.rebuild(permit('admin', keyspace), ...rest),
+    verify: async (keyspace, ...rest) => indexes.verify(permit('admin', keyspace), ...rest),
+  };
+}

@@ -1,0 +1,40 @@
+import { AccessDenied } from '@holdfast/access';
+import type { StatementRequest, StatementRunner } from '@holdfast/client';
+import { OpKind } from '@holdfast/wire';
+import type { CallerRequest } from './services.ts';
+
+/** Runs the pages of one statement on the rows that the caller has been granted. */
+export function bindStatements(
+  statements: StatementRunner,
+  request: CallerRequest,
+  onAdministration: (keyspace: string) => void,
+): StatementRunner {
+  const { caller } = request;
+  let isDenied = false;
+  const rights: Pick<StatementRequest, 'tenant' | 'permit' | 'permitAdmin'> = {
+    tenant: caller.tenant,
+    permitAdmin: (name) => {
+      onAdministration(name);
+      return caller.permitKeyspace('admin', { name });
+    },
+    permit: (keyspace, kind) => {
+      const rows = caller.grantedRows(kind === 'select' ? 'read' : 'write', keyspace);
+      // Changes also disclose rows: by RETURNING, by their counts and by their errors.
+      caller.noteAccess('read', keyspace);
+      caller.usage?.operation(OpKind.query);
+      if (kind === 'select' || rows.keys === undefined) return rows;
+      // A change selects the rows that a SELECT would show, so that it skips none of them silently.
+      return {
+        keyspace: rows.keyspace,
+        keys: caller.grantedRows('read', keyspace).keys,
+        writable: rows.keys,
+        onDenied() {
+          // The response is no error, so nothing else records the denial.
+          if (!isDenied) request.noteRefusal(new AccessDenied('HF_FORBIDDEN', { role: 'write', keyspace }));
+          isDenied = true;
+        },
+      };
+    },
+  };
+  return { page: (statement) => statements.page({ ...statement, ...rights }) };
+}

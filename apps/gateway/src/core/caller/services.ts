@@ -1,0 +1,31 @@
+import type { AccessManagement, Auditor, Caller, JwtTokens } from '@holdfast/access';
+import type { KeyspacePurger } from '@holdfast/control';
+import type { HoldfastError } from '@holdfast/wire';
+import type { QueueMetrics } from '../queue-metrics.ts';
+import type { SlowQueryLog } from '../slow-query-log.ts';
+import type { StoreClient } from '../store-client.ts';
+import type { KeyspaceNames } from './keyspace-names.ts';
+
+export const SERVICES = Symbol('Services');
+
+/** Everything in a gateway that reaches the cluster. None of it checks rights. See `Dependencies` for the optional parts. */
+export interface Services {
+  readonly client: StoreClient;
+  /** Runs the statements. */
+  readonly slowQueries: SlowQueryLog;
+  readonly queueMetrics: QueueMetrics;
+  readonly keyspaceNames: KeyspaceNames;
+  readonly management?: AccessManagement | undefined;
+  readonly auditor?: Auditor | undefined;
+  readonly purger?: Pick<KeyspacePurger, 'wake'> | undefined;
+  readonly jwts?: Pick<JwtTokens, 'settle'> | undefined;
+}
+
+/** The request for which a `CallerClient` works. */
+export interface CallerRequest {
+  readonly caller: Caller;
+  /** Charges work to the limits of the caller. */
+  spendOperations(count: number): void;
+  /** Tells the audit log of a denial that does not end the request. */
+  noteRefusal(error: HoldfastError): void;
+}

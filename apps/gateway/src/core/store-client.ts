@@ -1,0 +1,20 @@
+import type { DirectClient } from '@holdfast/client/direct';
+
+/** The part of the client that the gateway uses. It checks no rights, so protocols use a `CallerClient` instead. */
+export type StoreClient = Pick<
+  DirectClient,
+  | 'submit'
+  | 'inOrder'
+  | 'execute'
+  | 'watch'
+  | 'topology'
+  | 'statements'
+  | 'coordination'
+  | 'keyspaces'
+  | 'keyspaceAdmin'
+  | 'indexes'
+  | 'cluster'
+>;
+
+/** The part of the client that shows whether requests make sense. */
+export type ProbedClient = Pick<DirectClient, 'execute'> & Partial<Pick<DirectClient, 'topology'>>;

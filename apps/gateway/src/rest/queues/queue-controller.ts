@@ -1,0 +1,185 @@
+import { RequireToken } from '@holdfast/access';
+import type { Named } from '@holdfast/client';
+import { type MessageInfo, parseMessageId } from '@holdfast/coordination';
+import { Resource, RouteOptions } from '@holdfast/http';
+import { Controller, Get, HttpCode, Inject, Post } from '@nestjs/common';
+import { CoordinationEndpoint } from '../coordination/coordination-docs.ts';
+import { type CoordinationExchange, Exchange } from '../coordination/coordination-exchange.ts';
+import { emptySchema } from '../coordination/coordination-schema.ts';
+import { Waits } from '../coordination/waits.ts';
+import {
+  acknowledgeSchema,
+  deadLettersSchema,
+  enqueuedSchema,
+  enqueueSchema,
+  extendSchema,
+  messagesSchema,
+  receivedSchema,
+  receiveSchema,
+  retriedSchema,
+  retrySchema,
+  selectedSchema,
+  selectionSchema,
+  statsSchema,
+} from './queue-schema.ts';
+
+const ACTIONS = ['enqueue', 'receive', 'extend', 'acknowledge', 'retry', 'redrive', 'discard'] as const;
+
+/** Queues, which exist from their first message on. Each message costs one operation of the caller's limit. */
+@Controller('v1/keyspaces/:keyspace/queues/*')
+@Resource({ tag: 'Queues' })
+export class QueueController {
+  constructor(@Inject(Waits) private readonly waits: Waits) {}
+
+  @Get()
+  @RequireToken()
+  @RouteOptions({ exposeHeadRoute: false })
+  @CoordinationEndpoint({
+    operationId: 'getQueue',
+    summary: 'Read the depth and the age of a queue',
+    description: 'A queue that has never been used is empty.',
+    result: statsSchema,
+  })
+  @CoordinationEndpoint({
+    operationId: 'listDeadLetters',
+    action: 'dead',
+    summary: 'List dead letters',
+    description: 'In the order of their ids. Only an empty page is the end.',
+    query: deadLettersSchema,
+    result: messagesSchema,
+  })
+  async inspect(@Exchange() exchange: CoordinationExchange): Promise<string> {
+    const listsDead = exchange.hasAction('dead');
+    const queue = exchange.target();
+    if (listsDead) {
+      const request = { ...queue, ...exchange.query(deadLettersSchema) };
+      return exchange.respond(
+        showMessages(exchange, await exchange.coordination.listDeadLetters(request, exchange.options())),
+      );
+    }
+    exchange.query(emptySchema);
+    const stats = await exchange.coordination.queueStats(queue, exchange.options());
+    exchange.context.spendReads(stats.waiting + stats.inFlight + stats.dead);
+    return exchange.respond(stats);
+  }
+
+  @Post()
+  @HttpCode(200)
+  @RequireToken()
+  @CoordinationEndpoint({
+    operationId: 'enqueueMessages',
+    action: 'enqueue',
+    summary: 'Add messages to a queue',
+    description: 'All of them are added, or none.',
+    body: enqueueSchema,
+    isRecorded: true,
+    result: enqueuedSchema,
+  })
+  @CoordinationEndpoint({
+    operationId: 'receiveMessages',
+    action: 'receive',
+    summary: 'Receive messages',
+    description:
+      'A message that is not acknowledged within its visibility timeout is delivered again. The result is empty if no message became ready during the wait.',
+    body: receiveSchema,
+    result: receivedSchema,
+  })
+  @CoordinationEndpoint({
+    operationId: 'extendMessage',
+    action: 'extend',
+    summary: 'Set the visibility timeout of a delivery anew',
+    description: 'Fails with `HF_RECEIPT_STALE` when the delivery has ended.',
+    body: extendSchema,
+    result: emptySchema,
+  })
+  @CoordinationEndpoint({
+    operationId: 'acknowledgeMessage',
+    action: 'acknowledge',
+    summary: 'Remove a delivered message',
+    description: 'Fails with `HF_RECEIPT_STALE` when the delivery has ended.',
+    body: acknowledgeSchema,
+    isRecorded: true,
+    result: emptySchema,
+  })
+  @CoordinationEndpoint({
+    operationId: 'retryMessage',
+    action: 'retry',
+    summary: 'Return a delivered message to its queue',
+    description: 'After its last attempt, the message becomes a dead letter instead.',
+    body: retrySchema,
+    result: retriedSchema,
+  })
+  @CoordinationEndpoint({
+    operationId: 'redriveMessages',
+    action: 'redrive',
+    summary: 'Return dead letters to their queue',
+    description:
+      'They keep their ids, and have all their attempts again. Large ones are moved in smaller numbers.',
+    body: selectionSchema,
+    result: selectedSchema,
+  })
+  @CoordinationEndpoint({
+    operationId: 'discardMessages',
+    action: 'discard',
+    summary: 'Delete dead letters',
+    description: 'The result has the ids of those that were deleted.',
+    body: selectionSchema,
+    result: selectedSchema,
+  })
+  async act(@Exchange() exchange: CoordinationExchange): Promise<string> {
+    const action = exchange.action(...ACTIONS);
+    return exchange.respond(await this.#execute(action, exchange.target(), exchange));
+  }
+
+  async #execute(
+    action: (typeof ACTIONS)[number],
+    queue: Named,
+    exchange: CoordinationExchange,
+  ): Promise<object> {
+    const { coordination } = exchange;
+    switch (action) {
+      case 'enqueue': {
+        const { messages } = exchange.body(enqueueSchema);
+        const options = exchange.writeOptions();
+        exchange.context.admitOperations(messages.length);
+        const enqueued = await coordination.enqueue(queue, messages, options);
+        return { revision: parseMessageId(enqueued[0].id).revision, messages: enqueued };
+      }
+      case 'receive': {
+        const request = { ...queue, ...exchange.body(receiveSchema) };
+        return showMessages(
+          exchange,
+          await this.waits.run(exchange, request.waitMs, (options) => coordination.receive(request, options)),
+        );
+      }
+      case 'extend': {
+        const { receipt, visibilityMs } = exchange.body(extendSchema);
+        await coordination.extend({ ...queue, receipt }, visibilityMs, exchange.options());
+        return {};
+      }
+      case 'acknowledge':
+        await coordination.acknowledge(
+          { ...queue, ...exchange.body(acknowledgeSchema) },
+          exchange.writeOptions(),
+        );
+        return {};
+      case 'retry':
+        return coordination.retry({ ...queue, ...exchange.body(retrySchema) }, exchange.options());
+      case 'redrive':
+      case 'discard': {
+        const { ids } = await coordination[action](
+          { ...queue, ...exchange.body(selectionSchema) },
+          exchange.options(),
+        );
+        exchange.context.spendOperations(Math.max(0, ids.length - 1));
+        return { ids };
+      }
+    }
+  }
+}
+
+function showMessages({ context }: CoordinationExchange, messages: readonly MessageInfo[]): object {
+  context.spendOperations(Math.max(0, messages.length - 1));
+  // Truncation can have split a surrogate pair, which strict parsers refuse.
+  return { messages: messages.map((message) => ({ ...message, error: message.error?.toWellFormed() })) };
+}

@@ -1,0 +1,147 @@
+import { RequireToken } from '@holdfast/access';
+import { JSON_TEXT_MEMBERS } from '@holdfast/coordination';
+import { Endpoint, Resource } from '@holdfast/http';
+import { type Json, json, ref, REQUEST_ID, toJsonSchema, success } from '@holdfast/http/openapi';
+import { utf8 } from '@holdfast/io';
+import { OpKind, TRANSACTION_BYTES_MAX } from '@holdfast/wire';
+import { Controller, HttpCode, Post, Req, Res } from '@nestjs/common';
+import type { FastifyReply, FastifyRequest } from 'fastify';
+import type { z } from 'zod';
+import { getRequestContext, Store } from '../../core/exchange/request-context.ts';
+import { readIdempotency } from '../../core/idempotency.ts';
+import { JsonBody } from '../../core/json-body.ts';
+import {
+  CONDITION_PROBLEM,
+  DEADLINE,
+  IDEMPOTENCY,
+  LEVEL_HEADER,
+  REPLAYED_HEADER,
+  REVISION_HEADERS,
+  VALUE_ENCODING,
+  WRITE_PROBLEMS,
+} from '../openapi/parts.ts';
+import { readDeadline } from '../../core/request-options.ts';
+import { RAW_MEMBERS } from '../values/json-value.ts';
+import { TransactionReply } from './transaction-reply.ts';
+import { envelopeSchema, readTransaction, stepSchema, transactionSchema } from './transaction-schema.ts';
+import type { CallerClient } from '../../core/caller/caller-client.ts';
+
+/** Largest body of a transaction, in bytes. Base64 is a third longer than its content. */
+const TRANSACTION_BODY_BYTES_MAX = 2 * TRANSACTION_BYTES_MAX;
+const TRANSACTION_RAW_MEMBERS: ReadonlySet<string> = new Set([...RAW_MEMBERS, ...JSON_TEXT_MEMBERS]);
+
+/**
+ * `then` and `else` refer to one definition of each step. Code generators name a class after the title of a schema, and
+ * openapi-python-client leaves out an operation in which two definitions have the same one.
+ */
+const STEP_SCHEMAS = Object.fromEntries(
+  stepSchema.options.map((step) => [String(step.meta()?.title), toJsonSchema(step, 'input')]),
+);
+
+function describeBody(): Json {
+  const body = toJsonSchema(transactionSchema, 'input');
+  const members = body['properties'] as Readonly<Record<string, Json>>;
+  const branches = ['then', 'else'].map((name) => [name, { ...members[name], items: ref('Step') }]);
+  return { ...body, properties: { ...members, ...Object.fromEntries(branches) } };
+}
+
+const TRANSACTION_SCHEMAS: Readonly<Record<string, Json>> = {
+  ...STEP_SCHEMAS,
+  Step: { oneOf: Object.keys(STEP_SCHEMAS).map(ref) },
+  StepResult: {
+    type: 'object',
+    description: 'The result of one step.',
+    properties: {
+      found: { type: 'boolean', description: 'Get: the key has a value.' },
+      existed: { type: 'boolean', description: 'Put, patch, merge, delete: the key had a value before.' },
+      revision: { type: 'integer' },
+      expires_at: {
+        type: 'string',
+        format: 'date-time',
+        description: 'Expiry of the returned value, if any.',
+      },
+      lease: { type: 'integer', description: 'The id of the lease of the key, if any.' },
+      content_type: { type: 'string' },
+      value: { description: 'JSON, as it was written; after an increment, the counter.' },
+      text: { type: 'string' },
+      base64: { type: 'string' },
+    },
+    additionalProperties: false,
+  },
+};
+
+type Envelope = z.output<typeof envelopeSchema>;
+
+/** Checks and steps, all applied at one revision or not at all. */
+@Controller('v1/transactions')
+@Resource({ tag: 'Transactions', schemas: TRANSACTION_SCHEMAS })
+export class TransactionController {
+  @Post()
+  @HttpCode(200)
+  @RequireToken()
+  @Endpoint({
+    operationId: 'executeTransaction',
+    summary: 'Apply all steps or none, depending on checks',
+    description:
+      'Checks are held against the state in front of the transaction. When all hold, the steps of `then` happen, at ' +
+      'one revision, each seeing what the ones before it wrote; else those of `else` do, or, without them, nothing. ' +
+      'The keys can be in any keyspaces. With `fences`, `enqueue`, `acknowledge` or a `lease`, `else` can only read.',
+    parameters: [DEADLINE, REQUEST_ID, ...IDEMPOTENCY, VALUE_ENCODING],
+    requestBody: { required: true, content: json(describeBody()) },
+    responses: {
+      ...WRITE_PROBLEMS,
+      ...CONDITION_PROBLEM,
+      200: success(
+        'It was decided, durable on a majority.',
+        {
+          type: 'object',
+          required: ['succeeded', 'revision', 'results'],
+          properties: {
+            succeeded: { type: 'boolean', description: 'Every check held.' },
+            failed_check: { type: 'integer', description: 'Position of the first that did not.' },
+            revision: { type: 'integer' },
+            results: {
+              type: 'array',
+              items: ref('StepResult'),
+              description: 'Of the steps that were done.',
+            },
+          },
+          additionalProperties: false,
+        },
+        { ...REVISION_HEADERS, ...LEVEL_HEADER, ...REPLAYED_HEADER },
+      ),
+    },
+  })
+  execute(
+    @JsonBody(envelopeSchema, { bytesMax: TRANSACTION_BODY_BYTES_MAX, rawMembers: TRANSACTION_RAW_MEMBERS })
+    body: Envelope,
+    @Store() client: CallerClient,
+    @Req() request: FastifyRequest,
+    @Res() reply: FastifyReply,
+  ): Promise<void> {
+    return request.server.longWork.begin(executeInSteps(client, body, request, reply));
+  }
+}
+
+function* executeInSteps(
+  client: CallerClient,
+  body: Envelope,
+  request: FastifyRequest,
+  reply: FastifyReply,
+): Generator<undefined, void, undefined> {
+  const transaction = yield* readTransaction(body);
+  const { checks, success, failure, fences = [], enqueue = [], acknowledge = [] } = transaction;
+  const steps = [...checks, ...success, ...failure];
+  const named = [...fences, ...enqueue, ...acknowledge];
+  const first = steps.at(0) ?? { keyspace: named[0].keyspace, key: utf8(named[0].name) };
+  getRequestContext(request).admitOperations(steps.length + named.length);
+  const operation = {
+    kind: OpKind.transaction,
+    keyspace: first.keyspace,
+    key: first.key,
+    transaction,
+    ...readIdempotency(request),
+    deadlineMs: readDeadline(request),
+  };
+  client.submit(operation, new TransactionReply(reply, transaction, body.else !== undefined));
+}

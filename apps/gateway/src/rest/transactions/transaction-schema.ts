@@ -1,0 +1,214 @@
+import {
+  checkedStep,
+  type RequestedCheck,
+  type RequestedStep,
+  type TransactionRequest,
+} from '@holdfast/client';
+import { fromJsonForm, MESSAGES_MAX } from '@holdfast/coordination';
+import { Condition, HoldfastError, OpKind, TRANSACTION_STEPS_MAX } from '@holdfast/wire';
+import { z } from 'zod';
+import { encodeInt64 } from '@holdfast/io';
+import {
+  deleteSchema,
+  getSchema,
+  incrementOpSchema,
+  decodeKey,
+  placeSchema,
+  putSchema,
+  mergeSchema,
+  patchSchema,
+  toWritten,
+  whereSchema,
+} from '../batch/operation-schema.ts';
+import {
+  fenceSchema,
+  keyspaceSchema,
+  nameSchema,
+  newMessageSchema,
+  receiptSchema,
+} from '../coordination/coordination-schema.ts';
+import { toFence } from '../coordination/write-conditions.ts';
+import { atPlace, readMember } from '../../core/json-body.ts';
+import { toFieldCondition } from '../values/patch.ts';
+import { jsonValueSchema, toStored } from '../values/json-value.ts';
+
+const checkSchema = z.strictObject({
+  ...placeSchema,
+  revision: z.int().min(0).optional().describe('The key has exactly this revision; 0: it has no value.'),
+  exists: z.boolean().optional().describe('The key has a value, or has none.'),
+  value: jsonValueSchema.value.describe('The value is this JSON, byte for byte.'),
+  text: z.string().optional().describe('The value is this text.'),
+  base64: jsonValueSchema.base64.describe('The value has these bytes.'),
+  ...whereSchema,
+});
+export const stepSchema = z.discriminatedUnion('op', [
+  putSchema,
+  deleteSchema,
+  incrementOpSchema,
+  getSchema,
+  patchSchema,
+  mergeSchema,
+]);
+
+const queueSchema = {
+  keyspace: keyspaceSchema.default('default'),
+  name: nameSchema.describe('The name of the queue.'),
+};
+const enqueueSchema = newMessageSchema.extend(queueSchema).meta({ title: 'EnqueueStep' });
+const acknowledgeSchema = z
+  .strictObject({ ...queueSchema, receipt: receiptSchema })
+  .meta({ title: 'AcknowledgeStep' });
+/** If one of these is refused, the transaction fails with an error. With them, and with a lease, `else` cannot write. */
+const coordinatedSchema = {
+  fences: z
+    .array(fenceSchema)
+    .max(MESSAGES_MAX)
+    .optional()
+    .describe('Grants that must hold their locks. Otherwise `HF_LOCK_NOT_HELD`.'),
+  enqueue: z
+    .array(enqueueSchema)
+    .max(MESSAGES_MAX)
+    .optional()
+    .describe('Messages that are added together with `then`. The id of message `i` is `<revision>-<i>`.'),
+  acknowledge: z
+    .array(acknowledgeSchema)
+    .max(MESSAGES_MAX)
+    .optional()
+    .describe('Delivered messages that are removed together with `then`. Otherwise `HF_RECEIPT_STALE`.'),
+};
+
+/** The body of `POST /v1/transactions`. */
+export const transactionSchema = z.strictObject({
+  checks: z
+    .array(checkSchema)
+    .max(TRANSACTION_STEPS_MAX)
+    .default([])
+    .describe('Conditions: all are checked against the state before the transaction.'),
+  then: z
+    .array(stepSchema)
+    .max(TRANSACTION_STEPS_MAX)
+    .default([])
+    .describe('Applied when every check holds.'),
+  else: z
+    .array(stepSchema)
+    .max(TRANSACTION_STEPS_MAX)
+    .optional()
+    .describe('Applied otherwise. Without it, a failed check is an error (412).'),
+  ...coordinatedSchema,
+});
+
+const uncheckedSchema = z.array(z.unknown()).max(TRANSACTION_STEPS_MAX);
+const uncheckedCoordinatedSchema = z.array(z.unknown()).max(MESSAGES_MAX).default([]);
+/** {@link transactionSchema} without its checks and steps, which {@link readTransaction} validates one at a time. */
+export const envelopeSchema = z.strictObject({
+  checks: uncheckedSchema.default([]),
+  then: uncheckedSchema.default([]),
+  else: uncheckedSchema.optional(),
+  fences: uncheckedCoordinatedSchema,
+  enqueue: uncheckedCoordinatedSchema,
+  acknowledge: uncheckedCoordinatedSchema,
+});
+
+type Step = z.output<typeof stepSchema>;
+type Check = z.output<typeof checkSchema>;
+interface Placed {
+  readonly keyspace: string;
+}
+
+/** A transaction for the client. Every part names its keyspace. */
+export interface Transaction extends TransactionRequest {
+  readonly checks: readonly (RequestedCheck & Placed)[];
+  readonly success: readonly (RequestedStep & Placed)[];
+  readonly failure: readonly (RequestedStep & Placed)[];
+}
+
+/**
+ * Validates a transaction, and yields after each check and step.
+ *
+ * @throws HoldfastError HF_BAD_REQUEST, HF_KEY_INVALID, HF_KEY_TOO_LARGE, HF_VALUE_TOO_LARGE, HF_BATCH_TOO_LARGE.
+ */
+export function* readTransaction(
+  body: z.output<typeof envelopeSchema>,
+): Generator<undefined, Transaction, undefined> {
+  const { checks, then: success, else: failure = [], fences, enqueue, acknowledge } = body;
+  const count = [checks, success, failure, fences, enqueue, acknowledge].reduce(
+    (sum, { length }) => sum + length,
+    0,
+  );
+  if (count === 0)
+    throw new HoldfastError('HF_BAD_REQUEST', { detail: 'a transaction needs at least one step' });
+  if (count > TRANSACTION_STEPS_MAX) {
+    throw new HoldfastError('HF_BATCH_TOO_LARGE', {
+      detail: `a transaction has at most ${TRANSACTION_STEPS_MAX} checks and steps`,
+    });
+  }
+  const readStep = (step: Step): RequestedStep & Placed => checkedStep(toStep(step));
+  return {
+    checks: yield* readEach(checks, 'checks', checkSchema, toCheck),
+    success: yield* readEach(success, 'then', stepSchema, readStep),
+    failure: yield* readEach(failure, 'else', stepSchema, readStep),
+    ...(fences.length > 0 && {
+      fences: yield* readEach(fences, 'fences', fenceSchema, (fence) => toFence(fence, 'default')),
+    }),
+    ...(enqueue.length > 0 && { enqueue: yield* readEach(enqueue, 'enqueue', enqueueSchema, fromJsonForm) }),
+    ...(acknowledge.length > 0 && {
+      acknowledge: yield* readEach(acknowledge, 'acknowledge', acknowledgeSchema, fromJsonForm),
+    }),
+  };
+}
+
+function* readEach<S extends z.ZodType, T>(
+  items: readonly unknown[],
+  member: string,
+  schema: S,
+  read: (item: z.output<S>) => T,
+): Generator<undefined, readonly T[], undefined> {
+  const results: T[] = [];
+  for (const [i, json] of items.entries()) {
+    const item = readMember(schema, json, [member, i]);
+    results.push(atPlace(`${member}.${i}`, () => read(item)));
+    yield;
+  }
+  return results;
+}
+
+function toCheck(check: Check): RequestedCheck & Placed {
+  const { keyspace, revision, exists, value, text, base64 } = check;
+  const comparesValue = value !== undefined || text !== undefined || base64 !== undefined;
+  const where = toFieldCondition(keyspace, check.where, check.parameters);
+  const given = [revision !== undefined, exists !== undefined, where !== undefined, comparesValue].filter(
+    Boolean,
+  ).length;
+  if (given !== 1) {
+    throw new HoldfastError('HF_BAD_REQUEST', {
+      detail: 'a check needs exactly one of revision, exists, where and a value',
+    });
+  }
+  const place = { keyspace, key: decodeKey(check) };
+  if (revision !== undefined) return { ...place, condition: Condition.revisionEquals, revision };
+  if (where !== undefined) return { ...place, condition: Condition.matches, value: where };
+  if (exists !== undefined) return { ...place, condition: exists ? Condition.exists : Condition.absent };
+  return { ...place, condition: Condition.valueEquals, value: toStored({ value, text, base64 }).value };
+}
+
+function toStep(step: Step): RequestedStep & Placed {
+  const place = { keyspace: step.keyspace, key: decodeKey(step) };
+  switch (step.op) {
+    case 'get':
+      return { kind: OpKind.get, ...place };
+    case 'put':
+    case 'patch':
+    case 'merge':
+      return { kind: OpKind.put, ...place, ...toWritten(step), lease: step.lease };
+    case 'delete':
+      return { kind: OpKind.delete, ...place };
+    case 'increment':
+      return {
+        kind: OpKind.increment,
+        ...place,
+        value: encodeInt64(step.delta),
+        ttlMs: step.ttl_ms,
+        lease: step.lease,
+      };
+  }
+}

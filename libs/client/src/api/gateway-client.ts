@@ -1,0 +1,52 @@
+import type { StatementRunner } from '@holdfast/query';
+import { IdempotentWrites } from '../base/retry/idempotent-writes.ts';
+import { AdminRoutes } from '../http/admin-routes.ts';
+import { CoordinationRoutes } from '../http/coordination-routes.ts';
+import type { RestOptions } from '../http/rest-calls.ts';
+import { RestCluster } from '../http/rest-cluster.ts';
+import { RestCoordination } from '../http/rest-coordination.ts';
+import { RestIndexes } from '../http/rest-indexes.ts';
+import { RestKeyspaces } from '../http/rest-keyspaces.ts';
+import { RestStatements } from '../http/rest-statements.ts';
+import { RestTransport } from '../http/rest-transport.ts';
+import { Access } from './access.ts';
+import { ACCESS, CLUSTER, INDEXES, KEYSPACES } from './arguments/admin-signatures.ts';
+import { checked } from './arguments/signature.ts';
+import { Client } from './client.ts';
+import type { StatementHost } from './query/transaction-statements.ts';
+
+/** A client that is connected to gateways over HTTP. It can also manage what only gateways know. */
+export class GatewayClient extends Client {
+  /** API keys and usage. */
+  readonly access: Access;
+
+  /** Use `connect` or `open`. @internal */
+  constructor(options: RestOptions) {
+    const { clock, random } = options;
+    const rest = new RestTransport(options);
+    const adminRoutes = new AdminRoutes(rest.routes);
+    super({
+      // Proxies may repeat any write when its connection ends.
+      transport: new IdempotentWrites(rest, random),
+      random,
+      cluster: checked(new RestCluster(clock, adminRoutes), CLUSTER),
+      keyspaces: checked(new RestKeyspaces(adminRoutes), KEYSPACES),
+      indexes: checked(new RestIndexes(adminRoutes), INDEXES),
+      statements: new RestStatements(rest, random),
+      coordination: new RestCoordination(new CoordinationRoutes(rest.routes, random)),
+      createLocalRunner: createLazyRunner,
+    });
+    this.access = checked(new Access(adminRoutes), ACCESS);
+  }
+}
+
+/** Only statements inside a transaction run in this client, so the SQL engine is loaded with the first of them. */
+function createLazyRunner(host: StatementHost): StatementRunner {
+  let runner: StatementRunner | undefined;
+  return {
+    async page(request) {
+      runner ??= (await import('./query/local-statements.ts')).createLocalRunner(host);
+      return runner.page(request);
+    },
+  };
+}

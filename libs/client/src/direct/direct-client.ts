@@ -1,0 +1,135 @@
+/**
+ * The client of gateways, backups and tools, which is connected to the data nodes. It runs on any implementation of `Network`.
+ *
+ * @module @holdfast/client/direct
+ */
+import {
+  type DirectCluster,
+  type DirectIndexes,
+  type DirectKeyspaces,
+  IndexAdmin,
+  IndexStatements,
+  ClusterAdmin,
+  type KeyspaceAdmin,
+  Replicas,
+} from '@holdfast/control';
+import { type LeaseReaper, startLeaseReaper } from '@holdfast/coordination';
+import { EMPTY_BYTES, type KeyInterval, type KeyspaceId } from '@holdfast/io';
+import { QueryCoordinator } from '@holdfast/query';
+import {
+  type AbortSignalLike,
+  type ClusterTopology,
+  type DataOperation,
+  type Operation,
+  type OpResult,
+  type OpSink,
+  type Transport,
+} from '@holdfast/transport';
+import {
+  DIRECT_CLUSTER,
+  DIRECT_INDEXES,
+  DIRECT_KEYSPACES,
+  REPLICAS,
+} from '../api/arguments/admin-signatures.ts';
+import { DIRECT_CLIENT, IN_ORDER, SUBMIT } from '../api/arguments/client-signatures.ts';
+import { checkCall, checked, checkMethods } from '../api/arguments/signature.ts';
+import { json } from '../api/codec.ts';
+import { ContentTypes } from '../api/content-type.ts';
+import { PerKeySequencer } from '../api/per-key-sequencer.ts';
+import { KeyOperationMapper } from '../api/key-operation-mapper.ts';
+import { Keyspace } from '../api/keyspace.ts';
+
+import { Client } from '../api/client.ts';
+import { createLocalRunner } from '../api/query/local-statements.ts';
+import type { ClientOptions } from '../base/client-options.ts';
+import { createPipeline } from './pipeline.ts';
+
+/**
+ * A client that is connected to the data nodes. It runs what a gateway runs for its callers: the SQL coordinator, the control plane,
+ * the lock service and the audit writer. Its further methods are for gateways, backups and tools; applications need only those of
+ * {@link Client}.
+ */
+export class DirectClient extends Client {
+  static {
+    checkMethods<Pick<DirectClient, keyof typeof DIRECT_CLIENT>>(this.prototype, DIRECT_CLIENT);
+  }
+
+  declare readonly cluster: DirectCluster;
+  declare readonly keyspaces: DirectKeyspaces;
+  declare readonly indexes: DirectIndexes;
+  /** The replicas of rows, one by one. */
+  readonly replicas: Replicas;
+  readonly #transport: Transport;
+  readonly #keyspaceAdmin: KeyspaceAdmin;
+  readonly #isProxy: boolean;
+
+  constructor(options: ClientOptions) {
+    const { clock, random } = options;
+    const { transport, coordinator, keyspaceAdmin } = createPipeline(options);
+    const indexAdmin = new IndexAdmin(transport, keyspaceAdmin);
+    super({
+      transport,
+      random,
+      cluster: checked<DirectCluster>(new ClusterAdmin(transport), DIRECT_CLUSTER),
+      keyspaces: checked<DirectKeyspaces>(keyspaceAdmin, DIRECT_KEYSPACES),
+      indexes: checked<DirectIndexes>(indexAdmin, DIRECT_INDEXES),
+      statements: new IndexStatements(
+        new QueryCoordinator(transport, clock),
+        indexAdmin,
+        clock,
+        transport.deadlineMs,
+      ),
+      coordination: coordinator,
+      createLocalRunner,
+    });
+    this.replicas = checked(new Replicas(transport), REPLICAS);
+    this.#transport = transport;
+    this.#keyspaceAdmin = keyspaceAdmin;
+    this.#isProxy = options.proxy === true;
+  }
+
+  /** For restores and the purger. @internal */
+  get keyspaceAdmin(): KeyspaceAdmin {
+    return this.#keyspaceAdmin;
+  }
+
+  /** For the process that ends expired leases, which is the leader of `meta`. Close the result before this client. @internal */
+  reapLeases(failed?: (error: Error) => void): LeaseReaper {
+    return startLeaseReaper(this.#transport, failed);
+  }
+
+  /** For test clusters: like {@link keyspace}, for the rows of leases, locks and queues. @internal */
+  internalKeyspace<T>(name: string): Keyspace<T> {
+    return new Keyspace(this.#transport, new KeyOperationMapper(name, json<T>(), new ContentTypes()));
+  }
+
+  /** The state of the cluster as seen over the connections to its nodes. */
+  get topology(): ClusterTopology | undefined {
+    return this.#transport.topology;
+  }
+
+  /** The parts of a keyspace by range, in order; undefined while they are unknown. */
+  parts(keyspace: string | KeyspaceId): readonly KeyInterval[] | undefined {
+    return this.#transport.parts(keyspace, EMPTY_BYTES, EMPTY_BYTES);
+  }
+
+  /** Like {@link Client.execute}, for operations of all kinds. */
+  override execute(operation: Operation, signal?: AbortSignalLike): Promise<OpResult> {
+    return super.execute(operation as DataOperation, signal);
+  }
+
+  /** {@link execute} without a promise: `sink` is called once with `tag`, and never before this returns. */
+  submit(operation: Operation, sink: OpSink, tag = 0, ...surplus: never[]): void {
+    if (!this.#isProxy) checkCall('submit', SUBMIT, [operation, sink, tag, ...surplus]);
+    this.#transport.submit(operation, sink, tag);
+  }
+
+  /**
+   * For the operations of one batch. Operations on the same key are executed in the order of submission, all others
+   * concurrently, as by {@link submit}. An operation can be given up with the ticket that `submit` returns.
+   */
+  inOrder(): Pick<Transport, 'submit' | 'cancel'> {
+    const order: Pick<Transport, 'submit' | 'cancel'> = new PerKeySequencer(this.#transport);
+    return this.#isProxy ? order : checked(order, IN_ORDER);
+  }
+}

@@ -1,0 +1,266 @@
+import { type Cancel, type Clock, fullJitterMs, type Random, TransientSet } from '@holdfast/io';
+import { DEADLINE_MS_MAX, HoldfastError } from '@holdfast/wire';
+import { finalError } from '../base/error-classification.ts';
+import { ATTEMPTS_MAX, RETRY_BUDGET, RETRY_MS } from '../base/limits.ts';
+import type { ClientObserver } from '../base/observer.ts';
+import { RetryBudget } from '../base/retry/retry-budget.ts';
+import { chooseRetry, isSafeToResend } from '../base/retry/retry-policy.ts';
+import { supersedeAttempt } from '../base/retry/write-windows.ts';
+import { GatewayError, NO_RESPONSE } from './gateway-error.ts';
+import type { HttpAnswer, HttpExchange, HttpFailure } from './http-exchange.ts';
+import type { RestCall } from './rest-call.ts';
+import { errorOfFailure } from './rest-problem.ts';
+
+/** The connection of a client to its gateways. */
+export interface RestOptions {
+  readonly http: HttpExchange;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly observer: ClientObserver;
+  /** Empty: none. */
+  readonly token: string;
+  /** The default deadline of calls, in milliseconds. */
+  readonly deadlineMs: number;
+}
+
+interface Failure {
+  readonly call: RestCall;
+  readonly error: HoldfastError;
+}
+
+/**
+ * The calls of a client that are in progress over HTTP. This is the only retry loop for them: it ends each call at its deadline,
+ * never sends a write again where that could apply it twice, and reports an outcome for all its attempts (docs/retries.md).
+ */
+export class RestCalls {
+  readonly #options: RestOptions;
+  readonly #authorization: string;
+  readonly #budget = new RetryBudget(RETRY_BUDGET);
+  readonly #calls = new TransientSet<RestCall>();
+  #pendingBytes = 0;
+  #isClosed = false;
+
+  constructor(options: RestOptions) {
+    this.#options = options;
+    this.#authorization = options.token === '' ? '' : `Bearer ${options.token}`;
+  }
+
+  /** The value of `Authorization`; empty without a token. */
+  get authorization(): string {
+    return this.#authorization;
+  }
+
+  get count(): number {
+    return this.#calls.size;
+  }
+
+  get pendingBytes(): number {
+    return this.#pendingBytes;
+  }
+
+  /** No call may be added any more. */
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  /** Starts the deadline of a call. {@link send} makes its first attempt. */
+  add(call: RestCall, deadlineMs: number): void {
+    const { clock } = this.#options;
+    const limitedMs = Math.min(Math.max(0, deadlineMs), DEADLINE_MS_MAX);
+    call.deadlineAtMs = clock.monotonicMs() + limitedMs;
+    call.cancelDeadline = clock.schedule(limitedMs, () => this.#expire(call));
+    this.#calls.add(call);
+    this.#pendingBytes += call.traits.bytes ?? 0;
+  }
+
+  /** Sends those that have not ended meanwhile, in as few requests as possible. @param calls with the same codec */
+  send(calls: readonly RestCall[]): void {
+    const open = calls.filter((call) => this.#calls.has(call));
+    if (open.length === 1) this.#request(open);
+    else if (open.length > 1) for (const group of open[0].codec.group(open)) this.#request(group);
+  }
+
+  cancel(call: RestCall, cause: unknown): void {
+    if (!this.#calls.has(call)) return;
+    call.withdraw?.();
+    const wasSent = call.leaveRequest !== undefined || call.maybeApplied;
+    const outcome = call.traits.isWrite && wasSent ? 'unknown' : 'not_applied';
+    this.#fail(call, new HoldfastError('HF_CANCELLED', { outcome, cause }));
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const call of this.#calls) this.cancel(call, undefined);
+  }
+
+  #request(calls: readonly RestCall[]): void {
+    const { http, clock } = this.#options;
+    let deadlineAtMs = Number.POSITIVE_INFINITY;
+    let sinceRevision = Number.POSITIVE_INFINITY;
+    for (const call of calls) {
+      deadlineAtMs = Math.min(deadlineAtMs, call.deadlineAtMs);
+      if (call.maybeApplied)
+        sinceRevision = Math.min(sinceRevision, call.traits.sinceRevision ?? sinceRevision);
+    }
+    const request = calls[0].codec.encode(calls, deadlineAtMs - clock.monotonicMs());
+    const headers = { ...request.headers };
+    if (this.#authorization !== '') headers['authorization'] = this.#authorization;
+    if (Number.isFinite(sinceRevision)) headers['holdfast-repeated-since'] = String(sinceRevision);
+    const cancel = http.send({ ...request, headers }, (outcome) => this.#answered(calls, outcome));
+    const leave = cancelWithLast(calls.length, cancel);
+    const withdraw = (): void => {
+      if (cancel.isUnsent?.() !== true) return;
+      for (const call of calls) call.leaveRequest = call.withdraw = undefined;
+      // The failure of the request makes the remaining calls try again.
+      cancel();
+    };
+    for (const call of calls) {
+      call.cancelRetry = undefined;
+      call.withdraw = withdraw;
+      call.leaveRequest = leave;
+    }
+  }
+
+  #answered(calls: readonly RestCall[], outcome: HttpAnswer | HttpFailure): void {
+    const [{ codec, traits }] = calls;
+    const results =
+      outcome.kind === 'answer'
+        ? codec.decode(calls, outcome)
+        : new Array<unknown>(calls.length).fill(errorOfFailure(outcome, traits.isWrite));
+    // Before any sink runs: it can cancel the other calls, whose outcomes must be right by then.
+    for (const [i, call] of calls.entries()) {
+      const result = results[i];
+      call.leaveRequest = call.withdraw = undefined;
+      call.hasResponse ||= outcome.kind === 'answer';
+      const hadNoEffect =
+        result === 'alone' || (result instanceof HoldfastError && result.outcome === 'not_applied');
+      if (!call.traits.isWrite || hadNoEffect) continue;
+      call.maybeApplied = true;
+      supersedeAttempt(call);
+    }
+    const expired: RestCall[] = [];
+    const failures: Failure[] = [];
+    for (const [i, call] of calls.entries()) {
+      const result = results[i];
+      if (!this.#calls.has(call)) continue;
+      if (result === 'alone') {
+        this.#request([call]);
+      } else if (result instanceof HoldfastError && isRenewable(call, result)) {
+        call.expirations++;
+        expired.push(call);
+      } else if (result instanceof HoldfastError) {
+        failures.push({ call, error: result });
+      } else {
+        this.#budget.succeeded();
+        this.#finish(call);
+        call.sink.done(result, call.tag);
+      }
+    }
+    this.send(expired);
+    if (failures.length > 0) this.#retry(failures);
+  }
+
+  /** Ends the failed calls of one request, or repeats them together, which counts as one retry. */
+  #retry(failures: readonly Failure[]): void {
+    const { clock, random, observer } = this.#options;
+    const backoffMs = fullJitterMs(RETRY_MS, failures[0].call.attempts, random);
+    const retried: RestCall[] = [];
+    const ended: Failure[] = [];
+    let delayMs = 0;
+    let isPaid = false;
+    for (const { call, error } of failures) {
+      // Giving up would leave the outcome unknown, so only the deadline ends this wait, as it does for a node over TCP.
+      const awaitsGateway = call.maybeApplied && error instanceof GatewayError && error.problem === undefined;
+      if (awaitsGateway) call.attemptsWithoutGateway++;
+      const { isWrite, idempotent, finalCode, isExemptFromBudget = false } = call.traits;
+      const choice = chooseRetry({
+        code: error.code,
+        outcome: isWrite ? error.outcome : 'not_applied',
+        write: isWrite,
+        idempotent,
+        attempts: ++call.attempts,
+        attemptsMax: ATTEMPTS_MAX + call.attemptsWithoutGateway,
+        remainingMs: call.deadlineAtMs - clock.monotonicMs(),
+        backoffMs,
+        retryAfterMs: error.retryAfterMs ?? 0,
+      });
+      if (!this.#calls.has(call)) continue;
+      const isFinal = choice.kind === 'give-up' || error.code === finalCode;
+      const isFree = awaitsGateway || isExemptFromBudget;
+      if (!isFinal && !isFree) isPaid ||= this.#budget.spend();
+      if (isFinal || !(isFree || isPaid)) {
+        ended.push({ call, error });
+        continue;
+      }
+      call.lastError = error.message;
+      observer.retried?.(error.code, choice.delayMs);
+      delayMs = Math.max(delayMs, choice.delayMs);
+      retried.push(call);
+    }
+    if (retried.length > 0) {
+      const cancel = clock.schedule(delayMs, () => this.send(retried));
+      const leave = cancelWithLast(retried.length, cancel);
+      for (const call of retried) call.cancelRetry = leave;
+    }
+    for (const { call, error } of ended) {
+      if (this.#calls.has(call))
+        this.#fail(call, finalError({ ...call.traits, maybeApplied: call.maybeApplied }, error, false));
+    }
+  }
+
+  #expire(call: RestCall): void {
+    const before = call.lastError === '' ? '' : `; before: ${call.lastError}`;
+    call.withdraw?.();
+    if (call.leaveRequest === undefined && !call.maybeApplied) {
+      const options = { detail: `the request was not sent in time${before}` };
+      const code = 'HF_DEADLINE_EXCEEDED';
+      this.#fail(
+        call,
+        call.hasResponse ? new HoldfastError(code, options) : new GatewayError(code, NO_RESPONSE, options),
+      );
+      return;
+    }
+    const outcome = call.traits.isWrite ? 'unknown' : 'not_applied';
+    const options = { outcome, detail: `no response from the gateway in time${before}` } as const;
+    // A later attempt can be too short for a response.
+    const isSilent = call.attempts === 0 || !call.hasResponse;
+    this.#fail(
+      call,
+      isSilent
+        ? new GatewayError('HF_TIMEOUT', NO_RESPONSE, options)
+        : new HoldfastError('HF_TIMEOUT', options),
+    );
+  }
+
+  #fail(call: RestCall, error: HoldfastError): void {
+    const { sink, tag, leaveRequest } = call;
+    this.#finish(call);
+    leaveRequest?.();
+    sink.failed(error, tag);
+  }
+
+  #finish(call: RestCall): void {
+    call.cancelDeadline?.();
+    call.cancelRetry?.();
+    this.#calls.delete(call);
+    this.#pendingBytes -= call.traits.bytes ?? 0;
+  }
+}
+
+/** Whether the write only needs a new window. Like a redirect, that takes no delay and nothing from the retry budget. */
+function isRenewable({ traits, expirations }: RestCall, { code, outcome }: HoldfastError): boolean {
+  return (
+    code === 'HF_WRITE_EXPIRED' &&
+    expirations < ATTEMPTS_MAX &&
+    isSafeToResend(true, outcome, traits.idempotent)
+  );
+}
+
+/** Cancels when each of `count` calls has called the result, once. */
+function cancelWithLast(count: number, cancel: Cancel): Cancel {
+  if (count === 1) return cancel;
+  let left = count;
+  return () => {
+    if (--left === 0) cancel();
+  };
+}

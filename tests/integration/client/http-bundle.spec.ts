@@ -1,0 +1,59 @@
+import { join, relative } from 'node:path';
+import { build } from 'tsdown';
+import { expect, it } from 'vitest';
+
+const ROOT = join(import.meta.dirname, '../../..');
+/** The SQL coordinator, the control plane, the lock service, the audit writer and the TCP engine. */
+const SERVER_SIDE = [
+  'libs/query/src/coordinator/query-coordinator.ts',
+  'libs/control/src/cluster/cluster-admin.ts',
+  'libs/control/src/indexes/index-admin.ts',
+  'libs/control/src/keyspaces/keyspace-admin.ts',
+  'libs/coordination/src/coordinator.ts',
+  'libs/audit/src/auditing-transport.ts',
+  'libs/client/src/tcp/engine/engine.ts',
+];
+
+/** The modules that are loaded with these entries. Libraries only define things, as `packages/prepack.ts` declares too. */
+async function listLoadedModules(...entry: string[]): Promise<readonly string[]> {
+  const modules: string[] = [];
+  await build({
+    config: false,
+    cwd: ROOT,
+    entry,
+    write: false,
+    clean: false,
+    dts: false,
+    logLevel: 'error',
+    tsconfig: join(ROOT, 'packages/tsconfig.bundle.json'),
+    deps: { alwaysBundle: [/^@holdfast\//] },
+    inputOptions: {
+      resolve: { conditionNames: ['holdfast-source', 'node', 'import', 'default'] },
+      treeshake: { moduleSideEffects: (id: string) => !/\/libs\/[^/]+\/src\//.test(id) },
+    },
+    plugins: {
+      name: 'modules',
+      generateBundle(_options, bundle) {
+        const chunks = Object.values(bundle).filter((file) => file.type === 'chunk');
+        const loaded = new Set(chunks.filter(({ isEntry }) => isEntry));
+        for (const { imports, moduleIds } of loaded) {
+          modules.push(...moduleIds.map((id) => relative(ROOT, id)));
+          for (const chunk of chunks) if (imports.includes(chunk.fileName)) loaded.add(chunk);
+        }
+      },
+    },
+  });
+  return modules;
+}
+
+it('an application that connects over HTTP loads nothing of what a gateway runs', async () => {
+  const overHttp = await listLoadedModules(
+    'libs/client/src/index.ts',
+    'libs/client/src/platform/connect-http.ts',
+  );
+  expect(overHttp).toContain('libs/client/src/http/rest-transport.ts');
+  expect(overHttp.filter((module) => SERVER_SIDE.includes(module) || module.includes('/tcp/'))).toEqual([]);
+  expect(await listLoadedModules('libs/client/src/platform/connect.ts')).toEqual(
+    expect.arrayContaining(SERVER_SIDE),
+  );
+});

@@ -117,7 +117,7 @@ export interface ConditionFields {
 }
 
 /** The keys from `key` up to `endKey`. */
-export interface IntervalFields {
+interface IntervalFields {
   /** The key after the last one, above `key`. Default and empty: the end of the keyspace. */
   readonly endKey?: Uint8Array | undefined;
   /** Most keys for one response. Default 0: the limit of the node. */

@@ -30,7 +30,7 @@ import { checkKey } from './limits.ts';
 /** A revision that no version has. */
 const NEVER = Number.MAX_SAFE_INTEGER;
 /** No key of Deno KV. */
-export const ANY_KEY = Uint8Array.of(0);
+const ANY_KEY = Uint8Array.of(0);
 
 /**
  * An atomic write as a transaction. Yields after each mutation.

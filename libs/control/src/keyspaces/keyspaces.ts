@@ -64,7 +64,7 @@ export interface KeyspaceInfo extends Required<Omit<KeyspaceSettings, 'replicati
     | (LeaderlessSettings & { readonly replicas: readonly { readonly node: NodeId }[] });
   readonly name: string;
   readonly id: number;
-  /** `deleting`: not usable any more; see {@link Keyspaces.deleted}. */
+  /** `deleting`: not usable any more; see {@link DirectKeyspaces.deleted}. */
   readonly state: 'active' | 'deleting';
   /** Revision of the last change of these settings. */
   readonly revision: Revision;
@@ -164,7 +164,7 @@ function checkedReplication(replication: KeyspaceSettings['replication'] = 'raft
 
 /**
  * The keyspaces of a cluster. Clients receive changes with their next map, and request one when they use an unknown
- * name. Over a gateway, {@link deleted} and {@link purge} fail with `HF_UNSUPPORTED`: gateways purge by themselves.
+ * name.
  *
  * When two callers change the same keyspace concurrently, one gets `HF_CONFLICT`.
  */

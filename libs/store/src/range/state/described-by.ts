@@ -113,10 +113,11 @@ function describedBy(
   if (dropping === undefined || closed.has(dropping.keyspace)) return undefined;
   if (outdated && !rangeCovers(descriptor, dropping.key, dropping.deleteEnd)) return undefined;
   const dropped = dropping.keyspace;
+  const closedAfter = closed.with(dropped);
   return {
     ...descriptor,
-    closed: closed.with(dropped),
-    fences: undecidedFences(descriptor.fences, closed.with(dropped)),
+    closed: closedAfter,
+    fences: undecidedFences(descriptor.fences, closedAfter),
     indexes: dropKeyspaceIndexes(descriptor.indexes, dropped),
   };
 }

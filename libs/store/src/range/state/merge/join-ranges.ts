@@ -19,6 +19,7 @@ export function joinRanges(
   const indexes = joinIndexes(left, right);
   if (indexes === undefined) return undefined;
   const [less, more] = [left.generation, right.generation].sort((a, b) => a - b);
+  const closed = left.closed.union(right.closed);
   const droppedIndexId = Math.max(left.droppedIndexId ?? 0, right.droppedIndexId ?? 0);
   return {
     ...left,
@@ -27,8 +28,8 @@ export function joinRanges(
     generation: more + 1,
     absorbed: (left.absorbed ?? 0) + (right.absorbed ?? 0) + less,
     confRevision: Math.max(left.confRevision, right.confRevision),
-    closed: left.closed.union(right.closed),
-    fences: joinFences([left, right], left.closed.union(right.closed)),
+    closed,
+    fences: joinFences([left, right], closed),
     merging: undefined,
     ...originsAfterMerge(left, right, indexes, revision),
   };

@@ -1,6 +1,6 @@
 import { DirectClient } from '@holdfast/client/direct';
 import { sleep } from '@holdfast/io';
-import { CLUSTER_ID } from '../src/cluster/store-cluster.ts';
+import { CLUSTER_ID, type StoreClusterOptions } from '../src/cluster/store-cluster.ts';
 import { CalmCluster } from './calm-cluster.ts';
 
 /** A calm cluster for tests of leases, locks and queues, which run as one function in virtual time. */
@@ -28,11 +28,16 @@ export class CoordinationCluster extends CalmCluster {
   }
 }
 
-/** Runs `test` with a client of a new cluster, for at most an hour of virtual time. */
+/**
+ * Runs `test` with a client of a new cluster, for at most an hour of virtual time.
+ *
+ * @param different options that differ from a calm cluster
+ */
 export async function inCluster(
   test: (db: DirectClient, world: CoordinationCluster) => Promise<void>,
+  different: Partial<StoreClusterOptions> = {},
 ): Promise<void> {
-  const world = new CoordinationCluster().start();
+  const world = new CoordinationCluster(different).start();
   const { db } = world.open();
   await world.within(
     db.ready().then(() => test(db, world)),

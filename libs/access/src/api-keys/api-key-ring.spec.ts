@@ -121,8 +121,8 @@ describe('an unknown id', () => {
   });
 
   it('cannot become a flood of questions', async () => {
-    const answers = await Promise.allSettled(Array.from({ length: 100 }, () => find(newApiKey().token)));
-    expect(asked).toBe(64);
+    const answers = await Promise.allSettled(Array.from({ length: 4132 }, () => find(newApiKey().token)));
+    expect(asked).toBe(4096);
     const refused = answers.filter(({ status }) => status === 'rejected');
     expect(refused).toHaveLength(36);
     expect(refused[0]).toMatchObject({ reason: { code: 'HF_OVERLOADED' } });

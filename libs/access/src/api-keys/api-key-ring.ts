@@ -22,8 +22,11 @@ const LOOKUP_MS_MAX = 1000;
 const KNOWN_MAX = 10_000;
 /** Most cached ids without a key. Separate, so that guessed ids do not displace keys. */
 const UNKNOWN_MAX = 10_000;
-/** Most concurrent lookups, so that many guessed ids do not cause as many reads. Known keys are exempt. */
-const LOOKUPS_MAX = 64;
+/**
+ * Most concurrent lookups, which bounds the work for guessed ids. Known keys are exempt. A process that has just started
+ * looks up all its callers at once, and the reads of one turn share a frame and a round of the quorum.
+ */
+const LOOKUPS_MAX = 4096;
 
 interface Entry {
   record: ApiKeyRecord;

@@ -29,8 +29,11 @@ const SESSION_CACHE_MS = 5000;
 const LOOKUP_MS_MAX = 1000;
 /** Most cached tokens. The oldest is dropped first. */
 const KNOWN_MAX = 20_000;
-/** Most concurrent lookups, so that many guessed ids do not cause as many reads. */
-const LOOKUPS_MAX = 64;
+/**
+ * Most concurrent lookups, which bounds the work for guessed ids. A process that has just started
+ * looks up all its callers at once, and the reads of one turn share a frame and a round of the quorum.
+ */
+const LOOKUPS_MAX = 4096;
 /**
  * Tokens that one principal can create per second at each gateway. Each is a record of the cluster for up to an hour, and
  * a key that may only read must not fill the disks.

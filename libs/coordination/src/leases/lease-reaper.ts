@@ -11,6 +11,8 @@ import { ALL_RECORDS, type LeaseRecord } from './lease-rows.ts';
 const POLL_MS = 200;
 /** Delays of a check up to this are no interruption, in milliseconds. */
 const JITTER_MS = 100;
+/** The shortest of this many probes counts as the round trip of the network. */
+const PROBES_KEPT = 8;
 /** The pause after a failure, in milliseconds. */
 const RETRY_MS = 1000;
 /** Leases that are being ended at the same time. Each can read a thousand keys. */
@@ -58,6 +60,8 @@ class Observation {
   #expired: (readonly [key: string, revision: number])[] = [];
   #ending = 0;
   #answeredMs = 0;
+  /** The durations of the latest successful reads, in milliseconds. */
+  #probesMs: readonly number[] = [];
   #cancelPoll: Cancel | undefined;
   #isStarted = false;
   #isClosed = false;
@@ -86,6 +90,11 @@ class Observation {
     return this.#transport.clock.monotonicMs();
   }
 
+  /** The longest usual time between two answers. A read can wait for the round of earlier reads before its own begins. */
+  get #usualGapMs(): number {
+    return POLL_MS + 2 * Math.min(...this.#probesMs);
+  }
+
   #change(change: Change): void {
     const { kind, key, revision, value } = change.record;
     const name = decodeUtf8(key) ?? '';
@@ -106,11 +115,13 @@ class Observation {
 
   async #load(): Promise<void> {
     for (let after: string | undefined; !this.#isClosed;) {
+      const beganMs = this.#nowMs;
       const { rows, isComplete } = await new Call(this.#transport, {}).scan<LeaseRecord>(ALL_RECORDS, {
         after,
         rowsMax: PAGE_ROWS,
       });
       this.#answeredMs = this.#nowMs;
+      this.#probesMs = [this.#answeredMs - beganMs];
       for (const { key, revision, value } of rows)
         this.#countdowns.renewed(key, revision, value.ttlMs, this.#answeredMs);
       if (isComplete) return;
@@ -124,9 +135,10 @@ class Observation {
 
   async #poll(): Promise<void> {
     try {
+      const usualGapMs = this.#usualGapMs;
       if (this.#countdowns.size > 0) await this.#probe();
       const nowMs = this.#nowMs;
-      const gapMs = nowMs - this.#answeredMs - POLL_MS;
+      const gapMs = nowMs - this.#answeredMs - usualGapMs;
       this.#answeredMs = nowMs;
       if (gapMs > JITTER_MS) this.#countdowns.interrupted(gapMs, nowMs);
       for (const [key, dueMs] of this.#attempts) if (dueMs <= nowMs) this.#attempts.delete(key);
@@ -143,9 +155,11 @@ class Observation {
     const { keyspace } = ALL_RECORDS;
     const call = new Call(this.#transport, {});
     const parts = this.#transport.parts(keyspace, START, END) ?? [{ start: START }];
+    const beganMs = this.#nowMs;
     await Promise.all(
       parts.map(({ start }) => call.execute({ kind: OpKind.getRevision, keyspace, key: start })),
     );
+    this.#probesMs = [...this.#probesMs, this.#nowMs - beganMs].slice(-PROBES_KEPT);
   }
 
   /** Begins nothing while the answer to a probe is overdue, because that can be an outage. */
@@ -153,7 +167,7 @@ class Observation {
     while (
       this.#ending < ENDING_MAX &&
       !this.#isClosed &&
-      this.#nowMs - this.#answeredMs <= POLL_MS + JITTER_MS
+      this.#nowMs - this.#answeredMs <= this.#usualGapMs + JITTER_MS
     ) {
       const next = this.#expired.pop();
       if (next === undefined) return;

@@ -52,6 +52,15 @@ export function encodeKeyspace(keyspace: KeyspaceRecord): Uint8Array {
   return encodeStoredValue(JSON_TYPE, encodeKeyspaceRecord(keyspace), 0);
 }
 
+/** What a node needs of the records of all active keyspaces. */
+interface KeyspaceRecords {
+  readonly keyspaces: readonly Keyspace[];
+  readonly retentions: readonly KeyspaceRetention[];
+  readonly leaderless: ReadonlyMap<KeyspaceId, LeaderlessReplication>;
+  readonly restoring: ReadonlySet<number>;
+  readonly nameFreed: ReadonlyMap<KeyspaceId, number>;
+}
+
 type CatalogContext = Pick<NodeContext, 'clock' | 'tree' | 'kernels' | 'buggify' | 'observer'>;
 
 /** The cluster's map according to this node, for clients: a hint that wrong-range and not-leader errors correct. */
@@ -73,6 +82,8 @@ export class Catalog implements Service {
   #keyspacesAt = -1;
   /** Revision of the last change of a record. */
   #keyspacesRevision = 0;
+  /** Only those that differ from the default. */
+  #retentions: readonly KeyspaceRetention[] = [];
   /** Reads of the keyspaces are numbered as they begin. */
   #readsBegun = 0;
   #readInstalled = 0;
@@ -231,12 +242,24 @@ export class Catalog implements Service {
     const at = this.#metaApplied;
     if (at === this.#keyspacesAt) return;
     const read = ++this.#readsBegun;
+    const changes = await this.#context.tree.get(dataKey(SYSTEM_KEYSPACE, KEYSPACE_CHANGES_KEY));
+    const revision = changes?.revision ?? 0;
+    // Most entries of `meta` are tokens, usage and audit records, whose cost must not grow with the number of keyspaces.
+    const isUnchanged = this.#keyspacesAt >= 0 && revision === this.#keyspacesRevision;
+    const records = isUnchanged ? undefined : await this.#readRecords();
+    // A later read has overtaken this one.
+    if (read < this.#readInstalled) return;
+    this.#readInstalled = read;
+    if (records !== undefined) this.#install(records, revision);
+    this.#keyspacesAt = at;
+    this.#retention.learn(this.#retentions, await this.#readHolds());
+  }
+
+  async #readRecords(): Promise<KeyspaceRecords> {
     const keyspaces: Keyspace[] = [];
     const retentions: KeyspaceRetention[] = [];
     const leaderless = new Map<KeyspaceId, LeaderlessReplication>();
     const restoring = new Set<number>();
-    const changes = await this.#context.tree.get(dataKey(SYSTEM_KEYSPACE, KEYSPACE_CHANGES_KEY));
-    const revision = changes?.revision ?? 0;
     const cursor = this.#context.tree.iterator({
       start: dataKey(SYSTEM_KEYSPACE, KEYSPACE_RECORDS.start),
       end: dataKey(SYSTEM_KEYSPACE, KEYSPACE_RECORDS.end),
@@ -251,15 +274,19 @@ export class Catalog implements Service {
         if (record.isRestoring === true) restoring.add(id);
         keyspaces.push({ ...keyspace, defaultTtlMs, keyBytesMax, valueBytesMax });
         const { retentionMs, replacedAt } = record;
-        retentions.push({ keyspace: keyspace.keyspaceId, retentionMs, replacedAt });
+        if (retentionMs > 0 || replacedAt !== undefined)
+          retentions.push({ keyspace: keyspace.keyspaceId, retentionMs, replacedAt });
       }
     } finally {
       cursor.close();
     }
-    const nameFreed = await this.#readNamesFreed(keyspaces);
-    // A later read has overtaken this one.
-    if (read < this.#readInstalled) return;
-    this.#readInstalled = read;
+    return { keyspaces, retentions, leaderless, restoring, nameFreed: await this.#readNamesFreed(keyspaces) };
+  }
+
+  #install(
+    { keyspaces, retentions, leaderless, restoring, nameFreed }: KeyspaceRecords,
+    revision: number,
+  ): void {
     this.#nameFreed = nameFreed;
     this.#names = new Map(keyspaces.map(({ keyspaceId: id, name }) => [id, name]));
     this.#keyspacesRevision = revision;
@@ -271,8 +298,7 @@ export class Catalog implements Service {
     this.#limited = new Map(limited.map((keyspace) => [keyspace.keyspaceId, keyspace]));
     if (leaderless.size + this.#leaderless.size > 0) this.#leaderless = leaderless;
     this.#restoring = restoring;
-    this.#keyspacesAt = at;
-    this.#retention.learn(retentions, await this.#readHolds());
+    this.#retentions = retentions;
   }
 }
 

@@ -40,7 +40,7 @@ import {
 const RETRY_MS = 30;
 /** Fraction of its deadline in which a transaction must be decided, so that the client gets a definite response. */
 const DECIDE_WITHIN = 0.9;
-/** Longest time for which an attempt keeps locks while another range does not respond, in milliseconds. */
+/** Longest time for which an attempt keeps locks without progress, in milliseconds. Its whole duration grows with its ranges. */
 const HOLD_MS_MAX = 2000;
 /** Longest wait of a read-only transaction for a range, in milliseconds, before it looks for its leader again. */
 const READ_MS_MAX = 1000;
@@ -134,8 +134,8 @@ export class RunningTransaction {
   #lastFailure: ErrorCode = 'HF_UNAVAILABLE';
   /** When the next attempt begins, monotonic milliseconds; infinite: one is running. */
   #retryAtMs = Number.POSITIVE_INFINITY;
-  /** When the first range has locked its keys, monotonic milliseconds; infinite: none has. */
-  #holdsSinceMs = Number.POSITIVE_INFINITY;
+  /** When the attempt last got a lock or began to claim values, monotonic milliseconds; infinite: it holds nothing. */
+  #progressedAtMs = Number.POSITIVE_INFINITY;
   #isOver = false;
 
   constructor(request: TransactionRequest, node: TransactionContext) {
@@ -155,7 +155,7 @@ export class RunningTransaction {
     if (!this.#request.replica.isLeader) this.#fail('not-leader');
     else if (nowMs >= this.#endsAtMs || !this.#request.wants()) this.#giveUp(this.#lastFailure);
     else if (nowMs >= this.#retryAtMs) this.#attempt();
-    else if (nowMs - this.#holdsSinceMs > HOLD_MS_MAX) this.#restart(RETRY_MS);
+    else if (nowMs - this.#progressedAtMs > HOLD_MS_MAX) this.#restart(RETRY_MS);
   }
 
   #attempt(): void {
@@ -177,7 +177,7 @@ export class RunningTransaction {
     this.#claims = undefined;
     this.#granted = undefined;
     this.#isClaimed = false;
-    this.#holdsSinceMs = Number.POSITIVE_INFINITY;
+    this.#progressedAtMs = Number.POSITIVE_INFINITY;
     this.#readAt = undefined;
     const takesNoLocks = parts.length > 1 && this.#overtaken < OVERTAKEN_MAX && isReadOnly(transaction);
     if (takesNoLocks || this.#request.avoidsLog === true) {
@@ -262,7 +262,7 @@ export class RunningTransaction {
       else this.#giveUp(failure);
       return;
     }
-    this.#holdsSinceMs = Math.min(this.#holdsSinceMs, this.#node.context.clock.monotonicMs());
+    this.#progressedAtMs = this.#node.context.clock.monotonicMs();
     // The revision of the transaction is above every offer.
     this.#node.context.hybridClock.observe(revision);
     this.#votes[part] = decodeVote(content);
@@ -351,7 +351,7 @@ export class RunningTransaction {
     const claimed = [...checked, ...changes.flatMap((change) => change.claimed)];
     const isRequested = claimed.length > 0;
     if (isRequested) {
-      this.#holdsSinceMs = Math.min(this.#holdsSinceMs, clock.monotonicMs());
+      this.#progressedAtMs = clock.monotonicMs();
       const host = { clock, tree, hybridClock, locator, calls };
       const anchor = this.#own?.keys[0].key ?? EMPTY_BYTES;
       this.#claims = new ClaimLocks(host, replica, id, anchor, this.#endsAtMs);

@@ -225,7 +225,7 @@ export class RangeFeed implements ChangeListener {
   /** Sends due progress marks, ends stalled watchers, and continues on connections that can accept data again. */
   tick(): void {
     const nowMs = this.#host.nowMs();
-    const due = new Map<WatchPort, Watcher[]>();
+    const due: Watcher[] = [];
     for (const watcher of this.#watchers.all()) {
       const { blockedMs, live } = watcher;
       if (blockedMs !== undefined && nowMs - blockedMs > this.#host.limits.stallMsMax) {
@@ -234,10 +234,11 @@ export class RangeFeed implements ChangeListener {
           detail: `the client accepted no changes for ${Math.round(nowMs - blockedMs)} ms`,
         });
       } else if (live && watcher.position < this.#head && nowMs - watcher.toldMs >= watcher.progressMs) {
-        due.set(watcher.port, [...(due.get(watcher.port) ?? []), watcher]);
+        due.push(watcher);
       }
     }
-    for (const watchers of due.values()) this.#send(watchers, [], this.#head);
+    for (const watchers of Map.groupBy(due, ({ port }) => port).values())
+      this.#send(watchers, [], this.#head);
     this.#pump();
   }
 

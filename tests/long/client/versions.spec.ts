@@ -92,7 +92,7 @@ describe('version 2 among version 1, over TCP', () => {
   it('a hello and a batch with fields of version 2 are understood', async () => {
     const holder = cluster.nodes.find((node) => node.self.versionMax === 2)!;
     for (const node of cluster.nodes) {
-      const both = encodeHello(pureKernels, 1, clientHello({ versionMax: 2 }));
+      const both = encodeHello(pureKernels, 1, clientHello({ versionMin: 1, versionMax: 2 }));
       const peer = await RawPeer.open(node.address);
       const payload = helloWithZone(both.subarray(FRAME_HEADER_BYTES), 5);
       peer.send(encodeFrame(pureKernels, { type: FrameType.hello, requestId: 1, version: 1 }, payload));

@@ -1,7 +1,6 @@
-import type { Client, ClusterRange } from '@holdfast/client';
+import { type Client, type ClusterRange, HoldfastError } from '@holdfast/client';
 import { type NodeId, nodeId, rangeId } from '@holdfast/io';
 import { type Command, InvalidArgumentError } from 'commander';
-import { ClusterError } from '../cluster-error.ts';
 import { columns } from '../columns.ts';
 import {
   connectionOptions,
@@ -11,6 +10,7 @@ import {
   withClient,
 } from '../connection.ts';
 import type { Output } from '../output.ts';
+import { toClusterError } from '../client-error.ts';
 
 /** A range with the names of its keyspaces. */
 interface RangeRow {
@@ -121,7 +121,7 @@ function keyOptions(command: Command): Command {
 
 async function findRange(client: Client, name: string, key: string): Promise<ClusterRange> {
   const keyspace = (await client.keyspaces.list()).find((one) => one.name === name);
-  if (keyspace === undefined) throw new ClusterError({ status: 404, code: 'HF_KEYSPACE_NOT_FOUND' });
+  if (keyspace === undefined) throw toClusterError(new HoldfastError('HF_KEYSPACE_NOT_FOUND'));
   const wanted = { keyspace: keyspace.id, key: new TextEncoder().encode(key) };
   // The last range that does not begin after the key.
   return (await client.cluster.fetchRanges()).findLast(({ start }) => compare(start, wanted) <= 0)!;

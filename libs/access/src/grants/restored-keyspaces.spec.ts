@@ -16,12 +16,29 @@ it('a grant follows its keyspace through restores, but not to a later keyspace o
   });
   const idWith = async (record: object): Promise<number | undefined> => {
     [nowMs, json] = [nowMs + 10_000, record];
-    return (await source.find('token', digestToken('token')))?.principal.grants[0].keyspaceId;
+    return (await source.find('token', digestToken('token')))?.principal.grants.at(0)?.keyspaceId;
   };
   expect(await idWith({ id: 5 })).toBe(5);
   expect(await idWith({ id: 8, origin: 5 })).toBe(8);
   expect(await idWith({ id: 9, origin: 5 })).toBe(9);
   // Deleted and created again, and then restored.
-  expect(await idWith({ id: 10 })).toBe(9);
-  expect(await idWith({ id: 11, origin: 10 })).toBe(9);
+  expect(await idWith({ id: 10 })).toBeUndefined();
+  expect(await idWith({ id: 11, origin: 10 })).toBeUndefined();
+});
+
+it('a grant that has ended does not hide the keys of another one', async () => {
+  const records = { get: async () => ({ json: { id: 6 } }) as SystemRecord };
+  const grants = [
+    toGrant({ role: 'admin', keyspace: 'users', prefix: '', keyspaceId: keyspaceId(5) }),
+    toGrant({ role: 'write', keyspace: 'users*', prefix: 'public/' }),
+  ];
+  const caller = new Caller({ id: 'key', tenant: 'acme', grants, limits: {} });
+  const source = new RestoredKeyspaces(records, { monotonicMs: () => 0 }).following({ find: () => caller });
+  const found = await source.find('token', digestToken('token'));
+  expect(found?.grantedRows('read', 'users')).toMatchObject({
+    keyspace: 'users',
+    keys: [{ start: grants[1].start }],
+  });
+  // It keeps its budget.
+  expect(await source.find('token', digestToken('token'))).toBe(found);
 });

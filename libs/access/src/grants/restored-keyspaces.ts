@@ -14,11 +14,11 @@ const LOOKUP_MS_MAX = 1000;
 /** Most cached names. The oldest is dropped first. */
 const KNOWN_MAX = 10_000;
 
-const recordSchema = z.object({ id: z.int().positive(), origin: z.int().positive() });
+const recordSchema = z.object({ id: z.int().positive(), origin: z.int().positive().optional() });
 const text = new TextDecoder();
 
 interface Entry {
-  /** Undefined unless a restore has replaced the keyspace. */
+  /** Undefined while no keyspace has the name. `origin` is absent unless a restore has replaced it. */
   ids: z.output<typeof recordSchema> | undefined;
   /** Monotonic. */
   readAtMs: number;
@@ -28,6 +28,7 @@ interface Entry {
 /**
  * Keeps grants valid when a restore replaces their keyspace. A grant is bound to the id of a keyspace, and a restore gives the
  * name another id. Ids only grow, so every id that the name has had since the `origin` of its record is of the same keyspace.
+ * A grant for an earlier id has ended. It is removed, so that it does not bind the other grants of its caller to that id.
  */
 export class RestoredKeyspaces {
   readonly #records: Pick<SystemRecords, 'get'>;
@@ -65,22 +66,24 @@ export class RestoredKeyspaces {
   }
 
   #rebind(original: Caller): Caller {
-    const caller = this.#rebound.get(original) ?? original;
-    const { principal } = caller;
-    if (principal.grants.every((grant) => this.#current(grant) === grant)) return caller;
-    const rebound = new Caller({
-      ...principal,
-      grants: principal.grants.map((grant) => this.#current(grant)),
-    });
+    const { principal } = original;
+    if (principal.grants.every((grant) => this.#current(grant) === grant)) return original;
+    const grants = principal.grants.flatMap((grant) => this.#current(grant) ?? []);
+    const known = this.#rebound.get(original);
+    const knownGrants = known?.principal.grants ?? [];
+    const isSame = (grant: Grant, i: number): boolean => grant.keyspaceId === knownGrants[i].keyspaceId;
+    if (known !== undefined && grants.length === knownGrants.length && grants.every(isSame)) return known;
+    const rebound = new Caller({ ...principal, grants });
     this.#rebound.set(original, rebound);
     return rebound;
   }
 
-  #current(grant: Grant): Grant {
+  /** Undefined: the grant has ended. */
+  #current(grant: Grant): Grant | undefined {
     const bound = grant.keyspaceId;
     const ids = bound === undefined ? undefined : this.#known.get(grant.keyspace)?.ids;
-    if (bound === undefined || ids === undefined || bound < ids.origin || bound >= ids.id) return grant;
-    return { ...grant, keyspaceId: keyspaceId(ids.id) };
+    if (bound === undefined || ids === undefined || bound >= ids.id) return grant;
+    return bound < (ids.origin ?? ids.id) ? undefined : { ...grant, keyspaceId: keyspaceId(ids.id) };
   }
 
   /** Returns a promise when the caller must wait for the record. */

@@ -29,7 +29,7 @@ export class RestStatements implements StatementRunner {
   }
 
   async page(given: StatementRequest): Promise<StatementPage> {
-    const { text, parameters, cursor, atomic, rowsMax = 1000, deadlineMs } = given;
+    const { text, parameters, cursor, atomic, rowsMax = 1000, deadlineMs, signal } = given;
     const refusal = revisionRefusal(given);
     if (refusal !== undefined) throw refusal;
     const kind = classifyStatement(text);
@@ -60,7 +60,7 @@ export class RestStatements implements StatementRunner {
         encode: () => request,
         decode: (answer) => (answer.header('holdfast-revision') === undefined ? undefined : answer),
       },
-      { deadlineMs },
+      { deadlineMs, signal },
     );
     const lines = (decodeUtf8(body) ?? '').trimEnd().split('\n');
     const end = parseJson(utf8(lines.pop() ?? ''))?.['end'] as Partial<StatementPage> | undefined;

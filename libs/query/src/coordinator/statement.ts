@@ -1,5 +1,5 @@
 import type { KeyInterval, KeyspaceId, Revision } from '@holdfast/io';
-import type { IdempotencyScope } from '@holdfast/transport';
+import type { AbortSignalLike, IdempotencyScope } from '@holdfast/transport';
 import type { PlanStep } from '../plan/explain.ts';
 import type { StatementKind } from '../plan/plan-statement.ts';
 import type { Consistency } from '@holdfast/wire';
@@ -29,6 +29,8 @@ export interface StatementRequest {
   /** Reads the state at this revision; default: the latest one. */
   readonly revision?: number | undefined;
   readonly deadlineMs?: number | undefined;
+  /** Cancels the request to a gateway, and its retries. The coordinator itself finishes a page that it has begun. */
+  readonly signal?: AbortSignalLike | undefined;
   /**
    * For INSERT, UPDATE and DELETE: each row is changed once, even if the statement is repeated with this key. With the key of another
    * request, the statement fails with `HF_IDEMPOTENCY_MISMATCH`.

@@ -272,6 +272,7 @@ export const STATEMENTS: Signatures<StatementRunner> = {
         cursor: string,
         rowsMax: integer(1),
         isStreamed: boolean,
+        signal,
         atomic: oneOf(false),
         consistency,
         maxStalenessMs: number,

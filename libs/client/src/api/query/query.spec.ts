@@ -27,3 +27,23 @@ it('sends no changed number', () => {
   expect(query(Number.NaN)).toThrow(expect.objectContaining({ code: 'HF_BAD_REQUEST' }) as Error);
   expect(query(2n ** 70n)).not.toThrow();
 });
+
+it.each([
+  ['SELECT key FROM default', 'not_applied'],
+  ['DELETE FROM default WHERE TRUE', 'unknown'],
+])('ends when its signal is aborted: %s', async (text, outcome) => {
+  const controller = new AbortController();
+  let sent = 0;
+  const runner = {
+    page() {
+      sent++;
+      controller.abort();
+      return new Promise<never>(() => undefined);
+    },
+  };
+  const run = (): Promise<unknown> =>
+    queryOver(runner, { text, parameters: [] }, { signal: controller.signal }).all();
+  await expect(run()).rejects.toMatchObject({ code: 'HF_CANCELLED', outcome });
+  await expect(run()).rejects.toMatchObject({ code: 'HF_CANCELLED', outcome: 'not_applied' });
+  expect(sent).toBe(1);
+});

@@ -3,9 +3,10 @@ import { parseExactJson, stringifyExactJson } from '@holdfast/json';
 import {
   type ChangedRows,
   classifyStatement,
-  sumOfChanges,
   type StatementPage,
+  type StatementRequest,
   type StatementRunner,
+  sumOfChanges,
 } from '@holdfast/query';
 import { describe } from '@holdfast/transport';
 import { badRequest, Consistency, HoldfastError } from '@holdfast/wire';
@@ -238,9 +239,8 @@ export function queryOver<T>(
     async function* () {
       let cursor = start;
       do {
-        if (signal?.aborted === true) throw new HoldfastError('HF_CANCELLED', { cause: signal.reason });
         // The first page is small, for a short delay. Further pages are large, for fewer requests.
-        const page = await runner.page({ ...request, cursor, isStreamed: cursor !== start });
+        const page = await loadPage(runner, { ...request, signal, cursor, isStreamed: cursor !== start });
         yield page;
         ({ cursor } = page);
       } while (cursor !== undefined);
@@ -248,6 +248,24 @@ export function queryOver<T>(
     bigint,
     abort,
   );
+}
+
+/** Ends as soon as the signal of the request is aborted, although the cluster may still finish the page. */
+function loadPage(runner: StatementRunner, request: StatementRequest): Promise<StatementPage> {
+  const { signal, text } = request;
+  if (signal === undefined) return runner.page(request);
+  return new Promise((resolve, reject) => {
+    const cancel = (outcome: 'unknown' | 'not_applied'): void =>
+      reject(new HoldfastError('HF_CANCELLED', { outcome, cause: signal.reason }));
+    if (signal.aborted) return cancel('not_applied');
+    const onAbort = (): void =>
+      cancel(['read', 'explain'].includes(classifyStatement(text)) ? 'not_applied' : 'unknown');
+    signal.addEventListener('abort', onAbort);
+    void runner
+      .page(request)
+      .then(resolve, reject)
+      .finally(() => signal.removeEventListener('abort', onAbort));
+  });
 }
 
 /** Whether a statement changes rows or indexes. */

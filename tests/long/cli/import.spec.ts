@@ -139,7 +139,8 @@ describe.each([
   it('does not continue the scan of an export in another keyspace of the same name', async () => {
     const keyspace = `rescanned-${name}`;
     await holdfast('keyspace', 'create', keyspace);
-    const rows = Array.from({ length: 1001 }, (_, i) => ({ key: `k${i}`, text: 'x' }));
+    // A scan reads one page ahead.
+    const rows = Array.from({ length: 2001 }, (_, i) => ({ key: `k${i}`, text: 'x' }));
     await holdfast('import', createFile(keyspace, rows), '-k', keyspace);
     const url = environment().HOLDFAST_URL;
     await using store = await ClientStore.open(name === 'http' ? { url, token: cluster.rootKey } : { url });

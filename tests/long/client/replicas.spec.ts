@@ -5,6 +5,7 @@ import { StoreNodes } from '../../framework/store-nodes.ts';
 import { connectToNodes } from '../../framework/patient-client.ts';
 
 const ROWS = 12_000;
+const BATCH_ROWS = 500;
 const nodes = [1, 2, 3].map(nodeId);
 
 let cluster: StoreNodes;
@@ -13,7 +14,11 @@ let keyspace: KeyspaceId;
 beforeAll(async () => {
   cluster = await StoreNodes.start();
   db = await connectToNodes(cluster.target);
-  await db.keyspace('default').setMany(Array.from({ length: ROWS }, (_, i) => [`row/${i}`, i] as const));
+  // The nodes share an event loop, so a long turn of one delays the heartbeats of all.
+  for (let first = 0; first < ROWS; first += BATCH_ROWS)
+    await db
+      .keyspace('default')
+      .setMany(Array.from({ length: BATCH_ROWS }, (_, i) => [`row/${first + i}`, i] as const));
   keyspace = (await db.keyspaces.describe('default'))?.id as KeyspaceId;
 });
 afterAll(async () => {

@@ -88,6 +88,8 @@ export const MAP_DOUBT_MS = 2 * MAP_AGE_MAX_MS;
 export const MAP_TIMEOUT_MS = 300;
 /** The same for a linearizable map, for which the node asks the leader of `meta`, and that leader a majority. */
 export const LINEARIZABLE_MAP_TIMEOUT_MS = 1500;
+/** Both timeouts grow with each round in which no node has sent a map, up to this factor. */
+export const MAP_TIMEOUT_FACTOR_MAX = 10;
 /** Delay between failed requests for the map (full jitter). */
 export const MAP_RETRY_MS = { base: 10, cap: 500 } as const;
 /** Connections that are opened in advance when the nodes are known. */

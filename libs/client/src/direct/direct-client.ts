@@ -16,14 +16,13 @@ import {
 import { type LeaseReaper, startLeaseReaper } from '@holdfast/coordination';
 import { EMPTY_BYTES, type KeyInterval, type KeyspaceId } from '@holdfast/io';
 import { QueryCoordinator } from '@holdfast/query';
-import {
-  type AbortSignalLike,
-  type ClusterTopology,
-  type DataOperation,
-  type Operation,
-  type OpResult,
-  type OpSink,
-  type Transport,
+import type {
+  AbortSignalLike,
+  ClusterTopology,
+  Operation,
+  OpResult,
+  OpSink,
+  Transport,
 } from '@holdfast/transport';
 import {
   DIRECT_CLUSTER,
@@ -114,8 +113,9 @@ export class DirectClient extends Client {
   }
 
   /** Like {@link Client.execute}, for operations of all kinds. */
-  override execute(operation: Operation, signal?: AbortSignalLike): Promise<OpResult> {
-    return super.execute(operation as DataOperation, signal);
+  override execute(operation: Operation, signal?: AbortSignalLike): Promise<OpResult>;
+  override execute(...given: Parameters<Client['execute']>): Promise<OpResult> {
+    return super.execute(...given);
   }
 
   /** {@link execute} without a promise: `sink` is called once with `tag`, and never before this returns. */

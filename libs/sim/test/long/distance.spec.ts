@@ -1,10 +1,10 @@
 /** Clusters in which every message takes 80 ms, as between distant zones. */
 import type { DirectClient } from '@holdfast/client/direct';
 import { expect, it } from 'vitest';
-import { type CoordinationCluster, inCluster } from '../../testing/coordination-cluster.ts';
+import { CoordinationCluster, inCluster } from '../../testing/coordination-cluster.ts';
 
 const ONE_WAY_MS = 80;
-const LATENCY = { minMs: ONE_WAY_MS, meanMs: ONE_WAY_MS + 2, spikes: 0, bandwidth: 100_000 };
+const LATENCY = { minMs: ONE_WAY_MS, meanMs: 2, spikes: 0, bandwidth: 100_000 };
 const PATIENT = { deadlineMs: 60_000 };
 
 function atDistance(test: (db: DirectClient, world: CoordinationCluster) => Promise<void>): Promise<void> {
@@ -20,14 +20,28 @@ it('a transaction that locks many ranges one after the other commits', () =>
       names
         .reduce((atomic, name) => atomic.set(name, value), client.keyspace('default').atomic())
         .commit(PATIENT);
+    // The new ranges elect their leaders.
+    await world.sleep(20_000);
     const other = world.open().db;
     await other.ready();
     // The two conflict, so at least one of them takes its locks in order.
+    const beganMs = world.nowMs;
     const both = await Promise.all([write(db, 1), write(other, 2)]);
     expect(both).toMatchObject([{ committed: true }, { committed: true }]);
+    const roundTrips = (world.nowMs - beganMs) / (2 * ONE_WAY_MS);
+    expect(roundTrips).toBeLessThan(2 * names.length);
     expect(await write(db, 3)).toMatchObject({ committed: true });
     expect((await keys.getMany(names, PATIENT)).map((item) => item?.value)).toEqual(names.map(() => 3));
   }));
+
+it('a client on another continent gets its map', async () => {
+  const world = new CoordinationCluster().start();
+  const { db, host } = world.open();
+  for (const { address } of world.cluster.servers)
+    world.cluster.network.link(address.split(':')[0], host).clogMs = 400;
+  await world.within(db.ready(20_000));
+  expect(await world.within(db.keyspace('default').get('a', PATIENT))).toBeUndefined();
+});
 
 it('the shortest lease ends when nobody renews it', () =>
   atDistance(async (db, world) => {

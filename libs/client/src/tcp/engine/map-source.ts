@@ -1,5 +1,10 @@
 import { type Cancel, type Clock, type Random, fullJitterMs } from '@holdfast/io';
-import { LINEARIZABLE_MAP_TIMEOUT_MS, MAP_TIMEOUT_MS, MAP_RETRY_MS } from '../../base/limits.ts';
+import {
+  LINEARIZABLE_MAP_TIMEOUT_MS,
+  MAP_RETRY_MS,
+  MAP_TIMEOUT_FACTOR_MAX,
+  MAP_TIMEOUT_MS,
+} from '../../base/limits.ts';
 import type { NodeLink } from '../link/node-link.ts';
 import { OpList } from './op-list.ts';
 import type { PendingOp } from './pending-op.ts';
@@ -130,7 +135,9 @@ export class MapSource {
         this.#isLinearizable = isLinearizable;
         this.#stopTimer();
         this.#cancelTimer = clock.schedule(
-          isLinearizable ? LINEARIZABLE_MAP_TIMEOUT_MS : MAP_TIMEOUT_MS,
+          // A distant node, or a large map, would exceed a fixed timeout every time.
+          (isLinearizable ? LINEARIZABLE_MAP_TIMEOUT_MS : MAP_TIMEOUT_MS) *
+            Math.min(1 + this.#failures, MAP_TIMEOUT_FACTOR_MAX),
           () => {
             link.cancelMapRequest();
             this.failed(link);

@@ -245,7 +245,8 @@ export class Catalog implements Service {
     const changes = await this.#context.tree.get(dataKey(SYSTEM_KEYSPACE, KEYSPACE_CHANGES_KEY));
     const revision = changes?.revision ?? 0;
     // Most entries of `meta` are tokens, usage and audit records, whose cost must not grow with the number of keyspaces.
-    const isUnchanged = this.#keyspacesAt >= 0 && revision === this.#keyspacesRevision;
+    // Before the first change, there is the default keyspace, or nothing while this node waits for its copy of `meta`.
+    const isUnchanged = revision > 0 && revision === this.#keyspacesRevision;
     const records = isUnchanged ? undefined : await this.#readRecords();
     // A later read has overtaken this one.
     if (read < this.#readInstalled) return;

@@ -1,6 +1,6 @@
 import { EncryptedDirectory } from '@holdfast/encryption';
 import { masterKeys, newKey } from '@holdfast/encryption/testing';
-import type { DiskLock } from '@holdfast/io';
+import { type Clock, DiskError, type DiskLock, sleep } from '@holdfast/io';
 import { DATA_LAYOUT } from '@holdfast/store';
 import { expect, it } from 'vitest';
 import { DATA_DIRECTORY } from '../../src/cluster/directories.ts';
@@ -11,12 +11,28 @@ const [FIRST_KEY, SECOND_KEY] = [newKey(), newKey()];
 /** Seeds of each world. `ENCRYPTED_SEEDS=50` searches for longer. */
 const SEEDS = Number(process.env['ENCRYPTED_SEEDS'] ?? 2);
 
+const RETRY_MS = 100;
+
 /** Converts its tables in the background, as the disk of a data node does. */
 class ConvertingDirectory extends EncryptedDirectory {
+  readonly #clock: Clock;
+
+  constructor(options: ConstructorParameters<typeof EncryptedDirectory>[0] & { readonly clock: Clock }) {
+    super(options);
+    this.#clock = options.clock;
+  }
+
   override async lock(directory: string): Promise<DiskLock> {
-    const lock = await super.lock(directory);
-    if (directory === DATA_DIRECTORY) void this.convert();
-    return lock;
+    try {
+      const lock = await super.lock(directory);
+      if (directory === DATA_DIRECTORY) void this.convert();
+      return lock;
+    } catch (error) {
+      // Encryption cannot be turned on while the disk is full. An operator would try again when it has space.
+      if (!(error instanceof DiskError) || error.operation !== 'encrypt') throw error;
+      await sleep(this.#clock, RETRY_MS);
+      return this.lock(directory);
+    }
   }
 }
 

@@ -5,6 +5,9 @@ import { WideTransactionWorkload } from '../../src/workloads/wide-transaction-wo
 import type { Workload } from '../../src/workloads/workload.ts';
 import type { Cluster } from '../../src/rig/cluster.ts';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
+import { CoordinationCluster, inCluster } from '../../testing/coordination-cluster.ts';
+
+const PATIENT = { deadlineMs: 60_000 };
 
 /** Runs only the setup and the final check of a workload, without any fault. @param minMs the latency in each direction */
 async function check(minMs: number, create: (cluster: Cluster) => Workload): Promise<void> {
@@ -20,20 +23,34 @@ describe.each([
   {
     title: 'two conflicting transactions over 20 ranges both commit',
     create: (cluster: Cluster) => new WideTransactionWorkload(cluster, 20),
-    stall: 'liveness-transaction',
   },
   {
     title: 'a lease of 500 ms ends when nobody renews it',
     create: ({ clock }: Cluster) => new LeaseWorkload(clock),
-    stall: 'liveness-lease',
   },
-])('$title', ({ create, stall }) => {
-  it('on a fast network', async () => {
-    await expect(check(1, create)).resolves.toBeUndefined();
+])('$title', ({ create }) => {
+  it.each([1, 80])('with a latency of %i ms', async (minMs) => {
+    await expect(check(minMs, create)).resolves.toBeUndefined();
   });
+});
 
-  // A known fault of the store. When it is repaired, this test fails, and then requires the same as the one above.
-  it('but not yet with a latency of 80 ms', async () => {
-    await expect(check(80, create)).rejects.toThrow(stall);
-  });
+it('a lease that is renewed lasts with a latency of 80 ms', () =>
+  inCluster(
+    async (db, world) => {
+      // The first lease of a cluster creates the keyspace of all leases, which takes many round trips.
+      await db.coordination.grantLease(500, PATIENT);
+      const lease = await db.lease({ ttlMs: 3000, ...PATIENT });
+      await world.sleep(30_000);
+      expect(await db.coordination.renewLease(lease.id, PATIENT)).toMatchObject({ ttlMs: 3000 });
+    },
+    { latency: { minMs: 80, meanMs: 2, spikes: 0, bandwidth: 100_000 } },
+  ));
+
+it('a client gets its map although every response takes 400 ms', async () => {
+  const world = new CoordinationCluster().start();
+  const { db, host } = world.open();
+  for (const { address } of world.cluster.servers)
+    world.cluster.network.link(address.split(':')[0], host).clogMs = 400;
+  await world.within(db.ready(20_000));
+  expect(await world.within(db.keyspace('default').get('a', PATIENT))).toBeUndefined();
 });

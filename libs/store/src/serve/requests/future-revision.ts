@@ -4,7 +4,8 @@ import type { NodeTime } from '../../base/time/node-time.ts';
 
 /** An operation at a future revision is worth repeating if that is at most this far away, in milliseconds. */
 const FUTURE_MS_MAX = 10_000;
-const UNSETTLED_RETRY_MS = 100;
+/** The attempts of a client must outlast the three seconds after which a node without a majority accepts leaderless writes. */
+const UNSETTLED_RETRY_MS = 400;
 
 /** Rejects an operation that depends on the time, at a node that does not know it yet. Another replica may serve it. */
 export function refuseUnsettled(call: DataCall, op: number): void {

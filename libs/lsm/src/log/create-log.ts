@@ -9,7 +9,7 @@ const DRAFT_NAME = 'spare-0.log';
 export const CREATED_TAIL: LogTail = {
   segment: 1,
   offset: SEGMENT_HEADER_BYTES,
-  group: 1,
+  group: 0,
   sealed: false,
   torn: false,
 };

@@ -40,7 +40,7 @@ export function isBefore(a: LogPosition, b: LogPosition): boolean {
 export interface LogTail {
   readonly segment: number;
   readonly offset: number;
-  /** Number of the last group, as u32. */
+  /** Number of the last complete group, as u32. */
   readonly group: number;
   /** The last segment has a seal, so the next record needs a new segment. */
   readonly sealed: boolean;
@@ -93,7 +93,7 @@ export async function recoverLog(
 }
 
 /**
- * Finds the end of a log without changing it. Only the last segment is read.
+ * Finds the end of a log without changing it. Usually, only the last segment is read.
  * @returns undefined when the directory has no segment. @throws CorruptionError; DiskError, also for a missing directory.
  */
 export async function readLogTail(
@@ -102,7 +102,14 @@ export async function readLogTail(
   kernels: Kernels,
 ): Promise<LogTail | undefined> {
   const segments = await listSegments(disk, directory);
-  return recoverLog({ disk, directory, kernels, onRecord: () => undefined }, segments.slice(-1));
+  const options = { disk, directory, kernels, onRecord: () => undefined };
+  try {
+    return await recoverLog(options, segments.slice(-1));
+  } catch (error) {
+    if (!(error instanceof CorruptionError)) throw error;
+    // If the first group of the segment is torn, only the previous segment shows its number.
+    return recoverLog(options, segments.slice(-2));
+  }
 }
 
 async function recoverSegment(
@@ -154,7 +161,8 @@ async function recoverSegment(
     );
   }
   const torn = end > offset;
-  return { segment, offset, group: damagedGroup, sealed: false, torn };
+  // The next write takes the number that is expected here. With a higher one, its own remains would count as a proof.
+  return { segment, offset, group: (damagedGroup - 1) >>> 0, sealed: false, torn };
 }
 
 /** Start of the zeros at the end of a segment, but not before `from`. */

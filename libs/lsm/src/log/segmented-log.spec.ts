@@ -5,6 +5,7 @@ import { noDiskFaults, SimDisk } from '@holdfast/sim';
 import { describe, expect, it } from 'vitest';
 import { CorruptionError } from '../errors.ts';
 import type { SegmentedLogOptions } from './log-options.ts';
+import { readLogTail } from './log-recovery.ts';
 import { SegmentedLog } from './segmented-log.ts';
 
 const DIRECTORY = '/log';
@@ -262,6 +263,43 @@ describe('SegmentedLog', () => {
     const after: string[] = [];
     await (await open(disk, after, 64 * 1024)).close();
     expect(after).toEqual([...found, '1:another']);
+  });
+
+  it.each([
+    { title: 'a restart', cutsGroup: false },
+    { title: 'a restart that has cut a group in two', cutsGroup: true },
+  ])('cuts the first group after $title if only its end has reached the disk', async ({ cutsGroup }) => {
+    const disk = new SimDisk({ seed: 1 });
+    const log = await open(disk, []);
+    await write(log, 'record number 0', 'record number 1');
+    await log.close();
+    const { inode } = [...disk.files()].find(({ path }) => path.endsWith('01.log'))!;
+    const damage = (record: number): void => inode.flipBit(64 + record * 32 + 20, 2);
+    if (cutsGroup) damage(1);
+    const kept: string[] = [];
+    const again = await open(disk, kept);
+    await write(again, 'record number 2', 'record number 3');
+    await again.close();
+    damage(kept.length);
+    const found: string[] = [];
+    await (await open(disk, found)).close();
+    expect(found).toEqual(kept);
+  });
+
+  it('finds its end when only the end of the first group of a segment has reached the disk', async () => {
+    const disk = new SimDisk({ seed: 1 });
+    const log = await open(disk, []);
+    await write(log, 'x'.repeat(1000));
+    await write(log, 'x'.repeat(2000));
+    await write(log, 'x'.repeat(2000), 'last');
+    await log.close();
+    const { inode } = [...disk.files()].find(({ path }) => path.endsWith('02.log'))!;
+    inode.flipBit(64 + 20, 2);
+    expect(await readLogTail(disk, DIRECTORY, pureKernels)).toMatchObject({
+      segment: 2,
+      offset: 64,
+      torn: true,
+    });
   });
 
   it('refuses a missing segment', async () => {

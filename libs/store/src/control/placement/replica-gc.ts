@@ -21,9 +21,11 @@ import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
 import type { RangeScanner } from '../../range/range-scanner.ts';
 import { unclaimed } from '../../base/key-spans.ts';
-import { listSpans } from '../../base/tree-keys.ts';
+import { DATA_KEYS_END, dataKey, listSpans } from '../../base/tree-keys.ts';
 import type { PlacementRecords } from './placement-records.ts';
 import { isConfDurable } from './range-report.ts';
+import { coverKeys } from './known-ranges.ts';
+import { SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
 
 /** Ticks between two polls. */
 const POLL_TICKS = 40;
@@ -101,8 +103,17 @@ export class ReplicaGc implements Service {
    */
   #isAbandoned(replica: Replica): boolean {
     const { id, descriptor, applier, raft, log } = replica;
-    if (descriptor.generation > 0 || log.lastIndex() > 0 || applier.applying || raft.hasReady()) return false;
-    return (this.#silent.get(replica) ?? 0) >= SILENT_POLLS && !this.#parts.records.ranges.has(id);
+    if (descriptor.generation > 0 || applier.applying || raft.hasReady()) return false;
+    if ((this.#silent.get(replica) ?? 0) < SILENT_POLLS || this.#parts.records.ranges.has(id)) return false;
+    // A new range can need entries that this node has acknowledged, so they are kept unless it has certainly ended.
+    return log.lastIndex() === 0 || (raft.stable === raft.last && this.#hasAllKeys());
+  }
+
+  /** Whether the other replicas leave no key for a range that was once created on this node. */
+  #hasAllKeys(): boolean {
+    const descriptors = Array.from(this.#parts.ranges.values(), ({ descriptor }) => descriptor);
+    const bounds = descriptors.filter(({ generation }) => generation > 0);
+    return coverKeys(bounds, dataKey(SYSTEM_KEYSPACE, EMPTY_BYTES), DATA_KEYS_END);
   }
 
   /** A replica without a state has no election timer, so it remembers its leader even when the range has ended. */

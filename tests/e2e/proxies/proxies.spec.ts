@@ -131,19 +131,25 @@ it('finds nothing without a proxy', async () => {
   expect(await doctor(cluster.gatewayUrl)).toEqual([]);
 });
 
-describe.each(PROXIES)('$name', (proxy) => {
-  it(
-    'changes nothing with the configuration of the guide',
-    { ...skipIf(!isInstalled(proxy.program), `needs ${proxy.program}`), timeout: 3 * WAIT_MS_MAX },
-    async () => {
-      try {
-        expect(await doctor(await start(proxy), '--hold', proxy.hold ?? '0s')).toEqual([]);
-      } finally {
-        await stop();
-      }
-    },
-  );
-});
+/** CI installs these. The others are tested on machines that have them. */
+const REQUIRED = ['nginx', 'haproxy'];
+
+describe.each(PROXIES.filter(({ program }) => REQUIRED.includes(program) || isInstalled(program)))(
+  '$name',
+  (proxy) => {
+    it(
+      'changes nothing with the configuration of the guide',
+      { ...skipIf(!isInstalled(proxy.program), `needs ${proxy.program}`), timeout: 3 * WAIT_MS_MAX },
+      async () => {
+        try {
+          expect(await doctor(await start(proxy), '--hold', proxy.hold ?? '0s')).toEqual([]);
+        } finally {
+          await stop();
+        }
+      },
+    );
+  },
+);
 
 it('names what a careless configuration changes', skipIf(!isInstalled('nginx'), 'needs nginx'), async () => {
   const [nginx] = PROXIES;

@@ -25,7 +25,10 @@ export async function checkHints(
   keyspace: number,
 ): Promise<void> {
   const { scheduler } = cluster;
-  const [away, ...others] = cluster.servers.filter(({ out, wiped }) => !out && !wiped);
+  const running = cluster.servers.filter(({ out, wiped }) => !out && !wiped);
+  // A node with a damaged disk may refuse to start again.
+  const away = running.find(({ rotten, rottenTables }) => !rotten && rottenTables.size === 0);
+  const others = running.filter((server) => server !== away);
   if (away === undefined || others.length === 0) return;
   cluster.kill(away, 'kill');
   away.wanted = false;

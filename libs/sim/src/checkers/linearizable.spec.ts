@@ -128,6 +128,14 @@ describe('checkRegisters on histories with a known verdict', () => {
     expect(checkRegisters(history([...writes, ...reads].join('\n')), 500).verdict).toBe('unknown');
   });
 
+  it('orders concurrent writes by their revisions, without trying their subsets', () => {
+    const writes = Array.from({ length: 40 }, (_, i) => `${i} put v${i} -> done [${i + 1} ${i + 50}]`);
+    const reads = Array.from({ length: 20 }, (_, i) => `${i + 40} get -> none [0 ${i + 100}]`);
+    const operations = history([...writes, ...reads, '60 get -> v38 [200 201]'].join('\n'));
+    operations.slice(0, 40).forEach((write, i) => (write.result = { kind: 'done', revision: i + 1 }));
+    expect(checkRegisters(operations, 500).verdict).toBe('violation');
+  });
+
   it('survives many unknown writes', () => {
     const lines = ['0 put a -> done [1 2]'];
     for (let i = 0; i < 60; i++) lines.push(`${i} put v${i} -> ? [${i + 3} -]`);
@@ -146,13 +154,15 @@ const linearizable = fc
       kind: fc.constantFrom('get', 'put', 'delete', 'cas'),
       guess: fc.nat(6),
       span: fc.nat(6),
+      hasRevision: fc.boolean(),
       fate: fc.constantFrom('ok', 'ok', 'ok', 'lost', 'applied'),
     }),
     { minLength: 1, maxLength: 40 },
   )
   .map((steps) => {
     let state: string | undefined;
-    return steps.map(({ process, kind, guess, span, fate }, i): Operation => {
+    let revision = 0;
+    return steps.map(({ process, kind, guess, span, hasRevision, fate }, i): Operation => {
       const value = `v${i}`;
       const expected = guess === 0 ? undefined : guess < 4 ? state : `v${guess}`;
       const call = (
@@ -164,7 +174,9 @@ const linearizable = fc
         if (kind === 'delete') state = undefined;
         if (kind === 'cas' && state !== expected) result = { kind: 'mismatch' };
         else if (kind === 'cas') state = value;
+        if (result.kind === 'done') revision++;
       }
+      if (hasRevision) result = { ...result, revision };
       const at = 100 * i + 50;
       const operation = { process, key: 'k', call, startUs: 0, endUs: 0, invoked: at - 100 * span };
       const known = fate === 'ok';

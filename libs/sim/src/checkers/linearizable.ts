@@ -10,7 +10,7 @@ export interface Model<Call, Result> {
   step(state: string, call: Call, result: Result | undefined): string | undefined;
   /** True when the effect of `call` depends on the previous state. A blind write does not. */
   observes(call: Call): boolean;
-  /** Operations with a smaller rank are tried first. Only affects the speed of the search. */
+  /** If two results have a rank, `step` must reject the smaller one after the greater one. This prunes the search. */
   rank?(result: Result): number | undefined;
 }
 
@@ -23,7 +23,7 @@ const present = (value: string): string => `=${value}`;
  */
 export const registerModel: Model<RegisterCall, RegisterResult> = {
   initial: `0 ${ABSENT}`,
-  rank: (result) => result.revision,
+  rank: ({ revision }) => (revision === 0 ? undefined : revision),
   observes: (call) => call.kind === 'get' || call.kind === 'cas',
   step(state, call, result) {
     const space = state.indexOf(' ');
@@ -99,9 +99,7 @@ export function checkObject<Call, Result>(
   const all = [...definite, ...unknown];
   const seen = new Map<string, bigint[]>();
   const placed = new Uint8Array(all.length);
-  const rank = Float64Array.from(all, ({ result }) =>
-    result === undefined ? Number.MAX_VALUE : (model.rank?.(result) ?? Number.MAX_VALUE),
-  );
+  const ranks = definite.map(({ result }) => (result === undefined ? undefined : model.rank?.(result)));
   const twinBefore = twins(all, definite.length);
   // The earliest invocation from each definite operation on.
   const invokedFrom = Float64Array.from(definite, ({ invoked }) => invoked);
@@ -112,17 +110,22 @@ export function checkObject<Call, Result>(
   /** The furthest definite operation that was ever added. */
   let horizon = 0;
 
-  const listCandidates = (prefix: number): number[] => {
+  const listCandidates = (prefix: number, state: string): number[] => {
     const deadline = definite[prefix].completed;
-    const candidates: number[] = [];
+    const pending: number[] = [];
     for (let i = prefix; i < definite.length && invokedFrom[i] < deadline; i++) {
-      if (placed[i] === 0 && definite[i].invoked < deadline) candidates.push(i);
+      if (placed[i] === 1 || definite[i].invoked >= deadline) continue;
+      const { call, result } = definite[i];
+      // An observation of the current state has no effect, so no order is lost by placing it at once.
+      if (model.observes(call) && model.step(state, call, result) === state) return [i];
+      pending.push(i);
     }
+    const lowestRank = Math.min(...pending.map((i) => ranks[i] ?? Number.POSITIVE_INFINITY));
+    const candidates = pending.filter((i) => (ranks[i] ?? lowestRank) === lowestRank);
     for (let i = definite.length; i < all.length; i++) {
       if (all[i].invoked >= deadline) break;
       if (placed[i] === 0 && (twinBefore[i] < 0 || placed[twinBefore[i]] === 1)) candidates.push(i);
     }
-    if (model.rank !== undefined) candidates.sort((a, b) => rank[a] - rank[b] || a - b);
     return candidates;
   };
 
@@ -154,7 +157,7 @@ export function checkObject<Call, Result>(
       state: model.initial,
       placedPrefix: 0,
       usedUnknown: 0n,
-      candidates: listCandidates(0),
+      candidates: listCandidates(0, model.initial),
       next: 0,
       placed: -1,
     },
@@ -191,7 +194,7 @@ export function checkObject<Call, Result>(
       state,
       placedPrefix: prefix,
       usedUnknown,
-      candidates: listCandidates(prefix),
+      candidates: listCandidates(prefix, state),
       next: 0,
       placed: index,
     });

@@ -30,6 +30,7 @@ const BOOKKEEPING: readonly string[] = [
   'audit/log/',
   'audit/pending/',
   'backup-state/',
+  'call/',
   'cluster-identity',
   'console-nonce/',
   'dropped-keyspace/',

@@ -26,21 +26,25 @@ export interface StoredRecord<R> {
 /** The longest wait for a node to apply a change of the records, in milliseconds. */
 const SPREAD_MS_MAX = 2000;
 
-const keyspace = SYSTEM_KEYSPACE_ID as KeyspaceId;
-
 function capDeadline({ deadlineMs = SPREAD_MS_MAX, signal }: CallOptions): CallOptions {
   return { deadlineMs: Math.min(deadlineMs, SPREAD_MS_MAX), signal };
 }
 
-/** Records in the system keyspace. Each call has the deadline of its options. */
+/** Records in the system keyspace, or in an internal one. Each call has the deadline of its options. */
 export class ClusterRecords<R> {
   readonly #transport: Transport;
   readonly #decode: (bytes: Uint8Array) => R | undefined;
+  readonly #keyspace: string | KeyspaceId;
 
   /** @param decode returns undefined for any other bytes */
-  constructor(transport: Transport, decode: (bytes: Uint8Array) => R | undefined) {
+  constructor(
+    transport: Transport,
+    decode: (bytes: Uint8Array) => R | undefined,
+    keyspace: string | KeyspaceId = SYSTEM_KEYSPACE_ID as KeyspaceId,
+  ) {
     this.#transport = transport;
     this.#decode = decode;
+    this.#keyspace = keyspace;
   }
 
   async read(key: Uint8Array, options: CallOptions): Promise<StoredRecord<R> | undefined> {
@@ -121,7 +125,7 @@ export class ClusterRecords<R> {
   }
 
   #execute(operation: OperationWithout<'keyspace'>, { deadlineMs, signal }: CallOptions): Promise<OpResult> {
-    return execute(this.#transport, { ...operation, keyspace, deadlineMs }, asIs, signal);
+    return execute(this.#transport, { ...operation, keyspace: this.#keyspace, deadlineMs }, asIs, signal);
   }
 }
 

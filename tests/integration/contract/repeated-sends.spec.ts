@@ -29,7 +29,8 @@ class RepeatingProxy implements AsyncDisposable {
             headers,
             body: body.length > 0 ? body : null,
           });
-        if (method !== 'GET') await (await send()).body.dump();
+        // A second receive is another delivery, as queues allow.
+        if (method !== 'GET' && !url.endsWith(':receive')) await (await send()).body.dump();
         const answer = await send();
         response.writeHead(answer.statusCode, answer.headers);
         response.end(await buffer(answer.body));
@@ -98,6 +99,44 @@ describe('a client behind a proxy that sends every write twice', () => {
   });
 });
 
+describe('changes of several steps behind it', () => {
+  it('report what the first copy has done to keyspaces, indexes and ranges', async () => {
+    await db.keyspaces.create('twice');
+    await db.indexes.create('twice', 'by-a', ['a']);
+    await db.indexes.delete('twice', 'by-a');
+    await db.query('CREATE INDEX b ON twice (b)').all();
+    expect(await db.query('DROP INDEX b ON twice').all()).toEqual([{ name: 'b', state: 'dropping' }]);
+    await db.cluster.split('twice', 'm');
+    await db.cluster.merge('twice', 'm');
+    expect(await db.keyspaces.delete('twice')).toMatchObject({ name: 'twice', state: 'deleting' });
+    await expect(db.keyspaces.delete('twice')).rejects.toMatchObject({
+      code: 'HF_KEYSPACE_NOT_FOUND',
+      outcome: 'not_applied',
+    });
+  });
+
+  it('report what the first copy has done to leases and messages', async () => {
+    await (await db.lease({ ttlMs: 60_000 })).revoke();
+    const queue = db.queue<number>('twice');
+    const { id } = await queue.enqueue(1);
+    const bury = async (): Promise<unknown> =>
+      (await queue.receive({ waitMs: 10_000 }))[0].retry({ dead: true });
+    await bury();
+    expect(await queue.redrive()).toEqual([id]);
+    await bury();
+    expect(await queue.discard()).toEqual([id]);
+  });
+
+  it('count the increment of a leaderless counter once', async () => {
+    await db.keyspaces.create('hits', { replication: { mode: 'leaderless', values: 'counter' } });
+    const hits = db.keyspace<number>('hits');
+    const counted = await Promise.all(Array.from({ length: 20 }, () => hits.increment('page', 2)));
+    expect(new Set(counted.map(({ value }) => value)).size).toBe(20);
+    expect((await hits.increment('page', 2)).value).toBe(42);
+    expect((await hits.get('page', { consistency: 'all' }))?.value).toBe(42);
+  });
+});
+
 describe('a plain request behind it', () => {
   const put = async (key: string, headers: Readonly<Record<string, string>>): Promise<number> => {
     const { statusCode, body } = await request(`${proxy.url}/v1/keyspaces/default/keys/${key}`, {
@@ -161,6 +200,18 @@ describe('the same request under its Idempotency-Key', () => {
         expect([again.status, again.headers['idempotent-replayed']]).toEqual([200, 'true']);
       }
     }
+  });
+
+  it('deletes a keyspace once, whether its copies are concurrent or late', async () => {
+    const create = () => send('POST', keyspaces(), '{"name":"doomed"}');
+    const remove = () => send('DELETE', `${keyspaces()}/doomed?confirm=doomed`, undefined, 'doom-1');
+    const { json: first } = await create();
+    const copies = await Promise.all([remove(), remove(), remove()]);
+    const { json: successor } = await create();
+    for (const { status, json } of [...copies, await remove()])
+      expect([status, json['id']]).toEqual([202, first['id']]);
+    expect((await send('GET', `${keyspaces()}/doomed?settings`)).json).toEqual(successor);
+    expect((await send('POST', keyspaces(), '{"name":"other"}', 'doom-1')).status).toBe(422);
   });
 
   it('is known as one removal, whatever the number of its parts', async () => {

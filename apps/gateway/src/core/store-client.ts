@@ -12,6 +12,7 @@ export type StoreClient = Pick<
   | 'coordination'
   | 'keyspaces'
   | 'keyspaceAdmin'
+  | 'recordedCalls'
   | 'indexes'
   | 'cluster'
 >;

@@ -24,7 +24,7 @@ export class GatewayClient extends Client {
   constructor(options: RestOptions) {
     const { clock, random } = options;
     const rest = new RestTransport(options);
-    const adminRoutes = new AdminRoutes(rest.routes);
+    const adminRoutes = new AdminRoutes(rest.routes, random);
     super({
       // Proxies may repeat any write when its connection ends.
       transport: new IdempotentWrites(rest, random),

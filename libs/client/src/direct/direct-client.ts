@@ -4,17 +4,18 @@
  * @module @holdfast/client/direct
  */
 import {
+  ClusterAdmin,
   type DirectCluster,
   type DirectIndexes,
   type DirectKeyspaces,
   IndexAdmin,
   IndexStatements,
-  ClusterAdmin,
   type KeyspaceAdmin,
+  RecordedCalls,
   Replicas,
 } from '@holdfast/control';
 import { type LeaseReaper, startLeaseReaper } from '@holdfast/coordination';
-import { EMPTY_BYTES, type KeyInterval, type KeyspaceId } from '@holdfast/io';
+import { EMPTY_BYTES, type KeyInterval, type KeyspaceId, pureKernels } from '@holdfast/io';
 import { QueryCoordinator } from '@holdfast/query';
 import type {
   AbortSignalLike,
@@ -60,12 +61,14 @@ export class DirectClient extends Client {
   readonly replicas: Replicas;
   readonly #transport: Transport;
   readonly #keyspaceAdmin: KeyspaceAdmin;
+  readonly #recordedCalls: RecordedCalls;
   readonly #isProxy: boolean;
 
   constructor(options: ClientOptions) {
     const { clock, random } = options;
     const { transport, coordinator, keyspaceAdmin } = createPipeline(options);
     const indexAdmin = new IndexAdmin(transport, keyspaceAdmin);
+    const recordedCalls = new RecordedCalls(transport, options.kernels ?? pureKernels);
     super({
       transport,
       random,
@@ -75,8 +78,8 @@ export class DirectClient extends Client {
       statements: new IndexStatements(
         new QueryCoordinator(transport, clock),
         indexAdmin,
-        clock,
-        transport.deadlineMs,
+        recordedCalls,
+        transport,
       ),
       coordination: coordinator,
       createLocalRunner,
@@ -84,12 +87,18 @@ export class DirectClient extends Client {
     this.replicas = checked(new Replicas(transport), REPLICAS);
     this.#transport = transport;
     this.#keyspaceAdmin = keyspaceAdmin;
+    this.#recordedCalls = recordedCalls;
     this.#isProxy = options.proxy === true;
   }
 
   /** For restores and the purger. @internal */
   get keyspaceAdmin(): KeyspaceAdmin {
     return this.#keyspaceAdmin;
+  }
+
+  /** For gateways, whose requests can arrive several times. @internal */
+  get recordedCalls(): RecordedCalls {
+    return this.#recordedCalls;
   }
 
   /** For the process that ends expired leases, which is the leader of `meta`. Close the result before this client. @internal */

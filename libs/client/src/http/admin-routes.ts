@@ -1,8 +1,9 @@
-import { utf8 } from '@holdfast/io';
+import { type Random, utf8 } from '@holdfast/io';
 import type { CallOptions } from '@holdfast/transport';
 import type { HttpRequest } from './http-exchange.ts';
 import { parseJson } from './rest-problem.ts';
 import type { Routes } from './routes.ts';
+import { generateKeyHeaders } from './rest-request.ts';
 
 export interface AdminRequest {
   readonly method: HttpRequest['method'];
@@ -19,14 +20,16 @@ export interface AdminRequest {
 const ANSWER_BYTES_MAX = 32 * 1024 * 1024;
 
 /**
- * The routes of a gateway that administer the cluster, with JSON in both directions. They take no idempotency key, so a
- * change that may have been applied is never retried.
+ * The routes of a gateway that administer the cluster, with JSON in both directions. A change has an idempotency key
+ * because proxies repeat requests. It is not retried after an unknown outcome: if its gateway has failed, it would run a second time.
  */
 export class AdminRoutes {
   readonly #routes: Routes;
+  readonly #random: Random;
 
-  constructor(routes: Routes) {
+  constructor(routes: Routes, random: Random) {
     this.#routes = routes;
+    this.#random = random;
   }
 
   /** @returns the document of the response, whose type is not checked. @throws HoldfastError */
@@ -34,10 +37,14 @@ export class AdminRoutes {
     { method, target, body, steps = 1, isEmpty }: AdminRequest,
     options: CallOptions = {},
   ): Promise<T> {
+    const timeoutMs = steps * (options.deadlineMs ?? this.#routes.deadlineMs);
     const request: HttpRequest = {
       method,
       target,
-      headers: body === undefined ? {} : { 'content-type': 'application/json' },
+      headers: {
+        ...(method !== 'GET' && generateKeyHeaders(this.#random, timeoutMs)),
+        ...(body !== undefined && { 'content-type': 'application/json' }),
+      },
       body: body === undefined ? undefined : utf8(JSON.stringify(body)),
       answerBytesMax: ANSWER_BYTES_MAX,
     };

@@ -1,10 +1,9 @@
 import { fromJsonForm, JSON_TEXT_MEMBERS, toJsonForm, type WriteOptions } from '@holdfast/coordination';
-import { EMPTY_BYTES, encodeUtf8, type Random, randomHex, utf8 } from '@holdfast/io';
+import { EMPTY_BYTES, encodeUtf8, type Random, utf8 } from '@holdfast/io';
 import { StrictParser } from '@holdfast/json';
 import type { HttpAnswer, HttpRequest } from './http-exchange.ts';
-import { idempotencyHeaders, PAGE_BYTES_MAX, percentEncoded } from './rest-request.ts';
+import { generateKeyHeaders, idempotencyHeaders, PAGE_BYTES_MAX, percentEncoded } from './rest-request.ts';
 import type { Routes } from './routes.ts';
-import { chooseScope } from '../base/retry/idempotent-writes.ts';
 
 export interface CoordinationRoute {
   /** Default `POST`. */
@@ -19,6 +18,8 @@ export interface CoordinationRoute {
    * only when it has had no effect.
    */
   readonly repetition?: 'safe' | 'recorded';
+  /** It is not retried, but has an idempotency key because proxies repeat requests. */
+  readonly recognizesCopies?: true;
   /** A revision from before the call, which is sent with a retry after an unknown outcome: see `Operation.repeatedSince`. */
   readonly sinceRevision?: number;
   readonly pool?: 'renewals';
@@ -46,7 +47,8 @@ export class CoordinationRoutes {
     options: WriteOptions,
   ): Promise<{ readonly result: T; readonly retriedAfterMs: number }> {
     const { waitMs = 0, repetition, sinceRevision } = route;
-    const headers = repetition === 'recorded' ? this.#identify(options) : {};
+    const headers =
+      repetition === 'recorded' || route.recognizesCopies === true ? this.#identify(options) : {};
     return await this.#routes.send(
       {
         isWrite: route.method !== 'GET',
@@ -72,8 +74,7 @@ export class CoordinationRoutes {
   #identify(options: WriteOptions): Record<string, string> {
     const { idempotencyKey = EMPTY_BYTES, deadlineMs = this.#routes.deadlineMs } = options;
     if (idempotencyKey.length > 0) return idempotencyHeaders(options);
-    const generated = utf8(randomHex(this.#random, 32));
-    return idempotencyHeaders({ idempotencyKey: generated, idempotencyScope: chooseScope(deadlineMs) });
+    return generateKeyHeaders(this.#random, deadlineMs);
   }
 }
 

@@ -68,7 +68,7 @@ export class RestCoordination implements Coordination {
 
   async revokeLease(id: number, options: RevokeOptions = {}): Promise<{ readonly revision: number }> {
     if (options.permit !== undefined) throw notOverHttp('checks of a revocation');
-    return this.#routes.ask({ method: 'DELETE', path: `/v1/leases/${id}` }, options);
+    return this.#routes.ask({ method: 'DELETE', path: `/v1/leases/${id}`, recognizesCopies: true }, options);
   }
 
   async acquire(request: AcquireRequest, options: RequestOptions = {}): Promise<LockGrant> {
@@ -162,7 +162,10 @@ export class RestCoordination implements Coordination {
   async retry(request: RetryRequest, options: RequestOptions = {}): Promise<{ readonly isDead: boolean }> {
     const { receipt, delayMs, dead, error } = request;
     const members = { receipt, delayMs, dead, error: error?.slice(0, ERROR_CHARS_SENT).toWellFormed() };
-    return this.#routes.ask({ path: `${namedPath('queues', request)}:retry`, members }, options);
+    return this.#routes.ask(
+      { path: `${namedPath('queues', request)}:retry`, members, recognizesCopies: true },
+      options,
+    );
   }
 
   async listDeadLetters(
@@ -209,7 +212,11 @@ export class RestCoordination implements Coordination {
   ): Promise<{ readonly ids: readonly string[] }> {
     const { ids, limit } = selection;
     return this.#routes.ask(
-      { path: `${namedPath('queues', selection)}:${action}`, members: { ids, limit } },
+      {
+        path: `${namedPath('queues', selection)}:${action}`,
+        members: { ids, limit },
+        recognizesCopies: true,
+      },
       options,
     );
   }

@@ -16,7 +16,7 @@ import { isErrorCode } from './rest-problem.ts';
 import { type KeyspaceJson, type ReplicaJson } from './keyspace-json.ts';
 
 /** Only the gateway knows the factor of a keyspace, and compares the levels of an update with it. */
-const MOST_REPLICAS = { replication: { mode: 'leaderless', factor: LEADERLESS_REPLICAS_MAX } } as const;
+const LARGEST_FACTOR = { replication: { mode: 'leaderless', factor: LEADERLESS_REPLICAS_MAX } } as const;
 const PATH = '/v1/keyspaces';
 /** A gateway reads the record, and then does the work. */
 const STEPS = 2;
@@ -59,7 +59,7 @@ export class RestKeyspaces implements Keyspaces {
     const request = {
       method: 'PATCH',
       target: buildPath(name),
-      body: settingsJson(settings, MOST_REPLICAS),
+      body: settingsJson(settings, LARGEST_FACTOR),
       steps: STEPS,
     } as const;
     return toKeyspaceInfo(await this.#routes.ask(request, options));

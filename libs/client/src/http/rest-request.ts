@@ -1,4 +1,4 @@
-import { decodeUtf8, EMPTY_BYTES, encodeUtf8, utf8, base64Url } from '@holdfast/io';
+import { base64Url, decodeUtf8, EMPTY_BYTES, encodeUtf8, type Random, randomHex, utf8 } from '@holdfast/io';
 import { decodeFieldCondition } from '@holdfast/query';
 import type { Idempotency, IdempotencyScope, Operation, ReadFields } from '@holdfast/transport';
 import {
@@ -19,6 +19,7 @@ import { rangeQuery } from './rest-range.ts';
 import { readDelta, missingInTransaction, transactionBody } from './rest-transaction.ts';
 import type { HttpRequest } from './http-exchange.ts';
 import { fitsHeader } from '../base/refusal.ts';
+import { chooseScope } from '../base/retry/idempotent-writes.ts';
 
 const JSON_TYPE = 'application/json';
 /** Longest deadline that a gateway accepts, in milliseconds. The client itself can wait longer. */
@@ -203,6 +204,11 @@ export function idempotencyHeaders({
 }: Idempotency): Record<string, string> {
   if (idempotencyKey.length === 0) return {};
   return { 'idempotency-key': String.fromCharCode(...idempotencyKey), ...scopeHeaders(idempotencyScope) };
+}
+
+/** The header fields for a new idempotency key, which belongs to one call with this deadline. */
+export function generateKeyHeaders(random: Random, deadlineMs: number): Record<string, string> {
+  return { 'idempotency-key': randomHex(random, 32), ...scopeHeaders(chooseScope(deadlineMs)) };
 }
 
 /** Tells the gateway that the idempotency keys of a request belong to one call. */

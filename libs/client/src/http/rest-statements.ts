@@ -34,10 +34,10 @@ export class RestStatements implements StatementRunner {
     if (refusal !== undefined) throw refusal;
     const kind = classifyStatement(text);
     const isWrite = given.idempotencyKey !== undefined || (kind !== 'read' && kind !== 'explain');
-    // A key has no effect on DROP INDEX, whose retry could drop a successor. Without a key, a change is sent only once.
+    // If a gateway fails during DROP INDEX, its retry runs again, and could drop a successor.
     const idempotent = isWrite && kind !== 'drop';
     const headers = {
-      ...(idempotent && idempotencyHeaders(given.idempotencyKey === undefined ? this.#generateKey() : given)),
+      ...(isWrite && idempotencyHeaders(given.idempotencyKey === undefined ? this.#generateKey() : given)),
       'content-type': 'application/json',
       accept: 'application/x-ndjson',
     };

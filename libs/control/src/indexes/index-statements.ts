@@ -9,11 +9,12 @@ import {
   type StatementRequest,
   type StatementRunner,
 } from '@holdfast/query';
-import { capture, type CallOptions } from '@holdfast/transport';
+import { type CallOptions, capture, type Transport } from '@holdfast/transport';
 import { afterChange, hasCode, HoldfastError, indexFailureCode } from '@holdfast/wire';
 import type { IndexAdmin } from './index-admin.ts';
 import { TRIES_MAX } from './index-conflict.ts';
 import { BUILDING, type IndexInfo } from './index-info.ts';
+import type { RecordedCalls } from '../recorded-calls.ts';
 
 /** The pauses between two looks at a build, in milliseconds. */
 const POLL_MS = { first: 10, longest: 250 } as const;
@@ -28,13 +29,19 @@ type State = IndexInfo['state'] | 'absent';
 export class IndexStatements implements StatementRunner {
   readonly #others: StatementRunner;
   readonly #indexes: IndexAdmin;
+  readonly #calls: RecordedCalls;
   readonly #clock: Clock;
   readonly #deadlineMs: number;
 
-  /** @param deadlineMs of requests without one */
-  constructor(others: StatementRunner, indexes: IndexAdmin, clock: Clock, deadlineMs: number) {
+  constructor(
+    others: StatementRunner,
+    indexes: IndexAdmin,
+    calls: RecordedCalls,
+    { clock, deadlineMs }: Pick<Transport, 'clock' | 'deadlineMs'>,
+  ) {
     this.#others = others;
     this.#indexes = indexes;
+    this.#calls = calls;
     this.#clock = clock;
     this.#deadlineMs = deadlineMs;
   }
@@ -49,6 +56,8 @@ export class IndexStatements implements StatementRunner {
       revision = 0,
       permit,
       permitAdmin,
+      idempotencyKey,
+      idempotencyScope,
       deadlineMs = this.#deadlineMs,
     } = capture(request);
     if (permit !== undefined && permitAdmin === undefined) throw new HoldfastError('HF_FORBIDDEN');
@@ -61,10 +70,12 @@ export class IndexStatements implements StatementRunner {
     const options = (): CallOptions => ({
       deadlineMs: Math.max(1, Math.ceil(startMs + deadlineMs - this.#clock.monotonicMs())),
     });
-    const state =
+    const call = { idempotencyKey, idempotencyScope, deadlineMs, request: { statement } };
+    const state = await this.#calls.run(call, () =>
       statement.kind === 'drop'
-        ? await this.#drop(keyspace, statement, options)
-        : await this.#create(keyspace, statement, options, startMs + WAITING_SHARE * deadlineMs);
+        ? this.#drop(keyspace, statement, options)
+        : this.#create(keyspace, statement, options, startMs + WAITING_SHARE * deadlineMs),
+    );
     return { rows: [JSON.stringify({ name: statement.name, state })], revision: 0 as Revision };
   }
 

@@ -131,8 +131,8 @@ it.each([false, true])(
     const statements = new IndexStatements(
       client.statements,
       new IndexAdmin(transport, client.keyspaces),
-      clock as unknown as Clock,
-      5000,
+      client.recordedCalls,
+      { clock: clock as unknown as Clock, deadlineMs: 5000 },
     );
     const failure = failureOf(
       statements.page({ text: 'CREATE UNIQUE INDEX i ON succeeded (a)', parameters: [] }),

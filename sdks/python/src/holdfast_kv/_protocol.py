@@ -32,6 +32,8 @@ class Request:
         wait_ms: How long the gateway may wait in a long poll, in addition to the deadline.
         reads_value: Whether the body of the response is a stored value, and not a JSON object.
         sends_repeated_since: Whether a retry could change a keyspace that has replaced the original one.
+        recognizes_copies: Whether it has an idempotency key although it is not `recorded`, because proxies
+            repeat requests.
     """
 
     method: str
@@ -44,6 +46,7 @@ class Request:
     wait_ms: int = 0
     reads_value: bool = False
     sends_repeated_since: bool = False
+    recognizes_copies: bool = False
 
 
 @dataclass(frozen=True)

@@ -28,6 +28,7 @@ import { bindStatements } from './caller-statements.ts';
 import { GrantedKeys } from './granted-keys.ts';
 import { isCoordinated, mayKnow, recordedWrite } from './recorded-write.ts';
 import type { CallerRequest, Services } from './services.ts';
+import type { StoreClient } from '../store-client.ts';
 
 /** An operation on keys of keyspaces that it names. */
 export type CallerOperation = Exclude<DataOperation, { readonly kind: typeof OpKind.lookup }>;
@@ -40,6 +41,8 @@ export interface OrderedOperations extends Pick<Transport, 'submit' | 'cancel'> 
 
 /** A permitted watch. @param after a revision; 0: from now on */
 export type StartWatch = (after: number, sink: WatchSink) => WatchHandle;
+
+type RepeatableCall = Omit<Parameters<StoreClient['recordedCalls']['run']>[0], 'openKeyspace'>;
 
 /** What only administrators of the cluster can use. */
 export interface Administration {
@@ -163,6 +166,20 @@ export class CallerClient {
     if (!(await mayKnow(this.caller, record, keyspaceNames)))
       throw new AccessDenied('HF_NOT_FOUND', {}, NO_RECORD);
     return { record, isCoordinated: await isCoordinated(record, keyspaceNames) };
+  }
+
+  /**
+   * Executes a change of several steps once for all copies of its request. The result is returned to this principal only.
+   *
+   * @param isFrequent applications make such calls, and not only operators
+   * @param change uses this client, and returns JSON data
+   */
+  runOnce<T>(call: RepeatableCall, isFrequent: boolean, change: () => Promise<T>): Promise<T> {
+    if (call.idempotencyKey === undefined) return change();
+    const { recordedCalls, keyspaceAdmin } = this.#services.client;
+    const request = { ...call.request, principal: this.caller.principal.id };
+    const openKeyspace = isFrequent ? () => keyspaceAdmin.openLeases(call) : undefined;
+    return recordedCalls.run({ ...call, request, openKeyspace }, change);
   }
 
   get coordination(): CallerCoordination {

@@ -3,14 +3,16 @@ import type { ClusterStatus } from '@holdfast/client';
 import { Endpoint, Resource } from '@holdfast/http';
 import { ref, REQUEST_ID, success } from '@holdfast/http/openapi';
 import { type Address, nodeId } from '@holdfast/io';
-import { Controller, Delete, Get, HttpCode, Post } from '@nestjs/common';
+import { Controller, Delete, Get, HttpCode, Post, Req } from '@nestjs/common';
+import type { FastifyRequest } from 'fastify';
 import { z } from 'zod';
 import { afterChange } from '@holdfast/wire';
 import { JsonBody } from '../../core/json-body.ts';
-import { PROBLEMS, WRITE_PROBLEMS } from '../openapi/parts.ts';
+import { PROBLEMS, RECORDED_CALL, WRITE_PROBLEMS } from '../openapi/parts.ts';
 import { CLUSTER_SCHEMAS } from './cluster-docs.ts';
 import { Store } from '../../core/exchange/request-context.ts';
 import type { CallerClient } from '../../core/caller/caller-client.ts';
+import { runOnce } from '../../core/run-once.ts';
 
 const BODY = { bytesMax: 64 * 1024 };
 const NODES_MAX = 32;
@@ -79,23 +81,25 @@ export class ClusterController {
     description:
       'For administrators of the cluster. The change continues by itself, and is complete when every member is a voter. Repeating the request ' +
       'for what has been asked for changes nothing; 409 while another change is under way.',
-    parameters: [REQUEST_ID],
+    parameters: [...RECORDED_CALL, REQUEST_ID],
     responses: { ...WRITE_PROBLEMS, 202: success('It has begun.', ref('ClusterStatus')) },
   })
   async change(
     @Store() client: CallerClient,
     @JsonBody(clusterChangeSchema, BODY) change: z.output<typeof clusterChangeSchema>,
+    @Req() request: FastifyRequest,
   ): Promise<ClusterStatus> {
     const { cluster } = client.asAdministrator();
     const { add = [], remove = [], drain, undrain, replicas, finalize } = change;
-    await cluster.change({
+    const wanted = {
       add: add.map(({ id, address }) => ({ id: nodeId(id), address: address as Address })),
       remove: remove.map(nodeId),
       ...(drain !== undefined && { drain: drain.map(nodeId) }),
       ...(undrain !== undefined && { undrain: undrain.map(nodeId) }),
       ...(replicas !== undefined && { replicas }),
       ...(finalize === true && { finalize }),
-    });
+    };
+    await runOnce(request, () => cluster.change(wanted));
     return afterChange('the change is recorded', () => cluster.status());
   }
 
@@ -106,12 +110,12 @@ export class ClusterController {
     operationId: 'cancelClusterChange',
     summary: 'Revert the change in progress',
     description: 'For administrators of the cluster. Nodes that were to come go, nodes that were to go stay.',
-    parameters: [REQUEST_ID],
+    parameters: [...RECORDED_CALL, REQUEST_ID],
     responses: { ...WRITE_PROBLEMS, 200: success('It is taken back.', ref('ClusterStatus')) },
   })
-  async cancel(@Store() client: CallerClient): Promise<ClusterStatus> {
+  async cancel(@Store() client: CallerClient, @Req() request: FastifyRequest): Promise<ClusterStatus> {
     const { cluster } = client.asAdministrator();
-    await cluster.cancelChange();
+    await runOnce(request, () => cluster.cancelChange());
     return afterChange('the change is taken back', () => cluster.status());
   }
 }

@@ -7,7 +7,7 @@ import { Controller, Get, HttpCode, Param, Post, Query, Req } from '@nestjs/comm
 import type { FastifyRequest } from 'fastify';
 import type { z } from 'zod';
 import { JsonBody } from '../../core/json-body.ts';
-import { DEADLINE, PROBLEMS, WRITE_PROBLEMS } from '../openapi/parts.ts';
+import { DEADLINE, PROBLEMS, RECORDED_CALL, WRITE_PROBLEMS } from '../openapi/parts.ts';
 import { readDeadline } from '../../core/request-options.ts';
 import {
   boundSchema,
@@ -21,6 +21,7 @@ import {
 } from './range-schema.ts';
 import { Store } from '../../core/exchange/request-context.ts';
 import type { CallerClient } from '../../core/caller/caller-client.ts';
+import { runOnce } from '../../core/run-once.ts';
 
 const BODY = { bytesMax: 64 * 1024 };
 const ID: Json = { name: 'id', in: 'path', required: true, schema: { type: 'integer' } };
@@ -115,7 +116,7 @@ export class RangeController {
     operationId: 'splitRange',
     summary: 'Let a range begin at a key',
     description: 'For administrators of the cluster. Ranges also split by themselves.',
-    parameters: [DEADLINE, REQUEST_ID],
+    parameters: [DEADLINE, ...RECORDED_CALL, REQUEST_ID],
     responses: { ...CHANGE_PROBLEMS, 204: { description: 'The change is complete.' } },
   })
   async split(
@@ -123,9 +124,9 @@ export class RangeController {
     @JsonBody(boundSchema, BODY) bound: Bound,
     @Req() request: FastifyRequest,
   ): Promise<void> {
-    await client.asAdministrator().cluster.split(userKeyspace(bound.keyspace), decodeBound(bound), {
-      deadlineMs: readDeadline(request),
-    });
+    const { cluster } = client.asAdministrator();
+    const options = { deadlineMs: readDeadline(request) };
+    await runOnce(request, () => cluster.split(userKeyspace(bound.keyspace), decodeBound(bound), options));
   }
 
   @Post('merges')
@@ -136,7 +137,7 @@ export class RangeController {
     summary: 'Let no range begin at a key',
     description:
       'For administrators of the cluster. The range before it takes over the one that does. Both must be on the same nodes, and all of those must be running.',
-    parameters: [DEADLINE, REQUEST_ID],
+    parameters: [DEADLINE, ...RECORDED_CALL, REQUEST_ID],
     responses: { ...CHANGE_PROBLEMS, 204: { description: 'The change is complete.' } },
   })
   async merge(
@@ -144,9 +145,9 @@ export class RangeController {
     @JsonBody(boundSchema, BODY) bound: Bound,
     @Req() request: FastifyRequest,
   ): Promise<void> {
-    await client.asAdministrator().cluster.merge(userKeyspace(bound.keyspace), decodeBound(bound), {
-      deadlineMs: readDeadline(request),
-    });
+    const { cluster } = client.asAdministrator();
+    const options = { deadlineMs: readDeadline(request) };
+    await runOnce(request, () => cluster.merge(userKeyspace(bound.keyspace), decodeBound(bound), options));
   }
 
   @Post(':id/moves')
@@ -157,14 +158,16 @@ export class RangeController {
     summary: 'Move a range to other nodes',
     description:
       'For administrators of the cluster. It continues in the background. The cluster can move the range again, to repair or to balance.',
-    parameters: [REQUEST_ID, ID],
+    parameters: [...RECORDED_CALL, REQUEST_ID, ID],
     responses: { ...CHANGE_PROBLEMS, 202: { description: 'The order is recorded.' } },
   })
   async move(
     @Store() client: CallerClient,
     @Param({ schema: idSchema }) { id }: RangePath,
     @JsonBody(moveSchema, BODY) { nodes }: z.output<typeof moveSchema>,
+    @Req() request: FastifyRequest,
   ): Promise<void> {
-    await client.asAdministrator().cluster.move(rangeId(id), nodes.map(nodeId));
+    const { cluster } = client.asAdministrator();
+    await runOnce(request, () => cluster.move(rangeId(id), nodes.map(nodeId)));
   }
 }

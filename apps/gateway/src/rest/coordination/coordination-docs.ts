@@ -10,7 +10,7 @@ import {
   toJsonSchema,
 } from '@holdfast/http/openapi';
 import type { z } from 'zod';
-import { DEADLINE, IDEMPOTENCY, KEYSPACE, WRITE_PROBLEMS } from '../openapi/parts.ts';
+import { DEADLINE, IDEMPOTENCY, KEYSPACE, RECORDED_CALL, WRITE_PROBLEMS } from '../openapi/parts.ts';
 
 /** The path of a lock, an election, a queue or a rate limit. */
 const NAMED: readonly Json[] = [
@@ -23,6 +23,8 @@ const NAMED: readonly Json[] = [
   ),
 ];
 
+const KEY_FIELDS = { write: IDEMPOTENCY, call: RECORDED_CALL } as const;
+
 interface CoordinationEndpoint {
   readonly operationId: string;
   readonly action?: string;
@@ -32,21 +34,27 @@ interface CoordinationEndpoint {
   readonly path?: readonly Json[];
   readonly query?: z.ZodObject;
   readonly body?: z.ZodType;
-  /** It takes an idempotency key. */
-  readonly isRecorded?: true;
+  /** It takes an idempotency key: as one write, or as a call of `runOnce`. */
+  readonly recordedAs?: 'write' | 'call';
   readonly result: z.ZodType;
 }
 
 /** Includes a route of leases, locks, elections, queues or rate limits in the API document. */
 export function CoordinationEndpoint(endpoint: CoordinationEndpoint): MethodDecorator {
-  const { path = NAMED, query, body, isRecorded = false, result, ...texts } = endpoint;
+  const { path = NAMED, query, body, recordedAs, result, ...texts } = endpoint;
   const queried = Object.entries(query?.shape ?? {}).map(([name, schema]) => {
     const { description, ...described } = toJsonSchema(schema as z.ZodType, 'output');
     return parameter('query', name, String(description), described);
   });
   return Endpoint({
     ...texts,
-    parameters: [...path, ...queried, DEADLINE, REQUEST_ID, ...(isRecorded ? IDEMPOTENCY : [])],
+    parameters: [
+      ...path,
+      ...queried,
+      DEADLINE,
+      REQUEST_ID,
+      ...(recordedAs === undefined ? [] : KEY_FIELDS[recordedAs]),
+    ],
     ...(body !== undefined && {
       requestBody: { required: !body.safeParse({}).success, content: json(toJsonSchema(body, 'input')) },
     }),

@@ -66,7 +66,7 @@ export class ElectionController {
     description:
       'Takes exactly one of `token` and `request_id`. An idempotency key is only possible with a token.',
     body: releaseSchema,
-    isRecorded: true,
+    recordedAs: 'write',
     result: releasedSchema,
   })
   act(@Exchange() exchange: CoordinationExchange): Promise<string> {

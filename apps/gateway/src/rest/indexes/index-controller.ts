@@ -15,11 +15,12 @@ import { Controller, Delete, Get, HttpCode, Param, Post, Put, Query, Req } from 
 import type { FastifyRequest } from 'fastify';
 import type { z } from 'zod';
 import { JsonBody } from '../../core/json-body.ts';
-import { DEADLINE, KEYSPACE, PROBLEMS, WRITE_PROBLEMS } from '../openapi/parts.ts';
+import { DEADLINE, KEYSPACE, PROBLEMS, RECORDED_CALL, WRITE_PROBLEMS } from '../openapi/parts.ts';
 import { readDeadline } from '../../core/request-options.ts';
 import { indexJson, indexSchema, newIndexSchema, verifiedJson, verifiedSchema } from './index-schema.ts';
 import { Store } from '../../core/exchange/request-context.ts';
 import type { CallerClient } from '../../core/caller/caller-client.ts';
+import { runOnce } from '../../core/run-once.ts';
 
 const BODY = { bytesMax: 16 * 1024 };
 /** A hint for requests that were meant for a key. */
@@ -78,7 +79,7 @@ export class IndexController {
     summary: 'Make an index',
     description:
       'For administrators of the keyspace. Writes keep the index from now on; queries use it when it is `ready`. Sent again with the same definition, it gives the index as it is; with another, 409.',
-    parameters: [KEYSPACE, NAME, DEADLINE, REQUEST_ID],
+    parameters: [KEYSPACE, NAME, DEADLINE, ...RECORDED_CALL, REQUEST_ID],
     responses: { ...WRITE_PROBLEMS, 200: success('The index.', ref('Index')) },
   })
   async create(
@@ -89,7 +90,9 @@ export class IndexController {
     @Param('name') name: string,
   ): Promise<Described> {
     const options = { deadlineMs: readDeadline(request), unique, where };
-    return indexJson(await client.indexes.create(keyspace, name, fields, options));
+    return runOnce(request, async () =>
+      indexJson(await client.indexes.create(keyspace, name, fields, options)),
+    );
   }
 
   @Get(':name')
@@ -125,6 +128,7 @@ export class IndexController {
       NAME,
       { ...parameter('query', 'confirm', 'The name once more.', text), required: true },
       DEADLINE,
+      ...RECORDED_CALL,
       REQUEST_ID,
     ],
     responses: { ...WRITE_PROBLEMS, 202: success('What it was.', ref('Index')) },
@@ -142,9 +146,11 @@ export class IndexController {
       });
     }
     const options = { deadlineMs: readDeadline(request) };
-    const info = await client.indexes.describe(keyspace, name, options);
-    await client.indexes.delete(keyspace, name, options);
-    return indexJson({ ...info, state: 'dropping' });
+    return runOnce(request, async () => {
+      const info = await client.indexes.describe(keyspace, name, options);
+      await client.indexes.delete(keyspace, name, options);
+      return indexJson({ ...info, state: 'dropping' });
+    });
   }
 
   /** `:name` includes the action after a colon, which names cannot contain. */
@@ -156,7 +162,7 @@ export class IndexController {
     action: 'rebuild',
     summary: 'Rebuild an index',
     description: 'No query uses it until it is `ready` again.',
-    parameters: [KEYSPACE, NAME, DEADLINE, REQUEST_ID],
+    parameters: [KEYSPACE, NAME, DEADLINE, ...RECORDED_CALL, REQUEST_ID],
     responses: { ...WRITE_PROBLEMS, 200: success('The index.', ref('Index')) },
   })
   @Endpoint({
@@ -178,7 +184,7 @@ export class IndexController {
     const options = { deadlineMs: readDeadline(request) };
     switch (action) {
       case 'rebuild':
-        return indexJson(await client.indexes.rebuild(keyspace, name, options));
+        return runOnce(request, async () => indexJson(await client.indexes.rebuild(keyspace, name, options)));
       case 'verify':
         return verifiedJson(await client.indexes.verify(keyspace, name, options));
       default:

@@ -23,12 +23,13 @@ import { Controller, Delete, Get, HttpCode, Param, Patch, Post, Query, Req, Res 
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { z } from 'zod';
 import { JsonBody } from '../../core/json-body.ts';
-import { DEADLINE, PROBLEMS, WRITE_PROBLEMS } from '../openapi/parts.ts';
+import { DEADLINE, PROBLEMS, RECORDED_CALL, WRITE_PROBLEMS } from '../openapi/parts.ts';
 import { readDeadline } from '../../core/request-options.ts';
 import { keyspaceSchema, keyspaceSettingsSchema, newKeyspaceSchema, toSettings } from './keyspace-schema.ts';
 import { repairSchema, replicasSchema } from './replica-schema.ts';
 import { Store } from '../../core/exchange/request-context.ts';
 import type { CallerClient } from '../../core/caller/caller-client.ts';
+import { runOnce } from '../../core/run-once.ts';
 
 const BODY = { bytesMax: 16 * 1024 };
 const PAGE_MAX = 1000;
@@ -54,7 +55,7 @@ export class KeyspaceController {
     summary: 'Make a keyspace',
     description:
       'For administrators of the cluster. Sent again with the same settings, it gives the same answer; with others, 409.',
-    parameters: [DEADLINE, REQUEST_ID],
+    parameters: [DEADLINE, ...RECORDED_CALL, REQUEST_ID],
     responses: { ...WRITE_PROBLEMS, 201: success('The keyspace.', ref('Keyspace'), LOCATION) },
   })
   async create(
@@ -63,11 +64,12 @@ export class KeyspaceController {
     @Req() request: FastifyRequest,
     @Res({ passthrough: true }) reply: FastifyReply,
   ): Promise<KeyspaceJson> {
-    const info = await keyspaces.create(name, toSettings(settings), {
-      deadlineMs: readDeadline(request),
-    });
+    const options = { deadlineMs: readDeadline(request) };
+    const created = await runOnce(request, async () =>
+      keyspaceJson(await keyspaces.create(name, toSettings(settings), options)),
+    );
     void reply.header('location', `/v1/keyspaces/${name}?settings`);
-    return keyspaceJson(info);
+    return created;
   }
 
   @Get()
@@ -187,7 +189,7 @@ export class KeyspaceController {
     summary: 'Change settings of a keyspace',
     description:
       'For administrators of the keyspace. What is not given stays. Values that exist keep their time to live.',
-    parameters: [NAME, DEADLINE, REQUEST_ID],
+    parameters: [NAME, DEADLINE, ...RECORDED_CALL, REQUEST_ID],
     responses: { ...WRITE_PROBLEMS, 200: success('The keyspace as it is now.', ref('Keyspace')) },
   })
   async update(
@@ -197,7 +199,9 @@ export class KeyspaceController {
     @Param('name') name: string,
   ): Promise<KeyspaceJson> {
     const options = { deadlineMs: readDeadline(request) };
-    return keyspaceJson(await keyspaces.update(name, toSettings(settings), options));
+    return runOnce(request, async () =>
+      keyspaceJson(await keyspaces.update(name, toSettings(settings), options)),
+    );
   }
 
   /**
@@ -216,6 +220,7 @@ export class KeyspaceController {
       NAME,
       { ...parameter('query', 'confirm', 'The name once more.', text), required: true },
       DEADLINE,
+      ...RECORDED_CALL,
       REQUEST_ID,
     ],
     responses: {
@@ -235,6 +240,6 @@ export class KeyspaceController {
       });
     }
     const options = { deadlineMs: readDeadline(request) };
-    return keyspaceJson(await keyspaces.delete(name, options));
+    return runOnce(request, async () => keyspaceJson(await keyspaces.delete(name, options)));
   }
 }

@@ -51,7 +51,7 @@ export class LeaseController {
       'Keys and locks that are attached to the lease end with it. Needs the right to write any key.',
     path: [],
     body: newLeaseSchema,
-    isRecorded: true,
+    recordedAs: 'write',
     result: grantSchema,
   })
   async grant(@Exchange() exchange: CoordinationExchange): Promise<string> {
@@ -83,6 +83,7 @@ export class LeaseController {
   @RequireToken()
   @CoordinationEndpoint({
     operationId: 'revokeLease',
+    recordedAs: 'call',
     summary: 'End a lease',
     description:
       'Deletes its keys and releases its locks at one revision. Needs the right to write all of them.',
@@ -90,7 +91,9 @@ export class LeaseController {
     result: z.object({ revision: z.int() }),
   })
   async revoke(@Exchange() exchange: CoordinationExchange, @Param('id') id: string): Promise<string> {
-    return exchange.respond(await exchange.coordination.revokeLease(readId(id), exchange.options()));
+    return exchange.respond(
+      await exchange.runOnce((options) => exchange.coordination.revokeLease(readId(id), options)),
+    );
   }
 
   /** `:id` includes the action. */

@@ -64,6 +64,17 @@ export const IDEMPOTENCY: readonly Json[] = [
   ),
 ];
 
+/** The header fields of a change whose route uses `runOnce`. */
+export const RECORDED_CALL: readonly Json[] = [
+  parameter(
+    'header',
+    'Idempotency-Key',
+    'Names this change, 1 to 255 bytes. After it has succeeded, a request with the same key gets the same response and changes nothing.',
+    { ...text, minLength: 1, maxLength: 255 },
+  ),
+  IDEMPOTENCY[1],
+];
+
 export const VALUE_ENCODING = parameter(
   'header',
   'Holdfast-Value-Encoding',

@@ -72,7 +72,7 @@ export class QueueController {
     summary: 'Add messages to a queue',
     description: 'All of them are added, or none.',
     body: enqueueSchema,
-    isRecorded: true,
+    recordedAs: 'write',
     result: enqueuedSchema,
   })
   @CoordinationEndpoint({
@@ -98,12 +98,13 @@ export class QueueController {
     summary: 'Remove a delivered message',
     description: 'Fails with `HF_RECEIPT_STALE` when the delivery has ended.',
     body: acknowledgeSchema,
-    isRecorded: true,
+    recordedAs: 'write',
     result: emptySchema,
   })
   @CoordinationEndpoint({
     operationId: 'retryMessage',
     action: 'retry',
+    recordedAs: 'call',
     summary: 'Return a delivered message to its queue',
     description: 'After its last attempt, the message becomes a dead letter instead.',
     body: retrySchema,
@@ -112,6 +113,7 @@ export class QueueController {
   @CoordinationEndpoint({
     operationId: 'redriveMessages',
     action: 'redrive',
+    recordedAs: 'call',
     summary: 'Return dead letters to their queue',
     description:
       'They keep their ids, and have all their attempts again. Large ones are moved in smaller numbers.',
@@ -121,6 +123,7 @@ export class QueueController {
   @CoordinationEndpoint({
     operationId: 'discardMessages',
     action: 'discard',
+    recordedAs: 'call',
     summary: 'Delete dead letters',
     description: 'The result has the ids of those that were deleted.',
     body: selectionSchema,
@@ -163,14 +166,14 @@ export class QueueController {
           exchange.writeOptions(),
         );
         return {};
-      case 'retry':
-        return coordination.retry({ ...queue, ...exchange.body(retrySchema) }, exchange.options());
+      case 'retry': {
+        const retry = { ...queue, ...exchange.body(retrySchema) };
+        return exchange.runOnce((options) => coordination.retry(retry, options));
+      }
       case 'redrive':
       case 'discard': {
-        const { ids } = await coordination[action](
-          { ...queue, ...exchange.body(selectionSchema) },
-          exchange.options(),
-        );
+        const selection = { ...queue, ...exchange.body(selectionSchema) };
+        const { ids } = await exchange.runOnce((options) => coordination[action](selection, options));
         exchange.context.spendOperations(Math.max(0, ids.length - 1));
         return { ids };
       }

@@ -1,5 +1,5 @@
 import { type Clock, type NodeId, type Random, fullJitterMs } from '@holdfast/io';
-import { HoldfastError, isExport, type RangeMap as WireRangeMap } from '@holdfast/wire';
+import { HoldfastError, isExport, OpKind, type RangeMap as WireRangeMap } from '@holdfast/wire';
 import { RETRY_MS } from '../../base/limits.ts';
 import type { NodeLink } from '../link/node-link.ts';
 import type { ClientObserver } from '../../base/observer.ts';
@@ -116,6 +116,8 @@ export class Dispatcher implements LeadersHost, MapSourceHost {
       this.#dispatchToNode(op, nowMs);
       return;
     }
+    // Only the replica that has counted an increment recognizes its copies, so all gateways begin with the same one.
+    if (op.kind === OpKind.increment && op.idempotencyKey.length > 0) route.rotation = 0;
     const link =
       (isExport(op.kind) ? sameFollower(this.#links, route, nowMs) : undefined) ??
       anyReplica(this.#links, route, op.avoid, nowMs, op.isLeaderless);

@@ -20,6 +20,7 @@ import { markRetried } from './merged-state.ts';
 import type { ReadRounds } from './read-rounds.ts';
 import { clearValues, changeElements, incrementCounter, replaceValues } from './state-changes.ts';
 import type { AcceptedWrite, WriteGroups } from './write-groups.ts';
+import { RecentIncrements } from './recent-increments.ts';
 
 /** Bytes of a stored value beside its content type and its bytes. */
 const HEAD_BYTES = 16;
@@ -53,6 +54,7 @@ export class MergingWrites {
   readonly #context: Pick<NodeContext, 'clock' | 'time'>;
   readonly #writes: Pick<WriteGroups, 'change'>;
   readonly #reads: Pick<ReadRounds, 'add'>;
+  readonly #recentIncrements = new RecentIncrements();
   /** Monotonic time up to which added elements have used the revisions. */
   #usedUntilMs = 0;
 
@@ -73,7 +75,7 @@ export class MergingWrites {
       call.refuse(op, 'HF_REPLICA_BEHIND', { retryAfterMs: RETRY_AFTER_MS });
       return;
     }
-    const plan = this.#buildPlan(call, op, versions, accepting);
+    const plan = this.#buildPlan(call, op, keyspace, accepting);
     if (plan === undefined) return;
     const { needed } = accepting;
     const minRevision = call.reader.revision(op);
@@ -144,7 +146,7 @@ export class MergingWrites {
   #buildPlan(
     call: DataCall,
     op: number,
-    { values }: Pick<KeyspaceVersions, 'values'>,
+    { id, versions: { values } }: LeaderlessKeyspace,
     { stored }: Pick<Accepting, 'stored'>,
   ): Plan | undefined {
     const { reader } = call;
@@ -152,7 +154,12 @@ export class MergingWrites {
     const nowMs = this.#context.time.nowMs();
     const plain = { revisions: 1, seen: 0, reads: false };
     // Without the read, a replica that has missed a deletion would continue from its old sum.
-    if (kind === OpKind.increment) return { ...plain, reads: true, changeBy: incrementCounter };
+    if (kind === OpKind.increment)
+      return {
+        ...plain,
+        reads: true,
+        changeBy: (write) => incrementCounter(write, id, this.#recentIncrements),
+      };
     if (kind === OpKind.changeSet) {
       const change = decodeSetChange(reader.value(op));
       if (change === undefined) {

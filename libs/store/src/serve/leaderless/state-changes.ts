@@ -22,6 +22,7 @@ import { contextFor } from './contexts.ts';
 import type { StateChange } from './keyspace-versions.ts';
 import { readContent, liveDots } from './merged-state.ts';
 import type { AcceptedWrite } from './write-groups.ts';
+import { nameIncrement, type RecentIncrements } from './recent-increments.ts';
 
 /** A put or a deletion in a keyspace that keeps concurrent values. */
 interface ConcurrentWrite {
@@ -53,17 +54,36 @@ function isRestorable(
   return dots.length <= LEADERLESS_REPLICAS_MAX * countMax && bytes <= LEADERLESS_REPLICAS_MAX * bytesMax;
 }
 
-/** Adds to a counter. The call is rejected when the counter would leave its range. */
-export function incrementCounter(write: AcceptedWrite): Change {
+/**
+ * Adds to a counter. The call is rejected when the counter would leave its range. The copy of a recent increment adds 0, so that its
+ * response too waits until enough replicas have the counter.
+ */
+export function incrementCounter(write: AcceptedWrite, keyspace: number, recent: RecentIncrements): Change {
   const { call, op, revision } = write;
+  const { reader } = call;
+  const delta = reader.delta(op);
+  const name =
+    reader.idempotencyLength(op) > 0
+      ? nameIncrement(keyspace, reader.key(op), delta, reader.idempotencyKey(op))
+      : undefined;
   return (state) => {
-    const next = addToCounter(state, revision, call.reader.delta(op), REPLICA_PLACES);
+    const first = name === undefined ? undefined : recent.find(name);
+    if (first !== undefined && first.sum === undefined) {
+      call.refuse(op, 'HF_TIMEOUT', {
+        outcome: 'unknown',
+        detail: 'the first copy of this increment has failed',
+      });
+      return state;
+    }
+    const next = addToCounter(state, revision, first === undefined ? delta : 0, REPLICA_PLACES);
     if (next === undefined) {
       const detail = `a counter of a leaderless keyspace is between -${COUNTER_MAX} and ${COUNTER_MAX}`;
       call.refuse(op, 'HF_VALUE_NOT_INTEGER', { detail });
       return state;
     }
-    write.counter = sumCounter(next);
+    write.counter = first ?? { sum: sumCounter(next) };
+    if (first !== undefined) write.flags = AnswerFlag.replayed;
+    else if (name !== undefined) recent.add(name, write.counter);
     return next;
   };
 }

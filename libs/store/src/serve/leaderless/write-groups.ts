@@ -10,6 +10,7 @@ import type { ChangeListener, StateChange } from './keyspace-versions.ts';
 import type { OpenKeyspaces } from './open-keyspaces.ts';
 import type { RevisionStamps } from './revision-stamps.ts';
 import type { ReplicaRequests } from './replica-requests.ts';
+import type { CountedIncrement } from './recent-increments.ts';
 
 /** Expected size of a group. */
 const GROUP_BYTES = 2048;
@@ -25,8 +26,8 @@ export interface AcceptedWrite {
   readonly needed: number;
   /** {@link AnswerFlag}s. */
   flags: number;
-  /** An increment: the counter after it. */
-  counter?: number;
+  /** Of an increment. */
+  counter?: CountedIncrement;
   /** Where concurrent values are kept: what a later write of the client replaces. */
   context?: Uint8Array;
   /** A deletion of several keys: their number, and where to continue; empty: it is complete. */
@@ -90,7 +91,8 @@ class WriteGroup {
         continue;
       }
       if (counter === undefined) call.written(op, revision, flags, served, context);
-      else call.incremented(op, revision, counter, flags, served);
+      else if (counter.sum === undefined) call.refuse(op, 'HF_TIMEOUT', { outcome: 'unknown' });
+      else call.incremented(op, revision, counter.sum, flags, served);
     }
   }
 
@@ -118,7 +120,8 @@ class WriteGroup {
   /** This node has no space for them, and other replicas may have them. */
   refuse(error: unknown): void {
     const isDisk = isStorageError(error);
-    for (const { call, op } of this.#writes) {
+    for (const { call, op, counter } of this.#writes) {
+      if (counter !== undefined) counter.sum = undefined;
       if (isDisk) call.refuse(op, 'HF_DISK_FULL', { outcome: 'unknown', detail: asError(error).message });
       else call.onException(op, 'request', error, 'unknown');
     }

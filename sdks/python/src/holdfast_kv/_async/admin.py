@@ -24,7 +24,7 @@ class AsyncKeyspaces:
         body = {"name": name} | {
             option: value for option, value in options.items() if option != "deadline_ms"
         }
-        request = Request("POST", "/v1/keyspaces", "repeatable", options, body=body)
+        request = Request("POST", "/v1/keyspaces", "repeatable", options, body=body, recognizes_copies=True)
         return from_json(KeyspaceInfo, (await self._transport.send(request, shapes.KEYSPACE)).json)
 
     async def describe(self, name: str, **options: Unpack[CallOptions]) -> KeyspaceInfo | None:
@@ -53,7 +53,7 @@ class AsyncKeyspaces:
         """Deletes a keyspace with its keys, indexes, locks and queues."""
         checked = given(options, CallOptions)
         await self._transport.send(
-            Request("DELETE", resource_path(name), "unrepeatable", checked, {"confirm": name}),
+            Request("DELETE", resource_path(name), "unrepeatable", checked, {"confirm": name}, recognizes_copies=True),
             shapes.KEYSPACE,
         )
 
@@ -78,7 +78,7 @@ class AsyncIndexes:
         """
         path = resource_path(keyspace, "indexes", name)
         body = present(fields=fields, unique=unique, where=where)
-        request = Request("PUT", path, "repeatable", given(options, CallOptions), body=body)
+        request = Request("PUT", path, "repeatable", given(options, CallOptions), body=body, recognizes_copies=True)
         return from_json(IndexInfo, (await self._transport.send(request, shapes.INDEX)).json)
 
     async def describe(self, keyspace: str, name: str, **options: Unpack[CallOptions]) -> IndexInfo:
@@ -117,6 +117,6 @@ class AsyncIndexes:
     async def delete(self, keyspace: str, name: str, **options: Unpack[CallOptions]) -> None:
         path = resource_path(keyspace, "indexes", name)
         await self._transport.send(
-            Request("DELETE", path, "unrepeatable", given(options, CallOptions), {"confirm": name}),
+            Request("DELETE", path, "unrepeatable", given(options, CallOptions), {"confirm": name}, recognizes_copies=True),
             shapes.INDEX,
         )

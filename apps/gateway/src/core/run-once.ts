@@ -1,0 +1,24 @@
+import type { FastifyRequest } from 'fastify';
+import { getRequestContext } from './exchange/request-context.ts';
+import { readIdempotency } from './idempotency.ts';
+import { readDeadline } from './request-options.ts';
+
+/**
+ * Executes the change of a route once for all copies of a request with an `Idempotency-Key`: see `CallerClient.runOnce`. The route
+ * declares `RECORDED_CALL`.
+ */
+export function runOnce<T>(
+  request: FastifyRequest,
+  change: () => Promise<T>,
+  isFrequent = false,
+): Promise<T> {
+  const { idempotencyKey, idempotencyScope } = readIdempotency(request);
+  const { method, url, body } = request;
+  const call = {
+    idempotencyKey,
+    idempotencyScope,
+    deadlineMs: readDeadline(request),
+    request: { method, url, body },
+  };
+  return getRequestContext(request).client.runOnce(call, isFrequent, change);
+}

@@ -54,6 +54,7 @@ export async function startAdmin(settings: Settings, log: Logger): Promise<Runni
   ]);
   const jobMetrics = new JobMetrics(kinds.keys(), () => jobs.runningCount);
   const jobs = new Jobs({
+    recordedCalls: client.recordedCalls,
     records,
     kinds,
     isRevoked: (principal) => access.management.ring.isRevoked(principal),

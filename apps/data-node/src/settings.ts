@@ -89,6 +89,7 @@ export const settingsSchema = z
     zone: z
       .string()
       .max(ZONE_BYTES_MAX)
+      .refine((zone) => Buffer.byteLength(zone) <= ZONE_BYTES_MAX, `has more than ${ZONE_BYTES_MAX} bytes`)
       .default('')
       .describe(
         'Name of the zone, rack or machine that this node shares with others. Replicas are spread over zones.',

@@ -24,6 +24,8 @@ export {
   encodeKeyspaceRecord,
   endedKeyspaceKey,
   isKeyspaceName,
+  decodeKeyspaceChanges,
+  encodeKeyspaceChanges,
   KEYSPACE_CHANGES_KEY,
   KEYSPACE_END_KNOWN_MS,
   KEYSPACE_COUNTER_KEY,

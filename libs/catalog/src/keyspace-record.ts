@@ -19,6 +19,8 @@ export interface KeyspaceRecord {
   readonly valueBytesMax: number;
   /** How long old versions stay readable, in milliseconds; 0 = the setting of the nodes. */
   readonly retentionMs: number;
+  /** The zone whose nodes lead its ranges and those of its companion, while they can. Absent: any. */
+  readonly leaderZone?: string | undefined;
   /** Only of a keyspace that a restore fills under a temporary name. */
   readonly staging?: StagingState | undefined;
   /** With `staging`: the id of the keyspace whose writes the restore may have fenced. Deleting this keyspace lifts the fence. */
@@ -61,11 +63,25 @@ const ENDED_PREFIX = 'ended-keyspace/';
 export const KEYSPACE_END_KNOWN_MS = 400 * 24 * 60 * 60 * 1000;
 /** Counts the used ids, except that of the default keyspace. Ids are never reused. */
 export const KEYSPACE_COUNTER_KEY = utf8('keyspace-ids');
-/** Written with every change of a record. Its revision is that of the list of keyspaces. */
+/**
+ * Written with every change of a record. Its revision is that of the list of keyspaces. Its value has the names of the changed records,
+ * separated by spaces, or is empty if any of them can have changed.
+ */
 export const KEYSPACE_CHANGES_KEY = utf8('keyspace-changes');
 
 export function keyspaceRecordKey(name: string): Uint8Array {
   return utf8(PREFIX + name);
+}
+
+/** The value of {@link KEYSPACE_CHANGES_KEY} for a transaction that writes these keys. */
+export function encodeKeyspaceChanges(keys: readonly Uint8Array[]): Uint8Array {
+  const texts = keys.map((key) => decodeUtf8(key) ?? '').filter((text) => text.startsWith(PREFIX));
+  return utf8(texts.map((text) => text.slice(PREFIX.length)).join(' '));
+}
+
+/** The changed names; undefined: any. */
+export function decodeKeyspaceChanges(value: Uint8Array): readonly string[] | undefined {
+  return value.length === 0 ? undefined : decodeUtf8(value)?.split(' ');
 }
 
 export function droppedKeyspaceRecordKey(id: number): Uint8Array {
@@ -129,13 +145,14 @@ export function decodeKeyspaceRecord(bytes: Uint8Array): KeyspaceRecord | undefi
   const replication = readReplication(json.replication);
   if (typeof id !== 'number' || typeof name !== 'string' || replication === undefined) return undefined;
   const limits = { defaultTtlMs, keyBytesMax, valueBytesMax, retentionMs };
-  const { staging, fenced, isRestoring, successor, origin, replacedAt } = json;
+  const { staging, fenced, isRestoring, successor, origin, replacedAt, leaderZone } = json;
   return {
     id,
     name,
     replication,
     state,
     ...limits,
+    ...(leaderZone !== undefined && { leaderZone }),
     ...(staging !== undefined && { staging }),
     ...(fenced !== undefined && { fenced }),
     ...(isRestoring === true && { isRestoring }),

@@ -25,6 +25,6 @@ export {
   type KeyspaceSettings,
 } from './keyspaces/keyspaces.ts';
 export type { KeyspaceRepair, ReplicaState } from './keyspaces/leaderless-replicas.ts';
-export { type RecordedCall, RecordedCalls } from './recorded-calls.ts';
+export { type CallOutcome, type RecordedCall, RecordedCalls } from './recorded-calls.ts';
 export type { SkipEntryOptions } from './replicas/skip-entry.ts';
 export { type ComparedRows, type ReplicaDigest, Replicas } from './replicas/replicas.ts';

@@ -15,6 +15,7 @@ import {
   FRAME_BYTES_MAX,
   HANDSHAKE_FRAME_BYTES_MAX,
   TOKEN_BYTES_MAX,
+  ZONE_BYTES_MAX,
 } from './limits.ts';
 import { commonVersion } from './version.ts';
 
@@ -58,6 +59,8 @@ export interface HelloAck {
   readonly frameBytesMax: number;
   readonly detail: string;
   readonly agent: string;
+  /** Of a node. Clients in the same zone prefer it. */
+  readonly zone?: string | undefined;
 }
 
 /** Data of the accepting side for its response. */
@@ -68,6 +71,8 @@ export interface HandshakeSelf {
   readonly versionMax: number;
   readonly frameBytesMax: number;
   readonly agent: string;
+  /** Of a node. Clients in the same zone prefer it. */
+  readonly zone?: string | undefined;
 }
 
 /** Handshake frames have this version in every release, because none has been negotiated. */
@@ -163,6 +168,7 @@ export function answerHello(hello: Hello, self: HandshakeSelf): HelloAck {
     frameBytesMax: self.frameBytesMax,
     detail: '',
     agent: self.agent,
+    zone: self.zone,
   };
 }
 
@@ -184,6 +190,7 @@ export function encodeHelloAck(kernels: Kernels, requestId: number, ack: HelloAc
     const clusterId = builder.createByteVector(ack.clusterId);
     const detail = createDetail(builder, ack.detail);
     const agent = builder.createString(ack.agent);
+    const zone = ack.zone === undefined || ack.zone === '' ? 0 : builder.createString(ack.zone);
     HelloAckTable.startHelloAck(builder);
     HelloAckTable.addStatus(builder, ack.refusal === undefined ? 0 : errorNumber(ack.refusal));
     HelloAckTable.addVersion(builder, ack.version);
@@ -192,6 +199,7 @@ export function encodeHelloAck(kernels: Kernels, requestId: number, ack: HelloAc
     HelloAckTable.addFrameBytesMax(builder, ack.frameBytesMax);
     HelloAckTable.addDetail(builder, detail);
     HelloAckTable.addAgent(builder, agent);
+    HelloAckTable.addZone(builder, zone);
     return HelloAckTable.endHelloAck(builder);
   });
   return encodeFrame(kernels, { type: FrameType.helloAck, requestId, version: HANDSHAKE_VERSION }, payload);
@@ -201,6 +209,7 @@ export function encodeHelloAck(kernels: Kernels, requestId: number, ack: HelloAc
 export function readHelloAck(payload: Uint8Array): HelloAck {
   const table = HelloAckTable.getRootAsHelloAck(openTable(payload, HELLO_ACK));
   const status = table.status();
+  const zone = toText(table.zone(Encoding.UTF8_BYTES), ZONE_BYTES_MAX, 'zone');
   return {
     refusal: status === 0 ? undefined : errorCode(status),
     version: table.version(),
@@ -208,6 +217,7 @@ export function readHelloAck(payload: Uint8Array): HelloAck {
     clusterId: readClusterId(table.clusterIdArray()),
     frameBytesMax: Math.min(table.frameBytesMax(), FRAME_BYTES_MAX),
     detail: toText(table.detail(Encoding.UTF8_BYTES), DETAIL_BYTES_MAX, 'detail'),
+    ...(zone !== '' && { zone }),
     agent: toText(table.agent(Encoding.UTF8_BYTES), AGENT_BYTES_MAX, 'agent'),
   };
 }

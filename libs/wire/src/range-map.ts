@@ -75,6 +75,8 @@ export interface RangeMap {
    * others.
    */
   readonly base?: number;
+  /** With `base`: only these keyspaces have changed, and `keyspaces` has those of them that still exist. Absent: it has all. */
+  readonly changedKeyspaces?: readonly KeyspaceId[] | undefined;
 }
 
 export interface RangeMapRequest {
@@ -82,6 +84,8 @@ export interface RangeMapRequest {
   readonly generation: number;
   /** The answer can have a `base`. */
   readonly takesChanges?: boolean;
+  /** The answer can have `changedKeyspaces`. */
+  readonly takesKeyspaceChanges?: boolean;
   /** The answer has every change of a keyspace that was complete before the request, or is an error. */
   readonly isLinearizable?: boolean;
 }
@@ -90,13 +94,14 @@ export function encodeRangeMapRequest(
   kernels: Kernels,
   version: number,
   requestId: number,
-  { generation, takesChanges = false, isLinearizable = false }: RangeMapRequest,
+  { generation, takesChanges = false, takesKeyspaceChanges = false, isLinearizable = false }: RangeMapRequest,
 ): Uint8Array {
   const payload = buildTable((builder) => {
     RangeMapRequestTable.startRangeMapRequest(builder);
     RangeMapRequestTable.addGeneration(builder, BigInt(generation));
     RangeMapRequestTable.addTakesChanges(builder, takesChanges);
     RangeMapRequestTable.addIsLinearizable(builder, isLinearizable);
+    RangeMapRequestTable.addTakesKeyspaceChanges(builder, takesKeyspaceChanges);
     return RangeMapRequestTable.endRangeMapRequest(builder);
   });
   return encodeFrame(kernels, { type: FrameType.rangeMapRequest, requestId, version }, payload);
@@ -108,6 +113,7 @@ export function readRangeMapRequest(payload: Uint8Array): Required<RangeMapReque
   return {
     generation: toU53(table.generation(), 'generation'),
     takesChanges: table.takesChanges(),
+    takesKeyspaceChanges: table.takesKeyspaceChanges(),
     isLinearizable: table.isLinearizable(),
   };
 }
@@ -155,7 +161,18 @@ export function rangeMapPayload(map: RangeMap): Uint8Array {
       ),
     );
     const base = BigInt(map.base ?? 0);
-    return RangeMapTable.createRangeMap(builder, BigInt(map.generation), nodes, ranges, keyspaces, base);
+    const changed =
+      map.changedKeyspaces && RangeMapTable.createChangedKeyspacesVector(builder, [...map.changedKeyspaces]);
+    return RangeMapTable.createRangeMap(
+      builder,
+      BigInt(map.generation),
+      nodes,
+      ranges,
+      keyspaces,
+      base,
+      changed ?? 0,
+      changed !== undefined,
+    );
   });
 }
 
@@ -207,7 +224,21 @@ export function readRangeMap(payload: Uint8Array): RangeMap {
   });
   const base = toU53(table.base(), 'base');
   const generation = toU53(table.generation(), 'generation');
-  return { generation, nodes, ranges, keyspaces, ...(base > 0 && { base }) };
+  const changedKeyspaces =
+    base > 0 && table.hasKeyspaceChanges()
+      ? Array.from(
+          { length: table.changedKeyspacesLength() },
+          (_, i) => table.changedKeyspaces(i) as KeyspaceId,
+        )
+      : undefined;
+  return {
+    generation,
+    nodes,
+    ranges,
+    keyspaces,
+    ...(base > 0 && { base }),
+    ...(changedKeyspaces && { changedKeyspaces }),
+  };
 }
 
 function readRange(table: RangeDescriptorTable): RangeDescriptor {

@@ -14,7 +14,7 @@ function mapOf(nodes: (builder: Builder) => number[]): Uint8Array {
   const vector = RangeMap.createNodesVector(builder, nodes(builder));
   const none = RangeMap.createRangesVector(builder, []);
   const noKeyspaces = RangeMap.createKeyspacesVector(builder, []);
-  builder.finish(RangeMap.createRangeMap(builder, 1n, vector, none, noKeyspaces, 0n));
+  builder.finish(RangeMap.createRangeMap(builder, 1n, vector, none, noKeyspaces, 0n, 0, false));
   return builder.asUint8Array();
 }
 

@@ -41,6 +41,7 @@ const NOT_GENERATED: Readonly<Record<string, RegExp>> = {
     / Holdfast-(After-Revision|Repeated|Repeated-Since)$/,
   'sent only when a page of the result is too small': /^listKeyspaces after$| Holdfast-Keyspace-Id$/,
   'the model allows every statement to change its rows one by one': /^query atomic$/,
+  'where the leaders are, which changes no result': /^(create|update)Keyspace leader_zone$/,
   'the model assumes that these settings are constant':
     /^updateKeyspace (replication|default_ttl_ms|retention_ms)/,
 };

@@ -214,6 +214,17 @@ describe('the same request under its Idempotency-Key', () => {
     expect((await send('POST', keyspaces(), '{"name":"other"}', 'doom-1')).status).toBe(422);
   });
 
+  it('keeps its refusal when the keyspace is created later, and can be looked up', async () => {
+    const remove = () => send('DELETE', `${keyspaces()}/later?confirm=later`, undefined, 'later-1');
+    const lookUp = async (key: string) =>
+      (await send('GET', `${cluster.gatewayUrl}/v1/operations/${key}`)).json;
+    expect((await remove()).status).toBe(404);
+    await send('POST', keyspaces(), '{"name":"later"}', 'later-2');
+    expect((await remove()).status).toBe(404);
+    expect(await lookUp('later-1')).toMatchObject({ outcome: 'not_applied', code: 'HF_KEYSPACE_NOT_FOUND' });
+    expect(await lookUp('later-2')).toMatchObject({ operation: 'call', outcome: 'applied' });
+  });
+
   it('is known as one removal, whatever the number of its parts', async () => {
     const rows = `${keyspaces()}/default/keys`;
     const operations = Array.from({ length: 1000 }, (_, i) => ({ op: 'put', key: `many/${i}`, text: 'x' }));

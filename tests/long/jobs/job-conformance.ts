@@ -181,7 +181,12 @@ export function jobConformance(title: string, openQueue: () => Promise<JobQueue>
           signal.addEventListener('abort', () => reject(signal.reason as Error));
         });
       });
-      const later = await first.jobs.start(caller, 'test', { name: 'a' }, Date.now() + 3_600_000);
+      const later = await first.jobs.start(
+        caller,
+        'test',
+        { name: 'a' },
+        { dueAtMs: Date.now() + 3_600_000 },
+      );
       expect(await first.jobs.cancel(caller, later.id)).toMatchObject({ state: 'cancelled', attempts: 0 });
       const { id } = await first.jobs.start(caller, 'test', { name: 'a' });
       await begun.promise;

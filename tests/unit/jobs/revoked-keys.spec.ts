@@ -64,7 +64,7 @@ it('cancels the jobs and deletes the schedules of a revoked key, and of no other
     expect.poll(async () => (await jobs.find(root, job.id)).state, { timeout: 10_000 });
   const hourly = { kind: 'endless', parameters: {}, time_zone: 'UTC', every_seconds: 3600 };
   const running = await jobs.start(ada, 'endless', {});
-  const waiting = await jobs.start(ada, 'endless', {}, Date.now() + 86_400_000);
+  const waiting = await jobs.start(ada, 'endless', {}, { dueAtMs: Date.now() + 86_400_000 });
   await jobs.schedule(ada, 'of-ada', hourly);
   await stateOf(running).toBe('running');
 

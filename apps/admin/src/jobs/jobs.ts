@@ -1,4 +1,5 @@
-import { AccessDenied, type Caller, type SystemRecords } from '@holdfast/access';
+import { AccessDenied, type Caller, scopedKey, type SystemRecords } from '@holdfast/access';
+import type { DirectClient } from '@holdfast/client/direct';
 import { readParameters } from '@holdfast/http';
 import { HoldfastError } from '@holdfast/wire';
 import type { JobKind, JobKinds } from './kinds/job-kind.ts';
@@ -12,6 +13,8 @@ import { newSchedule, type NewSchedule, type ScheduleRecord } from './schedule/s
 import { ScheduleStore } from './schedule/schedule-store.ts';
 
 export interface JobsParts extends Omit<JobRunnerParts, 'store'> {
+  /** Without it, idempotency keys have no effect. */
+  readonly recordedCalls?: DirectClient['recordedCalls'];
   readonly records: SystemRecords;
   /** Whether the key of a principal was revoked or has expired. Its jobs are cancelled then, and its schedules deleted. */
   readonly isRevoked: (principal: string) => Promise<boolean>;
@@ -30,6 +33,13 @@ interface JobRequest {
 export const JOB_PAGE_MAX = 200;
 /** Most jobs that one request reads to find matching ones. */
 const SEEN_MAX = 1000;
+
+export interface StartOptions {
+  /** In milliseconds since 1970. Default: at once. */
+  readonly dueAtMs?: number | undefined;
+  /** For a day, a request with the same key returns the same job. */
+  readonly idempotencyKey?: string | undefined;
+}
 
 export interface JobQuery {
   readonly state?: JobRecord['state'] | undefined;
@@ -73,7 +83,28 @@ export class Jobs {
   }
 
   /** @throws HoldfastError HF_BAD_REQUEST for an unknown kind or invalid parameters, and errors of the kind. */
-  async start(caller: Caller, kindName: string, given: unknown, dueAtMs?: number): Promise<JobRecord> {
+  start(
+    caller: Caller,
+    kind: string,
+    given: unknown,
+    { dueAtMs, idempotencyKey }: StartOptions = {},
+  ): Promise<JobRecord> {
+    const start = (): Promise<JobRecord> => this.#start(caller, kind, given, dueAtMs);
+    const request = { kind, given, dueAtMs };
+    const call = {
+      idempotencyKey: scopedKey(caller, idempotencyKey),
+      principal: caller.principal.id,
+      request,
+    };
+    return this.#parts.recordedCalls?.run(call, start) ?? start();
+  }
+
+  async #start(
+    caller: Caller,
+    kindName: string,
+    given: unknown,
+    dueAtMs: number | undefined,
+  ): Promise<JobRecord> {
     const { kind, parameters } = await this.#completed(caller, kindName, given);
     const nowMs = this.#parts.clock.wallMs();
     const request = { id: newJobId(nowMs), kind: kind.name, parameters, target: kind.target(parameters) };

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { type AdminOptions, adminOptions, openAdmin } from '../admin-connection.ts';
@@ -45,7 +46,7 @@ export function addJobCommands(program: Command, output: Output): void {
   const start = async (kind: string, parameters: object, options: StartOptions): Promise<void> => {
     await using admin = await openAdmin(options);
     const body = JSON.stringify({ kind, parameters });
-    const headers = { 'content-type': 'application/json' };
+    const headers = { 'content-type': 'application/json', 'idempotency-key': randomUUID() };
     const job = (await admin.json({ method: 'POST', path: '/v1/jobs', headers, body })) as Job;
     show(options, options.wait === false ? job : await ended(admin, job, output));
   };

@@ -18,6 +18,7 @@ interface SettingsOptions extends ConnectionOptions {
   readonly keyBytesMax?: number;
   readonly valueBytesMax?: number;
   readonly retention?: number;
+  readonly leaderZone?: string;
 }
 
 interface CreateOptions extends SettingsOptions {
@@ -143,7 +144,8 @@ function settingsOptions(command: Command): Command {
     .option('--default-ttl <time>', 'time to live of values that name none: 30m, 7d', duration)
     .option('--key-bytes-max <n>', 'longest key; 0 = as long as keys can be', wholeNumber(0, BYTES_MAX))
     .option('--value-bytes-max <n>', 'longest value; 0 = as long as values can be', wholeNumber(0, BYTES_MAX))
-    .option('--retention <time>', 'how long old versions stay readable: 1h, 7d', duration);
+    .option('--retention <time>', 'how long old versions stay readable: 1h, 7d', duration)
+    .option('--leader-zone <zone>', 'the zone whose nodes lead its ranges; empty = any');
 }
 
 function toSettings({
@@ -151,8 +153,9 @@ function toSettings({
   keyBytesMax,
   valueBytesMax,
   retention,
+  leaderZone,
 }: SettingsOptions): KeyspaceSettings {
-  return { defaultTtlMs: defaultTtl, keyBytesMax, valueBytesMax, retentionMs: retention };
+  return { defaultTtlMs: defaultTtl, keyBytesMax, valueBytesMax, retentionMs: retention, leaderZone };
 }
 
 function formatTable(rows: readonly KeyspaceInfo[]): string {

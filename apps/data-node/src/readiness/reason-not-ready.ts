@@ -53,6 +53,8 @@ export function reasonNotReady(
     const remedy = REMEDIES[code];
     return `node ${peer} rejects this node: ${detail} (${code})${remedy === undefined ? '' : `; ${remedy}`}`;
   }
+  if (!isMember && status.recordedAddress !== undefined && connected.length > 0)
+    return 'the node is joining the cluster, and becomes a member when its data are copied: wait, and see `holdfast cluster status`';
   if (!isMember && connected.length > 0)
     return 'the node is not a member yet: `holdfast cluster add` admits it, and it then copies its data';
   if (connected.length === 0 && ranges.some(({ voters }) => voters.length > 1 || !isMember)) {

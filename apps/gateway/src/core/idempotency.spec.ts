@@ -1,6 +1,6 @@
-import { Caller } from '@holdfast/access';
+import { Caller, scopedKey } from '@holdfast/access';
 import { expect, it } from 'vitest';
-import { idempotencyKeyText, readScope, scopedKey } from './idempotency.ts';
+import { idempotencyKeyText, readScope } from './idempotency.ts';
 
 const findCaller = (tenant: string): Caller => new Caller({ id: 'x', tenant, grants: [], limits: {} });
 

@@ -1,5 +1,4 @@
-import { hash } from 'node:crypto';
-import { type Caller, getCaller } from '@holdfast/access';
+import { getCaller, scopedKey } from '@holdfast/access';
 import type { Idempotency, IdempotencyScope, Operation } from '@holdfast/client';
 import {
   HoldfastError,
@@ -46,18 +45,4 @@ export function idempotencyKeyText(header: string | readonly string[] | undefine
   const text = single(header, 'Idempotency-Key');
   if (text === undefined || (text.length > 0 && text.length <= IDEMPOTENCY_KEY_BYTES_MAX)) return text;
   throw new HoldfastError('HF_IDEMPOTENCY_KEY_INVALID');
-}
-
-/**
- * Combines an idempotency key with its tenant, so that tenants cannot collide. The result is a SHA-256 digest, which
- * has a constant length.
- */
-export function scopedKey(caller: Caller, key: string): Uint8Array;
-export function scopedKey(caller: Caller, key: string | undefined): Uint8Array | undefined;
-export function scopedKey({ principal }: Caller, key: string | undefined): Uint8Array | undefined {
-  if (key === undefined) return undefined;
-  // Names of tenants contain no line feed, so different pairs have different texts.
-  const text = Buffer.from(`${principal.tenant}\n${key}`, 'latin1');
-  // A digest as text and its conversion take a quarter of the time of a digest as a buffer.
-  return Buffer.from(hash('sha256', text, 'latin1'), 'latin1');
 }

@@ -2,6 +2,7 @@ import type { FastifyRequest } from 'fastify';
 import { getRequestContext } from './exchange/request-context.ts';
 import { readIdempotency } from './idempotency.ts';
 import { readDeadline } from './request-options.ts';
+import type { RequestedCall } from './caller/caller-client.ts';
 
 /**
  * Executes the change of a route once for all copies of a request with an `Idempotency-Key`: see `CallerClient.runOnce`. The route
@@ -10,7 +11,7 @@ import { readDeadline } from './request-options.ts';
 export function runOnce<T>(
   request: FastifyRequest,
   change: () => Promise<T>,
-  isFrequent = false,
+  traits: Pick<RequestedCall, 'isFrequent' | 'isRepeatable'> = {},
 ): Promise<T> {
   const { idempotencyKey, idempotencyScope } = readIdempotency(request);
   const { method, url, body } = request;
@@ -20,5 +21,5 @@ export function runOnce<T>(
     deadlineMs: readDeadline(request),
     request: { method, url, body },
   };
-  return getRequestContext(request).client.runOnce(call, isFrequent, change);
+  return getRequestContext(request).client.runOnce({ ...call, ...traits }, change);
 }

@@ -7,6 +7,7 @@ import type { TokenSource } from '../authenticator.ts';
 import { Caller } from '../grants/caller.ts';
 import type { Principal } from '../grants/principal.ts';
 import { apiKeyId, isApiKeyId } from './api-key-token.ts';
+import { LOOKUPS_MAX } from '../cluster/system-records.ts';
 
 /** An older entry is read again before it is used, so a revoked key works at most this long, in milliseconds. */
 export const API_KEY_FRESH_MS = 5000;
@@ -22,11 +23,6 @@ const LOOKUP_MS_MAX = 1000;
 const KNOWN_MAX = 10_000;
 /** Most cached ids without a key. Separate, so that guessed ids do not displace keys. */
 const UNKNOWN_MAX = 10_000;
-/**
- * Most concurrent lookups, which bounds the work for guessed ids. Known keys are exempt. A process that has just started
- * looks up all its callers at once, and the reads of one turn share a frame and a round of the quorum.
- */
-const LOOKUPS_MAX = 4096;
 
 interface Entry {
   record: ApiKeyRecord;

@@ -15,7 +15,8 @@ import {
   tlsSettings,
 } from '@holdfast/service';
 import type { Logger, MetricSource } from '@holdfast/telemetry';
-import type { z } from 'zod';
+import { ZONE_BYTES_MAX } from '@holdfast/wire';
+import { z } from 'zod';
 import { BackgroundClock, currentOrigin } from '../audit/request-origin.ts';
 import { logClient } from './client-log.ts';
 import { ClientCounts, ClientMetrics } from './client-metrics.ts';
@@ -37,6 +38,13 @@ export const clusterSettings = {
     .optional()
     .describe(
       'Shared secret for data nodes that require the same one from clients and nodes. Read it from a file with HOLDFAST_NODE_TOKEN_FILE.',
+    ),
+  zone: z
+    .string()
+    .max(ZONE_BYTES_MAX)
+    .optional()
+    .describe(
+      'Name of the zone in which this process runs. Weak reads and leaderless requests prefer a data node with the same HOLDFAST_ZONE.',
     ),
   ...tlsSettings,
 };
@@ -100,6 +108,7 @@ export function openCluster(
     kernels: nodeKernels,
     seeds,
     proxy: true,
+    zone: settings.zone,
     observer: logClient(log, counts),
     agent,
     exactlyOnce,

@@ -8,6 +8,13 @@ const SYSTEM_KEYSPACE = keyspaceId(0);
 const JSON_TYPE = utf8('application/json');
 const text = new TextDecoder('utf-8', { fatal: true });
 
+/**
+ * Most lookups of keys or tokens that wait at the same time, which bounds the work for guessed ids. A process that has just started
+ * looks up all its callers at once. They wait in the queue of the client, which sends those of one turn as one batch with one round
+ * of the quorum.
+ */
+export const LOOKUPS_MAX = 4096;
+
 export interface SystemRecord {
   readonly key: string;
   readonly json: unknown;

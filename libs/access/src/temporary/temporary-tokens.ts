@@ -9,7 +9,7 @@ import { boundGrants } from '../grants/bound-grants.ts';
 import { Caller } from '../grants/caller.ts';
 import { CERTIFICATE_PREFIX, toGrant, type StoredGrant } from '../grants/principal.ts';
 import { EndedTokens } from '../cluster/ended-tokens.ts';
-import type { SystemRecords } from '../cluster/system-records.ts';
+import { LOOKUPS_MAX, type SystemRecords } from '../cluster/system-records.ts';
 import { TokenBucket } from '../usage/token-bucket.ts';
 import {
   newTemporaryToken,
@@ -29,11 +29,6 @@ const SESSION_CACHE_MS = 5000;
 const LOOKUP_MS_MAX = 1000;
 /** Most cached tokens. The oldest is dropped first. */
 const KNOWN_MAX = 20_000;
-/**
- * Most concurrent lookups, which bounds the work for guessed ids. A process that has just started
- * looks up all its callers at once, and the reads of one turn share a frame and a round of the quorum.
- */
-const LOOKUPS_MAX = 4096;
 /**
  * Tokens that one principal can create per second at each gateway. Each is a record of the cluster for up to an hour, and
  * a key that may only read must not fill the disks.

@@ -39,6 +39,8 @@ export interface ClientOptions {
    * `connect` and `open` default to an actor of the type `client` with the `agent`. Otherwise, changes are not recorded without it.
    */
   readonly auditOrigin?: (() => AuditOrigin) | undefined;
+  /** The zone in which this client runs. Weak reads and leaderless requests prefer a replica whose node has the same `HOLDFAST_ZONE`. */
+  readonly zone?: string | undefined;
   /** Whether slow weak reads are also sent to a second replica. Default true. */
   readonly hedging?: boolean | undefined;
   /**

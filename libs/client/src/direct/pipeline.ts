@@ -55,6 +55,7 @@ function createEngine(options: ClientOptions): Engine {
     clusterId: clusterId === undefined ? EMPTY_BYTES : clusterIdBytes(clusterId),
     token: options.currentToken ?? options.token ?? '',
     agent: options.agent ?? AGENT,
+    zone: options.zone,
     versions: options.versions ?? SPOKEN_VERSIONS,
     deadlineMs: options.deadlineMs ?? DEADLINE_MS_DEFAULT,
     hedging: options.hedging ?? true,

@@ -18,6 +18,7 @@ export interface KeyspaceJson {
   readonly key_bytes_max: number;
   readonly value_bytes_max: number;
   readonly retention_ms: number;
+  readonly leader_zone?: string;
   readonly revision: Revision;
 }
 
@@ -50,6 +51,7 @@ export function keyspaceJson(info: KeyspaceInfo): KeyspaceJson {
     key_bytes_max: info.keyBytesMax,
     value_bytes_max: info.valueBytesMax,
     retention_ms: info.retentionMs,
+    ...(info.leaderZone !== undefined && { leader_zone: info.leaderZone }),
     revision,
   };
 }

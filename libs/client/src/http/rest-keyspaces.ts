@@ -105,6 +105,7 @@ function settingsJson(settings: KeyspaceSettings, before: KeyspaceSettings = {})
     key_bytes_max: settings.keyBytesMax,
     value_bytes_max: settings.valueBytesMax,
     retention_ms: settings.retentionMs,
+    leader_zone: settings.leaderZone,
   };
 }
 
@@ -124,6 +125,7 @@ function toKeyspaceInfo(json: KeyspaceJson): KeyspaceInfo {
     keyBytesMax: json.key_bytes_max,
     valueBytesMax: json.value_bytes_max,
     retentionMs: json.retention_ms,
+    ...(json.leader_zone !== undefined && { leaderZone: json.leader_zone }),
     revision: json.revision,
   };
 }

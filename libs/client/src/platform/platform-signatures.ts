@@ -53,6 +53,7 @@ export const CONNECT = throws({
     traceparent: callable,
     auditOrigin: callable,
     hedging: boolean,
+    zone: string,
     exactlyOnce: boolean,
     proxy: boolean,
   }),

@@ -70,7 +70,13 @@ export class IndexStatements implements StatementRunner {
     const options = (): CallOptions => ({
       deadlineMs: Math.max(1, Math.ceil(startMs + deadlineMs - this.#clock.monotonicMs())),
     });
-    const call = { idempotencyKey, idempotencyScope, deadlineMs, request: { statement } };
+    const call = {
+      idempotencyKey,
+      idempotencyScope,
+      deadlineMs,
+      request: { statement },
+      isRepeatable: statement.kind !== 'drop',
+    };
     const state = await this.#calls.run(call, () =>
       statement.kind === 'drop'
         ? this.#drop(keyspace, statement, options)

@@ -5,13 +5,14 @@ import {
   decodeMembership,
   DROPPED_KEYSPACE_RECORDS,
   droppedKeyspaceRecordKey,
+  encodeKeyspaceChanges,
   encodeKeyspaceEnd,
   encodeKeyspaceRecord,
   endedKeyspaceKey,
   isKeyspaceName,
   KEYSPACE_CHANGES_KEY,
-  KEYSPACE_END_KNOWN_MS,
   KEYSPACE_COUNTER_KEY,
+  KEYSPACE_END_KNOWN_MS,
   KEYSPACE_RECORDS,
   type KeyspaceRecord,
   keyspaceRecordKey,
@@ -22,7 +23,7 @@ import {
   type Replication,
   wantedVoters,
 } from '@holdfast/catalog';
-import { EMPTY_BYTES, type KeyspaceId, type NodeId, type Revision } from '@holdfast/io';
+import type { KeyspaceId, NodeId, Revision } from '@holdfast/io';
 import type { RequestedStep, Transport, CallOptions } from '@holdfast/transport';
 import {
   afterChange,
@@ -50,7 +51,6 @@ type Stored = StoredRecord<KeyspaceRecord>;
 const DEFAULT_NAME = 'default';
 /** How often the creation of an internal keyspace is tried while the record of its owner keeps changing. */
 const OPEN_ATTEMPTS_MAX = 4;
-const CHANGED: RequestedStep = { kind: OpKind.put, key: KEYSPACE_CHANGES_KEY, value: EMPTY_BYTES };
 
 /**
  * Changes the records of keyspaces in the system keyspace. Beyond {@link Keyspaces}, it has the steps of restores,
@@ -252,7 +252,8 @@ export class KeyspaceAdmin implements DirectKeyspaces {
     const stored = await this.#active(name, options);
     const wanted = checkedSettings(changeSettings(stored.record, settings));
     const replication = changedReplication(stored.record.replication, wanted.replication);
-    const record = { ...stored.record, ...wanted, replication };
+    const { leaderZone: _, ...kept } = stored.record;
+    const record = { ...kept, ...wanted, replication };
     const revision = await this.#change(record, stored.revision, options);
     if (revision === undefined) throw new HoldfastError('HF_CONFLICT');
     // Clients apply the default time to live, and leaderless replicas their levels. The caller's next write relies on both.
@@ -416,7 +417,9 @@ export class KeyspaceAdmin implements DirectKeyspaces {
       key: keyspaceRecordKey(unchanged.record.name),
       revision: unchanged.revision,
     };
-    return this.#records.write(keyspaceRecordKey(name), before, [...steps, CHANGED], options, other);
+    const value = encodeKeyspaceChanges(steps.map(({ key }) => key));
+    const changed = { kind: OpKind.put, key: KEYSPACE_CHANGES_KEY, value };
+    return this.#records.write(keyspaceRecordKey(name), before, [...steps, changed], options, other);
   }
 }
 
@@ -482,6 +485,7 @@ function sameOrThrow(stored: Stored, wanted: Chosen): KeyspaceInfo {
     record.keyBytesMax === wanted.keyBytesMax &&
     record.valueBytesMax === wanted.valueBytesMax &&
     record.retentionMs === wanted.retentionMs &&
+    record.leaderZone === wanted.leaderZone &&
     isSameReplication(record.replication, wanted.replication);
   if (same) return toKeyspaceInfo(stored);
   throw new HoldfastError('HF_KEYSPACE_EXISTS');

@@ -6,7 +6,7 @@ import {
   RETENTION_MS_MAX,
   type StagingState,
 } from '@holdfast/catalog';
-import type { NodeId, Revision } from '@holdfast/io';
+import { encodeUtf8, type NodeId, type Revision } from '@holdfast/io';
 import type { CallOptions } from '@holdfast/transport';
 import {
   HoldfastError,
@@ -16,6 +16,7 @@ import {
   LEADERLESS_REPLICAS_MAX,
   TTL_MS_MAX,
   VALUE_BYTES_MAX,
+  ZONE_BYTES_MAX,
 } from '@holdfast/wire';
 import type { KeyspaceRepair, ReplicaState } from './leaderless-replicas.ts';
 
@@ -54,10 +55,17 @@ export interface KeyspaceSettings {
    * longest of these times.
    */
   readonly retentionMs?: number | undefined;
+  /**
+   * The zone whose nodes lead the ranges of a strong keyspace while they can, so that gateways there need one round trip to another zone
+   * for a write or a strong read. At most ZONE_BYTES_MAX bytes; empty = any zone, the default.
+   */
+  readonly leaderZone?: string | undefined;
 }
 
 /** A keyspace and its state. */
-export interface KeyspaceInfo extends Required<Omit<KeyspaceSettings, 'replication'>> {
+export interface KeyspaceInfo extends Required<Omit<KeyspaceSettings, 'replication' | 'leaderZone'>> {
+  /** Absent: any zone. */
+  readonly leaderZone?: string | undefined;
   /** With the nodes of a leaderless keyspace. */
   readonly replication:
     | 'raft'
@@ -79,7 +87,7 @@ const MERGING_VALUES = ['counter', 'set', 'concurrent'] as const;
 
 export interface Chosen extends Pick<
   KeyspaceRecord,
-  'defaultTtlMs' | 'keyBytesMax' | 'valueBytesMax' | 'retentionMs'
+  'defaultTtlMs' | 'keyBytesMax' | 'valueBytesMax' | 'retentionMs' | 'leaderZone'
 > {
   readonly replication: 'raft' | LeaderlessSettings;
 }
@@ -111,10 +119,17 @@ function overlay<T extends object>(before: T, change: T): T {
 /** The settings with their defaults. @throws HoldfastError `HF_KEYSPACE_INVALID` */
 export function checkedSettings(settings: KeyspaceSettings): Chosen {
   const { defaultTtlMs = 0, keyBytesMax = 0, valueBytesMax = 0 } = settings;
-  const { retentionMs = 0 } = settings;
+  const { retentionMs = 0, leaderZone = '' } = settings;
   const replication = checkedReplication(settings.replication);
   if (replication !== 'raft' && retentionMs !== 0) {
     const detail = 'a leaderless keyspace keeps no old versions: retentionMs must be 0';
+    throw new HoldfastError('HF_KEYSPACE_INVALID', { detail });
+  }
+  if (
+    leaderZone !== '' &&
+    (replication !== 'raft' || (encodeUtf8(leaderZone)?.length ?? Infinity) > ZONE_BYTES_MAX)
+  ) {
+    const detail = `only a strong keyspace has a leaderZone, of at most ${ZONE_BYTES_MAX} bytes`;
     throw new HoldfastError('HF_KEYSPACE_INVALID', { detail });
   }
   const mayExpire =
@@ -138,7 +153,14 @@ export function checkedSettings(settings: KeyspaceSettings): Chosen {
       detail: `${field} must be an integer from 0 to ${max}`,
     });
   }
-  return { replication, defaultTtlMs, keyBytesMax, valueBytesMax, retentionMs };
+  return {
+    replication,
+    defaultTtlMs,
+    keyBytesMax,
+    valueBytesMax,
+    retentionMs,
+    ...(leaderZone !== '' && { leaderZone }),
+  };
 }
 
 function checkedReplication(replication: KeyspaceSettings['replication'] = 'raft'): Chosen['replication'] {

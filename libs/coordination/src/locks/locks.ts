@@ -1,6 +1,13 @@
 import { type Random, randomHex } from '@holdfast/io';
 import type { Fence, LockName } from '@holdfast/transport';
-import { afterChange, badRequest, hasCode, HoldfastError, IDEMPOTENCY_BRIEF_WINDOW_MS } from '@holdfast/wire';
+import {
+  afterChange,
+  badRequest,
+  hasCode,
+  HoldfastError,
+  IDEMPOTENCY_BRIEF_WINDOW_MS,
+  wallMsOfRevision,
+} from '@holdfast/wire';
 import type {
   AcquireRequest,
   InspectLockRequest,
@@ -25,8 +32,14 @@ import { type Call, parseValue } from '../rows/call.ts';
 import type { Directory } from '../rows/directory.ts';
 import { Draft } from '../rows/draft.ts';
 import { type Place } from '../rows/keys.ts';
-import { lockPrefix, type LockQueue, type LockRequest } from './lock-queue.ts';
+import { lockPrefix, LockQueue, type LockRequest, type QueuedRequest } from './lock-queue.ts';
 import { LockWatch, readLockQueue } from './lock-watch.ts';
+
+/** Locks that a process remembers as busy. When there are more, it forgets all. */
+const BUSY_MAX = 4096;
+
+/** How long the last request of a lock is remembered, in milliseconds. */
+const LAST_JOIN_MS = IDEMPOTENCY_BRIEF_WINDOW_MS;
 
 const STILL_QUEUED =
   'the request keeps its place, and may be granted later: repeat it, or release it by its request id';
@@ -36,6 +49,8 @@ interface Joined {
   readonly token: number;
   /** Undefined if the request has a lease of the caller instead of its own. */
   readonly lease: OwnLease | undefined;
+  /** The token of the request that has joined before it; 0: none in the last minutes. Undefined if this call has only resumed it. */
+  readonly previous?: number;
 }
 
 interface OwnLease {
@@ -50,6 +65,8 @@ export class Locks {
   readonly #leases: Leases;
   readonly #random: Random;
   readonly #watches = new Map<string, LockWatch>();
+  /** Locks that had other requests when this process last tried them. */
+  readonly #busy = new Set<string>();
 
   constructor(directory: Directory, leases: Leases, random: Random) {
     this.#directory = directory;
@@ -64,27 +81,33 @@ export class Locks {
     const request = toLockRequest(given, given.requestId ?? randomHex(this.#random, 32));
     const lock = await this.#find(given, call);
     await this.#directory.openLeases(call);
-    const before =
-      (waitMs > 0 ? this.#watching(lock)?.queue : undefined) ?? (await readLockQueue(call, lock));
-    const earlier = before.requests.find(({ id }) => id === request.id);
-    if (earlier === undefined && waitMs === 0 && !before.admits(request)) {
-      if (request.lease !== undefined) await this.#leases.read(request.lease, call);
-      throw lockBusy();
-    }
-    if (earlier === undefined && before.requests.length >= LOCK_REQUESTS_MAX)
-      throw new HoldfastError('HF_QUOTA_EXCEEDED', {
-        detail: `the lock has ${LOCK_REQUESTS_MAX} requests, which is the limit`,
-      });
+    const name = `${lock.keyspace} ${lock.key}`;
+    const watched = waitMs > 0 ? this.#watching(lock)?.queue : undefined;
+    // A lock that is probably free is read while the request joins it, which saves a round trip. Polling a busy one writes nothing.
+    const isHopeful = watched === undefined && !this.#busy.has(name);
+    const reading = Promise.resolve(watched ?? readLockQueue(call, lock)).then((queue) => {
+      if (this.#busy.size === BUSY_MAX) this.#busy.clear();
+      if (queue.requests.some(({ id }) => id !== request.id)) this.#busy.add(name);
+      else this.#busy.delete(name);
+      return queue;
+    });
+    // Its failure is noticed after that of the join.
+    reading.catch(() => undefined);
+    const earlier = isHopeful ? undefined : await this.#checkQueue(await reading, request, waitMs, call);
     const hasId = given.requestId !== undefined;
     let joined: Joined | undefined;
     try {
       joined = await (earlier === undefined
         ? this.#join(lock, request, given, call)
         : this.#resume(lock, request, earlier.token, call));
+      const before = await afterChange('the request is in the queue of the lock', () => reading);
+      if (isHopeful) joined = await this.#correctJoin(lock, request, joined, before, call);
+      const wait = { untilMs: beganMs + waitMs, keepsPlace: hasId && waitMs > 0, id: request.id };
       const { token, lease } = await this.#awaitGrant(
         lock,
         joined,
-        { untilMs: beganMs + waitMs, keepsPlace: hasId && waitMs > 0 },
+        inferQueue(before, request, joined),
+        wait,
         call,
       );
       return { token, validForMs: lease && Math.floor(lease.renewedMs - beganMs + lease.ttlMs) };
@@ -166,10 +189,45 @@ export class Locks {
     return lockPrefix(await this.#directory.companion(lock.keyspace, call), lock);
   }
 
+  /** Returns the request if an earlier call has queued it. @throws HoldfastError if it cannot join */
+  async #checkQueue(
+    queue: LockQueue,
+    request: LockRequest,
+    waitMs: number,
+    call: Call,
+  ): Promise<QueuedRequest | undefined> {
+    const earlier = queue.requests.find(({ id }) => id === request.id);
+    if (earlier !== undefined) return earlier;
+    if (waitMs === 0 && !queue.admits(request)) {
+      if (request.lease !== undefined) await this.#leases.read(request.lease, call);
+      throw lockBusy();
+    }
+    if (queue.requests.length >= LOCK_REQUESTS_MAX) throw queueFull();
+    return undefined;
+  }
+
+  /** Takes back a request that has joined without a look at the queue, if that is full or has it from before its marker expired. */
+  async #correctJoin(
+    lock: Place,
+    request: LockRequest,
+    joined: Joined,
+    queue: LockQueue,
+    call: Call,
+  ): Promise<Joined> {
+    const ahead = queue.requests.filter(({ token }) => token < joined.token);
+    const earlier = ahead.find(({ id }) => id === request.id);
+    if (joined.previous === undefined || (earlier === undefined && ahead.length < LOCK_REQUESTS_MAX))
+      return joined;
+    await call.commit(draftRemoval(lock, joined.token).delete(toMarker(lock, request.id)));
+    if (earlier === undefined) throw queueFull();
+    return this.#resume(lock, request, earlier.token, call);
+  }
+
   async #join(lock: Place, request: LockRequest, given: AcquireRequest, call: Call): Promise<Joined> {
     const { keyspace, ttlMs = LOCK_TTL_MS_DEFAULT } = given;
     const marker = toMarker(lock, request.id);
     const draft = new Draft().check(marker, false).otherwiseGet(marker);
+    draft.get(toLastJoin(lock)).put(toLastJoin(lock), true, LAST_JOIN_MS);
     draft.put(marker, true, IDEMPOTENCY_BRIEF_WINDOW_MS).append(lock, request);
     if (request.lease === undefined) {
       draft.append(lockRecords(lock), { ttlMs } satisfies LeaseRecord);
@@ -184,8 +242,14 @@ export class Locks {
     }
     const renewedMs = call.transport.clock.monotonicMs();
     const { succeeded, revision, results } = await call.commit(draft);
-    if (succeeded)
-      return { token: revision, lease: request.lease === undefined ? { ttlMs, renewedMs } : undefined };
+    if (succeeded) {
+      const previous = results[0].found ? results[0].revision : 0;
+      return {
+        token: revision,
+        lease: request.lease === undefined ? { ttlMs, renewedMs } : undefined,
+        previous,
+      };
+    }
     if (!parseValue<boolean>(results[0].value)) throw lockNotHeld();
     return this.#resume(lock, request, results[0].revision, call);
   }
@@ -201,18 +265,23 @@ export class Locks {
     return { token, lease: request.lease === undefined ? await renewOwnLease(lock, token, call) : undefined };
   }
 
-  /** @param untilMs the end of the wait, by the monotonic clock */
+  /** @param known a state of the queue with the request; @param untilMs the end of the wait, by the monotonic clock */
   async #awaitGrant(
     lock: Place,
     first: Joined,
-    { untilMs, keepsPlace }: { readonly untilMs: number; readonly keepsPlace: boolean },
+    known: LockQueue | undefined,
+    {
+      untilMs,
+      keepsPlace,
+      id,
+    }: { readonly untilMs: number; readonly keepsPlace: boolean; readonly id: string },
     call: Call,
   ): Promise<Joined> {
     const { clock } = call.transport;
     const { token } = first;
     const isDecided = (queue: LockQueue): boolean => queue.status(token) !== 'waiting';
     let joined = first;
-    let queue = this.#watching(lock) === undefined ? await readLockQueue(call, lock) : undefined;
+    let queue = known ?? (this.#watching(lock) === undefined ? await readLockQueue(call, lock) : undefined);
     for (;;) {
       const status = queue?.status(token) ?? 'waiting';
       if (status === 'ended') throw lockNotHeld();
@@ -227,7 +296,7 @@ export class Locks {
         queue = await readLockQueue(call.restart(), lock);
         if (isDecided(queue)) continue;
         if (keepsPlace) throw new HoldfastError('HF_LOCK_BUSY', { detail: STILL_QUEUED });
-        if (await leave(lock, queue, token, call.restart())) throw lockBusy();
+        if (await leave(lock, queue, { token, id }, call.restart())) throw lockBusy();
       } else if (nowMs < renewAtMs) {
         queue = await this.#watch(lock, call).until(isDecided, Math.min(untilMs, renewAtMs) - nowMs, call);
       } else {
@@ -261,6 +330,33 @@ function toMarker({ keyspace, key }: Place, requestId: string): Place {
   return { keyspace, key: `${key}\u0080${requestId}` };
 }
 
+/** A row that every request writes when it joins, so that its revision is the last token. No request id is empty. */
+function toLastJoin(lock: Place): Place {
+  return toMarker(lock, '');
+}
+
+/**
+ * A state of the queue in which a request that has just joined holds the lock, if `read` proves that. A read from before the join does
+ * so if it has seen the previous request: all requests that are ahead now were there, and their removal takes the lock from nobody.
+ */
+function inferQueue(
+  read: LockQueue,
+  request: LockRequest,
+  { token, previous }: Joined,
+): LockQueue | undefined {
+  if (read.revision >= token) return read.status(token) === 'held' ? read : undefined;
+  const isRecent = wallMsOfRevision(token) - wallMsOfRevision(read.revision) < LAST_JOIN_MS / 2;
+  if (previous === undefined || previous > read.revision || !isRecent || !read.admits(request))
+    return undefined;
+  return new LockQueue([...read.requests, { ...request, token }], token);
+}
+
+function queueFull(): HoldfastError {
+  return new HoldfastError('HF_QUOTA_EXCEEDED', {
+    detail: `the lock has ${LOCK_REQUESTS_MAX} requests, which is the limit`,
+  });
+}
+
 function draftRemoval(lock: Place, token: number): Draft {
   return new Draft().delete(toRow(lock, token)).delete(toRow(lockRecords(lock), token));
 }
@@ -270,8 +366,14 @@ async function remove(lock: Place, token: number, call: Call, options?: WriteOpt
 }
 
 /** Removes a request that waits, unless one before it has left in the meantime: then it may have been granted. */
-async function leave(lock: Place, { requests }: LockQueue, token: number, call: Call): Promise<boolean> {
-  const draft = draftRemoval(lock, token);
+async function leave(
+  lock: Place,
+  { requests }: LockQueue,
+  { token, id }: Pick<QueuedRequest, 'token' | 'id'>,
+  call: Call,
+): Promise<boolean> {
+  // Like a request that has found the lock busy without joining, it can be repeated.
+  const draft = draftRemoval(lock, token).delete(toMarker(lock, id));
   for (const before of requests.slice(0, LOCK_REQUESTS_MAX))
     if (before.token < token) draft.check(toRow(lock, before.token), true);
   return (await call.commit(draft)).succeeded;

@@ -71,10 +71,12 @@ async function printStatus(asJson: boolean): Promise<void> {
 
 async function kill(target: string): Promise<void> {
   if (run === undefined) fail(NOT_RUNNING);
-  const view = await fetchView();
-  const name = resolveName(
-    target === 'leader' ? String(busiestLeader(view) ?? fail('no range has a leader now')) : target,
-  );
+  // An election can be in progress, and a busy node answers late.
+  const view = await until('a range has a leader', READY_MS, async () => {
+    const current = await fetchView();
+    return (target !== 'leader' || busiestLeader(current) !== undefined) && current;
+  }).catch(() => fail('no range has a leader'));
+  const name = resolveName(target === 'leader' ? String(busiestLeader(view)) : target);
   const pid = findProcess(name)?.pid ?? fail(`${name} does not run`);
   process.kill(pid, 'SIGKILL');
   const led = view.ranges.filter(({ leader }) => nodeName(leader) === name).map(({ id }) => id);

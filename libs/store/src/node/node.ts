@@ -247,6 +247,7 @@ export class Node {
       merges,
       leaderless,
       readIndex,
+      peers,
       failedEntries: replicaParts.failedEntries,
     };
     const requests = new DataExecutor(context, turn, parts, options.onData);
@@ -283,7 +284,8 @@ export class Node {
       placement,
       catalog,
     });
-    const watches = new WatchService(context, ranges, retention, catalog);
+    const closedRevisions = new ClosedRevisions(context, ranges, peers, readIndex);
+    const watches = new WatchService(context, ranges, retention, catalog, closedRevisions);
     const handOver = new LeadershipTransfer(context, ranges, peers, diskSpace, requests, sessions);
     const replicaFactory = new ReplicaFactory(replicaParts, log, ranges, unborn);
     const turnLoop = new TurnLoop(context, turn, {
@@ -314,14 +316,14 @@ export class Node {
       membership,
       epochs,
       new ReplicaGc(context, { log, ranges, peers, records }),
-      new SplitDecisions(context, ranges, activity, splits),
+      new SplitDecisions(context, ranges, activity, splits, catalog),
       smallRanges,
-      new MergeDecisions(context, ranges, activity, merges),
-      new LeaderBalance(context, { memberList, ranges, peers, liveness, diskSpace }),
+      new MergeDecisions(context, ranges, activity, merges, catalog),
+      new LeaderBalance(context, { memberList, ranges, peers, liveness, diskSpace, catalog }),
       snapshots,
       new RaftMessages(context, log, ranges, snapshots, replicaFactory),
       readIndex,
-      new ClosedRevisions(context, ranges, peers, readIndex),
+      closedRevisions,
       replicaFactory,
       rangeIds,
       splits,

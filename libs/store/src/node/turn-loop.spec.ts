@@ -74,7 +74,7 @@ class World {
     this.loop = new TurnLoop({ clock: clock as unknown as MachineClock, life, observer: {} }, this.#turn, {
       log: log as unknown as NodeLog,
       peers,
-      ranges: { values: () => [].values(), wake: (replica) => this.#turn.wake(replica) },
+      ranges: { isCrowded: false, values: () => [].values(), wake: (replica) => this.#turn.wake(replica) },
       requests: { flush: () => undefined },
       snapshots: { request: () => undefined },
       diskSpace: { hasSpaceAt: () => true },

@@ -54,7 +54,7 @@ interface SlowSync {
 
 export interface TurnLoopParts {
   readonly log: NodeLog;
-  readonly ranges: Pick<Ranges, 'values' | 'wake'>;
+  readonly ranges: Pick<Ranges, 'values' | 'wake' | 'isCrowded'>;
   readonly peers: Pick<Peers, 'send' | 'flush'>;
   readonly requests: Pick<DataExecutor, 'flush'>;
   readonly snapshots: Pick<Snapshots, 'request'>;
@@ -115,6 +115,8 @@ export class TurnLoop implements TurnOutput<Replica>, Service {
   }
 
   commitUnannounced(replica: Replica): void {
+    // The next heartbeat has the commit index too. Only the locks of a transaction make others wait for it.
+    if (this.#parts.ranges.isCrowded && replica.locks.held.size === 0) return;
     this.#unannounced.add(replica);
     this.#noticeTimer ??= this.#context.clock.schedule(COMMIT_NOTICE_MS, () => this.#announceCommits());
   }

@@ -259,9 +259,9 @@ export class Applier {
     return [...voters, ...votersOutgoing].some((voter) => voter !== this.#raft.id);
   }
 
-  /** A split that is applied here has created the range, whose replica begins in the next turn. */
-  creates(range: RangeId): boolean {
-    return this.#created.some(({ range: { id } }) => id === range);
+  /** The ranges that splits have created here, and whose replicas begin in the next turn. */
+  get created(): readonly RangeId[] {
+    return this.#created.map(({ range }) => range.id);
   }
 
   /** Whether such a range has some of these keys. */

@@ -56,6 +56,7 @@ class FakeNode {
       context,
       { get },
       {
+        roundTripTicks: 0,
         get links() {
           return new Map([...nodes.keys()].filter((to) => to !== node).map((to) => [to, undefined as never]));
         },

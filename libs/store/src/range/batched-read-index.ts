@@ -14,7 +14,7 @@ import type { Peers } from '../base/peers/peers.ts';
 import type { Ranges } from './ranges.ts';
 import type { Replica } from './replica.ts';
 
-/** Ticks after which a round ends with the responses that have arrived. */
+/** Ticks, beyond those for the distance, after which a round ends with the responses that have arrived. */
 const ROUND_TICKS = 4;
 /** The same for a round that lacks the clock of one node only. */
 const LAST_CLOCK_TICKS = 2;
@@ -57,12 +57,12 @@ const NOTHING: ConfirmedRanges = { readable: new Set(), complete: new Set() };
  */
 export class BatchedReadIndex implements Service {
   readonly peerFrames = [
-    [FrameType.leaderRequest, (from: NodeId, frame: Frame) => this.#pendingNodes(from, frame.payload)],
+    [FrameType.leaderRequest, (from: NodeId, frame: Frame) => this.#requested(from, frame.payload)],
     [FrameType.leaderAnswer, (from: NodeId, frame: Frame) => this.#answered(from, frame.payload)],
   ] as const;
   readonly #context: Pick<NodeContext, 'kernels' | 'hybridClock' | 'life'>;
   readonly #ranges: Pick<Ranges, 'get'>;
-  readonly #peers: Pick<Peers, 'links' | 'sendFrame'>;
+  readonly #peers: Pick<Peers, 'links' | 'sendFrame' | 'roundTripTicks'>;
   readonly #rounds = new TransientMap<number, Round>();
   #serial: number;
   /** The latest round for clocks, and the one that begins when it has ended. */
@@ -72,7 +72,7 @@ export class BatchedReadIndex implements Service {
   constructor(
     context: Pick<NodeContext, 'kernels' | 'hybridClock' | 'life' | 'random'>,
     ranges: Pick<Ranges, 'get'>,
-    peers: Pick<Peers, 'links' | 'sendFrame'>,
+    peers: Pick<Peers, 'links' | 'sendFrame' | 'roundTripTicks'>,
   ) {
     this.#context = context;
     this.#ranges = ranges;
@@ -161,7 +161,8 @@ export class BatchedReadIndex implements Service {
   tick(): void {
     for (const [id, round] of this.#rounds) {
       const isLast = round.claims.size === 0 && round.pendingNodes.size === 1;
-      if (++round.ticks >= (isLast ? LAST_CLOCK_TICKS : ROUND_TICKS)) this.#end(id, round);
+      const ticksMax = (isLast ? LAST_CLOCK_TICKS : ROUND_TICKS) + this.#peers.roundTripTicks;
+      if (++round.ticks >= ticksMax) this.#end(id, round);
     }
   }
 
@@ -169,7 +170,7 @@ export class BatchedReadIndex implements Service {
     for (const [id, round] of this.#rounds) this.#end(id, round);
   }
 
-  #pendingNodes(from: NodeId, payload: Uint8Array): void {
+  #requested(from: NodeId, payload: Uint8Array): void {
     const { round, clock, ranges } = readLeaderRequest(payload);
     const { hybridClock, kernels, life } = this.#context;
     if (life.isOver) return;

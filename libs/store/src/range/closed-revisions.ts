@@ -11,6 +11,7 @@ import type { Service } from '../base/service.ts';
 import type { Peers } from '../base/peers/peers.ts';
 import type { BatchedReadIndex } from './batched-read-index.ts';
 import type { Ranges } from './ranges.ts';
+import type { Replica } from './replica.ts';
 
 /** Ticks between two rounds of a node without writes: one second. */
 const IDLE_TICKS = 20;
@@ -62,22 +63,30 @@ export class ClosedRevisions implements Service {
     if (!hasWrites && this.#ticks < IDLE_TICKS) return;
     this.#ticks = 0;
     this.#isClosing = true;
-    this.#close().then(
+    this.#closeAll().then(
       () => (this.#isClosing = false),
       (error: unknown) => life.fail(asError(error)),
     );
   }
 
-  async #close(): Promise<void> {
-    const { hybridClock, kernels, life } = this.#context;
+  async #closeAll(): Promise<void> {
     const led = [...this.#ranges.values()].filter(({ isLeader }) => isLeader);
     this.#pauseTicks = Math.min(PAUSE_TICKS_MAX, Math.floor(led.length / RANGES_PER_TICK));
-    const revision = hybridClock.now();
+    const revision = this.#context.hybridClock.now();
+    // The others had writes or an election in progress, and are tried again.
+    if ((await this.close(led, revision)) === led.length) this.#closed = revision;
+  }
+
+  /**
+   * One round for ranges that this node leads. Returns how many of them have closed the revision.
+   *
+   * @param revision at most that of the clock of this node
+   */
+  async close(led: readonly Replica[], revision: number): Promise<number> {
+    const { kernels, life } = this.#context;
     const indexes = led.map(({ raft }) => raft.last);
     const confirmed = await this.#readIndex.confirmComplete(led);
-    if (life.isOver) return;
-    // The others had writes or an election in progress, and are tried again.
-    if (confirmed.size === led.length) this.#closed = revision;
+    if (life.isOver) return 0;
     const byNode = new Map<NodeId, ClosedRange[]>();
     for (const [i, replica] of led.entries()) {
       if (!confirmed.has(replica)) continue;
@@ -91,6 +100,7 @@ export class ClosedRevisions implements Service {
     for (const [node, ranges] of byNode) {
       this.#peers.sendFrame(node, (version) => encodeClosedRevision(kernels, version, { revision, ranges }));
     }
+    return confirmed.size;
   }
 
   #received(payload: Uint8Array): void {

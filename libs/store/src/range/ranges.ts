@@ -17,6 +17,14 @@ import { campaignWherePreferred } from './preferred-leader.ts';
 /** What {@link Ranges} needs of its node. */
 type RangesContext = Pick<NodeContext, 'life' | 'self' | 'settings' | 'tree'>;
 
+/**
+ * Most ranges per tick that react to a lost or new link, and most whose election timers may run out. A link concerns all ranges
+ * at once. Without this budget, their messages would delay the pings until further links end.
+ */
+const WAKE_UPS_PER_TICK = 128;
+/** With more replicas awake, heartbeats cost more than waking a range for each request. */
+const CROWDED_REPLICAS = 64;
+
 /** The replicas of a node. */
 export class Ranges implements Service {
   readonly #context: RangesContext;
@@ -31,6 +39,9 @@ export class Ranges implements Service {
   /** Ranges whose replica is being deleted. */
   readonly #leaving = new Set<RangeId>();
   readonly #layout: RangeLayout;
+  /** Replicas that have not reacted to a changed link yet, with their leader if its link was lost; otherwise 0. */
+  readonly #wakeUps = new Map<Replica, NodeId | 0>();
+  #wakeUpsLeft = WAKE_UPS_PER_TICK;
 
   /**
    * @param replicas found at recovery
@@ -70,6 +81,11 @@ export class Ranges implements Service {
     return this.#due;
   }
 
+  /** So many ranges are awake that each of them should send as few messages as possible. */
+  get isCrowded(): boolean {
+    return this.#awake.size > CROWDED_REPLICAS;
+  }
+
   /** For a check with an interval of its own. @param calls after which every range was visited */
   rounds(calls?: number): RangeScanner {
     return new RangeScanner(this.#replicas, this.#awake, this.#context.settings.visitsMin, calls);
@@ -98,7 +114,7 @@ export class Ranges implements Service {
   ): boolean {
     for (const replica of this.values()) {
       const { id, descriptor } = replica;
-      if (replica.applier.creates(range.id) || replica.applier.hasGivenAway(range)) return true;
+      if (replica.applier.created.includes(range.id) || replica.applier.hasGivenAway(range)) return true;
       if (except.includes(replica)) continue;
       if (id !== range.id && descriptor.generation > 0 && overlaps(descriptor, range)) return true;
     }
@@ -135,6 +151,7 @@ export class Ranges implements Service {
   #remove(replica: Replica): void {
     this.#replicas.delete(replica.id);
     this.#awake.delete(replica);
+    this.#wakeUps.delete(replica);
     this.#leaving.add(replica.id);
     this.#layout.changed(true);
   }
@@ -163,6 +180,8 @@ export class Ranges implements Service {
   /** Passes a message to the Raft group of the replica. */
   step(replica: Replica, message: Message): void {
     if (this.#context.life.isOver) return;
+    // A follower grants the pre-vote of another one only if it has lost its leader too.
+    if (this.#wakeUps.size > 0 && this.#wakeUps.has(replica)) this.#wakeUp(replica);
     try {
       replica.raft.step(message);
     } catch (error) {
@@ -177,46 +196,86 @@ export class Ranges implements Service {
 
   /** Requests elections where this node is the preferred leader and there is none. */
   campaign(): void {
-    const { self, settings } = this.#context;
-    for (const replica of this.values()) {
-      if (campaignWherePreferred(replica, self.nodeId, settings.leaders, this.#peers)) this.wake(replica);
-    }
+    this.#scheduleWakeUps((replica) => (replica.leader === 0 ? 0 : undefined));
   }
 
   tick(): void {
+    this.#wakeUpsLeft = WAKE_UPS_PER_TICK;
+    this.#runWakeUps();
     this.#due = this.#rounds.next();
     upgradeCommands(this.#due, this.#peers, usableVersion(this.#context.settings, this.#memberList));
-    const isAway = (node: NodeId): boolean => !this.#peers.connected(node);
+    const { isCrowded } = this;
+    let campaigns = 0;
     for (const replica of this.#due) {
-      if (replica.tick(this.#context.settings.quiesceTicks, isAway)) this.wake(replica);
-      else if (replica.isAtRest) this.#awake.delete(replica);
+      const { raft } = replica;
+      // Time may pass more slowly for any replica. Those that campaign now start a new timeout, so the others get their turn.
+      if (campaigns >= WAKE_UPS_PER_TICK && !raft.isLeader) continue;
+      if (replica.tick(this.#context.settings.quiesceTicks, isCrowded, this.#isAway)) {
+        if (raft.leader === 0) campaigns++;
+        this.wake(replica);
+      } else if (replica.isAtRest) this.#awake.delete(replica);
       else this.keepAwake(replica);
     }
   }
 
+  /**
+   * Messages sent while the connection was down are lost, so every leader here must probe this peer again. A sleeping one sends it a
+   * heartbeat: the peer may have started anew, and looks for a leader.
+   */
   linkOpened(peer: NodeId): void {
-    // Messages sent while the connection was down are lost, so every leader here must probe this peer again. A sleeping one
-    // sends it a heartbeat: the peer may have started anew, and looks for a leader.
-    for (const replica of this.values()) {
-      if (!replica.isLeader || !replica.raft.hasMember(peer)) continue;
-      replica.raft.reportUnreachable(peer);
-      replica.raft.wake();
-      this.keepAwake(replica);
-    }
-    this.campaign();
+    this.#scheduleWakeUps(({ raft, isLeader }) => {
+      if (!isLeader || !raft.hasMember(peer)) return raft.leader === 0 ? 0 : undefined;
+      raft.reportUnreachable(peer);
+      return 0;
+    });
   }
 
-  /** Followers of a leader on that node need not wait for the election timeout (ADR 0009). */
+  /** Followers of a leader on that node need not wait for the election timeout (ADR 0009). A leader with a majority can sleep on. */
   linkLost(peer: NodeId): void {
     const { state } = this.#context.life;
     if (state !== 'serving' && state !== 'expelled') return;
-    for (const replica of this.values()) {
-      if (!replica.raft.hasMember(peer) && replica.leader !== peer) continue;
+    this.#scheduleWakeUps((replica) => {
       replica.raft.reportUnreachable(peer);
-      if (replica.leader === peer) replica.raft.leaderUnreachable(peer);
-      if (replica.isLeader) replica.rouse();
-      this.wake(replica);
+      if (replica.leader === peer) return peer;
+      return replica.isLeader && !this.#reachesMajority(replica) ? 0 : undefined;
+    });
+  }
+
+  /** Ranges with work come first. @param choose returns the entry for `#wakeUps`; undefined: the replica is not concerned */
+  #scheduleWakeUps(choose: (replica: Replica) => NodeId | 0 | undefined): void {
+    for (const replica of new Set([...this.#awake, ...this.values()])) {
+      const lostLeader = choose(replica);
+      if (lostLeader !== undefined && (lostLeader !== 0 || !this.#wakeUps.has(replica)))
+        this.#wakeUps.set(replica, lostLeader);
     }
+    this.#runWakeUps();
+  }
+
+  #runWakeUps(): void {
+    for (const replica of this.#wakeUps.keys()) {
+      if (this.#wakeUpsLeft === 0) return;
+      this.#wakeUpsLeft--;
+      this.#wakeUp(replica);
+    }
+  }
+
+  #wakeUp(replica: Replica): void {
+    const { self, settings } = this.#context;
+    const lostLeader = this.#wakeUps.get(replica) ?? 0;
+    this.#wakeUps.delete(replica);
+    if (!replica.isLeader) {
+      if (lostLeader === 0) campaignWherePreferred(replica, self.nodeId, settings.leaders, this.#peers);
+      else replica.raft.leaderUnreachable(lostLeader);
+    } else if (this.#reachesMajority(replica)) replica.raft.wake();
+    else replica.rouse();
+    this.wake(replica);
+  }
+
+  readonly #isAway = (node: NodeId): boolean => !this.#peers.connected(node);
+
+  #reachesMajority({ raft, descriptor: { conf } }: Replica): boolean {
+    const away = conf.voters.filter((node) => node !== raft.id && this.#isAway(node));
+    return conf.votersOutgoing.length === 0 && 2 * away.length < conf.voters.length;
   }
 
   messagesDropped(peer: NodeId): void {

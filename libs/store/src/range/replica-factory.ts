@@ -1,5 +1,5 @@
 import { assert, type RangeId } from '@holdfast/io';
-import { EntryKind, type Message, MessageKind } from '@holdfast/raft';
+import { type Entry, type Message, MessageKind } from '@holdfast/raft';
 import type { NodeLog } from '../log/node-log.ts';
 import type { RecoveredGroup } from '../log/recovered-group.ts';
 import type { NodeObserver } from '../base/observer.ts';
@@ -8,7 +8,7 @@ import type { Service } from '../base/service.ts';
 import type { RangeDescriptor } from './state/descriptor.ts';
 import type { Ranges } from './ranges.ts';
 import type { Replica } from './replica.ts';
-import { createsRange } from '../log/commands/splitting.ts';
+import { findCreatedRange } from '../log/commands/splitting.ts';
 import type { TransactionState } from './state/transactions/range-transactions.ts';
 
 /**
@@ -18,6 +18,8 @@ import type { TransactionState } from './state/transactions/range-transactions.t
 const EARLY_TICKS = 20;
 /** Most unknown ranges with kept messages. */
 const EARLY_RANGES_MAX = 1024;
+/** Ticks after a split at which the tree is flushed, so that a restart repeats only the splits of that time. */
+const FLUSH_TICKS = 40;
 
 interface EarlyMessages {
   /** The newest message of each kind and sender. */
@@ -41,6 +43,9 @@ export class ReplicaFactory implements Service {
   /** Logs of ranges whose creation was applied here before a restart, and will be applied again. */
   readonly #logs: Map<RangeId, RecoveredGroup>;
   readonly #early = new Map<RangeId, EarlyMessages>();
+  /** Since the last split, and since the first one that no flush includes. */
+  #ticksSinceSplit = EARLY_TICKS;
+  #unflushedTicks: number | undefined;
 
   constructor(
     parts: ReplicaParts,
@@ -73,6 +78,8 @@ export class ReplicaFactory implements Service {
     }
     right.transactions.begin(given);
     this.#observer.split?.(left.id, id);
+    this.#ticksSinceSplit = 0;
+    this.#unflushedTicks ??= 0;
     const early = this.#early.get(id);
     this.#early.delete(id);
     for (const message of early?.messages.values() ?? []) this.#ranges.step(right, message);
@@ -105,6 +112,11 @@ export class ReplicaFactory implements Service {
   }
 
   tick(): void {
+    this.#flushSplits();
+    const isReplaying = ++this.#ticksSinceSplit < EARLY_TICKS && this.#isCatchingUp();
+    if (isReplaying) return;
+    let expected: ReadonlySet<RangeId> | undefined;
+    const willCreate = (range: RangeId): boolean => (expected ??= this.#listExpected()).has(range);
     for (const [range, early] of this.#early) {
       if (++early.ticks < EARLY_TICKS) continue;
       this.#early.delete(range);
@@ -112,7 +124,7 @@ export class ReplicaFactory implements Service {
       const isLed = messages.some(({ kind }) => isFromLeader(kind));
       if (!isLed && !messages.some(({ kind }) => isFromCandidate(kind))) continue;
       const isOpen = this.#ranges.get(range) !== undefined || !this.#ranges.mayJoin(range);
-      if (isOpen || this.#willCreate(range)) continue;
+      if (isOpen || willCreate(range)) continue;
       // This node is a new member, or a snapshot has replaced the range that was split. It gets a snapshot of this one.
       const log = this.#logs.get(range) ?? this.#log.blankGroup(range);
       // A candidate may need its vote, which a later replica does not grant.
@@ -121,7 +133,7 @@ export class ReplicaFactory implements Service {
       for (const message of messages) this.#ranges.step(replica, message);
     }
     // Without a replica, the log of a range that has moved to other nodes would never be removed.
-    for (const [range, log] of this.#logs) if (!this.#willCreate(range)) this.#openBlank(range, log);
+    for (const [range, log] of this.#logs) if (!willCreate(range)) this.#openBlank(range, log);
   }
 
   #openBlank(range: RangeId, log: RecoveredGroup): Replica {
@@ -131,17 +143,34 @@ export class ReplicaFactory implements Service {
     return replica;
   }
 
-  /** Whether a split that creates the range is in the log of another one, and is not complete yet. */
-  #willCreate(range: RangeId): boolean {
-    for (const replica of this.#ranges.values()) {
-      const { log, applied } = replica;
-      if (replica.applier.creates(range)) return true;
+  #flushSplits(): void {
+    if (this.#unflushedTicks === undefined || ++this.#unflushedTicks < FLUSH_TICKS) return;
+    this.#unflushedTicks = undefined;
+    // After a full disk, `FlushRetry` tries again.
+    this.#parts.tree.flush().catch(() => undefined);
+  }
+
+  /** A node that was away learns of each split only from the log of the range that the previous one has created. */
+  #isCatchingUp(): boolean {
+    if (this.#early.size === 0) return false;
+    return [...this.#ranges.values()].some(
+      (replica) => replica.isMember && replica.leader !== 0 && !replica.hasCaughtUp,
+    );
+  }
+
+  /** The ranges that splits in the logs of this node will create, also in the logs of such ranges. */
+  #listExpected(): ReadonlySet<RangeId> {
+    const expected = new Set<RangeId>();
+    const addFrom = (entries: readonly Entry[] = []): void => {
+      for (const range of entries.map(findCreatedRange)) if (range !== undefined) expected.add(range);
+    };
+    for (const { log, applied, applier } of this.#ranges.values()) {
+      for (const range of applier.created) expected.add(range);
       const [low, high] = [applied.index + 1, log.lastIndex() + 1];
-      const waiting = low < high ? (log.entries(low, high, Number.POSITIVE_INFINITY) ?? []) : [];
-      if (waiting.some(({ kind, data }) => kind === EntryKind.normal && createsRange(data, range)))
-        return true;
+      if (low < high) addFrom(log.entries(low, high, Number.POSITIVE_INFINITY));
     }
-    return false;
+    for (const range of expected) addFrom(this.#logs.get(range)?.entries);
+    return expected;
   }
 }
 

@@ -123,7 +123,7 @@ it('keeps what the log has not synced, although others have, and it is applied',
   expect(ready.committed.at(-1)?.index).toBe(8);
   // A sync takes a moment. Only a disk that has stopped keeps clients away.
   const overtaken = [0, 1, 2, 3].map(() => {
-    replica.tick(40, () => false);
+    replica.tick(40, false, () => false);
     return replica.isOvertaken;
   });
   expect(overtaken).toEqual([false, false, true, true]);

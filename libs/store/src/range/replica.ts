@@ -251,9 +251,10 @@ export class Replica {
    * Advances the time by one unit. A leader without work puts its range to sleep; Raft refuses while a member lags.
    * Returns whether there is work; a sleeping range costs nothing else.
    * @param quiesceTicks idle ticks before that
+   * @param isCrowded see `Ranges.isCrowded`
    * @param isAway there is no connection to the node. The range sleeps without it
    */
-  tick(quiesceTicks: number, isAway: (node: NodeId) => boolean): boolean {
+  tick(quiesceTicks: number, isCrowded: boolean, isAway: (node: NodeId) => boolean): boolean {
     const { raft } = this;
     const { stable } = raft;
     this.#stalledTicks = raft.commit > stable && stable === this.#stable ? this.#stalledTicks + 1 : 0;
@@ -265,7 +266,7 @@ export class Replica {
       return isAdmitting;
     }
     // Not in a tick with heartbeats: their responses would wake the range at once.
-    const maySleep = this.#sleep.tickAwake(quiesceTicks) || this.#buggify('sleep-now');
+    const maySleep = this.#sleep.tickAwake(quiesceTicks, isCrowded) || this.#buggify('sleep-now');
     if (maySleep && raft.isLeader && raft.quiesce(isAway)) return true;
     if (raft.isLeader && this.#buggify('hand-over')) raft.transferLeadership(this.#someVoter());
     raft.tick();
@@ -287,7 +288,7 @@ export class Replica {
    * notice. Ranges.wake gives it the ticks for that.
    */
   rouse(): void {
-    this.#sleep.worked();
+    this.#sleep.watchMembers();
     this.raft.wake();
   }
 

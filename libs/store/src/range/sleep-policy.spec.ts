@@ -6,7 +6,7 @@ const QUIESCE_TICKS = 10;
 /** Ticks until the range may sleep. */
 function ticksAwake(policy: SleepPolicy): number {
   let ticks = 1;
-  while (!policy.tickAwake(QUIESCE_TICKS)) ticks++;
+  while (!policy.tickAwake(QUIESCE_TICKS, false)) ticks++;
   return ticks;
 }
 

@@ -1,6 +1,9 @@
 import type { Clock } from '@holdfast/io';
 import type { Replica } from './replica.ts';
 
+/** The sockets are read between two turns, so pings and requests wait for at most this many replicas. */
+const TURN_REPLICAS_MAX = 512;
+
 /**
  * The current turn of the event loop. Input only wakes replicas and collects responses; the work is done once, at the
  * end.
@@ -36,10 +39,16 @@ export class Turn {
     });
   }
 
-  /** The replicas with work. Replicas that wake after this call belong to the next turn. */
+  /** The replicas with work. Replicas that wake after this call belong to the next turn, like those beyond the limit. */
   take(): ReadonlySet<Replica> {
     const awake = this.#awake;
-    this.#awake = new Set();
-    return awake;
+    if (awake.size <= TURN_REPLICAS_MAX) {
+      this.#awake = new Set();
+      return awake;
+    }
+    const first = new Set([...awake].slice(0, TURN_REPLICAS_MAX));
+    for (const replica of first) awake.delete(replica);
+    this.plan();
+    return first;
   }
 }

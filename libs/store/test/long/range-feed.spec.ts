@@ -28,6 +28,7 @@ import type { FeedHost } from '../../src/serve/watch/feed-host.ts';
 import type { FeedLimits } from '../../src/base/watch-limits.ts';
 import { RangeFeed } from '../../src/serve/watch/range-feed.ts';
 import type { WatchPort } from '../../src/serve/watch/watcher.ts';
+import { ProgressMarks } from '../../src/serve/watch/progress-marks.ts';
 
 const LIMITS: FeedLimits = {
   ringBytesMax: 4096,
@@ -127,6 +128,12 @@ class World {
     this.feed = new RangeFeed(host, this.revision);
   }
 
+  tick(): void {
+    const marks = new ProgressMarks();
+    this.feed.tick(this.nowMs, marks);
+    marks.send(pureKernels);
+  }
+
   static async open(limits: FeedLimits = LIMITS): Promise<World> {
     const disk = new SimDisk({ seed: 1 });
     return new World(await Tree.open({ disk, directory: 'tree' }), limits);
@@ -211,10 +218,10 @@ describe('RangeFeed', () => {
     world.feed.start(port, 1, { ...query, start: KEYS[3] });
     world.write([[KEYS[0], 'x']]);
     world.advance();
-    world.feed.tick();
+    world.tick();
     expect(port.progress.get(1)).toBe(10);
     world.nowMs = 1000;
-    world.feed.tick();
+    world.tick();
     expect(port.progress.get(1)).toBe(11);
     expect(port.events.get(1)).toEqual([]);
   });
@@ -287,10 +294,10 @@ describe('RangeFeed', () => {
     }
     expect(port.events.get(1)).toHaveLength(1);
     world.nowMs = LIMITS.stallMsMax;
-    world.feed.tick();
+    world.tick();
     expect(port.ends.size).toBe(0);
     world.nowMs++;
-    world.feed.tick();
+    world.tick();
     expect(port.ends.get(1)).toMatchObject({ reason: 'HF_WATCH_OVERRUN', progress: 11 });
     world.feed.start(port, 2, { ...query, after: 11 });
     await world.settle();
@@ -306,7 +313,7 @@ describe('RangeFeed', () => {
     world.advance();
     expect(port.events.get(1)).toEqual([]);
     port.bytesQueued = 0;
-    world.feed.tick();
+    world.tick();
     expect(port.events.get(1)).toEqual(world.written);
   });
 
@@ -426,7 +433,7 @@ describe('watches in any history', () => {
           }
         } else {
           world.nowMs += 60;
-          world.feed.tick();
+          world.tick();
           if (randomChance(random, 0.5)) await world.settle();
         }
       }
@@ -439,7 +446,7 @@ describe('watches in any history', () => {
         await world.settle();
       }
       world.nowMs += 1000;
-      world.feed.tick();
+      world.tick();
       expect(watches.size).toBeGreaterThan(0);
       for (const [id, { port, start, end, seen }] of watches) {
         const events = [...seen, ...(port.events.get(id) ?? [])];

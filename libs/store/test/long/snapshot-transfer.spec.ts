@@ -79,6 +79,7 @@ class Wire {
     this.sender = new SnapshotSender(
       {
         disk: from.disk,
+        clock: { monotonicMs: () => 0 },
         kernels: pureKernels,
         buggify: neverBuggify,
         tree: from.tree,

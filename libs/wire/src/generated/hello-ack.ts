@@ -74,8 +74,18 @@ agent(optionalEncoding?:any):string|Uint8Array|null {
   return offset ? this.bb!.__string(this.bb_pos + offset, optionalEncoding) : null;
 }
 
+/**
+ * The zone of the node; absent if it has none.
+ */
+zone():string|null
+zone(optionalEncoding:flatbuffers.Encoding):string|Uint8Array|null
+zone(optionalEncoding?:any):string|Uint8Array|null {
+  const offset = this.bb!.__offset(this.bb_pos, 18);
+  return offset ? this.bb!.__string(this.bb_pos + offset, optionalEncoding) : null;
+}
+
 static startHelloAck(builder:flatbuffers.Builder) {
-  builder.startObject(7);
+  builder.startObject(8);
 }
 
 static addStatus(builder:flatbuffers.Builder, status:number) {
@@ -118,13 +128,17 @@ static addAgent(builder:flatbuffers.Builder, agentOffset:flatbuffers.Offset) {
   builder.addFieldOffset(6, agentOffset, 0);
 }
 
+static addZone(builder:flatbuffers.Builder, zoneOffset:flatbuffers.Offset) {
+  builder.addFieldOffset(7, zoneOffset, 0);
+}
+
 static endHelloAck(builder:flatbuffers.Builder):flatbuffers.Offset {
   const offset = builder.endObject();
   builder.requiredField(offset, 10) // cluster_id
   return offset;
 }
 
-static createHelloAck(builder:flatbuffers.Builder, status:number, version:number, nodeId:number, clusterIdOffset:flatbuffers.Offset, frameBytesMax:number, detailOffset:flatbuffers.Offset, agentOffset:flatbuffers.Offset):flatbuffers.Offset {
+static createHelloAck(builder:flatbuffers.Builder, status:number, version:number, nodeId:number, clusterIdOffset:flatbuffers.Offset, frameBytesMax:number, detailOffset:flatbuffers.Offset, agentOffset:flatbuffers.Offset, zoneOffset:flatbuffers.Offset):flatbuffers.Offset {
   HelloAck.startHelloAck(builder);
   HelloAck.addStatus(builder, status);
   HelloAck.addVersion(builder, version);
@@ -133,6 +147,7 @@ static createHelloAck(builder:flatbuffers.Builder, status:number, version:number
   HelloAck.addFrameBytesMax(builder, frameBytesMax);
   HelloAck.addDetail(builder, detailOffset);
   HelloAck.addAgent(builder, agentOffset);
+  HelloAck.addZone(builder, zoneOffset);
   return HelloAck.endHelloAck(builder);
 }
 }

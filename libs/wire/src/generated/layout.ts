@@ -396,6 +396,7 @@ export const HELLO_ACK: TableShape = {
     { name: 'frameBytesMax', kind: 'scalar', bytes: 4, required: false },
     { name: 'detail', kind: 'text', bytes: 1, required: false },
     { name: 'agent', kind: 'text', bytes: 1, required: false },
+    { name: 'zone', kind: 'text', bytes: 1, required: false },
   ],
 };
 
@@ -408,6 +409,7 @@ export const HELLO_ACK_SLOT = {
   frameBytesMax: 4,
   detail: 5,
   agent: 6,
+  zone: 7,
 } as const;
 
 export const KEYSPACE: TableShape = {
@@ -482,6 +484,8 @@ export const RANGE_MAP: TableShape = {
     { name: 'ranges', kind: 'tables', bytes: 4, required: true, table: RANGE_DESCRIPTOR },
     { name: 'keyspaces', kind: 'tables', bytes: 4, required: true, table: KEYSPACE },
     { name: 'base', kind: 'scalar', bytes: 8, required: false },
+    { name: 'changedKeyspaces', kind: 'vector', bytes: 4, required: false },
+    { name: 'hasKeyspaceChanges', kind: 'scalar', bytes: 1, required: false },
   ],
 };
 
@@ -492,6 +496,8 @@ export const RANGE_MAP_SLOT = {
   ranges: 2,
   keyspaces: 3,
   base: 4,
+  changedKeyspaces: 5,
+  hasKeyspaceChanges: 6,
 } as const;
 
 export const RANGE_MAP_REQUEST: TableShape = {
@@ -500,6 +506,7 @@ export const RANGE_MAP_REQUEST: TableShape = {
     { name: 'generation', kind: 'scalar', bytes: 8, required: false },
     { name: 'takesChanges', kind: 'scalar', bytes: 1, required: false },
     { name: 'isLinearizable', kind: 'scalar', bytes: 1, required: false },
+    { name: 'takesKeyspaceChanges', kind: 'scalar', bytes: 1, required: false },
   ],
 };
 
@@ -508,6 +515,7 @@ export const RANGE_MAP_REQUEST_SLOT = {
   generation: 0,
   takesChanges: 1,
   isLinearizable: 2,
+  takesKeyspaceChanges: 3,
 } as const;
 
 /** Byte positions in the struct `WatchEvent`, and its size. */

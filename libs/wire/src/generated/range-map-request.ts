@@ -47,8 +47,16 @@ isLinearizable():boolean {
   return offset ? !!this.bb!.readInt8(this.bb_pos + offset) : false;
 }
 
+/**
+ * The answer may have only the keyspaces that have changed since, see `changed_keyspaces`.
+ */
+takesKeyspaceChanges():boolean {
+  const offset = this.bb!.__offset(this.bb_pos, 10);
+  return offset ? !!this.bb!.readInt8(this.bb_pos + offset) : false;
+}
+
 static startRangeMapRequest(builder:flatbuffers.Builder) {
-  builder.startObject(3);
+  builder.startObject(4);
 }
 
 static addGeneration(builder:flatbuffers.Builder, generation:bigint) {
@@ -63,16 +71,21 @@ static addIsLinearizable(builder:flatbuffers.Builder, isLinearizable:boolean) {
   builder.addFieldInt8(2, +isLinearizable, +false);
 }
 
+static addTakesKeyspaceChanges(builder:flatbuffers.Builder, takesKeyspaceChanges:boolean) {
+  builder.addFieldInt8(3, +takesKeyspaceChanges, +false);
+}
+
 static endRangeMapRequest(builder:flatbuffers.Builder):flatbuffers.Offset {
   const offset = builder.endObject();
   return offset;
 }
 
-static createRangeMapRequest(builder:flatbuffers.Builder, generation:bigint, takesChanges:boolean, isLinearizable:boolean):flatbuffers.Offset {
+static createRangeMapRequest(builder:flatbuffers.Builder, generation:bigint, takesChanges:boolean, isLinearizable:boolean, takesKeyspaceChanges:boolean):flatbuffers.Offset {
   RangeMapRequest.startRangeMapRequest(builder);
   RangeMapRequest.addGeneration(builder, generation);
   RangeMapRequest.addTakesChanges(builder, takesChanges);
   RangeMapRequest.addIsLinearizable(builder, isLinearizable);
+  RangeMapRequest.addTakesKeyspaceChanges(builder, takesKeyspaceChanges);
   return RangeMapRequest.endRangeMapRequest(builder);
 }
 }

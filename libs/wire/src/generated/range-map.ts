@@ -71,8 +71,34 @@ base():bigint {
   return offset ? this.bb!.readUint64(this.bb_pos + offset) : BigInt('0');
 }
 
+/**
+ * With `has_keyspace_changes`: the ids of the keyspaces that have changed since `base`.
+ */
+changedKeyspaces(index: number):number|null {
+  const offset = this.bb!.__offset(this.bb_pos, 14);
+  return offset ? this.bb!.readUint32(this.bb!.__vector(this.bb_pos + offset) + index * 4) : 0;
+}
+
+changedKeyspacesLength():number {
+  const offset = this.bb!.__offset(this.bb_pos, 14);
+  return offset ? this.bb!.__vector_len(this.bb_pos + offset) : 0;
+}
+
+changedKeyspacesArray():Uint32Array|null {
+  const offset = this.bb!.__offset(this.bb_pos, 14);
+  return offset ? new Uint32Array(this.bb!.bytes().buffer, this.bb!.bytes().byteOffset + this.bb!.__vector(this.bb_pos + offset), this.bb!.__vector_len(this.bb_pos + offset)) : null;
+}
+
+/**
+ * `keyspaces` has only those of `changed_keyspaces` that still exist. Otherwise it has all.
+ */
+hasKeyspaceChanges():boolean {
+  const offset = this.bb!.__offset(this.bb_pos, 16);
+  return offset ? !!this.bb!.readInt8(this.bb_pos + offset) : false;
+}
+
 static startRangeMap(builder:flatbuffers.Builder) {
-  builder.startObject(5);
+  builder.startObject(7);
 }
 
 static addGeneration(builder:flatbuffers.Builder, generation:bigint) {
@@ -131,6 +157,31 @@ static addBase(builder:flatbuffers.Builder, base:bigint) {
   builder.addFieldInt64(4, base, BigInt('0'));
 }
 
+static addChangedKeyspaces(builder:flatbuffers.Builder, changedKeyspacesOffset:flatbuffers.Offset) {
+  builder.addFieldOffset(5, changedKeyspacesOffset, 0);
+}
+
+static createChangedKeyspacesVector(builder:flatbuffers.Builder, data:number[]|Uint32Array):flatbuffers.Offset;
+/**
+ * @deprecated This Uint8Array overload will be removed in the future.
+ */
+static createChangedKeyspacesVector(builder:flatbuffers.Builder, data:number[]|Uint8Array):flatbuffers.Offset;
+static createChangedKeyspacesVector(builder:flatbuffers.Builder, data:number[]|Uint32Array|Uint8Array):flatbuffers.Offset {
+  builder.startVector(4, data.length, 4);
+  for (let i = data.length - 1; i >= 0; i--) {
+    builder.addInt32(data[i]!);
+  }
+  return builder.endVector();
+}
+
+static startChangedKeyspacesVector(builder:flatbuffers.Builder, numElems:number) {
+  builder.startVector(4, numElems, 4);
+}
+
+static addHasKeyspaceChanges(builder:flatbuffers.Builder, hasKeyspaceChanges:boolean) {
+  builder.addFieldInt8(6, +hasKeyspaceChanges, +false);
+}
+
 static endRangeMap(builder:flatbuffers.Builder):flatbuffers.Offset {
   const offset = builder.endObject();
   builder.requiredField(offset, 6) // nodes
@@ -139,13 +190,15 @@ static endRangeMap(builder:flatbuffers.Builder):flatbuffers.Offset {
   return offset;
 }
 
-static createRangeMap(builder:flatbuffers.Builder, generation:bigint, nodesOffset:flatbuffers.Offset, rangesOffset:flatbuffers.Offset, keyspacesOffset:flatbuffers.Offset, base:bigint):flatbuffers.Offset {
+static createRangeMap(builder:flatbuffers.Builder, generation:bigint, nodesOffset:flatbuffers.Offset, rangesOffset:flatbuffers.Offset, keyspacesOffset:flatbuffers.Offset, base:bigint, changedKeyspacesOffset:flatbuffers.Offset, hasKeyspaceChanges:boolean):flatbuffers.Offset {
   RangeMap.startRangeMap(builder);
   RangeMap.addGeneration(builder, generation);
   RangeMap.addNodes(builder, nodesOffset);
   RangeMap.addRanges(builder, rangesOffset);
   RangeMap.addKeyspaces(builder, keyspacesOffset);
   RangeMap.addBase(builder, base);
+  RangeMap.addChangedKeyspaces(builder, changedKeyspacesOffset);
+  RangeMap.addHasKeyspaceChanges(builder, hasKeyspaceChanges);
   return RangeMap.endRangeMap(builder);
 }
 }

@@ -147,6 +147,7 @@ class KeyspaceSettings(CallOptions, total=False):
 
     default_ttl_ms: int | None
     retention_ms: int | None
+    leader_zone: str | None
     replication_factor: int | None
     key_bytes_max: int | None
     value_bytes_max: int | None

@@ -220,6 +220,7 @@ class KeyspaceInfo:
     replication_factor: int
     key_bytes_max: int
     value_bytes_max: int
+    leader_zone: str | None = None
 
 
 @dataclass(frozen=True)

@@ -1,7 +1,7 @@
 import { type Caller, CurrentCaller, RequireCluster } from '@holdfast/access';
 import { Endpoint, Resource } from '@holdfast/http';
 import { type Json, problem, ref, REQUEST_ID, toJsonSchema, success, text } from '@holdfast/http/openapi';
-import { Body, Controller, Get, Inject, Post, Res } from '@nestjs/common';
+import { Body, Controller, Get, Headers, Inject, Post, Res } from '@nestjs/common';
 import type { FastifyReply } from 'fastify';
 import { z } from 'zod';
 import { jobJson, type JobJson } from '../../jobs/http/job-schema.ts';
@@ -19,6 +19,7 @@ import {
   type ProvenJson,
   provenSchema,
 } from './backup-schema.ts';
+import { checkIdempotencyKey, IDEMPOTENCY_KEY } from '../../jobs/http/job-docs.ts';
 
 const BACKUP_SCHEMAS: Readonly<Record<string, Json>> = {
   Backup: toJsonSchema(backupSchema, 'output'),
@@ -102,7 +103,7 @@ export class BackupController {
     operationId: 'startBackup',
     summary: 'Make a backup',
     description: 'For administrators of the cluster. The same as a job of the kind `backup`.',
-    parameters: [REQUEST_ID],
+    parameters: [IDEMPOTENCY_KEY, REQUEST_ID],
     responses: {
       ...PROBLEMS,
       400: problem('The request is malformed.'),
@@ -112,9 +113,12 @@ export class BackupController {
   async create(
     @Body({ schema: bodySchema }) parameters: z.output<typeof bodySchema>,
     @CurrentCaller() caller: Caller,
+    @Headers('idempotency-key') key: string | undefined,
     @Res({ passthrough: true }) reply: FastifyReply,
   ): Promise<JobJson> {
-    const job = await this.jobs.start(caller, 'backup', parameters);
+    const job = await this.jobs.start(caller, 'backup', parameters, {
+      idempotencyKey: checkIdempotencyKey(key),
+    });
     void reply.header('location', `/v1/jobs/${job.id}`);
     return jobJson(job);
   }

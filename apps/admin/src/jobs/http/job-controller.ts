@@ -2,13 +2,20 @@ import { type Caller, CurrentCaller, RequireToken } from '@holdfast/access';
 import { Endpoint, Resource } from '@holdfast/http';
 import { parameter, problem, ref, REQUEST_ID, toJsonSchema, success, text } from '@holdfast/http/openapi';
 import { HoldfastError } from '@holdfast/wire';
-import { Body, Controller, Get, HttpCode, Inject, Param, Post, Query, Res } from '@nestjs/common';
+import { Body, Controller, Get, Headers, HttpCode, Inject, Param, Post, Query, Res } from '@nestjs/common';
 import type { FastifyReply } from 'fastify';
 import { z } from 'zod';
 import { JOBS } from '../../tokens.ts';
 import { JOB_PAGE_MAX, type Jobs } from '../jobs.ts';
 import { JOB_ID, JOB_STATES } from '../record/job-record.ts';
-import { CHANGE_PROBLEMS, listSchema, MISSING, PROBLEMS } from './job-docs.ts';
+import {
+  CHANGE_PROBLEMS,
+  checkIdempotencyKey,
+  IDEMPOTENCY_KEY,
+  listSchema,
+  MISSING,
+  PROBLEMS,
+} from './job-docs.ts';
 import { jobJson, type JobJson, jobSchema, newJobSchema } from './job-schema.ts';
 
 /** The parameters of `GET /v1/jobs`. */
@@ -37,16 +44,20 @@ export class JobController {
     summary: 'Start a job',
     description:
       'It runs in one of the admin processes, and continues in another one when that ends. Jobs that have ended are kept for 30 days.',
-    parameters: [REQUEST_ID],
+    parameters: [IDEMPOTENCY_KEY, REQUEST_ID],
     responses: { ...CHANGE_PROBLEMS, 201: success('The job waits for its turn.', ref('Job')) },
   })
   async create(
     @Body({ schema: newJobSchema }) { kind, parameters, due_at: dueAt }: z.output<typeof newJobSchema>,
     @CurrentCaller() caller: Caller,
+    @Headers('idempotency-key') key: string | undefined,
     @Res({ passthrough: true }) reply: FastifyReply,
   ): Promise<JobJson> {
     const dueAtMs = dueAt === undefined ? undefined : Date.parse(dueAt);
-    const job = await this.jobs.start(caller, kind, parameters, dueAtMs);
+    const job = await this.jobs.start(caller, kind, parameters, {
+      dueAtMs,
+      idempotencyKey: checkIdempotencyKey(key),
+    });
     void reply.header('location', `/v1/jobs/${job.id}`);
     return jobJson(job);
   }

@@ -1,4 +1,5 @@
-import { type Json, problem } from '@holdfast/http/openapi';
+import { type Json, parameter, problem, text } from '@holdfast/http/openapi';
+import { HoldfastError, IDEMPOTENCY_KEY_BYTES_MAX } from '@holdfast/wire';
 
 export const PROBLEMS: Json = {
   401: problem('The token is missing or invalid.'),
@@ -17,3 +18,16 @@ export const listSchema = (name: string, items: Json, more: Json = {}): Json => 
   required: [name],
   properties: { [name]: { type: 'array', items }, ...more },
 });
+
+export const IDEMPOTENCY_KEY: Json = parameter(
+  'header',
+  'Idempotency-Key',
+  'Names this request. For a day, one with the same key starts no further job, and gets the first response.',
+  { ...text, minLength: 1, maxLength: IDEMPOTENCY_KEY_BYTES_MAX },
+);
+
+/** @throws HoldfastError `HF_IDEMPOTENCY_KEY_INVALID` */
+export function checkIdempotencyKey(key: string | undefined): string | undefined {
+  if (key === undefined || (key.length > 0 && key.length <= IDEMPOTENCY_KEY_BYTES_MAX)) return key;
+  throw new HoldfastError('HF_IDEMPOTENCY_KEY_INVALID');
+}

@@ -1,11 +1,13 @@
 import {
-  type AccessManagement,
   AccessDenied,
+  type AccessManagement,
   type Auditor,
   type Caller,
+  scopedKey,
   type TemporaryTokens,
   type UsageStore,
 } from '@holdfast/access';
+import { LEASES_KEYSPACE } from '@holdfast/catalog';
 import {
   type DataOperation,
   type DirectCluster,
@@ -19,8 +21,7 @@ import {
   type WatchSink,
 } from '@holdfast/client';
 import { keyspaceId } from '@holdfast/io';
-import { HoldfastError, isOfData, type OperationRecord, OpKind } from '@holdfast/wire';
-import { scopedKey } from '../idempotency.ts';
+import { hasCode, HoldfastError, isOfData, type OperationRecord, OpKind } from '@holdfast/wire';
 import type { SlowQueryLog } from '../slow-query-log.ts';
 import { CallerCoordination } from './caller-coordination.ts';
 import { bindIndexes, CallerKeyspaces } from './caller-keyspaces.ts';
@@ -42,7 +43,12 @@ export interface OrderedOperations extends Pick<Transport, 'submit' | 'cancel'> 
 /** A permitted watch. @param after a revision; 0: from now on */
 export type StartWatch = (after: number, sink: WatchSink) => WatchHandle;
 
-type RepeatableCall = Omit<Parameters<StoreClient['recordedCalls']['run']>[0], 'openKeyspace'>;
+type Calls = StoreClient['recordedCalls'];
+
+export interface RequestedCall extends Omit<Parameters<Calls['run']>[0], 'openKeyspace' | 'principal'> {
+  /** Applications make such calls, and not only operators. */
+  readonly isFrequent?: boolean;
+}
 
 /** What only administrators of the cluster can use. */
 export interface Administration {
@@ -171,15 +177,28 @@ export class CallerClient {
   /**
    * Executes a change of several steps once for all copies of its request. The result is returned to this principal only.
    *
-   * @param isFrequent applications make such calls, and not only operators
    * @param change uses this client, and returns JSON data
    */
-  runOnce<T>(call: RepeatableCall, isFrequent: boolean, change: () => Promise<T>): Promise<T> {
+  runOnce<T>({ isFrequent, ...call }: RequestedCall, change: () => Promise<T>): Promise<T> {
     if (call.idempotencyKey === undefined) return change();
     const { recordedCalls, keyspaceAdmin } = this.#services.client;
-    const request = { ...call.request, principal: this.caller.principal.id };
-    const openKeyspace = isFrequent ? () => keyspaceAdmin.openLeases(call) : undefined;
-    return recordedCalls.run({ ...call, request, openKeyspace }, change);
+    const openKeyspace = isFrequent === true ? () => keyspaceAdmin.openLeases(call) : undefined;
+    return recordedCalls.run({ ...call, principal: this.caller.principal.id, openKeyspace }, change);
+  }
+
+  /** The outcome of a call of {@link runOnce} by this principal, or of a statement for an index by its tenant. */
+  async findCall(idempotencyKey: string, deadlineMs: number): ReturnType<Calls['find']> {
+    const { recordedCalls } = this.#services.client;
+    const key = scopedKey(this.caller, idempotencyKey);
+    const options = { deadlineMs };
+    const findFrequent = (): ReturnType<Calls['find']> =>
+      recordedCalls.find(key, options, LEASES_KEYSPACE).catch((error: unknown) => {
+        if (!hasCode(error, 'HF_KEYSPACE_NOT_FOUND')) throw error;
+        return undefined;
+      });
+    const call = (await recordedCalls.find(key, options)) ?? (await findFrequent());
+    const { id } = this.caller.principal;
+    return (call?.principal ?? id) === id ? call : undefined;
   }
 
   get coordination(): CallerCoordination {

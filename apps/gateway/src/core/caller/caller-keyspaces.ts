@@ -57,6 +57,9 @@ export class CallerKeyspaces implements Keyspaces {
       const detail = `Only an administrator of the cluster can raise retention_ms above ${retentionMsMax}, because that keeps old versions of all keyspaces.`;
       throw new HoldfastError('HF_FORBIDDEN', { detail });
     }
+    // It gives the keyspace ranges of its own, and moves load between the nodes.
+    if ((settings.leaderZone ?? known.leaderZone ?? '') !== (known.leaderZone ?? ''))
+      this.#caller.permitCluster('admin');
     return this.#keyspaces.update(name, settings, options);
   }
 

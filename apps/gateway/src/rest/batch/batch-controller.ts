@@ -1,4 +1,4 @@
-import { getCaller, RequireToken } from '@holdfast/access';
+import { getCaller, RequireToken, scopedKey } from '@holdfast/access';
 import { Endpoint, Resource } from '@holdfast/http';
 import { type Json, json, ref, REQUEST_ID, toJsonSchema, success } from '@holdfast/http/openapi';
 import { badRequest, HoldfastError, isLeaderlessLevel, isWrite, OpKind } from '@holdfast/wire';
@@ -6,7 +6,7 @@ import { Controller, HttpCode, Post, Req, Res } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { z } from 'zod';
 import { getRequestContext, Store } from '../../core/exchange/request-context.ts';
-import { idempotencyKeyText, readScope, scopedKey } from '../../core/idempotency.ts';
+import { idempotencyKeyText, readScope } from '../../core/idempotency.ts';
 import { atPlace, JsonBody, readMember } from '../../core/json-body.ts';
 import {
   DEADLINE,

@@ -92,7 +92,7 @@ export class CoordinationExchange {
   /** Executes a change that reads before it writes, once for all copies of the request. */
   runOnce<T>(change: (options: RequestOptions) => Promise<T>): Promise<T> {
     this.#refuse('Holdfast-Repeated-Since');
-    return runOnce(this.request, () => change(this.#options()), true);
+    return runOnce(this.request, () => change(this.#options()), { isFrequent: true });
   }
 
   /** The body of the response: the result with its members in snake case. */

@@ -90,8 +90,10 @@ export class IndexController {
     @Param('name') name: string,
   ): Promise<Described> {
     const options = { deadlineMs: readDeadline(request), unique, where };
-    return runOnce(request, async () =>
-      indexJson(await client.indexes.create(keyspace, name, fields, options)),
+    return runOnce(
+      request,
+      async () => indexJson(await client.indexes.create(keyspace, name, fields, options)),
+      { isRepeatable: true },
     );
   }
 

@@ -65,8 +65,10 @@ export class KeyspaceController {
     @Res({ passthrough: true }) reply: FastifyReply,
   ): Promise<KeyspaceJson> {
     const options = { deadlineMs: readDeadline(request) };
-    const created = await runOnce(request, async () =>
-      keyspaceJson(await keyspaces.create(name, toSettings(settings), options)),
+    const created = await runOnce(
+      request,
+      async () => keyspaceJson(await keyspaces.create(name, toSettings(settings), options)),
+      { isRepeatable: true },
     );
     void reply.header('location', `/v1/keyspaces/${name}?settings`);
     return created;
@@ -215,7 +217,7 @@ export class KeyspaceController {
     operationId: 'deleteKeyspace',
     summary: 'Delete a keyspace with all its values',
     description:
-      'For administrators of the keyspace. When this answers, nothing is read or written in it any more, its watches have ended, and its name is free; the values are removed afterwards, whatever fails meanwhile. After an error with the outcome `unknown`, send it again.',
+      'For administrators of the keyspace. When this answers, nothing is read or written in it any more, its watches have ended, and its name is free; the values are removed afterwards, whatever fails meanwhile. After an error with the outcome `unknown`, send it again, without the same `Idempotency-Key`.',
     parameters: [
       NAME,
       { ...parameter('query', 'confirm', 'The name once more.', text), required: true },

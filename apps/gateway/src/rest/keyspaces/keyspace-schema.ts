@@ -5,8 +5,9 @@ import {
   KEY_BYTES_MAX,
   KEYSPACE_NAME_BYTES_MAX,
   LEADERLESS_REPLICAS_MAX,
-  VALUE_BYTES_MAX,
   TTL_MS_MAX,
+  VALUE_BYTES_MAX,
+  ZONE_BYTES_MAX,
 } from '@holdfast/wire';
 import { z } from 'zod';
 
@@ -72,6 +73,13 @@ export const keyspaceSettingsSchema = z.strictObject({
     .describe(
       'How long old versions stay readable, in milliseconds, at most a year; 0, the default: ten minutes. Only an administrator of the cluster can raise it above ten minutes.',
     ),
+  leader_zone: z
+    .string()
+    .max(ZONE_BYTES_MAX)
+    .optional()
+    .describe(
+      'The zone whose nodes lead the ranges of a strong keyspace while they can; empty, the default: any. Only an administrator of the cluster can change it.',
+    ),
 });
 
 /** The body of `POST /v1/keyspaces`. */
@@ -107,6 +115,7 @@ export const keyspaceSchema = z.object({
   key_bytes_max: z.int(),
   value_bytes_max: z.int(),
   retention_ms: z.int(),
+  leader_zone: z.string().optional().describe('Absent: any zone.'),
   revision: z.int().describe('Of the last change of these settings.'),
 });
 
@@ -115,7 +124,7 @@ type Settings = z.output<typeof keyspaceSettingsSchema>;
 /** Converts the given settings for the client. @throws HoldfastError HF_UNSUPPORTED. */
 export function toSettings(requested: Settings): KeyspaceSettings {
   const { replication, default_ttl_ms: ttl, key_bytes_max: key, value_bytes_max: value } = requested;
-  const { retention_ms: retention, replication_factor: factor = 0 } = requested;
+  const { retention_ms: retention, leader_zone: leaderZone, replication_factor: factor = 0 } = requested;
   if (factor !== 0) {
     const detail = 'replication_factor must be 0; a leaderless keyspace has its factor in replication';
     throw new HoldfastError('HF_UNSUPPORTED', { detail });
@@ -126,5 +135,6 @@ export function toSettings(requested: Settings): KeyspaceSettings {
     ...(key !== undefined && { keyBytesMax: key }),
     ...(value !== undefined && { valueBytesMax: value }),
     ...(retention !== undefined && { retentionMs: retention }),
+    ...(leaderZone !== undefined && { leaderZone }),
   };
 }

@@ -69,7 +69,7 @@ export const RECORDED_CALL: readonly Json[] = [
   parameter(
     'header',
     'Idempotency-Key',
-    'Names this change, 1 to 255 bytes. After it has succeeded, a request with the same key gets the same response and changes nothing.',
+    'Names this change, 1 to 255 bytes. A request with the same key gets the same result or error, and changes nothing, except after a retryable error with the outcome `not_applied`.',
     { ...text, minLength: 1, maxLength: 255 },
   ),
   IDEMPOTENCY[1],

@@ -3,6 +3,7 @@ import { Endpoint, Resource, RouteOptions } from '@holdfast/http';
 import { parameter, REQUEST_ID, toJsonSchema, success, text } from '@holdfast/http/openapi';
 import {
   ERRORS,
+  hasCode,
   HoldfastError,
   IDEMPOTENCY_KEY_BYTES_MAX,
   type OperationRecord,
@@ -31,11 +32,13 @@ const OPERATION_NAMES: Readonly<Partial<Record<number, string>>> = {
 
 /** The record of a write with an idempotency key. */
 const operationRecordSchema = z.object({
-  operation: z.enum(['put', 'delete', 'increment', 'transaction', 'delete_range', 'statement']),
+  operation: z
+    .enum(['put', 'delete', 'increment', 'transaction', 'delete_range', 'statement', 'call'])
+    .describe('`call`: a change of several steps, such as the deletion of a keyspace.'),
   outcome: z
     .enum(['applied', 'not_applied', 'unknown'])
     .describe(
-      'What the write did. `unknown`: a statement or the deletion of a range has begun, and has not reached its end. `applied` for a statement does not mean that every row was changed.',
+      'What the write did. `unknown`: a statement, a call or the deletion of a range has begun, and has not reached its end. `applied` for a statement does not mean that every row was changed.',
     ),
   status: z
     .int()
@@ -83,11 +86,26 @@ export class OperationController {
     @Res() reply: FastifyReply,
   ): Promise<void> {
     const deadlineMs = readDeadline(request);
-    const { record, isCoordinated } = await client.findWrite(keyIn(request.raw.url ?? ''), deadlineMs);
+    const key = keyIn(request.raw.url ?? '');
+    const described = await client.findWrite(key, deadlineMs).then(
+      ({ record, isCoordinated }) => describe(record, isCoordinated),
+      async (error: unknown) => {
+        const call = hasCode(error, 'HF_NOT_FOUND') ? await client.findCall(key, deadlineMs) : undefined;
+        if (call === undefined) throw error;
+        const { outcome, code, revision, expiresAtMs } = call;
+        return {
+          operation: 'call',
+          outcome,
+          code,
+          revision,
+          expires_at: new Date(expiresAtMs).toISOString(),
+        };
+      },
+    );
     void reply
       .header('holdfast-consistency', WRITTEN_TEXT)
       .header('content-type', 'application/json')
-      .send(JSON.stringify(describe(record, isCoordinated)));
+      .send(JSON.stringify(described));
   }
 }
 

@@ -55,6 +55,7 @@ const settings = object<KeyspaceSettings>({
   keyBytesMax: number,
   valueBytesMax: number,
   retentionMs: number,
+  leaderZone: string,
 });
 const ofKeyspace = rejects({ name: string, options: callOptions });
 

@@ -1,5 +1,5 @@
 import { type Clock, type NodeId, type Random, fullJitterMs } from '@holdfast/io';
-import { HoldfastError, isExport, OpKind, type RangeMap as WireRangeMap } from '@holdfast/wire';
+import { HoldfastError, isExport, type RangeMap as WireRangeMap } from '@holdfast/wire';
 import { RETRY_MS } from '../../base/limits.ts';
 import type { NodeLink } from '../link/node-link.ts';
 import type { ClientObserver } from '../../base/observer.ts';
@@ -27,6 +27,7 @@ export class Dispatcher implements LeadersHost, MapSourceHost {
   readonly router = new Router();
   readonly windows = new WriteWindows();
   readonly leaders: Leaders;
+  readonly #zone: string;
   readonly #links: LinkTable;
   readonly #pending: PendingOps;
   readonly #mapSource: MapSource;
@@ -35,13 +36,14 @@ export class Dispatcher implements LeadersHost, MapSourceHost {
   #mapLink: NodeLink | undefined;
 
   constructor(
-    { clock, random, observer }: Pick<EngineOptions, 'clock' | 'random' | 'observer'>,
+    { clock, random, observer, zone = '' }: Pick<EngineOptions, 'clock' | 'random' | 'observer' | 'zone'>,
     links: LinkTable,
     pending: PendingOps,
   ) {
     this.clock = clock;
     this.random = random;
     this.observer = observer;
+    this.#zone = zone;
     this.#links = links;
     this.#pending = pending;
     this.leaders = new Leaders(this);
@@ -116,11 +118,9 @@ export class Dispatcher implements LeadersHost, MapSourceHost {
       this.#dispatchToNode(op, nowMs);
       return;
     }
-    // Only the replica that has counted an increment recognizes its copies, so all gateways begin with the same one.
-    if (op.kind === OpKind.increment && op.idempotencyKey.length > 0) route.rotation = 0;
     const link =
       (isExport(op.kind) ? sameFollower(this.#links, route, nowMs) : undefined) ??
-      anyReplica(this.#links, route, op.avoid, nowMs, op.isLeaderless);
+      anyReplica(this.#links, route, op, this.#zone, nowMs);
     if (link !== undefined) {
       if (op.isLeaderless && op.isWrite) {
         op.beforeRevision = Math.min(op.revisionLimit, this.windows.next(op, nowMs));

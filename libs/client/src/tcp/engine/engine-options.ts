@@ -15,6 +15,7 @@ export interface EngineOptions {
   /** A function is called for every new connection. */
   readonly token: string | (() => string);
   readonly agent: string;
+  readonly zone?: string | undefined;
   readonly versions: VersionRange;
   readonly deadlineMs: number;
   readonly proxy: boolean;

@@ -53,6 +53,8 @@ export type LinkState = 'idle' | 'connecting' | 'ready' | 'draining' | 'closed';
  * operation that the owner removes when its deadline passes.
  */
 export class NodeLink implements Initiator, WatchedLink {
+  /** Of the node; empty if it has none, and undefined before the first connection. */
+  zone: string | undefined;
   readonly address: Address;
   readonly breaker: CircuitBreaker;
   readonly #owner: LinkOwner<NodeLink>;
@@ -187,7 +189,7 @@ export class NodeLink implements Initiator, WatchedLink {
     if (this.#state !== 'ready' || this.#mapRequestId !== 0) return false;
     this.#mapRequestId = this.nextRequestId();
     const { kernels } = this.#owner;
-    const request = { generation, takesChanges: true, isLinearizable };
+    const request = { generation, takesChanges: true, takesKeyspaceChanges: true, isLinearizable };
     this.#write(encodeRangeMapRequest(kernels, this.#version, this.#mapRequestId, request));
     return true;
   }
@@ -274,6 +276,7 @@ export class NodeLink implements Initiator, WatchedLink {
     this.#version = ack.version;
     this.#frameBytesMax = ack.frameBytesMax;
     this.#nodeId = ack.nodeId;
+    this.zone = ack.zone ?? '';
     this.breaker.succeeded();
     this.#owner.linkReady(this, ack.clusterId);
     this.drained();

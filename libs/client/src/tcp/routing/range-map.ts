@@ -39,7 +39,7 @@ export function withChanges(
 }
 
 /**
- * Maps a key to its range, and a range to its replicas and their addresses. Immutable. A map can have gaps while a
+ * Maps a key to its range, and a range to its replicas and their addresses. A map can have gaps while a
  * range moves, and can be outdated: nodes check again and return `HF_WRONG_RANGE`.
  */
 export class RangeMap {
@@ -48,17 +48,26 @@ export class RangeMap {
   readonly ranges: readonly RangeEntry[];
   readonly nodes: readonly NodeEntry[];
   readonly #addresses: ReadonlyMap<NodeId, Address>;
-  readonly #keyspaces: ReadonlyMap<string | KeyspaceId, KeyspaceEntry>;
+  /** Shared with the previous map if only changes have arrived, so that they cost the same with any number of keyspaces. */
+  readonly #keyspaces: Map<string | KeyspaceId, KeyspaceEntry>;
 
-  constructor(content: RangeMapContent) {
+  /** @param before the map to which the changes in `content` refer, which must not be used any more */
+  constructor(content: RangeMapContent, before?: RangeMap) {
     this.generation = content.generation;
     this.nodes = content.nodes;
-    this.ranges = content.ranges.toSorted((a, b) => compareBytes(a.start, b.start));
+    const ranges = before === undefined ? content.ranges : withChanges(before.ranges, content.ranges);
+    this.ranges =
+      ranges === before?.ranges ? ranges : ranges.toSorted((a, b) => compareBytes(a.start, b.start));
     this.#addresses = new Map(content.nodes.map((node) => [node.nodeId, node.address]));
-    this.#keyspaces = new Map<string | KeyspaceId, KeyspaceEntry>([
-      ...content.keyspaces.map((keyspace) => [keyspace.name, keyspace] as const),
-      ...content.keyspaces.map((keyspace) => [keyspace.keyspaceId, keyspace] as const),
-    ]);
+    const { keyspaces, changedKeyspaces } = content;
+    this.#keyspaces = before === undefined || changedKeyspaces === undefined ? new Map() : before.#keyspaces;
+    for (const id of changedKeyspaces ?? []) {
+      const name = this.#keyspaces.get(id)?.name;
+      if (name !== undefined) this.#keyspaces.delete(name);
+      this.#keyspaces.delete(id);
+    }
+    for (const keyspace of keyspaces)
+      this.#keyspaces.set(keyspace.name, keyspace).set(keyspace.keyspaceId, keyspace);
   }
 
   /** Whether `content` has the same ranges, keyspaces and nodes. Hints of leaders do not count. */

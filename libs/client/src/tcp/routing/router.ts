@@ -29,7 +29,7 @@ import {
   writesValue,
 } from '@holdfast/wire';
 import { KEYSPACE_UNRESOLVED, type PendingOp } from '../engine/pending-op.ts';
-import { clipScan, type KeyspaceEntry, RangeMap, type RangeMapContent, withChanges } from './range-map.ts';
+import { clipScan, type KeyspaceEntry, RangeMap, type RangeMapContent } from './range-map.ts';
 import { Route } from './route.ts';
 
 /** A write that exceeds a limit of its keyspace. */
@@ -92,15 +92,22 @@ export class Router {
    */
   install(content: RangeMapContent): readonly Route<PendingOp>[] {
     const before = this.#routes;
-    const byId = new Map<RangeId, Route<PendingOp>>(before.map((route) => [route.rangeId, route]));
-    const { base, ranges } = content;
-    const isWhole = base === undefined || this.#map === undefined;
-    const map = new RangeMap({
-      ...content,
-      ranges: isWhole ? ranges : withChanges(this.#map!.ranges, ranges),
-    });
+    const previous = content.base === undefined ? undefined : this.#map;
+    const map = new RangeMap(content, previous);
     this.#map = map;
-    this.#routes = map.ranges.map((range) => {
+    if (map.ranges !== previous?.ranges) this.#routes = this.#followRanges(map);
+    const { keyspaces, changedKeyspaces } = content;
+    const leaderless = new Map(changedKeyspaces === undefined ? [] : this.#leaderless);
+    for (const id of changedKeyspaces ?? []) leaderless.delete(id);
+    for (const { keyspaceId, replicas } of keyspaces)
+      if (replicas !== undefined) leaderless.set(keyspaceId, this.#leaderlessRoute(keyspaceId, replicas));
+    this.#leaderless = leaderless;
+    return before;
+  }
+
+  #followRanges(map: RangeMap): readonly Route<PendingOp>[] {
+    const byId = new Map<RangeId, Route<PendingOp>>(this.#routes.map((route) => [route.rangeId, route]));
+    return map.ranges.map((range) => {
       const route = byId.get(range.rangeId);
       if (route === undefined) return new Route(range);
       route.range = range;
@@ -109,12 +116,6 @@ export class Router {
       if (route.leader === 0 && range.leaderHint !== route.lostLeader) route.leader = range.leaderHint;
       return route;
     });
-    this.#leaderless = new Map(
-      content.keyspaces.flatMap(({ keyspaceId, replicas }) =>
-        replicas === undefined ? [] : [[keyspaceId, this.#leaderlessRoute(keyspaceId, replicas)]],
-      ),
-    );
-    return before;
   }
 
   #leaderlessRoute(keyspace: KeyspaceId, replicas: readonly NodeId[]): Route<PendingOp> {

@@ -26,7 +26,10 @@ export interface NodeSelf extends HandshakeSelf {
 
 /** @throws IdentityError unless the cluster id has 32 hexadecimal digits */
 export function handshakeSelf(
-  options: Pick<NodeOptions, 'clusterId' | 'nodeId' | 'address' | 'agent' | 'tokens' | 'clientTokens'>,
+  options: Pick<
+    NodeOptions,
+    'clusterId' | 'nodeId' | 'address' | 'agent' | 'zone' | 'tokens' | 'clientTokens'
+  >,
   { diskId, epoch, recovery }: Pick<DirectoryIdentity, 'diskId' | 'epoch' | 'recovery'>,
 ): NodeSelf {
   const { tokens = [], clientTokens = tokens } = options;
@@ -38,6 +41,7 @@ export function handshakeSelf(
     versionMax: PROTOCOL_VERSION_MAX,
     frameBytesMax: FRAME_BYTES_MAX,
     agent: options.agent ?? 'holdfast',
+    zone: options.zone,
     address: options.address,
     diskId,
     diskEpoch: epoch,

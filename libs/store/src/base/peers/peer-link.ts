@@ -25,6 +25,7 @@ const PEER_QUEUE_BYTES_MAX = 32 * 1024 * 1024;
 const RECONNECT_MS = { base: 20, cap: 1000 };
 /** The pings also compare the clocks, so they are sent on a busy link, too. */
 const LIVENESS: LivenessLimits = { pingEveryMs: 1000, silenceMsMax: 4000 };
+const ROUND_TRIPS_KEPT = 4;
 
 /**
  * The outgoing connection to one peer, reopened whenever it breaks. The Raft messages of one turn are sent in one
@@ -42,6 +43,8 @@ export class PeerLink implements Initiator {
   #diskEpoch = 0;
   readonly #batch: RaftBatchBuilder;
   #channel: FramedChannel | undefined;
+  /** Of the last pings, in milliseconds. */
+  #roundTrips: readonly number[] = [];
   #failures = 0;
   #reconnect: Cancel | undefined;
   #stopped = false;
@@ -73,6 +76,11 @@ export class PeerLink implements Initiator {
   /** The negotiated protocol version; 0 while not connected. */
   get version(): number {
     return this.#channel?.version ?? 0;
+  }
+
+  /** The shortest recent round trip in milliseconds, which is the distance without the pauses of either node. 0 while unknown. */
+  get roundTripMs(): number {
+    return this.#roundTrips.length === 0 ? 0 : Math.min(...this.#roundTrips);
   }
 
   start(): void {
@@ -168,7 +176,12 @@ export class PeerLink implements Initiator {
   frame(frame: Frame): void {
     if (frame.type === FrameType.pong) {
       const { requestedMs, ...opinion } = readTimePong(frame.payload);
-      this.#context.time.heard(this.peer, opinion, requestedMs);
+      const { time } = this.#context;
+      time.heard(this.peer, opinion, requestedMs);
+      this.#roundTrips = [Math.max(0, time.elapsedMs() - requestedMs), ...this.#roundTrips].slice(
+        0,
+        ROUND_TRIPS_KEPT,
+      );
     } else if (frame.type !== FrameType.goAway) {
       this.#services.peerFrame(this.peer, frame);
     }

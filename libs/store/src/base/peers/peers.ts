@@ -5,6 +5,7 @@ import type { NodeContext } from '../node-context.ts';
 import type { Service } from '../service.ts';
 import type { Services } from '../services.ts';
 import { PeerLink } from './peer-link.ts';
+import { TICK_MS } from '../settings.ts';
 
 /** One link to each other node, opened and closed as the members change. */
 export class Peers implements Service {
@@ -33,6 +34,19 @@ export class Peers implements Service {
   /** The protocol version negotiated with the node; 0 while not connected. */
   getProtocol(node: NodeId): number {
     return this.#links.get(node)?.version ?? 0;
+  }
+
+  /** The round trip to the farthest connected node, in milliseconds. Every wait for a response of a peer must allow for it. */
+  get roundTripMs(): number {
+    let longest = 0;
+    for (const link of this.#links.values())
+      if (link.connected) longest = Math.max(longest, link.roundTripMs);
+    return longest;
+  }
+
+  /** The ticks that the distance adds to a wait for one response, with a margin for its variation. */
+  get roundTripTicks(): number {
+    return Math.round((2 * this.roundTripMs) / TICK_MS);
   }
 
   start(): void {

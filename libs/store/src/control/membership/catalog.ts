@@ -1,4 +1,5 @@
 import {
+  decodeKeyspaceChanges,
   decodeKeyspaceRecord,
   decodeRetentionHold,
   encodeKeyspaceRecord,
@@ -6,13 +7,11 @@ import {
   KEYSPACE_CHANGES_KEY,
   KEYSPACE_RECORDS,
   type KeyspaceRecord,
-  type LeaderlessReplication,
   keyspaceRecordKey,
-  type Replication,
+  type LeaderlessReplication,
   RETENTION_HOLDS,
-  servingReplicas,
 } from '@holdfast/catalog';
-import { type KeyspaceId, keyspaceId, type NodeId, utf8 } from '@holdfast/io';
+import { type KeyspaceId, type NodeId, utf8 } from '@holdfast/io';
 import { isStorageError } from '@holdfast/lsm';
 import {
   encodeError,
@@ -36,10 +35,12 @@ import { type NodeObserver, reportException } from '../../base/observer.ts';
 import type { Service } from '../../base/service.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import { hasNext } from '../../base/cursor.ts';
-import type { HeldVersions, KeyspaceRetention, Retention } from './retention.ts';
+import type { HeldVersions, Retention } from './retention.ts';
 import type { Session } from '../../base/peers/session.ts';
+import { KeyspaceTable, type StoredKeyspace } from './keyspace-table.ts';
 
 const JSON_TYPE = utf8('application/json');
+const CHANGES = dataKey(SYSTEM_KEYSPACE, KEYSPACE_CHANGES_KEY);
 /** Queued bytes of a connection above which its map requests are rejected. */
 const MAP_QUEUE_BYTES_MAX = 4 * 1024 * 1024;
 
@@ -52,15 +53,6 @@ export function encodeKeyspace(keyspace: KeyspaceRecord): Uint8Array {
   return encodeStoredValue(JSON_TYPE, encodeKeyspaceRecord(keyspace), 0);
 }
 
-/** What a node needs of the records of all active keyspaces. */
-interface KeyspaceRecords {
-  readonly keyspaces: readonly Keyspace[];
-  readonly retentions: readonly KeyspaceRetention[];
-  readonly leaderless: ReadonlyMap<KeyspaceId, LeaderlessReplication>;
-  readonly restoring: ReadonlySet<number>;
-  readonly nameFreed: ReadonlyMap<KeyspaceId, number>;
-}
-
 type CatalogContext = Pick<NodeContext, 'clock' | 'tree' | 'kernels' | 'buggify' | 'observer'>;
 
 /** The cluster's map according to this node, for clients: a hint that wrong-range and not-leader errors correct. */
@@ -71,22 +63,11 @@ export class Catalog implements Service {
   readonly #context: CatalogContext;
   readonly #ranges: Ranges;
   readonly #retention: Pick<Retention, 'learn'>;
-  #keyspaces: readonly Keyspace[] = [];
-  #names: ReadonlyMap<KeyspaceId, string> = new Map();
-  /** Keyspaces with limits of their own. */
-  #limited: ReadonlyMap<number, Keyspace> = new Map();
-  #leaderless: ReadonlyMap<KeyspaceId, LeaderlessReplication> = new Map();
-  #restoring: ReadonlySet<number> = new Set();
-  #nameFreed: ReadonlyMap<KeyspaceId, number> = new Map();
+  readonly #keyspaces = new KeyspaceTable();
   /** Applied index of `meta` that `#keyspaces` was read at. */
   #keyspacesAt = -1;
-  /** Revision of the last change of a record. */
-  #keyspacesRevision = 0;
-  /** Only those that differ from the default. */
-  #retentions: readonly KeyspaceRetention[] = [];
-  /** Reads of the keyspaces are numbered as they begin. */
-  #readsBegun = 0;
-  #readInstalled = 0;
+  /** Reads follow each other, because each continues from the previous one. */
+  #reading: Promise<unknown> = Promise.resolve();
   readonly #clusterMap: ClusterMap;
 
   constructor(
@@ -104,12 +85,12 @@ export class Catalog implements Service {
   }
 
   hasKeyspace(name: string): boolean {
-    return this.#keyspaces.some((keyspace) => keyspace.name === name);
+    return this.#keyspaces.findByName(name) !== undefined;
   }
 
   /** Undefined: the keyspace does not exist, or this node has not read it yet. */
   keyspaceName(id: KeyspaceId): string | undefined {
-    return this.#names.get(id);
+    return this.#keyspaces.findById(id)?.record.name;
   }
 
   /**
@@ -117,34 +98,39 @@ export class Catalog implements Service {
    * keyspace does not exist, or this node has not read it yet.
    */
   nameFreedAt(id: KeyspaceId): number | undefined {
-    return id === SYSTEM_KEYSPACE ? 0 : this.#nameFreed.get(id);
+    return id === SYSTEM_KEYSPACE ? 0 : this.#keyspaces.findById(id)?.nameFreedAt;
   }
 
-  /** The leaderless keyspaces, and their replicas. Another map after every change. */
+  /** The leaderless keyspaces, and their replicas. Another map after every change of one of them. */
   get leaderless(): ReadonlyMap<KeyspaceId, LeaderlessReplication> {
-    return this.#leaderless;
+    return this.#keyspaces.leaderless;
+  }
+
+  /** The zones that keyspaces have named for their leaders. */
+  get leaderZones(): ReadonlyMap<KeyspaceId, string> {
+    return this.#keyspaces.leaderZones;
   }
 
   /** Whether a complete restore is filling this leaderless keyspace. */
   isRestoring(id: KeyspaceId): boolean {
-    return this.#restoring.has(id);
+    return this.#keyspaces.findById(id)?.record.isRestoring === true;
   }
 
   /** Whether a leaderless keyspace still depends on the node. True until the keyspaces have been read. */
   needsNode(node: NodeId): boolean {
     if (this.#keyspacesAt < 0) return true;
-    return [...this.#leaderless.values()].some(({ replicas }) =>
+    return [...this.leaderless.values()].some(({ replicas }) =>
       replicas.some((replica) => replica.node === node && replica.role !== 'standby'),
     );
   }
 
   /** Some keyspace has limits of its own. */
   get hasLimits(): boolean {
-    return this.#limited.size > 0;
+    return this.#keyspaces.hasLimits;
   }
 
   /** The limits of a keyspace according to this node; undefined: it has none. */
-  readonly getLimits = (keyspace: number): Keyspace | undefined => this.#limited.get(keyspace);
+  readonly getLimits = (keyspace: number): Keyspace | undefined => this.#keyspaces.findLimits(keyspace);
 
   /** Resolves with true when every change that was complete before is known here; with false when `meta` has no leader. */
   current(): Promise<boolean> {
@@ -192,13 +178,17 @@ export class Catalog implements Service {
     session.reply(answer);
   }
 
-  async #map({ generation, takesChanges, isLinearizable }: RangeMapRequest): Promise<Uint8Array> {
+  async #map({
+    generation,
+    takesChanges,
+    takesKeyspaceChanges,
+    isLinearizable,
+  }: RangeMapRequest): Promise<Uint8Array> {
     mayBreak(this.#context.buggify, 'map-breaks');
     if (isLinearizable === true && !(await this.current())) throw new HoldfastError('HF_NO_QUORUM');
     await this.#readKeyspaces();
     const known = takesChanges === true ? generation : 0;
-    // Both of one read, because the payload is cached under the revision, and reads can overlap.
-    return this.#clusterMap.payload({ list: this.#keyspaces, revision: this.#keyspacesRevision }, known);
+    return this.#clusterMap.payload(this.#keyspaces, known, takesKeyspaceChanges);
   }
 
   async #readHolds(): Promise<readonly HeldVersions[]> {
@@ -219,48 +209,78 @@ export class Catalog implements Service {
     return held;
   }
 
-  /** The revision does not change while a keyspace has the name, so it is read once per keyspace. */
-  async #readNamesFreed(keyspaces: readonly Keyspace[]): Promise<ReadonlyMap<KeyspaceId, number>> {
-    const freed = new Map<KeyspaceId, number>();
-    for (const { keyspaceId: id, name } of keyspaces) {
-      // A staging keyspace gets another name.
-      const known = this.keyspaceName(id) === name ? this.#nameFreed.get(id) : undefined;
-      const end =
-        known === undefined
-          ? await this.#context.tree.get(dataKey(SYSTEM_KEYSPACE, endedKeyspaceKey(name)))
-          : undefined;
-      freed.set(id, known ?? end?.revision ?? 0);
-    }
-    return freed;
-  }
-
   get #metaApplied(): number {
     return this.#ranges.get(META_RANGE)?.applied.index ?? 0;
   }
 
-  async #readKeyspaces(): Promise<void> {
-    const at = this.#metaApplied;
-    if (at === this.#keyspacesAt) return;
-    const read = ++this.#readsBegun;
-    const changes = await this.#context.tree.get(dataKey(SYSTEM_KEYSPACE, KEYSPACE_CHANGES_KEY));
-    const revision = changes?.revision ?? 0;
-    // Most entries of `meta` are tokens, usage and audit records, whose cost must not grow with the number of keyspaces.
-    // Before the first change, there is the default keyspace, or nothing while this node waits for its copy of `meta`.
-    const isUnchanged = revision > 0 && revision === this.#keyspacesRevision;
-    const records = isUnchanged ? undefined : await this.#readRecords();
-    // A later read has overtaken this one.
-    if (read < this.#readInstalled) return;
-    this.#readInstalled = read;
-    if (records !== undefined) this.#install(records, revision);
-    this.#keyspacesAt = at;
-    this.#retention.learn(this.#retentions, await this.#readHolds());
+  #readKeyspaces(): Promise<void> {
+    const wanted = this.#metaApplied;
+    if (wanted === this.#keyspacesAt) return Promise.resolve();
+    const read = this.#reading.then(() => (wanted === this.#keyspacesAt ? undefined : this.#readChanges()));
+    this.#reading = read.catch(() => undefined);
+    return read;
   }
 
-  async #readRecords(): Promise<KeyspaceRecords> {
-    const keyspaces: Keyspace[] = [];
-    const retentions: KeyspaceRetention[] = [];
-    const leaderless = new Map<KeyspaceId, LeaderlessReplication>();
-    const restoring = new Set<number>();
+  /** Most entries of `meta` are tokens, usage and audit records, whose cost must not grow with the number of keyspaces. */
+  async #readChanges(): Promise<void> {
+    const at = this.#metaApplied;
+    if (at === this.#keyspacesAt) return;
+    const revision = (await this.#context.tree.get(CHANGES))?.revision ?? 0;
+    // Before the first change, there is the default keyspace, or nothing while this node waits for its copy of `meta`.
+    if (revision === 0 || revision !== this.#keyspaces.revision) {
+      const names = await this.#readChangedNames(revision);
+      const records = await (names === undefined
+        ? this.#readAllRecords()
+        : this.#readRecords(names, revision));
+      const changed = new Map<string, StoredKeyspace | undefined>();
+      for (const [name, record] of records)
+        changed.set(name, record?.state === 'active' ? await this.#addNameFreed(record) : undefined);
+      this.#keyspaces.update(changed, revision);
+    }
+    const held = await this.#readHolds();
+    this.#keyspacesAt = at;
+    this.#retention.learn(this.#keyspaces.retentions, held);
+  }
+
+  /** From the versions of {@link KEYSPACE_CHANGES_KEY} since the last read. Undefined if they do not tell. */
+  async #readChangedNames(revision: number): Promise<ReadonlySet<string> | undefined> {
+    const { tree } = this.#context;
+    const known = this.#keyspaces.revision;
+    if (known === 0 || known > revision) return undefined;
+    const names = new Set<string>();
+    for (let upTo = revision; ;) {
+      const version = await tree.get(CHANGES, upTo);
+      // The versions below the horizon can have gaps.
+      if (upTo < tree.horizon || version === undefined || version.revision < known) return undefined;
+      if (version.revision === known) return names;
+      const changed = decodeKeyspaceChanges(readStoredValue(version.value).value);
+      if (changed === undefined) return undefined;
+      for (const name of changed) names.add(name);
+      upTo = version.revision - 1;
+    }
+  }
+
+  /** At the revision of the changes. A later state can have the new name of a keyspace whose old one is not among `names`. */
+  async #readRecords(
+    names: Iterable<string>,
+    revision: number,
+  ): Promise<ReadonlyMap<string, KeyspaceRecord | undefined>> {
+    const stored = await Promise.all(
+      Array.from(names, (name) => this.#context.tree.get(keyspaceKey(name), revision)),
+    );
+    return new Map(
+      Array.from(names, (name, i) => [
+        name,
+        stored[i] && decodeKeyspaceRecord(readStoredValue(stored[i].value).value),
+      ]),
+    );
+  }
+
+  /** Includes the known names that have no record any more. */
+  async #readAllRecords(): Promise<ReadonlyMap<string, KeyspaceRecord | undefined>> {
+    const records = new Map<string, KeyspaceRecord | undefined>(
+      Array.from(this.#keyspaces.names, (name) => [name, undefined]),
+    );
     const cursor = this.#context.tree.iterator({
       start: dataKey(SYSTEM_KEYSPACE, KEYSPACE_RECORDS.start),
       end: dataKey(SYSTEM_KEYSPACE, KEYSPACE_RECORDS.end),
@@ -268,45 +288,21 @@ export class Catalog implements Service {
     try {
       while (await hasNext(cursor)) {
         const record = decodeKeyspaceRecord(readStoredValue(cursor.value).value);
-        if (record === undefined || record.state !== 'active') continue;
-        const { id, name, replication, defaultTtlMs, keyBytesMax, valueBytesMax } = record;
-        const keyspace = { keyspaceId: keyspaceId(id), name, ...replicationInMap(replication) };
-        if (replication !== 'raft') leaderless.set(keyspace.keyspaceId, replication);
-        if (record.isRestoring === true) restoring.add(id);
-        keyspaces.push({ ...keyspace, defaultTtlMs, keyBytesMax, valueBytesMax });
-        const { retentionMs, replacedAt } = record;
-        if (retentionMs > 0 || replacedAt !== undefined)
-          retentions.push({ keyspace: keyspace.keyspaceId, retentionMs, replacedAt });
+        if (record !== undefined) records.set(record.name, record);
       }
     } finally {
       cursor.close();
     }
-    return { keyspaces, retentions, leaderless, restoring, nameFreed: await this.#readNamesFreed(keyspaces) };
+    return records;
   }
 
-  #install(
-    { keyspaces, retentions, leaderless, restoring, nameFreed }: KeyspaceRecords,
-    revision: number,
-  ): void {
-    this.#nameFreed = nameFreed;
-    this.#names = new Map(keyspaces.map(({ keyspaceId: id, name }) => [id, name]));
-    this.#keyspacesRevision = revision;
-    this.#keyspaces = keyspaces.map((keyspace) => ({
-      ...keyspace,
-      nameFreedAt: this.#nameFreed.get(keyspace.keyspaceId),
-    }));
-    const limited = keyspaces.filter(({ keyBytesMax, valueBytesMax }) => keyBytesMax + valueBytesMax > 0);
-    this.#limited = new Map(limited.map((keyspace) => [keyspace.keyspaceId, keyspace]));
-    if (leaderless.size + this.#leaderless.size > 0) this.#leaderless = leaderless;
-    this.#restoring = restoring;
-    this.#retentions = retentions;
+  /** The revision does not change while a keyspace has the name, so it is read once per keyspace. */
+  async #addNameFreed(record: KeyspaceRecord): Promise<StoredKeyspace> {
+    const known = this.#keyspaces.findByName(record.name);
+    if (known?.record.id === record.id) return { record, nameFreedAt: known.nameFreedAt };
+    const end = await this.#context.tree.get(dataKey(SYSTEM_KEYSPACE, endedKeyspaceKey(record.name)));
+    return { record, nameFreedAt: end?.revision ?? 0 };
   }
-}
-
-function replicationInMap(replication: Replication): Pick<Keyspace, 'replication' | 'factor' | 'replicas'> {
-  if (replication === 'raft') return { replication, factor: 0 };
-  const replicas = servingReplicas(replication).map(({ node }) => node);
-  return { replication: 'leaderless', factor: replication.factor, replicas };
 }
 
 /** The error for a client when there is no map. */

@@ -9,7 +9,7 @@ import { DATA_KEYS_END, dataKey } from '../../base/tree-keys.ts';
 import { ClusterMap } from './cluster-map.ts';
 
 const NODES = [1, 2, 3].map(nodeId);
-const KEYSPACES = { list: [], revision: 5 };
+const KEYSPACES = { list: [], revision: 5, listChanges: () => undefined };
 
 describe('ClusterMap', () => {
   let replicas: {

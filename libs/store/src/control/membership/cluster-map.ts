@@ -1,24 +1,26 @@
-import { EMPTY_BYTES, type NodeId } from '@holdfast/io';
+import type { KeyspaceId, NodeId } from '@holdfast/io';
 import { HoldfastError, type Keyspace, type RangeMap, rangeMapPayload } from '@holdfast/wire';
 import type { NodeContext } from '../../base/node-context.ts';
-import { coverKeys } from '../placement/known-ranges.ts';
+import { coverAllKeys } from '../placement/known-ranges.ts';
 import { type MapRange, mapRanges } from '../placement/map-ranges.ts';
 import type { PlacementRecords } from '../placement/placement-records.ts';
 import type { Ranges } from '../../range/ranges.ts';
-import { DATA_KEYS_END, dataKey } from '../../base/tree-keys.ts';
-import { SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
 import type { Member, MemberList } from '../../base/member-list.ts';
 
 /** Age at which the order of replicas is computed again, in milliseconds: dead nodes are listed last. */
 const HINTS_MS = 1000;
 /** Earlier maps for which changes are sent. */
-const EARLIER_MAX = 8;
+const EARLIER_MAX = 64;
 
 /** The keyspaces that a client may see. */
 export interface MapKeyspaces {
   readonly list: readonly Keyspace[];
   /** Of their last change. */
   readonly revision: number;
+  /** The ids of those that have changed after a revision, and those of them that still exist; undefined if that is not known. */
+  listChanges(
+    since: number,
+  ): { readonly ids: readonly KeyspaceId[]; readonly keyspaces: readonly Keyspace[] } | undefined;
 }
 
 /** A state of the map. */
@@ -26,8 +28,7 @@ interface MapState {
   readonly generation: number;
   readonly members: readonly Member[];
   readonly ranges: readonly MapRange[];
-  /** Encoded responses, by the generation that the client has; 0: the whole map. */
-  readonly payloads: Map<number, Uint8Array>;
+  readonly keyspacesRevision: number;
 }
 
 export interface ClusterMapParts {
@@ -38,14 +39,16 @@ export interface ClusterMapParts {
 }
 
 /**
- * The map of the cluster for clients. With thousands of ranges, a client gets it once, and later only the ranges that have
- * changed. It is put together again only after a change.
+ * The map of the cluster for clients. With thousands of ranges, a client gets it once, and later only the ranges and
+ * keyspaces that have changed. It is put together again only after a change.
  */
 export class ClusterMap {
   readonly #clock: Pick<NodeContext['clock'], 'monotonicMs'>;
   readonly #parts: ClusterMapParts;
   /** The latest first. */
   #states: readonly MapState[] = [];
+  /** Encoded responses with the latest state, by what the client has and takes. */
+  readonly #payloads = new Map<string, Uint8Array>();
   #stamp = '';
   #polledMs = 0;
 
@@ -57,17 +60,18 @@ export class ClusterMap {
   /**
    * The response to a client.
    * @param known generation of its map; 0: it has none, or needs a whole one
+   * @param takesKeyspaceChanges false for clients of earlier builds
    * @throws HoldfastError when this node does not know all ranges yet
    */
-  payload(keyspaces: MapKeyspaces, known: number): Uint8Array {
+  payload(keyspaces: MapKeyspaces, known: number, takesKeyspaceChanges = false): Uint8Array {
     const state = this.#current(keyspaces.revision);
     // Several states can have one generation, with other leaders. The client may have the first of them.
     const before = known === 0 ? undefined : this.#states.findLast(({ generation }) => generation === known);
-    const base = before === undefined ? 0 : known;
-    let payload = state.payloads.get(base);
+    const name = `${before?.generation} ${takesKeyspaceChanges}`;
+    let payload = this.#payloads.get(name);
     if (payload === undefined) {
-      payload = rangeMapPayload(buildRangeMap(state, before, keyspaces.list));
-      state.payloads.set(base, payload);
+      payload = rangeMapPayload(buildRangeMap(state, before, keyspaces, takesKeyspaceChanges));
+      this.#payloads.set(name, payload);
     }
     return payload;
   }
@@ -76,12 +80,16 @@ export class ClusterMap {
     const { ranges, memberList, records, isDead } = this.#parts;
     const [last] = this.#states;
     const nowMs = this.#clock.monotonicMs();
-    const stamp = [ranges.changes, memberList.revision, records.rangesRevision, keyspacesRevision].join();
-    if (last !== undefined && stamp === this.#stamp && nowMs - this.#polledMs < HINTS_MS) return last;
+    const stamp = [ranges.changes, memberList.revision, records.rangesRevision].join();
+    if (last !== undefined && stamp === this.#stamp && nowMs - this.#polledMs < HINTS_MS) {
+      if (keyspacesRevision === last.keyspacesRevision) return last;
+      const generation = last.generation - last.keyspacesRevision + keyspacesRevision;
+      return this.#add({ ...last, generation, keyspacesRevision });
+    }
     const all = mapRanges(ranges.values(), records.ranges.values(), isDead);
     // A joining node knows some of the ranges only, and its map would have gaps. A removed node still responds, so that
     // clients find the others.
-    if (!coverKeys(all, dataKey(SYSTEM_KEYSPACE, EMPTY_BYTES), DATA_KEYS_END)) {
+    if (!coverAllKeys(all)) {
       throw new HoldfastError('HF_UNAVAILABLE', { detail: 'this node is still joining', retryAfterMs: 100 });
     }
     this.#stamp = stamp;
@@ -91,8 +99,12 @@ export class ClusterMap {
       (sum, range) => sum + range.generation + range.absorbed,
       memberList.revision + keyspacesRevision + records.rangesRevision,
     );
-    const state = { generation, members: memberList.members, ranges: all, payloads: new Map() };
-    if (last !== undefined && isSame(last, state)) return last;
+    const state = { generation, members: memberList.members, ranges: all, keyspacesRevision };
+    return last !== undefined && isSame(last, state) ? last : this.#add(state);
+  }
+
+  #add(state: MapState): MapState {
+    this.#payloads.clear();
     this.#states = [state, ...this.#states.slice(0, EARLIER_MAX)];
     return state;
   }
@@ -101,12 +113,15 @@ export class ClusterMap {
 function buildRangeMap(
   state: MapState,
   before: MapState | undefined,
-  keyspaces: readonly Keyspace[],
+  keyspaces: MapKeyspaces,
+  takesKeyspaceChanges: boolean,
 ): RangeMap {
   const { generation } = state;
   // The client has it already.
   if (before === state) return { generation, nodes: [], ranges: [], keyspaces: [] };
   const ranges = before === undefined ? state.ranges : changedSince(before.ranges, state.ranges);
+  const changes =
+    before && takesKeyspaceChanges ? keyspaces.listChanges(before.keyspacesRevision) : undefined;
   return {
     generation,
     ...(before !== undefined && { base: before.generation }),
@@ -119,12 +134,14 @@ function buildRangeMap(
       leaderHint: range.leader,
       generation: range.generation,
     })),
-    keyspaces,
+    keyspaces: changes?.keyspaces ?? keyspaces.list,
+    changedKeyspaces: changes?.ids,
   };
 }
 
 /** A range that is gone needs no entry: the one that has taken over its keys has changed too. */
 function changedSince(before: readonly MapRange[], now: readonly MapRange[]): readonly MapRange[] {
+  if (before === now) return [];
   const known = new Map(before.map((range) => [range.id, range]));
   return now.filter((range) => {
     const earlier = known.get(range.id);

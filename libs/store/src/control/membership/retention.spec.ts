@@ -41,7 +41,7 @@ function dropHorizon(of = retention): number {
 
 /** The revision of a moment, in milliseconds from now. */
 const at = (ms: number): number => revisionOfWallMs(nowMs + ms);
-const own = (keyspace: typeof long, retentionMs: number) => ({ keyspace, retentionMs });
+const own = (keyspace: typeof long, retentionMs: number) => [keyspace, { retentionMs }] as const;
 
 it('drops nothing before the keyspaces are known, and gives what every keyspace has', () => {
   expect(dropHorizon()).toBe(0);
@@ -49,7 +49,7 @@ it('drops nothing before the keyspaces are known, and gives what every keyspace 
 });
 
 it('drops by the keyspace that keeps versions longest, and reads by each', () => {
-  retention.learn([own(brief, 1000), own(plain, 0), own(long, 10 * DEFAULT_MS)]);
+  retention.learn(new Map([own(brief, 1000), own(plain, 0), own(long, 10 * DEFAULT_MS)]));
   expect(dropHorizon()).toBe(at(-10 * DEFAULT_MS));
   expect(retention.horizon(brief)).toBe(at(-1000));
   expect(retention.horizon(plain)).toBe(at(-DEFAULT_MS));
@@ -57,12 +57,12 @@ it('drops by the keyspace that keeps versions longest, and reads by each', () =>
 });
 
 it('never drops earlier than by itself: a keyspace with less only refuses to read', () => {
-  retention.learn([own(brief, 1000)]);
+  retention.learn(new Map([own(brief, 1000)]));
   expect(dropHorizon()).toBe(at(-DEFAULT_MS));
 });
 
 it('drops nothing while the records of the cluster may be outdated: a backup may need versions', () => {
-  retention.learn([]);
+  retention.learn(new Map([]));
   isCurrent = false;
   expect(dropHorizon()).toBe(at(-DEFAULT_MS));
   for (let tick = 0; tick < 600; tick++) retention.tick();
@@ -74,16 +74,16 @@ it('drops nothing while the records of the cluster may be outdated: a backup may
 it('drops within seconds on a disk that is nearly full, and never keeps longer for that', () => {
   isShort = true;
   expect(dropHorizon()).toBe(0);
-  retention.learn([own(long, 10 * DEFAULT_MS)]);
+  retention.learn(new Map([own(long, 10 * DEFAULT_MS)]));
   expect(dropHorizon()).toBe(at(-10_000));
   const short = retentionOf(1_000);
-  short.learn([]);
+  short.learn(new Map([]));
   expect(dropHorizon(short)).toBe(at(-1_000));
 });
 
 it('keeps versions longer only as long as the keyspace that needs them exists', () => {
-  retention.learn([own(long, 10 * DEFAULT_MS)]);
-  retention.learn([]);
+  retention.learn(new Map([own(long, 10 * DEFAULT_MS)]));
+  retention.learn(new Map([]));
   expect(dropHorizon()).toBe(at(-DEFAULT_MS));
   expect(retention.horizon(long)).toBe(at(-DEFAULT_MS));
 });

@@ -10,7 +10,6 @@ const SILENT_TICKS_MAX = 600;
 
 /** How long old versions of one keyspace stay readable. */
 export interface KeyspaceRetention {
-  readonly keyspace: KeyspaceId;
   /** In milliseconds; 0 = the node's own setting. */
   readonly retentionMs: number;
   /** The revision at which a restore has replaced the keyspace. Earlier versions are those of the staging keyspace. */
@@ -68,11 +67,11 @@ export class Retention implements Service {
   }
 
   /** Sets the keyspaces with their own retention, and the versions that backups need. */
-  learn(keyspaces: readonly KeyspaceRetention[], held: readonly HeldVersions[] = []): void {
+  learn(own: ReadonlyMap<KeyspaceId, KeyspaceRetention>, held: readonly HeldVersions[] = []): void {
     this.#held = held;
-    const own = keyspaces.filter(({ retentionMs, replacedAt = 0 }) => retentionMs > 0 || replacedAt > 0);
-    this.#own = new Map(own.map((retention) => [retention.keyspace, retention]));
-    this.#longestMs = own.reduce(
+    if (own === this.#own) return;
+    this.#own = own;
+    this.#longestMs = [...own.values()].reduce(
       (longest, { retentionMs }) => Math.max(longest, retentionMs),
       this.#defaultMs,
     );

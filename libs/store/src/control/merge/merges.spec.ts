@@ -33,7 +33,7 @@ class MergingNode {
     };
     const cursor = { next: () => false, load: () => this.#read.promise, close: () => undefined };
     const context = { life: { isOver: false }, settings: { stepRows: 1 }, tree: { iterator: () => cursor } };
-    const peers = { connected: () => true };
+    const peers = { roundTripTicks: 0, connected: () => true };
     this.merges = new Merges(context as never, ranges as never, {} as never, {} as never, peers);
   }
 

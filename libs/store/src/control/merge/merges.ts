@@ -68,7 +68,7 @@ export class Merges implements Service {
   readonly #ranges: Ranges;
   readonly #records: Pick<PlacementRecords, 'ranges'>;
   readonly #splits: Pick<Splits, 'request'>;
-  readonly #peers: Pick<Peers, 'connected'>;
+  readonly #peers: Pick<Peers, 'roundTripTicks' | 'connected'>;
   /** Left ranges of merges. */
   readonly #active = new Map<Replica, ActiveMerge>();
   /** Requests by the right range. */
@@ -81,7 +81,7 @@ export class Merges implements Service {
     ranges: Ranges,
     records: Pick<PlacementRecords, 'ranges'>,
     splits: Pick<Splits, 'request'>,
-    peers: Pick<Peers, 'connected'>,
+    peers: Pick<Peers, 'roundTripTicks' | 'connected'>,
   ) {
     this.#context = context;
     this.#ranges = ranges;
@@ -272,7 +272,7 @@ export class Merges implements Service {
         left: this.#isEverywhere(left, index),
         right: right !== undefined && this.#isEverywhere(right, right.applied.index),
       },
-      isLate: ticks > RETRY_TICKS,
+      isLate: ticks > RETRY_TICKS + 2 * this.#peers.roundTripTicks,
     });
     if (step === 'freeze' && right !== undefined) {
       const nodes = left.descriptor.conf.voters;

@@ -26,6 +26,8 @@ export interface RangeView {
   /** 0 when unknown. */
   readonly leader: NodeId | 0;
   readonly bytes: number;
+  /** False: no replica has reported `bytes` yet. */
+  readonly isMeasured?: boolean;
   /** Where it and a small neighbour can merge; absent: it has none. */
   readonly joins?: readonly NodeId[] | undefined;
 }

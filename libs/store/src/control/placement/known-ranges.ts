@@ -1,4 +1,6 @@
-import { compareBytes, type KeyInterval, type RangeId } from '@holdfast/io';
+import { SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
+import { compareBytes, EMPTY_BYTES, type KeyInterval, type RangeId } from '@holdfast/io';
+import { DATA_KEYS_END, dataKey } from '../../base/tree-keys.ts';
 
 interface Known {
   readonly id: RangeId;
@@ -24,6 +26,11 @@ export function coverKeys(ranges: Iterable<KeyInterval>, first: Uint8Array, last
     if (compareBytes(end, reached) > 0) reached = end;
   }
   return compareBytes(reached, last) >= 0;
+}
+
+/** Whether the ranges include the keys of all keyspaces. */
+export function coverAllKeys(ranges: Iterable<KeyInterval>): boolean {
+  return coverKeys(ranges, dataKey(SYSTEM_KEYSPACE_ID, EMPTY_BYTES), DATA_KEYS_END);
 }
 
 interface Bounded<K> extends Known {

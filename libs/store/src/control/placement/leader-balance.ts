@@ -10,10 +10,18 @@ import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
 import { pickColocationTarget } from './pick-colocation-target.ts';
 import { type LeaderCandidate, pickLeaderMove } from './pick-leader-move.ts';
+import type { Catalog } from '../membership/catalog.ts';
+import { decodeKeyspaceId } from '../../base/tree-keys.ts';
+import { META_RANGE } from '../../range/bootstrap.ts';
 
 /** Ticks between two checks of a drained node, and between two moves because of load: the next figures must be new. */
 const DRAIN_TICKS = 20;
 const LOAD_TICKS = 400;
+/** Ticks between two searches for ranges that want a leader in another zone, and the most that move at once. */
+const ZONE_TICKS = 40;
+const ZONE_MOVES_MAX = 128;
+/** Ticks before a range is offered to its zone again. */
+const ZONE_RETRY_TICKS = 400;
 /** Ticks between two searches for a node that should lead the busy ranges of this one, and the most that move at once. */
 const GATHER_TICKS = 20;
 const GATHERED_MAX = 16;
@@ -34,10 +42,11 @@ export interface LeaderBalanceParts {
   readonly peers: Pick<Peers, 'connected'>;
   readonly liveness: Pick<Liveness, 'getHealth'>;
   readonly diskSpace: Pick<DiskSpaceMonitor, 'hasSpaceAt'>;
+  readonly catalog: Pick<Catalog, 'leaderZones'>;
 }
 
 /**
- * Hands ranges over to other voters: all of them while this node is drained, some when it is too busy, and those with load
+ * Hands ranges over to other voters: all of them while this node is drained, those that want a leader in another zone, some when it is too busy, and those with load
  * when a node of the same machine leads more.
  */
 export class LeaderBalance implements Service {
@@ -47,6 +56,9 @@ export class LeaderBalance implements Service {
   /** Operations of each range until the last poll. */
   #counted = new Map<Replica, number>();
   #seen = new Map<Replica, Seen>();
+  /** Of ranges that want a leader in another zone: the tick of the last transfer, and the commit index at the last search. */
+  readonly #zoneMoves = new WeakMap<Replica, number>();
+  readonly #zoneCommits = new WeakMap<Replica, number>();
 
   constructor(context: Pick<NodeContext, 'self' | 'settings'>, parts: LeaderBalanceParts) {
     this.#context = context;
@@ -58,15 +70,58 @@ export class LeaderBalance implements Service {
     const { nodeId } = this.#context.self;
     if (this.#ticks % DRAIN_TICKS === 0 && this.#parts.memberList.record(nodeId)?.drained === true)
       this.#drain();
+    if (this.#ticks % ZONE_TICKS === 0) this.#followZones();
     if (this.#ticks % LOAD_TICKS === 0) this.#balance();
     if (this.#ticks % GATHER_TICKS === 0 && this.#context.settings.leaders === 'together') this.#gather();
   }
 
   #drain(): void {
     for (const replica of this.#led()) {
-      const transferee = listFollowers(replica).find((node) => this.#candidate(node).isFit);
+      const isFit = (node: NodeId): boolean => this.#candidate(node).isFit;
+      const transferee = this.#listSuccessors(replica).find(isFit) ?? listFollowers(replica).find(isFit);
       if (transferee !== undefined) this.#handOver(replica, transferee);
     }
+  }
+
+  /** A node that has just given a range up, such as for a slow disk, does not get it back at once. */
+  #followZones(): void {
+    if (this.#parts.catalog.leaderZones.size === 0) return;
+    const { nodeId, zone = '' } = this.#context.self;
+    let moves = 0;
+    for (const replica of this.#parts.ranges.values()) {
+      const wanted = this.#findZone(replica);
+      if (wanted === undefined || wanted === zone || !replica.isLeader) continue;
+      const { raft } = replica;
+      const last = this.#zoneMoves.get(replica);
+      if (last !== undefined && this.#ticks - last < ZONE_RETRY_TICKS) continue;
+      const { peers } = raft.status();
+      // Writes wait during a transfer, so the successor must not be catching up.
+      const isReady = (node: NodeId): boolean =>
+        this.#candidate(node).isFit &&
+        peers.some(
+          ({ id, match }) => id === node && match >= (this.#zoneCommits.get(replica) ?? raft.commit),
+        );
+      const successors = this.#listSuccessors(replica).filter(isReady);
+      this.#zoneCommits.set(replica, raft.commit);
+      if (successors.length === 0) continue;
+      this.#zoneMoves.set(replica, this.#ticks);
+      this.#handOver(replica, successors[(replica.id + nodeId) % successors.length]);
+      if (++moves === ZONE_MOVES_MAX) return;
+    }
+  }
+
+  #findZone({ id, descriptor: { start, generation } }: Replica): string | undefined {
+    if (id === META_RANGE || generation === 0) return undefined;
+    return this.#parts.catalog.leaderZones.get(decodeKeyspaceId(start));
+  }
+
+  /** The other voters that may lead the range. */
+  #listSuccessors(replica: Replica): readonly NodeId[] {
+    const zone = this.#findZone(replica);
+    const followers = listFollowers(replica);
+    return zone === undefined
+      ? followers
+      : followers.filter((node) => this.#parts.liveness.getHealth(node).facts?.zone === zone);
   }
 
   #balance(): void {
@@ -79,7 +134,7 @@ export class LeaderBalance implements Service {
       counted.set(replica, count);
       return {
         id,
-        followers: listFollowers(replica),
+        followers: this.#listSuccessors(replica),
         operations: count - (this.#counted.get(replica) ?? count),
       };
     });
@@ -118,7 +173,7 @@ export class LeaderBalance implements Service {
       const previous = this.#seen.get(replica)?.previous;
       const avoided =
         previous !== undefined && this.#ticks - previous.tick < RETURN_TICKS ? previous.leader : 0;
-      const followers = listFollowers(replica).filter((node) => node !== avoided);
+      const followers = this.#listSuccessors(replica).filter((node) => node !== avoided);
       const to = pickColocationTarget(self, followers, (node) => this.#candidate(node, facts.machine), leads);
       if (to !== undefined) this.#handOver(replica, to);
     }

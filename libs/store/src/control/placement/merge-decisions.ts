@@ -7,6 +7,8 @@ import type { Service } from '../../base/service.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
 import { planMerge, type RangeFigures } from './plan-merge.ts';
+import { planByZones } from './plan-split.ts';
+import type { Catalog } from '../membership/catalog.ts';
 
 /** Most merges that a node begins per window of load. */
 const MERGES_PER_WINDOW = 8;
@@ -20,6 +22,7 @@ export class MergeDecisions implements Service {
   readonly #ranges: Pick<Ranges, 'values'>;
   readonly #activity: Pick<Activity, 'heat' | 'rangeBytes'>;
   readonly #merges: Pick<Merges, 'request'>;
+  readonly #catalog: Pick<Catalog, 'leaderZones'>;
   #window = 0;
   /** Windows in a row in which a range could have been merged. */
   #quiet: ReadonlyMap<Replica, number> = new Map();
@@ -29,7 +32,9 @@ export class MergeDecisions implements Service {
     ranges: Pick<Ranges, 'values'>,
     activity: Pick<Activity, 'heat' | 'rangeBytes'>,
     merges: Pick<Merges, 'request'>,
+    catalog: Pick<Catalog, 'leaderZones'>,
   ) {
+    this.#catalog = catalog;
     this.#context = context;
     this.#ranges = ranges;
     this.#activity = activity;
@@ -61,15 +66,17 @@ export class MergeDecisions implements Service {
       .filter(({ descriptor }) => descriptor.generation > 0)
       .sort((a, b) => compareBytes(a.descriptor.start, b.descriptor.start));
     const loads = new Map(heat.ranges.map(({ id, reads, writes }) => [id, reads.count + writes.count]));
-    const figures = ({ id, descriptor: { start, end } }: Replica): RangeFigures => {
+    const figures = ({ id, descriptor: { start, end, indexes } }: Replica): RangeFigures => {
       const perSecond = ((loads.get(id) ?? 0) * 1000) / HEAT_WINDOW_MS;
-      return { start, end, bytes: this.#activity.rangeBytes(id), perSecond };
+      return { start, end, bytes: this.#activity.rangeBytes(id), perSecond, indexes: indexes.length };
     };
     for (let i = 1; i < sorted.length; i++) {
       const [left, right] = [sorted[i - 1]!, sorted[i]!];
       const isPair = right.descriptor.isMergeable === true && right.isLeader;
       if (!isPair || !equalBytes(left.descriptor.end, right.descriptor.start)) continue;
       if (!isAtRest(left.descriptor) || !isAtRest(right.descriptor)) continue;
+      if (planByZones(left.descriptor.start, right.descriptor.end, this.#catalog.leaderZones) !== undefined)
+        continue;
       const reason = planMerge(figures(left), figures(right), this.#context.settings.splitAt);
       if (reason === undefined) continue;
       found.push({ right, reason });

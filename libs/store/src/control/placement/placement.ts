@@ -28,9 +28,8 @@ import type { Peers } from '../../base/peers/peers.ts';
 import type { WriteWaiter } from '../../range/proposals.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
-import { DATA_KEYS_END, dataKey } from '../../base/tree-keys.ts';
 import type { NodeView, RangeView } from './cluster-view.ts';
-import { absorbedAmong, coverKeys, pickNewest } from './known-ranges.ts';
+import { absorbedAmong, coverAllKeys, pickNewest } from './known-ranges.ts';
 import type { PlacementRecords } from './placement-records.ts';
 import { planJoins } from './plan-joins.ts';
 import { planMoves } from './plan-moves.ts';
@@ -80,6 +79,8 @@ export class Placement implements Service {
   readonly #reports = new Map<RangeId, RangeReport>();
   /** The reports that the leader of `meta` has got from this node, and which leader and term that was. */
   readonly #sent = new Map<RangeId, RangeReport>();
+  /** The ranges that have followed the current change of members, which is named by its nodes and the term of `meta`. */
+  #followed = { change: '', ranges: new Set<RangeId>() };
   #sentTo = '';
   #polls = 0;
   #ticks = 0;
@@ -99,20 +100,27 @@ export class Placement implements Service {
     return this.#parts.records.orders.get(range);
   }
 
-  /** On the leader of `meta`: no range has a replica on a node that leaves, and joining nodes have `meta`. */
+  /**
+   * On the leader of `meta`: no range has a replica on a node that leaves, and joining nodes have `meta`. Each range must have been
+   * at rest once since the change began, but not all at the same time: in a large cluster, some are always moving.
+   */
   haveFollowed(membership: Membership): boolean {
     const known = this.#known();
-    if (!isWhole(known.values()) || this.#pending(known).length > 0) return false;
     const going = idsIn(membership, 'leaving');
     const coming = idsIn(membership, 'joining');
+    const change = `${this.#parts.ranges.get(META_RANGE)?.raft.term} ${going.join()} ${coming.join()}`;
+    if (change !== this.#followed.change) this.#followed = { change, ranges: new Set() };
+    const { ranges: followed } = this.#followed;
+    const ordered = new Map(this.#pending(known).map(({ range, voters }) => [range, voters]));
     for (const { id, voters, learners, isJoint, isDurable } of known.values()) {
       // Nodes that leave stay learners of `meta` until the end, so that they follow its records.
       const members = id === META_RANGE ? voters : [...voters, ...learners];
-      if (isJoint || !isDurable || members.some((node) => going.includes(node))) return false;
-      if (id === META_RANGE && !coming.every((node) => voters.includes(node) || learners.includes(node)))
-        return false;
+      const lacksNode = id === META_RANGE && coming.some((node) => ![...voters, ...learners].includes(node));
+      if (lacksNode || [...members, ...(ordered.get(id) ?? [])].some((node) => going.includes(node)))
+        followed.delete(id);
+      else if (!isJoint && isDurable && !ordered.has(id)) followed.add(id);
     }
-    return true;
+    return isWhole(known.values()) && [...known.keys()].every((id) => followed.has(id));
   }
 
   tick(): void {
@@ -226,7 +234,10 @@ export class Placement implements Service {
     });
     const running = new Map(valid.map((order) => [order.range, order]));
     const joins = planJoins(known.values());
-    const ranges = Array.from(known.values(), (report) => toRangeView(report, joins.get(report.id)));
+    const ranges = Array.from(known.values(), (report) => ({
+      ...toRangeView(report, joins.get(report.id)),
+      isMeasured: this.#reports.has(report.id),
+    }));
     const moves = planMoves({
       nodes,
       ranges,
@@ -369,7 +380,7 @@ function isNews(before: RangeReport | undefined, now: RangeReport): boolean {
 
 function isWhole(ranges: Iterable<RangeReport>): boolean {
   const bounds = Array.from(ranges, ({ start, end }) => ({ start: fromHex(start), end: fromHex(end) }));
-  return coverKeys(bounds, dataKey(SYSTEM_KEYSPACE, EMPTY_BYTES), DATA_KEYS_END);
+  return coverAllKeys(bounds);
 }
 
 /** Hexadecimal text has the order of its bytes. */

@@ -1,7 +1,7 @@
 import { type NodeId, nodeId, Prng, randomInteger, randomPick, type RangeId, rangeId } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
 import type { Move, NodeView, RangeView } from './cluster-view.ts';
-import { COPIES_PER_NODE, planMoves } from './plan-moves.ts';
+import { planMoves } from './plan-moves.ts';
 
 const GIB = 2 ** 30;
 
@@ -113,8 +113,12 @@ describe('the planner', () => {
     expect(plan(nodesIn('----', { 3: DEAD, 4: { takes: false } }), [range(1, [1, 2, 3])])).toEqual([]);
   });
 
-  it('gives each node a few copies at a time', () => {
-    const ranges = Array.from({ length: 50 }, (_, i) => range(i + 1, [1 + (i % 2), 3, 4]));
+  it.each([
+    { size: { bytes: 0 }, copiesMax: 64 },
+    { size: { bytes: 2 ** 29 }, copiesMax: 2 },
+    { size: { bytes: 0, isMeasured: false }, copiesMax: 2 },
+  ])('gives each node $copiesMax copies at a time of ranges with $size', ({ size, copiesMax }) => {
+    const ranges = Array.from({ length: 500 }, (_, i) => ({ ...range(i + 1, [1 + (i % 2), 3, 4]), ...size }));
     const moves = planMoves({
       nodes: nodesIn('------', { 4: DEAD }),
       ranges,
@@ -126,7 +130,7 @@ describe('the planner', () => {
       const [added] = voters.filter((node) => !ranges[id - 1].voters.includes(node));
       copies.set(added, (copies.get(added) ?? 0) + 1);
     }
-    expect(Math.max(...copies.values())).toBe(COPIES_PER_NODE);
+    expect(Math.max(...copies.values())).toBe(copiesMax);
   });
 
   it('finishes a move that a former planner has abandoned', () => {

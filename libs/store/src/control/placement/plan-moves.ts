@@ -2,8 +2,10 @@ import type { NodeId, RangeId } from '@holdfast/io';
 import type { Move, NodeView, RangeView } from './cluster-view.ts';
 import { NodeLoads, rangeWeight } from './node-loads.ts';
 
-/** Copies that a node receives, and that it sends, at the same time. */
-export const COPIES_PER_NODE = 2;
+/** The copies that a node receives at the same time, and those that it sends, have at most this weight in bytes. */
+export const COPY_BYTES_PER_NODE: number = 64 * 2 ** 20;
+/** A larger range counts with this weight, so that two of any size are copied at once. */
+const COPY_BYTES_MAX = COPY_BYTES_PER_NODE / 2;
 /** Nodes whose fullness differs by less than this share of the average stay as they are. */
 const BALANCE_SLACK = 0.05;
 /** Nodes that are compared for a new replica: among so many, the emptiest is nearly the emptiest of all. */
@@ -39,20 +41,20 @@ class Plan {
   readonly #input: PlanInput;
   readonly #nodes: ReadonlyMap<NodeId, NodeView>;
   readonly #loads: NodeLoads;
-  /** Copies on their way to each node, and from it. */
+  /** Bytes on their way to each node, and from it. */
   readonly #incoming = new Map<NodeId, number>();
   readonly #outgoing = new Map<NodeId, number>();
   readonly #targets: readonly NodeView[];
   readonly #moves: Move[] = [];
-  /** Copies that can start at once. */
-  #copiesLeft: number;
+  /** Bytes of copies that can start at once. */
+  #copyBytesLeft: number;
 
   constructor(input: PlanInput) {
     this.#input = input;
     this.#nodes = new Map(input.nodes.map((node) => [node.id, node]));
     this.#loads = new NodeLoads(this.#nodes);
     this.#targets = acrossZones(input.nodes.filter(({ takes }) => takes));
-    this.#copiesLeft = COPIES_PER_NODE * this.#targets.length;
+    this.#copyBytesLeft = COPY_BYTES_PER_NODE * this.#targets.length;
     for (const range of input.ranges) {
       const weight = rangeWeight(range);
       const running = input.running.get(range.id);
@@ -64,7 +66,7 @@ class Plan {
   moves(): readonly Move[] {
     let isWhole = true;
     for (const range of this.#input.ranges) {
-      if (this.#copiesLeft <= 0) return this.#moves;
+      if (this.#copyBytesLeft <= 0) return this.#moves;
       if (this.#input.running.has(range.id) || this.#isStuck(range)) continue;
       const repair = this.#planRepair(range);
       if (repair === undefined) continue;
@@ -157,7 +159,7 @@ class Plan {
   /** Moves replicas away from nodes above the fullness `full`. */
   #relieve(full: number, average: number): void {
     for (const range of this.#input.ranges) {
-      if (this.#copiesLeft <= 0) return;
+      if (this.#copyBytesLeft <= 0) return;
       if (range.joins !== undefined || this.#input.running.has(range.id) || this.#isStuck(range)) continue;
       for (const given of this.#givers(range, full)) {
         const move = this.#relief(range, given, average);
@@ -194,8 +196,8 @@ class Plan {
   #take(range: RangeView, move: Move): void {
     const added = move.voters.filter((node) => !range.voters.includes(node));
     const isBusy =
-      added.some((node) => (this.#incoming.get(node) ?? 0) >= COPIES_PER_NODE) ||
-      (added.length > 0 && (this.#outgoing.get(pickSender(range)) ?? 0) >= COPIES_PER_NODE);
+      added.some((node) => isFull(this.#incoming, node)) ||
+      (added.length > 0 && isFull(this.#outgoing, pickSender(range)));
     if (isBusy) return;
     const weight = rangeWeight(range);
     for (const node of range.voters) this.#loads.add(node, -weight);
@@ -205,11 +207,12 @@ class Plan {
   }
 
   #count(range: RangeView, voters: readonly NodeId[]): void {
+    const bytes = range.isMeasured === false ? COPY_BYTES_MAX : Math.min(COPY_BYTES_MAX, rangeWeight(range));
     const add = (counts: Map<NodeId, number>, node: NodeId): void =>
-      void counts.set(node, (counts.get(node) ?? 0) + 1);
+      void counts.set(node, (counts.get(node) ?? 0) + bytes);
     for (const node of voters) {
       if (range.voters.includes(node)) continue;
-      this.#copiesLeft--;
+      this.#copyBytesLeft -= bytes;
       add(this.#incoming, node);
       add(this.#outgoing, pickSender(range));
     }
@@ -235,7 +238,7 @@ class Plan {
     for (let i = 0; i < Math.min(length, CANDIDATES_MAX); i++) {
       const node = this.#targets[(range.id + i) % length];
       if (others.includes(node.id)) continue;
-      const isBusy = (this.#incoming.get(node.id) ?? 0) >= COPIES_PER_NODE;
+      const isBusy = isFull(this.#incoming, node.id);
       const score = [
         this.#twins(others, node.zone),
         Number(isBusy),
@@ -285,6 +288,10 @@ function acrossZones(nodes: readonly NodeView[]): readonly NodeView[] {
   return Array.from({ length: turns }, (_, i) =>
     [...zones.values()].flatMap((zone) => zone.slice(i, i + 1)),
   ).flat();
+}
+
+function isFull(copyBytes: ReadonlyMap<NodeId, number>, node: NodeId): boolean {
+  return (copyBytes.get(node) ?? 0) >= COPY_BYTES_PER_NODE;
 }
 
 /** The leader sends copies. */

@@ -22,6 +22,44 @@ const SHARED_FRACTION = 1 / 8;
 /** Smallest share of the operations that each half must get. A range with one hot key cannot be split so. */
 const SHARE_MIN = 0.25;
 
+/**
+ * A range with several keyspaces is split between them when it has more indexes. Every change of an index costs time for each of the
+ * others, and `RANGE_INDEXES_MAX` must not be reached while the split is in progress.
+ */
+export const SHARED_INDEXES_MAX = 256;
+
+/** Splits a range with too many indexes. New keyspaces are the last ones, so the left half is as large as it may be. */
+export function planByIndexes(
+  start: Uint8Array,
+  end: Uint8Array,
+  indexes: readonly { readonly keyspace: number }[],
+): SplitPlan | undefined {
+  if (indexes.length <= SHARED_INDEXES_MAX) return undefined;
+  const keyspaces = indexes.map(({ keyspace }) => keyspace).sort((a, b) => a - b);
+  const key = dataKey(keyspaces[Math.max((3 * SHARED_INDEXES_MAX) / 4, keyspaces.length >> 1)], EMPTY_BYTES);
+  return isInside(start, end, key) ? { key, reason: `it has ${indexes.length} indexes` } : undefined;
+}
+
+/** Separates a keyspace that names the zone of its leaders from its neighbours, unless they name the same one. */
+export function planByZones(
+  start: Uint8Array,
+  end: Uint8Array,
+  zones: ReadonlyMap<number, string>,
+): SplitPlan | undefined {
+  if (zones.size === 0 || !isShared(start, end)) return undefined;
+  for (const [keyspace, zone] of zones) {
+    for (const [right, neighbour] of [
+      [keyspace, keyspace - 1],
+      [keyspace + 1, keyspace + 1],
+    ]) {
+      if (zones.get(neighbour) === zone) continue;
+      const key = dataKey(right, EMPTY_BYTES);
+      if (isInside(start, end, key)) return { key, reason: `keyspace ${keyspace} is led in zone ${zone}` };
+    }
+  }
+  return undefined;
+}
+
 /** The size at which a range with these bounds is split. */
 export function sizeLimit(start: Uint8Array, end: Uint8Array, { bytesMax }: SplitLimits): number {
   return isShared(start, end) ? bytesMax * SHARED_FRACTION : bytesMax;
@@ -79,6 +117,7 @@ function isInside(start: Uint8Array, end: Uint8Array, key: Uint8Array): boolean 
   return compareBytes(start, key) < 0 && compareBytes(key, end) < 0;
 }
 
-function isShared(start: Uint8Array, end: Uint8Array): boolean {
+/** Whether a range with these bounds has several keyspaces. */
+export function isShared(start: Uint8Array, end: Uint8Array): boolean {
   return compareBytes(dataKey(decodeKeyspaceId(start) + 1, EMPTY_BYTES), end) < 0;
 }

@@ -21,11 +21,10 @@ import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
 import type { RangeScanner } from '../../range/range-scanner.ts';
 import { unclaimed } from '../../base/key-spans.ts';
-import { DATA_KEYS_END, dataKey, listSpans } from '../../base/tree-keys.ts';
+import { listSpans } from '../../base/tree-keys.ts';
 import type { PlacementRecords } from './placement-records.ts';
 import { isConfDurable } from './range-report.ts';
-import { coverKeys } from './known-ranges.ts';
-import { SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
+import { coverAllKeys } from './known-ranges.ts';
 
 /** Ticks between two polls. */
 const POLL_TICKS = 40;
@@ -113,7 +112,7 @@ export class ReplicaGc implements Service {
   #hasAllKeys(): boolean {
     const descriptors = Array.from(this.#parts.ranges.values(), ({ descriptor }) => descriptor);
     const bounds = descriptors.filter(({ generation }) => generation > 0);
-    return coverKeys(bounds, dataKey(SYSTEM_KEYSPACE, EMPTY_BYTES), DATA_KEYS_END);
+    return coverAllKeys(bounds);
   }
 
   /** A replica without a state has no election timer, so it remembers its leader even when the range has ended. */

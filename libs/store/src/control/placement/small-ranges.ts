@@ -37,9 +37,15 @@ export class SmallRanges implements Service {
     for (const { id, reads, writes } of heat.ranges) {
       const replica = this.#ranges.get(id);
       if (replica?.isLeader !== true) continue;
-      const { start, end } = replica.descriptor;
+      const { start, end, indexes } = replica.descriptor;
       const perSecond = ((reads.count + writes.count) * 1000) / HEAT_WINDOW_MS;
-      const figures = { start, end, bytes: this.#activity.rangeBytes(id), perSecond };
+      const figures = {
+        start,
+        end,
+        bytes: this.#activity.rangeBytes(id),
+        perSecond,
+        indexes: indexes.length,
+      };
       if (isSmall(figures, this.#context.settings.splitAt)) quiet.set(id, (this.#quiet.get(id) ?? 0) + 1);
     }
     this.#quiet = quiet;

@@ -6,17 +6,28 @@ import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
 import type { Splits } from '../split/splits.ts';
 import { middleKey } from './middle-key.ts';
-import { planByLoad, planBySize, sizeLimit, type SplitPlan } from './plan-split.ts';
+import {
+  planByIndexes,
+  planByLoad,
+  planBySize,
+  planByZones,
+  sizeLimit,
+  type SplitPlan,
+} from './plan-split.ts';
+import type { Catalog } from '../membership/catalog.ts';
 
 /** Windows of load in a row after which a range is split. A short burst is no reason. */
 const WINDOWS_MIN = 2;
+const INDEXES_POLL_TICKS = 10;
 
-/** Splits ranges that this node leads when they are too large or have too much load. */
+/** Splits ranges that this node leads when they are too large, have too much load or too many indexes, or want leaders in several zones. */
 export class SplitDecisions implements Service {
   readonly #context: Pick<NodeContext, 'tree' | 'settings' | 'observer'>;
-  readonly #ranges: Pick<Ranges, 'get'>;
+  readonly #ranges: Pick<Ranges, 'get' | 'due'>;
   readonly #activity: Pick<Activity, 'heat' | 'rangeBytes'>;
   readonly #splits: Pick<Splits, 'request'>;
+  readonly #catalog: Pick<Catalog, 'leaderZones'>;
+  #ticks = 0;
   #window = 0;
   #isPolling = false;
   /** Windows in a row in which the range had too much load. */
@@ -24,10 +35,12 @@ export class SplitDecisions implements Service {
 
   constructor(
     context: Pick<NodeContext, 'tree' | 'settings' | 'observer'>,
-    ranges: Pick<Ranges, 'get'>,
+    ranges: Pick<Ranges, 'get' | 'due'>,
     activity: Pick<Activity, 'heat' | 'rangeBytes'>,
     splits: Pick<Splits, 'request'>,
+    catalog: Pick<Catalog, 'leaderZones'>,
   ) {
+    this.#catalog = catalog;
     this.#context = context;
     this.#ranges = ranges;
     this.#activity = activity;
@@ -35,6 +48,13 @@ export class SplitDecisions implements Service {
   }
 
   tick(): void {
+    // Indexes can be created faster than the windows of load pass.
+    if (++this.#ticks % INDEXES_POLL_TICKS === 0) {
+      for (const replica of this.#ranges.due) {
+        const { start, end, indexes } = replica.descriptor;
+        if (maySplit(replica)) this.#split(replica, planByIndexes(start, end, indexes));
+      }
+    }
     const { heat } = this.#activity;
     if (heat.window === this.#window || this.#isPolling) return;
     this.#window = heat.window;
@@ -49,15 +69,18 @@ export class SplitDecisions implements Service {
   async #poll({ ranges }: KeyHeat): Promise<void> {
     for (const heat of ranges) {
       const replica = this.#ranges.get(heat.id);
-      if (replica?.isLeader !== true || replica.id === META_RANGE) continue;
-      const { splitting, foreignFrom, restoring } = replica.descriptor;
-      if (splitting !== undefined || foreignFrom !== undefined || restoring !== undefined) continue;
-      const plan = (await this.#bySize(replica)) ?? this.#byLoad(replica, heat);
-      if (plan === undefined) continue;
-      this.#context.observer.splits?.(replica.id, plan.reason, plan.key !== undefined);
-      if (plan.key !== undefined && replica.isLeader)
-        this.#splits.request(replica, plan.key, () => undefined, true);
+      if (replica === undefined || !maySplit(replica)) continue;
+      const { start, end, indexes } = replica.descriptor;
+      const plan = planByZones(start, end, this.#catalog.leaderZones) ?? planByIndexes(start, end, indexes);
+      this.#split(replica, plan ?? (await this.#bySize(replica)) ?? this.#byLoad(replica, heat));
     }
+  }
+
+  #split(replica: Replica, plan: SplitPlan | undefined): void {
+    if (plan === undefined) return;
+    this.#context.observer.splits?.(replica.id, plan.reason, plan.key !== undefined);
+    if (plan.key !== undefined && replica.isLeader)
+      this.#splits.request(replica, plan.key, () => undefined, true);
   }
 
   async #bySize(replica: Replica): Promise<SplitPlan | undefined> {
@@ -82,4 +105,14 @@ export class SplitDecisions implements Service {
     const { start, end } = replica.descriptor;
     return planByLoad(start, end, perSecond, [reads, writes]);
   }
+}
+
+function maySplit({ id, isLeader, descriptor: { splitting, foreignFrom, restoring } }: Replica): boolean {
+  return (
+    isLeader &&
+    id !== META_RANGE &&
+    splitting === undefined &&
+    foreignFrom === undefined &&
+    restoring === undefined
+  );
 }

@@ -26,7 +26,7 @@ export type Reply = (answer: RangeAnswer) => void;
 /** Executes requests for ranges that this node may lead. */
 export type RangeHandler = (request: RangeRequest, reply: Reply) => void;
 
-/** A response can take this much longer than the request may, in milliseconds. */
+/** A response can take this much longer than the request may, beyond two round trips: to the leader, and from it to a majority. In milliseconds. */
 const GRACE_MS = 200;
 
 interface PendingCall {
@@ -50,7 +50,7 @@ export class RangeRpc implements Service {
     [FrameType.transactionMessage, (from: NodeId, frame: Frame) => this.#received(from, frame)],
   ] as const;
   readonly #context: Pick<NodeContext, 'kernels' | 'clock' | 'random'>;
-  readonly #peers: Pick<Peers, 'sendFrame' | 'connected'>;
+  readonly #peers: Pick<Peers, 'sendFrame' | 'connected' | 'roundTripMs'>;
   readonly #locator: RangeLocator;
   readonly #handler: RangeHandler;
   readonly #pending = new TransientMap<number, PendingCall>();
@@ -58,7 +58,7 @@ export class RangeRpc implements Service {
 
   constructor(
     context: Pick<NodeContext, 'kernels' | 'clock' | 'random'>,
-    peers: Pick<Peers, 'sendFrame' | 'connected'>,
+    peers: Pick<Peers, 'sendFrame' | 'connected' | 'roundTripMs'>,
     locator: RangeLocator,
     handler: RangeHandler,
   ) {
@@ -84,7 +84,8 @@ export class RangeRpc implements Service {
     }
     this.#lastId = (this.#lastId + 1) % 2 ** 32;
     const id = this.#lastId;
-    const endsAtMs = this.#context.clock.monotonicMs() + request.deadlineMs + GRACE_MS;
+    const endsAtMs =
+      this.#context.clock.monotonicMs() + request.deadlineMs + GRACE_MS + 2 * this.#peers.roundTripMs;
     this.#pending.set(id, { peer: leader, endsAtMs, reply });
     if (!this.#send(leader, id, request)) this.#end(id, refusal('HF_NOT_LEADER'));
   }

@@ -1,4 +1,5 @@
 import { concatBytes, loadU32, type RangeId, rangeId, storeU32 } from '@holdfast/io';
+import { type Entry, EntryKind } from '@holdfast/raft';
 import { CommandReader } from './command-reader.ts';
 import { MutationKind } from './command.ts';
 
@@ -39,12 +40,12 @@ export type SplitStep =
   | { readonly kind: 'divide'; readonly right: RangeId; readonly isMergeable: boolean }
   | { readonly kind: 'trim'; readonly end: Uint8Array };
 
-/** Whether a command divides a range and creates this one. */
-export function createsRange(command: Uint8Array, range: RangeId): boolean {
-  if (command.length === 0) return false;
-  const op = new CommandReader(command).onlyOp(MutationKind.split);
+/** The range that an entry creates by dividing its own; undefined for any other entry. */
+export function findCreatedRange({ kind, data }: Pick<Entry, 'kind' | 'data'>): RangeId | undefined {
+  if (kind !== EntryKind.normal || data.length === 0) return undefined;
+  const op = new CommandReader(data).onlyOp(MutationKind.split);
   const step = op === undefined ? undefined : decodeSplitStep(op.value);
-  return step?.kind === 'divide' && step.right === range;
+  return step?.kind === 'divide' ? step.right : undefined;
 }
 
 const KINDS = ['copy', 'divide', 'trim', 'copy'] as const;

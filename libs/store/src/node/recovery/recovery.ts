@@ -12,7 +12,7 @@ import {
 import type { CommandVersion } from '../../base/format-version.ts';
 import type { RangeDescriptor } from '../../range/state/descriptor.ts';
 import { addMarks, descriptorMarks, readDescriptor } from '../../range/state/descriptor-marks.ts';
-import { createsRange } from '../../log/commands/splitting.ts';
+import { findCreatedRange } from '../../log/commands/splitting.ts';
 import type { Replica } from '../../range/replica.ts';
 import { membershipTreeKey, type Member, storedMembership } from '../../base/member-list.ts';
 import { bootstrapMembership, bootstrapRanges, DEFAULT_KEYSPACE, META_RANGE } from '../../range/bootstrap.ts';
@@ -58,8 +58,8 @@ export async function openReplicas(
       const detail = `the log holds entries of range ${range} but the tree does not know it`;
       throw new CorruptionError('manifest', 'tree', 0, detail);
     }
-    proveCreation(groups, range);
   }
+  if (unborn.size > 0) proveCreations(groups, unborn);
   const replicas = new Map<RangeId, Replica>();
   for (const descriptor of descriptors) {
     const replica = openReplica(parts, descriptor, groups.get(descriptor.id));
@@ -70,16 +70,23 @@ export async function openReplicas(
 }
 
 /**
- * Finds the entry that creates a range. Only a range that exists on this node gets entries, so it was applied here
+ * Finds the entries that create these ranges. Only a range that exists on this node gets entries, so it was applied here
  * before them, and is committed. It is applied again without waiting for a leader: until then, the entries of the new
  * range could not be used, although they may count for its quorum.
  */
-function proveCreation(groups: ReadonlyMap<RangeId, RecoveredGroup>, range: RangeId): void {
+function proveCreations(
+  groups: ReadonlyMap<RangeId, RecoveredGroup>,
+  unborn: ReadonlyMap<RangeId, unknown>,
+): void {
   for (const group of groups.values()) {
-    const creation = group.entries.find(({ kind, data }) => kind === 0 && createsRange(data, range));
-    if (creation === undefined) continue;
-    group.committed = Math.max(group.committed, creation.index);
-    return;
+    const proved = new Set<RangeId>();
+    for (const entry of group.entries) {
+      const range = findCreatedRange(entry);
+      // A later entry for the same range repeats the split, and need not be committed.
+      if (range === undefined || !unborn.has(range) || proved.has(range)) continue;
+      proved.add(range);
+      group.committed = Math.max(group.committed, entry.index);
+    }
   }
 }
 

@@ -18,6 +18,7 @@ import {
   type SnapshotHead,
   type StagedSnapshot,
 } from '../state/snapshot-head.ts';
+import { WINDOW_CHUNKS_MAX } from './send-window.ts';
 
 export interface SnapshotReceiverHost {
   readonly disk: Disk;
@@ -49,6 +50,8 @@ class Staging {
   crc = 0;
   /** A chunk is being written, or files are being removed. */
   busy = false;
+  /** Chunks that have arrived meanwhile. */
+  readonly waiting: SnapshotChunk[] = [];
   /** Ticks since the last chunk. */
   idleTicks = 0;
   head: SnapshotHead | undefined;
@@ -113,7 +116,10 @@ export class SnapshotReceiver {
       this.#complete.delete(chunk.group);
     }
     staging.idleTicks = 0;
-    if (staging.busy) return;
+    if (staging.busy) {
+      if (staging.waiting.length < WINDOW_CHUNKS_MAX) staging.waiting.push(chunk);
+      return;
+    }
     if (chunk.offset !== staging.offset) {
       this.#acknowledge(chunk, staging.offset);
       return;
@@ -130,6 +136,7 @@ export class SnapshotReceiver {
         staging.offset += chunk.data.length;
         staging.crc = crc;
         this.#acknowledge(chunk, staging.offset);
+        for (const next of staging.waiting.splice(0)) this.chunk(next);
       },
       (error: unknown) => {
         if (isDiskFull(error)) this.#host.noSpace(chunk.group);

@@ -1,6 +1,7 @@
 import {
   assert,
   type Buggify,
+  type Clock,
   type Disk,
   type DiskFile,
   isDiskFull,
@@ -20,8 +21,9 @@ import type { Replica } from '../replica.ts';
 import { SPANS_MAX, listSpans } from '../../base/tree-keys.ts';
 import { ScratchDirectories } from './scratch-directory.ts';
 import { encodeSnapshotHead } from '../state/snapshot-head.ts';
+import { SendWindow } from './send-window.ts';
 
-/** Bytes of one chunk. Only one is in transfer at a time, so the disk of the receiver determines the speed. */
+/** Bytes of one chunk. */
 const CHUNK_BYTES = 256 * 1024;
 const SMALL_CHUNK_BYTES = 512;
 /** Ticks without a response after which a chunk is repeated. */
@@ -33,6 +35,7 @@ const NO_SPACE_TICKS = 100;
 
 export interface SnapshotSenderHost {
   readonly disk: Disk;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly kernels: Kernels;
   readonly buggify: Buggify<NodeBuggifyPoint>;
   readonly tree: Tree;
@@ -53,13 +56,25 @@ interface Transfer {
   readonly head: Uint8Array;
   readonly files: readonly DiskFile[];
   readonly total: number;
-  /** The position acknowledged by the receiver, and the checksum up to it. */
-  offset: number;
-  crc: number;
-  /** The chunk in transfer. */
-  chunk: SnapshotChunk | undefined;
+  readonly window: SendWindow;
+  stream: Stream;
+  /** Of the first chunk without a response. */
   sends: number;
   ticksWaited: number;
+}
+
+/** One pass over the bytes of a snapshot. */
+interface Stream {
+  /** The position of the next chunk, and the checksum up to it. */
+  offset: number;
+  crc: number;
+  isReading: boolean;
+  /** In order. `sentMs` is undefined after a timeout, until the chunk is repeated. */
+  readonly unacknowledged: { readonly chunk: SnapshotChunk; sentMs: number | undefined }[];
+}
+
+function newStream(): Stream {
+  return { offset: 0, crc: 0, isReading: false, unacknowledged: [] };
 }
 
 /**
@@ -127,16 +142,22 @@ export class SnapshotSender {
       this.#end(transfer, false);
       return;
     }
-    const { chunk } = transfer;
-    if (chunk === undefined || ack.offset !== chunk.offset + chunk.data.length) {
+    const { unacknowledged } = transfer.stream;
+    const last = unacknowledged.findIndex(({ chunk }) => chunk.offset + chunk.data.length === ack.offset);
+    if (last < 0) {
       // The receiver has lost its files because it restarted: start again. Any other position is an old response.
-      if (ack.offset === 0 && transfer.offset > 0) this.#rewind(transfer);
+      if (ack.offset === 0 && (unacknowledged[0]?.chunk.offset ?? transfer.stream.offset) > 0) {
+        transfer.stream = newStream();
+        this.#sendNext(transfer);
+      }
       return;
     }
-    transfer.offset = ack.offset;
-    transfer.crc = chunk.crc;
-    transfer.chunk = undefined;
-    if (transfer.offset === transfer.total) this.#end(transfer, true);
+    const nowMs = this.#host.clock.monotonicMs();
+    for (const { sentMs } of unacknowledged.splice(0, last + 1))
+      if (sentMs !== undefined) transfer.window.acknowledged(nowMs - sentMs);
+    transfer.sends = 1;
+    transfer.ticksWaited = 0;
+    if (ack.offset === transfer.total) this.#end(transfer, true);
     else this.#sendNext(transfer);
   }
 
@@ -146,10 +167,13 @@ export class SnapshotSender {
       else this.#pauses.delete(key);
     }
     for (const transfer of this.#transfers.values()) {
-      if (transfer.chunk === undefined || ++transfer.ticksWaited < RESEND_TICKS) continue;
+      const { unacknowledged } = transfer.stream;
+      if (unacknowledged.length === 0 || ++transfer.ticksWaited < RESEND_TICKS) continue;
       transfer.ticksWaited = 0;
+      transfer.window.timedOut();
+      for (const sent of unacknowledged) sent.sentMs = undefined;
       if (++transfer.sends > SENDS_MAX) this.#end(transfer, false);
-      else this.#host.sendChunk(transfer.to, transfer.chunk);
+      else this.#sendNext(transfer);
     }
   }
 
@@ -183,29 +207,35 @@ export class SnapshotSender {
       head,
       files,
       total: sizes.reduce((sum, size) => sum + size, head.length),
-      offset: 0,
-      crc: 0,
-      chunk: undefined,
-      sends: 0,
+      window: new SendWindow(),
+      stream: newStream(),
+      sends: 1,
       ticksWaited: 0,
     };
   }
 
-  #rewind(transfer: Transfer): void {
-    transfer.offset = 0;
-    transfer.crc = 0;
-    transfer.chunk = undefined;
-    this.#sendNext(transfer);
-  }
-
+  /** Fills the window: first with the chunks that have timed out, then with new ones. */
   #sendNext(transfer: Transfer): void {
-    const { offset } = transfer;
+    const { stream, window, replica } = transfer;
+    for (const sent of stream.unacknowledged.slice(0, window.chunks)) {
+      if (sent.sentMs !== undefined) continue;
+      sent.sentMs = this.#host.clock.monotonicMs();
+      this.#host.sendChunk(transfer.to, sent.chunk);
+    }
+    const { offset } = stream;
+    if (stream.isReading || offset === transfer.total || stream.unacknowledged.length >= window.chunks)
+      return;
+    stream.isReading = true;
+    const isCurrent = (): boolean =>
+      this.#transfers.get(replica.id) === transfer && transfer.stream === stream;
     this.#read(transfer, offset).then(
       (data) => {
-        if (this.#transfers.get(transfer.replica.id) !== transfer || transfer.offset !== offset) return;
-        const end = offset + data.length;
-        transfer.chunk = {
-          group: transfer.replica.id,
+        if (!isCurrent()) return;
+        stream.isReading = false;
+        stream.offset += data.length;
+        stream.crc = this.#host.kernels.crc32(data, 0, data.length, stream.crc);
+        const chunk = {
+          group: replica.id,
           from: this.#host.self.nodeId,
           to: transfer.to,
           snapshotId: transfer.id,
@@ -213,15 +243,16 @@ export class SnapshotSender {
           index: transfer.meta.index,
           offset,
           total: transfer.total,
-          crc: this.#host.kernels.crc32(data, 0, data.length, transfer.crc),
-          done: end === transfer.total,
+          crc: stream.crc,
+          done: stream.offset === transfer.total,
           data,
         };
-        transfer.sends = 1;
-        transfer.ticksWaited = 0;
-        this.#host.sendChunk(transfer.to, transfer.chunk);
+        stream.unacknowledged.push({ chunk, sentMs: undefined });
+        this.#sendNext(transfer);
       },
-      () => this.#end(transfer, false),
+      () => {
+        if (isCurrent()) this.#end(transfer, false);
+      },
     );
   }
 

@@ -39,6 +39,7 @@ import type { Splits } from '../../control/split/splits.ts';
 import { CallWriteWaiter, RETRY_AFTER_MS } from './write-waiter.ts';
 import { ServedOperations } from '../../control/activity/served-operations.ts';
 import type { Transactions } from '../../control/transactions/transactions.ts';
+import type { Peers } from '../../base/peers/peers.ts';
 
 /** Maximum number of unused builders for responses. Each keeps up to one or two mebibytes. */
 const IDLE_ANSWERS_MAX = 64;
@@ -72,6 +73,7 @@ export interface DataExecutorParts {
   readonly merges: Merges;
   readonly leaderless: Leaderless;
   readonly readIndex: BatchedReadIndex;
+  readonly peers: Pick<Peers, 'roundTripMs'>;
   readonly failedEntries: FailedEntries;
 }
 
@@ -118,6 +120,7 @@ export class DataExecutor implements CallHost, Service {
       merges,
       leaderless,
       readIndex,
+      peers,
       failedEntries,
     }: DataExecutorParts,
     onData?: (call: DataCall) => void,
@@ -129,7 +132,7 @@ export class DataExecutor implements CallHost, Service {
     this.#catalog = catalog;
     this.#leaderless = leaderless;
     this.#onData = onData ?? ((call) => this.execute(call));
-    this.#reads = new ReadExecutor(context, ranges, diskSpace, retention, readIndex, catalog);
+    this.#reads = new ReadExecutor(context, ranges, diskSpace, retention, readIndex, catalog, peers);
     this.#writes = new WriteExecutor(context, ranges, diskSpace, catalog, transactions, { splits, merges });
     this.#entries = new EntryRequests(ranges, failedEntries);
   }

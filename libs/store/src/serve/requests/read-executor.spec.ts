@@ -101,6 +101,8 @@ function executorOf(
       get: () => undefined,
       wake: () => undefined,
       keepAwake: () => undefined,
+      at: () => undefined,
+      findLeftNeighbor: () => undefined,
       values: () => new Map<never, never>().values(),
     },
     { takesDeletions: true },
@@ -111,6 +113,7 @@ function executorOf(
       observeClocks: () => Promise.resolve(true),
     },
     { nameFreedAt: () => 0, refresh: () => Promise.resolve() },
+    { roundTripMs: 0 },
   );
 }
 

@@ -39,12 +39,14 @@ import { ReadQuorums } from './read-quorums.ts';
 import { ReadRounds } from './read-rounds.ts';
 import { refusesMoved } from './refuses-moved.ts';
 import { scanRange } from './scan.ts';
-import { showsOtherRanges } from './shows-other-ranges.ts';
+import { reachesNextRange, showsOtherRanges } from './shows-other-ranges.ts';
 import { hasVersionsAt, chooseWeakSnapshot } from './weak-snapshot.ts';
 import type { ReadView, ReadServer } from './read-view.ts';
 import { MaintenanceExecutor } from '../maintenance/maintenance-executor.ts';
 import { toMaintenanceRefusal } from '../maintenance/maintenance-refusal.ts';
 import { findValidRecord } from '../../range/state/writes/idempotency-record.ts';
+import { ConfirmedRanges } from './confirmed-ranges.ts';
+import type { Peers } from '../../base/peers/peers.ts';
 
 /** The staleness of a response if it was not measured: the greatest value of the protocol, in milliseconds. */
 const STALENESS_UNKNOWN_MS = 0xffff_ffff;
@@ -70,6 +72,7 @@ export class ReadExecutor implements ReadServer {
   readonly #readIndex: Pick<BatchedReadIndex, 'confirm' | 'observeClocks'>;
   readonly #catalog: Pick<Catalog, 'nameFreedAt' | 'refresh'>;
   readonly #quorums: ReadQuorums;
+  readonly #confirmed: ConfirmedRanges;
   readonly #queries: QueryExecutor;
   readonly #maintenance: MaintenanceExecutor;
   /** Reused, because they have grown to the size of scan results. */
@@ -81,12 +84,14 @@ export class ReadExecutor implements ReadServer {
 
   constructor(
     context: ReadContext,
-    ranges: Pick<Ranges, 'get' | 'wake' | 'keepAwake' | 'values'>,
+    ranges: Pick<Ranges, 'get' | 'wake' | 'keepAwake' | 'values' | 'at' | 'findLeftNeighbor'>,
     diskSpace: Pick<DiskSpaceMonitor, 'takesDeletions'>,
     retention: Pick<Retention, 'horizon' | 'recoveredAt'>,
     readIndex: Pick<BatchedReadIndex, 'confirm' | 'confirmComplete' | 'observeClocks'>,
     catalog: Pick<Catalog, 'nameFreedAt' | 'refresh'>,
+    peers: Pick<Peers, 'roundTripMs'>,
   ) {
+    this.#confirmed = new ConfirmedRanges(context, ranges, peers, readIndex);
     this.#catalog = catalog;
     this.#context = context;
     this.#ranges = ranges;
@@ -144,10 +149,33 @@ export class ReadExecutor implements ReadServer {
       void this.#readIndex.observeClocks().then(() => this.#executeLater(call, op, replica));
       return;
     }
+    const isScan = reader.kind(op) === OpKind.scan;
+    if (isScan && revision !== 0 && !hasClocks && this.#servesConfirmed(call, op, replica, revision)) return;
     const round = rounds.of(this, call, replica);
     round.ops.push(op);
+    if (!atRevision) return;
     // No later write gets a revision at or below the current clock, and earlier ones must be visible.
-    if (atRevision) round.pin(this.#context.hybridClock.now());
+    const now = this.#context.hybridClock.now();
+    round.pin(now);
+    if (isScan && revision === 0 && reachesNextRange(reader, op, replica))
+      this.#confirmed.begin(reader, op, replica, now);
+  }
+
+  /** A later page of a listing, whose range may have been confirmed together with the first one. */
+  #servesConfirmed(call: DataCall, op: number, replica: Replica, revision: number): boolean {
+    const found = this.#confirmed.find(replica, revision);
+    void found?.then((isConfirmed) => {
+      const view = {
+        served: Consistency.strong,
+        stalenessMs: 0,
+        nowMs: this.revisionTimeMs(revision),
+        revision,
+        flags: AnswerFlag.leader,
+      };
+      if (isConfirmed) this.#serveLater(call, op, replica, view);
+      else this.#executeLater(call, op, replica);
+    });
+    return found !== undefined;
   }
 
   #isAboveClock(revision: number): boolean {

@@ -25,6 +25,7 @@ import { OpenChanges } from './open-changes.ts';
 import type { FeedHost } from './feed-host.ts';
 import type { EndReason, WatcherGroup, Watcher, WatchPort, WatchQuery } from './watcher.ts';
 import { Watchers } from './watchers.ts';
+import type { ProgressMarks } from './progress-marks.ts';
 
 /** Time for a client to start a watch again after its changes were compacted, in milliseconds. */
 const RETURN_MS = 10_000;
@@ -53,6 +54,8 @@ export class RangeFeed implements ChangeListener {
   #head: number;
   /** The closed revision of the range. It becomes the head with the next delivery. */
   #reached: number;
+  /** The part of it that the log of the range has proved. */
+  #complete: number;
   #deliveryPlanned = false;
   /** Keyspaces deleted since the last delivery. */
   readonly #closed: KeyspaceId[] = [];
@@ -70,6 +73,7 @@ export class RangeFeed implements ChangeListener {
     this.#host = host;
     this.#head = head;
     this.#reached = head;
+    this.#complete = head;
     this.#ring = new ChangeRing(applied, host.limits.ringBytesMax);
     this.#open = new OpenChanges(host.limits.ringBytesMax);
     this.#sent = this.#ring.next;
@@ -89,9 +93,9 @@ export class RangeFeed implements ChangeListener {
     return this.#head;
   }
 
-  /** Time since the head changed, in milliseconds. */
-  stillMs(): number {
-    return this.#host.nowMs() - this.#movedMs;
+  /** When the head changed last, in monotonic milliseconds. */
+  get movedMs(): number {
+    return this.#movedMs;
   }
 
   /** The shortest interval between progress marks that a watcher has requested, in milliseconds. */
@@ -101,7 +105,7 @@ export class RangeFeed implements ChangeListener {
     return shortest;
   }
 
-  // ChangeTap
+  // ChangeListener
 
   changed(kind: ChangeKind, key: Uint8Array, revision: number, stored: Uint8Array | undefined): void {
     const treeKey = key.slice();
@@ -122,7 +126,14 @@ export class RangeFeed implements ChangeListener {
   }
 
   advanced(revision: number): void {
-    assert(revision >= this.#reached, 'the closed revision never goes back');
+    assert(revision >= this.#complete, 'the closed revision never goes back');
+    this.#complete = revision;
+    this.closeUpTo(Math.max(revision, this.#reached));
+  }
+
+  /** The range has no changes up to this revision except those that it has reported. A lower one than before has no effect. */
+  closeUpTo(revision: number): void {
+    if (revision < this.#reached) return;
     this.#reached = revision;
     for (const change of this.#open.take(revision)) this.#ring.push(change);
     if (revision === this.#head || this.#deliveryPlanned) return;
@@ -222,10 +233,8 @@ export class RangeFeed implements ChangeListener {
     }
   }
 
-  /** Sends due progress marks, ends stalled watchers, and continues on connections that can accept data again. */
-  tick(): void {
-    const nowMs = this.#host.nowMs();
-    const due: Watcher[] = [];
+  /** Adds due progress marks, ends stalled watchers, and continues on connections that can accept data again. */
+  tick(nowMs: number, marks: ProgressMarks): void {
     for (const watcher of this.#watchers.all()) {
       const { blockedMs, live } = watcher;
       if (blockedMs !== undefined && nowMs - blockedMs > this.#host.limits.stallMsMax) {
@@ -234,12 +243,12 @@ export class RangeFeed implements ChangeListener {
           detail: `the client accepted no changes for ${Math.round(nowMs - blockedMs)} ms`,
         });
       } else if (live && watcher.position < this.#head && nowMs - watcher.toldMs >= watcher.progressMs) {
-        due.push(watcher);
+        watcher.position = this.#head;
+        watcher.toldMs = nowMs;
+        marks.add(watcher);
       }
     }
-    for (const watchers of Map.groupBy(due, ({ port }) => port).values())
-      this.#send(watchers, [], this.#head);
-    this.#pump();
+    if (this.#behind.size > 0) this.#pump();
   }
 
   // To those at the head

@@ -1,4 +1,4 @@
-import { compareBytes, type KeyInterval, type RangeId } from '@holdfast/io';
+import { asError, compareBytes, type KeyInterval, type RangeId } from '@holdfast/io';
 import {
   encodeWatchEnd,
   type Frame,
@@ -16,7 +16,6 @@ import { reportException } from '../../base/observer.ts';
 import type { Service } from '../../base/service.ts';
 import type { Session } from '../../base/peers/session.ts';
 import type { Ranges } from '../../range/ranges.ts';
-import type { Replica } from '../../range/replica.ts';
 import { decodeKeyspaceId } from '../../base/tree-keys.ts';
 import { type Piece, readPiece } from './catch-up.ts';
 import { CatchingChangeListener } from './catching-change-listener.ts';
@@ -26,6 +25,9 @@ import { HistoryReads } from './history-reads.ts';
 import { RangeFeed } from './range-feed.ts';
 import type { EndReason, Watcher, WatchPort } from './watcher.ts';
 import { toTreeInterval } from '../../range/state/indexes/row-bounds.ts';
+import { IdleProgress, type WatchedRange } from './idle-progress.ts';
+import { ProgressMarks } from './progress-marks.ts';
+import type { ClosedRevisions } from '../../range/closed-revisions.ts';
 
 const DEFAULT_WATCH_LIMITS: WatchLimits = {
   ringBytesMax: 4 * 1024 * 1024,
@@ -46,18 +48,12 @@ const DEFAULT_WATCH_LIMITS: WatchLimits = {
 
 /** Limits and default of the interval between progress marks, in milliseconds. */
 const PROGRESS_MS = { min: 50, max: 60_000, default: 1000 } as const;
-/** Interval at which a range without writes closes a revision while it is watched, in milliseconds. */
-const IDLE_CLOSE_MS = 1000;
 /** Suggested delay for errors that are over soon, in milliseconds. */
 const RETRY_AFTER_MS = 20;
 /** Most credit of a watch, in bytes. */
 const CREDIT_BYTES_MAX = 64 * 1024 * 1024;
 
-interface Watched {
-  readonly replica: Replica;
-  readonly feed: RangeFeed;
-  /** The last revision that was closed or proposed. */
-  closing: number;
+interface Watched extends WatchedRange {
   /** When the last watch ended, monotonic milliseconds; undefined while there is one. */
   emptySinceMs: number | undefined;
 }
@@ -70,7 +66,7 @@ interface Found {
 
 type WatchContext = Pick<
   NodeContext,
-  'kernels' | 'clock' | 'hybridClock' | 'tree' | 'buggify' | 'observer' | 'settings'
+  'kernels' | 'clock' | 'hybridClock' | 'tree' | 'buggify' | 'observer' | 'settings' | 'life'
 >;
 
 /**
@@ -91,6 +87,8 @@ export class WatchService implements Service {
   readonly #limits: WatchLimits;
   readonly #watched = new Map<RangeId, Watched>();
   readonly #history: HistoryReads;
+  readonly #idleProgress: IdleProgress;
+  readonly #marks = new ProgressMarks();
   #stopped = false;
 
   constructor(
@@ -98,7 +96,9 @@ export class WatchService implements Service {
     ranges: Ranges,
     retention: Pick<Retention, 'horizon' | 'recoveredAt'>,
     catalog: Pick<Catalog, 'leaderless' | 'nameFreedAt'>,
+    closedRevisions: Pick<ClosedRevisions, 'close'>,
   ) {
+    this.#idleProgress = new IdleProgress(context, ranges, closedRevisions);
     this.#catalog = catalog;
     this.#context = context;
     this.#ranges = ranges;
@@ -143,21 +143,38 @@ export class WatchService implements Service {
   }
 
   tick(): void {
-    for (const [range, watched] of this.#watched) this.#guarded(range, () => this.#poll(range, watched));
+    if (this.#watched.size === 0) return;
+    const { clock, kernels, life } = this.#context;
+    const nowMs = clock.monotonicMs();
+    for (const [range, watched] of this.#watched)
+      this.#guarded(range, () => this.#poll(range, watched, nowMs));
+    this.#marks.send(kernels);
+    const round = this.#idleProgress.tick(this.#watched.values());
+    this.#advanceIdle();
+    round?.then(
+      () => this.#advanceIdle(),
+      (error: unknown) => life.fail(asError(error)),
+    );
+  }
+
+  #advanceIdle(): void {
+    for (const [range, { replica, feed }] of this.#watched) {
+      const revision = this.#idleProgress.readProgress(replica);
+      if (revision > feed.head && !replica.applier.applying)
+        this.#guarded(range, () => feed.closeUpTo(revision));
+    }
   }
 
   /** Regular work for a watched range. */
-  #poll(range: RangeId, watched: Watched): void {
-    const nowMs = this.#context.clock.monotonicMs();
+  #poll(range: RangeId, watched: Watched, nowMs: number): void {
     const { feed, replica } = watched;
     if (!replica.isLeader || this.#ranges.get(range) !== replica) {
       this.#close(range, { reason: 'HF_NOT_LEADER', leaderHint: replica.leader });
       return;
     }
-    feed.tick();
+    feed.tick(nowMs, this.#marks);
     watched.emptySinceMs = feed.watchers > 0 ? undefined : (watched.emptySinceMs ?? nowMs);
-    if (feed.watchers > 0) this.#closeRevision(watched);
-    else if (nowMs - (watched.emptySinceMs ?? nowMs) > this.#limits.lingerMs) {
+    if (nowMs - (watched.emptySinceMs ?? nowMs) > this.#limits.lingerMs) {
       this.#close(range, { reason: 'HF_UNAVAILABLE' });
     }
   }
@@ -267,7 +284,7 @@ export class WatchService implements Service {
     replica.applier.setListener(
       new CatchingChangeListener(feed, (thrown) => this.#onException(range, thrown)),
     );
-    const watched: Watched = { replica, feed, closing: 0, emptySinceMs: undefined };
+    const watched: Watched = { replica, feed, emptySinceMs: undefined };
     this.#watched.set(range, watched);
     return watched;
   }
@@ -278,24 +295,6 @@ export class WatchService implements Service {
     this.#watched.delete(range);
     watched.replica.applier.setListener(undefined);
     watched.feed.endAll(end);
-  }
-
-  /**
-   * Advances the progress of a range without writes: to the revision that the clock of the node has reached or, if that
-   * does not change, to the current time. The revision is written to the log like a command, so it is also valid under
-   * the next leader.
-   */
-  #closeRevision(watched: Watched): void {
-    const { feed, replica } = watched;
-    const { hybridClock } = this.#context;
-    const stillMs = feed.stillMs();
-    const isUnderWay = watched.closing > feed.head && stillMs < IDLE_CLOSE_MS;
-    if (isUnderWay || stillMs < feed.progressMsMin()) return;
-    const reached = hybridClock.read();
-    if (reached <= feed.head && stillMs < IDLE_CLOSE_MS) return;
-    watched.closing = reached > feed.head ? reached : hybridClock.stamp(1);
-    replica.closeRevision(watched.closing);
-    this.#ranges.wake(replica);
   }
 
   /** Executes work for the watches of a range. An exception ends only these watches. @throws ProtocolError */

@@ -1,0 +1,16 @@
+import { hash } from 'node:crypto';
+import type { Caller } from './caller.ts';
+
+/**
+ * Combines an idempotency key with its tenant, so that tenants cannot collide. The result is a SHA-256 digest, which
+ * has a constant length.
+ */
+export function scopedKey(caller: Caller, key: string): Uint8Array;
+export function scopedKey(caller: Caller, key: string | undefined): Uint8Array | undefined;
+export function scopedKey({ principal }: Caller, key: string | undefined): Uint8Array | undefined {
+  if (key === undefined) return undefined;
+  // Names of tenants contain no line feed, so different pairs have different texts.
+  const text = Buffer.from(`${principal.tenant}\n${key}`, 'latin1');
+  // A digest as text and its conversion take a quarter of the time of a digest as a buffer.
+  return Buffer.from(hash('sha256', text, 'latin1'), 'latin1');
+}

@@ -42,6 +42,11 @@ const BENCH: Cases = {
     file: 'tools/bench/cold/main.ts',
     needsBuild: true,
   },
+  growth: {
+    about: 'processor time with many tenants, ranges and watchers; rebalancing; gigabytes of data',
+    file: 'tools/bench/growth/main.ts',
+    needsBuild: true,
+  },
   footprint: {
     about: 'memory and idle processor time of everything that npm start starts, beside another commit',
     file: 'tools/bench/footprint.ts',

@@ -50,7 +50,7 @@ const BOOKKEEPING: readonly string[] = [
 
 /** The parameters of jobs that are names or switches. Others, such as the condition of an index, can contain values. */
 const JOB_PARAMETERS =
-  'keyspace index unique backup from_cluster at to overwrite rollback api_keys incremental keep depth';
+  'keyspace index unique global backup from_cluster at to overwrite rollback api_keys incremental keep depth';
 
 const KINDS: Readonly<Record<string, Describe>> = {
   'keyspace/': ({ name, json, verb }) => {
@@ -82,7 +82,8 @@ const KINDS: Readonly<Record<string, Describe>> = {
         keyspace_id: Number(keyspaceId),
         ...(verb !== 'remove' && {
           state,
-          unique: json['claims'] !== undefined,
+          unique: json['claims'] !== undefined && json['isGlobal'] !== true,
+          ...(json['isGlobal'] === true && { global: true }),
           partial: where !== undefined,
           fields,
         }),

@@ -24,7 +24,7 @@ import {
 } from './restore/backed-up-rows.ts';
 import { warnOfCompanion } from './restore/companion-warning.ts';
 import { KeyspaceReplacement, type RestoreMode } from './restore/keyspace-replacement.ts';
-import { backedUpIndexes, buildIndexes, currentIndexes } from './restore/restored-indexes.ts';
+import { backedUpIndexes, buildIndexes, currentIndexes, hasClaims } from './restore/restored-indexes.ts';
 import { createStaging, removeStaging, copySettings, stagingName } from './restore/staging.ts';
 import { valueKind, writeAtOnce, writeRows } from './restore/write-rows.ts';
 import type { BackupWorld, Json } from './task.ts';
@@ -295,10 +295,10 @@ class RestoreRun {
     if (mode === 'overwrite') {
       return (await this.#atOnce(selection, id)) ?? this.#staged(selection, to, target, mode, system);
     }
-    if (!(await currentIndexes(world, id, signal)).some(({ unique }) => unique))
+    if (!(await currentIndexes(world, id, signal)).some(hasClaims))
       return this.#inPlace(selection, target, RestoreFlag.onlyAbsent);
     if (!isResumed) return this.#staged(selection, to, target, mode, system);
-    const detail = `${to} may have a part of the rows, and has got a unique index since the interrupted attempt: delete the index and resume, or begin a new restore that overwrites the rows`;
+    const detail = `${to} may have a part of the rows, and has got a unique or global index since the interrupted attempt: delete the index and resume, or begin a new restore that overwrites the rows`;
     throw new HoldfastError('HF_CONFLICT', { detail, outcome: 'unknown', retryable: false });
   }
 

@@ -23,9 +23,11 @@ export interface IndexRecord {
   readonly state: IndexRecordState;
   /** The reason of `failed`. With `active`: why the last rebuild failed. */
   readonly reason?: string | undefined;
-  /** Unique: the id of the keyspace that the index uses for itself. No keyspace of a client has it. */
+  /** Unique or global: the id of the keyspace that the index uses for itself. No keyspace of a client has it. */
   readonly claims?: number | undefined;
-  /** Unique: complete in every range, so it cannot fail any more. */
+  /** Its claims are its entries, and several rows can have the same values. */
+  readonly isGlobal?: true | undefined;
+  /** With `claims`: complete in every range, so it cannot fail any more. */
   readonly isBuilt?: boolean | undefined;
   /**
    * The index before a rebuild, which the ranges may still have. A unique one is kept until the new one is complete. With
@@ -65,7 +67,7 @@ export function encodeIndexRecord(record: IndexRecord): Uint8Array {
 /** Undefined when the bytes are not a record. */
 export function decodeIndexRecord(bytes: Uint8Array): IndexRecord | undefined {
   const json = decodeJsonObject(bytes) as Partial<IndexRecord> | undefined;
-  const { id, keyspace, name, fields, state, reason, claims, isBuilt, replaces } = json ?? {};
+  const { id, keyspace, name, fields, state, reason, claims, isGlobal, isBuilt, replaces } = json ?? {};
   if (!isId(id) || !isId(keyspace) || typeof name !== 'string' || !isTexts(fields)) return undefined;
   if (state === undefined || !STATES.includes(state)) return undefined;
   return {
@@ -76,6 +78,7 @@ export function decodeIndexRecord(bytes: Uint8Array): IndexRecord | undefined {
     state,
     reason,
     ...(isId(claims) && { claims }),
+    ...(isGlobal === true && { isGlobal }),
     ...(isBuilt === true && { isBuilt }),
     ...(isId(replaces?.id) && { replaces }),
   };
@@ -91,6 +94,7 @@ export type IndexRequest =
       readonly where?: string | undefined;
       /** See {@link IndexRecord.claims}. */
       readonly claims?: number | undefined;
+      readonly isGlobal?: true | undefined;
     }
   | { readonly do: 'drop'; readonly id: number };
 
@@ -103,12 +107,19 @@ export function encodeIndexRequest(request: IndexRequest): Uint8Array {
 /** Undefined when the bytes are not a request. */
 export function decodeIndexRequest(bytes: Uint8Array): IndexRequest | undefined {
   const json = decodeJsonObject(bytes) as { readonly [name: string]: unknown } | undefined;
-  const { do: kind, id, name, fields, claims } = json ?? {};
+  const { do: kind, id, name, fields, claims, isGlobal } = json ?? {};
   if (!isId(id)) return undefined;
   if (kind === 'drop') return { do: kind, id };
   if (kind !== 'define' || typeof name !== 'string' || !isIndexName(name) || !isTexts(fields))
     return undefined;
-  return { do: kind, id, name, ...splitIndexFields(fields), ...(isId(claims) && { claims }) };
+  return {
+    do: kind,
+    id,
+    name,
+    ...splitIndexFields(fields),
+    ...(isId(claims) && { claims }),
+    ...(isGlobal === true && { isGlobal }),
+  };
 }
 
 type Definition = Pick<IndexRecord, 'fields' | 'where'>;

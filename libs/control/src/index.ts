@@ -28,3 +28,4 @@ export type { KeyspaceRepair, ReplicaState } from './keyspaces/leaderless-replic
 export { type CallOutcome, type RecordedCall, RecordedCalls } from './recorded-calls.ts';
 export type { SkipEntryOptions } from './replicas/skip-entry.ts';
 export { type ComparedRows, type ReplicaDigest, Replicas } from './replicas/replicas.ts';
+export { CachedGlobalIndexes } from './indexes/global-indexes.ts';

@@ -68,8 +68,18 @@ export class EntryMaker {
   /** Where each field begins in the entry for whole values, and then where the key of the row begins. */
   readonly #offsets: number[] = [];
 
-  /** @param paths those of all indexes that share documents with this one */
-  constructor(index: IndexDefinition, paths: IndexedPaths = new IndexedPaths([index])) {
+  readonly #elementsMax: number;
+
+  /**
+   * @param paths those of all indexes that share documents with this one
+   * @param elementsMax most distinct elements of one array that get entries
+   */
+  constructor(
+    index: IndexDefinition,
+    paths: IndexedPaths = new IndexedPaths([index]),
+    elementsMax: number = ELEMENTS_MAX,
+  ) {
+    this.#elementsMax = elementsMax;
     const { fields, where } = index;
     this.#includes = compileRowFilter(where, paths);
     this.#fields = fields;
@@ -108,7 +118,11 @@ export class EntryMaker {
         this.#listElements(json, start),
       );
       const bytes = elements?.reduce((sum, { length }) => sum + before.length + length + after.length, 0);
-      const fits = elements !== undefined && bytes !== undefined && bytes <= bytesLeft;
+      const fits =
+        elements !== undefined &&
+        elements.length <= this.#elementsMax &&
+        bytes !== undefined &&
+        bytes <= bytesLeft;
       if (fits) bytesLeft -= bytes;
       for (const element of fits ? elements : [furtherElements(false)]) {
         const key = briefBytes(before.length + element.length + after.length);

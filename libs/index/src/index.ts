@@ -23,6 +23,7 @@ export {
   VALUE_SPACE,
 } from './entries.ts';
 export { FieldReader } from './field-reader.ts';
+export { GLOBAL_ELEMENTS_MAX, GlobalEntries, toGlobalSpans } from './global-entries.ts';
 export { type IndexedDocument, IndexedPaths } from './indexed-document.ts';
 export { formatPath, type JsonPath, parsePath, PathError, quoteName } from './json-path.ts';
 export { decimalText, OrderedReader } from './ordered-reader.ts';
@@ -45,4 +46,4 @@ export {
   spanUpTo,
 } from './span.ts';
 export { isTextFunction, TEXT_FUNCTIONS } from './text-functions.ts';
-export { UNIQUE_COMPOUND_BYTES_MAX, UNIQUE_VALUES_MAX, UniqueValues } from './unique-values.ts';
+export { toUniqueKey, UNIQUE_COMPOUND_BYTES_MAX, UNIQUE_VALUES_MAX, UniqueValues } from './unique-values.ts';

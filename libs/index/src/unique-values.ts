@@ -2,7 +2,7 @@ import { concatBytes, keyText, pureKernels } from '@holdfast/io';
 import { Char, nextItem, skipSpace, skipValue } from '@holdfast/json';
 import type { IndexDefinition } from './definition.ts';
 import { type IndexedDocument, IndexedPaths } from './indexed-document.ts';
-import { OrderedWriter } from './ordered-writer.ts';
+import { ORDERED_BYTES_MAX, OrderedWriter, Tag } from './ordered-writer.ts';
 import { compileRowFilter } from './row-filter.ts';
 
 /** Most values of one row in a unique index. */
@@ -89,9 +89,25 @@ export class UniqueValues {
     const writer = this.#writer;
     writer.clear();
     writer.value(document, start, false, end);
-    if (writer.length <= PLAIN_BYTES_MAX) return writer.view().slice();
-    return concatBytes([DIGEST, pureKernels.sha256(writer.view())]);
+    return shorten(writer.view());
   }
+}
+
+function shorten(ordered: Uint8Array): Uint8Array {
+  return ordered.length <= PLAIN_BYTES_MAX
+    ? ordered.slice()
+    : concatBytes([DIGEST, pureKernels.sha256(ordered)]);
+}
+
+/**
+ * The key of the claim of a row whose fields have these values, or these elements. Undefined if such a row need not have one.
+ *
+ * @param values in ordered form, as in the bounds of a span
+ */
+export function toUniqueKey(values: readonly Uint8Array[]): Uint8Array | undefined {
+  const isClaimed = (value: Uint8Array): boolean =>
+    value.length < ORDERED_BYTES_MAX && value[0] > Tag.null && value[0] < Tag.array;
+  return values.every(isClaimed) ? pureKernels.sha256(concatBytes(values.map(shorten))) : undefined;
 }
 
 /** Each of `heads` followed by each of `tails`. Stops after one more than the limit. */

@@ -37,6 +37,8 @@ export type { RowWrite } from './change/row-writes.ts';
 export { ATOMIC_ROWS_MAX } from './language/change-parser.ts';
 export { toStep } from './coordinator/write-operation.ts';
 export { createLocalTransport, type LocalRows } from './local/local-transport.ts';
+export type { GlobalIndexes } from './coordinator/global-lookup.ts';
+export { GLOBAL_ROWS_MAX, type GlobalIndex } from './plan/global-path.ts';
 export { QueryCoordinator } from './coordinator/query-coordinator.ts';
 export { encodeStatementCursor } from './coordinator/statement-cursor.ts';
 export { findOperation } from './coordinator/statement-record.ts';

@@ -1,5 +1,13 @@
 import type { IndexFields } from '@holdfast/index';
-import { type Clock, compareBytes, EMPTY_BYTES, type RangeId, revision, utf8 } from '@holdfast/io';
+import {
+  type Clock,
+  compareBytes,
+  EMPTY_BYTES,
+  type KeyspaceId,
+  type RangeId,
+  revision,
+  utf8,
+} from '@holdfast/io';
 import type { Operation, OpResult, RangePart, Transport } from '@holdfast/transport';
 import { HoldfastError } from '@holdfast/wire';
 import { QueryCoordinator } from '../src/coordinator/query-coordinator.ts';
@@ -91,6 +99,7 @@ export class MemoryCluster {
       start: key,
       end: starts.at(i + 1) ?? end,
       range: 1 as RangeId,
+      keyspaceId: 0 as KeyspaceId,
       generation: 1,
       leader: 0,
     }));

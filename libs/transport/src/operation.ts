@@ -138,6 +138,8 @@ export interface ScanOperation extends BaseOperation<typeof OpKind.scan>, ReadFi
   readonly countOnly?: boolean | undefined;
   /** Without a revision: the result has that of its snapshot, for the following pages. */
   readonly pinned?: boolean | undefined;
+  /** The keyspace belongs to a global or unique index, so it is in no map. */
+  readonly isOfIndex?: boolean | undefined;
 }
 
 export interface PutOperation extends BaseOperation<typeof OpKind.put>, WriteFields, ConditionFields {

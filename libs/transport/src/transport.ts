@@ -34,6 +34,7 @@ export interface RangePart {
   readonly start: Uint8Array;
   /** Empty: the end of the keyspace. */
   readonly end: Uint8Array;
+  readonly keyspaceId: KeyspaceId;
   readonly range: RangeId;
   /** Of the range, in the map. */
   readonly generation: number;
@@ -90,8 +91,15 @@ export interface Transport {
   /**
    * The parts of `[start, end)` that one range holds each, in order; undefined while they are not known, or when the way
    * leads through a gateway.
+   *
+   * @param countMax only the first ones; default: all
    */
-  parts(keyspace: string | KeyspaceId, start: Uint8Array, end: Uint8Array): readonly RangePart[] | undefined;
+  parts(
+    keyspace: string | KeyspaceId,
+    start: Uint8Array,
+    end: Uint8Array,
+    countMax?: number,
+  ): readonly RangePart[] | undefined;
 
   /** Fails everything under way and closes every connection. */
   close(): void;

@@ -29,6 +29,8 @@ export class Link {
   readonly #random: Random;
   /** Told when the link changes. */
   readonly #waiters = new Set<() => void>();
+  /** The delay that the link always has, in milliseconds. */
+  distanceMs = 0;
   #cuts = 0;
   #quality: LinkQuality = PERFECT;
 
@@ -68,7 +70,7 @@ export class Link {
     const { delayMs, jitterMs, loss } = this.#quality;
     const jitter = jitterMs === 0 ? 0 : randomInteger(this.#random, 0, jitterMs);
     const lost = loss > 0 && randomChance(this.#random, loss);
-    return delayMs + jitter + (lost ? RETRANSMIT_MS : 0);
+    return this.distanceMs + delayMs + jitter + (lost ? RETRANSMIT_MS : 0);
   }
 
   /** The chunk as it arrives. */

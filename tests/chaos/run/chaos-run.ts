@@ -53,6 +53,7 @@ export class ChaosRun {
     this.#cluster = cluster;
     this.#options = options;
     this.#random = random;
+    for (const link of cluster.links.betweenNodes) link.distanceMs = options.delayMs;
     const faults = options.faults.map((name) => createFault(cluster, name));
     this.#mix = options.workload === 'model' ? this.#mixModel(faults) : this.#mixFocused(faults);
     const plan = {

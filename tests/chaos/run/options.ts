@@ -19,6 +19,7 @@ export const USAGE = `Usage: npm run chaos -- [options]
   --storage KIND     app: the data node as it is shipped; small: small memtables, segments and logs
                      (default: the seed chooses)
   --encryption MODE  on or off: encryption at rest (default: the seed chooses)
+  --delay-ms N       the nodes are this far apart in each direction, apart from the faults (default 0)
   --canary NAME      plant a bug, which the run must then find: ${CANARIES.join(', ')}
   --verbose          the steps of the run as they happen
 
@@ -33,12 +34,15 @@ export interface ChaosOptions {
   readonly faults: readonly FaultName[];
   readonly storage: Storage;
   readonly isEncrypted: boolean;
+  /** Between any two nodes, one way. */
+  readonly delayMs: number;
   readonly canary: Canary | undefined;
   readonly verbose: boolean;
   /** The command that repeats this run. */
   readonly command: string;
 }
 
+const DELAY_MS_MAX = 200;
 const MINUTES_MAX = 24 * 60;
 
 /** @throws Error with a message for people. */
@@ -52,6 +56,7 @@ export function readOptions(argv: readonly string[], freshSeed: number): ChaosOp
       faults: { type: 'string' },
       storage: { type: 'string' },
       encryption: { type: 'string' },
+      'delay-ms': { type: 'string', default: '0' },
       canary: { type: 'string' },
       verbose: { type: 'boolean' },
     },
@@ -64,6 +69,9 @@ export function readOptions(argv: readonly string[], freshSeed: number): ChaosOp
     throw new Error(`--minutes takes a number up to ${MINUTES_MAX}`);
   const canary = CANARIES.find((known) => known === values.canary);
   if (canary !== values.canary) throw new Error(`there is no canary ${values.canary}`);
+  const delayMs = Number(values['delay-ms']);
+  if (!(delayMs >= 0 && delayMs <= DELAY_MS_MAX))
+    throw new Error(`--delay-ms takes a number up to ${DELAY_MS_MAX}`);
   const { workload } = values;
   if (workload !== 'focused' && workload !== 'model') throw new Error('--workload is focused or model');
   const asked = [
@@ -73,6 +81,7 @@ export function readOptions(argv: readonly string[], freshSeed: number): ChaosOp
     ...(values.faults === undefined ? [] : [`--faults ${values.faults}`]),
     ...(values.storage === undefined ? [] : [`--storage ${values.storage}`]),
     ...(values.encryption === undefined ? [] : [`--encryption ${values.encryption}`]),
+    ...(delayMs === 0 ? [] : [`--delay-ms ${delayMs}`]),
     ...(canary === undefined ? [] : [`--canary ${canary}`]),
   ];
   return {
@@ -82,6 +91,7 @@ export function readOptions(argv: readonly string[], freshSeed: number): ChaosOp
     faults: parseFaults(values.faults, seed),
     storage: parseStorage(values.storage, seed),
     isEncrypted: parseEncryption(values.encryption, seed),
+    delayMs,
     canary,
     verbose: values.verbose ?? false,
     command: `npm run chaos -- ${asked.join(' ')}`,

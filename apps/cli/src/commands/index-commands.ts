@@ -21,6 +21,7 @@ interface BuildOptions extends ConnectionOptions {
 
 interface CreateOptions extends BuildOptions {
   readonly unique: boolean;
+  readonly global: boolean;
   readonly where?: string;
 }
 
@@ -62,10 +63,15 @@ export function addIndexCommands(program: Command, output: Output): void {
       parseFields,
     )
     .option('--unique', 'no two rows have the same values; fails when some do', false)
+    .option('--global', 'a query for few rows asks only their ranges; writes take longer', false)
     .option('--where <condition>', "only the rows that satisfy a condition: status = 'open'")
     .action((keyspace: string, name: string, fields: readonly IndexField[], options: CreateOptions) =>
       withClient(options, async ({ indexes: all }) => {
-        await all.create(keyspace, name, fields, { unique: options.unique, where: options.where });
+        await all.create(keyspace, name, fields, {
+          unique: options.unique,
+          global: options.global,
+          where: options.where,
+        });
         show(options, await built(all, keyspace, name, options, output));
       }),
     );
@@ -162,9 +168,9 @@ function toJson({ rangesReady, ...info }: IndexInfo): object {
 function formatTable(rows: readonly IndexInfo[]): string {
   return columns(
     ['name', 'state', 'rows', 'ranges', 'fields'],
-    rows.map(({ name, state, rows: count, ranges, rangesReady: ready, fields, unique, where }) => [
+    rows.map(({ name, state, rows: count, ranges, rangesReady: ready, fields, unique, global, where }) => [
       name,
-      unique ? `${state}, unique` : state,
+      unique || global ? `${state}, ${unique ? 'unique' : 'global'}` : state,
       count,
       `${ready}/${ranges}`,
       fields.map(({ path, order }) => (order === 'desc' ? `${path}:desc` : path)).join(' ') +

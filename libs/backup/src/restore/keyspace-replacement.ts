@@ -9,7 +9,7 @@ import { InFlightWrites } from '../cluster/in-flight-writes.ts';
 import { VersionStream } from '../format/row-stream.ts';
 import type { BackupWorld, TaskOptions } from '../task.ts';
 import { type BackedUpRows, selectedRows, startsWith } from './backed-up-rows.ts';
-import { buildIndexes, currentIndexes } from './restored-indexes.ts';
+import { buildIndexes, currentIndexes, hasClaims } from './restored-indexes.ts';
 import { copySettings } from './staging.ts';
 
 /** Interval between renewals of the lease of the restore, in milliseconds. */
@@ -27,7 +27,7 @@ export type RestoreMode = 'add' | 'overwrite' | 'rollback';
  * Replaces a strong keyspace by a staging keyspace that has the rows of the backup, and keeps its other rows, its settings and its
  * indexes. No acknowledged write is lost, and an error before the switch leaves the keyspace unchanged.
  *
- * The other rows are copied while writes continue. Then a fence refuses writes, the copy catches up, and the unique indexes are
+ * The other rows are copied while writes continue. Then a fence refuses writes, the copy catches up, and the unique and global indexes are
  * built, which cannot take blocks of rows. The fence holds until the staging keyspace has got the name or is deleted, so the caller
  * must delete it after an error.
  */
@@ -69,21 +69,16 @@ export class KeyspaceReplacement {
       await buildIndexes(
         world,
         owner,
-        indexes.filter(({ unique }) => !unique),
+        indexes.filter((index) => !hasClaims(index)),
         this.#options,
       );
       await this.#copy(hold, true);
       this.#renewLater();
       await world.client.keyspaceAdmin.fence(this.#staging, id, { signal, deadlineMs: RETRY_TIMEOUT_MS });
       await this.#catchUp(hold, true);
-      await buildIndexes(
-        world,
-        owner,
-        indexes.filter(({ unique }) => unique),
-        this.#options,
-      );
+      await buildIndexes(world, owner, indexes.filter(hasClaims), this.#options);
       await this.#checkDefinition(JSON.stringify(indexes));
-      await this.#catchUp(hold, !indexes.some(({ unique }) => unique));
+      await this.#catchUp(hold, !indexes.some(hasClaims));
       await world.client.keyspaceAdmin.publish(this.#staging, name, id);
     } finally {
       this.#cancelRenewal?.();

@@ -14,12 +14,17 @@ type Cluster = Pick<BackupWorld, 'client' | 'clock'>;
 /** The keyspace that has the indexes. For a staging keyspace, `name` is that of the keyspace which the operator knows. */
 type Owner = Pick<KeyspaceInfo, 'id' | 'name'>;
 
-export interface IndexDefinition extends Pick<IndexInfo, 'name' | 'fields' | 'where' | 'unique'> {
+export interface IndexDefinition extends Pick<IndexInfo, 'name' | 'fields' | 'where' | 'unique' | 'global'> {
   /**
    * False for a failed index, and for a unique index of a backup. Its rows can have equal values, during a build or after a recovery, and must be
    * restorable all the same.
    */
   readonly mustSucceed: boolean;
+}
+
+/** Such an index is built after the rows, because they are restored in blocks, without their claims. */
+export function hasClaims({ unique, global }: IndexDefinition): boolean {
+  return unique || global;
 }
 
 /** The indexes of a keyspace in a backup. One that had failed is kept too, so that it can be repaired. */
@@ -29,15 +34,16 @@ export function backedUpIndexes(
 ): readonly IndexDefinition[] {
   return records
     .filter((record) => record.keyspace === keyspace)
-    .map(({ name, fields, where, claims, state }) => ({
+    .map(({ name, fields, where, claims, isGlobal = false, state }) => ({
       name,
       fields: fields.map((field) => ({
         path: field.slice(1),
         order: field.startsWith('-') ? 'desc' : 'asc',
       })),
       where,
-      unique: claims !== undefined,
-      mustSucceed: claims === undefined && state !== 'failed',
+      unique: claims !== undefined && !isGlobal,
+      global: isGlobal,
+      mustSucceed: (claims === undefined || isGlobal) && state !== 'failed',
     }));
 }
 
@@ -49,11 +55,12 @@ export async function currentIndexes(
 ): Promise<readonly IndexDefinition[]> {
   return (await client.indexes.list(keyspace, { signal }))
     .filter(({ state }) => state !== 'dropping')
-    .map(({ name, fields, where, unique, state }) => ({
+    .map(({ name, fields, where, unique, global, state }) => ({
       name,
       fields,
       where,
       unique,
+      global,
       mustSucceed: state !== 'failed',
     }));
 }
@@ -65,9 +72,14 @@ export async function buildIndexes(
   indexes: readonly IndexDefinition[],
   { signal, onWarning }: Pick<TaskOptions, 'signal' | 'onWarning'>,
 ): Promise<void> {
-  for (const { name, fields, where, unique } of indexes) {
+  for (const { name, fields, where, unique, global } of indexes) {
     try {
-      await world.client.indexes.create(owner.id as KeyspaceId, name, fields, { unique, where, signal });
+      await world.client.indexes.create(owner.id as KeyspaceId, name, fields, {
+        unique,
+        global,
+        where,
+        signal,
+      });
     } catch (error) {
       // A gateway, which completes changes of indexes, has been faster.
       if (!(error instanceof HoldfastError) || error.code !== 'HF_CONFLICT') throw error;

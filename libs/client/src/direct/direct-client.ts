@@ -4,6 +4,7 @@
  * @module @holdfast/client/direct
  */
 import {
+  CachedGlobalIndexes,
   ClusterAdmin,
   type DirectCluster,
   type DirectIndexes,
@@ -76,7 +77,7 @@ export class DirectClient extends Client {
       keyspaces: checked<DirectKeyspaces>(keyspaceAdmin, DIRECT_KEYSPACES),
       indexes: checked<DirectIndexes>(indexAdmin, DIRECT_INDEXES),
       statements: new IndexStatements(
-        new QueryCoordinator(transport, clock),
+        new QueryCoordinator(transport, clock, { indexes: new CachedGlobalIndexes(transport) }),
         indexAdmin,
         recordedCalls,
         transport,

@@ -17,12 +17,12 @@ export class RestIndexes implements Indexes {
     keyspace: string,
     name: string,
     fields: readonly IndexFieldOption[],
-    { unique, where, ...options }: NewIndexOptions = {},
+    { unique, global, where, ...options }: NewIndexOptions = {},
   ): Promise<IndexInfo> {
     const request = {
       method: 'PUT',
       target: buildPath(keyspace, name),
-      body: { fields, unique, where },
+      body: { fields, unique, global, where },
     } as const;
     return toIndexInfo(await this.#routes.ask<Described>(request, options));
   }

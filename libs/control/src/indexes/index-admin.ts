@@ -1,6 +1,5 @@
 import {
   decodeIndexRecord,
-  decodeMembership,
   encodeIndexRecord,
   encodeIndexRequest,
   INDEX_COUNTER_KEY,
@@ -13,7 +12,6 @@ import {
   isIndexName,
   KEYSPACE_COUNTER_KEY,
   KEYSPACE_INDEXES_MAX,
-  MEMBERSHIP_KEY,
 } from '@holdfast/catalog';
 import { isPlainIndex } from '@holdfast/index';
 import {
@@ -47,13 +45,15 @@ import {
   readIndexStates,
   readIndexVerification,
 } from '@holdfast/wire';
+import { dropPages } from '../keyspaces/drop-pages.ts';
 import type { DirectKeyspaces } from '../keyspaces/keyspaces.ts';
 import { checkNotRestoring, ClusterRecords } from '../cluster-records.ts';
 import {
-  checkExpressionsAllowed,
+  checkIndexAllowed,
   endOfClaims,
   isUnfinished,
   mayLackClaims,
+  readRecoveredAt,
   type Stored,
   succession,
 } from './index-records.ts';
@@ -74,6 +74,9 @@ import {
 } from './index-info.ts';
 
 const NAME_RULE = `an index name has at most ${INDEX_NAME_BYTES_MAX} letters, digits, "_" and "-", a letter or digit first`;
+
+const KIND_RULE =
+  'an index is unique or global: a lookup by a unique index asks only the range of its row anyway';
 
 /**
  * Manages indexes on the nodes directly. The list of indexes is a record of the cluster. Each range has its own part of
@@ -103,14 +106,18 @@ export class IndexAdmin implements DirectIndexes {
     keyspace: string | KeyspaceId,
     name: string,
     fields: readonly IndexFieldOption[],
-    { unique = false, where, ...options }: NewIndexOptions = {},
+    { unique = false, global = false, where, ...options }: NewIndexOptions = {},
   ): Promise<EnsuredIndex> {
     await checkNotRestoring(this.#transport, options);
     if (!isIndexName(name)) throw new HoldfastError('HF_INDEX_INVALID', { detail: NAME_RULE });
+    if (unique && global) throw new HoldfastError('HF_INDEX_INVALID', { detail: KIND_RULE });
     const { id, name: keyspaceName } = await this.#keyspace(keyspace, options, true);
     const wanted = recordDefinition(fields, where, keyspaceName);
     const isWanted = (record: IndexRecord): boolean =>
-      record.keyspace === id && isSameDefinition(record, wanted) && unique === (record.claims !== undefined);
+      record.keyspace === id &&
+      isSameDefinition(record, wanted) &&
+      (unique || global) === (record.claims !== undefined) &&
+      global === (record.isGlobal === true);
     let seenId: number | undefined;
     const describe = async (call: CallOptions): Promise<IndexInfo> => {
       const stored = await this.#known(keyspace, name, call);
@@ -126,14 +133,21 @@ export class IndexAdmin implements DirectIndexes {
       if (existing.record.state === 'defining') await this.#define(existing, options);
       return { info: await describe(options), isNew: false, describe };
     }
-    if (!isPlainIndex(parseDefinition(wanted))) await checkExpressionsAllowed(this.#transport, options);
+    if (global) await checkIndexAllowed(this.#transport, 'a global index', options);
+    else if (!isPlainIndex(parseDefinition(wanted)))
+      await checkIndexAllowed(this.#transport, 'an index with functions, [*] or a condition', options);
     if (existing !== undefined) await this.#drop(existing, options);
     const others = await this.#records.list(indexRecordInterval(id), options);
     if (others.length >= KEYSPACE_INDEXES_MAX) {
       const detail = `a keyspace has at most ${KEYSPACE_INDEXES_MAX} indexes`;
       throw new HoldfastError('HF_INDEX_INVALID', { detail });
     }
-    const refused = await this.#begin({ keyspace: id, name, ...wanted }, unique, undefined, options);
+    const refused = await this.#begin(
+      { keyspace: id, name, ...wanted, isGlobal: global || undefined },
+      unique || global,
+      undefined,
+      options,
+    );
     if (refused !== undefined) {
       await afterChange('a range has refused the index, which is listed as failed', () =>
         this.#drop(refused, options),
@@ -148,8 +162,8 @@ export class IndexAdmin implements DirectIndexes {
     const stored = await this.#records.list(indexRecordInterval(id), options);
     if (stored.length === 0) return [];
     const ranges = await this.#ranges(id, options);
-    const recoveredAt = await this.#readRecoveredAt(options);
-    return stored.map((one) => toIndexInfo(one.record, ranges, mayLackClaims(one, recoveredAt)));
+    const recoveredAt = await readRecoveredAt(this.#transport, options);
+    return Promise.all(stored.map((one) => this.#toInfo(one, ranges, recoveredAt, options)));
   }
 
   async describe(keyspace: string | KeyspaceId, name: string, options: CallOptions = {}): Promise<IndexInfo> {
@@ -158,7 +172,28 @@ export class IndexAdmin implements DirectIndexes {
 
   async #describe(stored: Stored, options: CallOptions): Promise<IndexInfo> {
     const ranges = await this.#ranges(stored.record.keyspace as KeyspaceId, options);
-    return toIndexInfo(stored.record, ranges, mayLackClaims(stored, await this.#readRecoveredAt(options)));
+    return this.#toInfo(stored, ranges, await readRecoveredAt(this.#transport, options), options);
+  }
+
+  /** Whoever reports that an index is ready also records it, so that queries use its claims from then on. */
+  async #toInfo(
+    stored: Stored,
+    ranges: readonly (readonly IndexProgress[])[],
+    recoveredAt: number,
+    options: CallOptions,
+  ): Promise<IndexInfo> {
+    const { record } = stored;
+    const info = toIndexInfo(record, ranges, mayLackClaims(stored, recoveredAt));
+    if (
+      info.state === 'ready' &&
+      record.state === 'active' &&
+      record.claims !== undefined &&
+      record.isBuilt !== true
+    ) {
+      // If this fails, `settle` does it.
+      await this.#change(stored, { ...record, isBuilt: true }, options).catch(() => undefined);
+    }
+    return info;
   }
 
   async delete(keyspace: string | KeyspaceId, name: string, options: CallOptions = {}): Promise<void> {
@@ -271,7 +306,7 @@ export class IndexAdmin implements DirectIndexes {
     const stored = await this.#records.list(INDEX_RECORDS, options);
     if (stored.length === 0) return;
     const keyspaces = new Set((await this.#keyspaces.list(options)).map(({ id }) => id));
-    const recoveredAt = await this.#readRecoveredAt(options);
+    const recoveredAt = await readRecoveredAt(this.#transport, options);
     for (const one of stored) {
       const { record } = one;
       // The ranges that a recovery has created lack the index.
@@ -296,23 +331,40 @@ export class IndexAdmin implements DirectIndexes {
    * @returns see `#define`
    */
   async #begin(
-    { keyspace, name, fields, where }: Pick<IndexRecord, 'keyspace' | 'name' | 'fields' | 'where'>,
-    unique: boolean,
+    {
+      keyspace,
+      name,
+      fields,
+      where,
+      isGlobal,
+    }: Pick<IndexRecord, 'keyspace' | 'name' | 'fields' | 'where' | 'isGlobal'>,
+    hasClaims: boolean,
     before: Stored | undefined,
     options: CallOptions,
   ): Promise<Stored | undefined> {
     const id = await this.#records.count(INDEX_COUNTER_KEY, options);
     // As for the ids of other keyspaces.
-    const claims = unique ? (await this.#records.count(KEYSPACE_COUNTER_KEY, options)) + 1 : undefined;
+    const claims = hasClaims ? (await this.#records.count(KEYSPACE_COUNTER_KEY, options)) + 1 : undefined;
     const { replaces: kept, givenUp } = succession(before?.record);
-    const isSuspect = before !== undefined && mayLackClaims(before, await this.#readRecoveredAt(options));
+    const isSuspect =
+      before !== undefined && mayLackClaims(before, await readRecoveredAt(this.#transport, options));
     const replaces = kept && isSuspect ? { ...kept, mayLackClaims: true as const } : kept;
-    const record: IndexRecord = { id, keyspace, name, fields, where, state: 'defining', claims, replaces };
+    const record: IndexRecord = {
+      id,
+      keyspace,
+      name,
+      fields,
+      where,
+      state: 'defining',
+      claims,
+      isGlobal,
+      replaces,
+    };
     const revision = before?.revision ?? (0 as Revision);
     const defined = await this.#change({ record, revision }, record, options, endOfClaims(givenUp));
     return afterChange(BUILDING, async () => {
       const refused = await this.#define(defined, options).catch(ignoreChange);
-      if (givenUp !== undefined) await this.#sendRequest(record, { do: 'drop', id: givenUp.id }, options);
+      if (givenUp !== undefined) await this.#dropInRanges(record, givenUp, options);
       return refused ?? undefined;
     });
   }
@@ -326,7 +378,7 @@ export class IndexAdmin implements DirectIndexes {
     if (concluded === undefined) return;
     const { record } = concluded;
     await this.#dropReplaced(record, options);
-    if (record.state === 'failed') await this.#sendRequest(record, { do: 'drop', id: record.id }, options);
+    if (record.state === 'failed') await this.#dropInRanges(record, record, options);
     if (record.replaces === undefined) return;
     const steps = endOfClaims(record.replaces);
     await this.#change(concluded, { ...record, replaces: undefined }, options, steps);
@@ -368,18 +420,27 @@ export class IndexAdmin implements DirectIndexes {
   }
 
   async #dropReplaced(record: IndexRecord, options: CallOptions): Promise<void> {
-    if (record.replaces !== undefined)
-      await this.#sendRequest(record, { do: 'drop', id: record.replaces.id }, options);
+    if (record.replaces !== undefined) await this.#dropInRanges(record, record.replaces, options);
+  }
+
+  /** The claims are closed first: a query that still knows the index must not read them once writes have stopped adding theirs. */
+  async #dropInRanges(
+    record: IndexRecord,
+    { id, claims }: Pick<IndexRecord, 'id' | 'claims'>,
+    options: CallOptions,
+  ): Promise<void> {
+    if (claims !== undefined) await dropPages(this.#transport, claims as KeyspaceId, 0, options);
+    await this.#sendRequest(record, { do: 'drop', id }, options);
   }
 
   /** Returns the record of the failure if a range has refused the index. */
   async #define(stored: Stored, options: CallOptions): Promise<Stored | undefined> {
     const { record } = stored;
-    const { id, name, fields, where, claims } = record;
+    const { id, name, fields, where, claims, isGlobal } = record;
     try {
       await this.#sendRequest(
         record,
-        { do: 'define', id, name, fields: documentFields(fields), where, claims },
+        { do: 'define', id, name, fields: documentFields(fields), where, claims, isGlobal },
         options,
       );
     } catch (error) {
@@ -399,7 +460,7 @@ export class IndexAdmin implements DirectIndexes {
 
   async #drop(stored: Stored, options: CallOptions): Promise<void> {
     await this.#dropReplaced(stored.record, options);
-    await this.#sendRequest(stored.record, { do: 'drop', id: stored.record.id }, options);
+    await this.#dropInRanges(stored.record, stored.record, options);
     await this.#forget(stored, options);
   }
 
@@ -486,12 +547,6 @@ export class IndexAdmin implements DirectIndexes {
     if (hasRanges && info.replication !== 'raft')
       throw new HoldfastError('HF_UNSUPPORTED', { detail: 'a leaderless keyspace has no indexes' });
     return { id: info.id as KeyspaceId, name: info.name };
-  }
-
-  /** See `Membership.recoveredAt`; 0: the cluster has never been recovered. */
-  async #readRecoveredAt(options: CallOptions): Promise<number> {
-    const members = await new ClusterRecords(this.#transport, decodeMembership).read(MEMBERSHIP_KEY, options);
-    return members?.record.recoveredAt ?? 0;
   }
 
   async #known(keyspace: string | KeyspaceId, name: string, options: CallOptions): Promise<Stored> {

@@ -27,6 +27,11 @@ export interface NewIndexOptions extends CallOptions {
   /** No two rows can have the same values. See the guide for null and arrays. Default: false. */
   readonly unique?: boolean | undefined;
   /**
+   * The entries are also sorted in ranges of their own, so that a query for few rows asks only the ranges of those rows. A write that
+   * changes the fields is then a transaction. Not together with `unique`. Default: false.
+   */
+  readonly global?: boolean | undefined;
+  /**
    * Makes a partial index, of the rows that satisfy this condition in SQL: tests of single fields against constants, joined by
    * `AND`, such as `status = 'open' AND deleted IS NULL`. At most 1,024 characters. Default: all rows.
    */
@@ -41,6 +46,8 @@ export interface IndexInfo {
   readonly where?: string | undefined;
   /** No two rows have the same values. */
   readonly unique: boolean;
+  /** See {@link NewIndexOptions.global}. */
+  readonly global: boolean;
   /** `building`: writes maintain it, but queries do not use it yet. */
   readonly state: 'building' | 'ready' | 'dropping' | 'failed';
   /** Why its build failed. With the state `ready`: why its last rebuild failed; the previous index stayed in force. */
@@ -70,7 +77,7 @@ export interface VerifiedIndex {
   readonly rows: number;
   readonly entries: number;
   /**
-   * Keys of rows without an entry, or in a unique index without the exclusive right to their values; and keys in wrong
+   * Keys of rows without an entry, also in the ranges of a global index, or in a unique index without the exclusive right to their values; and keys in wrong
    * entries: at most 20 per range.
    */
   readonly missing: readonly string[];
@@ -155,7 +162,7 @@ function checkMeaning(path: JsonPath, keyspace: string): void {
 
 /** @param needsRebuild the index counts as incomplete, whatever its ranges say */
 export function toIndexInfo(
-  { id, name, fields, where, state, reason, claims }: IndexRecord,
+  { id, name, fields, where, state, reason, claims, isGlobal }: IndexRecord,
   ranges: readonly (readonly IndexProgress[])[],
   needsRebuild = false,
 ): IndexInfo {
@@ -167,7 +174,8 @@ export function toIndexInfo(
     name,
     fields: fields.map((field) => ({ path: field.slice(1), order: field.startsWith('-') ? 'desc' : 'asc' })),
     ...(where !== undefined && { where }),
-    unique: claims !== undefined,
+    unique: claims !== undefined && isGlobal !== true,
+    global: isGlobal === true,
     state:
       state === 'dropping' || state === 'failed'
         ? state

@@ -11,19 +11,29 @@ import { ClusterRecords, type StoredRecord } from '../cluster-records.ts';
 
 export type Stored = StoredRecord<IndexRecord>;
 
-/** From this version of the cluster on, indexes can have expressions and a condition. */
-const EXPRESSIONS_VERSION = 3;
+/** The versions of the cluster from which such indexes exist. */
+const VERSIONS = { 'an index with functions, [*] or a condition': 3, 'a global index': 5 } as const;
 
 /** @throws HoldfastError `HF_UNSUPPORTED` while a node can be of a release that would not maintain such an index */
-export async function checkExpressionsAllowed(transport: Transport, options: CallOptions): Promise<void> {
+export async function checkIndexAllowed(
+  transport: Transport,
+  kind: keyof typeof VERSIONS,
+  options: CallOptions,
+): Promise<void> {
   const members = await new ClusterRecords(transport, decodeMembership).read(MEMBERSHIP_KEY, options);
   // A cluster that has just been started has no record yet. Each range checks its own version too.
-  if (members === undefined || members.record.formats >= EXPRESSIONS_VERSION) return;
-  const detail = `an index with functions, [*] or a condition needs version ${EXPRESSIONS_VERSION} of the cluster, which has version ${members.record.formats}: upgrade all nodes and finalize the upgrade`;
+  if (members === undefined || members.record.formats >= VERSIONS[kind]) return;
+  const detail = `${kind} needs version ${VERSIONS[kind]} of the cluster, which has version ${members.record.formats}: upgrade all nodes and finalize the upgrade`;
   throw new HoldfastError('HF_UNSUPPORTED', { detail });
 }
 
-/** The build of a unique index has not ended, or the ranges may still have the index that it has replaced. */
+/** See `Membership.recoveredAt`; 0: the cluster has never been recovered. */
+export async function readRecoveredAt(transport: Transport, options: CallOptions): Promise<number> {
+  const members = await new ClusterRecords(transport, decodeMembership).read(MEMBERSHIP_KEY, options);
+  return members?.record.recoveredAt ?? 0;
+}
+
+/** The build of a unique or global index has not ended, or the ranges may still have the index that it has replaced. */
 export function isUnfinished({ state, claims, isBuilt, replaces }: IndexRecord): boolean {
   if (claims === undefined || (state !== 'active' && state !== 'failed')) return false;
   return replaces !== undefined || (state === 'active' && isBuilt !== true);

@@ -119,13 +119,13 @@ export class IndexStatements implements StatementRunner {
 
   async #tryCreate(
     keyspace: string | KeyspaceId,
-    { name, fields, unique, where, isConditional }: CreateIndexStatement,
+    { name, fields, unique, global, where, isConditional }: CreateIndexStatement,
     options: () => CallOptions,
     waitsUntilMs: number,
   ): Promise<State> {
     const indexes = this.#indexes;
     const ensured = await indexes
-      .ensure(keyspace, name, fields, { unique, where, ...options() })
+      .ensure(keyspace, name, fields, { unique, global, where, ...options() })
       .catch((error: unknown) => {
         if (!isConditional || !hasCode(error, 'HF_INDEX_EXISTS')) throw error;
       });

@@ -166,12 +166,12 @@ describe('large keyspaces', () => {
     expect(await bounded('n')).toEqual([{ count: 3 }]);
   });
 
-  it('tells a caller with rights to some keys why a wider index does not serve its join', async () => {
+  it('serves the join of a caller with rights to some keys by a wider index', async () => {
     const keys = [{ start: Uint8Array.of(1), end: Uint8Array.of(200) }];
     const page = cluster.page('SELECT 1 FROM big a JOIN big b ON b.half = a.n', {
       permit: (keyspace) => ({ keyspace, keys }),
     });
-    await expect(page).rejects.toThrow('big (half) without further fields, because the token');
+    expect((await page).rows).toHaveLength(1000);
   });
 
   it('an aggregate advances although the matches of a whole batch take longer than the deadline', async () => {

@@ -10,12 +10,13 @@ import {
   utf8,
 } from '@holdfast/io';
 import { asIs, execute, type OpResult, type Transport } from '@holdfast/transport';
-import { type Consistency, HoldfastError, OpKind } from '@holdfast/wire';
+import { Consistency, hasCode, HoldfastError, OpKind } from '@holdfast/wire';
 import type { GroupMemory } from '../execute/group-memory.ts';
 import type { Pacing } from '../execute/pacer.ts';
 import { encodeQueryRequest, type QueryRequest, type SentStatement } from '../message/query-request.ts';
-import type { PlanStep } from '../plan/explain.ts';
+import { explainGlobalIndex, explainGlobalPlan, type PlanStep } from '../plan/explain.ts';
 import type { SelectPlan } from '../plan/select-plan.ts';
+import type { Candidates, GlobalLookup } from './global-lookup.ts';
 import type { Pause } from './group-checkpoint.ts';
 import type { PageResources } from './result-page.ts';
 import { type ReadAt, SelectRun, spanOfResult } from './select-page.ts';
@@ -28,6 +29,7 @@ export interface RequestScope {
   readonly clock: Clock;
   readonly pacing: Pacing;
   readonly memory: GroupMemory;
+  readonly lookup?: GlobalLookup | undefined;
   readonly request: StatementRequest;
   /** The deadline, on the monotonic clock. */
   readonly endsAtMs: number;
@@ -87,7 +89,7 @@ export class KeyspaceReader {
     this.rows = rows;
   }
 
-  select(statement: SentStatement, plan: SelectPlan, options: SelectOptions): SelectRun {
+  select(statement: SentStatement, plan: SelectPlan, options: SelectOptions): Pick<SelectRun, 'page'> {
     const { transport, request } = this.#scope;
     const {
       consistency = request.consistency,
@@ -105,7 +107,72 @@ export class KeyspaceReader {
       answered: (result: OpResult): void => this.#answered(result),
     };
     const readAt: ReadAt = (revision) => ({ ...this.#readAt(revision, scope), consistency });
-    return new SelectRun(asking, readAt, plan, toPageResources(scope, pause));
+    const whole = new SelectRun(asking, readAt, plan, toPageResources(scope, pause));
+    return {
+      page: async (cursor, rowsMax, revision) => {
+        const at = cursor?.revision ?? revision;
+        const found =
+          cursor?.progress === undefined && (await this.#lookUp(statement, plan, readAt, at, isAnalyzed));
+        if (!found) return whole.page(cursor, rowsMax, revision);
+        const { keys, keyspaceId, index } = found;
+        const narrow = {
+          ...asking,
+          statement: { ...statement, keys },
+          firstPages: new Map<number, Uint8Array>(),
+        };
+        // The positions of a paused aggregate would be valid for these keys only.
+        const run = new SelectRun(
+          narrow,
+          (of) => ({ ...readAt(of), keyspaceId }),
+          plan,
+          toPageResources(scope, undefined),
+        );
+        try {
+          const page = await run.page(
+            cursor && { ...cursor, revision: found.revision },
+            rowsMax,
+            found.revision,
+          );
+          const step = page.plan && {
+            ...page.plan,
+            from: [explainGlobalIndex(index, keys.length), ...(page.plan.from ?? [])],
+          };
+          return { ...page, reads: page.reads + keys.length, plan: step };
+        } catch (error) {
+          // Another keyspace has got the name since.
+          if (!hasCode(error, 'HF_KEYSPACE_NOT_FOUND') && !hasCode(error, 'HF_COMPACTED')) throw error;
+          return whole.page(cursor, rowsMax, revision);
+        }
+      },
+    };
+  }
+
+  /** The plan of a statement that finds its rows by a global or unique index; otherwise undefined. */
+  async explainLookup(
+    statement: SentStatement,
+    plan: SelectPlan,
+    at: number,
+  ): Promise<{ readonly plan: PlanStep; readonly revision: Revision } | undefined> {
+    const found = await this.#lookUp(
+      statement,
+      plan,
+      (revision) => this.#readAt(revision, this.#scope),
+      at,
+      true,
+    );
+    return found && { revision: found.revision, plan: explainGlobalPlan(plan, found.index) };
+  }
+
+  #lookUp(
+    { keys }: SentStatement,
+    plan: SelectPlan,
+    readAt: ReadAt,
+    at: number,
+    isExplained: boolean,
+  ): Promise<Candidates | undefined> | undefined {
+    // Other levels read each range at a replica that can lag behind the index.
+    if ((readAt(at).consistency ?? Consistency.strong) !== Consistency.strong) return undefined;
+    return this.#scope.lookup?.find({ keyspace: this.rows.keyspace, plan, keys, readAt }, at, isExplained);
   }
 
   /** The plan of each range that can have matching rows. @param at a revision; 0 = the latest one */

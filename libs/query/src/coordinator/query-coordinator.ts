@@ -27,6 +27,7 @@ import {
 } from './atomic-change.ts';
 import { changePage, type ChangingStatement, spanOfKey } from './change-page.ts';
 import { CompoundRun, type CompoundStatement } from './compound-run.ts';
+import { type GlobalIndexes, GlobalLookup } from './global-lookup.ts';
 import type { Pause } from './group-checkpoint.ts';
 import { createPause, KeyspaceReader, type RequestScope } from './keyspace-reader.ts';
 import { isLateError, type SelectPage } from './result-page.ts';
@@ -52,9 +53,22 @@ export class QueryCoordinator implements StatementRunner {
   readonly #memory = new GroupMemory();
   readonly #buffer: BufferWrites | undefined;
 
-  /** @param buffer takes the writes instead of the transport, for statements inside a transaction */
-  constructor(transport: Transport, clock: Clock, buffer?: BufferWrites) {
+  readonly #lookup: GlobalLookup | undefined;
+
+  /**
+   * @param buffer takes the writes instead of the transport, for statements inside a transaction
+   * @param indexes without them, a statement asks every range that can have its keys
+   */
+  constructor(
+    transport: Transport,
+    clock: Clock,
+    {
+      buffer,
+      indexes,
+    }: { readonly buffer?: BufferWrites | undefined; readonly indexes?: GlobalIndexes } = {},
+  ) {
     this.#buffer = buffer;
+    this.#lookup = indexes && new GlobalLookup(transport, indexes);
     this.#transport = transport;
     this.#clock = clock;
     this.#pacer = Pacer.on(clock);
@@ -83,6 +97,7 @@ export class QueryCoordinator implements StatementRunner {
         clock: this.#clock,
         pacing: this.#pacer,
         memory: this.#memory,
+        lookup: this.#lookup,
         request,
         endsAtMs: this.#clock.monotonicMs() + (request.deadlineMs ?? this.#transport.deadlineMs),
         warn,
@@ -388,7 +403,7 @@ class StatementRun {
     keys: readonly KeyInterval[] | undefined,
     consistency: Consistency | undefined,
     endsAtMs = this.#scope.endsAtMs,
-  ): SelectRun {
+  ): Pick<SelectRun, 'page'> {
     const { plan, explain, kind } = this.#planned;
     const pause = kind === 'select' && explain === 'no' ? this.#pause : undefined;
     return this.#reader.select(this.#sent(keys), plan, {
@@ -401,9 +416,10 @@ class StatementRun {
 
   async #explain(): Promise<StatementPage> {
     const { revision = 0 } = this.#scope.request;
+    const statement = [this.#sent(this.#rows.keys), this.#planned.plan, revision] as const;
     return {
       rows: [],
-      ...(await this.#reader.explain(this.#sent(this.#rows.keys), this.#planned.plan, revision)),
+      ...((await this.#reader.explainLookup(...statement)) ?? (await this.#reader.explain(...statement))),
     };
   }
 

@@ -1,4 +1,12 @@
-import { compareBytes, EMPTY_BYTES, type KeyInterval, prefixEnd, type RangeId } from '@holdfast/io';
+import {
+  compareBytes,
+  EMPTY_BYTES,
+  equalBytes,
+  type KeyInterval,
+  type KeyspaceId,
+  prefixEnd,
+  type RangeId,
+} from '@holdfast/io';
 import { execute, type RangePart } from '@holdfast/transport';
 import { HoldfastError, KEY_BYTES_MAX, OpKind } from '@holdfast/wire';
 import { encodeQueryRequest } from '../message/query-request.ts';
@@ -31,7 +39,7 @@ interface Places {
  * Reads the next rows of a query from all ranges with possible matches.
  *
  * The first page determines the revision for all of them: the leader of the first range chooses it, or for a query with a
- * condition, the nodes have one in common (see {@link MultiRangePages.first}).
+ * condition or an aggregate, the nodes have one in common (see {@link MultiRangePages.first}).
  */
 export class SelectRun {
   readonly #asking: Omit<Asking, 'options'>;
@@ -109,12 +117,12 @@ export class SelectRun {
   }
 
   /**
-   * Begins in all ranges at once, because an index may find the rows of a condition. Neighbours without results become one
+   * Begins in all ranges at once, because an index may find the rows of a condition, and an aggregate needs them all. Neighbours without results become one
    * place. Undefined when the query has to begin in its first range.
    */
   async #everywhere(whole: KeyInterval, request: PlaceRequest, log: PlaceLog): Promise<Places | undefined> {
-    const { transport, keyspace } = this.#asking;
-    const parts = this.#plan.where && transport.parts(keyspace, whole.start, whole.end);
+    const needsAll = this.#plan.where !== undefined || this.#plan.kind === 'groups';
+    const parts = needsAll ? this.#knownParts(whole.start, whole.end) : undefined;
     if (parts === undefined || parts.length < 2) return undefined;
     // In key order, the first ranges may have enough rows.
     const rowsMax = isInKeyOrder(this.#plan) ? Math.min(request.rowsMax, FIRST_ROWS_MAX) : request.rowsMax;
@@ -147,16 +155,36 @@ export class SelectRun {
   /** The parts of the interval, one per range. */
   async #partsFrom(start: Uint8Array, end: Uint8Array): Promise<readonly RangePart[]> {
     const { transport, keyspace } = this.#asking;
-    const known = transport.parts(keyspace, start, end);
+    const known = this.#knownParts(start, end);
     if (known !== undefined) return known;
     // A new client gets the ranges of a keyspace with its first operation there.
     const value = encodeQueryRequest({ kind: 'probe' });
     const { consistency, deadlineMs, tenant } = this.#readAt(0);
     const request = { kind: OpKind.query, keyspace, key: start, value, consistency, deadlineMs, tenant };
     await execute(transport, request, () => undefined, undefined);
-    return (
-      transport.parts(keyspace, start, end) ?? [{ start, end, range: 0 as RangeId, generation: 0, leader: 0 }]
-    );
+    const unknown = { keyspaceId: 0 as KeyspaceId, range: 0 as RangeId, generation: 0, leader: 0 } as const;
+    return this.#knownParts(start, end) ?? [{ start, end, ...unknown }];
+  }
+
+  /** Without the ranges between those that can have keys of the statement; undefined while the client does not know them. */
+  #knownParts(start: Uint8Array, end: Uint8Array): readonly RangePart[] | undefined {
+    const { transport, keyspace, statement } = this.#asking;
+    const spans = deriveRowKeys(this.#plan, statement.keys);
+    if (spans.length <= 1) return transport.parts(keyspace, start, end);
+    const parts: RangePart[] = [];
+    let from = start;
+    for (const span of spans) {
+      const first = span.start.subarray(0, KEY_BYTES_MAX);
+      if (compareBytes(first, from) > 0) from = first;
+      while (compareBytes(from, span.end) < 0) {
+        const part = transport.parts(keyspace, from, end, 1)?.at(0);
+        if (part === undefined) return undefined;
+        parts.push(part);
+        if (equalBytes(part.end, end) || part.end.length === 0) return parts;
+        from = part.end;
+      }
+    }
+    return parts.length > 0 ? parts : transport.parts(keyspace, start, end, 1);
   }
 }
 

@@ -16,6 +16,7 @@ import { parseQuery } from '../language/parse-query.ts';
 import { explainPlan } from '../plan/explain.ts';
 import { planSelect } from '../plan/select-plan.ts';
 import { SelectRunner } from './page.ts';
+import type { RowCursor, Source } from './source.ts';
 
 const INDEXES = [['+a'], ['-a'], ['+a', '-b'], ['+tags'], ['+b', '-tags']].map((fields) =>
   fields.map((field) => ({ path: parsePath(field.slice(1)), descending: field.startsWith('-') })),
@@ -72,6 +73,46 @@ it('a caller with some of the keys notices nothing of other rows', async () => {
     expect.arrayContaining(['index', 'covering index', 'key range', 'intersection']),
   );
 });
+
+it.each([
+  { own: 2000, others: 2000, readsMax: 200 },
+  { own: 10, others: 20_000, readsMax: 400 },
+])(
+  'a caller with $own keys beside $others others reads little for an interval of values',
+  async ({ own, others, readsMax }) => {
+    const rows = [
+      ...Array.from({ length: own }, (_, i) => makeRow(`a/${10_000 + i}`, { a: i })),
+      // If there are many, all of them match.
+      ...Array.from({ length: others }, (_, i) =>
+        makeRow(`b/${10_000 + i}`, { a: others > own ? 4 + (i % 3) : i }),
+      ),
+    ];
+    const keys = [{ start: utf8('a/'), end: utf8('a0') }];
+    for (const order of ['', ' ORDER BY a', ' ORDER BY a DESC']) {
+      const text = `SELECT key, a FROM u WHERE a BETWEEN 3 AND 23${order}`;
+      const source = new MemorySource(rows, INDEXES);
+      const counted = countReads(source);
+      const alone = await seen(text, new MemorySource(rows.slice(0, own), INDEXES), keys);
+      expect(await seen(text, source, keys)).toBe(alone);
+      expect(alone).toContain('covering index');
+      expect(counted.reads).toBeLessThan(readsMax);
+    }
+  },
+);
+
+/** Counts the rows and entries that the cursors of a source return. */
+function countReads(source: Source): { readonly reads: number } {
+  const counted = { reads: 0 };
+  const count = <C extends Pick<RowCursor, 'next'>>(cursor: C): C => {
+    const next = cursor.next.bind(cursor);
+    cursor.next = () => next() && ++counted.reads > 0;
+    return cursor;
+  };
+  const [rows, entries] = [source.rows.bind(source), source.entries.bind(source)];
+  source.rows = (...interval) => count(rows(...interval));
+  source.entries = (...interval) => count(entries(...interval));
+  return counted;
+}
 
 it('a forged cursor leads to no other rows', async () => {
   const rows = Array.from({ length: 9 }, (_, i) => makeRow(`k${i}`, { a: i }));

@@ -8,7 +8,8 @@ import { INTERSECTION_KEYS_MAX } from '../plan/access-path.ts';
 import type { AccessPath, IndexPath, KeyPath, UnionPath } from '../plan/path-types.ts';
 import { SORTED_ENTRIES_MAX } from '../plan/single-paths.ts';
 import { toEntryKey } from './order-keys.ts';
-import type { Source } from './source.ts';
+import { OwnEntries } from './own-entries.ts';
+import type { EntryCursor, Source } from './source.ts';
 
 /** The end of a page. The next page continues after it. It has the same meaning in every place that uses the same path. */
 export interface Position {
@@ -65,6 +66,9 @@ interface Candidate {
 /** Maximum size of the entries that one page sorts by the keys of their rows, in bytes. */
 const SORTED_BYTES_MAX = 16 * 1024 * 1024;
 
+/** Most entries that one page sorts if the index was chosen without statistics. Every further page reads them again. */
+const GUESSED_ENTRIES_MAX = 5000;
+
 /** Reads the rows of an access path into a view, each row once. */
 export class RowReader {
   readonly #source: Source;
@@ -73,6 +77,8 @@ export class RowReader {
   readonly #budget: ReadBudget;
   readonly #getTest: (condition: Expression) => Test;
   readonly #rawFilter: RawFilter | undefined;
+  /** By {@link IndexPath.among} and the id of the index. */
+  readonly #ownEntries = new Map<readonly KeyInterval[], Map<number, OwnEntries>>();
   #branch = 0;
 
   /** @param getTest compiles the condition of a branch of a union @param rawFilter for all rows */
@@ -90,6 +96,14 @@ export class RowReader {
     this.#budget = budget;
     this.#getTest = getTest;
     this.#rawFilter = rawFilter;
+  }
+
+  #entries({ index, among }: IndexPath, start: Uint8Array, end: Uint8Array, reverse: boolean): EntryCursor {
+    if (among === undefined) return this.#source.entries(index.id, start, end, reverse);
+    const byIndex = this.#ownEntries.get(among) ?? new Map<number, OwnEntries>();
+    const own = byIndex.get(index.id) ?? new OwnEntries(this.#source, index, among);
+    this.#ownEntries.set(among, byIndex.set(index.id, own));
+    return own.open(start, end, reverse);
   }
 
   #behind(key: Uint8Array): Position {
@@ -171,20 +185,22 @@ export class RowReader {
     const among = path.kind === 'intersection' ? await this.#rowKeys(path.parts[0]) : undefined;
     const isCovering = path.kind === 'index' && path.covering;
     const budget = this.#budget;
+    const isGuessed = listBranches(path).some((part) => part.kind === 'index' && part.among !== undefined);
+    const readsMax = isGuessed ? GUESSED_ENTRIES_MAX : SORTED_ENTRIES_MAX;
     /** Returns whether more may be read. */
     const add = (key: Uint8Array, entry?: Uint8Array): boolean => {
       if (after === undefined || compareBytes(key, after) > 0) {
         const name = keyText(key);
         if (among?.has(name) !== false) found.set(name, { key: key.slice(), entry: entry?.slice() });
       }
-      return budget.entries + budget.rows <= SORTED_ENTRIES_MAX && budget.bytes <= SORTED_BYTES_MAX;
+      return budget.entries + budget.rows <= readsMax && budget.bytes <= SORTED_BYTES_MAX;
     };
     for (const part of listBranches(path)) {
       const reader = part.kind === 'index' ? new EntryReader(part, this.#fields) : undefined;
       for (const { start, end } of part.spans) {
         const cursor =
           part.kind === 'index'
-            ? this.#source.entries(part.index.id, start, end, false)
+            ? this.#entries(part, start, end, false)
             : this.#source.rows(start, end, false);
         try {
           while (cursor.next() || (await cursor.load())) {
@@ -295,11 +311,11 @@ export class RowReader {
     visit: Visit,
     isWanted: (key: Uint8Array) => boolean,
   ): Promise<Position | undefined> {
-    const { index, covering } = path;
+    const { covering } = path;
     const { reverse } = path.order;
     const reader = new EntryReader(path, this.#fields);
     for (const { start, end } of spansAfter(path.spans, from?.key, reverse)) {
-      const cursor = this.#source.entries(index.id, start, end, reverse);
+      const cursor = this.#entries(path, start, end, reverse);
       try {
         while (cursor.next() || (await cursor.load())) {
           let { key } = cursor;
@@ -339,7 +355,7 @@ export class RowReader {
     const keys = new Set<string>();
     const reader = new EntryReader(path, this.#fields);
     for (const { start, end } of path.spans) {
-      const cursor = this.#source.entries(path.index.id, start, end, false);
+      const cursor = this.#entries(path, start, end, false);
       try {
         while (cursor.next() || (await cursor.load())) {
           this.#budget.countEntry(cursor.key);

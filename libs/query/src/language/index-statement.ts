@@ -14,6 +14,7 @@ interface NamedIndex {
 export interface CreateIndexStatement extends NamedIndex {
   readonly kind: 'create';
   readonly unique: boolean;
+  readonly global: boolean;
   /** As `Indexes.create` takes them. */
   readonly fields: readonly { readonly path: string; readonly order: 'asc' | 'desc' }[];
   /** The text of the condition, which is not checked here. */
@@ -54,14 +55,17 @@ function parseCreate(tokens: TokenStream, text: string): IndexStatement {
   tokens.expectSymbol('(');
   const fields = tokens.list(() => parseField(tokens, parser, keyspace));
   tokens.expectSymbol(')');
+  let global = tokens.tookWords('GLOBAL');
   let where: string | undefined;
   if (tokens.tookWords('WHERE')) {
     const { at } = tokens.peek();
     parser.condition();
     where = text.slice(at, tokens.peek().at).trim();
   }
+  // Dialects differ in its place.
+  global ||= tokens.tookWords('GLOBAL');
   parser.finish();
-  return { kind: 'create', keyspace, name, isConditional, unique, fields, where };
+  return { kind: 'create', keyspace, name, isConditional, unique, global, fields, where };
 }
 
 function expectIndex(tokens: TokenStream): void {

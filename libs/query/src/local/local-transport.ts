@@ -4,6 +4,7 @@ import {
   EMPTY_BYTES,
   equalBytes,
   type KeyInterval,
+  type KeyspaceId,
   keySuccessor,
   type RangeId,
   utf8,
@@ -96,7 +97,7 @@ export function createLocalTransport(rows: LocalRows, clock: Clock, deadlineMs: 
       );
     },
     parts: (_, start, end): readonly RangePart[] => [
-      { start, end, range: 0 as RangeId, generation: 0, leader: 0 },
+      { start, end, range: 0 as RangeId, keyspaceId: 0 as KeyspaceId, generation: 0, leader: 0 },
     ],
     whenReady: unsupported,
     connectAll: unsupported,

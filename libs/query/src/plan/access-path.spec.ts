@@ -52,9 +52,10 @@ describe('for a caller with some of the keys', () => {
   it.each([
     ["WHERE email = 'u76@x'", 'index index-0 (email)'],
     ["WHERE city = 'c3' AND age IN (3, 23)", 'index index-1 (city, age), 2 ranges'],
-    // The entries of one city are sorted by age, so those of other callers are between them.
-    ["WHERE city = 'c3'", 'key range'],
-    ['ORDER BY age LIMIT 1', 'key range'],
+    ["WHERE city = 'c3'", 'index index-1 (city, age)'],
+    ['WHERE age BETWEEN 3 AND 5', 'index index-2 (age)'],
+    ['ORDER BY age LIMIT 1', 'index index-2 (age)'],
+    ["WHERE key = 'a/4' AND age > 3", 'key range'],
   ])('%s: %s', (condition, step) => {
     expect(accessOf(condition, keys)).toBe(step);
   });

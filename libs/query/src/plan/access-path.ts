@@ -2,7 +2,7 @@ import type { Expression } from '../language/ast.ts';
 import { listConjuncts } from '../language/operands.ts';
 import { deriveConstraints } from './constraints.ts';
 import { ENTRY_COST, keySortCost, ROW_LOOKUP_COST, singlePaths, SORT_COST } from './single-paths.ts';
-import { UNKNOWN } from './statistics.ts';
+import { UNKNOWN, UNKNOWN_ENTRIES } from './statistics.ts';
 import type {
   PlanningContext,
   Estimated,
@@ -49,7 +49,7 @@ export function keyAccess(wanted: Wanted): KeyPath {
 
 /** For a caller with access to some keys only, the choice must not depend on other rows. */
 function withoutStatistics({ indexes }: PlanningContext): PlanningContext {
-  return { rows: UNKNOWN, indexes: indexes.map((index) => ({ ...index, statistics: UNKNOWN })) };
+  return { rows: UNKNOWN, indexes: indexes.map((index) => ({ ...index, statistics: UNKNOWN_ENTRIES })) };
 }
 
 /** A unique name for each path of one statement. */

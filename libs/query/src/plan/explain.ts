@@ -1,7 +1,8 @@
 import { formatIndexExpression } from '@holdfast/index';
 import type { OrderItem } from '../language/ast.ts';
 import { formatExpression } from '../language/format-expression.ts';
-import type { AccessPath } from './path-types.ts';
+import type { GlobalIndex } from './global-path.ts';
+import type { AccessPath, UsableIndex } from './path-types.ts';
 import type { SelectPlan } from './select-plan.ts';
 
 /** A step of a plan and the steps that provide its input. */
@@ -27,7 +28,29 @@ export interface PlanStep {
  * @param hasEstimates false for a caller with access to some keys only, because statistics include all rows
  */
 export function explainPlan(plan: SelectPlan, access: AccessPath, hasEstimates: boolean): PlanStep {
-  let step = explainAccess(access, hasEstimates);
+  return explainAbove(plan, explainAccess(access, hasEstimates), 'order' in access && access.order.isWhole);
+}
+
+/** Describes a statement that asks only the ranges of the rows that a global or unique index has found. */
+export function explainGlobalPlan(plan: SelectPlan, index: GlobalIndex): PlanStep {
+  return explainAbove(plan, { step: 'rows by key', from: [explainGlobalIndex(index)] }, false);
+}
+
+/** @param found the number of its rows, for EXPLAIN ANALYZE */
+export function explainGlobalIndex(index: GlobalIndex, found?: number): PlanStep {
+  const step = { step: index.isUnique ? 'unique index' : 'global index', detail: formatIndex(index) };
+  return found === undefined
+    ? step
+    : { ...step, actual: { given: found, entries: found, rows: 0, bytes: 0, ms: 0 } };
+}
+
+function formatIndex({ name, fields }: Pick<UsableIndex, 'name' | 'fields'>): string {
+  return `${name} (${fields.map((field) => `${formatIndexExpression(field)}${field.descending ? ' DESC' : ''}`).join(', ')})`;
+}
+
+/** @param isInOrder the rows arrive in the order of the statement */
+function explainAbove(plan: SelectPlan, source: PlanStep, isInOrder: boolean): PlanStep {
+  let step = source;
   if (plan.where !== undefined) step = { step: 'filter', detail: formatExpression(plan.where), from: [step] };
   if (plan.kind === 'groups') {
     const { unnest, first, groupBy } = plan;
@@ -37,8 +60,8 @@ export function explainPlan(plan: SelectPlan, access: AccessPath, hasEstimates: 
     const detail = (first?.on ?? groupBy).map(formatExpression).join(', ') || 'all rows';
     return { step: first === undefined ? 'group' : 'first row of each', detail, from: [step] };
   }
-  const isSorted = plan.orderBy.length === 0 || ('order' in access && access.order.isWhole);
-  if (!isSorted) step = { step: 'sort', detail: plan.orderBy.map(formatItem).join(', '), from: [step] };
+  if (plan.orderBy.length > 0 && !isInOrder)
+    step = { step: 'sort', detail: plan.orderBy.map(formatItem).join(', '), from: [step] };
   if (plan.limit === undefined) return step;
   return { step: 'limit', detail: String(plan.limit + plan.offset), from: [step] };
 }
@@ -53,15 +76,12 @@ function explainAccess(access: AccessPath, hasEstimates: boolean): PlanStep {
       return { step, ...(access.order.reverse && { detail: 'backwards' }), ...estimate };
     }
     case 'index': {
-      const fields = access.index.fields
-        .map((field) => `${formatIndexExpression(field)}${field.descending ? ' DESC' : ''}`)
-        .join(', ');
       const notes = [
         ...(access.index.where === undefined ? [] : ['partial']),
         ...(access.spans.length > 1 ? [`${access.spans.length} ranges`] : []),
         ...(access.order.reverse ? ['backwards'] : []),
       ];
-      const detail = [`${access.index.name} (${fields})`, ...notes].join(', ');
+      const detail = [formatIndex(access.index), ...notes].join(', ');
       return { step: access.covering ? 'covering index' : 'index', detail, ...estimate };
     }
     case 'intersection':

@@ -45,6 +45,8 @@ export interface IndexPath extends Estimated {
   readonly order: ReadOrder;
   /** With NULLS FIRST or NULLS LAST against the order of the index: the spans in two parts, which are read one after the other. */
   readonly passes: readonly (readonly KeyInterval[])[] | undefined;
+  /** The spans also have entries of rows that do not exist for the caller: only those of rows with these keys count. */
+  readonly among: readonly KeyInterval[] | undefined;
   /** Whether the entries contain all fields of the statement. */
   readonly covering: boolean;
   /** Whether a row can have several entries in the spans. */

@@ -27,7 +27,7 @@ interface Lookup {
   readonly searched: readonly Expression[];
   /** The rest of the condition. */
   readonly where: Expression | undefined;
-  readonly refusal: (isRestricted: boolean) => QueryError;
+  readonly refusal: () => QueryError;
 }
 
 interface SelectPlanParts {

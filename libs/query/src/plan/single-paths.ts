@@ -113,20 +113,17 @@ function indexPaths(
     if (constraints.elements.has(formatElementsName(expression)))
       paths.push(indexPath(wanted, constraints, index, field, rowCount));
   }
-  return paths.filter((path) => path !== undefined);
+  return paths;
 }
 
-/**
- * @param element the field whose array elements are searched; undefined = whole values
- * @returns undefined when the path would read entries of rows that do not exist for the caller
- */
+/** @param element the field whose array elements are searched; undefined = whole values */
 function indexPath(
   wanted: Wanted,
   constraints: Constraints,
   index: UsableIndex,
   element: number | undefined,
   rowCount: number,
-): Unpriced<IndexPath> | undefined {
+): Unpriced<IndexPath> {
   const space = element === undefined ? VALUE_SPACE : elementSpace(element);
   let prefixes: readonly Uint8Array[] = [Uint8Array.of(space)];
   let spans: readonly KeyInterval[] | undefined;
@@ -158,7 +155,6 @@ function indexPath(
   }
   const ranges = spans ?? prefixes.map(entriesWithPrefix);
   const inside = isExact ? rangesInKeys(ranges, constraints.keys, index.fields) : undefined;
-  if (inside === undefined && wanted.keys !== undefined) return undefined;
   const found = (inside ?? ranges).toSorted((a, b) => compareStarts(a, b));
   const entries = estimateKeys(index.statistics, found, isExact ? index.fields.length : equalFields);
   const isOneStretch = prefixes.length === 1 && element === undefined;
@@ -180,6 +176,7 @@ function indexPath(
       order.sortedItems > 0
         ? splitAtNulls(found, wanted.orderBy[0], prefixes[0], index.fields[equalFields].descending)
         : undefined,
+    among: inside === undefined && wanted.keys !== undefined ? constraints.keys : undefined,
     covering,
     repeats: element !== undefined,
     prefix: isOneStretch ? prefixes[0] : undefined,

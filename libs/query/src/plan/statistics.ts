@@ -18,6 +18,9 @@ export const UNKNOWN: KeyStatistics = {
   perValue: Array.from({ length: INDEX_FIELDS_MAX }, () => 10),
 };
 
+/** The same for an index. An interval of its values, which is estimated as half of them, is assumed to fit into one page. */
+export const UNKNOWN_ENTRIES: KeyStatistics = { ...UNKNOWN, count: 1000 };
+
 /** Estimates the number of keys in the spans. @param equalFields fields of the index with a single value in each span */
 export function estimateKeys(
   { count, sample, perValue }: KeyStatistics,

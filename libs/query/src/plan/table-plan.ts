@@ -74,7 +74,7 @@ export function planTable(text: string, { steps }: JoinPlan, { table, values }: 
         lookup: {
           searched: equalities.map(({ searched }) => searched),
           where,
-          refusal: (isRestricted) => refuse(text, step, isRestricted),
+          refusal: () => refuse(text, step),
         },
       }
     : plan;
@@ -134,7 +134,7 @@ export function checkLookup(
   if (isServedBy(environment.indexes)) return;
   const statistics = { count: 0, sample: [], perValue: [] };
   const awaited = later.find((index) => isServedBy([{ ...index, statistics }]));
-  if (awaited === undefined) throw refusal(keys !== undefined);
+  if (awaited === undefined) throw refusal();
   const state = awaited.isReady ? 'was completed after the revision that it reads' : 'is being built';
   throw new IndexNotReadyError(
     `this join needs the index ${awaited.name} of ${plan.keyspace}, which ${state}`,
@@ -151,19 +151,15 @@ function readSameEntries(a: IndexPath, b: IndexPath): boolean {
   );
 }
 
-/** @param isRestricted the caller can read some keys only */
-function refuse(text: string, { at, keyspace, equalities }: KeyspaceStep, isRestricted: boolean): QueryError {
+function refuse(text: string, { at, keyspace, equalities }: KeyspaceStep): QueryError {
   const searched = equalities.map((equality) => equality.searched);
   const fields: IndexExpression[] = [];
   for (const field of searched.map(toIndexExpression))
     if (field !== undefined && isValidIndex([...fields, field])) fields.push(field);
-  const restriction = isRestricted
-    ? ' without further fields, because the token can read only some of its keys'
-    : '';
   const advice =
     fields.length === 0
       ? `no index can have ${searched.map((one) => formatExpression(one)).join(' or ')}; compare the key, or a field as it is or in LOWER, CASEFOLD or TRIM`
-      : `it needs a ready index on ${keyspace} (${fields.map((field) => formatField(field, keyspace)).join(', ')})${restriction}`;
+      : `it needs a ready index on ${keyspace} (${fields.map((field) => formatField(field, keyspace)).join(', ')})`;
   return new QueryError(text, at, `this join would read all of ${keyspace} for each row: ${advice}`);
 }
 

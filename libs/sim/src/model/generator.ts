@@ -342,7 +342,10 @@ export class Generator {
 
   #select(isPaged: boolean): Select {
     const { keyspace, key } = this.#key();
-    const field = this.#fieldTest();
+    const field: Predicate =
+      keyspace === 'users' && this.#chance(0.7)
+        ? { test: 'mail-equals', text: `m${this.#integer(1, 12)}` }
+        : this.#fieldTest();
     const bound = { test: this.#pick(['key-from', 'key-below'] as const), text: key };
     const either = { test: 'or', left: field, right: this.#fieldTest() } as const;
     const conditions = [

@@ -70,6 +70,7 @@ export function runModelSeed(seed: number, options: RunOptions = {}): Promise<Ru
     deadlineMs: randomPick(random, [1_000, 5_000]),
     rangeChangeMs: randomPick(random, [50, 150]),
     hasCoordination,
+    hasGlobalIndexes: seed % 3 === 0,
     hasLostNode: () =>
       cluster.servers.some(
         ({ out, rotten, rottenTables, wiped }) => out && (rotten || wiped || rottenTables.size > 0),

@@ -57,6 +57,8 @@ export interface ModelTestOptions {
   readonly isMixEven?: boolean | undefined;
   /** Further sessions use leases, locks, queues and rate limits. Default: true. */
   readonly hasCoordination?: boolean | undefined;
+  /** Most indexes are global, so most writes are transactions. Default: true. */
+  readonly hasGlobalIndexes?: boolean | undefined;
   /** Whether a node is lost for good. The final read of the leaderless keys is then left out, because it needs every replica. */
   readonly hasLostNode?: (() => boolean) | undefined;
   readonly mask?: Mask | undefined;
@@ -80,6 +82,8 @@ const FIRST_SPLITS = [
   ['docs', 'k120'],
   ['docs', 'k180'],
   ['users', ''],
+  ['users', 'k003'],
+  ['users', 'k006'],
   ['sessions', ''],
 ] as const;
 const RANGE_OPERATORS = 4;
@@ -141,7 +145,9 @@ export class ModelTest implements Workload {
       const settings = { defaultTtlMs: KEYSPACES[name].defaultTtlMs, retentionMs: RETENTION_MS };
       await this.#until(`${name} is created`, () => succeeds(client.keyspaces.create(name, settings, call)));
       for (const index of KEYSPACES[name].indexes.filter(({ permanent, unique }) => permanent || !unique)) {
-        await this.#until(`${index.name} is created`, () => succeeds(createIndex(client, name, index)));
+        await this.#until(`${index.name} is created`, () =>
+          succeeds(createIndex(client, name, index, this.#options.hasGlobalIndexes ?? true)),
+        );
       }
       await this.#until(`the indexes of ${name} are ready`, async () => {
         const indexes = await session.attempt(client.indexes.list(name, call));
@@ -203,7 +209,11 @@ export class ModelTest implements Workload {
       );
     }
     const pauseMsMax = (meanMs: number): number => (isMixEven ? thinkMs : 2 * meanMs);
-    this.#addWorker(client(0), pauseMsMax(INDEX_CHANGE_MS), (session) => (own) => changeIndex(session, own));
+    this.#addWorker(
+      client(0),
+      pauseMsMax(INDEX_CHANGE_MS),
+      (session) => (own) => changeIndex(session, own, this.#options.hasGlobalIndexes ?? true),
+    );
     this.#addWorker(
       client(1),
       pauseMsMax(KEYSPACE_CHANGE_MS),

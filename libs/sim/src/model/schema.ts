@@ -26,6 +26,8 @@ export interface IndexDefinition {
   /** Only if it is not unique: the index has these expressions instead of its fields, and only rows with this condition. */
   readonly computed?: { readonly expressions: readonly string[]; readonly where?: string };
   readonly unique: boolean;
+  /** In runs with global indexes, it is one. */
+  readonly mayBeGlobal?: boolean;
   /** The last field is in descending order. */
   readonly descending?: boolean;
   /** It exists for the whole run. The others are deleted and created at random. */
@@ -53,8 +55,23 @@ export const KEYSPACES: Readonly<Record<KeyspaceName, KeyspaceDefinition>> = {
     hotKeys: keys(8, 31),
     indexes: [
       { name: 'by-a', fields: ['a'], unique: false, permanent: true },
-      { name: 'by-b-a', fields: ['b', 'a'], unique: false, descending: true, permanent: false },
-      { name: 'by-tag', fields: ['tags'], unique: false, permanent: false },
+      {
+        name: 'by-a-desc',
+        fields: ['a'],
+        unique: false,
+        mayBeGlobal: true,
+        descending: true,
+        permanent: false,
+      },
+      {
+        name: 'by-b-a',
+        fields: ['b', 'a'],
+        unique: false,
+        mayBeGlobal: true,
+        descending: true,
+        permanent: false,
+      },
+      { name: 'by-tag', fields: ['tags'], unique: false, mayBeGlobal: true, permanent: false },
       {
         name: 'computed',
         fields: [],
@@ -79,7 +96,7 @@ export const KEYSPACES: Readonly<Record<KeyspaceName, KeyspaceDefinition>> = {
     keys: keys(6, 1, 's/'),
     hotKeys: keys(3, 2, 's/'),
     defaultTtlMs: 1_500,
-    indexes: [{ name: 'by-a', fields: ['a'], unique: false, permanent: false }],
+    indexes: [{ name: 'by-a', fields: ['a'], unique: false, mayBeGlobal: true, permanent: false }],
   },
 };
 

@@ -9,7 +9,7 @@ export interface TestClock {
   sleep(ms: number): Promise<void>;
 }
 
-export type TestClientOptions = Pick<ClientOptions, 'exactlyOnce' | 'observer'>;
+export type TestClientOptions = Pick<ClientOptions, 'exactlyOnce' | 'observer' | 'zone'>;
 
 /**
  * What workloads and the run loop need from a cluster. `SimulatedCluster` implements it with simulated machines, and

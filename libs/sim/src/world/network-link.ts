@@ -41,6 +41,8 @@ export class Link {
   drops = 0;
   /** Bytes per millisecond. */
   bandwidth: number;
+  /** Bytes of one connection in kernel buffers and in the network, above which `write` queues. */
+  windowBytes = 256 * 1024;
 
   constructor(from: string, to: string, scheduler: Scheduler, random: Random, latency: LatencyModel) {
     this.from = from;

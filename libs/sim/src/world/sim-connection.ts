@@ -11,8 +11,6 @@ import type { Incarnation } from './incarnation.ts';
 import type { Link, LinkUser } from './network-link.ts';
 import { Phase, type Scheduler } from './scheduler.ts';
 
-/** Bytes in flight (kernel buffers and network) above which `write` queues. */
-const WINDOW_BYTES = 256 * 1024;
 /** `write` returns false while more than this is queued. */
 const HIGH_WATER_BYTES = 64 * 1024;
 /** `onDrain` follows when the queue has fallen to this. */
@@ -205,7 +203,7 @@ export class SimConnection implements Connection, LinkUser {
     const peer = this.#peer;
     if (peer === undefined || this.#state === 'connecting' || this.#state === 'closed') return;
     const now = this.#context.scheduler.nowUs;
-    while (this.#queue.length > 0 && this.#bytesInFlight < WINDOW_BYTES) {
+    while (this.#queue.length > 0 && this.#bytesInFlight < this.#out.windowBytes) {
       const bytes = this.#queue.shift()!;
       this.#bytesQueued -= bytes.length;
       this.#bytesInFlight += bytes.length;

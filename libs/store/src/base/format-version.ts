@@ -18,6 +18,8 @@ export const DOCUMENTS_VERSION: CommandVersion = 3;
 export const INDEX_MARKS_VERSION: CommandVersion = 5;
 /** From this version, a range remembers the highest id of a dropped index. */
 export const DROPPED_INDEXES_VERSION: CommandVersion = 5;
+/** From this version, an index can be global. */
+export const GLOBAL_INDEXES_VERSION: CommandVersion = 5;
 /** From this version, increments round their sums as SQL does. */
 export const ROUNDED_SUMS_VERSION: CommandVersion = 5;
 

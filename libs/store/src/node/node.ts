@@ -215,13 +215,8 @@ export class Node {
       return leader === context.self.nodeId || (leader !== 0 && peers.connected(leader));
     });
     const records = new PlacementRecords(context.tree);
-    const catalog = new Catalog(
-      context,
-      ranges,
-      memberList,
-      retention,
-      records,
-      (node) => liveness.getHealth(node).verdict === 'dead',
+    const catalog = new Catalog(context, ranges, memberList, retention, records, (node) =>
+      liveness.isDead(node),
     );
     const transactions = new Transactions(context, ranges, peers, diskSpace, records);
     const rangeIds = new RangeIds(context, ranges, peers, memberList);

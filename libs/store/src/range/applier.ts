@@ -91,6 +91,8 @@ export class Applier {
   #isVoter: boolean;
   #applied: AppliedMark;
   #baseRevision: number;
+  /** The revision of the last command with operations that this process has applied. Commands that only close one do not count. */
+  writtenRevision = 0;
   /** The last revision of {@link close} whose index is applied, and a later one that waits for its index. */
   #closed = 0;
   #closing = { revision: 0, index: 0 };
@@ -585,6 +587,7 @@ export class Applier {
       this.#clock.time.observe(mark.timeMs);
       effect = effectOf(command, before, this.locks.held.size > 0);
       isMergeStep = command.isMergeStep;
+      if (command.ops > 0) this.writtenRevision = mark.revision;
       return this.#stateMachine.apply(command, mark, outcomes, effect);
     };
     const done = (): void => {

@@ -59,7 +59,7 @@ export class ClosedRevisions implements Service {
     const { life } = this.#context;
     if (++this.#ticks <= this.#pauseTicks || this.#isClosing || !life.isServing) return;
     // A write becomes visible to weak reads of several ranges when the others have closed its revision.
-    const hasWrites = this.#ranges.due.some(({ applied }) => applied.revision > this.#closed);
+    const hasWrites = this.#ranges.due.some(({ applier }) => applier.writtenRevision > this.#closed);
     if (!hasWrites && this.#ticks < IDLE_TICKS) return;
     this.#ticks = 0;
     this.#isClosing = true;
@@ -72,7 +72,9 @@ export class ClosedRevisions implements Service {
   async #closeAll(): Promise<void> {
     const led = [...this.#ranges.values()].filter(({ isLeader }) => isLeader);
     this.#pauseTicks = Math.min(PAUSE_TICKS_MAX, Math.floor(led.length / RANGES_PER_TICK));
-    const revision = this.#context.hybridClock.now();
+    const { hybridClock } = this.#context;
+    // Watches follow the clock, so it is not moved for nothing.
+    const revision = led.length === 0 ? hybridClock.read() : hybridClock.now();
     // The others had writes or an election in progress, and are tried again.
     if ((await this.close(led, revision)) === led.length) this.#closed = revision;
   }

@@ -230,6 +230,7 @@ class IndexInfo:
     name: str
     fields: list[dict[str, str]]
     unique: bool
+    is_global: bool
     where: str | None
     state: Literal["building", "ready", "dropping", "failed"]
     reason: str | None

@@ -29,6 +29,7 @@ const defined = named.extend({
     .max(FIELDS_MAX)
     .describe('Paths into the documents.'),
   unique: z.boolean().optional().describe('No two rows have the same values.'),
+  global: z.boolean().optional().describe('A query for few rows asks only their ranges.'),
   where: z.string().min(1).max(CONDITION_CHARS_MAX).optional().describe('The condition of a partial index.'),
 });
 
@@ -60,8 +61,8 @@ export function indexKinds({
     description: 'Makes an index and waits until queries use it.',
     parameters: defined,
     async run(context) {
-      const { index, fields, unique, where } = context.parameters;
-      await indexes.create(keyspaceReference(context.parameters), index, fields, { unique, where });
+      const { index, fields, unique, global, where } = context.parameters;
+      await indexes.create(keyspaceReference(context.parameters), index, fields, { unique, global, where });
       return { rows: (await untilReady(indexes, context)).rows };
     },
   };

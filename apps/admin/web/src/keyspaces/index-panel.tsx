@@ -18,6 +18,7 @@ interface Index {
   readonly fields: readonly { readonly path: string; readonly order: 'asc' | 'desc' }[];
   readonly where?: string;
   readonly unique: boolean;
+  readonly global: boolean;
   readonly state: 'building' | 'ready' | 'dropping' | 'failed';
   readonly reason?: string;
   readonly rows: number;
@@ -61,9 +62,9 @@ export function IndexPanel({ keyspace }: { readonly keyspace: string }) {
   );
 }
 
-function toDefinition({ fields, unique, where }: Index): string {
+function toDefinition({ fields, unique, global, where }: Index): string {
   const paths = fields.map(({ path, order }) => (order === 'desc' ? `${path} DESC` : path));
-  return `${unique ? 'UNIQUE ' : ''}(${paths.join(', ')})${where === undefined ? '' : ` WHERE ${where}`}`;
+  return `${unique ? 'UNIQUE ' : ''}(${paths.join(', ')})${global ? ' GLOBAL' : ''}${where === undefined ? '' : ` WHERE ${where}`}`;
 }
 
 function IndexState({ state, reason, rows, ranges, ranges_ready: ready }: Index) {
@@ -146,6 +147,7 @@ function CreateIndex({ keyspace }: { readonly keyspace: string }) {
         body: {
           fields: values.all('path').map((path, i) => ({ path, order: values.all('order')[i] })),
           unique: values.isChecked('unique'),
+          global: values.isChecked('global') || undefined,
           where: values.text('where'),
         },
       })}
@@ -179,6 +181,11 @@ function IndexFields({ keyspace }: { readonly keyspace: string }) {
         label="Unique"
         name="unique"
         hint="Rejects writes that would duplicate a value. The build fails if there are duplicates already."
+      />
+      <Choice
+        label="Global"
+        name="global"
+        hint="A query for few rows asks only their ranges. Writes that change the fields take longer."
       />
       <Field
         label="Condition"

@@ -83,13 +83,13 @@ export class IndexController {
     responses: { ...WRITE_PROBLEMS, 200: success('The index.', ref('Index')) },
   })
   async create(
-    @JsonBody(newIndexSchema, BODY) { fields, unique, where }: z.output<typeof newIndexSchema>,
+    @JsonBody(newIndexSchema, BODY) { fields, unique, global, where }: z.output<typeof newIndexSchema>,
     @Req() request: FastifyRequest,
     @Store() client: CallerClient,
     @Param('keyspace') keyspace: string,
     @Param('name') name: string,
   ): Promise<Described> {
-    const options = { deadlineMs: readDeadline(request), unique, where };
+    const options = { deadlineMs: readDeadline(request), unique, global, where };
     return runOnce(
       request,
       async () => indexJson(await client.indexes.create(keyspace, name, fields, options)),

@@ -19,6 +19,12 @@ export const newIndexSchema = z.strictObject({
     .boolean()
     .optional()
     .describe('No two rows have the same values. The build fails when some do. Default: false.'),
+  global: z
+    .boolean()
+    .optional()
+    .describe(
+      'A query for few rows asks only their ranges, and a write that changes the fields is a transaction. Not together with `unique`. Default: false.',
+    ),
   where: z
     .string()
     .min(1)
@@ -33,6 +39,7 @@ export const indexSchema = z.object({
   fields: z.array(z.object({ path: z.string(), order: z.enum(['asc', 'desc']) })),
   where: z.string().optional().describe('The condition of a partial index.'),
   unique: z.boolean().describe('No two rows have the same values.'),
+  global: z.boolean().describe('Its entries are also sorted in ranges of their own.'),
   state: z
     .enum(['building', 'ready', 'dropping', 'failed'])
     .describe('`building`: writes keep it, queries do not use it yet.'),

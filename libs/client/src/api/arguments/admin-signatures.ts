@@ -82,7 +82,7 @@ function describeIndexes(keyspace: Rule): Signatures<Indexes> {
       keyspace,
       name: unicode,
       fields: arrayOf(stringOr(unicode, object({ path: unicode, order: oneOf('asc', 'desc') }, 'path'))),
-      options: options<NewIndexOptions>({ ...CALL, unique: boolean, where: unicode }),
+      options: options<NewIndexOptions>({ ...CALL, unique: boolean, global: boolean, where: unicode }),
     }),
     list: rejects({ keyspace, options: callOptions }),
     describe: ofIndex,

@@ -149,6 +149,7 @@ const OPERATIONS: Readonly<Record<OpKind, Rule>> = {
     keysOnly: boolean,
     countOnly: boolean,
     pinned: boolean,
+    isOfIndex: boolean,
   }),
   [OpKind.put]: ofKind<PutOperation>({
     ...KEY_WRITE,

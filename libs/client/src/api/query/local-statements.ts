@@ -28,7 +28,7 @@ export function createLocalRunner(host: StatementHost): StatementRunner {
       if (rows === undefined || request.cursor === undefined)
         rows = new TransactionRows(host, usesColumn(request.text, request.parameters, 'expires_at'));
       const transport = createLocalTransport(rows, clock, deadlineMs);
-      const page = await new QueryCoordinator(transport, clock, rows.buffer).page(request);
+      const page = await new QueryCoordinator(transport, clock, { buffer: rows.buffer }).page(request);
       // Changes get their revision at the commit. That of the snapshot would name a state without them.
       return page.changes === undefined ? page : { ...page, revision: 0 as Revision };
     },

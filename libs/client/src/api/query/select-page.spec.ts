@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, type RangeId, revision, utf8 } from '@holdfast/io';
+import { EMPTY_BYTES, type KeyspaceId, type RangeId, revision, utf8 } from '@holdfast/io';
 import {
   decodeQueryRequest,
   encodePageAnswer,
@@ -18,6 +18,7 @@ function rangesWith(keys: readonly string[], rowsOf: () => number): Transport {
     start,
     end,
     range: range as RangeId,
+    keyspaceId: 0 as KeyspaceId,
     generation: 1,
     leader: 0,
   });

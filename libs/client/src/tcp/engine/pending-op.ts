@@ -262,7 +262,7 @@ export class PendingOp
     this.afterRevision = operation.afterRevision ?? 0;
     this.expirations = 0;
     this.mapRequests = 0;
-    this.linearizableMap = 'unneeded';
+    this.linearizableMap = operation.isOfIndex === true ? 'received' : 'unneeded';
     this.wantsMap = false;
     this.lastError = '';
   }

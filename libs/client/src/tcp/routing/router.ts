@@ -228,18 +228,23 @@ export class Router {
   }
 
   /** The parts of `[start, end)` by range, in order; undefined when the map does not contain all of them. */
-  parts(keyspace: string | KeyspaceId, start: Uint8Array, end: Uint8Array): readonly RangePart[] | undefined {
+  parts(
+    keyspace: string | KeyspaceId,
+    start: Uint8Array,
+    end: Uint8Array,
+    countMax: number = Number.POSITIVE_INFINITY,
+  ): readonly RangePart[] | undefined {
     const map = this.#map;
     const id = map?.keyspace(keyspace)?.keyspaceId;
     if (map === undefined || id === undefined) return undefined;
     const parts: RangePart[] = [];
-    for (let from: Uint8Array | undefined = start; from !== undefined;) {
+    for (let from: Uint8Array | undefined = start; from !== undefined && parts.length < countMax;) {
       const route = this.#routes[map.find(id, from)];
       if (route === undefined) return undefined;
       const { range, leader } = route;
       const clip = clipScan(range, id, from, end, false);
       const { rangeId, generation } = range;
-      parts.push({ start: clip.start, end: clip.end, range: rangeId, generation, leader });
+      parts.push({ start: clip.start, end: clip.end, keyspaceId: id, range: rangeId, generation, leader });
       from = clip.next;
     }
     return parts;

@@ -90,19 +90,25 @@ async function follow({ clock }: Session, holds: () => Promise<boolean>): Promis
 export function createIndex(
   client: Client,
   keyspace: KeyspaceName,
-  { name, fields, computed, unique, descending }: IndexDefinition,
+  { name, fields, computed, unique, mayBeGlobal = false, descending }: IndexDefinition,
+  hasGlobalIndexes: boolean,
 ): Promise<unknown> {
   const options = fields.map((path, i): IndexFieldOption =>
     descending === true && i === fields.length - 1 ? { path, order: 'desc' } : path,
   );
   return client.indexes.create(keyspace, name, computed?.expressions ?? options, {
     unique,
+    global: mayBeGlobal && hasGlobalIndexes,
     where: computed?.where,
   });
 }
 
 /** Creates, rebuilds, verifies or deletes an index. A permanent one must never fail or disappear. */
-export async function changeIndex(session: Session, random: Random): Promise<void> {
+export async function changeIndex(
+  session: Session,
+  random: Random,
+  hasGlobalIndexes: boolean,
+): Promise<void> {
   const { client, clock, call } = session;
   const keyspace = randomPick(random, ['docs', 'docs', 'users', 'users', 'sessions'] as const);
   const index = randomPick(random, KEYSPACES[keyspace].indexes);
@@ -126,7 +132,7 @@ export async function changeIndex(session: Session, random: Random): Promise<voi
     if (info !== undefined && !permanent && randomChance(random, 0.4))
       return client.indexes.delete(keyspace, name, call);
     await (info === undefined
-      ? createIndex(client, keyspace, index)
+      ? createIndex(client, keyspace, index, hasGlobalIndexes)
       : client.indexes.rebuild(keyspace, name, call));
     // Otherwise, builds would never overlap each other.
     if (randomChance(random, 0.6)) {

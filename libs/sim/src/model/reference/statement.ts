@@ -7,7 +7,10 @@ import type { Snapshot } from './versioned-map.ts';
 export type Predicate =
   | { readonly test: 'a-between'; readonly low: number; readonly high: number }
   | { readonly test: 'a-in'; readonly values: readonly number[] }
-  | { readonly test: 'b-equals' | 'has-tag' | 'key-from' | 'key-below'; readonly text: string }
+  | {
+      readonly test: 'b-equals' | 'mail-equals' | 'has-tag' | 'key-from' | 'key-below';
+      readonly text: string;
+    }
   | { readonly test: 'and' | 'or'; readonly left: Predicate; readonly right: Predicate };
 
 type Projection =
@@ -101,6 +104,8 @@ function predicateToSql(predicate: Predicate, parameters: unknown[]): string {
       return `a IN ${bind(predicate.values)}`;
     case 'b-equals':
       return `b = ${bind(predicate.text)}`;
+    case 'mail-equals':
+      return `mail = ${bind(predicate.text)}`;
     case 'has-tag':
       return `${bind(predicate.text)} IN tags`;
     case 'key-from':
@@ -117,7 +122,7 @@ function predicateToSql(predicate: Predicate, parameters: unknown[]): string {
 
 export function matches(predicate: Predicate | undefined, key: string, value: Value): boolean {
   if (predicate === undefined) return true;
-  const { a = Number.NaN, b, tags = [] } = fields(value);
+  const { a = Number.NaN, b, mail, tags = [] } = fields(value);
   switch (predicate.test) {
     case 'a-between':
       return a >= predicate.low && a <= predicate.high;
@@ -125,6 +130,8 @@ export function matches(predicate: Predicate | undefined, key: string, value: Va
       return predicate.values.includes(a);
     case 'b-equals':
       return b === predicate.text;
+    case 'mail-equals':
+      return mail === predicate.text;
     case 'has-tag':
       return tags.includes(predicate.text);
     case 'key-from':

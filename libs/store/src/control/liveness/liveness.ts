@@ -40,6 +40,9 @@ export class Liveness implements Service {
   /** When a member was added, monotonic milliseconds. */
   readonly #sinceMs = new Map<NodeId, number>();
 
+  /** Measured once per tick, because that visits every range. */
+  #ownFacts: NodeFacts | undefined;
+
   constructor(
     context: Pick<NodeContext, 'clock' | 'kernels' | 'observer' | 'random' | 'self'>,
     memberList: Pick<MemberList, 'revision' | 'members' | 'knows'>,
@@ -57,9 +60,17 @@ export class Liveness implements Service {
     });
   }
 
+  /** Cheaper than {@link getHealth}. */
+  isDead(node: NodeId): boolean {
+    if (node === this.#context.self.nodeId) return false;
+    const member = this.#gossip.member(node);
+    return member === undefined ? !this.#peers.connected(node) : member.verdict === 'dead';
+  }
+
   getHealth(node: NodeId): MemberHealth {
     const nowMs = this.#context.clock.monotonicMs();
-    if (node === this.#context.self.nodeId) return { verdict: 'alive', forMs: nowMs, facts: this.#measure() };
+    if (node === this.#context.self.nodeId)
+      return { verdict: 'alive', forMs: nowMs, facts: (this.#ownFacts ??= this.#measure()) };
     const member = this.#gossip.member(node);
     if (member !== undefined) {
       const { verdict, sinceMs, facts } = member;
@@ -70,6 +81,7 @@ export class Liveness implements Service {
   }
 
   tick(): void {
+    this.#ownFacts = undefined;
     const nowMs = this.#context.clock.monotonicMs();
     if (this.#memberList.revision !== this.#revision) this.#follow(nowMs);
     if (nowMs >= this.#factsDueMs) this.#checkFacts(nowMs);

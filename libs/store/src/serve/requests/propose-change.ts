@@ -1,10 +1,19 @@
 import { EMPTY_BYTES } from '@holdfast/io';
 import { isPlainIndex } from '@holdfast/index';
-import { INDEX_MARKS_VERSION, DOCUMENTS_VERSION } from '../../base/format-version.ts';
+import { INDEX_MARKS_VERSION, DOCUMENTS_VERSION, GLOBAL_INDEXES_VERSION } from '../../base/format-version.ts';
 import { MutationKind } from '../../log/commands/command.ts';
 import type { PendingWrite, WriteProposer } from './write-proposer.ts';
-import { encodeIndexChange, requestedChange } from '../../range/state/indexes/index-change.ts';
+import {
+  encodeIndexChange,
+  type IndexChange,
+  requestedChange,
+} from '../../range/state/indexes/index-change.ts';
 import { RANGE_INDEXES_MAX } from '../../range/state/indexes/range-index.ts';
+
+function requiredVersion(index: IndexChange & { readonly kind: 'define' }): number {
+  if (index.isGlobal === true) return GLOBAL_INDEXES_VERSION;
+  return isPlainIndex(index) ? 0 : DOCUMENTS_VERSION;
+}
 
 /** Proposes to create or drop an index in one range, for a client. */
 export function proposeIndexChange(writes: WriteProposer, write: PendingWrite): void {
@@ -20,13 +29,9 @@ export function proposeIndexChange(writes: WriteProposer, write: PendingWrite): 
   ) {
     // Replicas check the limits of later commands themselves.
     call.refuse(op, 'HF_INDEX_INVALID', { detail: `a range has at most ${RANGE_INDEXES_MAX} indexes` });
-  } else if (
-    change.kind === 'define' &&
-    !isPlainIndex(change) &&
-    replica.proposals.version < DOCUMENTS_VERSION
-  ) {
+  } else if (change.kind === 'define' && replica.proposals.version < requiredVersion(change)) {
     // Not HF_INDEX_INVALID, which would fail the index for good: the range can be about to change its version.
-    const detail = `indexes with expressions or a condition need version ${DOCUMENTS_VERSION}, which a range does not have yet`;
+    const detail = `such an index needs version ${requiredVersion(change)}, which a range does not have yet`;
     call.refuse(op, 'HF_UNSUPPORTED', { detail });
   } else {
     const command = replica.mutation(waiter, op, 1, true);

@@ -76,7 +76,7 @@ export function proposeRestoredRows(writes: WriteProposer, write: PendingWrite):
     return;
   }
   if ((value[0] & RestoreFlag.keepRevisions) === 0 && replica.unique?.has(keyspace) === true) {
-    const detail = 'rows of a keyspace with a unique index are written one by one';
+    const detail = 'rows of a keyspace with a unique or global index are written one by one';
     call.refuse(op, 'HF_UNSUPPORTED', { detail });
     return;
   }

@@ -145,7 +145,7 @@ export class ReadExecutor implements ReadServer {
       return;
     }
     if (atRevision && this.#servesJointly(call, op, replica)) return;
-    if (atRevision && revision === 0 && !hasClocks && showsOtherRanges(reader, op, replica)) {
+    if (atRevision && revision === 0 && !hasClocks && this.#showsOtherRanges(call, op, replica)) {
       void this.#readIndex.observeClocks().then(() => this.#executeLater(call, op, replica));
       return;
     }
@@ -159,6 +159,13 @@ export class ReadExecutor implements ReadServer {
     round.pin(now);
     if (isScan && revision === 0 && reachesNextRange(reader, op, replica))
       this.#confirmed.begin(reader, op, replica, now);
+  }
+
+  #showsOtherRanges({ reader }: DataCall, op: number, replica: Replica): boolean {
+    // The keyspace of an index has no record. The rows that it names are read at the same revision.
+    const isOfIndex =
+      reader.kind(op) === OpKind.scan && this.#catalog.nameFreedAt(reader.keyspaceId(op)) === undefined;
+    return isOfIndex || showsOtherRanges(reader, op, replica);
   }
 
   /** A later page of a listing, whose range may have been confirmed together with the first one. */

@@ -47,7 +47,7 @@ import { addPut, refusesTtl, findWriteKind } from './write-kinds.ts';
 import { RETRY_AFTER_MS } from './write-waiter.ts';
 import type { Deletion, PendingWrite, WriteProposer } from './write-proposer.ts';
 
-const INDEX_RULES = `in unique indexes, a write adds at most ${CLAIMS_MAX} values; ${TRANSACTION_INDEX_RULE}`;
+const INDEX_RULES = `in unique and global indexes, a write adds at most ${CLAIMS_MAX} values; ${TRANSACTION_INDEX_RULE}`;
 
 /** Adds writes of calls to the next commands of their ranges. */
 export class WriteExecutor implements WriteProposer {

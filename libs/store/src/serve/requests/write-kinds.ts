@@ -221,7 +221,7 @@ function proposeSteps(writes: WriteProposer, write: PendingWrite, transaction: T
     !rangeContains(descriptor, keyspace, key);
   const isUnique = unique !== undefined && steps.some(({ keyspace }) => unique.has(keyspace));
   if (isUnique && steps.some((step) => unique.forbids(step))) {
-    const detail = 'keys with their revision cannot be in a keyspace with a unique index';
+    const detail = 'keys with their revision cannot be in a keyspace with a unique or global index';
     writes.refuseByLimit(write, { code: 'HF_UNSUPPORTED', detail });
     return;
   }

@@ -1,7 +1,7 @@
 """The administration of keyspaces and indexes."""
 
 from collections.abc import Mapping, Sequence
-from typing import Unpack
+from typing import Any, Unpack
 
 from .. import _shapes as shapes
 from .._errors import HoldfastError
@@ -58,6 +58,14 @@ class AsyncKeyspaces:
         )
 
 
+def _definition(index: IndexInfo) -> object:
+    return (index.fields, index.unique, index.is_global, index.where)
+
+
+def _index_info(members: dict[str, Any]) -> IndexInfo:
+    return from_json(IndexInfo, {**members, "is_global": members.get("global", False)})
+
+
 class AsyncIndexes:
     def __init__(self, transport: AsyncTransport) -> None:
         self._transport = transport
@@ -69,6 +77,7 @@ class AsyncIndexes:
         fields: Sequence[str | Mapping[str, str]],
         *,
         unique: bool = False,
+        is_global: bool = False,
         where: str | None = None,
         **options: Unpack[CallOptions],
     ) -> IndexInfo:
@@ -77,15 +86,15 @@ class AsyncIndexes:
         A field is a path, or `{"path": ..., "order": "desc"}`. Existing rows are indexed in the background.
         """
         path = resource_path(keyspace, "indexes", name)
-        body = present(fields=fields, unique=unique, where=where)
+        body = present(fields=fields, unique=unique, where=where, **{"global": is_global or None})
         request = Request("PUT", path, "repeatable", given(options, CallOptions), body=body, recognizes_copies=True)
-        return from_json(IndexInfo, (await self._transport.send(request, shapes.INDEX)).json)
+        return _index_info((await self._transport.send(request, shapes.INDEX)).json)
 
     async def describe(self, keyspace: str, name: str, **options: Unpack[CallOptions]) -> IndexInfo:
         """Raises `HF_INDEX_NOT_FOUND` if there is no such index."""
         path = resource_path(keyspace, "indexes", name)
         request = Request("GET", path, "read", given(options, CallOptions), {"settings": True})
-        return from_json(IndexInfo, (await self._transport.send(request, shapes.INDEX)).json)
+        return _index_info((await self._transport.send(request, shapes.INDEX)).json)
 
     async def wait_until_ready(self, keyspace: str, name: str, *, wait_ms: int = 60_000) -> IndexInfo:
         """Waits for the build. Raises `HF_INDEX_INVALID` if it fails, and `HF_TIMEOUT` after `wait_ms`.
@@ -99,7 +108,7 @@ class AsyncIndexes:
                 raise HoldfastError("HF_TIMEOUT", f"the index {name} is still being built", retryable=True)
             await self._transport.closed.wait(_INDEX_POLL_MS)
             index = await self.describe(keyspace, name)
-            if (index.fields, index.unique, index.where) != (first.fields, first.unique, first.where):
+            if _definition(index) != _definition(first):
                 raise HoldfastError("HF_INDEX_NOT_FOUND", f"another request has replaced the index {name}")
         if index.state != "ready":
             raise HoldfastError(
@@ -110,7 +119,7 @@ class AsyncIndexes:
     async def list(self, keyspace: str, **options: Unpack[CallOptions]) -> Sequence[IndexInfo]:
         request = Request("GET", resource_path(keyspace, "indexes"), "read", given(options, CallOptions))
         return [
-            from_json(IndexInfo, index)
+            _index_info(index)
             for index in (await self._transport.send(request, shapes.INDEXES)).json["indexes"]
         ]
 

@@ -2,7 +2,7 @@
 """The administration of keyspaces and indexes."""
 
 from collections.abc import Mapping, Sequence
-from typing import Unpack
+from typing import Any, Unpack
 
 from .. import _shapes as shapes
 from .._errors import HoldfastError
@@ -25,7 +25,7 @@ class Keyspaces:
         body = {"name": name} | {
             option: value for option, value in options.items() if option != "deadline_ms"
         }
-        request = Request("POST", "/v1/keyspaces", "repeatable", options, body=body)
+        request = Request("POST", "/v1/keyspaces", "repeatable", options, body=body, recognizes_copies=True)
         return from_json(KeyspaceInfo, (self._transport.send(request, shapes.KEYSPACE)).json)
 
     def describe(self, name: str, **options: Unpack[CallOptions]) -> KeyspaceInfo | None:
@@ -54,9 +54,24 @@ class Keyspaces:
         """Deletes a keyspace with its keys, indexes, locks and queues."""
         checked = given(options, CallOptions)
         self._transport.send(
-            Request("DELETE", resource_path(name), "unrepeatable", checked, {"confirm": name}),
+            Request(
+                "DELETE",
+                resource_path(name),
+                "unrepeatable",
+                checked,
+                {"confirm": name},
+                recognizes_copies=True,
+            ),
             shapes.KEYSPACE,
         )
+
+
+def _definition(index: IndexInfo) -> object:
+    return (index.fields, index.unique, index.is_global, index.where)
+
+
+def _index_info(members: dict[str, Any]) -> IndexInfo:
+    return from_json(IndexInfo, {**members, "is_global": members.get("global", False)})
 
 
 class Indexes:
@@ -70,6 +85,7 @@ class Indexes:
         fields: Sequence[str | Mapping[str, str]],
         *,
         unique: bool = False,
+        is_global: bool = False,
         where: str | None = None,
         **options: Unpack[CallOptions],
     ) -> IndexInfo:
@@ -78,15 +94,17 @@ class Indexes:
         A field is a path, or `{"path": ..., "order": "desc"}`. Existing rows are indexed in the background.
         """
         path = resource_path(keyspace, "indexes", name)
-        body = present(fields=fields, unique=unique, where=where)
-        request = Request("PUT", path, "repeatable", given(options, CallOptions), body=body)
-        return from_json(IndexInfo, (self._transport.send(request, shapes.INDEX)).json)
+        body = present(fields=fields, unique=unique, where=where, **{"global": is_global or None})
+        request = Request(
+            "PUT", path, "repeatable", given(options, CallOptions), body=body, recognizes_copies=True
+        )
+        return _index_info((self._transport.send(request, shapes.INDEX)).json)
 
     def describe(self, keyspace: str, name: str, **options: Unpack[CallOptions]) -> IndexInfo:
         """Raises `HF_INDEX_NOT_FOUND` if there is no such index."""
         path = resource_path(keyspace, "indexes", name)
         request = Request("GET", path, "read", given(options, CallOptions), {"settings": True})
-        return from_json(IndexInfo, (self._transport.send(request, shapes.INDEX)).json)
+        return _index_info((self._transport.send(request, shapes.INDEX)).json)
 
     def wait_until_ready(self, keyspace: str, name: str, *, wait_ms: int = 60_000) -> IndexInfo:
         """Waits for the build. Raises `HF_INDEX_INVALID` if it fails, and `HF_TIMEOUT` after `wait_ms`.
@@ -100,7 +118,7 @@ class Indexes:
                 raise HoldfastError("HF_TIMEOUT", f"the index {name} is still being built", retryable=True)
             self._transport.closed.wait(_INDEX_POLL_MS)
             index = self.describe(keyspace, name)
-            if (index.fields, index.unique, index.where) != (first.fields, first.unique, first.where):
+            if _definition(index) != _definition(first):
                 raise HoldfastError("HF_INDEX_NOT_FOUND", f"another request has replaced the index {name}")
         if index.state != "ready":
             raise HoldfastError(
@@ -111,13 +129,19 @@ class Indexes:
     def list(self, keyspace: str, **options: Unpack[CallOptions]) -> Sequence[IndexInfo]:
         request = Request("GET", resource_path(keyspace, "indexes"), "read", given(options, CallOptions))
         return [
-            from_json(IndexInfo, index)
-            for index in (self._transport.send(request, shapes.INDEXES)).json["indexes"]
+            _index_info(index) for index in (self._transport.send(request, shapes.INDEXES)).json["indexes"]
         ]
 
     def delete(self, keyspace: str, name: str, **options: Unpack[CallOptions]) -> None:
         path = resource_path(keyspace, "indexes", name)
         self._transport.send(
-            Request("DELETE", path, "unrepeatable", given(options, CallOptions), {"confirm": name}),
+            Request(
+                "DELETE",
+                path,
+                "unrepeatable",
+                given(options, CallOptions),
+                {"confirm": name},
+                recognizes_copies=True,
+            ),
             shapes.INDEX,
         )

@@ -113,8 +113,9 @@ def execute(
         body = statement | present(cursor=cursor)
         request = Request("POST", "/v1/query", "recorded", options, body=body, sends_repeated_since=True)
         if _verb(text) == "DROP":
-            # An idempotency key has no effect on it, so a retry could drop a successor of the index.
+            # If a gateway fails during it, a retry runs again, and could drop a successor of the index.
             request.kind = "unrepeatable"
+            request.recognizes_copies = True
         try:
             page = (transport.send(request, shapes.RESULT)).json
         except HoldfastError as error:

@@ -119,6 +119,7 @@ class Queue(Generic[T]):
 
     def _select(self, action: str, ids: Sequence[str] | None, options: dict[str, Any]) -> list[str]:
         request = Request("POST", f"{self._path}:{action}", "unrepeatable", options, body=present(ids=ids))
+        request.recognizes_copies = True
         return list((self._transport.send(request, shapes.IDS)).json["ids"])
 
 
@@ -200,7 +201,9 @@ class Message(Generic[T]):
     def _send(self, action: str, members: dict[str, Any], options: dict[str, Any]) -> Response:
         body = members | {"receipt": self.receipt}
         request = Request("POST", f"{self.queue._path}:{action}", "unrepeatable", options, body=body)
-        if action != "retry":
+        if action == "retry":
+            request.recognizes_copies = True
+        else:
             request.kind = "recorded" if action == "acknowledge" else "repeatable"
         shape = shapes.RETRIED if action == "retry" else shapes.EMPTY
         return self.queue._transport.send(request, shape)

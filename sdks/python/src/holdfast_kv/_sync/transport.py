@@ -215,7 +215,7 @@ class Transport:
 
 
 def _idempotency_headers(request: Request, deadline_ms: int) -> dict[str, str]:
-    if request.kind != "recorded":
+    if request.kind != "recorded" and not request.recognizes_copies:
         return {}
     if "idempotency_key" in request.options:
         return {"idempotency-key": _printable("idempotency_key", request.options["idempotency_key"])}

@@ -32,7 +32,7 @@ import {
  * ```
  * u8 kind | u32 index id | u32 rows | by kind, little-endian
  *
- * define   JSON: name and fields; of a partial index its condition; of a unique index also the keyspace of its claims
+ * define   JSON: name and fields; of a partial index its condition; of a unique or global one also the keyspace of its claims
  * drop
  * fill     user key after the rows that get entries; empty: all remaining ones, and the index is ready
  * clear    key of the first entry to keep; empty: none, and the range drops the index
@@ -48,6 +48,7 @@ export type IndexChange =
       readonly fields: IndexFields;
       readonly where?: IndexCondition | undefined;
       readonly claims?: number | undefined;
+      readonly isGlobal?: true | undefined;
     }
   | { readonly kind: 'drop'; readonly id: number }
   /** `rows`: their number according to the leader, for the progress. */
@@ -68,6 +69,7 @@ const HEAD_BYTES = 9;
 interface DefineJson extends DefinitionJson {
   readonly name: string;
   readonly claims?: number | undefined;
+  readonly isGlobal?: true | undefined;
 }
 
 export function encodeIndexChange(change: IndexChange): Uint8Array {
@@ -81,7 +83,12 @@ export function encodeIndexChange(change: IndexChange): Uint8Array {
 function encodeBody(change: IndexChange): Uint8Array {
   switch (change.kind) {
     case 'define': {
-      const json: DefineJson = { name: change.name, ...encodeDefinition(change), claims: change.claims };
+      const json: DefineJson = {
+        name: change.name,
+        ...encodeDefinition(change),
+        claims: change.claims,
+        isGlobal: change.isGlobal,
+      };
       return utf8(JSON.stringify(json));
     }
     case 'drop':
@@ -104,7 +111,14 @@ export function decodeIndexChange(bytes: Uint8Array): IndexChange {
   switch (kind) {
     case 'define': {
       const json = JSON.parse(decodeUtf8(body) ?? '{}') as DefineJson;
-      return { kind, id, name: json.name, ...decodeDefinition(json), claims: json.claims };
+      return {
+        kind,
+        id,
+        name: json.name,
+        ...decodeDefinition(json),
+        claims: json.claims,
+        isGlobal: json.isGlobal,
+      };
     }
     case 'drop':
       return { kind, id };
@@ -130,7 +144,8 @@ export function requestedChange(
     const fields = decodeFields(request.fields);
     checkFields(fields);
     const where = request.where === undefined ? undefined : parseIndexCondition(request.where);
-    const change = { kind: 'define', id, name: request.name, fields, where, claims: request.claims } as const;
+    const { name, claims, isGlobal } = request;
+    const change = { kind: 'define', id, name, fields, where, claims, isGlobal } as const;
     // The canonical text of a path can be longer than the given one, and every replica must be able to read it.
     decodeDefinition(encodeDefinition(change));
     return change;

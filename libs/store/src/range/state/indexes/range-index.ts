@@ -15,7 +15,7 @@ export const RANGE_INDEXES_MAX = 4096;
  * `building`: rows before {@link RangeIndex.next} have entries, which writes maintain; the others have none. `ready`:
  * all rows have their entries. `dropping`: the entries are not maintained, and are being removed.
  *
- * Only unique indexes: `claiming`, after `building`: rows from `next` on may lack their claims. `failed`: several rows have
+ * Only unique and global indexes: `claiming`, after `building`: rows from `next` on may lack their claims. `failed`: several rows have
  * the same value, so nothing is maintained.
  */
 type IndexState = 'building' | 'claiming' | 'ready' | 'dropping' | 'failed';
@@ -30,8 +30,9 @@ export interface RangeIndex extends IndexDefinition {
   readonly keyspace: number;
   readonly name: string;
   readonly state: IndexState;
-  /** Unique: the keyspace of its claims, see `unique/claim.ts`. */
+  /** Unique or global: the keyspace of its claims, see `unique/claim.ts`. */
   readonly claims?: number | undefined;
+  readonly isGlobal?: true | undefined;
   /** While building: the user key of the first row without entries. While dropping: the first remaining entry. */
   readonly next: Uint8Array;
   /** Rows processed by the build. */
@@ -97,10 +98,14 @@ export function decodeFields(fields: readonly string[]): IndexFields {
 /** The initial state of an index, before its build. */
 export function newIndex(
   keyspace: number,
-  definition: Pick<RangeIndex, 'id' | 'name' | 'fields' | 'where' | 'claims'>,
+  definition: Pick<RangeIndex, 'id' | 'name' | 'fields' | 'where' | 'claims' | 'isGlobal'>,
 ): RangeIndex {
-  const { id, name, fields, where, claims } = definition;
+  const { id, name, fields, where, claims, isGlobal } = definition;
   const start = { state: 'building', next: EMPTY_BYTES, rows: 0, completeAt: 0 } as const;
-  const optional = { ...(where !== undefined && { where }), ...(claims !== undefined && { claims }) };
+  const optional = {
+    ...(where !== undefined && { where }),
+    ...(claims !== undefined && { claims }),
+    ...(isGlobal && { isGlobal }),
+  };
   return { id, keyspace, name, fields, ...optional, ...start };
 }

@@ -12,6 +12,8 @@ import { dataKey, decodeUserKey } from '../../../base/tree-keys.ts';
  *
  * Every row has the claims of all its values. A claim whose row has another value by now is void: it is taken over by
  * the next row with the value, or removed later.
+ *
+ * The entries of a global index are claims too. Their keys are those of `GlobalEntries`, which no two rows have in common.
  */
 export interface Claim {
   /** Tree key. */

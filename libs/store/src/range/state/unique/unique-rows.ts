@@ -1,6 +1,7 @@
 import { equalBytes, keyText, pureKernels } from '@holdfast/io';
 import {
   computingSteps,
+  GlobalEntries,
   type IndexedDocument,
   IndexedPaths,
   type IndexFields,
@@ -15,7 +16,7 @@ import type { Decision, ReadLive } from '../writes/decision.ts';
 import { ENTRY_STEPS, finish, rowSteps, UNPACED, type Work } from '../indexes/paced-work.ts';
 import type { RangeIndex } from '../indexes/range-index.ts';
 import { readDocument } from '../indexes/row-entries.ts';
-import { dataKey, decodeKeyspaceId } from '../../../base/tree-keys.ts';
+import { dataKey, decodeKeyspaceId, decodeUserKey } from '../../../base/tree-keys.ts';
 import { type Claim, type ClaimChanges, UNCLAIMABLE } from './claim.ts';
 import { mayHideUniqueValue } from './opaque-rows.ts';
 
@@ -26,7 +27,11 @@ interface UniqueIndex {
   readonly fields: IndexFields;
   /** Those of all unique indexes of the keyspace. */
   readonly paths: IndexedPaths;
-  readonly values: UniqueValues;
+  readonly isGlobal: boolean;
+  /** The values of a unique index, or the entries of a global one. */
+  readonly values: {
+    of(document: Uint8Array | IndexedDocument, userKey: Uint8Array): readonly Uint8Array[] | undefined;
+  };
 }
 
 /** Steps per byte of an array whose elements are all equal, which is the worst case. */
@@ -34,11 +39,11 @@ const COMPOUND_STEPS = 16;
 
 const NO_VALUES: readonly Uint8Array[] = [];
 
-function claimKey(claims: number, value: Uint8Array): Uint8Array {
-  return dataKey(claims, pureKernels.sha256(value));
+function claimKey({ claims, isGlobal }: UniqueIndex, value: Uint8Array): Uint8Array {
+  return dataKey(claims, isGlobal ? value : pureKernels.sha256(value));
 }
 
-/** The claims that rows of a range need, according to its unique indexes. */
+/** The claims that rows of a range need, according to its unique and global indexes. */
 export class UniqueRows {
   readonly #indexes: ReadonlyMap<number, readonly UniqueIndex[]>;
   /** Is charged for every row. Methods that cannot pause leave that to their callers. */
@@ -49,19 +54,23 @@ export class UniqueRows {
     this.#indexes = indexes;
   }
 
-  /** Undefined when no index of the range is unique: its writes cost nothing more then. */
+  /** Undefined when no index of the range is unique or global: its writes cost nothing more then. */
   static of(indexes: readonly RangeIndex[], pacing: Pacing = UNPACED): UniqueRows | undefined {
-    const inForce = indexes.flatMap(({ keyspace, name, fields, where, claims, state }) =>
+    const inForce = indexes.flatMap(({ keyspace, name, fields, where, claims, isGlobal = false, state }) =>
       claims === undefined || state === 'dropping' || state === 'failed'
         ? []
-        : [{ keyspace, name, fields, where, claims }],
+        : [{ keyspace, name, fields, where, claims, isGlobal }],
     );
     const byKeyspace = new Map<number, readonly UniqueIndex[]>();
     for (const [keyspace, own] of Map.groupBy(inForce, (index) => index.keyspace)) {
       const paths = new IndexedPaths(own);
       byKeyspace.set(
         keyspace,
-        own.map((index) => ({ ...index, paths, values: new UniqueValues(index, paths) })),
+        own.map((index) => ({
+          ...index,
+          paths,
+          values: index.isGlobal ? new GlobalEntries(index, paths) : new UniqueValues(index, paths),
+        })),
       );
     }
     return byKeyspace.size === 0 ? undefined : new UniqueRows(byKeyspace, pacing);
@@ -99,33 +108,34 @@ export class UniqueRows {
       (stored) => stored && indexes.at(0)?.paths.open(readDocument(stored)),
     );
     for (const index of indexes) {
-      const { claims } = index;
-      const old = (yield* this.#pacedValues(index, before, replaced)) ?? NO_VALUES;
-      const now = yield* this.#pacedValues(index, after, written);
+      const old = (yield* this.#pacedValues(index, row, before, replaced)) ?? NO_VALUES;
+      const now = yield* this.#pacedValues(index, row, after, written);
       if (after !== undefined) claimed.push(...claimsFor(index, row, after, now, old));
       for (const value of old)
-        if (!includes(now ?? NO_VALUES, value)) left.push({ key: claimKey(claims, value), row });
+        if (!includes(now ?? NO_VALUES, value)) left.push({ key: claimKey(index, value), row });
     }
     return { claimed, left };
   }
 
   *#pacedValues(
     index: UniqueIndex,
+    row: Uint8Array,
     stored: Uint8Array | undefined,
     document: IndexedDocument | undefined,
   ): Work<readonly Uint8Array[] | undefined> {
     if (stored === undefined) return NO_VALUES;
     if (this.pacing.isOver) yield this.pacing.wait();
-    return this.#chargedValues(index, stored, document);
+    return this.#chargedValues(index, row, stored, document);
   }
 
   /** Undefined: the row is beyond the limits of the index. */
   #chargedValues(
     index: UniqueIndex,
+    row: Uint8Array,
     stored: Uint8Array,
     document?: IndexedDocument,
   ): readonly Uint8Array[] | undefined {
-    const found = index.values.of(document ?? readDocument(stored));
+    const found = index.values.of(document ?? readDocument(stored), decodeUserKey(row));
     const compoundSteps = COMPOUND_STEPS * Math.min(stored.length, UNIQUE_COMPOUND_BYTES_MAX);
     const readSteps = rowSteps(stored) + computingSteps(index, stored.length);
     this.pacing.charge(readSteps + compoundSteps + ENTRY_STEPS * (found?.length ?? UNIQUE_VALUES_MAX));
@@ -135,7 +145,7 @@ export class UniqueRows {
   /** The claims that a row needs, without a pause. */
   needed(key: Uint8Array, stored: Uint8Array): readonly Claim[] {
     return (this.#indexes.get(decodeKeyspaceId(key)) ?? []).flatMap((index) =>
-      claimsFor(index, key.slice(), stored, this.#chargedValues(index, stored), NO_VALUES),
+      claimsFor(index, key.slice(), stored, this.#chargedValues(index, key, stored), NO_VALUES),
     );
   }
 
@@ -143,8 +153,8 @@ export class UniqueRows {
   holds({ key, row }: Claim, stored: Uint8Array): boolean {
     const index = this.#indexOf(key, row);
     if (index === undefined) return false;
-    const values = this.#chargedValues(index, stored) ?? NO_VALUES;
-    return values.some((value) => equalBytes(claimKey(index.claims, value), key));
+    const values = this.#chargedValues(index, row, stored) ?? NO_VALUES;
+    return values.some((value) => equalBytes(claimKey(index, value), key));
   }
 
   #indexOf(claim: Uint8Array, row: Uint8Array): UniqueIndex | undefined {
@@ -186,14 +196,15 @@ export function computeClaims(
 
 /** The claims of the values that a row gets. @param stored its new version */
 function claimsFor(
-  { claims, fields }: UniqueIndex,
+  index: UniqueIndex,
   row: Uint8Array,
   stored: Uint8Array,
   now: readonly Uint8Array[] | undefined,
   old: readonly Uint8Array[],
 ): readonly Claim[] {
-  if (now === undefined || mayHideUniqueValue(fields, stored)) return [{ key: UNCLAIMABLE, row }];
-  return now.filter((value) => !includes(old, value)).map((value) => ({ key: claimKey(claims, value), row }));
+  if (now === undefined || (!index.isGlobal && mayHideUniqueValue(index.fields, stored)))
+    return [{ key: UNCLAIMABLE, row }];
+  return now.filter((value) => !includes(old, value)).map((value) => ({ key: claimKey(index, value), row }));
 }
 
 function includes(values: readonly Uint8Array[], sought: Uint8Array): boolean {

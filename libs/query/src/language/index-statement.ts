@@ -55,15 +55,13 @@ function parseCreate(tokens: TokenStream, text: string): IndexStatement {
   tokens.expectSymbol('(');
   const fields = tokens.list(() => parseField(tokens, parser, keyspace));
   tokens.expectSymbol(')');
-  let global = tokens.tookWords('GLOBAL');
+  const global = tokens.tookWords('GLOBAL');
   let where: string | undefined;
   if (tokens.tookWords('WHERE')) {
     const { at } = tokens.peek();
     parser.condition();
     where = text.slice(at, tokens.peek().at).trim();
   }
-  // Dialects differ in its place.
-  global ||= tokens.tookWords('GLOBAL');
   parser.finish();
   return { kind: 'create', keyspace, name, isConditional, unique, global, fields, where };
 }

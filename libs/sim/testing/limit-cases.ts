@@ -250,6 +250,16 @@ export const LIMIT_CASES: Readonly<Record<string, LimitCase>> = {
       });
     },
   },
+  global: {
+    limits: ['index/ GLOBAL_ELEMENTS_MAX', 'wire/ KEY_BYTES_MAX'],
+    async run({ keys, index }, [elements, key]) {
+      await index('tags', ['tags'], { global: true });
+      await index('text', ['text'], { global: true });
+      // One more element is accepted too, and replaces their entries by one.
+      for (const count of [elements, elements + 1])
+        await keys.set(keyOf(count, key), { text: pad('', 100_000), tags: times(count, (i) => pad(i, 600)) });
+    },
+  },
   patches: {
     limits: [
       'query/ JSON_PATCH_OPERATIONS_MAX',
@@ -464,6 +474,8 @@ export const WITHOUT_CASE: Readonly<Record<string, readonly string[]>> = {
     'apps/admin/src/dashboard/ *',
     'libs/access/src/usage/ *',
     'libs/access/src/jwt/ *',
+    'libs/access/ LOOKUPS_MAX',
+    'store/ WINDOW_CHUNKS_MAX',
     ...ids(
       'wire/',
       'HANDSHAKE_FRAME_BYTES HANDSHAKE_MS DETAIL_BYTES DEADLINE_MS WATCHES_PER_FRAME RAFT_MESSAGES SNAPSHOT_CHUNK_BYTES TOKEN_BYTES AGENT_BYTES PING_BYTES',
@@ -477,6 +489,7 @@ export const WITHOUT_CASE: Readonly<Record<string, readonly string[]>> = {
       ),
       'plan/access-path *',
       'plan/single-paths *',
+      'plan/global-path *',
       ...ids('wire/', 'COUNT_ROWS SCAN_ROWS SCAN_BYTES SCAN_READS SEEN_ROWS'),
     ],
   'It limits a program that reaches the nodes through the client library, where the limits with a case apply as well.':
@@ -493,7 +506,7 @@ export const WITHOUT_CASE: Readonly<Record<string, readonly string[]>> = {
   'It is the size of one step. The client or the node divides larger work, so nothing is stored at this size.':
     [
       ...ids('wire/', 'BATCH_OPS DELETE_RANGE_KEYS SESSION_WRITES STORED_ROWS_BYTES RESTORED_ROWS_BYTES'),
-      ...ids('store/', 'SWEEP_KEYS COMMAND_OPS UNAPPLIED_INDEX_STEPS SAMPLE_KEY_BYTES'),
+      ...ids('store/', 'SWEEP_KEYS SHARED_INDEXES COMMAND_OPS UNAPPLIED_INDEX_STEPS SAMPLE_KEY_BYTES'),
       'coordination/ SEGMENT_CHARS_MAX',
     ],
   'It limits the work for a request, or a part of it that is not stored.': [

@@ -55,6 +55,10 @@ export abstract class ForwardingTransport implements Transport {
     return this.inner.parts(...interval);
   }
 
+  get knownKeyspaces(): Transport['knownKeyspaces'] {
+    return this.inner.knownKeyspaces;
+  }
+
   close(): void {
     this.inner.close();
   }

@@ -29,6 +29,12 @@ export interface ClusterTopology {
   readonly retriesLeft: number;
 }
 
+/** Includes the internal keyspaces. */
+export interface KnownKeyspaces {
+  readonly keyspaceCount: number;
+  keyspace(id: KeyspaceId): { readonly name: string } | undefined;
+}
+
 /** A part of an interval of keys, in one range. */
 export interface RangePart {
   readonly start: Uint8Array;
@@ -100,6 +106,9 @@ export interface Transport {
     end: Uint8Array,
     countMax?: number,
   ): readonly RangePart[] | undefined;
+
+  /** The keyspaces of the current map, which can be old; undefined if there is none. */
+  readonly knownKeyspaces?: KnownKeyspaces | undefined;
 
   /** Fails everything under way and closes every connection. */
   close(): void;

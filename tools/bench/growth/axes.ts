@@ -8,7 +8,7 @@ import { type GrowingCluster, measureSeconds, WAIT_MS_MAX } from './growing-clus
 export type Curve = Record<string, Figures>;
 
 const LOOPS = 64;
-const PUTS = 40_000;
+const PUTS = 30_000;
 const ROWS = 4000;
 /** Until the ranges sleep, and the work of the last step has ended. */
 const CALM_MS = 5000;
@@ -24,9 +24,13 @@ export async function growTenants(cluster: GrowingCluster, sizes: readonly numbe
     const first = secrets.length;
     await inLoops(8, size - first, async (added) => {
       const i = first + added;
-      await cluster.request('PUT', `/keyspaces/t${i}`, {});
+      await cluster.request('POST', '/keyspaces', { name: `t${i}` });
       await cluster.request('PUT', `/keyspaces/t${i}/indexes/by-n`, { fields: ['n'] });
-      secrets[i] = (JSON.parse(await cluster.request('POST', '/api-keys', grant(i))) as { key: string }).key;
+      secrets[i] = (
+        JSON.parse(await cluster.request('POST', '/api-keys', { tenant: `t${i}`, ...grant(i) })) as {
+          key: string;
+        }
+      ).key;
     });
     cluster.closeConnections();
     await sleep(CALM_MS);
@@ -41,7 +45,7 @@ export async function growTenants(cluster: GrowingCluster, sizes: readonly numbe
         cluster.request('POST', '/tokens', grant(i % 100), secrets[i % 100]),
       ),
       'keyspace, µs': await cluster.measureCall(1, 200, (i) =>
-        cluster.request('PUT', `/keyspaces/n${size}-${i}`, {}),
+        cluster.request('POST', '/keyspaces', { name: `n${size}-${i}` }),
       ),
     };
   }

@@ -36,6 +36,7 @@ export class GrowingCluster implements AsyncDisposable {
       ...options,
       ports: { ...ports, nodes: [...ports.nodes, { id: 4, tcp, http }] },
     });
+    process.once('exit', () => [processes, spare].forEach((cluster) => cluster.kill()));
     for (const name of SERVING) processes.spawn(name);
     await processes.ready(WAIT_MS_MAX, SERVING);
     return new GrowingCluster(processes, spare, await connect(nodesUrl(ports.nodes), { deadlineMs: 60_000 }));

@@ -28,6 +28,9 @@ const AXES: Readonly<Record<string, (cluster: GrowingCluster) => Promise<Curve>>
   data: (cluster) => growData(cluster, Number(values.gigabytes)),
 };
 
+// Ends the processes of the cluster.
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));
+
 const root = values.commit === undefined ? ROOT : buildOther(values.commit).root;
 console.log(`Ran on: ${JSON.stringify(environment())}`);
 for (const name of positionals.length > 0 ? positionals : ['tenants', 'ranges', 'watches', 'nodes']) {

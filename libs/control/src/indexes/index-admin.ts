@@ -46,7 +46,7 @@ import {
   readIndexVerification,
 } from '@holdfast/wire';
 import { dropPages } from '../keyspaces/drop-pages.ts';
-import type { DirectKeyspaces } from '../keyspaces/keyspaces.ts';
+import type { KeyspaceAdmin } from '../keyspaces/keyspace-admin.ts';
 import { checkNotRestoring, ClusterRecords } from '../cluster-records.ts';
 import {
   checkIndexAllowed,
@@ -84,10 +84,10 @@ const KIND_RULE =
  */
 export class IndexAdmin implements DirectIndexes {
   readonly #transport: Transport;
-  readonly #keyspaces: Pick<DirectKeyspaces, 'describe' | 'list'>;
+  readonly #keyspaces: Pick<KeyspaceAdmin, 'describe' | 'findById' | 'list'>;
   readonly #records: ClusterRecords<IndexRecord>;
 
-  constructor(transport: Transport, keyspaces: Pick<DirectKeyspaces, 'describe' | 'list'>) {
+  constructor(transport: Transport, keyspaces: Pick<KeyspaceAdmin, 'describe' | 'findById' | 'list'>) {
     this.#transport = transport;
     this.#keyspaces = keyspaces;
     this.#records = new ClusterRecords(transport, decodeIndexRecord);
@@ -542,7 +542,7 @@ export class IndexAdmin implements DirectIndexes {
     const info =
       typeof nameOrId === 'string'
         ? await this.#keyspaces.describe(nameOrId, options)
-        : (await this.#keyspaces.list(options)).find(({ id }) => id === nameOrId);
+        : await this.#keyspaces.findById(nameOrId, options);
     if (info?.state !== 'active') throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
     if (hasRanges && info.replication !== 'raft')
       throw new HoldfastError('HF_UNSUPPORTED', { detail: 'a leaderless keyspace has no indexes' });

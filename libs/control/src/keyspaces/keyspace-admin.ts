@@ -207,9 +207,11 @@ export class KeyspaceAdmin implements DirectKeyspaces {
     if (existing !== undefined) await this.#close(existing, options);
     await checkNotRestoring(this.#transport, options);
     const id = (await this.#records.count(KEYSPACE_COUNTER_KEY, options)) + 1;
-    // Ids are never reused, so most clusters need not count.
+    // Counting reads all records. The map can lag, but not by a tenth of the limit.
+    const mapped = this.#transport.knownKeyspaces?.keyspaceCount ?? id;
     if (
       id > KEYSPACES_MAX &&
+      mapped > 0.9 * KEYSPACES_MAX &&
       marks.staging === undefined &&
       (await this.list(options)).length >= KEYSPACES_MAX
     )
@@ -227,6 +229,15 @@ export class KeyspaceAdmin implements DirectKeyspaces {
 
   async list(options: CallOptions = {}): Promise<readonly KeyspaceInfo[]> {
     return (await this.listAll(options)).filter(isOfUser);
+  }
+
+  /** The keyspace of a user with this id. It reads all keyspaces only if the map of this client lacks it. */
+  async findById(id: KeyspaceId, options: CallOptions = {}): Promise<KeyspaceInfo | undefined> {
+    const name = this.#transport.knownKeyspaces?.keyspace(id)?.name;
+    const stored = name === undefined ? undefined : await this.#read(name, options);
+    const all =
+      stored?.record.id === id ? [toKeyspaceInfo(stored)].filter(isOfUser) : await this.list(options);
+    return all.find((info) => info.id === id);
   }
 
   /** As {@link list}, with the internal keyspaces. */

@@ -7,7 +7,7 @@ import { type Call } from './call.ts';
 export interface InternalKeyspaces {
   openLeases(options: CallOptions): Promise<string>;
   openCompanion(name: string, grantedId: number | undefined, options: CallOptions): Promise<string>;
-  list(options: CallOptions): Promise<readonly { readonly id: number; readonly name: string }[]>;
+  findById(id: KeyspaceId, options: CallOptions): Promise<{ readonly name: string } | undefined>;
 }
 
 /** Entries of the cache. When it is full, it is emptied. */
@@ -48,7 +48,7 @@ export class Directory {
   async name(keyspace: string | KeyspaceId, call: Call): Promise<string> {
     if (typeof keyspace === 'string') return keyspace;
     return this.#cached(`name ${keyspace}`, async () => {
-      const found = (await this.#keyspaces.list(call.remaining)).find(({ id }) => id === keyspace);
+      const found = await this.#keyspaces.findById(keyspace, call.remaining);
       if (found === undefined) throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
       return found.name;
     });

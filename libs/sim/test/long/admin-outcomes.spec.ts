@@ -130,7 +130,7 @@ it.each([false, true])(
     const transport = { submit, deadlineMs: 5000, parts: () => undefined } as unknown as Transport;
     const statements = new IndexStatements(
       client.statements,
-      new IndexAdmin(transport, client.keyspaces),
+      new IndexAdmin(transport, client.keyspaceAdmin),
       client.recordedCalls,
       { clock: clock as unknown as Clock, deadlineMs: 5000 },
     );

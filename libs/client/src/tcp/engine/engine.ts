@@ -210,6 +210,10 @@ export class Engine implements Transport, HedgeTarget, LinkOwner<NodeLink>, Look
     return this.#watches.open(query, sink);
   }
 
+  get knownKeyspaces(): Transport['knownKeyspaces'] {
+    return this.#router.map;
+  }
+
   parts(...interval: Parameters<Transport['parts']>): ReturnType<Transport['parts']> {
     return this.#router.parts(...interval);
   }

@@ -86,6 +86,10 @@ export class RangeMap {
     return this.#keyspaces.get(nameOrId);
   }
 
+  get keyspaceCount(): number {
+    return this.#keyspaces.size / 2;
+  }
+
   /** Position in {@link ranges} of the range with the key, -1 for a gap. */
   find(keyspace: KeyspaceId, key: Uint8Array): number {
     const index = this.#lastStartingAt(keyspace, key, true);

@@ -55,3 +55,8 @@ export function toGlobalSpans(
     end: end.length <= ORDERED_BYTES ? end : (prefixEnd(end.subarray(0, ORDERED_BYTES)) as Uint8Array),
   }));
 }
+
+/** Whether {@link toGlobalSpans} has to widen the span. */
+export function isCutInGlobalIndex({ start, end }: KeyInterval): boolean {
+  return Math.max(start.length, end.length) > ORDERED_BYTES;
+}

@@ -23,7 +23,7 @@ export {
   VALUE_SPACE,
 } from './entries.ts';
 export { FieldReader } from './field-reader.ts';
-export { GLOBAL_ELEMENTS_MAX, GlobalEntries, toGlobalSpans } from './global-entries.ts';
+export { GLOBAL_ELEMENTS_MAX, GlobalEntries, isCutInGlobalIndex, toGlobalSpans } from './global-entries.ts';
 export { type IndexedDocument, IndexedPaths } from './indexed-document.ts';
 export { formatPath, type JsonPath, parsePath, PathError, quoteName } from './json-path.ts';
 export { decimalText, OrderedReader } from './ordered-reader.ts';

@@ -1,9 +1,12 @@
 import {
   beginChange,
   cancelChange,
+  decodeKeyspaceRecord,
   decodeMembership,
   decodeRangeRecord,
   encodeMembership,
+  isKeyspaceName,
+  keyspaceRecordKey,
   type Membership,
   MEMBERSHIP_KEY,
   MEMBERSHIP_KEYSPACE,
@@ -43,6 +46,7 @@ import {
   type PlacementDecision,
   type RangePlacement,
 } from './cluster.ts';
+import { ClusterRecords } from '../cluster-records.ts';
 const KEYSPACE = MEMBERSHIP_KEYSPACE as KeyspaceId;
 const TYPE = utf8('application/json');
 /** The cluster updates the record too: it adds the disk ids of nodes. */
@@ -165,8 +169,19 @@ export class ClusterAdmin implements DirectCluster {
     key: string | Uint8Array,
     { deadlineMs, signal }: CallOptions,
   ): Promise<void> {
-    const operation = { kind, keyspace, key: keyBytes(key), deadlineMs };
+    const bound = keyBytes(key);
+    // A range also takes a bound among the keys of a deleted keyspace, so it would not report a stale map.
+    const keyspaceId =
+      typeof keyspace === 'string' ? await this.#readKeyspaceId(keyspace, { deadlineMs, signal }) : 0;
+    const operation = { kind, keyspace, keyspaceId, key: bound, deadlineMs };
     await execute(this.#transport, operation, asIs, signal);
+  }
+
+  async #readKeyspaceId(name: string, options: CallOptions): Promise<number> {
+    const records = new ClusterRecords(this.#transport, decodeKeyspaceRecord);
+    const stored = isKeyspaceName(name) ? await records.read(keyspaceRecordKey(name), options) : undefined;
+    if (stored?.record.state !== 'active') throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
+    return stored.record.id;
   }
 
   addNode(id: NodeId, address: Address): Promise<void> {

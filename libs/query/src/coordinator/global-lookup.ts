@@ -84,12 +84,16 @@ export class GlobalLookup {
       const indexes = await this.#indexes.list(keyspaceId, call());
       const complete = indexes.filter(({ completeAt }) => revision === 0 || completeAt <= revision);
       const path = chooseGlobalPath(plan.where, keys, complete);
-      const found = path && (await this.#read(path, revision, (at) => ({ ...readAt(at), ...call() })));
+      const found = path && (await this.#read(path, keys, revision, (at) => ({ ...readAt(at), ...call() })));
       if (path === undefined || found === undefined || found.revision < path.index.completeAt)
         return undefined;
       if (!(await this.#indexes.confirm(keyspaceId, path.index, call()))) return undefined;
-      const own = found.keys.filter((key) => isAmong(key, keys));
-      return { index: path.index, keyspaceId, revision: found.revision, keys: joinSpans(own.map(spanOfKey)) };
+      return {
+        index: path.index,
+        keyspaceId,
+        revision: found.revision,
+        keys: joinSpans(found.keys.map(spanOfKey)),
+      };
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;
       // The index is being dropped.
@@ -101,6 +105,7 @@ export class GlobalLookup {
   /** The keys of the rows, each once; undefined if there are too many. The first page chooses the revision, unless it is given. */
   async #read(
     { index, spans }: GlobalPath,
+    among: readonly KeyInterval[] | undefined,
     given: number,
     readAt: ReadAt,
   ): Promise<{ readonly revision: Revision; readonly keys: readonly Uint8Array[] } | undefined> {
@@ -122,6 +127,7 @@ export class GlobalLookup {
     };
     const read = (span: KeyInterval): Promise<void> =>
       readInterval({ ...span, limit: GLOBAL_ROWS_MAX + 1 - entries }, scan, ({ value }) => {
+        if (!isAmong(value, among)) return;
         bytes += value.length;
         if (++entries <= GLOBAL_ROWS_MAX) keys.set(keyText(value), copyBytes(value));
       });

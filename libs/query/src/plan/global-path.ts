@@ -2,6 +2,7 @@ import { type KeyInterval, keySuccessor } from '@holdfast/io';
 import {
   formatIndexExpression,
   type IndexDefinition,
+  isCutInGlobalIndex,
   isOneValue,
   joinSpans,
   toGlobalSpans,
@@ -59,6 +60,7 @@ export function chooseGlobalPath(
       if (path.kind !== 'index' || path.among !== undefined) return [];
       const spans = toGlobalSpans(index.fields, path.spans);
       if (spans === undefined || spans.length === 0 || spans.length > GLOBAL_ROWS_MAX) return [];
+      if (keys !== undefined && path.spans.some(isCutInGlobalIndex)) return [];
       return [{ index, spans: joinSpans(spans), rows: path.rows }];
     });
   });

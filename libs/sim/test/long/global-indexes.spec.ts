@@ -1,5 +1,6 @@
 import { createBackup, restoreBackup } from '@holdfast/backup';
 import type { DirectClient } from '@holdfast/client/direct';
+import { utf8 } from '@holdfast/io';
 import { GLOBAL_ROWS_MAX } from '@holdfast/query';
 import { expect, it } from 'vitest';
 import { LimitsCluster } from '../../testing/limits-cluster.ts';
@@ -160,5 +161,39 @@ it('is another definition than a local or a unique index', async () => {
     await expect(
       db.indexes.create('people', 'both', ['a'], { unique: true, global: true }),
     ).rejects.toMatchObject({ code: 'HF_INDEX_INVALID' });
+  });
+});
+
+it('removes the entries of deleted rows', async () => {
+  const world = await start();
+  await world.run(async (db) => {
+    for (let i = 0; i < 200; i++) {
+      await db.keyspace('people').set(`${key((i % 3) * 100)}/${i}`, { team: 'gone' });
+      await db.keyspace('people').delete(`${key((i % 3) * 100)}/${i}`);
+      await world.sleep(5);
+    }
+    await world.sleep(10_000);
+    const plan = await db.query("EXPLAIN ANALYZE SELECT key FROM people WHERE team = 'gone'").plan();
+    expect(plan?.from?.[0]).toMatchObject({ step: 'global index', actual: { entries: 0 } });
+  });
+});
+
+it('has a plan for a caller with some keys that does not depend on other rows', async () => {
+  const world = await start();
+  await world.run(async (db) => {
+    await world.createIndex('people', 'by_note', ['note'], { global: true });
+    const keys = [{ start: utf8('k'), end: utf8('l') }];
+    const explain = async (note: string): Promise<unknown> => {
+      const request = {
+        text: 'EXPLAIN SELECT key FROM people WHERE note = $1',
+        parameters: [JSON.stringify(note)],
+      };
+      return (await db.statements.page({ ...request, permit: (keyspace) => ({ keyspace, keys }) })).plan;
+    };
+    const before = [await explain('short'), await explain(LONG)];
+    expect(JSON.stringify(before[0])).toContain('global index');
+    for (let i = 0; i < 2 * (GLOBAL_ROWS_MAX + 1); i++)
+      await db.keyspace('people').set(`z${i}`, { note: i % 2 === 0 ? 'short' : LONG });
+    expect([await explain('short'), await explain(LONG)]).toEqual(before);
   });
 });

@@ -5,6 +5,7 @@ import { dataKey } from '@holdfast/store';
 import { describe, expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 import { CLUSTER_ID } from '../../src/cluster/store-cluster.ts';
+import { inCluster } from '../../testing/coordination-cluster.ts';
 
 /** Two clients: one changes keyspaces, and the other one has an old map. Each test has a name of its own. */
 class World extends CalmCluster {
@@ -228,3 +229,18 @@ it('no replica of a deleted leaderless keyspace acknowledges a write that is mea
     });
   }
 });
+
+it('a client with a stale map splits the keyspace that has the name now', () =>
+  inCluster(async (db, world) => {
+    const other = world.open().db;
+    await db.keyspaces.create('orders');
+    await db.keyspace('orders').set('a', 1);
+    await other.keyspaces.delete('orders');
+    await expect(db.cluster.split('orders', 'm')).rejects.toMatchObject({ code: 'HF_KEYSPACE_NOT_FOUND' });
+    const { id } = await other.keyspaces.create('orders');
+    await db.cluster.split('orders', 'm');
+    const bounds = (await other.cluster.fetchRanges()).filter(
+      ({ start }) => start.keyspace > 1 && start.key.length > 0,
+    );
+    expect(bounds.map(({ start }) => start.keyspace)).toEqual([id]);
+  }));

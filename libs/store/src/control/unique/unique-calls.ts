@@ -111,7 +111,19 @@ export class UniqueCalls {
   owners({ key, content }: TransactionMessage, reply: Reply): void {
     const replica = this.#findLeader(key);
     if (replica === undefined) return reply(refusal('HF_NOT_LEADER'));
-    const requested = decodeOwnedClaims(content.slice());
+    this.#answerOwners(replica, decodeOwnedClaims(content.slice()), reply);
+  }
+
+  /** A claim is written some time after its row, which can have left the value by then. So locked claims are awaited. */
+  #answerOwners(replica: Replica, requested: readonly OwnedClaim[], reply: Reply, first = 0): void {
+    const isCurrent = replica.applied.term === replica.raft.term;
+    if (!isCurrent || requested.some(({ key }) => this.#findLeader(key) !== replica))
+      return reply(refusal('HF_NOT_LEADER'));
+    for (let i = first; i < requested.length; i++) {
+      const writer = replica.locks.held.findWriter(requested[i].key);
+      if (writer !== undefined)
+        return replica.locks.wait(writer, () => this.#answerOwners(replica, requested, reply, i + 1));
+    }
     this.#owners(requested).then(
       (owned) => reply({ ...NOTHING, content: encodeOwnedClaims(owned) }),
       () => reply(refusal('HF_UNAVAILABLE')),

@@ -68,6 +68,7 @@ export function listStages(cores: number = availableParallelism()): readonly Sta
     // A batch of 200 seeds fails if a workload or a kind of fault has never run.
     simulate('sim-cluster', COMPUTE, 'cluster', 200, '--once'),
     simulate('sim-repeatable', COMPUTE, 'cluster', 4),
+    simulate('sim-large', COMPUTE, 'large', 3, '--once'),
     simulate('sim-model', COMPUTE, 'model', 4),
     simulate('sim-leaderless', COMPUTE, 'leaderless', 40),
     simulate('sim-raft', COMPUTE, 'raft', 400),
@@ -94,7 +95,7 @@ export function listStages(cores: number = availableParallelism()): readonly Sta
 
 const STATIC = ['format', 'lint', 'types', 'layering'];
 const QUICK = ['unit', 'integration', 'sim'];
-const SEEDS = ['sim-cluster', 'sim-repeatable', 'sim-model', 'sim-leaderless', 'sim-raft'];
+const SEEDS = ['sim-cluster', 'sim-repeatable', 'sim-large', 'sim-model', 'sim-leaderless', 'sim-raft'];
 const LONG = ['long-integration', 'long-unit'];
 
 /** What every run of CI has. */

@@ -87,7 +87,10 @@ export class ViewReader implements SnapshotReader {
         const late = this.#slowly(view, top, key, revision, (found) =>
           found ? this.#lookupCopy() : undefined,
         );
-        waiting.push(late.then((lookup) => void (results[i] = lookup)));
+        const stored = late.then((lookup) => void (results[i] = lookup));
+        // A later key can throw at once, and then nobody waits for this one.
+        stored.catch(() => undefined);
+        waiting.push(stored);
         continue;
       }
       const { found } = this.#points;

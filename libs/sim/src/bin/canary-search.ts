@@ -15,7 +15,7 @@ export interface Finding {
 export const SEEDS_MAX: Readonly<Record<WorldName, number>> = {
   model: 6,
   cluster: 200,
-  large: 0,
+  large: 3,
   leaderless: 40,
   raft: 400,
 };

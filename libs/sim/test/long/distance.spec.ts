@@ -4,7 +4,7 @@ import type { DirectClient } from '@holdfast/client/direct';
 import { Prng, rangeId } from '@holdfast/io';
 import { expect, it } from 'vitest';
 import { findZone } from '../../src/cluster/store-cluster.ts';
-import { CountingCluster } from '../../testing/counting-cluster.ts';
+import { CountingCluster, listRangeKeys } from '../../testing/counting-cluster.ts';
 
 const ONE_WAY_MS = 80;
 /** Linux lets the send buffer of a connection grow to this size by default (`tcp_wmem`). */
@@ -108,6 +108,21 @@ it('counts the round trips of a client beside the leaders', () => {
       message: 4,
       leaderlessPut: 1,
     });
+  });
+});
+
+it('commits conflicting transactions over 15 ranges in a few round trips each', () => {
+  const world = new Zones();
+  return world.run(async () => {
+    await world.sleep(5000);
+    const db = await world.connectIn(findZone(world.cluster.findLeader(rangeId(1))!.id));
+    const keys = listRangeKeys(15);
+    for (const key of keys) await db.cluster.split('default', key, PATIENT);
+    const writeAll = (): Promise<unknown> =>
+      keys.reduce((atomic, key) => atomic.set(key, 1), db.keyspace('default').atomic()).commit();
+    const inARow = await world.countRoundTrips(() => writeAll().then(writeAll));
+    const together = await world.countRoundTrips(() => Promise.all([writeAll(), writeAll()]));
+    expect(Math.max(inARow, together)).toBeLessThanOrEqual(8);
   });
 });
 

@@ -265,9 +265,7 @@ export class Catalog implements Service {
     names: Iterable<string>,
     revision: number,
   ): Promise<ReadonlyMap<string, KeyspaceRecord | undefined>> {
-    const stored = await Promise.all(
-      Array.from(names, (name) => this.#context.tree.get(keyspaceKey(name), revision)),
-    );
+    const stored = await this.#context.tree.multiGet(Array.from(names, keyspaceKey), revision);
     return new Map(
       Array.from(names, (name, i) => [
         name,

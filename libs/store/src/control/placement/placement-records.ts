@@ -19,7 +19,7 @@ const CHANGES = dataKey(SYSTEM_KEYSPACE, RANGE_CHANGES_KEY);
 
 /** The records of the placement, as the local replica of `meta` has applied them. */
 export class PlacementRecords {
-  readonly #tree: Pick<Tree, 'get' | 'iterator'>;
+  readonly #tree: Pick<Tree, 'multiGet' | 'iterator'>;
   #orders: ReadonlyMap<RangeId, PlacementOrder> = new Map();
   #ordersRevision = 0;
   #ranges: ReadonlyMap<RangeId, RangeRecord> = new Map();
@@ -30,7 +30,7 @@ export class PlacementRecords {
   #readAt = -1;
   #reading = false;
 
-  constructor(tree: Pick<Tree, 'get' | 'iterator'>) {
+  constructor(tree: Pick<Tree, 'multiGet' | 'iterator'>) {
     this.#tree = tree;
   }
 
@@ -80,7 +80,7 @@ export class PlacementRecords {
     if (this.#reading || metaApplied === this.#readAt) return;
     this.#reading = true;
     try {
-      const [orders, changes] = await Promise.all([this.#tree.get(ORDERS), this.#tree.get(CHANGES)]);
+      const [orders, changes] = await this.#tree.multiGet([ORDERS, CHANGES]);
       if (orders !== undefined && orders.revision !== this.#ordersRevision) {
         const list = decodePlacementOrders(readStoredValue(orders.value).value);
         this.#orders = new Map(list.map((order) => [order.range, order]));

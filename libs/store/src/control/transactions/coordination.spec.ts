@@ -2,7 +2,7 @@ import { Prng, randomInteger, randomPick } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
 import { Coordination, type Errand } from './coordination.ts';
 
-const RANGES = 5;
+const RANGES = 9;
 
 /** A range with one lock. Requests wait in their order. */
 class Range {
@@ -101,6 +101,17 @@ describe('the order of locks', () => {
     expect(three.begin(2)).toEqual([{ kind: 'prepare', part: 0, waits: true }]);
     expect(three.prepared()).toEqual([{ kind: 'prepare', part: 1, waits: true }]);
     expect(three.prepared()).toEqual([{ kind: 'decide' }]);
+  });
+
+  it('a wide transaction twice waits for its first part only', () => {
+    const wide = new Coordination();
+    for (const next of [[1, 2, 3], [1, 2, 3], [1]]) {
+      wide.conflicted();
+      expect(wide.begin(4)).toEqual([{ kind: 'prepare', part: 0, waits: true }]);
+      expect(wide.prepared()).toEqual(
+        next.map((part) => ({ kind: 'prepare', part, waits: next.length === 1 })),
+      );
+    }
   });
 
   it('ends every transaction, in whatever order messages arrive', () => {

@@ -1,5 +1,10 @@
 import { assert } from '@holdfast/io';
 
+/** A transaction with this many parts besides the deciding one is wide. */
+const WIDE_PARTS_MIN = 4;
+/** Attempts of a wide transaction that wait for the first part only. Each takes about three round trips. */
+const WIDE_RETRIES_MAX = 2;
+
 /** What the deciding range does next. */
 export type Errand =
   /** Ask a range to lock its part. `waits`: for locks of others; otherwise it refuses at once. */
@@ -13,11 +18,12 @@ export type Errand =
  *
  * A transaction waits for a lock only while all locks that it has are on smaller keys, so no circle of waiting
  * transactions can arise. Therefore all parts are locked at the same time without waiting, and after a conflict one
- * after the other.
+ * after the other. That takes a round trip for each, so a wide transaction first tries to wait for its first part only: the
+ * transaction that was in its way has usually ended by then.
  */
 export class Coordination {
   #parts = 0;
-  #hasConflicted = false;
+  #conflicts = 0;
   #prepared = 0;
 
   /**
@@ -28,8 +34,8 @@ export class Coordination {
     this.#parts = parts;
     this.#prepared = 0;
     if (parts === 0) return [{ kind: 'decide' }];
-    if (this.#isInOrder) return [{ kind: 'prepare', part: 0, waits: true }];
-    return Array.from({ length: parts }, (_, part) => ({ kind: 'prepare', part, waits: false }));
+    if (this.#conflicts > 0 || parts === 1) return [{ kind: 'prepare', part: 0, waits: true }];
+    return this.#prepareRest();
   }
 
   /** A part is locked. */
@@ -37,15 +43,25 @@ export class Coordination {
     this.#prepared++;
     assert(this.#prepared <= this.#parts, 'each part is locked once');
     if (this.#prepared === this.#parts) return [{ kind: 'decide' }];
-    return this.#isInOrder ? [{ kind: 'prepare', part: this.#prepared, waits: true }] : [];
+    if (this.#isInOrder) return [{ kind: 'prepare', part: this.#prepared, waits: true }];
+    return this.#conflicts > 0 && this.#prepared === 1 ? this.#prepareRest() : [];
   }
 
   /** A part was locked by another transaction. The attempt has failed. */
   conflicted(): void {
-    this.#hasConflicted = true;
+    this.#conflicts++;
   }
 
   get #isInOrder(): boolean {
-    return this.#hasConflicted || this.#parts === 1;
+    return this.#conflicts > (this.#parts < WIDE_PARTS_MIN ? 0 : WIDE_RETRIES_MAX);
+  }
+
+  #prepareRest(): readonly Errand[] {
+    const first = this.#prepared;
+    return Array.from({ length: this.#parts - first }, (_, i) => ({
+      kind: 'prepare',
+      part: first + i,
+      waits: false,
+    }));
   }
 }

@@ -1,6 +1,5 @@
-import { compareBytes, EMPTY_BYTES, type KeyInterval } from '@holdfast/io';
+import { compareBytes, EMPTY_BYTES, isWithin, type KeyInterval } from '@holdfast/io';
 import { EntryMaker, type IndexEntry, OrderedReader } from '@holdfast/index';
-import { isAmong } from '../change/row-writes.ts';
 import { isJsonType } from '../evaluate/json-type.ts';
 import type { UsableIndex } from '../plan/path-types.ts';
 import type { EntryCursor, Source } from './source.ts';
@@ -89,7 +88,8 @@ export class OwnEntries {
     const { fields } = this.#index;
     this.#reader.begin(entry, 1);
     for (const { descending } of fields) this.#reader.skip(descending);
-    if (isAmong(this.#reader.rowKey(fields[fields.length - 1].descending), this.#keys)) return true;
+    const key = this.#reader.rowKey(fields[fields.length - 1].descending);
+    if (this.#keys.some((span) => isWithin(span, key))) return true;
     this.#skipped++;
     return false;
   }

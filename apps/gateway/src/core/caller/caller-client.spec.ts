@@ -64,7 +64,7 @@ describe('a caller without grants', () => {
   };
   const parts = ['coordination', 'keyspaces', 'indexes'] as const;
   /** What these find decides which rights are needed. The tests of their routes cover them. */
-  const checkedLater = ['openStatement', 'findWrite', 'createToken'];
+  const checkedLater = ['openStatement', 'findWrite', 'findCall', 'runOnce', 'createToken'];
 
   it('is tested with every member of its handle', () => {
     expect(listMembers(bind().client).toSorted()).toEqual(

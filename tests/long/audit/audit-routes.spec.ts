@@ -272,7 +272,7 @@ describe('denials', () => {
     for (const keyspace of [generated, key]) {
       const sent = await send('POST /v1/cluster/ranges/splits', { keyspace, key: 'a' });
       expect(await recordsOf(sent)).toContainEqual(
-        expect.objectContaining({ action: 'range.split', keyspace: '(redacted)' }),
+        expect.objectContaining({ action: 'request.fail', code: 'HF_KEYSPACE_NOT_FOUND' }),
       );
     }
     await send('GET /v1/keyspaces', undefined, {

@@ -38,7 +38,10 @@ export function explainGlobalPlan(plan: SelectPlan, index: GlobalIndex): PlanSte
 
 /** @param found the number of its rows, for EXPLAIN ANALYZE */
 export function explainGlobalIndex(index: GlobalIndex, found?: number): PlanStep {
-  const step = { step: index.isUnique ? 'unique index' : 'global index', detail: formatIndex(index) };
+  const step = {
+    step: index.isUnique ? 'unique index' : 'global index',
+    detail: `${formatIndex(index)}${index.where === undefined ? '' : ', partial'}`,
+  };
   return found === undefined
     ? step
     : { ...step, actual: { given: found, entries: found, rows: 0, bytes: 0, ms: 0 } };

@@ -143,8 +143,8 @@ describe('a lease', () => {
       const [keyspace, key] = [SYSTEM_KEYSPACE_ID as KeyspaceId, keyspaceRecordKey('shop')];
       const record = decodeKeyspaceRecord((await db.execute({ kind: OpKind.get, keyspace, key })).value)!;
       const value = encodeKeyspaceRecord({ ...record, state: 'deleting', successor: 'staged' });
-      for (const each of [key, KEYSPACE_CHANGES_KEY])
-        await db.execute({ kind: OpKind.put, keyspace, key: each, value });
+      await db.execute({ kind: OpKind.put, keyspace, key, value });
+      await db.execute({ kind: OpKind.put, keyspace, key: KEYSPACE_CHANGES_KEY });
       await world.sleep(1000);
       await expect(world.open().db.coordination.revokeLease(lease)).rejects.toMatchObject({
         code: 'HF_CONFLICT',

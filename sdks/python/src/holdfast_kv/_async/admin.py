@@ -53,7 +53,14 @@ class AsyncKeyspaces:
         """Deletes a keyspace with its keys, indexes, locks and queues."""
         checked = given(options, CallOptions)
         await self._transport.send(
-            Request("DELETE", resource_path(name), "unrepeatable", checked, {"confirm": name}, recognizes_copies=True),
+            Request(
+                "DELETE",
+                resource_path(name),
+                "unrepeatable",
+                checked,
+                {"confirm": name},
+                recognizes_copies=True,
+            ),
             shapes.KEYSPACE,
         )
 
@@ -87,7 +94,9 @@ class AsyncIndexes:
         """
         path = resource_path(keyspace, "indexes", name)
         body = present(fields=fields, unique=unique, where=where, **{"global": is_global or None})
-        request = Request("PUT", path, "repeatable", given(options, CallOptions), body=body, recognizes_copies=True)
+        request = Request(
+            "PUT", path, "repeatable", given(options, CallOptions), body=body, recognizes_copies=True
+        )
         return _index_info((await self._transport.send(request, shapes.INDEX)).json)
 
     async def describe(self, keyspace: str, name: str, **options: Unpack[CallOptions]) -> IndexInfo:
@@ -126,6 +135,13 @@ class AsyncIndexes:
     async def delete(self, keyspace: str, name: str, **options: Unpack[CallOptions]) -> None:
         path = resource_path(keyspace, "indexes", name)
         await self._transport.send(
-            Request("DELETE", path, "unrepeatable", given(options, CallOptions), {"confirm": name}, recognizes_copies=True),
+            Request(
+                "DELETE",
+                path,
+                "unrepeatable",
+                given(options, CallOptions),
+                {"confirm": name},
+                recognizes_copies=True,
+            ),
             shapes.INDEX,
         )

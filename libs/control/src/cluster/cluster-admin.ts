@@ -179,7 +179,10 @@ export class ClusterAdmin implements DirectCluster {
 
   async #readKeyspaceId(name: string, options: CallOptions): Promise<number> {
     const records = new ClusterRecords(this.#transport, decodeKeyspaceRecord);
-    const stored = isKeyspaceName(name) ? await records.read(keyspaceRecordKey(name), options) : undefined;
+    // The names of internal keyspaces begin with an underscore.
+    const stored = isKeyspaceName(name.replace(/^_/, ''))
+      ? await records.read(keyspaceRecordKey(name), options)
+      : undefined;
     if (stored?.record.state !== 'active') throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
     return stored.record.id;
   }

@@ -42,7 +42,7 @@ const REAL_CLOCK: TestClock = {
 export class ProcessCluster implements Cluster, AsyncDisposable {
   readonly clock = REAL_CLOCK;
   readonly coverage = new Coverage();
-  readonly slowdown = 1;
+  slowdown = 1;
   /** The messages of all errors that the requests of workloads have ended with. */
   readonly errors: string[] = [];
   /** `holdfast://…`, where new clients find the nodes. */

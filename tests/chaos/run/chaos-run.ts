@@ -54,6 +54,7 @@ export class ChaosRun {
     this.#options = options;
     this.#random = random;
     for (const link of cluster.links.betweenNodes) link.distanceMs = options.delayMs;
+    cluster.slowdown = 1 + Math.ceil(options.delayMs / 20);
     const faults = options.faults.map((name) => createFault(cluster, name));
     this.#mix = options.workload === 'model' ? this.#mixModel(faults) : this.#mixFocused(faults);
     const plan = {

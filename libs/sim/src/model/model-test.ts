@@ -416,7 +416,11 @@ export class ModelTest implements Workload {
   /** @throws Violation when the condition does not hold in time */
   async #until(what: string, holds: () => Promise<boolean>): Promise<void> {
     const { clock } = this.#context;
-    for (const endMs = clock.nowMs() + SETTLE_MS_MAX; !(await holds()); await clock.sleep(POLL_MS)) {
+    for (
+      const endMs = clock.nowMs() + SETTLE_MS_MAX * this.#options.cluster.slowdown;
+      !(await holds());
+      await clock.sleep(POLL_MS)
+    ) {
       if (clock.nowMs() > endMs)
         throw new Violation('liveness', `A healthy cluster did not get to the point where ${what}.`);
     }

@@ -97,6 +97,8 @@ describe('with all disks full', () => {
         const { length } = await receive(queue, 10);
         received += length;
         if (length === 0) refusals++;
+        // As in `fill`: two receives would take a fifth of the free space before any node has checked it.
+        await world.sleep(200);
       }
       expect(refusals).toBeGreaterThan(0);
       await world.sleep(30_000);

@@ -42,8 +42,10 @@ describe('a node that has restarted and has not reached a majority', () => {
 
   it('orders a leaderless write after earlier ones if it reaches the others soon', async () => {
     const { world, writer, reader, heal } = await withNodeDown();
-    const write = () => world.within(reader.keyspace('carts').set('a', 'later'));
-    await expect(write()).rejects.toMatchObject({ code: 'HF_REPLICA_BEHIND', outcome: 'not_applied' });
+    const write = (deadlineMs?: number) =>
+      world.within(reader.keyspace('carts').set('a', 'later', { deadlineMs }));
+    // With more time, the client retries until the node accepts writes by itself.
+    await expect(write(1_500)).rejects.toMatchObject({ code: 'HF_REPLICA_BEHIND', outcome: 'not_applied' });
     heal();
     await world.pass(1_000);
     await write();

@@ -16,7 +16,10 @@ export class LimitsCluster extends BackupCluster {
   readonly #objects: DirectoryStore;
 
   constructor(seed = 1, objects = new DirectoryStore(new SimDisk({ seed }), '/backups')) {
-    super(seed, objects, { memtableBytes: 4 * 2 ** 20 });
+    super(seed, objects, {
+      memtableBytes: 4 * 2 ** 20,
+      splitAt: { bytesMax: 512 * 2 ** 20, loadMax: 50_000, byIndexes: false },
+    });
     this.#objects = objects;
   }
 

@@ -146,6 +146,23 @@ describe('many keyspaces', () => {
     return work!;
   }
 
+  it('are split into ranges by the number of their indexes', () => {
+    const world = new CountingCluster();
+    return world.run(async () => {
+      const { db } = world.open();
+      for (let i = 0; i < 600; i++) {
+        await db.keyspaces.create(`tenant-${i}`, {}, PATIENT);
+        await db.indexes.create(`tenant-${i}`, 'by-n', ['n'], PATIENT);
+      }
+      await world.sleep(5000);
+      const counts = Array.from(
+        world.cluster.servers[0].node!.ranges.values(),
+        ({ descriptor }) => descriptor.indexes.length,
+      );
+      expect(Math.max(...counts)).toBeLessThanOrEqual(256);
+    });
+  });
+
   it('cost a new one no more messages, log entries or bytes', async () => {
     const [few, many] = [await measure(10), await measure(1000)];
     expect(many.entries).toBe(few.entries);

@@ -188,4 +188,6 @@ export interface SplitLimits {
   readonly bytesMax: number;
   /** Operations per second above which a range is split. */
   readonly loadMax: number;
+  /** False: a range is not split because of its indexes. For tests of the limits of one range. Default: true. */
+  readonly byIndexes?: boolean;
 }

@@ -52,7 +52,13 @@ export class SplitDecisions implements Service {
     if (++this.#ticks % INDEXES_POLL_TICKS === 0) {
       for (const replica of this.#ranges.due) {
         const { start, end, indexes } = replica.descriptor;
-        if (maySplit(replica)) this.#split(replica, planByIndexes(start, end, indexes));
+        if (maySplit(replica))
+          this.#split(
+            replica,
+            this.#context.settings.splitAt.byIndexes === false
+              ? undefined
+              : planByIndexes(start, end, indexes),
+          );
       }
     }
     const { heat } = this.#activity;
@@ -71,7 +77,9 @@ export class SplitDecisions implements Service {
       const replica = this.#ranges.get(heat.id);
       if (replica === undefined || !maySplit(replica)) continue;
       const { start, end, indexes } = replica.descriptor;
-      const plan = planByZones(start, end, this.#catalog.leaderZones) ?? planByIndexes(start, end, indexes);
+      const plan =
+        planByZones(start, end, this.#catalog.leaderZones) ??
+        (this.#context.settings.splitAt.byIndexes === false ? undefined : planByIndexes(start, end, indexes));
       this.#split(replica, plan ?? (await this.#bySize(replica)) ?? this.#byLoad(replica, heat));
     }
   }

@@ -207,7 +207,8 @@ export class KeyspaceAdmin implements DirectKeyspaces {
     if (existing !== undefined) await this.#close(existing, options);
     await checkNotRestoring(this.#transport, options);
     const id = (await this.#records.count(KEYSPACE_COUNTER_KEY, options)) + 1;
-    // Counting reads all records. The map can lag, but not by a tenth of the limit.
+    // Counting reads all records. A new map can lag, but not by a tenth of the limit.
+    if (id > KEYSPACES_MAX) await this.#records.spreadAndRefreshMap(0, [], options);
     const mapped = this.#transport.knownKeyspaces?.keyspaceCount ?? id;
     if (
       id > KEYSPACES_MAX &&

@@ -51,14 +51,7 @@ export class SplitDecisions implements Service {
     // Indexes can be created faster than the windows of load pass.
     if (++this.#ticks % INDEXES_POLL_TICKS === 0) {
       for (const replica of this.#ranges.due) {
-        const { start, end, indexes } = replica.descriptor;
-        if (maySplit(replica))
-          this.#split(
-            replica,
-            this.#context.settings.splitAt.byIndexes === false
-              ? undefined
-              : planByIndexes(start, end, indexes),
-          );
+        if (maySplit(replica)) this.#split(replica, this.#byIndexes(replica));
       }
     }
     const { heat } = this.#activity;
@@ -76,10 +69,8 @@ export class SplitDecisions implements Service {
     for (const heat of ranges) {
       const replica = this.#ranges.get(heat.id);
       if (replica === undefined || !maySplit(replica)) continue;
-      const { start, end, indexes } = replica.descriptor;
-      const plan =
-        planByZones(start, end, this.#catalog.leaderZones) ??
-        (this.#context.settings.splitAt.byIndexes === false ? undefined : planByIndexes(start, end, indexes));
+      const { start, end } = replica.descriptor;
+      const plan = planByZones(start, end, this.#catalog.leaderZones) ?? this.#byIndexes(replica);
       this.#split(replica, plan ?? (await this.#bySize(replica)) ?? this.#byLoad(replica, heat));
     }
   }
@@ -89,6 +80,12 @@ export class SplitDecisions implements Service {
     this.#context.observer.splits?.(replica.id, plan.reason, plan.key !== undefined);
     if (plan.key !== undefined && replica.isLeader)
       this.#splits.request(replica, plan.key, () => undefined, true);
+  }
+
+  #byIndexes({ descriptor: { start, end, indexes } }: Replica): ReturnType<typeof planByIndexes> {
+    return this.#context.settings.splitAt.byIndexes === false
+      ? undefined
+      : planByIndexes(start, end, indexes);
   }
 
   async #bySize(replica: Replica): Promise<SplitPlan | undefined> {

@@ -5,7 +5,7 @@ import { Violation } from '../checkers/violation.ts';
 import { hostKernels } from '../world/host-kernels.ts';
 import type { Machine } from '../world/machine.ts';
 import type { Scheduler } from '../world/scheduler.ts';
-import { digestNode, type NodeDigest } from './replica-digests.ts';
+import { digestNode } from './replica-digests.ts';
 import { SCRATCH_DIRECTORY, TREE_DIRECTORY } from './directories.ts';
 import type { StoreCluster } from './store-cluster.ts';
 import type { Server } from './server.ts';
@@ -40,7 +40,7 @@ export async function checkFinalState(cluster: StoreCluster): Promise<void> {
   const misplaced = misplacedIn(cluster);
   if (misplaced !== undefined) throw new Violation('liveness-placement', misplaced);
   const damaged = cluster.members.filter(({ rottenTables }) => rottenTables.size > 0);
-  for (const server of damaged) await repaired(scheduler, server);
+  for (const server of damaged) await repaired(scheduler, server, digestNode);
   await scheduler.runUntil(scheduler.nowUs + CONVERGE_MS * 1000, () => unevenIn(cluster).length === 0);
   const uneven = unevenIn(cluster);
   if (uneven.length > 0) throw new Violation('liveness-converge', `replicas differ in ${uneven.join(', ')}`);
@@ -88,7 +88,7 @@ async function checkEqual(cluster: StoreCluster): Promise<void> {
     let hasStrayKeys = false;
     const digests = new Map<RangeId, string>();
     for (const server of cluster.members) {
-      const { ranges, strayKeys } = await repaired(scheduler, server);
+      const { ranges, strayKeys } = await repaired(scheduler, server, digestNode);
       if (strayKeys.length > 0) {
         hasStrayKeys = true;
         differences.push(
@@ -114,7 +114,8 @@ async function checkEqual(cluster: StoreCluster): Promise<void> {
 /** Expired values are removed from every tree, not only hidden. */
 async function checkSwept(cluster: StoreCluster): Promise<void> {
   const { scheduler } = cluster;
-  for (const { id, node } of cluster.members) {
+  for (const server of cluster.members) {
+    const { id, node } = server;
     if (node === undefined) continue;
     const dueMs = node.time.nowMs();
     const overdue = async (): Promise<number> => {
@@ -126,10 +127,10 @@ async function checkSwept(cluster: StoreCluster): Promise<void> {
       return keys;
     };
     const deadlineUs = scheduler.nowUs + CONVERGE_MS * 1000;
-    let left = await settled(scheduler, overdue(), 'a scan of a tree');
+    let left = await repaired(scheduler, server, overdue);
     while (left > 0 && scheduler.nowUs < deadlineUs) {
       await scheduler.runUntil(scheduler.nowUs + 1_000_000);
-      left = await settled(scheduler, overdue(), 'a scan of a tree');
+      left = await repaired(scheduler, server, overdue);
     }
     if (left > 0) throw new Violation('expired-removed', `node ${id} keeps ${left} keys that have expired`);
   }
@@ -144,15 +145,19 @@ function liveTables(node: Node | undefined): number {
 }
 
 /**
- * Digest of all data of a node, which is read until none of it is damaged. Any read can find damage: the index of an
+ * Repeats a read of the data of a node until none of it is damaged. Any read can find damage: the index of an
  * open table is not read again.
  */
-async function repaired(scheduler: Scheduler, { id, node, rottenTables }: Server): Promise<NodeDigest> {
+async function repaired<T>(
+  scheduler: Scheduler,
+  { id, node, rottenTables }: Server,
+  read: (node: Node) => Promise<T>,
+): Promise<T> {
   if (node === undefined) throw new Violation('liveness-converge', `node ${id} is not running`);
   const deadlineUs = scheduler.nowUs + REPAIR_MS * 1000;
   while (scheduler.nowUs < deadlineUs) {
     try {
-      return await settled(scheduler, digestNode(node), 'a scan of a tree');
+      return await settled(scheduler, read(node), 'a scan of a tree');
     } catch (error) {
       if (!(error instanceof CorruptionError) || rottenTables.size === 0) throw error;
     }

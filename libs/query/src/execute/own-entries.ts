@@ -44,9 +44,15 @@ export class OwnEntries {
     const stored = this.#source.entries(this.#index.id, start, end, reverse);
     let computed = this.#computed && listEntries(this.#computed, start, end, reverse);
     let current: { readonly key: Uint8Array; readonly value: Uint8Array } = stored;
+    /** After `next` has returned false, a cursor must be loaded. */
+    let isBlocked = false;
     const next = (): boolean => {
       if (computed === undefined) {
-        while (!this.#isComputingDue && stored.next()) if (this.#takes(stored.key)) return true;
+        while (!this.#isComputingDue) {
+          isBlocked = !stored.next();
+          if (isBlocked) break;
+          if (this.#takes(stored.key)) return true;
+        }
         return false;
       }
       const entry = computed.pop();
@@ -55,7 +61,8 @@ export class OwnEntries {
     };
     const load = async (): Promise<boolean> => {
       while (computed === undefined) {
-        if (!(stored.next() || (await stored.load()))) return false;
+        if (!((!isBlocked && stored.next()) || (await stored.load()))) return false;
+        isBlocked = false;
         if (this.#takes(stored.key)) return true;
         if (!this.#isComputingDue) continue;
         // No own entry is equal to it.

@@ -14,7 +14,7 @@ import {
   type SnapshotMeta,
 } from '@holdfast/raft';
 import { checksum } from '../world/host-kernels.ts';
-import { ChainedLog, ReplicaRecord } from './replica-record.ts';
+import { ChainedLog, type RecoveredState, ReplicaRecord } from './replica-record.ts';
 import { type Coverage, type Report, Violation } from './violation.ts';
 
 /** Events of a running node. The observer of `store` has this interface, and so do the simple nodes of specs. */
@@ -36,14 +36,6 @@ export interface RaftObserver {
   recovered(group: RangeId, state: RecoveredState): void;
   /** The group has moved to other nodes, and the replica was deleted. */
   removed(group: RangeId): void;
-}
-
-export interface RecoveredState {
-  readonly hardState: HardState;
-  readonly applied: number;
-  readonly last: number;
-  /** The configuration at the applied index; absent: the initial one of the cluster. */
-  readonly conf?: ConfState;
 }
 
 /** What all replicas of a group have in common. */
@@ -477,19 +469,18 @@ export class RaftInvariants {
     group.replicas.set(replica.node, replica.successor());
   }
 
-  #onRecovered(
-    group: GroupRecord,
-    replica: ReplicaRecord,
-    { hardState, applied, last, conf }: RecoveredState,
-  ): void {
+  #onRecovered(group: GroupRecord, replica: ReplicaRecord, state: RecoveredState): void {
+    const { hardState, applied, last, conf } = state;
     // The right half of a split begins with the members of that time.
     const isNew = applied === 0 && group.committed.last === 0 && group.confs.length === 1;
     if (isNew && conf !== undefined && conf.voters.length > 0) group.confs[0] = { index: 0, conf };
     const first = replica.recoverable()[0];
     this.#coverage.hit('replica recovered');
-    // Entries flushed by the state machine count too: they were committed, and the log may start after them.
-    const flushed = last === applied && applied > first.last && applied <= group.committed.last;
-    if (!flushed && !replica.recoverable().some((state) => state.last === last)) {
+    // Entries flushed by the state machine count too: they were committed, and the log may start after them. If the synced log ends
+    // before them or conflicts with them, none of its later entries can ever be committed.
+    const isSuperseded = replica.synced.chain(applied) !== group.committed.chain(applied);
+    const flushed = last === applied && isSuperseded && applied <= group.committed.last;
+    if (!flushed && !replica.recoverable().some((stored) => stored.last === last)) {
       const detail = `finds a log that ends at ${last}, synced was ${first.last}`;
       this.#fail(group, replica, 'synced-log-survives', detail);
     }
@@ -514,7 +505,7 @@ export class RaftInvariants {
         `finds ${applied} applied, committed is ${group.committed.last}`,
       );
     }
-    replica.restart(hardState, last, applied, group.committed);
+    replica.restart(state, group.committed);
     replica.narrow((log) => log.chain(applied) === group.committed.chain(applied));
     if (replica.log.chain(applied) !== group.committed.chain(applied)) {
       const detail = `finds ${applied} applied, but holds another entry of term ${replica.log.term(applied)} there`;

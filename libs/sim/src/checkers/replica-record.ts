@@ -1,5 +1,5 @@
 import type { NodeId } from '@holdfast/io';
-import type { Entry, HardState, Ready, Role } from '@holdfast/raft';
+import type { ConfState, Entry, HardState, Ready, Role } from '@holdfast/raft';
 import { checksum } from '../world/host-kernels.ts';
 
 /** Terms and hash chain of a log by index. Two logs with the same chain value have the same prefix. */
@@ -76,6 +76,17 @@ export interface StoredState {
   readonly term: number;
   readonly vote: NodeId | 0;
   readonly last: number;
+}
+
+/** What a restart has found. */
+export interface RecoveredState {
+  readonly hardState: HardState;
+  readonly applied: number;
+  readonly last: number;
+  /** The term of the entry at `last`, if the node reports it. */
+  readonly lastTerm?: number | undefined;
+  /** The configuration at the applied index; absent: the initial one of the cluster. */
+  readonly conf?: ConfState;
 }
 
 /** A replica of a group, as the checker follows it across restarts. */
@@ -185,7 +196,7 @@ export class ReplicaRecord {
   }
 
   /** Sets the state that a restart has found. */
-  restart(hardState: HardState, last: number, applied: number, committed: ChainedLog): void {
+  restart({ hardState, applied, last, lastTerm }: RecoveredState, committed: ChainedLog): void {
     const found: PossibleLog[] = [];
     for (const { synced } of this.#possible) {
       const stored = PossibleLog.restarted(synced).log;
@@ -197,7 +208,10 @@ export class ReplicaRecord {
         if (next === undefined) break;
       }
     }
-    if (found.length === 0) {
+    // A node drops a log that conflicts with the flushed state, also one that ends at the same index.
+    const isRebased = last === applied && lastTerm === committed.term(last);
+    if (found.length === 0 || (isRebased && found.every(({ log }) => log.term(last) !== lastTerm))) {
+      found.length = 0;
       // The log begins after the entries that the state machine had flushed.
       const flushed = new ChainedLog();
       flushed.restore(committed, last);

@@ -54,3 +54,28 @@ it('a client gets its map although every response takes 400 ms', async () => {
   await world.within(db.ready(20_000));
   expect(await world.within(db.keyspace('default').get('a', PATIENT))).toBeUndefined();
 });
+
+it('transactions keep committing while the queue for a lock is longer than their deadline', () =>
+  inCluster(
+    async (db, world) => {
+      const keys = ['a', 'b', 'c', 'd'];
+      const rows = db.keyspace<number>('default');
+      for (const key of keys) await db.cluster.split('default', key, PATIENT);
+      let commits = 0;
+      const endMs = world.scheduler.nowMs + 30_000;
+      const contend = async (): Promise<void> => {
+        while (world.scheduler.nowMs < endMs) {
+          const transaction = rows.atomic();
+          for (const key of keys) transaction.increment(key);
+          await transaction.commit({ deadlineMs: 1000 }).then(
+            () => commits++,
+            () => world.sleep(10),
+          );
+        }
+      };
+      await Promise.all(Array.from({ length: 30 }, contend));
+      // One transaction holds its first lock for about a fifth of a second, so 150 are possible.
+      expect(commits).toBeGreaterThan(110);
+    },
+    { latency: { minMs: 20, meanMs: 2, spikes: 0, bandwidth: 100_000 } },
+  ));

@@ -52,6 +52,13 @@ export class Coordination {
     this.#conflicts++;
   }
 
+  /** How many more times the attempt waits for other ranges, including the request that is due now. */
+  get roundsLeft(): number {
+    const partsLeft = this.#parts - this.#prepared;
+    if (this.#isInOrder) return partsLeft;
+    return this.#conflicts > 0 && this.#prepared === 0 ? Math.min(2, partsLeft) : 1;
+  }
+
   get #isInOrder(): boolean {
     return this.#conflicts > (this.#parts < WIDE_PARTS_MIN ? 0 : WIDE_RETRIES_MAX);
   }

@@ -70,6 +70,11 @@ export class RangeRpc implements Service {
     this.#lastId = context.random.nextU32();
   }
 
+  /** The usual duration of a request that writes to the log of its range, in milliseconds. */
+  get callMs(): number {
+    return 2 * this.#peers.roundTripMs;
+  }
+
   /** @param reply may be called before this returns */
   call(request: RangeRequest, reply: Reply): void {
     const range = this.#locator.locate(request.key);
@@ -84,8 +89,7 @@ export class RangeRpc implements Service {
     }
     this.#lastId = (this.#lastId + 1) % 2 ** 32;
     const id = this.#lastId;
-    const endsAtMs =
-      this.#context.clock.monotonicMs() + request.deadlineMs + GRACE_MS + 2 * this.#peers.roundTripMs;
+    const endsAtMs = this.#context.clock.monotonicMs() + request.deadlineMs + GRACE_MS + this.callMs;
     this.#pending.set(id, { peer: leader, endsAtMs, reply });
     if (!this.#send(leader, id, request)) this.#end(id, refusal('HF_NOT_LEADER'));
   }

@@ -230,7 +230,12 @@ export class RunningTransaction {
     const [anchor] = this.#own?.keys ?? [];
     assert(anchor !== undefined, 'a transaction has a part in the range that decides');
     this.#requestedParts.push(part);
-    this.#node.calls().call(
+    const calls = this.#node.calls();
+    const leftMs = this.#endsAtMs - this.#node.context.clock.monotonicMs();
+    // In a long queue for a lock, each transaction would get it just before its deadline, block the others, and then give up. So it
+    // only waits while there is time for the remaining parts.
+    const neededMs = waits ? Math.min(leftMs / 2, this.#coordination.roundsLeft * calls.callMs) : 0;
+    calls.call(
       {
         kind: TransactionMessageKind.prepare,
         key: keys[0].key,
@@ -240,7 +245,7 @@ export class RunningTransaction {
         revision: 0,
         resolution: 0,
         refusal: undefined,
-        deadlineMs: Math.max(1, Math.ceil(this.#endsAtMs - this.#node.context.clock.monotonicMs())),
+        deadlineMs: Math.max(1, Math.ceil(leftMs - neededMs)),
         waits,
         content: encodeTransaction(transaction),
       },

@@ -1,7 +1,8 @@
 import { hash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { bytes } from '@holdfast/client';
-import { until } from '@holdfast/launcher';
+import { connect } from '@holdfast/client/node';
+import { nodesUrl, until } from '@holdfast/launcher';
 import { directoryBytes } from '../harness/process-usage.ts';
 import { inLoops, numberedKey, randomValue, withRetries } from '../harness/loaded-cluster.ts';
 import type { Curve } from './axes.ts';
@@ -11,7 +12,7 @@ const VALUE_BYTES = 16 * 1024;
 const BATCH_ROWS = 64;
 
 /**
- * Loads rows that do not compress, restarts a node, adds a fourth one, and restores a backup into another keyspace. A client writes and
+ * Loads rows that do not compress, restarts a node, adds a fourth one, and restores a backup into another keyspace. Another client writes and
  * reads one row all the time. At the end, every row of both keyspaces is compared.
  */
 export async function growData(cluster: GrowingCluster, gigabytes: number): Promise<Curve> {
@@ -19,9 +20,10 @@ export async function growData(cluster: GrowingCluster, gigabytes: number): Prom
   const batches = Math.ceil((gigabytes * 1e9) / VALUE_BYTES / BATCH_ROWS);
   const digests: string[] = [];
   const curve: Curve = {};
+  await using other = await connect(nodesUrl(processes.ports.nodes), { deadlineMs: 60_000 });
 
   const step = async (name: string, work: () => Promise<unknown>): Promise<void> => {
-    const probe = db.keyspace<number>('default');
+    const probe = other.keyspace<number>('default');
     const state = { isOver: false, slowest: 0 };
     const probing = (async () => {
       for (let i = 0; !state.isOver; i++, await sleep(50)) {

@@ -86,10 +86,16 @@ export class MemtableQueue {
 
   /** See `Tree.isNearStall`. */
   get isNearStall(): boolean {
-    const { memtableQueueMax, level0CompactionTables, level0StallTables } = this.#world.options;
-    if (this.#full.length >= Math.max(1, memtableQueueMax - 1)) return true;
+    const { memtableQueueMax } = this.#world.options;
+    return this.#full.length >= Math.max(1, memtableQueueMax - 1) || this.level0Headroom !== undefined;
+  }
+
+  /** See `Tree.level0Headroom`. */
+  get level0Headroom(): number | undefined {
+    const { level0CompactionTables, level0StallTables } = this.#world.options;
     const [level0 = []] = this.#versions.current.levels;
-    return 2 * level0.length >= level0CompactionTables + level0StallTables;
+    if (2 * level0.length < level0CompactionTables + level0StallTables) return undefined;
+    return Math.max(0, level0StallTables - level0.length);
   }
 
   /** See `Tree.isNearStallForSpace`. */

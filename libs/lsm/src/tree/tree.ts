@@ -195,6 +195,11 @@ export class Tree implements Reads {
     return this.#memtables.isNearStall;
   }
 
+  /** The number of further tables in level 0 at which writes stall. Undefined until it is halfway from its compaction to a stall. */
+  get level0Headroom(): number | undefined {
+    return this.#memtables.level0Headroom;
+  }
+
   /** A flush waits for disk space, and the active memtable is half full. A stall would last until there is space. */
   get isNearStallForSpace(): boolean {
     return this.#memtables.isNearStallForSpace;

@@ -77,6 +77,7 @@ import { type RangeVoters, type ReplicationHealth, replicationHealth } from './r
 import { isReady, type NodeStatus, nodeStatus } from './status.ts';
 import { Turn } from '../range/turn.ts';
 import { TurnLoop } from './turn-loop.ts';
+import { WriteThrottle } from '../control/space/write-throttle.ts';
 
 /**
  * A data node, independent of the process: ranges (each a Raft group) with a common log and a common tree, reachable
@@ -232,8 +233,19 @@ export class Node {
       tree: options.tree,
     });
     const readIndex = new BatchedReadIndex(context, ranges, peers);
+    const liveness: Liveness = new Liveness(context, memberList, peers, () => ({
+      ...measureFacts(options, context.self.diskEpoch, diskSpace.space, ranges.values()),
+      writeBytesPerSecond: throttle.ownRate,
+    }));
+    const throttle = new WriteThrottle(context.self.nodeId, {
+      tree: context.tree,
+      ranges,
+      memberList,
+      liveness,
+    });
     const parts = {
       ranges,
+      throttle,
       diskSpace,
       retention,
       catalog,
@@ -248,9 +260,6 @@ export class Node {
     const requests = new DataExecutor(context, turn, parts, options.onData);
     const snapshots = new Snapshots(context, ranges, peers, endedRanges);
     const sessions = new Sessions(context, services, (...hello) => membership.helloRefusal(...hello));
-    const liveness = new Liveness(context, memberList, peers, () =>
-      measureFacts(options, context.self.diskEpoch, diskSpace.space, ranges.values()),
-    );
     const rangeBytes = (range: RangeId): number => activity.rangeBytes(range);
     const isSmall = (range: RangeId): boolean => smallRanges.has(range);
     const placement = new Placement(context, {
@@ -305,6 +314,7 @@ export class Node {
       requests,
       transactions,
       peers,
+      throttle,
       liveness,
       new LostNodeRemoval(identity.content.recovery, { memberList, ranges, records }),
       placement,

@@ -89,7 +89,10 @@ describe('a batch whose operations have deadlines of their own', () => {
   });
 
   it('reports an unknown outcome for a write that still waits for other nodes', () => {
-    const shares = new WorkShares(() => undefined);
+    const shares = new WorkShares(
+      { monotonicMs: () => 0 },
+      { begin: () => undefined, computePauseMs: () => 0 },
+    );
     shares.add('a tenant', call);
     shares.release(call);
     call.expire(60);

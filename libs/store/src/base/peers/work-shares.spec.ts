@@ -19,10 +19,16 @@ class Job implements Work {
 
 const LARGE = WORK_BYTES_MAX / 4;
 let begun: Job[];
+let nowMs: number;
+let bytesPerMs: number;
 let shares: WorkShares<Job>;
 beforeEach(() => {
   begun = [];
-  shares = new WorkShares((job) => void begun.push(job));
+  [nowMs, bytesPerMs] = [0, Infinity];
+  shares = new WorkShares(
+    { monotonicMs: () => nowMs },
+    { begin: (job) => void begun.push(job), computePauseMs: ({ bytes }) => bytes / bytesPerMs },
+  );
 });
 
 const add = (tenant: string, bytes: number, count = 1): void => {
@@ -122,4 +128,41 @@ it('lets every tenant have a little under way', () => {
   const before = begun.length;
   for (let i = 0; i < 50; i++) add(`tenant ${i}`, SHARE_BYTES_MIN / 4);
   expect(begun.length).toBe(before + 50);
+});
+
+describe('throttled writes', () => {
+  /** Lets time pass in ticks, in which all work that has begun ends. @returns the tenants of that work */
+  const pass = (ms: number): string[] => {
+    const names: string[] = [];
+    for (const endMs = nowMs + ms; nowMs < endMs; nowMs += 50) {
+      shares.startWaiting();
+      for (; begun.length > 0; endOne()) names.push(begun[0].name);
+    }
+    return names;
+  };
+  beforeEach(() => {
+    bytesPerMs = 1000;
+  });
+
+  it('begin at the rate, however many tenants send them', () => {
+    for (const tenant of ['a', 'b', 'c', 'd']) add(tenant, 100_000, 100);
+    const names = pass(10_000);
+    expect(names.length).toBeGreaterThanOrEqual(95);
+    expect(names.length).toBeLessThanOrEqual(110);
+  });
+
+  it('do not delay the small write of another tenant', () => {
+    add('loader', 4_000_000, 10);
+    pass(100);
+    add('small', 200);
+    expect(begun.map(({ name }) => name)).toEqual(['small']);
+  });
+
+  it('pause a tenant that sends one request at a time', () => {
+    add('loader', 1_000_000);
+    expect(pass(50)).toHaveLength(1);
+    add('loader', 1_000_000);
+    expect(pass(850)).toHaveLength(0);
+    expect(pass(100)).toHaveLength(1);
+  });
 });

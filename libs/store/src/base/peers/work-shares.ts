@@ -1,9 +1,15 @@
+import type { Clock } from '@holdfast/io';
+import { TICK_MS } from '../settings.ts';
+
 /** Maximum amount of concurrent work for all tenants, in bytes of requests and expected responses. */
 export const WORK_BYTES_MAX = 512 * 1024;
 /** Work that a tenant can always have in progress, in the same unit. */
 export const SHARE_BYTES_MIN = 32 * 1024;
 /** Fixed cost of an operation in addition to its bytes. */
 const OPERATION_BYTES = 256;
+
+/** A tenant is paused when its pauses add up to more than this, in milliseconds. Paused work can only resume with a tick. */
+const PAUSE_MS_MIN = TICK_MS;
 
 /** Work that begins at most once and ends once. */
 export interface Work {
@@ -28,6 +34,8 @@ export class Share {
   had: number;
   /** Average size of recent responses to one operation, in bytes. */
   answerBytes = 0;
+  /** The monotonic time at which the pauses for its work so far have passed, in milliseconds. */
+  pausedUntilMs = 0;
   readonly waiting: Work[] = [];
 
   constructor(tenant: unknown, had: number) {
@@ -36,24 +44,36 @@ export class Share {
   }
 }
 
+export interface WorkHost<W extends Work> {
+  begin(work: W): void;
+  /** How long a tenant without others must pause after this work, in milliseconds. */
+  computePauseMs(work: W): number;
+}
+
 /**
  * Schedules the work of tenants on a busy node. Work begins in the order of arrival as long as little is in progress.
  * Beyond {@link WORK_BYTES_MAX} it waits, and the tenant with the least total cost goes first (start-time fair
  * queueing: Goyal, Vin and Cheng, SIGCOMM 1996). A tenant with little work therefore never waits for the queue of
  * another one.
  *
+ * While writes are throttled, each tenant pauses in proportion to its own bytes, so small writes of others pass a bulk load.
+ *
  * Any value can identify a tenant.
  */
 export class WorkShares<W extends Work> {
-  readonly #begin: (work: W) => void;
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  readonly #host: WorkHost<W>;
+  /** Tenants with a pause, which are kept without work until it has passed. */
+  readonly #paused = new Set<Share>();
   readonly #shares = new Map<unknown, Share>();
   #underWay = 0;
   /** The total cost of the tenant that was served last. A new tenant starts there, without credit for its absence. */
   #level = 0;
   #waiting = 0;
 
-  constructor(begin: (work: W) => void) {
-    this.#begin = begin;
+  constructor(clock: Pick<Clock, 'monotonicMs'>, host: WorkHost<W>) {
+    this.#clock = clock;
+    this.#host = host;
   }
 
   /** Number of waiting pieces of work. */
@@ -89,11 +109,21 @@ export class WorkShares<W extends Work> {
     work.cost = 0;
     share.underWay -= cost;
     this.#underWay -= cost;
-    if (share.underWay === 0 && share.waiting.length === 0) this.#shares.delete(share.tenant);
+    this.#forgetIfIdle(share);
+  }
+
+  #forgetIfIdle(share: Share): void {
+    const isIdle = share.underWay === 0 && share.waiting.length === 0 && !this.#paused.has(share);
+    if (isIdle) this.#shares.delete(share.tenant);
   }
 
   /** Starts as much waiting work as allowed. */
   startWaiting(): void {
+    for (const share of this.#paused) {
+      if (share.pausedUntilMs > this.#clock.monotonicMs()) continue;
+      this.#paused.delete(share);
+      this.#forgetIfIdle(share);
+    }
     while (this.#waiting > 0) {
       let next: Share | undefined;
       for (const share of this.#shares.values()) {
@@ -103,11 +133,13 @@ export class WorkShares<W extends Work> {
       if (next === undefined) return;
       const work = next.waiting.shift() as W;
       this.#waiting--;
-      if (!work.finished) this.#start(next, work);
+      if (work.finished) this.#forgetIfIdle(next);
+      else this.#start(next, work);
     }
   }
 
-  #mayBegin({ underWay }: Share): boolean {
+  #mayBegin({ underWay, pausedUntilMs }: Share): boolean {
+    if (this.#paused.size > 0 && pausedUntilMs > this.#clock.monotonicMs() + PAUSE_MS_MIN) return false;
     return underWay < SHARE_BYTES_MIN || this.#underWay < WORK_BYTES_MAX;
   }
 
@@ -119,6 +151,13 @@ export class WorkShares<W extends Work> {
     this.#underWay += cost;
     this.#level = Math.max(this.#level, share.had);
     share.had = this.#level + cost;
-    this.#begin(work);
+    const pauseMs = this.#host.computePauseMs(work);
+    if (pauseMs > 0) {
+      // The tenants that write divide the rate among themselves.
+      this.#paused.add(share);
+      const sinceMs = Math.max(share.pausedUntilMs, this.#clock.monotonicMs());
+      share.pausedUntilMs = sinceMs + pauseMs * this.#paused.size;
+    }
+    this.#host.begin(work);
   }
 }

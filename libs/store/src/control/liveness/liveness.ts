@@ -60,6 +60,11 @@ export class Liveness implements Service {
     });
   }
 
+  /** Increases whenever the verdict or the facts of a member change. */
+  get changes(): number {
+    return this.#gossip.changes;
+  }
+
   /** Cheaper than {@link getHealth}. */
   isDead(node: NodeId): boolean {
     if (node === this.#context.self.nodeId) return false;

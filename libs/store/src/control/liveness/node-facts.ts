@@ -18,6 +18,8 @@ export interface NodeFacts extends MachineLoad {
   readonly diskEpoch: number;
   /** The port of its status routes, if it has any. */
   readonly httpPort?: number | undefined;
+  /** Present while its compactions lag: see `WriteThrottle`. */
+  readonly writeBytesPerSecond?: number | undefined;
 }
 
 /** Changes below these steps are no news. */

@@ -1,4 +1,4 @@
-import { type Kernels, TransientMap } from '@holdfast/io';
+import { type Kernels, type RangeId, TransientMap } from '@holdfast/io';
 import {
   type DataRequestReader,
   DataResponseBuilder,
@@ -40,6 +40,7 @@ import { CallWriteWaiter, RETRY_AFTER_MS } from './write-waiter.ts';
 import { ServedOperations } from '../../control/activity/served-operations.ts';
 import type { Transactions } from '../../control/transactions/transactions.ts';
 import type { Peers } from '../../base/peers/peers.ts';
+import type { WriteThrottle } from '../../control/space/write-throttle.ts';
 
 /** Maximum number of unused builders for responses. Each keeps up to one or two mebibytes. */
 const IDLE_ANSWERS_MAX = 64;
@@ -65,6 +66,7 @@ interface Waiting {
 
 export interface DataExecutorParts {
   readonly ranges: Ranges;
+  readonly throttle: WriteThrottle;
   readonly diskSpace: DiskSpaceMonitor;
   readonly retention: Retention;
   readonly catalog: Catalog;
@@ -102,7 +104,7 @@ export class DataExecutor implements CallHost, Service {
   /** Calls with pending operations. */
   readonly #inFlight = new TransientMap<DataCall, Waiting>();
   #inFlightBytes = 0;
-  readonly #shares = new WorkShares<DataCall>((call) => this.#begin(call));
+  readonly #shares: WorkShares<DataCall>;
   #toFlush: DataCall[] = [];
   readonly #answers: DataResponseBuilder[] = [];
 
@@ -112,6 +114,7 @@ export class DataExecutor implements CallHost, Service {
     turn: Pick<Turn, 'plan'>,
     {
       ranges,
+      throttle,
       diskSpace,
       retention,
       catalog,
@@ -129,6 +132,10 @@ export class DataExecutor implements CallHost, Service {
     this.#context = context;
     this.#turn = turn;
     this.#ranges = ranges;
+    this.#shares = new WorkShares(context.clock, {
+      begin: (call) => this.#begin(call),
+      computePauseMs: (call) => (throttle.isActive ? computePauseMs(call, throttle) : 0),
+    });
     this.#catalog = catalog;
     this.#leaderless = leaderless;
     this.#onData = onData ?? ((call) => this.execute(call));
@@ -302,6 +309,13 @@ export class DataExecutor implements CallHost, Service {
     call.refuse(op, 'HF_WRONG_RANGE');
     return undefined;
   }
+}
+
+/** The time in which the replicas can take the writes of a call. */
+function computePauseMs({ reader, bytes }: DataCall, throttle: WriteThrottle): number {
+  const written = new Set<RangeId>();
+  for (let op = 0; op < reader.count; op++) if (isWrite(reader.kind(op))) written.add(reader.rangeId(op));
+  return (1000 * bytes) / Math.min(...[...written].map((range) => throttle.getRate(range)));
 }
 
 /** Whether the operation was rejected, because an exception has stopped the replica. A healthy leader may serve it. */

@@ -72,6 +72,11 @@ const BENCH: Cases = {
     file: 'tools/bench/encryption.ts',
     needsBuild: true,
   },
+  sql: {
+    about: 'statements over 200,000 documents, beside PostgreSQL',
+    file: 'tools/bench/sql/main.ts',
+    needsBuild: true,
+  },
   patches: {
     about: 'patches beside puts, and beside a get with a conditional put',
     file: 'tools/bench/patches.ts',

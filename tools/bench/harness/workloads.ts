@@ -1,8 +1,9 @@
 /** What a logical client can do next. */
-export type OpName = 'put' | 'get' | 'staleGet' | 'scan';
+export type OpName = KeyOpName | 'transaction' | 'transactionAcross' | 'query';
+export type KeyOpName = 'put' | 'get' | 'staleGet' | 'scan';
 
-/** `insert` puts a new key, `modify` gets a key and then puts it, and `shortScan` reads between 1 and 100 rows. */
-export type Step = OpName | 'insert' | 'modify' | 'shortScan';
+/** `insert` puts a new key, `modify` gets a key and then puts it, `shortScan` reads between 1 and 100 rows, and `listing` 50. */
+export type Step = OpName | 'insert' | 'modify' | 'shortScan' | 'listing';
 
 /** How keys are chosen. `latest` is Zipfian over their age. */
 export type Distribution = 'uniform' | 'zipfian' | 'latest';
@@ -41,6 +42,15 @@ export const WORKLOADS = {
   stale: { ...UNIFORM, about: 'stale gets', read: 'staleGet' },
   mixed: { ...UNIFORM, about: '90 % linearizable gets, 10 % puts', writeShare: 0.1 },
   scan: { ...UNIFORM, about: 'scans of 100', read: 'scan' },
+  listing: { ...UNIFORM, about: 'listings of 50 rows', read: 'listing' },
+  transaction: {
+    ...UNIFORM,
+    about: 'transactions with one check and two puts',
+    write: 'transaction',
+    writeShare: 1,
+  },
+  across: { ...UNIFORM, about: 'the same across two ranges', write: 'transactionAcross', writeShare: 1 },
+  query: { ...UNIFORM, about: 'queries for 20 rows by an index', read: 'query' },
   ...YCSB,
 } as const satisfies Readonly<Record<string, Workload>>;
 
@@ -48,10 +58,17 @@ export type WorkloadName = keyof typeof WORKLOADS;
 
 export const WORKLOAD_NAMES = Object.keys(WORKLOADS) as readonly WorkloadName[];
 
+/** The names of all workloads but these. */
+export function workloadsExcept(...names: readonly WorkloadName[]): readonly WorkloadName[] {
+  return WORKLOAD_NAMES.filter((name) => !names.includes(name));
+}
+
 export const KEY_BYTES = 16;
 export const VALUE_BYTES = 256;
 /** Rows that a scan asks for. */
 export const SCAN_ROWS = 100;
+export const LISTING_ROWS = 50;
+export const QUERY_ROWS = 20;
 
 /** One measurement: a workload with a number of logical clients, each with one operation under way at a time. */
 export interface Point {

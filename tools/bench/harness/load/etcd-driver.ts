@@ -8,6 +8,10 @@ import type { Keys } from './keys.ts';
 /** Field numbers of etcd's rpc.proto and kv.proto. */
 const PutRequest = { key: 1, value: 2 } as const;
 const RangeRequest = { key: 1, rangeEnd: 2, limit: 3, serializable: 7 } as const;
+const TxnRequest = { compare: 1, success: 2 } as const;
+const Compare = { result: 1, key: 3, version: 4, greater: 1 } as const;
+const RequestOp = { put: 2 } as const;
+const TxnResponse = { responses: 3 } as const;
 const RangeResponse = { kvs: 2 } as const;
 const KeyValue = { value: 5 } as const;
 /** As the end of a range: every key behind the first. */
@@ -18,11 +22,6 @@ const bytesField = (field: number, content: Uint8Array): Uint8Array =>
 const numberField = (field: number, value: number): Uint8Array =>
   new BinaryWriter().tag(field, WireType.Varint).uint32(value).finish();
 
-/** The rest of a scan request, by its limit. */
-const PAGES = Array.from({ length: SCAN_ROWS + 1 }, (_, rows) =>
-  Buffer.concat([bytesField(RangeRequest.rangeEnd, TO_THE_END), numberField(RangeRequest.limit, rows)]),
-);
-
 /** etcd over gRPC. Logical clients share a number of connections per server, evenly. */
 export class EtcdDriver implements Driver {
   readonly #addresses: readonly string[];
@@ -30,6 +29,11 @@ export class EtcdDriver implements Driver {
   readonly #put: readonly Uint8Array[];
   readonly #get: readonly Uint8Array[];
   readonly #stale: readonly Uint8Array[];
+  readonly #keys: Keys;
+  /** The keys that are written first, in their order. */
+  readonly #sorted: readonly string[];
+  readonly #transactions: (Uint8Array | undefined)[];
+  readonly #txnHeaders = requestHeaders('etcd', '/etcdserverpb.KV/Txn');
   readonly #putHeaders: Uint8Array;
   readonly #rangeHeaders: Uint8Array;
   readonly #connections: GrpcConnection[] = [];
@@ -39,6 +43,9 @@ export class EtcdDriver implements Driver {
   constructor(addresses: readonly string[], perServer: number, keys: Keys) {
     this.#addresses = addresses;
     this.#perServer = perServer;
+    this.#keys = keys;
+    this.#transactions = Array.from(keys.names, () => undefined);
+    this.#sorted = keys.names.slice(0, keys.count >> 1).sort();
     this.#putHeaders = requestHeaders('etcd', '/etcdserverpb.KV/Put');
     this.#rangeHeaders = requestHeaders('etcd', '/etcdserverpb.KV/Range');
     const serializable = numberField(RangeRequest.serializable, 1);
@@ -72,11 +79,50 @@ export class EtcdDriver implements Driver {
         connection.call(this.#rangeHeaders, this.#stale[key], (response) => done(checkRows(response)));
         break;
       case 'scan':
-        connection.call(this.#rangeHeaders, Buffer.concat([this.#get[key], PAGES[rows]]), (response) =>
-          done(checkRows(response)),
+        connection.call(this.#rangeHeaders, this.#scan(key, rows), (response) => done(checkRows(response)));
+        break;
+      case 'transaction':
+        connection.call(
+          this.#txnHeaders,
+          (this.#transactions[key] ??= this.#transaction(key)),
+          (response) => {
+            const puts = response && readBytesFields(response, TxnResponse.responses).length;
+            done(puts === 2 ? undefined : 'the transaction failed');
+          },
         );
         break;
+      default:
+        queueMicrotask(() => done(`etcd has no ${op}`));
     }
+  }
+
+  /** etcd counts all keys of an interval whatever the limit is, so the interval ends after the last row. */
+  #scan(key: number, rows: number): Uint8Array {
+    let [low, high] = [0, this.#sorted.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (this.#sorted[middle] < this.#keys.names[key]) low = middle + 1;
+      else high = middle;
+    }
+    const end = this.#sorted.at(low + rows);
+    return Buffer.concat([
+      this.#get[key],
+      bytesField(RangeRequest.rangeEnd, end === undefined ? TO_THE_END : Buffer.from(end)),
+      numberField(RangeRequest.limit, rows),
+    ]);
+  }
+
+  /** If the key exists, puts it and another one. */
+  #transaction(key: number): Uint8Array {
+    const exists = Buffer.concat([
+      numberField(Compare.result, Compare.greater),
+      bytesField(Compare.key, this.#keys.bytes[key]),
+      numberField(Compare.version, 0),
+    ]);
+    const puts = [key, this.#keys.partnerOf(key)].map((i) =>
+      bytesField(TxnRequest.success, bytesField(RequestOp.put, this.#put[i])),
+    );
+    return Buffer.concat([bytesField(TxnRequest.compare, exists), ...puts]);
   }
 
   close(): void {

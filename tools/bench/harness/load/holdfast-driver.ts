@@ -69,6 +69,8 @@ export class HoldfastDriver implements Driver {
         return checked(await this.#keyspace.get(key, EVENTUAL));
       case 'scan':
         return this.#scan(key, rows);
+      default:
+        return `${op} is only measured over HTTP`;
     }
   }
 

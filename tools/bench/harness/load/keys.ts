@@ -22,6 +22,11 @@ export class Keys {
     this.values = this.names.map(() => randomDocument(random));
   }
 
+  /** The second key of a transaction. Both are among the keys that are written first. */
+  partnerOf(key: number): number {
+    return (key + (this.count >> 2)) % (this.count >> 1);
+  }
+
   get count(): number {
     return this.names.length;
   }

@@ -1,7 +1,7 @@
 import { createHistogram } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Random } from '@holdfast/io';
-import { SCAN_ROWS, type Step, type Workload, WORKLOADS } from '../workloads.ts';
+import { LISTING_ROWS, SCAN_ROWS, type Step, type Workload, WORKLOADS } from '../workloads.ts';
 import type { Done, Driver } from './driver.ts';
 import type { KeyChooser } from './key-chooser.ts';
 import type { RunRequest, RunResult } from './protocol.ts';
@@ -74,6 +74,7 @@ class LogicalClient {
       });
     } else if (step === 'shortScan')
       driver.start(id, 'scan', key, this.#done, 1 + (random.nextU32() % SCAN_ROWS));
+    else if (step === 'listing') driver.start(id, 'scan', key, this.#done, LISTING_ROWS);
     else driver.start(id, step, key, this.#done);
   }
 
@@ -104,6 +105,7 @@ export async function runPoint(
   const histogram = createHistogram();
   const intervalMs = rate === undefined ? undefined : (clients * 1000) / rate;
   const workload = WORKLOADS[request.workload];
+  for (const step of [workload.read, workload.write]) await parts.driver.prepare?.(step);
   const run: Run = { ...parts, workload, intervalMs, histogram, puts: 0, errors: 0, isOver: false };
   const nowMs = performance.now();
   const ends = Array.from({ length: clients }, (_, id) => {

@@ -2,7 +2,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePorts } from '@holdfast/launcher';
 import type { LoadTarget } from '../load/protocol.ts';
-import { type WorkloadName, WORKLOAD_NAMES } from '../workloads.ts';
+import { type WorkloadName, workloadsExcept } from '../workloads.ts';
 import { LoggedChild, waitUntil } from './child.ts';
 import { findBinary } from './find-binary.ts';
 import type { RunningSystem, StartOptions, System } from './system.ts';
@@ -19,11 +19,16 @@ interface Status {
 }
 
 /** Three servers with their defaults; the load goes to the leader, which is what etcd does best with. */
-export const etcd: System = etcdOver('etcd', 'gRPC to the leader', WORKLOAD_NAMES, (addresses) => ({
-  kind: 'etcd',
-  addresses: addresses.slice(0, 1),
-  connections: CONNECTIONS,
-}));
+export const etcd: System = etcdOver(
+  'etcd',
+  'gRPC to the leader',
+  workloadsExcept('across', 'query'),
+  (addresses) => ({
+    kind: 'etcd',
+    addresses: addresses.slice(0, 1),
+    connections: CONNECTIONS,
+  }),
+);
 
 /** The same with the load spread over all servers: for failover, and for stale reads. */
 export const etcdSpread: System = etcdOver(

@@ -4,12 +4,14 @@ import { LoggedChild, waitUntil } from './child.ts';
 import { ROOT_KEY } from './cluster-id.ts';
 import { holdfast, startApplication, startNodes } from './holdfast.ts';
 import type { System } from './system.ts';
+import { WORKLOAD_NAMES } from '../workloads.ts';
 
 /** Our gateway application in front of three data node applications. */
 export const holdfastHttp: System = {
   ...holdfast,
   name: 'holdfast-http',
   about: 'the gateway (NestJS, HTTP/1.1, a connection per client) in front of three data node applications',
+  workloads: WORKLOAD_NAMES,
   async start(options) {
     const ports = await freeClusterPorts();
     const nodes = await startNodes(options, ports);

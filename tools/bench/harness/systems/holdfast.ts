@@ -10,7 +10,7 @@ import {
   listProcesses,
 } from '@holdfast/launcher';
 import { ROOT } from '../../../root.ts';
-import { WORKLOAD_NAMES } from '../workloads.ts';
+import { workloadsExcept } from '../workloads.ts';
 import { LoggedChild, waitUntil } from './child.ts';
 import { CLUSTER_ID, ROOT_KEY } from './cluster-id.ts';
 import type { RunningSystem, StartOptions, System } from './system.ts';
@@ -26,7 +26,7 @@ export const holdfast: System = {
   name: 'holdfast',
   about: 'three data nodes, each write synced on a majority; @holdfast/client over TCP',
   replicas: 3,
-  workloads: WORKLOAD_NAMES,
+  workloads: workloadsExcept('transaction', 'across', 'query'),
   missing: () =>
     existsSync(findEntryPoint(ROOT, 'data-node')) ? undefined : 'apps/data-node is not built: npm run build',
   start: async (options) => startNodes(options, await freeClusterPorts()),

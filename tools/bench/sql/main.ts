@@ -1,0 +1,142 @@
+/**
+ * `npm run bench -- sql [--pairs 5] [--rows 200000] [--only join] [--node-flags=…]`: statements over HTTP on three nodes, beside one
+ * PostgreSQL with the same documents as `jsonb`. The two alternate, and each figure is a median.
+ */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import type { Client } from '@holdfast/client';
+import { connect } from '@holdfast/client/node';
+import { Prng } from '@holdfast/io';
+import { trailingCpuSeconds } from '../against/trailing-work.ts';
+import { environment } from '../harness/environment.ts';
+import { Keys } from '../harness/load/keys.ts';
+import { inLoops, withRetries } from '../harness/loaded-cluster.ts';
+import { median } from '../harness/statistics.ts';
+import { ROOT_KEY } from '../harness/systems/cluster-id.ts';
+import { holdfastHttp } from '../harness/systems/holdfast-http.ts';
+import { Postgres } from './postgres.ts';
+
+const { values } = parseArgs({
+  options: {
+    pairs: { type: 'string', default: '5' },
+    rows: { type: 'string', default: '200000' },
+    only: { type: 'string', default: '' },
+    'node-flags': { type: 'string', default: '' },
+  },
+});
+const SHOPS = 500;
+const BATCH_ROWS = 1000;
+const DEADLINE_MS = 60_000;
+
+/** The same statement for Holdfast and for PostgreSQL. A fifth of the orders are in a region, and one in 45 is of a day. */
+const STATEMENTS: Readonly<Record<string, readonly [ours: string, theirs: string]>> = {
+  'COUNT(*)': ['SELECT COUNT(*) FROM orders', 'SELECT COUNT(*) FROM orders'],
+  'count with a filter': [
+    'SELECT COUNT(*) FROM orders WHERE total > 500',
+    "SELECT COUNT(*) FROM orders WHERE (doc->'total')::numeric > 500",
+  ],
+  'GROUP BY with SUM': [
+    'SELECT shop, SUM(total) FROM orders GROUP BY shop',
+    "SELECT doc->>'shop', SUM((doc->'total')::numeric) FROM orders GROUP BY 1",
+  ],
+  'join by key': [
+    'SELECT o.id, o.total, s.name FROM orders o JOIN shops s ON s.key = o.shop WHERE o.day = 7',
+    "SELECT o.doc->'id', o.doc->'total', s.doc->'name' FROM orders o JOIN shops s ON s.key = o.doc->>'shop' WHERE o.doc->'day' = '7'",
+  ],
+  'all pages of a sort': [
+    'SELECT id, total FROM orders WHERE region = 2 ORDER BY total',
+    "SELECT doc->'id', doc->'total' FROM orders WHERE doc->'region' = '2' ORDER BY (doc->'total')::numeric",
+  ],
+};
+const CREATE_INDEX = "CREATE INDEX by_customer ON orders ((doc->>'customer'))";
+
+function createTables(count: number): Readonly<Record<string, readonly (readonly [string, object])[]>> {
+  const random = new Prng(1);
+  const keys = new Keys(count);
+  const orders = keys.names.map((name, i) => {
+    const { note, ...order } = JSON.parse(Buffer.from(keys.values[i]).toString()) as {
+      readonly note: string;
+    };
+    const added = { shop: `shop-${random.nextU32() % SHOPS}`, region: i % 5, day: random.nextU32() % 45 };
+    return [name, { ...order, ...added, note: note.slice(JSON.stringify(added).length) }] as const;
+  });
+  const shops = Array.from({ length: SHOPS }, (_, i) => [`shop-${i}`, { name: `Shop ${i}` }] as const);
+  return { orders, shops };
+}
+
+async function load(db: Client, postgres: Postgres): Promise<void> {
+  for (const [name, rows] of Object.entries(createTables(Number(values.rows)))) {
+    await db.keyspaces.create(name);
+    await inLoops(4, Math.ceil(rows.length / BATCH_ROWS), (batch) =>
+      withRetries(() => db.keyspace(name).setMany(rows.slice(batch * BATCH_ROWS, (batch + 1) * BATCH_ROWS))),
+    );
+    const lines = rows.map(([key, document]) => `${key}\t${JSON.stringify(document)}\n`).join('');
+    postgres.execute(
+      `CREATE TABLE ${name} (key text PRIMARY KEY, doc jsonb); COPY ${name} FROM stdin;\n${lines}\\.\nVACUUM ANALYZE; CHECKPOINT;`,
+    );
+  }
+}
+
+async function measureMs(work: () => Promise<unknown>): Promise<number> {
+  const sinceMs = performance.now();
+  await work();
+  return performance.now() - sinceMs;
+}
+
+/** Prints one row of the table. The first pair only warms up. */
+async function compare(name: string, ours: () => Promise<number>, theirs: () => number): Promise<void> {
+  if (!new RegExp(values.only).test(name)) return;
+  const pairs: (readonly [number, number])[] = [];
+  for (let pair = 0; pair <= Number(values.pairs); pair++) pairs.push([await ours(), theirs()]);
+  const figures = [0, 1].map((side) => median(pairs.slice(1).map((pair) => pair[side])).toFixed(0));
+  const ratio = median(pairs.slice(1).map(([a, b]) => a / b));
+  console.log(`| ${name} | ${figures.join(' | ')} | ${ratio.toFixed(1)} |`);
+}
+
+await using stack = new AsyncDisposableStack();
+const postgres = stack.use(new Postgres());
+const directory = mkdtempSync(join(tmpdir(), 'holdfast-sql-'));
+stack.defer(() => rmSync(directory, { recursive: true, force: true }));
+const nodeFlags = values['node-flags'].split(' ').filter((flag) => flag !== '');
+const system = stack.adopt(await holdfastHttp.start({ directory, nodeFlags }), (running) => running.stop());
+if (system.target.kind !== 'holdfast-http') throw new Error('the system has no gateway');
+const db = stack.use(
+  await connect(`http://${system.target.address}`, { token: ROOT_KEY, deadlineMs: DEADLINE_MS }),
+);
+const settle = (): Promise<unknown> => trailingCpuSeconds(system.children.map(({ pid }) => pid));
+await load(db, postgres);
+await settle();
+
+console.log(
+  `Ran on: ${JSON.stringify(environment())}, PostgreSQL ${postgres.execute('SHOW server_version')}`,
+);
+console.log('| statement | Holdfast, ms | PostgreSQL, ms | ratio |\n| --- | ---: | ---: | ---: |');
+for (const [name, [ours, theirs]] of Object.entries(STATEMENTS)) {
+  const expected = Number(postgres.execute(`SELECT COUNT(*) FROM (${theirs}) AS result`));
+  const read = async (): Promise<void> => {
+    let rows = 0;
+    for await (const _ of db.query(ours)) rows++;
+    if (rows !== expected) throw new Error(`${name}: ${rows} rows instead of ${expected}`);
+  };
+  await compare(
+    name,
+    () => measureMs(read),
+    () => postgres.measure(theirs),
+  );
+}
+await compare(
+  'index build',
+  async () => {
+    const ms = await measureMs(async () => {
+      await db.indexes.create('orders', 'by_customer', ['customer']);
+      while ((await db.indexes.describe('orders', 'by_customer')).state !== 'ready') await sleep(25);
+    });
+    await db.indexes.delete('orders', 'by_customer');
+    await settle();
+    return ms;
+  },
+  () => postgres.measure(CREATE_INDEX, 'DROP INDEX IF EXISTS by_customer'),
+);

@@ -335,6 +335,6 @@ function isHit({ meta, damage }: Table, start: Uint8Array | undefined, end: Uint
 }
 
 /** Writes may stall soon, so compactions run without a limit. */
-function isPressing(level0: readonly Table[], { level0StallTables }: ResolvedOptions): boolean {
-  return level0.length * 2 > level0StallTables;
+function isPressing(level0: readonly Table[], { level0SlowdownTables }: ResolvedOptions): boolean {
+  return level0.length * 2 > level0SlowdownTables;
 }

@@ -92,10 +92,10 @@ export class MemtableQueue {
 
   /** See `Tree.level0Headroom`. */
   get level0Headroom(): number | undefined {
-    const { level0CompactionTables, level0StallTables } = this.#world.options;
+    const { level0CompactionTables, level0SlowdownTables } = this.#world.options;
     const [level0 = []] = this.#versions.current.levels;
-    if (2 * level0.length < level0CompactionTables + level0StallTables) return undefined;
-    return Math.max(0, level0StallTables - level0.length);
+    if (2 * level0.length < level0CompactionTables + level0SlowdownTables) return undefined;
+    return level0SlowdownTables - level0.length;
   }
 
   /** See `Tree.isNearStallForSpace`. */

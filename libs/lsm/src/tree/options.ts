@@ -33,14 +33,19 @@ export interface TreeOptions {
   readonly level0CompactionTables?: number;
   /** Number of tables in level 0 at which writes stall. Default 20. */
   readonly level0StallTables?: number;
+  /**
+   * Number of tables in level 0 by which a writer that watches `Tree.level0Headroom` has slowed down as far as it can. Default and
+   * maximum: `level0StallTables`.
+   */
+  readonly level0SlowdownTables?: number;
   /** Size of level 1 when it is the base level. Default 64 MiB. */
   readonly levelBaseBytes?: number;
   /** Ratio between the sizes of neighbouring levels. Default 10. */
   readonly levelRatio?: number;
   /**
    * Limit of bytes per second for compactions; 0 for none. Trees that share a `Compactor` with threads share the limit.
-   * Their flushes count too, but do not wait. Lifted while level 0 has more than half of the tables at which writes
-   * stall. Needs `clock`. Default 0.
+   * Their flushes count too, but do not wait. Lifted while level 0 has more than half of
+   * `level0SlowdownTables`. Needs `clock`. Default 0.
    */
   readonly compactionBytesPerSecond?: number;
   /** Most bytes read at once when a scan finds no blocks in memory. Default 128 KiB. */
@@ -91,6 +96,7 @@ export function resolveOptions(options: TreeOptions = {}): ResolvedOptions {
     tableBytes: 8 * MIB,
     level0CompactionTables: 4,
     level0StallTables: 20,
+    level0SlowdownTables: Infinity,
     levelBaseBytes: 64 * MIB,
     levelRatio: 10,
     compactionBytesPerSecond: 0,
@@ -125,7 +131,10 @@ export function resolveOptions(options: TreeOptions = {}): ResolvedOptions {
     const isKnown = name === 'none' || resolved.codecs.some((codec) => codec.name === name);
     assert(isKnown, `compression ${name} has a codec`);
   }
-  return resolved;
+  return {
+    ...resolved,
+    level0SlowdownTables: Math.min(resolved.level0SlowdownTables, resolved.level0StallTables),
+  };
 }
 
 export function codecOfLevel(options: ResolvedOptions, level: number): BlockCodec | undefined {

@@ -195,7 +195,7 @@ export class Tree implements Reads {
     return this.#memtables.isNearStall;
   }
 
-  /** The number of further tables in level 0 at which writes stall. Undefined until it is halfway from its compaction to a stall. */
+  /** The tables that level 0 has less than `level0SlowdownTables`; can be negative. Undefined until it is halfway there from its compaction. */
   get level0Headroom(): number | undefined {
     return this.#memtables.level0Headroom;
   }

@@ -11,8 +11,8 @@ describe('treeOptions', () => {
     ['the default memory', LARGE_DISK_BYTES, 448 * MIB, 15, 38],
     ['the smallest memtables, within the limit for reads', LARGE_DISK_BYTES, 128 * MIB, 16, 40],
     ['memtables that a small disk limits, which has no room for more', 256 * MIB, 448 * MIB, 8, 20],
-  ])('sizes level 0 for %s', (_, diskBytes, memoryBytes, level0CompactionTables, level0StallTables) => {
+  ])('sizes level 0 for %s', (_, diskBytes, memoryBytes, level0CompactionTables, level0SlowdownTables) => {
     const options = treeOptions(new Prng(1), diskBytes, memoryBytes);
-    expect(options).toMatchObject({ level0CompactionTables, level0StallTables });
+    expect(options).toMatchObject({ level0CompactionTables, level0SlowdownTables });
   });
 });

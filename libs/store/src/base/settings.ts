@@ -130,8 +130,10 @@ const MEMTABLE_BYTES_MAX = 64 * MIB;
 const LEVEL0_TABLES = 8;
 /** A read probes the filter of each table there, and a scan reads a block of each. */
 const LEVEL0_TABLES_MAX = 16;
-/** Writes wait when level 0 has this many times the tables that start its merge. */
-const LEVEL0_STALL_FACTOR = 2.5;
+/** Writes are throttled as far as possible when level 0 has this many times the tables that start its merge. */
+const LEVEL0_SLOWDOWN_FACTOR = 2.5;
+/** Likewise for a stall of all writes, which only a compaction without any progress should cause. Slow reads are better than that. */
+const LEVEL0_STALL_FACTOR = 8;
 /**
  * Smaller disks get smaller memtables, tables and segments: level 0 has several memtables, the log has the same data
  * again, and a merge writes them once more before it frees space.
@@ -168,9 +170,13 @@ export function treeOptions(random: Random, diskBytes: number, memoryBytes: numb
  */
 export function level0Limits(
   memtableShare = 1,
-): Pick<TreeOptions, 'level0CompactionTables' | 'level0StallTables'> {
+): Required<Pick<TreeOptions, 'level0CompactionTables' | 'level0SlowdownTables' | 'level0StallTables'>> {
   const tables = Math.min(LEVEL0_TABLES_MAX, Math.round(LEVEL0_TABLES / memtableShare));
-  return { level0CompactionTables: tables, level0StallTables: Math.ceil(LEVEL0_STALL_FACTOR * tables) };
+  return {
+    level0CompactionTables: tables,
+    level0SlowdownTables: Math.ceil(LEVEL0_SLOWDOWN_FACTOR * tables),
+    level0StallTables: LEVEL0_STALL_FACTOR * tables,
+  };
 }
 
 /** Size of log segments for a disk of this size. */

@@ -235,7 +235,7 @@ export class Node {
     const readIndex = new BatchedReadIndex(context, ranges, peers);
     const liveness: Liveness = new Liveness(context, memberList, peers, () => ({
       ...measureFacts(options, context.self.diskEpoch, diskSpace.space, ranges.values()),
-      writeBytesPerSecond: throttle.ownRate,
+      writeBytesPerSecond: throttle.publishedRate,
     }));
     const throttle = new WriteThrottle(context.self.nodeId, {
       tree: context.tree,

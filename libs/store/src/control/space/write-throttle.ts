@@ -4,22 +4,25 @@ import type { MemberList } from '../../base/member-list.ts';
 import type { Service } from '../../base/service.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Liveness } from '../liveness/liveness.ts';
+import { TICK_MS } from '../../base/settings.ts';
 
-/** The limit while level 0 has room for one more table, in bytes per second. Each further table doubles it. */
-const LAST_TABLE_BYTES_PER_SECOND = 512 * 1024;
+/** The lowest limit, in bytes per second. Each table of headroom beyond the first doubles it. */
+const BYTES_PER_SECOND_MIN = 512 * 1024;
 /** With room for more tables than this, writes are not limited. */
 const THROTTLED_TABLES = 6;
+/** A node whose level 0 has not shrunk for this long no longer slows down the ranges that others lead: five minutes, in ticks. */
+const STUCK_TICKS = 300_000 / TICK_MS;
 
 /**
  * The rate of writes, in bytes per second, that a tree should get so that its compaction ends before writes stall. With tables of 64
  * MiB, the last six then take four minutes to fill. This is the delayed write rate of RocksDB.
  *
  * @param headroom see `Tree.level0Headroom`
- * @returns undefined for no limit. That includes a tree that has stalled regardless, and must not slow down the other replicas
+ * @returns undefined for no limit
  */
-export function computeWriteRate(headroom: number | undefined): number | undefined {
-  if (headroom === undefined || headroom < 1 || headroom > THROTTLED_TABLES) return undefined;
-  return LAST_TABLE_BYTES_PER_SECOND * 2 ** (headroom - 1);
+function computeWriteRate(headroom: number): number | undefined {
+  if (headroom > THROTTLED_TABLES) return undefined;
+  return BYTES_PER_SECOND_MIN * 2 ** Math.max(0, headroom - 1);
 }
 
 export interface WriteThrottleParts {
@@ -39,6 +42,9 @@ export class WriteThrottle implements Service {
   /** Only of nodes that have a limit. */
   readonly #rates = new Map<NodeId, number>();
   #seenChanges = 0;
+  #headroom = Infinity;
+  /** Since the headroom has last grown. */
+  #stuckTicks = 0;
 
   constructor(self: NodeId, parts: WriteThrottleParts) {
     this.#self = self;
@@ -50,9 +56,9 @@ export class WriteThrottle implements Service {
     return this.#rates.size > 0;
   }
 
-  /** The limit of this node, in bytes per second. */
-  get ownRate(): number | undefined {
-    return this.#rates.get(this.#self);
+  /** The limit of this node that other leaders should observe, in bytes per second. */
+  get publishedRate(): number | undefined {
+    return this.#stuckTicks < STUCK_TICKS ? this.#rates.get(this.#self) : undefined;
   }
 
   /** The limit for writes to a range, in bytes per second; infinite if there is none. */
@@ -63,8 +69,13 @@ export class WriteThrottle implements Service {
 
   tick(): void {
     const { tree, liveness, memberList } = this.#parts;
-    const ownRate = computeWriteRate(tree.level0Headroom);
-    if (ownRate !== this.ownRate) liveness.publishFacts();
+    const { level0Headroom: headroom = Infinity } = tree;
+    const ownRate = computeWriteRate(headroom);
+    const wasStuck = this.#stuckTicks >= STUCK_TICKS;
+    this.#stuckTicks = ownRate === undefined || headroom > this.#headroom ? 0 : this.#stuckTicks + 1;
+    this.#headroom = headroom;
+    if (ownRate !== this.#rates.get(this.#self) || wasStuck !== this.#stuckTicks >= STUCK_TICKS)
+      liveness.publishFacts();
     else if (liveness.changes === this.#seenChanges) return;
     this.#seenChanges = liveness.changes;
     this.#rates.clear();

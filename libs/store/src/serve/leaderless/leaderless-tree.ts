@@ -154,6 +154,8 @@ export class LeaderlessTree {
         ...sizes,
         // Its memtables hardly depend on the memory.
         ...level0Limits(),
+        // Nothing throttles the writers of this tree.
+        level0StallTables: level0Limits().level0SlowdownTables,
         ...this.#options?.options,
         memtableBytes:
           settings.memtableBytes ?? Math.min(sizes.memtableBytes ?? MEMTABLE_BYTES_MAX, MEMTABLE_BYTES_MAX),

@@ -169,6 +169,27 @@ it('moves the leaders of a keyspace to its zone, and elsewhere while that is dow
   });
 });
 
+it('leads the entries of unique and global indexes in the zone of their keyspace', () => {
+  const world = new Zones();
+  return world.run(async () => {
+    const [first, second] = world.cluster.servers.map(({ id }) => findZone(id));
+    const db = await world.connectIn(first);
+    await db.keyspaces.create('users', { leaderZone: first }, PATIENT);
+    const { id } = await db.keyspaces.create('other', { leaderZone: second }, PATIENT);
+    await db.indexes.create('users', 'by_email', ['email'], { unique: true, ...PATIENT });
+    // The entries are in the keyspace with the next id.
+    const findIndexZone = async (): Promise<string | undefined> => {
+      const range = (await db.cluster.fetchRanges()).findLast(({ start }) => start.keyspace <= id + 1)!;
+      const leader = world.cluster.findLeader(range.id);
+      return range.start.keyspace === id + 1 && leader !== undefined ? findZone(leader.id) : undefined;
+    };
+    for (const leaderZone of [first, second, first]) {
+      await db.keyspaces.update('users', { leaderZone }, PATIENT);
+      expect(await world.until(async () => (await findIndexZone()) === leaderZone)).toBeLessThan(120_000);
+    }
+  });
+});
+
 it('copies a replica of 20 MB within ten round trips of its first chunk', () => {
   const world = new Zones();
   return world.run(async () => {

@@ -1,9 +1,11 @@
 import {
+  decodeIndexRecord,
   decodeKeyspaceChanges,
   decodeKeyspaceRecord,
   decodeRetentionHold,
   encodeKeyspaceRecord,
   endedKeyspaceKey,
+  INDEX_RECORDS,
   KEYSPACE_CHANGES_KEY,
   KEYSPACE_RECORDS,
   type KeyspaceRecord,
@@ -53,6 +55,9 @@ export function encodeKeyspace(keyspace: KeyspaceRecord): Uint8Array {
   return encodeStoredValue(JSON_TYPE, encodeKeyspaceRecord(keyspace), 0);
 }
 
+/** The indexes of keyspaces with a zone are read at this interval, in ticks, and not with every change of `meta`. */
+const INDEX_ZONES_TICKS = 100;
+
 type CatalogContext = Pick<NodeContext, 'clock' | 'tree' | 'kernels' | 'buggify' | 'observer'>;
 
 /** The cluster's map according to this node, for clients: a hint that wrong-range and not-leader errors correct. */
@@ -69,6 +74,10 @@ export class Catalog implements Service {
   /** Reads follow each other, because each continues from the previous one. */
   #reading: Promise<unknown> = Promise.resolve();
   readonly #clusterMap: ClusterMap;
+  #leaderZones: ReadonlyMap<KeyspaceId, string> = new Map();
+  /** Applied index of `meta` that `#leaderZones` was read at. */
+  #zonesAt = -1;
+  #zonesDueTicks = 0;
 
   constructor(
     context: CatalogContext,
@@ -106,9 +115,9 @@ export class Catalog implements Service {
     return this.#keyspaces.leaderless;
   }
 
-  /** The zones that keyspaces have named for their leaders. */
+  /** The zones that keyspaces have named for their leaders, also for the keyspaces of their unique and global indexes. */
   get leaderZones(): ReadonlyMap<KeyspaceId, string> {
-    return this.#keyspaces.leaderZones;
+    return this.#leaderZones;
   }
 
   /** Whether a complete restore is filling this leaderless keyspace. */
@@ -149,6 +158,35 @@ export class Catalog implements Service {
   /** Checks whether keyspaces have changed. */
   tick(): void {
     if (this.#metaApplied !== this.#keyspacesAt) void this.refresh();
+    if (--this.#zonesDueTicks > 0 || this.#zonesAt === this.#keyspacesAt) return;
+    this.#zonesDueTicks = Infinity;
+    // A damaged block or a closing tree: the next interval tries again.
+    void this.#readZones()
+      .catch(() => undefined)
+      .then(() => (this.#zonesDueTicks = this.#leaderZones.size === 0 ? 0 : INDEX_ZONES_TICKS));
+  }
+
+  async #readZones(): Promise<void> {
+    const at = this.#keyspacesAt;
+    const named = this.#keyspaces.leaderZones;
+    const zones = new Map(named);
+    if (named.size > 0) {
+      const cursor = this.#context.tree.iterator({
+        start: dataKey(SYSTEM_KEYSPACE, INDEX_RECORDS.start),
+        end: dataKey(SYSTEM_KEYSPACE, INDEX_RECORDS.end),
+      });
+      try {
+        while (await hasNext(cursor)) {
+          const { keyspace = 0, claims } = decodeIndexRecord(readStoredValue(cursor.value).value) ?? {};
+          const zone = named.get(keyspace as KeyspaceId);
+          if (zone !== undefined && claims !== undefined) zones.set(claims as KeyspaceId, zone);
+        }
+      } finally {
+        cursor.close();
+      }
+    }
+    this.#leaderZones = zones;
+    this.#zonesAt = at;
   }
 
   /** Resolves when the keyspaces are those that the local replica of `meta` has applied. */

@@ -15,7 +15,14 @@ import { DELETE_RANGE_KEYS_MAX, isInternalKeyspace, OpKind } from '@holdfast/wir
 import type { ClientOver, ClusterUnderTest, Settings, Way } from './cluster-under-test.ts';
 import { Http } from './http.ts';
 import { connectToGateway, connectToNodes } from './patient-client.ts';
-import { BUNDLES, type RunningApp, ServerProcesses, START_MS, WAIT_MS_MAX } from './server-processes.ts';
+import {
+  BUNDLES,
+  type RunningApp,
+  ServerProcesses,
+  SEVERAL_RANGES,
+  START_MS,
+  WAIT_MS_MAX,
+} from './server-processes.ts';
 
 export { BUNDLES, ROOT, START_MS, WAIT_MS_MAX } from './server-processes.ts';
 
@@ -33,11 +40,13 @@ export class TestCluster implements ClusterUnderTest {
    * that back when the processes have ended
    * @param gatewaySettings by the names of their variables
    * @param build that the processes run
+   * @param isEarlier the build is that of an earlier version
    */
   static async start(
     prepare?: (directory: string) => () => void,
     gatewaySettings: Settings = {},
     build: string = BUNDLES,
+    isEarlier = false,
   ): Promise<TestCluster> {
     const directory = mkdtempSync(join(tmpdir(), 'holdfast-test-'));
     const unprepare = prepare?.(directory);
@@ -47,6 +56,8 @@ export class TestCluster implements ClusterUnderTest {
       dataDirectory: directory,
       ports: await freeClusterPorts(),
       gatewaySettings,
+      // Earlier builds do not know the setting, and have these ranges by default.
+      nodeSettings: isEarlier ? {} : SEVERAL_RANGES,
       onLine: (name, line) => lines.push(`${name} | ${line}`),
       onEnd: (name, ending) => lines.push(`${name} | ended: ${describeEnding(ending)}`),
     });

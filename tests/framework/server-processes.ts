@@ -14,6 +14,8 @@ export const WAIT_MS_MAX = 60_000;
 /** Likewise for the start of a process. It needs a second of processor time, which can take 20 s on a crowded machine. */
 export const START_MS = 4 * WAIT_MS_MAX;
 const CLUSTER_ID = '0a1b2c3d4e5f60718293a4b5c6d7e8f9';
+/** Most tests divide the keyspace `default`, so that their keys are in several ranges. */
+export const SEVERAL_RANGES = { HOLDFAST_INITIAL_SPLITS: 'c,k,s' };
 const run = promisify(execFile);
 
 export interface RunningNode {
@@ -52,6 +54,7 @@ export class ServerProcesses implements AsyncDisposable {
         HOLDFAST_ADDRESS: address,
         HOLDFAST_DATA_DIRECTORY: join(this.#directory, `node-${id}`),
         HOLDFAST_HTTP_PORT: String(http),
+        ...SEVERAL_RANGES,
         ...(settings ?? { HOLDFAST_MEMBERS: `${id}=${address}` }),
         ...further,
       },

@@ -23,6 +23,7 @@ it('takes what a node needs, and fills in the rest', () => {
     drainMs: 3000,
     env: 'development',
     finalize: 'automatic',
+    initialSplits: [],
     join: false,
     leaders: 'together',
     compression: ['none'],

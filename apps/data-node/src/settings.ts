@@ -142,6 +142,17 @@ export const settingsSchema = z
       .describe(
         'Leaders of the ranges. `together`: a cluster starts with all on one node, and nodes of one machine gather them again under load. `spread`: it starts with them distributed. A busy node hands some over in both cases.',
       ),
+    initialSplits: z
+      .string()
+      .default('')
+      .transform((text) => text.split(',').filter((key) => key !== ''))
+      .refine(
+        (keys) => keys.every((key, i) => /^[!-~]{1,64}$/.test(key) && (i === 0 || keys[i - 1] < key)),
+        'must be ascending keys of up to 64 printable ASCII characters',
+      )
+      .describe(
+        'Keys at which a new cluster divides the keyspace `default` into ranges, separated by commas. They must be the same on all founding nodes. By default, it is one range until its size or load requires a split, because a transaction across ranges costs twice as much.',
+      ),
     finalize: z
       .enum(['automatic', 'manual'])
       .default('automatic')

@@ -110,6 +110,7 @@ export async function startDataNode(settings: Settings, log: Logger, fatal: Fata
       join,
       settings: {
         leaders: settings.leaders,
+        splits: settings.initialSplits,
         replaceAfterMs: settings.replaceAfterMs,
         finalize: settings.finalize,
         memoryBytes: settings.memory,

@@ -14,7 +14,7 @@ import {
   UnrecoverableError,
   until,
 } from '@holdfast/launcher';
-import type { NodeSettings } from '@holdfast/store';
+import { DEFAULT_SPLITS, type NodeSettings } from '@holdfast/store';
 import { Http } from '../../framework/http.ts';
 import { ProcessCluster } from '../../framework/process-cluster.ts';
 import { Links, NODE_HOSTS, type NodeHost } from '../proxy/links.ts';
@@ -108,6 +108,7 @@ export class ChaosCluster extends ProcessCluster {
           HOLDFAST_NODE_ID: String(proxy.node),
           HOLDFAST_CLUSTER_ID: this.clusterId,
           HOLDFAST_MEMBERS: members,
+          HOLDFAST_INITIAL_SPLITS: DEFAULT_SPLITS.join(),
           HOLDFAST_ADDRESS: `${HOST}:${ports[i]}`,
           HOLDFAST_DATA_DIRECTORY: dataDirectory,
           HOLDFAST_HTTP_HOST: HOST,

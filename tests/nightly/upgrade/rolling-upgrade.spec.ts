@@ -48,7 +48,7 @@ describe(
     beforeAll(async () => {
       earlier = prepareBuild(EARLIER);
       next = buildNextVersion();
-      cluster = await TestCluster.start(undefined, {}, earlier);
+      cluster = await TestCluster.start(undefined, {}, earlier, true);
       [sparePort] = await freePorts(1);
       ({ child: spare } = await cluster.addGateway({}, sparePort, earlier));
       http = new Http(cluster.gatewayUrl, cluster.rootKey);

@@ -12,6 +12,7 @@ export { JsonReader } from './json-reader.ts';
 export {
   Char,
   findJsonProblem,
+  findSyntaxProblem,
   isDigit,
   JSON_DEPTH_MAX,
   nextItem,

@@ -19,7 +19,11 @@ const TOO_DEEP = -(2 ** 30);
 
 /** Why the bytes cannot be stored as JSON; undefined when they can. Long numbers and repeated members are allowed. */
 export function findJsonProblem(bytes: Uint8Array): string | undefined {
-  if (decodeUtf8(bytes) === undefined) return 'it is not UTF-8';
+  return decodeUtf8(bytes) === undefined ? 'it is not UTF-8' : findSyntaxProblem(bytes);
+}
+
+/** {@link findJsonProblem} for bytes that are known to be UTF-8. */
+export function findSyntaxProblem(bytes: Uint8Array): string | undefined {
   const { length } = bytes;
   const behind = skipValue(bytes, skipSpace(bytes, 0, length), length, 0);
   if (behind === TOO_DEEP) return `it is nested deeper than ${JSON_DEPTH_MAX} levels`;

@@ -53,10 +53,11 @@ import {
   readKeyspaceId,
   readListRequest,
 } from './range-request.ts';
-import { type RowForm, rowTexts } from './row-text.ts';
+import { type RowForm, writeRows } from './row-text.ts';
 import type { CallerClient } from '../../core/caller/caller-client.ts';
 
 const NDJSON = 'application/x-ndjson';
+const [PAGE_HEAD, COMMA] = [Buffer.from('{"rows":['), Buffer.from(',')];
 /** Limit of one JSON page, in bytes of stored rows. The first row is always returned. */
 const LIST_BYTES_MAX = 4 * 1024 * 1024;
 /** Size of one piece of a stream, in bytes of stored rows and in rows. */
@@ -249,28 +250,30 @@ export class ListingController {
     }
     const exchange = getRequestContext(reply.request);
     const { longWork } = reply.server;
-    const texts: string[] = [];
+    const pieces: Buffer[] = [];
+    let count = 0;
     let bytesLeft = LIST_BYTES_MAX;
     let { position } = listing;
-    while (texts.length < limit && bytesLeft > 0 && !listing.complete) {
-      const page = await listing.nextInTime({ rows: limit - texts.length, bytes: bytesLeft, endsAtMs });
+    while (count < limit && bytesLeft > 0 && !listing.complete) {
+      const page = await listing.nextInTime({ rows: limit - count, bytes: bytesLeft, endsAtMs });
       if (page === undefined) break;
-      const rows = await longWork.begin(rowTexts(page, chooseForm(wanted, reply)));
+      const rows = await longWork.begin(writeRows(page, chooseForm(wanted, reply), ','));
       bytesLeft -= rows.storedBytes;
       try {
-        exchange.hold(rows.texts.reduce((chars, { length }) => chars + length, 0));
+        exchange.hold(rows.bytes.length);
       } catch (error) {
         // The page ends early. If it failed, concurrent listings that each hold a part could all fail, again and again.
-        if (error instanceof MemoryRefusal && texts.length > 0) break;
+        if (error instanceof MemoryRefusal && count > 0) break;
         throw error;
       }
       ({ position } = listing);
-      for (const text of rows.texts) texts.push(text);
+      if (count > 0 && page.rowCount > 0) pieces.push(COMMA);
+      pieces.push(rows.bytes);
+      count += page.rowCount;
       exchange.spendOperations(page.rowCount / PER_OPERATION.returned);
     }
-    const body = Buffer.from(
-      `{"rows":[${texts.join(',')}],${formatTail({ revision: listing.revision, position }, wanted, texts.length)}}`,
-    );
+    const tail = `],${formatTail({ revision: listing.revision, position }, wanted, count)}}`;
+    const body = Buffer.concat([PAGE_HEAD, ...pieces, Buffer.from(tail)]);
     replyWhole(addHead(reply, listing, wanted), [], body);
   }
 
@@ -307,13 +310,12 @@ export class ListingController {
       });
       count += page.rowCount;
       exchange.spendOperations(page.rowCount / PER_OPERATION.returned);
-      const { texts } = await reply.server.longWork.begin(rowTexts(page, chooseForm(wanted, reply)));
-      const chars = texts.reduce((sum, { length }) => sum + length, 0);
-      if (chars > 2 * STREAM_PAGE.bytes) {
-        exchange.hold(chars);
-        excessBytes = chars;
+      const { bytes } = await reply.server.longWork.begin(writeRows(page, chooseForm(wanted, reply), '\n'));
+      if (bytes.length > 2 * STREAM_PAGE.bytes) {
+        exchange.hold(bytes.length);
+        excessBytes = bytes.length;
       }
-      return texts.length === 0 ? '' : `${texts.join('\n')}\n`;
+      return bytes.length === 0 ? '' : `${bytes.toString()}\n`;
     };
     // Until the first page is complete, a failure can be reported by the status.
     const first = await next();

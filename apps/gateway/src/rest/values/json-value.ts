@@ -1,5 +1,5 @@
-import { decodeUtf8, encodeUtf8, utf8 } from '@holdfast/io';
-import { findJsonProblem, RawJson } from '@holdfast/json';
+import { decodeUtf8, encodeUtf8, equalBytes, utf8 } from '@holdfast/io';
+import { findSyntaxProblem, RawJson } from '@holdfast/json';
 import { CONTENT_TYPE_BYTES_MAX, HoldfastError, VALUE_BYTES_MAX } from '@holdfast/wire';
 import { z } from 'zod';
 
@@ -54,6 +54,27 @@ export function toStored({ value, text, base64, content_type: type }: JsonValue)
 const JSON_TYPE = /^application\/(?:[\w.+-]+\+)?json\s*(?:;|$)/i;
 const TEXT_TYPE = /^text\/[^;]+(?:;\s*charset="?utf-8"?\s*)?$/i;
 
+/** What a content type means for the form of a value. */
+interface ValueType {
+  readonly bytes: Uint8Array;
+  /** The member `content_type` with its comma, if there is a type. */
+  readonly member: string;
+  readonly isJson: boolean;
+  readonly isText: boolean;
+}
+
+/** Consecutive values usually have the same type. */
+let lastType: ValueType | undefined;
+
+export function describeType(contentType: Uint8Array): ValueType {
+  if (lastType !== undefined && equalBytes(lastType.bytes, contentType)) return lastType;
+  const bytes = Buffer.from(contentType);
+  const type = bytes.toString('latin1');
+  const member = type === '' ? '' : `"content_type":${JSON.stringify(type)},`;
+  lastType = { bytes, member, isJson: JSON_TYPE.test(type), isText: TEXT_TYPE.test(type) };
+  return lastType;
+}
+
 /**
  * A stored value as members of a JSON object, without braces: `value` when its type is JSON, digit for digit as stored;
  * `text` when it is text; else `base64`. Has no line breaks.
@@ -61,11 +82,9 @@ const TEXT_TYPE = /^text\/[^;]+(?:;\s*charset="?utf-8"?\s*)?$/i;
  * @param asBase64 use `base64` for every type, which is the only form that keeps the white space of JSON
  */
 export function valueMembers(bytes: Uint8Array, contentType: Uint8Array, asBase64 = false): string {
-  const type = Buffer.from(contentType).toString('latin1');
-  const head = type === '' ? '' : `"content_type":${JSON.stringify(type)},`;
-  const isJson = JSON_TYPE.test(type);
-  const text = !asBase64 && (isJson || TEXT_TYPE.test(type)) ? decodeUtf8(bytes) : undefined;
-  if (text !== undefined && isJson && findJsonProblem(bytes) === undefined) {
+  const { member: head, isJson, isText } = describeType(contentType);
+  const text = !asBase64 && (isJson || isText) ? decodeUtf8(bytes) : undefined;
+  if (text !== undefined && isJson && findSyntaxProblem(bytes) === undefined) {
     // In JSON, a line break can only stand between two tokens.
     return `${head}"value":${text.replaceAll(/[\r\n]/g, ' ')}`;
   }

@@ -14,10 +14,16 @@ import { CostError } from '../value/cost-error.ts';
 import { valueOfJson } from '../value/value.ts';
 import type { Pause } from './group-checkpoint.ts';
 import { JoinRun } from './join-run.ts';
-import { createPause, KeyspaceReader, type RequestScope, toPageResources } from './keyspace-reader.ts';
+import {
+  createPause,
+  KeyspaceReader,
+  readResultPage,
+  type RequestScope,
+  toPageResources,
+} from './keyspace-reader.ts';
 import type { SelectPage } from './result-page.ts';
 import { encodeStatementCursor, type ResultPosition, type StatementCursor } from './statement-cursor.ts';
-import { choosePageRows, type StatementPage, STREAMED_ROWS_MAX } from './statement.ts';
+import { type StatementPage, STREAMED_ROWS_MAX } from './statement.ts';
 
 /** Most distinct values of a subquery. They are searched like the list of `IN (…)`. */
 const SUBQUERY_VALUES_MAX = 4096;
@@ -91,7 +97,13 @@ export class CompoundRun {
             readers.map(({ rows }) => rows),
           )
         : undefined;
-    const { rows, position, plan, reads } = await select.page(this.#cursor, choosePageRows(request), pause);
+    const result = {
+      plan: select.plan,
+      nowMs: bindings.nowMs,
+      isAnalyzed: parsed.explain === 'analyze',
+      read: (from: ResultPosition | undefined, rowsMax: number) => select.page(from, rowsMax, pause),
+    };
+    const { rows, position, plan, reads } = await readResultPage(this.#scope, result, readers, this.#cursor);
     const keyspaceIds = readers.map(({ id }) => id);
     const cursor =
       position &&

@@ -10,7 +10,7 @@ import {
   utf8,
 } from '@holdfast/io';
 import { asIs, execute, type OpResult, type Transport } from '@holdfast/transport';
-import { Consistency, hasCode, HoldfastError, OpKind } from '@holdfast/wire';
+import { Consistency, hasCode, HoldfastError, KEY_BYTES_MAX, OpKind } from '@holdfast/wire';
 import type { GroupMemory } from '../execute/group-memory.ts';
 import type { Pacing } from '../execute/pacer.ts';
 import { encodeQueryRequest, type QueryRequest, type SentStatement } from '../message/query-request.ts';
@@ -18,10 +18,11 @@ import { explainGlobalIndex, explainGlobalPlan, type PlanStep } from '../plan/ex
 import type { SelectPlan } from '../plan/select-plan.ts';
 import type { Candidates, GlobalLookup } from './global-lookup.ts';
 import type { Pause } from './group-checkpoint.ts';
-import type { PageResources } from './result-page.ts';
+import type { PageResources, SelectPage } from './result-page.ts';
 import { type ReadAt, SelectRun, spanOfResult } from './select-page.ts';
-import { stringifyWithBytes } from './statement-cursor.ts';
-import type { GrantedRows, StatementRequest } from './statement.ts';
+import { type ResultPosition, stringifyWithBytes } from './statement-cursor.ts';
+import { choosePageRows, type GrantedRows, type StatementRequest } from './statement.ts';
+import type { PagedResult, SortedRuns } from './sorted-runs.ts';
 
 /** The request for one page of a statement, and what it runs on. */
 export interface RequestScope {
@@ -30,6 +31,8 @@ export interface RequestScope {
   readonly pacing: Pacing;
   readonly memory: GroupMemory;
   readonly lookup?: GlobalLookup | undefined;
+  /** Undefined inside a transaction, whose rows can change between two pages. */
+  readonly runs?: SortedRuns | undefined;
   readonly request: StatementRequest;
   /** The deadline, on the monotonic clock. */
   readonly endsAtMs: number;
@@ -75,6 +78,34 @@ export function createPause(scope: RequestScope, granted: readonly GrantedRows[]
     rights: () =>
       (digest ??= base64Url(pureKernels.sha256(utf8(stringifyWithBytes(granted.map(({ keys }) => keys)))))),
   };
+}
+
+/**
+ * A page of a SELECT, from a run that an earlier page has left if there is one.
+ *
+ * @param readers of all keyspaces of the statement
+ */
+export function readResultPage(
+  scope: RequestScope,
+  result: Pick<PagedResult, 'plan' | 'read'> & { readonly nowMs: number; readonly isAnalyzed: boolean },
+  readers: readonly KeyspaceReader[],
+  cursor: ResultPosition | undefined,
+): Promise<SelectPage> {
+  const { runs, request } = scope;
+  const rowsMax = choosePageRows(request);
+  if (runs === undefined || result.isAnalyzed) return result.read(cursor, rowsMax);
+  const paged: PagedResult = {
+    ...result,
+    remainingMs: remainingMs(scope),
+    identify: () => [
+      request.text,
+      request.parameters,
+      result.nowMs,
+      stringifyWithBytes(readers.map(({ id, rows }) => [id, rows.keys])),
+    ],
+    confirm: (revision) => Promise.all(readers.map((reader) => reader.confirm(revision))),
+  };
+  return runs.page(paged, cursor, rowsMax);
 }
 
 /** Sends the queries of one request to the ranges of one keyspace. */
@@ -200,6 +231,15 @@ export class KeyspaceReader {
   /** The revision at which a query over the whole keyspace would read now. */
   async latestRevision(): Promise<Revision> {
     return (await this.#ask({ kind: 'probe' }, { start: EMPTY_BYTES, end: EMPTY_BYTES }, 0)).revision;
+  }
+
+  /** @throws HoldfastError if the keyspace cannot be read at this revision */
+  async confirm(revision: number): Promise<void> {
+    await this.#ask(
+      { kind: 'probe' },
+      { start: this.rows.keys?.at(0)?.start.subarray(0, KEY_BYTES_MAX) ?? EMPTY_BYTES, end: EMPTY_BYTES },
+      revision,
+    );
   }
 
   async #ask(request: QueryRequest, { start, end }: KeyInterval, revision: number): Promise<OpResult> {

@@ -29,7 +29,7 @@ import { changePage, type ChangingStatement, spanOfKey } from './change-page.ts'
 import { CompoundRun, type CompoundStatement } from './compound-run.ts';
 import { type GlobalIndexes, GlobalLookup } from './global-lookup.ts';
 import type { Pause } from './group-checkpoint.ts';
-import { createPause, KeyspaceReader, type RequestScope } from './keyspace-reader.ts';
+import { createPause, KeyspaceReader, readResultPage, type RequestScope } from './keyspace-reader.ts';
 import { isLateError, type SelectPage } from './result-page.ts';
 import type { SelectRun } from './select-page.ts';
 import {
@@ -39,8 +39,14 @@ import {
   type StatementRequest,
   type StatementRunner,
 } from './statement.ts';
-import { decodeStatementCursor, encodeStatementCursor, type StatementCursor } from './statement-cursor.ts';
+import {
+  decodeStatementCursor,
+  encodeStatementCursor,
+  type ResultPosition,
+  type StatementCursor,
+} from './statement-cursor.ts';
 import { type Intent, type SelectedRows, StatementRecord } from './statement-record.ts';
+import { SortedRuns } from './sorted-runs.ts';
 
 /** Executes statements on the nodes: each range processes its own rows, and the results are merged here. */
 export class QueryCoordinator implements StatementRunner {
@@ -54,6 +60,7 @@ export class QueryCoordinator implements StatementRunner {
   readonly #buffer: BufferWrites | undefined;
 
   readonly #lookup: GlobalLookup | undefined;
+  readonly #runs: SortedRuns | undefined;
 
   /**
    * @param buffer takes the writes instead of the transport, for statements inside a transaction
@@ -69,6 +76,7 @@ export class QueryCoordinator implements StatementRunner {
   ) {
     this.#buffer = buffer;
     this.#lookup = indexes && new GlobalLookup(transport, indexes);
+    this.#runs = buffer === undefined ? new SortedRuns(clock) : undefined;
     this.#transport = transport;
     this.#clock = clock;
     this.#pacer = Pacer.on(clock);
@@ -98,6 +106,7 @@ export class QueryCoordinator implements StatementRunner {
         pacing: this.#pacer,
         memory: this.#memory,
         lookup: this.#lookup,
+        runs: this.#runs,
         request,
         endsAtMs: this.#clock.monotonicMs() + (request.deadlineMs ?? this.#transport.deadlineMs),
         warn,
@@ -196,12 +205,18 @@ class StatementRun {
       throw new HoldfastError('HF_QUERY_INVALID', { detail });
     }
     if (kind !== 'select') checkReadsLatest(this.#scope.request);
-    const pageRows = choosePageRows(
-      kind === 'select' ? this.#scope.request : { rowsMax: this.#scope.request.rowsMax },
-    );
+    const refusal = revisionRefusal(this.#scope.request);
+    if (refusal !== undefined) throw refusal;
     this.#reader.id = cursor?.keyspaceId ?? 0;
-    if (kind === 'select') return this.#toPage(await this.#find(cursor, pageRows));
-    return this.#change(cursor, pageRows);
+    if (kind !== 'select')
+      return this.#change(cursor, choosePageRows({ rowsMax: this.#scope.request.rowsMax }));
+    const result = {
+      plan: this.#planned.plan,
+      nowMs: this.#nowMs,
+      isAnalyzed: explain === 'analyze',
+      read: (from: ResultPosition | undefined, rowsMax: number) => this.#find(from, rowsMax),
+    };
+    return this.#toPage(await readResultPage(this.#scope, result, [this.#reader], cursor));
   }
 
   #toPage({ position, orders: _orders, isLate: _isLate, ...page }: SelectPage): StatementPage {
@@ -376,13 +391,11 @@ class StatementRun {
    * @param revision the only one at which the rows may be read; 0 for any
    */
   async #find(
-    cursor: StatementCursor | undefined,
+    cursor: ResultPosition | undefined,
     pageRows: number,
     share = 1,
     revision = this.#scope.request.revision ?? 0,
   ): Promise<SelectPage> {
-    const refusal = revisionRefusal(this.#scope.request);
-    if (refusal !== undefined) throw refusal;
     const { consistency } = this.#scope.request;
     // A change must not take a weak default from its keyspace.
     const level = this.#planned.kind === 'select' ? consistency : Consistency.strong;

@@ -1,3 +1,4 @@
+import { ALL_KEYS } from '@holdfast/index';
 import {
   compareBytes,
   EMPTY_BYTES,
@@ -204,6 +205,7 @@ export function spanOfResult(plan: SelectPlan, keys: readonly KeyInterval[] | un
   const [first] = spans;
   // No row can match, so any range can return the empty result.
   if (first === undefined) return { start: EMPTY_BYTES, end: Uint8Array.of(0) };
+  if (first.end === ALL_KEYS.end) return { start: first.start.subarray(0, KEY_BYTES_MAX), end: EMPTY_BYTES };
   const end = spans.reduce((most, span) => (compareBytes(span.end, most) > 0 ? span.end : most), first.end);
   // The bounds of a request are limited like keys, and the end of a span can be longer. The ranges apply the exact ones.
   const bound = end.length > KEY_BYTES_MAX ? prefixEnd(end.subarray(0, KEY_BYTES_MAX)) : end;

@@ -37,6 +37,8 @@ export class Groups {
   readonly #groups = new GroupKeyMap<Group>();
   readonly #budget: WorkBudget;
   #bytes = 0;
+  /** The group of the previous row. Without GROUP BY, that is the only one. */
+  #last: Group | undefined;
 
   /** Approximate memory, in bytes. */
   get bytes(): number {
@@ -55,8 +57,10 @@ export class Groups {
 
   /** @throws CostError */
   add(key: string, readValues: () => readonly (string | null)[], operands: readonly Value[]): void {
-    const { accumulators } = this.#getGroup(key, readValues);
-    for (const [i, accumulator] of accumulators.entries()) {
+    if (this.#last?.key !== key) this.#last = this.#groups.get(key) ?? this.#getGroup(key, readValues);
+    const { accumulators } = this.#last;
+    for (let i = 0; i < accumulators.length; i++) {
+      const accumulator = accumulators[i];
       const before = accumulator.bytes;
       accumulator.add(operands[i]);
       this.grow(accumulator.bytes - before);

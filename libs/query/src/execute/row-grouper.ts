@@ -5,7 +5,7 @@ import { UnnestVariable } from '../language/ast.ts';
 import type { GroupsPlan } from '../plan/select-plan.ts';
 import { isArray, visitElements } from '../value/elements.ts';
 import { bytesToGroupKey, toGroupKey } from '../value/group-key.ts';
-import { isNull, toJsonText, toOrderedBytes } from '../value/value.ts';
+import { isNull, toJsonText, toOrderedBytes, type Value } from '../value/value.ts';
 import type { Groups } from './groups.ts';
 import { OrderKeys } from './order-keys.ts';
 
@@ -44,13 +44,16 @@ export class RowGrouper {
       operand === undefined ? () => true : compiler.operand(operand),
     );
     this.#operands = operands;
+    // These are reused for all rows.
+    const values = keys.map((): Value => null);
+    const added = operands.map((): Value => null);
+    const readValues = (): readonly (string | null)[] => values.map((value) => toJsonText(value) ?? null);
     return (view, groups) => {
-      const values = keys.map((evaluate) => evaluate(view) ?? null);
-      groups.add(
-        values.map((value) => toGroupKey(value, view.budget)).join(''),
-        () => values.map((value) => toJsonText(value) ?? null),
-        operands.map((evaluate) => evaluate(view)),
-      );
+      let key = '';
+      for (let i = 0; i < keys.length; i++) values[i] = keys[i](view) ?? null;
+      for (const value of values) key += toGroupKey(value ?? null, view.budget);
+      for (let i = 0; i < operands.length; i++) added[i] = operands[i](view);
+      groups.add(key, readValues, added);
     };
   }
 

@@ -18,6 +18,9 @@ const MATCHES_CHARS_MAX = 16 * 1024 * 1024;
 /** The memory of a match besides its text, in characters. */
 const MATCH_CHARS = 64;
 
+/** The matches of earlier batches are kept up to this many characters, so that a frequent value is looked up once. */
+const KNOWN_CHARS_MAX = 1024 * 1024;
+
 export interface JoinContext {
   readonly pacing: Pacing;
   readonly memory: GroupMemory;
@@ -53,6 +56,9 @@ export class TableJoin {
   readonly #view: JoinedView<Expressions>;
   /** Halved whenever a lookup is too large. */
   #lookupRows: number;
+  /** The matches of earlier probes, by their keys. */
+  #known = new GroupKeyMap<readonly string[]>();
+  #knownChars = 0;
 
   constructor(step: JoinStep, table: number, context: JoinContext) {
     this.#step = step;
@@ -131,18 +137,29 @@ export class TableJoin {
             `a row is joined by a value of more than ${LOOKUP_CHARS_MAX} characters: join by a shorter one`,
           );
       }
-      const found = await this.#lookUp(
-        step,
-        probes.filter((probe) => probe !== undefined),
-        rows[start],
-      );
+      if (this.#knownChars > KNOWN_CHARS_MAX) [this.#known, this.#knownChars] = [new GroupKeyMap(), 0];
+      const unknown = probes
+        .filter((probe) => probe !== undefined)
+        .filter(({ key }) => this.#known.get(key) === undefined);
+      const found = await this.#lookUp(step, unknown, rows[start]);
       if (found === undefined) {
         this.#lookupRows = Math.ceil(probes.length / 2);
         continue;
       }
       for (const probe of probes)
-        yield [rows[start++], probe === undefined ? [] : found.getOrInsert(probe.key, () => [])];
+        yield [rows[start++], probe === undefined ? [] : this.#remember(probe.key, found)];
     }
+  }
+
+  #remember(key: string, found: GroupKeyMap<string[]>): readonly string[] {
+    return this.#known.getOrInsert(key, () => {
+      const matches = found.get(key) ?? [];
+      this.#knownChars += matches.reduce(
+        (sum, { length }) => sum + MATCH_CHARS + length,
+        MATCH_CHARS + key.length,
+      );
+      return matches;
+    });
   }
 
   /** The matches by the keys of their probes; undefined when they are too large together. */
@@ -168,7 +185,7 @@ export class TableJoin {
         if (probe !== undefined) found.getOrInsert(probe.key, () => []).push(json);
         chars += MATCH_CHARS + json.length;
       }
-      if (chars <= MATCHES_CHARS_MAX) memory.resize(this, chars);
+      if (chars <= MATCHES_CHARS_MAX) memory.resize(this, this.#knownChars + chars);
       else if (probes.some(({ key }) => key !== probes[0].key)) return undefined;
       else {
         const advice = `put ${step.keyspace} first in FROM, or select fewer of its fields`;

@@ -31,9 +31,13 @@ export class GroupKeyMap<V> {
   /** Numbers the distinct pieces of long keys. */
   #pieces: Map<string, number> | undefined;
 
+  get(key: string): V | undefined {
+    return this.#values.get(this.#toHashable(key));
+  }
+
   /** The value of the key. If it has none, the result of `create` is stored first. */
   getOrInsert(key: string, create: () => V): V {
-    const hashable = key.length > HASHED_CHARS_MAX ? this.#shorten(key) : key;
+    const hashable = this.#toHashable(key);
     let value = this.#values.get(hashable);
     if (value === undefined) this.#values.set(hashable, (value = create()));
     return value;
@@ -44,7 +48,8 @@ export class GroupKeyMap<V> {
     return this.#values.values();
   }
 
-  #shorten(key: string): string {
+  #toHashable(key: string): string {
+    if (key.length <= HASHED_CHARS_MAX) return key;
     const pieces = (this.#pieces ??= new Map<string, number>());
     let numbers = '';
     for (let at = 0; at < key.length; at += HASHED_CHARS_MAX) {

@@ -52,6 +52,9 @@ const READ_BYTES_SHIFT = 11;
 
 /** The same for statements whose rows take long, in milliseconds. */
 const TURN_MS_MAX = 4;
+/** Reading the clock costs as much as a simple row. While reads take less than this many milliseconds, it is read after several. */
+const FAST_READ_MS = 0.01;
+const UNTIMED_READS = 32;
 /** A page ends after this time of work, in milliseconds. */
 const PAGE_MS_MAX = 250;
 
@@ -67,6 +70,8 @@ class Pace {
   readonly #shared: Pacing | undefined;
   #reads = 0;
   #steps = 0;
+  /** The clock is not read before the turn has had this many reads. */
+  #untimedReads = 0;
   #turnSinceMs: number;
   /** Milliseconds in earlier turns. */
   #workedMs = 0;
@@ -87,12 +92,12 @@ class Pace {
   }
 
   isTurnOver(): boolean {
-    return (
-      this.#reads >= READS_PER_TURN ||
-      this.#steps >= TURN_STEPS ||
-      this.#shared?.isOver === true ||
-      this.#turnMs >= TURN_MS_MAX
-    );
+    if (this.#reads >= READS_PER_TURN || this.#steps >= TURN_STEPS || this.#shared?.isOver === true)
+      return true;
+    if (this.#reads < this.#untimedReads) return false;
+    const turnMs = this.#turnMs;
+    if (turnMs < this.#reads * FAST_READ_MS) this.#untimedReads = this.#reads + UNTIMED_READS;
+    return turnMs >= TURN_MS_MAX;
   }
 
   /** Lets other work run. */
@@ -102,6 +107,7 @@ class Pace {
     if (this.#shared?.isOver === true) await this.#shared.wait();
     this.#steps = 0;
     this.#reads = 0;
+    this.#untimedReads = 0;
     this.#turnSinceMs = this.#clock.monotonicMs();
   }
 

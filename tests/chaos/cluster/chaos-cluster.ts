@@ -14,7 +14,7 @@ import {
   UnrecoverableError,
   until,
 } from '@holdfast/launcher';
-import { DEFAULT_SPLITS, type NodeSettings } from '@holdfast/store';
+import type { NodeSettings } from '@holdfast/store';
 import { Http } from '../../framework/http.ts';
 import { ProcessCluster } from '../../framework/process-cluster.ts';
 import { Links, NODE_HOSTS, type NodeHost } from '../proxy/links.ts';
@@ -24,6 +24,7 @@ import { fetchStatus } from './node-status.ts';
 import { demandEqualReplicas, demandWholeTables } from './replicas.ts';
 import { STORE_SETTINGS_VARIABLE } from './store-settings.ts';
 import { Supervised } from './supervised.ts';
+import { SEVERAL_RANGES } from '../../framework/server-processes.ts';
 
 const HOST = '127.0.0.1';
 /** Of the gateway; known to these tests alone. */
@@ -108,7 +109,7 @@ export class ChaosCluster extends ProcessCluster {
           HOLDFAST_NODE_ID: String(proxy.node),
           HOLDFAST_CLUSTER_ID: this.clusterId,
           HOLDFAST_MEMBERS: members,
-          HOLDFAST_INITIAL_SPLITS: DEFAULT_SPLITS.join(),
+          ...SEVERAL_RANGES,
           HOLDFAST_ADDRESS: `${HOST}:${ports[i]}`,
           HOLDFAST_DATA_DIRECTORY: dataDirectory,
           HOLDFAST_HTTP_HOST: HOST,

@@ -18,6 +18,7 @@ import { median } from '../harness/statistics.ts';
 import { ROOT_KEY } from '../harness/systems/cluster-id.ts';
 import { holdfastHttp } from '../harness/systems/holdfast-http.ts';
 import { Postgres } from './postgres.ts';
+import { measureSeconds } from '../growth/growing-cluster.ts';
 
 const { values } = parseArgs({
   options: {
@@ -80,12 +81,6 @@ async function load(db: Client, postgres: Postgres): Promise<void> {
   }
 }
 
-async function measureMs(work: () => Promise<unknown>): Promise<number> {
-  const sinceMs = performance.now();
-  await work();
-  return performance.now() - sinceMs;
-}
-
 /** Prints one row of the table. The first pair only warms up. */
 async function compare(name: string, ours: () => Promise<number>, theirs: () => number): Promise<void> {
   if (!new RegExp(values.only).test(name)) return;
@@ -123,20 +118,20 @@ for (const [name, [ours, theirs]] of Object.entries(STATEMENTS)) {
   };
   await compare(
     name,
-    () => measureMs(read),
+    async () => 1000 * (await measureSeconds(read)),
     () => postgres.measure(theirs),
   );
 }
 await compare(
   'index build',
   async () => {
-    const ms = await measureMs(async () => {
+    const seconds = await measureSeconds(async () => {
       await db.indexes.create('orders', 'by_customer', ['customer']);
       while ((await db.indexes.describe('orders', 'by_customer')).state !== 'ready') await sleep(25);
     });
     await db.indexes.delete('orders', 'by_customer');
     await settle();
-    return ms;
+    return 1000 * seconds;
   },
   () => postgres.measure(CREATE_INDEX, 'DROP INDEX IF EXISTS by_customer'),
 );

@@ -195,7 +195,10 @@ export class Tree implements Reads {
     return this.#memtables.isNearStall;
   }
 
-  /** The tables that level 0 has less than `level0SlowdownTables`; can be negative. Undefined until it is halfway there from its compaction. */
+  /**
+   * `level0SlowdownTables` minus the number of tables in level 0, which can be negative. Undefined while level 0 is less than halfway
+   * from `level0CompactionTables` to that limit.
+   */
   get level0Headroom(): number | undefined {
     return this.#memtables.level0Headroom;
   }

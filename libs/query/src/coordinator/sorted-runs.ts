@@ -4,6 +4,7 @@ import type { SelectPlan } from '../plan/select-plan.ts';
 import type { SelectPage } from './result-page.ts';
 import type { ResultPosition } from './statement-cursor.ts';
 import { STREAMED_ROWS_MAX } from './statement.ts';
+import { isInKeyOrder } from '../execute/page.ts';
 
 /** Memory for the runs of all statements of a client, in bytes. Beyond it, the least recently used ones are dropped. */
 const RUNS_BYTES = 64 * 1024 * 1024;
@@ -61,10 +62,13 @@ export class SortedRuns {
 
   /** The same rows as `result.read` would return. @throws what that throws */
   async page(result: PagedResult, cursor: ResultPosition | undefined, rowsMax: number): Promise<SelectPage> {
-    const { kind, orderBy } = result.plan;
-    if (kind === 'rows' && orderBy.length === 0) return result.read(cursor, rowsMax);
+    if (isInKeyOrder(result.plan)) return result.read(cursor, rowsMax);
+    const { kind } = result.plan;
     this.#evict();
-    const name = (revision: number): string => JSON.stringify([revision, result.identify()]);
+    // Not before it is needed: the first page learns the ids of the keyspaces.
+    let identity: string | undefined;
+    const name = (revision: number): string =>
+      `${revision} ${(identity ??= JSON.stringify(result.identify()))}`;
     const known = cursor && cursor.progress === undefined ? this.#runs.get(name(cursor.revision)) : undefined;
     const first = cursor && known && findRow(known, cursor, kind);
     if (known !== undefined && first !== undefined) {

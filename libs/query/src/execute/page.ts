@@ -272,7 +272,7 @@ export function compileColumns(
 }
 
 /** Whether the rows of a statement are returned in the order of their keys, because it names no other. */
-export function isInKeyOrder({ kind, orderBy }: SelectPlan): boolean {
+export function isInKeyOrder({ kind, orderBy }: Pick<SelectPlan, 'kind' | 'orderBy'>): boolean {
   return kind === 'rows' && orderBy.length === 0;
 }
 

@@ -25,7 +25,7 @@ export const DEFAULT_KEYSPACE: KeyspaceRecord = {
 };
 export const META_RANGE = rangeId(1);
 
-/** First keys of the ranges of the default keyspace, except the first range, unless the settings name others. Those of a data node do. */
+/** Where the default keyspace is split if `NodeSettings.splits` is absent, as in the simulator. Sorted, without duplicates. */
 export const DEFAULT_SPLITS: readonly string[] = ['c', 'k', 's'];
 
 /**

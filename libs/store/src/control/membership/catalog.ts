@@ -13,7 +13,7 @@ import {
   type LeaderlessReplication,
   RETENTION_HOLDS,
 } from '@holdfast/catalog';
-import { type KeyspaceId, type NodeId, utf8 } from '@holdfast/io';
+import { type KeyInterval, type KeyspaceId, type NodeId, utf8 } from '@holdfast/io';
 import { isStorageError } from '@holdfast/lsm';
 import {
   encodeError,
@@ -160,7 +160,7 @@ export class Catalog implements Service {
     if (this.#metaApplied !== this.#keyspacesAt) void this.refresh();
     if (--this.#zonesDueTicks > 0 || this.#zonesAt === this.#keyspacesAt) return;
     this.#zonesDueTicks = Infinity;
-    // A damaged block or a closing tree: the next interval tries again.
+    // A damaged block or a closing tree: a later tick tries again.
     void this.#readZones()
       .catch(() => undefined)
       .then(() => (this.#zonesDueTicks = this.#leaderZones.size === 0 ? 0 : INDEX_ZONES_TICKS));
@@ -171,19 +171,11 @@ export class Catalog implements Service {
     const named = this.#keyspaces.leaderZones;
     const zones = new Map(named);
     if (named.size > 0) {
-      const cursor = this.#context.tree.iterator({
-        start: dataKey(SYSTEM_KEYSPACE, INDEX_RECORDS.start),
-        end: dataKey(SYSTEM_KEYSPACE, INDEX_RECORDS.end),
+      await this.#visitRecords(INDEX_RECORDS, ({ value }) => {
+        const { keyspace = 0, claims } = decodeIndexRecord(value) ?? {};
+        const zone = named.get(keyspace as KeyspaceId);
+        if (zone !== undefined && claims !== undefined) zones.set(claims as KeyspaceId, zone);
       });
-      try {
-        while (await hasNext(cursor)) {
-          const { keyspace = 0, claims } = decodeIndexRecord(readStoredValue(cursor.value).value) ?? {};
-          const zone = named.get(keyspace as KeyspaceId);
-          if (zone !== undefined && claims !== undefined) zones.set(claims as KeyspaceId, zone);
-        }
-      } finally {
-        cursor.close();
-      }
     }
     this.#leaderZones = zones;
     this.#zonesAt = at;
@@ -231,20 +223,27 @@ export class Catalog implements Service {
 
   async #readHolds(): Promise<readonly HeldVersions[]> {
     const held: HeldVersions[] = [];
+    await this.#visitRecords(RETENTION_HOLDS, ({ value, expiresAtMs: untilMs }) => {
+      const hold = decodeRetentionHold(value);
+      if (hold !== undefined) held.push({ ...hold, untilMs });
+    });
+    return held;
+  }
+
+  /** Reads an interval of the system keyspace. The bytes of a record are valid only during its visit. */
+  async #visitRecords(
+    { start, end }: KeyInterval,
+    visit: (stored: ReturnType<typeof readStoredValue>) => void,
+  ): Promise<void> {
     const cursor = this.#context.tree.iterator({
-      start: dataKey(SYSTEM_KEYSPACE, RETENTION_HOLDS.start),
-      end: dataKey(SYSTEM_KEYSPACE, RETENTION_HOLDS.end),
+      start: dataKey(SYSTEM_KEYSPACE, start),
+      end: dataKey(SYSTEM_KEYSPACE, end),
     });
     try {
-      while (await hasNext(cursor)) {
-        const { value, expiresAtMs: untilMs } = readStoredValue(cursor.value);
-        const hold = decodeRetentionHold(value);
-        if (hold !== undefined) held.push({ ...hold, untilMs });
-      }
+      while (await hasNext(cursor)) visit(readStoredValue(cursor.value));
     } finally {
       cursor.close();
     }
-    return held;
   }
 
   get #metaApplied(): number {
@@ -317,18 +316,10 @@ export class Catalog implements Service {
     const records = new Map<string, KeyspaceRecord | undefined>(
       Array.from(this.#keyspaces.names, (name) => [name, undefined]),
     );
-    const cursor = this.#context.tree.iterator({
-      start: dataKey(SYSTEM_KEYSPACE, KEYSPACE_RECORDS.start),
-      end: dataKey(SYSTEM_KEYSPACE, KEYSPACE_RECORDS.end),
+    await this.#visitRecords(KEYSPACE_RECORDS, ({ value }) => {
+      const record = decodeKeyspaceRecord(value);
+      if (record !== undefined) records.set(record.name, record);
     });
-    try {
-      while (await hasNext(cursor)) {
-        const record = decodeKeyspaceRecord(readStoredValue(cursor.value).value);
-        if (record !== undefined) records.set(record.name, record);
-      }
-    } finally {
-      cursor.close();
-    }
     return records;
   }
 

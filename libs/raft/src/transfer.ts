@@ -55,10 +55,24 @@ export function resign(core: RaftCore): void {
   becomeFollower(core, core.term, 0);
 }
 
-/** The most advanced voter of the incoming half that is reachable and suitable. */
+/**
+ * The most advanced voter that is reachable and suitable. It is of the incoming half, unless that one needs a snapshot, which this
+ * leader may be unable to make. An outgoing voter can lead until the joint configuration ends (paper, section 6).
+ */
 function bestTransferee(core: RaftCore, suits?: (node: NodeId) => boolean): Progress | undefined {
+  const { voters, outgoing } = core.membership;
+  const best = mostAdvanced(core, voters, suits);
+  const needsSnapshot = best !== undefined && best.match < core.log.first - 1;
+  return needsSnapshot ? mostAdvanced(core, [...voters, ...outgoing], suits) : best;
+}
+
+function mostAdvanced(
+  core: RaftCore,
+  peers: readonly Progress[],
+  suits?: (node: NodeId) => boolean,
+): Progress | undefined {
   let best: Progress | undefined;
-  for (const peer of core.membership.voters) {
+  for (const peer of peers) {
     if (peer.id === core.settings.id || peer.learner) continue;
     if (core.now - peer.heardAt >= core.settings.electionTicks || suits?.(peer.id) === false) continue;
     if (best === undefined || peer.match > best.match) best = peer;

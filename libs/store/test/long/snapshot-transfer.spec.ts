@@ -265,7 +265,7 @@ describe('snapshot transfer', () => {
     expect(scratch(to)).toBeGreaterThan(0);
     // It is not requested any more, and is removed in the end.
     for (let i = 0; i < 400; i++) {
-      wire.receiver.tick();
+      wire.receiver.tick(() => true);
       await wire.step();
     }
     expect([wire.receiver.take(RANGE, MARK.index, MARK.term), scratch(to)]).toEqual([undefined, 0]);

@@ -6,14 +6,14 @@ import { type ConfChange, type ConfState, isJoint } from '@holdfast/raft';
  * members are added as learners first. When all have caught up, which Raft checks, one change gives them votes and
  * removes the others. A range therefore never has fewer voters than at both ends of the change.
  *
- * @param heard whether the node has responded recently: no vote is removed unless a majority of the remaining voters
- * has.
+ * @param keepsUp whether the node has responded recently and follows the log: no vote is removed unless a majority of the
+ * remaining voters does. Otherwise the range would stall until they have their snapshots.
  * @param listening nodes that stay as learners; none of `wanted`.
  */
 export function nextConfChange(
   conf: ConfState,
   wanted: readonly NodeId[],
-  heard: (node: NodeId) => boolean,
+  keepsUp: (node: NodeId) => boolean,
   listening: readonly NodeId[] = [],
 ): ConfChange | undefined {
   if (isJoint(conf)) return undefined;
@@ -26,7 +26,7 @@ export function nextConfChange(
   const demoted = conf.voters.filter((node) => listening.includes(node));
   const gone = [...members].filter((node) => !wanted.includes(node) && !listening.includes(node));
   if (promoted.length + demoted.length + gone.length === 0) return undefined;
-  const alive = wanted.filter(heard).length;
+  const alive = wanted.filter(keepsUp).length;
   if (alive * 2 <= wanted.length) return undefined;
   return toConfChange([
     ...promoted.map((node) => ({ action: 'add-voter' as const, node })),

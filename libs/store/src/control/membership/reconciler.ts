@@ -171,15 +171,17 @@ export class Reconciler {
     const { electionTicks } = this.#context.settings;
     const { peers } = raft.status();
     // Members that failed just before the change must have had time to be noticed.
-    const heard = (node: NodeId): boolean =>
+    const keepsUp = (node: NodeId): boolean =>
       node === raft.id ||
       (replica.leadTicks > electionTicks &&
         this.#age > electionTicks + POLL_TICKS &&
-        peers.some(({ id, silentTicks }) => id === node && silentTicks < electionTicks));
+        peers.some(
+          ({ id, silentTicks, state }) => id === node && silentTicks < electionTicks && state === 'replicate',
+        ));
     const { conf } = replica.descriptor;
     const change = isSettled(conf, wanted, learners)
       ? confirmingChange(conf)
-      : nextConfChange(conf, wanted, heard, listening);
+      : nextConfChange(conf, wanted, keepsUp, listening);
     if (change === undefined) return;
     const context = confChangeContext(revision);
     // A refusal means "not yet": another change, a learner that lags, or no commit in this term. The next check tries

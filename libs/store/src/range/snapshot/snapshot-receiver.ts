@@ -89,10 +89,10 @@ export class SnapshotReceiver {
     this.#scratch = new ScratchDirectories(host.disk);
   }
 
-  /** Removes transfers that their senders have abandoned. */
-  tick(): void {
+  /** Removes transfers that their senders have abandoned, and those of ranges that this node no longer has. */
+  tick(hasRange: (range: RangeId) => boolean): void {
     for (const [range, staging] of this.#stagings) {
-      if (staging.busy || ++staging.idleTicks < IDLE_TICKS_MAX) continue;
+      if (staging.busy || (hasRange(range) && ++staging.idleTicks < IDLE_TICKS_MAX)) continue;
       void this.#remove(range, staging);
     }
   }

@@ -101,7 +101,7 @@ export class Snapshots implements Service {
 
   tick(): void {
     this.#sender.tick();
-    this.#receiver.tick();
+    this.#receiver.tick((range) => this.#ranges.get(range) !== undefined);
     for (const [replica, message] of this.#postponed) {
       if (replica.applier.applying || replica.applier.isBehind) continue;
       this.#postponed.delete(replica);

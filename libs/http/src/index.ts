@@ -23,10 +23,9 @@ export {
   toProblem,
   retryAfterSeconds,
 } from './problems/problem.ts';
-export { missingValue } from './routes/missing-value.ts';
 export { provideGlobally } from './routes/provide-globally.ts';
 export { applyRouteOptions, extendRouteConfig, getRouteConfig, RouteOptions } from './routes/route-config.ts';
-export { readParameters, SchemaPipe } from './routes/schema-pipe.ts';
+export { readParameters, SchemaPipe, validate } from './routes/schema-pipe.ts';
 export { type RouteInput, RouteInputs } from './routes/route-inputs.ts';
 export { unknownParameter } from './routes/unknown-parameter.ts';
 export {

@@ -104,6 +104,11 @@ export class EntryMaker {
     return this.#writer.inOneDocument(() => this.#buildEntries(userKey, opened, expires));
   }
 
+  /** Whether one of the fields is an array. Otherwise the row has at most one entry. */
+  hasArray(document: IndexedDocument): boolean {
+    return this.#numbers.some((field) => document.json(field)[document.start(field)] === Char.openArray);
+  }
+
   #buildEntries(userKey: Uint8Array, document: IndexedDocument, expires: boolean): readonly IndexEntry[] {
     const whole = this.#wholeEntry(userKey, document, expires);
     const entries = [whole];

@@ -145,3 +145,21 @@ it('finds what JSON.parse finds, with many paths and repeated members', () => {
     { numRuns: 500 },
   );
 });
+
+it('finds the same fields in a plain document, although it ends at the last one', () => {
+  const paths = [['b', 'c'], ['a'], ['list', 1]];
+  const long = 'x'.repeat(3000);
+  for (const text of [
+    `{"a":"${long}","b":{"c":[2]},"list":[1,2],"z":1}`,
+    '{"z":{"a":1},"b":3}',
+    '[{"a":1}]',
+    '{}',
+  ]) {
+    const [whole, plain, bytes] = [new FieldReader(paths), new FieldReader(paths), utf8(text)];
+    whole.read(bytes);
+    plain.readPlain(bytes, 0, bytes.length);
+    const list = (reader: FieldReader): unknown =>
+      paths.map((_, i) => reader.start(i) >= 0 && [reader.start(i), reader.end(i)]);
+    expect(list(plain)).toEqual(list(whole));
+  }
+});

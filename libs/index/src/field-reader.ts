@@ -18,6 +18,8 @@ import type { JsonPath } from './json-path.ts';
 const NOT_JSON = -1;
 /** The most bytes of JSON for one byte of a name, as in `\u0061`. */
 const ESCAPE_BYTES_MAX = 6;
+/** The beginning of a string that is read byte by byte. */
+const SHORT_STRING_BYTES = 32;
 
 /** The next steps of all paths with a common beginning. */
 interface PathNode {
@@ -51,10 +53,12 @@ export class FieldReader {
   #end = 0;
   #document = 0;
   #hasRepeatedMember = false;
+  /** The wanted members at the top level of a plain document that have not been found yet; negative for other documents. */
+  #membersLeft = -1;
   /** Memory for a name with escape sequences. */
   #unescaped: Uint8Array = EMPTY_BYTES;
-  /** A second view of the memory of `#bytes` if that contains many documents; else empty. */
-  #words = toWords(EMPTY_BYTES);
+  /** A second view of the memory of `#bytes` if that contains many documents; else empty. Created for the first long string. */
+  #words: Int32Array | undefined;
 
   constructor(paths: readonly JsonPath[]) {
     this.#starts = new Int32Array(paths.length);
@@ -71,7 +75,7 @@ export class FieldReader {
   read(bytes: Uint8Array, start = 0, end = bytes.length, envelope = 0): boolean {
     if (bytes !== this.#bytes) {
       this.#bytes = bytes;
-      this.#words = toWords(bytes);
+      this.#words = undefined;
     }
     this.#end = end;
     this.#document++;
@@ -83,6 +87,13 @@ export class FieldReader {
     else if (this.#hasRepeatedMember) this.#forgetReplaced(this.#root);
     this.#hasRepeatedMember = false;
     return isJson;
+  }
+
+  /** Like {@link read} for a document that `isPlainJson` has accepted. It ends at the last member that a path names. */
+  readPlain(bytes: Uint8Array, start: number, end: number): void {
+    this.#membersLeft = this.#root.field === -1 ? this.#root.members.length : -1;
+    this.read(bytes, start, end);
+    this.#membersLeft = -1;
   }
 
   /** Position of the field's value; -1 when it is missing. */
@@ -145,8 +156,10 @@ export class FieldReader {
   #string(at: number): number {
     const bytes = this.#bytes;
     const end = this.#end;
-    if (this.#words.length === 0) return skipString(bytes, at, end);
-    const next = skipPlainWords(this.#words, bytes, at + 1, end);
+    const shortEnd = Math.min(end, at + SHORT_STRING_BYTES);
+    let next = skipPlain(bytes, at + 1, shortEnd);
+    if (next === shortEnd && (this.#words ??= toWords(bytes)).length > 0)
+      next = skipPlainWords(this.#words, bytes, next, end);
     if (next < end && bytes[next] === Char.quote) return next + 1;
     // Continues after the plain part, as if the string began there.
     return skipString(bytes, next - 1, end);
@@ -176,6 +189,7 @@ export class FieldReader {
         next = bytes[next] === Char.quote ? this.#string(next) : skipValue(bytes, next, end, depth + 1);
       } else {
         next = this.#value(next, wanted, depth + 1);
+        if (depth === 0 && this.#membersLeft > 0 && --this.#membersLeft === 0) return end;
       }
       if (next < 0) return NOT_JSON;
       next = skipSpace(bytes, next, end);

@@ -50,16 +50,17 @@ export class IndexedPaths {
     return fields.map((field) => this.#numbers.get(formatIndexExpression(field))!);
   }
 
-  /** @param document JSON or empty, which must not change while the result is in use; or an earlier result */
-  open(document: Uint8Array | IndexedDocument): IndexedDocument {
+  /** @param document JSON or empty, which must not change while the result is in use; or an earlier result @param isPlain `isPlainJson` has accepted it */
+  open(document: Uint8Array | IndexedDocument, isPlain = false): IndexedDocument {
     if (document instanceof IndexedDocument) return document;
-    return new IndexedDocument(document, this.#reader, this.#pathCount, this.#computed);
+    return new IndexedDocument(document, isPlain, this.#reader, this.#pathCount, this.#computed);
   }
 }
 
 /** One version of a row. It is scanned once, when the first index asks for a field, and each expression is computed once. */
 export class IndexedDocument {
   readonly bytes: Uint8Array;
+  readonly #isPlain: boolean;
   readonly #reader: FieldReader;
   readonly #count: number;
   readonly #computed: readonly ComputedField[];
@@ -69,8 +70,15 @@ export class IndexedDocument {
   #encoded: Map<string, unknown> | undefined;
 
   /** @param count of the paths of the reader */
-  constructor(bytes: Uint8Array, reader: FieldReader, count: number, computed: readonly ComputedField[]) {
+  constructor(
+    bytes: Uint8Array,
+    isPlain: boolean,
+    reader: FieldReader,
+    count: number,
+    computed: readonly ComputedField[],
+  ) {
     this.bytes = bytes;
+    this.#isPlain = isPlain;
     this.#reader = reader;
     this.#count = count;
     this.#computed = computed;
@@ -115,7 +123,8 @@ export class IndexedDocument {
 
   #scan(): readonly number[] {
     const reader = this.#reader;
-    reader.read(this.bytes);
+    if (this.#isPlain) reader.readPlain(this.bytes, 0, this.bytes.length);
+    else reader.read(this.bytes);
     const positions: number[] = [];
     for (let field = 0; field < this.#count; field++) positions.push(reader.start(field), reader.end(field));
     return (this.#positions = positions);

@@ -1,4 +1,5 @@
 import { Char, isDigit, JSON_DEPTH_MAX, skipCharacters, skipSpace, skipValue } from './scanner.ts';
+import { skipDistinct } from './plain-json.ts';
 import { SourceText } from './source-text.ts';
 
 /** A member that keeps its original text. The syntax is checked, and numbers are not rounded. */
@@ -26,10 +27,12 @@ const LIST_LEVELS = 1;
 /** Length of a step, in bytes. */
 const STEP_BYTES = 32 * 1024;
 const ARRAY_INDEX_MAX = 2 ** 32 - 2;
+/** The prototype of objects. V8 keeps the members of an object without any prototype in a hash table, which is slower. */
+const NO_MEMBERS = Object.freeze(Object.create(null) as object);
 
 /**
  * Parses JSON that all parsers understand in the same way (RFC 7493): UTF-8, no duplicate members, no lone surrogates,
- * no integer that a double cannot hold, at most {@link JSON_DEPTH_MAX} levels. Objects have no prototype, so
+ * no integer that a double cannot hold, at most {@link JSON_DEPTH_MAX} levels. Objects inherit nothing, so
  * `__proto__` is a name like any other.
  */
 export class StrictParser {
@@ -92,7 +95,9 @@ export class StrictParser {
 
   *#container(): Steps<StrictJson> {
     const object =
-      this.#next() === Char.openObject ? (Object.create(null) as Record<string, StrictJson>) : undefined;
+      this.#next() === Char.openObject
+        ? (Object.create(NO_MEMBERS) as Record<string, StrictJson>)
+        : undefined;
     const items: StrictJson[] = [];
     const end = object === undefined ? Char.closeArray : Char.closeObject;
     this.#open();
@@ -110,8 +115,10 @@ export class StrictParser {
         }
         // Most values are scalars, for which a generator would cost more than parsing them.
         let value =
-          object !== undefined && this.#rawMembers.has(name) ? yield* this.#rawValue() : this.#scalar();
-        if (value === undefined) value = yield* this.#value();
+          object !== undefined && this.#rawMembers.has(name)
+            ? (this.#shortRawValue() ?? (yield* this.#rawValue()))
+            : this.#scalar();
+        if (value === undefined) value = yield* this.#isAtContainer() ? this.#container() : this.#value();
         if (object === undefined) items.push(value);
         else object[name] = value;
       } while (this.#more(end));
@@ -151,6 +158,17 @@ export class StrictParser {
     this.#skip();
     if (!this.#took(Char.colon)) this.#fail('":" was expected');
     this.#skip();
+  }
+
+  /** Undefined, without a move, for a value that needs {@link #rawValue}: a long one, an unusual one, or an invalid one. */
+  #shortRawValue(): RawJson | undefined {
+    const start = this.#at;
+    const endMax = Math.min(this.#bytes.length, start + STEP_BYTES);
+    const end = skipDistinct(this.#bytes, start, endMax, 0);
+    // A number can continue after the limit.
+    if (end < 0 || end >= endMax) return undefined;
+    this.#at = end;
+    return new RawJson(this.#text.slice(start, end));
   }
 
   /** Checks the syntax of a value without creating it. */

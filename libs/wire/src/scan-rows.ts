@@ -9,6 +9,8 @@ import { getU53, isU53, putU53 } from './u53.ts';
 const EXPIRES_FLAG = 1;
 /** Of a row: it has the id of a lease in place of the time. */
 const LEASED_FLAG = 2;
+/** Of a row: the node knows that its value is valid JSON on one line. */
+const PLAIN_JSON_FLAG = 4;
 const EXPIRY_BYTES = 8;
 /** Longer byte arrays are copied by `set`. */
 const SHORT_BYTES_MAX = 32;
@@ -37,7 +39,7 @@ export interface RowSpan {
  * ```
  *
  * Flag 1: the value expires, and the time (u64 < 2^53, milliseconds since 1970) stands between
- * head and key. Flag 2, from version 4: the id of a lease stands there instead.
+ * head and key. Flag 2, from version 4: the id of a lease stands there instead. Flag 4: the value is valid JSON on one line.
  *
  * Collects the rows of one scan. Reused after `reset`.
  */
@@ -91,6 +93,7 @@ export class ScanRowsBuilder {
    * @param keySkip bytes before the key that are internal to the store
    * @param valueSkip the same for the value; content type and value follow without a gap
    * @param keysOnly omit the value
+   * @param isPlainJson the value is known to be valid JSON on one line
    */
   addSpan(
     row: RowSpan,
@@ -98,6 +101,7 @@ export class ScanRowsBuilder {
     valueSkip: number,
     contentTypeLength: number,
     keysOnly: boolean,
+    isPlainJson = false,
   ): void {
     assert(this.#count < SCAN_ROWS_MAX, 'more than SCAN_ROWS_MAX rows');
     const keyStart = row.keyStart + keySkip;
@@ -110,7 +114,8 @@ export class ScanRowsBuilder {
     const { view, bytes } = rows;
     putU53(view, at + ROW.revision, row.revision);
     view.setUint32(at + ROW.valueLength, valueLength, true);
-    view.setUint32(at + ROW.keyLength, keyLength | (contentTypeLength << 16), true); // flags 0
+    view.setUint32(at + ROW.keyLength, keyLength | (contentTypeLength << 16), true);
+    if (isPlainJson && !keysOnly) view.setUint8(at + ROW.flags, PLAIN_JSON_FLAG);
     let to = at + ROW.bytes;
     // For a short key a loop takes a quarter of the time of a view and `set`.
     const { key } = row;
@@ -168,19 +173,24 @@ export class ScanRowsReader {
     return this.#readLifetime(LEASED_FLAG);
   }
 
+  /** Whether the value is known to be valid JSON on one line. */
+  get isPlainJson(): boolean {
+    return (this.#view.getUint8(this.#at + ROW.flags) & PLAIN_JSON_FLAG) !== 0;
+  }
+
   #readLifetime(flag: number): number | undefined {
     const hasFlag = (this.#view.getUint8(this.#at + ROW.flags) & flag) !== 0;
     return hasFlag ? getU53(this.#view, this.#at + ROW.bytes) : undefined;
   }
 
   get key(): Uint8Array {
-    const start = this.#keyStart;
+    const start = this.keyStart;
     return this.#bytes.subarray(start, start + this.#keyLength);
   }
 
   /** A copy of the key. */
   keyCopy(): Uint8Array {
-    const start = this.#keyStart;
+    const start = this.keyStart;
     // `slice` of a `Buffer` would return a view.
     return Uint8Array.prototype.slice.call(this.#bytes, start, start + this.#keyLength);
   }
@@ -194,24 +204,38 @@ export class ScanRowsReader {
   contentTypeIs(bytes: Uint8Array): boolean {
     const { length } = bytes;
     if (this.#view.getUint8(this.#at + ROW.contentTypeLength) !== length) return false;
-    const start = this.#keyStart + this.#keyLength;
+    const start = this.keyStart + this.#keyLength;
     for (let i = 0; i < length; i++) if (this.#bytes[start + i] !== bytes[i]) return false;
     return true;
   }
 
   get contentType(): Uint8Array {
-    const start = this.#keyStart + this.#keyLength;
+    const start = this.keyStart + this.#keyLength;
     return this.#bytes.subarray(start, start + this.#view.getUint8(this.#at + ROW.contentTypeLength));
   }
 
   get value(): Uint8Array {
-    return this.#bytes.subarray(
-      this.#end - this.#view.getUint32(this.#at + ROW.valueLength, true),
-      this.#end,
-    );
+    return this.#bytes.subarray(this.valueStart, this.#end);
   }
 
-  get #keyStart(): number {
+  /** The memory of all rows. The current one has its key, content type and value there without gaps, from {@link keyStart} on. */
+  get bytes(): Uint8Array {
+    return this.#bytes;
+  }
+
+  get keyEnd(): number {
+    return this.keyStart + this.#keyLength;
+  }
+
+  get valueStart(): number {
+    return this.#end - this.#view.getUint32(this.#at + ROW.valueLength, true);
+  }
+
+  get valueEnd(): number {
+    return this.#end;
+  }
+
+  get keyStart(): number {
     return this.#at + ROW.bytes + expiryBytes(this.#view, this.#at);
   }
 

@@ -62,7 +62,10 @@ export class StoredRowsBuilder {
     if (value !== undefined) bytes.set(value, at + key.length);
   }
 
-  /** Adds a row from the buffer in which it is. @param keySkip first bytes of the key to omit */
+  /**
+   * Adds a row of the tree from the buffer in which it is, without the flags that only the tree has.
+   * @param keySkip first bytes of the key to omit
+   */
   addSpan(row: RowSpan, keySkip: number, isValue: boolean): void {
     const keyStart = row.keyStart + keySkip;
     const keyBytes = row.keyEnd - keyStart;
@@ -71,7 +74,9 @@ export class StoredRowsBuilder {
     const { bytes } = this.#rows;
     const { key } = row;
     for (let i = 0; i < keyBytes; i++) bytes[at + i] = key[keyStart + i];
-    if (isValue) bytes.set(row.value.subarray(row.valueStart, row.valueEnd), at + keyBytes);
+    if (!isValue) return;
+    bytes.set(row.value.subarray(row.valueStart, row.valueEnd), at + keyBytes);
+    bytes[at + keyBytes] &= VALUE_EXPIRES | VALUE_LEASED;
   }
 
   /** The rows with a foot behind them: a view until the next row is added. The builder is empty then. */
@@ -197,12 +202,12 @@ export class StoredRowsReader {
 
   /** The value expires. */
   get expires(): boolean {
-    return this.#valueStart < this.#end && this.#bytes[this.#valueStart] === VALUE_EXPIRES;
+    return this.#valueStart < this.#end && (this.#bytes[this.#valueStart] & VALUE_EXPIRES) !== 0;
   }
 
   /** The value is attached to a lease. */
   get isLeased(): boolean {
-    return this.#valueStart < this.#end && this.#bytes[this.#valueStart] === VALUE_LEASED;
+    return this.#valueStart < this.#end && (this.#bytes[this.#valueStart] & VALUE_LEASED) !== 0;
   }
 
   /** In the format of the tree. */

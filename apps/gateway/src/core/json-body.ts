@@ -1,4 +1,4 @@
-import { extendRouteConfig, missingValue, parseStrictJson, strictJsonSteps } from '@holdfast/http';
+import { extendRouteConfig, parseStrictJson, strictJsonSteps, validate } from '@holdfast/http';
 import { freeMemory } from '@holdfast/io-node';
 import { type StrictJson } from '@holdfast/json';
 import { HoldfastError } from '@holdfast/wire';
@@ -113,7 +113,7 @@ export function readMember<S extends z.ZodType>(
   json: unknown,
   place: readonly PropertyKey[],
 ): z.output<S> {
-  const result = schema.safeParse(json, { error: missingValue });
+  const result = validate(schema, json);
   if (result.success) return result.data;
   throw new HoldfastError('HF_BAD_REQUEST', { detail: problemText(result.error, place) });
 }

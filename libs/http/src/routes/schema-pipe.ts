@@ -29,11 +29,23 @@ export function readParameters<S extends z.ZodType>(
   schema: S,
   issuesMax?: number,
 ): z.output<S> {
-  const { success, data, error } = schema.safeParse(value, { error: missingValue });
+  const { success, data, error } = validate(schema, value);
   if (success) return data;
   const detail = error.issues
     .slice(0, issuesMax)
     .map(({ path, message }) => (path.length === 0 ? message : `${path.map(String).join('.')}: ${message}`))
     .join('; ');
   throw new HoldfastError('HF_BAD_REQUEST', { detail });
+}
+
+/** Compiling a schema costs as much as many uses, and some schemas are made for a single request. */
+const USES_BEFORE_COMPILING = 32;
+const usedSchemas = new WeakMap<z.ZodType, { uses: number; fastest: z.ZodType }>();
+
+/** `safeParse` with our messages. A schema that is used often runs as compiled code. */
+export function validate<S extends z.ZodType>(schema: S, value: unknown): z.ZodSafeParseResult<z.output<S>> {
+  let used = usedSchemas.get(schema);
+  if (used === undefined) usedSchemas.set(schema, (used = { uses: 0, fastest: schema }));
+  if (++used.uses === USES_BEFORE_COMPILING) used.fastest = z.compile(schema);
+  return (used.fastest as S).safeParse(value, { error: missingValue });
 }

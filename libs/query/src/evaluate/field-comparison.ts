@@ -12,7 +12,7 @@ const SHORT_DIGITS_MAX = 15;
 const COMPOUND = Uint8Array.of(Tag.array);
 
 /**
- * Compares a field with a constant, the most frequent condition of scans. Short integers and plain strings are compared
+ * Compares a field with a constant, the most frequent condition of scans. Short numbers and plain strings are compared
  * in the document itself, other values in their ordered form, with the same result.
  */
 export function fieldAgainstConstant(
@@ -21,7 +21,7 @@ export function fieldAgainstConstant(
   constant: Value,
 ): (view: RowView) => Truth {
   const general = compareInGeneral(field, operator, constant);
-  if (typeof constant === 'number') return compareIntegers(field, operator, constant, general);
+  if (typeof constant === 'number') return compareNumbers(field, operator, constant, general);
   if (typeof constant === 'string' && constant.isWellFormed())
     return compareStrings(field, operator, utf8(constant), general);
   return general;
@@ -59,7 +59,8 @@ function compareInGeneral(
   };
 }
 
-function compareIntegers(
+/** @param constant an integer */
+function compareNumbers(
   field: number,
   operator: ComparisonOperator,
   constant: number,
@@ -73,12 +74,17 @@ function compareIntegers(
     const isNegative = json[start] === Char.minus;
     let at = isNegative ? start + 1 : start;
     if (end - at > SHORT_DIGITS_MAX) return general(view);
-    let value = 0;
+    let [value, scale] = [0, 0];
     for (; at < end; at++) {
       const digit = json[at] - Char.zero;
-      if (digit < 0 || digit > 9) return general(view);
-      value = value * 10 + digit;
+      if (digit >= 0 && digit <= 9) {
+        value = value * 10 + digit;
+        scale *= 10;
+      } else if (json[at] === Char.dot) scale = 1;
+      else return general(view);
     }
+    // With so few digits, rounding never moves a fraction onto an integer.
+    if (scale > 1) value /= scale;
     return holds(operator, (isNegative ? -value : value) - constant);
   };
 }

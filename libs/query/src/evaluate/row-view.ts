@@ -20,6 +20,8 @@ export interface Row {
   readonly end: number;
   /** While this number stays the same, the bytes around the value are unchanged too. */
   readonly epoch: number;
+  /** The value is known to be valid JSON without a repeated member. */
+  readonly isPlainJson?: boolean;
 }
 
 /** The fields that a statement uses, each with a number. */
@@ -85,7 +87,8 @@ export class RowView {
     const length = isJsonType(row.contentType) ? end - start : 0;
     // Each member of the document can be compared with each field of the statement.
     this.budget.charge((length >>> 3) * (4 + this.#count));
-    this.#fields.read(bytes, start, start + length);
+    if (row.isPlainJson === true) this.#fields.readPlain(bytes, start, start + length);
+    else this.#fields.read(bytes, start, start + length);
   }
 
   /** Takes the fields from an index instead of the row. @param texts JSON of each field; undefined = missing */

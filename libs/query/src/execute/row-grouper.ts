@@ -15,6 +15,10 @@ const VALUE_STEPS = 50;
 /** Steps for each character of a value that a group keeps: it is sent to the coordinator and decoded there. */
 const KEPT_CHAR_STEPS = 2;
 
+/** The group keys of this many strings, of at most this length, are remembered. */
+const KNOWN_KEYS_MAX = 2048;
+const KNOWN_CHARS_MAX = 64;
+
 type Add = (view: RowView, groups: Groups) => void;
 
 /** Adds the rows of a place to their groups. */
@@ -23,6 +27,7 @@ export class RowGrouper {
   readonly add: Add;
   readonly #compiler: Compiler;
   #operands: readonly Evaluate[] = [];
+  readonly #knownKeys = new Map<string, string>();
 
   constructor(plan: GroupsPlan, compiler: Compiler) {
     this.#compiler = compiler;
@@ -51,10 +56,20 @@ export class RowGrouper {
     return (view, groups) => {
       let key = '';
       for (let i = 0; i < keys.length; i++) values[i] = keys[i](view) ?? null;
-      for (const value of values) key += toGroupKey(value ?? null, view.budget);
+      for (const value of values) key += this.#keyOf(value ?? null, view);
       for (let i = 0; i < operands.length; i++) added[i] = operands[i](view);
       groups.add(key, readValues, added);
     };
+  }
+
+  /** Most rows repeat the short strings of earlier ones. */
+  #keyOf(value: Exclude<Value, undefined>, { budget }: RowView): string {
+    if (typeof value !== 'string' || value.length > KNOWN_CHARS_MAX) return toGroupKey(value, budget);
+    let key = this.#knownKeys.get(value);
+    if (key !== undefined) return key;
+    key = toGroupKey(value, budget);
+    if (this.#knownKeys.size < KNOWN_KEYS_MAX) this.#knownKeys.set(value, key);
+    return key;
   }
 
   #asFirst({ groupBy }: GroupsPlan, { on, orderBy }: NonNullable<GroupsPlan['first']>): Add {

@@ -15,12 +15,18 @@ import type { WorkBudget } from './work-budget.ts';
 /** The state of a sum, as JSON. */
 type PartialSum = readonly (string | number)[];
 
+/** Amounts with at most this many decimal places are added as whole multiples of the last place, while that is exact. */
+const PLACES = 6;
+const SCALES = [1, 10, 100, 1e3, 1e4, 1e5];
+
 /** An exact sum that is rounded once, at the end: rounded intermediate results would depend on the number of places. */
 export class ExactSum {
   readonly #isAverage: boolean;
   readonly #budget: WorkBudget;
   /** Undefined when it has too many digits. */
   #sum: Numeric | undefined = 0;
+  /** A further part of the sum, in units of the last of {@link PLACES}. A safe integer. */
+  #units = 0;
   #count = 0;
   #ofIntegers = true;
 
@@ -36,7 +42,15 @@ export class ExactSum {
   #add(value: Numeric): void {
     if (this.#sum === undefined) return;
     this.#budget.charge(stepsOfArithmetic(this.#sum, value));
-    this.#sum = add(this.#sum, value);
+    const isShort = typeof value !== 'number' && value.exponent < 0 && value.exponent >= -PLACES;
+    const units = isShort ? Number(value.coefficient) * SCALES[PLACES + value.exponent] : Number.NaN;
+    if (Number.isSafeInteger(units) && Number.isSafeInteger(this.#units + units)) this.#units += units;
+    else this.#sum = add(this.#sum, value);
+  }
+
+  #total(): Numeric | undefined {
+    if (this.#sum === undefined || this.#units === 0) return this.#sum;
+    return add(this.#sum, parseNumeric(`${this.#units}e-${PLACES}`));
   }
 
   add(value: Value): void {
@@ -58,12 +72,14 @@ export class ExactSum {
   }
 
   part(): PartialSum {
-    return [this.#sum === undefined ? '' : numericText(this.#sum), this.#count, this.#ofIntegers ? 1 : 0];
+    const sum = this.#total();
+    return [sum === undefined ? '' : numericText(sum), this.#count, this.#ofIntegers ? 1 : 0];
   }
 
   result(): Value {
-    if (this.#count === 0 || this.#sum === undefined) return null;
-    this.#budget.charge(stepsOfArithmetic(this.#sum, this.#count));
-    return toResult(this.#isAverage ? divide(this.#sum, this.#count) : this.#sum, this.#ofIntegers) ?? null;
+    const sum = this.#total();
+    if (this.#count === 0 || sum === undefined) return null;
+    this.#budget.charge(stepsOfArithmetic(sum, this.#count));
+    return toResult(this.#isAverage ? divide(sum, this.#count) : sum, this.#ofIntegers) ?? null;
   }
 }

@@ -56,14 +56,18 @@ function readNumber(json: Uint8Array, start: number, end: number): number | Deci
   const isNegative = json[start] === Char.minus;
   const first = isNegative ? start + 1 : start;
   if (end - first <= SHORT_DIGITS_MAX) {
-    let value = 0;
-    let at = first;
+    let [digits, exponent, at] = [0, 0, first];
     for (; at < end; at++) {
       const digit = json[at] - Char.zero;
-      if (digit < 0 || digit > 9) break;
-      value = value * 10 + digit;
+      if (digit >= 0 && digit <= 9) digits = digits * 10 + digit;
+      else if (json[at] === Char.dot) exponent = at + 1 - end;
+      else break;
     }
-    if (at === end) return isNegative && value !== 0 ? -value : value;
+    if (at === end) {
+      for (; exponent < 0 && digits % 10 === 0; exponent++) digits /= 10;
+      const signed = isNegative && digits !== 0 ? -digits : digits;
+      return exponent === 0 ? signed : new Decimal(BigInt(signed), exponent);
+    }
   }
   const text = decodeUtf8(json.subarray(start, end)) ?? '0';
   return end - first > DIGITS_MAX ? new JsonText(text) : parseNumeric(text);

@@ -1,4 +1,5 @@
-import { loadU53, storeU53 } from '@holdfast/io';
+import { loadU53, storeU53, utf8 } from '@holdfast/io';
+import { isPlainJson } from '@holdfast/json';
 
 /**
  * The value of a data key in the tree:
@@ -9,9 +10,14 @@ import { loadU53, storeU53 } from '@holdfast/io';
  *
  * The content type is ASCII, at most 255 bytes. Expiry is milliseconds since 1970. A value has an expiry, the id of a lease, or
  * neither. Replicas only store and compare that id: whoever ends a lease deletes its keys.
+ *
+ * Flag 8 says that a node has found the value to be plain JSON (`isPlainJson`), so readers need not validate it (ADR 0123). Without
+ * it, nothing is known. It never comes from outside: exports remove it, and restores compute it again.
  */
 const FLAG_EXPIRY = 1;
 const FLAG_LEASE = 4;
+export const FLAG_PLAIN_JSON = 8;
+const JSON_TYPE = utf8('application/json');
 /** Only in decisions that are not written yet: see `planned-write.ts`. */
 export const FLAG_KEY_AWAITS_REVISION = 2;
 /** Bytes before the content type. The user's value follows the content type, unless there is an expiry or a lease. */
@@ -75,6 +81,24 @@ export function encodeStoredValue(
   const bytes = new Uint8Array(storedValueBytes(contentType.length, value.length, expiresAtMs, lease));
   writeStoredValue(bytes, 0, contentType, value, expiresAtMs, lease);
   return bytes;
+}
+
+/** Whether the content type of the stored value at `start` is exactly `application/json`. */
+export function hasJsonType(bytes: Uint8Array, start: number): boolean {
+  if (bytes[start + 1] !== JSON_TYPE.length) return false;
+  for (let i = 0; i < JSON_TYPE.length; i++) if (bytes[start + HEAD_BYTES + i] !== JSON_TYPE[i]) return false;
+  return true;
+}
+
+/** Validates the stored value in `bytes[start .. end)` if its type is `application/json`, and stores the verdict in it. */
+export function markPlainJson(bytes: Uint8Array, start = 0, end: number = bytes.length): void {
+  if (hasJsonType(bytes, start) && isPlainJson(bytes.subarray(findValueStart(bytes, start), end)))
+    bytes[start] |= FLAG_PLAIN_JSON;
+}
+
+/** Whether the stored value at `start` is known to be plain JSON. */
+export function isMarkedPlainJson(bytes: Uint8Array, start = 0): boolean {
+  return (bytes[start] & FLAG_PLAIN_JSON) !== 0;
 }
 
 /** The stored value in `bytes[start .. end)`. */

@@ -1,4 +1,4 @@
-import { BytesMap, EMPTY_BYTES } from '@holdfast/io';
+import { briefBytes, BytesMap, EMPTY_BYTES } from '@holdfast/io';
 import {
   computingSteps,
   EntryMaker,
@@ -12,7 +12,7 @@ import { createDocumentBudget, type Pacing } from '@holdfast/query';
 import { OpKind, type Transaction, type TransactionStep, VALUE_BYTES_MAX } from '@holdfast/wire';
 import { patchDocument } from './state/writes/document-work.ts';
 import type { PlannedWrite } from './state/writes/planned-write.ts';
-import { readLease } from '../base/stored-value.ts';
+import { isMarkedPlainJson, readLease } from '../base/stored-value.ts';
 import { dataKey, isDataKey, decodeKeyspaceId, decodeUserKey } from '../base/tree-keys.ts';
 import { ELEMENT_STEPS, entrySteps, finish, rowSteps, type Work } from './state/indexes/paced-work.ts';
 import { isMaintained, type RangeIndex } from './state/indexes/range-index.ts';
@@ -82,7 +82,10 @@ export class IndexCosts {
 
   /** The steps to add or to remove the entries of a stored row. The arguments can be views of a cursor. */
   ofStored(key: Uint8Array, stored: Uint8Array): number | Promise<number> {
-    return finish(this.#ofVersion(key.slice(), readDocument(stored).slice()));
+    const document = readDocument(stored);
+    const copy = briefBytes(document.length);
+    copy.set(document);
+    return finish(this.#ofVersion(key.slice(), copy, isMarkedPlainJson(stored)));
   }
 
   /** The steps for the new versions of rows and for those that they replace. It stops counting above `stepsMax`. */
@@ -177,21 +180,23 @@ export class IndexCosts {
     return { paths, indexes };
   }
 
-  *#ofVersion(key: Uint8Array, document: Uint8Array): Work<number> {
+  *#ofVersion(key: Uint8Array, document: Uint8Array, isPlain = false): Work<number> {
     const userKey = decodeUserKey(key);
     // Without an array, a row has at most one entry in each index, and nothing has to be parsed.
-    const mayHaveArray = document.includes(Char.openArray);
+    const mayHaveArray = isPlain || document.includes(Char.openArray);
     this.#pacing.charge(rowSteps(EMPTY_BYTES) + (document.length >>> 2));
     const maintained = this.#compile(decodeKeyspaceId(key));
     if (maintained === undefined) return 0;
-    const opened = maintained.paths.open(document);
+    const opened = maintained.paths.open(document, isPlain);
     let steps = 0;
     for (const { maker, index, passes } of maintained.indexes) {
       if (this.#pacing.isOver) yield this.#pacing.wait();
-      let own = rowSteps(document) + computingSteps(index, document.length);
-      if (mayHaveArray) {
+      const parsed = rowSteps(document) + computingSteps(index, document.length);
+      let own = parsed;
+      if (mayHaveArray) this.#pacing.charge(parsed);
+      if (mayHaveArray && maker.hasArray(opened)) {
         for (const entry of maker.buildEntries(userKey, opened, false)) own += entrySteps(entry.key.length);
-        this.#pacing.charge(own + ELEMENT_STEPS * maker.elementsEncoded);
+        this.#pacing.charge(own - parsed + ELEMENT_STEPS * maker.elementsEncoded);
       } else {
         own += entrySteps(
           userKey.length + Math.min(document.length, index.fields.length * ORDERED_BYTES_MAX),

@@ -1,7 +1,5 @@
-import { isUtf8 } from 'node:buffer';
 import { decodeUtf8, EMPTY_BYTES } from '@holdfast/io';
 import type { OpResult } from '@holdfast/client';
-import { findSyntaxProblem } from '@holdfast/json';
 import { describeType, valueMembers } from '../values/json-value.ts';
 import { lifetimeMember } from '../values/lifetime.ts';
 
@@ -22,54 +20,57 @@ export interface RowsJson {
   readonly storedBytes: number;
 }
 
-/** Estimated bytes of a row in JSON, beyond those in the response of the node. */
-const ROW_EXTRA_BYTES = 64;
 /** The writer yields after rows of this size, in bytes. */
 const STEP_BYTES = 16 * 1024;
-const [LINE_FEED, CARRIAGE_RETURN, SPACE] = [0x0a, 0x0d, 0x20];
+/** Characters that stand for themselves in a JSON string, and have one byte. */
+const PLAIN_KEY = /^[ !#-[\]-~]*$/;
 
-/** Copies values that are valid JSON without decoding them. Yields between rows. @param separator is between two rows */
+/**
+ * Copies the values that their node has validated, without decoding them. Yields between rows.
+ *
+ * The strings here have one character for each byte, because joining slices of a string costs less than a call of `Buffer.write`
+ * for each part of each row.
+ *
+ * @param separator is between two rows
+ */
 export function* writeRows(
   page: OpResult,
   { keysOnly, keysAsBase64, valuesAsBase64 }: RowForm,
   separator: string,
 ): Generator<undefined, RowsJson, undefined> {
-  let bytes = Buffer.allocUnsafe(page.value.length + ROW_EXTRA_BYTES * page.rowCount);
-  let length = 0;
-  const append = (text: string, json: Uint8Array = EMPTY_BYTES): void => {
-    const needed = length + Buffer.byteLength(text) + json.length;
-    if (needed > bytes.length) {
-      const larger = Buffer.allocUnsafe(2 * needed);
-      bytes.copy(larger, 0, 0, length);
-      bytes = larger;
+  const rows = page.rows();
+  const source = Buffer.from(rows.bytes.buffer, rows.bytes.byteOffset, rows.bytes.length).toString('latin1');
+  const between = `}${separator}{`;
+  let [json, storedBytes, yieldedAt] = ['', 0, 0];
+  let type = describeType(EMPTY_BYTES);
+  let valueHead = '';
+  while (rows.next()) {
+    const { keyStart, keyEnd, valueStart, valueEnd } = rows;
+    storedBytes += keyEnd - keyStart + valueEnd - valueStart;
+    const key = source.slice(keyStart, keyEnd);
+    json += json === '' ? '{' : between;
+    json +=
+      !keysAsBase64 && PLAIN_KEY.test(key)
+        ? `"key":"${key}"`
+        : toByteString(keyMember(rows.key, keysAsBase64));
+    json += `,"revision":${rows.revision}${lifetimeMember(rows)}`;
+    if (!rows.contentTypeIs(type.bytes)) {
+      type = describeType(rows.contentType);
+      valueHead = toByteString(`,${type.member}"value":`);
     }
-    length += bytes.write(text, length);
-    bytes.set(json, length);
-    length += json.length;
-  };
-  let [storedBytes, yieldedAt] = [0, 0];
-  let before = '{';
-  for (const rows = page.rows(); rows.next(); before = `}${separator}{`) {
-    const { key, value } = rows;
-    storedBytes += key.length + value.length;
-    const head = `${before}${keyMember(key, keysAsBase64)},"revision":${rows.revision}${lifetimeMember(rows)}`;
-    const type = keysOnly ? undefined : describeType(rows.contentType);
-    if (type === undefined) append(head);
-    else if (valuesAsBase64 || !type.isJson || !isUtf8(value) || findSyntaxProblem(value) !== undefined)
-      append(`${head},${valueMembers(value, rows.contentType, valuesAsBase64)}`);
-    else append(`${head},${type.member}"value":`, withoutLineBreaks(value));
-    if (length - yieldedAt < STEP_BYTES) continue;
-    yieldedAt = length;
+    if (rows.isPlainJson && type.isJson && !valuesAsBase64)
+      json += `${valueHead}${source.slice(valueStart, valueEnd)}`;
+    else if (!keysOnly)
+      json += `,${toByteString(valueMembers(rows.value, rows.contentType, valuesAsBase64))}`;
+    if (json.length - yieldedAt < STEP_BYTES) continue;
+    yieldedAt = json.length;
     yield;
   }
-  if (length > 0) append('}');
-  return { bytes: bytes.subarray(0, length), storedBytes };
+  return { bytes: Buffer.from(json === '' ? '' : `${json}}`, 'latin1'), storedBytes };
 }
 
-/** In JSON, a line break can only stand between two tokens. */
-function withoutLineBreaks(json: Uint8Array): Uint8Array {
-  if (!json.includes(LINE_FEED) && !json.includes(CARRIAGE_RETURN)) return json;
-  return json.map((byte) => (byte === LINE_FEED || byte === CARRIAGE_RETURN ? SPACE : byte));
+function toByteString(text: string): string {
+  return Buffer.from(text).toString('latin1');
 }
 
 /** A key as text. As base64url if requested, or if it is not valid UTF-8. */

@@ -109,6 +109,9 @@ export const envelopeSchema = z.strictObject({
   acknowledge: uncheckedCoordinatedSchema,
 });
 
+/** The values of a transaction up to this size, in bytes, take about a millisecond together. */
+const SMALL_VALUE_BYTES = 512;
+
 type Step = z.output<typeof stepSchema>;
 type Check = z.output<typeof checkSchema>;
 interface Placed {
@@ -142,7 +145,7 @@ export function* readTransaction(
       detail: `a transaction has at most ${TRANSACTION_STEPS_MAX} checks and steps`,
     });
   }
-  const readStep = (step: Step): RequestedStep & Placed => checkedStep(toStep(step));
+
   return {
     checks: yield* readEach(checks, 'checks', checkSchema, toCheck),
     success: yield* readEach(success, 'then', stepSchema, readStep),
@@ -189,6 +192,13 @@ function toCheck(check: Check): RequestedCheck & Placed {
   if (where !== undefined) return { ...place, condition: Condition.matches, value: where };
   if (exists !== undefined) return { ...place, condition: exists ? Condition.exists : Condition.absent };
   return { ...place, condition: Condition.valueEquals, value: toStored({ value, text, base64 }).value };
+}
+
+/** The client validates the values of a transaction in one piece, so only large ones and unusual types are checked ahead. */
+function readStep(json: Step): RequestedStep & Placed {
+  const step = toStep(json);
+  const isUsual = !('content_type' in json) && (step.value?.length ?? 0) <= SMALL_VALUE_BYTES;
+  return isUsual ? step : checkedStep(step);
 }
 
 function toStep(step: Step): RequestedStep & Placed {

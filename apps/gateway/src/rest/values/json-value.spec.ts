@@ -29,7 +29,7 @@ it('changes no digit, and stays on one line', () => {
 
 it('stores what it is given, in one form', () => {
   expect(toStored({ value: new RawJson('{"a": 1.0}') })).toEqual({
-    value: utf8('{"a": 1.0}'),
+    value: Buffer.from('{"a": 1.0}'),
     contentType: utf8('application/json'),
   });
   expect(toStored({ base64: 'AAE=', content_type: 'image/x' })).toEqual({

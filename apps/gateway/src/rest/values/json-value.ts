@@ -1,4 +1,4 @@
-import { decodeUtf8, encodeUtf8, equalBytes, utf8 } from '@holdfast/io';
+import { decodeUtf8, EMPTY_BYTES, encodeUtf8, equalBytes, utf8 } from '@holdfast/io';
 import { findSyntaxProblem, RawJson } from '@holdfast/json';
 import { CONTENT_TYPE_BYTES_MAX, HoldfastError, VALUE_BYTES_MAX } from '@holdfast/wire';
 import { z } from 'zod';
@@ -22,6 +22,8 @@ export const jsonValueSchema = {
 /** The members of a JSON document that keep their original text. */
 export const RAW_MEMBERS: ReadonlySet<string> = new Set(['value', 'parameters']);
 
+const [JSON_BYTES, TEXT_BYTES] = [utf8('application/json'), utf8('text/plain; charset=utf-8')];
+
 interface JsonValue {
   readonly value?: RawJson | undefined;
   readonly text?: string | undefined;
@@ -42,13 +44,13 @@ export function toStored({ value, text, base64, content_type: type }: JsonValue)
   }
   const [bytes, typeOfForm] =
     value !== undefined
-      ? [encodeUtf8(value.text), 'application/json']
+      ? [Buffer.from(value.text), JSON_BYTES]
       : text !== undefined
-        ? [encodeUtf8(text), 'text/plain; charset=utf-8']
-        : [Buffer.from(base64 ?? '', 'base64'), ''];
+        ? [encodeUtf8(text), TEXT_BYTES]
+        : [Buffer.from(base64 ?? '', 'base64'), EMPTY_BYTES];
   if (bytes === undefined) throw new HoldfastError('HF_BAD_REQUEST', { detail: 'text has a lone surrogate' });
   if (bytes.length > VALUE_BYTES_MAX) throw new HoldfastError('HF_VALUE_TOO_LARGE');
-  return { value: bytes, contentType: utf8(type ?? typeOfForm) };
+  return { value: bytes, contentType: type === undefined ? typeOfForm : utf8(type) };
 }
 
 const JSON_TYPE = /^application\/(?:[\w.+-]+\+)?json\s*(?:;|$)/i;

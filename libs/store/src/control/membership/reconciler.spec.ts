@@ -39,6 +39,7 @@ class Range {
   confRevision = 0;
   /** Since the last message of each member. */
   silentTicks = 0;
+  peerState: 'replicate' | 'snapshot' = 'replicate';
   readonly changes: ConfChange[] = [];
 
   constructor(id: RangeId, ...voters: number[]) {
@@ -107,7 +108,13 @@ class Member {
       },
       raft: {
         id: nodeId(1),
-        status: () => ({ peers: nodes(1, 2, 3, 4).map((id) => ({ id, silentTicks: range.silentTicks })) }),
+        status: () => ({
+          peers: nodes(1, 2, 3, 4).map((id) => ({
+            id,
+            silentTicks: range.silentTicks,
+            state: range.peerState,
+          })),
+        }),
         proposeConfChange: (change: ConfChange) => {
           range.apply(change);
           return { ok: true };
@@ -133,6 +140,22 @@ function membershipOf(states: Readonly<Record<number, MemberRecord['state']>>): 
 const JOINING = membershipOf({ 1: 'voter', 2: 'voter', 3: 'voter', 4: 'joining' });
 
 describe('the reconciler', () => {
+  it('removes no vote while the remaining voters wait for snapshots', () => {
+    const ranges = [new Range(META, 1, 2, 3, 4), new Range(DATA, 1, 2, 3, 4)];
+    const member = new Member(
+      ranges,
+      [ranges[1]],
+      membershipOf({ 1: 'voter', 2: 'voter', 3: 'voter', 4: 'leaving' }),
+      5,
+    );
+    ranges[1].peerState = 'snapshot';
+    member.poll();
+    expect(ranges[1].conf.voters).toEqual([1, 2, 3, 4]);
+    ranges[1].peerState = 'replicate';
+    member.poll();
+    expect(ranges[1].conf.voters).toEqual([1, 2, 3]);
+  });
+
   it('moves a range by the record, and writes down in the range which one that was', () => {
     const range = new Range(DATA, 1, 2, 3);
     new Member([range], [range], JOINING, 10).poll();

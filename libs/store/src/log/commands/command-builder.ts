@@ -17,8 +17,13 @@ import {
   STEP_COUNTS_BYTES,
   writeHead,
 } from './command.ts';
-import { COMMAND_VERSION_MAX, type CommandVersion } from '../../base/format-version.ts';
-import { type StoredValue, storedValueBytes, writeStoredValue } from '../../base/stored-value.ts';
+import { COMMAND_VERSION_MAX, type CommandVersion, PLAIN_JSON_VERSION } from '../../base/format-version.ts';
+import {
+  markPlainJson,
+  type StoredValue,
+  storedValueBytes,
+  writeStoredValue,
+} from '../../base/stored-value.ts';
 
 /** Initial size of a command in bytes. Most have one op or a few. */
 const COMMAND_BYTES_FIRST = 512;
@@ -100,6 +105,7 @@ export class CommandBuilder {
       returnExisted,
     );
     this.#length = writeStoredValue(this.#bytes, at, contentType, value, expiresAtMs);
+    if (this.#version >= PLAIN_JSON_VERSION) markPlainJson(this.#bytes, at, this.#length);
   }
 
   delete(

@@ -6,8 +6,8 @@ import {
   intersection,
   isWithin,
   type KeyInterval,
+  keyText,
   type RangeId,
-  utf8,
 } from '@holdfast/io';
 import { ALL_KEYS } from '@holdfast/index';
 import type { Cursor, Lookup, Reads } from '@holdfast/lsm';
@@ -21,7 +21,14 @@ import {
 } from '@holdfast/query';
 import { EntryRowKeys } from '../../range/state/indexes/entry-row-key.ts';
 import type { RangeIndex } from '../../range/state/indexes/range-index.ts';
-import { readExpiry, readLease, STORED_HEAD_BYTES, findValueStart } from '../../base/stored-value.ts';
+import {
+  findValueStart,
+  hasJsonType,
+  isMarkedPlainJson,
+  readExpiry,
+  readLease,
+  readStoredValue,
+} from '../../base/stored-value.ts';
 import {
   compareDataKey,
   dataKey,
@@ -29,8 +36,6 @@ import {
   ENTRY_PREFIX_BYTES,
   decodeUserKey,
 } from '../../base/tree-keys.ts';
-
-const JSON_TYPE = utf8('application/json');
 
 /** The revision and time of a read, and the handling of expired rows. */
 export interface SourceView {
@@ -246,18 +251,15 @@ function toRow(key: Uint8Array, revision: number, stored: Uint8Array): Row {
     start: findValueStart(stored, 0),
     end: stored.length,
     epoch: 0,
+    isPlainJson: isMarkedPlainJson(stored),
   };
 }
 
 /** The content type of the stored value at `start`. The most frequent type needs no new string. */
 function contentTypeAt(bytes: Uint8Array, start: number): string {
-  const length = bytes[start + 1];
-  const at = start + STORED_HEAD_BYTES;
-  let same = 0;
-  if (length === JSON_TYPE.length) while (same < length && bytes[at + same] === JSON_TYPE[same]) same++;
-  return same === JSON_TYPE.length
-    ? 'application/json'
-    : String.fromCharCode(...bytes.subarray(at, at + length));
+  // Only values of that type are marked.
+  if (isMarkedPlainJson(bytes, start) || hasJsonType(bytes, start)) return 'application/json';
+  return keyText(readStoredValue(bytes, start).contentType);
 }
 
 /** The current row of a cursor. One object is reused for all rows, and views are created on demand. */
@@ -269,6 +271,7 @@ class CursorRow implements Row {
   epoch = 0;
   contentType = '';
   expiresAtMs = 0;
+  isPlainJson = false;
 
   constructor(cursor: Cursor) {
     this.#cursor = cursor;
@@ -296,6 +299,7 @@ class CursorRow implements Row {
     this.end = valueEnd;
     this.contentType = contentTypeAt(value, valueStart);
     this.expiresAtMs = readExpiry(value, valueStart);
+    this.isPlainJson = isMarkedPlainJson(value, valueStart);
   }
 }
 

@@ -1,4 +1,4 @@
-import { concatBytes, EMPTY_BYTES } from '@holdfast/io';
+import { concatBytes, copyBytes, EMPTY_BYTES } from '@holdfast/io';
 import {
   encodeRestoredRowsHeader,
   isFenceStep,
@@ -18,6 +18,8 @@ import type { Replica } from '../../range/replica.ts';
 import type { PendingWrite, WriteProposer } from './write-proposer.ts';
 import { dataKey } from '../../base/tree-keys.ts';
 import { StoredPuts } from './stored-puts.ts';
+import { markPlainJson } from '../../base/stored-value.ts';
+import { PLAIN_JSON_VERSION } from '../../base/format-version.ts';
 
 /**
  * Revisions of a backup may be ahead of this cluster's time by so much, in milliseconds: a year. All later revisions are
@@ -80,16 +82,17 @@ export function proposeRestoredRows(writes: WriteProposer, write: PendingWrite):
     call.refuse(op, 'HF_UNSUPPORTED', { detail });
     return;
   }
+  const marked = replica.proposals.version >= PLAIN_JSON_VERSION ? markRows(value) : value;
   const propose = (content: Uint8Array): void => {
     const command = writes.command(write, 1, true);
     command.write(MutationKind.restoreRows, keyspace, EMPTY_BYTES, content);
     writes.wake(replica);
   };
   if (value[0] !== RestoreFlag.keepRevisions || !writes.tree.loader.isWorthLoading(value.length)) {
-    propose(value);
+    propose(marked);
     return;
   }
-  const puts = new StoredPuts(dataKey(keyspace, EMPTY_BYTES), value.subarray(RESTORED_ROWS_HEADER_BYTES));
+  const puts = new StoredPuts(dataKey(keyspace, EMPTY_BYTES), marked.subarray(RESTORED_ROWS_HEADER_BYTES));
   const table = writes.tree.loader.pack(puts);
   const flags = value[0] | RestoreFlag.table | (checked.expires ? RestoreFlag.expiring : 0);
   const header = encodeRestoredRowsHeader(flags, readRestoreEpoch(value));
@@ -134,6 +137,15 @@ function checkRows(
     (rangeContains(replica.descriptor, keyspace, first) &&
       rangeContains(replica.descriptor, keyspace, rows.key));
   return isInside ? { expires, hasLeases } : 'divided';
+}
+
+/** A copy of checked rows with their header, in which plain JSON is marked. */
+function markRows(value: Uint8Array): Uint8Array {
+  const marked = copyBytes(value);
+  const content = marked.subarray(RESTORED_ROWS_HEADER_BYTES);
+  for (const rows = new StoredRowsReader(content, true); rows.next();)
+    markPlainJson(content, rows.valueStart, rows.valueEnd);
+  return marked;
 }
 
 /** Undefined when the bytes are not what they should be. */

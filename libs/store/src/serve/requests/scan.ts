@@ -2,7 +2,13 @@ import { compareBytes, type KeyInterval, keySuccessor, maxKey, minKey } from '@h
 import type { Tree } from '@holdfast/lsm';
 import { AnswerFlag, COUNT_ROWS_MAX, type ScanRowsBuilder } from '@holdfast/wire';
 import type { RangeDescriptor } from '../../range/state/descriptor.ts';
-import { readExpiry, readLease, readStoredValue, STORED_HEAD_BYTES } from '../../base/stored-value.ts';
+import {
+  isMarkedPlainJson,
+  readExpiry,
+  readLease,
+  readStoredValue,
+  STORED_HEAD_BYTES,
+} from '../../base/stored-value.ts';
 import { DATA_KEY_PREFIX_BYTES, dataKey, decodeUserKey } from '../../base/tree-keys.ts';
 import { hasNext } from '../../base/cursor.ts';
 import type { DataCall } from '../../base/peers/data-call.ts';
@@ -96,7 +102,15 @@ export async function scanRange(
         count++;
       } else if (expiresAtMs === 0 && readLease(entry.value, entry.valueStart) === undefined) {
         const contentTypeLength = entry.value[entry.valueStart + 1];
-        rows.addSpan(entry, DATA_KEY_PREFIX_BYTES, STORED_HEAD_BYTES, contentTypeLength, keysOnly);
+        const isPlainJson = isMarkedPlainJson(entry.value, entry.valueStart);
+        rows.addSpan(
+          entry,
+          DATA_KEY_PREFIX_BYTES,
+          STORED_HEAD_BYTES,
+          contentTypeLength,
+          keysOnly,
+          isPlainJson,
+        );
       } else {
         const { value, contentType, lease } = readStoredValue(cursor.value);
         rows.add(

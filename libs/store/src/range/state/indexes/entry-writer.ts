@@ -11,7 +11,7 @@ import type { UniqueRows } from '../unique/unique-rows.ts';
 import { EntryBatch } from './entry-batch.ts';
 import { finish, rowSteps, type Work } from './paced-work.ts';
 import { isMaintained, type RangeIndex } from './range-index.ts';
-import { readDocument, RowEntries } from './row-entries.ts';
+import { openStored, RowEntries } from './row-entries.ts';
 
 interface RowChange {
   readonly key: Uint8Array;
@@ -146,7 +146,7 @@ export class EntryWriter {
     const userKey = decodeUserKey(change.key);
     const rows = [old, change.value].map((stored) => ({
       stored,
-      document: stored && maintained.paths.open(readDocument(stored)),
+      document: stored && openStored(maintained.paths, stored),
     }));
     for (const entries of maintained.indexes) {
       if (this.#isAhead(entries, userKey)) continue;

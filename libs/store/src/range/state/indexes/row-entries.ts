@@ -1,17 +1,22 @@
-import { EMPTY_BYTES, equalBytes, utf8 } from '@holdfast/io';
+import { EMPTY_BYTES, keyText } from '@holdfast/io';
 import {
   computingSteps,
   EntryMaker,
   type IndexedDocument,
-  type IndexedPaths,
+  IndexedPaths,
   type IndexEntry,
 } from '@holdfast/index';
 import { isJsonType } from '@holdfast/query';
-import { readExpiry, readStoredValue } from '../../../base/stored-value.ts';
+import {
+  findValueStart,
+  hasJsonType,
+  isMarkedPlainJson,
+  readExpiry,
+  readStoredValue,
+} from '../../../base/stored-value.ts';
 import { ELEMENT_STEPS } from './paced-work.ts';
 import type { RangeIndex } from './range-index.ts';
 
-const JSON_TYPE = utf8('application/json');
 const NO_ENTRIES: readonly IndexEntry[] = [];
 
 /** Creates the entries of rows in one index. */
@@ -20,10 +25,12 @@ export class RowEntries {
   /** The steps of the last call of {@link of} for expressions and elements of arrays, which the size of the row does not show. */
   elementSteps = 0;
   readonly #maker: EntryMaker;
+  readonly #paths: IndexedPaths;
 
   /** @param paths those of all indexes that share documents with this one */
-  constructor(index: RangeIndex, paths?: IndexedPaths) {
+  constructor(index: RangeIndex, paths: IndexedPaths = new IndexedPaths([index])) {
     this.index = index;
+    this.#paths = paths;
     this.#maker = new EntryMaker(index, paths);
   }
 
@@ -36,7 +43,7 @@ export class RowEntries {
     if (stored === undefined) return NO_ENTRIES;
     const entries = this.#maker.buildEntries(
       userKey,
-      document ?? readDocument(stored),
+      document ?? openStored(this.#paths, stored),
       readExpiry(stored) !== 0,
     );
     this.elementSteps =
@@ -45,9 +52,13 @@ export class RowEntries {
   }
 }
 
+/** The document of a stored value, for the indexes of `paths`. */
+export function openStored(paths: IndexedPaths, stored: Uint8Array): IndexedDocument {
+  return paths.open(readDocument(stored), isMarkedPlainJson(stored));
+}
+
 /** The value of a row if it was written as JSON, else empty. */
 export function readDocument(stored: Uint8Array): Uint8Array {
-  const { contentType, value } = readStoredValue(stored);
-  const isJson = equalBytes(contentType, JSON_TYPE) || isJsonType(String.fromCharCode(...contentType));
-  return isJson ? value : EMPTY_BYTES;
+  const isJson = hasJsonType(stored, 0) || isJsonType(keyText(readStoredValue(stored).contentType));
+  return isJson ? stored.subarray(findValueStart(stored, 0)) : EMPTY_BYTES;
 }

@@ -11,8 +11,13 @@ import {
   type WorkBudget,
 } from '@holdfast/query';
 import { PatchFlag } from '@holdfast/wire';
-import { ROUNDED_SUMS_VERSION } from '../../../base/format-version.ts';
-import { readStoredValue, storedValueBytes, writeStoredValue } from '../../../base/stored-value.ts';
+import { PLAIN_JSON_VERSION, ROUNDED_SUMS_VERSION } from '../../../base/format-version.ts';
+import {
+  markPlainJson,
+  readStoredValue,
+  storedValueBytes,
+  writeStoredValue,
+} from '../../../base/stored-value.ts';
 import { decodeUserKey } from '../../../base/tree-keys.ts';
 import { ConditionKind, MutationKind, PATCH_HEAD_BYTES } from '../../../log/commands/command.ts';
 import { finish, type Work } from '../indexes/paced-work.ts';
@@ -43,6 +48,7 @@ export class DocumentWork {
   #nowMs = 0;
   /** What the version of the current command adds to the flags of its patches. */
   #versionFlags = 0;
+  #marksPlainJson = false;
   /** Of the current command. Equal on all replicas. */
   #steps = 0;
 
@@ -52,6 +58,7 @@ export class DocumentWork {
 
   /** A command begins. @param nowMs its time @param version of the commands of its range. It matters only for patches */
   begin(nowMs: number, version = ROUNDED_SUMS_VERSION): this {
+    this.#marksPlainJson = version >= PLAIN_JSON_VERSION;
     this.#versionFlags = version < ROUNDED_SUMS_VERSION ? UNROUNDED_SUMS : 0;
     this.#nowMs = nowMs;
     this.#steps = 0;
@@ -134,6 +141,7 @@ export class DocumentWork {
     const { expiresAtMs, lease } = current !== undefined && has(PatchFlag.keepsExpiry) ? current : given;
     const stored = briefBytes(storedValueBytes(contentType.length, document.length, expiresAtMs, lease));
     writeStoredValue(stored, 0, contentType, document, expiresAtMs, lease);
+    if (this.#marksPlainJson) markPlainJson(stored);
     return {
       stored,
       returned: has(PatchFlag.returnsNew) ? stored : has(PatchFlag.returnsOld) ? old : undefined,

@@ -1,4 +1,4 @@
-import { type Random, randomHex } from '@holdfast/io';
+import { type Cancel, type Random, randomHex } from '@holdfast/io';
 import type { Fence, LockName } from '@holdfast/transport';
 import {
   afterChange,
@@ -34,12 +34,16 @@ import { Draft } from '../rows/draft.ts';
 import { type Place } from '../rows/keys.ts';
 import { lockPrefix, LockQueue, type LockRequest, type QueuedRequest } from './lock-queue.ts';
 import { LockWatch, readLockQueue } from './lock-watch.ts';
+import { JoinTurns } from './join-turns.ts';
 
 /** Locks that a process remembers as busy. When there are more, it forgets all. */
 const BUSY_MAX = 4096;
 
 /** How long the last request of a lock is remembered, in milliseconds. */
 const LAST_JOIN_MS = IDEMPOTENCY_BRIEF_WINDOW_MS;
+
+/** The pause after a failed renewal of the lease of a waiting request, in milliseconds. */
+const RENEWAL_RETRY_MS = 100;
 
 const STILL_QUEUED =
   'the request keeps its place, and may be granted later: repeat it, or release it by its request id';
@@ -65,6 +69,7 @@ export class Locks {
   readonly #leases: Leases;
   readonly #random: Random;
   readonly #watches = new Map<string, LockWatch>();
+  readonly #turns = new JoinTurns();
   /** Locks that had other requests when this process last tried them. */
   readonly #busy = new Set<string>();
 
@@ -74,7 +79,8 @@ export class Locks {
     this.#random = random;
   }
 
-  async acquire(given: AcquireRequest, call: Call): Promise<LockGrant> {
+  async acquire(given: AcquireRequest, first: Call): Promise<LockGrant> {
+    let call = first;
     const { clock } = call.transport;
     const beganMs = clock.monotonicMs();
     const { waitMs = 0 } = given;
@@ -96,20 +102,18 @@ export class Locks {
     const earlier = isHopeful ? undefined : await this.#checkQueue(await reading, request, waitMs, call);
     const hasId = given.requestId !== undefined;
     let joined: Joined | undefined;
+    let upkeep: Upkeep | undefined;
+    const join = (own: Call): Promise<Joined> => this.#join(lock, request, given, (call = own));
     try {
-      joined = await (earlier === undefined
-        ? this.#join(lock, request, given, call)
-        : this.#resume(lock, request, earlier.token, call));
+      if (earlier !== undefined) joined = await this.#resume(lock, request, earlier.token, call);
+      else if (request.mode !== 'exclusive' || waitMs === 0) joined = await join(call);
+      else joined = await this.#turns.take(name, beganMs + waitMs - clock.monotonicMs(), call, join);
+      upkeep = new Upkeep(lock, joined, call);
       const before = await afterChange('the request is in the queue of the lock', () => reading);
-      if (isHopeful) joined = await this.#correctJoin(lock, request, joined, before, call);
+      if (isHopeful) joined = upkeep.joined = await this.#correctJoin(lock, request, joined, before, call);
       const wait = { untilMs: beganMs + waitMs, keepsPlace: hasId && waitMs > 0, id: request.id };
-      const { token, lease } = await this.#awaitGrant(
-        lock,
-        joined,
-        inferQueue(before, request, joined),
-        wait,
-        call,
-      );
+      await this.#awaitGrant(lock, joined.token, inferQueue(before, request, joined), wait, call);
+      const { token, lease } = await upkeep.refresh();
       return { token, validForMs: lease && Math.floor(lease.renewedMs - beganMs + lease.ttlMs) };
     } catch (error) {
       if (request.lease !== undefined && hasCode(error, 'HF_LOCK_NOT_HELD'))
@@ -121,6 +125,8 @@ export class Locks {
           this.#withdraw(lock, request.id, call.restart({ signal: undefined })),
         );
       throw error;
+    } finally {
+      upkeep?.stop();
     }
   }
 
@@ -268,7 +274,7 @@ export class Locks {
   /** @param known a state of the queue with the request; @param untilMs the end of the wait, by the monotonic clock */
   async #awaitGrant(
     lock: Place,
-    first: Joined,
+    token: number,
     known: LockQueue | undefined,
     {
       untilMs,
@@ -276,32 +282,24 @@ export class Locks {
       id,
     }: { readonly untilMs: number; readonly keepsPlace: boolean; readonly id: string },
     call: Call,
-  ): Promise<Joined> {
+  ): Promise<void> {
     const { clock } = call.transport;
-    const { token } = first;
     const isDecided = (queue: LockQueue): boolean => queue.status(token) !== 'waiting';
-    let joined = first;
     let queue = known ?? (this.#watching(lock) === undefined ? await readLockQueue(call, lock) : undefined);
     for (;;) {
       const status = queue?.status(token) ?? 'waiting';
       if (status === 'ended') throw lockNotHeld();
-      const { lease } = joined;
-      const renewAtMs = lease === undefined ? Number.POSITIVE_INFINITY : lease.renewedMs + lease.ttlMs / 3;
-      if (clock.monotonicMs() >= renewAtMs)
-        joined = { token, lease: await renewOwnLease(lock, token, call.restart()) };
-      if (status === 'held') return joined;
-      const nowMs = clock.monotonicMs();
-      if (nowMs >= untilMs) {
-        // The watch can lag, and shows nothing during an outage.
-        queue = await readLockQueue(call.restart(), lock);
-        if (isDecided(queue)) continue;
-        if (keepsPlace) throw new HoldfastError('HF_LOCK_BUSY', { detail: STILL_QUEUED });
-        if (await leave(lock, queue, { token, id }, call.restart())) throw lockBusy();
-      } else if (nowMs < renewAtMs) {
-        queue = await this.#watch(lock, call).until(isDecided, Math.min(untilMs, renewAtMs) - nowMs, call);
-      } else {
-        queue = await readLockQueue(call.restart(), lock);
+      if (status === 'held') return;
+      const leftMs = untilMs - clock.monotonicMs();
+      if (leftMs > 0) {
+        queue = await this.#watch(lock, call).until(isDecided, leftMs, call);
+        continue;
       }
+      // The watch can lag, and shows nothing during an outage.
+      queue = await readLockQueue(call.restart(), lock);
+      if (isDecided(queue)) continue;
+      if (keepsPlace) throw new HoldfastError('HF_LOCK_BUSY', { detail: STILL_QUEUED });
+      if (await leave(lock, queue, { token, id }, call.restart())) throw lockBusy();
     }
   }
 
@@ -321,6 +319,57 @@ export class Locks {
     const watch = this.#watching(lock) ?? new LockWatch(call, lock, () => this.#watches.delete(name));
     this.#watches.set(name, watch);
     return watch;
+  }
+}
+
+/** Renews the own lease of a request after each third of its term, whatever else the request is waiting for. */
+class Upkeep {
+  joined: Joined;
+  readonly #lock: Place;
+  readonly #call: Call;
+  #cancel: Cancel | undefined;
+  #renewal: Promise<void> | undefined;
+  #isStopped = false;
+
+  constructor(lock: Place, joined: Joined, call: Call) {
+    this.joined = joined;
+    this.#lock = lock;
+    this.#call = call;
+    this.#schedule(0);
+  }
+
+  /** Renews the lease if that is due. @throws HoldfastError `HF_LOCK_NOT_HELD`, and other errors of the renewal */
+  async refresh(): Promise<Joined> {
+    if (this.#dueInMs <= 0)
+      await (this.#renewal ??= this.#renew().finally(() => (this.#renewal = undefined)));
+    return this.joined;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancel?.();
+  }
+
+  get #dueInMs(): number {
+    const { renewedMs = 0, ttlMs = Number.POSITIVE_INFINITY } = this.joined.lease ?? {};
+    return renewedMs + ttlMs / 3 - this.#call.transport.clock.monotonicMs();
+  }
+
+  async #renew(): Promise<void> {
+    const { token } = this.joined;
+    const lease = await renewOwnLease(this.#lock, token, this.#call.restart());
+    if (this.joined.token === token) this.joined = { ...this.joined, lease };
+  }
+
+  /** The request learns from its lock that its lease has ended, so failures here only cause another attempt. */
+  #schedule(pauseMs: number): void {
+    if (this.#isStopped || this.joined.lease === undefined) return;
+    this.#cancel = this.#call.transport.clock.schedule(Math.max(pauseMs, this.#dueInMs), () => {
+      this.refresh().then(
+        () => this.#schedule(1),
+        () => this.#schedule(RENEWAL_RETRY_MS),
+      );
+    });
   }
 }
 

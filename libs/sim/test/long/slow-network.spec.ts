@@ -79,3 +79,38 @@ it('transactions keep committing while the queue for a lock is longer than their
     },
     { latency: { minMs: 20, meanMs: 2, spikes: 0, bandwidth: 100_000 } },
   ));
+
+it.each([
+  [20, 3000, 'leases'],
+  [20, 3000, 'locks'],
+  [50, 10_000, 'leases'],
+  [50, 10_000, 'locks'],
+])(
+  '%i contenders with leases of %i ms all get a lock in turn, with a latency of 80 ms and the %s first',
+  (contenders, ttlMs, first) =>
+    inCluster(
+      async (db, world) => {
+        // The locks and their leases are in different ranges, in either order.
+        await (first === 'leases'
+          ? db.coordination.grantLease(500, PATIENT)
+          : db.queue('any').stats(PATIENT));
+        await db.keyspaces.create('between', {}, PATIENT);
+        await db.cluster.split('between', 'm', PATIENT);
+        await (await db.lock('busy', PATIENT)).release(PATIENT);
+
+        const clients = [db, world.open().db];
+        const tokens: number[] = [];
+        const contend = async (i: number): Promise<void> => {
+          for (let turn = 0; turn < 2; turn++) {
+            const lock = await clients[i % 2].lock('busy', { ttlMs });
+            tokens.push(lock.token);
+            await lock.release();
+          }
+        };
+        await Promise.all(Array.from({ length: contenders }, (_, i) => contend(i)));
+        expect(tokens).toHaveLength(2 * contenders);
+        expect(tokens).toEqual(tokens.toSorted((a, b) => a - b));
+      },
+      { latency: { minMs: 80, meanMs: 2, spikes: 0, bandwidth: 100_000 } },
+    ),
+);

@@ -57,6 +57,8 @@ export class LockTable<L extends Lock = Lock> {
     for (const key of lock.writes) this.#writers.set(key, lock);
     for (const key of lock.reads) this.#readers.set(key, [...(this.#readers.get(key) ?? []), lock]);
     if (lock.intervals.length > 0) this.#guards = [...this.#guards, lock];
+    // A lock that is only proposed has no offer yet, and nobody can know its key.
+    if (!Number.isFinite(lock.offer)) return;
     for (const end of lock.writes.filter(isKeyOfNextRevision))
       this.#appends = [...this.#appends, { lock, keys: { start: keyAtRevision(end, lock.offer), end } }];
   }

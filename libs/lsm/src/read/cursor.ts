@@ -65,6 +65,8 @@ export interface CursorWorld {
 
 /** After this many versions of a key, the cursor seeks behind the remaining ones. */
 const STEPS_MAX = 32;
+/** After this many old versions, the source with the last one seeks behind its remaining ones, which costs as much as a few steps. */
+const SOURCE_STEPS_MAX = 3;
 /** More than the steps for any single key. */
 export const READS_MIN: number = 2 * STEPS_MAX;
 /** As a shift: forwards, each 256 bytes of a deleted or expired key count as one more read. */
@@ -260,7 +262,9 @@ export class Cursor {
       if (this.#end !== undefined && compareKey(source, this.#end) >= 0) return this.#stop(END);
       this.#reads++;
       if (this.#isPassed(source)) {
-        status = ++this.#passed > STEPS_MAX ? this.#passKey(source) : merge.next();
+        if (++this.#passed > STEPS_MAX) status = this.#passKey(source);
+        else if (this.#passed % SOURCE_STEPS_MAX > 0 || this.#allVersions) status = merge.next();
+        else status = merge.skipTo(keySuccessor(copyKey(source)));
         continue;
       }
       if (this.#reads > this.#readsLimit) return this.#pauseAt(source);

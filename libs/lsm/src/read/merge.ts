@@ -1,6 +1,7 @@
 import { assert } from '@holdfast/io';
 import { compareRanges } from './compare.ts';
 import { BLOCKED, END, ENTRY, type Source, type Status } from './source.ts';
+import { REVISION_MAX } from '../limits.ts';
 
 /**
  * Merges sources into one sequence in the order of {@link Source}. Among entries with the same key and revision, those
@@ -49,6 +50,11 @@ export class Merge {
 
   next(): Status {
     return this.#moved(this.current.next());
+  }
+
+  /** Forwards: moves only the current source to its first entry at or after `key`, which must be after its current one. */
+  skipTo(key: Uint8Array): Status {
+    return this.#moved(this.current.seek(key, REVISION_MAX));
   }
 
   previous(): Status {

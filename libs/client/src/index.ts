@@ -29,6 +29,9 @@ export type {
   LockMode,
   LockState,
   QueueStats,
+  MessageChange,
+  MessageState,
+  Replaced,
   RateLimitResult,
 } from '@holdfast/coordination';
 export type { GatewayClient } from './api/gateway-client.ts';

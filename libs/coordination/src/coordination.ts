@@ -7,8 +7,10 @@
  * POST /v1/keyspaces/{keyspace}/locks/{name}:acquire, :renew, :release      GET …/locks/{name}
  * POST /v1/keyspaces/{keyspace}/elections/{name}:campaign, :renew, :resign  GET …/elections/{name}?known=&wait_ms=
  * POST /v1/keyspaces/{keyspace}/queues/{name}:enqueue, :receive, :extend, :acknowledge, :retry, :redrive, :discard
- * GET  /v1/keyspaces/{keyspace}/queues/{name}                               GET …/queues/{name}:dead
- * POST /v1/keyspaces/{keyspace}/rate-limits/{name}:take
+ * GET  /v1/keyspaces/{keyspace}/queues/{name}                               GET …/queues/{name}:dead, :messages
+ * POST /v1/keyspaces/{keyspace}/queues/{name}:cancel, :reschedule, :replace, :purge          DELETE …/queues/{name}
+ * GET  /v1/keyspaces/{keyspace}/queues
+ * POST /v1/keyspaces/{keyspace}/rate-limits/{name}:take, :inspect, :reset
  * ```
  */
 import type {
@@ -21,6 +23,8 @@ import type {
   NewMessage,
   Operation,
 } from '@holdfast/transport';
+import type { MESSAGE_STATES } from './limits.ts';
+import type { NamesPage } from './list-names.ts';
 
 /** A request that waits can last for its `waitMs` and one `deadlineMs`. */
 export interface RequestOptions
@@ -143,6 +147,8 @@ export interface ReceivedMessage extends MessageInfo {
   readonly receipt: string;
   /** It is not delivered again for at least so many milliseconds from the moment when the request was sent. */
   readonly validForMs: number;
+  /** Its earlier deliveries have timed out, so it may crash its worker. That should process no other message at the same time. */
+  readonly runsAlone?: boolean | undefined;
 }
 
 export interface RetryRequest extends Delivery {
@@ -150,6 +156,8 @@ export interface RetryRequest extends Delivery {
   readonly delayMs?: number | undefined;
   /** Makes it a dead letter even if it has attempts left; not with `delayMs`. */
   readonly dead?: boolean | undefined;
+  /** This delivery does not count as an attempt; not with `dead`. */
+  readonly keepsAttempt?: boolean | undefined;
   /** Stored with the message. Only its first 1,000 characters are kept. */
   readonly error?: string | undefined;
 }
@@ -163,13 +171,79 @@ export interface DeadLetterSelection extends Named {
 }
 
 export interface QueueStats {
-  /** Messages that are ready, delayed, or behind another one of their group. */
+  /** The sum of `ready`, `delayed` and `blocked`. */
   readonly waiting: number;
+  /** Messages that a receiver would get now. */
+  readonly ready: number;
+  /** Messages whose delay or back-off has not passed. */
+  readonly delayed: number;
+  /** Messages behind another one of their group. For a moment after its enqueue, a message with a delay or a group counts here too. */
+  readonly blocked: number;
   /** Messages that were delivered, and neither acknowledged nor returned to the queue yet. */
   readonly inFlight: number;
   readonly dead: number;
-  /** Milliseconds since the oldest ready message was enqueued; undefined if none is ready. */
+  /** Milliseconds since the oldest ready message became due; undefined if none is ready. */
   readonly oldestAgeMs: number | undefined;
+}
+
+/** See {@link QueueStats}. */
+export type MessageState = (typeof MESSAGE_STATES)[number];
+
+export interface ListMessagesRequest extends Named {
+  readonly state: MessageState;
+  /** Of the previous page. */
+  readonly cursor?: string | undefined;
+  /** 1 to 100. Default 100. */
+  readonly limit?: number | undefined;
+}
+
+export interface ListedMessage extends MessageInfo {
+  /** When it becomes or became due, or when its visibility timeout ends, in milliseconds since 1970. Undefined: it had no delay. */
+  readonly dueAtMs: number | undefined;
+}
+
+export interface MessagePage {
+  readonly messages: readonly ListedMessage[];
+  /** Undefined after the last page. A page with a cursor can be short or empty. */
+  readonly cursor: string | undefined;
+}
+
+export interface ListQueuesRequest extends Pick<Named, 'keyspace'> {
+  readonly prefix?: string | undefined;
+  /** `next` of the previous page. */
+  readonly after?: string | undefined;
+  /** 1 to 100. Default 100. */
+  readonly limit?: number | undefined;
+}
+
+export interface MessageReference extends Named {
+  readonly id: string;
+}
+
+export interface MessageChange {
+  /** False unless the message was ready, delayed or blocked. */
+  readonly isChanged: boolean;
+  /** Its state before the request; undefined if the queue did not have it. */
+  readonly state: MessageState | undefined;
+}
+
+export interface Replaced {
+  /** Of the new message. */
+  readonly id: string;
+  /** Undefined if no message with this deduplication id was waiting. */
+  readonly replacedId: string | undefined;
+}
+
+export interface PurgeRequest extends Named {
+  /** Also forgets the queue and its deduplication ids. */
+  readonly deletesQueue?: boolean | undefined;
+}
+
+export interface Purged {
+  /** The messages that this request has removed. */
+  readonly purged: number;
+  /** False if the request has to be repeated. */
+  readonly isComplete: boolean;
 }
 
 export interface RateLimitRequest extends Named {
@@ -248,8 +322,25 @@ export interface Coordination {
     selection: DeadLetterSelection,
     options?: RequestOptions,
   ): Promise<{ readonly ids: readonly string[] }>;
+  /** It ends visibility timeouts that have passed, like a receive. */
   queueStats(queue: Named, options?: RequestOptions): Promise<QueueStats>;
+  /** The messages in one state, without receiving them. Ready and delayed ones are in the order of delivery. Pages are no snapshot. */
+  listMessages(request: ListMessagesRequest, options?: RequestOptions): Promise<MessagePage>;
+  /** The queues that have been used, and not deleted since. */
+  listQueues(request: ListQueuesRequest, options?: RequestOptions): Promise<NamesPage>;
+  /** Removes a message that is neither in flight nor dead. */
+  cancelMessage(message: MessageReference, options?: RequestOptions): Promise<MessageChange>;
+  /** Makes such a message due in `delayMs` milliseconds. It keeps its id, and its place in its group. */
+  reschedule(message: MessageReference, delayMs: number, options?: RequestOptions): Promise<MessageChange>;
+  /** Adds a message, and atomically cancels the last one with its deduplication id if that is still waiting. */
+  replaceMessage(queue: Named, message: NewMessage, options?: RequestOptions): Promise<Replaced>;
+  /** Removes messages in all states, in batches. Those that are enqueued meanwhile can be removed too. */
+  purge(request: PurgeRequest, options?: RequestOptions): Promise<Purged>;
 
   /** A denied request takes nothing. One that is repeated after a lost response can take its units twice. */
   take(request: RateLimitRequest, options?: RequestOptions): Promise<RateLimitResult>;
+  /** Whether this request would be allowed, without taking anything. */
+  inspectRateLimit(request: RateLimitRequest, options?: RequestOptions): Promise<RateLimitResult>;
+  /** Replenishes all units of the name, at each of its rates. */
+  resetRateLimit(name: Named, options?: RequestOptions): Promise<void>;
 }

@@ -130,6 +130,42 @@ export class Coordinator implements Coordination {
     return this.#run([queue], options, (call) => this.#queues.stats(queue, call));
   }
 
+  listMessages(...[request, options]: Parameters<Coordination['listMessages']>): Result<'listMessages'> {
+    return this.#run([request], options, (call) => this.#queues.listMessages(request, call));
+  }
+
+  listQueues(...[request, options]: Parameters<Coordination['listQueues']>): Result<'listQueues'> {
+    return this.#run([request], options, (call) => this.#queues.list(request, call));
+  }
+
+  cancelMessage(...[message, options]: Parameters<Coordination['cancelMessage']>): Result<'cancelMessage'> {
+    return this.#run([message], options, (call) => this.#queues.change(message, undefined, call));
+  }
+
+  reschedule(...[message, delayMs, options]: Parameters<Coordination['reschedule']>): Result<'reschedule'> {
+    return this.#run([message], options, (call) => this.#queues.change(message, delayMs, call));
+  }
+
+  replaceMessage(
+    ...[queue, message, options]: Parameters<Coordination['replaceMessage']>
+  ): Result<'replaceMessage'> {
+    return this.#run([queue], options, (call) => this.#queues.replace(queue, message, call));
+  }
+
+  purge(...[request, options]: Parameters<Coordination['purge']>): Result<'purge'> {
+    return this.#run([request], options, (call) => this.#queues.purge(request, call));
+  }
+
+  inspectRateLimit(
+    ...[request, options]: Parameters<Coordination['inspectRateLimit']>
+  ): Result<'inspectRateLimit'> {
+    return this.#run([request], options, (call) => this.#rateLimits.inspect(request, call));
+  }
+
+  resetRateLimit(...[name, options]: Parameters<Coordination['resetRateLimit']>): Result<'resetRateLimit'> {
+    return this.#run([name], options, (call) => this.#rateLimits.reset(name, call));
+  }
+
   take(request: RateLimitRequest, options?: RequestOptions): Result<'take'> {
     return this.#run([request], options, (call) => this.#rateLimits.take(request, call));
   }

@@ -3,6 +3,14 @@ export type {
   AcquireRequest,
   Coordination,
   DeadLetterSelection,
+  Replaced,
+  PurgeRequest,
+  Purged,
+  MessageReference,
+  MessagePage,
+  MessageChange,
+  ListQueuesRequest,
+  ListMessagesRequest,
   Enqueued,
   InspectLockRequest,
   LeaseGrant,
@@ -11,6 +19,8 @@ export type {
   LockMode,
   LockState,
   MessageInfo,
+  MessageState,
+  ListedMessage,
   QueueStats,
   RateLimitRequest,
   RateLimitResult,
@@ -38,6 +48,7 @@ export {
   LOCK_TTL_MS_DEFAULT,
   LOCK_VALUE_BYTES_MAX,
   MESSAGE_BYTES_MAX,
+  MESSAGE_STATES,
   MESSAGES_MAX,
   NAME_BYTES_MAX,
   PRIORITY_MAX,
@@ -45,7 +56,7 @@ export {
   VISIBILITY_MS_MAX,
   WAIT_MS_MAX,
 } from './limits.ts';
-export { listNames, type NamesRequest } from './list-names.ts';
+export { listNames, type NamesPage, type NamesRequest } from './list-names.ts';
 export { formatMessageId, parseMessageId } from './queues/message.ts';
 export { readName } from './rows/keys.ts';
 export { wait } from './rows/wait.ts';

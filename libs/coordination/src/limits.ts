@@ -38,6 +38,8 @@ export const VISIBILITY_MS_DEFAULT = 30_000;
 /** The back-off between two attempts of a message, in milliseconds: an hour. */
 export const BACKOFF_MS_MAX: number = HOUR_MS;
 
+export const MESSAGE_STATES = ['ready', 'delayed', 'blocked', 'in_flight', 'dead'] as const;
+
 /** @throws HoldfastError `HF_BAD_REQUEST` */
 export function checkInteger(what: string, value: number, min: number, max = Number.MAX_SAFE_INTEGER): void {
   if (!Number.isInteger(value) || value < min || value > max)

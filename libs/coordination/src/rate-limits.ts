@@ -4,7 +4,15 @@
  */
 import { utf8 } from '@holdfast/io';
 import { encodeFieldCondition } from '@holdfast/query';
-import { badRequest, OpKind, PatchFlag, StepKind, wallMsOfRevision } from '@holdfast/wire';
+import type { Named } from '@holdfast/transport';
+import {
+  badRequest,
+  OpKind,
+  PatchFlag,
+  StepKind,
+  TRANSACTION_STEPS_MAX,
+  wallMsOfRevision,
+} from '@holdfast/wire';
 import type { RateLimitRequest, RateLimitResult } from './coordination.ts';
 import { checkInteger, checkName, DELAY_MS_MAX } from './limits.ts';
 import { type Call, parseValue } from './rows/call.ts';
@@ -77,17 +85,39 @@ export class RateLimits {
   /** One transaction, without a read before it, so that concurrent requests do not conflict. */
   async take(request: RateLimitRequest, call: Call): Promise<RateLimitResult> {
     const rate = toRate(request);
-    checkName('the name', request.name);
-    const place = {
-      keyspace: await this.#directory.companion(request.keyspace, call),
-      // The state of another rate would mean another number of units.
-      key: `r${request.name}\0${rate.intervalUs}`,
-    };
+    const place = await this.#find(request, call, rate);
     const estimatedUs = (await this.#readTimeMs(place, call)) * 1000;
     const first = await this.#takeAt(estimatedUs, rate, place, call);
     // An estimate can be behind that of another process that came earlier. That must not deny the last request of a burst.
     const isPremature = !first.result.allowed && first.allowedAtUs <= first.committedUs;
     return isPremature ? (await this.#takeAt(first.committedUs, rate, place, call)).result : first.result;
+  }
+
+  async inspect(request: RateLimitRequest, call: Call): Promise<RateLimitResult> {
+    const rate = toRate(request);
+    const place = await this.#find(request, call, rate);
+    const { rows, nowMs } = await call.scan<number>(place, { rowsMax: 1 });
+    const aheadUs = rows[0]?.key === place.key ? Math.max(0, rows[0].value - nowMs * 1000) : 0;
+    return toResult(rate, aheadUs + rate.costUs <= rate.capacityUs, aheadUs);
+  }
+
+  async reset(name: Named, call: Call): Promise<void> {
+    const prefix = await this.#find(name, call);
+    for (let isComplete = false; !isComplete;) {
+      const page = await call.scan(prefix, { rowsMax: TRANSACTION_STEPS_MAX, keysOnly: true });
+      if (page.rows.length > 0)
+        await call.commit(page.rows.reduce((draft, row) => draft.delete(row), new Draft()));
+      ({ isComplete } = page);
+    }
+  }
+
+  /** The row of a rate, because the state of another one would mean another number of units. Without a rate: the prefix of all. */
+  async #find({ keyspace, name }: Named, call: Call, rate?: Rate): Promise<Place> {
+    checkName('the name', name);
+    return {
+      keyspace: await this.#directory.companion(keyspace, call),
+      key: `r${name}\0${rate?.intervalUs ?? ''}`,
+    };
   }
 
   async #takeAt(nowUs: number, rate: Rate, place: Place, call: Call): Promise<Attempt> {

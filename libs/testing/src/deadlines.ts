@@ -8,6 +8,8 @@ import { wallMsOfRevision } from '@holdfast/wire';
 const LEASE_KEY = /^r(?:\/|:(?<companion>[^:]+):(?=(?<request>.*))[^\0]*\0)\u0002(?<id>[\da-f]{16})/su;
 // oxlint-disable-next-line no-control-regex -- See above.
 const TIMER_KEY = /^q(?<queue>[^\0]*)\0f(?<due>[\da-f]{12})(?<receipt>.*)$/su;
+// oxlint-disable-next-line no-control-regex -- See above.
+const SCHEDULED_KEY = /^(?<priority>q[^\0]*\0g..)\u0002(?<due>[\da-f]{16})0000\0\u0002/su;
 const LEASES = '_leases';
 const COMPANIONS = '_coordination-';
 
@@ -114,20 +116,21 @@ export class Deadlines {
   }
 }
 
-/** The first timer of each queue, apart from the visibility timeouts that workers extend. */
+/** The first timer of each queue, apart from the visibility timeouts that workers extend, and its first scheduled message of each priority. */
 async function listFirstTimers(
-  rows: Keyspace<null>,
+  rows: Keyspace<unknown>,
   activities: readonly Activity[],
 ): Promise<readonly Deadline[]> {
   const extended = new Set(activities.map((each) => each.kind === 'delivery' && each.delivery.receipt));
   const first = new Map<string, Deadline>();
-  for await (const { key = '' } of rows.scan({ prefix: 'q', keysOnly: true })) {
-    const { queue, due, receipt } = TIMER_KEY.exec(key)?.groups ?? {};
-    if (queue === undefined || first.has(queue) || extended.has(receipt)) continue;
-    // Receivers watch the timers, and set their clocks by each one that is written.
-    const catchUp = (): Promise<unknown> =>
-      rows.atomic().check(key, { exists: true }).set(key, null).commit();
-    first.set(queue, { dueMs: Number.parseInt(due, 16), catchUp });
+  for await (const { key = '', value, revision } of rows.scan({ prefix: 'q' })) {
+    const [timer, scheduled] = [TIMER_KEY.exec(key)?.groups, SCHEDULED_KEY.exec(key)?.groups];
+    const name = timer?.['queue'] ?? scheduled?.['priority'];
+    if (name === undefined || first.has(name) || extended.has(timer?.['receipt'] ?? '')) continue;
+    // Receivers watch these rows, and set their clocks by each one that is written.
+    const catchUp = (): Promise<unknown> => rows.atomic().check(key, { revision }).set(key, value).commit();
+    const due = Number.parseInt((timer ?? scheduled)?.['due'] ?? '', 16);
+    first.set(name, { dueMs: timer === undefined ? wallMsOfRevision(due) : due, catchUp });
   }
   return [...first.values()];
 }

@@ -1,5 +1,6 @@
 import type { NodeId, Revision } from '@holdfast/io';
 import { ERRORS, type ErrorCode, type ErrorInfo, type Outcome } from './errors.ts';
+import { KEYSPACE_NAME_BYTES_MAX } from './limits.ts';
 
 /** For `HF_NOT_UNIQUE`: the index, and the row that has the value. */
 export interface UniqueValueConflict {
@@ -118,6 +119,17 @@ export class ProtocolError extends HoldfastError {
 /** Whether this is a {@link HoldfastError} with one of the codes. */
 export function hasCode(error: unknown, ...codes: readonly ErrorCode[]): error is HoldfastError {
   return error instanceof HoldfastError && codes.includes(error.code);
+}
+
+/** The same words for a keyspace that does not exist and for one that is hidden from the caller. @param name empty: unknown */
+export function describeMissingKeyspace(name = ''): string | undefined {
+  return name === ''
+    ? undefined
+    : `there is no keyspace ${JSON.stringify(name.slice(0, KEYSPACE_NAME_BYTES_MAX))}, or this token has no rights in it`;
+}
+
+export function keyspaceNotFound(name: string): HoldfastError {
+  return new HoldfastError('HF_KEYSPACE_NOT_FOUND', { detail: describeMissingKeyspace(name) });
 }
 
 /** @param detail names the invalid input, and what is valid */

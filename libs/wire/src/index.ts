@@ -72,6 +72,8 @@ export { FramedChannel } from './framed-channel.ts';
 export type { Acceptor, Initiator } from './channel-owner.ts';
 export type { LivenessLimits } from './liveness.ts';
 export {
+  describeMissingKeyspace,
+  keyspaceNotFound,
   HoldfastError,
   type UniqueValueConflict,
   type HoldfastErrorOptions,

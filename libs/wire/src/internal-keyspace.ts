@@ -1,4 +1,4 @@
-import { HoldfastError } from './holdfast-error.ts';
+import { keyspaceNotFound } from './holdfast-error.ts';
 
 /**
  * Whether the name is reserved for an internal keyspace: a strong keyspace that holds state of the store itself. Users cannot
@@ -15,6 +15,6 @@ export function isStagingKeyspace(name: string): boolean {
 
 /** Returns the name that a user has given. @throws HoldfastError `HF_KEYSPACE_NOT_FOUND` for an internal keyspace */
 export function userKeyspace(name: string): string {
-  if (isInternalKeyspace(name)) throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
+  if (isInternalKeyspace(name)) throw keyspaceNotFound(name);
   return name;
 }

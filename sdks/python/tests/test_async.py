@@ -1001,3 +1001,15 @@ async def test_loses_and_repeats_nothing_under_a_fault(keys: Keys, fault: str) -
         moved = len(transfers)
         assert [await read(same, key) for key in ("ada", "bob", "booked")] == [100 - moved, moved, moved]
     await AsyncTools.control("restart-nodes")
+
+
+async def test_cancels_defers_and_purges_messages(db: AsyncClient) -> None:
+    queue = db.queue("operated")
+    first = await queue.enqueue(1, delay_ms=60_000)
+    second = await queue.enqueue(2, delay_ms=60_000, max_attempts=1)
+    assert [await queue.cancel(first.id), await queue.cancel(first.id)] == [True, False]
+    assert await queue.reschedule(second.id, 0)
+    [message] = await queue.receive(wait_ms=5000)
+    await message.defer(60_000)
+    assert (await queue.stats()).delayed == 1
+    assert await queue.purge() == 1

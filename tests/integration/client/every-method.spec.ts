@@ -283,6 +283,27 @@ describe.each(WAYS.toSorted((a, b) => b.localeCompare(a)))('over %s', (way) => {
     expect(await queue.stats()).toMatchObject({ waiting: 0, inFlight: 0, dead: 0 });
   });
 
+  it('operates a queue', async () => {
+    const queue = track('Queue', track('Keyspace', db.keyspace('default')).queue<number>('operated'));
+    const debounced = { deduplicationId: 'd', delayMs: 600_000 };
+    const first = await queue.replace(1, debounced);
+    const { id, replacedId } = await queue.replace(2, debounced);
+    expect(replacedId).toBe(first.id);
+    expect(await collect(queue.messages('delayed'))).toMatchObject([{ id, body: 2 }]);
+    expect(await queue.reschedule(id, 0)).toEqual({ isChanged: true, state: 'delayed' });
+    await track('Message', (await queue.receive({ waitMs: 5000 }))[0]).defer(600_000);
+    expect(await queue.cancel(id)).toEqual({ isChanged: true, state: 'delayed' });
+    await queue.enqueue(3);
+    expect(await collect(db.queues({ prefix: 'operated' }))).toEqual(['operated']);
+    expect([await queue.purge(), await queue.delete()]).toEqual([1, 0]);
+    expect(await collect(db.queues({ prefix: 'operated' }))).toEqual([]);
+    const rate = { limit: 1, periodMs: 3_600_000 };
+    await db.rateLimit('operated', rate);
+    expect(await db.inspectRateLimit('operated', rate)).toMatchObject({ allowed: false });
+    await db.resetRateLimit('operated');
+    expect(await db.inspectRateLimit('operated', rate)).toMatchObject({ allowed: true });
+  });
+
   it('sends single requests for coordination', async () => {
     const coordination = track('Coordination', db.coordination);
     const named = { keyspace: 'default', name: 'single' };
@@ -310,6 +331,22 @@ describe.each(WAYS.toSorted((a, b) => b.localeCompare(a)))('over %s', (way) => {
     expect(await coordination.take({ ...named, limit: 2, periodMs: 3_600_000 })).toMatchObject({
       remaining: 1,
     });
+    await coordination.resetRateLimit(named);
+    expect(await coordination.inspectRateLimit({ ...named, limit: 2, periodMs: 3_600_000 })).toMatchObject({
+      remaining: 2,
+    });
+    const { id: added } = await coordination.replaceMessage(named, { body: '3', deduplicationId: 'd' });
+    expect(await coordination.reschedule({ ...named, id: added }, 600_000)).toMatchObject({
+      isChanged: true,
+    });
+    expect(await coordination.listMessages({ ...named, state: 'delayed' })).toMatchObject({
+      messages: [{ id: added }],
+    });
+    expect(await coordination.cancelMessage({ ...named, id: added })).toMatchObject({ isChanged: true });
+    expect(await coordination.listQueues({ keyspace: 'default', prefix: 'single' })).toEqual({
+      names: ['single'],
+    });
+    expect(await coordination.purge(named)).toEqual({ purged: 1, isComplete: true });
   });
 
   it('manages ranges and members', async () => {

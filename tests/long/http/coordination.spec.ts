@@ -180,7 +180,7 @@ describe('the routes', () => {
     const metrics = async (): Promise<string> => String((await cluster.http.request('GET', '/metrics')).body);
     await expect
       .poll(metrics, POLL)
-      .toContain('holdfast_queue_messages{keyspace="default",queue="measured",state="waiting"} 2');
+      .toContain('holdfast_queue_messages{keyspace="default",queue="measured",state="ready"} 2');
   });
 });
 

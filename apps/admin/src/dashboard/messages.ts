@@ -173,7 +173,9 @@ export interface NamedPage<T> {
 
 export interface QueueFigures {
   readonly name: string;
-  readonly waiting: number;
+  readonly ready: number;
+  readonly delayed: number;
+  readonly blocked: number;
   readonly inFlight: number;
   readonly dead: number;
   /** Of the oldest ready message; absent if none is ready. */

@@ -1,4 +1,4 @@
-import type { Coordination } from '@holdfast/client';
+import { type Coordination, HoldfastError, type MessageChange, type MessageState } from '@holdfast/client';
 import { type Command, Option } from 'commander';
 import { columns } from '../columns.ts';
 import { connectionOptions, type ConnectionOptions, withClient } from '../connection.ts';
@@ -18,6 +18,7 @@ interface EnqueueOptions extends QueueOptions {
   readonly deduplicationWindow?: number;
   readonly maxAttempts?: number;
   readonly backoff?: number;
+  readonly replace?: boolean;
 }
 interface ReceiveOptions extends QueueOptions {
   readonly limit?: number;
@@ -27,6 +28,7 @@ interface ReceiveOptions extends QueueOptions {
 interface RetryOptions extends QueueOptions {
   readonly delay?: number;
   readonly dead?: boolean;
+  readonly keepAttempt?: boolean;
   readonly error?: string;
 }
 
@@ -34,6 +36,7 @@ type Message = Awaited<ReturnType<Coordination['listDeadLetters']>>[number] & { 
 
 /** The client checks the limits, and its errors name them. */
 const integer = wholeNumber(0, Number.MAX_SAFE_INTEGER);
+const STATES: readonly MessageState[] = ['ready', 'delayed', 'blocked', 'in_flight', 'dead'];
 const RECEIPT = ['<receipt>', 'from receive'] as const;
 
 /** `queue` and its commands. They pass bodies on as JSON text, so that no number is rounded. */
@@ -51,6 +54,7 @@ export function addQueueCommands(program: Command, output: Output): void {
     .option('--priority <number>', '0 to 255; higher ones are delivered first (default: 0)', integer)
     .option('--group <name>', 'messages of a group are delivered one at a time, in order', nonEmpty)
     .option('--deduplication-id <id>', 'add nothing if this id was accepted before', nonEmpty)
+    .option('--replace', 'cancel the waiting message with this deduplication id instead')
     .option('--deduplication-window <time>', 'how long the id is remembered (default: 5m)', duration)
     .option('--max-attempts <number>', 'deliveries until it is a dead letter (default: 10)', integer)
     .option('--backoff <time>', 'the delay of the first retry, which then doubles (default: 1s)', duration)
@@ -70,6 +74,10 @@ export function addQueueCommands(program: Command, output: Output): void {
         backoffMs,
       };
       await withClient(options, async ({ coordination }) => {
+        if (options.replace === true) {
+          const { id, replacedId } = await coordination.replaceMessage({ keyspace, name }, message);
+          return options.json === true ? output.json({ id, replaced_id: replacedId }) : output.line(id);
+        }
         const [{ id, isDuplicate }] = await coordination.enqueue({ keyspace, name }, [message]);
         if (options.json === true) return output.json({ id, is_duplicate: isDuplicate });
         output.line(id);
@@ -118,11 +126,20 @@ export function addQueueCommands(program: Command, output: Output): void {
     .argument(...RECEIPT)
     .option('--delay <time>', 'deliver it after this time (default: its back-off)', duration)
     .addOption(new Option('--dead', 'make it a dead letter').conflicts('delay'))
+    .addOption(new Option('--keep-attempt', 'do not count this delivery as an attempt').conflicts('dead'))
     .option('--error <text>', 'why the attempt has failed')
     .action((name: string, receipt: string, options: RetryOptions) =>
       withClient(options, async ({ coordination }) => {
-        const { keyspace, delay: delayMs, dead, error } = options;
-        const { isDead } = await coordination.retry({ keyspace, name, receipt, delayMs, dead, error });
+        const { keyspace, delay: delayMs, dead, keepAttempt: keepsAttempt, error } = options;
+        const { isDead } = await coordination.retry({
+          keyspace,
+          name,
+          receipt,
+          delayMs,
+          dead,
+          keepsAttempt,
+          error,
+        });
         if (options.json === true) output.json({ is_dead: isDead });
         else if (isDead) output.note('The message is now a dead letter.');
       }),
@@ -131,16 +148,27 @@ export function addQueueCommands(program: Command, output: Output): void {
   add('stats', 'print the numbers of messages, and the age of the oldest ready one').action(
     (name: string, options: QueueOptions) =>
       withClient(options, async ({ coordination }) => {
-        const { waiting, inFlight, dead, oldestAgeMs } = await coordination.queueStats({
-          keyspace: options.keyspace,
-          name,
-        });
+        const { waiting, ready, delayed, blocked, inFlight, dead, oldestAgeMs } =
+          await coordination.queueStats({
+            keyspace: options.keyspace,
+            name,
+          });
         if (options.json === true)
-          return output.json({ waiting, in_flight: inFlight, dead, oldest_age_ms: oldestAgeMs });
-        const heads = ['waiting', 'in flight', 'dead', 'oldest ms'];
-        output.line(columns(heads, [[waiting, inFlight, dead, oldestAgeMs ?? '']]));
+          return output.json({
+            waiting,
+            ready,
+            delayed,
+            blocked,
+            in_flight: inFlight,
+            dead,
+            oldest_age_ms: oldestAgeMs,
+          });
+        const heads = ['ready', 'delayed', 'blocked', 'in flight', 'dead', 'oldest ms'];
+        output.line(columns(heads, [[ready, delayed, blocked, inFlight, dead, oldestAgeMs ?? '']]));
       }),
   );
+
+  addOperatorCommands(queue, add, output);
 
   add('dead', 'print the id and the body of each dead letter').action((name: string, options: QueueOptions) =>
     withClient(options, async ({ coordination }) => {
@@ -173,6 +201,80 @@ export function addQueueCommands(program: Command, output: Output): void {
           }
         });
       });
+  }
+}
+
+function addOperatorCommands(
+  queue: Command,
+  add: (name: string, description: string) => Command,
+  output: Output,
+): void {
+  connectionOptions(queue.command('list'))
+    .description('print the names of the queues of a keyspace')
+    .argument('[prefix]', 'only names that begin with this')
+    .option('-k, --keyspace <name>', 'keyspace', 'default')
+    .action((prefix: string | undefined, options: QueueOptions) =>
+      withClient(options, async (client) => {
+        for await (const name of client.queues({ keyspace: options.keyspace, prefix }))
+          output.line(options.json === true ? JSON.stringify({ name }) : name);
+      }),
+    );
+
+  add('messages', 'print the id and the body of each message in one state, without receiving it')
+    .addOption(new Option('--state <state>', 'the state of the messages').choices(STATES).default('ready'))
+    .action((name: string, options: QueueOptions & { readonly state: MessageState }) =>
+      withClient(options, async ({ coordination }) => {
+        const { keyspace, state } = options;
+        let cursor: string | undefined;
+        do {
+          const page = await coordination.listMessages({ keyspace, name, state, cursor });
+          for (const message of page.messages) output.line(formatMessage(message, options));
+          ({ cursor } = page);
+        } while (cursor !== undefined);
+      }),
+    );
+
+  const report = ({ isChanged, state }: MessageChange, { json }: QueueOptions): void => {
+    if (!isChanged)
+      throw new HoldfastError(state === undefined ? 'HF_NOT_FOUND' : 'HF_CONFLICT', {
+        detail:
+          state === undefined
+            ? 'the queue does not have this message'
+            : `the state of the message is ${state}`,
+      });
+    if (json === true) output.json({ state });
+  };
+
+  add('cancel', 'remove a message that is ready, delayed or blocked')
+    .argument('<id>', 'from enqueue or messages')
+    .action((name: string, id: string, options: QueueOptions) =>
+      withClient(options, async ({ coordination }) =>
+        report(await coordination.cancelMessage({ keyspace: options.keyspace, name, id }), options),
+      ),
+    );
+
+  add('reschedule', 'change when such a message is due')
+    .argument('<id>', 'from enqueue or messages')
+    .argument('<time>', 'counted from now: 30s, 15m, 2h', duration)
+    .action((name: string, id: string, delayMs: number, options: QueueOptions) =>
+      withClient(options, async ({ coordination }) =>
+        report(await coordination.reschedule({ keyspace: options.keyspace, name, id }, delayMs), options),
+      ),
+    );
+
+  for (const [action, description] of [
+    ['purge', 'remove all messages, including those in flight, and print their number'],
+    ['delete', 'like purge, and also forget the queue and its deduplication ids'],
+  ] as const) {
+    add(action, description)
+      .requiredOption('--yes', 'confirm that the messages are lost')
+      .action((name: string, options: QueueOptions) =>
+        withClient(options, async (client) => {
+          const purged = await client.keyspace(options.keyspace).queue(name)[action]();
+          if (options.json === true) output.json({ purged });
+          else output.line(String(purged));
+        }),
+      );
   }
 }
 

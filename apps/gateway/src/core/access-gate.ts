@@ -7,6 +7,9 @@ import type { Dependencies } from './dependencies.ts';
 
 /** Routes with long responses; their number has a limit of its own. */
 const WATCH_ROUTE = /\/watch$/;
+/** The requests that renew or end a lease, a lock, a leadership or a delivery. */
+const UPKEEP_TARGET =
+  /^\/v1\/(?:leases|keyspaces\/[^/]+\/(?:locks|elections|queues))\/[^?]+:(?:renew|release|resign|extend|acknowledge)$/;
 
 /**
  * Rejects requests without a valid token, except for public routes, and requests beyond the caller's limits; and counts
@@ -30,7 +33,7 @@ export function addAccessGate(
     admit(caller, request, reply) {
       request.exchange = exchanges.begin(caller, new FastifyResponseWriter(request, reply));
       request.caller = request.exchange.caller;
-      exchanges.admit(request.exchange);
+      exchanges.admit(request.exchange, request.method === 'POST' && UPKEEP_TARGET.test(request.url));
     },
   });
   fastify.addHook('onResponse', ({ exchange }, _reply, done) => {

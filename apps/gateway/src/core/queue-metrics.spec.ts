@@ -9,7 +9,7 @@ function measured() {
   const queueStats = async () => {
     world.reads++;
     if (world.failure !== undefined) throw world.failure;
-    return { waiting: 2, inFlight: 1, dead: 0, oldestAgeMs: 1500 };
+    return { waiting: 2, ready: 2, delayed: 0, blocked: 0, inFlight: 1, dead: 0, oldestAgeMs: 1500 };
   };
   const metrics = new QueueMetrics({ queueStats }, () => world.nowMs);
   /** The ages of a scrape. Resolves when the measurement that it has started is complete. */

@@ -73,14 +73,16 @@ export const QUEUE_METRICS: readonly Metric<readonly MeasuredQueue[]>[] = [
   {
     kind: 'gauge',
     name: 'holdfast_queue_messages',
-    help: `Messages of a queue by state: waiting, in_flight or dead. For up to ${MEASURED_QUEUES_MAX} queues that were used through this gateway in the last hour, as of the previous scrape. Combine gateways with max().`,
+    help: `Messages of a queue by state: ready, delayed, blocked, in_flight or dead. For up to ${MEASURED_QUEUES_MAX} queues that were used through this gateway in the last hour, as of the previous scrape. Combine gateways with max().`,
     labels: ['keyspace', 'queue', 'state'],
     read: (queues) =>
       queues.flatMap(({ keyspace, queue: { name }, stats }) =>
         stats === undefined
           ? []
           : ([
-              [stats.waiting, keyspace, name, 'waiting'],
+              [stats.ready, keyspace, name, 'ready'],
+              [stats.delayed, keyspace, name, 'delayed'],
+              [stats.blocked, keyspace, name, 'blocked'],
               [stats.inFlight, keyspace, name, 'in_flight'],
               [stats.dead, keyspace, name, 'dead'],
             ] as const),
@@ -89,7 +91,7 @@ export const QUEUE_METRICS: readonly Metric<readonly MeasuredQueue[]>[] = [
   {
     kind: 'gauge',
     name: 'holdfast_queue_oldest_message_age_seconds',
-    help: 'Age of the oldest ready message of the same queues; 0 if none is ready.',
+    help: 'Time since the oldest ready message of the same queues became due; 0 if none is ready.',
     labels: ['keyspace', 'queue'],
     read: (queues) =>
       queues.flatMap(({ keyspace, queue: { name }, stats }) =>

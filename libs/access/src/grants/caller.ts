@@ -7,7 +7,7 @@ import type {
   TransactionRequest,
 } from '@holdfast/client';
 import { crc32, EMPTY_BYTES, encodeUtf8, type KeyspaceId, utf8 } from '@holdfast/io';
-import { findReturned, HoldfastError, isWrite, OpKind } from '@holdfast/wire';
+import { describeMissingKeyspace, findReturned, HoldfastError, isWrite, OpKind } from '@holdfast/wire';
 import type { Accounts } from '../usage/accounts.ts';
 import { AccessDenied, type MissingRight } from './access-denied.ts';
 import {
@@ -271,7 +271,7 @@ function refusal(
 ): HoldfastError {
   switch (decision) {
     case 'keyspace_hidden':
-      return new AccessDenied('HF_KEYSPACE_NOT_FOUND', missing);
+      return new AccessDenied('HF_KEYSPACE_NOT_FOUND', missing, describeMissingKeyspace(missing.keyspace));
     case 'key_hidden':
       return new AccessDenied('HF_KEY_NOT_FOUND', missing, hiddenDetail);
     case 'forbidden':

@@ -46,3 +46,11 @@ describe('a budget', () => {
     expect(() => budget.openWatch()).toThrow('at most 0');
   });
 });
+
+it('admits a limited number of renewals despite a debt', () => {
+  const budget = new Budget({ requestsPerSecond: 10 }, 0);
+  budget.spendOperations(0, 1000);
+  expect(() => budget.admit(0)).toThrow('HF_QUOTA_EXCEEDED');
+  for (let i = 0; i < 100; i++) budget.admitUpkeep(0);
+  expect(() => budget.admitUpkeep(0)).toThrow('HF_QUOTA_EXCEEDED');
+});

@@ -144,7 +144,7 @@ export class Client {
   keyspace<T>(name: string, codec: Codec<T>): Keyspace<T>;
   keyspace<T>(name: string, codec: Codec<T> = json<T>()): Keyspace<T> {
     const requests = new KeyOperationMapper(userKeyspace(name), codec, this.#contentTypes);
-    return new Keyspace(this.#transport, requests);
+    return new Keyspace(this.#transport, requests, this.#session);
   }
 
   /**
@@ -264,6 +264,39 @@ export class Client {
     }: CallOptions & KeyspaceOption & Omit<RateLimitRequest, 'keyspace' | 'name'>,
   ): Promise<RateLimitResult> {
     return this.#session.coordination.take({ ...rate, keyspace, name }, { deadlineMs, signal });
+  }
+
+  /** Whether {@link rateLimit} would allow this request, and how many units are left. It takes nothing. */
+  inspectRateLimit(
+    ...[name, { keyspace = 'default', deadlineMs, signal, ...rate }]: Parameters<Client['rateLimit']>
+  ): Promise<RateLimitResult> {
+    return this.#session.coordination.inspectRateLimit({ ...rate, keyspace, name }, { deadlineMs, signal });
+  }
+
+  /** Replenishes all units of a rate limit, for example after a successful login. */
+  resetRateLimit(
+    name: string,
+    { keyspace = 'default', ...options }: CallOptions & KeyspaceOption = {},
+  ): Promise<void> {
+    return this.#session.coordination.resetRateLimit({ keyspace, name }, options);
+  }
+
+  /** The names of the queues of a keyspace, in order. The deadline applies to each page. */
+  async *queues({
+    keyspace = 'default',
+    prefix,
+    ...options
+  }: CallOptions & KeyspaceOption & { readonly prefix?: string | undefined } = {}): AsyncGenerator<
+    string,
+    void,
+    undefined
+  > {
+    let after: string | undefined;
+    do {
+      const page = await this.#session.coordination.listQueues({ keyspace, prefix, after }, options);
+      yield* page.names;
+      after = page.next;
+    } while (after !== undefined);
   }
 
   /** A batch of operations on any keyspaces. */

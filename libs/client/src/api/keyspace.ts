@@ -1,4 +1,4 @@
-import { asError, EMPTY_BYTES, type KeyInterval } from '@holdfast/io';
+import { asError, assert, EMPTY_BYTES, type KeyInterval } from '@holdfast/io';
 import { type Transport, type Key, keyBytes, execute } from '@holdfast/transport';
 import { badRequest, type ElementChange, HoldfastError, keyBehind } from '@holdfast/wire';
 import { KEYSPACE } from './arguments/data-signatures.ts';
@@ -6,7 +6,7 @@ import { check, rule } from './arguments/rules.ts';
 import { checkMethods } from './arguments/signature.ts';
 import { Atomic } from './atomic.ts';
 import { BatchWriteError } from './batch-error.ts';
-import type { Codec } from './codec.ts';
+import { type Codec, json } from './codec.ts';
 import { toInterval, isEmptyInterval } from './interval.ts';
 import { type KeyOperationMapper, toConsistency } from './key-operation-mapper.ts';
 import { executeMany } from './many.ts';
@@ -27,6 +27,8 @@ import { countPages, deletePages, type Scan, scanPages } from './scan.ts';
 import type { Watch } from './watch-stream.ts';
 import type { Item, Written, ConcurrentValues, Counted, Patched, SwapResult } from './results.ts';
 import type { MergePatch, PatchOperation } from './patch.ts';
+import { Queue } from './coordination/queue.ts';
+import type { Session } from './coordination/session.ts';
 import { readRevision } from './read-revision.ts';
 
 const NO_OPTIONS = {};
@@ -57,7 +59,11 @@ export class Keyspace<T> {
   readonly #transport: Transport;
   readonly #requests: KeyOperationMapper<T>;
 
-  constructor(transport: Transport, requests: KeyOperationMapper<T>) {
+  readonly #session: Session | undefined;
+
+  /** @param session undefined for an internal keyspace */
+  constructor(transport: Transport, requests: KeyOperationMapper<T>, session?: Session) {
+    this.#session = session;
     this.name = requests.keyspace;
     this.#transport = transport;
     this.#requests = requests;
@@ -65,7 +71,16 @@ export class Keyspace<T> {
 
   /** The same keyspace with values of another type. */
   with<U>(codec: Codec<U>): Keyspace<U> {
-    return new Keyspace(this.#transport, this.#requests.with(codec));
+    return new Keyspace(this.#transport, this.#requests.with(codec), this.#session);
+  }
+
+  /** A queue of this keyspace, whose messages have bodies of the type `M`. It needs rights in no other keyspace. */
+  queue<M = unknown>(
+    name: string,
+    { codec = json<M>() }: { readonly codec?: Codec<M> | undefined } = {},
+  ): Queue<M> {
+    assert(this.#session !== undefined, 'an internal keyspace has no queues');
+    return new Queue(this.#session, this.#transport, { keyspace: this.name, name }, codec);
   }
 
   /**

@@ -18,7 +18,8 @@ export interface RestOptions {
   readonly random: Random;
   readonly observer: ClientObserver;
   /** Empty: none. */
-  readonly token: string;
+  /** A function is called for each request. */
+  readonly token: string | (() => string);
   /** The default deadline of calls, in milliseconds. */
   readonly deadlineMs: number;
 }
@@ -34,7 +35,7 @@ interface Failure {
  */
 export class RestCalls {
   readonly #options: RestOptions;
-  readonly #authorization: string;
+
   readonly #budget = new RetryBudget(RETRY_BUDGET);
   readonly #calls = new TransientSet<RestCall>();
   #pendingBytes = 0;
@@ -42,12 +43,13 @@ export class RestCalls {
 
   constructor(options: RestOptions) {
     this.#options = options;
-    this.#authorization = options.token === '' ? '' : `Bearer ${options.token}`;
   }
 
   /** The value of `Authorization`; empty without a token. */
   get authorization(): string {
-    return this.#authorization;
+    const { token: given } = this.#options;
+    const token = typeof given === 'string' ? given : given();
+    return token === '' ? '' : `Bearer ${token}`;
   }
 
   get count(): number {
@@ -104,7 +106,8 @@ export class RestCalls {
     }
     const request = calls[0].codec.encode(calls, deadlineAtMs - clock.monotonicMs());
     const headers = { ...request.headers };
-    if (this.#authorization !== '') headers['authorization'] = this.#authorization;
+    const { authorization } = this;
+    if (authorization !== '') headers['authorization'] = authorization;
     if (Number.isFinite(sinceRevision)) headers['holdfast-repeated-since'] = String(sinceRevision);
     const cancel = http.send({ ...request, headers }, (outcome) => this.#answered(calls, outcome));
     const leave = cancelWithLast(calls.length, cancel);

@@ -35,6 +35,7 @@ const ERROR_CHARS_SENT = 2000;
 
 const RENEWAL = { repetition: 'safe', pool: 'renewals' } as const;
 
+type Result<Method extends keyof Coordination> = Awaited<ReturnType<Coordination[Method]>>;
 type Messages<M> = { readonly messages: readonly M[] };
 type ShownLease = Omit<LeaseInfo, 'keys'> & {
   readonly keys: readonly { readonly keyspace: string; readonly keyBase64url: string }[];
@@ -160,8 +161,14 @@ export class RestCoordination implements Coordination {
   }
 
   async retry(request: RetryRequest, options: RequestOptions = {}): Promise<{ readonly isDead: boolean }> {
-    const { receipt, delayMs, dead, error } = request;
-    const members = { receipt, delayMs, dead, error: error?.slice(0, ERROR_CHARS_SENT).toWellFormed() };
+    const { receipt, delayMs, dead, keepsAttempt, error } = request;
+    const members = {
+      receipt,
+      delayMs,
+      dead,
+      keepsAttempt,
+      error: error?.slice(0, ERROR_CHARS_SENT).toWellFormed(),
+    };
     return this.#routes.ask(
       { path: `${namedPath('queues', request)}:retry`, members, recognizesCopies: true },
       options,
@@ -185,18 +192,88 @@ export class RestCoordination implements Coordination {
     selection: DeadLetterSelection,
     options: RequestOptions = {},
   ): Promise<{ readonly ids: readonly string[] }> {
-    return this.#select('redrive', selection, options);
+    return this.#changeOnce(selection, 'redrive', { ids: selection.ids, limit: selection.limit }, options);
   }
 
   discard(
     selection: DeadLetterSelection,
     options: RequestOptions = {},
   ): Promise<{ readonly ids: readonly string[] }> {
-    return this.#select('discard', selection, options);
+    return this.#changeOnce(selection, 'discard', { ids: selection.ids, limit: selection.limit }, options);
   }
 
   async queueStats(queue: Named, options: RequestOptions = {}): Promise<QueueStats> {
     return this.#routes.ask({ method: 'GET', path: namedPath('queues', queue) }, options);
+  }
+
+  async listMessages(
+    ...[{ state, cursor, limit, ...queue }, options = {}]: Parameters<Coordination['listMessages']>
+  ): Promise<Result<'listMessages'>> {
+    return this.#routes.ask(
+      { method: 'GET', path: `${namedPath('queues', queue)}:messages`, members: { state, cursor, limit } },
+      options,
+    );
+  }
+
+  async listQueues(
+    ...[{ keyspace, prefix, after, limit }, options = {}]: Parameters<Coordination['listQueues']>
+  ): Promise<Result<'listQueues'>> {
+    return this.#routes.ask(
+      { method: 'GET', path: resourcePath('queues', keyspace), members: { prefix, after, limit } },
+      options,
+    );
+  }
+
+  async cancelMessage(
+    ...[message, options = {}]: Parameters<Coordination['cancelMessage']>
+  ): Promise<Result<'cancelMessage'>> {
+    return this.#changeOnce(message, 'cancel', { id: message.id }, options);
+  }
+
+  async reschedule(
+    ...[message, delayMs, options = {}]: Parameters<Coordination['reschedule']>
+  ): Promise<Result<'reschedule'>> {
+    return this.#changeOnce(message, 'reschedule', { id: message.id, delayMs }, options);
+  }
+
+  async replaceMessage(
+    ...[queue, message, options = {}]: Parameters<Coordination['replaceMessage']>
+  ): Promise<Result<'replaceMessage'>> {
+    checkBody(message);
+    return this.#changeOnce(queue, 'replace', { ...messageMembers(message) }, options);
+  }
+
+  async purge(
+    ...[{ deletesQueue, ...queue }, options = {}]: Parameters<Coordination['purge']>
+  ): Promise<Result<'purge'>> {
+    return deletesQueue === true
+      ? this.#routes.ask(
+          { method: 'DELETE', path: namedPath('queues', queue), recognizesCopies: true },
+          options,
+        )
+      : this.#changeOnce(queue, 'purge', {}, options);
+  }
+
+  async inspectRateLimit(
+    ...[{ limit, periodMs, burst, cost, ...name }, options = {}]: Parameters<Coordination['inspectRateLimit']>
+  ): Promise<Result<'inspectRateLimit'>> {
+    return this.#routes.ask(
+      {
+        method: 'GET',
+        path: namedPath('rate-limits', name),
+        members: { limit, period_ms: periodMs, burst, cost },
+      },
+      options,
+    );
+  }
+
+  async resetRateLimit(
+    ...[name, options = {}]: Parameters<Coordination['resetRateLimit']>
+  ): Promise<Result<'resetRateLimit'>> {
+    await this.#routes.ask(
+      { method: 'DELETE', path: namedPath('rate-limits', name), recognizesCopies: true },
+      options,
+    );
   }
 
   async take(request: RateLimitRequest, options: RequestOptions = {}): Promise<RateLimitResult> {
@@ -205,18 +282,15 @@ export class RestCoordination implements Coordination {
     return this.#routes.ask({ path, members: { limit, periodMs, burst, cost }, repetition: 'safe' }, options);
   }
 
-  async #select(
+  /** A change of a queue that reads before it writes, and is not retried. */
+  async #changeOnce<T>(
+    queue: Named,
     action: string,
-    selection: DeadLetterSelection,
+    members: Readonly<Record<string, unknown>>,
     options: RequestOptions,
-  ): Promise<{ readonly ids: readonly string[] }> {
-    const { ids, limit } = selection;
+  ): Promise<T> {
     return this.#routes.ask(
-      {
-        path: `${namedPath('queues', selection)}:${action}`,
-        members: { ids, limit },
-        recognizesCopies: true,
-      },
+      { path: `${namedPath('queues', queue)}:${action}`, members, recognizesCopies: true },
       options,
     );
   }
@@ -227,7 +301,12 @@ function lockPath(lock: LockName): string {
 }
 
 function namedPath(resource: string, { keyspace, name }: Named): string {
-  if (typeof keyspace !== 'string') throw notOverHttp('keyspaces by number');
+  const path = resourcePath(resource, keyspace);
   checkName('the name', name);
-  return `${keyspacePath(keyspace)}/${resource}/${percentEncoded(utf8(name))}`;
+  return `${path}/${percentEncoded(utf8(name))}`;
+}
+
+function resourcePath(resource: string, keyspace: Named['keyspace']): string {
+  if (typeof keyspace !== 'string') throw notOverHttp('keyspaces by number');
+  return `${keyspacePath(keyspace)}/${resource}`;
 }

@@ -10,7 +10,7 @@ import {
   type ReplicaState,
 } from '@holdfast/control';
 import type { CallOptions } from '@holdfast/transport';
-import { HoldfastError, LEADERLESS_REPLICAS_MAX } from '@holdfast/wire';
+import { HoldfastError, keyspaceNotFound, LEADERLESS_REPLICAS_MAX } from '@holdfast/wire';
 import type { AdminRoutes } from './admin-routes.ts';
 import { isErrorCode } from './rest-problem.ts';
 import { type KeyspaceJson, type ReplicaJson } from './keyspace-json.ts';
@@ -87,7 +87,7 @@ export class RestKeyspaces implements Keyspaces {
 
 /** A valid name needs no encoding, and an invalid one belongs to no keyspace. */
 function buildPath(name: string): string {
-  if (!isKeyspaceName(name)) throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
+  if (!isKeyspaceName(name)) throw keyspaceNotFound(name);
   return `${PATH}/${name}`;
 }
 

@@ -10,7 +10,12 @@ export interface TlsOptions {
 }
 
 /** Like {@link ClientOptions}, without the parts that the platform provides. The target has priority over `seeds`. */
-export interface ConnectOptions extends Partial<Omit<ClientOptions, 'seeds' | 'currentToken'>> {
+export interface ConnectOptions extends Partial<Omit<ClientOptions, 'seeds' | 'token' | 'currentToken'>> {
+  /**
+   * A bearer token. A function is called for each request to a gateway, and for each connection to a node, so that workers and locks
+   * can outlive a short-lived token. It must return at once and must not throw, so renew the token in the background.
+   */
+  readonly token?: string | (() => string) | undefined;
   /**
    * For `https://`: a private authority, a client certificate with its key, or both. For `holdfast://`, nodes with TLS need
    * all three. The certificates of the servers must name their hosts or addresses.

@@ -64,7 +64,7 @@ export async function connectToNodes(target?: string, options: ConnectOptions = 
   return whenReady(openNodes(resolved.target, resolved.options));
 }
 
-function openNodes(target: string, { tls, ...options }: ConnectOptions): DirectClient {
+function openNodes(target: string, { tls, token, ...options }: ConnectOptions): DirectClient {
   const {
     exactlyOnce = true,
     agent,
@@ -74,6 +74,7 @@ function openNodes(target: string, { tls, ...options }: ConnectOptions): DirectC
   return new DirectClient({
     ...realPlatform(toIdentity(tls)),
     ...given,
+    ...(typeof token === 'function' ? { currentToken: token } : { token }),
     seeds: parseTarget(target),
     exactlyOnce,
     auditOrigin,

@@ -43,6 +43,10 @@ export const CONNECT = throws({
   target: optional(string),
   options: options<ConnectOptions>({
     ...CONNECTION,
+    token: rule(
+      'a string or a function',
+      (given) => typeof given === 'function' || (typeof given === 'string' && given.isWellFormed()),
+    ),
     network: implementing('a Network', 'connect'),
     clock: implementing('a Clock', 'monotonicMs', 'schedule'),
     random: implementing('a Random', 'nextU32'),

@@ -34,7 +34,7 @@ import {
   readRangeKey,
   type Transport,
 } from '@holdfast/transport';
-import { Condition, Consistency, HoldfastError, OpKind } from '@holdfast/wire';
+import { Condition, Consistency, HoldfastError, keyspaceNotFound, OpKind } from '@holdfast/wire';
 import { orderMove } from './move-range.ts';
 import {
   awaitSettled,
@@ -183,7 +183,7 @@ export class ClusterAdmin implements DirectCluster {
     const stored = isKeyspaceName(name.replace(/^_/, ''))
       ? await records.read(keyspaceRecordKey(name), options)
       : undefined;
-    if (stored?.record.state !== 'active') throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
+    if (stored?.record.state !== 'active') throw keyspaceNotFound(name);
     return stored.record.id;
   }
 

@@ -30,6 +30,7 @@ import {
   DELETE_RANGE_KEYS_MAX,
   HoldfastError,
   isInternalKeyspace,
+  keyspaceNotFound,
   OpKind,
 } from '@holdfast/wire';
 import { dropPages } from './drop-pages.ts';
@@ -94,7 +95,7 @@ export class KeyspaceAdmin implements DirectKeyspaces {
       const { id, origin = id, staging, replication } = owner.record;
       // A staging keyspace can take over the origin of another one, and would leave its companion behind.
       if (staging !== undefined || (grantedId !== undefined && (grantedId < origin || grantedId > id)))
-        throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
+        throw keyspaceNotFound(name);
       if (replication !== 'raft') {
         const detail = 'locks, elections, queues and rate limits need a strong keyspace';
         throw new HoldfastError('HF_UNSUPPORTED', { detail });
@@ -278,7 +279,7 @@ export class KeyspaceAdmin implements DirectKeyspaces {
       throw new HoldfastError('HF_KEYSPACE_INVALID', { detail: 'the default keyspace cannot be deleted' });
     await checkNotRestoring(this.#transport, options);
     const stored = await this.#read(name, options);
-    if (stored === undefined) throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
+    if (stored === undefined) throw keyspaceNotFound(name);
     if (stored.record.staging === 'switching') {
       throw new HoldfastError('HF_CONFLICT', { detail: 'this keyspace is about to replace another one' });
     }
@@ -399,7 +400,7 @@ export class KeyspaceAdmin implements DirectKeyspaces {
 
   async #active(name: string, options: CallOptions): Promise<Stored> {
     const stored = await this.#read(name, options);
-    if (stored?.record.state !== 'active') throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
+    if (stored?.record.state !== 'active') throw keyspaceNotFound(name);
     return stored;
   }
 

@@ -1,20 +1,30 @@
 /** The work that makes messages ready. Receivers do it before they look for messages, so a queue needs no process of its own. */
-import { wallMsOfRevision } from '@holdfast/wire';
+import { TRANSACTION_STEPS_MAX, wallMsOfRevision } from '@holdfast/wire';
 import type { Call, Row, Rows } from '../rows/call.ts';
 import { Draft } from '../rows/draft.ts';
 import { hashName } from '../rows/keys.ts';
 import type { Message } from './message.ts';
-import { type Group, type InboxEntry, type Parked, type QueueKeys, toMessage } from './queue-keys.ts';
+import {
+  type Group,
+  type InboxEntry,
+  type Parked,
+  type QueueKeys,
+  SEQUENCE_DIGITS,
+  toMessage,
+} from './queue-keys.ts';
 import { QueueWriter } from './queue-writer.ts';
 
 /** Inbox entries or timers in one transaction. A row of the inbox can add as many again. */
 const BATCH_MAX = 100;
+/** Leaves room for the last entry and for the shared rows. */
+const STEPS_MAX = TRANSACTION_STEPS_MAX - 20;
 /** Their bodies, in characters. The last row can exceed it. */
 const BATCH_CHARS = 128 * 1024;
 
 /**
  * Moves the first rows of the inbox to their places. Only this function changes groups. Its transactions are serial, because each
- * one checks the first row of the inbox and removes it; so what it has read about groups needs no checks.
+ * one checks the first row of the inbox and removes it; so what it has read about groups needs no checks. Only a member can be
+ * cancelled meanwhile.
  *
  * @returns whether the inbox was empty afterwards
  */
@@ -47,8 +57,8 @@ class Admission {
   readonly #call: Call;
   readonly #nowMs: number;
   readonly #groups = new Map<string, Group | undefined>();
-  /** By key: the members of groups that were read in advance, or that this batch has added. */
-  readonly #members = new Map<string, Message | undefined>();
+  /** By group: its first member, if that was read in advance or this batch has added it. */
+  readonly #firstMembers = new Map<string, Pick<Row<Message>, 'keyspace' | 'key' | 'value'>>();
 
   constructor(keys: QueueKeys, call: Call, nowMs: number) {
     this.writer = new QueueWriter(new Draft(), keys);
@@ -65,7 +75,8 @@ class Admission {
     await Promise.all(Array.from(new Set(hashes), (hash) => this.#load(hash, entries)));
     let chars = 0;
     for (const [i, entry] of entries.entries()) {
-      if (chars > BATCH_CHARS) return i;
+      const { checks, success } = this.writer.draft;
+      if (chars > BATCH_CHARS || checks.length + success.length + this.#groups.size > STEPS_MAX) return i;
       const moved = typeof entry === 'string' ? this.#advance(entry) : this.#add(entry, hashes[i]);
       chars += moved?.body.length ?? 0;
     }
@@ -86,42 +97,51 @@ class Admission {
     const group = (await this.#call.read<Group>(this.#keys.in('groups', hash)))?.value;
     this.#groups.set(hash, group);
     if (group === undefined || group.head === group.tail || !entries.includes(hash)) return;
-    const next = this.#keys.groupMember(hash, group.head);
-    this.#members.set(next.key, (await this.#call.read<Message>(next))?.value);
+    const after = this.#keys.groupMember(hash, group.head).key;
+    const [first] = (
+      await this.#call.scan<Message>(this.#keys.in('groups', `${hash}/`), { after, rowsMax: 1 })
+    ).rows;
+    if (first === undefined) return;
+    this.writer.draft.check(first, first.revision);
+    this.#firstMembers.set(hash, first);
   }
 
-  #add(message: Message, hash: string | undefined): Message {
+  #add(given: Message, hash: string | undefined): Message {
+    const { delayMs = 0, revision } = given;
+    // The revision is from some moment of its millisecond.
+    const dueMs = delayMs === 0 ? given.dueMs : wallMsOfRevision(revision) + delayMs + 1;
+    const message = { ...given, delayMs: undefined, dueMs: dueMs === 0 ? this.#nowMs : dueMs };
     const group = hash === undefined ? undefined : this.#groups.get(hash);
     if (hash === undefined || group === undefined) {
       if (hash !== undefined) this.#groups.set(hash, { head: 0, tail: 0 });
-      return this.#schedule(message);
+      return this.#makeReady(message);
     }
-    const member = this.#keys.groupMember(hash, group.tail);
-    this.writer.draft.put(member, message);
-    this.#members.set(member.key, message);
-    this.#groups.set(hash, { ...group, tail: group.tail + 1 });
+    const tail = group.tail + 1;
+    const member = {
+      ...this.#keys.groupMember(hash, tail),
+      value: { ...message, dueMs: message.dueMs ?? this.#nowMs },
+    };
+    this.writer.putMember(member, member.value);
+    if (!this.#firstMembers.has(hash)) this.#firstMembers.set(hash, member);
+    this.#groups.set(hash, { ...group, tail });
     return message;
   }
 
   /** Rows can be missing if another process has drained these entries since the scan. The transaction then fails its checks. */
   #advance(hash: string): Message | undefined {
-    const { head, tail } = this.#groups.get(hash) ?? { head: 0, tail: 0 };
-    this.#groups.set(hash, head === tail ? undefined : { head: head + 1, tail });
-    const member = this.#keys.groupMember(hash, head);
-    const next = head === tail ? undefined : this.#members.get(member.key);
+    const [group, next] = [this.#groups.get(hash), this.#firstMembers.get(hash)];
+    this.#groups.set(
+      hash,
+      group && next && { ...group, head: Number.parseInt(next.key.slice(-SEQUENCE_DIGITS), 16) },
+    );
     if (next === undefined) return undefined;
-    this.writer.draft.delete(member);
-    return this.#schedule(next);
+    this.writer.draft.delete(next);
+    return this.#makeReady({ ...next.value, dueMs: Math.max(next.value.dueMs ?? 0, this.#nowMs) });
   }
 
-  #schedule(message: Message): Message {
-    const { delayMs = 0 } = message;
-    // The revision is from some moment of its millisecond.
-    this.writer.schedule(
-      message,
-      delayMs === 0 ? 0 : wallMsOfRevision(message.revision) + delayMs + 1,
-      this.#nowMs,
-    );
+  #makeReady(message: Message): Message {
+    this.writer.unblock();
+    this.writer.makeReady([message]);
     return message;
   }
 }
@@ -131,16 +151,17 @@ export function findFirstDueMs(keys: QueueKeys, { rows }: Rows<unknown>): number
   return rows.length === 0 ? Number.POSITIVE_INFINITY : (keys.readTimer(rows[0].key)?.dueMs ?? 0);
 }
 
-/** Ends the delays and the visibility timeouts that are due. */
-export async function fireTimers(keys: QueueKeys, call: Call): Promise<void> {
+/** Ends some of the visibility timeouts that are due. @returns whether there was none */
+export async function fireTimers(keys: QueueKeys, call: Call): Promise<boolean> {
   const { rows, nowMs } = await call.scan(keys.in('timers'), { rowsMax: BATCH_MAX });
   const due = rows.flatMap(({ key }) => keys.readTimer(key) ?? []).filter(({ dueMs }) => dueMs <= nowMs);
-  if (due.length === 0) return;
+  if (due.length === 0) return true;
   const parked = await Promise.all(due.map((timer) => call.read<Parked>(keys.in('parked', timer.parked))));
   const writer = new QueueWriter(new Draft(), keys);
   let chars = 0;
   for (let i = 0; i < due.length && chars <= BATCH_CHARS; i++) chars += fire(writer, keys, due[i], parked[i]);
   await call.commit(writer.finish());
+  return false;
 }
 
 /** Returns the characters of the body that it has moved. */
@@ -155,9 +176,12 @@ function fire(
     writer.draft.delete(keys.timer(timer.dueMs, timer.parked));
     return 0;
   }
-  const { message, isInFlight } = row.value;
-  writer.unpark(timer.parked, row.value);
-  if (isInFlight) writer.fail({ ...message, error: 'the visibility timeout has expired' }, 0, 0);
-  else writer.makeReady([message]);
+  const { message } = row.value;
+  writer.unpark(timer.parked, timer.dueMs);
+  writer.fail(
+    { ...message, error: 'the visibility timeout has expired', timeouts: (message.timeouts ?? 0) + 1 },
+    0,
+    0,
+  );
   return message.body.length;
 }

@@ -26,6 +26,10 @@ export interface MessageId {
 export interface Message extends MessageId, Omit<NewMessage, 'deduplicationId' | 'deduplicationMs'> {
   readonly attempts?: number | undefined;
   readonly error?: string | undefined;
+  /** When it becomes or became ready, in milliseconds since 1970. Undefined: at its revision. */
+  readonly dueMs?: number | undefined;
+  /** Its latest deliveries in a row that have ended by their visibility timeouts. */
+  readonly timeouts?: number | undefined;
 }
 
 /** The transaction that enqueues a message does not know its own revision, which is that of the row. */
@@ -95,6 +99,15 @@ export function receiptStale(): HoldfastError {
 
 export function hasAttemptsLeft({ attempts = 0, maxAttempts = ATTEMPTS_DEFAULT }: Message): boolean {
   return attempts < maxAttempts;
+}
+
+/**
+ * Whether the next delivery must not share its worker with others. A message that crashes its worker lets all deliveries there time
+ * out, and only when each runs alone do the healthy ones succeed.
+ */
+export function mustRunAlone(message: Message): boolean {
+  const { timeouts = 0, attempts = 0 } = message;
+  return timeouts > 1 || (timeouts === 1 && !hasAttemptsLeft({ ...message, attempts: attempts + 1 }));
 }
 
 /** The delay after the latest attempt has failed, in milliseconds. */

@@ -1,6 +1,7 @@
+import { REVISION_SUFFIX_BYTES, revisionOfWallMs, wallMsOfRevision } from '@holdfast/wire';
 import { PRIORITY_MAX } from '../limits.ts';
 import type { Row } from '../rows/call.ts';
-import { atRevision, type Place, toSortable } from '../rows/keys.ts';
+import { atRevision, type Place, splitRevision, toSortable } from '../rows/keys.ts';
 import type { Message, MessageId, UncommittedMessage } from './message.ts';
 
 /**
@@ -8,19 +9,21 @@ import type { Message, MessageId, UncommittedMessage } from './message.ts';
  * writes, so that a split of a long backlog leaves everything that a worker touches in one range.
  */
 export const Lane = {
-  /** The counters `finished`, `inFlight` and `dead`. */
+  /** By id: the rest of the key of a message that has a `dueMs`, or waits for its group. */
+  places: 'P',
+  /** The counters other than `enqueued`. */
   counters: 'a',
   /** By id: a `Message`. */
   dead: 'b',
   /** By group: a {@link Group}. By group and sequence number: a `Message` that waits for an earlier one. */
   groups: 'c',
-  /** By receipt, or by id for a delayed message: a {@link Parked}. */
+  /** By receipt: a {@link Parked}. */
   parked: 'd',
   /** By revision: a list of {@link InboxEntry}. */
   inbox: 'e',
   /** By time and the name of a parked row: nothing. */
   timers: 'f',
-  /** By priority and the id of the first one: a list of messages. */
+  /** By priority and the time at which they are due: a list of messages. Delayed ones become ready without being moved. */
   ready: 'g',
   /** The counter of enqueued messages. */
   enqueued: 'h',
@@ -28,19 +31,19 @@ export const Lane = {
   accepted: 'i',
 } as const;
 
-export type Counter = 'enqueued' | 'finished' | 'inFlight' | 'dead';
+export type Counter = 'enqueued' | 'finished' | 'inFlight' | 'dead' | 'blocked';
+export const COUNTERS: readonly Counter[] = ['enqueued', 'finished', 'inFlight', 'dead', 'blocked'];
 
-/** It exists while one message of the group is ready, delayed or in flight. The others have the numbers `head` to `tail - 1`. */
+/** It exists while one message of the group is ready, delayed or in flight. The others have numbers above `head`, up to `tail`. */
 export interface Group {
   readonly head: number;
   readonly tail: number;
 }
 
-/** A message that becomes ready at `dueMs`, in milliseconds since 1970. */
+/** A message in flight, whose visibility timeout ends at `dueMs`, in milliseconds since 1970. */
 export interface Parked {
   readonly message: Message;
   readonly dueMs: number;
-  readonly isInFlight: boolean;
 }
 
 /**
@@ -50,6 +53,7 @@ export interface Parked {
 export type InboxEntry = UncommittedMessage | string;
 
 const TIME_DIGITS = 12;
+export const SEQUENCE_DIGITS = 12;
 
 /** The keys of one queue. */
 export class QueueKeys {
@@ -79,9 +83,31 @@ export class QueueKeys {
     return this.in('ready', toSortable(PRIORITY_MAX - priority, 2));
   }
 
-  /** A row that begins with this message is before those that were enqueued later. */
+  /** The key of a row that begins with this message, and the position of the message in the order of delivery. */
   ready(message: Message): Place {
-    return { keyspace: this.keyspace, key: this.readyAt(message.priority).key + toSortableId(message) };
+    const { priority, dueMs } = message;
+    const prefix = dueMs === undefined ? this.readyAt(priority).key : this.dueAt(priority, dueMs);
+    return { keyspace: this.keyspace, key: prefix + toSortableId(message) };
+  }
+
+  /** The first key of the messages of a priority that are due at this time or later. */
+  dueAt(priority: number | undefined, dueMs: number): string {
+    return atRevision(this.readyAt(priority).key, revisionOfWallMs(dueMs));
+  }
+
+  /** The inverse of {@link ready}; undefined for the key of another lane. */
+  readReady(key: string): { readonly priority: number; readonly dueMs: number } | undefined {
+    const at = this.prefix.length + 1;
+    if (key[at - 1] !== Lane.ready) return undefined;
+    const { revision } = splitRevision(key.slice(0, at + 2 + REVISION_SUFFIX_BYTES));
+    return {
+      priority: PRIORITY_MAX - Number.parseInt(key.slice(at, at + 2), 16),
+      dueMs: wallMsOfRevision(revision),
+    };
+  }
+
+  place(id: MessageId): Place {
+    return this.in('places', toSortableId(id));
   }
 
   dead(id: MessageId): Place {
@@ -89,7 +115,7 @@ export class QueueKeys {
   }
 
   groupMember(group: string, sequence: number): Place {
-    return this.in('groups', `${group}/${sequence}`);
+    return this.in('groups', `${group}/${toSortable(sequence, SEQUENCE_DIGITS)}`);
   }
 
   timer(dueMs: number, parked: string): Place {

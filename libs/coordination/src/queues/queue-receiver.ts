@@ -3,20 +3,23 @@ import type { Change, Transport, WatchHandle } from '@holdfast/transport';
 import { ChangeKind, HoldfastError, wallMsOfRevision } from '@holdfast/wire';
 import type { ReceivedMessage, RequestOptions } from '../coordination.ts';
 import { MESSAGES_MAX } from '../limits.ts';
-import { Call, type Rows } from '../rows/call.ts';
+import { Call } from '../rows/call.ts';
 import { Draft } from '../rows/draft.ts';
 import { endOfPrefix } from '../rows/keys.ts';
 import { cancelled } from '../rows/wait.ts';
 import { drainInbox, findFirstDueMs, fireTimers } from './housekeeping.ts';
-import { formatReceipt, type Message, toMessageInfo, type UncommittedMessage } from './message.ts';
+import { formatReceipt, type Message, mustRunAlone, toMessageInfo } from './message.ts';
 import { type Parked, type QueueKeys, toMessage } from './queue-keys.ts';
 import { QueueWriter } from './queue-writer.ts';
+import { type DueRows, scanDue } from './ready-rows.ts';
 
 /** A row can have one message or a hundred, so a round reads few bytes at first, and more until about the second number. */
 const FIRST_SCAN_BYTES = 24 * 1024;
 const ROUND_BYTES = 384 * 1024;
 /** The watch stays open for so long after requests last had to wait, in milliseconds. */
 const LINGER_MS = 1000;
+/** A request whose wait is over ends after this many rounds without a message, even if the inbox still has a backlog. */
+const EMPTY_ROUNDS_MAX = 8;
 /** Rows that a round may pass over after conflicts with other processes. */
 const SKIP_MAX = 16;
 /** Longer delays do not fit into the timers of JavaScript, in milliseconds. */
@@ -34,15 +37,19 @@ interface Waiter extends Demand {
   readonly arrivedMs: number;
   /** Its wait is over, so the next round that finds nothing ends it. */
   isLast: boolean;
+  /** The rounds without a message since then. */
+  emptyRounds: number;
+  /** Messages are being claimed for it. A cancellation then waits until they have been given back. */
+  isClaiming: boolean;
+  cancellation?: Error;
   /** Returns false if the request has ended already. */
   readonly settle: (result: readonly ReceivedMessage[] | Error) => boolean;
 }
 
 interface Claim extends Parked {
   readonly receipt: string;
+  readonly runsAlone: boolean;
 }
-
-type Segments = Rows<readonly UncommittedMessage[]>;
 
 /**
  * Serves all receives of this process from one queue, in rounds: a round reads the first ready rows and claims messages for all
@@ -91,9 +98,14 @@ export class QueueReceiver {
         tenant,
         arrivedMs: clock.monotonicMs(),
         isLast: demand.waitMs === 0,
+        emptyRounds: 0,
+        isClaiming: false,
         settle,
       };
-      const abort = (): void => void settle(cancelled(signal, 'not_applied'));
+      const abort = (): void => {
+        waiter.cancellation = cancelled(signal, 'not_applied');
+        if (!waiter.isClaiming) settle(waiter.cancellation);
+      };
       const startDeadline = (): Cancel =>
         clock.schedule(deadlineMs, () => settle(new HoldfastError('HF_DEADLINE_EXCEEDED')));
       const endWait = (): void => {
@@ -132,7 +144,7 @@ export class QueueReceiver {
         await this.#round(waiters);
       } catch (error) {
         // Housekeeping that has failed is done by the next receive.
-        for (const waiter of waiters) waiter.settle(asError(error));
+        for (const waiter of waiters) waiter.settle(waiter.cancellation ?? asError(error));
       }
     }
     this.#isRunning = false;
@@ -151,7 +163,7 @@ export class QueueReceiver {
       waiters.reduce((sum, { maxMessages }) => sum + maxMessages, 0),
     );
     const skip = randomInteger(this.#random, 0, Math.min(SKIP_MAX, 2 ** this.#conflicts - 1));
-    const scanReady = (): Promise<Segments | undefined> =>
+    const scanReady = (): Promise<DueRows | undefined> =>
       wanted === 0 ? Promise.resolve(undefined) : this.#scanReady(wanted, skip, call);
     const [inbox, timers, unkept] = await Promise.all([
       call.scan(keys.in('inbox'), { rowsMax: 1 }),
@@ -164,24 +176,33 @@ export class QueueReceiver {
     else await fireTimers(keys, call);
     if (inbox.rows.length > 0) isComplete = (await drainInbox(keys, call)) && isComplete;
     const ready = dueInMs <= 0 || inbox.rows.length > 0 ? await scanReady() : unkept;
+    if (ready !== undefined && Number.isFinite(ready.nextDueMs)) this.#wakeIn(ready.nextDueMs - ready.nowMs);
     if (ready !== undefined && ready.rows.length > 0) {
       const succeeded = await this.#claim(waiters, ready, skip, beganMs, call);
       this.#conflicts = succeeded ? 0 : this.#conflicts + 1;
       if (waiters.some((waiter) => this.#waiters.has(waiter))) isComplete = false;
+    } else {
+      for (const waiter of last) waiter.emptyRounds++;
     }
-    if (isComplete) for (const waiter of last) waiter.settle([]);
-    else this.#isDirty = true;
+    for (const waiter of last) if (isComplete || waiter.emptyRounds >= EMPTY_ROUNDS_MAX) waiter.settle([]);
+    if (!isComplete) this.#isDirty = true;
   }
 
   /** Reads rows until they have `wanted` messages, or all that fit into a round. */
-  async #scanReady(wanted: number, skip: number, call: Call): Promise<Segments> {
+  async #scanReady(wanted: number, skip: number, call: Call): Promise<DueRows> {
     for (let bytesMax = FIRST_SCAN_BYTES * (1 + skip); ; bytesMax *= 4) {
-      const ready = await call.scan<readonly UncommittedMessage[]>(this.#keys.in('ready'), {
+      const ready = await scanDue(this.#keys, call, {
         rowsMax: wanted + skip,
         bytesMax,
       });
       const messages = ready.rows.reduce((sum, { value }) => sum + value.length, 0);
-      if (ready.isComplete || messages >= wanted || bytesMax >= ROUND_BYTES) return ready;
+      if (
+        ready.isComplete ||
+        messages >= wanted ||
+        Number.isFinite(ready.nextDueMs) ||
+        bytesMax >= ROUND_BYTES
+      )
+        return ready;
     }
   }
 
@@ -192,7 +213,7 @@ export class QueueReceiver {
    */
   async #claim(
     waiters: readonly Waiter[],
-    { rows, nowMs }: Segments,
+    { rows, nowMs }: DueRows,
     skip: number,
     beganMs: number,
     call: Call,
@@ -202,39 +223,56 @@ export class QueueReceiver {
     const claims = new Map<Waiter, Claim[]>();
     let segment: Message[] = [];
     let left = MESSAGES_MAX;
-    const take = (): Message | undefined => {
+    const peek = (): Message | undefined => {
       const row = segment.length === 0 ? unread.shift() : undefined;
       if (row !== undefined) {
         writer.draft.check(row, row.revision).delete(row);
         segment = row.value.map((message) => toMessage(message, row));
       }
-      return segment.shift();
+      return segment.at(0);
     };
     for (const waiter of waiters.filter((each) => this.#waiters.has(each))) {
       const own: Claim[] = [];
-      for (let next; left > 0 && own.length < waiter.maxMessages && (next = take()) !== undefined; left--) {
+      for (let next; left > 0 && own.length < waiter.maxMessages && (next = peek()) !== undefined; left--) {
+        const runsAlone = mustRunAlone(next);
+        if (own.length > 0 && (runsAlone || own[0].runsAlone)) break;
+        segment.shift();
+        writer.forgetPlace(next);
         const message = { ...next, attempts: (next.attempts ?? 0) + 1 };
-        const parked = { message, dueMs: nowMs + 1 + waiter.visibilityMs, isInFlight: true };
+        const parked = { message, dueMs: nowMs + 1 + waiter.visibilityMs };
         const receipt = formatReceipt(message, randomHex(this.#random, 16), parked.dueMs);
         writer.park(receipt, parked);
-        own.push({ ...parked, receipt });
+        own.push({ ...parked, receipt, runsAlone });
       }
       if (own.length > 0) claims.set(waiter, own);
     }
     if (claims.size === 0) return true;
     writer.makeReady(segment);
-    if (!(await call.commit(writer.finish())).succeeded) return false;
+    for (const waiter of claims.keys()) waiter.isClaiming = true;
+    try {
+      if (!(await call.commit(writer.finish())).succeeded) return false;
+      await this.#deliver(claims, beganMs, call);
+      return true;
+    } finally {
+      for (const waiter of claims.keys()) {
+        waiter.isClaiming = false;
+        if (waiter.cancellation !== undefined) waiter.settle(waiter.cancellation);
+      }
+    }
+  }
+
+  async #deliver(claims: ReadonlyMap<Waiter, readonly Claim[]>, beganMs: number, call: Call): Promise<void> {
     const unwanted = [...claims].flatMap(([waiter, own]) => {
       const validForMs = Math.floor(beganMs - waiter.arrivedMs) + waiter.visibilityMs;
-      const received = own.map(({ message, receipt }) => ({
+      const received = own.map(({ message, receipt, runsAlone }) => ({
         ...toMessageInfo(message),
         receipt,
         validForMs,
+        ...(runsAlone && { runsAlone }),
       }));
-      return waiter.settle(received) ? [] : own;
+      return waiter.cancellation === undefined && waiter.settle(received) ? [] : own;
     });
     if (unwanted.length > 0) await this.#giveBack(unwanted, call.restart());
-    return true;
   }
 
   /** Undoes the claims for requests that were cancelled in the meantime. If this fails, their visibility timeouts end them. */
@@ -242,7 +280,7 @@ export class QueueReceiver {
     const writer = new QueueWriter(new Draft(), this.#keys);
     for (const claim of claims) {
       writer.draft.check(this.#keys.in('parked', claim.receipt), true);
-      writer.unpark(claim.receipt, claim);
+      writer.unpark(claim.receipt, claim.dueMs);
       writer.makeReady([{ ...claim.message, attempts: (claim.message.attempts ?? 1) - 1 }]);
     }
     await call.commit(writer.finish());
@@ -274,9 +312,11 @@ export class QueueReceiver {
     const { kind, key, revision } = change.record;
     this.#watch?.taken(change);
     if (kind !== ChangeKind.put || this.#waiters.size === 0) return;
-    const timer = this.#keys.readTimer(decodeUtf8(key) ?? '');
-    if (timer === undefined) this.wake();
-    else this.#wakeIn(timer.dueMs - wallMsOfRevision(revision));
+    const text = decodeUtf8(key) ?? '';
+    const dueInMs =
+      ((this.#keys.readTimer(text) ?? this.#keys.readReady(text))?.dueMs ?? 0) - wallMsOfRevision(revision);
+    if (dueInMs > 0) this.#wakeIn(dueInMs);
+    else this.wake();
   }
 
   #wakeIn(delayMs: number): void {

@@ -2,9 +2,8 @@ import type { NewMessage } from '@holdfast/transport';
 import { badRequest, HoldfastError } from '@holdfast/wire';
 import { MESSAGE_BYTES_MAX } from '../limits.ts';
 import type { Draft } from '../rows/draft.ts';
-import { hashName } from '../rows/keys.ts';
+import { hashName, type Place } from '../rows/keys.ts';
 import {
-  formatMessageId,
   hasAttemptsLeft,
   type Message,
   type Receipt,
@@ -13,7 +12,7 @@ import {
 } from './message.ts';
 import type { Counter, InboxEntry, Parked, QueueKeys } from './queue-keys.ts';
 
-const DEDUPLICATION_MS_DEFAULT = 5 * 60 * 1000;
+export const DEDUPLICATION_MS_DEFAULT: number = 5 * 60 * 1000;
 /** A receive rewrites the rest of the row that it takes a message from. This limits the bodies of that row, in characters. */
 export const SEGMENT_CHARS_MAX = 16 * 1024;
 
@@ -69,7 +68,7 @@ export class QueueWriter {
         .put(accepted, index, deduplicationMs);
     }
     const message = { index, body, delayMs, priority, group, maxAttempts, backoffMs };
-    if (group !== undefined || (delayMs ?? 0) > 0) this.#inbox.push(message);
+    if (group !== undefined || (delayMs ?? 0) > 0) this.#block(message);
     else this.#enqueued.set(priority ?? 0, [...(this.#enqueued.get(priority ?? 0) ?? []), message]);
     this.#count('enqueued', 1);
   }
@@ -79,12 +78,12 @@ export class QueueWriter {
     const delivery = this.#keys.in('parked', text);
     this.#checkOnce(delivery.key, 'receipt');
     this.draft.check(delivery, true, refusal);
-    this.unpark(text, { dueMs, isInFlight: true });
+    this.unpark(text, dueMs);
     this.#count('finished', 1);
     if (group !== undefined) this.#inbox.push(group);
   }
 
-  /** @param messages of one priority, in their order, and with no other ready message between them */
+  /** @param messages one message, or several of one transaction and priority that have no `dueMs`, in their order */
   makeReady(messages: readonly Message[]): void {
     let segment: Message[] = [];
     let chars = 0;
@@ -93,30 +92,50 @@ export class QueueWriter {
       chars += message.body.length;
       if (i + 1 < messages.length && chars + messages[i + 1].body.length <= SEGMENT_CHARS_MAX) continue;
       this.draft.put(this.#keys.ready(segment[0]), segment);
+      if (message.dueMs !== undefined) this.#notePlace(message, this.#keys.ready(message));
       [segment, chars] = [[], 0];
     }
   }
 
-  /** Makes a message ready, at once if `dueMs` is not after `nowMs`. */
-  schedule(message: Message, dueMs: number, nowMs: number): void {
-    if (dueMs <= nowMs) this.makeReady([message]);
-    else this.park(formatMessageId(message), { message, dueMs, isInFlight: false });
+  /** Call this for a message that has left its row among the ready ones or in its group, and is not put into another one there. */
+  forgetPlace(message: Message): void {
+    if (message.dueMs !== undefined) this.draft.delete(this.#keys.place(message));
   }
 
-  park(name: string, parked: Parked): void {
-    this.draft.put(this.#keys.in('parked', name), parked).put(this.#keys.timer(parked.dueMs, name), null);
-    if (parked.isInFlight) this.#count('inFlight', 1);
+  /** Lets a message from the inbox wait for its group, or changes one that does. It must have a `dueMs`. */
+  putMember(member: Place, message: Message): void {
+    this.draft.put(member, message);
+    this.#notePlace(message, member);
   }
 
-  unpark(name: string, { dueMs, isInFlight }: Omit<Parked, 'message'>): void {
-    this.draft.delete(this.#keys.in('parked', name)).delete(this.#keys.timer(dueMs, name));
-    if (isInFlight) this.#count('inFlight', -1);
+  /** Takes a message out of the count of those in the inbox and in groups. */
+  unblock(): void {
+    this.#count('blocked', -1);
+  }
+
+  /** Ends a message that has left its row. @param leadsGroup it was not waiting for its group */
+  remove(message: Message, leadsGroup: boolean): void {
+    this.forgetPlace(message);
+    this.#count('finished', 1);
+    if (leadsGroup && message.group !== undefined) this.#inbox.push(hashName(message.group));
+  }
+
+  park(receipt: string, parked: Parked): void {
+    this.draft
+      .put(this.#keys.in('parked', receipt), parked)
+      .put(this.#keys.timer(parked.dueMs, receipt), null);
+    this.#count('inFlight', 1);
+  }
+
+  unpark(receipt: string, dueMs: number): void {
+    this.draft.delete(this.#keys.in('parked', receipt)).delete(this.#keys.timer(dueMs, receipt));
+    this.#count('inFlight', -1);
   }
 
   /** After a failed attempt: schedules the message again, or makes it a dead letter. Returns whether it is dead. */
   fail(message: Message, dueMs: number | undefined, nowMs: number): boolean {
     if (dueMs !== undefined && hasAttemptsLeft(message)) {
-      this.schedule(message, dueMs, nowMs);
+      this.makeReady([dueMs <= nowMs ? message : { ...message, dueMs }]);
       return false;
     }
     this.draft.put(this.#keys.dead(message), message);
@@ -128,7 +147,8 @@ export class QueueWriter {
   redrive(message: Message): void {
     this.draft.delete(this.#keys.dead(message));
     this.#count('dead', -1);
-    this.#inbox.push({ ...message, attempts: 0, delayMs: undefined });
+    // It is due when it leaves the inbox.
+    this.#block({ ...message, attempts: 0, timeouts: undefined, delayMs: undefined, dueMs: 0 });
   }
 
   discard(message: Message): void {
@@ -145,6 +165,15 @@ export class QueueWriter {
     for (const [name, delta] of this.#counts)
       if (delta !== 0) this.draft.increment(this.#keys.counter(name), delta);
     return this.draft;
+  }
+
+  #block(message: UncommittedMessage): void {
+    this.#inbox.push(message);
+    this.#count('blocked', 1);
+  }
+
+  #notePlace(id: Message, { key }: Place): void {
+    this.draft.put(this.#keys.place(id), key.slice(this.#keys.prefix.length));
   }
 
   #count(name: Counter, delta: number): void {

@@ -1,8 +1,16 @@
 import type { Random } from '@holdfast/io';
 import type { Delivery, Named, NewMessage, Transport } from '@holdfast/transport';
-import { badRequest, wallMsOfRevision } from '@holdfast/wire';
+import { badRequest } from '@holdfast/wire';
 import type {
   DeadLetterSelection,
+  Replaced,
+  PurgeRequest,
+  Purged,
+  MessageReference,
+  MessagePage,
+  MessageChange,
+  ListQueuesRequest,
+  ListMessagesRequest,
   Enqueued,
   MessageInfo,
   QueueStats,
@@ -16,6 +24,7 @@ import {
   checkName,
   DELAY_MS_MAX,
   MESSAGE_BYTES_MAX,
+  MESSAGE_STATES,
   MESSAGES_MAX,
   VISIBILITY_MS_DEFAULT,
   VISIBILITY_MS_MAX,
@@ -24,7 +33,6 @@ import {
 import { type Call, parseValue, type Row } from '../rows/call.ts';
 import type { Directory } from '../rows/directory.ts';
 import { Draft } from '../rows/draft.ts';
-import { endOfPrefix } from '../rows/keys.ts';
 import { GroupCommit, type QueueChange } from './group-commit.ts';
 import {
   checkMessage,
@@ -36,15 +44,16 @@ import {
   parseReceipt,
   receiptStale,
   toMessageInfo,
-  type UncommittedMessage,
 } from './message.ts';
-import { type Counter, type Parked, QueueKeys, toMessage } from './queue-keys.ts';
+import { type Parked, QueueKeys } from './queue-keys.ts';
 import { QueueReceiver } from './queue-receiver.ts';
-import { QueueWriter } from './queue-writer.ts';
+import { DEDUPLICATION_MS_DEFAULT, QueueWriter } from './queue-writer.ts';
+import { listMessages, readStats } from './inspection.ts';
+import { changeWaiting, findMessage, purge } from './removal.ts';
+import { listNames, type NamesPage } from '../list-names.ts';
 
 /** The stored part of the error of an attempt, in UTF-16 code units. */
 const ERROR_CHARS_MAX = 1000;
-const COUNTERS: readonly Counter[] = ['enqueued', 'finished', 'inFlight', 'dead'];
 
 /** The requests for queues. A queue is nothing but its rows, so it needs no creation: see `Lane`. */
 export class Queues {
@@ -121,13 +130,18 @@ export class Queues {
   }
 
   async retry(request: RetryRequest, call: Call): Promise<boolean> {
-    const { delayMs, dead = false } = request;
+    const { delayMs, dead = false, keepsAttempt = false } = request;
+    if (dead && keepsAttempt) throw badRequest('a dead letter keeps no attempt');
     if (delayMs !== undefined) checkInteger('the delay', delayMs, 0, DELAY_MS_MAX);
     if (dead && delayMs !== undefined) throw badRequest('a dead letter has no delay');
     const error = request.error?.slice(0, ERROR_CHARS_MAX).toWellFormed();
     return this.#changeDelivery(request, call, (writer, { message }, nowMs) => {
       const waitMs = delayMs ?? computeBackoffMs(message);
-      return writer.fail({ ...message, error }, dead ? undefined : nowMs + waitMs + Math.sign(waitMs), nowMs);
+      const { attempts = 1 } = message;
+      const returned = keepsAttempt
+        ? { ...message, attempts: attempts - 1, error: error ?? message.error }
+        : { ...message, error, timeouts: undefined };
+      return writer.fail(returned, dead ? undefined : nowMs + waitMs + Math.sign(waitMs), nowMs);
     });
   }
 
@@ -189,19 +203,69 @@ export class Queues {
   }
 
   async stats(queue: Named, call: Call): Promise<QueueStats> {
+    return readStats(await this.find(queue, call), call);
+  }
+
+  async listMessages(request: ListMessagesRequest, call: Call): Promise<MessagePage> {
+    const { state, cursor, limit = MESSAGES_MAX } = request;
+    checkInteger('the limit', limit, 1, MESSAGES_MAX);
+    if (!MESSAGE_STATES.includes(state))
+      throw badRequest(`the state must be one of ${MESSAGE_STATES.join(', ')}`);
+    return listMessages(await this.find(request, call), state, cursor, limit, call);
+  }
+
+  async list(
+    { keyspace, prefix = '', after, limit = MESSAGES_MAX }: ListQueuesRequest,
+    call: Call,
+  ): Promise<NamesPage> {
+    checkInteger('the limit', limit, 1, MESSAGES_MAX);
+    if (prefix !== '') checkName('the prefix', prefix);
+    if (after !== undefined) checkName('the last name', after);
+    const companion = await this.#directory.companion(keyspace, call);
+    return listNames((scan) => call.execute(scan), { companion, kind: 'queues', prefix, after, limit });
+  }
+
+  /** Cancels a message, or reschedules it if there is a delay. */
+  async change(request: MessageReference, delayMs: number | undefined, call: Call): Promise<MessageChange> {
+    if (delayMs !== undefined) checkInteger('the delay', delayMs, 0, DELAY_MS_MAX);
+    const id = parseMessageId(request.id);
+    const keys = await this.find(request, call);
+    for (;;) {
+      const found = await findMessage(keys, id, call);
+      if (found?.row === undefined) return { isChanged: false, state: found?.state };
+      const writer = new QueueWriter(new Draft(), keys);
+      changeWaiting(writer, found, delayMs);
+      if (!(await call.commit(writer.finish())).succeeded) continue;
+      this.committed(keys, writer);
+      return { isChanged: true, state: found.state };
+    }
+  }
+
+  async replace(queue: Named, message: NewMessage, call: Call): Promise<Replaced> {
+    const bytes = checkMessage(message);
+    const { deduplicationId, delayMs = 0 } = message;
+    if (deduplicationId === undefined) throw badRequest('a replacement needs a deduplication id');
     const keys = await this.find(queue, call);
-    const draft = new Draft();
-    for (const name of COUNTERS) draft.get(keys.counter(name));
-    const { results } = await call.commit(draft);
-    const [enqueued, finished, inFlight, dead] = results.map(({ found, value }) =>
-      found ? parseValue<number>(value) : 0,
-    );
-    return {
-      waiting: enqueued - finished - inFlight - dead,
-      inFlight,
-      dead,
-      oldestAgeMs: await findOldestAgeMs(keys, call),
-    };
+    const marker = keys.in('accepted', deduplicationId);
+    for (;;) {
+      const accepted = await call.read<number>(marker);
+      const found =
+        accepted && (await findMessage(keys, { revision: accepted.revision, index: accepted.value }, call));
+      const writer = new QueueWriter(new Draft().check(marker, accepted?.revision ?? false), keys);
+      if (found?.row !== undefined) changeWaiting(writer, found, undefined);
+      writer.enqueue({ ...message, deduplicationId: undefined }, 0, bytes);
+      // The id must outlast the delay, or the next replacement would not find this message.
+      writer.draft.put(marker, 0, message.deduplicationMs ?? delayMs + DEDUPLICATION_MS_DEFAULT);
+      const { succeeded, revision } = await call.commit(writer.finish());
+      if (!succeeded) continue;
+      this.committed(keys, writer);
+      const replacedId = found?.row === undefined ? undefined : formatMessageId(found.message);
+      return { id: formatMessageId({ revision, index: 0 }), replacedId };
+    }
+  }
+
+  async purge(request: PurgeRequest, call: Call): Promise<Purged> {
+    return purge(await this.find(request, call), request.deletesQueue === true, call);
   }
 
   /** Drains the inbox without waiting for a receiver, so that none finds a backlog there. */
@@ -266,7 +330,7 @@ export class Queues {
     const { rows, nowMs } = await call.scan<Parked>(row, { rowsMax: 1 });
     if (rows[0]?.key !== row.key) throw receiptStale();
     const writer = new QueueWriter(new Draft().check(row, true, receiptStale), keys);
-    writer.unpark(text, rows[0].value);
+    writer.unpark(text, rows[0].value.dueMs);
     const result = place(writer, rows[0].value, nowMs);
     await call.commit(writer.finish());
     this.committed(keys, writer);
@@ -285,19 +349,4 @@ export class Queues {
 
 function checkVisibility(visibilityMs: number): void {
   checkInteger('the visibility timeout', visibilityMs, 1, VISIBILITY_MS_MAX);
-}
-
-/** Reads the first row of each priority. */
-async function findOldestAgeMs(keys: QueueKeys, call: Call): Promise<number | undefined> {
-  let oldestMs: number | undefined;
-  for (let after: string | undefined; ;) {
-    const { rows, nowMs } = await call.scan<readonly UncommittedMessage[]>(keys.in('ready'), {
-      after,
-      rowsMax: 1,
-    });
-    if (rows.length === 0) return oldestMs;
-    const { revision, priority } = toMessage(rows[0].value[0], rows[0]);
-    oldestMs = Math.max(oldestMs ?? 0, nowMs - wallMsOfRevision(revision));
-    after = endOfPrefix(keys.readyAt(priority).key);
-  }
 }

@@ -33,6 +33,10 @@ export interface ScanLimits {
   readonly rowsMax?: number | undefined;
   /** Of the values. The last row can exceed it, and no further page is read for less than half of it. */
   readonly bytesMax?: number | undefined;
+  /** Default: the current one. */
+  readonly revision?: number | undefined;
+  /** The values of the rows are undefined. */
+  readonly keysOnly?: boolean | undefined;
 }
 
 export interface Commit extends TransactionAnswer {
@@ -70,14 +74,25 @@ export class Call {
     return execute(this.transport, { ...operation, deadlineMs, tenant: this.options.tenant }, asIs, signal);
   }
 
-  async read<T>({ keyspace, key }: Place): Promise<Row<T> | undefined> {
-    const { found, value, revision } = await this.execute({ kind: OpKind.get, keyspace, key: utf8(key) });
+  /** @param at a revision; default: the current one */
+  async read<T>({ keyspace, key }: Place, at?: number): Promise<Row<T> | undefined> {
+    const { found, value, revision } = await this.execute({
+      kind: OpKind.get,
+      keyspace,
+      key: utf8(key),
+      revision: at,
+    });
     return found ? { keyspace, key, value: parseValue<T>(value), revision } : undefined;
   }
 
   /** The rows whose keys begin with `key`, at one revision. */
   async scan<T>({ keyspace, key: prefix }: Place, limits: ScanLimits = {}): Promise<Rows<T>> {
-    const { after, rowsMax = Number.POSITIVE_INFINITY, bytesMax = Number.POSITIVE_INFINITY } = limits;
+    const {
+      after,
+      keysOnly,
+      rowsMax = Number.POSITIVE_INFINITY,
+      bytesMax = Number.POSITIVE_INFINITY,
+    } = limits;
     const endKey = utf8(endOfPrefix(prefix));
     const rows: Row<T>[] = [];
     let key = utf8(after === undefined ? prefix : `${after}\0`);
@@ -91,25 +106,45 @@ export class Call {
         endKey,
         limit: Number.isFinite(rowsMax) ? rowsMax - rows.length : undefined,
         limitBytes: Number.isFinite(bytesMax) ? bytesMax - bytes : undefined,
+        keysOnly,
         ...(first === undefined
-          ? { pinned: true }
-          : { revision: first.revision, keyspaceId: first.keyspaceId }),
+          ? { pinned: limits.revision === undefined, revision: limits.revision }
+          : { revision: limits.revision ?? first.revision, keyspaceId: first.keyspaceId }),
       });
       first ??= page;
       for (const reader = page.rows(); reader.next(); bytes += reader.value.length)
         rows.push({
           keyspace,
           key: reader.keyText() ?? '',
-          value: parseValue(reader.value),
+          value: keysOnly === true ? (undefined as T) : parseValue(reader.value),
           revision: reader.revision,
         });
       const { resumeKey } = page;
       if (resumeKey === undefined || rows.length >= rowsMax || 2 * bytes >= bytesMax) {
-        const { revision } = first;
+        const { revision = first.revision } = limits;
         return { rows, revision, nowMs: wallMsOfRevision(revision), isComplete: resumeKey === undefined };
       }
       key = copyBytes(resumeKey);
     }
+  }
+
+  /** The number of rows whose keys begin with `key` and are not below `from`. */
+  async count({ keyspace, key: prefix }: Place, from: string, revision: number): Promise<number> {
+    const endKey = utf8(endOfPrefix(prefix));
+    let count = 0;
+    for (let key: Uint8Array | undefined = utf8(from); key !== undefined;) {
+      const page: OpResult = await this.execute({
+        kind: OpKind.scan,
+        keyspace,
+        key,
+        endKey,
+        countOnly: true,
+        revision,
+      });
+      count += page.count;
+      key = page.resumeKey && copyBytes(page.resumeKey);
+    }
+    return count;
   }
 
   /** @throws HoldfastError the refusal of the check that has failed, if it has one */

@@ -263,6 +263,9 @@ class DeadLetter:
 @dataclass(frozen=True)
 class QueueStats:
     waiting: int
+    ready: int
+    delayed: int
+    blocked: int
     in_flight: int
     dead: int
     oldest_age_ms: int | None

@@ -30,7 +30,16 @@ RECEIVED: Shape = {"messages": [_MESSAGE | {"receipt": str, "valid_for_ms": int}
 DEAD_LETTERS: Shape = {"messages": [_MESSAGE]}
 RETRIED: Shape = {"is_dead": bool}
 IDS: Shape = {"ids": [str]}
-QUEUE_STATS: Shape = {"waiting": int, "in_flight": int, "dead": int}
+CHANGED: Shape = {"is_changed": bool}
+PURGED: Shape = {"purged": int, "is_complete": bool}
+QUEUE_STATS: Shape = {
+    "waiting": int,
+    "ready": int,
+    "delayed": int,
+    "blocked": int,
+    "in_flight": int,
+    "dead": int,
+}
 
 KEYSPACE: Shape = {"name": str, "id": int, "state": str}
 KEYSPACES: Shape = {"keyspaces": [KEYSPACE], "next?": str}

@@ -16,7 +16,9 @@ import { InKeyspace, NamedList } from './named-list.tsx';
 const LETTERS_MAX = 20;
 
 const COLUMNS: readonly Column<QueueFigures>[] = [
-  { title: 'Waiting', kind: 'number', cell: ({ waiting }) => count(waiting) },
+  { title: 'Ready', kind: 'number', cell: ({ ready }) => count(ready) },
+  { title: 'Delayed', kind: 'number', cell: ({ delayed }) => count(delayed) },
+  { title: 'Blocked', kind: 'number', cell: ({ blocked }) => count(blocked) },
   { title: 'In flight', kind: 'number', cell: ({ inFlight }) => count(inFlight) },
   { title: 'Dead letters', kind: 'number', cell: ({ dead }) => count(dead) },
   {

@@ -94,6 +94,33 @@ export class CallerCoordination implements Coordination {
   readonly listDeadLetters: Coordination['listDeadLetters'] = async (named, options) =>
     this.#inner.listDeadLetters(this.#permit('read', named), this.#bind(options));
 
+  readonly listMessages: Coordination['listMessages'] = async (named, options) =>
+    this.#inner.listMessages(this.#permit('read', named), this.#bind(options));
+
+  readonly inspectRateLimit: Coordination['inspectRateLimit'] = async (named, options) =>
+    this.#inner.inspectRateLimit(this.#permit('read', named), this.#bind(options));
+
+  readonly resetRateLimit: Coordination['resetRateLimit'] = async (named, options) =>
+    this.#inner.resetRateLimit(this.#permit('write', named), this.#bind(options));
+
+  /** The grant for a prefix covers all names that begin with it. */
+  readonly listQueues: Coordination['listQueues'] = async (request, options) => {
+    const { keyspace } = this.#permit('read', { keyspace: request.keyspace, name: request.prefix ?? '' });
+    return this.#inner.listQueues({ ...request, keyspace }, this.#bind(options));
+  };
+
+  readonly cancelMessage: Coordination['cancelMessage'] = (named, options) =>
+    this.#changeQueue(named, (queue) => this.#inner.cancelMessage(queue, this.#bind(options)));
+
+  readonly purge: Coordination['purge'] = (named, options) =>
+    this.#changeQueue(named, (queue) => this.#inner.purge(queue, this.#bind(options)));
+
+  readonly reschedule: Coordination['reschedule'] = (named, delayMs, options) =>
+    this.#changeQueue(named, (queue) => this.#inner.reschedule(queue, delayMs, this.#bind(options)));
+
+  readonly replaceMessage: Coordination['replaceMessage'] = (named, message, options) =>
+    this.#changeQueue(named, (queue) => this.#inner.replaceMessage(queue, message, this.#bind(options)));
+
   readonly enqueue: Coordination['enqueue'] = (named, messages, options) =>
     this.#changeQueue(named, (queue) => this.#inner.enqueue(queue, messages, this.#bind(options)));
 

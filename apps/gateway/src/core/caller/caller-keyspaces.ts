@@ -10,7 +10,7 @@ import type {
   ReplicaState,
 } from '@holdfast/client';
 import type { KeyspaceId } from '@holdfast/io';
-import { HoldfastError } from '@holdfast/wire';
+import { describeMissingKeyspace, HoldfastError, keyspaceNotFound } from '@holdfast/wire';
 import type { Services } from './services.ts';
 
 /**
@@ -44,9 +44,11 @@ export class CallerKeyspaces implements Keyspaces {
 
   /** @throws HoldfastError `HF_KEYSPACE_NOT_FOUND`, whether it is missing or hidden */
   async describe(name: string, options?: CallOptions): Promise<KeyspaceInfo> {
-    if (!this.#caller.maySee({ name })) throw new AccessDenied('HF_KEYSPACE_NOT_FOUND');
+    if (!this.#caller.maySee({ name }))
+      throw new AccessDenied('HF_KEYSPACE_NOT_FOUND', {}, describeMissingKeyspace(name));
     const info = await this.#find(name, options);
-    if (!this.#caller.maySee(info)) throw new AccessDenied('HF_KEYSPACE_NOT_FOUND');
+    if (!this.#caller.maySee(info))
+      throw new AccessDenied('HF_KEYSPACE_NOT_FOUND', {}, describeMissingKeyspace(name));
     return info;
   }
 
@@ -93,7 +95,7 @@ export class CallerKeyspaces implements Keyspaces {
 
   async #find(name: string, options: CallOptions | undefined): Promise<KeyspaceInfo> {
     const info = await this.#keyspaces.describe(name, options);
-    if (info === undefined) throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
+    if (info === undefined) throw keyspaceNotFound(name);
     return info;
   }
 }

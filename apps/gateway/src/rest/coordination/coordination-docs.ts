@@ -44,7 +44,8 @@ export function CoordinationEndpoint(endpoint: CoordinationEndpoint): MethodDeco
   const { path = NAMED, query, body, recordedAs, result, ...texts } = endpoint;
   const queried = Object.entries(query?.shape ?? {}).map(([name, schema]) => {
     const { description, ...described } = toJsonSchema(schema as z.ZodType, 'output');
-    return parameter('query', name, String(description), described);
+    const required = !(schema as z.ZodType).safeParse(undefined).success;
+    return { ...parameter('query', name, String(description), described), ...(required && { required }) };
   });
   return Endpoint({
     ...texts,

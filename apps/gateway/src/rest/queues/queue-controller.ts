@@ -2,28 +2,51 @@ import { RequireToken } from '@holdfast/access';
 import type { Named } from '@holdfast/client';
 import { type MessageInfo, parseMessageId } from '@holdfast/coordination';
 import { Resource, RouteOptions } from '@holdfast/http';
-import { Controller, Get, HttpCode, Inject, Post } from '@nestjs/common';
+import { Controller, Delete, Get, HttpCode, Inject, Param, Post } from '@nestjs/common';
 import { CoordinationEndpoint } from '../coordination/coordination-docs.ts';
 import { type CoordinationExchange, Exchange } from '../coordination/coordination-exchange.ts';
 import { emptySchema } from '../coordination/coordination-schema.ts';
 import { Waits } from '../coordination/waits.ts';
 import {
   acknowledgeSchema,
+  cancelSchema,
+  changedSchema,
   deadLettersSchema,
   enqueuedSchema,
   enqueueSchema,
   extendSchema,
+  listMessagesSchema,
+  listQueuesSchema,
+  messagePageSchema,
   messagesSchema,
+  namesSchema,
+  purgedSchema,
   receivedSchema,
   receiveSchema,
+  replacedSchema,
+  replaceSchema,
+  rescheduleSchema,
   retriedSchema,
   retrySchema,
   selectedSchema,
   selectionSchema,
   statsSchema,
 } from './queue-schema.ts';
+import { KEYSPACE } from '../openapi/parts.ts';
 
-const ACTIONS = ['enqueue', 'receive', 'extend', 'acknowledge', 'retry', 'redrive', 'discard'] as const;
+const ACTIONS = [
+  'enqueue',
+  'receive',
+  'extend',
+  'acknowledge',
+  'retry',
+  'redrive',
+  'discard',
+  'cancel',
+  'reschedule',
+  'replace',
+  'purge',
+] as const;
 
 /** Queues, which exist from their first message on. Each message costs one operation of the caller's limit. */
 @Controller('v1/keyspaces/:keyspace/queues/*')
@@ -48,7 +71,20 @@ export class QueueController {
     query: deadLettersSchema,
     result: messagesSchema,
   })
+  @CoordinationEndpoint({
+    operationId: 'listMessages',
+    action: 'messages',
+    summary: 'List the messages in one state',
+    description: 'They are not received. Ready and delayed ones are in the order of delivery.',
+    query: listMessagesSchema,
+    result: messagePageSchema,
+  })
   async inspect(@Exchange() exchange: CoordinationExchange): Promise<string> {
+    if (exchange.hasAction('messages')) {
+      const request = { ...exchange.target(), ...exchange.query(listMessagesSchema) };
+      const { messages, cursor } = await exchange.coordination.listMessages(request, exchange.options());
+      return exchange.respond({ ...showMessages(exchange, messages), cursor });
+    }
     const listsDead = exchange.hasAction('dead');
     const queue = exchange.target();
     if (listsDead) {
@@ -58,9 +94,23 @@ export class QueueController {
       );
     }
     exchange.query(emptySchema);
-    const stats = await exchange.coordination.queueStats(queue, exchange.options());
-    exchange.context.spendReads(stats.waiting + stats.inFlight + stats.dead);
-    return exchange.respond(stats);
+    return exchange.respond(await exchange.coordination.queueStats(queue, exchange.options()));
+  }
+
+  @Delete()
+  @RequireToken()
+  @CoordinationEndpoint({
+    operationId: 'deleteQueue',
+    recordedAs: 'call',
+    summary: 'Delete a queue',
+    description: 'Like `:purge`, and also forgets the queue and its deduplication ids.',
+    result: purgedSchema,
+  })
+  async delete(@Exchange() exchange: CoordinationExchange): Promise<string> {
+    const request = { ...exchange.target(), deletesQueue: true };
+    return exchange.respond(
+      await exchange.runOnce((options) => exchange.coordination.purge(request, options)),
+    );
   }
 
   @Post()
@@ -129,6 +179,43 @@ export class QueueController {
     body: selectionSchema,
     result: selectedSchema,
   })
+  @CoordinationEndpoint({
+    operationId: 'cancelMessage',
+    action: 'cancel',
+    recordedAs: 'call',
+    summary: 'Remove a waiting message',
+    description: 'A message that is in flight or dead is not changed.',
+    body: cancelSchema,
+    result: changedSchema,
+  })
+  @CoordinationEndpoint({
+    operationId: 'rescheduleMessage',
+    action: 'reschedule',
+    recordedAs: 'call',
+    summary: 'Change when a waiting message is due',
+    description: 'It keeps its id, and its place in its group.',
+    body: rescheduleSchema,
+    result: changedSchema,
+  })
+  @CoordinationEndpoint({
+    operationId: 'replaceMessage',
+    action: 'replace',
+    recordedAs: 'call',
+    summary: 'Add a message in place of a waiting one',
+    description: 'Atomically cancels the last message with this deduplication id, if that is still waiting.',
+    body: replaceSchema,
+    result: replacedSchema,
+  })
+  @CoordinationEndpoint({
+    operationId: 'purgeQueue',
+    action: 'purge',
+    recordedAs: 'call',
+    summary: 'Remove all messages',
+    description:
+      'Including those in flight and dead letters. It is not atomic. Repeat it until `is_complete` is true.',
+    body: emptySchema,
+    result: purgedSchema,
+  })
   async act(@Exchange() exchange: CoordinationExchange): Promise<string> {
     const action = exchange.action(...ACTIONS);
     return exchange.respond(await this.#execute(action, exchange.target(), exchange));
@@ -170,6 +257,21 @@ export class QueueController {
         const retry = { ...queue, ...exchange.body(retrySchema) };
         return exchange.runOnce((options) => coordination.retry(retry, options));
       }
+      case 'cancel': {
+        const message = { ...queue, ...exchange.body(cancelSchema) };
+        return exchange.runOnce((options) => coordination.cancelMessage(message, options));
+      }
+      case 'reschedule': {
+        const { id, delayMs } = exchange.body(rescheduleSchema);
+        return exchange.runOnce((options) => coordination.reschedule({ ...queue, id }, delayMs, options));
+      }
+      case 'replace': {
+        const message = exchange.body(replaceSchema);
+        return exchange.runOnce((options) => coordination.replaceMessage(queue, message, options));
+      }
+      case 'purge':
+        exchange.body(emptySchema);
+        return exchange.runOnce((options) => coordination.purge(queue, options));
       case 'redrive':
       case 'discard': {
         const selection = { ...queue, ...exchange.body(selectionSchema) };
@@ -178,6 +280,30 @@ export class QueueController {
         return { ids };
       }
     }
+  }
+}
+
+/** The names of the queues of a keyspace. */
+@Controller('v1/keyspaces/:keyspace/queues')
+@Resource({ tag: 'Queues' })
+export class QueueListController {
+  @Get()
+  @RequireToken()
+  @RouteOptions({ exposeHeadRoute: false })
+  @CoordinationEndpoint({
+    operationId: 'listQueues',
+    path: [KEYSPACE],
+    summary: 'List queues',
+    description: 'Those that have been used, and not deleted since, in the order of their names.',
+    query: listQueuesSchema,
+    result: namesSchema,
+  })
+  async list(
+    @Param('keyspace') keyspace: string,
+    @Exchange() exchange: CoordinationExchange,
+  ): Promise<string> {
+    const request = { keyspace, ...exchange.query(listQueuesSchema) };
+    return exchange.respond(await exchange.coordination.listQueues(request, exchange.options()));
   }
 }
 

@@ -1,7 +1,7 @@
 import { Module } from '@nestjs/common';
-import { QueueController } from './queue-controller.ts';
+import { QueueController, QueueListController } from './queue-controller.ts';
 import { WaitsModule } from '../coordination/waits-module.ts';
 
 /** Queues. */
-@Module({ imports: [WaitsModule], controllers: [QueueController] })
+@Module({ imports: [WaitsModule], controllers: [QueueController, QueueListController] })
 export class QueueModule {}

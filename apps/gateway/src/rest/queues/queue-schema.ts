@@ -1,8 +1,9 @@
-import { DELAY_MS_MAX, MESSAGES_MAX, VISIBILITY_MS_MAX } from '@holdfast/coordination';
+import { DELAY_MS_MAX, MESSAGE_STATES, MESSAGES_MAX, VISIBILITY_MS_MAX } from '@holdfast/coordination';
 import { z } from 'zod';
 import {
   integerText,
   jsonTextSchema,
+  nameSchema,
   newMessageSchema,
   receiptSchema,
   waitSchema,
@@ -45,6 +46,10 @@ export const retrySchema = acknowledgeSchema.extend({
     .boolean()
     .optional()
     .describe('Makes it a dead letter even if it has attempts left; not with `delay_ms`.'),
+  keeps_attempt: z
+    .boolean()
+    .optional()
+    .describe('This delivery does not count as an attempt; not with `dead`.'),
   error: z.string().optional().describe('Stored with the message. Only its first 1,000 characters are kept.'),
 });
 
@@ -88,6 +93,12 @@ export const receivedSchema = z.object({
   messages: z.array(
     messageSchema.extend({
       receipt: receiptSchema,
+      runs_alone: z
+        .boolean()
+        .optional()
+        .describe(
+          'Earlier deliveries have timed out, so the message may crash its worker. Process no other one at the same time.',
+        ),
       valid_for_ms: z
         .int()
         .describe(
@@ -103,8 +114,82 @@ export const retriedSchema = z.object({
 export const selectedSchema = z.object({ ids: z.array(z.string()) });
 
 export const statsSchema = z.object({
-  waiting: z.int().describe('Messages that are ready, delayed, or behind another one of their group.'),
+  waiting: z.int().describe('The sum of `ready`, `delayed` and `blocked`.'),
+  ready: z.int().describe('Messages that a receiver would get now.'),
+  delayed: z.int().describe('Messages whose delay or back-off has not passed.'),
+  blocked: z
+    .int()
+    .describe(
+      'Messages behind another one of their group, and for a moment, new ones with a delay or a group.',
+    ),
   in_flight: z.int().describe('Messages that were delivered, and neither acknowledged nor returned yet.'),
   dead: z.int(),
-  oldest_age_ms: z.int().optional().describe('The age of the oldest ready message; absent if none is ready.'),
+  oldest_age_ms: z
+    .int()
+    .optional()
+    .describe('The time since the oldest ready message became due; absent if none is ready.'),
+});
+
+const stateSchema = z.enum(MESSAGE_STATES);
+
+export const listMessagesSchema = z.strictObject({
+  state: stateSchema.describe('The state of the messages.'),
+  cursor: z.string().min(1).max(512).optional().describe('From the previous page.'),
+  limit: integerText(countSchema).optional().describe('The most messages. Default 100.'),
+});
+
+export const messagePageSchema = z.object({
+  messages: z.array(
+    messageSchema.extend({
+      due_at_ms: z
+        .int()
+        .optional()
+        .describe('When it becomes or became due, or when its visibility timeout ends.'),
+    }),
+  ),
+  cursor: z
+    .string()
+    .optional()
+    .describe('Absent after the last page. A page with a cursor can be short or empty.'),
+});
+
+export const listQueuesSchema = z.strictObject({
+  prefix: z
+    .string()
+    .max(255)
+    .optional()
+    .describe('Only names that begin with this. It needs the right to read this prefix.'),
+  after: nameSchema.optional().describe('`next` of the previous page.'),
+  limit: integerText(countSchema).optional().describe('The most names. Default 100.'),
+});
+
+export const namesSchema = z.object({
+  names: z.array(z.string()),
+  next: z.string().optional().describe('Absent after the last page.'),
+});
+
+export const cancelSchema = z.strictObject({ id: idSchema });
+export const rescheduleSchema = cancelSchema.extend({
+  delay_ms: z.int().min(0).max(DELAY_MS_MAX).describe('Until it is due, counted from now.'),
+});
+
+export const changedSchema = z.object({
+  is_changed: z.boolean().describe('False unless the message was ready, delayed or blocked.'),
+  state: stateSchema
+    .optional()
+    .describe('Its state before the request; absent if the queue did not have it.'),
+});
+
+export const replaceSchema = newMessageSchema.extend({
+  deduplication_id: nameSchema.describe('Identifies the message to replace.'),
+});
+
+export const replacedSchema = z.object({
+  id: z.string().describe('The id of the new message.'),
+  replaced_id: z.string().optional().describe('Absent if no message with this deduplication id was waiting.'),
+});
+
+export const purgedSchema = z.object({
+  purged: z.int().describe('The messages that this request has removed.'),
+  is_complete: z.boolean().describe('False if the request has to be repeated.'),
 });

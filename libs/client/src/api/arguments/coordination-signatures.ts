@@ -4,6 +4,10 @@ import {
   type Coordination,
   type DeadLetterSelection,
   type InspectLockRequest,
+  type ListMessagesRequest,
+  MESSAGE_STATES,
+  type MessageReference,
+  type PurgeRequest,
   type RateLimitRequest,
   type ReceiveRequest,
   type ReleaseRequest,
@@ -72,6 +76,8 @@ const named = <T extends Named>(
 const queue = named<Named>({});
 const delivery = named<Delivery>({ receipt: string }, 'receipt');
 const selection = named<DeadLetterSelection>({ ...SELECTION, ids: arrayOf(string) });
+const reference = named<MessageReference>({ id: string }, 'id');
+const state = oneOf(...MESSAGE_STATES);
 const requestOptions = options(REQUEST);
 const writeOptions = options({
   ...REQUEST,
@@ -125,7 +131,7 @@ export const COORDINATION: Signatures<Coordination> = {
   extend: rejects({ delivery, visibilityMs: number, options: requestOptions }),
   acknowledge: rejects({ delivery, options: writeOptions }),
   retry: rejects({
-    request: named<RetryRequest>({ ...FAILURE, receipt: string }, 'receipt'),
+    request: named<RetryRequest>({ ...FAILURE, keepsAttempt: boolean, receipt: string }, 'receipt'),
     options: requestOptions,
   }),
   listDeadLetters: rejects({
@@ -135,11 +141,37 @@ export const COORDINATION: Signatures<Coordination> = {
   redrive: rejects({ selection, options: requestOptions }),
   discard: rejects({ selection, options: requestOptions }),
   queueStats: rejects({ queue, options: requestOptions }),
+  listMessages: rejects({
+    request: named<ListMessagesRequest>({ state, cursor: string, limit: number }, 'state'),
+    options: requestOptions,
+  }),
+  listQueues: rejects({
+    request: object({ keyspace: nameOrId, prefix: string, after: string, limit: number }, 'keyspace'),
+    options: requestOptions,
+  }),
+  cancelMessage: rejects({ message: reference, options: requestOptions }),
+  reschedule: rejects({ message: reference, delayMs: number, options: requestOptions }),
+  replaceMessage: rejects({
+    queue,
+    message: object<NewMessage>({ ...SETTINGS, body: string }, 'body'),
+    options: requestOptions,
+  }),
+  purge: rejects({ request: named<PurgeRequest>({ deletesQueue: boolean }), options: requestOptions }),
+  inspectRateLimit: rejects({
+    request: named<RateLimitRequest>(RATE, 'limit', 'periodMs'),
+    options: requestOptions,
+  }),
+  resetRateLimit: rejects({ name: queue, options: requestOptions }),
   take: rejects({ request: named<RateLimitRequest>(RATE, 'limit', 'periodMs'), options: requestOptions }),
 };
 
 const lockOptions = { ...HOLD, ...MODE, keyspace: unicode };
 const handle = throws({ name: string, options: options({ keyspace: unicode, codec }) });
+
+const withRate = rejects({
+  name: string,
+  options: object({ ...CALL, ...RATE, keyspace: unicode }, 'limit', 'periodMs'),
+});
 
 /** The methods of the client. */
 export const COORDINATION_HANDLES = {
@@ -148,10 +180,10 @@ export const COORDINATION_HANDLES = {
   tryLock: rejects({ name: string, options: options(without(lockOptions, 'waitMs')) }),
   election: handle,
   queue: handle,
-  rateLimit: rejects({
-    name: string,
-    options: object({ ...CALL, ...RATE, keyspace: unicode }, 'limit', 'periodMs'),
-  }),
+  queues: throws({ options: options({ ...CALL, keyspace: unicode, prefix: string }) }),
+  rateLimit: withRate,
+  inspectRateLimit: withRate,
+  resetRateLimit: rejects({ name: string, options: options({ ...CALL, keyspace: unicode }) }),
 };
 
 /** The methods of both kinds of transactions. */
@@ -178,6 +210,7 @@ export const MESSAGE = {
   acknowledge: plainCall,
   extend: rejects({ visibilityMs: number, options: callOptions }),
   retry: rejects({ options: options({ ...CALL, ...FAILURE }) }),
+  defer: rejects({ delayMs: number, options: callOptions }),
 };
 export const QUEUE = {
   enqueue: rejects({ body: value, options: options({ ...CALL, ...SETTINGS, idempotencyKey: string }) }),
@@ -195,11 +228,18 @@ export const QUEUE = {
     options: options({
       concurrency: integer(1, 10_000),
       visibilityMs: integer(100, VISIBILITY_MS_MAX),
+      timeoutMs: integer(1, 2 ** 31 - 1),
       signal,
       onError: callable,
     }),
   }),
+  replace: rejects({ body: value, options: object({ ...CALL, ...SETTINGS }, 'deduplicationId') }),
   stats: plainCall,
+  messages: throws({ state, options: callOptions }),
+  cancel: rejects({ id: string, options: callOptions }),
+  reschedule: rejects({ id: string, delayMs: number, options: callOptions }),
+  purge: plainCall,
+  delete: plainCall,
   deadLetters: throws({ options: callOptions }),
   redrive: rejects({ options: options({ ...CALL, ...SELECTION }) }),
   discard: rejects({ options: options({ ...CALL, ...SELECTION }) }),

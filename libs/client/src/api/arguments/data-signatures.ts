@@ -53,6 +53,7 @@ const readOptions = options({ ...CALL, ...READ });
 
 export const KEYSPACE = {
   with: throws({ codec }),
+  queue: throws({ name: string, options: options({ codec }) }),
   get: rejects({ key, options: options({ ...CALL, ...GET }) }),
   getConcurrent: rejects({ key, options: readOptions }),
   getMany: rejects({ keys: iterable, options: readOptions }),

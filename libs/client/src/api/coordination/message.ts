@@ -25,6 +25,8 @@ export interface DeliveryState {
   isRejected: boolean;
   /** A worker extends it, and relies on nobody else changing its timeout. */
   hasWorker: boolean;
+  /** See `ReceivedMessage.runsAlone`. */
+  readonly runsAlone: boolean;
 }
 
 const STATES = new WeakMap<Delivery, DeliveryState>();
@@ -88,6 +90,7 @@ export class Message<T> implements StoredMessage<T>, Delivery {
       isSettled: false,
       isRejected: false,
       hasWorker: false,
+      runsAlone: received.runsAlone === true,
     });
     defineDecoded(this, 'body', codec, received.body);
   }
@@ -120,6 +123,13 @@ export class Message<T> implements StoredMessage<T>, Delivery {
     );
     markSettled(this);
     return result;
+  }
+
+  /** Returns it to the queue for `delayMs` milliseconds. Unlike {@link retry}, this does not use an attempt. */
+  async defer(delayMs: number, options: CallOptions = {}): Promise<void> {
+    getDeliveryState(this).isRejected = true;
+    await this.#session.coordination.retry({ ...this.#delivery, delayMs, keepsAttempt: true }, options);
+    markSettled(this);
   }
 
   get #delivery(): Delivery {

@@ -1,4 +1,14 @@
-import type { DeadLetterSelection, Enqueued, QueueStats, ReceiveRequest } from '@holdfast/coordination';
+import type {
+  ListedMessage,
+  MessageChange,
+  MessagePage,
+  MessageState,
+  Replaced,
+  DeadLetterSelection,
+  Enqueued,
+  QueueStats,
+  ReceiveRequest,
+} from '@holdfast/coordination';
 import type { CallOptions, Named, NewMessage, Transport } from '@holdfast/transport';
 import { badRequest } from '@holdfast/wire';
 import { QUEUE } from '../arguments/coordination-signatures.ts';
@@ -19,6 +29,7 @@ const GATEWAY_POLL = { waitMs: 1000, signal: undefined };
 
 export type MessageOptions = Omit<NewMessage, 'body'>;
 export type EnqueueOptions = MessageOptions & CallOptions & Pick<WriteCallOptions, 'idempotencyKey'>;
+export type ReplaceOptions = MessageOptions & CallOptions & { readonly deduplicationId: string };
 export type ReceiveOptions = CallOptions & Omit<ReceiveRequest, keyof Named>;
 export type DeadLetterOptions = CallOptions & Omit<DeadLetterSelection, keyof Named>;
 
@@ -87,6 +98,54 @@ export class Queue<T> {
     return this.#session.coordination.queueStats(this.#named, options);
   }
 
+  /**
+   * Adds a message in place of the last one with this `deduplicationId`, if that is still waiting. With a delay, this debounces: of
+   * a burst of calls, only the last one is delivered.
+   */
+  async replace(body: T, { deadlineMs, signal, ...settings }: ReplaceOptions): Promise<Replaced> {
+    const message = { ...settings, body: toJsonText(this.#codec, body) };
+    return this.#session.coordination.replaceMessage(this.#named, message, { deadlineMs, signal });
+  }
+
+  /** Removes a message that is ready, delayed or blocked. Otherwise `isChanged` is false, and `state` says why. */
+  cancel(id: string, options: CallOptions = {}): Promise<MessageChange> {
+    return this.#session.coordination.cancelMessage({ ...this.#named, id }, options);
+  }
+
+  /** Makes a message due in `delayMs` milliseconds, if {@link cancel} could remove it. It keeps its id. */
+  reschedule(id: string, delayMs: number, options: CallOptions = {}): Promise<MessageChange> {
+    return this.#session.coordination.reschedule({ ...this.#named, id }, delayMs, options);
+  }
+
+  /** Removes all messages, including those in flight, and returns their number. It is not atomic, and the deadline applies to each part. */
+  purge(options: CallOptions = {}): Promise<number> {
+    return this.#purge(false, options);
+  }
+
+  /** Like {@link purge}, and also forgets the queue and its deduplication ids. The next message creates it again. */
+  delete(options: CallOptions = {}): Promise<number> {
+    return this.#purge(true, options);
+  }
+
+  /** The messages in one state, without receiving them. The deadline applies to each page. */
+  async *messages(
+    state: MessageState,
+    options: CallOptions = {},
+  ): AsyncGenerator<StoredMessage<T> & Pick<ListedMessage, 'dueAtMs'>, void, undefined> {
+    let cursor: string | undefined;
+    do {
+      const page: MessagePage = await this.#session.coordination.listMessages(
+        { ...this.#named, state, cursor },
+        options,
+      );
+      for (const { body, ...message } of page.messages) {
+        defineDecoded(message, 'body', this.#codec, body);
+        yield message as typeof message & { readonly body: T };
+      }
+      ({ cursor } = page);
+    } while (cursor !== undefined);
+  }
+
   /** The messages that have used all their attempts, in the order of their ids. The deadline applies to each page. */
   async *deadLetters(options: CallOptions = {}): AsyncGenerator<StoredMessage<T>, void, undefined> {
     for (let after: string | undefined; ;) {
@@ -126,6 +185,17 @@ export class Queue<T> {
 
   get #named(): Named {
     return { keyspace: this.keyspace, name: this.name };
+  }
+
+  async #purge(deletesQueue: boolean, options: CallOptions): Promise<number> {
+    for (let total = 0; ;) {
+      const { purged, isComplete } = await this.#session.coordination.purge(
+        { ...this.#named, deletesQueue },
+        options,
+      );
+      total += purged;
+      if (isComplete) return total;
+    }
   }
 
   async #receive({ maxMessages, waitMs, visibilityMs, ...options }: ReceiveOptions): Promise<Message<T>[]> {

@@ -1,11 +1,11 @@
 import { MESSAGES_MAX, VISIBILITY_MS_DEFAULT } from '@holdfast/coordination';
 import { asError } from '@holdfast/io';
 import type { AbortSignalLike } from '@holdfast/transport';
-import { hasCode } from '@holdfast/wire';
+import { hasCode, HoldfastError } from '@holdfast/wire';
 import { rejectGenerator } from '../arguments/reject-generator.ts';
 import { KeepAlive } from './keep-alive.ts';
 import { getDeliveryState, type Message } from './message.ts';
-import { type Activity, type Controller, type Session, type Signal } from './session.ts';
+import { type Activity, type Controller, isTransient, type Session, type Signal } from './session.ts';
 
 /**
  * Processes one message. When it returns, the message is acknowledged, unless the handler has settled it itself or has called
@@ -21,6 +21,11 @@ export interface WorkOptions<T> {
   readonly concurrency?: number | undefined;
   /** How long the message of a crashed worker stays invisible, in milliseconds. It is extended while the handler runs. Default 30,000. */
   readonly visibilityMs?: number | undefined;
+  /**
+   * The time limit of a handler in milliseconds. After it, its signal is aborted and the attempt counts as failed. The worker does not
+   * wait for such a handler any longer. Default: none.
+   */
+  readonly timeoutMs?: number | undefined;
   /** Stops the worker like {@link Worker.close}. */
   readonly signal?: AbortSignalLike | undefined;
   /** Gets the errors of handlers, and those of requests that the worker survives. If it throws or rejects, the worker stops, and `done` rejects. It is not awaited. */
@@ -50,7 +55,7 @@ export class Worker<T> implements AsyncDisposable {
   #running = 0;
   /** Messages whose handlers are running, or whose acknowledgements or retries are under way. */
   #unsettled = 0;
-  #wake: (() => void) | undefined;
+  #waiting: (() => void)[] = [];
   /** The first exception of `onError`. */
   #failure: Error | undefined;
 
@@ -82,8 +87,10 @@ export class Worker<T> implements AsyncDisposable {
       for (let failures = 0; !signal.aborted; await this.#until(() => countFree() > 0)) {
         const maxMessages = Math.min(MESSAGES_MAX, countFree());
         try {
-          for (const message of await receive({ maxMessages, visibilityMs, signal }))
-            void this.#process(message, visibilityMs);
+          const messages = await receive({ maxMessages, visibilityMs, signal });
+          for (const message of messages) void this.#process(message, visibilityMs);
+          if (messages.some((message) => getDeliveryState(message).runsAlone))
+            await this.#until(() => this.#unsettled === 0);
           failures = 0;
         } catch (error) {
           if (signal.aborted) break;
@@ -110,8 +117,43 @@ export class Worker<T> implements AsyncDisposable {
 
   /** Continues at the end of a turn, so that one receive serves all handlers that end in it. */
   async #until(isMet: () => boolean): Promise<void> {
-    while (!isMet()) await new Promise<void>((resolve) => (this.#wake = resolve));
+    while (!isMet()) await new Promise<void>((resolve) => this.#waiting.push(resolve));
     await new Promise<void>((resolve) => this.#session.clock.defer(resolve));
+  }
+
+  #wake(): void {
+    for (const resume of this.#waiting.splice(0)) resume();
+  }
+
+  /** Rejects when the time limit has passed, and aborts the signal of the handler. */
+  async #inTime(result: unknown, abort: (reason: unknown) => void): Promise<unknown> {
+    const { timeoutMs } = this.#options;
+    if (timeoutMs === undefined) return result;
+    const { promise, reject } = Promise.withResolvers<never>();
+    const cancel = this.#session.clock.schedule(timeoutMs, () => {
+      const error = new HoldfastError('HF_DEADLINE_EXCEEDED', {
+        detail: `the handler has not ended within ${timeoutMs} ms`,
+      });
+      reject(error);
+      abort(error);
+    });
+    return Promise.race([result, promise]).finally(cancel);
+  }
+
+  /** Repeats an acknowledgement or a retry while the delivery lasts, so that an outage does not make a finished job run again. */
+  async #persist(settle: () => Promise<unknown>, keepAlive: KeepAlive): Promise<void> {
+    for (let [failures, mayBeApplied] = [0, false]; ; failures++) {
+      try {
+        await settle();
+        return;
+      } catch (error) {
+        if (mayBeApplied && hasCode(error, 'HF_RECEIPT_STALE')) return;
+        if (!isTransient(error) || keepAlive.signal.aborted) throw error;
+        mayBeApplied ||= error.outcome === 'unknown';
+        // When the signal is aborted, there is time for a last attempt.
+        await this.#session.backOff(error, failures, keepAlive.signal).catch(() => undefined);
+      }
+    }
   }
 
   async #process(message: Message<T>, visibilityMs: number): Promise<void> {
@@ -136,13 +178,20 @@ export class Worker<T> implements AsyncDisposable {
       },
     });
     let settle = async (): Promise<unknown> => (state.isRejected ? undefined : message.acknowledge());
-    const given: { signal?: Signal } = {};
+    const given: { signal?: Signal; limited?: Controller } = {};
+    const limit = (): Controller => (given.limited ??= this.#session.createController(keepAlive.signal));
+    const hasLimit = this.#options.timeoutMs !== undefined;
     try {
-      const result: unknown = await this.#handler(message, {
+      if (state.runsAlone) await this.#until(() => this.#unsettled === 1);
+      const context = {
         get signal() {
-          return (given.signal = keepAlive.signal);
+          const { signal } = keepAlive;
+          return (given.signal = hasLimit ? limit().signal : signal);
         },
-      });
+      };
+      const result: unknown = await this.#inTime(this.#handler(message, context), (reason) =>
+        limit().abort(reason),
+      );
       rejectGenerator(result, 'a handler');
       // The handler may have returned because of its signal, with its work undone.
       if (given.signal?.aborted === true && !state.isSettled) throw given.signal.reason;
@@ -151,15 +200,15 @@ export class Worker<T> implements AsyncDisposable {
       settle = () => message.retry({ error: describeFailure(error) }).catch(unlessStale);
     }
     this.#running--;
-    this.#wake?.();
+    this.#wake();
     try {
-      if (!state.isSettled) await settle();
+      if (!state.isSettled) await this.#persist(settle, keepAlive);
     } catch (error) {
       this.#report(error, message);
     }
     keepAlive.stop(SETTLED);
     this.#unsettled--;
-    this.#wake?.();
+    this.#wake();
   }
 }
 

@@ -9,6 +9,7 @@ import {
 } from '@holdfast/io';
 import type { Operation, RequestedStep, TransactionRequest, RangePart } from '@holdfast/transport';
 import {
+  allSteps,
   Condition,
   Consistency,
   describeExcess,
@@ -19,13 +20,13 @@ import {
   isOfInterval,
   isOfRange,
   KEY_BYTES_MAX,
+  keyspaceNotFound,
   LEADERLESS_RANGE,
   mayCreateKey,
   OpKind,
-  allSteps,
+  StepKind,
   type Transaction,
   type TransactionStep,
-  StepKind,
   writesValue,
 } from '@holdfast/wire';
 import { KEYSPACE_UNRESOLVED, type PendingOp } from '../engine/pending-op.ts';
@@ -54,13 +55,16 @@ const MAPS_WITHOUT_RANGE_MIN = 3;
 /** The final error of an operation without a route; undefined while a newer map may have one. */
 export function routingRefusal(
   miss: RoutingMiss | undefined,
-  { mapRequests, linearizableMap }: Pick<PendingOp, 'mapRequests' | 'linearizableMap'>,
+  {
+    mapRequests,
+    linearizableMap,
+    keyspaceName,
+  }: Pick<PendingOp, 'mapRequests' | 'linearizableMap' | 'keyspaceName'>,
 ): HoldfastError | undefined {
   if (miss === undefined || miss === 'range' || miss === 'keyspace-id') return undefined;
   if (typeof miss === 'object') return new HoldfastError(miss.code, { detail: miss.detail });
   if (miss === 'HF_UNSUPPORTED') return new HoldfastError(miss, { detail: NOT_LEADERLESS });
-  if (miss === 'keyspace')
-    return linearizableMap === 'received' ? new HoldfastError('HF_KEYSPACE_NOT_FOUND') : undefined;
+  if (miss === 'keyspace') return linearizableMap === 'received' ? keyspaceNotFound(keyspaceName) : undefined;
   return mapRequests < MAPS_WITHOUT_RANGE_MIN ? undefined : new HoldfastError('HF_WRONG_RANGE');
 }
 

@@ -40,6 +40,7 @@ export class QueueModel {
       }),
     };
     const hasOutbox = randomChance(random, 0.5);
+    const change = randomPick(random, [undefined, undefined, 'cancel', 'reschedule'] as const);
     const enqueue = async (): Promise<void> => {
       const id = String(knowledge.nextId());
       const sent: Sent = {
@@ -56,6 +57,8 @@ export class QueueModel {
       const result = await send(session, 'enqueue', work, 'HF_DUPLICATE_MESSAGE');
       sent.fate = 'isDuplicate' in result && result.isDuplicate === true ? 'not_applied' : toFate(result);
       if (sent.fate === 'applied') sent.endMs = clock.nowMs();
+      if (sent.fate === 'applied' && 'id' in result && typeof result.id === 'string' && change !== undefined)
+        await changeMessage(session, result.id, change, sent);
     };
     await Promise.all(Array.from({ length: randomPick(random, [1, 1, 3]) }, enqueue));
   }
@@ -81,7 +84,15 @@ export class QueueModel {
     await queue.redrive(call);
     const messages = await queue.receive({ maxMessages: 100, visibilityMs: 2000, ...call });
     await Promise.all(messages.map((message) => complete(session, message)));
-    const { waiting, inFlight, dead } = await queue.stats(call);
+    const { waiting, ready, delayed, blocked, inFlight, dead } = await queue.stats(call);
+    if (Math.min(ready, delayed, blocked, inFlight, dead) < 0)
+      throw violation('message-counts', 'A queue has a negative count.', {
+        ready,
+        delayed,
+        blocked,
+        inFlight,
+        dead,
+      });
     return waiting === 0 && inFlight === 0 && dead === 0;
   }
 
@@ -108,6 +119,22 @@ export class QueueModel {
         });
     }
   }
+}
+
+/** It races with the consumers. A cancelled message must have no effect, and any other must still have one. */
+async function changeMessage(
+  session: Session,
+  id: string,
+  change: 'cancel' | 'reschedule',
+  sent: Sent,
+): Promise<void> {
+  const queue = openQueue(session);
+  if (change === 'reschedule')
+    return void (await send(session, change, queue.reschedule(id, 100, session.call)));
+  sent.fate = 'unknown';
+  const result = await send(session, change, queue.cancel(id, session.call));
+  if (!(result instanceof HoldfastError)) sent.fate = result.isChanged ? 'not_applied' : 'applied';
+  else if (result.outcome === 'not_applied') sent.fate = 'applied';
 }
 
 /** @param choice 0 to 9 */

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { inCluster } from '../../../testing/coordination-cluster.ts';
 
 const STALE = { code: 'HF_RECEIPT_STALE', outcome: 'not_applied' };
-const EMPTY = { waiting: 0, inFlight: 0, dead: 0, oldestAgeMs: undefined };
+const EMPTY = { waiting: 0, ready: 0, delayed: 0, blocked: 0, inFlight: 0, dead: 0, oldestAgeMs: undefined };
 
 /** Receives and acknowledges single messages until there are none. */
 async function drain<T>(queue: Queue<T>): Promise<T[]> {

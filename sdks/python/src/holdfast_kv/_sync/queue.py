@@ -96,6 +96,32 @@ class Queue(Generic[T]):
         request = Request("GET", self._path, "read", given(options, CallOptions))
         return from_json(QueueStats, (self._transport.send(request, shapes.QUEUE_STATS)).json)
 
+    def cancel(self, id: str, **options: Unpack[CallOptions]) -> bool:
+        """Removes a message that is ready, delayed or blocked. Returns false for any other."""
+        return self._change("cancel", {"id": id}, given(options, CallOptions))
+
+    def reschedule(self, id: str, delay_ms: int, **options: Unpack[CallOptions]) -> bool:
+        """Makes a message due in `delay_ms`. Returns false unless `cancel` could remove it."""
+        return self._change("reschedule", {"id": id, "delay_ms": delay_ms}, given(options, CallOptions))
+
+    def _change(self, action: str, members: dict[str, Any], options: dict[str, Any]) -> bool:
+        request = Request("POST", f"{self._path}:{action}", "unrepeatable", options, body=members)
+        request.recognizes_copies = True
+        return bool((self._transport.send(request, shapes.CHANGED)).json["is_changed"])
+
+    def purge(self, **options: Unpack[CallOptions]) -> int:
+        """Removes all messages, including those in flight, and returns their number. It is not atomic."""
+        total = 0
+        while True:
+            request = Request(
+                "POST", f"{self._path}:purge", "unrepeatable", given(options, CallOptions), body={}
+            )
+            request.recognizes_copies = True
+            result = (self._transport.send(request, shapes.PURGED)).json
+            total += int(result["purged"])
+            if result["is_complete"]:
+                return total
+
     def dead_letters(self, **options: Unpack[CallOptions]) -> Iterator[DeadLetter]:
         """Iterates over the messages that have used up their attempts."""
         return Rows(partial(self._dead_letters, given(options, CallOptions)), "")
@@ -144,6 +170,7 @@ class Message(Generic[T]):
         self._is_settled = False
         self._is_rejected = False
         self._has_worker = False
+        self._runs_alone: bool = members.get("runs_alone", False)
         self._unanswered_ms = sys.maxsize
 
     @property
@@ -175,6 +202,12 @@ class Message(Generic[T]):
         response = self._send("retry", members, given(options, CallOptions))
         self._settle()
         return bool(response.json["is_dead"])
+
+    def defer(self, delay_ms: int, **options: Unpack[CallOptions]) -> None:
+        """Returns the message to the queue for `delay_ms`. Unlike `retry`, this does not use an attempt."""
+        self._is_rejected = True
+        self._send("retry", {"delay_ms": delay_ms, "keeps_attempt": True}, given(options, CallOptions))
+        self._settle()
 
     def extend(self, visibility_ms: int, **options: Unpack[CallOptions]) -> None:
         """Lets the visibility timeout end `visibility_ms` from now.
@@ -308,10 +341,17 @@ class Worker(Generic[T]):
                 self._stopped.wait(backoff_ms(failures))
                 continue
             failures = 0
+            # Such a message may crash this process, and must not take others with it.
+            runs_alone = any(message._runs_alone for message in messages)
+            for message in messages:
+                message._has_worker = True
+                keep_alive(self._queue._transport, message.lost, message._renew)
+            if runs_alone:
+                self._until_fewer_than(1)
             for message in messages:
                 self._running.add(message)
                 spawn(partial(self._process, message))
-            self._until_fewer_than(self._concurrency)
+            self._until_fewer_than(1 if runs_alone else self._concurrency)
 
     def _until_fewer_than(self, count: int) -> None:
         while len(self._running) >= count:
@@ -319,17 +359,15 @@ class Worker(Generic[T]):
             self._changed.clear()
 
     def _process(self, message: Message[T]) -> None:
-        message._has_worker = True
-        keep_alive(self._queue._transport, message.lost, message._renew)
         try:
             failure = self._handle(message)
             # A child that the handler has forked arrives here too.
             if message._is_settled or self._is_inherited():
                 return
             if failure is not None:
-                message.retry(error=_describe(failure))
+                self._persist(message, partial(message.retry, error=_describe(failure)))
             elif not message._is_rejected:
-                message.acknowledge()
+                self._persist(message, message.acknowledge)
         except HoldfastError as error:
             self._report(error, message)
         finally:
@@ -337,6 +375,23 @@ class Worker(Generic[T]):
                 message._settle()
                 self._running.discard(message)
                 self._changed.set()
+
+    def _persist(self, message: Message[T], settle: Callable[[], Returns[object]]) -> None:
+        """Repeats a request while the delivery lasts, so that an outage does not make a job run again."""
+        may_be_applied, failures = False, 0
+        while True:
+            try:
+                checked(settle())
+                return
+            except HoldfastError as error:
+                if may_be_applied and error.code == "HF_RECEIPT_STALE":
+                    return
+                closed = self._queue._transport.closed
+                if not is_transient(error) or message.lost._reason is not None or closed.is_set():
+                    raise
+                may_be_applied = may_be_applied or error.outcome == "unknown"
+                failures += 1
+                closed.wait(backoff_ms(failures))
 
     def _handle(self, message: Message[T]) -> BaseException | None:
         """Runs the handler, and reports and returns its exception."""

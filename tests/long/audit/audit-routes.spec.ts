@@ -133,7 +133,7 @@ const NOT_ADMINISTRATIVE: Readonly<Record<string, string>> = {
   'accesses data, which is audited per keyspace':
     'putKey patchKey deleteKey incrementKey changeSet deleteKeys executeBatch executeTransaction acquireLock renewLock releaseLock ' +
     'campaign renewLeadership resign enqueueMessages receiveMessages extendMessage acknowledgeMessage retryMessage redriveMessages ' +
-    'discardMessages takeRateLimit',
+    'discardMessages cancelMessage rescheduleMessage replaceMessage purgeQueue deleteQueue takeRateLimit resetRateLimit',
   'leases belong to the data of applications': 'grantLease revokeLease renewLease',
   'compares replicas or entries': 'repairKeyspace verifyIndex',
 };

@@ -23,6 +23,7 @@ const USAGE = `npm run bench -- against <commit or system> [options]
   --workloads a,b     default put,get
   --clients 1,64,256  logical clients, each with one operation under way
   --seconds N         of each turn
+  --keys N            default 10,000; with few keys, each has many old versions
   --json FILE         an array with one row per workload: { workload, ratio, cpu, p50, p99, … }`;
 
 /** The medians of each side, with the processor time of each process in microseconds per operation. */
@@ -48,6 +49,7 @@ async function main(): Promise<number> {
     allowPositionals: true,
     options: {
       help: { type: 'boolean', default: false },
+      keys: { type: 'string', default: '10000' },
       quick: { type: 'boolean', default: false },
       pairs: { type: 'string' },
       systems: { type: 'string', default: 'holdfast,holdfast-http' },
@@ -64,7 +66,13 @@ async function main(): Promise<number> {
     return values.help ? 0 : 2;
   }
   const seconds = values.seconds ?? (values.quick ? '1' : '3');
-  const chosen = { systems: values.systems, workloads: values.workloads, clients: values.clients, seconds };
+  const chosen = {
+    systems: values.systems,
+    workloads: values.workloads,
+    clients: values.clients,
+    seconds,
+    keys: values.keys,
+  };
   const options = parseOptions(Object.entries(chosen).map(([name, value]) => `--${name}=${value}`));
   if (options === 'help') return 2;
   const points = options.workloads.flatMap((workload) =>
@@ -81,6 +89,7 @@ async function main(): Promise<number> {
       points,
       pairs: pairCount,
       seconds: options.seconds,
+      keys: options.keys,
     });
     pairs.push(...measured);
     rows.push(...pairedRatios(measured, otherSystem));

@@ -198,7 +198,7 @@ export interface ListMessagesRequest extends Named {
 }
 
 export interface ListedMessage extends MessageInfo {
-  /** When it becomes or became due, or when its visibility timeout ends, in milliseconds since 1970. Undefined: it had no delay. */
+  /** When it becomes or became due, or when its visibility timeout ends, in milliseconds since 1970. Undefined: it was ready from its enqueue on. */
   readonly dueAtMs: number | undefined;
 }
 

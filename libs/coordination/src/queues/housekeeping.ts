@@ -109,7 +109,8 @@ class Admission {
   #add(given: Message, hash: string | undefined): Message {
     const { delayMs = 0, revision } = given;
     // The revision is from some moment of its millisecond.
-    const dueMs = delayMs === 0 ? given.dueMs : wallMsOfRevision(revision) + delayMs + 1;
+    const { dueMs = wallMsOfRevision(revision) + delayMs + Math.sign(delayMs) } = given;
+    // Even without a delay it needs a time, because its id could lie within a row of other messages of its transaction.
     const message = { ...given, delayMs: undefined, dueMs: dueMs === 0 ? this.#nowMs : dueMs };
     const group = hash === undefined ? undefined : this.#groups.get(hash);
     if (hash === undefined || group === undefined) {
@@ -119,7 +120,7 @@ class Admission {
     const tail = group.tail + 1;
     const member = {
       ...this.#keys.groupMember(hash, tail),
-      value: { ...message, dueMs: message.dueMs ?? this.#nowMs },
+      value: message,
     };
     this.writer.putMember(member, member.value);
     if (!this.#firstMembers.has(hash)) this.#firstMembers.set(hash, member);

@@ -102,6 +102,25 @@ describe('the state of a queue', () => {
   );
 });
 
+it.each([1, 2, 3])('lists each message of a request with and without groups once, in pages of %i', (limit) =>
+  inCluster(async (db) => {
+    const named = { keyspace: 'default', name: 'jobs' };
+    await db.coordination.enqueue(
+      named,
+      range(9).map((i) => ({ body: String(i), group: i % 2 === 0 ? `g${i}` : undefined })),
+    );
+    const bodies: number[] = [];
+    let cursor: string | undefined;
+    do {
+      const page = await db.coordination.listMessages({ ...named, state: 'ready', limit, cursor });
+      bodies.push(...page.messages.map(({ body }) => Number(body)));
+      ({ cursor } = page);
+    } while (cursor !== undefined);
+    expect(bodies.toSorted((a, b) => a - b)).toEqual(range(9));
+    expect(await drain(db.queue('jobs'))).toEqual(bodies);
+  }),
+);
+
 describe('scheduled messages', () => {
   it('are delivered by priority when thousands are due at once', () =>
     inCluster(async (db, world) => {

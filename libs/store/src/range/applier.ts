@@ -585,7 +585,7 @@ export class Applier {
       this.#proposals.upgrade(command.version);
       mark = markAt(entry, this.#applied, command);
       this.#clock.time.observe(mark.timeMs);
-      effect = effectOf(command, before, this.locks.held.size > 0);
+      effect = effectOf(command, before, this.locks.held.size > 0, entry);
       isMergeStep = command.isMergeStep;
       if (command.ops > 0) this.writtenRevision = mark.revision;
       return this.#stateMachine.apply(command, mark, outcomes, effect);

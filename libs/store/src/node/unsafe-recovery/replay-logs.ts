@@ -104,7 +104,7 @@ async function applyEntry(
   if (isCommand && (before.frozen === undefined || mergeStepIn(entry.data)?.kind === 'thaw')) {
     const command = new CommandReader(entry.data);
     const isLocked = (machine?.transactions.locks.held.size ?? 0) > 0;
-    const effect = effectOf(command, before, isLocked);
+    const effect = effectOf(command, before, isLocked, entry);
     ({ descriptor: after, created } = effect);
     replica.applied = markAt(entry, replica.applied, command);
     await machine?.apply(command, replica.applied, undefined, effect);

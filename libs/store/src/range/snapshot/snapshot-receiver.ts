@@ -145,6 +145,11 @@ export class SnapshotReceiver {
     );
   }
 
+  /** The head of the complete snapshot of a range, if there is one. */
+  findHead(range: RangeId): SnapshotHead | undefined {
+    return this.#complete.get(range)?.head;
+  }
+
   /** The snapshot of this position, if it is complete. No chunk of the range is accepted until it is released. */
   take(range: RangeId, index: number, term: number): TakenSnapshot | undefined {
     const staged = this.#complete.get(range);

@@ -102,7 +102,7 @@ export class Snapshots implements Service {
   tick(): void {
     this.#sender.tick();
     this.#receiver.tick((range) => this.#ranges.get(range) !== undefined);
-    for (const [replica, message] of this.#postponed) {
+    for (const [replica, message] of Array.from(this.#postponed)) {
       if (replica.applier.applying || replica.applier.isBehind) continue;
       this.#postponed.delete(replica);
       this.announced(replica, message);
@@ -140,7 +140,7 @@ export class Snapshots implements Service {
       this.#ranges.step(replica, message);
       return;
     }
-    if (replica.applier.applying || replica.applier.isBehind) {
+    if (replica.applier.applying || replica.applier.isBehind || this.#commitsSplit(replica)) {
       if (!this.#installing.has(replica.id)) this.#postponed.set(replica, message);
       return;
     }
@@ -178,6 +178,21 @@ export class Snapshots implements Service {
       .then(() => this.#receiver.release(staged))
       .catch((error: unknown) => this.#context.life.fail(asError(error)))
       .finally(() => this.#installing.delete(replica.id));
+  }
+
+  /**
+   * Whether the log of the replica has a split that the snapshot shows to be committed. It must apply that first: the snapshot has only
+   * the left half, and this node may be part of the majority that has the rows of the right one.
+   */
+  #commitsSplit(replica: Replica): boolean {
+    const { applier, applied, raft, descriptor } = replica;
+    if (!applier.isIdle || descriptor.generation === 0) return false;
+    const { splitEntries = [] } = this.#receiver.findHead(replica.id)?.descriptor ?? {};
+    const hasSplit = splitEntries.some(
+      ({ index, term }) => index > applied.index && raft.learnCommit(index, term),
+    );
+    if (hasSplit) this.#ranges.wake(replica);
+    return hasSplit;
   }
 
   /** A transfer has ended. @param meta the new state of the peer; undefined: unchanged */

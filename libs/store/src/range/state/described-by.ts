@@ -14,7 +14,7 @@ import { decodeMergeStep } from '../../log/commands/merging.ts';
 import { rightHalf, splitBy } from './split/halves.ts';
 import { decodeSplitStep } from '../../log/commands/splitting.ts';
 import { ClosedKeyspaces } from './closed-keyspaces.ts';
-import { type RangeDescriptor, rangeCovers } from './descriptor.ts';
+import { type EntryId, rangeCovers, type RangeDescriptor } from './descriptor.ts';
 import { findExcess } from './descriptor-limits.ts';
 import { DROPPED_INDEXES_VERSION, INDEX_MARKS_VERSION } from '../../base/format-version.ts';
 import { type MutationOutcome, refused } from './writes/outcome.ts';
@@ -43,11 +43,15 @@ export interface DescriptorEffect {
 
 const NO_EFFECT: DescriptorEffect = {};
 
-/** @param isLocked transactions have locked keys of the range */
+/** Splits that a descriptor remembers. A lagging replica needs the first one that it has not applied. */
+const SPLIT_ENTRIES_MAX = 8;
+
+/** @param isLocked transactions have locked keys of the range @param entry that of the command, if it is being applied */
 export function effectOf(
   command: CommandReader,
   before: RangeDescriptor,
   isLocked = false,
+  entry?: EntryId,
 ): DescriptorEffect {
   const after = describedBy(command, before, isOutdated(command, before), isLocked);
   if (after === undefined) return NO_EFFECT;
@@ -57,7 +61,12 @@ export function effectOf(
     ? refused('index-dropped', 0)
     : findExcess(before, after);
   if (refusal !== undefined) return { refusal };
-  return { descriptor: after.indexes.length === 0 ? after : { ...after, hasIndexMarks: true }, created };
+  const marked: RangeDescriptor = after.indexes.length === 0 ? after : { ...after, hasIndexMarks: true };
+  if (created === undefined || entry === undefined) return { descriptor: marked, created };
+  const splitEntries = [...(before.splitEntries ?? []), { index: entry.index, term: entry.term }].slice(
+    -SPLIT_ENTRIES_MAX,
+  );
+  return { descriptor: { ...marked, splitEntries }, created };
 }
 
 /**

@@ -63,6 +63,14 @@ export interface RangeDescriptor {
   readonly isMergeable?: true | undefined;
   /** Generations of ranges that it has taken over: so the sum over all ranges never decreases. */
   readonly absorbed?: number | undefined;
+  /** The entries of its latest splits, oldest first. They tell a replica that gets a snapshot which of its own entries are committed. */
+  readonly splitEntries?: readonly EntryId[] | undefined;
+}
+
+/** A position in the log of a range. */
+export interface EntryId {
+  readonly index: number;
+  readonly term: number;
 }
 
 export function rangeContains(descriptor: RangeDescriptor, keyspace: number, userKey: Uint8Array): boolean {
@@ -109,6 +117,7 @@ interface DescriptorJson {
   readonly frozen?: { readonly attempt: number; readonly left: number };
   readonly isMergeable?: true;
   readonly absorbed?: number;
+  readonly splitEntries?: readonly EntryId[];
 }
 
 interface OriginJson {
@@ -120,7 +129,8 @@ interface OriginJson {
 
 /** JSON, because it is readable in dumps and changes rarely. Keys are hexadecimal. */
 export function encodeDescriptor(descriptor: RangeDescriptor): Uint8Array {
-  const { splitting, foreignFrom, origins, merging, frozen, isMergeable, absorbed } = descriptor;
+  const { splitting, foreignFrom, origins, merging, frozen, isMergeable, absorbed, splitEntries } =
+    descriptor;
   const json: DescriptorJson = {
     id: descriptor.id,
     start: toHex(descriptor.start),
@@ -160,6 +170,7 @@ export function encodeDescriptor(descriptor: RangeDescriptor): Uint8Array {
     ...(frozen !== undefined && { frozen }),
     ...(isMergeable !== undefined && { isMergeable }),
     ...(absorbed !== undefined && { absorbed }),
+    ...(splitEntries !== undefined && { splitEntries }),
   };
   return utf8(JSON.stringify(json));
 }
@@ -169,7 +180,7 @@ export function decodeDescriptor(bytes: Uint8Array): RangeDescriptor | undefined
   const text = decodeUtf8(bytes);
   if (text === undefined) return undefined;
   const json = JSON.parse(text) as DescriptorJson;
-  const { splitting, foreignFrom, origins, merging, frozen, isMergeable, absorbed } = json;
+  const { splitting, foreignFrom, origins, merging, frozen, isMergeable, absorbed, splitEntries } = json;
   const nodes = (ids: readonly number[]): readonly NodeId[] => ids.map(nodeId);
   return {
     id: rangeId(json.id),
@@ -212,6 +223,7 @@ export function decodeDescriptor(bytes: Uint8Array): RangeDescriptor | undefined
     ...(frozen !== undefined && { frozen: { ...frozen, left: rangeId(frozen.left) } }),
     ...(isMergeable !== undefined && { isMergeable }),
     ...(absorbed !== undefined && { absorbed }),
+    ...(splitEntries !== undefined && { splitEntries }),
   };
 }
 

@@ -86,6 +86,7 @@ export function rightHalf(
     foreignFrom: undefined,
     isMergeable: isMergeable ? true : undefined,
     absorbed: undefined,
+    splitEntries: undefined,
   };
 }
 

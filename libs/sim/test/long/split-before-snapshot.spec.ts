@@ -34,8 +34,16 @@ it('a replica applies a split in its log before a snapshot replaces it', () =>
       cluster.network.breakConnections((from, to) => from === host || to === host);
       await splitting;
       const own = follower.node!.ranges.get(left.id)!;
-      for (let i = 0; left.log.firstIndex() <= own.raft.last + 1; i++)
+
+      // The old leader would tell the follower how far its log matches, and so that the split is committed.
+      const third = cluster.servers.find((server) => server !== leader && server !== follower)!;
+      const next = third.node!.ranges.get(left.id)!;
+      for (let i = 0; next.log.firstIndex() <= own.raft.last + 1; i++)
         await rows.set(`w${i % 10}`, String(i).repeat(500));
+      left.rouse();
+      left.raft.transferLeadership(next.raft.id);
+      await until(() => next.isLeader);
+      await rows.set('w0', 'in the new term');
       expect(findNew(follower)).toBeUndefined();
       cluster.network.healAll();
       await until(() => own.descriptor.end.join() === start);

@@ -164,6 +164,15 @@ export class Retries {
       const { replicas } = route.range;
       if (replicas[route.rotation % replicas.length] === nodeId) route.rotation++;
     }
+    // New maps have not helped, so they lag behind a move of the range. Its other replicas may know the leader.
+    if (
+      code === 'HF_WRONG_RANGE' &&
+      op.mapRequests > 1 &&
+      route !== undefined &&
+      nodeId !== 0 &&
+      !op.isLeaderless
+    )
+      this.#dispatcher.leaders.lost(route, nodeId);
     if (code === 'HF_WRONG_RANGE' || (code === 'HF_KEYSPACE_NOT_FOUND' && op.findKeyspaceAnew())) {
       this.#dispatcher.wantMap(op, error.message);
       return true;

@@ -25,6 +25,7 @@ import {
   type WatchedResult,
   watchProblems,
 } from '../checkers/watch.ts';
+import { persistently } from './persistently.ts';
 import { RecordedWorkload } from './recorded-workload.ts';
 import { Worker, type WorkerWorld } from './worker.ts';
 import { FINAL_READ_MS } from './workload.ts';
@@ -56,8 +57,10 @@ export class WatchWorkload extends RecordedWorkload<WatchedCall, WatchedResult> 
     const keyspace = client.keyspace('default', text);
     let last = 0;
     for (const prefix of PREFIXES) {
-      const { revision } = await keyspace.set(`${prefix}end`, 'end', { deadlineMs: FINAL_READ_MS });
-      last = Math.max(last, revision);
+      const written = await persistently(() =>
+        keyspace.set(`${prefix}end`, 'end', { deadlineMs: FINAL_READ_MS }),
+      );
+      last = Math.max(last, written?.revision ?? 0);
     }
     await Promise.all(this.#followers.map((follower) => follower.reaches(last)));
     for (const follower of this.#followers) follower.stop();

@@ -61,11 +61,20 @@ class Client {
     } else if (waits) {
       range.queue.push({ client: this, attempt, go });
     } else {
-      this.#coordination.conflicted();
-      this.attempt++;
-      this.#release();
-      this.#later(() => this.begin());
+      this.#conflicted();
     }
+  }
+
+  /** Nothing has happened for a while. */
+  timeOut(): void {
+    if (!this.isDone && this.#coordination.waitsOutOfOrder) this.#conflicted();
+  }
+
+  #conflicted(): void {
+    this.#coordination.conflicted();
+    this.attempt++;
+    this.#release();
+    this.#later(() => this.begin());
   }
 
   #decide(): void {
@@ -103,14 +112,13 @@ describe('the order of locks', () => {
     expect(three.prepared()).toEqual([{ kind: 'decide' }]);
   });
 
-  it('a wide transaction twice waits for its first part only', () => {
+  it('a wide transaction twice waits for its first part, and then for all others out of order', () => {
     const wide = new Coordination();
     for (const next of [[1, 2, 3], [1, 2, 3], [1]]) {
       wide.conflicted();
       expect(wide.begin(4)).toEqual([{ kind: 'prepare', part: 0, waits: true }]);
-      expect(wide.prepared()).toEqual(
-        next.map((part) => ({ kind: 'prepare', part, waits: next.length === 1 })),
-      );
+      expect(wide.prepared()).toEqual(next.map((part) => ({ kind: 'prepare', part, waits: true })));
+      expect(wide.waitsOutOfOrder).toBe(next.length > 1);
     }
   });
 
@@ -132,6 +140,7 @@ describe('the order of locks', () => {
       for (let left = 10_000; events.length > 0 && left > 0; left--) {
         const [event] = events.splice(randomInteger(random, 0, events.length - 1), 1);
         event();
+        if (events.length === 0) for (const client of clients) client.timeOut();
       }
       expect([seed, clients.filter(({ isDone }) => !isDone).length]).toEqual([seed, 0]);
     }

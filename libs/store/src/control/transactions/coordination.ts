@@ -2,7 +2,7 @@ import { assert } from '@holdfast/io';
 
 /** A transaction with this many parts besides the deciding one is wide. */
 const WIDE_PARTS_MIN = 4;
-/** Attempts of a wide transaction that wait for the first part only. Each takes about three round trips. */
+/** Attempts of a wide transaction that lock its first part, and then all others at the same time. */
 const WIDE_RETRIES_MAX = 2;
 
 /** What the deciding range does next. */
@@ -16,10 +16,13 @@ export type Errand =
  * The order in which the ranges of a transaction lock their parts. Parts are numbered in the order of their keys, and the
  * deciding range has the greatest ones.
  *
- * A transaction waits for a lock only while all locks that it has are on smaller keys, so no circle of waiting
- * transactions can arise. Therefore all parts are locked at the same time without waiting, and after a conflict one
- * after the other. That takes a round trip for each, so a wide transaction first tries to wait for its first part only: the
- * transaction that was in its way has usually ended by then.
+ * A transaction waits for a lock without a limit only while all locks that it has are on smaller keys, so no cycle of waiting
+ * transactions can last. Therefore all parts are first locked at the same time without waiting, and after a conflict one
+ * after the other.
+ *
+ * That takes a round trip for each part, so a wide transaction first waits for its first part, and then briefly for all others
+ * at the same time. It must wait for those: the first attempt of each newcomer locks them until it has learned of its own
+ * conflict, and would otherwise defeat the transaction whose turn it is.
  */
 export class Coordination {
   #parts = 0;
@@ -47,7 +50,7 @@ export class Coordination {
     return this.#conflicts > 0 && this.#prepared === 1 ? this.#prepareRest() : [];
   }
 
-  /** A part was locked by another transaction. The attempt has failed. */
+  /** A part was locked by another transaction, or for too long if the attempt {@link waitsOutOfOrder}. The attempt has failed. */
   conflicted(): void {
     this.#conflicts++;
   }
@@ -59,6 +62,11 @@ export class Coordination {
     return this.#conflicts > 0 && this.#prepared === 0 ? Math.min(2, partsLeft) : 1;
   }
 
+  /** The attempt may be part of a deadlock, which the caller must end by a short timeout. */
+  get waitsOutOfOrder(): boolean {
+    return this.#conflicts > 0 && !this.#isInOrder && this.#prepared > 0 && this.#prepared < this.#parts;
+  }
+
   get #isInOrder(): boolean {
     return this.#conflicts > (this.#parts < WIDE_PARTS_MIN ? 0 : WIDE_RETRIES_MAX);
   }
@@ -68,7 +76,7 @@ export class Coordination {
     return Array.from({ length: this.#parts - first }, (_, i) => ({
       kind: 'prepare',
       part: first + i,
-      waits: false,
+      waits: this.#conflicts > 0,
     }));
   }
 }

@@ -42,6 +42,8 @@ const RETRY_MS = 30;
 const DECIDE_WITHIN = 0.9;
 /** Longest time for which an attempt keeps locks without progress, in milliseconds. Its whole duration grows with its ranges. */
 const HOLD_MS_MAX = 2000;
+/** Longest wait for locks out of their order. The first attempt of another transaction releases its locks within two calls. */
+const OUT_OF_ORDER_WAIT = { calls: 3, extraMs: 50 } as const;
 /** Longest wait of a read-only transaction for a range, in milliseconds, before it looks for its leader again. */
 const READ_MS_MAX = 1000;
 /** Most revisions of a read-only transaction that writes may overtake. It then takes locks, so that it ends in any case. */
@@ -155,7 +157,20 @@ export class RunningTransaction {
     if (!this.#request.replica.isLeader) this.#fail('not-leader');
     else if (nowMs >= this.#endsAtMs || !this.#request.wants()) this.#giveUp(this.#lastFailure);
     else if (nowMs >= this.#retryAtMs) this.#attempt();
+    else if (this.#suspectsDeadlock(nowMs)) this.#conflicted();
     else if (nowMs - this.#progressedAtMs > HOLD_MS_MAX) this.#restart(RETRY_MS);
+  }
+
+  #suspectsDeadlock(nowMs: number): boolean {
+    if (this.#id.length === 0 || !this.#coordination.waitsOutOfOrder) return false;
+    const limitMs = OUT_OF_ORDER_WAIT.calls * this.#node.calls().callMs + OUT_OF_ORDER_WAIT.extraMs;
+    return nowMs - this.#progressedAtMs > Math.min(limitMs, HOLD_MS_MAX);
+  }
+
+  #conflicted(): void {
+    this.#lastFailure = 'HF_CONFLICT';
+    this.#coordination.conflicted();
+    this.#restart(0);
   }
 
   #attempt(): void {
@@ -262,8 +277,8 @@ export class RunningTransaction {
       this.#lastFailure = failure;
       if (!UNCERTAIN.has(failure))
         this.#requestedParts = this.#requestedParts.filter((other) => other !== part);
-      if (failure === 'HF_CONFLICT') this.#coordination.conflicted();
-      if (PASSING.has(failure)) this.#restart(failure === 'HF_CONFLICT' ? 0 : RETRY_MS);
+      if (failure === 'HF_CONFLICT') this.#conflicted();
+      else if (PASSING.has(failure)) this.#restart(RETRY_MS);
       else this.#giveUp(failure);
       return;
     }

@@ -136,6 +136,17 @@ export class Raft {
   }
 
   /**
+   * Like {@link learnCommit}, for a log that may end or diverge before `index`. Its entries of that term are committed too,
+   * because they precede that entry in the log of their leader (section 5.3 of the Raft paper).
+   * @returns the index of the last one; 0 if there is none
+   */
+  learnCommittedPrefix(index: number, term: number): number {
+    const { log } = this.#core;
+    const last = log.lastIndexWithTermAtMost(index, term);
+    return log.term(last) === term && this.learnCommit(last, term) ? last : 0;
+  }
+
+  /**
    * Gives a replica without a configuration the first one of its group, with which all members begin. It may have seen
    * later terms already, and have a log that begins with the first entry.
    */

@@ -466,6 +466,21 @@ describe.each(WAYS)('over %s', (way) => {
       );
     });
 
+    it.each(['json', 'text/', 'a b/c', 'text/plain '])(
+      'refuse the type "%s", as every write does',
+      async (contentType) => {
+        const raw = db.keyspace('default', bytes);
+        const value = Uint8Array.of(1);
+        const writes = [
+          async () => raw.set('typed', value, { contentType }),
+          async () => db.batch().set(raw, 'typed', value, { contentType }).send(),
+          async () => raw.atomic().set('typed', value, { contentType }).commit(),
+        ];
+        for (const write of writes) await expect(write()).rejects.toThrow(/must be a media type/);
+        expect(await raw.get('typed')).toBeUndefined();
+      },
+    );
+
     it('read more than one response holds', async () => {
       const raw = db.keyspace('default', bytes);
       await raw.set('large', new Uint8Array(1024 * 1024));

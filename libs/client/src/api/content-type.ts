@@ -12,14 +12,10 @@ export class ContentTypes {
   #last = { text: UNTYPED, bytes: EMPTY_BYTES };
   readonly #known: { readonly text: string; readonly bytes: Uint8Array }[] = [];
 
-  /** @throws HoldfastError `HF_BAD_REQUEST` unless it is ASCII without surrounding white space. */
+  /** @throws HoldfastError `HF_BAD_REQUEST` unless it is ASCII. */
   encode(text: string): Uint8Array {
     const known = this.#bytes.get(text);
     if (known !== undefined) return known;
-    if (text !== text.trim())
-      throw new HoldfastError('HF_BAD_REQUEST', {
-        detail: 'contentType must not begin or end with white space',
-      });
     const bytes = new Uint8Array(text.length);
     for (let i = 0; i < text.length; i++) {
       const unit = text.charCodeAt(i);

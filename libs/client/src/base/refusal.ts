@@ -15,6 +15,7 @@ import {
   FINGERPRINT_BYTES,
   HoldfastError,
   IDEMPOTENCY_KEY_BYTES_MAX,
+  isMediaType,
   isOfInterval,
   isOfRange,
   isWrite,
@@ -90,7 +91,7 @@ export function validateOperation(operation: Operation): HoldfastError | undefin
       detail: 'limit, limitBytes and maxStalenessMs are integers from 0 to 2^32-1',
     });
   }
-  return jsonRefusal(operation);
+  return valueRefusal(operation);
 }
 
 const SPACE = 0x20;
@@ -113,25 +114,25 @@ export const checkedValues: WeakSet<Uint8Array> = new WeakSet<Uint8Array>();
  * @internal
  */
 export function checkedStep<S extends RequestedStep>(step: S): S {
-  const refusal = jsonRefusal(step);
+  const refusal = valueRefusal(step);
   if (refusal !== undefined) throw refusal;
   if (step.value !== undefined) checkedValues.add(step.value);
   return step;
 }
 
-/** Every value that queries and indexes take for JSON must be readable for them. */
-function jsonRefusal({
+/** A gateway must be able to return the type, and queries and indexes must be able to read what they take for JSON. */
+function valueRefusal({
   kind,
   contentType,
   value = EMPTY_BYTES,
 }: Operation | RequestedStep): HoldfastError | undefined {
   if (!writesValue(kind) || contentType === undefined) return undefined;
-  // HTTP trims the value of a header field, so such a type could not be stored or returned through a gateway.
-  if (contentType[0] === SPACE || contentType.at(-1) === SPACE)
+  const type = keyText(contentType);
+  if (type !== '' && !isMediaType(type))
     return new HoldfastError('HF_BAD_REQUEST', {
-      detail: 'a content type must not begin or end with a space',
+      detail: 'a content type must be a media type such as text/plain, without surrounding white space',
     });
-  if (!isJsonType(keyText(contentType))) return undefined;
+  if (!isJsonType(type)) return undefined;
   const problem = findJsonProblem(value);
   if (problem === undefined) return undefined;
   return new HoldfastError('HF_BAD_REQUEST', { detail: `the value is not valid JSON: ${problem}` });
@@ -183,7 +184,7 @@ function transactionRefusal(transaction: TransactionRequest): HoldfastError | un
     }
     const problem = findLeaseProblem(step);
     if (problem !== undefined) return new HoldfastError('HF_BAD_REQUEST', { detail: problem });
-    const refusal = value !== undefined && checkedValues.has(value) ? undefined : jsonRefusal(step);
+    const refusal = value !== undefined && checkedValues.has(value) ? undefined : valueRefusal(step);
     if (refusal !== undefined) return refusal;
   }
   return undefined;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { inCluster } from '../../testing/coordination-cluster.ts';
 
-it('a replica applies a split in its log before a snapshot replaces it', () =>
+it('a replica applies a split in its log before a snapshot replaces it, however many splits have followed', () =>
   inCluster(
     async (db, world) => {
       const { cluster } = world;
@@ -20,10 +20,12 @@ it('a replica applies a split in its log before a snapshot replaces it', () =>
       await until(() => cluster.servers.some((server) => findNew(server) !== undefined));
       // The follower has the entry, and the message that commits it is lost.
       const leader = cluster.servers.find((server) => findNew(server) !== undefined)!;
-      const start = findNew(leader)!.descriptor.start.join();
+      const right = findNew(leader)!;
+      const start = right.descriptor.start.join();
       const left = listRanges(leader).find(({ descriptor }) => descriptor.end.join() === start)!;
+      const splitIndex = left.applied.index;
       const follower = cluster.servers.find(
-        (server) => server !== leader && server.node!.ranges.get(left.id)!.raft.stable >= left.applied.index,
+        (server) => server !== leader && server.node!.ranges.get(left.id)!.raft.stable >= splitIndex,
       )!;
       const hosts = cluster.servers.map(({ address }) => address.split(':')[0]);
       const host = follower.address.split(':')[0];
@@ -34,6 +36,7 @@ it('a replica applies a split in its log before a snapshot replaces it', () =>
       cluster.network.breakConnections((from, to) => from === host || to === host);
       await splitting;
       const own = follower.node!.ranges.get(left.id)!;
+      for (let i = 10; i > 0; i--) await db.cluster.split('default', `ww${10 + i}`);
 
       // The old leader would tell the follower how far its log matches, and so that the split is committed.
       const third = cluster.servers.find((server) => server !== leader && server !== follower)!;
@@ -46,8 +49,8 @@ it('a replica applies a split in its log before a snapshot replaces it', () =>
       await rows.set('w0', 'in the new term');
       expect(findNew(follower)).toBeUndefined();
       cluster.network.healAll();
-      await until(() => own.descriptor.end.join() === start);
-      expect(findNew(follower)).toBeDefined();
+      await until(() => own.applied.index >= splitIndex);
+      expect(findNew(follower)?.id).toBe(right.id);
     },
     { settings: { logKeepBytes: 0, logBytesMax: 4096 }, tree: { memtableBytes: 64 * 1024 } },
   ));

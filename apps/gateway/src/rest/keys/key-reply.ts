@@ -3,7 +3,7 @@ import type { Operation, OpResult } from '@holdfast/client';
 import { copyBytes, decodeInt64, EMPTY_BYTES, equalBytes } from '@holdfast/io';
 import { freeMemory } from '@holdfast/io-node';
 import { replyProblem } from '@holdfast/http';
-import { Consistency, findReturned, HoldfastError, isLeaderlessLevel } from '@holdfast/wire';
+import { Consistency, findReturned, HoldfastError, isLeaderlessLevel, isMediaType } from '@holdfast/wire';
 import type { FastifyReply } from 'fastify';
 import { concurrentJson, contextFields } from './concurrent-values.ts';
 import { entityTag, matchesEntityTag } from './entity-tag.ts';
@@ -13,8 +13,6 @@ import { returnedMembers } from '../values/patch.ts';
 import { replyWhole } from '../../core/whole-reply.ts';
 
 const DEFAULT_CONTENT_TYPE = 'application/octet-stream';
-/** Valid in a header field (RFC 9110, section 8.3.1). Other clients can store types with any bytes. */
-const MEDIA_TYPE = /^[\w!#$%&'*+.^`|~-]+\/[\w!#$%&'*+.^`|~-]+[\t ]*(?:;[\t\x20-\x7e\x80-\xff]*)?$/;
 /** The same spelling as the framework's. */
 const JSON_CONTENT_TYPE = 'application/json; charset=utf-8';
 /** The reader's cache can store a value, but must revalidate it for each use, which also checks the token. */
@@ -113,7 +111,7 @@ let lastType = { bytes: EMPTY_BYTES, text: DEFAULT_CONTENT_TYPE };
 function parseMediaType(contentType: Uint8Array): string {
   if (!equalBytes(contentType, lastType.bytes)) {
     const text = Buffer.from(contentType).toString('latin1');
-    lastType = { bytes: copyBytes(contentType), text: MEDIA_TYPE.test(text) ? text : DEFAULT_CONTENT_TYPE };
+    lastType = { bytes: copyBytes(contentType), text: isMediaType(text) ? text : DEFAULT_CONTENT_TYPE };
   }
   return lastType.text;
 }

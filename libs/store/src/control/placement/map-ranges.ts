@@ -14,7 +14,7 @@ export interface MapRange {
   readonly absorbed: number;
   /** Voters first, and dead nodes last. */
   readonly replicas: readonly NodeId[];
-  /** 0 when unknown. */
+  /** One of the replicas; 0 when unknown. */
   readonly leader: NodeId | 0;
 }
 
@@ -28,21 +28,29 @@ export function mapRanges(
   isDead: (node: NodeId) => boolean,
 ): readonly MapRange[] {
   // Clients try the nodes in this order.
-  const listed = (voters: readonly NodeId[], learners: readonly NodeId[]): readonly NodeId[] => {
+  const listNodes = (
+    voters: readonly NodeId[],
+    learners: readonly NodeId[],
+    leader: NodeId | 0,
+  ): Pick<MapRange, 'replicas' | 'leader'> => {
     const all = [...voters.toSorted((a, b) => a - b), ...learners].slice(0, REPLICAS_LISTED_MAX);
-    return [...all.filter((node) => !isDead(node)), ...all.filter(isDead)];
+    return {
+      replicas: [...all.filter((node) => !isDead(node)), ...all.filter(isDead)],
+      // A leader that has removed itself is still named in the record of that change.
+      leader: leader !== 0 && all.includes(leader) ? leader : 0,
+    };
   };
   const recorded = Array.from(
     records,
     ({ id, start, end, generation, leader, voters, learners }): MapRange => {
       const bounds = { start: fromHex(start), end: fromHex(end) };
-      return { id, ...bounds, generation, absorbed: 0, replicas: listed(voters, learners), leader };
+      return { id, ...bounds, generation, absorbed: 0, ...listNodes(voters, learners, leader) };
     },
   );
   const local = Array.from(replicas, ({ descriptor, leader }): MapRange => {
     const { id, start, end, generation, absorbed = 0, conf } = descriptor;
     const voters = new Set([...conf.voters, ...conf.votersOutgoing]);
-    return { id, start, end, generation, absorbed, replicas: listed([...voters], conf.learners), leader };
+    return { id, start, end, generation, absorbed, ...listNodes([...voters], conf.learners, leader) };
   });
   // A replica that waits for its first snapshot has no bounds yet.
   const known = [...pickNewest(recorded, local).values()].filter(({ generation }) => generation > 0);

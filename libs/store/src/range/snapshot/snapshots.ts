@@ -181,7 +181,7 @@ export class Snapshots implements Service {
   }
 
   /**
-   * Whether the log of the replica has a split that the snapshot shows to be committed. It must apply that first: the snapshot has only
+   * Whether the log of the replica may have a split that the snapshot shows to be committed. It must apply that first: the snapshot has only
    * the left half, and this node may be part of the majority that has the rows of the right one.
    */
   #commitsSplit(replica: Replica): boolean {
@@ -189,7 +189,7 @@ export class Snapshots implements Service {
     if (!applier.isIdle || descriptor.generation === 0) return false;
     const { splitEntries = [] } = this.#receiver.findHead(replica.id)?.descriptor ?? {};
     const hasSplit = splitEntries.some(
-      ({ index, term }) => index > applied.index && raft.learnCommit(index, term),
+      ({ index, term }) => index > applied.index && raft.learnCommittedPrefix(index, term) > applied.index,
     );
     if (hasSplit) this.#ranges.wake(replica);
     return hasSplit;

@@ -43,8 +43,8 @@ export interface DescriptorEffect {
 
 const NO_EFFECT: DescriptorEffect = {};
 
-/** Splits that a descriptor remembers. A lagging replica needs the first one that it has not applied. */
-const SPLIT_ENTRIES_MAX = 8;
+/** Terms with splits that a descriptor remembers. The last split of a term proves that the earlier ones are committed. */
+const SPLIT_TERMS_MAX = 8;
 
 /** @param isLocked transactions have locked keys of the range @param entry that of the command, if it is being applied */
 export function effectOf(
@@ -63,9 +63,9 @@ export function effectOf(
   if (refusal !== undefined) return { refusal };
   const marked: RangeDescriptor = after.indexes.length === 0 ? after : { ...after, hasIndexMarks: true };
   if (created === undefined || entry === undefined) return { descriptor: marked, created };
-  const splitEntries = [...(before.splitEntries ?? []), { index: entry.index, term: entry.term }].slice(
-    -SPLIT_ENTRIES_MAX,
-  );
+  const { index, term } = entry;
+  const earlier = (before.splitEntries ?? []).filter((split) => split.term < term);
+  const splitEntries = [...earlier, { index, term }].slice(-SPLIT_TERMS_MAX);
   return { descriptor: { ...marked, splitEntries }, created };
 }
 

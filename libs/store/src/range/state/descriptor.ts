@@ -63,7 +63,7 @@ export interface RangeDescriptor {
   readonly isMergeable?: true | undefined;
   /** Generations of ranges that it has taken over: so the sum over all ranges never decreases. */
   readonly absorbed?: number | undefined;
-  /** The entries of its latest splits, oldest first. They tell a replica that gets a snapshot which of its own entries are committed. */
+  /** The entry of the last split in each of its latest terms, oldest first. They tell a replica that gets a snapshot which of its own entries are committed. */
   readonly splitEntries?: readonly EntryId[] | undefined;
 }
 

@@ -8,7 +8,7 @@ import type { Dependencies } from './dependencies.ts';
 /** Routes with long responses; their number has a limit of its own. */
 const WATCH_ROUTE = /\/watch$/;
 /** The requests that renew or end a lease, a lock, a leadership or a delivery. */
-const UPKEEP_TARGET =
+const RENEWAL_TARGET =
   /^\/v1\/(?:leases|keyspaces\/[^/]+\/(?:locks|elections|queues))\/[^?]+:(?:renew|release|resign|extend|acknowledge)$/;
 
 /**
@@ -33,7 +33,7 @@ export function addAccessGate(
     admit(caller, request, reply) {
       request.exchange = exchanges.begin(caller, new FastifyResponseWriter(request, reply));
       request.caller = request.exchange.caller;
-      exchanges.admit(request.exchange, request.method === 'POST' && UPKEEP_TARGET.test(request.url));
+      exchanges.admit(request.exchange, request.method === 'POST' && RENEWAL_TARGET.test(request.url));
     },
   });
   fastify.addHook('onResponse', ({ exchange }, _reply, done) => {

@@ -51,6 +51,6 @@ it('admits a limited number of renewals despite a debt', () => {
   const budget = new Budget({ requestsPerSecond: 10 }, 0);
   budget.spendOperations(0, 1000);
   expect(() => budget.admit(0)).toThrow('HF_QUOTA_EXCEEDED');
-  for (let i = 0; i < 100; i++) budget.admitUpkeep(0);
-  expect(() => budget.admitUpkeep(0)).toThrow('HF_QUOTA_EXCEEDED');
+  for (let i = 0; i < 100; i++) budget.admitRenewal(0);
+  expect(() => budget.admitRenewal(0)).toThrow('HF_QUOTA_EXCEEDED');
 });

@@ -3,14 +3,14 @@ import type { Limits } from '../grants/principal.ts';
 import { TokenBucket } from './token-bucket.ts';
 
 /** The least rate of renewals and acknowledgements that a principal has beyond its limits. */
-const UPKEEP_PER_SECOND_MIN = 100;
+const RENEWALS_PER_SECOND_MIN = 100;
 
 /** The limits of a principal and its usage in this gateway. */
 export class Budget {
   readonly #requests: TokenBucket | undefined;
   readonly #bytes: TokenBucket | undefined;
   /** Only for requests that keep or end what was granted before, when the other buckets are empty. */
-  readonly #upkeep: TokenBucket;
+  readonly #renewals: TokenBucket;
   readonly #watchersMax: number;
   /** The header `RateLimit-Policy`, which never changes. */
   readonly policy: string;
@@ -19,7 +19,7 @@ export class Budget {
   constructor({ requestsPerSecond, bytesPerSecond, watchers }: Limits, nowMs: number) {
     this.#requests = requestsPerSecond === undefined ? undefined : new TokenBucket(requestsPerSecond, nowMs);
     this.#bytes = bytesPerSecond === undefined ? undefined : new TokenBucket(bytesPerSecond, nowMs);
-    this.#upkeep = new TokenBucket(Math.max(UPKEEP_PER_SECOND_MIN, requestsPerSecond ?? 0), nowMs);
+    this.#renewals = new TokenBucket(Math.max(RENEWALS_PER_SECOND_MIN, requestsPerSecond ?? 0), nowMs);
     this.#watchersMax = watchers ?? Number.POSITIVE_INFINITY;
     this.policy = [
       ...(this.#requests === undefined ? [] : [`"requests";q=${quota(this.#requests)};w=1`]),
@@ -53,9 +53,9 @@ export class Budget {
    * Like {@link admit}, for a request that renews or ends a lease, a lock or a delivery. A debt from other requests must not take
    * these away, so they have a reserve.
    */
-  admitUpkeep(nowMs: number): void {
-    if (this.#upkeep.waitMs(nowMs, 1) > 0) return this.admit(nowMs);
-    this.#upkeep.spend(nowMs, 1);
+  admitRenewal(nowMs: number): void {
+    if (this.#renewals.waitMs(nowMs, 1) > 0) return this.admit(nowMs);
+    this.#renewals.spend(nowMs, 1);
     if (this.#requests?.waitMs(nowMs, 1) === 0) this.#requests.spend(nowMs, 1);
   }
 

@@ -102,18 +102,18 @@ export class Locks {
     const earlier = isHopeful ? undefined : await this.#checkQueue(await reading, request, waitMs, call);
     const hasId = given.requestId !== undefined;
     let joined: Joined | undefined;
-    let upkeep: Upkeep | undefined;
+    let renewer: LeaseRenewer | undefined;
     const join = (own: Call): Promise<Joined> => this.#join(lock, request, given, (call = own));
     try {
       if (earlier !== undefined) joined = await this.#resume(lock, request, earlier.token, call);
       else if (request.mode !== 'exclusive' || waitMs === 0) joined = await join(call);
       else joined = await this.#turns.take(name, beganMs + waitMs - clock.monotonicMs(), call, join);
-      upkeep = new Upkeep(lock, joined, call);
+      renewer = new LeaseRenewer(lock, joined, call);
       const before = await afterChange('the request is in the queue of the lock', () => reading);
-      if (isHopeful) joined = upkeep.joined = await this.#correctJoin(lock, request, joined, before, call);
+      if (isHopeful) joined = renewer.joined = await this.#correctJoin(lock, request, joined, before, call);
       const wait = { untilMs: beganMs + waitMs, keepsPlace: hasId && waitMs > 0, id: request.id };
       await this.#awaitGrant(lock, joined.token, inferQueue(before, request, joined), wait, call);
-      const { token, lease } = await upkeep.refresh();
+      const { token, lease } = await renewer.refresh();
       return { token, validForMs: lease && Math.floor(lease.renewedMs - beganMs + lease.ttlMs) };
     } catch (error) {
       if (request.lease !== undefined && hasCode(error, 'HF_LOCK_NOT_HELD'))
@@ -126,7 +126,7 @@ export class Locks {
         );
       throw error;
     } finally {
-      upkeep?.stop();
+      renewer?.stop();
     }
   }
 
@@ -323,7 +323,7 @@ export class Locks {
 }
 
 /** Renews the own lease of a request after each third of its term, whatever else the request is waiting for. */
-class Upkeep {
+class LeaseRenewer {
   joined: Joined;
   readonly #lock: Place;
   readonly #call: Call;

@@ -16,7 +16,7 @@ import { isPlainJson } from '@holdfast/json';
  */
 const FLAG_EXPIRY = 1;
 const FLAG_LEASE = 4;
-export const FLAG_PLAIN_JSON = 8;
+const FLAG_PLAIN_JSON = 8;
 const JSON_TYPE = utf8('application/json');
 /** Only in decisions that are not written yet: see `planned-write.ts`. */
 export const FLAG_KEY_AWAITS_REVISION = 2;

@@ -60,17 +60,17 @@ export class Exchanges {
    * Counts the request of an exchange. The response gets the rest of the budget as `RateLimit` and `RateLimit-Policy`
    * (draft-ietf-httpapi-ratelimit-headers-10).
    *
-   * @param isUpkeep see `Budget.admitUpkeep`
+   * @param isRenewal see `Budget.admitRenewal`
    * @throws HoldfastError HF_QUOTA_EXCEEDED beyond the limits of the caller.
    */
-  admit({ caller, responseWriter }: RequestContext, isUpkeep = false): void {
+  admit({ caller, responseWriter }: RequestContext, isRenewal = false): void {
     if (this.#accounts === undefined) return;
     caller.countIn(this.#accounts);
     const { budget, usage } = caller;
     if (budget === undefined) return;
     const nowMs = this.#accounts.monotonicMs();
     try {
-      if (isUpkeep) budget.admitUpkeep(nowMs);
+      if (isRenewal) budget.admitRenewal(nowMs);
       else budget.admit(nowMs);
     } catch (error) {
       if (usage !== undefined) usage.limited++;

@@ -6,6 +6,7 @@ import { BACKUP_LOG_METRICS } from '../../apps/admin/src/backups/backup-log.ts';
 import { BACKUP_METRICS } from '../../apps/admin/src/backups/backup-metrics.ts';
 import { JOB_METRICS } from '../../apps/admin/src/jobs/job-metrics.ts';
 import { ENCRYPTION_METRICS } from '../../apps/data-node/src/metrics/encryption-metrics.ts';
+import { PRODUCER_METRICS } from '../../apps/data-node/src/metrics/producer-metrics.ts';
 import { ENGINE_METRICS } from '../../apps/data-node/src/metrics/engine-metrics.ts';
 import { LEADERLESS_METRICS } from '../../apps/data-node/src/metrics/leaderless-metrics.ts';
 import { NODE_METRICS } from '../../apps/data-node/src/metrics/node-metrics.ts';
@@ -45,6 +46,7 @@ export const METRIC_SECTIONS: readonly Section[] = [
   { title: 'Leaderless keyspaces', processes: 'data node', metrics: LEADERLESS_METRICS },
   { title: 'Storage engine', processes: 'data node', metrics: ENGINE_METRICS },
   { title: 'Encryption at rest', processes: 'data node', metrics: ENCRYPTION_METRICS },
+  { title: 'Producers', processes: 'data node', metrics: PRODUCER_METRICS },
   { title: 'Jobs', processes: 'admin', metrics: JOB_METRICS },
   { title: 'Backups', processes: 'admin', metrics: [...BACKUP_METRICS, ...BACKUP_LOG_METRICS] },
   { title: 'Traces', processes: 'gateway, data node', metrics: TRACE_METRICS },

@@ -41,10 +41,10 @@ import { type Seal, sealWith } from './node-activity.ts';
 import { type Protections, VERSION } from './node-report.ts';
 import { encryptionMetrics } from './metrics/encryption-metrics.ts';
 import { NodeCounts } from './metrics/node-counts.ts';
+import { MetaDuties } from './meta-duties.ts';
 import { NodeMetrics } from './metrics/node-metrics.ts';
 import { Readiness } from './readiness/readiness.ts';
 import type { Refusal } from './readiness/reason-not-ready.ts';
-import { reapLeases } from './reap-leases.ts';
 import { RepeatedEvents } from './repeated-events.ts';
 import { type Settings, settingsSchema } from './settings.ts';
 import { bothObservers, FlightRecorder } from './tracing/flight-recorder.ts';
@@ -160,12 +160,14 @@ export async function startDataNode(settings: Settings, log: Logger, fatal: Fata
     };
     return { security, encryption: encryption?.status };
   };
+  const duties = new MetaDuties(settings, clock, log);
   const app = await NestFactory.create<NestFastifyApplication>(
     DataNodeModule.of(
       transport.node,
       readiness,
       [
         new NodeMetrics(transport.node, counts),
+        duties,
         encryptionMetrics(encryption),
         tlsFiles,
         ...(spans ? [spans] : []),
@@ -190,7 +192,7 @@ export async function startDataNode(settings: Settings, log: Logger, fatal: Fata
     'serving',
   );
   readiness.watch();
-  const reaper = reapLeases(settings, transport.node, clock, log);
+  duties.start(transport.node);
   const stopping = new AbortController();
   if (join && settings.seeds !== undefined) {
     void joinCluster(settings, settings.seeds, { id: self, address }, transport.node, log, stopping.signal);
@@ -199,7 +201,7 @@ export async function startDataNode(settings: Settings, log: Logger, fatal: Fata
     node: transport.node,
     async stop() {
       stopping.abort();
-      reaper.close();
+      duties.close();
       metricsTokens.close();
       readiness.close();
       tlsFiles.close();

@@ -33,6 +33,7 @@ export {
   type KeyspaceRecord,
   keyspaceRecordKey,
   LEASES_KEYSPACE,
+  PRODUCERS_KEYSPACE,
   restoreLeaseKey,
   KEYSPACES_MAX,
   RETENTION_MS_MAX,

@@ -119,6 +119,8 @@ export function isKeyspaceName(name: string): boolean {
 
 /** The internal keyspace with all leases. */
 export const LEASES_KEYSPACE = '_leases';
+/** The internal keyspace that lists the producers of all keyspaces, such as schedules. */
+export const PRODUCERS_KEYSPACE = '_producers';
 
 /**
  * The name of the internal keyspace with the locks, queues and rate limits of a keyspace. It stays the same when a restore

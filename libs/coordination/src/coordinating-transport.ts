@@ -1,6 +1,5 @@
 import { asError } from '@holdfast/io';
 import {
-  type AbortSignalLike,
   ForwardingTransport,
   type Operation,
   type OpSink,
@@ -10,6 +9,7 @@ import {
 import { HoldfastError } from '@holdfast/wire';
 import { isCoordinated } from './coordinated-write.ts';
 import type { Coordinator } from './coordinator.ts';
+import { Abort } from './rows/abort.ts';
 
 /** Passes writes with leases, fences or messages to a {@link Coordinator}, and all other operations to the nodes. */
 export class CoordinatingTransport extends ForwardingTransport {
@@ -48,22 +48,6 @@ export class CoordinatingTransport extends ForwardingTransport {
 }
 
 /** The ticket of a write, and the signal of its operations. */
-class CoordinatedWrite implements Ticket, AbortSignalLike {
+class CoordinatedWrite extends Abort implements Ticket {
   readonly serial = 0;
-  readonly #listeners = new Set<() => void>();
-  aborted = false;
-  reason: unknown;
-
-  abort(reason: unknown): void {
-    [this.aborted, this.reason] = [true, reason];
-    for (const listener of this.#listeners) listener();
-  }
-
-  addEventListener(_type: 'abort', listener: () => void): void {
-    this.#listeners.add(listener);
-  }
-
-  removeEventListener(_type: 'abort', listener: () => void): void {
-    this.#listeners.delete(listener);
-  }
 }

@@ -18,6 +18,8 @@ import type {
 import { Leases } from './leases/leases.ts';
 import { MESSAGES_MAX } from './limits.ts';
 import { Locks } from './locks/locks.ts';
+import type { ProducerSource } from './producers/producer-run.ts';
+import { ProducerRunner, type RunnerParts } from './producers/producer-runner.ts';
 import { Queues } from './queues/queues.ts';
 import { RateLimits } from './rate-limits.ts';
 import { Call } from './rows/call.ts';
@@ -29,6 +31,8 @@ type Result<Method extends keyof Coordination> = ReturnType<Coordination[Method]
 export class Coordinator implements Coordination {
   readonly #transport: Transport;
   readonly #kernels: Kernels;
+  readonly #keyspaces: InternalKeyspaces;
+  readonly #random: Random;
   readonly #directory: Directory;
   readonly #leases: Leases;
   readonly #locks: Locks;
@@ -44,6 +48,8 @@ export class Coordinator implements Coordination {
   ) {
     this.#transport = transport;
     this.#kernels = kernels;
+    this.#keyspaces = keyspaces;
+    this.#random = random;
     this.#directory = new Directory(keyspaces);
     this.#leases = new Leases(this.#directory);
     this.#locks = new Locks(this.#directory, this.#leases, random);
@@ -186,6 +192,18 @@ export class Coordinator implements Coordination {
       { deadlineMs, tenant, leaseTenant, repeatedSince, signal },
       (call) => executeCoordinated(operation, parts, call),
     );
+  }
+
+  /** Runs the producers of the whole cluster until the result is closed. */
+  runProducers(sources: readonly ProducerSource[], failed?: RunnerParts['failed']): ProducerRunner {
+    return new ProducerRunner({
+      transport: this.#transport,
+      keyspaces: this.#keyspaces,
+      queues: this.#queues,
+      random: this.#random,
+      sources,
+      failed,
+    });
   }
 
   /** Ends the requests that wait. */

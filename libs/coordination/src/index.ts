@@ -35,7 +35,7 @@ export type {
 export { Coordinator } from './coordinator.ts';
 export { fromJsonForm, type FromJsonForm, JSON_TEXT_MEMBERS, toJsonForm } from './json-form.ts';
 export { type LeaseReaper, startLeaseReaper } from './leases/lease-reaper.ts';
-export { reapWhile } from './leases/reaper-duty.ts';
+export { type Duty, runWhile } from './duty.ts';
 export {
   ATTEMPTS_MAX,
   BACKOFF_MS_MAX,
@@ -57,6 +57,8 @@ export {
   WAIT_MS_MAX,
 } from './limits.ts';
 export { listNames, type NamesPage, type NamesRequest } from './list-names.ts';
+export type { ProducerId } from './producers/producer-rows.ts';
+export type { ProducerRunner, ProducerStatus } from './producers/producer-runner.ts';
 export { formatMessageId, parseMessageId } from './queues/message.ts';
 export { readName } from './rows/keys.ts';
 export { wait } from './rows/wait.ts';

@@ -195,7 +195,7 @@ const blockingScan = [options({ ...SCAN, signal: unsupported })];
 const SURFACES: Readonly<Record<string, Surface>> = {
   client: {
     visit: (db, work) => work(db),
-    others: ['close', 'reapLeases', 'internalKeyspace'],
+    others: ['close', 'reapLeases', 'runProducers', 'internalKeyspace'],
     methods: (db) => ({
       ...(db instanceof DirectClient && {
         parts: [nameOrId],

@@ -8,6 +8,7 @@ import {
   KEYSPACE_COUNTER_KEY,
   type KeyspaceRecord,
   LEASES_KEYSPACE,
+  PRODUCERS_KEYSPACE,
   SYSTEM_KEYSPACE_ID,
 } from '@holdfast/catalog';
 import type { AbortSignalLike } from '@holdfast/client';
@@ -74,7 +75,7 @@ export async function systemRowsAt(
   await rowsAt(source, chain, SYSTEM_KEYSPACE_ID, revision, use, signal);
   const visible = [...records.values()].flatMap((record) => filterVisible(record, records));
   // The deletion of a keyspace reaches its companion a moment later.
-  const owned = new Set([LEASES_KEYSPACE, ...visible.map(companionName)]);
+  const owned = new Set([LEASES_KEYSPACE, PRODUCERS_KEYSPACE, ...visible.map(companionName)]);
   const keyspaces = visible.filter(({ name }) => !isInternalKeyspace(name) || owned.has(name));
   const ids = new Set(keyspaces.map(({ id }) => id));
   return {

@@ -15,7 +15,13 @@ import {
   RecordedCalls,
   Replicas,
 } from '@holdfast/control';
-import { type LeaseReaper, startLeaseReaper } from '@holdfast/coordination';
+import {
+  type Coordinator,
+  type LeaseReaper,
+  type ProducerId,
+  type ProducerRunner,
+  startLeaseReaper,
+} from '@holdfast/coordination';
 import { EMPTY_BYTES, type KeyInterval, type KeyspaceId, pureKernels } from '@holdfast/io';
 import { QueryCoordinator } from '@holdfast/query';
 import type {
@@ -61,6 +67,7 @@ export class DirectClient extends Client {
   /** The replicas of rows, one by one. */
   readonly replicas: Replicas;
   readonly #transport: Transport;
+  readonly #coordinator: Coordinator;
   readonly #keyspaceAdmin: KeyspaceAdmin;
   readonly #recordedCalls: RecordedCalls;
   readonly #isProxy: boolean;
@@ -87,6 +94,7 @@ export class DirectClient extends Client {
     });
     this.replicas = checked(new Replicas(transport), REPLICAS);
     this.#transport = transport;
+    this.#coordinator = coordinator;
     this.#keyspaceAdmin = keyspaceAdmin;
     this.#recordedCalls = recordedCalls;
     this.#isProxy = options.proxy === true;
@@ -105,6 +113,11 @@ export class DirectClient extends Client {
   /** For the process that ends expired leases, which is the leader of `meta`. Close the result before this client. @internal */
   reapLeases(failed?: (error: Error) => void): LeaseReaper {
     return startLeaseReaper(this.#transport, failed);
+  }
+
+  /** As {@link reapLeases}, for schedules and the other producers. @internal */
+  runProducers(failed?: (error: Error, producer?: ProducerId) => void): ProducerRunner {
+    return this.#coordinator.runProducers([], failed);
   }
 
   /** For test clusters: like {@link keyspace}, for the rows of leases, locks and queues. @internal */

@@ -18,6 +18,7 @@ import {
   keyspaceRecordKey,
   KEYSPACES_MAX,
   LEASES_KEYSPACE,
+  PRODUCERS_KEYSPACE,
   MEMBERSHIP_KEY,
   placeKeyspace,
   type Replication,
@@ -82,6 +83,17 @@ export class KeyspaceAdmin implements DirectKeyspaces {
     throw new HoldfastError('HF_CONFLICT');
   }
 
+  /** As {@link openLeases}, for the registry of producers. */
+  async openProducers(options: CallOptions): Promise<string> {
+    if (await this.#open(PRODUCERS_KEYSPACE, undefined, options)) return PRODUCERS_KEYSPACE;
+    throw new HoldfastError('HF_CONFLICT');
+  }
+
+  /** Whether an internal keyspace exists, and its deletion has not begun. */
+  async isActive(name: string, options: CallOptions): Promise<boolean> {
+    return (await this.#readInternal(name, options))?.record.state === 'active';
+  }
+
   /**
    * Returns the name of the companion of a keyspace, and creates it if needed. The companion is the internal keyspace with its
    * locks, queues and rate limits, and is deleted with it. The deadline applies to each step.
@@ -114,7 +126,7 @@ export class KeyspaceAdmin implements DirectKeyspaces {
     const id = (await this.#records.count(KEYSPACE_COUNTER_KEY, options)) + 1;
     const record: KeyspaceRecord = { id, name, state: 'active', ...checkedSettings({}), replication: 'raft' };
     if ((await this.#write(name, 0, [putStep(record)], options, owner)) !== undefined) return true;
-    return (await this.#readInternal(name, options))?.record.state === 'active';
+    return this.isActive(name, options);
   }
 
   /** Creates a keyspace that a restore or a drill fills. @param name one for which `isStagingKeyspace` is true */

@@ -30,6 +30,8 @@ export interface Rows<T> {
 export interface ScanLimits {
   /** Only rows after this key. */
   readonly after?: string | undefined;
+  /** Only rows before this key. Default: the end of the keys that continue the prefix with ASCII. */
+  readonly before?: string | undefined;
   readonly rowsMax?: number | undefined;
   /** Of the values. The last row can exceed it, and no further page is read for less than half of it. */
   readonly bytesMax?: number | undefined;
@@ -93,7 +95,7 @@ export class Call {
       rowsMax = Number.POSITIVE_INFINITY,
       bytesMax = Number.POSITIVE_INFINITY,
     } = limits;
-    const endKey = utf8(endOfPrefix(prefix));
+    const endKey = utf8(limits.before ?? endOfPrefix(prefix));
     const rows: Row<T>[] = [];
     let key = utf8(after === undefined ? prefix : `${after}\0`);
     let bytes = 0;

@@ -6,6 +6,8 @@ import { type Call } from './call.ts';
 /** The part of `KeyspaceAdmin` that knows the internal keyspaces. */
 export interface InternalKeyspaces {
   openLeases(options: CallOptions): Promise<string>;
+  openProducers(options: CallOptions): Promise<string>;
+  isActive(name: string, options: CallOptions): Promise<boolean>;
   openCompanion(name: string, grantedId: number | undefined, options: CallOptions): Promise<string>;
   findById(id: KeyspaceId, options: CallOptions): Promise<{ readonly name: string } | undefined>;
 }
@@ -29,6 +31,11 @@ export class Directory {
   /** Creates the keyspace of the leases, unless it is known to exist. */
   async openLeases(call: Call): Promise<void> {
     await this.#cached('leases', () => this.#keyspaces.openLeases(call.remaining));
+  }
+
+  /** Creates the keyspace of the registry of producers, unless it is known to exist. */
+  async openProducers(call: Call): Promise<void> {
+    await this.#cached('producers', () => this.#keyspaces.openProducers(call.remaining));
   }
 
   /** @throws HoldfastError `HF_KEYSPACE_NOT_FOUND`, also for a retry whose keyspace has been replaced: see `Operation.repeatedSince` */
@@ -60,7 +67,11 @@ export class Directory {
       return await request();
     } catch (error) {
       if (!hasCode(error, 'HF_KEYSPACE_NOT_FOUND')) throw error;
-      const entries = ['leases', ...keyspaces.map((keyspace) => `companion ${typeof keyspace} ${keyspace}`)];
+      const entries = [
+        'leases',
+        'producers',
+        ...keyspaces.map((keyspace) => `companion ${typeof keyspace} ${keyspace}`),
+      ];
       const wasCached = entries.filter((entry) => this.#names.delete(entry)).length > 0;
       if (!wasCached || error.outcome !== 'not_applied') throw error;
       return request();

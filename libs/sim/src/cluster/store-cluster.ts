@@ -1,6 +1,6 @@
 import type { Membership } from '@holdfast/catalog';
 import { DirectClient } from '@holdfast/client/direct';
-import { reapWhile } from '@holdfast/coordination';
+import { runWhile } from '@holdfast/coordination';
 import type { ClientObserver } from '@holdfast/client';
 import {
   AssertionError,
@@ -296,7 +296,7 @@ export class StoreCluster implements DamagedCluster {
       .then((node) => {
         server.node = node;
         server.rottenHardState = false;
-        reapLeases(node, environment);
+        startDuties(node, environment);
         return node.listen();
       })
       .catch((error: unknown) => this.#ended(server, process, error));
@@ -449,19 +449,18 @@ function describe(error: unknown): string {
 }
 
 /** As the process of a data node does. The timers end with the process. */
-function reapLeases(node: Node, environment: Environment): void {
-  reapWhile(
+function startDuties(node: Node, environment: Environment): void {
+  const connect = () => new DirectClient({ ...environment, seeds: [node.address], clusterId: CLUSTER_ID });
+  runWhile(
     environment.clock,
     () => node.reapsLeases,
-    () => {
-      const client = new DirectClient({ ...environment, seeds: [node.address], clusterId: CLUSTER_ID });
-      const reaper = client.reapLeases();
-      return {
-        close() {
-          reaper.close();
-          void client.close();
-        },
-      };
-    },
+    connect,
+    (client) => client.reapLeases(),
+  );
+  runWhile(
+    environment.clock,
+    () => node.runsProducers,
+    connect,
+    (client) => client.runProducers(),
   );
 }

@@ -1,4 +1,4 @@
-import { LEASES_KEYSPACE } from '@holdfast/catalog';
+import { LEASES_KEYSPACE, PRODUCERS_KEYSPACE } from '@holdfast/catalog';
 import {
   type Address,
   asError,
@@ -463,6 +463,11 @@ export class Node {
   /** Whether the process of this node has to end expired leases: it leads `meta`, and the cluster has had a lease. */
   get reapsLeases(): boolean {
     return this.ranges.get(META_RANGE)?.isLeader === true && this.#catalog.hasKeyspace(LEASES_KEYSPACE);
+  }
+
+  /** As {@link reapsLeases}, for running producers such as schedules. */
+  get runsProducers(): boolean {
+    return this.ranges.get(META_RANGE)?.isLeader === true && this.#catalog.hasKeyspace(PRODUCERS_KEYSPACE);
   }
 
   /** Rotates the tokens of {@link NodeOptions}. Neither list may be empty. Open connections stay. */

@@ -92,8 +92,10 @@ export class JoinRun {
     const query = await this.#query(0, []);
     let position: ResultPosition | undefined = { revision: this.#scope.revision, given: 0, after };
     // What has been read but not joined is read again by the next request. Only a sort is worth that, which reads all rows per page.
-    const rowsMax = isInKeyOrder(query.plan) ? PAGE_ROWS_MAX : STREAMED_ROWS_MAX;
-    for (let rows = firstRows; position !== undefined; rows *= PAGE_GROWTH) {
+    // A cursor points at the last row that was joined, which may have further matches.
+    const repeated = after === undefined ? 0 : 1;
+    const rowsMax = isInKeyOrder(query.plan) ? PAGE_ROWS_MAX + repeated : STREAMED_ROWS_MAX;
+    for (let rows = firstRows + repeated; position !== undefined; rows *= PAGE_GROWTH) {
       const from: ResultPosition = position;
       const read = (endsAtMs?: number): Promise<SelectPage> =>
         this.#read(0, query, from, Math.min(rows, rowsMax), endsAtMs);

@@ -76,9 +76,14 @@ async function* gatherRows(
   after: Uint8Array | undefined,
   rowsMax: number,
 ): AsyncGenerator<ResultRow, void, undefined> {
-  const feeds = places.map((place) => new Feed(place, after, rowsMax));
+  const wanted = { rows: rowsMax };
+  const feeds = places.map((place) => new Feed(place, after, wanted));
   if (plan.orderBy.length === 0) {
-    yield* follow(feeds);
+    // With a selective filter, every row that a later page returns in vain has cost many reads.
+    for await (const row of follow(feeds)) {
+      wanted.rows--;
+      yield row;
+    }
     return;
   }
   yield* merge(await openAll(feeds), rowsMax, plan.offset > 0 && after === undefined);
@@ -152,11 +157,16 @@ async function* merge(
   }
 }
 
+/** The number of rows that the result can still take from any place. */
+interface Wanted {
+  readonly rows: number;
+}
+
 /** The rows of one place, page by page. */
 class Feed {
   readonly #place: Place;
   readonly #after: Uint8Array | undefined;
-  readonly #rowsMax: number;
+  readonly #wanted: Wanted;
   readonly #resume: ResumePoint | undefined;
   /** The keys that the place has given up, in key order. */
   readonly remainders: Feed[] = [];
@@ -165,11 +175,11 @@ class Feed {
   /** Entries and rows that the place has read. */
   reads = 0;
 
-  constructor(place: Place, after: Uint8Array | undefined, rowsMax: number, resume?: ResumePoint) {
+  constructor(place: Place, after: Uint8Array | undefined, wanted: Wanted, resume?: ResumePoint) {
     this.#place = place;
     this.#resume = resume;
     this.#after = after;
-    this.#rowsMax = rowsMax;
+    this.#wanted = wanted;
   }
 
   get isSorted(): boolean {
@@ -183,17 +193,17 @@ class Feed {
 
   async open(): Promise<void> {
     const resume = this.#page?.resume ?? this.#resume;
-    this.#page = await this.#place.page({ after: this.#after, resume, rowsMax: this.#rowsMax });
+    this.#page = await this.#place.page({ after: this.#after, resume, rowsMax: this.#wanted.rows });
     const { remainder } = this.#page;
     if (remainder !== undefined)
-      this.remainders.unshift(new Feed(remainder, this.#after, this.#rowsMax, resume));
+      this.remainders.unshift(new Feed(remainder, this.#after, this.#wanted, resume));
     this.#next = 0;
     const { entries = 0, rows = 0 } = this.#page.cost ?? {};
     this.reads += entries + rows;
   }
 
   prepare(): void {
-    const rowsMax = Math.min(this.#rowsMax, PREPARED_ROWS_MAX);
+    const rowsMax = Math.min(this.#wanted.rows, PREPARED_ROWS_MAX);
     this.#place.prepare?.({ after: this.#after, resume: undefined, rowsMax });
   }
 

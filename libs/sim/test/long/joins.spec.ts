@@ -1,4 +1,4 @@
-import { json } from '@holdfast/client';
+import { json, type StatementPage } from '@holdfast/client';
 import type { DirectClient } from '@holdfast/client/direct';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
@@ -34,6 +34,25 @@ it('a join is refused until its index exists, and then reads about as many rows 
   expect(await all(text)).toHaveLength(50);
   const plan = await calm.within(client.query(`EXPLAIN ANALYZE ${text}`).plan());
   expect(plan?.from?.[1]).toMatchObject({ step: 'lookup', actual: { given: 50, rows: 50 } });
+});
+
+it('the pages of a filter and of its join read the filtered keyspace about once', async () => {
+  await fill('visits', 6000, (i) => ({ user: keyOf(i % 10), day: i % 20, note: 'x' }));
+  await calm.within(client.cluster.split('visits', keyOf(1990)));
+  const countReads = async (text: string): Promise<number> => {
+    let [reads, cursor]: [number, string | undefined] = [0, undefined];
+    do {
+      const page: StatementPage = await calm.within(
+        client.statements.page({ text, parameters: [], rowsMax: 101, cursor }),
+      );
+      reads += page.reads ?? 0;
+      ({ cursor } = page);
+    } while (cursor !== undefined);
+    return reads / 6000;
+  };
+  expect(await countReads('SELECT note FROM visits WHERE day = 7')).toBeLessThan(1.15);
+  const join = 'SELECT u.name FROM visits v JOIN users u ON u.key = v.user WHERE v.day = 7';
+  expect(await countReads(join)).toBeLessThan(1.5);
 });
 
 it('a join can be retried while its index is being built, unless it reads an earlier revision', async () => {

@@ -484,6 +484,10 @@ spec:
               value: "/etc/holdfast/tls/tls.crt"
             - name: HOLDFAST_TLS_KEY_FILE
               value: "/etc/holdfast/tls/tls.key"
+            - name: HOLDFAST_WEBHOOK_ALLOW
+              value: "*"
+            - name: HOLDFAST_WEBHOOK_DELIVERY
+              value: "true"
             - name: NODE_OPTIONS
               value: "--max-old-space-size=307"
           startupProbe:

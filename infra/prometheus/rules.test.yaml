@@ -431,6 +431,34 @@ tests:
             exp_annotations:
               summary: 'A job of the kind backup has failed.'
               runbook_url: docs/operations/runbooks/jobs-failing.md
+  # A webhook that stops accepting requests, and one with a few failures.
+  - interval: 1m
+    input_series:
+      - {
+          series: 'holdfast_webhook_requests_total{keyspace="shop", queue="a", outcome="delivered"}',
+          values: '9x30',
+        }
+      - {
+          series: 'holdfast_webhook_requests_total{keyspace="shop", queue="a", outcome="failed"}',
+          values: '0+5x30',
+        }
+      - {
+          series: 'holdfast_webhook_requests_total{keyspace="shop", queue="b", outcome="delivered"}',
+          values: '0+50x30',
+        }
+      - {
+          series: 'holdfast_webhook_requests_total{keyspace="shop", queue="b", outcome="failed"}',
+          values: '0+5x30',
+        }
+    alert_rule_test:
+      - { eval_time: 5m, alertname: HoldfastWebhookFailing }
+      - eval_time: 20m
+        alertname: HoldfastWebhookFailing
+        exp_alerts:
+          - exp_labels: { keyspace: shop, queue: a, severity: warning }
+            exp_annotations:
+              summary: 'Most requests to the webhook of the queue a in shop fail.'
+              runbook_url: docs/operations/runbooks/webhook-failing.md
   # A lock that no decision ends.
   - interval: 1m
     input_series:

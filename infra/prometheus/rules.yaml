@@ -246,6 +246,16 @@ groups:
         annotations:
           summary: A job of the kind {{ $labels.kind }} has failed.
           runbook_url: docs/operations/runbooks/jobs-failing.md
+      - alert: HoldfastWebhookFailing
+        # The window is longer than the pauses between the early retries of a single message.
+        expr: |
+          sum by (cluster, keyspace, queue) (rate(holdfast_webhook_requests_total{outcome!="delivered"}[15m]))
+            > sum by (cluster, keyspace, queue) (rate(holdfast_webhook_requests_total{outcome="delivered"}[15m]))
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Most requests to the webhook of the queue {{ $labels.queue }} in {{ $labels.keyspace }} fail.
+          runbook_url: docs/operations/runbooks/webhook-failing.md
       - alert: HoldfastUnexpectedExceptions
         expr: |
           sum by (cluster, instance) (increase(holdfast_node_exceptions_total[10m])) > 0

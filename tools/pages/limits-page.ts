@@ -16,6 +16,7 @@ const SECTIONS: readonly (readonly [title: string, files: RegExp])[] = [
   ['Queries', /^(libs\/(query|client\/src\/query)|apps\/gateway\/src\/statements)\//],
   ['Keyspaces and indexes', /^libs\/(catalog|index|store\/src\/(indexes|unique))\//],
   ['Leases, locks, queues and rate limits', /^libs\/coordination\//],
+  ['Webhooks', /^apps\/gateway\/src\/core\/webhooks\//],
   ['Leaderless keyspaces', /^libs\/(leaderless|store\/src\/serve\/leaderless)\//],
   ['HTTP', /^(apps\/gateway|libs\/(http|service))\//],
   ['Tokens', /^libs\/access\//],

@@ -13,6 +13,7 @@ import { NODE_METRICS } from '../../apps/data-node/src/metrics/node-metrics.ts';
 import { RAFT_METRICS, RANGE_METRICS } from '../../apps/data-node/src/metrics/raft-metrics.ts';
 import { FAULT_METRICS } from '../../apps/gateway/src/core/faults.ts';
 import { QUEUE_METRICS } from '../../apps/gateway/src/core/queue-metrics.ts';
+import { WEBHOOK_METRICS } from '../../apps/gateway/src/core/webhooks/webhooks.ts';
 
 const HEAD = `# Metrics
 
@@ -39,6 +40,7 @@ export const METRIC_SECTIONS: readonly Section[] = [
   { title: 'Tenants', processes: 'gateway', metrics: TENANT_METRICS },
   { title: 'Audit log', processes: 'gateway, admin', metrics: AUDIT_METRICS },
   { title: 'Queues', processes: 'gateway', metrics: QUEUE_METRICS },
+  { title: 'Webhooks', processes: 'gateway', metrics: WEBHOOK_METRICS },
   { title: 'Client library', processes: 'gateway, admin', metrics: CLIENT_METRICS },
   { title: 'Node', processes: 'data node', metrics: NODE_METRICS },
   { title: 'Raft and log', processes: 'data node', metrics: RAFT_METRICS },

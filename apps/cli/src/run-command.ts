@@ -12,7 +12,7 @@ const READS = new Set(
   ),
 );
 /** Changes that are of no use without their output: the secret of a key, and the receipts of messages. */
-const OUTPUT_NEEDED = new Set(['api-key create', 'queue receive']);
+const OUTPUT_NEEDED = new Set(['api-key create', 'queue receive', 'webhook set', 'webhook rotate']);
 
 /**
  * Runs one command and reports its error, if any. Address and token come from `process.env`.

@@ -22,7 +22,7 @@ export interface Handler {
 /**
  * Creates a gateway that is called instead of listening. It connects to the nodes immediately and keeps the connections
  * between calls, so create it once per process, outside of the function. It has no state: any number of instances can
- * run in parallel and end at any time.
+ * run in parallel and end at any time. It delivers no webhooks, because a platform can freeze it between calls.
  *
  * @param environment settings as variables, `HOLDFAST_SEEDS` and so on.
  * @throws SettingsError with all problems.
@@ -32,7 +32,7 @@ export async function createHandler(
 ): Promise<Handler> {
   const settings = readSettings(handlerSettingsSchema, environment);
   const log = createLogger({ app: 'gateway', level: settings.logLevel });
-  const gateway = await openGateway(settings, log, { environment });
+  const gateway = await openGateway({ ...settings, webhookDelivery: false }, log, { environment });
   await gateway.app.init();
   const fastify = gateway.app.getHttpAdapter().getInstance();
   await fastify.ready();

@@ -15,6 +15,8 @@ import { ClusterCursorSecret } from './core/cursors/cursor-secret.ts';
 import type { Settings } from './settings.ts';
 import { RequestTraces } from './core/tracing/request-traces.ts';
 import { DEPENDENCIES, type Dependencies } from './core/dependencies.ts';
+import { QueueMetrics } from './core/queue-metrics.ts';
+import { type WebhookOptions, Webhooks } from './core/webhooks/webhooks.ts';
 
 export const { version: VERSION } = JSON.parse(
   readFileSync(new URL('../package.json', import.meta.url), 'utf8'),
@@ -47,13 +49,21 @@ class BackgroundWork implements OnApplicationShutdown {
   readonly purger: KeyspacePurger;
   readonly auditor: Auditor;
   readonly cursors: ClusterCursorSecret;
+  readonly queueMetrics: QueueMetrics;
+  readonly webhooks: Webhooks;
   readonly #cluster: ClusterConnection;
   readonly #access: Access;
   readonly #closeOthers: () => Promise<void>;
   readonly #usageTimer: NodeJS.Timeout;
 
   /** @param closeOthers called last */
-  constructor(cluster: ClusterConnection, access: Access, log: Logger, closeOthers: () => Promise<void>) {
+  constructor(
+    cluster: ClusterConnection,
+    access: Access,
+    options: WebhookOptions,
+    log: Logger,
+    closeOthers: () => Promise<void>,
+  ) {
     const { client, clock, random } = cluster;
     const { management } = access;
     this.#cluster = cluster;
@@ -74,6 +84,8 @@ class BackgroundWork implements OnApplicationShutdown {
     this.auditor = new Auditor({ client, keys: management, clock, log, process: cluster.name });
     this.cursors = new ClusterCursorSecret(new SystemRecords(client));
     this.cursors.preload();
+    this.queueMetrics = new QueueMetrics(client.coordination);
+    this.webhooks = new Webhooks(cluster, options, this.queueMetrics, log);
   }
 
   async onApplicationShutdown(): Promise<void> {
@@ -81,7 +93,7 @@ class BackgroundWork implements OnApplicationShutdown {
     this.purger.close();
     this.cursors.close();
     this.#access.close();
-    await Promise.all([this.#access.management.usage.write(), this.auditor.close()]);
+    await Promise.all([this.#access.management.usage.write(), this.auditor.close(), this.webhooks.close()]);
     await this.#cluster.close();
     await this.#closeOthers();
   }
@@ -130,7 +142,7 @@ export function listProcessProviders(settings: Settings, log: Logger, options: P
       provide: BackgroundWork,
       inject: [CLUSTER, ACCESS, MetricsTokens, SPANS],
       useFactory: (cluster: ClusterConnection, access: Access, metricsTokens: MetricsTokens, spans: Spans) =>
-        new BackgroundWork(cluster, access, log, async () => {
+        new BackgroundWork(cluster, access, settings, log, async () => {
           metricsTokens.close();
           await spans?.close();
         }),
@@ -141,7 +153,7 @@ export function listProcessProviders(settings: Settings, log: Logger, options: P
       useFactory: (
         { client, metrics }: ClusterConnection,
         { authenticator, management, jwts }: Access,
-        { purger, auditor, cursors }: BackgroundWork,
+        { purger, auditor, cursors, queueMetrics, webhooks }: BackgroundWork,
         metricsTokens: MetricsTokens,
         traces: RequestTraces,
         spans: Spans,
@@ -154,12 +166,15 @@ export function listProcessProviders(settings: Settings, log: Logger, options: P
         purger,
         auditor,
         cursors,
+        queueMetrics,
+        webhooks,
         metricsTokens,
         traces,
         slowQueryMs: settings.slowRequestMs,
         metrics: [
           ...metrics,
           auditor,
+          webhooks,
           ...(options.metrics ?? []),
           new TenantMetrics(management.accounts),
           ...(spans ? [spans] : []),

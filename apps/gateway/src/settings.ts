@@ -12,6 +12,7 @@ import {
   WHOLE_TLS,
 } from '@holdfast/service';
 import { z } from 'zod';
+import { isAllowListEntry } from './core/webhooks/allow-list.ts';
 
 /** The format of browsers: lowercase, without a path and without the default port. */
 const originSetting = z
@@ -62,6 +63,24 @@ export const handlerSettingsSchema = z
     drainMs: millisecondsSetting
       .default(10_000)
       .describe('Longest wait for open requests during shutdown, in milliseconds.'),
+    webhookAllow: listSetting(
+      z
+        .string()
+        .refine(
+          isAllowListEntry,
+          'expected *, a host name in lowercase, *.domain, an IP address or a CIDR network',
+        ),
+    )
+      .default(['*'])
+      .describe(
+        'Where webhooks may be sent: hooks.example.com,*.example.org,10.2.0.0/16. Host names and * allow HTTPS to public addresses only. Internal addresses and plain HTTP need an entry for their network. Must be the same on all gateways.',
+      ),
+    webhookDelivery: z
+      .stringbool()
+      .default(true)
+      .describe(
+        'Whether this gateway sends the requests of webhooks. If none does, their messages wait in the queues.',
+      ),
     ...metricsSettings,
     ...logSettings,
   })

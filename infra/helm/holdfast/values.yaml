@@ -112,6 +112,11 @@ gateway:
     type: ClusterIP
     port: 7700
     annotations: {}
+  webhooks:
+    # Whether the gateways push queues to their webhooks.
+    delivery: true
+    # Host names and '*' allow HTTPS to public addresses only. A receiver in this cluster needs its network, such as 10.96.8.0/24.
+    allow: ['*']
   ingress:
     enabled: false
     className: null

@@ -46,6 +46,7 @@ const BOOKKEEPING: readonly string[] = [
   'secret/cursors',
   'time',
   'usage/',
+  'webhook-changes',
 ];
 
 /** The parameters of jobs that are names or switches. Others, such as the condition of an index, can contain values. */
@@ -132,6 +133,20 @@ const KINDS: Readonly<Record<string, Describe>> = {
     if (origin.actor.type === 'system') return undefined;
     return { action: 'schedule.set', resource: name, ...describeJob(json) };
   },
+  'webhook/': ({ name, json, verb }) => ({
+    action: verb === 'remove' ? 'webhook.delete' : 'webhook.set',
+    resource: name.slice(name.indexOf('/') + 1),
+    keyspace: json['keyspace'] as string | undefined,
+    details: {
+      // The first id of the keyspace, which is all that the key of a deleted record has.
+      keyspace_id: Number(/\d+/.exec(name)?.[0]),
+      ...(verb !== 'remove' && {
+        // The path and the query of a URL can contain a token.
+        origin: /^[^/]*\/\/[^/?]*/.exec(String(json['url']))?.[0],
+        ...pick(json, 'format timeoutMs concurrency paused secretVersion'),
+      }),
+    },
+  }),
   'audit/settings': ({ json }) => ({
     action: 'audit.configure',
     details: pick(json, 'retention_days data_access'),

@@ -255,7 +255,10 @@ class RestoreRun {
       return cluster.close(system, []);
     }
     // A schedule that came before its key would be deleted.
-    if (apiKeys) return cluster.close(system, [...system.apiKeys, ...system.schedules], onWarning);
+    if (apiKeys)
+      return cluster.close(system, [...system.apiKeys, ...system.schedules, ...system.webhooks], onWarning);
+    // A copy of a cluster must not send signed requests to the receivers of the original.
+    if (system.webhooks.length > 0) onWarning?.('API keys are not restored, and neither are webhooks.');
     const warn = (name: string): void =>
       onWarning?.(`API keys are not restored, so the schedule ${name} now belongs to the root key.`);
     return cluster.close(system, schedulesWithoutKeys(system, this.#world.clock.wallMs(), warn), onWarning);

@@ -93,3 +93,4 @@ export {
   encodeRestoreRecord,
   type RestoreRecord,
 } from './restore-record.ts';
+export { WEBHOOK_CHANGES_KEY, WEBHOOK_PREFIX } from './webhook-keys.ts';

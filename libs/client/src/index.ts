@@ -4,6 +4,7 @@
  * @module @holdfast/client
  */
 export type { Access, ApiKey, ApiKeyLimits, Grant, NewApiKey, Usage, UsageQuery } from './api/access.ts';
+export type { RotateOptions, Webhook, Webhooks, WebhookSettings } from './api/webhooks.ts';
 export { Atomic, type AtomicResult, type Check } from './api/atomic.ts';
 export { BatchError, BatchWriteError } from './api/batch-error.ts';
 export { Batch } from './api/batch.ts';

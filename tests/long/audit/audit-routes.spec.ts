@@ -40,10 +40,12 @@ interface Sent {
   /** Of the request. */
   readonly id: string;
   readonly status: number;
-  readonly body: { readonly id: string; readonly key: string; readonly token: string } & Record<
-    string,
-    unknown
-  >;
+  readonly body: {
+    readonly id: string;
+    readonly key: string;
+    readonly token: string;
+    readonly secret: string;
+  } & Record<string, unknown>;
 }
 
 interface SendOptions {
@@ -141,6 +143,7 @@ const NOT_ADMINISTRATIVE: Readonly<Record<string, string>> = {
 let keyId = '';
 let jobId = '';
 const INDEXES = '/v1/keyspaces/walk/indexes';
+const WEBHOOK = '/v1/keyspaces/walk/webhooks/a';
 const BOUND = { keyspace: 'walk', key: MARKER };
 
 /** Each administrative operation in a possible order, with the action of its record and a request that succeeds. */
@@ -174,6 +177,25 @@ const ADMINISTRATIVE: readonly (readonly [
       return sent;
     },
   ],
+  [
+    'setWebhook',
+    'webhook.set',
+    async () => {
+      const sent = await send(`PUT ${WEBHOOK}`, { url: `https://hooks.invalid/${MARKER}?${MARKER}` });
+      secrets.push(sent.body.secret);
+      return sent;
+    },
+  ],
+  [
+    'rotateWebhookSecret',
+    'webhook.set',
+    async () => {
+      const sent = await send(`POST ${WEBHOOK}:rotate`);
+      secrets.push(sent.body.secret);
+      return sent;
+    },
+  ],
+  ['deleteWebhook', 'webhook.delete', () => send(`DELETE ${WEBHOOK}`)],
   ['revokeApiKey', 'api_key.revoke', () => send(`DELETE /v1/api-keys/${keyId}`)],
   [
     'createToken',

@@ -539,6 +539,24 @@ const SURFACES: Readonly<Record<string, Surface>> = {
       usage: [options({ tenant: name, from: name }), call()],
     }),
   },
+  webhooks: {
+    visit: (_, work) => work(overHttp.webhooks),
+    methods: () => ({
+      set: [
+        name,
+        name,
+        record(
+          { url: name, timeoutMs: count, concurrency: count, paused: flag },
+          { url: 'https://hooks.invalid' },
+        ),
+        call(),
+      ],
+      describe: [name, name, call()],
+      list: [name, call()],
+      rotate: [name, name, call({ overlapMs: count })],
+      delete: [name, name, call()],
+    }),
+  },
 };
 
 /** The codes of wrong arguments. Any other code shows that the call got past its checks. */

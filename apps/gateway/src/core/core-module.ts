@@ -31,7 +31,7 @@ function derive(
 
 /** These can reach the cluster without a caller. */
 const PRIVATE: readonly Provider[] = [
-  derive(QueueMetrics, ({ client }) => new QueueMetrics(client.coordination)),
+  derive(QueueMetrics, ({ client, queueMetrics }) => queueMetrics ?? new QueueMetrics(client.coordination)),
   derive(KeyspaceNames, ({ client }) => new KeyspaceNames(() => client.keyspaceAdmin.listAll())),
   derive(
     SlowQueryLog,

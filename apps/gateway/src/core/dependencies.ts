@@ -3,8 +3,10 @@ import type { KeyspacePurger } from '@holdfast/control';
 import type { MetricsTokens } from '@holdfast/service';
 import type { Logger, MetricSource } from '@holdfast/telemetry';
 import type { CursorSecret } from './cursors/cursor-secret.ts';
+import type { QueueMetrics } from './queue-metrics.ts';
 import type { StoreClient } from './store-client.ts';
 import type { RequestTraces } from './tracing/request-traces.ts';
+import type { Webhooks } from './webhooks/webhooks.ts';
 
 /** The injection token of {@link Dependencies}. `CoreModule` does not export it, so no controller can inject it. */
 export const DEPENDENCIES = Symbol('Dependencies');
@@ -22,6 +24,10 @@ export interface Dependencies {
   readonly purger?: Pick<KeyspacePurger, 'wake'> | undefined;
   /** Awaited before the response to the creation of a keyspace: new tokens must be for the new one. */
   readonly jwts?: Pick<JwtTokens, 'settle'> | undefined;
+  /** Default: there are no webhooks. */
+  readonly webhooks?: Webhooks | undefined;
+  /** Default: they cover the queues that requests use. */
+  readonly queueMetrics?: QueueMetrics | undefined;
   /** Default: cursors are valid in this process only. */
   readonly cursors?: CursorSecret | undefined;
   /** Statements that take at least this many milliseconds are kept in the slow query log. Default 0: none. */

@@ -18,6 +18,7 @@ import { SlowQueryModule } from './slow-queries/slow-query-module.ts';
 import { StatementModule } from './statements/statement-module.ts';
 import { TransactionModule } from './transactions/transaction-module.ts';
 import { WatchModule } from './watch/watch-module.ts';
+import { WebhookModule } from './webhooks/webhook-module.ts';
 
 /** The modules of all resources, in the order of the API document. */
 export const RESOURCE_MODULES: readonly Type[] = [
@@ -33,6 +34,7 @@ export const RESOURCE_MODULES: readonly Type[] = [
   LockModule,
   ElectionModule,
   QueueModule,
+  WebhookModule,
   RateLimitModule,
   KeyspaceModule,
   IndexModule,

@@ -2,6 +2,7 @@
 {{- $values := .Values.gateway -}}
 {{- $scheme := include "holdfast.scheme" . -}}
 {{- $context := dict "root" . "name" $name "component" "gateway" "values" $values "resources" $values.resources "heapPercent" 40 -}}
+{{- $webhooks := dict "HOLDFAST_WEBHOOK_DELIVERY" (toString $values.webhooks.delivery) "HOLDFAST_WEBHOOK_ALLOW" (join "," $values.webhooks.allow) -}}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -33,7 +34,7 @@ spec:
           ports:
             - { name: {{ $scheme }}, containerPort: 7700 }
           env:
-            {{- include "holdfast.env" (merge (deepCopy $values.env) (include "holdfast.appEnv" $context | fromYaml)) | trim | nindent 12 }}
+            {{- include "holdfast.env" (merge (deepCopy $values.env) $webhooks (include "holdfast.appEnv" $context | fromYaml)) | trim | nindent 12 }}
           {{- include "holdfast.probes" $scheme | nindent 10 }}
           resources: {{- toYaml $values.resources | nindent 12 }}
           securityContext: {{- toYaml .Values.containerSecurityContext | nindent 12 }}

@@ -10,6 +10,8 @@ import {
   LEASES_KEYSPACE,
   PRODUCERS_KEYSPACE,
   SYSTEM_KEYSPACE_ID,
+  WEBHOOK_CHANGES_KEY,
+  WEBHOOK_PREFIX,
 } from '@holdfast/catalog';
 import type { AbortSignalLike } from '@holdfast/client';
 import { decodeUtf8, utf8 } from '@holdfast/io';
@@ -30,6 +32,8 @@ export interface SystemRows {
   readonly keyspaceEnds: readonly SystemRow[];
   /** The schedules of the admin app's jobs. */
   readonly schedules: readonly SystemRow[];
+  /** The webhooks with their secrets, followed by the record that makes gateways read them. Empty if there is no webhook. */
+  readonly webhooks: readonly SystemRow[];
 }
 
 export interface SystemRow extends StoredValue {
@@ -49,6 +53,7 @@ export async function systemRowsAt(
 ): Promise<SystemRows> {
   const records = new Map<string, KeyspaceRecord>();
   const schedules: SystemRow[] = [];
+  const webhooks: SystemRow[] = [];
   const indexes: IndexRecord[] = [];
   const counters: SystemRow[] = [];
   const apiKeys: SystemRow[] = [];
@@ -70,6 +75,8 @@ export async function systemRowsAt(
       if (decodeKeyspaceEnd(stored.value).endedMs > 0) keyspaceEnds.push({ key: utf8(name), ...stored });
     } else if (name.startsWith(SCHEDULES)) {
       schedules.push({ key: utf8(name), ...stored });
+    } else if (name.startsWith(WEBHOOK_PREFIX)) {
+      webhooks.push({ key: utf8(name), ...stored });
     }
   };
   await rowsAt(source, chain, SYSTEM_KEYSPACE_ID, revision, use, signal);
@@ -85,6 +92,10 @@ export async function systemRowsAt(
     apiKeys,
     keyspaceEnds,
     schedules,
+    webhooks:
+      webhooks.length === 0
+        ? []
+        : [...webhooks, { ...webhooks[0], key: utf8(WEBHOOK_CHANGES_KEY), value: utf8('null') }],
   };
 }
 

@@ -10,21 +10,25 @@ import { RestKeyspaces } from '../http/rest-keyspaces.ts';
 import { RestStatements } from '../http/rest-statements.ts';
 import { RestTransport } from '../http/rest-transport.ts';
 import { Access } from './access.ts';
-import { ACCESS, CLUSTER, INDEXES, KEYSPACES } from './arguments/admin-signatures.ts';
+import { ACCESS, CLUSTER, INDEXES, KEYSPACES, WEBHOOKS } from './arguments/admin-signatures.ts';
 import { checked } from './arguments/signature.ts';
 import { Client } from './client.ts';
 import type { StatementHost } from './query/transaction-statements.ts';
+import { Webhooks } from './webhooks.ts';
 
 /** A client that is connected to gateways over HTTP. It can also manage what only gateways know. */
 export class GatewayClient extends Client {
   /** API keys and usage. */
   readonly access: Access;
+  /** The URLs to which queues push their messages. */
+  readonly webhooks: Webhooks;
 
   /** Use `connect` or `open`. @internal */
   constructor(options: RestOptions) {
     const { clock, random } = options;
     const rest = new RestTransport(options);
     const adminRoutes = new AdminRoutes(rest.routes, random);
+    const coordinationRoutes = new CoordinationRoutes(rest.routes, random);
     super({
       // Proxies may repeat any write when its connection ends.
       transport: new IdempotentWrites(rest, random),
@@ -33,10 +37,11 @@ export class GatewayClient extends Client {
       keyspaces: checked(new RestKeyspaces(adminRoutes), KEYSPACES),
       indexes: checked(new RestIndexes(adminRoutes), INDEXES),
       statements: new RestStatements(rest, random),
-      coordination: new RestCoordination(new CoordinationRoutes(rest.routes, random)),
+      coordination: new RestCoordination(coordinationRoutes),
       createLocalRunner: createLazyRunner,
     });
     this.access = checked(new Access(adminRoutes), ACCESS);
+    this.webhooks = checked(new Webhooks(coordinationRoutes), WEBHOOKS);
   }
 }
 

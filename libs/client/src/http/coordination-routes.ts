@@ -7,9 +7,9 @@ import type { Routes } from './routes.ts';
 
 export interface CoordinationRoute {
   /** Default `POST`. */
-  readonly method?: 'GET' | 'DELETE';
+  readonly method?: 'GET' | 'PUT' | 'DELETE';
   readonly path: string;
-  /** The body of a `POST`, or the query of a `GET`. */
+  /** The body of a `POST` or a `PUT`, or the query of a `GET`. */
   readonly members?: Readonly<Record<string, unknown>>;
   /** How long the gateway may wait, in milliseconds. The deadline comes in addition. */
   readonly waitMs?: number | undefined;
@@ -89,7 +89,7 @@ function toRequest(
     answerBytesMax: PAGE_BYTES_MAX,
     pool: (waitMs ?? 0) > 0 ? 'polls' : route.pool,
   } as const;
-  if (method === 'POST') {
+  if (method === 'POST' || method === 'PUT') {
     const body = utf8(toJsonForm({ ...members, waitMs }));
     return { ...common, target: path, headers: { ...headers, 'content-type': 'application/json' }, body };
   }

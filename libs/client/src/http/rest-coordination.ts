@@ -300,13 +300,13 @@ function lockPath(lock: LockName): string {
   return namedPath(lock.isElection === true ? 'elections' : 'locks', lock);
 }
 
-function namedPath(resource: string, { keyspace, name }: Named): string {
+export function namedPath(resource: string, { keyspace, name }: Named): string {
   const path = resourcePath(resource, keyspace);
   checkName('the name', name);
   return `${path}/${percentEncoded(utf8(name))}`;
 }
 
-function resourcePath(resource: string, keyspace: Named['keyspace']): string {
+export function resourcePath(resource: string, keyspace: Named['keyspace']): string {
   if (typeof keyspace !== 'string') throw notOverHttp('keyspaces by number');
   return `${keyspacePath(keyspace)}/${resource}`;
 }

@@ -6,7 +6,7 @@ import {
   type RestoreBackupOptions,
   verifyBackup,
 } from '@holdfast/backup';
-import { endedKeyspaceKey, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
+import { endedKeyspaceKey, SYSTEM_KEYSPACE_ID, WEBHOOK_CHANGES_KEY, WEBHOOK_PREFIX } from '@holdfast/catalog';
 import { HoldfastError } from '@holdfast/client';
 import type { DirectClient } from '@holdfast/client/direct';
 import { decodeUtf8, type KeyspaceId, Prng, utf8 } from '@holdfast/io';
@@ -100,6 +100,29 @@ describe('a restore into a new cluster', () => {
     const end = await source.run(() => readEnd(source));
     expect([await target.run(() => readEnd(target)), end]).toEqual([end, expect.stringContaining('endedMs')]);
     expect(await target.run(() => target.values('reused'))).toEqual({ a: 1 });
+  });
+
+  it.each([true, false])('restores webhooks only together with the API keys: %s', async (apiKeys) => {
+    const keyspace = SYSTEM_KEYSPACE_ID as KeyspaceId;
+    const keys = [`${WEBHOOK_PREFIX}_coordination-1/jobs`, WEBHOOK_CHANGES_KEY].map((key) => utf8(key));
+    const source = new World();
+    const { id: backup } = await source.run(async () => {
+      for (const key of keys)
+        await source.client.execute({ kind: OpKind.put, keyspace, key, value: utf8('{}') });
+      return createBackup(source.backups);
+    });
+    const target = new World(2, source.objects);
+    await target.run(async () => {
+      const warnings: string[] = [];
+      await restoreBackup(target.backups, {
+        backup,
+        apiKeys,
+        onWarning: (warning) => warnings.push(warning),
+      });
+      for (const key of keys)
+        expect((await target.client.execute({ kind: OpKind.get, keyspace, key })).found).toBe(apiKeys);
+      expect(warnings).toEqual(apiKeys ? [] : [expect.stringContaining('webhooks')]);
+    });
   });
 
   it('succeeds when the backup was made while the rebuild of a unique index was failing', async () => {

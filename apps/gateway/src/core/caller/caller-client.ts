@@ -30,6 +30,7 @@ import { GrantedKeys } from './granted-keys.ts';
 import { isCoordinated, mayKnow, recordedWrite } from './recorded-write.ts';
 import type { CallerRequest, Services } from './services.ts';
 import type { StoreClient } from '../store-client.ts';
+import type { Webhooks } from '../webhooks/webhooks.ts';
 
 /** An operation on keys of keyspaces that it names. */
 export type CallerOperation = Exclude<DataOperation, { readonly kind: typeof OpKind.lookup }>;
@@ -56,6 +57,7 @@ export interface Administration {
   readonly slowQueries: Pick<SlowQueryLog, 'queries' | 'thresholdMs'>;
   readonly apiKeys: Pick<AccessManagement, 'store' | 'ring'>;
   readonly auditLog: Pick<Auditor, 'read' | 'readSettings' | 'configure'>;
+  readonly webhooks: Pick<Webhooks, 'set' | 'rotate' | 'delete' | 'describe' | 'list'>;
 }
 
 const NO_RECORD =
@@ -238,7 +240,7 @@ export class CallerClient {
 
   asAdministrator(): Administration {
     this.caller.permitCluster('admin');
-    const { client, slowQueries, management, auditor } = this.#services;
+    const { client, slowQueries, management, auditor, webhooks } = this.#services;
     return {
       cluster: client.cluster,
       slowQueries,
@@ -247,6 +249,9 @@ export class CallerClient {
       },
       get auditLog() {
         return provided(auditor, 'audit log');
+      },
+      get webhooks() {
+        return provided(webhooks, 'webhooks');
       },
     };
   }

@@ -4,6 +4,7 @@ import type { HoldfastError } from '@holdfast/wire';
 import type { QueueMetrics } from '../queue-metrics.ts';
 import type { SlowQueryLog } from '../slow-query-log.ts';
 import type { StoreClient } from '../store-client.ts';
+import type { Webhooks } from '../webhooks/webhooks.ts';
 import type { KeyspaceNames } from './keyspace-names.ts';
 
 export const SERVICES = Symbol('Services');
@@ -17,6 +18,7 @@ export interface Services {
   readonly keyspaceNames: KeyspaceNames;
   readonly management?: AccessManagement | undefined;
   readonly auditor?: Auditor | undefined;
+  readonly webhooks?: Webhooks | undefined;
   readonly purger?: Pick<KeyspacePurger, 'wake'> | undefined;
   readonly jwts?: Pick<JwtTokens, 'settle'> | undefined;
 }

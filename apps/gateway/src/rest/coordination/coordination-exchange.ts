@@ -90,9 +90,9 @@ export class CoordinationExchange {
   }
 
   /** Executes a change that reads before it writes, once for all copies of the request. */
-  runOnce<T>(change: (options: RequestOptions) => Promise<T>): Promise<T> {
+  runOnce<T>(change: (options: RequestOptions) => Promise<T>, traits = { isFrequent: true }): Promise<T> {
     this.#refuse('Holdfast-Repeated-Since');
-    return runOnce(this.request, () => change(this.#options()), { isFrequent: true });
+    return runOnce(this.request, () => change(this.#options()), traits);
   }
 
   /** The body of the response: the result with its members in snake case. */

@@ -16,6 +16,7 @@ import type {
   SkipEntryOptions,
 } from '@holdfast/control';
 import type { Access, ApiKeyLimits, Grant, NewApiKey, UsageQuery } from '../access.ts';
+import type { RotateOptions, Webhooks, WebhookSettings } from '../webhooks.ts';
 import { CALL, callOptions, milliseconds, nameOrId, U32_MAX } from './common-rules.ts';
 import {
   arrayOf,
@@ -146,6 +147,34 @@ export const REPLICAS: Signatures<Replicas> = {
 
 /** JSON would turn `NaN` into `null`. */
 const amount = integer(0);
+
+const ofWebhook = rejects({ keyspace: unicode, queue: string, options: callOptions });
+
+export const WEBHOOKS: Signatures<Webhooks> = {
+  set: rejects({
+    keyspace: unicode,
+    queue: string,
+    settings: object<WebhookSettings>(
+      {
+        url: unicode,
+        format: oneOf('plain', 'cloudevents'),
+        timeoutMs: amount,
+        concurrency: amount,
+        paused: boolean,
+      },
+      'url',
+    ),
+    options: callOptions,
+  }),
+  describe: ofWebhook,
+  list: rejects({ keyspace: unicode, options: callOptions }),
+  rotate: rejects({
+    keyspace: unicode,
+    queue: string,
+    options: options<RotateOptions>({ ...CALL, overlapMs: amount }),
+  }),
+  delete: ofWebhook,
+};
 
 export const ACCESS: Signatures<Access> = {
   createKey: rejects({

@@ -1,0 +1,175 @@
+import { randomBytes } from 'node:crypto';
+import { SystemRecords } from '@holdfast/access';
+import { companionName, keyspaceRecordKey, WEBHOOK_CHANGES_KEY, WEBHOOK_PREFIX } from '@holdfast/catalog';
+import type { CallOptions } from '@holdfast/client';
+import { type Clock, type KeyspaceId, keyspaceId, keyText } from '@holdfast/io';
+import { badRequest, HoldfastError, keyspaceNotFound } from '@holdfast/wire';
+import type { StoreClient } from '../store-client.ts';
+import {
+  rotateSecrets,
+  WEBHOOK_CONCURRENCY_TOTAL_MAX,
+  type WebhookRecord,
+  WEBHOOKS_MAX,
+  type WebhookSettings,
+} from './webhook-record.ts';
+
+/** A multiple of three, so that the base64 has no padding, which some libraries require and some tools drop. */
+const SECRET_BYTES = 48;
+/** How often a change is tried while other changes of webhooks get in between. */
+const ATTEMPTS_MAX = 8;
+
+export interface QueueName {
+  readonly keyspace: string;
+  readonly name: string;
+}
+
+export interface StoredWebhook {
+  readonly key: string;
+  readonly record: WebhookRecord;
+  readonly revision: number;
+}
+
+/** A webhook after a change, and its secret if that is new. */
+export interface ChangedWebhook {
+  readonly record: WebhookRecord;
+  readonly secret?: string;
+}
+
+/**
+ * The webhooks of a cluster, as system records. Every change also checks and writes {@link WEBHOOK_CHANGES_KEY}, so changes are
+ * serial, and one read tells whether there was any. The deadline of a call applies to each of its steps.
+ */
+export class WebhookStore {
+  readonly #records: SystemRecords;
+  readonly #keyspaces: StoreClient['keyspaceAdmin'];
+  readonly #clock: Pick<Clock, 'wallMs'>;
+
+  constructor(client: Pick<StoreClient, 'execute' | 'keyspaceAdmin'>, clock: Pick<Clock, 'wallMs'>) {
+    this.#records = new SystemRecords(client);
+    this.#keyspaces = client.keyspaceAdmin;
+    this.#clock = clock;
+  }
+
+  /**
+   * Creates a webhook with a new secret, or replaces its settings.
+   *
+   * @throws HoldfastError `HF_KEYSPACE_NOT_FOUND`; `HF_UNSUPPORTED` for a leaderless keyspace; `HF_BAD_REQUEST` beyond the limits
+   */
+  async set(queue: QueueName, settings: WebhookSettings, options: CallOptions): Promise<ChangedWebhook> {
+    const { keyspace, name } = queue;
+    const companion = await this.#keyspaces.openCompanion(keyspace, undefined, options);
+    const key = toKey(companion, name);
+    const secret = createSecret();
+    const record = await this.#change(key, options, async (known) => {
+      const others = (await this.listAll(options)).filter((each) => each.key !== key);
+      if (others.length >= WEBHOOKS_MAX) throw badRequest(`a cluster has at most ${WEBHOOKS_MAX} webhooks`);
+      const total = others.reduce((sum, other) => sum + other.record.concurrency, settings.concurrency);
+      if (total > WEBHOOK_CONCURRENCY_TOTAL_MAX)
+        throw badRequest(
+          `all webhooks together would have a concurrency of ${total}; the limit is ${WEBHOOK_CONCURRENCY_TOTAL_MAX}`,
+        );
+      const { secrets = [{ text: secret }], secretVersion = 1 } = known ?? {};
+      return { ...settings, keyspace, companion, queue: name, secrets, secretVersion };
+    });
+    return { record, ...(record.secrets[0].text === secret && { secret }) };
+  }
+
+  /** See {@link rotateSecrets}. @throws HoldfastError `HF_NOT_FOUND`, `HF_KEYSPACE_NOT_FOUND` */
+  async rotate(queue: QueueName, overlapMs: number, options: CallOptions): Promise<ChangedWebhook> {
+    const secret = createSecret();
+    const record = await this.#change(await this.#findKey(queue, options), options, (known) => {
+      if (known === undefined) throw webhookNotFound(queue);
+      const secrets = rotateSecrets(known.secrets, secret, overlapMs, this.#clock.wallMs());
+      return { ...known, secrets, secretVersion: known.secretVersion + 1 };
+    });
+    return { record, secret };
+  }
+
+  /** The queue keeps its messages. @throws HoldfastError `HF_NOT_FOUND`, `HF_KEYSPACE_NOT_FOUND` */
+  async delete(queue: QueueName, options: CallOptions): Promise<void> {
+    await this.#change(await this.#findKey(queue, options), options, (known) => {
+      if (known === undefined) throw webhookNotFound(queue);
+      return undefined;
+    });
+  }
+
+  /** @throws HoldfastError `HF_NOT_FOUND`, `HF_KEYSPACE_NOT_FOUND` */
+  async describe(queue: QueueName, options: CallOptions): Promise<WebhookRecord> {
+    const found = await this.#records.get(await this.#findKey(queue, options), options.deadlineMs);
+    if (found === undefined) throw webhookNotFound(queue);
+    return found.json as WebhookRecord;
+  }
+
+  /** The webhooks of a keyspace, in the order of their queues. @throws HoldfastError `HF_KEYSPACE_NOT_FOUND` */
+  async list(keyspace: string, options: CallOptions): Promise<readonly WebhookRecord[]> {
+    const prefix = await this.#findKey({ keyspace, name: '' }, options);
+    return (await this.#list(prefix, options)).map(({ record }) => record);
+  }
+
+  listAll(options: CallOptions = {}): Promise<readonly StoredWebhook[]> {
+    return this.#list(WEBHOOK_PREFIX, options);
+  }
+
+  /** The revision of the latest change of any webhook; undefined before the first. An `eventual` read lets the range sleep. */
+  async findLastChange(consistency: 'strong' | 'eventual'): Promise<number | undefined> {
+    return (await this.#records[consistency === 'strong' ? 'get' : 'peek'](WEBHOOK_CHANGES_KEY))?.revision;
+  }
+
+  /**
+   * The present id of the keyspace of a webhook, which a restore changes. Undefined if it has none at the moment. If the keyspace has
+   * been deleted, this deletes the webhook too.
+   */
+  async findKeyspaceId({ key, record }: StoredWebhook): Promise<KeyspaceId | undefined> {
+    const info = await this.#keyspaces.describe(record.keyspace);
+    if (info?.state === 'active' && companionName(info) === record.companion) return keyspaceId(info.id);
+    // The companion outlasts a restore, during which the name is not found for a moment.
+    if ((await this.#records.get(keyText(keyspaceRecordKey(record.companion)))) === undefined)
+      await this.#change(key, {}, () => undefined);
+    return undefined;
+  }
+
+  async #list(prefix: string, options: CallOptions): Promise<readonly StoredWebhook[]> {
+    const found = await this.#records.list(prefix, undefined, WEBHOOKS_MAX, options);
+    return found.map(({ key, json, revision }) => ({ key, record: json as WebhookRecord, revision }));
+  }
+
+  async #findKey({ keyspace, name }: QueueName, options: CallOptions): Promise<string> {
+    const info = await this.#keyspaces.describe(keyspace, options);
+    if (info?.state !== 'active') throw keyspaceNotFound(keyspace);
+    return toKey(companionName(info), name);
+  }
+
+  /** @param decide returns the new record, or undefined for none */
+  async #change<R extends WebhookRecord | undefined>(
+    key: string,
+    { deadlineMs }: CallOptions,
+    decide: (known: WebhookRecord | undefined) => R | Promise<R>,
+  ): Promise<R> {
+    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+      const last = await this.#records.get(WEBHOOK_CHANGES_KEY, deadlineMs);
+      const known = (await this.#records.get(key, deadlineMs))?.json as WebhookRecord | undefined;
+      const json = await decide(known);
+      if (known === undefined && json === undefined) return json;
+      const checks = [{ key: WEBHOOK_CHANGES_KEY, expect: last?.revision ?? ('absent' as const) }];
+      const steps = [
+        { key, json },
+        { key: WEBHOOK_CHANGES_KEY, json: null },
+      ];
+      if ((await this.#records.change({ checks, steps }, deadlineMs)) !== undefined) return json;
+    }
+    throw new HoldfastError('HF_CONFLICT', { detail: 'other webhooks are being changed' });
+  }
+}
+
+function toKey(companion: string, queue: string): string {
+  return `${WEBHOOK_PREFIX}${companion}/${queue}`;
+}
+
+function createSecret(): string {
+  return `whsec_${randomBytes(SECRET_BYTES).toString('base64')}`;
+}
+
+function webhookNotFound({ keyspace, name }: QueueName): HoldfastError {
+  const detail = `the queue ${name} of the keyspace ${keyspace} has no webhook`;
+  return new HoldfastError('HF_NOT_FOUND', { detail });
+}

@@ -1,0 +1,138 @@
+import { RequireCluster } from '@holdfast/access';
+import { Resource, RouteOptions } from '@holdfast/http';
+import type { Clock } from '@holdfast/io';
+import { Controller, Delete, Get, HttpCode, Inject, Param, Post, Put } from '@nestjs/common';
+import type { Administration } from '../../core/caller/caller-client.ts';
+import { CLOCK } from '../../core/tokens.ts';
+import { listValidSecrets } from '../../core/webhooks/webhook-record.ts';
+import type { ChangedWebhook } from '../../core/webhooks/webhook-store.ts';
+import { CoordinationEndpoint } from '../coordination/coordination-docs.ts';
+import { type CoordinationExchange, Exchange } from '../coordination/coordination-exchange.ts';
+import { emptySchema } from '../coordination/coordination-schema.ts';
+import { KEYSPACE } from '../openapi/parts.ts';
+import {
+  rotatedSchema,
+  rotateSchema,
+  setSchema,
+  settingsSchema,
+  webhookSchema,
+  webhooksSchema,
+} from './webhook-schema.ts';
+
+/** The webhook of a queue has the name of that queue. Even reading is for administrators, because a URL can contain a token. */
+@Controller('v1/keyspaces/:keyspace/webhooks/*')
+@Resource({ tag: 'Webhooks' })
+export class WebhookController {
+  constructor(@Inject(CLOCK) private readonly clock: Clock) {}
+
+  @Put()
+  @RequireCluster('admin')
+  @CoordinationEndpoint({
+    operationId: 'setWebhook',
+    recordedAs: 'call',
+    summary: 'Push a queue to a URL',
+    description:
+      'For administrators of the cluster. Creates the webhook of the queue with this name, and returns its secret. For an existing one, it replaces all settings and keeps the secret.',
+    body: settingsSchema,
+    result: setSchema,
+  })
+  async set(@Exchange() exchange: CoordinationExchange): Promise<string> {
+    const [queue, settings] = [exchange.target(), exchange.body(settingsSchema)];
+    return exchange.respond(
+      await exchange.runOnce(
+        async (options) => show(await webhooksOf(exchange).set(queue, settings, options), this.clock),
+        { isFrequent: false },
+      ),
+    );
+  }
+
+  @Get()
+  @RequireCluster('admin')
+  @RouteOptions({ exposeHeadRoute: false })
+  @CoordinationEndpoint({
+    operationId: 'getWebhook',
+    summary: 'Describe a webhook',
+    description: 'For administrators of the cluster. The result has no secret.',
+    result: webhookSchema,
+  })
+  async describe(@Exchange() exchange: CoordinationExchange): Promise<string> {
+    const record = await webhooksOf(exchange).describe(exchange.target(), exchange.options());
+    return exchange.respond(show({ record }, this.clock));
+  }
+
+  @Delete()
+  @RequireCluster('admin')
+  @CoordinationEndpoint({
+    operationId: 'deleteWebhook',
+    recordedAs: 'call',
+    summary: 'Delete a webhook',
+    description: 'For administrators of the cluster. The queue keeps its messages.',
+    result: emptySchema,
+  })
+  async delete(@Exchange() exchange: CoordinationExchange): Promise<string> {
+    const queue = exchange.target();
+    await exchange.runOnce((options) => webhooksOf(exchange).delete(queue, options), { isFrequent: false });
+    return exchange.respond({});
+  }
+
+  @Post()
+  @HttpCode(200)
+  @RequireCluster('admin')
+  @CoordinationEndpoint({
+    operationId: 'rotateWebhookSecret',
+    action: 'rotate',
+    recordedAs: 'call',
+    summary: 'Rotate the secret of a webhook',
+    description:
+      'For administrators of the cluster. During the overlap, requests have a signature for each valid secret.',
+    body: rotateSchema,
+    result: rotatedSchema,
+  })
+  async rotate(@Exchange() exchange: CoordinationExchange): Promise<string> {
+    exchange.action('rotate');
+    const [queue, { overlapMs }] = [exchange.target(), exchange.body(rotateSchema)];
+    return exchange.respond(
+      await exchange.runOnce(
+        async (options) => show(await webhooksOf(exchange).rotate(queue, overlapMs, options), this.clock),
+        { isFrequent: false },
+      ),
+    );
+  }
+}
+
+/** The webhooks of a keyspace. */
+@Controller('v1/keyspaces/:keyspace/webhooks')
+@Resource({ tag: 'Webhooks' })
+export class WebhookListController {
+  constructor(@Inject(CLOCK) private readonly clock: Clock) {}
+
+  @Get()
+  @RequireCluster('admin')
+  @RouteOptions({ exposeHeadRoute: false })
+  @CoordinationEndpoint({
+    operationId: 'listWebhooks',
+    path: [KEYSPACE],
+    summary: 'List webhooks',
+    description: 'For administrators of the cluster. In the order of their queues, and without secrets.',
+    result: webhooksSchema,
+  })
+  async list(
+    @Param('keyspace') keyspace: string,
+    @Exchange() exchange: CoordinationExchange,
+  ): Promise<string> {
+    const records = await webhooksOf(exchange).list(keyspace, exchange.options());
+    return exchange.respond({ webhooks: records.map((record) => show({ record }, this.clock)) });
+  }
+}
+
+function webhooksOf({ context }: CoordinationExchange): Administration['webhooks'] {
+  return context.client.asAdministrator().webhooks;
+}
+
+/** Names each member, so that no stored secret can become a part of a response. */
+function show({ record, secret }: ChangedWebhook, clock: Clock): object {
+  const { keyspace, queue, url, format, timeoutMs, concurrency, paused, secrets } = record;
+  const ends = listValidSecrets(secrets, clock.wallMs()).flatMap(({ expiresAtMs }) => expiresAtMs ?? []);
+  const overlapEndsAtMs = ends.length === 0 ? undefined : Math.ceil(Math.max(...ends));
+  return { keyspace, queue, url, format, timeoutMs, concurrency, paused, overlapEndsAtMs, secret };
+}

@@ -86,7 +86,7 @@ describe('RaftInvariants', () => {
   it('holds while a leader commits, applies and restarts', () => {
     const { node, found, invariants } = committed();
     expect(invariants.leader(group)).toBeUndefined(); // It never recovered, so it does not count as alive.
-    node(one).recovered(group, { hardState: hard(1, one), applied: 1, last: 1 });
+    node(one).recovered(group, { hardState: hard(1, one), applied: 1, last: 1, lastTerm: 1 });
     expect(found()).toEqual([]);
   });
 
@@ -189,17 +189,17 @@ describe('RaftInvariants', () => {
     ],
     [
       'synced-log-survives',
-      ({ node }) => node(two).recovered(group, { hardState: hard(1, one), applied: 0, last: 0 }),
+      ({ node }) => node(two).recovered(group, { hardState: hard(1, one), applied: 0, last: 0, lastTerm: 0 }),
       running,
     ],
     [
       'synced-term-survives',
-      ({ node }) => node(two).recovered(group, { hardState: hard(0, 0), applied: 0, last: 1 }),
+      ({ node }) => node(two).recovered(group, { hardState: hard(0, 0), applied: 0, last: 1, lastTerm: 1 }),
       running,
     ],
     [
       'synced-vote-survives',
-      ({ node }) => node(two).recovered(group, { hardState: hard(1, 0), applied: 0, last: 1 }),
+      ({ node }) => node(two).recovered(group, { hardState: hard(1, 0), applied: 0, last: 1, lastTerm: 1 }),
       running,
     ],
     [
@@ -226,6 +226,7 @@ describe('RaftInvariants', () => {
         hardState: hard(last === 3 ? 2 : 1, last === 3 ? 0 : one),
         applied: 0,
         last,
+        lastTerm: 1,
       });
       expect(found()).toEqual([]);
     }
@@ -258,7 +259,22 @@ describe('RaftInvariants', () => {
     node(two).persisted(group, tail);
     const replaced = ready({ entries: [entry(2, 2)], hardState: hard(2, 0) });
     node(two).ready(group, replaced);
-    node(two).recovered(group, { hardState: hard(2, 0), applied: 0, last: 2 });
+    node(two).recovered(group, { hardState: hard(2, 0), applied: 0, last: 2, lastTerm: 2 });
     expect(found()).toEqual([]);
+  });
+
+  it.each([1, 2])('tells two suffixes of the same length apart after a crash: term %i', (lastTerm) => {
+    const { node, found } = running();
+    const tail = ready({ entries: [entry(2, 1)] });
+    node(two).ready(group, tail);
+    node(two).persisted(group, tail);
+    node(two).ready(group, ready({ entries: [entry(2, 2)], hardState: hard(2, 0) }));
+    node(two).recovered(group, { hardState: hard(2, 0), applied: 0, last: 2, lastTerm });
+    node(two).ready(group, ready({ entries: [entry(3, 3)], hardState: hard(3, 0) }));
+    node(three).ready(
+      group,
+      ready({ entries: [entry(1, 1), entry(2, 2), entry(3, 3)], hardState: hard(3, 0) }),
+    );
+    expect(found()).toEqual(lastTerm === 2 ? [] : ['log-matching']);
   });
 });

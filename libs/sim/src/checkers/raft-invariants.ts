@@ -175,7 +175,6 @@ export class RaftInvariants {
     group.leaders.set(term, replica.node);
     let index = group.committed.last;
     while (index > 0 && group.committedIn[index] >= term) index--;
-    replica.narrow((log) => log.chain(index) === group.committed.chain(index));
     if (replica.log.chain(index) !== group.committed.chain(index)) {
       this.#fail(
         group,
@@ -235,7 +234,7 @@ export class RaftInvariants {
         `installs ${index}, committed is ${replica.commit}`,
       );
     }
-    replica.install(group.committed, index);
+    replica.log.restore(group.committed, index);
     replica.commit = Math.max(replica.commit, index);
   }
 
@@ -261,7 +260,7 @@ export class RaftInvariants {
       }
     }
     for (const entry of entries) {
-      if (!replica.append(entry)) {
+      if (!replica.log.put(entry)) {
         this.#fail(
           group,
           replica,
@@ -272,7 +271,6 @@ export class RaftInvariants {
       }
       const name = entry.term * 2 ** 32 + entry.index;
       const known = group.chains.get(name);
-      replica.narrow((log) => known === undefined || log.chain(entry.index) === known);
       const chain = replica.log.chain(entry.index) ?? 0;
       if (known === undefined) group.chains.set(name, chain);
       else if (known !== chain) {
@@ -298,7 +296,6 @@ export class RaftInvariants {
       return;
     }
     const known = Math.min(index, group.committed.last);
-    replica.narrow((log) => log.chain(known) === group.committed.chain(known));
     if (replica.log.chain(known) !== group.committed.chain(known)) {
       this.#fail(
         group,
@@ -506,7 +503,6 @@ export class RaftInvariants {
       );
     }
     replica.restart(state, group.committed);
-    replica.narrow((log) => log.chain(applied) === group.committed.chain(applied));
     if (replica.log.chain(applied) !== group.committed.chain(applied)) {
       const detail = `finds ${applied} applied, but holds another entry of term ${replica.log.term(applied)} there`;
       this.#fail(group, replica, 'log-holds-what-is-applied', detail);

@@ -55,22 +55,6 @@ function chained(before: number, { term, kind, data }: Entry): number {
   return (Math.imul(hash ^ (hash >>> 13) ^ kind, 0xc2b2ae3d) ^ (hash >>> 16)) >>> 0;
 }
 
-/** A possible log of a replica: a restart does not show which one it has found. */
-class PossibleLog {
-  /** The entries of all Readies so far; ahead of storage. */
-  readonly log = new ChainedLog();
-  /** The synced entries. A prefix of the history of `log`, but not always of `log`. */
-  readonly synced = new ChainedLog();
-
-  /** A copy with the content of `stored` only. */
-  static restarted(stored: ChainedLog): PossibleLog {
-    const copy = new PossibleLog();
-    copy.log.restore(stored, stored.last);
-    copy.synced.restore(stored, stored.last);
-    return copy;
-  }
-}
-
 /** The state that storage must have after a number of Readies. */
 export interface StoredState {
   readonly term: number;
@@ -83,8 +67,8 @@ export interface RecoveredState {
   readonly hardState: HardState;
   readonly applied: number;
   readonly last: number;
-  /** The term of the entry at `last`, if the node reports it. */
-  readonly lastTerm?: number | undefined;
+  /** The term of the entry at `last`. The two identify a log (log matching). */
+  readonly lastTerm: number;
   /** The configuration at the applied index; absent: the initial one of the cluster. */
   readonly conf?: ConfState;
 }
@@ -100,8 +84,10 @@ export class ReplicaRecord {
   alive = false;
   /** Indexes of snapshots sent to it: its state machine may have installed one before Raft knew. */
   readonly offered = new Set<number>();
-  /** Usually one. Several after a crash during the replacement of entries, until later events decide. Never empty. */
-  #possible: PossibleLog[] = [new PossibleLog()];
+  /** The entries of all Readies so far; ahead of storage. */
+  readonly log = new ChainedLog();
+  /** The synced entries. A prefix of the history of `log`, but not always of `log`. */
+  readonly synced = new ChainedLog();
   hardState: HardState = { term: 0, vote: 0, commit: 0 };
   /** The newest hard state sent to storage. */
   handedOut: HardState = this.hardState;
@@ -112,23 +98,8 @@ export class ReplicaRecord {
     this.node = node;
   }
 
-  get log(): ChainedLog {
-    return this.#possible[0].log;
-  }
-
-  get synced(): ChainedLog {
-    return this.#possible[0].synced;
-  }
-
   get isStoringSnapshot(): boolean {
     return this.#inStorage.some(({ snapshot }) => snapshot !== undefined);
-  }
-
-  /** Removes the logs that do not pass, unless none does: then the caller reports a violation. */
-  narrow(passes: (log: ChainedLog) => boolean): void {
-    if (this.#possible.length === 1) return;
-    const left = this.#possible.filter(({ log }) => passes(log));
-    if (left.length > 0) this.#possible = left;
   }
 
   /** The next replica of this node after this one was deleted: without a log, with the same term and vote. */
@@ -139,16 +110,6 @@ export class ReplicaRecord {
     next.term = this.term;
     next.alive = this.alive;
     return next;
-  }
-
-  /** An entry was sent to storage. False when that would leave a gap. */
-  append(entry: Entry): boolean {
-    return this.#possible.map(({ log }) => log.put(entry))[0];
-  }
-
-  /** Replaces the log by the first `last` entries of `committed`. */
-  install(committed: ChainedLog, last: number): void {
-    for (const { log } of this.#possible) log.restore(committed, last);
   }
 
   /** `ready` was sent to storage. */
@@ -173,7 +134,7 @@ export class ReplicaRecord {
   }
 
   #store(ready: Ready, committed: ChainedLog): void {
-    for (const { synced } of this.#possible) store(synced, ready, committed);
+    store(this.synced, ready, committed);
     if (ready.snapshot !== undefined) this.applied = Math.max(this.applied, ready.snapshot.index);
     if (ready.hardState !== undefined) this.hardState = ready.hardState;
   }
@@ -197,27 +158,12 @@ export class ReplicaRecord {
 
   /** Sets the state that a restart has found. */
   restart({ hardState, applied, last, lastTerm }: RecoveredState, committed: ChainedLog): void {
-    const found: PossibleLog[] = [];
-    for (const { synced } of this.#possible) {
-      const stored = PossibleLog.restarted(synced).log;
-      const inStorage = [...this.#inStorage];
-      for (let next: Ready | undefined; ; store(stored, next, committed)) {
-        const isNew = !found.some(({ log }) => log.chain(last) === stored.chain(last));
-        if (stored.last === last && isNew) found.push(PossibleLog.restarted(stored));
-        next = inStorage.shift();
-        if (next === undefined) break;
-      }
-    }
-    // A node drops a log that conflicts with the flushed state, also one that ends at the same index.
-    const isRebased = last === applied && lastTerm === committed.term(last);
-    if (found.length === 0 || (isRebased && found.every(({ log }) => log.term(last) !== lastTerm))) {
-      found.length = 0;
-      // The log begins after the entries that the state machine had flushed.
-      const flushed = new ChainedLog();
-      flushed.restore(committed, last);
-      found.push(PossibleLog.restarted(flushed));
-    }
-    this.#possible = found;
+    const { synced } = this;
+    const isFound = (): boolean => synced.last === last && synced.term(last) === lastTerm;
+    for (const ready of this.#inStorage) if (!isFound()) store(synced, ready, committed);
+    // The log begins after the entries that the state machine had flushed, because it was shorter or conflicted with them.
+    if (!isFound()) synced.restore(committed, last);
+    this.log.restore(synced, last);
     this.#inStorage = [];
     this.hardState = hardState;
     this.handedOut = hardState;

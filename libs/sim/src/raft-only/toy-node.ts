@@ -68,7 +68,9 @@ export class ToyNode {
     this.#applied = snapshot.meta.index;
     this.#appliedTerm = snapshot.meta.term;
     this.#conf = snapshot.meta.conf;
-    parts.observer.recovered(parts.group, { hardState, applied: this.#applied, last: storage.lastIndex() });
+    const last = storage.lastIndex();
+    const lastTerm = storage.term(last) ?? 0;
+    parts.observer.recovered(parts.group, { hardState, applied: this.#applied, last, lastTerm });
     this.raft = new Raft(
       {
         id: parts.id,

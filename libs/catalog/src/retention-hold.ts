@@ -1,11 +1,13 @@
 import { decodeJsonObject, utf8 } from '@holdfast/io';
 
 /**
- * A record of the system keyspace that keeps all versions above a revision while a backup reads them. It expires by
- * itself, in case the backup process ends early.
+ * A record of the system keyspace that keeps all versions above a revision until a backup or a change feed has read
+ * them. It expires by itself, in case its reader ends early.
  */
 export interface RetentionHold {
   readonly revision: number;
+  /** The id of the only keyspace whose rows it keeps. Default: it keeps everything. */
+  readonly keyspace?: number | undefined;
 }
 
 const PREFIX = 'retention-hold/';
@@ -21,8 +23,8 @@ export function encodeRetentionHold(hold: RetentionHold): Uint8Array {
 
 /** Undefined for any other bytes. */
 export function decodeRetentionHold(bytes: Uint8Array): RetentionHold | undefined {
-  const { revision }: Partial<RetentionHold> = decodeJsonObject(bytes) ?? {};
+  const { revision, keyspace }: Partial<RetentionHold> = decodeJsonObject(bytes) ?? {};
   return typeof revision === 'number' && Number.isSafeInteger(revision) && revision >= 0
-    ? { revision }
+    ? { revision, ...(typeof keyspace === 'number' && { keyspace }) }
     : undefined;
 }

@@ -27,6 +27,7 @@ const job: CompactionJob = {
   directory: '/tree',
   runs: [[table(9, 'a', 'z')], [], [table(3, 'a', 'k'), table(4, 'l'.repeat(5_000), 'z')]],
   horizon: 17,
+  holds: [{ start: utf8('d'), end: utf8('e'), revision: 3 }],
   rangeTombstones: [
     { start: utf8('b'), end: undefined, revision: 5 },
     { start: new Uint8Array(0), end: utf8('c'), revision: 6, appliedFrom: 7 },

@@ -1,4 +1,4 @@
-import { DiskError, type DiskErrorCode, transferable, type Transferable } from '@holdfast/io';
+import { DiskError, type DiskErrorCode, fromHex, toHex, transferable, type Transferable } from '@holdfast/io';
 import {
   CompactionAbortedError,
   type CompactionJob,
@@ -14,11 +14,15 @@ type RangeTombstone = CompactionJob['rangeTombstones'][number];
 type PackedTable = Omit<Table, 'smallestKey' | 'largestKey'>;
 export type PackedTombstone = Omit<RangeTombstone, 'start' | 'end'> & { readonly isBounded: boolean };
 
+/** Their bounds have a few bytes each. */
+export type PackedHolds = readonly (readonly [start: string, end: string, revision: number])[] | undefined;
+
 /**
  * A {@link CompactionJob} as a message: the keys in one transferred buffer, in the order of {@link packJob}, and
  * everything else as plain data.
  */
-export type PackedJob = Omit<CompactionJob, 'runs' | 'rangeTombstones' | 'deeper'> & {
+export type PackedJob = Omit<CompactionJob, 'runs' | 'rangeTombstones' | 'deeper' | 'holds'> & {
+  readonly holds: PackedHolds;
   readonly runs: readonly (readonly PackedTable[])[];
   readonly rangeTombstones: readonly PackedTombstone[];
   /** Number of tables of each deeper level. */
@@ -55,7 +59,14 @@ export function packJob(job: CompactionJob): PackedJob {
     keys.write(largestKey);
   }
   const deeper = job.deeper.map((level) => level.length);
-  return { ...job, runs, rangeTombstones, deeper, keys: transferable(keys.finish()) };
+  return {
+    ...job,
+    runs,
+    rangeTombstones,
+    deeper,
+    holds: packHolds(job.holds),
+    keys: transferable(keys.finish()),
+  };
 }
 
 export function unpackJob({ keys: packed, ...job }: PackedJob): CompactionJob {
@@ -65,7 +76,7 @@ export function unpackJob({ keys: packed, ...job }: PackedJob): CompactionJob {
   const deeper = job.deeper.map((tables) =>
     Array.from({ length: tables }, () => ({ smallestKey: keys.read(), largestKey: keys.read() })),
   );
-  return { ...job, runs, rangeTombstones, deeper };
+  return { ...job, runs, rangeTombstones, deeper, holds: unpackHolds(job.holds) };
 }
 
 export function packResult({ tables, ...rest }: CompactionResult): PackedResult {
@@ -103,6 +114,14 @@ export function unpackError(error: PackedError): Error {
     case 'other':
       return new Error(`a compaction failed on its thread: ${error.message}`);
   }
+}
+
+export function packHolds(holds: CompactionJob['holds']): PackedHolds {
+  return holds?.map(({ start, end, revision }) => [toHex(start), toHex(end), revision]);
+}
+
+export function unpackHolds(holds: PackedHolds): CompactionJob['holds'] {
+  return holds?.map(([start, end, revision]) => ({ start: fromHex(start), end: fromHex(end), revision }));
 }
 
 function packTable({ smallestKey, largestKey, ...rest }: Table, keys: KeyWriter): PackedTable {

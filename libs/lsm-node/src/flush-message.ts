@@ -1,9 +1,17 @@
 import { assert, shareable, type Shareable, type Transferable } from '@holdfast/io';
 import type { FlushJob } from '@holdfast/lsm';
-import { packTombstones, type PackedTombstone, unpackTombstones } from './compaction-message.ts';
+import {
+  packHolds,
+  type PackedHolds,
+  packTombstones,
+  type PackedTombstone,
+  unpackHolds,
+  unpackTombstones,
+} from './compaction-message.ts';
 
 /** A {@link FlushJob} as a message. Both threads read the same records. */
-export type PackedFlush = Omit<FlushJob, 'records' | 'order' | 'rangeTombstones'> & {
+export type PackedFlush = Omit<FlushJob, 'records' | 'order' | 'rangeTombstones' | 'holds'> & {
+  readonly holds: PackedHolds;
   readonly records: Shareable<Uint8Array<SharedArrayBuffer>>;
   readonly addresses: Shareable<SharedArrayBuffer>;
   readonly rangeTombstones: readonly PackedTombstone[];
@@ -37,12 +45,20 @@ export async function packFlush(
   }
   assert(at === job.count, 'a flush writes as many records as it says');
   const { packed, keys } = packTombstones(rangeTombstones);
-  return { ...job, rangeTombstones: packed, keys, records: shareable(records), addresses: memory };
+  return {
+    ...job,
+    holds: packHolds(job.holds),
+    rangeTombstones: packed,
+    keys,
+    records: shareable(records),
+    addresses: memory,
+  };
 }
 
 export function unpackFlush({ addresses, rangeTombstones, keys, ...job }: PackedFlush): FlushJob {
   return {
     ...job,
+    holds: unpackHolds(job.holds),
     order: [new Uint32Array(addresses, 0, job.count)],
     rangeTombstones: unpackTombstones(rangeTombstones, keys),
   };

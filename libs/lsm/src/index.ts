@@ -58,6 +58,7 @@ export type { SortedPuts } from './tree/load-table.ts';
 export type { LevelStats, TreeStats } from './tree/stats.ts';
 export type { ExportedTable, IngestOptions, RangeExport } from './tree/transfer.ts';
 export type { DamagedSpan } from './version/damaged-spans.ts';
+export type { HorizonHold } from './version/horizon.ts';
 export type { RangeTombstone } from './version/range-tombstones.ts';
 export type { TreeOpenOptions } from './tree/open-options.ts';
 export { Tree } from './tree/tree.ts';

@@ -126,7 +126,10 @@ interface IntervalFields {
 
 /** Reads one key. `getRevision` leaves out the value. */
 export interface GetOperation
-  extends BaseOperation<typeof OpKind.get | typeof OpKind.getRevision>, ReadFields {}
+  extends BaseOperation<typeof OpKind.get | typeof OpKind.getRevision>, ReadFields {
+  /** For change feeds: `get` also returns a value that has expired, until its deletion is in the log. Not over HTTP. */
+  readonly includesExpired?: boolean | undefined;
+}
 
 export interface ScanOperation extends BaseOperation<typeof OpKind.scan>, ReadFields, IntervalFields {
   /** Most bytes of rows in the response. Default 0: the limit of the node. */

@@ -216,6 +216,8 @@ export const OpFlag = {
   returnExisted: 4,
   /** Scan: return the number of rows only. */
   countOnly: 8,
+  /** Get, in the same bit: also return a value that has expired but is not deleted yet. */
+  includesExpired: 8,
   /** Scan of the latest state: the response is a snapshot and has its revision for the following pages. */
   pinned: 16,
   /**

@@ -136,8 +136,10 @@ export class DataRequestBuilder implements PayloadSource {
     revision = 0,
     deadlineMs = 0,
     level = 0,
+    includesExpired = false,
   ): number {
-    return this.#read(OpKind.get, range, keyspace, key, revision, deadlineMs, level);
+    const flags = includesExpired ? OpFlag.includesExpired : 0;
+    return this.#read(OpKind.get, range, keyspace, key, revision, deadlineMs, level, flags);
   }
 
   getRevision(
@@ -448,9 +450,10 @@ export class DataRequestBuilder implements PayloadSource {
     revision: number,
     deadlineMs: number,
     level = 0,
+    flags = 0,
   ): number {
     assert(key.length > 0 && key.length <= KEY_BYTES_MAX, 'key of 1 to KEY_BYTES_MAX bytes');
-    const at = this.#op(kind, 0, range, keyspace, key, revision, deadlineMs);
+    const at = this.#op(kind, flags, range, keyspace, key, revision, deadlineMs);
     if (level !== 0) this.#ops.view.setUint8(at + OP.level, level);
     return this.#count++;
   }

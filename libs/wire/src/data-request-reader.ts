@@ -237,6 +237,12 @@ export class DataRequestReader {
     return (this.#view.getUint8(this.#at(index) + OP.flags) & OpFlag.countOnly) !== 0;
   }
 
+  /** See {@link OpFlag.includesExpired}. */
+  includesExpired(index: number): boolean {
+    const flags = this.#view.getUint8(this.#at(index) + OP.flags);
+    return this.kind(index) === OpKind.get && (flags & OpFlag.includesExpired) !== 0;
+  }
+
   /** Scan: return a snapshot with its revision. */
   pinned(index: number): boolean {
     return (this.#view.getUint8(this.#at(index) + OP.flags) & OpFlag.pinned) !== 0;

@@ -20,6 +20,9 @@ import type { DeleteRangeCallOptions, ScanCallOptions } from './options.ts';
 import { RangeDeletionError } from './range-deletion-error.ts';
 import { RowIterator, type RowSource } from './row-iterator.ts';
 
+/** A read of the first key, from which the pages take their fields. */
+type FirstRead = Omit<GetOperation, 'includesExpired'>;
+
 /**
  * One row of a scan, independent of the received frame. Small consecutive values of {@link bytes} share an
  * `ArrayBuffer`, like small buffers in Node.js: copy a value before you transfer its `buffer`.
@@ -84,7 +87,7 @@ class PagedScan<T> extends RowIterator<Row<T>> {
  */
 export function scanPages<T>(
   transport: Transport,
-  read: GetOperation,
+  read: FirstRead,
   end: Uint8Array,
   options: ScanCallOptions,
   decodeRow: (rows: ScanRowsReader) => Row<T>,
@@ -94,7 +97,7 @@ export function scanPages<T>(
 
 class ScanPages<T> implements RowSource<Row<T>> {
   readonly #transport: Transport;
-  readonly #read: GetOperation;
+  readonly #read: FirstRead;
   readonly #options: ScanCallOptions;
   readonly #decodeRow: (rows: ScanRowsReader) => Row<T>;
   #from: Uint8Array;
@@ -110,7 +113,7 @@ class ScanPages<T> implements RowSource<Row<T>> {
 
   constructor(
     transport: Transport,
-    read: GetOperation,
+    read: FirstRead,
     end: Uint8Array,
     options: ScanCallOptions & { readonly [KEYSPACE_ID]?: number | undefined },
     decodeRow: (rows: ScanRowsReader) => Row<T>,
@@ -188,7 +191,7 @@ class ScanPages<T> implements RowSource<Row<T>> {
 
 /** The revision at which a page is read. The node that serves the first page of a snapshot chooses it. */
 function moment(
-  { revision: requested = 0, minRevision = 0 }: GetOperation,
+  { revision: requested = 0, minRevision = 0 }: FirstRead,
   snapshot: boolean | undefined,
   revision: number | undefined,
 ): Pick<Operation, 'revision' | 'minRevision' | 'pinned'> {
@@ -207,7 +210,7 @@ function snapshotRevision({ revision }: OpResult, snapshot: boolean | undefined)
 /** Counts the rows of an interval in the cluster. */
 export async function countPages(
   transport: Transport,
-  read: GetOperation,
+  read: FirstRead,
   end: Uint8Array,
   options: Omit<ScanCallOptions, 'reverse' | 'keysOnly' | 'pageSize'>,
 ): Promise<number> {

@@ -17,6 +17,7 @@ import {
 } from './pick-compaction.ts';
 import { pickSavings } from './pick-savings.ts';
 import { findDeletions, pickDeletions } from './pick-deletions.ts';
+import type { Horizon } from '../version/horizon.ts';
 
 export interface DriverWorld {
   readonly disk: Disk;
@@ -25,7 +26,7 @@ export interface DriverWorld {
   readonly versions: VersionSet;
   readonly compactor: Compactor;
   readonly emit: TreeListener;
-  readonly horizon: () => number;
+  readonly horizon: () => Horizon;
   /** Called in the turn in which the version changes. */
   readonly onInstalled: () => void;
   /** Called after each step. */
@@ -244,7 +245,7 @@ export class CompactionDriver {
       await this.#install({
         removed: inputs.map(({ meta }) => meta.number),
         added: result.tables.map((meta) => ({ level: outputLevel, meta })),
-        horizon: job.horizon,
+        horizon: job,
       });
       const bytesWritten = result.tables.reduce((sum, { fileBytes }) => sum + fileBytes, 0);
       this.totals.compactions++;
@@ -274,7 +275,7 @@ export class CompactionDriver {
     return {
       directory,
       runs: choice.runs.map((run) => run.map(({ meta }) => meta)),
-      horizon: this.#world.horizon(),
+      ...this.#world.horizon(),
       rangeTombstones: current.rangeTombstones,
       deeper: current.levels.slice(choice.outputLevel + 1).map(toTableBounds),
       tableBytes: options.tableBytes,
@@ -314,7 +315,7 @@ export class CompactionDriver {
     const removedTombstones: RangeTombstone[] = [];
     const addedTombstones: RangeTombstone[] = [];
     for (const tombstone of rangeTombstones) {
-      const isDue = tombstone.appliedFrom === undefined && tombstone.revision <= horizon;
+      const isDue = tombstone.appliedFrom === undefined && tombstone.revision <= horizon.horizon;
       const isApplied = tombstone.appliedFrom !== undefined || isDue;
       const isUseless = isApplied && !tables.some(({ meta }) => mayHoldCovered(tombstone, meta));
       if (isDue || isUseless) removedTombstones.push(tombstone);

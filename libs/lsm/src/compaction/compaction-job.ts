@@ -11,6 +11,7 @@ import type { RangeTombstone } from '../version/range-tombstones.ts';
 import { LocalRateLimit, turnQueue, type RateLimit } from './rate-limit.ts';
 import { VersionFilter } from './version-filter.ts';
 import { writeRun } from './write-run.ts';
+import type { Horizon } from '../version/horizon.ts';
 
 /** The keys of a table, both ends included. */
 export interface TableBounds {
@@ -19,9 +20,8 @@ export interface TableBounds {
 }
 
 /** What a job needs to write tables. */
-interface TableJob {
+interface TableJob extends Horizon {
   readonly directory: string;
-  readonly horizon: number;
   readonly rangeTombstones: readonly RangeTombstone[];
   readonly blockBytes: number;
   readonly restartInterval: number;
@@ -134,7 +134,7 @@ export async function runCompaction(job: CompactionJob, world: CompactionWorld):
       ),
   );
   const merge = new Merge(sources);
-  const filter = new VersionFilter(job.horizon, job.rangeTombstones, bottomTest(job.deeper));
+  const filter = new VersionFilter(job, job.rangeTombstones, bottomTest(job.deeper));
   let number = job.numberFirst;
   try {
     return await writeRun(merge, filter, {

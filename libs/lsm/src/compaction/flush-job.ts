@@ -11,7 +11,7 @@ export function runFlush(job: FlushJob, world: CompactionWorld): Promise<Compact
   const { disk, kernels, codecs, onWritten, onBlock, rateLimit } = world;
   const merge = new Merge([new OrderedRecords(job.records, job.order)]);
   let number = job.numberFirst;
-  return writeRun(merge, new VersionFilter(job.horizon, job.rangeTombstones, () => false), {
+  return writeRun(merge, new VersionFilter(job, job.rangeTombstones, () => false), {
     disk,
     kernels,
     directory: job.directory,

@@ -43,7 +43,7 @@ function pick(levels: Readonly<Record<number, readonly PickTable[]>>, horizon: n
     levels: Array.from({ length: LEVEL_COUNT }, (_, level) => levels[level] ?? []),
     rangeTombstones: [],
   };
-  const choice: Choice = pickDeletions(version, limits, horizon);
+  const choice: Choice = pickDeletions(version, limits, { horizon });
   const names = (tables: readonly PickTable[]): string => tables.map(({ meta }) => meta.number).join(',');
   if (choice.kind === 'none') return 'none';
   if (choice.kind === 'drop') return `drop ${names(choice.tables)}`;

@@ -9,6 +9,7 @@ import {
   type PickVersion,
   groupRuns,
 } from './pick-compaction.ts';
+import { hasPassed, type Horizon } from '../version/horizon.ts';
 
 const BOTTOM = LEVEL_COUNT - 1;
 /** A table is worth a compaction when one of this many entries is a tombstone, or superseded in the same table. */
@@ -21,13 +22,13 @@ const ENTRIES_PER_DELETION = 4;
  */
 export function findDeletions<T extends PickTable>(
   { levels }: PickVersion<T>,
-  horizon: number,
+  horizon: Horizon,
 ): { readonly table: T; readonly level: number } | undefined {
   // When only the newest versions count, every flush would qualify. Level 0 follows the number of its tables instead.
-  for (let level = horizon === REVISION_MAX ? 1 : 0; level < LEVEL_COUNT; level++) {
+  for (let level = horizon.horizon === REVISION_MAX ? 1 : 0; level < LEVEL_COUNT; level++) {
     for (const table of levels[level]!) {
-      const { entries, tombstones, superseded = 0, revisionMax } = table.meta;
-      if (tombstones + superseded === 0 || revisionMax > horizon || table.isCompacting) continue;
+      const { entries, tombstones, superseded = 0 } = table.meta;
+      if (tombstones + superseded === 0 || !hasPassed(horizon, table.meta) || table.isCompacting) continue;
       const isWorthIt = (tombstones + superseded) * ENTRIES_PER_DELETION >= entries;
       if (isWorthIt || (tombstones > 0 && table.tombstonesMet >= entries)) return { table, level };
     }
@@ -42,7 +43,7 @@ export function findDeletions<T extends PickTable>(
 export function pickDeletions<T extends PickTable>(
   version: PickVersion<T>,
   limits: PickLimits,
-  horizon: number,
+  horizon: Horizon,
 ): Choice<T> {
   const found = findDeletions(version, horizon);
   if (found === undefined) return NONE;

@@ -22,7 +22,7 @@ function picked(levels: Readonly<Record<number, readonly PickTable[]>>): string 
     levels: Array.from({ length: LEVEL_COUNT }, (_, level) => levels[level] ?? []),
     rangeTombstones: [],
   };
-  const choice = pickSavings(version, HORIZON);
+  const choice = pickSavings(version, { horizon: HORIZON });
   if (choice.kind !== 'merge') return choice.kind;
   const runs = choice.runs.map((run) => run.map(({ meta }) => meta.number).join(','));
   return `${runs.join(' | ')} ${choice.level}>${choice.outputLevel}`;

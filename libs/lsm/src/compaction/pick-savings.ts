@@ -7,6 +7,7 @@ import {
   type PickVersion,
   groupRuns,
 } from './pick-compaction.ts';
+import { hasPassed, type Horizon } from '../version/horizon.ts';
 
 const BOTTOM = LEVEL_COUNT - 1;
 /** A table is worth a rewrite when one of this many entries frees space. */
@@ -21,11 +22,11 @@ const ENTRIES_PER_SAVING = 16;
  * Only tables that the horizon has passed completely: each compaction then leaves less to do, so the process ends.
  * Level 0 is excluded, because it is compacted anyway while space is short.
  */
-export function pickSavings<T extends PickTable>({ levels }: PickVersion<T>, horizon: number): Choice<T> {
+export function pickSavings<T extends PickTable>({ levels }: PickVersion<T>, horizon: Horizon): Choice<T> {
   for (let level = 1; level <= BOTTOM; level++) {
     for (const table of levels[level]!) {
-      const { entries, tombstones, superseded = 0, revisionMax } = table.meta;
-      if (table.isCompacting || revisionMax > horizon) continue;
+      const { entries, tombstones, superseded = 0 } = table.meta;
+      if (table.isCompacting || !hasPassed(horizon, table.meta)) continue;
       if ((tombstones + superseded) * ENTRIES_PER_SAVING < entries) continue;
       const goesDown = tombstones > 0 && level < BOTTOM;
       const outputLevel = goesDown ? level + 1 : level;

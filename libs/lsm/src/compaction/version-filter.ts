@@ -3,6 +3,7 @@ import { KIND_DELETE } from '../memtable/record.ts';
 import { equalRanges } from '../read/compare.ts';
 import type { Source } from '../read/source.ts';
 import { coveringRevision, type RangeTombstone } from '../version/range-tombstones.ts';
+import { type Horizon, horizonOfKey } from '../version/horizon.ts';
 
 /** Decides which entries a rewrite keeps. */
 export interface EntryFilter {
@@ -24,7 +25,7 @@ export type IsBottom = (key: Uint8Array, keyStart: number, keyEnd: number) => bo
  * - of two writes with the same key and revision the later one counts. It comes first.
  */
 export class VersionFilter implements EntryFilter {
-  readonly #horizon: number;
+  readonly #horizon: Horizon;
   readonly #rangeTombstones: readonly RangeTombstone[];
   readonly #isBottom: IsBottom;
   #key = new Uint8Array(256);
@@ -33,10 +34,10 @@ export class VersionFilter implements EntryFilter {
   #isShadowed = false;
   isNewKey = false;
 
-  constructor(horizon: number, rangeTombstones: readonly RangeTombstone[], isBottom: IsBottom) {
+  constructor(horizon: Horizon, rangeTombstones: readonly RangeTombstone[], isBottom: IsBottom) {
     this.#horizon = horizon;
     this.#rangeTombstones = rangeTombstones.filter(
-      ({ revision, appliedFrom }) => appliedFrom !== undefined || revision <= horizon,
+      ({ revision, appliedFrom }) => appliedFrom !== undefined || revision <= horizon.horizon,
     );
     this.#isBottom = isBottom;
   }
@@ -58,7 +59,7 @@ export class VersionFilter implements EntryFilter {
       this.#isShadowed = true;
       return false;
     }
-    if (revision > this.#horizon) return true;
+    if (revision > horizonOfKey(this.#horizon, key, keyStart, keyEnd)) return true;
     this.#isShadowed = true;
     return source.kind !== KIND_DELETE || !this.#isBottom(key, keyStart, keyEnd);
   }

@@ -12,6 +12,7 @@ import type { TableMeta } from '../table/table-info.ts';
 import type { VersionSet } from '../version/version-set.ts';
 import { removeTables } from './remove-tables.ts';
 import { codecOfLevel, type ResolvedOptions } from './options.ts';
+import { type Horizon, NO_HORIZON } from '../version/horizon.ts';
 
 export interface FlushWorld {
   readonly disk: Disk;
@@ -36,7 +37,7 @@ const ELSEWHERE_TABLES_MAX = 4;
 export async function flushMemtable(
   world: FlushWorld,
   memtable: Memtable,
-  horizon: number,
+  horizon: Horizon,
   walFirst: LogPosition | undefined,
   onInstalled: () => void,
 ): Promise<readonly TableMeta[]> {
@@ -51,7 +52,7 @@ export async function flushMemtable(
         added: tables.map((meta) => ({ level: 0, meta })),
         marks: new Map(memtable.marks),
         addedTombstones: [...memtable.rangeTombstones],
-        horizon: tables.length > 0 ? horizon : 0,
+        horizon: tables.length > 0 ? horizon : NO_HORIZON,
         ...(walFirst === undefined ? {} : { walFirst }),
       },
       onInstalled,
@@ -71,7 +72,7 @@ export async function flushMemtable(
 async function writeElsewhere(
   { disk, directory, options, versions, compactor }: FlushWorld,
   memtable: Memtable,
-  horizon: number,
+  horizon: Horizon,
 ): Promise<readonly TableMeta[] | undefined> {
   const { shared, top } = memtable.arena;
   if (compactor.flush === undefined || shared === undefined || memtable.bytes < ELSEWHERE_BYTES_MIN)
@@ -82,7 +83,7 @@ async function writeElsewhere(
     records: shared.subarray(0, top),
     count: memtable.tree.count,
     order: memtable.tree.leaves(),
-    horizon,
+    ...horizon,
     rangeTombstones: memtable.rangeTombstones,
     blockBytes: options.blockBytes,
     restartInterval: options.restartInterval,
@@ -109,7 +110,7 @@ async function writeElsewhere(
 async function writeHere(
   { disk, directory, kernels, options, versions }: FlushWorld,
   memtable: Memtable,
-  horizon: number,
+  horizon: Horizon,
 ): Promise<readonly TableMeta[]> {
   const filter = new VersionFilter(horizon, memtable.rangeTombstones, () => false);
   const merge = new Merge([new MemtableCursor(memtable, Number.MAX_SAFE_INTEGER)]);

@@ -127,3 +127,60 @@ describe('the horizon of a tree', () => {
     expect(holes).toBeGreaterThan(0);
   });
 });
+
+describe('a hold', () => {
+  const OTHER = utf8('l');
+  const holds = (revision: number) => [{ start: KEY, end: OTHER, revision }];
+  const revisionsAt3 = (tree: Tree) =>
+    Promise.all([KEY, OTHER].map(async (key) => (await tree.get(key, 3))?.revision));
+
+  function fill(tree: Tree): Tree {
+    const batch = new WriteBatch();
+    for (const key of [KEY, OTHER]) for (const revision of [1, 5, 9]) batch.put(key, revision, utf8('v'));
+    tree.apply(batch);
+    return tree;
+  }
+
+  it('keeps the versions of its interval alone, also across a restart and a transfer', async () => {
+    const disk = new SimDisk({ seed: 1 });
+    const tree = fill(await open(disk));
+    tree.setHorizon(10, holds(2));
+    await tree.flush();
+    await tree.compactRange();
+    const { tables, ...exported } = await tree.exportRange('/copy');
+    await tree.close();
+    const copy = await open(disk, '/u');
+    await copy.ingest(
+      tables.map(({ path }) => path),
+      exported,
+    );
+    for (const each of [await open(disk), copy]) {
+      expect(await revisionsAt3(each)).toEqual([1, undefined]);
+      expect([each.horizonOf(KEY), each.horizonOf(OTHER), each.horizon]).toEqual([2, 10, 10]);
+      await each.close();
+    }
+  });
+
+  it('does not claim versions that were free to be dropped before it', async () => {
+    const tree = fill(await open(new SimDisk({ seed: 1 })));
+    tree.setHorizon(6);
+    tree.setHorizon(10, holds(2));
+    expect(tree.horizonOf(KEY)).toBe(6);
+    tree.setHorizon(10);
+    tree.setHorizon(11, holds(2));
+    expect(tree.horizonOf(KEY)).toBe(10);
+    await tree.close();
+  });
+
+  it('causes no compactions that drop nothing, and frees its versions when it ends', async () => {
+    const tree = fill(await Tree.open({ disk: new SimDisk({ seed: 1 }), directory: '/t' }));
+    await tree.flush();
+    tree.setHorizon(10, holds(2));
+    await tree.compactionIdle();
+    expect((await revisionsAt3(tree))[0]).toBe(1);
+    tree.setHorizon(10);
+    await tree.compactionIdle();
+    expect(await revisionsAt3(tree)).toEqual([undefined, undefined]);
+    await tree.close();
+  });
+});

@@ -9,11 +9,12 @@ import { View } from '../read/view.ts';
 import type { VersionSet } from '../version/version-set.ts';
 import type { StallReason, TreeListener } from './events.ts';
 import { flushMemtable, type FlushWorld } from './flush.ts';
+import type { Horizon } from '../version/horizon.ts';
 
 export interface QueueWorld extends FlushWorld {
   readonly emptySpans: EmptySpans;
   readonly emit: TreeListener;
-  readonly horizon: () => number;
+  readonly horizon: () => Horizon;
   /** Where a replay of the WAL must begin when all data older than these memtables are in tables. */
   readonly walFirst: (remaining: readonly Memtable[]) => LogPosition | undefined;
   /** Deletes the reserve file for a full disk. False when there is none. */

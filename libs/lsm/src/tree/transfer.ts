@@ -19,6 +19,7 @@ import { coveringRevision, type RangeTombstone } from '../version/range-tombston
 import type { VersionEdit, VersionSet } from '../version/version-set.ts';
 import { removeTables } from './remove-tables.ts';
 import { codecOfLevel, type ResolvedOptions } from './options.ts';
+import { type Horizon, NO_HORIZON } from '../version/horizon.ts';
 
 /** One file of an export. */
 export interface ExportedTable {
@@ -30,11 +31,9 @@ export interface ExportedTable {
 }
 
 /** Result of `exportRange`: the tables, and the range deletions that their readers still need. */
-export interface RangeExport {
+export interface RangeExport extends Horizon {
   readonly tables: readonly ExportedTable[];
   readonly rangeTombstones: readonly RangeTombstone[];
-  /** Readers below this revision may miss versions that the tree has dropped. */
-  readonly horizon: number;
 }
 
 interface KeyInterval {
@@ -49,6 +48,8 @@ export interface IngestOptions {
   readonly rangeTombstones?: readonly RangeTombstone[];
   /** The horizon of the export. The tree's horizon is at least this from now on. Default 0. */
   readonly horizon?: number;
+  /** The holds of the export. */
+  readonly holds?: Horizon['holds'];
   /** First remove all versions of the keys in each `[start, end)` (undefined: unbounded). The ranges do not overlap. */
   readonly replace?: readonly KeyInterval[];
 }
@@ -65,7 +66,7 @@ const TABLE_MEMORY_BYTES = 1024 * 1024;
 
 /** Writes the entries of the sources in `[start, end)` as tables. Closes the sources. */
 export async function exportRange(
-  { disk, kernels, options, horizon }: TransferWorld & { readonly horizon: number },
+  { disk, kernels, options, horizon, holds }: TransferWorld & Horizon,
   view: View,
   sources: readonly Source[],
   directory: string,
@@ -77,7 +78,7 @@ export async function exportRange(
   let number = 1;
   try {
     await disk.makeDirectory(directory);
-    const run = await writeRun(merge, new VersionFilter(0, [], () => false), {
+    const run = await writeRun(merge, new VersionFilter(NO_HORIZON, [], () => false), {
       disk,
       kernels,
       directory,
@@ -100,6 +101,7 @@ export async function exportRange(
       tables,
       rangeTombstones: view.rangeTombstones.flatMap((tombstone) => clipped(tombstone, start, end)),
       horizon,
+      holds,
     };
   } finally {
     merge.close();
@@ -175,7 +177,7 @@ async function ingestAs(
 export async function installTables(
   world: NumberingWorld,
   metas: readonly TableMeta[],
-  { marks, rangeTombstones, replace, horizon = 0 }: IngestOptions,
+  { marks, rangeTombstones, replace, horizon = 0, holds }: IngestOptions,
 ): Promise<void> {
   const { disk, directory, versions } = world;
   const excised = replace === undefined ? NOTHING_EXCISED : await excise(world, replace);
@@ -189,7 +191,7 @@ export async function installTables(
     added: [...excised.added, ...metas.map((meta) => ({ level, meta }))],
     marks: marks ?? new Map(),
     addedTombstones: rangeTombstones ?? [],
-    horizon,
+    horizon: { horizon, holds },
     ...(replace === undefined
       ? {}
       : {

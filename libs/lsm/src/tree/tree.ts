@@ -38,6 +38,13 @@ import { TableLoader } from './table-loader.ts';
 import type { TreeWorld } from './tree-world.ts';
 import { Wal } from './wal.ts';
 import type { LogPosition } from '../log/log-recovery.ts';
+import {
+  higherHorizon,
+  type Horizon,
+  type HorizonHold,
+  horizonOfKey,
+  NO_HORIZON,
+} from '../version/horizon.ts';
 
 /**
  * A log-structured merge tree: sorted keys with versions, on a {@link Disk}.
@@ -68,7 +75,7 @@ export class Tree implements Reads {
   readonly #reserve: DiskReserve;
   readonly #emit: TreeListener;
   #wal: Wal | undefined;
-  #horizon = 0;
+  #horizon = NO_HORIZON;
   #flushedBytes = 0;
   #isClosed = false;
 
@@ -100,7 +107,7 @@ export class Tree implements Reads {
       options.reserveBytes === 0 ? 0 : Math.max(options.reserveBytes, Math.ceil(1.5 * this.#markBytes)),
     );
     const releaseReserve = this.#reserve.release.bind(this.#reserve);
-    const horizon = (): number => this.#horizon;
+    const horizon = (): Horizon => this.#horizon;
     this.#memtables = new MemtableQueue({
       disk,
       directory,
@@ -272,10 +279,12 @@ export class Tree implements Reads {
    * Allows the tree to drop versions of a key older than its newest one at or below `revision`, and tombstones. Never
    * decreases. Starts at 0 (nothing is dropped) whenever the tree is opened. Reads below the {@link horizon} are
    * undefined. `REVISION_MAX` keeps only the newest version of each key.
+   *
+   * @param holds in key order: intervals whose horizon rises only to a lower revision
    */
-  setHorizon(revision: number): void {
-    if (revision <= this.#horizon) return;
-    this.#horizon = revision;
+  setHorizon(revision: number, holds?: readonly HorizonHold[]): void {
+    if (revision <= this.#horizon.horizon && this.#horizon.holds === undefined) return;
+    this.#horizon = higherHorizon(this.#horizon, { horizon: revision, holds });
     this.#compaction.horizonRose();
   }
 
@@ -284,7 +293,12 @@ export class Tree implements Reads {
    * before tables were ingested.
    */
   get horizon(): number {
-    return Math.max(this.#horizon, this.#versions.state.horizon);
+    return Math.max(this.#horizon.horizon, this.#versions.state.horizon);
+  }
+
+  /** The {@link horizon} of one key, which is lower if a hold has covered it without interruption. */
+  horizonOf(key: Uint8Array): number {
+    return Math.max(horizonOfKey(this.#horizon, key), horizonOfKey(this.#versions.state, key));
   }
 
   /**
@@ -410,8 +424,8 @@ export class Tree implements Reads {
   async exportRange(directory: string, start?: Uint8Array, end?: Uint8Array): Promise<RangeExport> {
     this.#checkOpen();
     const { view } = this.#memtables;
-    const { horizon } = this.#versions.state;
-    const world = { disk: this.#disk, kernels: this.#kernels, options: this.#options, horizon };
+    const { horizon, holds } = this.#versions.state;
+    const world = { disk: this.#disk, kernels: this.#kernels, options: this.#options, horizon, holds };
     const bounds = { ...(start === undefined ? {} : { start }), ...(end === undefined ? {} : { end }) };
     return exportRange(world, view, this.#reader.bulkSources(view, view.top, bounds), directory, start, end);
   }

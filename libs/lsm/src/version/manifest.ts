@@ -14,6 +14,7 @@ import type { TableMeta } from '../table/table-info.ts';
 import { ByteWriter, VarintReader } from '../table/varint.ts';
 import type { DamagedSpan } from './damaged-spans.ts';
 import type { RangeTombstone } from './range-tombstones.ts';
+import type { Horizon, HorizonHold } from './horizon.ts';
 
 /**
  * The state of a tree on disk: the file `MANIFEST`. Every change replaces the whole file (write beside, sync, rename,
@@ -58,6 +59,7 @@ export interface ManifestState {
   readonly damagedSpans: readonly DamagedSpan[];
   /** Readers below this revision may miss versions, because tables were written without them. 0: none are missing. */
   readonly horizon: number;
+  readonly holds?: Horizon['holds'];
 }
 
 /** The state on disk, or undefined when there is no manifest. @throws CorruptionError, DiskError. */
@@ -119,7 +121,10 @@ export function encodeManifest(state: ManifestState, kernels: Kernels): Uint8Arr
     const bounds = new ByteWriter().string(start).string(end).finish();
     field(TAG_DAMAGED_SPAN, new ByteWriter().u53(table).raw(bounds));
   }
-  if (state.horizon > 0) field(TAG_HORIZON, new ByteWriter().u53(state.horizon));
+  // The holds are in this field, because a release that does not know them can safely ignore them.
+  const horizon = new ByteWriter().u53(state.horizon);
+  for (const { start, end, revision } of state.holds ?? []) horizon.u53(revision).string(start).string(end);
+  if (state.horizon > 0) field(TAG_HORIZON, horizon);
   const payload = writer.finish();
   const bytes = new Uint8Array(HEAD_BYTES + payload.length);
   storeU32(bytes, 0, MAGIC);
@@ -144,6 +149,7 @@ export function decodeManifest(bytes: Uint8Array, kernels: Kernels): ManifestSta
   let walSegmentFirst = -1;
   let walOffsetFirst = 0;
   let horizon = 0;
+  const holds: HorizonHold[] = [];
   const levels: TableMeta[][] = Array.from({ length: LEVEL_COUNT }, () => []);
   const marks = new Map<number, Uint8Array>();
   const rangeTombstones: RangeTombstone[] = [];
@@ -169,6 +175,13 @@ export function decodeManifest(bytes: Uint8Array, kernels: Kernels): ManifestSta
         break;
       case TAG_HORIZON:
         horizon = field.u53();
+        while (horizon >= 0 && field.offset < value.length) {
+          const revision = field.u53();
+          const start = field.take(field.next())?.slice();
+          const end = field.take(field.next())?.slice();
+          if (revision < 0 || start === undefined || end === undefined) return 'a hold';
+          holds.push({ start, end, revision });
+        }
         break;
       case TAG_TABLE: {
         const table = decodeTable(field);
@@ -217,6 +230,7 @@ export function decodeManifest(bytes: Uint8Array, kernels: Kernels): ManifestSta
     rangeTombstones,
     damagedSpans,
     horizon,
+    ...(holds.length > 0 && { holds }),
   };
 }
 

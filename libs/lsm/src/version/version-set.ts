@@ -7,6 +7,7 @@ import type { LogPosition } from '../log/log-recovery.ts';
 import type { DamagedSpan } from './damaged-spans.ts';
 import type { RangeTombstone } from './range-tombstones.ts';
 import { Version } from './version.ts';
+import { higherHorizon, type Horizon, NO_HORIZON } from './horizon.ts';
 
 /** A change of a tree, applied completely or not at all. */
 export interface VersionEdit {
@@ -21,7 +22,7 @@ export interface VersionEdit {
   /** Replaces all damaged spans. */
   readonly damagedSpans?: readonly DamagedSpan[];
   /** The horizon with which the added tables were written: they may lack versions that only older readers see. */
-  readonly horizon?: number;
+  readonly horizon?: Horizon;
 }
 
 /**
@@ -139,7 +140,7 @@ export class VersionSet {
       marks,
       rangeTombstones,
       damagedSpans,
-      horizon: Math.max(this.#state.horizon, edit.horizon ?? 0),
+      ...higherHorizon(this.#state, edit.horizon ?? NO_HORIZON),
     };
     await writeManifest(this.#disk, this.#directory, state, this.#kernels);
     this.#state = state;

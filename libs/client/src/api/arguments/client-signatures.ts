@@ -131,7 +131,7 @@ function ofKind<T extends Pick<Operation, 'kind' | 'keyspace' | 'key'>>(
   return object<T>(fields, 'kind', 'keyspace', 'key', ...required);
 }
 
-const get = ofKind<GetOperation>(READ);
+const get = ofKind<GetOperation>({ ...READ, includesExpired: boolean });
 const evaluate = ofKind<EvaluateOperation>(
   { ...READ, value: byteArray, endKey: byteArray, reverse: boolean, pinned: boolean, range: number },
   'value',

@@ -87,6 +87,7 @@ export class PendingOp
   reverse = false;
   keysOnly = false;
   countOnly = false;
+  includesExpired = false;
   pinned = false;
   returnExisted = false;
   transaction: TransactionRequest | undefined = undefined;
@@ -229,6 +230,7 @@ export class PendingOp
     this.reverse = operation.reverse ?? false;
     this.keysOnly = operation.keysOnly ?? false;
     this.countOnly = operation.countOnly ?? false;
+    this.includesExpired = operation.includesExpired ?? false;
     this.pinned = operation.pinned ?? false;
     this.returnExisted = operation.returnExisted ?? false;
     this.transaction = operation.transaction;

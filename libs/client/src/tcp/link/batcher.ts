@@ -94,7 +94,7 @@ function encodeOp(builder: DataRequestBuilder, op: PendingOp): void {
   const id = keyspace;
   switch (kind) {
     case OpKind.get:
-      builder.get(route.rangeId, id, op.key, op.revision, op.deadlineMs, op.level);
+      builder.get(route.rangeId, id, op.key, op.revision, op.deadlineMs, op.level, op.includesExpired);
       break;
     case OpKind.getRevision:
       builder.getRevision(route.rangeId, id, op.key, op.revision, op.deadlineMs, op.level);

@@ -225,7 +225,9 @@ export class Catalog implements Service {
     const held: HeldVersions[] = [];
     await this.#visitRecords(RETENTION_HOLDS, ({ value, expiresAtMs: untilMs }) => {
       const hold = decodeRetentionHold(value);
-      if (hold !== undefined) held.push({ ...hold, untilMs });
+      // The space of a deleted keyspace must not wait for the expiry of its holds.
+      const isOver = hold?.keyspace !== undefined && this.#keyspaces.findById(hold.keyspace) === undefined;
+      if (hold !== undefined && !isOver) held.push({ ...hold, untilMs });
     });
     return held;
   }

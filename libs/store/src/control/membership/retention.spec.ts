@@ -2,6 +2,8 @@ import { keyspaceId } from '@holdfast/io';
 import { beforeEach, expect, it } from 'vitest';
 import { revisionOfWallMs } from '@holdfast/wire';
 import { Retention } from './retention.ts';
+import type { HorizonHold } from '@holdfast/lsm';
+import { decodeKeyspaceId } from '../../base/tree-keys.ts';
 
 const DEFAULT_MS = 600_000;
 const [brief, plain, long] = [keyspaceId(1), keyspaceId(2), keyspaceId(3)];
@@ -9,18 +11,29 @@ const [brief, plain, long] = [keyspaceId(1), keyspaceId(2), keyspaceId(3)];
 let nowMs = 0;
 /** The revision up to which the tree drops old versions. */
 let dropped = 0;
+/** The keyspaces of which it keeps more, with their revisions. */
+let held: (readonly number[])[] = [];
+let rowsDropped = 0;
 let isShort = false;
 let isCurrent = true;
 let retention: Retention;
 beforeEach(() => {
   nowMs = Date.UTC(2026, 5, 1);
+  rowsDropped = 0;
   isShort = false;
   isCurrent = true;
   retention = retentionOf(DEFAULT_MS);
 });
 
 function retentionOf(retentionMs: number): Retention {
-  const tree = { horizon: 0, setHorizon: (revision: number) => void (dropped = revision) };
+  const tree = {
+    horizon: 0,
+    horizonOf: () => rowsDropped,
+    setHorizon(revision: number, holds: readonly HorizonHold[] = []) {
+      dropped = revision;
+      held = holds.map((hold) => [decodeKeyspaceId(hold.start), hold.revision]);
+    },
+  };
   const diskSpace = {
     get isShort() {
       return isShort;
@@ -86,4 +99,28 @@ it('keeps versions longer only as long as the keyspace that needs them exists', 
   retention.learn(new Map([]));
   expect(dropHorizon()).toBe(at(-DEFAULT_MS));
   expect(retention.horizon(long)).toBe(at(-DEFAULT_MS));
+});
+
+it('keeps the rows of one keyspace for its holds, until they expire or the disk is nearly full', () => {
+  const hold = (keyspace: number, agoMs: number, leftMs = 1000) => ({
+    keyspace,
+    revision: at(-agoMs),
+    untilMs: nowMs + leftMs,
+  });
+  const [older, old] = [3 * DEFAULT_MS, 2 * DEFAULT_MS];
+  retention.learn(new Map(), [hold(long, old), hold(plain, older), hold(plain, old), hold(brief, old, 0)]);
+  expect(dropHorizon()).toBe(at(-DEFAULT_MS));
+  expect(held).toEqual([
+    [plain, at(-older)],
+    [long, at(-old)],
+  ]);
+  expect(retention.rowHorizon(plain)).toBe(at(-older));
+  expect(retention.horizon(plain)).toBe(at(-DEFAULT_MS));
+  expect(retention.rowHorizon(brief)).toBe(at(-DEFAULT_MS));
+  // The hold has come too late for these versions.
+  rowsDropped = at(-old);
+  expect(retention.rowHorizon(plain)).toBe(at(-old));
+  isShort = true;
+  retention.tick();
+  expect(held).toEqual([]);
 });

@@ -1,9 +1,11 @@
-import type { KeyspaceId } from '@holdfast/io';
+import { EMPTY_BYTES, type KeyspaceId } from '@holdfast/io';
+import type { HorizonHold } from '@holdfast/lsm';
 import { type DiskSpaceMonitor, SHORT_RETENTION_MS } from '../space/disk-space-monitor.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 import { revisionOfWallMs } from '@holdfast/wire';
 import type { MemberList } from '../../base/member-list.ts';
+import { dataKey } from '../../base/tree-keys.ts';
 
 /** Ticks without the leader of `meta` after which nothing is dropped: a backup may need versions by now. */
 const SILENT_TICKS_MAX = 600;
@@ -16,17 +18,19 @@ export interface KeyspaceRetention {
   readonly replacedAt?: number | undefined;
 }
 
-/** Versions that a backup needs while it reads: see `RetentionHold`. */
+/** Versions that a backup or a change feed has yet to read: see `RetentionHold`. */
 export interface HeldVersions {
   /** Versions above this revision are kept. */
   readonly revision: number;
   /** Milliseconds since 1970. */
   readonly untilMs: number;
+  /** Only the rows of this keyspace. Default: everything in the tree. */
+  readonly keyspace?: number | undefined;
 }
 
 interface RetentionContext {
   readonly time: Pick<NodeContext['time'], 'nowMs'>;
-  readonly tree: Pick<NodeContext['tree'], 'horizon' | 'setHorizon'>;
+  readonly tree: Pick<NodeContext['tree'], 'horizon' | 'horizonOf' | 'setHorizon'>;
   readonly settings: Pick<NodeContext['settings'], 'retentionMs'>;
 }
 
@@ -37,7 +41,7 @@ interface RetentionParts {
 
 /**
  * Determines which old versions are readable and which can be dropped. All keyspaces share a tree with one horizon, so
- * it is that of the keyspace with the longest retention. While the keyspaces are unknown, nothing is dropped.
+ * it is that of the keyspace with the longest retention. Only a hold can keep more of one keyspace. While the keyspaces are unknown, nothing is dropped.
  *
  * Uses the time of the node, which never decreases. Revisions ahead of it are kept longer, never shorter.
  */
@@ -51,6 +55,8 @@ export class Retention implements Service {
   readonly #defaultMs: number;
   #own: ReadonlyMap<KeyspaceId, KeyspaceRetention> = new Map();
   #held: readonly HeldVersions[] = [];
+  /** The lowest revision of the holds on single keyspaces, in the order of their ids. */
+  #heldRows: ReadonlyMap<number, number> = new Map();
   /** Undefined: not known yet. */
   #longestMs: number | undefined;
 
@@ -63,12 +69,23 @@ export class Retention implements Service {
 
   tick(): void {
     this.#silentTicks = this.#isCurrent() ? 0 : this.#silentTicks + 1;
-    this.#context.tree.setHorizon(this.#dropHorizon());
+    this.#heldRows = this.#findHeldRows();
+    const horizon = this.#dropHorizon();
+    const holds: HorizonHold[] = [];
+    for (const [keyspace, revision] of this.#heldRows) {
+      if (revision < horizon)
+        holds.push({
+          start: dataKey(keyspace, EMPTY_BYTES),
+          end: dataKey(keyspace + 1, EMPTY_BYTES),
+          revision,
+        });
+    }
+    this.#context.tree.setHorizon(horizon, holds);
   }
 
-  /** Sets the keyspaces with their own retention, and the versions that backups need. */
+  /** Sets the keyspaces with their own retention, and the versions that are held. */
   learn(own: ReadonlyMap<KeyspaceId, KeyspaceRetention>, held: readonly HeldVersions[] = []): void {
-    this.#held = held;
+    this.#held = held.toSorted((a, b) => (a.keyspace ?? 0) - (b.keyspace ?? 0));
     if (own === this.#own) return;
     this.#own = own;
     this.#longestMs = [...own.values()].reduce(
@@ -95,6 +112,30 @@ export class Retention implements Service {
     );
   }
 
+  /** Like {@link horizon}, but with the holds on this keyspace. They keep only its rows, so no index can be read there. */
+  rowHorizon(keyspace: KeyspaceId): number {
+    const held = this.#heldRows.get(keyspace);
+    if (held === undefined) return this.horizon(keyspace);
+    return Math.max(
+      this.#context.tree.horizonOf(dataKey(keyspace, EMPTY_BYTES)),
+      Math.min(held, this.horizon(keyspace)),
+      this.#own.get(keyspace)?.replacedAt ?? 0,
+      this.recoveredAt,
+    );
+  }
+
+  /** None while the disk is nearly full. A feed that loses its changes then fails. */
+  #findHeldRows(): ReadonlyMap<number, number> {
+    const lowest = new Map<number, number>();
+    if (this.#held.length === 0 || this.#parts.diskSpace.isShort) return lowest;
+    const nowMs = this.#context.time.nowMs();
+    for (const { keyspace, revision, untilMs } of this.#held) {
+      if (keyspace !== undefined && untilMs > nowMs)
+        lowest.set(keyspace, Math.min(revision, lowest.get(keyspace) ?? revision));
+    }
+    return lowest;
+  }
+
   /**
    * Versions at or below this revision can be dropped; 0 = none. While the disk is nearly full, this includes versions
    * that a backup needs; the backup then starts again.
@@ -104,7 +145,9 @@ export class Retention implements Service {
     if (this.#parts.diskSpace.isShort) return this.#before(Math.min(SHORT_RETENTION_MS, this.#longestMs));
     if (this.#silentTicks > SILENT_TICKS_MAX) return 0;
     const nowMs = this.#context.time.nowMs();
-    const held = this.#held.filter(({ untilMs }) => untilMs > nowMs).map(({ revision }) => revision);
+    const held = this.#held
+      .filter(({ keyspace, untilMs }) => keyspace === undefined && untilMs > nowMs)
+      .map(({ revision }) => revision);
     return Math.min(this.#before(this.#longestMs), ...held);
   }
 

@@ -195,10 +195,10 @@ export class SnapshotSender {
     );
     const tables = exports.flatMap((part) => part.tables);
     const rangeTombstones = exports.flatMap((part) => part.rangeTombstones);
-    const horizon = Math.max(...exports.map((part) => part.horizon));
+    const [{ horizon, holds }] = exports;
     const files = await openAll(disk, tables);
     const sizes = files.map((file) => file.size);
-    const head = encodeSnapshotHead({ mark, descriptor, rangeTombstones, horizon, files: sizes });
+    const head = encodeSnapshotHead({ mark, descriptor, rangeTombstones, horizon, holds, files: sizes });
     return {
       replica,
       to,

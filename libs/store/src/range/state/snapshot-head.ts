@@ -1,5 +1,5 @@
 import { assert, concatBytes, decodeUtf8, fromHex, toDataView, toHex, utf8 } from '@holdfast/io';
-import type { RangeTombstone } from '@holdfast/lsm';
+import type { HorizonHold, RangeTombstone } from '@holdfast/lsm';
 import type { AppliedMark } from './applied-mark.ts';
 import { COMMAND_VERSION_MAX } from '../../base/format-version.ts';
 import { decodeDescriptor, encodeDescriptor, type RangeDescriptor } from './descriptor.ts';
@@ -15,6 +15,8 @@ export interface SnapshotHead {
   readonly rangeTombstones: readonly RangeTombstone[];
   /** Below this revision, versions may be missing because the sender has dropped them. */
   readonly horizon: number;
+  /** The intervals in which the sender has kept more. */
+  readonly holds?: readonly HorizonHold[] | undefined;
   /** Sizes of the files, in bytes. */
   readonly files: readonly number[];
 }
@@ -30,6 +32,7 @@ interface HeadJson {
   readonly descriptor: string;
   readonly rangeTombstones: readonly { start: string; end: string | null; revision: number }[];
   readonly horizon: number;
+  readonly holds?: readonly { start: string; end: string; revision: number }[] | undefined;
   readonly files: readonly number[];
 }
 
@@ -45,6 +48,11 @@ export function encodeSnapshotHead(head: SnapshotHead): Uint8Array {
       revision,
     })),
     horizon: head.horizon,
+    holds: head.holds?.map(({ start, end, revision }) => ({
+      start: toHex(start),
+      end: toHex(end),
+      revision,
+    })),
     files: head.files,
   };
   const text = utf8(JSON.stringify(json));
@@ -70,6 +78,11 @@ export function decodeSnapshotHead(bytes: Uint8Array): SnapshotHead | undefined 
       revision,
     })),
     horizon: json.horizon,
+    holds: json.holds?.map(({ start, end, revision }) => ({
+      start: fromHex(start),
+      end: fromHex(end),
+      revision,
+    })),
     files: json.files,
   };
 }

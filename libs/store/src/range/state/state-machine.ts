@@ -179,7 +179,7 @@ export class StateMachine {
     absorbed: AbsorbedRanges = { ranges: [], spans: [] },
   ): Promise<boolean> {
     const { tree, range } = this.#state;
-    const { mark, descriptor, rangeTombstones, horizon } = head;
+    const { mark, descriptor, rangeTombstones, horizon, holds } = head;
     const own = replacedSpans(this.#state.descriptor, descriptor);
     const replaced = [...own, ...unclaimed(absorbed.spans, own)];
     await tree.ingest(paths, {
@@ -193,6 +193,7 @@ export class StateMachine {
       ]),
       rangeTombstones,
       horizon,
+      holds,
       replace: replaced,
     });
     this.expiry.lower(0);

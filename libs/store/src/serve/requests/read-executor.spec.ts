@@ -106,7 +106,7 @@ function executorOf(
       values: () => new Map<never, never>().values(),
     },
     { takesDeletions: true },
-    { horizon: () => horizon, recoveredAt: 0 },
+    { horizon: () => horizon, rowHorizon: () => horizon, recoveredAt: 0 },
     {
       confirm: () => Promise.resolve({ readable: new Set(), complete: new Set() }),
       confirmComplete: () => Promise.resolve(new Set()),

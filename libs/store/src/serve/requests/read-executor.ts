@@ -68,7 +68,7 @@ export class ReadExecutor implements ReadServer {
   readonly #context: ReadContext;
   readonly #ranges: Pick<Ranges, 'get' | 'wake' | 'values'>;
   readonly #expired: ExpiredValues;
-  readonly #retention: Pick<Retention, 'horizon' | 'recoveredAt'>;
+  readonly #retention: Pick<Retention, 'horizon' | 'rowHorizon' | 'recoveredAt'>;
   readonly #readIndex: Pick<BatchedReadIndex, 'confirm' | 'observeClocks'>;
   readonly #catalog: Pick<Catalog, 'nameFreedAt' | 'refresh'>;
   readonly #quorums: ReadQuorums;
@@ -86,7 +86,7 @@ export class ReadExecutor implements ReadServer {
     context: ReadContext,
     ranges: Pick<Ranges, 'get' | 'wake' | 'keepAwake' | 'values' | 'at' | 'findLeftNeighbor'>,
     diskSpace: Pick<DiskSpaceMonitor, 'takesDeletions'>,
-    retention: Pick<Retention, 'horizon' | 'recoveredAt'>,
+    retention: Pick<Retention, 'horizon' | 'rowHorizon' | 'recoveredAt'>,
     readIndex: Pick<BatchedReadIndex, 'confirm' | 'confirmComplete' | 'observeClocks'>,
     catalog: Pick<Catalog, 'nameFreedAt' | 'refresh'>,
     peers: Pick<Peers, 'roundTripMs'>,
@@ -266,7 +266,9 @@ export class ReadExecutor implements ReadServer {
     // For a backup, the tree keeps old versions regardless of the retention. It must not continue across a recovery.
     const horizon = isExported
       ? Math.max(this.#context.tree.horizon, this.#retention.recoveredAt)
-      : this.#retention.horizon(reader.keyspaceId(op));
+      : isEvaluated(reader.kind(op))
+        ? this.#retention.horizon(reader.keyspaceId(op))
+        : this.#retention.rowHorizon(reader.keyspaceId(op));
     const after = isExported ? (readExportedVersions(reader.value(op))?.after ?? 0) : 0;
     if ((after === 0 ? revision : after) >= horizon) return false;
     // Without a leader, the closed revision stands still and leaves the retention window. Eventual reads go on.
@@ -389,7 +391,7 @@ export class ReadExecutor implements ReadServer {
     }
     const { revision } = version;
     const dueMs = readExpiry(version.value, version.valueStart);
-    if (dueMs !== 0 && dueMs <= nowMs)
+    if (dueMs !== 0 && dueMs <= nowMs && !call.reader.includesExpired(op))
       return this.#returnExpired(call, op, replica, view, { key, dueMs, revision });
     const part = selectPart(call.reader.kind(op), version, nowMs, replica);
     if (part === undefined) {

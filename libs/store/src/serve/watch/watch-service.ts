@@ -82,7 +82,7 @@ export class WatchService implements Service {
   ] as const;
   readonly #context: WatchContext;
   readonly #ranges: Ranges;
-  readonly #retention: Pick<Retention, 'horizon' | 'recoveredAt'>;
+  readonly #retention: Pick<Retention, 'rowHorizon' | 'recoveredAt'>;
   readonly #catalog: Pick<Catalog, 'leaderless' | 'nameFreedAt'>;
   readonly #limits: WatchLimits;
   readonly #watched = new Map<RangeId, Watched>();
@@ -94,7 +94,7 @@ export class WatchService implements Service {
   constructor(
     context: WatchContext,
     ranges: Ranges,
-    retention: Pick<Retention, 'horizon' | 'recoveredAt'>,
+    retention: Pick<Retention, 'rowHorizon' | 'recoveredAt'>,
     catalog: Pick<Catalog, 'leaderless' | 'nameFreedAt'>,
     closedRevisions: Pick<ClosedRevisions, 'close'>,
   ) {
@@ -328,7 +328,7 @@ export class WatchService implements Service {
       limits: this.#limits,
       nowMs: () => clock.monotonicMs(),
       present: () => this.#context.hybridClock.now(),
-      horizon: ({ start }) => this.#retention.horizon(decodeKeyspaceId(start)),
+      horizon: ({ start }) => this.#retention.rowHorizon(decodeKeyspaceId(start)),
       read: (interval, pass) => this.#read(interval, pass),
       later: (delayMs, task) => {
         const guarded = (): void => this.#guarded(range, task);

@@ -87,6 +87,11 @@ const BENCH: Cases = {
     file: 'tools/bench/coordination/main.ts',
     needsBuild: true,
   },
+  feeds: {
+    about: 'writes to a keyspace with a change feed, beside those to one without',
+    file: 'tools/bench/feeds.ts',
+    needsBuild: true,
+  },
   'deno-kv': {
     about: 'the clients of Deno KV against the gateway, beside denokv',
     file: 'tools/bench/deno-kv.ts',

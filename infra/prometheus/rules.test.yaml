@@ -484,6 +484,28 @@ tests:
             exp_annotations:
               summary: 'n1 has ended requests because of an error in Holdfast.'
               runbook_url: docs/operations/runbooks/unexpected-exceptions.md
+  # A change feed falls behind, and then fails.
+  - interval: 1m
+    input_series:
+      - { series: 'holdfast_producer_lag_seconds{instance="n1", kind="feed"}', values: '0+60x20' }
+      - { series: 'holdfast_producers{instance="n1", kind="feed", state="failed"}', values: '0x19 1' }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: HoldfastFeedBehind }
+      - { eval_time: 15m, alertname: HoldfastFeedFailed }
+      - eval_time: 15m
+        alertname: HoldfastFeedBehind
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: A change feed is more than five minutes behind.
+              runbook_url: docs/operations/runbooks/feed-behind.md
+      - eval_time: 20m
+        alertname: HoldfastFeedFailed
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: A change feed has stopped, so its consumers miss changes.
+              runbook_url: docs/operations/runbooks/feed-behind.md
   # Refused connections.
   - interval: 1m
     input_series:

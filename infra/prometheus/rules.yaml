@@ -230,6 +230,19 @@ groups:
         annotations:
           summary: A transaction has locked keys for {{ $value | humanizeDuration }}. Their reads and writes wait, and so do watches.
           runbook_url: docs/operations/runbooks/transaction-stuck.md
+      - alert: HoldfastFeedBehind
+        expr: max by (cluster) (holdfast_producer_lag_seconds{kind="feed"}) > 300
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A change feed is more than five minutes behind.
+          runbook_url: docs/operations/runbooks/feed-behind.md
+      - alert: HoldfastFeedFailed
+        expr: max by (cluster) (holdfast_producers{kind="feed", state="failed"}) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: A change feed has stopped, so its consumers miss changes.
+          runbook_url: docs/operations/runbooks/feed-behind.md
       - alert: HoldfastBackupUnproven
         expr: |
           min by (cluster) (holdfast_backup_proven_age_seconds) > 14 * 86400

@@ -11,6 +11,7 @@ const GROUPS: readonly (readonly [names: string, load: Load])[] = [
     async () => (await import('./commands/key-commands.ts')).addKeyCommands,
   ],
   ['watch', async () => (await import('./commands/watch-command.ts')).addWatchCommand],
+  ['feed', async () => (await import('./commands/feed-commands.ts')).addFeedCommands],
   ['lock elect', async () => (await import('./commands/lock-commands.ts')).addLockCommands],
   ['queue', async () => (await import('./commands/queue-commands.ts')).addQueueCommands],
   ['webhook', async () => (await import('./commands/webhook-commands.ts')).addWebhookCommands],

@@ -12,6 +12,7 @@ export { Client } from './api/client.ts';
 export { bytes, type Codec, json, type JsonOptions, text } from './api/codec.ts';
 export type { Election, Leader } from './api/coordination/election.ts';
 export type { Lease } from './api/coordination/lease.ts';
+export type { FeedEvent, Feeds, FeedValue, NewFeed } from './api/coordination/feeds.ts';
 export type { HoldOptions, Lock, LockOptions } from './api/coordination/lock.ts';
 export type { Message, RetryOptions, StoredMessage } from './api/coordination/message.ts';
 export type {
@@ -26,6 +27,7 @@ export type { MessageHandler, Worker, WorkOptions } from './api/coordination/wor
 export type {
   Coordination,
   Enqueued,
+  FeedInfo,
   LeaseInfo,
   LockMode,
   LockState,

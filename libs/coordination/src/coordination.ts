@@ -10,6 +10,7 @@
  * GET  /v1/keyspaces/{keyspace}/queues/{name}                               GET …/queues/{name}:dead, :messages
  * POST /v1/keyspaces/{keyspace}/queues/{name}:cancel, :reschedule, :replace, :purge          DELETE …/queues/{name}
  * GET  /v1/keyspaces/{keyspace}/queues
+ * PUT, GET, DELETE /v1/keyspaces/{keyspace}/feeds/{name}                    GET /v1/keyspaces/{keyspace}/feeds
  * POST /v1/keyspaces/{keyspace}/rate-limits/{name}:take, :inspect, :reset
  * ```
  */
@@ -23,12 +24,16 @@ import type {
   NewMessage,
   Operation,
 } from '@holdfast/transport';
+import type { FeedInfo, FeedPage, FeedRequest } from './feeds/feed-types.ts';
 import type { MESSAGE_STATES } from './limits.ts';
 import type { NamesPage } from './list-names.ts';
 
 /** A request that waits can last for its `waitMs` and one `deadlineMs`. */
 export interface RequestOptions
-  extends CallOptions, Pick<Operation, 'tenant' | 'leaseTenant' | 'repeatedSince'> {}
+  extends CallOptions, Pick<Operation, 'tenant' | 'leaseTenant' | 'repeatedSince'> {
+  /** For gateways: whether the caller may read all keys with this prefix, in the keyspace of the queue. Default: it may. */
+  readonly mayReadPrefix?: ((prefix: string) => boolean) | undefined;
+}
 
 /** For the requests that are one transaction, which can be repeated under an idempotency key. */
 export interface WriteOptions extends RequestOptions, Idempotency {}
@@ -328,6 +333,18 @@ export interface Coordination {
   listMessages(request: ListMessagesRequest, options?: RequestOptions): Promise<MessagePage>;
   /** The queues that have been used, and not deleted since. */
   listQueues(request: ListQueuesRequest, options?: RequestOptions): Promise<NamesPage>;
+  /**
+   * Creates a feed, which has every change that begins after this has returned. For a feed that exists, it changes only the limits.
+   *
+   * @throws HoldfastError `HF_CONFLICT` if the feed has another queue, prefix, condition or beginning, or has failed; `HF_QUOTA_EXCEEDED` if the
+   *   keyspace or the cluster has too many; `HF_QUERY_INVALID`
+   */
+  putFeed(request: FeedRequest, options?: RequestOptions): Promise<FeedInfo>;
+  /** Undefined if there is none. */
+  getFeed(feed: Named, options?: RequestOptions): Promise<FeedInfo | undefined>;
+  /** Its messages stay in their queue. `deleted` is false if there was none. */
+  deleteFeed(feed: Named, options?: RequestOptions): Promise<{ readonly deleted: boolean }>;
+  listFeeds(request: ListQueuesRequest, options?: RequestOptions): Promise<FeedPage>;
   /** Removes a message that is neither in flight nor dead. */
   cancelMessage(message: MessageReference, options?: RequestOptions): Promise<MessageChange>;
   /** Makes such a message due in `delayMs` milliseconds. It keeps its id, and its place in its group. */

@@ -15,6 +15,8 @@ import type {
   RevokeOptions,
   WriteOptions,
 } from './coordination.ts';
+import { createFeedSource } from './feeds/feed-source.ts';
+import { Feeds } from './feeds/feeds.ts';
 import { Leases } from './leases/leases.ts';
 import { MESSAGES_MAX } from './limits.ts';
 import { Locks } from './locks/locks.ts';
@@ -34,6 +36,7 @@ export class Coordinator implements Coordination {
   readonly #keyspaces: InternalKeyspaces;
   readonly #random: Random;
   readonly #directory: Directory;
+  readonly #feeds: Feeds;
   readonly #leases: Leases;
   readonly #locks: Locks;
   readonly #queues: Queues;
@@ -51,6 +54,7 @@ export class Coordinator implements Coordination {
     this.#keyspaces = keyspaces;
     this.#random = random;
     this.#directory = new Directory(keyspaces);
+    this.#feeds = new Feeds(this.#directory);
     this.#leases = new Leases(this.#directory);
     this.#locks = new Locks(this.#directory, this.#leases, random);
     this.#queues = new Queues(transport, this.#directory, random);
@@ -162,6 +166,24 @@ export class Coordinator implements Coordination {
     return this.#run([request], options, (call) => this.#queues.purge(request, call));
   }
 
+  putFeed(...[request, options]: Parameters<Coordination['putFeed']>): Result<'putFeed'> {
+    return this.#run([request], options, (call) => this.#feeds.put(request, call));
+  }
+
+  getFeed(...[request, options]: Parameters<Coordination['getFeed']>): Result<'getFeed'> {
+    return this.#run([request], options, (call) => this.#feeds.get(request, call));
+  }
+
+  deleteFeed(...[request, options]: Parameters<Coordination['deleteFeed']>): Result<'deleteFeed'> {
+    return this.#run([request], options, async (call) => ({
+      deleted: await this.#feeds.delete(request, call),
+    }));
+  }
+
+  listFeeds(...[request, options]: Parameters<Coordination['listFeeds']>): Result<'listFeeds'> {
+    return this.#run([request], options, (call) => this.#feeds.list(request, call));
+  }
+
   inspectRateLimit(
     ...[request, options]: Parameters<Coordination['inspectRateLimit']>
   ): Result<'inspectRateLimit'> {
@@ -201,7 +223,7 @@ export class Coordinator implements Coordination {
       keyspaces: this.#keyspaces,
       queues: this.#queues,
       random: this.#random,
-      sources,
+      sources: [...sources, createFeedSource(this.#random)],
       failed,
     });
   }

@@ -33,6 +33,14 @@ export type {
   WriteOptions,
 } from './coordination.ts';
 export { Coordinator } from './coordinator.ts';
+export {
+  FEED_FAILURES,
+  FEED_STATES,
+  type FeedDefinition,
+  type FeedInfo,
+  type FeedPage,
+  type FeedRequest,
+} from './feeds/feed-types.ts';
 export { fromJsonForm, type FromJsonForm, JSON_TEXT_MEMBERS, toJsonForm } from './json-form.ts';
 export { type LeaseReaper, startLeaseReaper } from './leases/lease-reaper.ts';
 export { type Duty, runWhile } from './duty.ts';
@@ -42,6 +50,10 @@ export {
   checkJson,
   checkName,
   DELAY_MS_MAX,
+  FEED_BACKLOG_MAX,
+  FEED_LAG_MS_MAX,
+  FEED_LAG_MS_MIN,
+  FEED_PREFIX_BYTES_MAX,
   LEASE_TTL_MS_MAX,
   LEASE_TTL_MS_MIN,
   LOCK_REQUESTS_MAX,

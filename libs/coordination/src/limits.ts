@@ -38,6 +38,23 @@ export const VISIBILITY_MS_DEFAULT = 30_000;
 /** The back-off between two attempts of a message, in milliseconds: an hour. */
 export const BACKOFF_MS_MAX: number = HOUR_MS;
 
+/** The change feeds of one keyspace. */
+export const FEEDS_PER_KEYSPACE_MAX = 16;
+/** The change feeds of a cluster. Each has a watch in one process, and a hold that every node reads. */
+export const FEEDS_PER_CLUSTER_MAX = 1000;
+/** The prefix of a change feed, in bytes of UTF-8. Each of its messages stores it. */
+export const FEED_PREFIX_BYTES_MAX = 1024;
+export const FEED_BACKLOG_DEFAULT = 100_000;
+/** The highest setting for the messages in its queue at which a change feed waits. */
+export const FEED_BACKLOG_MAX = 100_000_000;
+/** A change feed also waits while the events above 64 KiB in its queue have so many bytes together. */
+export const FEED_OVERFLOW_BYTES_MAX: number = 1024 * 1024 * 1024;
+/** The lowest setting for the lag at which a change feed fails, in milliseconds. */
+export const FEED_LAG_MS_MIN = 60_000;
+export const FEED_LAG_MS_DEFAULT: number = 24 * HOUR_MS;
+/** The highest setting for the lag at which a change feed fails, and so for the history that it holds, in milliseconds. */
+export const FEED_LAG_MS_MAX: number = 7 * 24 * HOUR_MS;
+
 export const MESSAGE_STATES = ['ready', 'delayed', 'blocked', 'in_flight', 'dead'] as const;
 
 /** @throws HoldfastError `HF_BAD_REQUEST` */

@@ -57,6 +57,7 @@ export {
   encodeFieldCondition,
   type FieldCondition,
   matchesCondition,
+  readsExpiryOrLease,
 } from './patch/field-condition.ts';
 export { applyPatch, checkPatch, createDocumentBudget, UNROUNDED_SUMS } from './patch/patch.ts';
 export { PatchError, type PatchFailure } from './patch/patch-error.ts';

@@ -294,6 +294,14 @@ export const ERRORS = {
     'Test of a patch failed',
     'A `test` operation of a JSON Patch has found another value, or none; `detail` names the operation.',
   ),
+  HF_FEED_NOT_FOUND: define(
+    240,
+    404,
+    false,
+    'not_applied',
+    'Feed not found',
+    'The keyspace has no change feed of this name.',
+  ),
   HF_LEASE_NOT_FOUND: define(
     217,
     404,

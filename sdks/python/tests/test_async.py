@@ -1003,6 +1003,19 @@ async def test_loses_and_repeats_nothing_under_a_fault(keys: Keys, fault: str) -
     await AsyncTools.control("restart-nodes")
 
 
+async def test_a_feed_enqueues_changes(db: AsyncClient) -> None:
+    keys = db.keyspace("default")
+    feed = await keys.feeds.put("fed", queue="fed", prefix="fed/", max_attempts=3)
+    assert (feed.state, feed.max_attempts, feed.where) == ("running", 3, None)
+    await keys.set("fed/a", {"n": 1})
+    [message] = await db.queue("fed").receive(wait_ms=5000)
+    assert (message.body["key"], message.body["new"]["value"]) == ("fed/a", {"n": 1})
+    await message.acknowledge()
+    assert [each.events async for each in keys.feeds.list()] == [1]
+    assert [await keys.feeds.delete("fed"), await keys.feeds.get("fed")] == [True, None]
+    await keys.delete("fed/a")
+
+
 async def test_cancels_defers_and_purges_messages(db: AsyncClient) -> None:
     queue = db.queue("operated")
     first = await queue.enqueue(1, delay_ms=60_000)

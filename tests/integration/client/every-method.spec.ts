@@ -13,7 +13,7 @@ interface User {
 /** Methods that only the library itself calls, and those that reject an `await` of a builder. */
 const INTERNAL = ['Keyspace.requestsFor', 'Queue.toStep', 'Batch.then', 'Atomic.then', 'AtomicSteps.then'];
 const PARTS = (
-  'Atomic AtomicSteps Batch Client Cluster Coordination Election Indexes Keyspace Keyspaces Lease Lock Message Query Queue ' +
+  'Atomic AtomicSteps Batch Client Cluster Coordination Election Feeds Indexes Keyspace Keyspaces Lease Lock Message Query Queue ' +
   'Statements Transaction TransactionKeys Worker'
 ).split(' ');
 
@@ -281,6 +281,31 @@ describe.each(WAYS.toSorted((a, b) => b.localeCompare(a)))('over %s', (way) => {
     expect(await promise).toBe(3);
     await worker.close();
     expect(await queue.stats()).toMatchObject({ waiting: 0, inFlight: 0, dead: 0 });
+  });
+
+  it('feeds changes into a queue', async () => {
+    const keys = db.keyspace('default');
+    const [feeds, coordination] = [track('Feeds', keys.feeds), track('Coordination', db.coordination)];
+    const definition = { queue: 'fed', prefix: 'fed/' };
+    expect(await feeds.put('fed', definition)).toMatchObject({ ...definition, state: 'running' });
+    await keys.set('fed/a', 1);
+    const [message] = await keys.queue('fed').receive({ waitMs: 10_000 });
+    expect(message.body).toMatchObject({ type: 'put', key: 'fed/a', old: null, new: { value: 1 } });
+    expect([await feeds.get('fed'), ...(await collect(feeds.list()))]).toMatchObject([
+      { events: 1 },
+      { events: 1 },
+    ]);
+    const named = { keyspace: 'default', name: 'fed' };
+    await coordination.putFeed({ ...named, ...definition, maxBacklog: 5 });
+    expect(await coordination.listFeeds({ keyspace: 'default' })).toMatchObject({
+      feeds: [{ maxBacklog: 5 }],
+    });
+    expect([
+      await feeds.delete('fed'),
+      await coordination.deleteFeed(named),
+      await coordination.getFeed(named),
+    ]).toEqual([true, { deleted: false }, undefined]);
+    await keys.delete('fed/a');
   });
 
   it('operates a queue', async () => {

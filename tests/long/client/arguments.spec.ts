@@ -250,6 +250,15 @@ const SURFACES: Readonly<Record<string, Surface>> = {
       observe: [options({ signal: CALL.signal })],
     }),
   },
+  feeds: {
+    visit: (db, work) => work(keysOf(db).feeds),
+    methods: () => ({
+      put: [name, instance({ queue: 'a' }), call()],
+      get: [name, call()],
+      delete: [name, call()],
+      list: [call()],
+    }),
+  },
   queue: {
     visit: (db, work) => work(db.queue('a')),
     others: ['toStep'],
@@ -310,6 +319,10 @@ const SURFACES: Readonly<Record<string, Surface>> = {
       reschedule: [named({}, { id: 'a' }), amount, call()],
       replaceMessage: [named(), instance({ body: '1' }), call()],
       purge: [named({ deletesQueue: flag }), call()],
+      putFeed: [named({ where: name, maxBacklog: amount }, { queue: 'a' }), call()],
+      getFeed: [named(), call()],
+      deleteFeed: [named(), call()],
+      listFeeds: [instance({ keyspace: 'default' }), call()],
       inspectRateLimit: [named(RATE, { limit: 1, periodMs: 1000 }), call()],
       resetRateLimit: [named(), call()],
       take: [named(RATE, { limit: 1, periodMs: 1000 }), call()],

@@ -355,6 +355,17 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
     expect(await tab.page.getByRole('rowheader').count()).toBe(10);
   });
 
+  it('creates and deletes a change feed', async () => {
+    await tab.navigate('Feeds');
+    await tab.press('Create feed');
+    await tab.fill({ Name: 'search', Queue: 'to-index', Prefix: 'books/' });
+    await tab.press('Create');
+    await tab.row('search', 'to-index', 'books/', 'running').waitFor();
+    await tab.press('Delete search');
+    await tab.press('Delete feed');
+    await tab.page.getByText('There is no matching feed.').waitFor();
+  });
+
   it('shows a slow query with its plan', async () => {
     const query = 'SELECT COUNT(*) AS n FROM default WHERE value > $1';
     await until('the gateway has planned a slow query', WAIT_MS_MAX, async () => {

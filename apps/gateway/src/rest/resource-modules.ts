@@ -4,6 +4,7 @@ import { AuditModule } from './audit/audit-module.ts';
 import { BatchModule } from './batch/batch-module.ts';
 import { ClusterModule } from './cluster/cluster-module.ts';
 import { ElectionModule } from './elections/election-module.ts';
+import { FeedModule } from './feeds/feed-module.ts';
 import { HealthModule } from './health/health-module.ts';
 import { IndexModule } from './indexes/index-module.ts';
 import { KeyModule } from './keys/key-module.ts';
@@ -30,6 +31,7 @@ export const RESOURCE_MODULES: readonly Type[] = [
   StatementModule,
   SlowQueryModule,
   WatchModule,
+  FeedModule,
   LeaseModule,
   LockModule,
   ElectionModule,

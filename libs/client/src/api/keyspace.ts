@@ -27,6 +27,7 @@ import { countPages, deletePages, type Scan, scanPages } from './scan.ts';
 import type { Watch } from './watch-stream.ts';
 import type { Item, Written, ConcurrentValues, Counted, Patched, SwapResult } from './results.ts';
 import type { MergePatch, PatchOperation } from './patch.ts';
+import { Feeds } from './coordination/feeds.ts';
 import { Queue } from './coordination/queue.ts';
 import type { Session } from './coordination/session.ts';
 import { readRevision } from './read-revision.ts';
@@ -81,6 +82,12 @@ export class Keyspace<T> {
   ): Queue<M> {
     assert(this.#session !== undefined, 'an internal keyspace has no queues');
     return new Queue(this.#session, this.#transport, { keyspace: this.name, name }, codec);
+  }
+
+  /** The change feeds of this keyspace, which enqueue its changes into its queues. */
+  get feeds(): Feeds {
+    assert(this.#session !== undefined, 'an internal keyspace has no feeds');
+    return new Feeds(this.#session, this.name);
   }
 
   /**

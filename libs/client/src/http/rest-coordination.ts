@@ -25,6 +25,7 @@ import {
 } from '@holdfast/coordination';
 import { fromBase64, utf8 } from '@holdfast/io';
 import type { Delivery, Fence, LockName, Named, NewMessage } from '@holdfast/transport';
+import { hasCode } from '@holdfast/wire';
 import { passedByAllRanges } from '../base/retry/write-windows.ts';
 import type { CoordinationRoutes } from './coordination-routes.ts';
 import { checkBody, messageMembers } from './rest-coordinated.ts';
@@ -252,6 +253,35 @@ export class RestCoordination implements Coordination {
           options,
         )
       : this.#changeOnce(queue, 'purge', {}, options);
+  }
+
+  async putFeed(
+    ...[{ keyspace, name, ...members }, options = {}]: Parameters<Coordination['putFeed']>
+  ): Promise<Result<'putFeed'>> {
+    const path = namedPath('feeds', { keyspace, name });
+    return this.#routes.ask({ method: 'PUT', path, members, recognizesCopies: true }, options);
+  }
+
+  async getFeed(feed: Named, options: RequestOptions = {}): Promise<Result<'getFeed'>> {
+    try {
+      return await this.#routes.ask({ method: 'GET', path: namedPath('feeds', feed) }, options);
+    } catch (error) {
+      if (hasCode(error, 'HF_FEED_NOT_FOUND')) return undefined;
+      throw error;
+    }
+  }
+
+  async deleteFeed(feed: Named, options: RequestOptions = {}): Promise<Result<'deleteFeed'>> {
+    return this.#routes.ask(
+      { method: 'DELETE', path: namedPath('feeds', feed), recognizesCopies: true },
+      options,
+    );
+  }
+
+  async listFeeds(
+    ...[{ keyspace, ...members }, options = {}]: Parameters<Coordination['listFeeds']>
+  ): Promise<Result<'listFeeds'>> {
+    return this.#routes.ask({ method: 'GET', path: resourcePath('feeds', keyspace), members }, options);
   }
 
   async inspectRateLimit(

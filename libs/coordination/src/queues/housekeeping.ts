@@ -17,7 +17,7 @@ import { QueueWriter } from './queue-writer.ts';
 /** Inbox entries or timers in one transaction. A row of the inbox can add as many again. */
 const BATCH_MAX = 100;
 /** Leaves room for the last entry and for the shared rows. */
-const STEPS_MAX = TRANSACTION_STEPS_MAX - 20;
+const STEPS_MAX = TRANSACTION_STEPS_MAX - 30;
 /** Their bodies, in characters. The last row can exceed it. */
 const BATCH_CHARS = 128 * 1024;
 
@@ -43,9 +43,11 @@ export async function drainInbox(keys: QueueKeys, call: Call): Promise<boolean> 
     draft.check(row, row.revision).delete(row);
     entries.push(...row.value.map((entry) => (typeof entry === 'string' ? entry : toMessage(entry, row))));
   }
-  const admitted = await admission.admit(entries);
-  // The rest takes the place of the rows, so it stays before all later ones.
-  if (admitted < entries.length) draft.put(rows[taken - 1], entries.slice(admitted));
+  const admitted = await admission.admit(entries.slice(0, 2 * BATCH_MAX));
+  // The rest takes the place of the rows, so it stays before all later ones. A long one is divided, so that it is rewritten once.
+  const { keyspace, key } = rows[taken - 1];
+  for (let at = admitted, part = 0; at < entries.length; at += 2 * BATCH_MAX, part++)
+    draft.put({ keyspace, key: part === 0 ? key : `${key}${part}` }, entries.slice(at, at + 2 * BATCH_MAX));
   const { succeeded } = await call.commit(admission.finish());
   return succeeded && isComplete && taken === rows.length && admitted === entries.length;
 }

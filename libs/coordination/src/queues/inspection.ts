@@ -6,7 +6,7 @@ import { MESSAGE_BYTES_MAX, MESSAGES_MAX } from '../limits.ts';
 import type { Call, Rows } from '../rows/call.ts';
 import { drainInbox, fireTimers } from './housekeeping.ts';
 import { type Message, toMessageInfo } from './message.ts';
-import { COUNTERS, type Group, type Parked, type QueueKeys, toMessage } from './queue-keys.ts';
+import { COUNTERS, type Group, INDEX_DIGITS, type Parked, type QueueKeys, toMessage } from './queue-keys.ts';
 import { listHeads, scanDue, type Segment } from './ready-rows.ts';
 
 /** Transactions of housekeeping for one request. */
@@ -74,7 +74,7 @@ export async function listMessages(
   return {
     messages: later
       .slice(0, limit)
-      .map(({ message }) => ({ ...toMessageInfo(message), dueAtMs: message.dueMs })),
+      .map(({ message }) => ({ ...toMessageInfo(message, call.options), dueAtMs: message.dueMs })),
     cursor: next && toHex(utf8(next.slice(keys.prefix.length))),
   };
 }
@@ -123,7 +123,7 @@ const READERS: Readonly<Record<MessageState, Reader>> = {
   async ready(keys, call, limits) {
     // The rest of a row can follow its last listed message, so the scan begins at the first row of that transaction.
     const idAt = keys.readyAt().key.length + REVISION_SUFFIX_BYTES;
-    const isInSegment = limits.after?.length === idAt + 2;
+    const isInSegment = limits.after?.length === idAt + INDEX_DIGITS;
     const after = isInSegment ? limits.after.slice(0, idAt - 1) : limits.after;
     const due = await scanDue(keys, call, {
       ...limits,

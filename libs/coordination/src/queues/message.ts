@@ -1,6 +1,6 @@
 import type { NewMessage } from '@holdfast/transport';
 import { badRequest, HoldfastError, wallMsOfRevision } from '@holdfast/wire';
-import type { MessageInfo } from '../coordination.ts';
+import type { MessageInfo, RequestOptions } from '../coordination.ts';
 import {
   ATTEMPTS_MAX,
   BACKOFF_MS_MAX,
@@ -30,6 +30,13 @@ export interface Message extends MessageId, Omit<NewMessage, 'deduplicationId' |
   readonly dueMs?: number | undefined;
   /** Its latest deliveries in a row that have ended by their visibility timeouts. */
   readonly timeouts?: number | undefined;
+  /**
+   * For an event of a change feed: the prefix of the feed. Whoever sees the message needs the right to read these keys. As a dead
+   * letter it keeps its place, so its group waits until it is redriven or discarded.
+   */
+  readonly source?: string | undefined;
+  /** The id of the rows with its whole body: see `overflow.ts`. */
+  readonly overflow?: string | undefined;
 }
 
 /** The transaction that enqueues a message does not know its own revision, which is that of the row. */
@@ -42,6 +49,7 @@ export interface Receipt {
   readonly dueMs: number;
   /** The hash of the group of the message. */
   readonly group: string | undefined;
+  readonly overflow: string | undefined;
 }
 
 /** Returns the size of the body in bytes. @throws HoldfastError `HF_BAD_REQUEST`, `HF_VALUE_TOO_LARGE` */
@@ -75,7 +83,7 @@ export function formatMessageId({ revision, index }: MessageId): string {
 
 /** @throws HoldfastError `HF_BAD_REQUEST` */
 export function parseMessageId(text: string): MessageId {
-  const match = /^([1-9]\d{0,15})-(0|[1-9]\d?)$/.exec(text);
+  const match = /^([1-9]\d{0,15})-(0|[1-9]\d{0,2})$/.exec(text);
   if (match === null || !Number.isSafeInteger(Number(match[1])))
     throw badRequest('this is not the id of a message');
   return { revision: Number(match[1]), index: Number(match[2]) };
@@ -83,14 +91,18 @@ export function parseMessageId(text: string): MessageId {
 
 export function formatReceipt(message: Message, nonce: string, dueMs: number): string {
   const group = message.group === undefined ? '' : `.${hashName(message.group)}`;
-  return `${formatMessageId(message)}.${nonce}.${dueMs}${group}`;
+  const overflow = message.overflow === undefined ? '' : `.${message.overflow}`;
+  return `${formatMessageId(message)}.${nonce}.${dueMs}${group}${overflow}`;
 }
 
 /** @throws HoldfastError `HF_BAD_REQUEST` */
 export function parseReceipt(text: string): Receipt {
-  const match = /^\d{1,16}-\d{1,2}\.[\da-f]{16}\.(\d{1,14})(?:\.([\da-f]{32}))?$/.exec(text);
+  const match =
+    /^\d{1,16}-\d{1,3}\.[\da-f]{16}\.(\d{1,14})(?:\.([\da-f]{32}))?(?:\.([\da-f]{16}[0-3][\da-f]{5}))?$/.exec(
+      text,
+    );
   if (match === null) throw badRequest('this is not the receipt of a message');
-  return { text, dueMs: Number(match[1]), group: match[2] };
+  return { text, dueMs: Number(match[1]), group: match[2], overflow: match[3] };
 }
 
 export function receiptStale(): HoldfastError {
@@ -115,7 +127,16 @@ export function computeBackoffMs({ attempts = 1, backoffMs = BACKOFF_MS_DEFAULT 
   return Math.min(BACKOFF_MS_MAX, backoffMs * 2 ** Math.min(attempts - 1, 32));
 }
 
-export function toMessageInfo(message: Message): MessageInfo {
+/** @throws HoldfastError `HF_FORBIDDEN` for an event of a change feed whose keys the caller may not read */
+export function checkSource({ source }: Message, { mayReadPrefix }: RequestOptions): void {
+  if (source === undefined || mayReadPrefix?.(source) !== false) return;
+  const detail = 'the queue has events of a change feed, which need the right to read all keys of that feed';
+  throw new HoldfastError('HF_FORBIDDEN', { detail });
+}
+
+/** @throws HoldfastError as {@link checkSource} */
+export function toMessageInfo(message: Message, options: RequestOptions): MessageInfo {
+  checkSource(message, options);
   const { body, priority = 0, group, attempts = 0, maxAttempts = ATTEMPTS_DEFAULT, error } = message;
   return {
     id: formatMessageId(message),

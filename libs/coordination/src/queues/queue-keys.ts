@@ -29,10 +29,19 @@ export const Lane = {
   enqueued: 'h',
   /** By deduplication id: the index of the message. It expires at the end of the window. */
   accepted: 'i',
+  /** By the `overflow` of a message and a number: a part of its body, as UTF-8. */
+  overflow: 'v',
 } as const;
 
-export type Counter = 'enqueued' | 'finished' | 'inFlight' | 'dead' | 'blocked';
-export const COUNTERS: readonly Counter[] = ['enqueued', 'finished', 'inFlight', 'dead', 'blocked'];
+export type Counter = 'enqueued' | 'finished' | 'inFlight' | 'dead' | 'blocked' | 'overflowBytes';
+export const COUNTERS: readonly Counter[] = [
+  'enqueued',
+  'finished',
+  'inFlight',
+  'dead',
+  'blocked',
+  'overflowBytes',
+];
 
 /** It exists while one message of the group is ready, delayed or in flight. The others have numbers above `head`, up to `tail`. */
 export interface Group {
@@ -54,6 +63,7 @@ export type InboxEntry = UncommittedMessage | string;
 
 const TIME_DIGITS = 12;
 export const SEQUENCE_DIGITS = 12;
+export const INDEX_DIGITS = 3;
 
 /** The keys of one queue. */
 export class QueueKeys {
@@ -134,7 +144,7 @@ export class QueueKeys {
 }
 
 function toSortableId({ revision, index }: MessageId): string {
-  return atRevision('', revision) + toSortable(index, 2);
+  return atRevision('', revision) + toSortable(index, INDEX_DIGITS);
 }
 
 export function toMessage(

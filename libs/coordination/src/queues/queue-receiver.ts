@@ -8,10 +8,11 @@ import { Draft } from '../rows/draft.ts';
 import { endOfPrefix } from '../rows/keys.ts';
 import { cancelled } from '../rows/wait.ts';
 import { drainInbox, findFirstDueMs, fireTimers } from './housekeeping.ts';
-import { formatReceipt, type Message, mustRunAlone, toMessageInfo } from './message.ts';
+import { checkSource, formatReceipt, type Message, mustRunAlone, toMessageInfo } from './message.ts';
 import { type Parked, type QueueKeys, toMessage } from './queue-keys.ts';
 import { QueueWriter } from './queue-writer.ts';
 import { type DueRows, scanDue } from './ready-rows.ts';
+import { readOverflow, readOverflowBytes } from './overflow.ts';
 
 /** A row can have one message or a hundred, so a round reads few bytes at first, and more until about the second number. */
 const FIRST_SCAN_BYTES = 24 * 1024;
@@ -33,6 +34,7 @@ export interface Demand {
 
 interface Waiter extends Demand {
   readonly tenant: number | undefined;
+  readonly mayReadPrefix: RequestOptions['mayReadPrefix'];
   /** By the monotonic clock. */
   readonly arrivedMs: number;
   /** Its wait is over, so the next round that finds nothing ends it. */
@@ -80,7 +82,7 @@ export class QueueReceiver {
 
   receive(
     demand: Demand,
-    { signal, tenant, deadlineMs = this.#transport.deadlineMs }: RequestOptions,
+    { signal, tenant, mayReadPrefix, deadlineMs = this.#transport.deadlineMs }: RequestOptions,
   ): Promise<readonly ReceivedMessage[]> {
     const { clock } = this.#transport;
     return new Promise((resolve, reject) => {
@@ -96,6 +98,7 @@ export class QueueReceiver {
       const waiter: Waiter = {
         ...demand,
         tenant,
+        mayReadPrefix,
         arrivedMs: clock.monotonicMs(),
         isLast: demand.waitMs === 0,
         emptyRounds: 0,
@@ -223,6 +226,7 @@ export class QueueReceiver {
     const claims = new Map<Waiter, Claim[]>();
     let segment: Message[] = [];
     let left = MESSAGES_MAX;
+    let overflowBytes = 0;
     const peek = (): Message | undefined => {
       const row = segment.length === 0 ? unread.shift() : undefined;
       if (row !== undefined) {
@@ -236,6 +240,8 @@ export class QueueReceiver {
       for (let next; left > 0 && own.length < waiter.maxMessages && (next = peek()) !== undefined; left--) {
         const runsAlone = mustRunAlone(next);
         if (own.length > 0 && (runsAlone || own[0].runsAlone)) break;
+        if (overflowBytes > ROUND_BYTES || !permits(waiter, next, own.length === 0)) break;
+        overflowBytes += readOverflowBytes(next.overflow);
         segment.shift();
         writer.forgetPlace(next);
         const message = { ...next, attempts: (next.attempts ?? 0) + 1 };
@@ -250,8 +256,9 @@ export class QueueReceiver {
     writer.makeReady(segment);
     for (const waiter of claims.keys()) waiter.isClaiming = true;
     try {
+      const bodies = await this.#readBodies([...claims.values()].flat(), call);
       if (!(await call.commit(writer.finish())).succeeded) return false;
-      await this.#deliver(claims, beganMs, call);
+      await this.#deliver(claims, bodies, beganMs, call);
       return true;
     } finally {
       for (const waiter of claims.keys()) {
@@ -261,11 +268,26 @@ export class QueueReceiver {
     }
   }
 
-  async #deliver(claims: ReadonlyMap<Waiter, readonly Claim[]>, beganMs: number, call: Call): Promise<void> {
+  /** The bodies in overflow rows, by receipt. If one is missing, its message has left its row, and the claim fails. */
+  async #readBodies(claims: readonly Claim[], call: Call): Promise<ReadonlyMap<string, string | undefined>> {
+    const bodies = new Map<string, string | undefined>();
+    for (const { receipt, message } of claims)
+      if (message.overflow !== undefined)
+        bodies.set(receipt, await readOverflow(this.#keys, message.overflow, call));
+    return bodies;
+  }
+
+  async #deliver(
+    claims: ReadonlyMap<Waiter, readonly Claim[]>,
+    bodies: ReadonlyMap<string, string | undefined>,
+    beganMs: number,
+    call: Call,
+  ): Promise<void> {
     const unwanted = [...claims].flatMap(([waiter, own]) => {
       const validForMs = Math.floor(beganMs - waiter.arrivedMs) + waiter.visibilityMs;
       const received = own.map(({ message, receipt, runsAlone }) => ({
-        ...toMessageInfo(message),
+        ...toMessageInfo(message, {}),
+        body: bodies.get(receipt) ?? message.body,
         receipt,
         validForMs,
         ...(runsAlone && { runsAlone }),
@@ -346,5 +368,16 @@ export class QueueReceiver {
     this.#watch?.cancel();
     this.#timer?.cancel();
     [this.#watch, this.#timer] = [undefined, undefined];
+  }
+}
+
+/** Whether the request may see the message. If not, it fails, unless it has got others. */
+function permits(waiter: Waiter, message: Message, isEmpty: boolean): boolean {
+  try {
+    checkSource(message, waiter);
+    return true;
+  } catch (error) {
+    if (isEmpty) waiter.settle(asError(error));
+    return false;
   }
 }

@@ -1,5 +1,5 @@
 import type { NewMessage } from '@holdfast/transport';
-import { badRequest, HoldfastError } from '@holdfast/wire';
+import { badRequest, HoldfastError, VALUE_BYTES_MAX } from '@holdfast/wire';
 import { MESSAGE_BYTES_MAX } from '../limits.ts';
 import type { Draft } from '../rows/draft.ts';
 import { hashName, type Place } from '../rows/keys.ts';
@@ -11,6 +11,7 @@ import {
   type UncommittedMessage,
 } from './message.ts';
 import type { Counter, InboxEntry, Parked, QueueKeys } from './queue-keys.ts';
+import { listOverflowRows, readOverflowBytes } from './overflow.ts';
 
 export const DEDUPLICATION_MS_DEFAULT: number = 5 * 60 * 1000;
 /** A receive rewrites the rest of the row that it takes a message from. This limits the bodies of that row, in characters. */
@@ -73,13 +74,27 @@ export class QueueWriter {
     this.#count('enqueued', 1);
   }
 
+  /**
+   * Adds an event of a change feed. Its producer has checked it, and limits the size of the transaction.
+   *
+   * @param wholeBody with `overflow`: the content of those rows
+   */
+  enqueueEvent(message: UncommittedMessage, wholeBody?: Uint8Array): void {
+    this.#block(message);
+    this.#count('enqueued', 1);
+    if (message.overflow === undefined || wholeBody === undefined) return;
+    for (const [i, row] of listOverflowRows(this.#keys, message.overflow).entries())
+      this.draft.putBytes(row, wholeBody.subarray(i * VALUE_BYTES_MAX, (i + 1) * VALUE_BYTES_MAX));
+    this.#count('overflowBytes', wholeBody.length);
+  }
+
   /** The timer of a delivery that was extended stays, and is dropped when it is due. */
-  acknowledge({ text, dueMs, group }: Receipt, refusal = receiptStale): void {
+  acknowledge({ text, dueMs, group, overflow }: Receipt, refusal = receiptStale): void {
     const delivery = this.#keys.in('parked', text);
     this.#checkOnce(delivery.key, 'receipt');
     this.draft.check(delivery, true, refusal);
     this.unpark(text, dueMs);
-    this.#count('finished', 1);
+    this.#countFinished(overflow);
     if (group !== undefined) this.#inbox.push(group);
   }
 
@@ -116,7 +131,7 @@ export class QueueWriter {
   /** Ends a message that has left its row. @param leadsGroup it was not waiting for its group */
   remove(message: Message, leadsGroup: boolean): void {
     this.forgetPlace(message);
-    this.#count('finished', 1);
+    this.#countFinished(message.overflow);
     if (leadsGroup && message.group !== undefined) this.#inbox.push(hashName(message.group));
   }
 
@@ -140,21 +155,26 @@ export class QueueWriter {
     }
     this.draft.put(this.#keys.dead(message), message);
     this.#count('dead', 1);
-    if (message.group !== undefined) this.#inbox.push(hashName(message.group));
+    if (message.group !== undefined && message.source === undefined)
+      this.#inbox.push(hashName(message.group));
     return true;
   }
 
   redrive(message: Message): void {
     this.draft.delete(this.#keys.dead(message));
     this.#count('dead', -1);
-    // It is due when it leaves the inbox.
-    this.#block({ ...message, attempts: 0, timeouts: undefined, delayMs: undefined, dueMs: 0 });
+    const fresh = { ...message, attempts: 0, timeouts: undefined, delayMs: undefined };
+    // An event still leads its group. Any other message is due when it leaves the inbox.
+    if (message.source === undefined) this.#block({ ...fresh, dueMs: 0 });
+    else this.makeReady([fresh]);
   }
 
   discard(message: Message): void {
     this.draft.delete(this.#keys.dead(message));
     this.#count('dead', -1);
-    this.#count('finished', 1);
+    this.#countFinished(message.overflow);
+    if (message.group !== undefined && message.source !== undefined)
+      this.#inbox.push(hashName(message.group));
   }
 
   /** Adds the rows that several changes share. Call it once, after the last change. */
@@ -165,6 +185,13 @@ export class QueueWriter {
     for (const [name, delta] of this.#counts)
       if (delta !== 0) this.draft.increment(this.#keys.counter(name), delta);
     return this.draft;
+  }
+
+  #countFinished(overflow: string | undefined): void {
+    this.#count('finished', 1);
+    if (overflow === undefined) return;
+    for (const row of listOverflowRows(this.#keys, overflow)) this.draft.delete(row);
+    this.#count('overflowBytes', -readOverflowBytes(overflow));
   }
 
   #block(message: UncommittedMessage): void {

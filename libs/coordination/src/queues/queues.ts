@@ -159,7 +159,7 @@ export class Queues {
       rowsMax: limit,
       bytesMax: 4 * MESSAGE_BYTES_MAX,
     });
-    return rows.map(({ value }) => toMessageInfo(value));
+    return rows.map(({ value }) => toMessageInfo(value, call.options));
   }
 
   /** Returns the ids of the dead letters that it has removed. */

@@ -4,7 +4,7 @@ import type { MessageState } from '../coordination.ts';
 import { MESSAGE_BYTES_MAX, MESSAGES_MAX } from '../limits.ts';
 import type { Call, Row } from '../rows/call.ts';
 import { Draft } from '../rows/draft.ts';
-import { atRevision, splitRevision } from '../rows/keys.ts';
+import { atRevision } from '../rows/keys.ts';
 import { drainInbox } from './housekeeping.ts';
 import { formatMessageId, type Message, type MessageId } from './message.ts';
 import { COUNTERS, type Group, type Parked, type QueueKeys, toMessage } from './queue-keys.ts';
@@ -37,7 +37,7 @@ export async function findMessage(keys: QueueKeys, id: MessageId, call: Call): P
   const found = await findAt(keys, id, revision, call);
   if (found !== undefined || inbox.rows.length === 0) return found;
   // Messages in the inbox cannot be found by their ids.
-  while (inbox.rows.length > 0 && splitRevision(inbox.rows[0].key).revision <= revision) {
+  while (inbox.rows.length > 0 && inbox.rows[0].key < atRevision(keys.in('inbox').key, revision + 1)) {
     await drainInbox(keys, call);
     inbox = await readInbox();
   }
@@ -153,11 +153,13 @@ async function removeSome(writer: QueueWriter, keys: QueueKeys, call: Call): Pro
     writer.unpark(row.key.slice(keys.in('parked').key.length), row.value.dueMs);
     writer.remove(row.value.message, true);
   }
+  // Both kinds together could exceed the steps of a transaction.
+  if (parked.rows.length > 0) return parked.rows.length;
   for (const row of dead.rows) {
     writer.draft.check(row, row.revision);
     writer.discard(row.value);
   }
-  return parked.rows.length + dead.rows.length;
+  return dead.rows.length;
 }
 
 /** Deletes some rows of a queue on condition that it has no messages, and its counters last. @returns whether none is left */

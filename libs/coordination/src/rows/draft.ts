@@ -33,6 +33,10 @@ export class Draft {
     return this.#add(OpKind.put, place, { ...toValue(value), ttlMs });
   }
 
+  putBytes(place: Place, value: Uint8Array): this {
+    return this.#add(OpKind.put, place, { value });
+  }
+
   /** Writes the key `atRevision(place.key, revision of the transaction)`. A transaction can do that once for each prefix. */
   append({ keyspace, key }: Place, value: unknown): this {
     this.success.push({

@@ -3,7 +3,7 @@ import { formatPath } from '@holdfast/index';
 import { HoldfastError } from '@holdfast/wire';
 import { Compiler } from '../evaluate/compiler.ts';
 import { FieldList, type Row, RowView } from '../evaluate/row-view.ts';
-import type { Expression } from '../language/ast.ts';
+import { type Expression, LEASE_ID } from '../language/ast.ts';
 import { ExpressionParser } from '../language/expression-parser.ts';
 import { findExpression } from '../language/operands.ts';
 import { QueryError } from '../language/query-error.ts';
@@ -109,6 +109,15 @@ export function matchesCondition(
   } finally {
     budget.charge(view.budget.take());
   }
+}
+
+/** Whether a valid condition reads the expiry or the lease of its row. */
+export function readsExpiryOrLease(encoded: Uint8Array): boolean {
+  const names: readonly string[] = ['expires_at', LEASE_ID];
+  return (
+    findExpression(parse(encoded, 0), (part) => part.kind === 'column' && names.includes(part.name)) !==
+    undefined
+  );
 }
 
 function parse(encoded: Uint8Array, nowMs: number, budget?: WorkBudget): Expression {

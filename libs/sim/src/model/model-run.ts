@@ -58,6 +58,7 @@ export function runModelSeed(seed: number, options: RunOptions = {}): Promise<Ru
   };
   // The other half keeps its time for keys, indexes and transactions.
   const hasCoordination = seed % 2 === 0;
+  const hasFeeds = seed % 4 === 0;
   const test = new ModelTest({
     cluster,
     random: random.fork(),
@@ -70,6 +71,7 @@ export function runModelSeed(seed: number, options: RunOptions = {}): Promise<Ru
     deadlineMs: randomPick(random, [1_000, 5_000]),
     rangeChangeMs: randomPick(random, [50, 150]),
     hasCoordination,
+    hasFeeds,
     hasGlobalIndexes: seed % 3 === 0,
     hasLostNode: () =>
       cluster.servers.some(
@@ -120,7 +122,7 @@ export function runModelSeed(seed: number, options: RunOptions = {}): Promise<Ru
     faultsMs: FAULTS_MS,
     hasDoneEnough: () => recorder.answers >= ANSWERS_MAX,
     nemesis,
-    parts: hasCoordination ? ['coordination'] : [],
+    parts: [...(hasCoordination ? ['coordination'] : []), ...(hasFeeds ? ['feeds'] : [])],
   };
   return simulate(seed, simulation, options);
 }

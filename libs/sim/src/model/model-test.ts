@@ -28,6 +28,7 @@ import {
   COORDINATION_OPERATIONS,
   CoordinationModel,
 } from './coordination/coordination-model.ts';
+import { FeedModel, REPLACED_KEYSPACE } from './coordination/feed-model.ts';
 import { drawFocus, Generator, OPERATION_NAMES, WEIGHTS } from './generator.ts';
 import type { Change, ChangeLog } from './history.ts';
 import { Knowledge } from './knowledge.ts';
@@ -57,6 +58,8 @@ export interface ModelTestOptions {
   readonly isMixEven?: boolean | undefined;
   /** Further sessions use leases, locks, queues and rate limits. Default: true. */
   readonly hasCoordination?: boolean | undefined;
+  /** With `hasCoordination`: further sessions consume change feeds. Default: true. */
+  readonly hasFeeds?: boolean | undefined;
   /** Most indexes are global, so most writes are transactions. Default: true. */
   readonly hasGlobalIndexes?: boolean | undefined;
   /** Whether a node is lost for good. The final read of the leaderless keys is then left out, because it needs every replica. */
@@ -88,6 +91,7 @@ const FIRST_SPLITS = [
 ] as const;
 const RANGE_OPERATORS = 4;
 const LEADERLESS_SESSIONS = 5;
+const FEED_SESSIONS = 3;
 const INDEX_CHANGE_MS = 500;
 const KEYSPACE_CHANGE_MS = 700;
 const BACKUP_MS = 4_000;
@@ -122,6 +126,7 @@ export class ModelTest implements Workload {
   readonly #watchers: Watcher[] = [];
   readonly #leaderless: LeaderlessClient[] = [];
   readonly #coordination: CoordinationModel | undefined;
+  readonly #feeds: FeedModel | undefined;
   #firstRevision = 0;
 
   constructor(options: ModelTestOptions) {
@@ -130,6 +135,8 @@ export class ModelTest implements Workload {
     this.#options = options;
     this.recorder = new Recorder(coverage);
     this.#coordination = options.hasCoordination === false ? undefined : new CoordinationModel();
+    this.#feeds =
+      options.hasCoordination === false || options.hasFeeds === false ? undefined : new FeedModel();
     this.#context = { clock, recorder: this.recorder, knowledge: new Knowledge(), deadlineMs, http };
     this.#operator = new Session(-1, clients[0], { ...this.#context, deadlineMs: SETTLE_MS_MAX / 4 });
     this.#addWorkers();
@@ -159,6 +166,10 @@ export class ModelTest implements Workload {
     }
     for (const name of this.#coordination === undefined ? [] : COORDINATION_KEYSPACES)
       await this.#until(`${name} is created`, () => succeeds(client.keyspaces.create(name, {}, call)));
+    if (this.#feeds !== undefined)
+      await this.#until('a keyspace for restores is created', () =>
+        succeeds(client.keyspaces.create(REPLACED_KEYSPACE, {}, call)),
+      );
     // Otherwise all keyspaces would begin in one range.
     for (const [keyspace, key] of FIRST_SPLITS) {
       await this.#until(`${keyspace} is split`, () =>
@@ -234,6 +245,15 @@ export class ModelTest implements Workload {
         (session) => (own) => coordination.split(session, own),
       );
     }
+    const feeds = this.#feeds;
+    if (feeds === undefined) return;
+    for (let i = 0; i < FEED_SESSIONS; i++)
+      this.#addWorker(client(i), COORDINATION_PAUSE_MS, (session) => (own) => feeds.step(session, own));
+    this.#addWorker(
+      backups.client,
+      4 * INTERNAL_SPLIT_MS,
+      (session) => (own) => feeds.disturb(session, backups, own),
+    );
   }
 
   #startWatchers(): void {
@@ -319,6 +339,14 @@ export class ModelTest implements Workload {
     const violations = checkHistory(this.recorder.history, log);
     for (const { invariant } of violations) this.recorder.coverage.hit(`violation: ${invariant}`);
     if (violations.length > 0) throw summarize(violations);
+    await this.#checkFeeds(log, highestRevision);
+  }
+
+  async #checkFeeds(log: ChangeLog, through: number): Promise<void> {
+    const feeds = this.#feeds;
+    if (feeds === undefined) return;
+    await this.#until('all events of feeds are applied', () => feeds.isSettled(this.#operator, through));
+    await this.#until('the applied events are read', () => feeds.check(this.#operator, log, through));
   }
 
   async #checkCoordination(): Promise<void> {

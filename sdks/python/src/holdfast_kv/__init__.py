@@ -2,6 +2,7 @@
 
 from ._async.admin import AsyncIndexes, AsyncKeyspaces
 from ._async.client import AsyncClient
+from ._async.feeds import AsyncFeeds
 from ._async.keyspace import AsyncKeyspace, AsyncScan
 from ._async.lock import AsyncLock
 from ._async.query import AsyncQuery
@@ -19,6 +20,7 @@ from ._results import (
     DeadLetter,
     Enqueued,
     Event,
+    Feed,
     IndexInfo,
     Item,
     KeyspaceInfo,
@@ -33,6 +35,7 @@ from ._results import (
 )
 from ._sync.admin import Indexes, Keyspaces
 from ._sync.client import Client
+from ._sync.feeds import Feeds
 from ._sync.keyspace import Keyspace, Scan
 from ._sync.lock import Lock
 from ._sync.query import Query
@@ -47,6 +50,7 @@ __all__ = [
     "TEXT",
     "AsyncAtomic",
     "AsyncClient",
+    "AsyncFeeds",
     "AsyncIndexes",
     "AsyncKeyspace",
     "AsyncKeyspaces",
@@ -68,6 +72,8 @@ __all__ = [
     "DeadLetter",
     "Enqueued",
     "Event",
+    "Feed",
+    "Feeds",
     "Fence",
     "HoldfastError",
     "IndexInfo",

@@ -272,6 +272,30 @@ class QueueStats:
 
 
 @dataclass(frozen=True)
+class Feed:
+    """The definition and the state of a change feed."""
+
+    name: str
+    queue: str
+    prefix: str
+    where: str | None
+    include_existing: bool
+    max_backlog: int
+    max_lag_ms: int
+    max_attempts: int | None
+    backoff_ms: int | None
+    state: str
+    """`copying`, `running`, `blocked` or `failed`."""
+    failure: str | None
+    """`lag_exceeded`, `history_lost` or `restored`."""
+    start_revision: int
+    revision: int
+    """All changes up to this revision have been enqueued."""
+    lag_ms: int
+    events: int
+
+
+@dataclass(frozen=True)
 class RateLimitResult:
     allowed: bool
     remaining: int

@@ -41,6 +41,10 @@ QUEUE_STATS: Shape = {
     "dead": int,
 }
 
+FEED = REVISION | {"name": str, "queue": str, "state": str, "events": int}
+FEEDS: Shape = {"feeds": [FEED], "next?": str}
+FEED_DELETED: Shape = {"deleted": bool}
+
 KEYSPACE: Shape = {"name": str, "id": int, "state": str}
 KEYSPACES: Shape = {"keyspaces": [KEYSPACE], "next?": str}
 INDEX: Shape = {"name": str, "fields": [dict], "unique": bool, "state": str}

@@ -6,6 +6,7 @@ import { UsageView } from '../access/usage-view.tsx';
 import { caller, mayCluster } from '../api/rights.ts';
 import { key, isRefused } from '../api/session.ts';
 import { BackupsView } from '../backups/backups-view.tsx';
+import { FeedsView } from '../coordination/feeds-view.tsx';
 import { LocksView } from '../coordination/locks-view.tsx';
 import { QueuesView } from '../coordination/queues-view.tsx';
 import { DataView } from '../data/data-view.tsx';
@@ -38,6 +39,7 @@ const CONTENT: { readonly [name in View]: FunctionComponent } = {
   keyspaces: KeyspacesView,
   queues: QueuesView,
   locks: LocksView,
+  feeds: FeedsView,
   backups: BackupsView,
   jobs: JobsView,
   'slow-queries': SlowQueriesView,

@@ -1,7 +1,7 @@
 /** The views in the order of the navigation. The digit keys open the first nine. */
 export const NAVIGATION = [
   { group: 'Cluster', views: ['overview', 'ranges', 'heatmap'] },
-  { group: 'Data', views: ['data', 'query', 'keyspaces', 'queues', 'locks'] },
+  { group: 'Data', views: ['data', 'query', 'keyspaces', 'queues', 'locks', 'feeds'] },
   { group: 'Administration', views: ['backups', 'jobs', 'slow-queries', 'api-keys', 'usage', 'audit'] },
 ] as const;
 
@@ -20,6 +20,7 @@ export const TITLES: { readonly [name in View]: string } = {
   keyspaces: 'Keyspaces',
   queues: 'Queues',
   locks: 'Locks',
+  feeds: 'Feeds',
   backups: 'Backups',
   jobs: 'Jobs',
   'slow-queries': 'Slow queries',

@@ -7,7 +7,7 @@ import type {
   RequestOptions,
   WriteOptions,
 } from '@holdfast/coordination';
-import { utf8 } from '@holdfast/io';
+import { EMPTY_BYTES, prefixEnd, utf8 } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import type { CallerRequest, Services } from './services.ts';
 
@@ -91,11 +91,30 @@ export class CallerCoordination implements Coordination {
   readonly queueStats: Coordination['queueStats'] = async (named, options) =>
     this.#inner.queueStats(this.#permit('read', named), this.#bind(options));
 
-  readonly listDeadLetters: Coordination['listDeadLetters'] = async (named, options) =>
-    this.#inner.listDeadLetters(this.#permit('read', named), this.#bind(options));
+  readonly listDeadLetters: Coordination['listDeadLetters'] = async (named, options) => {
+    const queue = this.#permit('read', named);
+    return this.#inner.listDeadLetters(queue, this.#bindReader(named, queue, options));
+  };
 
-  readonly listMessages: Coordination['listMessages'] = async (named, options) =>
-    this.#inner.listMessages(this.#permit('read', named), this.#bind(options));
+  readonly listMessages: Coordination['listMessages'] = async (named, options) => {
+    const queue = this.#permit('read', named);
+    return this.#inner.listMessages(queue, this.#bindReader(named, queue, options));
+  };
+
+  readonly putFeed: Coordination['putFeed'] = async (request, options) => {
+    const feed = this.#permitFeeds('admin', request);
+    this.#caller.noteAccess('read', String(request.keyspace));
+    return this.#inner.putFeed(feed, this.#bind(options));
+  };
+
+  readonly deleteFeed: Coordination['deleteFeed'] = async (named, options) =>
+    this.#inner.deleteFeed(this.#permitFeeds('admin', named), this.#bind(options));
+
+  readonly getFeed: Coordination['getFeed'] = async (named, options) =>
+    this.#inner.getFeed(this.#permitFeeds('read', named), this.#bind(options));
+
+  readonly listFeeds: Coordination['listFeeds'] = async (request, options) =>
+    this.#inner.listFeeds(this.#permitFeeds('read', request), this.#bind(options));
 
   readonly inspectRateLimit: Coordination['inspectRateLimit'] = async (named, options) =>
     this.#inner.inspectRateLimit(this.#permit('read', named), this.#bind(options));
@@ -142,7 +161,7 @@ export class CallerCoordination implements Coordination {
   readonly receive: Coordination['receive'] = (named, options) =>
     this.#changeQueue(named, (queue) => {
       this.#caller.noteAccess('read', String(named.keyspace));
-      return this.#inner.receive(queue, this.#bind(options));
+      return this.#inner.receive(queue, this.#bindReader(named, queue, options));
     });
 
   async #changeQueue<N extends Named, R>(named: N, change: (queue: N) => Promise<R>): Promise<R> {
@@ -156,6 +175,29 @@ export class CallerCoordination implements Coordination {
     const { keyspace } = this.#caller.permitName(role, named);
     this.#caller.countCoordination(role);
     return { ...named, keyspace };
+  }
+
+  /** A feed keeps the history of its whole keyspace, and its definition and its counts tell of any key. */
+  #permitFeeds<N extends Pick<Named, 'keyspace'>>(role: 'read' | 'admin', request: N): N {
+    const name = String(request.keyspace);
+    const keyspace = this.#caller.permitKeyspace(role, { name });
+    this.#caller.noteAccess(role === 'read' ? role : 'write', name);
+    this.#caller.countCoordination(role);
+    return { ...request, keyspace };
+  }
+
+  /** For requests that return messages, which can be the events of a feed. @param granted from `#permit` */
+  #bindReader(named: Named, granted: Named, options: RequestOptions | undefined): RequestOptions {
+    // A grant for an earlier keyspace of this name must not count.
+    const keyspace = {
+      name: String(named.keyspace),
+      id: typeof granted.keyspace === 'number' ? granted.keyspace : 0,
+    };
+    const mayReadPrefix = (prefix: string): boolean => {
+      const start = utf8(prefix);
+      return this.#caller.mayRead(keyspace, { start, end: prefixEnd(start) ?? EMPTY_BYTES });
+    };
+    return { ...this.#bind(options), mayReadPrefix };
   }
 
   #bind<Options extends RequestOptions>(options: Options | undefined): Partial<Options> & RequestOptions {

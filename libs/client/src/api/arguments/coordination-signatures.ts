@@ -3,6 +3,7 @@ import {
   type AcquireRequest,
   type Coordination,
   type DeadLetterSelection,
+  type FeedRequest,
   type InspectLockRequest,
   type ListMessagesRequest,
   MESSAGE_STATES,
@@ -57,11 +58,27 @@ const SETTINGS: Fields<Omit<NewMessage, 'body'>> = {
   maxAttempts: number,
   backoffMs: number,
 };
+const FEED: Fields<Omit<FeedRequest, keyof Named>> = {
+  queue: string,
+  prefix: unicode,
+  where: unicode,
+  includeExisting: boolean,
+  maxBacklog: number,
+  maxLagMs: number,
+  maxAttempts: number,
+  backoffMs: number,
+};
 const DEMAND = { maxMessages: number, waitMs: number, visibilityMs: number };
 const FAILURE = { delayMs: number, dead: boolean, error: string };
 const SELECTION = { ids: explicit(arrayOf(string)), limit: number };
 const RATE = { limit: number, periodMs: number, burst: number, cost: number };
-const REQUEST = { ...CALL, tenant: number, leaseTenant: string, repeatedSince: number };
+const REQUEST = {
+  ...CALL,
+  tenant: number,
+  leaseTenant: string,
+  repeatedSince: number,
+  mayReadPrefix: callable,
+};
 const HOLD = {
   ...CALL,
   ttlMs: number,
@@ -157,6 +174,13 @@ export const COORDINATION: Signatures<Coordination> = {
     options: requestOptions,
   }),
   purge: rejects({ request: named<PurgeRequest>({ deletesQueue: boolean }), options: requestOptions }),
+  putFeed: rejects({ request: named<FeedRequest>(FEED, 'queue'), options: requestOptions }),
+  getFeed: rejects({ feed: queue, options: requestOptions }),
+  deleteFeed: rejects({ feed: queue, options: requestOptions }),
+  listFeeds: rejects({
+    request: object({ keyspace: nameOrId, prefix: string, after: string, limit: number }, 'keyspace'),
+    options: requestOptions,
+  }),
   inspectRateLimit: rejects({
     request: named<RateLimitRequest>(RATE, 'limit', 'periodMs'),
     options: requestOptions,
@@ -243,4 +267,10 @@ export const QUEUE = {
   deadLetters: throws({ options: callOptions }),
   redrive: rejects({ options: options({ ...CALL, ...SELECTION }) }),
   discard: rejects({ options: options({ ...CALL, ...SELECTION }) }),
+};
+export const FEEDS = {
+  put: rejects({ name: string, feed: object(FEED, 'queue'), options: callOptions }),
+  get: rejects({ name: string, options: callOptions }),
+  delete: rejects({ name: string, options: callOptions }),
+  list: throws({ options: callOptions }),
 };

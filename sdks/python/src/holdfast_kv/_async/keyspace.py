@@ -34,6 +34,7 @@ from .._protocol import (
     to_bytes,
 )
 from .._results import Counted, Item, Page, Patched, Swapped, Written
+from .feeds import AsyncFeeds
 from .pagination import AsyncRows
 from .transport import AsyncTransport
 from .watch import AsyncWatch
@@ -53,6 +54,7 @@ class AsyncKeyspace(Generic[T]):
         self._transport = transport
         self.name = name
         self.codec = codec
+        self.feeds = AsyncFeeds(transport, name)
 
     async def get(self, key: Key, **options: Unpack[ReadOptions]) -> Item[T] | None:
         """Reads a key, linearizably by default. Returns None if it has no value."""

@@ -35,6 +35,7 @@ from .._protocol import (
     to_bytes,
 )
 from .._results import Counted, Item, Page, Patched, Swapped, Written
+from .feeds import Feeds
 from .pagination import Rows
 from .transport import Transport
 from .watch import Watch
@@ -54,6 +55,7 @@ class Keyspace(Generic[T]):
         self._transport = transport
         self.name = name
         self.codec = codec
+        self.feeds = Feeds(transport, name)
 
     def get(self, key: Key, **options: Unpack[ReadOptions]) -> Item[T] | None:
         """Reads a key, linearizably by default. Returns None if it has no value."""

@@ -1,0 +1,152 @@
+import { keyspacePath } from '../api/action.ts';
+import { useResource } from '../api/resource.ts';
+import { may } from '../api/rights.ts';
+import { ActionButton } from '../parts/action-button.tsx';
+import { filter, toQuery } from '../parts/filters.tsx';
+import { Choice, Field, FormButton } from '../parts/form.tsx';
+import { count, duration } from '../parts/format.ts';
+import { Icon } from '../parts/icon.tsx';
+import { Loaded, Page, Panel } from '../parts/page.tsx';
+import { Table } from '../parts/table.tsx';
+import { InKeyspace } from './named-list.tsx';
+
+const POLL_MS = 3000;
+
+const ICONS = { copying: 'note', running: 'healthy', blocked: 'warning', failed: 'critical' } as const;
+const FAILURES = {
+  lag_exceeded: 'it was too far behind',
+  history_lost: 'the nodes no longer have its changes',
+  restored: 'a restore has replaced the keyspace',
+} as const;
+
+/** A feed in the response to `GET /v1/keyspaces/{keyspace}/feeds`. */
+interface Feed {
+  readonly name: string;
+  readonly queue: string;
+  readonly prefix: string;
+  readonly where?: string;
+  readonly state: keyof typeof ICONS;
+  readonly failure?: keyof typeof FAILURES;
+  readonly lag_ms: number;
+  readonly events: number;
+}
+
+function feedPath(keyspace: string, name: string): string {
+  return `${keyspacePath(keyspace)}/feeds/${encodeURIComponent(name)}`;
+}
+
+export function FeedsView() {
+  return (
+    <Page title="Feeds" lead="A change feed adds a message to a queue for every change of a keyspace.">
+      <InKeyspace>{(keyspace) => <FeedList keyspace={keyspace} />}</InKeyspace>
+    </Page>
+  );
+}
+
+/** All feeds of a keyspace fit into one page. */
+function FeedList({ keyspace }: { readonly keyspace: string }) {
+  const path = `${keyspacePath(keyspace)}/feeds?${toQuery({ prefix: filter('prefix') })}`;
+  const list = useResource<{ feeds: readonly Feed[] }>(path, { pollMs: POLL_MS });
+  const isAdmin = may('admin', keyspace);
+  return (
+    <Panel title={`Feeds of ${keyspace}`} actions={isAdmin && <CreateFeed keyspace={keyspace} />}>
+      <Loaded resource={list}>
+        {({ feeds }) => (
+          <Table
+            label="List of feeds"
+            rows={feeds}
+            idOf={({ name }) => name}
+            empty="There is no matching feed."
+            columns={[
+              { title: 'Name', cell: ({ name }) => name },
+              { title: 'Queue', cell: ({ queue }) => queue },
+              { title: 'Prefix', kind: 'wrap', cell: ({ prefix }) => prefix !== '' && <code>{prefix}</code> },
+              {
+                title: 'Condition',
+                kind: 'wrap',
+                cell: ({ where }) => where !== undefined && <code>{where}</code>,
+              },
+              { title: 'State', kind: 'wrap', cell: (feed) => <FeedState {...feed} /> },
+              { title: 'Events', kind: 'number', cell: ({ events }) => count(events) },
+              { title: 'Age of checkpoint', kind: 'number', cell: ({ lag_ms: ms }) => duration(ms / 1000) },
+              {
+                title: 'Actions',
+                kind: 'actions',
+                cell: (feed) => isAdmin && <DeleteFeed keyspace={keyspace} feed={feed} />,
+              },
+            ]}
+          />
+        )}
+      </Loaded>
+    </Panel>
+  );
+}
+
+function FeedState({ state, failure }: Feed) {
+  return (
+    <>
+      <Icon name={ICONS[state]} /> {state}
+      {state === 'blocked' && ': its queue is full'}
+      {failure !== undefined && <span class="problem">: {FAILURES[failure]}</span>}
+    </>
+  );
+}
+
+function DeleteFeed({ keyspace, feed: { name, queue } }: { readonly keyspace: string; readonly feed: Feed }) {
+  return (
+    <ActionButton
+      class="destroy"
+      label={`Delete ${name}`}
+      action={{ method: 'DELETE', path: feedPath(keyspace, name) }}
+      question={{
+        title: `Delete the feed ${name}?`,
+        text: `Further changes of ${keyspace} no longer reach the queue ${queue}, which keeps its messages. A new feed cannot continue where this one ends.`,
+        action: 'Delete feed',
+      }}
+    >
+      Delete …
+    </ActionButton>
+  );
+}
+
+function CreateFeed({ keyspace }: { readonly keyspace: string }) {
+  return (
+    <FormButton
+      button="Create feed"
+      class="primary"
+      title={`Create a feed of ${keyspace}`}
+      submit="Create"
+      toAction={(values) => ({
+        method: 'PUT',
+        path: feedPath(keyspace, values.text('name') ?? 'NAME'),
+        body: {
+          queue: values.text('queue'),
+          prefix: values.text('prefix'),
+          where: values.text('where'),
+          include_existing: values.isChecked('existing') || undefined,
+        },
+      })}
+    >
+      {() => (
+        <>
+          <Field label="Name" name="name" required placeholder="search" />
+          <Field
+            label="Queue"
+            name="queue"
+            required
+            placeholder="to-index"
+            hint="A queue of the same keyspace."
+          />
+          <Field label="Prefix" name="prefix" hint="Optional. Only keys that begin with this." />
+          <Field
+            label="Condition"
+            name="where"
+            placeholder="status = 'open'"
+            hint="Optional. Only changes whose old or new value satisfies it."
+          />
+          <Choice label="Include existing rows" name="existing" hint="Begins with one event for each row." />
+        </>
+      )}
+    </FormButton>
+  );
+}

@@ -1,0 +1,92 @@
+import { RequireToken } from '@holdfast/access';
+import { Resource, RouteOptions } from '@holdfast/http';
+import { HoldfastError } from '@holdfast/wire';
+import { Controller, Delete, Get, Param, Put } from '@nestjs/common';
+import { CoordinationEndpoint } from '../coordination/coordination-docs.ts';
+import { type CoordinationExchange, Exchange } from '../coordination/coordination-exchange.ts';
+import { KEYSPACE } from '../openapi/parts.ts';
+import { listQueuesSchema } from '../queues/queue-schema.ts';
+import { deletedSchema, feedDefinitionSchema, feedPageSchema, feedSchema } from './feed-schema.ts';
+
+/** Change feeds, which enqueue one message for each change of a keyspace. */
+@Controller('v1/keyspaces/:keyspace/feeds/*')
+@Resource({ tag: 'Feeds' })
+export class FeedController {
+  @Put()
+  @RequireToken()
+  @CoordinationEndpoint({
+    operationId: 'putFeed',
+    recordedAs: 'call',
+    summary: 'Create a change feed, or change its limits',
+    description:
+      'It needs the role `admin` for the whole keyspace. Fails with `HF_CONFLICT` if the feed has failed, or exists with another `queue`, `prefix`, `where` or `include_existing`.',
+    body: feedDefinitionSchema,
+    result: feedSchema,
+  })
+  async put(@Exchange() exchange: CoordinationExchange): Promise<string> {
+    const request = { ...exchange.target(), ...exchange.body(feedDefinitionSchema) };
+    return exchange.respond(
+      await exchange.runOnce((options) => exchange.coordination.putFeed(request, options)),
+    );
+  }
+
+  @Get()
+  @RequireToken()
+  @RouteOptions({ exposeHeadRoute: false })
+  @CoordinationEndpoint({
+    operationId: 'getFeed',
+    summary: 'Read the definition and the state of a change feed',
+    description:
+      'It needs the right to read the whole keyspace. Fails with `HF_FEED_NOT_FOUND` if there is no such feed.',
+    result: feedSchema,
+  })
+  async get(@Exchange() exchange: CoordinationExchange): Promise<string> {
+    const named = exchange.target();
+    const feed = await exchange.coordination.getFeed(named, exchange.options());
+    if (feed !== undefined) return exchange.respond(feed);
+    throw new HoldfastError('HF_FEED_NOT_FOUND', {
+      detail: `the keyspace ${named.keyspace} has no feed ${named.name}`,
+    });
+  }
+
+  @Delete()
+  @RequireToken()
+  @CoordinationEndpoint({
+    operationId: 'deleteFeed',
+    recordedAs: 'call',
+    summary: 'Delete a change feed',
+    description:
+      'It needs the role `admin` for the whole keyspace. The messages of the feed stay in their queue.',
+    result: deletedSchema,
+  })
+  async delete(@Exchange() exchange: CoordinationExchange): Promise<string> {
+    const named = exchange.target();
+    return exchange.respond(
+      await exchange.runOnce((options) => exchange.coordination.deleteFeed(named, options)),
+    );
+  }
+}
+
+/** The change feeds of a keyspace. */
+@Controller('v1/keyspaces/:keyspace/feeds')
+@Resource({ tag: 'Feeds' })
+export class FeedListController {
+  @Get()
+  @RequireToken()
+  @RouteOptions({ exposeHeadRoute: false })
+  @CoordinationEndpoint({
+    operationId: 'listFeeds',
+    path: [KEYSPACE],
+    summary: 'List change feeds',
+    description: 'In the order of their names. It needs the right to read the whole keyspace.',
+    query: listQueuesSchema,
+    result: feedPageSchema,
+  })
+  async list(
+    @Param('keyspace') keyspace: string,
+    @Exchange() exchange: CoordinationExchange,
+  ): Promise<string> {
+    const request = { keyspace, ...exchange.query(listQueuesSchema) };
+    return exchange.respond(await exchange.coordination.listFeeds(request, exchange.options()));
+  }
+}

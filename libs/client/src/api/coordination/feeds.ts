@@ -1,0 +1,91 @@
+import type { FeedInfo, FeedRequest } from '@holdfast/coordination';
+import type { CallOptions, Named } from '@holdfast/transport';
+import { FEEDS } from '../arguments/coordination-signatures.ts';
+import { checkMethods } from '../arguments/signature.ts';
+import type { Session } from './session.ts';
+
+/** The definition of a change feed. Only `queue` is required. */
+export type NewFeed = Omit<FeedRequest, keyof Named>;
+
+/** A value in a {@link FeedEvent}. It has exactly one of `value`, `text` and `base64`. */
+export interface FeedValue<T> {
+  /** Of the write that has stored it. */
+  readonly revision: number;
+  readonly content_type?: string;
+  /** For JSON. */
+  readonly value?: T;
+  /** For the types `text/*` in UTF-8. */
+  readonly text?: string;
+  /** For all other values, and for JSON or text that cannot be a part of a message. */
+  readonly base64?: string;
+}
+
+/** The body of a message from a change feed, as in `keyspace.queue<FeedEvent<User>>(name)`. */
+export interface FeedEvent<T = unknown> {
+  /** `existing`: a row that was there when the feed was created. */
+  readonly type: 'existing' | 'put' | 'delete' | 'expire';
+  readonly keyspace: string;
+  /** A key that is not UTF-8 is in `key_base64url` instead. */
+  readonly key?: string;
+  readonly key_base64url?: string;
+  readonly revision: number;
+  /** If the feed has a condition: whether the new value fulfils it. */
+  readonly matches?: boolean;
+  readonly old: FeedValue<T> | null;
+  readonly new: FeedValue<T> | null;
+}
+
+/**
+ * The change feeds of a keyspace. A feed enqueues a {@link FeedEvent} for every change, exactly once and in the order of each key,
+ * whether or not a client is running.
+ *
+ * ```ts
+ * await users.feeds.put('search', { queue: 'to-index', includeExisting: true });
+ * users.queue<FeedEvent<User>>('to-index').work(({ body }) => index(body.key, body.new?.value));
+ * ```
+ */
+export class Feeds {
+  static {
+    checkMethods<Feeds>(this.prototype, FEEDS);
+  }
+
+  readonly #session: Session;
+  readonly #keyspace: string;
+
+  /** @internal */
+  constructor(session: Session, keyspace: string) {
+    this.#session = session;
+    this.#keyspace = keyspace;
+  }
+
+  /**
+   * Creates a feed, which has every write that begins afterwards. For a feed that exists, it changes only the limits. It needs the
+   * role `admin`.
+   *
+   * @throws HoldfastError `HF_CONFLICT` if the feed has failed, or exists with another `queue`, `prefix`, `where` or
+   *   `includeExisting`; `HF_QUOTA_EXCEEDED` beyond 16 feeds
+   */
+  async put(name: string, feed: NewFeed, options: CallOptions = {}): Promise<FeedInfo> {
+    return this.#session.coordination.putFeed({ ...feed, keyspace: this.#keyspace, name }, options);
+  }
+
+  /** The definition and the state of a feed; undefined if there is none. */
+  async get(name: string, options: CallOptions = {}): Promise<FeedInfo | undefined> {
+    return this.#session.coordination.getFeed({ keyspace: this.#keyspace, name }, options);
+  }
+
+  /** Returns whether it existed. The messages that it has enqueued stay in their queue. */
+  async delete(name: string, options: CallOptions = {}): Promise<boolean> {
+    return (await this.#session.coordination.deleteFeed({ keyspace: this.#keyspace, name }, options)).deleted;
+  }
+
+  /** In the order of their names. The deadline applies to each page. */
+  async *list(options: CallOptions = {}): AsyncGenerator<FeedInfo, void, undefined> {
+    let after: string | undefined;
+    do {
+      const page = await this.#session.coordination.listFeeds({ keyspace: this.#keyspace, after }, options);
+      yield* page.feeds;
+      after = page.next;
+    } while (after !== undefined);
+  }
+}

@@ -1,0 +1,85 @@
+/** A change feed is a producer that turns the changes of a keyspace into messages (ADR 0125). */
+import { retentionHoldKey, encodeRetentionHold, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
+import { encodeUtf8, type KeyspaceId } from '@holdfast/io';
+import { encodeFieldCondition, readsExpiryOrLease } from '@holdfast/query';
+import { badRequest, OpKind } from '@holdfast/wire';
+import {
+  ATTEMPTS_MAX,
+  BACKOFF_MS_MAX,
+  checkInteger,
+  checkName,
+  FEED_BACKLOG_DEFAULT,
+  FEED_BACKLOG_MAX,
+  FEED_LAG_MS_DEFAULT,
+  FEED_LAG_MS_MAX,
+  FEED_LAG_MS_MIN,
+  FEED_PREFIX_BYTES_MAX,
+  FEEDS_PER_CLUSTER_MAX,
+  FEEDS_PER_KEYSPACE_MAX,
+} from '../limits.ts';
+import type { ProducerId, ProducerKind } from '../producers/producer-rows.ts';
+import type { Draft } from '../rows/draft.ts';
+import type { FeedDefinition, FeedInfo, FeedRequest, FeedSelection } from './feed-types.ts';
+
+export const FEED_KIND: ProducerKind = {
+  name: 'feed',
+  perKeyspaceMax: FEEDS_PER_KEYSPACE_MAX,
+  perClusterMax: FEEDS_PER_CLUSTER_MAX,
+};
+
+/** A running feed moves its hold so often, in milliseconds. Each time, every node reads all holds. */
+export const HOLD_MOVE_MS = 60_000;
+
+export interface FeedCheckpoint extends Pick<FeedInfo, 'startRevision' | 'revision' | 'events'> {
+  /** A restore gives the keyspace another id. */
+  readonly keyspaceId: number;
+  /** While it enqueues the existing rows: the next key, in hexadecimal digits. */
+  readonly copyFrom?: string | undefined;
+  /** Within a transaction, which has the revision after `revision`: the last key that is done, in hexadecimal digits. */
+  readonly lastKey?: string | undefined;
+  readonly isBlocked?: true | undefined;
+}
+
+/** Fills in the defaults. @throws HoldfastError `HF_BAD_REQUEST`, `HF_QUERY_INVALID`, `HF_QUERY_TOO_LARGE` */
+export function toDefinition(request: FeedRequest, keyspace: string): FeedDefinition {
+  const { queue, prefix = '', where, includeExisting = false, maxAttempts, backoffMs } = request;
+  const { maxBacklog = FEED_BACKLOG_DEFAULT, maxLagMs = FEED_LAG_MS_DEFAULT } = request;
+  checkName('the queue', queue);
+  if ((encodeUtf8(prefix)?.length ?? Number.POSITIVE_INFINITY) > FEED_PREFIX_BYTES_MAX)
+    throw badRequest(`the prefix must have at most ${FEED_PREFIX_BYTES_MAX} bytes of UTF-8`);
+  checkInteger('the backlog', maxBacklog, 1, FEED_BACKLOG_MAX);
+  checkInteger('the lag', maxLagMs, FEED_LAG_MS_MIN, FEED_LAG_MS_MAX);
+  checkInteger('the number of attempts', maxAttempts ?? 1, 1, ATTEMPTS_MAX);
+  checkInteger('the back-off', backoffMs ?? 0, 0, BACKOFF_MS_MAX);
+  if (where !== undefined && readsExpiryOrLease(encodeWhere(where, keyspace)))
+    throw badRequest('the condition of a feed cannot use the expiry or the lease of a key');
+  return { queue, prefix, where, includeExisting, maxBacklog, maxLagMs, maxAttempts, backoffMs };
+}
+
+export function encodeWhere(text: string, keyspace: string): Uint8Array {
+  return encodeFieldCondition({ text, parameters: [] }, keyspace);
+}
+
+export function isSameSelection(a: FeedSelection, b: FeedSelection): boolean {
+  const describe = ({ queue, prefix, where, includeExisting }: FeedSelection): string =>
+    JSON.stringify([queue, prefix, where, includeExisting]);
+  return describe(a) === describe(b);
+}
+
+type FeedId = Pick<ProducerId, 'companion' | 'name'>;
+
+/** Makes the nodes keep the changes after the checkpoint. The hold expires, so it ends even if nothing runs the feed. */
+export function putHold(draft: Draft, id: FeedId, checkpoint: FeedCheckpoint, maxLagMs: number): Draft {
+  const value = encodeRetentionHold({ revision: checkpoint.revision, keyspace: checkpoint.keyspaceId });
+  draft.success.push({ kind: OpKind.put, ...toHold(id), value, ttlMs: maxLagMs + 2 * HOLD_MOVE_MS });
+  return draft;
+}
+
+export function deleteHold(draft: Draft, id: FeedId): Draft {
+  draft.success.push({ kind: OpKind.delete, ...toHold(id) });
+  return draft;
+}
+
+function toHold({ companion, name }: FeedId): { readonly keyspace: KeyspaceId; readonly key: Uint8Array } {
+  return { keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: retentionHoldKey(`feed/${companion}/${name}`) };
+}

@@ -1,0 +1,128 @@
+import { type KeyspaceId, toHex, utf8 } from '@holdfast/io';
+import type { Named } from '@holdfast/transport';
+import { HoldfastError, OpKind, wallMsOfRevision } from '@holdfast/wire';
+import type { ListQueuesRequest } from '../coordination.ts';
+import { checkName } from '../limits.ts';
+import type { ProducerRecord } from '../producers/producer-rows.ts';
+import { Producers } from '../producers/producers.ts';
+import type { Call } from '../rows/call.ts';
+import type { Directory } from '../rows/directory.ts';
+import { Draft } from '../rows/draft.ts';
+import { ChangeBuffer, toInterval } from './change-buffer.ts';
+import {
+  deleteHold,
+  FEED_KIND,
+  type FeedCheckpoint,
+  isSameSelection,
+  putHold,
+  toDefinition,
+} from './feed.ts';
+import type { FeedDefinition, FeedFailure, FeedInfo, FeedPage, FeedRequest } from './feed-types.ts';
+
+/** The requests for change feeds. */
+export class Feeds {
+  readonly #directory: Directory;
+  readonly #producers: Producers<FeedDefinition, FeedCheckpoint>;
+
+  constructor(directory: Directory) {
+    this.#directory = directory;
+    this.#producers = new Producers(FEED_KIND, directory);
+  }
+
+  async put(request: FeedRequest, call: Call): Promise<FeedInfo> {
+    const { keyspace, name } = request;
+    const definition = toDefinition(request, await this.#directory.name(keyspace, call));
+    const existing = await this.#producers.get(request, call);
+    const id = { companion: await this.#directory.companion(keyspace, call), name };
+    const start =
+      existing.record === undefined ? await this.#findStart(keyspace, definition, call) : undefined;
+    let nowMs = 0;
+    const { record } = await this.#producers.put(
+      request,
+      (reading, draft) => {
+        nowMs = reading.nowMs;
+        const old = reading.record;
+        if (old === undefined) {
+          if (start === undefined) throw conflict(`the feed ${name} was deleted during the request`);
+          putHold(draft, id, start, definition.maxLagMs);
+          return { definition, checkpoint: start };
+        }
+        if (!isSameSelection(old.definition, definition))
+          throw conflict(
+            `the feed ${name} has another queue, prefix, condition or beginning: delete it first`,
+          );
+        // A deployment that repeats its request must not hide the gap.
+        if (old.failure !== undefined)
+          throw conflict(`the feed ${name} has failed (${old.failure}): delete it first`);
+        return JSON.stringify(old.definition) === JSON.stringify(definition) ? undefined : { definition };
+      },
+      call,
+    );
+    return toInfo(record, nowMs);
+  }
+
+  async get(named: Named, call: Call): Promise<FeedInfo | undefined> {
+    const { record, nowMs } = await this.#producers.get(named, call);
+    return record && toInfo(record, nowMs);
+  }
+
+  async delete(named: Named, call: Call): Promise<boolean> {
+    checkName('the name', named.name);
+    const companion = await this.#directory.companion(named.keyspace, call);
+    return this.#producers.delete(named, call, deleteHold(new Draft(), { companion, name: named.name }));
+  }
+
+  async list(request: ListQueuesRequest, call: Call): Promise<FeedPage> {
+    const { records, next, nowMs } = await this.#producers.list(request, call);
+    return { feeds: records.map((record) => toInfo(record, nowMs)), next };
+  }
+
+  /** A revision above those of all acknowledged writes, and below those of all that begin afterwards. */
+  async #findStart(
+    named: Named['keyspace'],
+    definition: FeedDefinition,
+    call: Call,
+  ): Promise<FeedCheckpoint> {
+    const { prefix, includeExisting } = definition;
+    const { start, end } = toInterval(prefix);
+    const { revision, keyspaceId = 0 } = await call.execute({
+      kind: OpKind.scan,
+      // The id in a grant can be from before a restore.
+      keyspace: await this.#directory.name(named, call),
+      key: start,
+      endKey: end,
+      limit: 1,
+      keysOnly: true,
+      pinned: true,
+    });
+    // Until a range has closed the revision, a leader with a slow clock can still assign a lower one.
+    const changes = new ChangeBuffer(call.transport, keyspaceId as KeyspaceId, prefix, revision);
+    try {
+      while (changes.closed <= revision) await changes.wait(call.remaining.deadlineMs, call.options.signal);
+    } finally {
+      changes.close();
+    }
+    const copyFrom = includeExisting ? toHex(utf8(prefix)) : undefined;
+    return { keyspaceId, startRevision: revision, revision, events: 0, copyFrom };
+  }
+}
+
+function conflict(detail: string): HoldfastError {
+  return new HoldfastError('HF_CONFLICT', { detail });
+}
+
+function toInfo(record: ProducerRecord<FeedDefinition, FeedCheckpoint>, nowMs: number): FeedInfo {
+  const { startRevision, revision, events, copyFrom, isBlocked } = record.checkpoint;
+  const failure = record.failure as FeedFailure | undefined;
+  const activity = copyFrom === undefined ? 'running' : 'copying';
+  return {
+    name: record.name,
+    ...record.definition,
+    state: failure === undefined ? (isBlocked === true ? 'blocked' : activity) : 'failed',
+    failure,
+    startRevision,
+    revision,
+    lagMs: Math.max(0, nowMs - wallMsOfRevision(revision)),
+    events,
+  };
+}

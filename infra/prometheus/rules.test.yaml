@@ -548,3 +548,23 @@ tests:
             exp_annotations:
               summary: 'Node 2 has missed writes to leaderless keyspaces for 1h 10m 0s.'
               runbook_url: docs/operations/runbooks/leaderless-replica-away.md
+  # A schedule that falls behind, one that has stopped, and punctual ones.
+  - interval: 1m
+    input_series:
+      - { series: 'holdfast_producer_lag_seconds{instance="a", kind="schedule"}', values: '0+60x10' }
+      - { series: 'holdfast_producers{instance="b", kind="schedule", state="failed"}', values: '0 0 1x8' }
+      - { series: 'holdfast_producer_lag_seconds{instance="c", kind="schedule"}', values: '1x10' }
+      - { series: 'holdfast_producers{instance="c", kind="schedule", state="running"}', values: '5x10' }
+    alert_rule_test:
+      - { eval_time: 2m, alertname: HoldfastScheduleLate }
+      - eval_time: 6m
+        alertname: HoldfastScheduleLate
+        exp_alerts:
+          - exp_labels: { instance: a, severity: warning }
+            exp_annotations:
+              summary: 'A schedule is late or has stopped, as a reports.'
+              runbook_url: docs/operations/runbooks/schedule-late.md
+          - exp_labels: { instance: b, severity: warning }
+            exp_annotations:
+              summary: 'A schedule is late or has stopped, as b reports.'
+              runbook_url: docs/operations/runbooks/schedule-late.md

@@ -230,6 +230,15 @@ groups:
         annotations:
           summary: A transaction has locked keys for {{ $value | humanizeDuration }}. Their reads and writes wait, and so do watches.
           runbook_url: docs/operations/runbooks/transaction-stuck.md
+      - alert: HoldfastScheduleLate
+        expr: |
+          max by (cluster, instance) (holdfast_producer_lag_seconds{kind="schedule"}) > 60
+            or max by (cluster, instance) (holdfast_producers{kind="schedule", state="failed"}) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: A schedule is late or has stopped, as {{ $labels.instance }} reports.
+          runbook_url: docs/operations/runbooks/schedule-late.md
       - alert: HoldfastFeedBehind
         expr: max by (cluster) (holdfast_producer_lag_seconds{kind="feed"}) > 300
         for: 5m

@@ -69,7 +69,10 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'libs/catalog': { core: true, imports: libs('io', 'wire') },
   'libs/transport': { core: true, imports: libs('io', 'wire') },
   'libs/control': { core: true, imports: libs('io', 'wire', 'catalog', 'index', 'query', 'transport') },
-  'libs/coordination': { core: true, imports: libs('io', 'json', 'wire', 'catalog', 'query', 'transport') },
+  'libs/coordination': {
+    core: true,
+    imports: [...libs('io', 'json', 'wire', 'catalog', 'query', 'transport'), 'cron-parser'],
+  },
   'libs/audit': { core: true, imports: libs('io', 'wire', 'catalog', 'transport') },
   'libs/store': {
     core: true,

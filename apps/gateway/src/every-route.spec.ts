@@ -131,7 +131,8 @@ const operations = Object.entries(PATHS).flatMap(([path, item]) =>
   Object.entries(item).map(([method, operation]) => ({ method, path, operation })),
 );
 
-const ABSENT = /api-keys|tokens|usage|audit|cluster|feeds|leases|locks|elections|queues|rate-limits|webhooks/;
+const ABSENT =
+  /api-keys|tokens|usage|audit|cluster|feeds|leases|locks|elections|queues|schedules|rate-limits|webhooks/;
 const targetOf = (path: string): string => path.replaceAll(/\{\w+\}/g, 'x');
 
 let app: NestFastifyApplication;

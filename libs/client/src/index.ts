@@ -19,6 +19,7 @@ export type {
   DeadLetterOptions,
   EnqueueOptions,
   MessageOptions,
+  MessageStepOptions,
   Queue,
   ReceiveOptions,
 } from './api/coordination/queue.ts';
@@ -37,6 +38,7 @@ export type {
   Replaced,
   RateLimitResult,
 } from '@holdfast/coordination';
+export type { NewSchedule, Schedule, Schedules } from './api/coordination/schedules.ts';
 export type { GatewayClient } from './api/gateway-client.ts';
 export type { Transaction, TransactionKeys } from './api/interaction.ts';
 export type { Bounds } from './api/interval.ts';

@@ -8,7 +8,9 @@ import {
   type OpResult,
   type RequestedCheck,
   type RequestedStep,
+  toAttemptKey,
   toKeyTransaction,
+  TRANSACTION_ATTEMPTS_MAX,
   type TransactionOperation,
   type TransactionRequest,
 } from '@holdfast/transport';
@@ -25,6 +27,7 @@ import { keyEntry } from './leases/attachments.ts';
 import type { Leases } from './leases/leases.ts';
 import { checkInteger, MESSAGES_MAX } from './limits.ts';
 import type { Locks } from './locks/locks.ts';
+import { addMessageSteps, type ChangeStep } from './queues/message-steps.ts';
 import { checkMessage, parseReceipt } from './queues/message.ts';
 import type { QueueKeys } from './queues/queue-keys.ts';
 import { QueueWriter } from './queues/queue-writer.ts';
@@ -47,8 +50,11 @@ const attaches = ({ lease, kind }: RequestedStep): boolean => lease !== undefine
 export function isCoordinated({ lease, fence, transaction }: Operation): boolean {
   if (lease !== undefined || fence !== undefined) return true;
   if (transaction === undefined) return false;
-  const { fences, enqueue, acknowledge } = transaction;
-  return (fences ?? enqueue ?? acknowledge) !== undefined || allSteps(transaction).some(attaches);
+  const { fences, enqueue, acknowledge, cancel, reschedule } = transaction;
+  return (
+    (fences ?? enqueue ?? acknowledge ?? cancel ?? reschedule) !== undefined ||
+    allSteps(transaction).some(attaches)
+  );
 }
 
 export async function executeCoordinated(write: Operation, parts: Parts, call: Call): Promise<OpResult> {
@@ -61,14 +67,23 @@ export async function executeCoordinated(write: Operation, parts: Parts, call: C
   const known = await Promise.all(
     attachments.map(([lease, entries]) => parts.leases.prepare(lease, entries, call)),
   );
-  const draft = new Draft();
-  const writers = await addLocksAndQueues(draft, requested, parts, call);
-  for (const [lease, entries] of attachments)
-    parts.leases.attach(draft, lease, entries, !known.includes(false));
   const fingerprint = operation.idempotencyKey && (await identify(operation, parts, call));
-  const result = await commit({ ...operation, fingerprint }, draft, call);
-  if (result.succeeded) for (const [keys, writer] of writers) parts.queues.committed(keys, writer);
-  return operation === write ? result : toSingleResult(result, result.transaction().results[0]);
+  for (let attempt = 0; attempt < TRANSACTION_ATTEMPTS_MAX; attempt++) {
+    const draft = new Draft();
+    const writers = await addLocksAndQueues(draft, requested, parts, call);
+    for (const [lease, entries] of attachments)
+      parts.leases.attach(draft, lease, entries, !known.includes(false));
+    const idempotencyKey = operation.idempotencyKey && toAttemptKey(operation.idempotencyKey, attempt);
+    const result = await commit({ ...operation, idempotencyKey, fingerprint }, draft, call);
+    if (result === undefined) continue;
+    if (result.succeeded) for (const [keys, writer] of writers) parts.queues.committed(keys, writer);
+    return operation === write ? result : toSingleResult(result, result.transaction().results[0]);
+  }
+  throw new HoldfastError('HF_CONFLICT', {
+    detail:
+      'a message of the transaction keeps moving in its queue; use a new idempotency key for another attempt',
+    retryable: false,
+  });
 }
 
 /**
@@ -81,6 +96,7 @@ async function identify(
   call: Call,
 ): Promise<Uint8Array> {
   const { checks, success, failure, fences = [], enqueue = [], acknowledge = [] } = transaction;
+  const changes = listChanges(transaction);
   const describe = async <Part extends { readonly keyspace?: Operation['keyspace'] | undefined }>(
     parts: readonly Part[],
     toFields: (part: Part) => unknown,
@@ -98,7 +114,17 @@ async function identify(
     await describe(fences, ({ name, isElection = false, token }) => [name, isElection, token]),
     await describe(enqueue, withoutKeyspace),
     await describe(acknowledge, withoutKeyspace),
+    ...(await describe(changes, ({ name, id, delayMs, ifWaiting = false }) => [
+      name,
+      id,
+      delayMs,
+      ifWaiting,
+    ])),
   ]);
+}
+
+function listChanges({ cancel = [], reschedule = [] }: TransactionRequest): Omit<ChangeStep, 'keys'>[] {
+  return [...cancel, ...reschedule];
 }
 
 // A write can be retried alone or in a batch, whose routes spell the defaults differently.
@@ -112,8 +138,16 @@ function listStepFields(step: RequestedStep): unknown[] {
   return [kind, key, value, contentType, ttlMs === 'never' ? 0 : ttlMs, patchFlags, lease];
 }
 
-/** Executes the requested transaction together with internal checks and steps, and leaves those out of the result. */
-async function commit(operation: TransactionOperation, draft: Draft, call: Call): Promise<OpResult> {
+/**
+ * Executes the requested transaction together with internal checks and steps, and leaves those out of the result.
+ *
+ * @returns undefined if a message has moved since it was found
+ */
+async function commit(
+  operation: TransactionOperation,
+  draft: Draft,
+  call: Call,
+): Promise<OpResult | undefined> {
   const requested = operation.transaction;
   const placed = <Part extends RequestedCheck | RequestedStep>(part: Part): Part => ({
     ...part,
@@ -132,6 +166,7 @@ async function commit(operation: TransactionOperation, draft: Draft, call: Call)
     transaction: { checks, success, failure: requested.failure.map(placed) },
   });
   const { failedCheck, results } = result.transaction();
+  if (failedCheck !== undefined && failedCheck < listChanges(requested).length) return undefined;
   const refusal = failedCheck === undefined ? undefined : draft.refusals[failedCheck];
   if (refusal !== undefined) throw refusal();
   const answer: TransactionAnswer =
@@ -143,23 +178,29 @@ async function commit(operation: TransactionOperation, draft: Draft, call: Call)
 
 async function addLocksAndQueues(
   draft: Draft,
-  { fences = [], enqueue = [], acknowledge = [] }: TransactionRequest,
+  requested: TransactionRequest,
   { locks, queues }: Parts,
   call: Call,
 ): Promise<Iterable<readonly [QueueKeys, QueueWriter]>> {
+  const { fences = [], enqueue = [], acknowledge = [] } = requested;
+  const changes = listChanges(requested);
   for (const [what, list] of Object.entries({
     fences,
     'enqueued messages': enqueue,
     acknowledgements: acknowledge,
+    'cancelled and rescheduled messages': changes,
   }))
     checkInteger(`the number of ${what}`, list.length, 0, MESSAGES_MAX);
-  for (const fence of fences) await locks.addFence(draft, fence, call);
   const writers = new Map<string, readonly [QueueKeys, QueueWriter]>();
   const findWriter = (keys: QueueKeys): QueueWriter => {
     const found = writers.get(keys.id) ?? [keys, new QueueWriter(draft, keys)];
     writers.set(keys.id, found);
     return found[1];
   };
+  const steps: ChangeStep[] = [];
+  for (const change of changes) steps.push({ ...change, keys: await queues.find(change, call) });
+  if (steps.length > 0) await addMessageSteps(draft, steps, findWriter, call);
+  for (const fence of fences) await locks.addFence(draft, fence, call);
   for (const delivery of acknowledge)
     findWriter(await queues.find(delivery, call)).acknowledge(parseReceipt(delivery.receipt));
   for (const [index, message] of enqueue.entries())

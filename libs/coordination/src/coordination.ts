@@ -10,6 +10,7 @@
  * GET  /v1/keyspaces/{keyspace}/queues/{name}                               GET …/queues/{name}:dead, :messages
  * POST /v1/keyspaces/{keyspace}/queues/{name}:cancel, :reschedule, :replace, :purge          DELETE …/queues/{name}
  * GET  /v1/keyspaces/{keyspace}/queues
+ * PUT, GET, DELETE /v1/keyspaces/{keyspace}/schedules/{name}                GET /v1/keyspaces/{keyspace}/schedules
  * PUT, GET, DELETE /v1/keyspaces/{keyspace}/feeds/{name}                    GET /v1/keyspaces/{keyspace}/feeds
  * POST /v1/keyspaces/{keyspace}/rate-limits/{name}:take, :inspect, :reset
  * ```
@@ -27,6 +28,7 @@ import type {
 import type { FeedInfo, FeedPage, FeedRequest } from './feeds/feed-types.ts';
 import type { MESSAGE_STATES } from './limits.ts';
 import type { NamesPage } from './list-names.ts';
+import type { ScheduleDefinition, ScheduleInfo, SchedulePage } from './schedules/schedule-types.ts';
 
 /** A request that waits can last for its `waitMs` and one `deadlineMs`. */
 export interface RequestOptions
@@ -145,6 +147,10 @@ export interface MessageInfo {
   readonly enqueuedAtMs: number;
   /** Why the last failed attempt has failed. */
   readonly error: string | undefined;
+  /** The name of the schedule that has enqueued it. */
+  readonly schedule?: string | undefined;
+  /** With `schedule`: the time of its occurrence, in milliseconds since 1970. */
+  readonly scheduledAtMs?: number | undefined;
 }
 
 export interface ReceivedMessage extends MessageInfo {
@@ -353,6 +359,18 @@ export interface Coordination {
   replaceMessage(queue: Named, message: NewMessage, options?: RequestOptions): Promise<Replaced>;
   /** Removes messages in all states, in batches. Those that are enqueued meanwhile can be removed too. */
   purge(request: PurgeRequest, options?: RequestOptions): Promise<Purged>;
+
+  /**
+   * Creates or replaces a schedule. The same definition again changes nothing.
+   *
+   * @throws HoldfastError `HF_QUOTA_EXCEEDED` if the keyspace or the cluster has too many
+   */
+  putSchedule(request: Named & ScheduleDefinition, options?: RequestOptions): Promise<ScheduleInfo>;
+  /** Undefined if there is none. */
+  getSchedule(schedule: Named, options?: RequestOptions): Promise<ScheduleInfo | undefined>;
+  /** Its messages stay in their queue. `deleted` is false if there was none. */
+  deleteSchedule(schedule: Named, options?: RequestOptions): Promise<{ readonly deleted: boolean }>;
+  listSchedules(request: ListQueuesRequest, options?: RequestOptions): Promise<SchedulePage>;
 
   /** A denied request takes nothing. One that is repeated after a lost response can take its units twice. */
   take(request: RateLimitRequest, options?: RequestOptions): Promise<RateLimitResult>;

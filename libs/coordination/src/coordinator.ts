@@ -1,5 +1,14 @@
 import { type Kernels, type KeyspaceId, pureKernels, type Random } from '@holdfast/io';
-import type { Delivery, Fence, Named, NewMessage, Operation, OpResult, Transport } from '@holdfast/transport';
+import {
+  type Delivery,
+  type Fence,
+  listQueueSteps,
+  type Named,
+  type NewMessage,
+  type Operation,
+  type OpResult,
+  type Transport,
+} from '@holdfast/transport';
 import { HoldfastError } from '@holdfast/wire';
 import { executeCoordinated } from './coordinated-write.ts';
 import type {
@@ -26,6 +35,7 @@ import { Queues } from './queues/queues.ts';
 import { RateLimits } from './rate-limits.ts';
 import { Call } from './rows/call.ts';
 import { Directory, type InternalKeyspaces } from './rows/directory.ts';
+import { Schedules } from './schedules/schedules.ts';
 
 type Result<Method extends keyof Coordination> = ReturnType<Coordination[Method]>;
 
@@ -41,6 +51,7 @@ export class Coordinator implements Coordination {
   readonly #locks: Locks;
   readonly #queues: Queues;
   readonly #rateLimits: RateLimits;
+  readonly #schedules: Schedules;
 
   /** @param transport must apply every write once, also after a lost response */
   constructor(
@@ -59,6 +70,7 @@ export class Coordinator implements Coordination {
     this.#locks = new Locks(this.#directory, this.#leases, random);
     this.#queues = new Queues(transport, this.#directory, random);
     this.#rateLimits = new RateLimits(this.#directory);
+    this.#schedules = new Schedules(this.#directory);
   }
 
   grantLease(ttlMs: number, options: WriteOptions = {}): Result<'grantLease'> {
@@ -198,10 +210,28 @@ export class Coordinator implements Coordination {
     return this.#run([request], options, (call) => this.#rateLimits.take(request, call));
   }
 
+  putSchedule(...[request, options]: Parameters<Coordination['putSchedule']>): Result<'putSchedule'> {
+    return this.#run([request], options, (call) => this.#schedules.put(request, call));
+  }
+
+  getSchedule(...[request, options]: Parameters<Coordination['getSchedule']>): Result<'getSchedule'> {
+    return this.#run([request], options, (call) => this.#schedules.get(request, call));
+  }
+
+  deleteSchedule(
+    ...[request, options]: Parameters<Coordination['deleteSchedule']>
+  ): Result<'deleteSchedule'> {
+    return this.#run([request], options, (call) => this.#schedules.delete(request, call));
+  }
+
+  listSchedules(...[request, options]: Parameters<Coordination['listSchedules']>): Result<'listSchedules'> {
+    return this.#run([request], options, (call) => this.#schedules.list(request, call));
+  }
+
   /** Executes a write for which `isCoordinated` is true. */
   write(operation: Operation, signal: RequestOptions['signal']): Promise<OpResult> {
     const { deadlineMs, tenant, leaseTenant, repeatedSince, fence, transaction } = operation;
-    const { fences = [], enqueue = [], acknowledge = [] } = transaction ?? {};
+    const { fences = [] } = transaction ?? {};
     const parts = {
       kernels: this.#kernels,
       directory: this.#directory,
@@ -210,7 +240,7 @@ export class Coordinator implements Coordination {
       queues: this.#queues,
     };
     return this.#run(
-      [...(fence === undefined ? fences : [fence]), ...enqueue, ...acknowledge],
+      [...(fence === undefined ? fences : [fence]), ...listQueueSteps(transaction ?? {})],
       { deadlineMs, tenant, leaseTenant, repeatedSince, signal },
       (call) => executeCoordinated(operation, parts, call),
     );

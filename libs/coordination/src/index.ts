@@ -1,3 +1,4 @@
+export { listQueueSteps } from '@holdfast/transport';
 export { CoordinatingTransport } from './coordinating-transport.ts';
 export type {
   AcquireRequest,
@@ -47,6 +48,8 @@ export { type Duty, runWhile } from './duty.ts';
 export {
   ATTEMPTS_MAX,
   BACKOFF_MS_MAX,
+  CATCH_UP_MS_MIN,
+  CRON_CHARS_MAX,
   checkJson,
   checkName,
   DELAY_MS_MAX,
@@ -64,6 +67,7 @@ export {
   MESSAGES_MAX,
   NAME_BYTES_MAX,
   PRIORITY_MAX,
+  SCHEDULE_BODY_BYTES_MAX,
   VISIBILITY_MS_DEFAULT,
   VISIBILITY_MS_MAX,
   WAIT_MS_MAX,
@@ -74,3 +78,6 @@ export type { ProducerRunner, ProducerStatus } from './producers/producer-runner
 export { formatMessageId, parseMessageId } from './queues/message.ts';
 export { readName } from './rows/keys.ts';
 export { wait } from './rows/wait.ts';
+export { hasSeconds } from './schedules/cron.ts';
+export { SCHEDULE_SOURCE } from './schedules/schedule-source.ts';
+export type { ScheduleDefinition, ScheduleInfo, SchedulePage } from './schedules/schedule-types.ts';

@@ -37,6 +37,17 @@ export const VISIBILITY_MS_MAX: number = 12 * HOUR_MS;
 export const VISIBILITY_MS_DEFAULT = 30_000;
 /** The back-off between two attempts of a message, in milliseconds: an hour. */
 export const BACKOFF_MS_MAX: number = HOUR_MS;
+/** The body of the messages of a schedule, in bytes. */
+export const SCHEDULE_BODY_BYTES_MAX: number = 16 * 1024;
+/** The cron expression of a schedule, in characters. */
+export const CRON_CHARS_MAX = 256;
+/** The schedules of one keyspace. */
+export const KEYSPACE_SCHEDULES_MAX = 1000;
+/** The schedules of all keyspaces. Each has a timer in the process of the leader of `meta`. */
+export const CLUSTER_SCHEDULES_MAX = 100_000;
+/** How late an occurrence of a schedule can be enqueued, in milliseconds. The shortest window outlasts a failover. */
+export const CATCH_UP_MS_MIN = 10_000;
+export const CATCH_UP_MS_DEFAULT: number = 24 * HOUR_MS;
 
 /** The change feeds of one keyspace. */
 export const FEEDS_PER_KEYSPACE_MAX = 16;

@@ -397,6 +397,33 @@ export const LIMIT_CASES: Readonly<Record<string, LimitCase>> = {
       await edge(visibilityMs, (size) => queue.receive({ maxMessages: count, visibilityMs: size }));
     },
   },
+  schedule: {
+    limits: [
+      'coordination/ CRON_CHARS_MAX',
+      'coordination/ SCHEDULE_BODY_BYTES_MAX',
+      'coordination/ KEYSPACE_SCHEDULES_MAX',
+      'coordination/ CLUSTER_SCHEDULES_MAX',
+    ],
+    async run({ db, name: keyspace }, [cronChars, bodyBytes, inKeyspace, inCluster]) {
+      const put = (name: string, changes: object = {}): Promise<unknown> =>
+        db.keyspace(keyspace).schedules.put(name, { cron: '@yearly', queue: 'q', ...changes });
+      await edge(cronChars, (size) => put('a', { cron: '0 0 1 1 *'.padEnd(size) }));
+      await edge(bodyBytes, (size) => put('a', { body: pad('', size - 2) }));
+      // Only the counters limit the numbers, so they are written directly.
+      const companion = companionName((await db.keyspaces.describe(keyspace))!);
+      for (const [rows, limit] of [
+        [db.internalKeyspace<number>(companion), inKeyspace],
+        [db.internalKeyspace<number>('_producers'), inCluster],
+      ] as const) {
+        const added = limit - 1 - (await rows.get('nschedule'))!.value;
+        await rows.increment('nschedule', added);
+        await put(`last of ${limit}`);
+        await refused(() => put('more'));
+        await put('a');
+        await rows.increment('nschedule', -added);
+      }
+    },
+  },
   concurrent: {
     limits: ['leaderless/ CONCURRENT_VALUES_MAX', 'leaderless/ CONCURRENT_BYTES_MAX'],
     settings: leaderless('concurrent'),

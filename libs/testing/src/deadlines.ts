@@ -1,6 +1,6 @@
 import { type Activity, HoldfastError, type Keyspace } from '@holdfast/client';
 import type { DirectClient } from '@holdfast/client/direct';
-import type { Clock } from '@holdfast/io';
+import { type Clock, sleep } from '@holdfast/io';
 import { wallMsOfRevision } from '@holdfast/wire';
 
 /** The keys of docs/formats/coordination.md. `r/` has no lock; the revision at the end is the id. */
@@ -10,6 +10,8 @@ const LEASE_KEY = /^r(?:\/|:(?<companion>[^:]+):(?=(?<request>.*))[^\0]*\0)\u000
 const TIMER_KEY = /^q(?<queue>[^\0]*)\0f(?<due>[\da-f]{12})(?<receipt>.*)$/su;
 // oxlint-disable-next-line no-control-regex -- See above.
 const SCHEDULED_KEY = /^(?<priority>q[^\0]*\0g..)\u0002(?<due>[\da-f]{16})0000\0\u0002/su;
+/** How long a runner can take to notice that the machines have slept, and how often that is checked, in milliseconds. */
+const RUNNER = { waitMs: 10_000, pollMs: 100 };
 const LEASES = '_leases';
 const COMPANIONS = '_coordination-';
 
@@ -21,7 +23,7 @@ interface Deadline {
 }
 
 /**
- * The ends of leases and the timers of queues. The cluster and its clients count them with monotonic clocks, which stand still while
+ * The ends of leases, the timers of queues and the occurrences of schedules. The cluster and its clients count them with monotonic clocks, which stand still while
  * the machines sleep. This class finds them in the rows, and does what those clocks would have caused.
  */
 export class Deadlines {
@@ -75,10 +77,32 @@ export class Deadlines {
     const lists = keyspaces.map(async ({ name }) => {
       if (name === LEASES) return this.#listLeases(db.internalKeyspace(name), activities);
       return only === undefined && name.startsWith(COMPANIONS)
-        ? listFirstTimers(db.internalKeyspace(name), activities)
+        ? [
+            ...(await listFirstTimers(db.internalKeyspace(name), activities)),
+            ...(await this.#listSchedules(db.internalKeyspace(name))),
+          ]
         : [];
     });
     return (await Promise.all(lists.map((list) => list.catch(unlessGone)))).flatMap((list) => list ?? []);
+  }
+
+  /** The runner of the cluster enqueues their messages, so catching up means waiting for it. */
+  async #listSchedules(
+    rows: Keyspace<{ readonly checkpoint: { readonly nextAtMs: number } }>,
+  ): Promise<readonly Deadline[]> {
+    const deadlines: Deadline[] = [];
+    for await (const { key = '', value, revision } of rows.scan({ prefix: 'pschedule/' })) {
+      if (!key.endsWith('\0p')) continue;
+      const dueMs = value.checkpoint.nextAtMs;
+      const catchUp = async (): Promise<void> => {
+        for (let ms = 0; dueMs <= this.#caughtUpMs && ms < RUNNER.waitMs; ms += RUNNER.pollMs) {
+          if ((await rows.get(key).catch(unlessGone))?.revision !== revision) return;
+          await sleep(this.#clock, RUNNER.pollMs);
+        }
+      };
+      deadlines.push({ dueMs, catchUp });
+    }
+    return deadlines;
   }
 
   /** Those that no client keeps alive. */

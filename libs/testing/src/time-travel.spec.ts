@@ -140,3 +140,17 @@ it('stands still while workers are idle and a lock with a live holder is awaited
   await lock.release();
   expect((await next).token).toBeGreaterThan(lock.token);
 });
+
+it('runs a schedule at each of its occurrences', async () => {
+  await using cluster = await startTestCluster({ nodes: 1 });
+  const db = cluster.connect();
+  const { nextAtMs } = await db
+    .keyspace('default')
+    .schedules.put('a', { cron: '0 3 * * *', queue: 'reports' });
+  const runs: (readonly [number | undefined, boolean])[] = [];
+  await using _worker = db.queue('reports').work(({ scheduledAtMs = 0, enqueuedAtMs }) => {
+    runs.push([scheduledAtMs, enqueuedAtMs - scheduledAtMs < 5000]);
+  });
+  await cluster.advance('3d');
+  expect(runs).toEqual([0, 1, 2].map((day) => [nextAtMs + day * 24 * 60 * MINUTE_MS, true]));
+});

@@ -42,6 +42,13 @@ export interface Delivery extends Named {
   readonly receipt: string;
 }
 
+/** A message that a transaction cancels or reschedules. It must be waiting: ready, delayed or blocked. */
+export interface MessageStep extends Named {
+  readonly id: string;
+  /** Skips the step if the message is not waiting. By default the transaction fails with `HF_MESSAGE_NOT_WAITING`. */
+  readonly ifWaiting?: boolean | undefined;
+}
+
 /**
  * What a transaction does with locks and queues. If a part of it is refused, the transaction fails with an error and neither of its
  * branches is applied. Therefore its `failure` branch must not write, which also holds for a transaction with a lease.
@@ -56,4 +63,17 @@ export interface CoordinatedSteps {
   readonly enqueue?: readonly (Named & NewMessage)[] | undefined;
   /** Removed when all checks hold; at most 100. Otherwise `HF_RECEIPT_STALE`. */
   readonly acknowledge?: readonly Delivery[] | undefined;
+  /** Removed when all checks hold; at most 100 together with `reschedule`. */
+  readonly cancel?: readonly MessageStep[] | undefined;
+  /** Due `delayMs` milliseconds after they were read, when all checks hold. */
+  readonly reschedule?: readonly (MessageStep & { readonly delayMs: number })[] | undefined;
 }
+
+/** The steps that change queues. */
+export function listQueueSteps(steps: CoordinatedSteps): readonly Named[] {
+  const { enqueue, acknowledge, cancel, reschedule } = steps;
+  if ((enqueue ?? acknowledge ?? cancel ?? reschedule) === undefined) return NO_STEPS;
+  return [...(enqueue ?? []), ...(acknowledge ?? []), ...(cancel ?? []), ...(reschedule ?? [])];
+}
+
+const NO_STEPS: readonly Named[] = [];

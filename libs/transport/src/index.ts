@@ -1,7 +1,17 @@
+export { mayHaveNextAttempt, QUEUE_END, toAttemptKey, TRANSACTION_ATTEMPTS_MAX } from './attempts.ts';
 export type { AbortSignalLike, CallOptions } from './call-options.ts';
 export { capture } from './capture.ts';
 export { changeResult } from './change-result.ts';
-export type { CoordinatedSteps, Delivery, Fence, LockName, Named, NewMessage } from './coordinated.ts';
+export {
+  type CoordinatedSteps,
+  type Delivery,
+  type Fence,
+  listQueueSteps,
+  type LockName,
+  type MessageStep,
+  type Named,
+  type NewMessage,
+} from './coordinated.ts';
 export { computeFingerprint } from './fingerprint.ts';
 export { ForwardingTransport } from './forwarding-transport.ts';
 export { asIs, execute, type MapResult } from './execute.ts';

@@ -342,6 +342,22 @@ export const ERRORS = {
     'Duplicate message',
     'The transaction enqueues a message whose deduplication id the queue has already accepted.',
   ),
+  HF_MESSAGE_NOT_WAITING: define(
+    230,
+    412,
+    false,
+    'not_applied',
+    'Message is not waiting',
+    'The transaction cancels or reschedules a message that is in flight, dead, or no longer in the queue.',
+  ),
+  HF_SCHEDULE_NOT_FOUND: define(
+    231,
+    404,
+    false,
+    'not_applied',
+    'Schedule not found',
+    'The keyspace has no schedule of this name.',
+  ),
 
   // 3xx: routing; the client library handles these.
   HF_NOT_LEADER: define(

@@ -32,7 +32,7 @@ interface Described {
 const RUNS = 80;
 /** The many routes of leases, locks and queues share their parsing, so each needs fewer. */
 const COORDINATION_RUNS = 25;
-const COORDINATION = /\/(feeds|leases|locks|elections|queues|rate-limits|webhooks)/;
+const COORDINATION = /\/(feeds|leases|locks|elections|queues|schedules|rate-limits|webhooks)/;
 /** A deadline that is always met here, in milliseconds. */
 const LONG_DEADLINE_MS = 2000;
 const document = apiDocument('0.0.0');

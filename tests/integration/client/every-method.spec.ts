@@ -11,10 +11,17 @@ interface User {
 }
 
 /** Methods that only the library itself calls, and those that reject an `await` of a builder. */
-const INTERNAL = ['Keyspace.requestsFor', 'Queue.toStep', 'Batch.then', 'Atomic.then', 'AtomicSteps.then'];
+const INTERNAL = [
+  'Keyspace.requestsFor',
+  'Queue.toStep',
+  'Queue.nameFor',
+  'Batch.then',
+  'Atomic.then',
+  'AtomicSteps.then',
+];
 const PARTS = (
   'Atomic AtomicSteps Batch Client Cluster Coordination Election Feeds Indexes Keyspace Keyspaces Lease Lock Message Query Queue ' +
-  'Statements Transaction TransactionKeys Worker'
+  'Schedules Statements Transaction TransactionKeys Worker'
 ).split(' ');
 
 function listMethods(target: object | null): string[] {
@@ -327,6 +334,38 @@ describe.each(WAYS.toSorted((a, b) => b.localeCompare(a)))('over %s', (way) => {
     expect(await db.inspectRateLimit('operated', rate)).toMatchObject({ allowed: false });
     await db.resetRateLimit('operated');
     expect(await db.inspectRateLimit('operated', rate)).toMatchObject({ allowed: true });
+  });
+
+  it('manages schedules', async () => {
+    const schedules = track('Schedules', db.keyspace('default').schedules);
+    const definition = { cron: '0 3 1 1 *', timeZone: 'Europe/Berlin', queue: 'reports', body: { a: [1] } };
+    const created = await schedules.put('é/1', definition);
+    expect(created).toMatchObject({ ...definition, name: 'é/1', catchUpMs: 86_400_000 });
+    expect(new Date(created.nextAtMs).toISOString()).toMatch(/-01-01T02:00:00/);
+    expect([await schedules.get('é/1'), ...(await collect(schedules.list()))]).toEqual([created, created]);
+    expect([await schedules.delete('é/1'), await schedules.get('é/1')]).toEqual([true, undefined]);
+    const coordination = track('Coordination', db.coordination);
+    const named = { keyspace: 'default', name: 'single' };
+    await coordination.putSchedule({ ...named, cron: '@yearly', queue: 'reports', body: '1.50' });
+    expect(await coordination.getSchedule(named)).toMatchObject({ body: '1.50', timeZone: 'UTC' });
+    expect((await coordination.listSchedules({ keyspace: 'default' })).schedules).toHaveLength(1);
+    expect(await coordination.deleteSchedule(named)).toEqual({ deleted: true });
+  });
+
+  it('cancels and reschedules messages in transactions', async () => {
+    const [keys, queue] = [db.keyspace('default'), db.queue<number>('reminders')];
+    const [a, b, c] = (await queue.enqueueMany([1, 2, 3])).map(({ id }) => id);
+    await track('Atomic', keys.atomic()).cancel(queue, a).reschedule(queue, b, 600_000).commit();
+    await expect(keys.atomic().cancel(queue, a).commit()).rejects.toMatchObject({
+      code: 'HF_MESSAGE_NOT_WAITING',
+    });
+    await db.transaction((given) => {
+      const transaction = track('Transaction', given);
+      transaction.cancel(queue, a, { ifWaiting: true });
+      transaction.reschedule(queue, c, 600_000);
+      return Promise.resolve();
+    });
+    expect(await queue.stats()).toMatchObject({ ready: 0, delayed: 2 });
   });
 
   it('sends single requests for coordination', async () => {

@@ -135,7 +135,8 @@ const NOT_ADMINISTRATIVE: Readonly<Record<string, string>> = {
   'accesses data, which is audited per keyspace':
     'putKey patchKey deleteKey incrementKey changeSet deleteKeys executeBatch executeTransaction acquireLock renewLock releaseLock ' +
     'campaign renewLeadership resign enqueueMessages receiveMessages extendMessage acknowledgeMessage retryMessage redriveMessages ' +
-    'discardMessages cancelMessage rescheduleMessage replaceMessage purgeQueue deleteQueue takeRateLimit resetRateLimit',
+    'discardMessages cancelMessage rescheduleMessage replaceMessage purgeQueue deleteQueue takeRateLimit resetRateLimit ' +
+    'putQueueSchedule deleteQueueSchedule',
   'decides where data go, which is audited as an access to them': 'putFeed deleteFeed',
   'leases belong to the data of applications': 'grantLease revokeLease renewLease',
   'compares replicas or entries': 'repairKeyspace verifyIndex',

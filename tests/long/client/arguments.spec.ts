@@ -169,6 +169,8 @@ const coordinatedParts = (db: Client) => ({
   fence: [instance({ ...NAMED, token: 1 })],
   enqueue: [instance(db.queue('a')), value, options({ ...MESSAGE, deduplicationId: name })],
   acknowledge: [instance({ ...NAMED, receipt: 'a' })],
+  cancel: [instance(db.queue('a')), name, options({ ifWaiting: flag })],
+  reschedule: [instance(db.queue('a')), name, amount, options({ ifWaiting: flag })],
 });
 
 /** Runs `work` with an object of the public API. */
@@ -261,7 +263,7 @@ const SURFACES: Readonly<Record<string, Surface>> = {
   },
   queue: {
     visit: (db, work) => work(db.queue('a')),
-    others: ['toStep'],
+    others: ['toStep', 'nameFor'],
     methods: () => ({
       enqueue: [value, call({ ...MESSAGE, deduplicationId: name, idempotencyKey: name })],
       enqueueMany: [list([1], [undefined]), call({ ...MESSAGE, deduplicationId: unsupported })],
@@ -293,6 +295,15 @@ const SURFACES: Readonly<Record<string, Surface>> = {
       defer: [amount, call()],
     }),
   },
+  schedules: {
+    visit: (db, work) => work(db.keyspace('default').schedules),
+    methods: () => ({
+      put: [name, record({ timeZone: name, catchUpMs: amount }, { cron: '@yearly', queue: 'a' }), call()],
+      get: [name, call()],
+      delete: [name, call()],
+      list: [call({ prefix: name })],
+    }),
+  },
   coordination: {
     visit: (db, work) => work(db.coordination),
     methods: () => ({
@@ -319,6 +330,10 @@ const SURFACES: Readonly<Record<string, Surface>> = {
       reschedule: [named({}, { id: 'a' }), amount, call()],
       replaceMessage: [named(), instance({ body: '1' }), call()],
       purge: [named({ deletesQueue: flag }), call()],
+      putSchedule: [named({ timeZone: name, catchUpMs: amount }, { cron: '@yearly', queue: 'a' }), call()],
+      getSchedule: [named(), call()],
+      deleteSchedule: [named(), call()],
+      listSchedules: [instance({ keyspace: 'default' }), call()],
       putFeed: [named({ where: name, maxBacklog: amount }, { queue: 'a' }), call()],
       getFeed: [named(), call()],
       deleteFeed: [named(), call()],

@@ -12,9 +12,16 @@ const ROOT = join(import.meta.dirname, '..', '..', '..');
 const SCRATCH = join(ROOT, '.holdfast', 'guide');
 const pageOf = (name: string): Promise<string> => readFile(join(ROOT, 'docs', 'guide', name), 'utf8');
 const pages = await Promise.all(
-  ['client.md', 'patches.md', 'queries.md', 'transactions.md', 'feeds.md', 'locks.md', 'queues.md'].map(
-    pageOf,
-  ),
+  [
+    'client.md',
+    'patches.md',
+    'queries.md',
+    'transactions.md',
+    'feeds.md',
+    'locks.md',
+    'queues.md',
+    'schedules.md',
+  ].map(pageOf),
 );
 const run = promisify(execFile);
 

@@ -20,6 +20,7 @@ const PAGES = [
   'backups.md',
   'locks.md',
   'queues.md',
+  'schedules.md',
   'audit.md',
 ];
 /** Whose examples name no token of their own. */
@@ -29,6 +30,7 @@ const WITH_TOKEN: ReadonlySet<string> = new Set([
   'cli.md',
   'locks.md',
   'queues.md',
+  'schedules.md',
   'queries.md',
   'query-cookbook.md',
   'jobs.md',

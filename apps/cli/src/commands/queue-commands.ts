@@ -6,6 +6,7 @@ import type { Output } from '../output.ts';
 import { standardInput } from '../standard-input.ts';
 import { duration, nonEmpty, UsageError, wholeNumber } from '../usage-error.ts';
 import { readValue } from './key-commands.ts';
+import { addQueueScheduleCommands } from './queue-schedule-commands.ts';
 
 interface QueueOptions extends ConnectionOptions {
   readonly keyspace: string;
@@ -169,6 +170,7 @@ export function addQueueCommands(program: Command, output: Output): void {
   );
 
   addOperatorCommands(queue, add, output);
+  addQueueScheduleCommands(queue, output);
 
   add('dead', 'print the id and the body of each dead letter').action((name: string, options: QueueOptions) =>
     withClient(options, async ({ coordination }) => {
@@ -305,6 +307,8 @@ function formatMessage(message: Message, { json }: QueueOptions): string {
     max_attempts: maxAttempts,
     enqueued_at_ms: enqueuedAtMs,
     error,
+    schedule: message.schedule,
+    scheduled_at_ms: message.scheduledAtMs,
   };
   return `${JSON.stringify(members).slice(0, -1)},"body":${body}}`;
 }

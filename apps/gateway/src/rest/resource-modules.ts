@@ -15,6 +15,7 @@ import { LockModule } from './locks/lock-module.ts';
 import { OperationModule } from './operations/operation-module.ts';
 import { QueueModule } from './queues/queue-module.ts';
 import { RateLimitModule } from './rate-limits/rate-limit-module.ts';
+import { ScheduleModule } from './schedules/schedule-module.ts';
 import { SlowQueryModule } from './slow-queries/slow-query-module.ts';
 import { StatementModule } from './statements/statement-module.ts';
 import { TransactionModule } from './transactions/transaction-module.ts';
@@ -36,6 +37,7 @@ export const RESOURCE_MODULES: readonly Type[] = [
   LockModule,
   ElectionModule,
   QueueModule,
+  ScheduleModule,
   WebhookModule,
   RateLimitModule,
   KeyspaceModule,

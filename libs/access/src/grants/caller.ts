@@ -128,7 +128,7 @@ export class Caller {
 
   /** A check discloses whether a key has a value or a revision: it needs the right to read, as a get does. */
   #permitSteps(keyspace: string, transaction: TransactionRequest): TransactionRequest {
-    const { checks, success, failure, fences, enqueue, acknowledge } = transaction;
+    const { checks, success, failure, fences, enqueue, acknowledge, cancel, reschedule } = transaction;
     const permitted = <S extends RequestedCheck | RequestedStep>(step: S): S => {
       const writes = 'kind' in step && isWrite(step.kind);
       const name = step.keyspace === undefined ? keyspace : nameIn(step.keyspace);
@@ -143,6 +143,8 @@ export class Caller {
       ...(fences && { fences: fences.map((fence) => this.permitName('read', fence)) }),
       ...(enqueue && { enqueue: enqueue.map((message) => this.permitName('write', message)) }),
       ...(acknowledge && { acknowledge: acknowledge.map((delivery) => this.permitName('write', delivery)) }),
+      ...(cancel && { cancel: cancel.map((step) => this.permitName('write', step)) }),
+      ...(reschedule && { reschedule: reschedule.map((step) => this.permitName('write', step)) }),
     };
   }
 

@@ -16,7 +16,7 @@ import { badRequest, Condition, HoldfastError, OpKind, type StepResult } from '@
 import { ATOMIC, ATOMIC_STEPS } from './arguments/data-signatures.ts';
 import { checkMethods, rejectAwait } from './arguments/signature.ts';
 import { CoordinatedParts, toFence } from './coordination/coordinated-parts.ts';
-import type { MessageOptions, Queue } from './coordination/queue.ts';
+import type { MessageOptions, MessageStepOptions, Queue } from './coordination/queue.ts';
 import { idempotencyKeyBytes } from './idempotency-key.ts';
 import type { KeyOperationMapper, KeyspaceHandle } from './key-operation-mapper.ts';
 import type { Counted, StoredItem, Written } from './results.ts';
@@ -233,6 +233,23 @@ export class Atomic<T> {
   acknowledge(message: Delivery): this {
     this.#draft.checkOpen();
     this.#draft.coordinated.acknowledge(message);
+    return this;
+  }
+
+  /**
+   * Removes a message that is ready, delayed or blocked if the transaction commits. For any other message, the commit fails with
+   * `HF_MESSAGE_NOT_WAITING`, or with `ifWaiting`, skips this step.
+   */
+  cancel<M>(queue: Queue<M>, id: string, { ifWaiting }: MessageStepOptions = {}): this {
+    this.#draft.checkOpen();
+    this.#draft.coordinated.cancel.push({ ...queue.nameFor(this.#transport), id, ifWaiting });
+    return this;
+  }
+
+  /** Like {@link cancel}, but makes the message due `delayMs` milliseconds after the commit has begun. It keeps its id. */
+  reschedule<M>(queue: Queue<M>, id: string, delayMs: number, { ifWaiting }: MessageStepOptions = {}): this {
+    this.#draft.checkOpen();
+    this.#draft.coordinated.reschedule.push({ ...queue.nameFor(this.#transport), id, delayMs, ifWaiting });
     return this;
   }
 

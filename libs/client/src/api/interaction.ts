@@ -40,7 +40,7 @@ import { toInterval, isEmptyInterval } from './interval.ts';
 import { bytes as byteCodec } from './codec.ts';
 import { ContentTypes } from './content-type.ts';
 import { CoordinatedParts, toFence } from './coordination/coordinated-parts.ts';
-import type { MessageOptions, Queue } from './coordination/queue.ts';
+import type { MessageOptions, MessageStepOptions, Queue } from './coordination/queue.ts';
 import { KeyOperationMapper } from './key-operation-mapper.ts';
 import type { Keyspace } from './keyspace.ts';
 import type { StoredItem } from './results.ts';
@@ -85,6 +85,21 @@ export class Transaction {
   /** Removes a received message at the commit. If the delivery is stale, the transaction fails with `HF_RECEIPT_STALE`. */
   acknowledge(message: Delivery): void {
     this.#attempt.open().coordinated.acknowledge(message);
+  }
+
+  /**
+   * Removes a message that is ready, delayed or blocked at the commit. For any other message, the transaction fails with
+   * `HF_MESSAGE_NOT_WAITING`, or with `ifWaiting`, skips this step.
+   */
+  cancel<M>(queue: Queue<M>, id: string, { ifWaiting }: MessageStepOptions = {}): void {
+    const attempt = this.#attempt.open();
+    attempt.coordinated.cancel.push({ ...queue.nameFor(attempt.transport), id, ifWaiting });
+  }
+
+  /** Like {@link cancel}, but makes the message due `delayMs` milliseconds after the commit has begun. It keeps its id. */
+  reschedule<M>(queue: Queue<M>, id: string, delayMs: number, { ifWaiting }: MessageStepOptions = {}): void {
+    const attempt = this.#attempt.open();
+    attempt.coordinated.reschedule.push({ ...queue.nameFor(attempt.transport), id, delayMs, ifWaiting });
   }
 
   /**

@@ -29,6 +29,7 @@ import type { Item, Written, ConcurrentValues, Counted, Patched, SwapResult } fr
 import type { MergePatch, PatchOperation } from './patch.ts';
 import { Feeds } from './coordination/feeds.ts';
 import { Queue } from './coordination/queue.ts';
+import { Schedules } from './coordination/schedules.ts';
 import type { Session } from './coordination/session.ts';
 import { readRevision } from './read-revision.ts';
 
@@ -73,6 +74,12 @@ export class Keyspace<T> {
   /** The same keyspace with values of another type. */
   with<U>(codec: Codec<U>): Keyspace<U> {
     return new Keyspace(this.#transport, this.#requests.with(codec), this.#session);
+  }
+
+  /** The schedules of this keyspace, which enqueue messages into its queues. */
+  get schedules(): Schedules {
+    assert(this.#session !== undefined, 'an internal keyspace has no schedules');
+    return new Schedules(this.#session, this.name);
   }
 
   /** A queue of this keyspace, whose messages have bodies of the type `M`. It needs rights in no other keyspace. */

@@ -2,10 +2,11 @@ import { compareBytes, EMPTY_BYTES, keyText } from '@holdfast/io';
 import { findJsonProblem } from '@holdfast/json';
 import { isJsonType } from '@holdfast/query';
 import {
+  listQueueSteps,
   type Operation,
   type RequestedStep,
-  type TransactionRequest,
   revisionRefusal,
+  type TransactionRequest,
 } from '@holdfast/transport';
 import {
   allSteps,
@@ -150,8 +151,8 @@ export function overloadError(): HoldfastError {
 
 function transactionRefusal(transaction: TransactionRequest): HoldfastError | undefined {
   const steps = allSteps(transaction);
-  const { checks, fences = [], enqueue = [], acknowledge = [] } = transaction;
-  const count = checks.length + steps.length + fences.length + enqueue.length + acknowledge.length;
+  const { checks, fences = [] } = transaction;
+  const count = checks.length + steps.length + fences.length + listQueueSteps(transaction).length;
   if (count > TRANSACTION_STEPS_MAX) {
     const detail = `a transaction has at most ${TRANSACTION_STEPS_MAX} checks and steps`;
     return new HoldfastError('HF_BATCH_TOO_LARGE', { detail });

@@ -20,6 +20,7 @@ import {
   type LeaseReaper,
   type ProducerId,
   type ProducerRunner,
+  SCHEDULE_SOURCE,
   startLeaseReaper,
 } from '@holdfast/coordination';
 import { EMPTY_BYTES, type KeyInterval, type KeyspaceId, pureKernels } from '@holdfast/io';
@@ -117,7 +118,7 @@ export class DirectClient extends Client {
 
   /** As {@link reapLeases}, for schedules and the other producers. @internal */
   runProducers(failed?: (error: Error, producer?: ProducerId) => void): ProducerRunner {
-    return this.#coordinator.runProducers([], failed);
+    return this.#coordinator.runProducers([SCHEDULE_SOURCE], failed);
   }
 
   /** For test clusters: like {@link keyspace}, for the rows of leases, locks and queues. @internal */

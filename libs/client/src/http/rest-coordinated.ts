@@ -33,7 +33,8 @@ export function fenceJson({ keyspace, name, isElection, token }: Fence): JsonObj
 }
 
 /** The members of `POST /v1/transactions` for these steps, each after a comma. */
-export function coordinatedMembers({ fences, enqueue, acknowledge }: CoordinatedSteps): string {
+export function coordinatedMembers(steps: CoordinatedSteps): string {
+  const { fences, enqueue, acknowledge, cancel, reschedule } = steps;
   const members = toJsonForm({
     fences: fences?.map(fenceJson),
     enqueue: enqueue?.map((message) => ({
@@ -42,6 +43,8 @@ export function coordinatedMembers({ fences, enqueue, acknowledge }: Coordinated
       ...messageMembers(message),
     })),
     acknowledge: acknowledge?.map(({ keyspace, name, receipt }) => ({ keyspace, name, receipt })),
+    cancel,
+    reschedule,
   }).slice(1, -1);
   return members === '' ? '' : `,${members}`;
 }

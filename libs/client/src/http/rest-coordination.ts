@@ -21,6 +21,7 @@ import {
   type RequestOptions,
   type RetryRequest,
   type RevokeOptions,
+  SCHEDULE_BODY_BYTES_MAX,
   type WriteOptions,
 } from '@holdfast/coordination';
 import { fromBase64, utf8 } from '@holdfast/io';
@@ -282,6 +283,37 @@ export class RestCoordination implements Coordination {
     ...[{ keyspace, ...members }, options = {}]: Parameters<Coordination['listFeeds']>
   ): Promise<Result<'listFeeds'>> {
     return this.#routes.ask({ method: 'GET', path: resourcePath('feeds', keyspace), members }, options);
+  }
+
+  async putSchedule(
+    ...[{ keyspace, name, ...members }, options = {}]: Parameters<Coordination['putSchedule']>
+  ): Promise<Result<'putSchedule'>> {
+    if (members.body !== undefined) checkJson('the body', members.body, SCHEDULE_BODY_BYTES_MAX);
+    const path = namedPath('schedules', { keyspace, name });
+    return this.#routes.ask({ method: 'PUT', path, members, recognizesCopies: true }, options);
+  }
+
+  async getSchedule(schedule: Named, options: RequestOptions = {}): Promise<Result<'getSchedule'>> {
+    try {
+      return await this.#routes.ask({ method: 'GET', path: namedPath('schedules', schedule) }, options);
+    } catch (error) {
+      if (hasCode(error, 'HF_SCHEDULE_NOT_FOUND')) return undefined;
+      throw error;
+    }
+  }
+
+  async deleteSchedule(schedule: Named, options: RequestOptions = {}): Promise<Result<'deleteSchedule'>> {
+    const path = namedPath('schedules', schedule);
+    return this.#routes.ask({ method: 'DELETE', path, recognizesCopies: true }, options);
+  }
+
+  async listSchedules(
+    ...[{ keyspace, prefix, after, limit }, options = {}]: Parameters<Coordination['listSchedules']>
+  ): Promise<Result<'listSchedules'>> {
+    return this.#routes.ask(
+      { method: 'GET', path: resourcePath('schedules', keyspace), members: { prefix, after, limit } },
+      options,
+    );
   }
 
   async inspectRateLimit(

@@ -1,7 +1,13 @@
 import { base64, base64Url, decodeInt64, EMPTY_BYTES, encodeInt64, utf8 } from '@holdfast/io';
 import { JsonReader } from '@holdfast/json';
 import { decodeFieldCondition } from '@holdfast/query';
-import type { Operation, RequestedCheck, RequestedStep, TransactionRequest } from '@holdfast/transport';
+import {
+  listQueueSteps,
+  type Operation,
+  type RequestedCheck,
+  type RequestedStep,
+  type TransactionRequest,
+} from '@holdfast/transport';
 import {
   Condition,
   findReturned,
@@ -21,9 +27,9 @@ import { readShownValue } from './rest-value.ts';
 export function missingInTransaction({ transaction, keyspace }: Operation): string | undefined {
   if (transaction === undefined) return undefined;
   const steps = allSteps(transaction);
-  const { fences = [], enqueue = [], acknowledge = [] } = transaction;
+  const { fences = [] } = transaction;
   if (
-    [...transaction.checks, ...steps, ...fences, ...enqueue, ...acknowledge].some(
+    [...transaction.checks, ...steps, ...fences, ...listQueueSteps(transaction)].some(
       (part) => typeof (part.keyspace ?? keyspace) !== 'string',
     )
   )

@@ -1,6 +1,6 @@
 import type { AbortSignalLike, NewMessage, Transport } from '@holdfast/transport';
 import { checkInteger, MESSAGES_MAX } from '../limits.ts';
-import { checkMessage } from '../queues/message.ts';
+import { checkMessage, type Origin } from '../queues/message.ts';
 import { QueueKeys } from '../queues/queue-keys.ts';
 import { QueueWriter } from '../queues/queue-writer.ts';
 import type { Queues } from '../queues/queues.ts';
@@ -22,7 +22,7 @@ export interface ProducerSource<Definition = never, Checkpoint = never> {
    * {@link ProducerRun.commit}. After an error it is called again, with a back-off and the stored checkpoint.
    *
    * @returns the milliseconds until it is to be called again; infinite: after the next change of the definition. It can be called
-   *   earlier.
+   *   earlier. A negative number means at once, and is how far the producer is behind.
    */
   run(run: ProducerRun<Definition, Checkpoint>): Promise<number>;
 }
@@ -34,7 +34,7 @@ export interface Batch {
   /** The name of a queue in the keyspace of the producer. */
   readonly queue: string;
   /** At most 100, with 256 KiB together, and without deduplication ids. */
-  readonly messages: readonly NewMessage[];
+  readonly messages: readonly (NewMessage & { readonly origin?: Origin })[];
 }
 
 export interface RunContext {
@@ -111,7 +111,8 @@ export class ProducerRun<Definition, Checkpoint> {
     checkInteger('the number of messages', messages.length, 0, MESSAGES_MAX);
     const keys = new QueueKeys(this.id.companion, queue);
     const writer = new QueueWriter(draft, keys);
-    for (const [index, message] of messages.entries()) writer.enqueue(message, index, checkMessage(message));
+    for (const [index, message] of messages.entries())
+      writer.enqueue(message, index, checkMessage(message), message.origin);
     const { succeeded, revision } = await this.call().commit(writer.finish());
     if (!succeeded) throw new Superseded();
     [this.#checkpoint, this.#progressRevision] = [progress.checkpoint, revision];

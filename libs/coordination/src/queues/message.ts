@@ -22,6 +22,9 @@ export interface MessageId {
   readonly index: number;
 }
 
+/** What a producer tells the receivers of a message besides its body. */
+export type Origin = Pick<MessageInfo, 'schedule' | 'scheduledAtMs'>;
+
 /** A message as it is stored. Absent members have their defaults. */
 export interface Message extends MessageId, Omit<NewMessage, 'deduplicationId' | 'deduplicationMs'> {
   readonly attempts?: number | undefined;
@@ -30,6 +33,7 @@ export interface Message extends MessageId, Omit<NewMessage, 'deduplicationId' |
   readonly dueMs?: number | undefined;
   /** Its latest deliveries in a row that have ended by their visibility timeouts. */
   readonly timeouts?: number | undefined;
+  readonly origin?: Origin | undefined;
   /**
    * For an event of a change feed: the prefix of the feed. Whoever sees the message needs the right to read these keys. As a dead
    * letter it keeps its place, so its group waits until it is redriven or discarded.
@@ -147,5 +151,6 @@ export function toMessageInfo(message: Message, options: RequestOptions): Messag
     maxAttempts,
     enqueuedAtMs: wallMsOfRevision(message.revision),
     error,
+    ...message.origin,
   };
 }

@@ -6,6 +6,7 @@ import { hashName, type Place } from '../rows/keys.ts';
 import {
   hasAttemptsLeft,
   type Message,
+  type Origin,
   type Receipt,
   receiptStale,
   type UncommittedMessage,
@@ -45,7 +46,7 @@ export class QueueWriter {
   }
 
   /** @param bytes the size of the body, from `checkMessage` */
-  enqueue(given: NewMessage, index: number, bytes: number): void {
+  enqueue(given: NewMessage, index: number, bytes: number, origin?: Origin): void {
     const {
       body,
       delayMs,
@@ -68,7 +69,7 @@ export class QueueWriter {
         .check(accepted, false, () => new HoldfastError('HF_DUPLICATE_MESSAGE'))
         .put(accepted, index, deduplicationMs);
     }
-    const message = { index, body, delayMs, priority, group, maxAttempts, backoffMs };
+    const message = { index, body, delayMs, priority, group, maxAttempts, backoffMs, origin };
     if (group !== undefined || (delayMs ?? 0) > 0) this.#block(message);
     else this.#enqueued.set(priority ?? 0, [...(this.#enqueued.get(priority ?? 0) ?? []), message]);
     this.#count('enqueued', 1);

@@ -4,7 +4,7 @@ import type { MessageState } from '../coordination.ts';
 import { MESSAGE_BYTES_MAX, MESSAGES_MAX } from '../limits.ts';
 import type { Call, Row } from '../rows/call.ts';
 import { Draft } from '../rows/draft.ts';
-import { atRevision } from '../rows/keys.ts';
+import { atRevision, type Place } from '../rows/keys.ts';
 import { drainInbox } from './housekeeping.ts';
 import { formatMessageId, type Message, type MessageId } from './message.ts';
 import { COUNTERS, type Group, type Parked, type QueueKeys, toMessage } from './queue-keys.ts';
@@ -27,7 +27,11 @@ export interface Waiting {
 
 export type Found =
   | Waiting
-  | { readonly state: Exclude<MessageState, Waiting['state']>; readonly row?: undefined };
+  | {
+      readonly state: Exclude<MessageState, Waiting['state']>;
+      readonly place: Place;
+      readonly row?: undefined;
+    };
 
 /** Finds a message with a few reads for each priority in use, whatever the length of the queue. Undefined: the queue does not have it. */
 export async function findMessage(keys: QueueKeys, id: MessageId, call: Call): Promise<Found | undefined> {
@@ -56,8 +60,8 @@ async function findAt(
     call.read(keys.dead(id), revision),
     call.scan(keys.in('parked', `${formatMessageId(id)}.`), { rowsMax: 1, keysOnly: true, revision }),
   ]);
-  if (dead !== undefined) return { state: 'dead' };
-  if (deliveries.rows.length > 0) return { state: 'in_flight' };
+  if (dead !== undefined) return { state: 'dead', place: dead };
+  if (deliveries.rows.length > 0) return { state: 'in_flight', place: deliveries.rows[0] };
   const { keyspace } = keys;
   const row =
     place &&

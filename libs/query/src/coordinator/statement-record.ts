@@ -9,7 +9,13 @@ import {
   utf8,
   base64Url,
 } from '@holdfast/io';
-import { execute, type Operation, type Transport } from '@holdfast/transport';
+import {
+  execute,
+  mayHaveNextAttempt,
+  type Operation,
+  toAttemptKey,
+  type Transport,
+} from '@holdfast/transport';
 import { Condition, HoldfastError, KEY_BYTES_MAX, type OperationRecord, OpKind } from '@holdfast/wire';
 import type { ChangedRows, GrantedRows, StatementPage, StatementRequest } from './statement.ts';
 
@@ -60,7 +66,12 @@ export async function findOperation(
   find: FindRecord,
   idempotencyKey: Uint8Array,
 ): Promise<OperationRecord | undefined> {
-  const record = await find(idempotencyKey);
+  let record = await find(idempotencyKey);
+  for (let attempt = 1; record !== undefined && mayHaveNextAttempt(record); attempt++) {
+    const next = await find(toAttemptKey(idempotencyKey, attempt));
+    if (next === undefined) break;
+    record = next;
+  }
   if (record === undefined || statementKeyIn(record) === undefined) return record;
   const end = await find(derivedKey('end', [idempotencyKey]));
   return {

@@ -230,11 +230,10 @@ export class ModelTest implements Workload {
       pauseMsMax(KEYSPACE_CHANGE_MS),
       (session) => (own) => changeKeyspace(session, own),
     );
-    this.#addWorker(
-      backups.client,
-      2 * BACKUP_MS,
-      (session) => (own) => backUpAndRestore(session, backups, own),
-    );
+    this.#addWorker(backups.client, 2 * BACKUP_MS, (session) => async (own) => {
+      await backUpAndRestore(session, backups, own);
+      await this.#coordination?.rollBack(session, backups);
+    });
     const coordination = this.#coordination;
     if (coordination !== undefined) {
       for (const [i, step] of coordination.steps.entries())
@@ -243,6 +242,11 @@ export class ModelTest implements Workload {
         backups.client,
         2 * INTERNAL_SPLIT_MS,
         (session) => (own) => coordination.split(session, own),
+      );
+      this.#addWorker(
+        backups.client,
+        COORDINATION_PAUSE_MS,
+        (session) => (own) => coordination.compete(session, own),
       );
     }
     const feeds = this.#feeds;
@@ -352,7 +356,8 @@ export class ModelTest implements Workload {
   async #checkCoordination(): Promise<void> {
     const coordination = this.#coordination;
     if (coordination === undefined) return;
-    const isSettled = (): Promise<boolean> => coordination.isSettled(this.#operator);
+    const isSettled = (): Promise<boolean> =>
+      coordination.isSettled(this.#operator, this.#options.backups.client);
     try {
       await this.#until('all leases have ended and all messages are processed', isSettled);
     } finally {

@@ -1,3 +1,4 @@
+import { listQueueSteps } from '@holdfast/coordination';
 import {
   AccessDenied,
   type AccessManagement,
@@ -262,7 +263,7 @@ export class CallerClient {
     const { transaction } = operation;
     this.caller.permit(operation);
     if (transaction === undefined) return;
-    for (const queue of [...(transaction.enqueue ?? []), ...(transaction.acknowledge ?? [])])
+    for (const queue of listQueueSteps(transaction))
       this.#services.queueMetrics.used(String(queue.keyspace), this.caller.permitName('write', queue));
   }
 }

@@ -1,11 +1,12 @@
 import type { Caller, Role } from '@holdfast/access';
 import type { Named } from '@holdfast/client';
-import type {
-  Coordination,
-  LeaseGrant,
-  LeaseInfo,
-  RequestOptions,
-  WriteOptions,
+import {
+  type Coordination,
+  hasSeconds,
+  type LeaseGrant,
+  type LeaseInfo,
+  type RequestOptions,
+  type WriteOptions,
 } from '@holdfast/coordination';
 import { EMPTY_BYTES, prefixEnd, utf8 } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
@@ -126,6 +127,30 @@ export class CallerCoordination implements Coordination {
   readonly listQueues: Coordination['listQueues'] = async (request, options) => {
     const { keyspace } = this.#permit('read', { keyspace: request.keyspace, name: request.prefix ?? '' });
     return this.#inner.listQueues({ ...request, keyspace }, this.#bind(options));
+  };
+
+  /**
+   * The messages of a schedule are not counted against the rate limits of its author. So only an administrator can have more than
+   * one in a minute.
+   */
+  readonly putSchedule: Coordination['putSchedule'] = async (request, options) => {
+    const { keyspace, queue, cron } = request;
+    const permitted = this.#permit(hasSeconds(cron) ? 'admin' : 'write', request);
+    const target = this.#caller.permitName('write', { keyspace, name: queue });
+    const schedule = await this.#inner.putSchedule(permitted, this.#bind(options));
+    this.#services.queueMetrics.used(String(keyspace), target);
+    return schedule;
+  };
+
+  readonly getSchedule: Coordination['getSchedule'] = async (named, options) =>
+    this.#inner.getSchedule(this.#permit('read', named), this.#bind(options));
+
+  readonly deleteSchedule: Coordination['deleteSchedule'] = async (named, options) =>
+    this.#inner.deleteSchedule(this.#permit('write', named), this.#bind(options));
+
+  readonly listSchedules: Coordination['listSchedules'] = async (request, options) => {
+    const { keyspace } = this.#permit('read', { keyspace: request.keyspace, name: request.prefix ?? '' });
+    return this.#inner.listSchedules({ ...request, keyspace }, this.#bind(options));
   };
 
   readonly cancelMessage: Coordination['cancelMessage'] = (named, options) =>

@@ -10,7 +10,7 @@ const known: readonly KnownPath[] = Object.entries(PATHS).map(([template, item])
   pattern: new RegExp(
     `^${template
       .replaceAll(/[.:]/g, String.raw`\$&`)
-      .replaceAll(/\{key\}|(?<=\/(?:locks|elections|queues|rate-limits|webhooks)\/)\{name\}/g, '.+')
+      .replaceAll(/\{key\}|(?<=\/(?:locks|elections|queues|schedules|rate-limits|webhooks)\/)\{name\}/g, '.+')
       .replaceAll(/\{\w+\}/g, '[^/]+')}$`,
   ),
   methods: Object.keys(item).map((method) => method.toUpperCase()),

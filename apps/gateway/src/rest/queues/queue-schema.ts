@@ -87,6 +87,8 @@ const messageSchema = z.object({
   max_attempts: z.int(),
   enqueued_at_ms: z.int().describe('Milliseconds since 1970.'),
   error: z.string().optional().describe('Why the last failed attempt has failed.'),
+  schedule: z.string().optional().describe('The name of the schedule that has enqueued it.'),
+  scheduled_at_ms: z.int().optional().describe('With `schedule`: the time of its occurrence.'),
 });
 
 export const receivedSchema = z.object({

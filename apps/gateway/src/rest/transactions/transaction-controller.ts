@@ -1,5 +1,5 @@
 import { RequireToken } from '@holdfast/access';
-import { JSON_TEXT_MEMBERS } from '@holdfast/coordination';
+import { JSON_TEXT_MEMBERS, listQueueSteps } from '@holdfast/coordination';
 import { Endpoint, Resource } from '@holdfast/http';
 import { type Json, json, ref, REQUEST_ID, toJsonSchema, success } from '@holdfast/http/openapi';
 import { utf8 } from '@holdfast/io';
@@ -85,7 +85,7 @@ export class TransactionController {
     description:
       'Checks are held against the state in front of the transaction. When all hold, the steps of `then` happen, at ' +
       'one revision, each seeing what the ones before it wrote; else those of `else` do, or, without them, nothing. ' +
-      'The keys can be in any keyspaces. With `fences`, `enqueue`, `acknowledge` or a `lease`, `else` can only read.',
+      'The keys can be in any keyspaces. With `fences`, `enqueue`, `acknowledge`, `cancel`, `reschedule` or a `lease`, `else` can only read.',
     parameters: [DEADLINE, REQUEST_ID, ...IDEMPOTENCY, VALUE_ENCODING],
     requestBody: { required: true, content: json(describeBody()) },
     responses: {
@@ -130,9 +130,9 @@ function* executeInSteps(
   reply: FastifyReply,
 ): Generator<undefined, void, undefined> {
   const transaction = yield* readTransaction(body);
-  const { checks, success, failure, fences = [], enqueue = [], acknowledge = [] } = transaction;
+  const { checks, success, failure, fences = [] } = transaction;
   const steps = [...checks, ...success, ...failure];
-  const named = [...fences, ...enqueue, ...acknowledge];
+  const named = [...fences, ...listQueueSteps(transaction)];
   const first = steps.at(0) ?? { keyspace: named[0].keyspace, key: utf8(named[0].name) };
   getRequestContext(request).admitOperations(steps.length + named.length);
   const operation = {

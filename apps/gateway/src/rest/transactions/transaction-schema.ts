@@ -4,7 +4,7 @@ import {
   type RequestedStep,
   type TransactionRequest,
 } from '@holdfast/client';
-import { fromJsonForm, MESSAGES_MAX } from '@holdfast/coordination';
+import { DELAY_MS_MAX, fromJsonForm, MESSAGES_MAX } from '@holdfast/coordination';
 import { Condition, HoldfastError, OpKind, TRANSACTION_STEPS_MAX } from '@holdfast/wire';
 import { z } from 'zod';
 import { encodeInt64 } from '@holdfast/io';
@@ -58,6 +58,16 @@ const enqueueSchema = newMessageSchema.extend(queueSchema).meta({ title: 'Enqueu
 const acknowledgeSchema = z
   .strictObject({ ...queueSchema, receipt: receiptSchema })
   .meta({ title: 'AcknowledgeStep' });
+const cancelSchema = z
+  .strictObject({
+    ...queueSchema,
+    id: z.string().min(1).max(64).describe('The id of the message.'),
+    if_waiting: z.boolean().optional().describe('Skips this step if the message is not waiting.'),
+  })
+  .meta({ title: 'CancelStep' });
+const rescheduleSchema = cancelSchema
+  .extend({ delay_ms: z.int().min(0).max(DELAY_MS_MAX).describe('Until it is due, counted from now.') })
+  .meta({ title: 'RescheduleStep' });
 /** If one of these is refused, the transaction fails with an error. With them, and with a lease, `else` cannot write. */
 const coordinatedSchema = {
   fences: z
@@ -75,6 +85,16 @@ const coordinatedSchema = {
     .max(MESSAGES_MAX)
     .optional()
     .describe('Delivered messages that are removed together with `then`. Otherwise `HF_RECEIPT_STALE`.'),
+  cancel: z
+    .array(cancelSchema)
+    .max(MESSAGES_MAX)
+    .optional()
+    .describe('Waiting messages that are removed together with `then`. Otherwise `HF_MESSAGE_NOT_WAITING`.'),
+  reschedule: z
+    .array(rescheduleSchema)
+    .max(MESSAGES_MAX)
+    .optional()
+    .describe('Waiting messages that get a new delay, likewise. At most 100 together with `cancel`.'),
 };
 
 /** The body of `POST /v1/transactions`. */
@@ -107,6 +127,8 @@ export const envelopeSchema = z.strictObject({
   fences: uncheckedCoordinatedSchema,
   enqueue: uncheckedCoordinatedSchema,
   acknowledge: uncheckedCoordinatedSchema,
+  cancel: uncheckedCoordinatedSchema,
+  reschedule: uncheckedCoordinatedSchema,
 });
 
 /** The values of a transaction up to this size, in bytes, take about a millisecond together. */
@@ -133,8 +155,17 @@ export interface Transaction extends TransactionRequest {
 export function* readTransaction(
   body: z.output<typeof envelopeSchema>,
 ): Generator<undefined, Transaction, undefined> {
-  const { checks, then: success, else: failure = [], fences, enqueue, acknowledge } = body;
-  const count = [checks, success, failure, fences, enqueue, acknowledge].reduce(
+  const {
+    checks,
+    then: success,
+    else: failure = [],
+    fences,
+    enqueue,
+    acknowledge,
+    cancel,
+    reschedule,
+  } = body;
+  const count = [checks, success, failure, fences, enqueue, acknowledge, cancel, reschedule].reduce(
     (sum, { length }) => sum + length,
     0,
   );
@@ -156,6 +187,10 @@ export function* readTransaction(
     ...(enqueue.length > 0 && { enqueue: yield* readEach(enqueue, 'enqueue', enqueueSchema, fromJsonForm) }),
     ...(acknowledge.length > 0 && {
       acknowledge: yield* readEach(acknowledge, 'acknowledge', acknowledgeSchema, fromJsonForm),
+    }),
+    ...(cancel.length > 0 && { cancel: yield* readEach(cancel, 'cancel', cancelSchema, fromJsonForm) }),
+    ...(reschedule.length > 0 && {
+      reschedule: yield* readEach(reschedule, 'reschedule', rescheduleSchema, fromJsonForm),
     }),
   };
 }

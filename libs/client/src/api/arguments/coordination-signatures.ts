@@ -13,9 +13,10 @@ import {
   type ReceiveRequest,
   type ReleaseRequest,
   type RetryRequest,
+  type ScheduleDefinition,
   VISIBILITY_MS_MAX,
 } from '@holdfast/coordination';
-import type { Delivery, Fence, LockName, Named, NewMessage } from '@holdfast/transport';
+import type { Delivery, Fence, LockName, MessageStep, Named, NewMessage } from '@holdfast/transport';
 import {
   CALL,
   callOptions,
@@ -68,6 +69,13 @@ const FEED: Fields<Omit<FeedRequest, keyof Named>> = {
   maxAttempts: number,
   backoffMs: number,
 };
+const SCHEDULE: Fields<Omit<ScheduleDefinition, 'body'>> = {
+  ...without(SETTINGS, 'delayMs', 'deduplicationId', 'deduplicationMs'),
+  cron: string,
+  timeZone: string,
+  queue: string,
+  catchUpMs: number,
+};
 const DEMAND = { maxMessages: number, waitMs: number, visibilityMs: number };
 const FAILURE = { delayMs: number, dead: boolean, error: string };
 const SELECTION = { ids: explicit(arrayOf(string)), limit: number };
@@ -108,6 +116,14 @@ export const COORDINATED_STEPS = {
   fences: arrayOf(fence),
   enqueue: arrayOf(named<Named & NewMessage>({ ...SETTINGS, body: string }, 'body')),
   acknowledge: arrayOf(delivery),
+  cancel: arrayOf(named<MessageStep>({ id: string, ifWaiting: boolean }, 'id')),
+  reschedule: arrayOf(
+    named<MessageStep & { readonly delayMs: number }>(
+      { id: string, ifWaiting: boolean, delayMs: number },
+      'id',
+      'delayMs',
+    ),
+  ),
 };
 
 export const COORDINATION: Signatures<Coordination> = {
@@ -181,6 +197,16 @@ export const COORDINATION: Signatures<Coordination> = {
     request: object({ keyspace: nameOrId, prefix: string, after: string, limit: number }, 'keyspace'),
     options: requestOptions,
   }),
+  putSchedule: rejects({
+    request: named<Named & ScheduleDefinition>({ ...SCHEDULE, body: string }, 'cron', 'queue'),
+    options: requestOptions,
+  }),
+  getSchedule: rejects({ schedule: queue, options: requestOptions }),
+  deleteSchedule: rejects({ schedule: queue, options: requestOptions }),
+  listSchedules: rejects({
+    request: object({ keyspace: nameOrId, prefix: string, after: string, limit: number }, 'keyspace'),
+    options: requestOptions,
+  }),
   inspectRateLimit: rejects({
     request: named<RateLimitRequest>(RATE, 'limit', 'periodMs'),
     options: requestOptions,
@@ -210,15 +236,20 @@ export const COORDINATION_HANDLES = {
   resetRateLimit: rejects({ name: string, options: options({ ...CALL, keyspace: unicode }) }),
 };
 
+const queueHandle = implementing('a queue, as db.queue(name) returns it', 'toStep');
+const stepOptions = options({ ifWaiting: boolean });
+
 /** The methods of both kinds of transactions. */
 export const COORDINATED_PARTS = {
   fence: throws({ fence }),
   enqueue: throws({
-    queue: implementing('a queue, as db.queue(name) returns it', 'toStep'),
+    queue: queueHandle,
     body: value,
     options: options(SETTINGS),
   }),
   acknowledge: throws({ message: having('a received message', { ...NAMED, receipt: string }) }),
+  cancel: throws({ queue: queueHandle, id: string, options: stepOptions }),
+  reschedule: throws({ queue: queueHandle, id: string, delayMs: number, options: stepOptions }),
 };
 
 const plainCall = rejects({ options: callOptions });
@@ -235,6 +266,16 @@ export const MESSAGE = {
   extend: rejects({ visibilityMs: number, options: callOptions }),
   retry: rejects({ options: options({ ...CALL, ...FAILURE }) }),
   defer: rejects({ delayMs: number, options: callOptions }),
+};
+export const SCHEDULES = {
+  put: rejects({
+    name: string,
+    schedule: object({ ...SCHEDULE, body: value }, 'cron', 'queue'),
+    options: callOptions,
+  }),
+  get: rejects({ name: string, options: callOptions }),
+  delete: rejects({ name: string, options: callOptions }),
+  list: throws({ options: options({ ...CALL, prefix: string }) }),
 };
 export const QUEUE = {
   enqueue: rejects({ body: value, options: options({ ...CALL, ...SETTINGS, idempotencyKey: string }) }),

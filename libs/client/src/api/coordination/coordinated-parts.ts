@@ -1,4 +1,13 @@
-import type { CoordinatedSteps, Delivery, Fence, Named, NewMessage, Operation } from '@holdfast/transport';
+import {
+  type CoordinatedSteps,
+  type Delivery,
+  type Fence,
+  listQueueSteps,
+  type MessageStep,
+  type Named,
+  type NewMessage,
+  type Operation,
+} from '@holdfast/transport';
 import type { LeaseReference } from '../options.ts';
 import { markSettled } from './message.ts';
 
@@ -15,21 +24,24 @@ export function toFence({ keyspace, name, isElection, token }: Fence): Fence {
 export class CoordinatedParts {
   readonly fences: Fence[] = [];
   readonly enqueue: (Named & NewMessage)[] = [];
+  readonly cancel: MessageStep[] = [];
+  readonly reschedule: (MessageStep & { readonly delayMs: number })[] = [];
   readonly #acknowledged = new Map<Delivery, Delivery>();
 
   /** For a transaction that has no other parts, a target of its operation. */
   get target(): Pick<Operation, 'keyspace' | 'key'> | undefined {
-    const first: Named | undefined =
-      this.fences[0] ?? this.enqueue[0] ?? this.#acknowledged.values().next().value;
+    const first: Named | undefined = this.fences.at(0) ?? listQueueSteps(this.steps).at(0);
     return first && { keyspace: first.keyspace, key: Uint8Array.of(0) };
   }
 
   get steps(): CoordinatedSteps {
-    const { fences, enqueue } = this;
+    const { fences, enqueue, cancel, reschedule } = this;
     return {
       ...(fences.length > 0 && { fences }),
       ...(enqueue.length > 0 && { enqueue }),
       ...(this.#acknowledged.size > 0 && { acknowledge: [...this.#acknowledged.values()] }),
+      ...(cancel.length > 0 && { cancel }),
+      ...(reschedule.length > 0 && { reschedule }),
     };
   }
 

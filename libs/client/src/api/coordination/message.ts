@@ -63,6 +63,8 @@ export class Message<T> implements StoredMessage<T>, Delivery {
   readonly maxAttempts: number;
   readonly enqueuedAtMs: number;
   readonly error: string | undefined;
+  readonly schedule: string | undefined;
+  readonly scheduledAtMs: number | undefined;
   readonly receipt: string;
   readonly #session: Session;
 
@@ -83,6 +85,8 @@ export class Message<T> implements StoredMessage<T>, Delivery {
     this.maxAttempts = received.maxAttempts;
     this.enqueuedAtMs = received.enqueuedAtMs;
     this.error = received.error;
+    this.schedule = received.schedule;
+    this.scheduledAtMs = received.scheduledAtMs;
     this.receipt = received.receipt;
     this.#session = session;
     STATES.set(this, {

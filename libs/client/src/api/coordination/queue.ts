@@ -9,7 +9,7 @@ import type {
   QueueStats,
   ReceiveRequest,
 } from '@holdfast/coordination';
-import type { CallOptions, Named, NewMessage, Transport } from '@holdfast/transport';
+import type { CallOptions, MessageStep, Named, NewMessage, Transport } from '@holdfast/transport';
 import { badRequest } from '@holdfast/wire';
 import { QUEUE } from '../arguments/coordination-signatures.ts';
 import { checkMethods } from '../arguments/signature.ts';
@@ -28,6 +28,7 @@ import { type MessageHandler, Worker, type WorkOptions } from './worker.ts';
 const GATEWAY_POLL = { waitMs: 1000, signal: undefined };
 
 export type MessageOptions = Omit<NewMessage, 'body'>;
+export type MessageStepOptions = Pick<MessageStep, 'ifWaiting'>;
 export type EnqueueOptions = MessageOptions & CallOptions & Pick<WriteCallOptions, 'idempotencyKey'>;
 export type ReplaceOptions = MessageOptions & CallOptions & { readonly deduplicationId: string };
 export type ReceiveOptions = CallOptions & Omit<ReceiveRequest, keyof Named>;
@@ -45,7 +46,7 @@ export type DeadLetterOptions = CallOptions & Omit<DeadLetterSelection, keyof Na
  */
 export class Queue<T> {
   static {
-    checkMethods<Omit<Queue<unknown>, 'toStep'>>(this.prototype, QUEUE);
+    checkMethods<Omit<Queue<unknown>, 'toStep' | 'nameFor'>>(this.prototype, QUEUE);
   }
 
   readonly keyspace: string;
@@ -178,9 +179,14 @@ export class Queue<T> {
    * @throws HoldfastError `HF_BAD_REQUEST` for the transport of another client, which can have another cluster or other rights
    * @internal
    */
-  toStep(transport: Transport, body: T, options: MessageOptions): Named & NewMessage {
+  nameFor(transport: Transport): Named {
     if (transport !== this.#transport) throw badRequest(`the queue ${this.name} belongs to another client`);
-    return { ...options, ...this.#named, body: toJsonText(this.#codec, body) };
+    return this.#named;
+  }
+
+  /** Throws as {@link nameFor} does. @internal */
+  toStep(transport: Transport, body: T, options: MessageOptions): Named & NewMessage {
+    return { ...options, ...this.nameFor(transport), body: toJsonText(this.#codec, body) };
   }
 
   get #named(): Named {

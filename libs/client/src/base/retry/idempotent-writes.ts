@@ -5,6 +5,7 @@ import {
   ForwardingTransport,
   type IdempotencyScope,
   type KeyWrite,
+  listQueueSteps,
   type Operation,
   type OpSink,
   type Submitter,
@@ -65,8 +66,7 @@ export class IdempotentWrites extends ForwardingTransport {
     if (!takesIdempotencyKey(kind) || (idempotencyKey !== undefined && idempotencyKey.length > 0))
       return false;
     if (transaction === undefined) return !this.#isCovered(operation, deadlineMs);
-    const { enqueue, acknowledge } = transaction;
-    return (enqueue ?? acknowledge) !== undefined || allSteps(transaction).some((step) => isWrite(step.kind));
+    return listQueueSteps(transaction).length > 0 || allSteps(transaction).some((step) => isWrite(step.kind));
   }
 
   #addKey(operation: RecordedWrite): Operation {

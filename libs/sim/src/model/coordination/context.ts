@@ -5,6 +5,8 @@ import type { Session } from '../clients/session.ts';
 export const KEYSPACE = 'coordinated';
 /** A second one, so that the keys of a lease are in several ranges. */
 export const OTHER_KEYSPACE = 'coordinated-too';
+/** The keyspace with schedules, which restores roll back. */
+export const SCHEDULED_KEYSPACE = 'scheduled';
 
 /** The share of a time to live that true time can lack, because the clocks of machines drift. */
 export const DRIFT = 0.01;

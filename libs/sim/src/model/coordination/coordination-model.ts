@@ -1,14 +1,17 @@
-import { HoldfastError } from '@holdfast/client';
+import type { BackupWorld } from '@holdfast/backup';
+import { type Client, HoldfastError } from '@holdfast/client';
 import { type Random, randomPick } from '@holdfast/io';
 import { violation } from '../checker/compare.ts';
 import type { Session } from '../clients/session.ts';
-import { CONFLICT, KEYSPACE, OTHER_KEYSPACE, send } from './context.ts';
+import { CONFLICT, KEYSPACE, OTHER_KEYSPACE, SCHEDULED_KEYSPACE, send } from './context.ts';
 import { LeaseModel } from './lease-model.ts';
 import { LockModel } from './lock-model.ts';
+import { PurgeModel } from './purge-model.ts';
 import { QueueModel } from './queue-model.ts';
+import { ScheduleModel } from './schedule-model.ts';
 import { asDirect } from '../../rig/as-direct.ts';
 
-export const COORDINATION_KEYSPACES: readonly string[] = [KEYSPACE, OTHER_KEYSPACE];
+export const COORDINATION_KEYSPACES: readonly string[] = [KEYSPACE, OTHER_KEYSPACE, SCHEDULED_KEYSPACE];
 export const COORDINATION_OPERATIONS: readonly string[] = [
   'grant lease',
   'renew lease',
@@ -19,6 +22,9 @@ export const COORDINATION_OPERATIONS: readonly string[] = [
   'enqueue',
   'receive',
   'acknowledge',
+  'cancel in a transaction',
+  'purge',
+  'put schedule',
   'rate limit',
 ];
 
@@ -28,18 +34,22 @@ const RATE = { limit: 1, periodMs: 366 * 86_400_000, burst: 2 };
 const SPLIT_KEYS = {
   leases: ['', 'r', 'r:'],
   companion: ['', 'lmutex\0\u0080', 'qjobs\0b', 'qjobs\0e', 'qjobs\0f', 'qjobs\0g', 'qjobs\0gff', 'qjobs\0h'],
+  purged: ['qjobs-purged\0c', 'qjobs-purged\0e', 'qjobs-purged\0g'],
+  scheduled: ['', 'pschedule/steady\0p', 'q', 'qticks\0h'],
 };
 
 export type CoordinationStep = (session: Session, random: Random) => Promise<void>;
 
 /**
- * The part of the model test for leases, locks, elections, queues and rate limits. Their results depend on timing, so it checks
+ * The part of the model test for leases, locks, elections, queues, schedules and rate limits. Their results depend on timing, so it checks
  * invariants instead of predicting each response.
  */
 export class CoordinationModel {
   readonly #leases = new LeaseModel();
   readonly #locks = new LockModel();
   readonly #queue = new QueueModel();
+  readonly #purges = new PurgeModel();
+  readonly #schedules = new ScheduleModel();
   readonly #allowed = new Map<string, number>();
 
   /** One for each session. */
@@ -49,24 +59,38 @@ export class CoordinationModel {
     ...Array<CoordinationStep>(3).fill((session, random) => this.#queue.consume(session, random)),
     (session, random) => this.#queue.produce(session, random),
     (session, random) => this.#queue.produce(session, random).then(() => this.#takeUnits(session)),
+    (session, random) => this.#purges.fill(session, random),
+    (session, random) => this.#purges.purge(session, random),
+    (session, random) => this.#schedules.change(session, random),
+    (session) => this.#schedules.consume(session),
   ];
+
+  /** Runs the schedules beside the runner of the cluster. The session needs a connection to the nodes. */
+  readonly compete: CoordinationStep = (session) => this.#schedules.compete(session);
+
+  rollBack(session: Session, world: BackupWorld): Promise<void> {
+    return this.#schedules.rollBack(session, world);
+  }
 
   /** Splits an internal keyspace. The session needs a connection to the nodes. */
   readonly split: CoordinationStep = async (session, random) => {
     const { client, call } = session;
-    const kind = randomPick(random, ['leases', 'companion', 'companion'] as const);
+    const kind = randomPick(random, ['leases', 'companion', 'companion', 'purged', 'scheduled'] as const);
     const split = async (): Promise<void> => {
       const admin = asDirect(client).keyspaceAdmin;
       const keyspace = await (kind === 'leases'
         ? admin.openLeases(call)
-        : admin.openCompanion(KEYSPACE, undefined, call));
+        : admin.openCompanion(kind === 'scheduled' ? SCHEDULED_KEYSPACE : KEYSPACE, undefined, call));
       await client.cluster.split(keyspace, randomPick(random, SPLIT_KEYS[kind]), call);
     };
-    await session.attempt(split(), CONFLICT);
+    await session.attempt(split(), CONFLICT, ...(kind === 'scheduled' ? ['HF_KEYSPACE_NOT_FOUND'] : []));
   };
 
   /** After the sessions have stopped: whether all leases have ended and all messages are processed. */
-  async isSettled(session: Session): Promise<boolean> {
+  async isSettled(session: Session, direct: Client): Promise<boolean> {
+    const schedules = this.#schedules.isSettled(session, direct);
+    if ((await session.attempt(schedules, CONFLICT, 'HF_RECEIPT_STALE')) !== true) return false;
+    this.#schedules.check();
     return (
       (await session.attempt(this.#queue.isSettled(session), CONFLICT, 'HF_RECEIPT_STALE')) === true &&
       this.#leases.isSettled(session)
@@ -75,7 +99,11 @@ export class CoordinationModel {
 
   /** Returns false if it has to be repeated. @throws Violation */
   async check(session: Session): Promise<boolean> {
-    const checks = Promise.all([this.#locks.check(session), this.#queue.check(session)]);
+    const checks = Promise.all([
+      this.#locks.check(session),
+      this.#queue.check(session),
+      this.#purges.check(session),
+    ]);
     return !((await session.attempt(checks, CONFLICT)) instanceof HoldfastError);
   }
 

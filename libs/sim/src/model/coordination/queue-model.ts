@@ -14,6 +14,8 @@ interface Sent extends MessageOptions {
   endMs: number;
   /** Its transaction also writes a row. */
   readonly hasOutbox: boolean;
+  /** A transaction has tried to cancel it, and to write a row. */
+  hasCancellation?: boolean;
 }
 
 function openQueue({ client }: Session): Queue<string> {
@@ -41,6 +43,7 @@ export class QueueModel {
     };
     const hasOutbox = randomChance(random, 0.5);
     const change = randomPick(random, [undefined, undefined, 'cancel', 'reschedule'] as const);
+    const isInTransaction = randomChance(random, 0.6);
     const enqueue = async (): Promise<void> => {
       const id = String(knowledge.nextId());
       const sent: Sent = {
@@ -58,7 +61,9 @@ export class QueueModel {
       sent.fate = 'isDuplicate' in result && result.isDuplicate === true ? 'not_applied' : toFate(result);
       if (sent.fate === 'applied') sent.endMs = clock.nowMs();
       if (sent.fate === 'applied' && 'id' in result && typeof result.id === 'string' && change !== undefined)
-        await changeMessage(session, result.id, change, sent);
+        await (isInTransaction
+          ? changeInTransaction(session, result.id, change, sent, id)
+          : changeMessage(session, result.id, change, sent));
     };
     await Promise.all(Array.from({ length: randomPick(random, [1, 1, 3]) }, enqueue));
   }
@@ -100,8 +105,14 @@ export class QueueModel {
     const effects = await readEffects<number>(session, 'effect/');
     const counts = new Map(effects.map(({ id, value }) => [id, value]));
     const outbox = new Set((await readEffects(session, 'outbox/')).map(({ id }) => id));
+    const cancelled = new Set((await readEffects(session, 'cancelled/')).map(({ id }) => id));
     for (const [id, sent] of this.#sent) {
       const count = counts.get(id) ?? 0;
+      if (sent.hasCancellation === true && count === Number(cancelled.has(id)))
+        throw violation('cancel-atomicity', 'A cancellation and the rest of its transaction disagree.', {
+          id,
+          count,
+        });
       if (!allows(sent.fate, count) || (sent.hasOutbox && count !== Number(outbox.has(id))))
         throw violation('message-effects', `A message had its effect ${count} times.`, { id, sent });
     }
@@ -135,6 +146,25 @@ async function changeMessage(
   const result = await send(session, change, queue.cancel(id, session.call));
   if (!(result instanceof HoldfastError)) sent.fate = result.isChanged ? 'not_applied' : 'applied';
   else if (result.outcome === 'not_applied') sent.fate = 'applied';
+}
+
+/** Like {@link changeMessage}. Whatever the outcome, either the row of a cancellation exists, or the message has its effect. */
+async function changeInTransaction(
+  session: Session,
+  id: string,
+  change: 'cancel' | 'reschedule',
+  sent: Sent,
+  body: string,
+): Promise<void> {
+  const [queue, atomic] = [openQueue(session), session.client.keyspace(KEYSPACE).atomic()];
+  if (change === 'reschedule') {
+    const work = atomic.reschedule(queue, id, 100, { ifWaiting: true }).commit(session.call);
+    return void (await send(session, 'reschedule in a transaction', work));
+  }
+  [sent.fate, sent.hasCancellation] = ['unknown', true];
+  const work = atomic.set(`cancelled/${body}`, 1).cancel(queue, id).commit(session.call);
+  const fate = toFate(await send(session, 'cancel in a transaction', work, 'HF_MESSAGE_NOT_WAITING'));
+  if (fate !== 'unknown') sent.fate = fate === 'applied' ? 'not_applied' : 'applied';
 }
 
 /** @param choice 0 to 9 */

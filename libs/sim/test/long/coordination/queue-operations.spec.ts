@@ -300,3 +300,72 @@ it('names the keyspace that a queue misses', () =>
   inCluster(async (db) => {
     await expect(db.keyspace('shop').queue('jobs').stats()).rejects.toThrow('no keyspace "shop"');
   }));
+
+describe('cancelling and rescheduling in a transaction', () => {
+  const NOT_WAITING = { code: 'HF_MESSAGE_NOT_WAITING', outcome: 'not_applied' };
+
+  it('changes waiting messages, and refuses or skips the others', () =>
+    inCluster(async (db) => {
+      const [keys, queue] = [db.keyspace<number>('default'), db.queue<string>('jobs')];
+      const ids = await fill(queue);
+      for (const id of [ids['dead'], ids['in_flight'], '1-0']) {
+        const atomic = keys.atomic().set('a', 1).cancel(queue, ids['ready']).cancel(queue, id);
+        await expect(atomic.commit()).rejects.toMatchObject(NOT_WAITING);
+      }
+      const unless = keys.atomic().check('a', { revision: 1 }).cancel(queue, ids['ready']);
+      expect(await unless.commit()).toMatchObject({ committed: false, failedCheck: 0 });
+      expect([await keys.get('a'), (await queue.stats()).waiting]).toEqual([undefined, 3]);
+      const atomic = keys.atomic().set('a', 1).reschedule(queue, ids['delayed'], 0);
+      for (const state of ['dead', 'in_flight', 'blocked', 'ready'])
+        atomic.cancel(queue, ids[state], { ifWaiting: true });
+      await atomic.commit();
+      expect(await queue.stats()).toMatchObject({ waiting: 1, inFlight: 1, dead: 1 });
+      expect(await drain(queue)).toEqual(['delayed']);
+    }));
+
+  it('changes several messages of one row, and each only once', () =>
+    inCluster(async (db) => {
+      const [keys, queue] = [db.keyspace('default'), db.queue<number>('jobs')];
+      const ids = (await queue.enqueueMany(range(100))).map(({ id }) => id);
+      await expect(keys.atomic().cancel(queue, ids[0]).reschedule(queue, ids[0], 1).commit()).rejects.toThrow(
+        'twice',
+      );
+      await keys
+        .atomic()
+        .cancel(queue, ids[2])
+        .cancel(queue, ids[0])
+        .reschedule(queue, ids[3], HOUR_MS)
+        .commit();
+      expect([await list(queue, 'ready'), await list(queue, 'delayed')]).toEqual([[1, ...range(96, 4)], [3]]);
+      const atomic = keys.atomic();
+      for (const id of ids) atomic.reschedule(queue, id, HOUR_MS, { ifWaiting: true });
+      await atomic.commit();
+      expect(await queue.stats()).toMatchObject({ ready: 0, delayed: 98 });
+    }));
+
+  it('has one outcome under an idempotency key, also after conflicts and across ranges', () =>
+    inCluster(async (db, world) => {
+      const [keys, queue] = [db.keyspace<number>('default'), db.queue<number>('jobs')];
+      // They share a row, so all but one of the first attempts fail.
+      const ids = (await queue.enqueueMany(range(4))).map(({ id }) => id);
+      await db.cluster.split(await db.keyspaceAdmin.openCompanion('default', undefined, {}), 'qjobs\0h');
+      const cancelAll = (client: typeof db) =>
+        Promise.all(
+          ids.map((id) =>
+            client
+              .keyspace('default')
+              .atomic()
+              .increment('count')
+              .cancel(client.queue('jobs'), id)
+              .commit({ idempotencyKey: id }),
+          ),
+        );
+      const first = await cancelAll(db);
+      expect(await cancelAll(world.open().db)).toMatchObject(
+        first.map(({ revision }) => ({ committed: true, revision })),
+      );
+      expect([(await keys.get('count'))?.value, await queue.stats()]).toEqual([4, EMPTY]);
+      for (const [i, id] of ids.entries())
+        expect(await db.operation(id)).toMatchObject({ succeeded: true, revision: first[i].revision });
+    }));
+});

@@ -1,0 +1,92 @@
+import { RequireToken } from '@holdfast/access';
+import { Resource, RouteOptions } from '@holdfast/http';
+import { HoldfastError } from '@holdfast/wire';
+import { Controller, Delete, Get, Param, Put } from '@nestjs/common';
+import { CoordinationEndpoint } from '../coordination/coordination-docs.ts';
+import { type CoordinationExchange, Exchange } from '../coordination/coordination-exchange.ts';
+import { KEYSPACE } from '../openapi/parts.ts';
+import { listQueuesSchema } from '../queues/queue-schema.ts';
+import { deletedSchema, newScheduleSchema, schedulePageSchema, scheduleSchema } from './schedule-schema.ts';
+
+/** Schedules of applications. Those of jobs are served by the admin app. */
+@Controller('v1/keyspaces/:keyspace/schedules/*')
+@Resource({ tag: 'Queues' })
+export class ScheduleController {
+  @Put()
+  @RequireToken()
+  @CoordinationEndpoint({
+    operationId: 'putQueueSchedule',
+    recordedAs: 'call',
+    summary: 'Create or replace a schedule',
+    description:
+      'It enqueues exactly one message for each occurrence of a cron expression. The same definition again changes nothing.',
+    body: newScheduleSchema,
+    result: scheduleSchema,
+  })
+  async put(@Exchange() exchange: CoordinationExchange): Promise<string> {
+    const request = { ...exchange.target(), ...exchange.body(newScheduleSchema) };
+    return exchange.respond(
+      await exchange.runOnce((options) => exchange.coordination.putSchedule(request, options)),
+    );
+  }
+
+  @Get()
+  @RequireToken()
+  @RouteOptions({ exposeHeadRoute: false })
+  @CoordinationEndpoint({
+    operationId: 'getQueueSchedule',
+    summary: 'Read a schedule',
+    description:
+      'Its definition, and its last and next occurrences. `HF_SCHEDULE_NOT_FOUND` if there is none.',
+    result: scheduleSchema,
+  })
+  async get(@Exchange() exchange: CoordinationExchange): Promise<string> {
+    const named = exchange.target();
+    const schedule = await exchange.coordination.getSchedule(named, exchange.options());
+    if (schedule !== undefined) return exchange.respond(schedule);
+    const detail = `the keyspace ${named.keyspace} has no schedule ${JSON.stringify(named.name)}`;
+    throw new HoldfastError('HF_SCHEDULE_NOT_FOUND', { detail });
+  }
+
+  @Delete()
+  @RequireToken()
+  @CoordinationEndpoint({
+    operationId: 'deleteQueueSchedule',
+    recordedAs: 'call',
+    summary: 'Delete a schedule',
+    description: 'The messages that it has enqueued stay in their queue.',
+    result: deletedSchema,
+  })
+  async delete(@Exchange() exchange: CoordinationExchange): Promise<string> {
+    const named = exchange.target();
+    return exchange.respond(
+      await exchange.runOnce((options) => exchange.coordination.deleteSchedule(named, options)),
+    );
+  }
+}
+
+/** The schedules of a keyspace. */
+@Controller('v1/keyspaces/:keyspace/schedules')
+@Resource({ tag: 'Queues' })
+export class ScheduleListController {
+  @Get()
+  @RequireToken()
+  @RouteOptions({ exposeHeadRoute: false })
+  @CoordinationEndpoint({
+    operationId: 'listQueueSchedules',
+    path: [KEYSPACE],
+    summary: 'List schedules',
+    description: 'In the order of their names.',
+    query: listQueuesSchema,
+    result: schedulePageSchema,
+  })
+  async list(
+    @Param('keyspace') keyspace: string,
+    @Exchange() exchange: CoordinationExchange,
+  ): Promise<string> {
+    const request = { keyspace, ...exchange.query(listQueuesSchema) };
+    const page = await exchange.coordination.listSchedules(request, exchange.options());
+    exchange.context.spendOperations(Math.max(0, page.schedules.length - 1));
+    return exchange.respond(page);
+  }
+}

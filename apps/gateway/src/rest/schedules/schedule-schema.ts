@@ -1,0 +1,57 @@
+import { CATCH_UP_MS_MIN, CRON_CHARS_MAX, DELAY_MS_MAX } from '@holdfast/coordination';
+import { z } from 'zod';
+import { jsonTextSchema, nameSchema, newMessageSchema } from '../coordination/coordination-schema.ts';
+
+const { priority, group, max_attempts, backoff_ms } = newMessageSchema.shape;
+
+export const newScheduleSchema = z.strictObject({
+  cron: z
+    .string()
+    .min(1)
+    .max(CRON_CHARS_MAX)
+    .describe(
+      'Five fields from the minute to the day of the week, or a macro such as `@daily`. Six fields begin with the second, and need the role `admin`.',
+    ),
+  time_zone: z.string().min(1).max(64).optional().describe('A name of the IANA database. Default `UTC`.'),
+  queue: nameSchema.describe('A queue of the same keyspace. The caller needs the right to write it.'),
+  body: jsonTextSchema.optional().describe('Of every message: any JSON of at most 16 KiB. Default `null`.'),
+  priority,
+  group,
+  max_attempts,
+  backoff_ms,
+  catch_up_ms: z
+    .int()
+    .min(CATCH_UP_MS_MIN)
+    .max(DELAY_MS_MAX)
+    .optional()
+    .describe('An occurrence that could not be enqueued for longer than this is skipped. Default: a day.'),
+});
+
+export const scheduleSchema = z.object({
+  name: z.string(),
+  cron: z.string(),
+  time_zone: z.string(),
+  queue: z.string(),
+  body: jsonTextSchema.describe('The JSON of every message.'),
+  priority,
+  group,
+  max_attempts,
+  backoff_ms,
+  catch_up_ms: z.int(),
+  next_at_ms: z
+    .int()
+    .describe('The first occurrence that has not been enqueued, in milliseconds since 1970.'),
+  last_at_ms: z.int().optional().describe('The last occurrence that was enqueued.'),
+  skipped: z
+    .object({ from_ms: z.int(), until_ms: z.int() })
+    .optional()
+    .describe('The latest time span whose occurrences were skipped because of `catch_up_ms`.'),
+  failure: z.string().optional().describe('Why it has stopped. Putting it again restarts it.'),
+});
+
+export const schedulePageSchema = z.object({
+  schedules: z.array(scheduleSchema),
+  next: z.string().optional().describe('Absent after the last page.'),
+});
+
+export const deletedSchema = z.object({ deleted: z.boolean().describe('False if there was none.') });

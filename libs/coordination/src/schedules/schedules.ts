@@ -1,0 +1,86 @@
+import type { Named } from '@holdfast/transport';
+import type { ListQueuesRequest } from '../coordination.ts';
+import {
+  CATCH_UP_MS_DEFAULT,
+  CATCH_UP_MS_MIN,
+  checkInteger,
+  checkJson,
+  checkName,
+  CLUSTER_SCHEDULES_MAX,
+  DELAY_MS_MAX,
+  KEYSPACE_SCHEDULES_MAX,
+  SCHEDULE_BODY_BYTES_MAX,
+} from '../limits.ts';
+import type { ProducerRecord } from '../producers/producer-rows.ts';
+import { Producers } from '../producers/producers.ts';
+import { checkMessage } from '../queues/message.ts';
+import type { Call } from '../rows/call.ts';
+import type { Directory } from '../rows/directory.ts';
+import { Cron } from './cron.ts';
+import type { ScheduleCheckpoint, StoredSchedule } from './occurrences.ts';
+import { SCHEDULE_SOURCE } from './schedule-source.ts';
+import type { ScheduleDefinition, ScheduleInfo, SchedulePage } from './schedule-types.ts';
+
+/** The requests for schedules. `SCHEDULE_SOURCE` enqueues their messages. */
+export class Schedules {
+  readonly #producers: Producers<StoredSchedule, ScheduleCheckpoint>;
+
+  constructor(directory: Directory) {
+    this.#producers = new Producers(
+      {
+        name: SCHEDULE_SOURCE.kind,
+        perKeyspaceMax: KEYSPACE_SCHEDULES_MAX,
+        perClusterMax: CLUSTER_SCHEDULES_MAX,
+      },
+      directory,
+    );
+  }
+
+  async put(request: Named & ScheduleDefinition, call: Call): Promise<ScheduleInfo> {
+    const definition = checkDefinition(request);
+    const cron = new Cron(definition.cron, definition.timeZone);
+    const { record } = await this.#producers.put(
+      request,
+      ({ record: old, nowMs }) => {
+        if (old !== undefined && old.failure === undefined) {
+          if (JSON.stringify(old.definition) === JSON.stringify(definition)) return undefined;
+          if (old.definition.cron === definition.cron && old.definition.timeZone === definition.timeZone)
+            return { definition };
+        }
+        // An occurrence that is due, and that both expressions have, must not be lost.
+        const afterMs = Math.min(nowMs, (old?.checkpoint.nextAtMs ?? Number.POSITIVE_INFINITY) - 1);
+        return { definition, checkpoint: { ...old?.checkpoint, nextAtMs: cron.next(afterMs) } };
+      },
+      call,
+    );
+    return toScheduleInfo(record);
+  }
+
+  async get(schedule: Named, call: Call): Promise<ScheduleInfo | undefined> {
+    const { record } = await this.#producers.get(schedule, call);
+    return record && toScheduleInfo(record);
+  }
+
+  async delete(schedule: Named, call: Call): Promise<{ readonly deleted: boolean }> {
+    return { deleted: await this.#producers.delete(schedule, call) };
+  }
+
+  async list(request: ListQueuesRequest, call: Call): Promise<SchedulePage> {
+    const { records, next } = await this.#producers.list(request, call);
+    return { schedules: records.map(toScheduleInfo), next };
+  }
+}
+
+function checkDefinition(given: ScheduleDefinition): StoredSchedule {
+  const { cron, timeZone = 'UTC', queue, body = 'null', catchUpMs = CATCH_UP_MS_DEFAULT } = given;
+  const { priority, group, maxAttempts, backoffMs } = given;
+  checkName('the name of the queue', queue);
+  checkJson('the body', body, SCHEDULE_BODY_BYTES_MAX);
+  checkMessage({ body, priority, group, maxAttempts, backoffMs });
+  checkInteger('the catch-up window', catchUpMs, CATCH_UP_MS_MIN, DELAY_MS_MAX);
+  return { cron, timeZone, queue, body, priority, group, maxAttempts, backoffMs, catchUpMs };
+}
+
+function toScheduleInfo(record: ProducerRecord<StoredSchedule, ScheduleCheckpoint>): ScheduleInfo {
+  return { name: record.name, ...record.definition, ...record.checkpoint, failure: record.failure };
+}

@@ -1,0 +1,24 @@
+/**
+ * A transaction that cancels or reschedules messages checks the rows in which it has found them. If one has moved, that failure is
+ * recorded under the idempotency key, so the next attempt needs another key. Every copy of the request passes the same keys in the
+ * same order, and a lookup of its outcome follows them.
+ */
+import { base64Url, concatBytes, pureKernels, utf8 } from '@holdfast/io';
+import { type OperationRecord, OpKind } from '@holdfast/wire';
+
+export const TRANSACTION_ATTEMPTS_MAX = 16;
+/** After the name of a queue and U+0000, this is a key without a row, above all its others. Every attempt checks it. */
+export const QUEUE_END = '~';
+
+/** @param attempt from 0, whose key is that of the request */
+export function toAttemptKey(idempotencyKey: Uint8Array, attempt: number): Uint8Array {
+  if (attempt === 0) return idempotencyKey;
+  const digest = pureKernels.sha256(concatBytes([Uint8Array.of(attempt), idempotencyKey]));
+  return utf8(`attempt-${base64Url(digest)}`);
+}
+
+/** Whether a further attempt can have followed the one with this record. */
+export function mayHaveNextAttempt({ kind, succeeded, keys }: OperationRecord): boolean {
+  const isEnd = (key: Uint8Array): boolean => key.at(-2) === 0 && key.at(-1) === QUEUE_END.charCodeAt(0);
+  return kind === OpKind.transaction && !succeeded && keys.some(({ key }) => isEnd(key));
+}

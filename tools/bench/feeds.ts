@@ -50,6 +50,8 @@ async function compare(title: string, db: Client, put: Put): Promise<void> {
     await db.keyspaces.create(keyspace);
     await db.keyspace(keyspace).setMany(documents.map((document, key) => [String(key), document] as const));
   }
+  // A range encodes all its changes while any of them is watched, which would slow down the other side too.
+  await db.cluster.split('plain', '');
   await db.keyspace('fed').feeds.put('all', { queue: 'events', maxBacklog: FEED_BACKLOG_MAX });
   const rounds: { readonly fed: number; readonly plain: number; readonly lagMs: number }[] = [];
   for (let round = 0; round <= Number(values.rounds); round++) {

@@ -1,5 +1,5 @@
 /** What a change becomes: no, one or two events, each as the JSON text of a message (docs/feeds.md). */
-import { base64, base64Url, decodeUtf8, pureKernels, toHex } from '@holdfast/io';
+import { base64, base64Url, copyBytes, decodeUtf8, equalBytes, pureKernels, toHex } from '@holdfast/io';
 import { isPlainJson, JSON_DEPTH_MAX } from '@holdfast/json';
 import { CostError, createDocumentBudget, isJsonType, matchesCondition, QueryError } from '@holdfast/query';
 import type { ChangeRecord } from '@holdfast/transport';
@@ -91,17 +91,34 @@ export function formatEvent(keyspace: string, event: FeedEvent, omitsValues = fa
   return `${head},${matches === undefined ? '' : `"matches":${matches},`}${values}}`;
 }
 
+interface ValueType {
+  readonly bytes: Uint8Array;
+  /** Its member of an event, with a comma; empty without a type. */
+  readonly member: string;
+  readonly isJson: boolean;
+  readonly isText: boolean;
+}
+
+/** Most values of a keyspace have the same type. */
+let lastType: ValueType | undefined;
+
+function describeType(bytes: Uint8Array): ValueType {
+  if (lastType !== undefined && equalBytes(lastType.bytes, bytes)) return lastType;
+  const type = decodeUtf8(bytes) ?? '';
+  const member = type === '' ? '' : `"content_type":${JSON.stringify(type)},`;
+  lastType = { bytes: copyBytes(bytes), member, isJson: isJsonType(type), isText: TEXT_TYPE.test(type) };
+  return lastType;
+}
+
 function formatVersion(version: Version | undefined): string {
   if (version === undefined) return 'null';
-  const type = decodeUtf8(version.contentType) ?? '';
-  const typeMember = type === '' ? '' : `"content_type":${JSON.stringify(type)},`;
-  return `{"revision":${version.revision},${typeMember}${formatValue(version.value, type)}}`;
+  const type = describeType(version.contentType);
+  return `{"revision":${version.revision},${type.member}${formatValue(version.value, type)}}`;
 }
 
 /** As in listings and watches. */
-function formatValue(value: Uint8Array, type: string): string {
-  const isJson = isJsonType(type);
-  const text = isJson || TEXT_TYPE.test(type) ? decodeUtf8(value) : undefined;
+function formatValue(value: Uint8Array, { isJson, isText }: ValueType): string {
+  const text = isJson || isText ? decodeUtf8(value) : undefined;
   if (text !== undefined && isJson && isEmbeddable(value, text))
     return `"value":${text.replaceAll(/[\r\n]/g, ' ')}`;
   if (text !== undefined && !isJson) {

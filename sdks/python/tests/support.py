@@ -102,10 +102,11 @@ def impostor(
 
 
 class Proxy:
-    """A path to a gateway. While `loses(data)` is true, it ends the connection in place of a response."""
+    """A path to a gateway. It ends the connection at a response that it `loses` or a request it `drops`."""
 
     def __init__(self, gateway: str) -> None:
         self.loses: Callable[[bytes], bool] = lambda _: False
+        self.drops: Callable[[bytes], bool] = lambda _: False
         self.lost = 0
         self.is_silent = False
         self._target = httpx.URL(gateway)
@@ -130,7 +131,7 @@ class Proxy:
     def _pipe(self, source: socket.socket, target: socket.socket, is_response: bool) -> None:
         with suppress(OSError):
             while data := source.recv(4096):
-                if is_response and self.loses(data):
+                if (self.loses if is_response else self.drops)(data):
                     self.lost += 1
                     break
                 if not self.is_silent:

@@ -5,6 +5,7 @@ import copy
 import itertools
 import math
 import os
+import re
 import secrets
 import ssl
 from collections.abc import AsyncIterator
@@ -500,10 +501,173 @@ async def test_a_message_is_committed_and_acknowledged_with_data(db: AsyncClient
     assert await read(keys, "booked") == 1
     await second.extend(PATIENCE_MS)
     assert await second.retry(dead=True, error="no body")
-    assert [(letter.id, letter.error) async for letter in queue.dead_letters()] == [(second.id, "no body")]
+    assert [(letter.id, letter.error) async for letter in queue.messages("dead")] == [(second.id, "no body")]
     assert await queue.redrive() == [second.id]
     stats = await queue.stats()
     assert (stats.waiting, stats.in_flight, stats.dead) == (1, 0, 0)
+
+
+async def test_lists_changes_and_deletes_queues(db: AsyncClient, keys: Keys) -> None:
+    many, later = (db.queue(name, keyspace=keys.name) for name in ("many", "later:messages"))
+    for first in (0, 60):
+        atomic = db.atomic()
+        for body in range(first, first + 60):
+            atomic.enqueue(many, body)
+        await atomic.commit()
+    assert [message.body async for message in many.messages("ready")] == list(range(120))
+
+    old = await later.replace("old", deduplication_id="d", delay_ms=3_600_000)
+    new = await later.replace("new", deduplication_id="d", delay_ms=3_600_000)
+    assert (old.replaced_id, new.replaced_id) == (None, old.id)
+    [waiting] = [message async for message in later.messages("delayed")]
+    assert waiting.body == "new"
+    assert waiting.due_at_ms == waiting.enqueued_at_ms + 3_600_001
+    assert await later.reschedule(new.id, 0)
+    [received] = await later.receive(wait_ms=PATIENCE_MS)
+    assert not await later.cancel(new.id)
+    await received.defer(3_600_000)
+    assert [message.attempts async for message in later.messages("delayed")] == [0]
+    assert await later.cancel(new.id)
+
+    assert [name async for name in db.queues(keyspace=keys.name, prefix="la")] == [later.name]
+    assert (await many.purge(), await later.delete()) == (120, 0)
+    assert [name async for name in db.queues(keyspace=keys.name)] == ["many"]
+
+
+async def test_lists_more_queues_than_a_page_has(db: AsyncClient, keys: Keys) -> None:
+    names = [f"{i:03}" for i in range(110)]
+    for some in (names[:55], names[55:]):
+        atomic = db.atomic()
+        for name in some:
+            atomic.enqueue(db.queue(name, keyspace=keys.name), 1)
+        await atomic.commit()
+    assert [name async for name in db.queues(keyspace=keys.name)] == names
+
+
+async def test_reads_and_resets_a_rate_limit(db: AsyncClient, keys: Keys) -> None:
+    rate: dict[str, Any] = {"limit": 3, "period_ms": 1_000_000_000, "keyspace": keys.name}
+    await db.rate_limit("login", cost=2, **rate)
+    assert not await db.inspect_rate_limit("login", cost=2, **rate)
+    assert [(await db.inspect_rate_limit("login", **rate)).remaining for _ in range(2)] == [1, 1]
+    await db.reset_rate_limit("login", keyspace=keys.name)
+    assert (await db.inspect_rate_limit("login", **rate)).remaining == 3
+
+
+async def test_asks_a_function_for_the_token_of_each_request(keys: Keys) -> None:
+    tokens = ["expired"]
+    async with connect(GATEWAY, token=lambda: tokens[-1]) as db:
+        own = db.keyspace(keys.name)
+        with fails("HF_UNAUTHENTICATED"):
+            await own.set("a", 1)
+        tokens.append(os.environ["TOKEN"])
+        written = await own.set("a", 1)
+        async with own.watch(prefix="a", from_revision=written.revision - 1) as events:
+            assert (await anext(aiter(events))).key == "a"
+        tokens.clear()
+        with fails("HF_UNAVAILABLE") as caught:
+            await own.set("a", 2, deadline_ms=50)
+        assert isinstance(caught.value.__cause__, IndexError)
+
+
+async def test_manages_webhooks(db: AsyncClient, keys: Keys) -> None:
+    url, webhooks = "https://hooks.invalid/", db.webhooks
+    created = await webhooks.set(keys.name, "a/b", url, format="cloudevents", paused=True)
+    rotated = await webhooks.rotate(keys.name, "a/b", overlap_ms=3_600_000)
+    assert len({created.secret, rotated.secret, None}) == 3
+    assert "whsec_" not in repr(rotated)
+    described = await webhooks.describe(keys.name, "a/b")
+    assert (described.url, described.format, described.paused, described.secret) == (
+        url,
+        "cloudevents",
+        True,
+        None,
+    )
+    assert described.overlap_ends_at_ms is not None
+    assert await webhooks.list(keys.name) == [described]
+    with fails("HF_BAD_REQUEST"):
+        await webhooks.set(keys.name, "a/b", "https://127.0.0.1")
+    await webhooks.delete(keys.name, "a/b")
+    with fails("HF_NOT_FOUND"):
+        await webhooks.describe(keys.name, "a/b")
+
+
+async def test_a_handler_that_exceeds_its_time_limit_has_failed(db: AsyncClient, keys: Keys) -> None:
+    queue = db.queue("jobs", keyspace=keys.name)
+    await queue.enqueue("hangs", max_attempts=1)
+    messages, errors = [], []
+
+    async def handle(message: AsyncMessage[str]) -> None:
+        messages.append(message)
+        worker.stop()
+        await AsyncTools.sleep(10 * PATIENCE_MS)
+
+    worker = queue.work(handle, timeout_ms=500, on_error=lambda error, _: errors.append(error))
+    await worker.wait()
+    assert errors == [messages[0].lost.reason]
+    [dead] = [message async for message in queue.messages("dead")]
+    assert "has not ended within 500 ms" in str(dead.error)
+
+
+async def test_a_handler_within_its_time_limit_decides_the_outcome(db: AsyncClient, keys: Keys) -> None:
+    queue = db.queue("jobs", keyspace=keys.name)
+    for body in ("good", "bad"):
+        await queue.enqueue(body, max_attempts=1)
+
+    async def handle(message: AsyncMessage[str]) -> None:
+        if message.body == "bad":
+            worker.stop()
+            raise ValueError("bad")
+
+    worker = queue.work(handle, timeout_ms=PATIENCE_MS, on_error=lambda *_: None)
+    await worker.wait()
+    assert [message.error async for message in queue.messages("dead")] == ["ValueError: bad"]
+    assert (await queue.stats()).in_flight == 0
+
+
+async def test_messages_that_may_have_crashed_a_worker_run_alone(db: AsyncClient, keys: Keys) -> None:
+    queue = db.queue("jobs", keyspace=keys.name)
+    for body in range(3):
+        await queue.enqueue(body, max_attempts=2)
+    # What a worker leaves behind when it crashes.
+    assert len(await queue.receive(max_messages=3, visibility_ms=1)) == 3
+    in_flight = []
+
+    async def handle(_: AsyncMessage[int]) -> None:
+        # Behind the receive of a worker that would not wait.
+        for _round in range(5):
+            count = (await queue.stats()).in_flight
+        in_flight.append(count)
+        if len(in_flight) == 3:
+            worker.stop()
+
+    worker = queue.work(handle, concurrency=8)
+    await worker.wait()
+    assert in_flight == [1, 1, 1]
+
+
+async def test_a_worker_repeats_an_acknowledgement_beyond_its_deadline(
+    db: AsyncClient, keys: Keys, proxy: Proxy
+) -> None:
+    queue = db.queue("jobs", keyspace=keys.name)
+    await queue.enqueue(1)
+    calls: list[bytes] = []
+
+    def is_first_acknowledgement(data: bytes) -> bool:
+        """All attempts of one call have the same idempotency key."""
+        found = re.findall(rb"(?is):acknowledge .*idempotency-key: (\w+)", data)
+        calls.extend(found)
+        return bool(found) and found[0] == calls[0]
+
+    async def handle(_: AsyncMessage[int]) -> None:
+        worker.stop()
+
+    proxy.drops = is_first_acknowledgement
+    async with connect(proxy.url, deadline_ms=3000) as far:
+        worker = far.queue("jobs", keyspace=keys.name).work(handle, visibility_ms=PATIENCE_MS)
+        await worker.wait()
+    stats = await queue.stats()
+    assert (stats.waiting, stats.in_flight) == (0, 0)
+    assert len(set(calls)) > 1
 
 
 async def test_a_worker_retries_and_acknowledges(db: AsyncClient, keys: Keys) -> None:
@@ -523,7 +687,7 @@ async def test_a_worker_retries_and_acknowledges(db: AsyncClient, keys: Keys) ->
     await worker.wait()
     assert sorted(runs) == [("bad", 1), ("bad", 2), ("flaky", 1), ("flaky", 2), ("good", 1)]
     assert sorted(errors) == ["bad", "bad", "flaky"]
-    assert [letter.error async for letter in queue.dead_letters()] == ["ValueError: bad"]
+    assert [letter.error async for letter in queue.messages("dead")] == ["ValueError: bad"]
     stats = await queue.stats()
     assert (stats.waiting, stats.in_flight) == (0, 0)
     with fails("HF_KEYSPACE_NOT_FOUND"):
@@ -645,7 +809,7 @@ async def test_a_handler_that_returns_an_uncommitted_transaction_has_failed(
 
     worker = queue.work(handle, on_error=lambda *_: None)
     await worker.wait()
-    [letter] = [letter async for letter in queue.dead_letters()]
+    [letter] = [letter async for letter in queue.messages("dead")]
     assert "without calling commit()" in str(letter.error)
 
 
@@ -770,7 +934,7 @@ async def test_rejects_a_success_that_is_not_from_a_gateway(body: str) -> None:
                 partial(anext, keys.watch()),
                 db.query("SELECT key FROM k").all,
                 queue.stats,
-                partial(anext, queue.dead_letters()),
+                partial(anext, queue.messages("dead")),
                 db.keyspaces.list,
                 partial(db.indexes.list, "k"),
             ):
@@ -825,7 +989,7 @@ async def test_does_not_read_a_large_number_as_infinity(db: AsyncClient, keys: K
             with fails("HF_BAD_REQUEST"):
                 await far.query("SELECT n FROM k").all()
             each: Any
-            for each in (*await far.queue("q").receive(), await anext(far.queue("q").dead_letters())):
+            for each in (*await far.queue("q").receive(), await anext(far.queue("q").messages("dead"))):
                 with fails("HF_BAD_REQUEST"):
                     assert each.body
 
@@ -860,7 +1024,7 @@ async def test_an_iterator_continues_after_an_error(
     await (await queue.receive(wait_ms=PATIENCE_MS))[0].retry(dead=True)
     scan = aiter(keys.scan(page_size=1))
     assert (await anext(scan)).key == "a"
-    query, letters = aiter(db.query(f"SELECT key FROM {keys.name}")), queue.dead_letters()
+    query, letters = aiter(db.query(f"SELECT key FROM {keys.name}")), queue.messages("dead")
     async with keys.watch(from_revision=before.revision) as watch:
         with monkeypatch.context() as patch:
             patch.setattr(httpx.AsyncClient, "send", refuse)
@@ -889,7 +1053,7 @@ async def test_a_worker_reports_every_exception(
     with pytest.raises(SystemExit) if kind is SystemExit else nullcontext():
         await worker.wait()
     assert causes == [kind]
-    assert [letter.error async for letter in queue.dead_letters()] == [f"{kind.__name__}: "]
+    assert [letter.error async for letter in queue.messages("dead")] == [f"{kind.__name__}: "]
 
 
 async def test_a_worker_retries_after_an_exception_without_a_text(db: AsyncClient, keys: Keys) -> None:
@@ -906,7 +1070,7 @@ async def test_a_worker_retries_after_an_exception_without_a_text(db: AsyncClien
 
     worker = queue.work(handle, on_error=lambda *_: None)
     await worker.wait()
-    assert [letter.error async for letter in queue.dead_letters()] == ["UnprintableError"]
+    assert [letter.error async for letter in queue.messages("dead")] == ["UnprintableError"]
 
 
 async def test_a_lock_and_a_watch_cannot_be_entered_again(db: AsyncClient, keys: Keys) -> None:

@@ -10,14 +10,14 @@ from ._async.queue import AsyncMessage, AsyncQueue, AsyncWorker
 from ._async.renewal import AsyncLossSignal
 from ._async.transaction import AsyncAtomic, AsyncTransaction
 from ._async.watch import AsyncWatch
+from ._async.webhooks import AsyncWebhooks
 from ._codecs import BYTES, JSON, TEXT, Codec
 from ._errors import HoldfastError, Outcome, UniqueConflict
-from ._options import Fence, Key
+from ._options import Fence, Key, MessageState
 from ._results import (
     Changes,
     Committed,
     Counted,
-    DeadLetter,
     Enqueued,
     Event,
     Feed,
@@ -28,9 +28,12 @@ from ._results import (
     Patched,
     QueueStats,
     RateLimitResult,
+    Replaced,
     RowFailure,
     StatementError,
+    StoredMessage,
     Swapped,
+    Webhook,
     Written,
 )
 from ._sync.admin import Indexes, Keyspaces
@@ -43,6 +46,7 @@ from ._sync.queue import Message, Queue, Worker
 from ._sync.renewal import LossSignal
 from ._sync.transaction import Atomic, Transaction
 from ._sync.watch import Watch
+from ._sync.webhooks import Webhooks
 
 __all__ = [
     "BYTES",
@@ -62,6 +66,7 @@ __all__ = [
     "AsyncScan",
     "AsyncTransaction",
     "AsyncWatch",
+    "AsyncWebhooks",
     "AsyncWorker",
     "Atomic",
     "Changes",
@@ -69,7 +74,6 @@ __all__ = [
     "Codec",
     "Committed",
     "Counted",
-    "DeadLetter",
     "Enqueued",
     "Event",
     "Feed",
@@ -86,6 +90,7 @@ __all__ = [
     "Lock",
     "LossSignal",
     "Message",
+    "MessageState",
     "Outcome",
     "Page",
     "Patched",
@@ -93,13 +98,17 @@ __all__ = [
     "Queue",
     "QueueStats",
     "RateLimitResult",
+    "Replaced",
     "RowFailure",
     "Scan",
     "StatementError",
+    "StoredMessage",
     "Swapped",
     "Transaction",
     "UniqueConflict",
     "Watch",
+    "Webhook",
+    "Webhooks",
     "Worker",
     "Written",
 ]

@@ -35,10 +35,12 @@ def current_loop() -> object:
     return asyncio.get_running_loop()
 
 
-def spawn(function: Callable[[], Awaitable[None]]) -> None:
+def spawn(function: Callable[[], Awaitable[None]]) -> Callable[[], object]:
+    """Runs a function in the background. The result cancels it."""
     task = asyncio.ensure_future(function())
     _tasks.add(task)
     task.add_done_callback(_tasks.discard)
+    return task.cancel
 
 
 async def checked(call: Awaitable[T]) -> T:

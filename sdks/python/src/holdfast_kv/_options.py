@@ -7,6 +7,7 @@ from typing import Any, Literal, Protocol, TypeAlias, TypedDict
 from ._errors import bad_request
 
 Key: TypeAlias = str | bytes
+MessageState: TypeAlias = Literal["ready", "delayed", "blocked", "in_flight", "dead"]
 
 
 class Fence(Protocol):
@@ -130,6 +131,19 @@ class MessageOptions(TypedDict, total=False):
 
 class EnqueueOptions(CommitOptions, MessageOptions, total=False):
     pass
+
+
+class ReplaceOptions(CallOptions, MessageOptions, total=False):
+    pass
+
+
+class WebhookSettings(CallOptions, total=False):
+    """See docs/guide/webhooks.md."""
+
+    format: Literal["plain", "cloudevents"] | None
+    timeout_ms: int | None
+    concurrency: int | None
+    paused: bool | None
 
 
 class LockOptions(CallOptions, total=False):

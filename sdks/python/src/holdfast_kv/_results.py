@@ -243,11 +243,24 @@ class Enqueued:
 
 
 @dataclass(frozen=True)
-class DeadLetter:
+class Replaced:
+    id: str
+    replaced_id: str | None
+    """None if no message with this deduplication id was waiting."""
+
+
+@dataclass(frozen=True)
+class StoredMessage:
+    """A message that is listed, and not received. Times are milliseconds since 1970."""
+
     id: str
     _body: Any
     attempts: int
     error: str | None
+    priority: int
+    group: str | None
+    enqueued_at_ms: int
+    due_at_ms: int | None
 
     @property
     def body(self) -> Any:
@@ -257,7 +270,7 @@ class DeadLetter:
 
     def __repr__(self) -> str:
         members = f"id={self.id!r}, body={self._body!r}, attempts={self.attempts}, error={self.error!r}"
-        return f"DeadLetter({members})"
+        return f"StoredMessage({members})"
 
 
 @dataclass(frozen=True)
@@ -293,6 +306,21 @@ class Feed:
     """All changes up to this revision have been enqueued."""
     lag_ms: int
     events: int
+
+
+@dataclass(frozen=True)
+class Webhook:
+    keyspace: str
+    queue: str
+    url: str
+    format: str
+    timeout_ms: int
+    concurrency: int
+    paused: bool
+    overlap_ends_at_ms: int | None
+    """When the last of the earlier secrets expires; None if only the current one is valid."""
+    secret: str | None = field(repr=False)
+    """Only after the creation and after a rotation."""
 
 
 @dataclass(frozen=True)

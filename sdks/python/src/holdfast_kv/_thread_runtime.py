@@ -29,8 +29,10 @@ def current_loop() -> object:
     return None
 
 
-def spawn(function: Callable[[], None]) -> None:
+def spawn(function: Callable[[], None]) -> Callable[[], object]:
+    """Runs a function in the background. The result does nothing, because a thread cannot be cancelled."""
     threading.Thread(target=function, name="holdfast-kv", daemon=True).start()
+    return lambda: None
 
 
 def checked(result: T) -> T:

@@ -3,7 +3,7 @@
 import math
 import os
 import ssl
-from collections.abc import Callable, Sequence
+from collections.abc import AsyncIterator, Callable, Sequence
 from typing import Any, Self, TypeVar, Unpack, overload
 
 from .. import _shapes as shapes
@@ -16,10 +16,12 @@ from .._results import Changes, RateLimitResult, from_json
 from .admin import AsyncIndexes, AsyncKeyspaces
 from .keyspace import AsyncKeyspace
 from .lock import AsyncLock, acquire
+from .pagination import AsyncRows
 from .query import AsyncQuery, execute
 from .queue import AsyncQueue
 from .transaction import AsyncAtomic, AsyncTransaction, run_transaction
 from .transport import AsyncTransport, parse_gateways
+from .webhooks import AsyncWebhooks
 
 T = TypeVar("T")
 
@@ -36,7 +38,8 @@ class AsyncClient:
     Args:
         urls: One or more gateways, as a list or as `http://a:7700,b:7700`. The client uses one until it
             fails, and then the next.
-        token: An API key, or another bearer token.
+        token: An API key or another bearer token, or a function that returns the current one. It is called
+            for every request, so it must return at once and must not be `async`.
         ca: A PEM file with the authorities to trust, in place of those of the system.
         tls: A context of your own in place of `ca`, for example with a client certificate.
         deadline_ms: The default limit for a request and its retries.
@@ -46,7 +49,7 @@ class AsyncClient:
         self,
         urls: str | Sequence[str],
         *,
-        token: str | None = None,
+        token: str | Callable[[], str] | None = None,
         ca: str | os.PathLike[str] | None = None,
         tls: ssl.SSLContext | None = None,
         deadline_ms: int = 5000,
@@ -64,6 +67,7 @@ class AsyncClient:
         self._transport = AsyncTransport(gateways, token, tls, deadline_ms)
         self.keyspaces = AsyncKeyspaces(self._transport)
         self.indexes = AsyncIndexes(self._transport)
+        self.webhooks = AsyncWebhooks(self._transport)
 
     async def close(self) -> None:
         """Closes the connections. Locks that are still held are no longer renewed, and expire."""
@@ -138,6 +142,21 @@ class AsyncClient:
         """A queue of JSON messages. This sends no request."""
         return AsyncQueue(self._transport, keyspace, name)
 
+    def queues(
+        self, *, keyspace: str = "default", prefix: str = "", **options: Unpack[CallOptions]
+    ) -> AsyncIterator[str]:
+        """Iterates over the names of the queues of a keyspace, in order."""
+        path, checked = resource_path(keyspace, "queues"), given(options, CallOptions)
+
+        async def load(after: str) -> tuple[list[str], str | None]:
+            request = Request(
+                "GET", path, "read", checked, present(prefix=prefix or None, after=after or None)
+            )
+            page = (await self._transport.send(request, shapes.NAMES)).json
+            return page["names"], page.get("next")
+
+        return AsyncRows(load, "")
+
     async def rate_limit(
         self,
         name: str,
@@ -154,3 +173,28 @@ class AsyncClient:
         body = present(limit=limit, period_ms=period_ms, burst=burst, cost=cost)
         request = Request("POST", path, "repeatable", given(options, CallOptions), body=body)
         return from_json(RateLimitResult, (await self._transport.send(request, shapes.RATE_LIMIT)).json)
+
+    async def inspect_rate_limit(
+        self,
+        name: str,
+        *,
+        limit: int,
+        period_ms: int,
+        burst: int | None = None,
+        cost: int = 1,
+        keyspace: str = "default",
+        **options: Unpack[CallOptions],
+    ) -> RateLimitResult:
+        """Whether `rate_limit` would allow this request, and how many units are left. It takes nothing."""
+        path = resource_path(keyspace, "rate-limits", name)
+        query = present(limit=limit, period_ms=period_ms, burst=burst, cost=cost)
+        request = Request("GET", path, "read", given(options, CallOptions), query)
+        return from_json(RateLimitResult, (await self._transport.send(request, shapes.RATE_LIMIT)).json)
+
+    async def reset_rate_limit(
+        self, name: str, *, keyspace: str = "default", **options: Unpack[CallOptions]
+    ) -> None:
+        """Replenishes all units of a rate limit, for example after a successful login."""
+        path = resource_path(keyspace, "rate-limits", name)
+        request = Request("DELETE", path, "unrepeatable", given(options, CallOptions), recognizes_copies=True)
+        await self._transport.send(request, shapes.EMPTY)

@@ -12,10 +12,10 @@ from .. import _shapes as shapes
 from .._asyncio_runtime import Flag, Returns, checked, spawn
 from .._codecs import check_finite
 from .._errors import HoldfastError, bad_request
-from .._options import CallOptions, EnqueueOptions, MessageOptions, given
+from .._options import CallOptions, EnqueueOptions, MessageOptions, MessageState, ReplaceOptions, given
 from .._process import current_process
 from .._protocol import Request, Response, positive, present, resource_path
-from .._results import DeadLetter, Enqueued, QueueStats, from_json
+from .._results import Enqueued, QueueStats, Replaced, StoredMessage, from_json
 from .._retries import backoff_ms
 from .pagination import AsyncRows
 from .renewal import AsyncLossSignal, is_transient, keep_alive
@@ -50,6 +50,17 @@ class AsyncQueue(Generic[T]):
         request.sends_repeated_since = True
         return from_json(Enqueued, (await self._transport.send(request, shapes.ENQUEUED)).json["messages"][0])
 
+    async def replace(self, body: T, **options: Unpack[ReplaceOptions]) -> Replaced:
+        """Adds a message in place of the waiting one with its `deduplication_id`, which is required.
+
+        With `delay_ms`, this debounces: of a burst of calls, only the last one is delivered.
+        """
+        settings = given(options, ReplaceOptions)
+        members = {name: value for name, value in settings.items() if name != "deadline_ms"} | {"body": body}
+        request = Request("POST", f"{self._path}:replace", "unrepeatable", settings, body=members)
+        request.recognizes_copies = True
+        return from_json(Replaced, (await self._transport.send(request, shapes.REPLACED)).json)
+
     async def receive(
         self,
         *,
@@ -78,6 +89,7 @@ class AsyncQueue(Generic[T]):
         *,
         concurrency: int = 1,
         visibility_ms: int = _VISIBILITY_MS_DEFAULT,
+        timeout_ms: int | None = None,
         on_error: Callable[[Exception, AsyncMessage[T] | None], object] | None = None,
     ) -> AsyncWorker[T]:
         """Starts a worker in the background, which runs up to `concurrency` handlers at a time.
@@ -87,11 +99,16 @@ class AsyncQueue(Generic[T]):
         requests that the worker survives; by default, they are logged. An exception that is not an
         `Exception` is reported as the cause of a `RuntimeError`. `SystemExit` and `KeyboardInterrupt` also
         stop the worker, whose `wait` raises them.
+
+        A handler that exceeds `timeout_ms` has failed: `message.lost` is set, the message is retried, and
+        the worker no longer waits for the handler. A task is also cancelled, whereas a thread continues.
         """
         if inspect.iscoroutinefunction(on_error):
             raise TypeError("on_error must not be an async function")
+        if timeout_ms is not None:
+            positive("timeout_ms", timeout_ms)
         return AsyncWorker(
-            self, handler, positive("concurrency", concurrency), visibility_ms, on_error or _log
+            self, handler, positive("concurrency", concurrency), visibility_ms, timeout_ms, on_error or _log
         )
 
     async def stats(self, **options: Unpack[CallOptions]) -> QueueStats:
@@ -113,26 +130,33 @@ class AsyncQueue(Generic[T]):
 
     async def purge(self, **options: Unpack[CallOptions]) -> int:
         """Removes all messages, including those in flight, and returns their number. It is not atomic."""
+        return await self._purge("POST", f"{self._path}:purge", given(options, CallOptions))
+
+    async def delete(self, **options: Unpack[CallOptions]) -> int:
+        """Like `purge`, and also forgets the queue and its deduplication ids."""
+        return await self._purge("DELETE", self._path, given(options, CallOptions))
+
+    async def _purge(self, method: str, path: str, options: dict[str, Any]) -> int:
         total = 0
         while True:
-            request = Request(
-                "POST", f"{self._path}:purge", "unrepeatable", given(options, CallOptions), body={}
-            )
-            request.recognizes_copies = True
+            request = Request(method, path, "unrepeatable", options, recognizes_copies=True)
             result = (await self._transport.send(request, shapes.PURGED)).json
             total += int(result["purged"])
             if result["is_complete"]:
                 return total
 
-    def dead_letters(self, **options: Unpack[CallOptions]) -> AsyncIterator[DeadLetter]:
-        """Iterates over the messages that have used up their attempts."""
-        return AsyncRows(partial(self._dead_letters, given(options, CallOptions)), "")
+    def messages(self, state: MessageState, **options: Unpack[CallOptions]) -> AsyncIterator[StoredMessage]:
+        """Iterates over the messages in one state, without receiving them."""
+        return AsyncRows(partial(self._list, state, given(options, CallOptions)), "")
 
-    async def _dead_letters(self, options: dict[str, Any], after: str) -> tuple[list[DeadLetter], str | None]:
-        request = Request("GET", f"{self._path}:dead", "read", options, present(after=after or None))
-        messages = (await self._transport.send(request, shapes.DEAD_LETTERS)).json["messages"]
-        letters = [from_json(DeadLetter, message | {"_body": message["body"]}) for message in messages]
-        return letters, letters[-1].id if letters else None
+    async def _list(
+        self, state: str, options: dict[str, Any], cursor: str
+    ) -> tuple[list[StoredMessage], str | None]:
+        query = present(state=state, cursor=cursor or None)
+        request = Request("GET", f"{self._path}:messages", "read", options, query)
+        page = (await self._transport.send(request, shapes.MESSAGES)).json
+        messages = [from_json(StoredMessage, each | {"_body": each["body"]}) for each in page["messages"]]
+        return messages, page.get("cursor")
 
     async def redrive(self, ids: Sequence[str] | None = None, **options: Unpack[CallOptions]) -> list[str]:
         """Returns some of these dead letters, or of all, to the queue. The result has their ids.
@@ -174,6 +198,7 @@ class AsyncMessage(Generic[T]):
         self._is_settled = False
         self._is_rejected = False
         self._has_worker = False
+        self._has_timed_out = False
         self._runs_alone: bool = members.get("runs_alone", False)
         self._unanswered_ms = sys.maxsize
 
@@ -272,12 +297,14 @@ class AsyncWorker(Generic[T]):
         handler: Callable[[AsyncMessage[T]], Returns[object]],
         concurrency: int,
         visibility_ms: int,
+        timeout_ms: int | None,
         on_error: Callable[[Exception, AsyncMessage[T] | None], object],
     ) -> None:
         self._queue = queue
         self._handler = handler
         self._concurrency = concurrency
         self._visibility_ms = visibility_ms
+        self._timeout_ms = timeout_ms
         self._on_error = on_error
         self._running: set[AsyncMessage[T]] = set()
         self._stopped, self._changed, self._done = Flag(), Flag(), Flag()
@@ -364,7 +391,7 @@ class AsyncWorker(Generic[T]):
 
     async def _process(self, message: AsyncMessage[T]) -> None:
         try:
-            failure = await self._handle(message)
+            failure = await self._handle_in_time(message)
             # A child that the handler has forked arrives here too.
             if message._is_settled or self._is_inherited():
                 return
@@ -397,6 +424,28 @@ class AsyncWorker(Generic[T]):
                 failures += 1
                 await closed.wait(backoff_ms(failures))
 
+    async def _handle_in_time(self, message: AsyncMessage[T]) -> BaseException | None:
+        if self._timeout_ms is None:
+            return await self._handle(message)
+        ended, failures = Flag(), []
+
+        async def run() -> None:
+            failures.append(await self._handle(message))
+            if not self._is_inherited():
+                ended.set()
+
+        cancel = spawn(run)
+        if await ended.wait(self._timeout_ms):
+            return failures[0]
+        error = HoldfastError(
+            "HF_DEADLINE_EXCEEDED", f"the handler has not ended within {self._timeout_ms} ms"
+        )
+        message._has_timed_out = True
+        message.lost._set(error)
+        cancel()
+        self._report(error, message)
+        return error
+
     async def _handle(self, message: AsyncMessage[T]) -> BaseException | None:
         """Runs the handler, and reports and returns its exception."""
         try:
@@ -409,6 +458,8 @@ class AsyncWorker(Generic[T]):
             if self._is_inherited() or isinstance(error, GeneratorExit):
                 raise
             self._stop_if_exit(error)
+            if message._has_timed_out:
+                return error
             if isinstance(error, Exception):
                 self._report(error, message)
             else:

@@ -4,7 +4,7 @@
 import math
 import os
 import ssl
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Self, TypeVar, Unpack, overload
 
 from .. import _shapes as shapes
@@ -17,10 +17,12 @@ from .._thread_runtime import Returns
 from .admin import Indexes, Keyspaces
 from .keyspace import Keyspace
 from .lock import Lock, acquire
+from .pagination import Rows
 from .query import Query, execute
 from .queue import Queue
 from .transaction import Atomic, Transaction, run_transaction
 from .transport import Transport, parse_gateways
+from .webhooks import Webhooks
 
 T = TypeVar("T")
 
@@ -37,7 +39,8 @@ class Client:
     Args:
         urls: One or more gateways, as a list or as `http://a:7700,b:7700`. The client uses one until it
             fails, and then the next.
-        token: An API key, or another bearer token.
+        token: An API key or another bearer token, or a function that returns the current one. It is called
+            for every request, so it must return at once and must not be `async`.
         ca: A PEM file with the authorities to trust, in place of those of the system.
         tls: A context of your own in place of `ca`, for example with a client certificate.
         deadline_ms: The default limit for a request and its retries.
@@ -47,7 +50,7 @@ class Client:
         self,
         urls: str | Sequence[str],
         *,
-        token: str | None = None,
+        token: str | Callable[[], str] | None = None,
         ca: str | os.PathLike[str] | None = None,
         tls: ssl.SSLContext | None = None,
         deadline_ms: int = 5000,
@@ -65,6 +68,7 @@ class Client:
         self._transport = Transport(gateways, token, tls, deadline_ms)
         self.keyspaces = Keyspaces(self._transport)
         self.indexes = Indexes(self._transport)
+        self.webhooks = Webhooks(self._transport)
 
     def close(self) -> None:
         """Closes the connections. Locks that are still held are no longer renewed, and expire."""
@@ -137,6 +141,21 @@ class Client:
         """A queue of JSON messages. This sends no request."""
         return Queue(self._transport, keyspace, name)
 
+    def queues(
+        self, *, keyspace: str = "default", prefix: str = "", **options: Unpack[CallOptions]
+    ) -> Iterator[str]:
+        """Iterates over the names of the queues of a keyspace, in order."""
+        path, checked = resource_path(keyspace, "queues"), given(options, CallOptions)
+
+        def load(after: str) -> tuple[list[str], str | None]:
+            request = Request(
+                "GET", path, "read", checked, present(prefix=prefix or None, after=after or None)
+            )
+            page = (self._transport.send(request, shapes.NAMES)).json
+            return page["names"], page.get("next")
+
+        return Rows(load, "")
+
     def rate_limit(
         self,
         name: str,
@@ -153,3 +172,28 @@ class Client:
         body = present(limit=limit, period_ms=period_ms, burst=burst, cost=cost)
         request = Request("POST", path, "repeatable", given(options, CallOptions), body=body)
         return from_json(RateLimitResult, (self._transport.send(request, shapes.RATE_LIMIT)).json)
+
+    def inspect_rate_limit(
+        self,
+        name: str,
+        *,
+        limit: int,
+        period_ms: int,
+        burst: int | None = None,
+        cost: int = 1,
+        keyspace: str = "default",
+        **options: Unpack[CallOptions],
+    ) -> RateLimitResult:
+        """Whether `rate_limit` would allow this request, and how many units are left. It takes nothing."""
+        path = resource_path(keyspace, "rate-limits", name)
+        query = present(limit=limit, period_ms=period_ms, burst=burst, cost=cost)
+        request = Request("GET", path, "read", given(options, CallOptions), query)
+        return from_json(RateLimitResult, (self._transport.send(request, shapes.RATE_LIMIT)).json)
+
+    def reset_rate_limit(
+        self, name: str, *, keyspace: str = "default", **options: Unpack[CallOptions]
+    ) -> None:
+        """Replenishes all units of a rate limit, for example after a successful login."""
+        path = resource_path(keyspace, "rate-limits", name)
+        request = Request("DELETE", path, "unrepeatable", given(options, CallOptions), recognizes_copies=True)
+        self._transport.send(request, shapes.EMPTY)

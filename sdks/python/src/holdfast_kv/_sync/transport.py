@@ -59,7 +59,11 @@ def _printable(name: str, text: str) -> str:
 
 class Transport:
     def __init__(
-        self, gateways: list[str], token: str | None, tls: ssl.SSLContext | None, deadline_ms: int
+        self,
+        gateways: list[str],
+        token: str | Callable[[], str] | None,
+        tls: ssl.SSLContext | None,
+        deadline_ms: int,
     ) -> None:
         self.deadline_ms = positive("deadline_ms", deadline_ms)
         self._is_closed = False
@@ -69,9 +73,9 @@ class Transport:
         self._gateways = gateways
         self._current = 0
         self._revision = 0
+        self._token = token if token is None or callable(token) else _printable("the token", token)
         create = partial(
             httpx.Client,
-            headers={} if token is None else {"authorization": f"Bearer {_printable('the token', token)}"},
             # Without HTTPS, an empty context saves loading the certificates of httpx.
             verify=tls or ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT),
             limits=httpx.Limits(max_connections=None, max_keepalive_connections=1),
@@ -132,7 +136,7 @@ class Transport:
         left_ms = max(1, ends_ms - sent_ms)
         # The gateway gives up first, so that its response, which knows the outcome, arrives in time.
         gateway_ms = min(_GATEWAY_DEADLINE_MS_MAX, math.ceil(0.9 * min(deadline_ms, left_ms)))
-        headers = headers | {"holdfast-deadline-ms": str(gateway_ms)}
+        headers = headers | self._authorization() | {"holdfast-deadline-ms": str(gateway_ms)}
         body = request.body
         if isinstance(body, dict):
             # A request for a lock keeps its place only if it waits, so a retry waits too.
@@ -182,7 +186,9 @@ class Transport:
                     "GET",
                     self._gateways[at] + request.path,
                     params=request.query,
-                    headers=request.headers | {"accept": "text/event-stream", "holdfast-deadline-ms": "3000"},
+                    headers=request.headers
+                    | self._authorization()
+                    | {"accept": "text/event-stream", "holdfast-deadline-ms": "3000"},
                     timeout=_STREAM_SILENCE_S,
                 ) as response,
             ):
@@ -194,6 +200,16 @@ class Transport:
         except httpx.RequestError as error:
             self._leave(at)
             raise network_error(self._gateways[at], error) from error
+
+    def _authorization(self) -> dict[str, str]:
+        """An exception of the token function becomes the cause of an error that locks and workers handle."""
+        if self._token is None:
+            return {}
+        try:
+            token = self._token() if callable(self._token) else self._token
+        except Exception as error:
+            raise HoldfastError("HF_UNAVAILABLE", "the token function has failed", retryable=True) from error
+        return {"authorization": f"Bearer {_printable('the token', token)}"}
 
     def _choose(self) -> int:
         if self._is_closed:

@@ -1,0 +1,57 @@
+"""The administration of webhooks. docs/guide/webhooks.md describes their requests."""
+
+from collections.abc import Sequence
+from typing import Any, Unpack
+
+from .. import _shapes as shapes
+from .._options import CallOptions, WebhookSettings, given
+from .._protocol import Request, present, resource_path
+from .._results import Webhook, from_json
+from .transport import AsyncTransport
+
+
+class AsyncWebhooks:
+    """The URLs to which gateways push the messages of queues, for administrators of the cluster.
+
+    The methods for one webhook, except `set`, raise `HF_NOT_FOUND` if the queue has none.
+    """
+
+    def __init__(self, transport: AsyncTransport) -> None:
+        self._transport = transport
+
+    async def set(self, keyspace: str, queue: str, url: str, **settings: Unpack[WebhookSettings]) -> Webhook:
+        """Creates a webhook, and returns it with its `secret`, which is not returned again.
+
+        For an existing webhook, it replaces all settings and keeps the secret.
+        """
+        options = given(settings, WebhookSettings)
+        body = {"url": url} | {name: value for name, value in options.items() if name != "deadline_ms"}
+        return await self._change("PUT", resource_path(keyspace, "webhooks", queue), body, options)
+
+    async def rotate(
+        self, keyspace: str, queue: str, *, overlap_ms: int | None = None, **options: Unpack[CallOptions]
+    ) -> Webhook:
+        """Returns the webhook with a new `secret`. Earlier ones last for `overlap_ms`, by default a day."""
+        path = f"{resource_path(keyspace, 'webhooks', queue)}:rotate"
+        return await self._change("POST", path, present(overlap_ms=overlap_ms), given(options, CallOptions))
+
+    async def describe(self, keyspace: str, queue: str, **options: Unpack[CallOptions]) -> Webhook:
+        request = Request(
+            "GET", resource_path(keyspace, "webhooks", queue), "read", given(options, CallOptions)
+        )
+        return from_json(Webhook, (await self._transport.send(request, shapes.WEBHOOK)).json)
+
+    async def list(self, keyspace: str, **options: Unpack[CallOptions]) -> Sequence[Webhook]:
+        request = Request("GET", resource_path(keyspace, "webhooks"), "read", given(options, CallOptions))
+        webhooks = (await self._transport.send(request, shapes.WEBHOOKS)).json["webhooks"]
+        return [from_json(Webhook, webhook) for webhook in webhooks]
+
+    async def delete(self, keyspace: str, queue: str, **options: Unpack[CallOptions]) -> None:
+        """The queue keeps its messages."""
+        path = resource_path(keyspace, "webhooks", queue)
+        request = Request("DELETE", path, "unrepeatable", given(options, CallOptions), recognizes_copies=True)
+        await self._transport.send(request, shapes.EMPTY)
+
+    async def _change(self, method: str, path: str, body: dict[str, Any], options: dict[str, Any]) -> Webhook:
+        request = Request(method, path, "unrepeatable", options, body=body, recognizes_copies=True)
+        return from_json(Webhook, (await self._transport.send(request, shapes.WEBHOOK)).json)

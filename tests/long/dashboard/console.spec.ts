@@ -324,7 +324,7 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
       });
     await tab.navigate('Queues');
     await tab.row('long').getByRole('cell', { name: '260', exact: true }).waitFor();
-    await tab.press('Show dead letters of mails');
+    await tab.press('Show messages of mails');
     await tab.row(LARGE, 'mailbox full').waitFor();
     await tab.expectAccessible();
     await tab.press('Redrive …');
@@ -332,6 +332,73 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
     await tab.seen('There are no dead letters.');
     expect(await tab.page.getByText('Nothing was done').count()).toBe(0);
     expect(await api('GET', queue)).toMatchObject({ waiting: 1, dead: 0 });
+  });
+
+  it('pages through messages, reschedules and cancels one, and purges and deletes a queue', async () => {
+    const queue = 'keyspaces/default/queues/reminders';
+    const messages = Array.from({ length: 22 }, (_, i) => ({ body: `reminder ${i}` }));
+    await api('POST', `${queue}:enqueue`, { messages });
+    await tab.press('Show messages of reminders');
+    await tab.press('Next messages');
+    await tab.press('Reschedule …', tab.row('"reminder 20"'));
+    await tab.fill({ 'Due in': '2h' });
+    await tab.press('Reschedule', tab.dialog);
+    await tab.row('"reminder 20"').waitFor({ state: 'detached' });
+    await tab.press('Cancel …', tab.row('"reminder 21"'));
+    await tab.confirm('Cancel this message?', 'Delete message');
+    await tab.seen('There are no further ready messages.');
+    expect(await api('GET', queue)).toMatchObject({ ready: 20, delayed: 1 });
+
+    await tab.press('Delayed');
+    await tab.press('Cancel …', tab.row('"reminder 20"'));
+    const delayed = await api<{ messages: { id: string }[] }>('GET', `${queue}:messages?state=delayed`);
+    await api('POST', `${queue}:cancel`, { id: delayed.messages[0].id });
+    await tab.confirm('Cancel this message?', 'Delete message');
+    await tab.seen('Nothing was done: the message has left this state meanwhile.');
+
+    await tab.press('Ready');
+    await tab.row('"reminder 0"').waitFor();
+    await tab.expectAccessible();
+    // The first response says that messages are left.
+    const incomplete = { json: { purged: 0, is_complete: false } };
+    await tab.page.route('**/reminders:purge', (route) => route.fulfill(incomplete), { times: 1 });
+    await tab.press('Purge …');
+    await tab.confirm('Purge the queue reminders?', 'Purge', 'reminders');
+    await tab.seen('There are no ready messages.');
+    await tab.press('Delete queue …');
+    await tab.confirm('Delete the queue reminders?', 'Delete', 'reminders');
+    await tab.row('reminders').waitFor({ state: 'detached' });
+  });
+
+  it('adds, edits, rotates and deletes a webhook, and shows each secret once', async () => {
+    const takeSecret = async (): Promise<string> => {
+      const secret = await tab.dialog.getByText(/^whsec_/).innerText();
+      await tab.press('Done');
+      return secret;
+    };
+    await tab.press('Add a webhook');
+    await tab.fill({ Queue: 'orders/paid', URL: 'https://10.0.0.1/', 'Time limit': '30s' });
+    await tab.press('Add', tab.dialog);
+    await tab.dialog.getByText('not on the allow-list').waitFor();
+    await tab.fill({ URL: 'https://hooks.invalid/' });
+    await tab.press('Add', tab.dialog);
+    const first = await takeSecret();
+    await tab.press('Edit the webhook of orders/paid');
+    await tab.dialog.getByLabel('Paused').check();
+    await tab.press('Save', tab.dialog);
+    await tab.row('hooks.invalid', 'paused').waitFor();
+    await tab.press('Rotate the secret of orders/paid');
+    await tab.press('Rotate', tab.dialog);
+    expect(await takeSecret()).not.toBe(first);
+    expect(await tab.page.content()).not.toContain('whsec_');
+    expect(await api('GET', 'keyspaces/default/webhooks/orders/paid')).toMatchObject({
+      timeout_ms: 30_000,
+      paused: true,
+    });
+    await tab.expectAccessible();
+    await tab.press('Delete the webhook of orders/paid');
+    await tab.confirm('Delete the webhook of orders/paid?', 'Delete');
+    await tab.seen('No queue of this keyspace has a webhook.');
   });
 
   it('lists the locks that are held, page by page', async () => {

@@ -11,7 +11,7 @@ import { Icon } from '../parts/icon.tsx';
 import { Link, Loaded, Page } from '../parts/page.tsx';
 import { Table } from '../parts/table.tsx';
 import { formatGrant, apiKeyLabel, useApiKeys } from './api-keys.ts';
-import { type CreatedApiKey, showSecret } from './new-secrets.tsx';
+import { showSecret } from './new-secrets.tsx';
 
 const GRANTS_MAX = 64;
 const DAY_SECONDS = 86_400;
@@ -123,6 +123,20 @@ function toAction(values: FormValues): Action {
   };
 }
 
+function showNewKey(result: unknown): void {
+  const created = result as ApiKey & { readonly key: string };
+  const about = (
+    <>
+      <p>
+        <b>{apiKeyLabel(created)}</b> of the tenant {created.tenant}, with{' '}
+        <code>{created.grants.map(formatGrant).join(', ')}</code>
+      </p>
+      <p>This is the only time that the key is shown. The cluster stores only its hash.</p>
+    </>
+  );
+  showSecret({ title: 'Copy your new API key', label: 'key', text: created.key, about });
+}
+
 function CreateApiKey() {
   return (
     <FormButton
@@ -131,7 +145,7 @@ function CreateApiKey() {
       title="Create an API key"
       submit="Create"
       toAction={toAction}
-      onDone={(created) => showSecret(created as CreatedApiKey)}
+      onDone={showNewKey}
     >
       {() => (
         <>

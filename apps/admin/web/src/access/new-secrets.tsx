@@ -1,21 +1,26 @@
-import type { ApiKey } from '@holdfast/client';
 import { effect, signal } from '@preact/signals';
+import type { ComponentChildren } from 'preact';
 import { key } from '../api/session.ts';
 import { Modal } from '../parts/modal.tsx';
 import { Copyable } from '../parts/shell.tsx';
-import { formatGrant, apiKeyLabel } from './api-keys.ts';
 
-/** The response to `POST /v1/api-keys`. */
-export type CreatedApiKey = ApiKey & { readonly key: string };
+/** A secret that no later response contains. */
+interface NewSecret {
+  readonly title: string;
+  /** What it is, for the button that copies it: `key`. */
+  readonly label: string;
+  readonly text: string;
+  readonly about: ComponentChildren;
+}
 
-/** Each is kept until its dialog is closed. A slow response can arrive in any view, or after that of a later key. */
-const created = signal<readonly CreatedApiKey[]>([]);
+/** Each is kept until its dialog is closed. A slow response can arrive in any view, or after that of a later request. */
+const created = signal<readonly NewSecret[]>([]);
 effect(() => {
   void key.value;
   created.value = [];
 });
 
-export function showSecret(next: CreatedApiKey): void {
+export function showSecret(next: NewSecret): void {
   created.value = [...created.value, next];
 }
 
@@ -24,14 +29,10 @@ export function SecretLayer() {
   if (shown === undefined) return null;
   const forget = (): void => void (created.value = created.value.filter((one) => one !== shown));
   return (
-    <Modal key={shown.id} title="Copy your new API key" onClose={forget}>
-      <p>
-        <b>{apiKeyLabel(shown)}</b> of the tenant {shown.tenant}, with{' '}
-        <code>{shown.grants.map(formatGrant).join(', ')}</code>
-      </p>
-      <p>This is the only time that the key is shown. The cluster stores only its hash.</p>
+    <Modal key={shown.text} title={shown.title} onClose={forget}>
+      {shown.about}
       <div class="secret">
-        <Copyable label="key" text={shown.key} />
+        <Copyable label={shown.label} text={shown.text} />
       </div>
       <div class="buttons">
         <button type="button" class="primary" onClick={forget}>

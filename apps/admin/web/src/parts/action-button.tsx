@@ -13,6 +13,8 @@ interface ActionButtonProps {
   readonly question?: Omit<Question, 'lines'>;
   /** Runs just before the request, and throws if that would no longer do what the user has confirmed. */
   readonly check?: () => Promise<void>;
+  /** For work that takes several requests: the same one is sent again while this holds for the JSON of its response. */
+  readonly repeatsWhile?: (result: unknown) => boolean;
   readonly class?: string;
   /** The accessible name, for one of many buttons with the same text. */
   readonly label?: string;
@@ -27,6 +29,7 @@ export function ActionButton({
   action,
   question,
   check,
+  repeatsWhile,
   label,
   disabled,
   onDone,
@@ -41,9 +44,12 @@ export function ActionButton({
     isBusy.value = true;
     problem.value = '';
     try {
-      await checkKeyspace?.((name) => named.includes(name));
-      await check?.();
-      const result = await perform(action);
+      let result: unknown;
+      do {
+        await checkKeyspace?.((name) => named.includes(name));
+        await check?.();
+        result = await perform(action);
+      } while (repeatsWhile?.(result) === true);
       onDone?.(result);
     } catch (error) {
       // A change that was applied can remove this button with its error.

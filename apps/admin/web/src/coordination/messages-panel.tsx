@@ -1,0 +1,277 @@
+import type { MessageState } from '@holdfast/client';
+import { useSignal } from '@preact/signals';
+import { useEffect, useRef } from 'preact/hooks';
+import { type Action, keyspacePath } from '../api/action.ts';
+import { request } from '../api/request.ts';
+import { useResource } from '../api/resource.ts';
+import { maySome } from '../api/rights.ts';
+import { navigate } from '../app/address.ts';
+import { ActionButton } from '../parts/action-button.tsx';
+import { filter, toQuery } from '../parts/filters.tsx';
+import { DURATION_PATTERN } from '../parts/form-values.ts';
+import { Field, FormButton } from '../parts/form.tsx';
+import { dateTime, NOTHING } from '../parts/format.ts';
+import { splitElements, splitMembers } from '../parts/json-text.ts';
+import { Loaded, Panel, Problem } from '../parts/page.tsx';
+import { Table } from '../parts/table.tsx';
+
+const MESSAGES_MAX = 20;
+
+const STATES: Readonly<Record<MessageState, { readonly label: string; readonly noun: string }>> = {
+  ready: { label: 'Ready', noun: 'ready messages' },
+  delayed: { label: 'Delayed', noun: 'delayed messages' },
+  blocked: { label: 'Blocked', noun: 'messages that wait for their group' },
+  in_flight: { label: 'In flight', noun: 'messages in flight' },
+  dead: { label: 'Dead letters', noun: 'dead letters' },
+};
+const ALL_STATES = Object.keys(STATES) as readonly MessageState[];
+
+interface Message {
+  readonly id: string;
+  /** A JSON text. */
+  readonly body: string;
+  readonly group?: string;
+  readonly attempts: number;
+  readonly max_attempts: number;
+  readonly enqueued_at_ms: number;
+  readonly due_at_ms?: number;
+  readonly error?: string;
+}
+
+interface MessagePage {
+  readonly messages: readonly Message[];
+  readonly cursor?: string;
+}
+
+interface QueueProps {
+  readonly keyspace: string;
+  readonly queue: string;
+}
+
+/** Bodies stay texts, so that no number is rounded. */
+async function readPage(path: string, signal: AbortSignal): Promise<MessagePage> {
+  const text = await (await request(path, { signal })).text();
+  const messages = splitElements(splitMembers(text)?.get('messages') ?? '').map((json) => ({
+    ...(JSON.parse(json) as Message),
+    body: splitMembers(json)?.get('body') ?? '',
+  }));
+  return { ...(JSON.parse(text) as MessagePage), messages };
+}
+
+function queuePath({ keyspace, queue }: QueueProps): string {
+  return `${keyspacePath(keyspace)}/queues/${encodeURIComponent(queue)}`;
+}
+
+/** The messages of one queue in the state that the address names. */
+export function MessagesPanel(props: QueueProps) {
+  const state = ALL_STATES.find((one) => one === filter('state')) ?? 'ready';
+  const tabs = useRef<HTMLDivElement>(null);
+  // The list of queues above it can be longer than the window.
+  useEffect(() => tabs.current?.scrollIntoView({ block: 'center' }), []);
+  return (
+    <Panel
+      title={`Messages of ${props.queue}`}
+      actions={maySome('write', props.keyspace) && <QueueActions {...props} />}
+    >
+      <div class="tools" ref={tabs}>
+        <div class="segments" role="group" aria-label="State of the messages">
+          {ALL_STATES.map((one) => (
+            <button
+              key={one}
+              type="button"
+              aria-pressed={one === state}
+              onClick={() => navigate({ state: one })}
+            >
+              {STATES[one].label}
+            </button>
+          ))}
+        </div>
+      </div>
+      <MessageList key={state} {...props} state={state} />
+    </Panel>
+  );
+}
+
+function QueueActions(props: QueueProps) {
+  const { queue } = props;
+  const text = `This permanently deletes all messages of the queue ${queue}, including dead letters and those in flight.`;
+  const isIncomplete = (result: unknown): boolean =>
+    !(result as { readonly is_complete: boolean }).is_complete;
+  return (
+    <>
+      <ActionButton
+        class="destroy"
+        action={{ method: 'POST', path: `${queuePath(props)}:purge` }}
+        repeatsWhile={isIncomplete}
+        question={{ title: `Purge the queue ${queue}?`, text, action: 'Purge', typed: queue }}
+      >
+        Purge …
+      </ActionButton>
+      <ActionButton
+        class="destroy"
+        action={{ method: 'DELETE', path: queuePath(props) }}
+        repeatsWhile={isIncomplete}
+        onDone={() => filter('queue') === queue && navigate({ queue: undefined, state: undefined })}
+        question={{
+          title: `Delete the queue ${queue}?`,
+          text: `${text} It also forgets the deduplication ids. The next message creates the queue again.`,
+          action: 'Delete',
+          typed: queue,
+        }}
+      >
+        Delete queue …
+      </ActionButton>
+    </>
+  );
+}
+
+function MessageList({ state, ...props }: QueueProps & { readonly state: MessageState }) {
+  const cursor = useSignal<string | undefined>(undefined);
+  const query = toQuery({ state, limit: String(MESSAGES_MAX), cursor: cursor.value });
+  const page = useResource(`${queuePath(props)}:messages?${query}`, { read: readPage });
+  const problem = useSignal('');
+  const report = (result: unknown): void => {
+    const { ids, is_changed: isChanged = ids?.length === 1 } = result as {
+      ids?: string[];
+      is_changed?: boolean;
+    };
+    problem.value = isChanged ? '' : 'Nothing was done: the message has left this state meanwhile.';
+  };
+  const isFirst = cursor.value === undefined;
+  const Actions = state === 'dead' ? DeadLetterActions : WaitingActions;
+  const hasActions = state !== 'in_flight' && maySome('write', props.keyspace);
+  return (
+    <>
+      <Problem text={problem.value} />
+      <Loaded resource={page}>
+        {({ messages, cursor: next }) => (
+          <>
+            <Table
+              label={`List of ${STATES[state].noun}`}
+              rows={messages}
+              idOf={({ id }) => id}
+              empty={
+                next === undefined
+                  ? `There are no ${isFirst ? '' : 'further '}${STATES[state].noun}.`
+                  : 'This page is empty, but there are further ones.'
+              }
+              columns={[
+                { title: 'Id', cell: ({ id }) => <code>{id}</code> },
+                {
+                  title: 'Body',
+                  kind: 'wrap',
+                  cell: ({ body, group }) => (
+                    <>
+                      <code class="clamped">{body}</code>
+                      {group !== undefined && <small class="quiet-text">Group {group}</small>}
+                    </>
+                  ),
+                },
+                {
+                  title: state === 'in_flight' ? 'Times out' : state === 'dead' ? 'Enqueued' : 'Due',
+                  cell: (message) => dateTime(message.due_at_ms ?? message.enqueued_at_ms),
+                },
+                {
+                  title: 'Attempts',
+                  kind: 'number',
+                  cell: (one) => `${one.attempts} of ${one.max_attempts}`,
+                },
+                { title: 'Last error', kind: 'wrap', cell: ({ error }) => error ?? NOTHING },
+                {
+                  title: 'Actions',
+                  kind: 'actions',
+                  cell: ({ id }) => hasActions && <Actions {...props} id={id} onDone={report} />,
+                },
+              ]}
+            />
+            {(!isFirst || next !== undefined) && (
+              <div class="buttons">
+                <button type="button" disabled={isFirst} onClick={() => (cursor.value = undefined)}>
+                  First messages
+                </button>
+                <button type="button" disabled={next === undefined} onClick={() => (cursor.value = next)}>
+                  Next messages
+                </button>
+              </div>
+            )}
+          </>
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+interface MessageProps extends QueueProps {
+  readonly id: string;
+  readonly onDone: (result: unknown) => void;
+}
+
+function post(props: QueueProps, verb: string, body: object): Action {
+  return { method: 'POST', path: `${queuePath(props)}:${verb}`, body };
+}
+
+function WaitingActions({ id, onDone, ...props }: MessageProps) {
+  return (
+    <>
+      <FormButton
+        button="Reschedule …"
+        title={`Reschedule the message ${id}`}
+        submit="Reschedule"
+        toAction={(values) => post(props, 'reschedule', { id, delay_ms: values.durationMs('delay') })}
+        onDone={onDone}
+      >
+        {() => (
+          <Field
+            label="Due in"
+            name="delay"
+            required
+            pattern={DURATION_PATTERN}
+            hint="Counted from now: 0s, 15m, 12h or 30d."
+          />
+        )}
+      </FormButton>
+      <ActionButton
+        class="destroy"
+        action={post(props, 'cancel', { id })}
+        onDone={onDone}
+        question={{
+          title: 'Cancel this message?',
+          text: `This permanently deletes the message ${id} of the queue ${props.queue}, unless a worker has received it.`,
+          action: 'Delete message',
+        }}
+      >
+        Cancel …
+      </ActionButton>
+    </>
+  );
+}
+
+function DeadLetterActions({ id, onDone, ...props }: MessageProps) {
+  return (
+    <>
+      <ActionButton
+        action={post(props, 'redrive', { ids: [id] })}
+        onDone={onDone}
+        question={{
+          title: 'Redrive this message?',
+          text: `The message returns to the queue ${props.queue} with all its attempts, and a worker will process it again.`,
+          action: 'Redrive',
+        }}
+      >
+        Redrive …
+      </ActionButton>
+      <ActionButton
+        class="destroy"
+        action={post(props, 'discard', { ids: [id] })}
+        onDone={onDone}
+        question={{
+          title: 'Discard this message?',
+          text: `This permanently deletes the dead letter ${id} of the queue ${props.queue}.`,
+          action: 'Discard',
+        }}
+      >
+        Discard …
+      </ActionButton>
+    </>
+  );
+}

@@ -198,7 +198,10 @@ function queues(genes: Genes): readonly Request[] {
     post('/v1/transactions', `{"enqueue":[${spread.join()}]}`),
     receive,
     receive,
-    ...['q', 'q:dead'].map((name) => ({ method: 'GET', path: `${KEYSPACE_PATH}/queues/${name}` })),
+    ...['q', 'q:messages?state=dead'].map((name) => ({
+      method: 'GET',
+      path: `${KEYSPACE_PATH}/queues/${name}`,
+    })),
     act(genes.pick('last', ['redrive', 'discard']), ''),
   ];
 }

@@ -15,6 +15,7 @@ const GROUPS: readonly (readonly [names: string, load: Load])[] = [
   ['lock elect', async () => (await import('./commands/lock-commands.ts')).addLockCommands],
   ['queue', async () => (await import('./commands/queue-commands.ts')).addQueueCommands],
   ['webhook', async () => (await import('./commands/webhook-commands.ts')).addWebhookCommands],
+  ['rate-limit', async () => (await import('./commands/rate-limit-commands.ts')).addRateLimitCommands],
   ['import export', async () => (await import('./commands/transfer-commands.ts')).addTransferCommands],
   ['backup', async () => (await import('./commands/backup-commands.ts')).addBackupCommands],
   ['bench', async () => (await import('./commands/bench-command.ts')).addBenchCommand],

@@ -7,7 +7,7 @@ import { UsageError } from './usage-error.ts';
 
 /** The last words of the commands that change nothing in the cluster or its backups. */
 const READS = new Set(
-  'completion dead describe doctor explain export get head kinds list members scan show stats status usage verify watch'.split(
+  'completion describe doctor explain export get head kinds list members messages scan show stats status usage verify watch'.split(
     ' ',
   ),
 );

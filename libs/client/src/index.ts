@@ -7,6 +7,7 @@ export type { Access, ApiKey, ApiKeyLimits, Grant, NewApiKey, Usage, UsageQuery 
 export type { RotateOptions, Webhook, Webhooks, WebhookSettings } from './api/webhooks.ts';
 export { Atomic, type AtomicResult, type Check } from './api/atomic.ts';
 export { BatchError, BatchWriteError } from './api/batch-error.ts';
+export { MESSAGE_STATES } from '@holdfast/coordination';
 export { Batch } from './api/batch.ts';
 export { Client } from './api/client.ts';
 export { bytes, type Codec, json, type JsonOptions, text } from './api/codec.ts';

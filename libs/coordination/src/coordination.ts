@@ -7,12 +7,12 @@
  * POST /v1/keyspaces/{keyspace}/locks/{name}:acquire, :renew, :release      GET …/locks/{name}
  * POST /v1/keyspaces/{keyspace}/elections/{name}:campaign, :renew, :resign  GET …/elections/{name}?known=&wait_ms=
  * POST /v1/keyspaces/{keyspace}/queues/{name}:enqueue, :receive, :extend, :acknowledge, :retry, :redrive, :discard
- * GET  /v1/keyspaces/{keyspace}/queues/{name}                               GET …/queues/{name}:dead, :messages
+ * GET  /v1/keyspaces/{keyspace}/queues/{name}                               GET …/queues/{name}:messages
  * POST /v1/keyspaces/{keyspace}/queues/{name}:cancel, :reschedule, :replace, :purge          DELETE …/queues/{name}
  * GET  /v1/keyspaces/{keyspace}/queues
  * PUT, GET, DELETE /v1/keyspaces/{keyspace}/schedules/{name}                GET /v1/keyspaces/{keyspace}/schedules
  * PUT, GET, DELETE /v1/keyspaces/{keyspace}/feeds/{name}                    GET /v1/keyspaces/{keyspace}/feeds
- * POST /v1/keyspaces/{keyspace}/rate-limits/{name}:take, :inspect, :reset
+ * POST /v1/keyspaces/{keyspace}/rate-limits/{name}:take                      GET, DELETE …/rate-limits/{name}
  * ```
  */
 import type {
@@ -318,11 +318,6 @@ export interface Coordination {
   acknowledge(delivery: Delivery, options?: WriteOptions): Promise<void>;
   /** Returns the message to the queue, or makes it a dead letter after its last attempt. @throws HoldfastError `HF_RECEIPT_STALE` */
   retry(request: RetryRequest, options?: RequestOptions): Promise<{ readonly isDead: boolean }>;
-  /** Dead letters in the order of their ids, after the id `after`. Fewer than `limit` do not mean the end, but none do. */
-  listDeadLetters(
-    request: Named & { readonly after?: string | undefined; readonly limit?: number | undefined },
-    options?: RequestOptions,
-  ): Promise<readonly MessageInfo[]>;
   /** Returns dead letters to the queue with their ids and all their attempts. Large ones are moved in smaller numbers. */
   redrive(
     selection: DeadLetterSelection,

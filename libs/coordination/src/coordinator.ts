@@ -27,7 +27,6 @@ import type {
 import { createFeedSource } from './feeds/feed-source.ts';
 import { Feeds } from './feeds/feeds.ts';
 import { Leases } from './leases/leases.ts';
-import { MESSAGES_MAX } from './limits.ts';
 import { Locks } from './locks/locks.ts';
 import type { ProducerSource } from './producers/producer-run.ts';
 import { ProducerRunner, type RunnerParts } from './producers/producer-runner.ts';
@@ -127,13 +126,6 @@ export class Coordinator implements Coordination {
     return this.#run([request], options, async (call) => ({
       isDead: await this.#queues.retry(request, call),
     }));
-  }
-
-  listDeadLetters(
-    ...[request, options]: Parameters<Coordination['listDeadLetters']>
-  ): Result<'listDeadLetters'> {
-    const { after, limit = MESSAGES_MAX } = request;
-    return this.#run([request], options, (call) => this.#queues.listDeadLetters(request, after, limit, call));
   }
 
   redrive(selection: DeadLetterSelection, options?: RequestOptions): Result<'redrive'> {

@@ -278,7 +278,7 @@ describe.each(WAYS.toSorted((a, b) => b.localeCompare(a)))('over %s', (way) => {
     await one.extend(600_000);
     await one.acknowledge();
     for (const message of [two, three]) expect(await message.retry({ dead: true })).toEqual({ isDead: true });
-    expect((await collect(queue.deadLetters())).map(({ body }) => body)).toEqual([2, 3]);
+    expect((await collect(queue.messages('dead'))).map(({ body }) => body)).toEqual([2, 3]);
     expect([await queue.discard({ ids: [two.id] }), await queue.redrive()]).toEqual([[two.id], [three.id]]);
     const { promise, resolve } = Promise.withResolvers<number>();
     const worker = track(
@@ -386,7 +386,6 @@ describe.each(WAYS.toSorted((a, b) => b.localeCompare(a)))('over %s', (way) => {
     await coordination.extend({ ...named, receipt: first.receipt }, 600_000);
     await coordination.acknowledge({ ...named, receipt: first.receipt });
     await coordination.retry({ ...named, receipt: second.receipt, dead: true });
-    expect(await coordination.listDeadLetters(named)).toMatchObject([{ body: '2' }]);
     expect([await coordination.redrive(named), await coordination.discard(named)]).toEqual([
       { ids: [second.id] },
       { ids: [] },

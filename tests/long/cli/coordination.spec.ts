@@ -105,7 +105,11 @@ it.each([
   await done('extend', receipt, '1m');
   expect(await done('retry', receipt, '--error', 'boom', '--json')).toBe('{"is_dead":true}');
   expect((await run('acknowledge', receipt)).err).toContain('HF_RECEIPT_STALE');
-  expect(JSON.parse(await done('dead', '--json'))).toMatchObject({ id, error: 'boom', attempts: 1 });
+  expect(JSON.parse(await done('messages', '--state', 'dead', '--json'))).toMatchObject({
+    id,
+    error: 'boom',
+    attempts: 1,
+  });
   expect((await run('discard')).code).toBe(2);
   expect(await done('redrive', '--all')).toBe(id);
   await done('retry', (await done('receive')).split('\t')[0], '--dead');
@@ -113,4 +117,65 @@ it.each([
   expect(await done('stats', '--json')).toBe(
     '{"waiting":0,"ready":0,"delayed":0,"blocked":0,"in_flight":0,"dead":0}',
   );
+});
+
+it.each([
+  ['http', overHttp],
+  ['tcp', overTcp],
+])('queue lists, changes and removes waiting messages over %s', async (keyspace, environment) => {
+  await db.keyspaces.create(keyspace);
+  const run = (...args: readonly string[]): Promise<Ended> =>
+    command(['queue', ...args, '-k', keyspace], environment());
+  const lines = async (...args: readonly string[]): Promise<readonly string[]> => {
+    const { code, out, err } = await run(...args);
+    expect(code, err).toBe(0);
+    return out.split('\n').slice(0, -1);
+  };
+  const many = db.keyspace(keyspace).queue('many');
+  await many.enqueueMany(Array.from({ length: 100 }, (_, i) => i));
+  await many.enqueue(100);
+  expect((await lines('messages', 'many')).map((line) => Number(line.split('\t')[1]))).toEqual(
+    Array.from({ length: 101 }, (_, i) => i),
+  );
+
+  const debounce = ['--replace', '--deduplication-id', 'd', '--delay', '1h'];
+  await lines('enqueue', 'later', '1', ...debounce);
+  const [id] = await lines('enqueue', 'later', '2', ...debounce);
+  expect(await lines('messages', 'later', '--state', 'delayed')).toEqual([`${id}\t2`]);
+  expect([await lines('list'), await lines('list', 'la')]).toEqual([['later', 'many'], ['later']]);
+  expect(await lines('reschedule', 'later', id, '0s', '--json')).toEqual(['{"state":"delayed"}']);
+  const [receipt] = (await lines('receive', 'later'))[0].split('\t');
+  expect((await run('cancel', 'later', id)).err).toContain('the state of the message is in_flight');
+  await lines('retry', 'later', receipt, '--keep-attempt', '--delay', '1h');
+  expect(JSON.parse((await lines('messages', 'later', '--state', 'delayed', '--json'))[0])).toMatchObject({
+    attempts: 0,
+  });
+  await lines('cancel', 'later', id);
+  expect((await run('cancel', 'later', id)).err).toContain('HF_NOT_FOUND');
+
+  for (const args of [
+    ['purge', 'many'],
+    ['delete', 'many'],
+    ['messages', 'many', '--state', 'gone'],
+  ])
+    expect((await run(...args)).code).toBe(2);
+  expect([await lines('purge', 'many', '--yes'), await lines('delete', 'later', '--yes')]).toEqual([
+    ['101'],
+    ['0'],
+  ]);
+  expect(await lines('list')).toEqual(['many']);
+});
+
+it('rate-limit takes, shows and resets units', async () => {
+  const run = (...args: readonly string[]): Promise<Ended> => command(['rate-limit', ...args], overHttp());
+  const rate = ['cli/login', '--limit', '3', '--period', '30d'];
+  expect(await run('take', ...rate, '--cost', '2')).toMatchObject({ code: 0, out: '1\n' });
+  expect(await run('take', ...rate, '--cost', '2')).toMatchObject({ code: 75, out: '1\n' });
+  expect(JSON.parse((await run('show', ...rate, '--json')).out)).toMatchObject({
+    allowed: true,
+    remaining: 1,
+  });
+  expect(await run('reset', 'cli/login')).toMatchObject({ code: 0, out: '' });
+  expect((await run('show', ...rate)).out).toBe('3\n');
+  expect((await run('take', 'cli/login')).code).toBe(2);
 });

@@ -200,7 +200,7 @@ describe('rights', () => {
       (name) => send('POST /v1/transactions', { enqueue: [{ name, body: 1 }] }),
     ];
     for (const change of changes) expect(await statuses(change)).toEqual([200, 403, 403]);
-    for (const path of ['locks/*', 'elections/*', 'queues/*', 'queues/*:dead'])
+    for (const path of ['locks/*', 'elections/*', 'queues/*', 'queues/*:messages?state=dead'])
       expect(await statuses((name) => send(`GET ${path.replace('*', name)}`))).toEqual([200, 200, 403]);
     const fenced: readonly ((name: string) => Promise<Shown>)[] = [
       (name) => send('PUT keys/own/k', 1, { 'holdfast-fence': `name=${name}, token=1` }),
@@ -309,6 +309,29 @@ describe('rights', () => {
   });
 });
 
+it('an exhausted quota leaves renewals, acknowledgements and releases possible', async () => {
+  const send = await withKey('frugal', [grant('write', 'quota/')], { requestsPerSecond: 10 });
+  await db.queue('quota/jobs').enqueue(1);
+  const { token } = await send('POST locks/quota/lock:acquire', { ttl_ms: LONG_MS });
+  const { messages } = await send('POST queues/quota/jobs:receive', { visibility_ms: LONG_MS });
+  const [{ receipt }] = messages as readonly Shown[];
+  // Each row is charged afterwards, which leaves a debt of minutes.
+  const batch = db.batch();
+  for (let i = 0; i < 3000; i++) batch.set(db.keyspace('default'), `quota/${i}`, i);
+  await batch.send();
+  await send('POST /v1/query', { query: 'SELECT SUM(value) AS n FROM default' });
+  const read = (): Promise<Shown> => send('GET keys/quota/1');
+  const answers = [
+    await read(),
+    await send('POST locks/quota/lock:renew', { token }),
+    await send('POST queues/quota/jobs:extend', { receipt, visibility_ms: LONG_MS }),
+    await send('POST queues/quota/jobs:acknowledge', { receipt }),
+    await send('POST locks/quota/lock:release', { token }),
+    await send('POST locks/quota/lock:acquire'),
+  ];
+  expect(answers.map(({ status }) => status)).toEqual([429, 200, 200, 200, 200, 429]);
+});
+
 describe('a waiting request', () => {
   it('counts as a watch, and leaves the queue of its lock when its connection closes', async () => {
     await root('POST locks/w:acquire', { ttl_ms: LONG_MS });
@@ -366,9 +389,29 @@ describe('the client library over HTTP', () => {
     expect(new Set(await Promise.all(Array.from({ length: 20 }, trial)))).toEqual(new Set([0]));
   });
 
+  it('asks a function for its token, so that a lock outlives the token that has acquired it', async () => {
+    const createOwn = () => root('POST /v1/api-keys', { tenant: 'acme', grants: [grant('write', '')] });
+    const [first, second] = [await createOwn(), await createOwn()];
+    let token = String(first['key']);
+    await using client = await connect(cluster.gatewayUrl, { token: () => token });
+    const lock = await client.lock('rotated', { ttlMs: LONG_MS });
+    await root(`DELETE /v1/api-keys/${String(first['id'])}`);
+    const renew = () => client.coordination.renewLock({ ...named('rotated'), token: lock.token });
+    await expect(renew()).rejects.toMatchObject({ code: 'HF_UNAUTHENTICATED' });
+    token = String(second['key']);
+    expect(await renew()).toMatchObject({ token: lock.token });
+    const watch = client.keyspace('default').watch({ prefix: 'rotated', from: lock.token });
+    await client.keyspace('default').set('rotated', 1);
+    for await (const event of watch) {
+      expect(event).toMatchObject({ key: 'rotated' });
+      break;
+    }
+    await lock.release();
+  });
+
   it('takes a message through its whole life, digit for digit', async () => {
     const { coordination } = db;
-    const queue = named('mail/../x:dead');
+    const queue = named('mail/../x:messages');
     const body = '{"body": 12345678901234567890.10, "a_b": [1]}';
     const message = { body, priority: 3, group: 'g', deduplicationId: 'd', maxAttempts: 1 };
     const [{ id }] = await coordination.enqueue(queue, [message]);
@@ -382,7 +425,7 @@ describe('the client library over HTTP', () => {
     await expect(coordination.acknowledge({ ...queue, receipt })).rejects.toMatchObject({
       code: 'HF_RECEIPT_STALE',
     });
-    expect(await coordination.listDeadLetters({ ...queue, limit: 5 })).toMatchObject([
+    expect((await coordination.listMessages({ ...queue, state: 'dead', limit: 5 })).messages).toMatchObject([
       { id, body, error: 'bounced' },
     ]);
     expect(await coordination.redrive({ ...queue, ids: [id] })).toEqual({ ids: [id] });

@@ -1,4 +1,10 @@
-import { type Coordination, HoldfastError, type MessageChange, type MessageState } from '@holdfast/client';
+import {
+  type Coordination,
+  HoldfastError,
+  MESSAGE_STATES,
+  type MessageChange,
+  type MessageState,
+} from '@holdfast/client';
 import { type Command, Option } from 'commander';
 import { columns } from '../columns.ts';
 import { connectionOptions, type ConnectionOptions, withClient } from '../connection.ts';
@@ -33,11 +39,12 @@ interface RetryOptions extends QueueOptions {
   readonly error?: string;
 }
 
-type Message = Awaited<ReturnType<Coordination['listDeadLetters']>>[number] & { readonly receipt?: string };
+type Message = Omit<Awaited<ReturnType<Coordination['listMessages']>>['messages'][number], 'dueAtMs'> & {
+  readonly receipt?: string;
+};
 
 /** The client checks the limits, and its errors name them. */
 const integer = wholeNumber(0, Number.MAX_SAFE_INTEGER);
-const STATES: readonly MessageState[] = ['ready', 'delayed', 'blocked', 'in_flight', 'dead'];
 const RECEIPT = ['<receipt>', 'from receive'] as const;
 
 /** `queue` and its commands. They pass bodies on as JSON text, so that no number is rounded. */
@@ -172,26 +179,21 @@ export function addQueueCommands(program: Command, output: Output): void {
   addOperatorCommands(queue, add, output);
   addQueueScheduleCommands(queue, output);
 
-  add('dead', 'print the id and the body of each dead letter').action((name: string, options: QueueOptions) =>
-    withClient(options, async ({ coordination }) => {
-      for await (const page of listDead(coordination, options.keyspace, name))
-        for (const message of page) output.line(formatMessage(message, options));
-    }),
-  );
-
   for (const [action, description] of [
     ['redrive', 'return dead letters to their queue, and print their ids'],
     ['discard', 'delete dead letters, and print their ids'],
   ] as const) {
     add(action, description)
-      .argument('[ids...]', 'up to 100 ids from dead')
+      .argument('[ids...]', 'up to 100 ids from messages --state dead')
       .option('--all', 'all dead letters')
       .action(async (name: string, given: string[], options: QueueOptions & { readonly all?: boolean }) => {
         const { keyspace, all = false } = options;
         if (all === given.length > 0) throw new UsageError('give either ids or --all');
         await withClient(options, async ({ coordination }) => {
           // By ids, so that a message that fails again in the meantime is moved only once.
-          const pages = all ? listDead(coordination, keyspace, name) : [given.map((id) => ({ id }))];
+          const pages = all
+            ? listPages(coordination, { keyspace, name, state: 'dead' })
+            : [given.map((id) => ({ id }))];
           for await (const page of pages) {
             // One request moves only a few large messages.
             for (let left = page.map(({ id }) => id); left.length > 0;) {
@@ -223,16 +225,14 @@ function addOperatorCommands(
     );
 
   add('messages', 'print the id and the body of each message in one state, without receiving it')
-    .addOption(new Option('--state <state>', 'the state of the messages').choices(STATES).default('ready'))
+    .addOption(
+      new Option('--state <state>', 'the state of the messages').choices(MESSAGE_STATES).default('ready'),
+    )
     .action((name: string, options: QueueOptions & { readonly state: MessageState }) =>
       withClient(options, async ({ coordination }) => {
         const { keyspace, state } = options;
-        let cursor: string | undefined;
-        do {
-          const page = await coordination.listMessages({ keyspace, name, state, cursor });
-          for (const message of page.messages) output.line(formatMessage(message, options));
-          ({ cursor } = page);
-        } while (cursor !== undefined);
+        for await (const page of listPages(coordination, { keyspace, name, state }))
+          for (const message of page) output.line(formatMessage(message, options));
       }),
     );
 
@@ -280,17 +280,16 @@ function addOperatorCommands(
   }
 }
 
-async function* listDead(
+async function* listPages(
   coordination: Coordination,
-  keyspace: string,
-  name: string,
+  request: Parameters<Coordination['listMessages']>[0],
 ): AsyncGenerator<readonly Message[]> {
-  for (let after: string | undefined; ;) {
-    const page = await coordination.listDeadLetters({ keyspace, name, after });
-    if (page.length === 0) return;
-    after = page.at(-1)?.id;
-    yield page;
-  }
+  let cursor: string | undefined;
+  do {
+    const page = await coordination.listMessages({ ...request, cursor });
+    yield page.messages;
+    ({ cursor } = page);
+  } while (cursor !== undefined);
 }
 
 /** One line. In JSON text, line breaks and tabs can only be white space. */

@@ -11,7 +11,6 @@ import {
   LOCK_VALUE_BYTES_MAX,
   type LockGrant,
   type LockState,
-  type MessageInfo,
   type QueueStats,
   type RateLimitRequest,
   type RateLimitResult,
@@ -175,19 +174,6 @@ export class RestCoordination implements Coordination {
       { path: `${namedPath('queues', request)}:retry`, members, recognizesCopies: true },
       options,
     );
-  }
-
-  async listDeadLetters(
-    request: Parameters<Coordination['listDeadLetters']>[0],
-    options: RequestOptions = {},
-  ): Promise<readonly MessageInfo[]> {
-    const { after, limit } = request;
-    const route = {
-      method: 'GET',
-      path: `${namedPath('queues', request)}:dead`,
-      members: { after, limit },
-    } as const;
-    return (await this.#routes.ask<Messages<MessageInfo>>(route, options)).messages;
   }
 
   redrive(

@@ -109,11 +109,12 @@ class Admission {
   }
 
   #add(given: Message, hash: string | undefined): Message {
-    const { delayMs = 0, revision } = given;
+    const { delayMs = 0, revision, isRedriven } = given;
     // The revision is from some moment of its millisecond.
-    const { dueMs = wallMsOfRevision(revision) + delayMs + Math.sign(delayMs) } = given;
+    const dueMs =
+      isRedriven === true ? this.#nowMs : wallMsOfRevision(revision) + delayMs + Math.sign(delayMs);
     // Even without a delay it needs a time, because its id could lie within a row of other messages of its transaction.
-    const message = { ...given, delayMs: undefined, dueMs: dueMs === 0 ? this.#nowMs : dueMs };
+    const message = { ...given, delayMs: undefined, isRedriven: undefined, dueMs };
     const group = hash === undefined ? undefined : this.#groups.get(hash);
     if (hash === undefined || group === undefined) {
       if (hash !== undefined) this.#groups.set(hash, { head: 0, tail: 0 });

@@ -11,6 +11,8 @@ import { listHeads, scanDue, type Segment } from './ready-rows.ts';
 
 /** Transactions of housekeeping for one request. */
 const HOUSEKEEPING_MAX = 10;
+/** Statistics read at most so many rows of ready messages, and about so many bytes, to avoid counting more delayed ones. */
+const FEW = { rows: 1000, bytes: MESSAGE_BYTES_MAX };
 /** The bodies of one page, in bytes. The last row can exceed it. */
 const PAGE_BYTES = 4 * MESSAGE_BYTES_MAX;
 
@@ -33,7 +35,10 @@ async function keepHouse(keys: QueueKeys, call: Call): Promise<number> {
   return (await call.scan(keys.in('inbox'), { rowsMax: 1, keysOnly: true })).revision;
 }
 
-/** All figures are of one revision. The delayed messages are counted by the nodes; the others have counters. */
+/**
+ * All figures are of one revision. Counters have all of them but the division into ready and delayed messages, which changes with the
+ * time. The work is constant if either of the two is small. Otherwise the nodes count the delayed ones, within the deadline.
+ */
 export async function readStats(keys: QueueKeys, call: Call): Promise<QueueStats> {
   const revision = await keepHouse(keys, call);
   const nowMs = wallMsOfRevision(revision);
@@ -41,16 +46,52 @@ export async function readStats(keys: QueueKeys, call: Call): Promise<QueueStats
     COUNTERS.map(async (name) => (await call.read<number>(keys.counter(name), revision))?.value ?? 0),
   );
   const heads = await listHeads(keys, call, revision);
-  const counts = await Promise.all(
-    heads.map(({ priority }) =>
-      call.count(keys.readyAt(priority), keys.dueAt(priority, nowMs + 1), revision),
-    ),
-  );
-  const delayed = counts.reduce((sum, count) => sum + count, 0);
   const oldestMs = Math.min(...heads.map(({ dueMs }) => dueMs));
   const waiting = enqueued - finished - inFlight - dead;
+  const placed = waiting - blocked;
+  const due = heads.filter(({ dueMs }) => dueMs <= nowMs);
+  const fewReady = placed > FEW.rows ? await countFewReady(keys, due, call, revision) : undefined;
+  const delayed =
+    fewReady === undefined ? await countDelayed(keys, heads, call, revision) : placed - fewReady;
   const oldestAgeMs = oldestMs <= nowMs ? nowMs - oldestMs : undefined;
-  return { waiting, ready: waiting - delayed - blocked, delayed, blocked, inFlight, dead, oldestAgeMs };
+  return { waiting, ready: placed - delayed, delayed, blocked, inFlight, dead, oldestAgeMs };
+}
+
+type Priorities = readonly { readonly priority: number }[];
+
+/** Each delayed message has a row of its own. */
+async function countDelayed(
+  keys: QueueKeys,
+  priorities: Priorities,
+  call: Call,
+  revision: number,
+): Promise<number> {
+  const laterMs = wallMsOfRevision(revision) + 1;
+  const counts = await Promise.all(
+    priorities.map(({ priority }) =>
+      call.count(keys.readyAt(priority), keys.dueAt(priority, laterMs), revision),
+    ),
+  );
+  return counts.reduce((sum, count) => sum + count, 0);
+}
+
+/** The number of ready messages; undefined if they are more than {@link FEW}. */
+async function countFewReady(
+  keys: QueueKeys,
+  priorities: Priorities,
+  call: Call,
+  revision: number,
+): Promise<number | undefined> {
+  const share = (total: number): number => Math.ceil(total / priorities.length);
+  const limits = { rowsMax: share(FEW.rows), bytesMax: share(FEW.bytes), revision };
+  let count = 0;
+  for (const { priority } of priorities) {
+    const { rows, nowMs, isComplete } = await call.scan<Segment>(keys.readyAt(priority), limits);
+    const ready = rows.filter(({ key }) => key < keys.dueAt(priority, nowMs + 1));
+    if (!isComplete && ready.length === rows.length) return undefined;
+    count += ready.reduce((sum, { value }) => sum + value.length, 0);
+  }
+  return count;
 }
 
 /** @param cursor from the previous page @throws HoldfastError `HF_BAD_REQUEST` for an invalid one */

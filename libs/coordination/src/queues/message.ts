@@ -31,6 +31,8 @@ export interface Message extends MessageId, Omit<NewMessage, 'deduplicationId' |
   readonly error?: string | undefined;
   /** When it becomes or became ready, in milliseconds since 1970. Undefined: at its revision. */
   readonly dueMs?: number | undefined;
+  /** Only in the inbox: it was a dead letter, and is due when it leaves the inbox. */
+  readonly isRedriven?: true | undefined;
   /** Its latest deliveries in a row that have ended by their visibility timeouts. */
   readonly timeouts?: number | undefined;
   readonly origin?: Origin | undefined;

@@ -166,7 +166,7 @@ export class QueueWriter {
     this.#count('dead', -1);
     const fresh = { ...message, attempts: 0, timeouts: undefined, delayMs: undefined };
     // An event still leads its group. Any other message is due when it leaves the inbox.
-    if (message.source === undefined) this.#block({ ...fresh, dueMs: 0 });
+    if (message.source === undefined) this.#block({ ...fresh, dueMs: undefined, isRedriven: true });
     else this.makeReady([fresh]);
   }
 

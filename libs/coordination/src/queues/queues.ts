@@ -12,7 +12,6 @@ import type {
   ListQueuesRequest,
   ListMessagesRequest,
   Enqueued,
-  MessageInfo,
   QueueStats,
   ReceivedMessage,
   ReceiveRequest,
@@ -43,7 +42,6 @@ import {
   parseMessageId,
   parseReceipt,
   receiptStale,
-  toMessageInfo,
 } from './message.ts';
 import { type Parked, QueueKeys } from './queue-keys.ts';
 import { QueueReceiver } from './queue-receiver.ts';
@@ -143,23 +141,6 @@ export class Queues {
         : { ...message, error, timeouts: undefined };
       return writer.fail(returned, dead ? undefined : nowMs + waitMs + Math.sign(waitMs), nowMs);
     });
-  }
-
-  async listDeadLetters(
-    queue: Named,
-    after: string | undefined,
-    limit: number,
-    call: Call,
-  ): Promise<readonly MessageInfo[]> {
-    checkInteger('the limit', limit, 1, MESSAGES_MAX);
-    const id = after === undefined ? undefined : parseMessageId(after);
-    const keys = await this.find(queue, call);
-    const { rows } = await call.scan<Message>(keys.in('dead'), {
-      after: id && keys.dead(id).key,
-      rowsMax: limit,
-      bytesMax: 4 * MESSAGE_BYTES_MAX,
-    });
-    return rows.map(({ value }) => toMessageInfo(value, call.options));
   }
 
   /** Returns the ids of the dead letters that it has removed. */

@@ -92,11 +92,6 @@ export class CallerCoordination implements Coordination {
   readonly queueStats: Coordination['queueStats'] = async (named, options) =>
     this.#inner.queueStats(this.#permit('read', named), this.#bind(options));
 
-  readonly listDeadLetters: Coordination['listDeadLetters'] = async (named, options) => {
-    const queue = this.#permit('read', named);
-    return this.#inner.listDeadLetters(queue, this.#bindReader(named, queue, options));
-  };
-
   readonly listMessages: Coordination['listMessages'] = async (named, options) => {
     const queue = this.#permit('read', named);
     return this.#inner.listMessages(queue, this.#bindReader(named, queue, options));

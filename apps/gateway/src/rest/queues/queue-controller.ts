@@ -11,14 +11,12 @@ import {
   acknowledgeSchema,
   cancelSchema,
   changedSchema,
-  deadLettersSchema,
   enqueuedSchema,
   enqueueSchema,
   extendSchema,
   listMessagesSchema,
   listQueuesSchema,
   messagePageSchema,
-  messagesSchema,
   namesSchema,
   purgedSchema,
   receivedSchema,
@@ -64,14 +62,6 @@ export class QueueController {
     result: statsSchema,
   })
   @CoordinationEndpoint({
-    operationId: 'listDeadLetters',
-    action: 'dead',
-    summary: 'List dead letters',
-    description: 'In the order of their ids. Only an empty page is the end.',
-    query: deadLettersSchema,
-    result: messagesSchema,
-  })
-  @CoordinationEndpoint({
     operationId: 'listMessages',
     action: 'messages',
     summary: 'List the messages in one state',
@@ -85,14 +75,7 @@ export class QueueController {
       const { messages, cursor } = await exchange.coordination.listMessages(request, exchange.options());
       return exchange.respond({ ...showMessages(exchange, messages), cursor });
     }
-    const listsDead = exchange.hasAction('dead');
     const queue = exchange.target();
-    if (listsDead) {
-      const request = { ...queue, ...exchange.query(deadLettersSchema) };
-      return exchange.respond(
-        showMessages(exchange, await exchange.coordination.listDeadLetters(request, exchange.options())),
-      );
-    }
     exchange.query(emptySchema);
     return exchange.respond(await exchange.coordination.queueStats(queue, exchange.options()));
   }

@@ -58,11 +58,6 @@ export const selectionSchema = z.strictObject({
   limit: countSchema.optional().describe('Without `ids`: so many of the first dead letters. Default 100.'),
 });
 
-export const deadLettersSchema = z.strictObject({
-  after: idSchema.optional().describe('The last id of the previous page.'),
-  limit: integerText(countSchema).optional().describe('The most messages. Default 100.'),
-});
-
 export const enqueuedSchema = z.object({
   revision: z
     .int()
@@ -109,7 +104,6 @@ export const receivedSchema = z.object({
     }),
   ),
 });
-export const messagesSchema = z.object({ messages: z.array(messageSchema) });
 export const retriedSchema = z.object({
   is_dead: z.boolean().describe('The message has become a dead letter.'),
 });

@@ -167,10 +167,6 @@ export const COORDINATION: Signatures<Coordination> = {
     request: named<RetryRequest>({ ...FAILURE, keepsAttempt: boolean, receipt: string }, 'receipt'),
     options: requestOptions,
   }),
-  listDeadLetters: rejects({
-    request: object({ ...NAMED, after: string, limit: number }, 'keyspace', 'name'),
-    options: requestOptions,
-  }),
   redrive: rejects({ selection, options: requestOptions }),
   discard: rejects({ selection, options: requestOptions }),
   queueStats: rejects({ queue, options: requestOptions }),
@@ -305,7 +301,6 @@ export const QUEUE = {
   reschedule: rejects({ id: string, delayMs: number, options: callOptions }),
   purge: plainCall,
   delete: plainCall,
-  deadLetters: throws({ options: callOptions }),
   redrive: rejects({ options: options({ ...CALL, ...SELECTION }) }),
   discard: rejects({ options: options({ ...CALL, ...SELECTION }) }),
 };

@@ -147,19 +147,6 @@ export class Queue<T> {
     } while (cursor !== undefined);
   }
 
-  /** The messages that have used all their attempts, in the order of their ids. The deadline applies to each page. */
-  async *deadLetters(options: CallOptions = {}): AsyncGenerator<StoredMessage<T>, void, undefined> {
-    for (let after: string | undefined; ;) {
-      const page = await this.#session.coordination.listDeadLetters({ ...this.#named, after }, options);
-      if (page.length === 0) return;
-      for (const { body, ...message } of page) {
-        defineDecoded(message, 'body', this.#codec, body);
-        after = message.id;
-        yield message as StoredMessage<T>;
-      }
-    }
-  }
-
   /**
    * Returns up to 100 dead letters to the queue, with all their attempts, and returns their ids. Large ones are moved in smaller
    * numbers, also if `ids` names them, so repeat the call until its result is empty.

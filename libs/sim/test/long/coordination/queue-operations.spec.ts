@@ -1,5 +1,6 @@
 /// <reference lib="esnext.array" />
 import type { MessageState, Queue } from '@holdfast/client';
+import { Coordinator } from '@holdfast/coordination';
 import { describe, expect, it } from 'vitest';
 import { inCluster } from '../../../testing/coordination-cluster.ts';
 
@@ -49,6 +50,42 @@ describe('the state of a queue', () => {
       });
       for (const state of Object.keys(ids)) expect(await list(queue, state as MessageState)).toEqual([state]);
     }));
+
+  it.each([
+    { ready: 0, counts: false },
+    { ready: 70, counts: false },
+    { ready: 1200, counts: true },
+  ])(
+    'is exact with many delayed messages, which are counted only beside many ready ones: $ready',
+    ({ ready, counts }) =>
+      inCluster(async (db, world) => {
+        const queue = db.queue<string>('jobs');
+        const large = 'x'.repeat(500);
+        for (let i = 0; i < 12; i++)
+          await queue.enqueueMany(Array(100).fill('later'), { delayMs: 3_600_000, priority: i % 3 });
+        for (let i = 0; i < ready / 10; i++)
+          await queue.enqueueMany(Array(10).fill(large), { priority: i % 2 });
+        await queue.stats();
+        let hasCounted = false;
+        const submit: typeof db.submit = (operation, sink, tag) => {
+          hasCounted ||= operation.countOnly === true;
+          db.submit(operation, sink, tag);
+        };
+        const { clock, random } = world.cluster.client(0);
+        const observed = new Coordinator(
+          { clock, deadlineMs: 5000, submit } as never,
+          db.keyspaceAdmin,
+          random,
+        );
+        const stats = await observed.queueStats({ keyspace: 'default', name: 'jobs' });
+        expect({ ...stats, hasCounted }).toMatchObject({
+          ready,
+          delayed: 1200,
+          blocked: 0,
+          hasCounted: counts,
+        });
+      }),
+  );
 
   it('is true without a receiver, and the age counts from the due time', () =>
     inCluster(async (db, world) => {
@@ -279,7 +316,7 @@ describe('a worker', () => {
       await world.sleep(2500);
       await worker.close();
       expect(isAborted).toBe(true);
-      expect(await Array.fromAsync(queue.deadLetters())).toMatchObject([
+      expect(await Array.fromAsync(queue.messages('dead'))).toMatchObject([
         { error: expect.stringContaining('2000 ms') as string },
       ]);
     }));

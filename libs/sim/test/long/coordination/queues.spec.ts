@@ -127,7 +127,7 @@ describe('a queue', () => {
       while ((await queue.receive({ maxMessages: 100, visibilityMs: 200, waitMs: 1000 })).length > 0)
         await world.sleep(1);
       expect(await queue.stats()).toEqual({ ...EMPTY, dead: 156 });
-      expect(await Array.fromAsync(queue.deadLetters())).toHaveLength(156);
+      expect(await Array.fromAsync(queue.messages('dead'))).toHaveLength(156);
       while ((await queue.redrive()).length > 0);
       await using _worker = queue.work(() => undefined, { concurrency: 100 });
       await world.sleep(1000);
@@ -155,7 +155,7 @@ describe('a worker', () => {
       await Promise.all(workers.map((worker) => worker.close()));
       expect(runs.sort()).toEqual(['failing', 'failing', 'failing', 'slow']);
       expect(failedAtMs.map((ms) => Math.floor((ms - failedAtMs[0]!) / 1000))).toEqual([0, 1, 3]);
-      expect(await Array.fromAsync(queue.deadLetters())).toMatchObject([
+      expect(await Array.fromAsync(queue.messages('dead'))).toMatchObject([
         { body: 'failing', attempts: 3, error: 'no luck' },
       ]);
       expect(await queue.discard()).toHaveLength(1);

@@ -1,5 +1,6 @@
 import { EventEmitter, once } from 'node:events';
-import { createServer, type Server, type ServerResponse } from 'node:http';
+import { createServer, type RequestListener, type Server, type ServerResponse } from 'node:http';
+import { createServer as createHttpsServer, type ServerOptions } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
@@ -23,10 +24,11 @@ export interface Receiver {
 /** An HTTP server on the loopback address for the current test. */
 export async function startReceiver(
   respond: (request: Received) => unknown = ({ response }) => response.end(),
+  tls?: ServerOptions,
 ): Promise<Receiver> {
   const requests: Received[] = [];
   const events = new EventEmitter();
-  const server = createServer((request, response) => {
+  const listen: RequestListener = (request, response) => {
     const { method = '', url: path = '', headers } = request;
     const arrive = (body: string): void => {
       const received = { method, path, headers: headers as Record<string, string>, body, response };
@@ -35,7 +37,8 @@ export async function startReceiver(
       events.emit('request');
     };
     text(request).then(arrive, () => undefined);
-  });
+  };
+  const server = tls === undefined ? createServer(listen) : createHttpsServer(tls, listen);
   await once(server.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => server.close().closeAllConnections());
   let taken = 0;
@@ -44,5 +47,10 @@ export async function startReceiver(
     while (requests.length <= index) await once(events, 'request');
     return requests[index];
   };
-  return { server, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, requests, next };
+  return {
+    server,
+    url: `${tls === undefined ? 'http' : 'https'}://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    requests,
+    next,
+  };
 }

@@ -1,8 +1,10 @@
 /// <reference lib="esnext.array" />
-import { readFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { GatewayClient } from '@holdfast/client';
+import { bytes, type GatewayClient } from '@holdfast/client';
 import { MESSAGE_BYTES_MAX } from '@holdfast/coordination';
+import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '@holdfast/wire';
 import { Webhook } from 'standardwebhooks';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ROOT, START_MS, TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
@@ -15,13 +17,21 @@ const POLL = { timeout: WAIT_MS_MAX };
 
 let cluster: TestCluster;
 let db: GatewayClient;
+/** Has two authorities with a certificate each. The gateway trusts the first. */
+let setups: string;
 beforeAll(async () => {
-  cluster = await TestCluster.start(undefined, { HOLDFAST_WEBHOOK_ALLOW: '127.0.0.1' });
+  setups = mkdtempSync(join(tmpdir(), 'holdfast-webhooks-'));
+  for (const name of ['trusted', 'unknown']) await command(['init', join(setups, name), '127.0.0.1'], {});
+  cluster = await TestCluster.start(undefined, {
+    HOLDFAST_WEBHOOK_ALLOW: '127.0.0.1',
+    NODE_EXTRA_CA_CERTS: join(setups, 'trusted', 'ca.pem'),
+  });
   db = await cluster.connect('http://');
 }, 2 * START_MS);
 afterAll(async () => {
   await db.close();
   await cluster[Symbol.asyncDispose]();
+  rmSync(setups, { recursive: true });
 });
 
 /** The body that the library returns, or null if it refuses the request. */
@@ -106,6 +116,54 @@ it('delivers the largest message with its length', async () => {
   const request = await next();
   expect(request.headers['content-length']).toBe(String(MESSAGE_BYTES_MAX));
   expect(verifyInJavaScript(secret, request)).toBe(body);
+});
+
+it('pushes the largest events of a change feed completely, and in order after a failure', async () => {
+  const statuses = [500];
+  const { url, next } = await startReceiver(({ response }) =>
+    response.writeHead(statuses.shift() ?? 200).end(),
+  );
+  await db.keyspaces.create('files');
+  const files = db.keyspace('files', bytes);
+  const { secret = '' } = await db.webhooks.set('files', 'changes', { url });
+  await files.feeds.put('all', { queue: 'changes', backoffMs: 1 });
+  const key = 'k'.repeat(KEY_BYTES_MAX);
+  const values = [0xfe, 0xff].map((byte) => Buffer.alloc(VALUE_BYTES_MAX, byte));
+  for (const value of values) await files.set(key, value);
+  await files.delete(key);
+
+  type Side = { readonly base64: string } | null;
+  const identify = (side: Side) =>
+    side && values.findIndex((value) => value.toString('base64') === side.base64);
+  const events = [];
+  for (let i = 0; i < 4; i++) {
+    const event = verifyInJavaScript(secret, await next()) as { key: string; old: Side; new: Side };
+    events.push([event.key === key, identify(event.old), identify(event.new)]);
+  }
+  expect(events).toEqual([
+    [true, null, 0],
+    [true, null, 0],
+    [true, 0, 1],
+    [true, 1, null],
+  ]);
+});
+
+it('sends over HTTPS only if it trusts the certificate', async () => {
+  const push = async (name: string) => {
+    const [cert, key] = ['https.pem', 'https.key'].map((file) =>
+      readFileSync(join(setups, name, 'node-1', 'credentials', file)),
+    );
+    const receiver = await startReceiver(undefined, { cert, key });
+    await db.webhooks.set('default', name, { url: receiver.url });
+    await db.queue(name).enqueue(1, { maxAttempts: 1 });
+    return receiver;
+  };
+  expect(await (await push('trusted')).next()).toMatchObject({ body: '1' });
+  const { requests } = await push('unknown');
+  await expect
+    .poll(() => Array.fromAsync(db.queue('unknown').messages('dead')), POLL)
+    .toMatchObject([{ error: expect.stringMatching(/CERT|SIGNATURE/) as string }]);
+  expect(requests).toEqual([]);
 });
 
 it('follows no redirect, keeps the id through retries and a redrive, and counts the requests', async () => {

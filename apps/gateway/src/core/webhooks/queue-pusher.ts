@@ -17,7 +17,7 @@ const RETRY_MS = { base: 100, cap: 5000 };
 const PAUSED_CHECK_MS = 60_000;
 /** The bodies of all requests in progress, in bytes. Beyond it, each webhook sends one request at a time. */
 export const WEBHOOK_HELD_BYTES_MAX: number = 32 * 1024 * 1024;
-const WAIT_FOR_MEMORY: Settlement = { outcome: 'deferred', delayMs: 1000 };
+const WAIT_FOR_MEMORY = { outcome: 'deferred', delayMs: 1000 } as const;
 const RETURN_UNSENT: Settlement = { outcome: 'deferred', delayMs: 0 };
 
 export interface PushObserver {
@@ -123,8 +123,11 @@ export class QueuePusher {
       return this.#settle(queue, message, RETURN_UNSENT, endsAtMs);
     const group = this.#group;
     const request = buildRequest(record, message, clock.wallMs());
-    if (this.#requests > 0 && group.heldBytes + request.body.length > WEBHOOK_HELD_BYTES_MAX)
-      return this.#settle(queue, message, WAIT_FOR_MEMORY, endsAtMs);
+    if (this.#requests > 0 && group.heldBytes + request.body.length > WEBHOOK_HELD_BYTES_MAX) {
+      await this.#settle(queue, message, WAIT_FOR_MEMORY, endsAtMs);
+      // Otherwise this slot would receive and return the whole backlog, again and again.
+      return wait(clock, WAIT_FOR_MEMORY.delayMs, this.#stopping.signal);
+    }
     this.#requests++;
     group.heldBytes += request.body.length;
     const result = await send(request, group.abandon).finally(() => {

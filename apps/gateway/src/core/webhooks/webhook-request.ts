@@ -1,6 +1,6 @@
 /** The request for one attempt, signed according to Standard Webhooks 1.0 (https://www.standardwebhooks.com). */
 import { createHmac, hash } from 'node:crypto';
-import type { MessageInfo } from '@holdfast/coordination';
+import { type MessageInfo, toJsonForm } from '@holdfast/coordination';
 import { listValidSecrets, type WebhookRecord } from './webhook-record.ts';
 
 export interface WebhookRequest {
@@ -11,7 +11,7 @@ export interface WebhookRequest {
   readonly timeoutMs: number;
 }
 
-type Message = Pick<MessageInfo, 'id' | 'body' | 'group' | 'enqueuedAtMs'>;
+type Message = Pick<MessageInfo, 'id' | 'body' | 'group' | 'enqueuedAtMs' | 'schedule' | 'scheduledAtMs'>;
 
 /** The id and the body are the same in every attempt. @param nowMs milliseconds since 1970 */
 export function buildRequest(webhook: WebhookRecord, message: Message, nowMs: number): WebhookRequest {
@@ -48,7 +48,7 @@ function toCloudEvent({ keyspace, queue }: WebhookRecord, id: string, message: M
     time: new Date(message.enqueuedAtMs).toISOString(),
     datacontenttype: 'application/json',
   });
-  const group = message.group === undefined ? '' : `"group":${JSON.stringify(message.group)},`;
+  const { group, schedule, scheduledAtMs, body } = message;
   // The body is not parsed, so that its numbers keep all their digits.
-  return `${attributes.slice(0, -1)},"data":{${group}"body":${message.body}}}`;
+  return `${attributes.slice(0, -1)},"data":${toJsonForm({ group, schedule, scheduledAtMs, body })}}`;
 }

@@ -28,12 +28,12 @@ import { createFeedSource } from './feeds/feed-source.ts';
 import { Feeds } from './feeds/feeds.ts';
 import { Leases } from './leases/leases.ts';
 import { Locks } from './locks/locks.ts';
-import type { ProducerSource } from './producers/producer-run.ts';
 import { ProducerRunner, type RunnerParts } from './producers/producer-runner.ts';
 import { Queues } from './queues/queues.ts';
 import { RateLimits } from './rate-limits.ts';
 import { Call } from './rows/call.ts';
 import { Directory, type InternalKeyspaces } from './rows/directory.ts';
+import { SCHEDULE_SOURCE } from './schedules/schedule-source.ts';
 import { Schedules } from './schedules/schedules.ts';
 
 type Result<Method extends keyof Coordination> = ReturnType<Coordination[Method]>;
@@ -239,13 +239,13 @@ export class Coordinator implements Coordination {
   }
 
   /** Runs the producers of the whole cluster until the result is closed. */
-  runProducers(sources: readonly ProducerSource[], failed?: RunnerParts['failed']): ProducerRunner {
+  runProducers(failed?: RunnerParts['failed']): ProducerRunner {
     return new ProducerRunner({
       transport: this.#transport,
       keyspaces: this.#keyspaces,
       queues: this.#queues,
       random: this.#random,
-      sources: [...sources, createFeedSource(this.#random)],
+      sources: [SCHEDULE_SOURCE, createFeedSource(this.#random)],
       failed,
     });
   }

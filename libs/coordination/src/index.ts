@@ -79,5 +79,4 @@ export { formatMessageId, parseMessageId } from './queues/message.ts';
 export { readName } from './rows/keys.ts';
 export { wait } from './rows/wait.ts';
 export { hasSeconds } from './schedules/cron.ts';
-export { SCHEDULE_SOURCE } from './schedules/schedule-source.ts';
 export type { ScheduleDefinition, ScheduleInfo, SchedulePage } from './schedules/schedule-types.ts';

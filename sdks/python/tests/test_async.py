@@ -1167,6 +1167,33 @@ async def test_loses_and_repeats_nothing_under_a_fault(keys: Keys, fault: str) -
     await AsyncTools.control("restart-nodes")
 
 
+async def test_a_schedule_enqueues_messages(db: AsyncClient) -> None:
+    schedules, name = db.keyspace("default").schedules, secrets.token_hex(4)
+    created = await schedules.put(name, cron="* * * * * *", queue=name, body={"n": 1}, time_zone="Asia/Tokyo")
+    [message] = await db.queue(name).receive(wait_ms=PATIENCE_MS)
+    assert (message.body, message.schedule, message.scheduled_at_ms) == ({"n": 1}, name, created.next_at_ms)
+    assert [(each.time_zone, each.skipped) async for each in schedules.list(prefix=name)] == [
+        ("Asia/Tokyo", None)
+    ]
+    assert [await schedules.delete(name), await schedules.get(name)] == [True, None]
+
+
+async def test_cancels_and_reschedules_in_transactions(db: AsyncClient) -> None:
+    queue = db.queue(secrets.token_hex(4))
+    first, second, third = [(await queue.enqueue(body)).id for body in range(3)]
+    assert await db.atomic().cancel(queue, first).reschedule(queue, second, 600_000).commit()
+    with fails("HF_MESSAGE_NOT_WAITING"):
+        await db.atomic().cancel(queue, first).commit()
+
+    async def postpone(tx: AsyncTransaction) -> None:
+        tx.cancel(queue, first, if_waiting=True)
+        tx.reschedule(queue, third, 600_000)
+
+    await db.transaction(postpone)
+    stats = await queue.stats()
+    assert (stats.ready, stats.delayed) == (0, 2)
+
+
 async def test_a_feed_enqueues_changes(db: AsyncClient) -> None:
     keys = db.keyspace("default")
     feed = await keys.feeds.put("fed", queue="fed", prefix="fed/", max_attempts=3)

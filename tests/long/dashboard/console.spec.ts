@@ -370,6 +370,16 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
     await tab.row('reminders').waitFor({ state: 'detached' });
   });
 
+  it('lists and deletes a schedule', async () => {
+    const definition = { cron: '0 3 1 1 *', time_zone: 'Asia/Tokyo', queue: 'reports' };
+    await api('PUT', 'keyspaces/default/schedules/yearly/report', definition);
+    await tab.row('yearly/report', 'Asia/Tokyo').waitFor();
+    await tab.expectAccessible();
+    await tab.press('Delete the schedule yearly/report');
+    await tab.confirm('Delete the schedule yearly/report?', 'Delete');
+    await tab.seen('This keyspace has no schedule.');
+  });
+
   it('adds, edits, rotates and deletes a webhook, and shows each secret once', async () => {
     const takeSecret = async (): Promise<string> => {
       const secret = await tab.dialog.getByText(/^whsec_/).innerText();

@@ -20,7 +20,6 @@ import {
   type LeaseReaper,
   type ProducerId,
   type ProducerRunner,
-  SCHEDULE_SOURCE,
   startLeaseReaper,
 } from '@holdfast/coordination';
 import { EMPTY_BYTES, type KeyInterval, type KeyspaceId, pureKernels } from '@holdfast/io';
@@ -118,7 +117,7 @@ export class DirectClient extends Client {
 
   /** As {@link reapLeases}, for schedules and the other producers. @internal */
   runProducers(failed?: (error: Error, producer?: ProducerId) => void): ProducerRunner {
-    return this.#coordinator.runProducers([SCHEDULE_SOURCE], failed);
+    return this.#coordinator.runProducers(failed);
   }
 
   /** For test clusters: like {@link keyspace}, for the rows of leases, locks and queues. @internal */

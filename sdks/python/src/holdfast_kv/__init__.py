@@ -8,6 +8,7 @@ from ._async.lock import AsyncLock
 from ._async.query import AsyncQuery
 from ._async.queue import AsyncMessage, AsyncQueue, AsyncWorker
 from ._async.renewal import AsyncLossSignal
+from ._async.schedules import AsyncSchedules
 from ._async.transaction import AsyncAtomic, AsyncTransaction
 from ._async.watch import AsyncWatch
 from ._async.webhooks import AsyncWebhooks
@@ -30,6 +31,7 @@ from ._results import (
     RateLimitResult,
     Replaced,
     RowFailure,
+    Schedule,
     StatementError,
     StoredMessage,
     Swapped,
@@ -44,6 +46,7 @@ from ._sync.lock import Lock
 from ._sync.query import Query
 from ._sync.queue import Message, Queue, Worker
 from ._sync.renewal import LossSignal
+from ._sync.schedules import Schedules
 from ._sync.transaction import Atomic, Transaction
 from ._sync.watch import Watch
 from ._sync.webhooks import Webhooks
@@ -64,6 +67,7 @@ __all__ = [
     "AsyncQuery",
     "AsyncQueue",
     "AsyncScan",
+    "AsyncSchedules",
     "AsyncTransaction",
     "AsyncWatch",
     "AsyncWebhooks",
@@ -101,6 +105,8 @@ __all__ = [
     "Replaced",
     "RowFailure",
     "Scan",
+    "Schedule",
+    "Schedules",
     "StatementError",
     "StoredMessage",
     "Swapped",

@@ -261,6 +261,8 @@ class StoredMessage:
     group: str | None
     enqueued_at_ms: int
     due_at_ms: int | None
+    schedule: str | None
+    scheduled_at_ms: int | None
 
     @property
     def body(self) -> Any:
@@ -321,6 +323,28 @@ class Webhook:
     """When the last of the earlier secrets expires; None if only the current one is valid."""
     secret: str | None = field(repr=False)
     """Only after the creation and after a rotation."""
+
+
+@dataclass(frozen=True)
+class Schedule:
+    """The definition and the progress of a schedule. Times are milliseconds since 1970."""
+
+    name: str
+    cron: str
+    time_zone: str
+    queue: str
+    body: Any
+    priority: int | None
+    group: str | None
+    max_attempts: int | None
+    backoff_ms: int | None
+    catch_up_ms: int
+    next_at_ms: int
+    last_at_ms: int | None
+    skipped: tuple[int, int] | None
+    """The start and the end of the latest time span whose occurrences were skipped."""
+    failure: str | None
+    """Why it has stopped. Putting it again restarts it."""
 
 
 @dataclass(frozen=True)

@@ -49,6 +49,11 @@ FEED_DELETED: Shape = {"deleted": bool}
 WEBHOOK: Shape = {"keyspace": str, "queue": str, "url": str, "paused": bool, "secret?": str}
 WEBHOOKS: Shape = {"webhooks": [WEBHOOK]}
 
+_SKIPPED: Shape = {"from_ms": int, "until_ms": int}
+SCHEDULE: Shape = {"name": str, "cron": str, "queue": str, "next_at_ms": int, "skipped?": _SKIPPED}
+SCHEDULES: Shape = {"schedules": [SCHEDULE], "next?": str}
+SCHEDULE_DELETED: Shape = {"deleted": bool}
+
 KEYSPACE: Shape = {"name": str, "id": int, "state": str}
 KEYSPACES: Shape = {"keyspaces": [KEYSPACE], "next?": str}
 INDEX: Shape = {"name": str, "fields": [dict], "unique": bool, "state": str}

@@ -13,9 +13,14 @@ export async function readJson<T>(path: string, abort?: AbortSignal): Promise<T>
 const PAGES_MAX = 50;
 
 /** Reads all pages of a list with `next` and `after`. @throws Error if it has more than {@link PAGES_MAX} */
-export async function readAll<T>(path: string, member: string, abort?: AbortSignal): Promise<readonly T[]> {
+export async function readAll<T>(
+  path: string,
+  member: string,
+  abort?: AbortSignal,
+  limit = 200,
+): Promise<readonly T[]> {
   const items: T[] = [];
-  const query = new URLSearchParams({ limit: '200' });
+  const query = new URLSearchParams({ limit: String(limit) });
   for (let pages = 0; pages < PAGES_MAX; pages++) {
     const page = await readJson<{ next?: string; [member: string]: unknown }>(`${path}?${query}`, abort);
     items.push(...(page[member] as readonly T[]));

@@ -7,6 +7,7 @@ import { Page } from '../parts/page.tsx';
 import type { Column } from '../parts/table.tsx';
 import { MessagesPanel } from './messages-panel.tsx';
 import { InKeyspace, NamedList } from './named-list.tsx';
+import { SchedulesPanel } from './schedules-panel.tsx';
 import { WebhooksPanel } from './webhooks-panel.tsx';
 
 const COLUMNS: readonly Column<QueueFigures>[] = [
@@ -54,6 +55,7 @@ export function QueuesView() {
             {queue !== undefined && (
               <MessagesPanel key={`${keyspace}/${queue}`} keyspace={keyspace} queue={queue} />
             )}
+            <SchedulesPanel keyspace={keyspace} />
             {mayCluster('admin') && <WebhooksPanel keyspace={keyspace} />}
           </>
         )}

@@ -88,13 +88,15 @@ export class CoordinationModel {
 
   /** After the sessions have stopped: whether all leases have ended and all messages are processed. */
   async isSettled(session: Session, direct: Client): Promise<boolean> {
-    const schedules = this.#schedules.isSettled(session, direct);
-    if ((await session.attempt(schedules, CONFLICT, 'HF_RECEIPT_STALE')) !== true) return false;
-    this.#schedules.check();
-    return (
-      (await session.attempt(this.#queue.isSettled(session), CONFLICT, 'HF_RECEIPT_STALE')) === true &&
-      this.#leases.isSettled(session)
-    );
+    const holds = async (settling: Promise<boolean>): Promise<boolean> =>
+      (await session.attempt(settling, CONFLICT, 'HF_RECEIPT_STALE')) === true;
+    // The schedules come last, because `check` would report an unprocessed message in place of their violation.
+    const isSettled =
+      (await holds(this.#queue.isSettled(session))) &&
+      (await this.#leases.isSettled(session)) &&
+      (await holds(this.#schedules.isSettled(session, direct)));
+    if (isSettled) this.#schedules.check();
+    return isSettled;
   }
 
   /** Returns false if it has to be repeated. @throws Violation */

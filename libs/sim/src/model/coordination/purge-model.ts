@@ -30,7 +30,11 @@ export class PurgeModel {
     };
     const sent = await send(session, 'enqueue', queue.enqueueMany(bodies, { ...options, ...call }));
     if (!(sent instanceof HoldfastError)) this.#enqueued.push(...bodies);
-    const messages = await send(session, 'receive', queue.receive({ visibilityMs: 1000, ...call }));
+    const messages = await send(
+      session,
+      'receive',
+      queue.receive({ visibilityMs: randomPick(random, [1000, HOUR_MS]), ...call }),
+    );
     if (messages instanceof HoldfastError || messages.length === 0 || randomChance(random, 0.5)) return;
     await send(session, 'retry', messages[0].retry({ dead: true, ...call }), 'HF_RECEIPT_STALE');
   }

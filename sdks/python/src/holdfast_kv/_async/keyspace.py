@@ -36,6 +36,7 @@ from .._protocol import (
 from .._results import Counted, Item, Page, Patched, Swapped, Written
 from .feeds import AsyncFeeds
 from .pagination import AsyncRows
+from .schedules import AsyncSchedules
 from .transport import AsyncTransport
 from .watch import AsyncWatch
 
@@ -55,6 +56,7 @@ class AsyncKeyspace(Generic[T]):
         self.name = name
         self.codec = codec
         self.feeds = AsyncFeeds(transport, name)
+        self.schedules = AsyncSchedules(transport, name)
 
     async def get(self, key: Key, **options: Unpack[ReadOptions]) -> Item[T] | None:
         """Reads a key, linearizably by default. Returns None if it has no value."""

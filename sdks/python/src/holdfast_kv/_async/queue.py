@@ -181,6 +181,8 @@ class AsyncMessage(Generic[T]):
     Attributes:
         id: The same in every delivery.
         attempts: The number of deliveries, including this one.
+        schedule: The name of the schedule that has enqueued it, or None.
+        scheduled_at_ms: The time of that occurrence, in milliseconds since 1970.
         lost: Set before the visibility timeout can end, and when the message is settled.
     """
 
@@ -193,6 +195,8 @@ class AsyncMessage(Generic[T]):
         self.attempts: int = members["attempts"]
         self.max_attempts: int = members["max_attempts"]
         self.group: str | None = members.get("group")
+        self.schedule: str | None = members.get("schedule")
+        self.scheduled_at_ms: int | None = members.get("scheduled_at_ms")
         self.receipt: str = members["receipt"]
         self.lost = AsyncLossSignal("HF_RECEIPT_STALE", visibility_ms, sent_ms + members["valid_for_ms"])
         self._is_settled = False

@@ -115,6 +115,19 @@ class AsyncAtomic(Builder):
             "acknowledge", {"keyspace": queue.keyspace, "name": queue.name, "receipt": message.receipt}
         )
 
+    def cancel(self, queue: AsyncQueue[Any], id: str, *, if_waiting: bool = False) -> Self:
+        """Removes a message that is ready, delayed or blocked.
+
+        For any other message, the commit raises `HF_MESSAGE_NOT_WAITING`, or with `if_waiting`, skips this.
+        """
+        message = {"keyspace": queue.keyspace, "name": queue.name, "id": id}
+        return self._add("cancel", message | {"if_waiting": if_waiting})
+
+    def reschedule(self, queue: AsyncQueue[Any], id: str, delay_ms: int, *, if_waiting: bool = False) -> Self:
+        """Like `cancel`, but makes the message due in `delay_ms`."""
+        message = {"keyspace": queue.keyspace, "name": queue.name, "id": id}
+        return self._add("reschedule", message | {"delay_ms": delay_ms, "if_waiting": if_waiting})
+
     async def commit(self, **options: Unpack[CommitOptions]) -> Committed:
         """Sends the transaction. A failed check is not an error: the result is then false."""
         self._is_sent = True
@@ -218,6 +231,14 @@ class AsyncTransaction:
     def acknowledge(self, message: AsyncMessage[Any]) -> None:
         """Removes a received message at the commit, or fails the transaction with `HF_RECEIPT_STALE`."""
         self._open().acknowledge(message)
+
+    def cancel(self, queue: AsyncQueue[Any], id: str, *, if_waiting: bool = False) -> None:
+        """Removes a waiting message at the commit, as `Atomic.cancel` does."""
+        self._open().cancel(queue, id, if_waiting=if_waiting)
+
+    def reschedule(self, queue: AsyncQueue[Any], id: str, delay_ms: int, *, if_waiting: bool = False) -> None:
+        """Like `cancel`, but makes the message due in `delay_ms`."""
+        self._open().reschedule(queue, id, delay_ms, if_waiting=if_waiting)
 
     def _check_process(self) -> None:
         # Parent and child would both commit the writes from before the fork.

@@ -37,6 +37,7 @@ from .._protocol import (
 from .._results import Counted, Item, Page, Patched, Swapped, Written
 from .feeds import Feeds
 from .pagination import Rows
+from .schedules import Schedules
 from .transport import Transport
 from .watch import Watch
 
@@ -56,6 +57,7 @@ class Keyspace(Generic[T]):
         self.name = name
         self.codec = codec
         self.feeds = Feeds(transport, name)
+        self.schedules = Schedules(transport, name)
 
     def get(self, key: Key, **options: Unpack[ReadOptions]) -> Item[T] | None:
         """Reads a key, linearizably by default. Returns None if it has no value."""

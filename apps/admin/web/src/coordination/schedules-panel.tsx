@@ -1,0 +1,81 @@
+import { keyspacePath } from '../api/action.ts';
+import { readAll, useResource } from '../api/resource.ts';
+import { may } from '../api/rights.ts';
+import { ActionButton } from '../parts/action-button.tsx';
+import { dateTime, NOTHING } from '../parts/format.ts';
+import { Loaded, Panel } from '../parts/page.tsx';
+import { Table } from '../parts/table.tsx';
+
+const POLL_MS = 10_000;
+/** The largest page of the route. */
+const PAGE_SCHEDULES = 100;
+
+interface Schedule {
+  readonly name: string;
+  readonly cron: string;
+  readonly time_zone: string;
+  readonly queue: string;
+  readonly next_at_ms: number;
+  readonly last_at_ms?: number;
+  readonly skipped?: { readonly from_ms: number; readonly until_ms: number };
+  readonly failure?: string;
+}
+
+/** The schedules of a keyspace that enqueue messages. Those of jobs have a view of their own. */
+export function SchedulesPanel({ keyspace }: { readonly keyspace: string }) {
+  const path = `${keyspacePath(keyspace)}/schedules`;
+  const schedules = useResource(path, {
+    pollMs: POLL_MS,
+    read: (_, abort) => readAll<Schedule>(path, 'schedules', abort, PAGE_SCHEDULES),
+  });
+  const remove = ({ name }: Schedule) =>
+    may('write', keyspace) && (
+      <ActionButton
+        class="destroy"
+        label={`Delete the schedule ${name}`}
+        action={{ method: 'DELETE', path: `${path}/${encodeURIComponent(name)}` }}
+        question={{
+          title: `Delete the schedule ${name}?`,
+          text: 'It enqueues nothing more. Its queue keeps the messages that it has.',
+          action: 'Delete',
+        }}
+      >
+        Delete …
+      </ActionButton>
+    );
+  return (
+    <Panel title="Schedules" lead="Each enqueues one message for every occurrence of its cron expression.">
+      <Loaded resource={schedules}>
+        {(rows) => (
+          <Table
+            label="List of schedules"
+            rows={rows}
+            idOf={({ name }) => name}
+            empty="This keyspace has no schedule. Create one with: holdfast queue schedule set"
+            columns={[
+              { title: 'Name', cell: ({ name }) => name },
+              { title: 'Cron', cell: ({ cron }) => <code>{cron}</code> },
+              { title: 'Time zone', cell: ({ time_zone: zone }) => zone },
+              { title: 'Queue', cell: ({ queue }) => queue },
+              { title: 'Last', cell: ({ last_at_ms: ms }) => (ms === undefined ? NOTHING : dateTime(ms)) },
+              {
+                title: 'Next',
+                cell: ({ next_at_ms: ms, failure }) =>
+                  failure === undefined ? dateTime(ms) : `Stopped: ${failure}`,
+              },
+              {
+                title: 'Skipped',
+                kind: 'wrap',
+                cell: ({ skipped }) =>
+                  skipped === undefined
+                    ? NOTHING
+                    : `${dateTime(skipped.from_ms)} to ${dateTime(skipped.until_ms)}`,
+              },
+              { title: 'Actions', kind: 'actions', cell: remove },
+            ]}
+          />
+        )}
+      </Loaded>
+    </Panel>
+  );
+}

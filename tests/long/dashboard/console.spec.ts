@@ -480,7 +480,7 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
     const reader = await ConsolePage.signIn(browser, cluster.adminUrl, readerKey);
     const { page } = reader;
     expect(await page.getByRole('navigation').getByRole('link').allTextContents()).toEqual(
-      'Overview Ranges Data Query Keyspaces Queues Locks Jobs Usage'.split(' '),
+      'Overview Ranges Data Query Keyspaces Queues Locks Feeds Jobs Usage'.split(' '),
     );
     const buttons = (): Promise<number> =>
       page.getByRole('button', { name: /Create|Edit|Delete|Drop|New key/ }).count();

@@ -260,12 +260,21 @@ export class Coordinator implements Coordination {
     this.#queues.close(error);
   }
 
-  #run<R>(
+  async #run<R>(
     targets: readonly { readonly keyspace: string | KeyspaceId }[],
     options: RequestOptions | undefined,
     request: (call: Call) => Promise<R>,
   ): Promise<R> {
     const keyspaces = targets.map(({ keyspace }) => keyspace);
-    return this.#directory.retrying(keyspaces, () => request(new Call(this.#transport, options ?? {})));
+    try {
+      return await this.#directory.retrying(keyspaces, () =>
+        request(new Call(this.#transport, options ?? {})),
+      );
+    } catch (error) {
+      if (!(error instanceof HoldfastError) || error.code !== 'HF_COMPACTED') throw error;
+      // No caller names a revision, and a repetition reads at a new one.
+      const detail = 'the request took longer than old versions are kept';
+      throw new HoldfastError('HF_UNAVAILABLE', { detail, outcome: error.outcome, cause: error });
+    }
   }
 }

@@ -78,5 +78,5 @@ export type { ProducerRunner, ProducerStatus } from './producers/producer-runner
 export { formatMessageId, parseMessageId } from './queues/message.ts';
 export { readName } from './rows/keys.ts';
 export { wait } from './rows/wait.ts';
-export { hasSeconds } from './schedules/cron.ts';
+export { Cron, hasSeconds } from './schedules/cron.ts';
 export type { ScheduleDefinition, ScheduleInfo, SchedulePage } from './schedules/schedule-types.ts';

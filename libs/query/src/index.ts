@@ -1,4 +1,3 @@
-export { isJsonType } from './evaluate/json-type.ts';
 export type { Row } from './evaluate/row-view.ts';
 export { LANGUAGE_WORDS } from './language/language-words.ts';
 export { CostError } from './value/cost-error.ts';

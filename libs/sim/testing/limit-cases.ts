@@ -424,6 +424,34 @@ export const LIMIT_CASES: Readonly<Record<string, LimitCase>> = {
       }
     },
   },
+  feed: {
+    limits: [
+      'coordination/ FEED_PREFIX_BYTES_MAX',
+      'coordination/ FEED_BACKLOG_MAX',
+      'coordination/ FEED_LAG_MS_MAX',
+      'coordination/ FEEDS_PER_KEYSPACE_MAX',
+      'coordination/ FEEDS_PER_CLUSTER_MAX',
+    ],
+    async run({ db, name: keyspace }, [prefixBytes, backlog, lagMs, inKeyspace, inCluster]) {
+      const { feeds } = db.keyspace(keyspace);
+      const put = (name: string, changes: object = {}): Promise<unknown> =>
+        feeds.put(name, { queue: name, ...changes });
+      await edge(prefixBytes, (size) => put('0', { prefix: pad('', size) }));
+      await edge(backlog, (maxBacklog) => put('1', { maxBacklog }));
+      await edge(lagMs, (maxLagMs) => put('2', { maxLagMs }));
+      const registry = db.internalKeyspace<number>('_producers');
+      const added = inCluster - 1 - (await registry.get('nfeed'))!.value;
+      await registry.increment('nfeed', added);
+      await put('3');
+      await refused(() => put('more'));
+      await registry.increment('nfeed', -added);
+      const concurrent = await Promise.allSettled(
+        Array.from({ length: inKeyspace }, (_, i) => put(String(4 + i))),
+      );
+      expect(concurrent.filter(({ status }) => status === 'fulfilled')).toHaveLength(inKeyspace - 4);
+      await refused(() => put('more'));
+    },
+  },
   concurrent: {
     limits: ['leaderless/ CONCURRENT_VALUES_MAX', 'leaderless/ CONCURRENT_BYTES_MAX'],
     settings: leaderless('concurrent'),
@@ -534,8 +562,9 @@ export const WITHOUT_CASE: Readonly<Record<string, readonly string[]>> = {
     [
       ...ids('wire/', 'BATCH_OPS DELETE_RANGE_KEYS SESSION_WRITES STORED_ROWS_BYTES RESTORED_ROWS_BYTES'),
       ...ids('store/', 'SWEEP_KEYS SHARED_INDEXES COMMAND_OPS UNAPPLIED_INDEX_STEPS SAMPLE_KEY_BYTES'),
-      'coordination/ SEGMENT_CHARS_MAX',
+      ...ids('coordination/', 'SEGMENT_CHARS EVENTS'),
     ],
+  'It makes a change feed wait, and refuses nothing.': ['coordination/ FEED_OVERFLOW_BYTES_MAX'],
   'It limits the work for a request, or a part of it that is not stored.': [
     'store/ TRANSACTION_INDEX_STEPS_MAX',
     'json-patch-parser MEMBERS_MAX',

@@ -85,7 +85,7 @@ export { encodeJoinedRecords, JOINED_RECORDS_TYPE, readJoinedRecords } from './j
 export { isInternalKeyspace, isStagingKeyspace, userKeyspace } from './internal-keyspace.ts';
 export { keyBehind } from './key-behind.ts';
 export * from './limits.ts';
-export { isMediaType } from './media-type.ts';
+export { isJsonType, isMediaType } from './media-type.ts';
 export { decodeSetChange, ELEMENT_CHANGE_RULE, type ElementChange, encodeSetChange } from './set-change.ts';
 export {
   encodeRangeReports,

@@ -1,12 +1,13 @@
 /** Files of plain documents, in which a field has the key: `--key <field>`. */
 import { Readable } from 'node:stream';
 import { findJsonProblem } from '@holdfast/json';
+import { isJsonType } from '@holdfast/wire';
 import type { Row } from '../store/store.ts';
 import { UsageError } from '../usage-error.ts';
 import { isLiteral } from './document-writer.ts';
 import type { Numbered, Unreadable } from './import-rows.ts';
 import { listMembers, readJsonRecords } from './json-records.ts';
-import { decodeText, JSON_TYPE } from './json-row.ts';
+import { decodeText } from './json-row.ts';
 import { type Format, parseCsv, validUtf8 } from './row-format.ts';
 
 export interface DocumentOptions {
@@ -119,7 +120,7 @@ export function toDocument(
   format: Format,
 ): string {
   const key = decodeText(keyBytes);
-  const isJson = JSON_TYPE.test(contentType) && findJsonProblem(bytes) === undefined;
+  const isJson = isJsonType(contentType) && findJsonProblem(bytes) === undefined;
   const text = isJson ? bytes.toString().trim() : '';
   const name = JSON.stringify(keyBytes.toString());
   if (key === undefined || !text.startsWith('{'))

@@ -1,7 +1,7 @@
 import { parseVerbatimJson } from '@holdfast/json';
+import { isJsonType } from '@holdfast/wire';
 import type { Entry, Row } from '../store/store.ts';
 
-export const JSON_TYPE = /^application\/(?:[\w.+-]+\+)?json\s*(?:;|$)/i;
 const TEXT_TYPE = /^text\/[^;]+(?:;\s*charset="?utf-8"?\s*)?$/i;
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
@@ -37,7 +37,7 @@ export function keyMember(key: Buffer): Pick<JsonRow, 'key' | 'key_base64url'> {
 /** @param exact encode every value as base64, so that not even white space in JSON changes. */
 export function valueMember(bytes: Buffer, contentType: string, exact = false): JsonRow {
   const type = contentType === '' ? {} : { content_type: contentType };
-  const isJson = JSON_TYPE.test(contentType);
+  const isJson = isJsonType(contentType);
   const text = !exact && (isJson || TEXT_TYPE.test(contentType)) ? decodeText(bytes) : undefined;
   if (text !== undefined && !isJson) return { ...type, text };
   const value = text === undefined ? undefined : parseJson(text);

@@ -1,6 +1,5 @@
 import { compareBytes, EMPTY_BYTES, keyText } from '@holdfast/io';
 import { findJsonProblem } from '@holdfast/json';
-import { isJsonType } from '@holdfast/query';
 import {
   listQueueSteps,
   type Operation,
@@ -16,6 +15,7 @@ import {
   FINGERPRINT_BYTES,
   HoldfastError,
   IDEMPOTENCY_KEY_BYTES_MAX,
+  isJsonType,
   isMediaType,
   isOfInterval,
   isOfRange,
@@ -131,7 +131,8 @@ function valueRefusal({
   const type = keyText(contentType);
   if (type !== '' && !isMediaType(type))
     return new HoldfastError('HF_BAD_REQUEST', {
-      detail: 'a content type must be a media type such as text/plain, without surrounding white space',
+      detail:
+        'a content type must be a media type such as text/plain, in ASCII and without surrounding spaces',
     });
   if (!isJsonType(type)) return undefined;
   const problem = findJsonProblem(value);

@@ -1,9 +1,9 @@
 /** What a change becomes: no, one or two events, each as the JSON text of a message (docs/feeds.md). */
 import { base64, base64Url, copyBytes, decodeUtf8, equalBytes, pureKernels, toHex } from '@holdfast/io';
 import { isPlainJson, JSON_DEPTH_MAX } from '@holdfast/json';
-import { CostError, createDocumentBudget, isJsonType, matchesCondition, QueryError } from '@holdfast/query';
+import { CostError, createDocumentBudget, matchesCondition, QueryError } from '@holdfast/query';
 import type { ChangeRecord } from '@holdfast/transport';
-import { ChangeKind, HoldfastError, wallMsOfRevision } from '@holdfast/wire';
+import { ChangeKind, HoldfastError, isJsonType, wallMsOfRevision } from '@holdfast/wire';
 import { checkJson } from '../limits.ts';
 
 /** The levels of an event around its values. */

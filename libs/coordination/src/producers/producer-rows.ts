@@ -11,7 +11,6 @@ import type { Place } from '../rows/keys.ts';
 export interface ProducerKind {
   /** A noun in lower-case ASCII letters, such as `schedule`. It is a part of keys, errors and the labels of metrics. */
   readonly name: string;
-  /** Concurrent requests can exceed these two limits. */
   readonly perKeyspaceMax: number;
   readonly perClusterMax: number;
 }

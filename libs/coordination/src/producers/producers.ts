@@ -1,4 +1,5 @@
 import { assert } from '@holdfast/io';
+import { encodeFieldCondition } from '@holdfast/query';
 import type { Named } from '@holdfast/transport';
 import type { ListQueuesRequest } from '../coordination.ts';
 import { checkInteger, checkName, MESSAGE_BYTES_MAX, MESSAGES_MAX } from '../limits.ts';
@@ -143,8 +144,14 @@ export class Producers<Definition, Checkpoint> {
     const limits = { keyspace: this.#kind.perKeyspaceMax, cluster: this.#kind.perClusterMax };
     await Promise.all(
       (['keyspace', 'cluster'] as const).map(async (where) => {
-        const count = (await call.read<number>(counters[where]))?.value ?? 0;
-        if (count >= limits[where]) throw tooManyProducers(id.kind, where, limits[where]);
+        const count = (await call.read<number>(counters[where]))?.value;
+        if ((count ?? 0) >= limits[where]) throw tooManyProducers(id.kind, where, limits[where]);
+        // Unlike a check of its revision, this fails for concurrent requests only at the limit.
+        const isBelow = encodeFieldCondition(
+          { text: `value < ${limits[where]}`, parameters: [] },
+          'counters',
+        );
+        draft.check(counters[where], count !== undefined && isBelow);
       }),
     );
     draft.increment(counters.keyspace, 1).increment(counters.cluster, 1);

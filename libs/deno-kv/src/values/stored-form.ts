@@ -1,7 +1,7 @@
 import { serialize } from 'node:v8';
 import { copyBytes, decodeUtf8, equalBytes, utf8, toDataView } from '@holdfast/io';
 import { findJsonProblem, mayHaveLongNumber, parseJson } from '@holdfast/json';
-import { BIGINT_TYPE, readNumber, U64_TYPE, V8_TYPE, writeNumber } from '@holdfast/wire';
+import { BIGINT_TYPE, isJsonType, readNumber, U64_TYPE, V8_TYPE, writeNumber } from '@holdfast/wire';
 import { type KvValue, ValueEncoding } from '../messages.ts';
 import { bigintOfV8, jsonOfV8, NODE_VERSION } from './v8-json.ts';
 import { V8Writer } from './v8-writer.ts';
@@ -51,7 +51,7 @@ export function* kvValueSteps({ contentType, value }: StoredForm): Generator<und
     return number === undefined ? kvBytes(value) : kvObject(number.value);
   }
   const type = decodeUtf8(contentType) ?? '';
-  if (/^application\/(?:[\w.-]+\+)?json\b/i.test(type)) return yield* kvJson(value);
+  if (isJsonType(type)) return yield* kvJson(value);
   if (/^text\//i.test(type) && !/;\s*charset=(?!"?(?:utf-?8|us-ascii)\b)/i.test(type)) {
     const words = decodeUtf8(value);
     if (words !== undefined) return kvObject(words);

@@ -1,6 +1,5 @@
 import { compareBytes, type KeyInterval, keyText, utf8 } from '@holdfast/io';
-import { HoldfastError, VALUE_BYTES_MAX } from '@holdfast/wire';
-import { isJsonType } from '../evaluate/json-type.ts';
+import { HoldfastError, isJsonType, VALUE_BYTES_MAX } from '@holdfast/wire';
 import type { Pacing } from '../execute/pacer.ts';
 import type { PlannedStatement } from '../plan/plan-statement.ts';
 import { CostError } from '../value/cost-error.ts';

@@ -1,7 +1,7 @@
 import { concatBytes, decodeUtf8, EMPTY_BYTES, keyText, utf8 } from '@holdfast/io';
 import { FieldReader, formatPath, type JsonPath } from '@holdfast/index';
+import { isJsonType } from '@holdfast/wire';
 import { ALL_ELEMENTS, type ColumnName, KEY_BYTES, LEASE_ID } from '../language/ast.ts';
-import { isJsonType } from './json-type.ts';
 import type { Value } from '../value/value.ts';
 import { WorkBudget } from '../value/work-budget.ts';
 

@@ -1,6 +1,6 @@
 import { compareBytes, EMPTY_BYTES, isWithin, type KeyInterval } from '@holdfast/io';
 import { EntryMaker, type IndexEntry, OrderedReader } from '@holdfast/index';
-import { isJsonType } from '../evaluate/json-type.ts';
+import { isJsonType } from '@holdfast/wire';
 import type { UsableIndex } from '../plan/path-types.ts';
 import type { EntryCursor, Source } from './source.ts';
 

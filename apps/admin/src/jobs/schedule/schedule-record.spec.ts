@@ -8,7 +8,7 @@ describe('the next run', () => {
   const nightly = { cron: '30 2 * * *', timeZone: 'Europe/Zurich' };
 
   it.each([
-    ['in the night that lacks the hour', '2026-03-28T12:00:00Z', '2026-03-29T01:30:00.000Z'],
+    ['in the night that lacks the hour', '2026-03-28T12:00:00Z', '2026-03-29T01:00:00.000Z'],
     ['in the night that has it twice, once', '2026-10-24T12:00:00Z', '2026-10-25T00:30:00.000Z'],
     ['and the day after', '2026-10-25T00:30:00Z', '2026-10-26T01:30:00.000Z'],
   ])('of a daily job %s', (_, after, next) => {

@@ -83,7 +83,7 @@ describe('a caller without grants', () => {
     const target: object = client[part];
     // The list of keyspaces is filtered instead.
     const methods = listMembers(target).filter((name) => `${part}.${name}` !== 'keyspaces.list');
-    const first = part === 'coordination' ? { keyspace: 'secret', name: 'n' } : 'secret';
+    const first = part === 'coordination' ? { keyspace: 'secret', name: 'n', cron: '@daily' } : 'secret';
     for (const name of methods) {
       const code = await codeOf(() =>
         (Reflect.get(target, name) as (first: unknown) => unknown).call(target, first),

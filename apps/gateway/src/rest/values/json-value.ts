@@ -1,6 +1,6 @@
 import { decodeUtf8, EMPTY_BYTES, encodeUtf8, equalBytes, utf8 } from '@holdfast/io';
 import { findSyntaxProblem, RawJson } from '@holdfast/json';
-import { CONTENT_TYPE_BYTES_MAX, HoldfastError, VALUE_BYTES_MAX } from '@holdfast/wire';
+import { CONTENT_TYPE_BYTES_MAX, HoldfastError, isJsonType, VALUE_BYTES_MAX } from '@holdfast/wire';
 import { z } from 'zod';
 
 /** A value in a JSON document: exactly one of three forms, and its type. */
@@ -53,7 +53,6 @@ export function toStored({ value, text, base64, content_type: type }: JsonValue)
   return { value: bytes, contentType: type === undefined ? typeOfForm : utf8(type) };
 }
 
-const JSON_TYPE = /^application\/(?:[\w.+-]+\+)?json\s*(?:;|$)/i;
 const TEXT_TYPE = /^text\/[^;]+(?:;\s*charset="?utf-8"?\s*)?$/i;
 
 /** What a content type means for the form of a value. */
@@ -73,7 +72,7 @@ export function describeType(contentType: Uint8Array): ValueType {
   const bytes = Buffer.from(contentType);
   const type = bytes.toString('latin1');
   const member = type === '' ? '' : `"content_type":${JSON.stringify(type)},`;
-  lastType = { bytes, member, isJson: JSON_TYPE.test(type), isText: TEXT_TYPE.test(type) };
+  lastType = { bytes, member, isJson: isJsonType(type), isText: TEXT_TYPE.test(type) };
   return lastType;
 }
 

@@ -6,7 +6,7 @@ import {
   IndexedPaths,
   type IndexEntry,
 } from '@holdfast/index';
-import { isJsonType } from '@holdfast/query';
+import { isJsonType } from '@holdfast/wire';
 import {
   findValueStart,
   hasJsonType,

@@ -2,7 +2,6 @@ import { briefBytes, keyText, loadU32, utf8 } from '@holdfast/io';
 import {
   applyPatch,
   CostError,
-  isJsonType,
   matchesCondition,
   type Pacing,
   PatchError,
@@ -10,7 +9,7 @@ import {
   UNROUNDED_SUMS,
   type WorkBudget,
 } from '@holdfast/query';
-import { PatchFlag } from '@holdfast/wire';
+import { isJsonType, PatchFlag } from '@holdfast/wire';
 import { PLAIN_JSON_VERSION, ROUNDED_SUMS_VERSION } from '../../../base/format-version.ts';
 import {
   markPlainJson,

@@ -242,3 +242,10 @@ it('serves the greatest number of webhooks, and refuses one more', () =>
     await world.sleep(3000);
     expect(new Set(bodies).size).toBe(WEBHOOKS_MAX);
   }));
+
+it('concurrent changes of different webhooks through one gateway all succeed', () =>
+  inCluster(async (db, world) => {
+    const store = storeOf(db, world);
+    await Promise.all(Array.from({ length: 32 }, (_, i) => set(store, `queue-${i}`)));
+    expect(await store.listAll()).toHaveLength(32);
+  }));

@@ -17,6 +17,8 @@ import {
 const SECRET_BYTES = 48;
 /** How often a change is tried while other changes of webhooks get in between. */
 const ATTEMPTS_MAX = 8;
+/** How long a change without a deadline waits for earlier ones, in milliseconds. */
+const TURN_MS_DEFAULT = 10_000;
 
 export interface QueueName {
   readonly keyspace: string;
@@ -42,9 +44,13 @@ export interface ChangedWebhook {
 export class WebhookStore {
   readonly #records: SystemRecords;
   readonly #keyspaces: StoreClient['keyspaceAdmin'];
-  readonly #clock: Pick<Clock, 'wallMs'>;
+  readonly #clock: Pick<Clock, 'wallMs' | 'monotonicMs'>;
+  #lastChange: Promise<unknown> = Promise.resolve();
 
-  constructor(client: Pick<StoreClient, 'execute' | 'keyspaceAdmin'>, clock: Pick<Clock, 'wallMs'>) {
+  constructor(
+    client: Pick<StoreClient, 'execute' | 'keyspaceAdmin'>,
+    clock: Pick<Clock, 'wallMs' | 'monotonicMs'>,
+  ) {
     this.#records = new SystemRecords(client);
     this.#keyspaces = client.keyspaceAdmin;
     this.#clock = clock;
@@ -139,8 +145,25 @@ export class WebhookStore {
     return toKey(companionName(info), name);
   }
 
-  /** @param decide returns the new record, or undefined for none */
-  async #change<R extends WebhookRecord | undefined>(
+  /**
+   * Waits for the earlier changes of this process, with which it would conflict.
+   * @param decide returns the new record, or undefined for none
+   */
+  #change<R extends WebhookRecord | undefined>(
+    key: string,
+    options: CallOptions,
+    decide: (known: WebhookRecord | undefined) => R | Promise<R>,
+  ): Promise<R> {
+    const endsAtMs = this.#clock.monotonicMs() + (options.deadlineMs ?? TURN_MS_DEFAULT);
+    const changed = this.#lastChange.then(() => {
+      if (this.#clock.monotonicMs() > endsAtMs) throw othersAreChanged();
+      return this.#commit(key, options, decide);
+    });
+    this.#lastChange = changed.catch(() => undefined);
+    return changed;
+  }
+
+  async #commit<R extends WebhookRecord | undefined>(
     key: string,
     { deadlineMs }: CallOptions,
     decide: (known: WebhookRecord | undefined) => R | Promise<R>,
@@ -157,8 +180,12 @@ export class WebhookStore {
       ];
       if ((await this.#records.change({ checks, steps }, deadlineMs)) !== undefined) return json;
     }
-    throw new HoldfastError('HF_CONFLICT', { detail: 'other webhooks are being changed' });
+    throw othersAreChanged();
   }
+}
+
+function othersAreChanged(): HoldfastError {
+  return new HoldfastError('HF_CONFLICT', { detail: 'other webhooks are being changed' });
 }
 
 function toKey(companion: string, queue: string): string {

@@ -15,6 +15,7 @@ export {
   splitIndexFields,
 } from './index-record.ts';
 export {
+  COMPANION_PREFIX,
   companionName,
   decodeKeyspaceEnd,
   decodeKeyspaceRecord,

@@ -127,8 +127,11 @@ export const PRODUCERS_KEYSPACE = '_producers';
  * replaces the keyspace.
  */
 export function companionName({ id, origin = id }: Pick<KeyspaceRecord, 'id' | 'origin'>): string {
-  return `_coordination-${origin}`;
+  return `${COMPANION_PREFIX}${origin}`;
 }
+
+/** The beginning of the name of every companion. */
+export const COMPANION_PREFIX = '_coordination-';
 
 /** The restore that fills this staging keyspace is alive while the key has not expired. */
 export function restoreLeaseKey(staging: number): Uint8Array {

@@ -14,14 +14,19 @@ const KEYS = '/v1/keyspaces/default/keys';
 const VALUE_BYTES_MAX = 1024 * 1024;
 
 describe('a value', () => {
+  it('is refused with a content type that a listing could not return unchanged', async () => {
+    const put = await cluster.http.put('typed', Buffer.from('a'), { 'content-type': 'image/x-odd; q="ö"' });
+    expect(put.status).toBe(400);
+  });
+
   it('comes back with its bytes, its content type and its revision', async () => {
     const { http } = cluster;
     const value = Buffer.from(Array.from({ length: 1000 }, (_, i) => (i * 7) % 256));
-    const put = await http.put('binary', value, { 'content-type': 'image/x-odd; q="ö"' });
+    const put = await http.put('binary', value, { 'content-type': 'image/x-odd; q="a b"' });
     expect(put.status).toBe(200);
     const get = await http.get('binary');
     expect(get.body.equals(value)).toBe(true);
-    expect(get.headers['content-type']).toBe('image/x-odd; q="ö"');
+    expect(get.headers['content-type']).toBe('image/x-odd; q="a b"');
     expect(get.headers['etag']).toBe(put.headers['etag']);
     expect(get.headers['etag']).toBe(`"${String(get.headers['holdfast-revision'])}"`);
     expect(get.headers['holdfast-consistency']).toBe(

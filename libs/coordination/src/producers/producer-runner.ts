@@ -12,7 +12,7 @@ import { RegistryWatch } from './registry-watch.ts';
 
 /** Producers that are being read, or run by a source that is not continuous, at the same time. */
 const STARTING_MAX = 32;
-/** A producer is read at least so often, which notices the deletion of its keyspace, in milliseconds. */
+/** A producer is read at least so often, in case its keyspace was deleted while it ran, in milliseconds. */
 const SLEEP_MS_MAX = 60 * 60 * 1000;
 const RETRY: BackoffRange = { base: 200, cap: 5000 };
 /** The pause after the watch of the registry has ended, in milliseconds. */
@@ -100,6 +100,11 @@ export class ProducerRunner {
     return new RegistryWatch(transport, {
       written: (key, revision) => this.#written(key, revision),
       deleted: (key) => this.#drop(key),
+      // A producer counts towards the limit of the cluster until a run has found that it is gone.
+      companionChanged: (name) => {
+        for (const task of this.#tasks.values())
+          if (task.id.companion === name && task.cancelTimer !== undefined) this.#sleep(task, 0);
+      },
       ended: (error) => {
         this.#dropAll();
         if (error !== undefined) failed?.(error);

@@ -1,4 +1,10 @@
-import { CLUSTER_RESTORE_KEY, decodeRestoreRecord, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
+import {
+  CLUSTER_RESTORE_KEY,
+  COMPANION_PREFIX,
+  decodeRestoreRecord,
+  keyspaceRecordKey,
+  SYSTEM_KEYSPACE_ID,
+} from '@holdfast/catalog';
 import { asError, decodeUtf8, keySuccessor, type KeyspaceId, utf8 } from '@holdfast/io';
 import type { ChangeRecord, Transport, WatchHandle, WatchQuery } from '@holdfast/transport';
 import { ChangeKind, OpKind } from '@holdfast/wire';
@@ -15,6 +21,8 @@ export interface RegistrySink {
   /** A producer exists, or has changed. An entry that has just been deleted can be reported too. */
   written(key: string, revision: number): void;
   deleted(key: string): void;
+  /** A companion has been created, changed or deleted. Its deletion leaves its entries in the registry. */
+  companionChanged(name: string): void;
   /** Nothing follows. @param error undefined if a restore has begun or ended */
   ended(error: Error | undefined): void;
 }
@@ -43,6 +51,10 @@ export class RegistryWatch {
     await this.#watch({ keyspace: SYSTEM, start: key, end: keySuccessor(key) }, () => this.#end(undefined));
     const restore = await new Call(this.#transport, {}).execute({ kind: OpKind.get, keyspace: SYSTEM, key });
     if (this.#isClosed || (restore.found && decodeRestoreRecord(restore.value)?.state !== 'done')) return;
+    const [start, end] = [COMPANION_PREFIX, `${COMPANION_PREFIX}\u0080`].map(keyspaceRecordKey);
+    await this.#watch({ keyspace: SYSTEM, start, end }, (change) =>
+      this.#sink.companionChanged(COMPANION_PREFIX + (decodeUtf8(change.key.subarray(start.length)) ?? '')),
+    );
     await this.#watch(
       { keyspace: REGISTRY.keyspace, start: utf8(REGISTRY.key), end: utf8(END) },
       (change) => {

@@ -94,6 +94,7 @@ describe('a schedule', () => {
     inCluster(async (db, world) => {
       await db.keyspaces.create('shop');
       await db.keyspace('shop').schedules.put('a', EVERY_SECOND);
+      await db.keyspace('shop').schedules.put('rare', { ...EVERY_SECOND, cron: '@yearly' });
       await world.sleep(2000);
       await db.keyspaces.delete('shop');
       await db.keyspaces.create('shop');

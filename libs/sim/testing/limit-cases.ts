@@ -450,6 +450,8 @@ export const LIMIT_CASES: Readonly<Record<string, LimitCase>> = {
       );
       expect(concurrent.filter(({ status }) => status === 'fulfilled')).toHaveLength(inKeyspace - 4);
       await refused(() => put('more'));
+      // A running feed keeps changing its checkpoint, so its rows cannot be compared later.
+      for (let i = 0; i < inKeyspace + 4; i++) await feeds.delete(String(i));
     },
   },
   concurrent: {

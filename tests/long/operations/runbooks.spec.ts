@@ -29,6 +29,16 @@ const COMMANDS: Readonly<Record<string, RegExp>> = {
   'holdfast keyspace delete NAME': /carts/,
   'holdfast audit list -n 200': /keyspace\.delete +applied/,
   'holdfast audit settings --retention-days 90': /retention: 90 days/,
+  'holdfast webhook set QUEUE URL': /whsec_/,
+  'holdfast webhook pause QUEUE': /^$/,
+  'holdfast webhook list': /QUEUE.*paused/,
+  'holdfast webhook rotate QUEUE': /whsec_/,
+  'holdfast webhook resume QUEUE': /^$/,
+  'holdfast queue stats QUEUE': /dead/i,
+  'holdfast queue messages QUEUE --state delayed --json': /^(\[\])?\s*$/,
+  'holdfast queue redrive QUEUE --all': /0/,
+  'holdfast queue schedule list': /NAME/,
+  'holdfast feed put FEED --queue QUEUE': /FEED/,
   'holdfast compact': /compaction .*done/,
 };
 
@@ -58,6 +68,9 @@ it('the commands show and do what the pages say', { timeout: START_MS }, async (
       // In a terminal, the command would ask.
       .replace('delete NAME', 'delete NAME --yes')
       .replace('NAME', 'carts')
+      // The webhook must get no message.
+      .replace('--queue QUEUE', '--queue events')
+      .replace('URL', 'https://hooks.example/in')
       .replace('NODE:7721', cluster.metricsTargets.node[0] ?? '')
       .replace('http://GATEWAY:7700', cluster.gatewayUrl)
       .replace('http://ADMIN:7800', cluster.adminUrl)

@@ -36,7 +36,7 @@ const COMMANDS: Readonly<Record<string, RegExp>> = {
   'holdfast webhook resume QUEUE': /^$/,
   'holdfast queue stats QUEUE': /dead/i,
   'holdfast queue messages QUEUE --state delayed --json': /^(\[\])?\s*$/,
-  'holdfast queue redrive QUEUE --all': /0/,
+  'holdfast queue redrive QUEUE --all': /^$/,
   'holdfast queue schedule list': /NAME/,
   'holdfast feed put FEED --queue QUEUE': /FEED/,
   'holdfast compact': /compaction .*done/,

@@ -49,8 +49,6 @@ export function createModelOverHttp(cluster: ProcessCluster, options: ModelOverH
     isMixEven,
     // An even mix is for finding every option of keys soon.
     hasCoordination: !isMixEven,
-    // Feeds are only checked in the simulator: with them, the final check on real processes has not ended in time.
-    hasFeeds: false,
     rangeChangeMs: isMixEven ? 10 * RANGE_CHANGE_MS : RANGE_CHANGE_MS,
     rangeOperators: RANGE_OPERATORS,
   });

@@ -4,6 +4,8 @@
  * load sees flushes, compactions, dropped segments and snapshots; and planted bugs.
  */
 import { createServer } from 'node:http';
+import { DirectClient } from '@holdfast/client/direct';
+import { runWhile } from '@holdfast/coordination';
 import { EncryptedDirectory, loadMasterKeys, readKeySource } from '@holdfast/encryption';
 import { nodeId, Prng } from '@holdfast/io';
 import { FileDisk, SystemClock, systemRandomSeed, TcpNetwork } from '@holdfast/io-node';
@@ -53,6 +55,28 @@ try {
     agent: 'holdfast-plain-node',
   });
   await node.listen();
+  // As in the app, the leader of `meta` ends leases and runs producers.
+  const connect = (): DirectClient =>
+    new DirectClient({
+      network: new TcpNetwork(),
+      clock,
+      random: new Prng(systemRandomSeed()),
+      kernels: storageKernels,
+      seeds: [node.address],
+      clusterId: setting('HOLDFAST_CLUSTER_ID'),
+    });
+  runWhile(
+    clock,
+    () => node.reapsLeases,
+    connect,
+    (client) => client.reapLeases(),
+  );
+  runWhile(
+    clock,
+    () => node.runsProducers,
+    connect,
+    (client) => client.runProducers(),
+  );
   const status = createServer((_, response) => response.end(JSON.stringify(node.status())));
   status.listen(Number(setting('HOLDFAST_HTTP_PORT')), '127.0.0.1');
   process.once('SIGTERM', () => {

@@ -36,11 +36,11 @@ function compileFunctions(functions: readonly TextFunction[]): Compute {
     if (start === -1 || json[start] !== Char.quote) return NULL;
     const written = decodeUtf8(json.subarray(start, end));
     if (written === undefined) return NULL;
-    const text = functions.reduce(
-      (value, name) => TEXT_FUNCTIONS[name](value),
+    const result = functions.reduce<string | number | null>(
+      (value, name) => (typeof value === 'string' ? TEXT_FUNCTIONS[name](value) : null),
       JSON.parse(written) as string,
     );
-    return utf8(JSON.stringify(text));
+    return utf8(JSON.stringify(result));
   };
 }
 

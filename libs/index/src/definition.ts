@@ -62,7 +62,7 @@ export function parseIndexExpression(text: string): IndexExpression {
   for (let call = CALL.exec(rest); call !== null; call = CALL.exec(rest)) {
     const name = call[1].toUpperCase();
     if (!isTextFunction(name))
-      throw new DefinitionError(`an index cannot compute ${name}; it has LOWER, CASEFOLD and TRIM`);
+      throw new DefinitionError(`an index cannot compute ${name}; it has LOWER, CASEFOLD, TRIM and TIME_MS`);
     if (functions.unshift(name) > FUNCTIONS_MAX)
       throw new DefinitionError(`a field of an index has at most ${FUNCTIONS_MAX} functions`);
     rest = call[2].trim();
@@ -73,6 +73,8 @@ export function parseIndexExpression(text: string): IndexExpression {
   if (functions.length === 0) return expression;
   if (expression.steps !== undefined)
     throw new DefinitionError(`${functions[0]} takes a string, and ${rest} is an array`);
+  if (functions.slice(0, -1).includes('TIME_MS'))
+    throw new DefinitionError(`${functions[1]} takes a string, and TIME_MS is a number`);
   return { ...expression, functions };
 }
 

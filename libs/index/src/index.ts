@@ -25,6 +25,7 @@ export {
 export { FieldReader } from './field-reader.ts';
 export { GLOBAL_ELEMENTS_MAX, GlobalEntries, isCutInGlobalIndex, toGlobalSpans } from './global-entries.ts';
 export { type IndexedDocument, IndexedPaths } from './indexed-document.ts';
+export { compareInstants, type Instant, OFFSET_MS_MAX, parseInstant } from './instant.ts';
 export { formatPath, type JsonPath, parsePath, PathError, quoteName } from './json-path.ts';
 export { decimalText, OrderedReader } from './ordered-reader.ts';
 export { ORDERED_BYTES_MAX, OrderedWriter, Tag } from './ordered-writer.ts';

@@ -69,7 +69,7 @@ export function parseSteps(text: string): readonly PathStep[] {
 function unexpected(text: string, at: number): PathError {
   const found = at < text.length ? JSON.stringify(text[at]) : 'the end';
   return new PathError(
-    `${JSON.stringify(text)} is not a path: ${found} at character ${at + 1}, expected a name as in address.city or items[0].price. Names with other characters need double quotes, and the only expressions are LOWER, CASEFOLD and TRIM of a path`,
+    `${JSON.stringify(text)} is not a path: ${found} at character ${at + 1}, expected a name as in address.city or items[0].price. Names with other characters need double quotes, and the only expressions are LOWER, CASEFOLD, TRIM and TIME_MS of a path`,
   );
 }
 

@@ -1,4 +1,5 @@
 import { CASE_IGNORABLE, CASED, LOWER_CASE, SPACE } from './case-tables.ts';
+import { parseInstant } from './instant.ts';
 
 /**
  * The functions that an index can apply to a string. They have the results of JavaScript with Unicode 17.0, whatever version the
@@ -10,6 +11,7 @@ export const TEXT_FUNCTIONS = {
   /** As `LOWER`, but a final sigma is an ordinary one, so that the result does not depend on the next character. */
   CASEFOLD: (text: string): string => toLowerCase(text, false),
   TRIM: trim,
+  TIME_MS: (text: string): number | null => parseInstant(text)?.ms ?? null,
 } as const;
 
 export type TextFunction = keyof typeof TEXT_FUNCTIONS;

@@ -46,7 +46,8 @@ export class MemorySource implements Source {
   }
 
   row(key: Uint8Array): Row | undefined {
-    return this.#rows.find((row) => compareBytes(row.key, key) === 0);
+    const row = this.#rows.at(rankOf(this.#rows, key));
+    return row !== undefined && compareBytes(row.key, key) === 0 ? row : undefined;
   }
 }
 
@@ -55,7 +56,7 @@ class ArrayCursor<T extends Item> {
   #at = -1;
 
   constructor(items: readonly T[], start: Uint8Array, end: Uint8Array, reverse: boolean) {
-    const inside = items.filter(({ key }) => compareBytes(key, start) >= 0 && compareBytes(key, end) < 0);
+    const inside = items.slice(rankOf(items, start), rankOf(items, end));
     this.#items = reverse ? inside.toReversed() : inside;
   }
 
@@ -79,6 +80,17 @@ class ArrayCursor<T extends Item> {
   close(): void {
     this.#at = this.#items.length;
   }
+}
+
+/** The number of sorted items before a key. */
+function rankOf(items: readonly Item[], key: Uint8Array): number {
+  let [low, high] = [0, items.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (compareBytes(items[middle].key, key) < 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }
 
 function sorted<T extends Item>(items: readonly T[]): readonly T[] {

@@ -16,7 +16,7 @@ import { HoldfastError, type IndexProgress } from '@holdfast/wire';
 
 /**
  * A path into the documents as in statements, such as `address.city`, `tags[0]` or `items[*].sku`, or up to two of `LOWER`,
- * `CASEFOLD` and `TRIM` around a path without `[*]`; and the sort order of its values, by default ascending.
+ * `CASEFOLD`, `TRIM` and `TIME_MS` around a path without `[*]`; and the sort order of its values, by default ascending.
  */
 export type IndexFieldOption =
   | string

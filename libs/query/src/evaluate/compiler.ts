@@ -1,6 +1,9 @@
 import { AssertionError, decodeUtf8, keyText, utf8 } from '@holdfast/io';
-import { OrderedWriter, Tag } from '@holdfast/index';
+import { compareInstants, type Instant, OrderedWriter, Tag } from '@holdfast/index';
+import { Char } from '@holdfast/json';
 import type { ArithmeticOperator, ComparisonOperator, Expression } from '../language/ast.ts';
+import { formatExpression } from '../language/format-expression.ts';
+import { isWrittenTime } from '../language/time-comparisons.ts';
 import { isLookedUp } from '../plan/statement-steps.ts';
 import { createCalculator, opposite } from '../value/arithmetic.ts';
 import { decodeValue, isArray, visitElements } from '../value/elements.ts';
@@ -8,12 +11,14 @@ import { FUNCTIONS } from '../value/functions.ts';
 import { callFunction } from '../value/scalar-function.ts';
 import { LikePattern, PATTERN_CHAR_STEPS } from '../value/like.ts';
 import { valueSteps, stepsOfJson, stepsOfScan } from '../value/steps.ts';
+import { toInstant } from '../value/time-functions.ts';
 import { isNull, toJsonText, toOrderedBytes, typeName, type Value, writeOrdered } from '../value/value.ts';
-import { compareValues, MIRRORED, not, type Truth } from './compare.ts';
+import { compareValues, holds, MIRRORED, not, type Truth } from './compare.ts';
 import { fieldAgainstConstant, fieldIsNull } from './field-comparison.ts';
 import { hasElement } from './has-element.ts';
 import { compileMember } from './member.ts';
 import type { FieldList, RowView } from './row-view.ts';
+import { checkTextOrder, compareFields, readInstant } from './time-order.ts';
 
 export type Evaluate = (view: RowView) => Value;
 export type Test = (view: RowView) => Truth;
@@ -26,6 +31,8 @@ export type Order = (view: RowView, writer: OrderedWriter) => void;
 const COPIES: ReadonlySet<Expression['kind']> = new Set(['literal', 'path', 'member', 'variable']);
 /** Steps to evaluate an operator or an operand for one element. Unlike for a row, nothing else hides their constant cost. */
 const REPEATED_EXPRESSION_STEPS = 15;
+/** Longest JSON of a time, with its quotes. */
+const TIME_BYTES_MAX = 66;
 
 /** An operator or a function has no result for its operands, although none of them is NULL. */
 export class OperandError extends Error {
@@ -184,7 +191,9 @@ export class Compiler {
         };
       }
       case 'comparison':
-        return this.#comparison(expression.operator, expression.left, expression.right);
+        return expression.byInstants === true
+          ? this.#compareInstants(expression.operator, expression.left, expression.right)
+          : this.#comparison(expression.operator, expression.left, expression.right);
       case 'in':
         return this.#in(expression.operand, expression.items);
       case 'element':
@@ -213,6 +222,16 @@ export class Compiler {
       if (start === -1) return undefined;
       view.budget.charge((view.end(field) - start) >>> 1);
       return decodeUtf8(view.json.subarray(start, view.end(field)));
+    };
+  }
+
+  /** The value of a field if it can be a time, judging by one byte; else missing. */
+  timeText(expression: Expression & { readonly kind: 'path' }): Evaluate {
+    const field = this.#fields.readNumber(expression.path);
+    return (view) => {
+      const [start, end] = [view.start(field), view.end(field)];
+      const isTime = start !== -1 && end - start <= TIME_BYTES_MAX && view.json[start + 5] === Char.minus;
+      return isTime ? decodeValue(view.json, start, end, view.budget) : undefined;
     };
   }
 
@@ -285,7 +304,30 @@ export class Compiler {
     throw new OperandError(`${operation} has no result for ${operands.map(describe).join(' and ')}`);
   }
 
+  #compareInstants(operator: ComparisonOperator, left: Expression, right: Expression): Test {
+    const [first, second] = [left, right].map((side): ((view: RowView) => Instant | undefined) => {
+      const evaluate = this.value(side);
+      const constant = side.kind === 'literal' ? toInstant(side.value) : undefined;
+      return (view) => constant ?? readInstant(evaluate(view), view.budget);
+    });
+    return (view) => {
+      const [a, b] = [first(view), second(view)];
+      return a === undefined || b === undefined ? null : holds(operator, compareInstants(a, b));
+    };
+  }
+
   #comparison(operator: ComparisonOperator, left: Expression, right: Expression): Test {
+    const isOrder = operator !== '=' && operator !== '<>';
+    const field = left.kind === 'literal' ? right : left;
+    if (isOrder && field.kind === 'path' && [left, right].some(isWrittenTime)) {
+      // The constant is a position in the order of the statement: see `withPositions`.
+      const [name, first, second] = [formatExpression(field), this.operand(left), this.operand(right)];
+      return (view) => {
+        const [a, b] = [first(view), second(view)];
+        checkTextOrder(name, a, b, view.budget);
+        return compareValues(operator, a, b);
+      };
+    }
     if (right.kind === 'literal' && left.kind === 'path') {
       return fieldAgainstConstant(this.#fields.readNumber(left.path), operator, right.value);
     }
@@ -293,6 +335,8 @@ export class Compiler {
       return fieldAgainstConstant(this.#fields.readNumber(right.path), MIRRORED[operator], left.value);
     }
     const [valueLeft, valueRight] = [this.operand(left), this.operand(right)];
+    if (isOrder && [left, right].every(({ kind }) => kind !== 'literal' && kind !== 'column'))
+      return (view) => compareFields(operator, valueLeft(view), valueRight(view), view.budget);
     return (view) => compareValues(operator, valueLeft(view), valueRight(view));
   }
 

@@ -47,7 +47,7 @@ it.each([
   ["DATE_TRUNC('hour', '2026-01-01T00:00:00Z', '+05:30')", '"2025-12-31T23:30:00.000Z"'],
   ["DATE_TRUNC('week', '1969-12-28')", '"1969-12-22T00:00:00.000Z"'],
   ["DATE_TRUNC('quarter', '0050-08-31')", '"0050-07-01T00:00:00.000Z"'],
-  ["DATE_TRUNC('day', '2026-12-18T09:30:00')", 'null'],
+  ["DATE_TRUNC('day', '2026-12-18T09:30:00')", '"2026-12-18T00:00:00.000Z"'],
 ])('%s is %s', async (expression, json) => {
   expect(await runQuery(`SELECT ${expression} AS x FROM k`, [source])).toEqual([
     json === undefined ? '{}' : `{"x":${json}}`,

@@ -114,11 +114,10 @@ export class OrderKeys {
     const reader = new OrderedReader();
     reader.begin(order, length);
     if (path.kind === 'keys') return reader.rowKey(this.#keyDescending);
-    if (path.prefix === undefined) return undefined;
     const values = order
-      .subarray(this.#parts[0].nullsAside ? 1 : 0, length)
+      .subarray(this.#parts.at(0)?.nullsAside === true ? 1 : 0, length)
       .map((byte) => (reverse ? 0xff - byte : byte));
-    const start = concatBytes([path.prefix, values]);
+    const start = concatBytes([path.prefixes[0], values]);
     if (isWhole && !isTruncated) return toEntryKey(path, start, reader.rowKey(this.#keyDescending));
     return reverse ? prefixEnd(start) : start;
   }

@@ -39,7 +39,7 @@ export class OwnEntries {
     this.#keys = keys;
   }
 
-  /** Like {@link Source.entries}. One cursor is open at a time. */
+  /** Like {@link Source.entries}. */
   open(start: Uint8Array, end: Uint8Array, reverse: boolean): EntryCursor {
     const stored = this.#source.entries(this.#index.id, start, end, reverse);
     let computed = this.#computed && listEntries(this.#computed, start, end, reverse);
@@ -67,7 +67,7 @@ export class OwnEntries {
         if (!this.#isComputingDue) continue;
         // No own entry is equal to it.
         const reached = stored.key.slice();
-        this.#computed = await this.#compute();
+        this.#computed ??= await this.#compute();
         computed =
           this.#computed &&
           listEntries(this.#computed, reverse ? start : reached, reverse ? reached : end, reverse);

@@ -1,11 +1,19 @@
 import { ORDERED_BYTES_MAX } from '@holdfast/index';
 import { compareBytes, type Kernels, type KeyInterval, pureKernels } from '@holdfast/io';
 import { compileAssignment } from '../evaluate/assignment.ts';
-import { Compiler, type Test, type Write } from '../evaluate/compiler.ts';
+import { Compiler, type Evaluate, type Test, type Write } from '../evaluate/compiler.ts';
 import { RawFilter } from '../evaluate/raw-filter.ts';
 import { FieldList, RowView } from '../evaluate/row-view.ts';
+import { TextOrderCheck } from '../evaluate/time-order.ts';
+import { formatExpression } from '../language/format-expression.ts';
 import { type Expression, type OrderItem, type SelectItem, UnnestVariable } from '../language/ast.ts';
-import { chooseAccess, keyAccess, listAlternatives, formatAccessName } from '../plan/access-path.ts';
+import {
+  chooseAccess,
+  keyAccess,
+  listAccessPaths,
+  listAlternatives,
+  formatAccessName,
+} from '../plan/access-path.ts';
 import type { AccessPath, PlanningContext, Wanted } from '../plan/path-types.ts';
 import {
   fieldsUsed,
@@ -23,6 +31,7 @@ import { RowGrouper } from './row-grouper.ts';
 import { type Position, ReadBudget, RowReader, type Visit } from './row-reader.ts';
 import type { Source } from './source.ts';
 import { type ResultRow, TopRows } from './top-rows.ts';
+import { runTrial } from './trial.ts';
 
 /** The request for one page of a place. */
 export interface PageRequest {
@@ -85,6 +94,8 @@ export class SelectRunner {
   /** The conditions that can be branches of a union. */
   readonly #sides: ReadonlyMap<Expression, Test>;
   readonly #kernels: Pick<Kernels, 'indexOf'>;
+  /** The fields by whose values rows are ranked. */
+  readonly #ranked: readonly (readonly [name: string, evaluate: Evaluate])[];
 
   /** @param keys only rows with these keys exist for the statement; undefined = all */
   constructor(
@@ -103,6 +114,7 @@ export class SelectRunner {
     this.#orderKeys = new OrderKeys(compiler, isRows ? plan.orderBy : []);
     this.#columns = isRows ? compileColumns(plan.items, this.#fields) : [];
     this.#grouper = isRows ? undefined : new RowGrouper(plan, compiler);
+    this.#ranked = listRankedFields(plan).map((field) => [formatExpression(field), compiler.timeText(field)]);
     // Created last, because compiling the expressions adds the fields.
     this.#view = new RowView(this.#fields);
   }
@@ -114,6 +126,11 @@ export class SelectRunner {
     return path;
   }
 
+  /** All paths that the statement could use. */
+  listAccessPaths(environment: PlanningContext): readonly AccessPath[] {
+    return listAccessPaths(toWanted(this.#plan, this.#keys), environment);
+  }
+
   /** @throws CostError, AccessGoneError, and errors of the source */
   run(source: Source, environment: PlanningContext, request: PageRequest): Promise<Page> {
     const access = chooseAccess(toWanted(this.#plan, this.#keys), environment, request.resume?.access);
@@ -122,7 +139,12 @@ export class SelectRunner {
   }
 
   /** As {@link run}, by a path that was chosen for a similar place. @throws CostError, and errors of the source */
-  async runBy(access: AccessPath, source: Source, request: PageRequest): Promise<Page> {
+  runBy(access: AccessPath, source: Source, request: PageRequest): Promise<Page> {
+    if (request.resume !== undefined) return this.#read(access, source, request);
+    return runTrial(access, request, (path, readsMax) => this.#read(path, source, { ...request, readsMax }));
+  }
+
+  async #read(access: AccessPath, source: Source, request: PageRequest): Promise<Page> {
     const { resume, after } = request;
     const budget = new ReadBudget(request.readsMax, request.readBytesMax);
     const rawFilter = RawFilter.of(this.#plan.where, this.#kernels);
@@ -136,11 +158,14 @@ export class SelectRunner {
     );
     const isByKey = isInKeyOrder(this.#plan);
     let warning: string | undefined;
+    const checks = this.#ranked.map(([name, evaluate]) => [new TextOrderCheck(name), evaluate] as const);
     const read = (visit: Visit): Promise<Position | undefined> => {
       const visitMatch: Visit = () => {
         if (!this.#isVisible()) return 'next';
         warning ??= this.#view.findWarning();
-        return this.#where(this.#view) === true ? visit() : 'next';
+        if (this.#where(this.#view) !== true) return 'next';
+        for (const [check, evaluate] of checks) check.add(evaluate(this.#view), this.#view.budget);
+        return visit();
       };
       if (!isByKey) return reader.read(access, resume?.position ?? this.#seek(access, after), visitMatch);
       const scan = (): ReturnType<typeof keyAccess> => keyAccess(toWanted(this.#plan, this.#keys));
@@ -274,6 +299,19 @@ export function compileColumns(
 /** Whether the rows of a statement are returned in the order of their keys, because it names no other. */
 export function isInKeyOrder({ kind, orderBy }: Pick<SelectPlan, 'kind' | 'orderBy'>): boolean {
   return kind === 'rows' && orderBy.length === 0;
+}
+
+/** The fields in ORDER BY, MIN and MAX. */
+function listRankedFields(plan: SelectPlan): readonly (Expression & { readonly kind: 'path' })[] {
+  const sorted = plan.orderBy.map(({ expression }): Expression | undefined =>
+    plan.kind === 'groups' && expression.kind === 'slot' ? plan.groupBy.at(expression.slot) : expression,
+  );
+  if (plan.kind === 'groups') {
+    sorted.push(...(plan.first?.orderBy ?? []).map(({ expression }) => expression));
+    for (const { name, operand } of plan.aggregates)
+      if (name === 'MIN' || name === 'MAX') sorted.push(operand);
+  }
+  return sorted.filter((expression) => expression?.kind === 'path');
 }
 
 function toWanted(plan: SelectPlan, keys: readonly KeyInterval[] | undefined): Wanted {

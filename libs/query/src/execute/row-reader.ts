@@ -1,5 +1,21 @@
-import { compareBytes, EMPTY_BYTES, type KeyInterval, keySuccessor, keyText } from '@holdfast/io';
-import { EntryMaker, EntryValue, formatIndexExpression, formatPath, OrderedReader } from '@holdfast/index';
+import {
+  compareBytes,
+  concatBytes,
+  EMPTY_BYTES,
+  isWithin,
+  type KeyInterval,
+  keySuccessor,
+  keyText,
+} from '@holdfast/io';
+import {
+  entriesWithPrefix,
+  EntryMaker,
+  EntryValue,
+  formatIndexExpression,
+  formatPath,
+  intersectSpans,
+  OrderedReader,
+} from '@holdfast/index';
 import type { Test } from '../evaluate/compiler.ts';
 import type { RawFilter } from '../evaluate/raw-filter.ts';
 import type { FieldList, Row, RowView } from '../evaluate/row-view.ts';
@@ -7,6 +23,7 @@ import type { Expression } from '../language/ast.ts';
 import { INTERSECTION_KEYS_MAX } from '../plan/access-path.ts';
 import type { AccessPath, IndexPath, KeyPath, UnionPath } from '../plan/path-types.ts';
 import { SORTED_ENTRIES_MAX } from '../plan/single-paths.ts';
+import { MergedEntries } from './merged-entries.ts';
 import { toEntryKey } from './order-keys.ts';
 import { OwnEntries } from './own-entries.ts';
 import type { EntryCursor, Source } from './source.ts';
@@ -141,10 +158,10 @@ export class RowReader {
   ): Promise<Position | undefined> {
     const from = after && { branch: 0, key: after };
     if (path.kind === 'keys') return this.#readKeys(path, from, visit);
-    if (path.kind === 'index' && path.isSortedByKey && path.prefix !== undefined) {
+    if (path.kind === 'index' && path.isSortedByKey) {
       const order = { ...path.order, reverse: path.index.fields[path.index.fields.length - 1].descending };
-      const entry = after && { branch: 0, key: toEntryKey(path, path.prefix, after) };
-      const position = await this.#readIndex({ ...path, order }, entry, visit, () => true);
+      const entry = after && { branch: 0, key: toEntryKey(path, path.prefixes[0], after) };
+      const position = await this.#readIndex({ ...path, order }, entry, visit, () => true, true);
       if (position === undefined) return undefined;
       const reader = new EntryReader(path, this.#fields);
       reader.begin(position.key);
@@ -310,12 +327,15 @@ export class RowReader {
     from: Position | undefined,
     visit: Visit,
     isWanted: (key: Uint8Array) => boolean,
+    isInOrder = path.order.sortedItems > 0,
   ): Promise<Position | undefined> {
     const { covering } = path;
-    const { reverse } = path.order;
     const reader = new EntryReader(path, this.#fields);
-    for (const { start, end } of spansAfter(path.spans, from?.key, reverse)) {
-      const cursor = this.#entries(path, start, end, reverse);
+    const isMerged = isInOrder && path.prefixes.length > 1;
+    for (const open of isMerged
+      ? [() => this.#merge(path, from?.key)]
+      : this.#listParts(path, path.spans, from?.key)) {
+      const cursor = open();
       try {
         while (cursor.next() || (await cursor.load())) {
           let { key } = cursor;
@@ -343,6 +363,34 @@ export class RowReader {
       }
     }
     return undefined;
+  }
+
+  #listParts(
+    path: IndexPath,
+    spans: readonly KeyInterval[],
+    after: Uint8Array | undefined,
+  ): readonly (() => EntryCursor)[] {
+    const { reverse } = path.order;
+    return spansAfter(spans, after, reverse).map(
+      ({ start, end }) =>
+        () =>
+          this.#entries(path, start, end, reverse),
+    );
+  }
+
+  /** @param after an entry with any of the prefixes. It stands for the same position after each of them. */
+  #merge(path: IndexPath, after: Uint8Array | undefined): EntryCursor {
+    const own = after && path.prefixes.find((prefix) => isWithin(entriesWithPrefix(prefix), after));
+    const rest = own && after.subarray(own.length);
+    const stretches = path.prefixes.map((prefix) => {
+      const all = entriesWithPrefix(prefix);
+      const spans = path.spans.flatMap((span) => intersectSpans(span, all) ?? []);
+      return {
+        prefixBytes: prefix.length,
+        parts: this.#listParts(path, spans, rest && concatBytes([prefix, rest])),
+      };
+    });
+    return new MergedEntries(stretches, path.order.reverse);
   }
 
   #takes(row: Row, reader: EntryReader, entryKey: Uint8Array): boolean {

@@ -24,7 +24,8 @@ export const UNNEST_VARIABLES = 2;
 
 /** `at` is the position in the statement. Parameters are already replaced by literals. */
 export type Expression =
-  | { readonly kind: 'literal'; readonly at: number; readonly value: Value }
+  /** `isTime`: it is the result of a function such as `NOW()`, and not merely a string that looks like a time. */
+  | { readonly kind: 'literal'; readonly at: number; readonly value: Value; readonly isTime?: true }
   /** In a join, `table` is the position in FROM of the keyspace that a column or a field names. */
   | {
       readonly kind: 'column';
@@ -67,6 +68,8 @@ export type Expression =
       readonly kind: 'comparison';
       readonly at: number;
       readonly operator: ComparisonOperator;
+      /** Both sides are read as times, and any other value is NULL. Never with `=` or `<>`. */
+      readonly byInstants?: true;
       readonly left: Expression;
       readonly right: Expression;
     }

@@ -5,7 +5,7 @@ import { FUNCTIONS } from '../value/functions.ts';
 import { PATTERN_CHARS_MAX } from '../value/like.ts';
 import { callFunction } from '../value/scalar-function.ts';
 import { stepsOfScan } from '../value/steps.ts';
-import { formatTime, parseTime } from '../value/time-functions.ts';
+import { formatTime, toInstant } from '../value/time-functions.ts';
 import {
   countElements,
   elementTypes,
@@ -24,8 +24,8 @@ import {
   KEY_BYTES,
   LEASE_ID,
 } from './ast.ts';
-import { listOperands } from './operands.ts';
 import { computedNull } from './subqueries.ts';
+import { isExpiry, isTime, isWrittenTime, TIME_RESULTS } from './time-comparisons.ts';
 import type { TokenStream } from './token-stream.ts';
 
 const NULL_COMPARED = 'nothing compares with NULL: use IS NULL or IS NOT NULL';
@@ -125,7 +125,32 @@ export class ExpressionBuilder {
     return { kind: 'isNull', at, operand, missing };
   }
 
+  /** Times are compared by their instants. For `=` and `<>`, a string that merely looks like a time stays a string. */
   comparison(operator: ComparisonOperator, at: number, left: Expression, right: Expression): Expression {
+    const plain = this.#plainComparison(operator, at, left, right);
+    const sides = [left, right];
+    const isEquality = operator === '=' || operator === '<>';
+    const isKey = sides.some((side) => side.kind === 'column' && side.name === 'key');
+    const hasTime = sides.some((side) => isTime(side) || (!isEquality && isWrittenTime(side)));
+    // A constant has got the format of `expires_at`.
+    const isAligned = sides.some(isExpiry) && sides.some(({ kind }) => kind === 'literal');
+    if (isKey || isAligned || !hasTime) return plain;
+    for (const side of sides) {
+      if (side.kind === 'literal' && !isNull(side.value) && toInstant(side.value) === undefined)
+        this.#tokens.fail(side.at, 'a time is compared with a time such as 2026-12-18T09:30:00Z');
+    }
+    const compare = (by: ComparisonOperator): Expression => ({ ...plain, operator: by, byInstants: true });
+    if (!isEquality) return compare(operator);
+    const isSame: Expression = { kind: 'and', at, operands: [compare('>='), compare('<=')] };
+    return operator === '=' ? isSame : { kind: 'not', at, operand: isSame };
+  }
+
+  #plainComparison(
+    operator: ComparisonOperator,
+    at: number,
+    left: Expression,
+    right: Expression,
+  ): Expression & { readonly kind: 'comparison' } {
     return {
       kind: 'comparison',
       at,
@@ -243,9 +268,9 @@ export class ExpressionBuilder {
     for (const operand of [left, right]) {
       const found = literalType(operand);
       if (found === undefined || found === type || found === 'null') continue;
-      const isTime =
+      const isTimeText =
         operand.kind === 'literal' && typeof operand.value === 'string' && TIME.test(operand.value);
-      const hint = isTime ? ': a day ago is TIME(NOW_MS() - 86400000)' : '';
+      const hint = isTimeText ? ': a day ago is TIME(NOW_MS() - 86400000)' : '';
       this.#tokens.fail(operand.at, `${operator} takes a ${type}, and this is a ${found}${hint}`);
     }
     if (left.kind === 'literal' && right.kind === 'literal') {
@@ -275,7 +300,8 @@ export class ExpressionBuilder {
     }
     const constants = operands.flatMap((operand) => (operand.kind === 'literal' ? [operand.value] : []));
     const value = constants.length === operands.length ? callFunction(called, constants, this.#budget) : null;
-    return isNull(value) ? { kind: 'call', at, name, operands } : literal(at, value);
+    if (isNull(value)) return { kind: 'call', at, name, operands };
+    return TIME_RESULTS.has(name) ? timeLiteral(at, value) : literal(at, value);
   }
 
   #canList(array: JsonText): boolean {
@@ -299,11 +325,13 @@ export class ExpressionBuilder {
     if (isNull(side.value)) return this.#refuse(side, NULL_COMPARED);
     this.#checkColumnType(other, typeName(side.value), side.at);
     if (!isExpiry(other)) return side;
-    const time = formatTime(parseTime(side.value));
+    const instant = toInstant(side.value);
+    const time =
+      instant?.hasClock === true && instant.offsetMs === undefined ? null : formatTime(instant?.ms);
     // After the year 9999, the text begins with a sign.
     if (time === null || !TIME.test(time))
       this.#tokens.fail(side.at, 'expires_at is compared with a time such as 2026-12-18T09:30:00Z');
-    return literal(side.at, time);
+    return { ...side, value: time };
   }
 
   #checkColumnType(column: Expression, found: TypeName, at: number): void {
@@ -317,16 +345,12 @@ export function literal(at: number, value: Value): Expression {
   return { kind: 'literal', at, value };
 }
 
-export function isConstant(expression: Expression, value: boolean): boolean {
-  return expression.kind === 'literal' && expression.value === value;
+export function timeLiteral(at: number, value: Value): Expression {
+  return { kind: 'literal', at, value, isTime: true };
 }
 
-function isExpiry(expression: Expression): boolean {
-  if (expression.kind === 'column') return expression.name === 'expires_at';
-  const keepsType =
-    (expression.kind === 'call' || expression.kind === 'aggregate') &&
-    ['MIN', 'MAX', 'COALESCE'].includes(expression.name);
-  return keepsType && listOperands(expression).some(isExpiry);
+export function isConstant(expression: Expression, value: boolean): boolean {
+  return expression.kind === 'literal' && expression.value === value;
 }
 
 function literalType(expression: Expression): TypeName | undefined {

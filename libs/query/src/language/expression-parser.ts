@@ -6,7 +6,7 @@ import { MOMENTS } from '../value/time-functions.ts';
 import { isNumeric, JsonText, type Value, valueOfJson } from '../value/value.ts';
 import type { AggregateName, ArithmeticOperator, ComparisonOperator, Expression, Subquery } from './ast.ts';
 import { CAST_TYPES, OTHER_FUNCTIONS } from './dialects.ts';
-import { ExpressionBuilder, isConstant, literal } from './expression-builder.ts';
+import { ExpressionBuilder, isConstant, literal, timeLiteral } from './expression-builder.ts';
 import { Scope } from './scope.ts';
 import type { Subqueries } from './subqueries.ts';
 import type { TokenStream } from './token-stream.ts';
@@ -298,8 +298,8 @@ export class ExpressionParser {
       return this.build.subqueryValue(at, this.#subquery('exists'));
     if (word === 'TRUE' || word === 'FALSE' || word === 'NULL' || word === 'CURRENT_TIMESTAMP') {
       tokens.take();
-      const now = (): Value => MOMENTS['NOW'](this.#givens.nowMs);
-      return literal(at, word === 'NULL' ? null : word === 'CURRENT_TIMESTAMP' ? now() : word === 'TRUE');
+      if (word === 'CURRENT_TIMESTAMP') return timeLiteral(at, MOMENTS['NOW'](this.#givens.nowMs));
+      return literal(at, word === 'NULL' ? null : word === 'TRUE');
     }
     if (word === 'CASE' && this.#isCase()) return tokens.nested(() => this.#case(at));
     if (tokens.isSymbol('(', 1)) return this.#call(word, at);
@@ -414,7 +414,7 @@ export class ExpressionParser {
     const operands = this.#expressionsUntil(')');
     if (Object.hasOwn(MOMENTS, name)) {
       if (operands.length > 0) tokens.fail(at, `${name} takes no value`);
-      return literal(at, MOMENTS[name](this.#givens.nowMs));
+      return (name === 'NOW' ? timeLiteral : literal)(at, MOMENTS[name](this.#givens.nowMs));
     }
     if (name === 'NULLIF') {
       if (operands.length !== 2)

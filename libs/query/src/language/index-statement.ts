@@ -87,7 +87,7 @@ function parseField(
     toIndexExpression(parser.expression()) ??
     tokens.fail(
       at,
-      'a field of an index is a path into the document, such as address.city or items[*].sku, or LOWER, CASEFOLD or TRIM of a path',
+      'a field of an index is a path into the document, such as address.city or items[*].sku, or LOWER, CASEFOLD, TRIM or TIME_MS of a path',
     );
   const order = tokens.tookWords('DESC') ? 'desc' : 'asc';
   if (order === 'asc') tokens.tookWords('ASC');

@@ -25,8 +25,8 @@ it.each([
   ["a IN (1, 'it''s')", "a IN (1, 'it''s')"],
   ['a > 2 * 3 - 1 AND b < LENGTH($1)', '(a > 5) AND (b < 4)'],
   [
-    'at > TIME(NOW_MS() + 86400000) OR at = CURRENT_TIMESTAMP',
-    "(at > '1970-01-02T00:00:00.000Z') OR (at = '1970-01-01T00:00:00.000Z')",
+    'at > TIME(NOW_MS() + 86400000) OR at <= CURRENT_TIMESTAMP',
+    "(at > '1970-01-02T00:00:00.000Z') OR (at <= '1970-01-01T00:00:00.000Z')",
   ],
   ['($2 IS NULL OR a = $2 OR key LIKE $2 OR a IN $2) AND ($3 IS NULL OR k.b = $3)', 'b = 3'],
   ['CASE WHEN $2 IS NULL THEN TRUE ELSE a = $2 END', 'CASE WHEN TRUE THEN TRUE END'],

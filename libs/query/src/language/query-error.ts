@@ -6,12 +6,12 @@ export class QueryError extends Error {
   /** In characters, from 1. */
   readonly column: number;
 
-  /** @param at position in the text, from 0 */
-  constructor(text: string, at: number, reason: string) {
+  /** @param at position in the text, from 0; undefined = the rows, and no part of the text, have shown the problem */
+  constructor(text: string, at: number | undefined, reason: string) {
     const before = text.slice(0, at).split('\n');
     const line = before.length;
     const column = Array.from(before.at(-1) ?? '').length + 1;
-    super(`line ${line}, column ${column}: ${reason}`);
+    super(at === undefined ? reason : `line ${line}, column ${column}: ${reason}`);
     this.line = line;
     this.column = column;
   }

@@ -9,6 +9,7 @@ import type {
   KeyPath,
   IndexPath,
   IntersectionPath,
+  Trial,
   UnionPath,
   AccessPath,
   Wanted,
@@ -19,6 +20,10 @@ export const INTERSECTION_KEYS_MAX = 20_000;
 
 /** Maximum number of operands of an OR that get a path each: every one is planned with every index. */
 const UNION_BRANCHES_MAX = 128;
+
+/** Most paths of a trial, and the rows that each can read in its first round besides twice the limit. */
+const TRIED_PATHS_MAX = 3;
+const TRIAL_ROWS_MIN = 16;
 
 /**
  * Chooses the path with the lowest cost.
@@ -31,15 +36,35 @@ export function chooseAccess(
   environment: PlanningContext,
   name?: string,
 ): AccessPath | undefined {
+  const candidates = listAccessPaths(wanted, environment);
+  if (name !== undefined) return candidates.find((path) => formatAccessName(path) === name);
+  const byCost = candidates.toSorted((a, b) => (a.cost < b.cost ? -1 : Number(a.cost > b.cost)));
+  const trial = planTrial(wanted, byCost);
+  return trial === undefined ? byCost[0] : { ...byCost[0], trial };
+}
+
+/** All paths that find the rows of a statement. */
+export function listAccessPaths(wanted: Wanted, environment: PlanningContext): readonly AccessPath[] {
   const known = wanted.keys === undefined ? environment : withoutStatistics(environment);
   const single = singlePaths(wanted, deriveConstraints(wanted.where), known);
-  const candidates: readonly AccessPath[] = [
-    ...single,
-    ...intersections(wanted, single, known),
-    ...unions(wanted, known),
-  ];
-  if (name !== undefined) return candidates.find((path) => formatAccessName(path) === name);
-  return candidates.reduce((best, path) => (path.cost < best.cost ? path : best));
+  return [...single, ...intersections(wanted, single, known), ...unions(wanted, known)];
+}
+
+/** @param byCost all paths, the cheapest one first */
+function planTrial({ rowsMax, keys }: Wanted, byCost: readonly AccessPath[]): Trial | undefined {
+  // Without statistics, nothing says how long a trial is worthwhile.
+  if (rowsMax === undefined || keys !== undefined) return undefined;
+  const worst = (path: AccessPath): number => path.wholeCost ?? path.cost;
+  const fallback = byCost.reduce((best, path) => (worst(path) < worst(best) ? path : best));
+  const paths = byCost.filter((path) => path.wholeCost !== undefined).slice(0, TRIED_PATHS_MAX);
+  if (paths.every((path) => path === fallback)) return undefined;
+  // A row that an index finds is two reads.
+  const readsFirst = 2 * (2 * rowsMax + TRIAL_ROWS_MIN);
+  const readsMax = (fallback.kind === 'keys' ? 1 : 2) * fallback.rows;
+  if (fallback !== byCost[0])
+    return { paths, fallback, readsFirst, readsMax: Math.max(readsFirst, readsMax) };
+  // The estimates speak against the other paths, so they get less.
+  return readsMax < 4 * readsFirst ? undefined : { paths, fallback, readsFirst, readsMax: readsMax / 2 };
 }
 
 /** The path that needs no index. */
@@ -58,7 +83,7 @@ export function formatAccessName(path: AccessPath): string {
     case 'keys':
       return 'keys';
     case 'index':
-      return `${path.index.id}${path.repeats ? `.${path.spans[0]?.start[0]}` : ''}`;
+      return `${path.index.id}${path.search}`;
     case 'intersection':
       return path.parts.map(formatAccessName).join('&');
     case 'union':
@@ -74,7 +99,7 @@ function intersections(
 ): readonly IntersectionPath[] {
   const indexes = paths.filter((path) => path.kind === 'index').toSorted((a, b) => a.rows - b.rows);
   const [first, ...others] = indexes.filter((path) => path.rows < rows.count);
-  const second = others.find(({ index }) => index.id !== first.index.id);
+  const second = others.find(({ searched }) => searched.some((name) => !first.searched.includes(name)));
   if (second === undefined || first.rows > INTERSECTION_KEYS_MAX) return [];
   const found = (first.rows * second.rows) / Math.max(1, rows.count);
   const entries = first.rows + second.rows;

@@ -17,6 +17,8 @@ import {
   joinSpans,
   MISSING,
   NOT_NULL,
+  OFFSET_MS_MAX,
+  ORDERED_BYTES_MAX,
   spanFrom,
   spanOfPrefix,
   spanOfType,
@@ -26,8 +28,10 @@ import {
 } from '@holdfast/index';
 import { MIRRORED } from '../evaluate/compare.ts';
 import type { ComparisonOperator, Expression } from '../language/ast.ts';
+import { listConjuncts } from '../language/operands.ts';
 import { toElementPath, toElements, toIndexExpression, type Variables } from './indexed-expression.ts';
 import { LikePattern } from '../value/like.ts';
+import { formatTime, toInstant } from '../value/time-functions.ts';
 import { isNull, toOrderedBytes, type Value } from '../value/value.ts';
 
 /**
@@ -83,8 +87,9 @@ export function deriveConstraints(
     case 'comparison': {
       const { left, right } = condition;
       const operator = holds ? condition.operator : INVERSE[condition.operator];
-      if (right.kind === 'literal') return comparison(left, operator, right.value, variables);
-      return left.kind === 'literal' ? comparison(right, MIRRORED[operator], left.value, variables) : ANY;
+      const derive = condition.byInstants === true ? timeComparison : comparison;
+      if (right.kind === 'literal') return derive(left, operator, right.value, variables);
+      return left.kind === 'literal' ? derive(right, MIRRORED[operator], left.value, variables) : ANY;
     }
     case 'in': {
       if (condition.items.length === 0) return holds ? NOTHING : ANY;
@@ -170,6 +175,27 @@ function comparison(
   return ofField(operand, valueSpans(operator, toOrderedBytes(value)), variables);
 }
 
+/**
+ * An index on `TIME_MS` of the operand finds the rows to the millisecond. One on its text finds them too, among all those whose
+ * offset could move them across the bound.
+ */
+function timeComparison(
+  operand: Expression,
+  operator: ComparisonOperator,
+  value: Value,
+  variables: Variables,
+): Constraints {
+  const ms = toInstant(value)?.ms;
+  if (ms === undefined) return ANY;
+  const isUpper = operator === '<' || operator === '<=';
+  const instant: Expression = { kind: 'call', at: 0, name: 'TIME_MS', operands: [operand] };
+  const exact = comparison(instant, isUpper ? '<=' : '>=', ms, variables);
+  const day = formatTime(ms + (isUpper ? OFFSET_MS_MAX : -OFFSET_MS_MAX))?.slice(0, 10) ?? '';
+  // Outside of the years 0 to 9999, the text begins with a sign.
+  if (!/^\d/.test(day)) return exact;
+  return both(exact, comparison(operand, isUpper ? '<' : '>=', isUpper ? `${day}~` : day, variables));
+}
+
 function valueSpans(operator: ComparisonOperator, value: Uint8Array): readonly KeyInterval[] {
   if (operator === '=') return [spanOfPrefix(value)];
   if (operator === '<>') {
@@ -230,14 +256,63 @@ function intersectConstraints(parts: readonly Constraints[]): Constraints {
 }
 
 function both(a: Constraints, b: Constraints): Constraints {
-  const keys = a.keys === undefined ? b.keys : b.keys === undefined ? a.keys : common(a.keys, b.keys);
+  const keys =
+    a.keys === undefined ? b.keys : b.keys === undefined ? a.keys : intersectSpanLists(a.keys, b.keys);
   const fields = new Map(a.fields);
   for (const [path, spans] of b.fields) {
     const known = fields.get(path);
-    fields.set(path, known === undefined ? spans : common(known, spans));
+    fields.set(path, known === undefined ? spans : intersectSpanLists(known, spans));
   }
   // Different elements of an array can match the two sides, so only one side can be used for the search.
   return { keys, fields, elements: new Map([...b.elements, ...a.elements]) };
+}
+
+/** Most cases into which a condition is divided. A comparison of rows has one for each of its values. */
+const CASES_MAX = 16;
+
+/**
+ * Divides a condition at its ORs: each matching row has the constraints of at least one case. Unlike those of the whole condition,
+ * they keep how fields depend on each other, as in `a > 1 OR (a = 1 AND b > 2)`.
+ *
+ * @param known what holds for all rows
+ */
+export function listCases(
+  condition: Expression | undefined,
+  known: Constraints,
+  casesMax = CASES_MAX,
+): readonly Constraints[] {
+  let cases = [known];
+  for (const conjunct of listConjuncts(condition)) {
+    if (conjunct.kind !== 'or' || cases.length * conjunct.operands.length > casesMax) continue;
+    const { operands } = conjunct;
+    const alternatives: Constraints[] = [];
+    let before = ANY;
+    for (const [i, operand] of operands.entries()) {
+      const left = Math.floor(casesMax / cases.length) - alternatives.length - (operands.length - 1 - i);
+      alternatives.push(...listCases(operand, both(before, deriveConstraints(operand)), left));
+      before = both(before, excludeMatches(operand));
+    }
+    cases = cases
+      .flatMap((one) => alternatives.map((other) => both(one, other)))
+      .filter((one) => !isEmpty(one));
+  }
+  return cases;
+}
+
+/** Constraints of the rows for which a condition is false or NULL. */
+function excludeMatches(condition: Expression): Constraints {
+  if (condition.kind !== 'comparison' || condition.byInstants === true) return ANY;
+  const { left, operator, right } = condition;
+  if (right.kind !== 'literal' || isNull(right.value) || operator === '<>') return ANY;
+  const value = toOrderedBytes(right.value);
+  // The span of a truncated value also has rows that do not match.
+  const span = value.length < ORDERED_BYTES_MAX ? valueSpans(operator, value).at(0) : undefined;
+  if (span === undefined) return ANY;
+  const others = [
+    { start: EVERYTHING.start, end: span.start },
+    { start: span.end, end: EVERYTHING.end },
+  ];
+  return ofField(left, others, NO_VARIABLES);
 }
 
 /** Restricts the constraints to rows with these keys. */
@@ -269,7 +344,10 @@ function unions(
 }
 
 /** The intersection of two lists of spans, in one pass over both. */
-function common(a: readonly KeyInterval[], b: readonly KeyInterval[]): readonly KeyInterval[] {
+export function intersectSpanLists(
+  a: readonly KeyInterval[],
+  b: readonly KeyInterval[],
+): readonly KeyInterval[] {
   const [left, right] = [a, b].map((spans) =>
     joinSpans(spans.filter(({ start, end }) => compareBytes(start, end) < 0)),
   );

@@ -4,6 +4,7 @@ import { ExpressionParser } from '../language/expression-parser.ts';
 import { formatExpression } from '../language/format-expression.ts';
 import { listConjuncts, listOperands } from '../language/operands.ts';
 import { QueryError } from '../language/query-error.ts';
+import { compareAsText } from '../language/time-comparisons.ts';
 import { TokenStream } from '../language/token-stream.ts';
 import { CostError } from '../value/cost-error.ts';
 import { JsonText, toOrderedBytes } from '../value/value.ts';
@@ -84,7 +85,8 @@ function parseCondition(text: string, keyspace: string | undefined): Expression 
     parser.finish();
     // This bounds the walks through the expression.
     stepsOfExpressions([condition]);
-    return condition;
+    // The index stores its condition as intervals of values.
+    return compareAsText(condition);
   } catch (error) {
     if (error instanceof QueryError || error instanceof CostError)
       throw new DefinitionError(`where: ${error.message}`);

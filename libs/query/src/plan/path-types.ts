@@ -21,6 +21,21 @@ export interface Estimated {
   readonly rows: number;
   /** The unit is the cost of one row in a scan in key order. */
   readonly cost: number;
+  /** Set if it can end before it has read all its rows: the cost when it does not. */
+  readonly wholeCost?: number;
+  /** Set for the chosen path, if the choice depends on how soon a path finds enough rows. */
+  readonly trial?: Trial;
+}
+
+/** No statistics tell where in an order the matching rows are, so the first page tries it out (ADR 0131). */
+export interface Trial {
+  /** Paths that end as soon as they have enough rows, the most promising one first. */
+  readonly paths: readonly AccessPath[];
+  /** The path that is cheapest if none of them ends early. */
+  readonly fallback: AccessPath;
+  /** Entries and rows that each path can read in the first round, and that all of them together can read. */
+  readonly readsFirst: number;
+  readonly readsMax: number;
 }
 
 export interface ReadOrder {
@@ -51,12 +66,16 @@ export interface IndexPath extends Estimated {
   readonly covering: boolean;
   /** Whether a row can have several entries in the spans. */
   readonly repeats: boolean;
+  /** Names the fields, and the searches for elements, by which it narrows the rows. */
+  readonly searched: readonly string[];
+  /** Tells apart the paths that search one index for different elements. */
+  readonly search: string;
   /**
-   * The bytes that all entries of the spans begin with: the space and the fields that are compared with one value. Undefined
-   * when there are several such beginnings.
+   * The beginnings of the entries: the space, and a value for each leading field that is compared with single values. The entries
+   * after each of them are in the same order, and are merged if that order is needed. Empty when they cannot be merged.
    */
-  readonly prefix: Uint8Array | undefined;
-  /** Whether all fields have one value, so that the entries are sorted by the keys of their rows. */
+  readonly prefixes: readonly Uint8Array[];
+  /** Whether the prefixes cover all fields, so that the merged entries are sorted by the keys of their rows. */
   readonly isSortedByKey: boolean;
 }
 

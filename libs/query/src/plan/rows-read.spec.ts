@@ -13,6 +13,8 @@ const source = new MemorySource(
       id: i,
       age: i % 2 === 0 ? null : i % 1000,
       on: true,
+      at: new Date(Date.UTC(2026, 0, 1, i)).toISOString(),
+      words: ['all', i % 300 === 0 ? 'zebra' : 'horse'],
       email: `U${i}@x`,
       state: i % 100 === 0 ? 'open' : 'done',
       items: [
@@ -29,8 +31,12 @@ const source = new MemorySource(
     ['LOWER(email)', 'email IS NOT NULL'],
     ['CASEFOLD(email)'],
     ['email', "state = 'open'"],
-  ].map(([field, ...where]) => ({
-    fields: [{ ...parseIndexExpression(field), descending: false }],
+    ['TIME_MS(at)'],
+    ['on,at'],
+    ['on,words,at'],
+    ['state,on'],
+  ].map(([fields, ...where]) => ({
+    fields: fields.split(',').map((field) => ({ ...parseIndexExpression(field), descending: false })),
     where: where.map((text) => parseIndexCondition(text)).at(0),
   })),
 );
@@ -62,6 +68,25 @@ it.each([
   ['SELECT * FROM u WHERE email ILIKE $1', 'u77@%', 1],
   ['SELECT * FROM u ORDER BY CASEFOLD(email) LIMIT $1', 5, 5],
   ['SELECT * FROM u WHERE state = $1', 'open', 30],
+  ['SELECT * FROM u WHERE at < $1', '2026-01-01T05:30:00+02:00', 4],
+  ['SELECT * FROM u ORDER BY TIME_MS(at) DESC LIMIT $1', 5, 5],
+  ['SELECT * FROM u WHERE value.on AND at < $1 ORDER BY at DESC LIMIT 5', '2026-02-01T00:00:00.000Z', 5],
+  ['SELECT * FROM u WHERE value.on AND $1 IN words ORDER BY at DESC LIMIT 21', 'zebra', 10],
+  ['SELECT * FROM u WHERE value.on AND $1 IN words ORDER BY at DESC LIMIT 3', 'zebra', 3],
+  ["SELECT * FROM u WHERE value.on AND 'all' IN words AND $1 IN words", 'zebra', 10],
+  [
+    "SELECT * FROM u WHERE state = 'done' AND (value.on, key) > (TRUE, $1) ORDER BY value.on, key LIMIT 10",
+    'k8',
+    10,
+  ],
+  [
+    "SELECT * FROM u WHERE state = 'done' AND (value.on, key) < (TRUE, $1) ORDER BY value.on DESC LIMIT 10",
+    'k2',
+    10,
+  ],
+  ['SELECT * FROM u WHERE state IN $1 ORDER BY value.on LIMIT 10', ['open', 'done'], 10],
+  ["SELECT * FROM u WHERE state = 'done' ORDER BY state, value.on LIMIT $1", 10, 10],
+  ['SELECT * FROM u WHERE age = $1 ORDER BY key DESC LIMIT 2', 7, 2],
   ['SELECT * FROM u WHERE state = $1 ORDER BY email LIMIT 3', 'open', 3],
 ])('%s reads no more than it needs', async (text, parameter, reads) => {
   const { plan } = planStatement(text, { parameters: [valueOfJson(JSON.stringify(parameter))], nowMs: 0 });

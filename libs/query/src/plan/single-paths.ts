@@ -1,4 +1,4 @@
-import { concatBytes, type KeyInterval } from '@holdfast/io';
+import { compareBytes, concatBytes, equalBytes, type KeyInterval } from '@holdfast/io';
 import {
   ALL_KEYS,
   elementSpace,
@@ -6,8 +6,8 @@ import {
   formatIndexExpression,
   furtherElements,
   type IndexFields,
-  intersectSpans,
   isOneValue,
+  joinSpans,
   keysIn,
   NOT_NULL,
   rowsIn,
@@ -15,10 +15,19 @@ import {
   VALUE_SPACE,
 } from '@holdfast/index';
 import type { OrderItem } from '../language/ast.ts';
+import { listConjuncts } from '../language/operands.ts';
 import type { IndexPath, KeyPath, ReadOrder, PlanningContext, UsableIndex, Wanted } from './path-types.ts';
-import { type Constraints, implies, inKeys, isEmpty } from './constraints.ts';
+import {
+  type Constraints,
+  deriveConstraints,
+  implies,
+  inKeys,
+  intersectSpanLists,
+  isEmpty,
+  listCases,
+} from './constraints.ts';
 import { formatElementsName, formatFieldName } from './indexed-expression.ts';
-import { estimateKeys, type KeyStatistics } from './statistics.ts';
+import { estimateKeys, type KeyStatistics, rankIn } from './statistics.ts';
 
 /**
  * Each row of an index entry needs a separate lookup, which was measured to cost about four times as much as the next
@@ -29,6 +38,13 @@ export const ENTRY_COST = 0.5;
 export const SORT_COST = 0.3;
 /** Most intervals in which one query searches an index: the values of IN on several fields multiply, also with the intervals of keys. */
 export const SPANS_MAX = 1000;
+
+/** Fewest keys of a sample from which the share of whole values in an index is estimated. */
+const CALIBRATION_KEYS_MIN = 4;
+/** Most stretches of an index that are merged into one order. Each has an open cursor. */
+const MERGED_MAX = 64;
+/** Most conditions on the elements of one array for which an index is considered. */
+const ELEMENT_SEARCHES_MAX = 8;
 
 /** Maximum number of rows in a page of a place that returns them in order. */
 export const PAGE_ROWS_MAX = 1000;
@@ -45,13 +61,21 @@ export function singlePaths(
 ): readonly (KeyPath | IndexPath)[] {
   const constraints = wanted.keys === undefined ? found : inKeys(found, wanted.keys);
   const keys = keyPath(wanted, constraints, rows);
-  const paths = [
-    keys,
-    ...indexes.flatMap((index) => indexPaths(wanted, constraints, index, keys, rows.count)),
-  ];
+  const usable = keys.spans.length === 0 ? [] : indexes.filter(({ where }) => implies(constraints, where));
+  const search = usable.length === 0 ? undefined : prepareSearch(wanted, constraints);
+  const paths = [keys, ...usable.flatMap((index) => indexPaths(wanted, search as Search, index, rows.count))];
   // Every path finds all rows of the result, so the smallest estimate is an upper bound for their number.
   const resultRows = paths.reduce((least, path) => Math.min(least, path.rows), keys.rows);
-  return paths.map((path) => ({ ...path, cost: estimateCost(wanted, path, resultRows) }));
+  return paths.map((path) => {
+    const cost = estimateCost(wanted, path, resultRows);
+    if (wanted.rowsMax === undefined || !isInOrder(wanted, path)) return { ...path, cost };
+    return { ...path, cost, wholeCost: estimateCost({ ...wanted, rowsMax: undefined }, path, resultRows) };
+  });
+}
+
+/** Whether a path finds its rows in the order of the statement, or at least in that of its first items. */
+function isInOrder({ isInKeyOrder }: Wanted, path: Unpriced<KeyPath | IndexPath>): boolean {
+  return isInKeyOrder ? path.kind === 'keys' || path.isSortedByKey : path.order.sortedItems > 0;
 }
 
 function keyPath(wanted: Wanted, constraints: Constraints, statistics: KeyStatistics): Unpriced<KeyPath> {
@@ -100,103 +124,197 @@ export function keySortCost(
   return Math.floor(Math.min(rowsMax, resultRows) / PAGE_ROWS_MAX) * entries * ENTRY_COST;
 }
 
-function indexPaths(
-  wanted: Wanted,
-  constraints: Constraints,
-  index: UsableIndex,
-  keys: Unpriced<KeyPath>,
-  rowCount: number,
-): readonly Unpriced<IndexPath>[] {
-  if (keys.spans.length === 0 || !implies(constraints, index.where)) return [];
-  const paths = [indexPath(wanted, constraints, index, undefined, rowCount)];
-  for (const [field, expression] of index.fields.entries()) {
-    if (constraints.elements.has(formatElementsName(expression)))
-      paths.push(indexPath(wanted, constraints, index, field, rowCount));
-  }
-  return paths;
+/** What the indexes are searched for. */
+interface Search {
+  readonly constraints: Constraints;
+  readonly cases: readonly Constraints[];
+  /** Those of each conjunct. Different elements of an array can satisfy them, so a path can search for one of them only. */
+  readonly elements: readonly Constraints['elements'][];
 }
 
-/** @param element the field whose array elements are searched; undefined = whole values */
-function indexPath(
-  wanted: Wanted,
-  constraints: Constraints,
-  index: UsableIndex,
-  element: number | undefined,
-  rowCount: number,
-): Unpriced<IndexPath> {
-  const space = element === undefined ? VALUE_SPACE : elementSpace(element);
-  let prefixes: readonly Uint8Array[] = [Uint8Array.of(space)];
-  let spans: readonly KeyInterval[] | undefined;
-  let equalFields = 0;
-  // Whether the entries of one interval differ only in the keys of their rows.
-  let isExact = false;
-  for (const [field, expression] of index.fields.entries()) {
-    const { descending } = expression;
-    const constraint =
-      field === element
-        ? constraints.elements.get(formatElementsName(expression))
-        : constraints.fields.get(formatIndexExpression(expression));
-    if (constraint === undefined || prefixes.length * constraint.length > SPANS_MAX) break;
-    const ranges = prefixes.flatMap((prefix) => constraint.map((span) => keysIn(prefix, span, descending)));
-    if (field === element) {
-      // Arrays with too many elements match any search, and their rows are tested.
-      ranges.push(
-        ...prefixes.map((prefix) => entriesWithPrefix(concatBytes([prefix, furtherElements(descending)]))),
-      );
-    }
-    if (field === element || !constraint.every(isOneValue)) {
-      spans = ranges;
-      isExact = field === index.fields.length - 1 && constraint.every(isOneValue);
-      break;
-    }
-    prefixes = ranges.map(({ start }) => start);
-    equalFields = field + 1;
-    isExact = equalFields === index.fields.length;
-  }
-  const ranges = spans ?? prefixes.map(entriesWithPrefix);
-  const inside = isExact ? rangesInKeys(ranges, constraints.keys, index.fields) : undefined;
-  const found = (inside ?? ranges).toSorted((a, b) => compareStarts(a, b));
-  const entries = estimateKeys(index.statistics, found, isExact ? index.fields.length : equalFields);
-  const isOneStretch = prefixes.length === 1 && element === undefined;
-  // Each row has exactly one entry for whole values, even if the two statistics differ.
-  const isAll = isOneStretch && spans === undefined && equalFields === 0 && index.where === undefined;
-  const order = deriveOrder(
-    isOneStretch ? wanted.orderBy : [],
-    index.fields,
-    equalFields,
-    wanted.orderBy.length,
-  );
-  const covering = element === undefined && isCovering(wanted.fields, index.fields);
+/** The field of an index whose elements are searched, and their values. */
+interface ElementSearch {
+  readonly field: number;
+  readonly spans: readonly KeyInterval[];
+  readonly number: number;
+}
+
+function prepareSearch({ where }: Wanted, constraints: Constraints): Search {
+  const conjuncts = constraints.elements.size === 0 ? [] : listConjuncts(where);
   return {
-    kind: 'index',
-    index,
-    spans: found,
-    order,
-    passes:
-      order.sortedItems > 0
-        ? splitAtNulls(found, wanted.orderBy[0], prefixes[0], index.fields[equalFields].descending)
-        : undefined,
-    among: inside === undefined && wanted.keys !== undefined ? constraints.keys : undefined,
-    covering,
-    repeats: element !== undefined,
-    prefix: isOneStretch ? prefixes[0] : undefined,
-    isSortedByKey: isOneStretch && equalFields === index.fields.length,
-    rows: isAll ? Math.max(entries, rowCount) : entries,
+    constraints,
+    cases: listCases(where, constraints),
+    elements: conjuncts.map((conjunct) => deriveConstraints(conjunct).elements),
   };
 }
 
-/** @param prefix the bytes of the entries before the field of the item @param descending of that field */
+function indexPaths(
+  wanted: Wanted,
+  search: Search,
+  index: UsableIndex,
+  rowCount: number,
+): readonly Unpriced<IndexPath>[] {
+  const elements = index.fields.flatMap((expression, field) => {
+    const name = formatElementsName(expression);
+    return search.elements
+      .map((some) => some.get(name))
+      .filter((spans) => spans !== undefined)
+      .slice(0, ELEMENT_SEARCHES_MAX)
+      .map((spans, number): ElementSearch => ({ field, spans, number }));
+  });
+  return [undefined, ...elements].map((element) => indexPath(wanted, search, index, element, rowCount));
+}
+
+/** The entries of an index that rows with some constraints can have. */
+interface Entries {
+  readonly spans: readonly KeyInterval[];
+  /** The number of leading fields that the spans restrict. */
+  readonly searchedFields: number;
+  /** For 0, 1, 2 … leading fields, as far as they are compared with single values: the combinations of those values. */
+  readonly levels: readonly (readonly Uint8Array[])[];
+  /** Whether the constraints on keys are part of the spans. */
+  readonly hasKeys: boolean;
+}
+
+function findEntries(
+  fields: IndexFields,
+  constraints: Constraints,
+  element: ElementSearch | undefined,
+  spansMax: number,
+): Entries {
+  let prefixes = [
+    Uint8Array.of(element === undefined ? VALUE_SPACE : elementSpace(element.field)),
+  ] as Uint8Array[];
+  const levels = [prefixes];
+  for (const [field, expression] of fields.entries()) {
+    const { descending } = expression;
+    const isElement = field === element?.field;
+    const constraint = isElement ? element.spans : constraints.fields.get(formatIndexExpression(expression));
+    if (constraint === undefined || prefixes.length * constraint.length > spansMax) break;
+    const spans = prefixes.flatMap((prefix) => constraint.map((span) => keysIn(prefix, span, descending)));
+    // Arrays with too many elements match any search, and their rows are tested.
+    if (isElement)
+      spans.push(
+        ...prefixes.map((prefix) => entriesWithPrefix(concatBytes([prefix, furtherElements(descending)]))),
+      );
+    if (!constraint.every(isOneValue)) return { spans, searchedFields: field + 1, levels, hasKeys: false };
+    prefixes = spans.map(({ start }) => start);
+    levels.push(prefixes);
+  }
+  const equalFields = levels.length - 1;
+  const spans = prefixes.map(entriesWithPrefix);
+  const inside =
+    equalFields === fields.length ? rangesInKeys(spans, constraints.keys, fields, spansMax) : undefined;
+  return { spans: inside ?? spans, searchedFields: equalFields, levels, hasKeys: inside !== undefined };
+}
+
+/** @param element undefined = whole values are searched */
+function indexPath(
+  wanted: Wanted,
+  { constraints, cases }: Search,
+  index: UsableIndex,
+  element: ElementSearch | undefined,
+  rowCount: number,
+): Unpriced<IndexPath> {
+  const { fields } = index;
+  const { levels, searchedFields, hasKeys, ...all } = findEntries(fields, constraints, element, SPANS_MAX);
+  const equalFields = levels.length - 1;
+  let spans: readonly KeyInterval[] = all.spans.toSorted((a, b) => compareBytes(a.start, b.start));
+  const statistics = calibrate(index, rowCount);
+  let entries = estimateKeys(statistics, spans, equalFields);
+  // Each row has exactly one entry for whole values, even if the two statistics differ.
+  if (element === undefined && index.where === undefined && searchedFields === 0)
+    entries = Math.max(entries, rowCount);
+  if (cases.length !== 1 || cases[0] !== constraints) {
+    const ofCases = cases.flatMap((one) => findEntries(fields, one, element, SPANS_MAX / cases.length).spans);
+    const inCases = joinSpans(ofCases);
+    const narrowed = intersectSpanLists(spans, inCases);
+    if (!isSameEntries(narrowed, joinSpans(spans))) {
+      spans = narrowed;
+      entries = Math.min(entries, estimateKeys(statistics, spans, equalFields));
+    }
+  }
+  const { depth, prefixes, order } = chooseOrder(wanted.orderBy, fields, levels, element);
+  return {
+    kind: 'index',
+    index,
+    search: element === undefined ? '' : `.${elementSpace(element.field)}${'+'.repeat(element.number)}`,
+    searched: [
+      ...fields
+        .slice(0, searchedFields)
+        .map((field, i) =>
+          i === element?.field
+            ? `${formatElementsName(field)}${element.number}`
+            : formatIndexExpression(field),
+        ),
+      ...(index.where ?? []).map(({ path }) => formatIndexExpression({ path })),
+    ],
+    spans,
+    order,
+    passes:
+      order.sortedItems > 0 && depth < fields.length
+        ? splitAtNulls(spans, wanted.orderBy[0], prefixes, fields[depth].descending)
+        : undefined,
+    among: !hasKeys && wanted.keys !== undefined ? constraints.keys : undefined,
+    covering: element === undefined && isCovering(wanted.fields, fields),
+    repeats: element !== undefined,
+    prefixes,
+    isSortedByKey: depth === fields.length,
+    rows: entries,
+  };
+}
+
+/** The counts of rows and of entries are separate estimates, but each row has exactly one entry for whole values. */
+function calibrate({ statistics, where }: UsableIndex, rowCount: number): KeyStatistics {
+  const { sample } = statistics;
+  const whole = rankIn(sample, Uint8Array.of(VALUE_SPACE + 1));
+  if (where !== undefined || whole < CALIBRATION_KEYS_MIN) return statistics;
+  return { ...statistics, count: (rowCount * (sample.length + 1)) / whole };
+}
+
+/**
+ * Chooses how many leading fields the order ignores. On `(a, b)` with `a IN (1, 2)`, the entries are in the order of `a, b` as they
+ * are, and in the order of `b` if those of the two values are merged.
+ */
+function chooseOrder(
+  orderBy: readonly OrderItem[],
+  fields: IndexFields,
+  levels: Entries['levels'],
+  element: ElementSearch | undefined,
+): Pick<IndexPath, 'prefixes' | 'order'> & { readonly depth: number } {
+  const order = deriveOrder([], fields, 0, orderBy.length);
+  let best: ReturnType<typeof chooseOrder> = { depth: 0, prefixes: [], order };
+  for (const [depth, prefixes] of levels.entries()) {
+    // Elements are not the value of their field, and a row has entries at several of them.
+    if (prefixes.length > MERGED_MAX || depth <= (element?.field ?? -1)) continue;
+    const found = deriveOrder(orderBy, fields, depth, orderBy.length);
+    if (found.sortedItems >= best.order.sortedItems)
+      best = { depth, prefixes: prefixes.toSorted(compareBytes), order: found };
+  }
+  return best;
+}
+
+export function isSameEntries(a: readonly KeyInterval[], b: readonly KeyInterval[]): boolean {
+  return (
+    a.length === b.length &&
+    a.every(({ start, end }, i) => equalBytes(start, b[i].start) && equalBytes(end, b[i].end))
+  );
+}
+
+/** @param prefixes the bytes of the entries before the field of the item @param descending of that field */
 function splitAtNulls(
   spans: readonly KeyInterval[],
   item: OrderItem,
-  prefix: Uint8Array,
+  prefixes: readonly Uint8Array[],
   descending: boolean,
 ): IndexPath['passes'] {
   if (item.nullsFirst !== item.descending) return undefined;
-  const passes = [NOT_NULL, spanOfType('null')].map((values) => {
-    const entries = keysIn(prefix, values, descending);
-    return spans.flatMap((span) => intersectSpans(span, entries) ?? []);
-  });
+  const passes = [NOT_NULL, spanOfType('null')].map((values) =>
+    intersectSpanLists(
+      spans,
+      prefixes.map((prefix) => keysIn(prefix, values, descending)),
+    ),
+  );
   return item.nullsFirst ? passes.toReversed() : passes;
 }
 
@@ -205,17 +323,11 @@ function rangesInKeys(
   ranges: readonly KeyInterval[],
   keys: readonly KeyInterval[] | undefined,
   fields: IndexFields,
+  spansMax: number,
 ): readonly KeyInterval[] | undefined {
-  if (keys === undefined || ranges.length * keys.length > SPANS_MAX) return undefined;
+  if (keys === undefined || ranges.length * keys.length > spansMax) return undefined;
   const { descending } = fields[fields.length - 1];
   return ranges.flatMap(({ start }) => keys.map((span) => rowsIn(start, span, descending)));
-}
-
-function compareStarts(a: KeyInterval, b: KeyInterval): number {
-  for (let i = 0; i < a.start.length && i < b.start.length; i++) {
-    if (a.start[i] !== b.start[i]) return a.start[i] - b.start[i];
-  }
-  return a.start.length - b.start.length;
 }
 
 /** The number of ORDER BY items that the order of the entries satisfies, forwards or backwards. */
@@ -226,6 +338,11 @@ function deriveOrder(
   wantedItems: number,
 ): ReadOrder {
   const rest = fields.slice(equalFields);
+  const first = orderBy.at(0);
+  if (rest.length === 0 && first?.expression.kind === 'column' && first.expression.name === 'key') {
+    const reverse = first.descending !== fields[fields.length - 1].descending;
+    return { reverse, sortedItems: wantedItems, isWhole: true };
+  }
   let reverse: boolean | undefined;
   let sortedItems = 0;
   for (const [i, { expression, descending, nullsFirst }] of orderBy.entries()) {

@@ -49,7 +49,7 @@ function isOneKey(start: Uint8Array, end: Uint8Array): boolean {
 }
 
 /** The number of sample keys before `key`. */
-function rankIn(sample: readonly Uint8Array[], key: Uint8Array): number {
+export function rankIn(sample: readonly Uint8Array[], key: Uint8Array): number {
   let low = 0;
   let high = sample.length;
   while (low < high) {

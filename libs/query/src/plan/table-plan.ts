@@ -6,7 +6,7 @@ import {
   parseIndexExpression,
   PathError,
 } from '@holdfast/index';
-import { equalBytes, type KeyInterval } from '@holdfast/io';
+import { type KeyInterval } from '@holdfast/io';
 import { COLUMNS, type Expression } from '../language/ast.ts';
 import { formatExpression } from '../language/format-expression.ts';
 import { listConjuncts } from '../language/operands.ts';
@@ -19,7 +19,7 @@ import { toIndexExpression } from './indexed-expression.ts';
 import { allOf, type JoinPlan, type KeyspaceStep } from './join-plan.ts';
 import type { IndexPath, PlanningContext, UsableIndex } from './path-types.ts';
 import { planSelect, type SelectPlan } from './select-plan.ts';
-import { singlePaths } from './single-paths.ts';
+import { isSameEntries, singlePaths } from './single-paths.ts';
 
 /** The part of a join that a request to the ranges is for. */
 export interface TableBindings {
@@ -142,13 +142,7 @@ export function checkLookup(
 }
 
 function readSameEntries(a: IndexPath, b: IndexPath): boolean {
-  return (
-    a.index.id === b.index.id &&
-    a.spans.length === b.spans.length &&
-    a.spans.every(
-      ({ start, end }, i) => equalBytes(start, b.spans[i].start) && equalBytes(end, b.spans[i].end),
-    )
-  );
+  return a.index.id === b.index.id && isSameEntries(a.spans, b.spans);
 }
 
 function refuse(text: string, { at, keyspace, equalities }: KeyspaceStep): QueryError {
@@ -158,7 +152,7 @@ function refuse(text: string, { at, keyspace, equalities }: KeyspaceStep): Query
     if (field !== undefined && isValidIndex([...fields, field])) fields.push(field);
   const advice =
     fields.length === 0
-      ? `no index can have ${searched.map((one) => formatExpression(one)).join(' or ')}; compare the key, or a field as it is or in LOWER, CASEFOLD or TRIM`
+      ? `no index can have ${searched.map((one) => formatExpression(one)).join(' or ')}; compare the key, or a field as it is or in LOWER, CASEFOLD, TRIM or TIME_MS`
       : `it needs a ready index on ${keyspace} (${fields.map((field) => formatField(field, keyspace)).join(', ')})`;
   return new QueryError(text, at, `this join would read all of ${keyspace} for each row: ${advice}`);
 }

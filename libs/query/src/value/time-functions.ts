@@ -1,17 +1,16 @@
+import { type Instant, parseInstant } from '@holdfast/index';
 import type { FunctionTable } from './scalar-function.ts';
 import type { Value } from './value.ts';
 import type { WorkBudget } from './work-budget.ts';
 
 /** The largest time of a JavaScript Date. */
 const TIME_MS_MAX = 8.64e15;
-/** A date, or a time with its zone. Without a zone, the result would depend on the settings of the node. */
-const ISO_TIME = /^\d{4}-\d\d-\d\d(?:T\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d))?$/;
 /** Calendar functions take the times from the year 1 to the year 9998, whose results have four digits for the year in any zone. */
 const [CALENDAR_START_MS, CALENDAR_END_MS] = [Date.parse('0001-01-01'), Date.parse('9999-01-01')];
 const DAY_MS = 86_400_000;
 
 /** Steps to parse or to format a time, to look up the offset of a zone, and to prepare a zone for that. */
-const TIME_STEPS = 200;
+export const TIME_STEPS = 200;
 const OFFSET_STEPS = 500;
 const ZONE_STEPS = 50_000;
 const ZONE_CHARS_MAX = 64;
@@ -19,17 +18,14 @@ const ZONE_CHARS_MAX = 64;
 const ZONES_MAX = 512;
 const zones = new Map<string, Intl.DateTimeFormat>();
 
-/** `Date.parse` takes 30 February for a day of March. */
-function isCalendarDay(day: string): boolean {
-  const ms = Date.parse(day);
-  return !Number.isNaN(ms) && new Date(ms).toISOString().startsWith(day);
+/** Undefined unless the value is the text of a date or a time. */
+export function toInstant(value: Value): Instant | undefined {
+  return typeof value === 'string' ? parseInstant(value) : undefined;
 }
 
-/** Milliseconds since 1970; null unless the value is a date, or a time with its zone, in the format of RFC 3339. */
-export function parseTime(text: Value): number | null {
-  if (typeof text !== 'string' || !ISO_TIME.test(text) || !isCalendarDay(text.slice(0, 10))) return null;
-  const ms = Date.parse(text);
-  return Number.isNaN(ms) ? null : ms;
+/** Milliseconds since 1970; null unless the value is the text of a date or a time. */
+function parseTime(text: Value): number | null {
+  return toInstant(text)?.ms ?? null;
 }
 
 /** The format of `expires_at`; null unless the value is a number of milliseconds since 1970. */

@@ -1,0 +1,54 @@
+/** A point in time, as a text has written it. */
+export interface Instant {
+  /** Whole milliseconds since 1970. */
+  readonly ms: number;
+  /** The rest, from 0 to 999,999 nanoseconds. */
+  readonly ns: number;
+  /** What the text is ahead of UTC, in milliseconds; undefined when it has no zone. */
+  readonly offsetMs: number | undefined;
+  /** False for a date alone. */
+  readonly hasClock: boolean;
+}
+
+/** Offsets are less than this, as in PostgreSQL. So is the difference between the text of a time and its instant. */
+export const OFFSET_MS_MAX = 16 * 3_600_000;
+
+const TIME_CHARS_MAX = 64;
+const TIME =
+  /^(\d{4})-(\d\d)-(\d\d)(?:[Tt ](\d\d):(\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?(?:([Zz]|UTC)|([+-])(\d\d)(?::?([0-5]\d)(?::([0-5]\d))?)?)?(?:\[[\w/+:-]+\])?)?$/;
+
+/**
+ * Parses a date or a time of RFC 3339, and the variants that PostgreSQL, Python, Java and Ruby print: a space for the `T`, no
+ * seconds, offsets such as `+02` and `+0200`, and the name of a zone in brackets after the offset (RFC 9557). A date is its
+ * midnight, a time without a zone is in UTC, and a leap second is the first second of the next minute.
+ *
+ * Indexes store the results, so they must never change (ADR 0131). That rules out `Date.parse`, which differs between runtimes.
+ *
+ * @returns undefined for any other text
+ */
+export function parseInstant(text: string): Instant | undefined {
+  const found = text.length > TIME_CHARS_MAX ? null : (TIME.exec(text) as (string | undefined)[] | null);
+  if (found === null) return undefined;
+  const part = (group: number): number => Number(found[group] ?? 0);
+  const [month, hour, minute, second] = [part(2) - 1, part(4), part(5), part(6)];
+  const date = new Date(0);
+  const dayMs = date.setUTCFullYear(part(1), month, part(3));
+  if (date.getUTCMonth() !== month || hour > 23 || minute > 59 || second > 60) return undefined;
+  const offset = 1000 * (3600 * part(10) + 60 * part(11) + part(12));
+  const hasZone = (found[8] ?? found[9]) !== undefined;
+  // The rules of a named zone are not the same in all runtimes.
+  if (offset >= OFFSET_MS_MAX || (!hasZone && text.endsWith(']'))) return undefined;
+  const offsetMs = found[9] === '-' ? 0 - offset : offset;
+  const fraction = (found[7] ?? '').padEnd(9, '0');
+  return {
+    ms: dayMs + 1000 * (3600 * hour + 60 * minute + second) + Number(fraction.slice(0, 3)) - offsetMs,
+    ns: Number(fraction.slice(3, 9)),
+    offsetMs: hasZone ? offsetMs : undefined,
+    hasClock: found[4] !== undefined,
+  };
+}
+
+/** Negative, zero or positive: `a` is before, at or after `b`. */
+export function compareInstants(a: Instant, b: Instant): number {
+  return a.ms - b.ms || a.ns - b.ns;
+}

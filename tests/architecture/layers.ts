@@ -26,6 +26,7 @@ const CORES = [
   'gossip',
   'leaderless',
   'json',
+  'schema',
   'index',
   'query',
   'wire',
@@ -59,6 +60,7 @@ const EVERY_LIB = libs(
 export const LAYERS: Readonly<Record<string, Layer>> = {
   'libs/io': { core: true, imports: ['@noble/hashes'] },
   'libs/json': { core: true, imports: libs('io') },
+  'libs/schema': { core: true, imports: libs('io', 'json') },
   'libs/raft': { core: true, imports: libs('io') },
   'libs/lsm': { core: true, imports: libs('io') },
   'libs/gossip': { core: true, imports: libs('io') },
@@ -66,9 +68,12 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'libs/index': { core: true, imports: libs('io', 'json') },
   'libs/query': { core: true, imports: libs('io', 'json', 'index', 'wire', 'transport') },
   'libs/wire': { core: true, imports: [...libs('io'), 'flatbuffers'], typeImports: libs('raft', 'gossip') },
-  'libs/catalog': { core: true, imports: libs('io', 'wire') },
+  'libs/catalog': { core: true, imports: libs('io', 'wire'), typeImports: libs('schema') },
   'libs/transport': { core: true, imports: libs('io', 'wire') },
-  'libs/control': { core: true, imports: libs('io', 'wire', 'catalog', 'index', 'query', 'transport') },
+  'libs/control': {
+    core: true,
+    imports: libs('io', 'json', 'schema', 'wire', 'catalog', 'index', 'query', 'transport'),
+  },
   'libs/coordination': {
     core: true,
     imports: [...libs('io', 'json', 'wire', 'catalog', 'query', 'transport'), 'cron-parser'],
@@ -76,7 +81,19 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'libs/audit': { core: true, imports: libs('io', 'wire', 'catalog', 'transport') },
   'libs/store': {
     core: true,
-    imports: libs('io', 'raft', 'lsm', 'gossip', 'leaderless', 'json', 'index', 'query', 'wire', 'catalog'),
+    imports: libs(
+      'io',
+      'raft',
+      'lsm',
+      'gossip',
+      'leaderless',
+      'json',
+      'schema',
+      'index',
+      'query',
+      'wire',
+      'catalog',
+    ),
   },
   // Its `src/platform/` joins the client to Node.
   'libs/client': {

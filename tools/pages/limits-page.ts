@@ -15,6 +15,7 @@ const SECTIONS: readonly (readonly [title: string, files: RegExp])[] = [
   ['Keys, values, batches and transactions', /^libs\/(wire\/src\/(limits|seen-rows|number-types)|json\/)/],
   ['Queries', /^(libs\/(query|client\/src\/query)|apps\/gateway\/src\/statements)\//],
   ['Keyspaces and indexes', /^libs\/(catalog|index|store\/src\/(indexes|unique))\//],
+  ['Schemas', /^libs\/(schema|control\/src\/schemas)\//],
   ['Leases, locks, queues and rate limits', /^libs\/coordination\//],
   ['Webhooks', /^apps\/gateway\/src\/core\/webhooks\//],
   ['Leaderless keyspaces', /^libs\/(leaderless|store\/src\/serve\/leaderless)\//],
@@ -27,7 +28,7 @@ const SECTIONS: readonly (readonly [title: string, files: RegExp])[] = [
   ['Storage engine', /^libs\/(lsm|lsm-node|level|encryption)\//],
 ];
 /** The order on the page, where it differs from the order of matching. */
-const DENO_KV_POSITION = 6;
+const DENO_KV_POSITION = 7;
 
 const CONSTANT =
   /^(?:\/\*\*((?:(?!\*\/)[^])*)\*\/\n)?(export )?const ([A-Z][A-Z\d_]*)(?:: number)? =\s([^;{['`]+);/gm;

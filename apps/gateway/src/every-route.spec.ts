@@ -105,6 +105,15 @@ const indexes = {
   rebuild: async () => INDEX,
   verify: async () => ({ revision: 7, rows: 1, entries: 1, missing: [], foreign: [] }),
 } as unknown as StoreClient['indexes'];
+const CHECKED = { rows: 1, invalidRows: 0, violations: [] };
+const SCHEMA = { ...CHECKED, source: '{}', state: 'valid', version: 7, enforced: true, complete: true };
+const schemas = {
+  set: async () => SCHEMA,
+  describe: async () => SCHEMA,
+  delete: async () => undefined,
+  validate: async () => SCHEMA,
+  check: async () => CHECKED,
+} as unknown as StoreClient['schemas'];
 const statements: StoreClient['statements'] = {
   page: async () => ({ rows: ['{"key":"k"}'], revision: revision(7) }),
 };
@@ -117,6 +126,7 @@ const QUERIES: Readonly<Record<string, string>> = {
   'delete /v1/keyspaces/{name}': '?confirm=x',
   'get /v1/keyspaces/{keyspace}/indexes/{name}': '?settings',
   'delete /v1/keyspaces/{keyspace}/indexes/{name}': '?confirm=x',
+  'delete /v1/keyspaces/{keyspace}/schema': '?confirm=x',
 };
 const BODIES: Readonly<Record<string, object>> = {
   '/v1/batch': { operations: [{ op: 'get', key: 'k' }] },
@@ -124,6 +134,7 @@ const BODIES: Readonly<Record<string, object>> = {
   '/v1/keyspaces': { name: 'x' },
   '/v1/keyspaces/{name}': {},
   '/v1/keyspaces/{keyspace}/indexes/{name}': { fields: ['city'] },
+  '/v1/keyspaces/{keyspace}/schema': {},
   '/v1/keyspaces/{keyspace}/keys/{key}:change': { add: ['pen'] },
   '/v1/query': { query: 'SELECT key FROM x' },
 };
@@ -143,6 +154,7 @@ beforeAll(async () => {
     Object.assign(client, {
       keyspaces,
       indexes,
+      schemas,
       statements,
     }),
   );

@@ -73,6 +73,7 @@ class BackgroundWork implements OnApplicationShutdown {
     this.purger = new KeyspacePurger({
       keyspaces: client.keyspaceAdmin,
       indexes: client.indexes,
+      schemas: client.schemas,
       clock,
       random,
       purged: (keyspace, keys) => log.info({ keyspace, keys }, 'all data of a deleted keyspace is removed'),

@@ -43,6 +43,7 @@ const BOOKKEEPING: readonly string[] = [
   'keyspace-ids',
   'restore-lease/',
   'retention-hold/',
+  'schema-progress/',
   'secret/cursors',
   'time',
   'usage/',
@@ -89,6 +90,16 @@ const KINDS: Readonly<Record<string, Describe>> = {
           fields,
         }),
       },
+    };
+  },
+  'schema/': ({ name, json, verb }) => {
+    // The later steps of a change, whose first step was recorded. A schema can contain values, so only its size is copied.
+    if (verb === 'remove' || json['version'] !== undefined) return undefined;
+    const text = (json['definition'] as Json | undefined)?.['text'];
+    return {
+      action: typeof text === 'string' ? 'schema.set' : 'schema.delete',
+      resource: name,
+      details: { keyspace_id: Number(name), ...(typeof text === 'string' && { characters: text.length }) },
     };
   },
   'api-key/': ({ name, json, verb }) => ({

@@ -95,3 +95,18 @@ export {
   type RestoreRecord,
 } from './restore-record.ts';
 export { WEBHOOK_CHANGES_KEY, WEBHOOK_PREFIX } from './webhook-keys.ts';
+export {
+  decodeSchemaChange,
+  decodeSchemaProgress,
+  decodeSchemaRecord,
+  encodeSchemaJson,
+  initialProgress,
+  SCHEMA_PROGRESS_RECORDS,
+  SCHEMA_RECORDS,
+  type SchemaChange,
+  type SchemaFindings,
+  type SchemaProgress,
+  schemaProgressKey,
+  type SchemaRecord,
+  schemaRecordKey,
+} from './schema-record.ts';

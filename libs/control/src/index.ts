@@ -29,3 +29,15 @@ export { type CallOutcome, type RecordedCall, RecordedCalls } from './recorded-c
 export type { SkipEntryOptions } from './replicas/skip-entry.ts';
 export { type ComparedRows, type ReplicaDigest, Replicas } from './replicas/replicas.ts';
 export { CachedGlobalIndexes } from './indexes/global-indexes.ts';
+export { SchemaAdmin } from './schemas/schema-admin.ts';
+export { toSchemaText } from './schemas/schema-text.ts';
+export type {
+  CheckedRows,
+  CheckOptions,
+  DirectSchemas,
+  JsonSchema,
+  RowViolation,
+  SchemaInfo,
+  Schemas,
+  ViolationPage,
+} from './schemas/schemas.ts';

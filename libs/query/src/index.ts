@@ -61,3 +61,4 @@ export {
 export { applyPatch, checkPatch, createDocumentBudget, UNROUNDED_SUMS } from './patch/patch.ts';
 export { PatchError, type PatchFailure } from './patch/patch-error.ts';
 export type { WorkBudget } from './value/work-budget.ts';
+export { DOCUMENT_STEPS_MAX } from './patch/patch.ts';

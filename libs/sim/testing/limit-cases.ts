@@ -489,6 +489,24 @@ export const LIMIT_CASES: Readonly<Record<string, LimitCase>> = {
       );
     },
   },
+  schema: {
+    limits: ['schema/ SCHEMA_BYTES_MAX', 'schema/ SCHEMA_UNICODE_PROPERTIES_MAX'],
+    async run({ db, name, keys }, [schemaBytes, properties]) {
+      // Each backslash doubles again in the records and marks.
+      const title = (size: number): string => '\\'.repeat(size >> 1) + 'x'.repeat(size % 2);
+      await edge(schemaBytes - '{"title":""}'.length, (size) => db.schemas.set(name, { title: title(size) }));
+      const names = 'L Lu Ll Lo M Mn N Nd P Po S So Cn Assigned Alphabetic Grapheme_Base ID_Continue'.split(
+        ' ',
+      );
+      const toPattern = (size: number): string =>
+        names
+          .slice(0, size)
+          .map((one) => `\\p{${one}}`)
+          .join('|');
+      await edge(properties, (size) => db.schemas.set(name, { pattern: toPattern(size) }));
+      await keys.set('z', 'é');
+    },
+  },
   counter: {
     limits: ['leaderless/ COUNTER_MAX'],
     settings: leaderless('counter'),
@@ -516,6 +534,7 @@ export const OTHER_CASES: Readonly<Record<string, readonly string[]>> = {
     'lsm/ MARK_BYTES_MAX',
   ],
   'libs/store/src/control/split/map-size.spec.ts': ['store/ MAP_RANGE_BYTES_MAX'],
+  'libs/store/src/range/state/schemas/range-schemas.spec.ts': ['store/ RANGE_SCHEMA_BYTES_MAX'],
 };
 
 /** The limits that need no case, by the reason. A folder stands for all its limits only if none of them can shape stored state. */
@@ -565,7 +584,13 @@ export const WITHOUT_CASE: Readonly<Record<string, readonly string[]>> = {
       ...ids('wire/', 'BATCH_OPS DELETE_RANGE_KEYS SESSION_WRITES STORED_ROWS_BYTES RESTORED_ROWS_BYTES'),
       ...ids('store/', 'SWEEP_KEYS SHARED_INDEXES COMMAND_OPS UNAPPLIED_INDEX_STEPS SAMPLE_KEY_BYTES'),
       ...ids('coordination/', 'SEGMENT_CHARS EVENTS'),
+      'control/ LISTED_VIOLATIONS_MAX',
     ],
+  'It limits the work to compile a schema or to validate a value, and the tests of the validator reach it.':
+    ids(
+      'schema/',
+      'VALIDATION_STEPS VALIDATION_DEPTH PATTERN_SIZE PATTERN_DEPTH PATTERN_LOOKS SCHEMA_DEPTH SCHEMA_ID_CHARS',
+    ),
   'It makes a change feed wait, and refuses nothing.': ['coordination/ FEED_OVERFLOW_BYTES_MAX'],
   'It limits the work for a request, or a part of it that is not stored.': [
     'store/ TRANSACTION_INDEX_STEPS_MAX',

@@ -220,13 +220,14 @@ export interface EvaluateOperation
   readonly range?: RangeId | undefined;
 }
 
-/** Changes a range as a whole: its bounds, its indexes, its closed keyspaces or the state of its restore. See {@link OpKind}. */
+/** Changes a range as a whole: its bounds, its indexes, its schemas, its closed keyspaces or the state of its restore. See {@link OpKind}. */
 export interface RangeChangeOperation extends BaseOperation<
   | typeof OpKind.splitRange
   | typeof OpKind.mergeRange
   | typeof OpKind.index
   | typeof OpKind.dropKeyspace
   | typeof OpKind.fence
+  | typeof OpKind.schema
   | typeof OpKind.restoreStep
 > {
   /** The request, for the kinds that have one. */

@@ -47,10 +47,12 @@ export const OpKind = {
   fence: 20,
   /** Inspects, compacts or repairs the replica with `key .. end key`: see `maintenance-request.ts`. */
   maintenance: 21,
+  /** Sets or removes the schema of the keyspace in the range of `key`: see `schema-record.ts` of `libs/catalog`. Returns where to continue. */
+  schema: 22,
 } as const;
 export type OpKind = (typeof OpKind)[keyof typeof OpKind];
 /** The greatest number of a kind of operation. */
-export const OP_KIND_MAX = 21;
+export const OP_KIND_MAX = 22;
 
 /**
  * Steps of transactions that are no operations of their own. They share the numbers of {@link OpKind}.
@@ -156,6 +158,7 @@ export function isWrite(kind: number): boolean {
     kind === OpKind.dropKeyspace ||
     kind === OpKind.index ||
     kind === OpKind.fence ||
+    kind === OpKind.schema ||
     kind === OpKind.restoreStep ||
     kind === OpKind.restoreRows ||
     kind === OpKind.splitRange ||
@@ -188,6 +191,7 @@ export function isOfInterval(kind: number): boolean {
     kind === OpKind.dropKeyspace ||
     kind === OpKind.index ||
     kind === OpKind.fence ||
+    kind === OpKind.schema ||
     isEvaluated(kind) ||
     kind === OpKind.exportRows
   );

@@ -228,6 +228,17 @@ export class DataRequestBuilder implements PayloadSource {
     return this.#message(OpKind.index, 0, range, keyspace, start, EMPTY_BYTES, request, 0, deadlineMs);
   }
 
+  /** Sets or removes a schema in the range of `start`. @param request encoded by `encodeSchemaChange` */
+  schema(
+    range: RangeId,
+    keyspace: KeyspaceId,
+    start: Uint8Array,
+    request: Uint8Array,
+    deadlineMs = 0,
+  ): number {
+    return this.#message(OpKind.schema, 0, range, keyspace, start, EMPTY_BYTES, request, 0, deadlineMs);
+  }
+
   /** Requests the part of a query for `[start, end)` from `range`. @param request encoded by the query library */
   query(
     range: RangeId,

@@ -151,7 +151,11 @@ export class DataRequestReader {
       view.getUint8(at + OP.contentTypeLength);
     if (kind === OpKind.deleteRange && view.getUint8(at + OP.condition) !== 0) return 'HF_BAD_REQUEST';
     if (kind === OpKind.changeSet && this.rangeId(index) !== LEADERLESS_RANGE) return 'HF_UNSUPPORTED';
-    const isOfKeyspace = kind === OpKind.dropKeyspace || kind === OpKind.index || kind === OpKind.fence;
+    const isOfKeyspace =
+      kind === OpKind.dropKeyspace ||
+      kind === OpKind.index ||
+      kind === OpKind.fence ||
+      kind === OpKind.schema;
     if (isOfKeyspace && writeParts !== 0) return 'HF_BAD_REQUEST';
     if (kind === OpKind.lookup && keyLength > IDEMPOTENCY_KEY_BYTES_MAX) return 'HF_IDEMPOTENCY_KEY_INVALID';
     const hasValue = valueLength !== (isExport(kind) ? EXPORTED_VERSIONS_BYTES : 0) && !isEvaluated(kind);

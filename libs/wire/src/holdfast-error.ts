@@ -1,6 +1,7 @@
 import type { NodeId, Revision } from '@holdfast/io';
 import { ERRORS, type ErrorCode, type ErrorInfo, type Outcome } from './errors.ts';
 import { KEYSPACE_NAME_BYTES_MAX } from './limits.ts';
+import { readViolation, type SchemaViolation } from './schema-violation.ts';
 
 /** For `HF_NOT_UNIQUE`: the index, and the row that has the value. */
 export interface UniqueValueConflict {
@@ -61,6 +62,11 @@ export class HoldfastError extends Error {
     this.revision = options.revision;
     this.leaderHint = options.leaderHint;
     this.conflict = options.conflict;
+  }
+
+  /** For `HF_SCHEMA_VIOLATION`: the place in the value, and the rule that it breaks. */
+  get schemaViolation(): SchemaViolation | undefined {
+    return this.code === 'HF_SCHEMA_VIOLATION' ? readViolation(this.detail ?? '') : undefined;
   }
 
   get info(): ErrorInfo {

@@ -271,3 +271,4 @@ export { V8_TYPE } from './v8-type.ts';
 export { afterChange } from './after-change.ts';
 export { INDEX_FAILURES, indexFailureCode } from './index-failure.ts';
 export { badRequest, hasCode } from './holdfast-error.ts';
+export { describeViolation, type SchemaViolation, shortenViolation } from './schema-violation.ts';

@@ -26,6 +26,8 @@ const NOT_GENERATED: Readonly<Record<string, RegExp>> = {
     /^(listRanges|(get|split|merge|move)Range)\b/,
   'coordination: other runs of the model send its main operations, and it has tests of its own':
     /^(\w+(Lease|Lock|Election|Leadership|Messages?|Queues?|QueueSchedules?|RateLimit)|campaign|resign)\b|[ .](Holdfast-(Fence|Lease)|lease|fences?|enqueue|acknowledge|cancel|reschedule)\b/,
+  'schemas: other runs of the model change them, and they have tests of their own':
+    /^(\w+Schema|listViolations)\b/,
   'change feeds: other runs of the model consume them, and they have tests of their own': /^\w+Feeds?\b/,
   'another spelling of an option that is generated': new RegExp(
     [

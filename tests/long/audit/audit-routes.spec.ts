@@ -139,7 +139,7 @@ const NOT_ADMINISTRATIVE: Readonly<Record<string, string>> = {
     'putQueueSchedule deleteQueueSchedule',
   'decides where data go, which is audited as an access to them': 'putFeed deleteFeed',
   'leases belong to the data of applications': 'grantLease revokeLease renewLease',
-  'compares replicas or entries': 'repairKeyspace verifyIndex',
+  'compares replicas, entries or rows': 'repairKeyspace verifyIndex validateSchema',
 };
 
 let keyId = '';
@@ -161,6 +161,8 @@ const ADMINISTRATIVE: readonly (readonly [
     'index.create',
     () => send(`PUT ${INDEXES}/a`, { fields: ['a'], where: `b = '${MARKER}'` }),
   ],
+  ['setSchema', 'schema.set', () => send('PUT /v1/keyspaces/walk/schema', { not: { const: MARKER } })],
+  ['deleteSchema', 'schema.delete', () => send('DELETE /v1/keyspaces/walk/schema?confirm=walk')],
   ['rebuildIndex', 'index.rebuild', () => send(`POST ${INDEXES}/a:rebuild`)],
   ['deleteIndex', 'index.delete', () => send(`DELETE ${INDEXES}/a?confirm=a`)],
   [

@@ -524,6 +524,24 @@ const SURFACES: Readonly<Record<string, Surface>> = {
       ...(db instanceof DirectClient && { settle: [call()] }),
     }),
   },
+  schemas: {
+    visit: (db, work) => work(db.schemas),
+    methods: (db) => ({
+      set: [
+        nameOrId,
+        parameter(
+          {},
+          (given) => ['string', 'boolean'].includes(typeof given) || given?.constructor === Object,
+        ),
+        call(),
+      ],
+      describe: [nameOrId, call()],
+      delete: [nameOrId, call()],
+      validate: [nameOrId, call()],
+      check: [nameOrId, call({ after: name })],
+      ...(db instanceof DirectClient && { settle: [call()] }),
+    }),
+  },
   cluster: {
     visit: (db, work) => work(db.cluster),
     methods: (db) => ({

@@ -1,4 +1,5 @@
 import { extendRouteConfig, parseStrictJson, strictJsonSteps, validate } from '@holdfast/http';
+import { decodeUtf8 } from '@holdfast/io';
 import { freeMemory } from '@holdfast/io-node';
 import { type StrictJson } from '@holdfast/json';
 import { HoldfastError } from '@holdfast/wire';
@@ -88,13 +89,29 @@ export function readJsonBody<S extends z.ZodType>(
   return readMember(schema, parseJsonBody(request, options), []);
 }
 
+/**
+ * The text of a JSON body, for a route that parses it by itself.
+ *
+ * @throws HoldfastError HF_UNSUPPORTED_MEDIA_TYPE; HF_BAD_REQUEST unless it is UTF-8.
+ */
+export function readJsonText({ headers, body }: Pick<FastifyRequest, 'headers' | 'body'>): string {
+  checkJsonType(headers);
+  const text = body instanceof Uint8Array ? decodeUtf8(body) : '';
+  if (text === undefined) throw new HoldfastError('HF_BAD_REQUEST', { detail: 'the body is not UTF-8' });
+  return text;
+}
+
+function checkJsonType(headers: FastifyRequest['headers']): void {
+  if (!isJson(headers)) {
+    throw new HoldfastError('HF_UNSUPPORTED_MEDIA_TYPE', { detail: 'the body must be application/json' });
+  }
+}
+
 function parseJsonBody(
   { headers, body }: Pick<FastifyRequest, 'headers' | 'body'>,
   { bytesMax, rawMembers }: JsonBodyOptions,
 ): unknown {
-  if (!isJson(headers)) {
-    throw new HoldfastError('HF_UNSUPPORTED_MEDIA_TYPE', { detail: 'the body must be application/json' });
-  }
+  checkJsonType(headers);
   const bytes = body instanceof Uint8Array ? body : new Uint8Array(0);
   if ((body instanceof LargeDocument ? body.bytes : bytes.length) > bytesMax) {
     throw new HoldfastError('HF_BATCH_TOO_LARGE', { detail: `the limit of the body is ${bytesMax} bytes` });

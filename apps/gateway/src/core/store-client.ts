@@ -14,6 +14,7 @@ export type StoreClient = Pick<
   | 'keyspaceAdmin'
   | 'recordedCalls'
   | 'indexes'
+  | 'schemas'
   | 'cluster'
 >;
 

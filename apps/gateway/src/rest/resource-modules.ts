@@ -16,6 +16,7 @@ import { OperationModule } from './operations/operation-module.ts';
 import { QueueModule } from './queues/queue-module.ts';
 import { RateLimitModule } from './rate-limits/rate-limit-module.ts';
 import { ScheduleModule } from './schedules/schedule-module.ts';
+import { SchemaModule } from './schemas/schema-module.ts';
 import { SlowQueryModule } from './slow-queries/slow-query-module.ts';
 import { StatementModule } from './statements/statement-module.ts';
 import { TransactionModule } from './transactions/transaction-module.ts';
@@ -42,6 +43,7 @@ export const RESOURCE_MODULES: readonly Type[] = [
   RateLimitModule,
   KeyspaceModule,
   IndexModule,
+  SchemaModule,
   AccessModule,
   AuditModule,
   ClusterModule,

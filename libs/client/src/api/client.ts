@@ -1,5 +1,5 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import type { Indexes, Cluster, Keyspaces } from '@holdfast/control';
+import type { Indexes, Cluster, Keyspaces, Schemas } from '@holdfast/control';
 import type { Coordination, RateLimitRequest, RateLimitResult } from '@holdfast/coordination';
 import { EMPTY_BYTES, type KeyspaceId, type Random } from '@holdfast/io';
 import { type StatementRunner, findOperation } from '@holdfast/query';
@@ -56,6 +56,7 @@ export interface ClientParts {
   readonly cluster: Cluster;
   readonly keyspaces: Keyspaces;
   readonly indexes: Indexes;
+  readonly schemas: Schemas;
   readonly statements: StatementRunner;
   readonly coordination: Coordination;
   readonly createLocalRunner: CreateLocalRunner;
@@ -85,6 +86,8 @@ export class Client {
   readonly keyspaces: Keyspaces;
   /** The indexes of keyspaces. */
   readonly indexes: Indexes;
+  /** The JSON Schemas of keyspaces. */
+  readonly schemas: Schemas;
   /** Runs statements page by page; see {@link query} for all rows at once. */
   readonly statements: StatementRunner;
   /** The single requests for leases, locks, queues and rate limits, without renewals and retries. Prefer {@link lock} and the like. */
@@ -98,6 +101,7 @@ export class Client {
     this.cluster = parts.cluster;
     this.keyspaces = parts.keyspaces;
     this.indexes = parts.indexes;
+    this.schemas = parts.schemas;
     this.statements = checked(parts.statements, STATEMENTS);
     this.coordination = checked(coordination, COORDINATION);
   }

@@ -7,10 +7,11 @@ import { RestCluster } from '../http/rest-cluster.ts';
 import { RestCoordination } from '../http/rest-coordination.ts';
 import { RestIndexes } from '../http/rest-indexes.ts';
 import { RestKeyspaces } from '../http/rest-keyspaces.ts';
+import { RestSchemas } from '../http/rest-schemas.ts';
 import { RestStatements } from '../http/rest-statements.ts';
 import { RestTransport } from '../http/rest-transport.ts';
 import { Access } from './access.ts';
-import { ACCESS, CLUSTER, INDEXES, KEYSPACES, WEBHOOKS } from './arguments/admin-signatures.ts';
+import { ACCESS, CLUSTER, INDEXES, KEYSPACES, SCHEMAS, WEBHOOKS } from './arguments/admin-signatures.ts';
 import { checked } from './arguments/signature.ts';
 import { Client } from './client.ts';
 import type { StatementHost } from './query/transaction-statements.ts';
@@ -36,6 +37,7 @@ export class GatewayClient extends Client {
       cluster: checked(new RestCluster(clock, adminRoutes), CLUSTER),
       keyspaces: checked(new RestKeyspaces(adminRoutes), KEYSPACES),
       indexes: checked(new RestIndexes(adminRoutes), INDEXES),
+      schemas: checked(new RestSchemas(adminRoutes), SCHEMAS),
       statements: new RestStatements(rest, random),
       coordination: new RestCoordination(coordinationRoutes),
       createLocalRunner: createLazyRunner,

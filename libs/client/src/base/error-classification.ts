@@ -28,6 +28,7 @@ const VERDICTS: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'HF_VALUE_NOT_INTEGER',
   'HF_PATCH_FAILED',
   'HF_PATCH_TEST_FAILED',
+  'HF_SCHEMA_VIOLATION',
 ]);
 
 /**

@@ -9,11 +9,13 @@ import {
   type DirectCluster,
   type DirectIndexes,
   type DirectKeyspaces,
+  type DirectSchemas,
   IndexAdmin,
   IndexStatements,
   type KeyspaceAdmin,
   RecordedCalls,
   Replicas,
+  SchemaAdmin,
 } from '@holdfast/control';
 import {
   type Coordinator,
@@ -36,6 +38,7 @@ import {
   DIRECT_CLUSTER,
   DIRECT_INDEXES,
   DIRECT_KEYSPACES,
+  DIRECT_SCHEMAS,
   REPLICAS,
 } from '../api/arguments/admin-signatures.ts';
 import { DIRECT_CLIENT, IN_ORDER, SUBMIT } from '../api/arguments/client-signatures.ts';
@@ -64,6 +67,7 @@ export class DirectClient extends Client {
   declare readonly cluster: DirectCluster;
   declare readonly keyspaces: DirectKeyspaces;
   declare readonly indexes: DirectIndexes;
+  declare readonly schemas: DirectSchemas;
   /** The replicas of rows, one by one. */
   readonly replicas: Replicas;
   readonly #transport: Transport;
@@ -83,6 +87,7 @@ export class DirectClient extends Client {
       cluster: checked<DirectCluster>(new ClusterAdmin(transport), DIRECT_CLUSTER),
       keyspaces: checked<DirectKeyspaces>(keyspaceAdmin, DIRECT_KEYSPACES),
       indexes: checked<DirectIndexes>(indexAdmin, DIRECT_INDEXES),
+      schemas: checked<DirectSchemas>(new SchemaAdmin(transport, keyspaceAdmin), DIRECT_SCHEMAS),
       statements: new IndexStatements(
         new QueryCoordinator(transport, clock, { indexes: new CachedGlobalIndexes(transport) }),
         indexAdmin,

@@ -8,8 +8,10 @@ import { generateKeyHeaders } from './rest-request.ts';
 export interface AdminRequest {
   readonly method: HttpRequest['method'];
   readonly target: string;
-  /** Sent as JSON. */
-  readonly body?: object;
+  /** Sent as JSON. A string is its text. */
+  readonly body?: object | string;
+  /** Receives the bytes of a response that is a JSON object. */
+  readonly inspect?: (body: Uint8Array) => void;
   /** The gateway applies the deadline to each step of its work, so the response can take so many deadlines. Default 1. */
   readonly steps?: number;
   /** The response has no document. */
@@ -34,7 +36,7 @@ export class AdminRoutes {
 
   /** @returns the document of the response, whose type is not checked. @throws HoldfastError */
   ask<T extends object>(
-    { method, target, body, steps = 1, isEmpty }: AdminRequest,
+    { method, target, body, steps = 1, isEmpty, inspect }: AdminRequest,
     options: CallOptions = {},
   ): Promise<T> {
     const timeoutMs = steps * (options.deadlineMs ?? this.#routes.deadlineMs);
@@ -45,7 +47,7 @@ export class AdminRoutes {
         ...(method !== 'GET' && generateKeyHeaders(this.#random, timeoutMs)),
         ...(body !== undefined && { 'content-type': 'application/json' }),
       },
-      body: body === undefined ? undefined : utf8(JSON.stringify(body)),
+      body: body === undefined ? undefined : utf8(typeof body === 'string' ? body : JSON.stringify(body)),
       answerBytesMax: ANSWER_BYTES_MAX,
     };
     return this.#routes.send<T>(
@@ -56,8 +58,11 @@ export class AdminRoutes {
         finalCode: 'HF_CONFLICT',
         toTimeoutMs: (deadlineMs) => steps * deadlineMs,
         encode: () => request,
-        decode: (answer) =>
-          (isEmpty === true && answer.status !== 200 ? {} : parseJson(answer.body)) as T | undefined,
+        decode: (answer) => {
+          const json = isEmpty === true && answer.status !== 200 ? {} : parseJson(answer.body);
+          if (json !== undefined) inspect?.(answer.body);
+          return json as T | undefined;
+        },
       },
       options,
     );

@@ -49,7 +49,7 @@ import { dropPages } from '../keyspaces/drop-pages.ts';
 import type { KeyspaceAdmin } from '../keyspaces/keyspace-admin.ts';
 import { checkNotRestoring, ClusterRecords } from '../cluster-records.ts';
 import {
-  checkIndexAllowed,
+  checkAllowed,
   endOfClaims,
   isUnfinished,
   mayLackClaims,
@@ -133,9 +133,9 @@ export class IndexAdmin implements DirectIndexes {
       if (existing.record.state === 'defining') await this.#define(existing, options);
       return { info: await describe(options), isNew: false, describe };
     }
-    if (global) await checkIndexAllowed(this.#transport, 'a global index', options);
+    if (global) await checkAllowed(this.#transport, 'a global index', options);
     else if (!isPlainIndex(parseDefinition(wanted)))
-      await checkIndexAllowed(this.#transport, 'an index with functions, [*] or a condition', options);
+      await checkAllowed(this.#transport, 'an index with functions, [*] or a condition', options);
     if (existing !== undefined) await this.#drop(existing, options);
     const others = await this.#records.list(indexRecordInterval(id), options);
     if (others.length >= KEYSPACE_INDEXES_MAX) {

@@ -11,11 +11,15 @@ import { ClusterRecords, type StoredRecord } from '../cluster-records.ts';
 
 export type Stored = StoredRecord<IndexRecord>;
 
-/** The versions of the cluster from which such indexes exist. */
-const VERSIONS = { 'an index with functions, [*] or a condition': 3, 'a global index': 5 } as const;
+/** The versions of the cluster from which these features exist. */
+const VERSIONS = {
+  'an index with functions, [*] or a condition': 3,
+  'a global index': 5,
+  'a schema': 5,
+} as const;
 
-/** @throws HoldfastError `HF_UNSUPPORTED` while a node can be of a release that would not maintain such an index */
-export async function checkIndexAllowed(
+/** @throws HoldfastError `HF_UNSUPPORTED` while a node can be of a release that lacks the feature */
+export async function checkAllowed(
   transport: Transport,
   kind: keyof typeof VERSIONS,
   options: CallOptions,

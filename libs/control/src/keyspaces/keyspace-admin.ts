@@ -22,6 +22,7 @@ import {
   MEMBERSHIP_KEY,
   placeKeyspace,
   type Replication,
+  schemaRecordKey,
   wantedVoters,
 } from '@holdfast/catalog';
 import type { KeyspaceId, NodeId, Revision } from '@holdfast/io';
@@ -332,6 +333,7 @@ export class KeyspaceAdmin implements DirectKeyspaces {
 
   async #removeData({ id }: KeyspaceRecord, options: CallOptions): Promise<number> {
     const keys = await dropPages(this.#transport, id as KeyspaceId, DELETE_RANGE_KEYS_MAX, options);
+    await this.#records.delete(schemaRecordKey(id), options);
     await this.#records.delete(droppedKeyspaceRecordKey(id), options);
     return keys;
   }

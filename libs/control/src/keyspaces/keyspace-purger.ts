@@ -1,6 +1,7 @@
 import { type Cancel, type Clock, type Random, equalJitterMs } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import type { DirectIndexes } from '../indexes/indexes.ts';
+import type { DirectSchemas } from '../schemas/schemas.ts';
 import type { KeyspaceAdmin } from './keyspace-admin.ts';
 
 /** Longest interval between checks for deleted keyspaces, in milliseconds. A check wakes a sleeping range. */
@@ -12,6 +13,8 @@ export interface PurgerOptions {
   readonly keyspaces: Pick<KeyspaceAdmin, 'abortStalledRestores' | 'deleted' | 'purge'>;
   /** The indexes of the keyspaces: interrupted changes of them are completed, too. */
   readonly indexes?: Pick<DirectIndexes, 'settle'> | undefined;
+  /** Their schemas: interrupted changes are completed, and existing rows are validated. */
+  readonly schemas?: Pick<DirectSchemas, 'settle'> | undefined;
   readonly clock: Clock;
   readonly random: Random;
   /** All data of a keyspace were removed. */
@@ -38,7 +41,7 @@ export class KeyspacePurger {
     this.#schedulePoll(equalJitterMs(FAILED_MS, 0, options.random));
   }
 
-  /** A keyspace was deleted: check at once. */
+  /** A keyspace was deleted, or a validation has begun: check at once. */
   wake(): void {
     if (this.#isClosed) return;
     this.#isRequested = true;
@@ -81,7 +84,7 @@ export class KeyspacePurger {
   }
 
   async #purgeAll(): Promise<void> {
-    const { keyspaces, indexes, purged } = this.#options;
+    const { keyspaces, indexes, schemas, purged } = this.#options;
     await keyspaces.abortStalledRestores();
     await indexes?.settle();
     for (const name of new Set((await keyspaces.deleted()).map((info) => info.name))) {
@@ -89,5 +92,6 @@ export class KeyspacePurger {
       const keys = await keyspaces.purge(name);
       purged?.(name, keys);
     }
+    if (await schemas?.settle()) this.#isRequested = true;
   }
 }

@@ -94,6 +94,13 @@ const PROBLEM: Json = {
       required: ['index', 'keyspace'],
       properties: { index: { type: 'string' }, keyspace: { type: 'string' }, key: { type: 'string' } },
     },
+    violation: {
+      type: 'object',
+      description:
+        'A value that violates a schema: the JSON pointer into the value, the keyword, and what it requires.',
+      required: ['pointer', 'rule', 'message'],
+      properties: { pointer: { type: 'string' }, rule: { type: 'string' }, message: { type: 'string' } },
+    },
   },
 };
 

@@ -1,5 +1,11 @@
 import { decodeUtf8 } from '@holdfast/io';
-import { type ErrorCode, HoldfastError, type Outcome, type UniqueValueConflict } from '@holdfast/wire';
+import {
+  type ErrorCode,
+  HoldfastError,
+  type Outcome,
+  type SchemaViolation,
+  type UniqueValueConflict,
+} from '@holdfast/wire';
 
 export const PROBLEM_CONTENT_TYPE = 'application/problem+json';
 
@@ -20,6 +26,8 @@ export interface Problem {
   readonly revision?: number;
   /** For a value that a unique index allows only once: the index, and the row that has the value. */
   readonly conflict?: ProblemConflict;
+  /** For a value that violates a schema: the place in the value, and the rule. */
+  readonly violation?: SchemaViolation;
 }
 
 interface ProblemConflict {
@@ -34,7 +42,7 @@ export type MayRead = (keyspace: string, key: Uint8Array) => boolean;
 
 /** @param mayRead default: no row */
 export function toProblem(error: HoldfastError, requestId: string, mayRead: MayRead = () => false): Problem {
-  const { code, detail, outcome, retryable, revision, conflict, info } = error;
+  const { code, detail, outcome, retryable, revision, conflict, schemaViolation: violation, info } = error;
   return {
     type: `urn:holdfast:error:${code}`,
     title: info.title,
@@ -46,6 +54,7 @@ export function toProblem(error: HoldfastError, requestId: string, mayRead: MayR
     request_id: requestId,
     ...(revision === undefined ? {} : { revision }),
     ...(conflict === undefined ? {} : { conflict: toProblemConflict(conflict, mayRead) }),
+    ...(violation === undefined ? {} : { violation }),
   };
 }
 

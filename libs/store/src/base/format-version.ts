@@ -24,6 +24,8 @@ export const GLOBAL_INDEXES_VERSION: CommandVersion = 5;
 export const ROUNDED_SUMS_VERSION: CommandVersion = 5;
 /** From this version, stored values can be marked as plain JSON. */
 export const PLAIN_JSON_VERSION: CommandVersion = 5;
+/** From this version, a keyspace can have a schema, which replicas enforce. */
+export const SCHEMAS_VERSION: CommandVersion = 5;
 
 /**
  * A newer release has written this, and its effect is unknown here. Other replicas have applied it, so the node ends instead

@@ -8,7 +8,13 @@ from ._protocol import Request
 
 # Results that are stored under the idempotency key of a write, and so hold for all its attempts.
 _VERDICTS = frozenset(
-    {"HF_PRECONDITION_FAILED", "HF_VALUE_NOT_INTEGER", "HF_PATCH_FAILED", "HF_PATCH_TEST_FAILED"}
+    {
+        "HF_PRECONDITION_FAILED",
+        "HF_VALUE_NOT_INTEGER",
+        "HF_PATCH_FAILED",
+        "HF_PATCH_TEST_FAILED",
+        "HF_SCHEMA_VIOLATION",
+    }
 )
 # It has no state that forked processes, or those with the same seed, would share.
 _random = random.SystemRandom()

@@ -62,7 +62,7 @@ describe('a caller without grants', () => {
     asMonitor: (client) => client.asMonitor(),
     asAdministrator: (client) => client.asAdministrator(),
   };
-  const parts = ['coordination', 'keyspaces', 'indexes'] as const;
+  const parts = ['coordination', 'keyspaces', 'indexes', 'schemas'] as const;
   /** What these find decides which rights are needed. The tests of their routes cover them. */
   const checkedLater = ['openStatement', 'findWrite', 'findCall', 'runOnce', 'createToken'];
 
@@ -90,7 +90,7 @@ describe('a caller without grants', () => {
       );
       expect(DENIED, name).toContain(code);
     }
-    expect([methods.length > 5, reached]).toEqual([true, []]);
+    expect([methods.length >= 5, reached]).toEqual([true, []]);
   });
 });
 

@@ -16,6 +16,7 @@ import {
   type Indexes,
   type OpResult,
   type OpSink,
+  type Schemas,
   type StatementRunner,
   type Transport,
   type WatchHandle,
@@ -26,6 +27,7 @@ import { hasCode, HoldfastError, isOfData, type OperationRecord, OpKind } from '
 import type { SlowQueryLog } from '../slow-query-log.ts';
 import { CallerCoordination } from './caller-coordination.ts';
 import { bindIndexes, CallerKeyspaces } from './caller-keyspaces.ts';
+import { bindSchemas } from './caller-schemas.ts';
 import { bindStatements } from './caller-statements.ts';
 import { GrantedKeys } from './granted-keys.ts';
 import { isCoordinated, mayKnow, recordedWrite } from './recorded-write.ts';
@@ -214,6 +216,10 @@ export class CallerClient {
 
   get indexes(): Indexes {
     return bindIndexes(this.#services.client.indexes, this.caller);
+  }
+
+  get schemas(): Schemas {
+    return bindSchemas(this.#services, this.caller);
   }
 
   /** A temporary token with some of the rights of the caller. */

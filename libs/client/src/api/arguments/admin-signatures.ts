@@ -4,15 +4,18 @@
  */
 import type { MembershipChange } from '@holdfast/catalog';
 import type {
+  CheckOptions,
   Cluster,
   DirectCluster,
   DirectIndexes,
   DirectKeyspaces,
+  DirectSchemas,
   Indexes,
   Keyspaces,
   KeyspaceSettings,
   NewIndexOptions,
   Replicas,
+  Schemas,
   SkipEntryOptions,
 } from '@holdfast/control';
 import type { Access, ApiKeyLimits, Grant, NewApiKey, UsageQuery } from '../access.ts';
@@ -30,6 +33,7 @@ import {
   optional,
   options,
   type Rule,
+  rule,
   string,
   stringOr,
   unicode,
@@ -97,6 +101,39 @@ export const INDEXES: Signatures<Indexes> = describeIndexes(unicode);
 
 export const DIRECT_INDEXES: Signatures<DirectIndexes> = {
   ...describeIndexes(nameOrId),
+  settle: rejects({ options: callOptions }),
+};
+
+const jsonSchema = stringOr(
+  unicode,
+  rule(
+    'a JSON Schema: a plain object, a boolean or JSON text',
+    (value) =>
+      typeof value === 'boolean' ||
+      (typeof value === 'object' &&
+        value !== null &&
+        Object.getPrototypeOf(Object.getPrototypeOf(value) ?? Object.prototype) === null),
+  ),
+);
+
+function describeSchemas(keyspace: Rule): Signatures<Schemas> {
+  const ofSchema = rejects({ keyspace, options: callOptions });
+  return {
+    set: rejects({ keyspace, schema: jsonSchema, options: callOptions }),
+    describe: ofSchema,
+    delete: ofSchema,
+    validate: ofSchema,
+    check: rejects({
+      keyspace,
+      options: options<CheckOptions>({ ...CALL, schema: jsonSchema, after: unicode }),
+    }),
+  };
+}
+
+export const SCHEMAS: Signatures<Schemas> = describeSchemas(unicode);
+
+export const DIRECT_SCHEMAS: Signatures<DirectSchemas> = {
+  ...describeSchemas(nameOrId),
   settle: rejects({ options: callOptions }),
 };
 

@@ -193,6 +193,7 @@ const OPERATIONS: Readonly<Record<OpKind, Rule>> = {
   [OpKind.index]: rangeChange,
   [OpKind.dropKeyspace]: rangeChange,
   [OpKind.fence]: rangeChange,
+  [OpKind.schema]: rangeChange,
   [OpKind.restoreStep]: rangeChange,
   [OpKind.restoreRows]: ofKind<RestoreRowsOperation>({ ...BASE, ...IDEMPOTENCY, value: byteArray }, 'value'),
 };

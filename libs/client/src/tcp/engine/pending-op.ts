@@ -34,6 +34,7 @@ const REPEATABLE: ReadonlySet<OpKind> = new Set([
   OpKind.dropKeyspace,
   OpKind.index,
   OpKind.fence,
+  OpKind.schema,
   OpKind.restoreStep,
   OpKind.splitRange,
   OpKind.mergeRange,

@@ -124,6 +124,9 @@ function encodeOp(builder: DataRequestBuilder, op: PendingOp): void {
     case OpKind.fence:
       builder.fence(route.rangeId, id, op.clipStart, op.value, op.deadlineMs);
       break;
+    case OpKind.schema:
+      builder.schema(route.rangeId, id, op.clipStart, op.value, op.deadlineMs);
+      break;
     case OpKind.query:
       builder.query(route.rangeId, id, op.clipStart, op.clipEnd, op.value, op);
       break;

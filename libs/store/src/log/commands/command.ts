@@ -21,6 +21,7 @@ import type { CommandVersion } from '../../base/format-version.ts';
  * deleteRange    first tree key      u32 most keys | tree key after the last; the only op of its command
  * dropKeyspace   first tree key      like deleteRange
  * index          first tree key      a change of an index of the keyspace; only op
+ * schema         tree key            a `SchemaChange` of the keyspace, for the range that has the key; only op
  * restoreStep    first tree key      a `RestoreRequest`; only op
  * restoreRows    first tree key      u8 `RestoreFlag`s | stored rows of the keyspace; only op
  * prepare                            transaction id | tree key of the range that decides: applies to the next op, a
@@ -118,6 +119,8 @@ export const MutationKind = {
   putAtRevision: 31,
   /** Step of a transaction: a change of the value that the key has at this position of the log. From version 3. */
   patch: 32,
+  /** Sets or removes the schema of a keyspace in the range. From version 5. */
+  schema: 33,
 } as const;
 export type MutationKind = (typeof MutationKind)[keyof typeof MutationKind];
 

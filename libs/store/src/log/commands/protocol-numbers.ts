@@ -59,6 +59,7 @@ const OP_KINDS: Readonly<Record<AnsweredKind, OpKind>> = {
   [MutationKind.deleteRange]: OpKind.deleteRange,
   [MutationKind.dropKeyspace]: OpKind.dropKeyspace,
   [MutationKind.index]: OpKind.index,
+  [MutationKind.schema]: OpKind.schema,
   [MutationKind.restoreStep]: OpKind.restoreStep,
   [MutationKind.restoreRows]: OpKind.restoreRows,
   [MutationKind.split]: OpKind.splitRange,

@@ -76,6 +76,12 @@ export function indexMarkId(range: RangeId, position: number): number {
   return (2 + position) * RANGE_ID_LIMIT + appliedMarkId(range);
 }
 
+/** The mark of the tree with the schema at this position in the descriptor of the range. They follow the marks of all indexes. */
+export function schemaMarkId(range: RangeId, position: number): number {
+  assert(position < INDEX_POSITION_LIMIT, 'a range has fewer than 2^20 schemas');
+  return (2 + INDEX_POSITION_LIMIT + position) * RANGE_ID_LIMIT + appliedMarkId(range);
+}
+
 /** In place of the descriptor: the replica was removed, and its log may not be deleted yet. */
 export const REMOVAL_MARK: Uint8Array = Uint8Array.of(0);
 

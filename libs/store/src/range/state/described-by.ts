@@ -1,3 +1,4 @@
+import { decodeSchemaChange } from '@holdfast/catalog';
 import { isWithin } from '@holdfast/io';
 import { isFenceStep, readRestoreRequest, type RestoreRequest } from '@holdfast/wire';
 import type { CommandReader } from '../../log/commands/command-reader.ts';
@@ -11,6 +12,7 @@ import {
 } from './indexes/index-change.ts';
 import { mergedBy } from './merge/merged-by.ts';
 import { decodeMergeStep } from '../../log/commands/merging.ts';
+import { withoutSchema, withSchema } from './schemas/range-schemas.ts';
 import { rightHalf, splitBy } from './split/halves.ts';
 import { decodeSplitStep } from '../../log/commands/splitting.ts';
 import { ClosedKeyspaces } from './closed-keyspaces.ts';
@@ -104,6 +106,14 @@ function describedBy(
       return { ...descriptor, indexes, droppedIndexId: change.id };
     return indexes === descriptor.indexes ? undefined : { ...descriptor, indexes };
   }
+  const constraining = command.onlyOp(MutationKind.schema);
+  if (constraining !== undefined) {
+    const { keyspace, key, value } = constraining;
+    const change = decodeSchemaChange(value);
+    if (change === undefined || closed.has(keyspace) || !isWithin(descriptor, key)) return undefined;
+    const schemas = withSchema(descriptor.schemas, { keyspace, ...change });
+    return schemas === descriptor.schemas ? undefined : { ...descriptor, schemas };
+  }
   const restoring = command.onlyOp(MutationKind.restoreStep);
   if (restoring !== undefined) {
     const request = readRestoreRequest(restoring.value);
@@ -128,6 +138,7 @@ function describedBy(
     closed: closedAfter,
     fences: undecidedFences(descriptor.fences, closedAfter),
     indexes: dropKeyspaceIndexes(descriptor.indexes, dropped),
+    schemas: withoutSchema(descriptor.schemas, dropped),
   };
 }
 
@@ -159,6 +170,7 @@ function restoredBy(request: RestoreRequest, descriptor: RangeDescriptor): Range
         restoring: 'cleared',
         indexes: [],
         droppedIndexId: undefined,
+        schemas: undefined,
         restoreEpoch: epoch,
         closed: ClosedKeyspaces.allBut(keyspaces, lastKeyspace),
         fences: undefined,

@@ -7,11 +7,14 @@ import { utf8 } from '@holdfast/io';
 import { CLOSED_RUNS_MAX } from './closed-keyspaces.ts';
 import type { RangeDescriptor } from './descriptor.ts';
 import { encodeDefinition, isMaintained, RANGE_INDEXES_MAX, type RangeIndex } from './indexes/range-index.ts';
+import { measureSchemas } from './schemas/range-schemas.ts';
 import { APPLIED, type MutationOutcome } from './writes/outcome.ts';
 
 /** The definitions of all indexes of a range together, in bytes as they are stored. Most have less than 100, and the longest conditions tens of thousands. */
 export const RANGE_INDEX_BYTES_MAX: number = 16 * 1024 * 1024;
-/** The definitions of the indexes of a range that is merged into its left neighbour, in bytes. One log entry has them all. */
+/** The schemas of all keyspaces of a range together, in bytes as they are stored. */
+export const RANGE_SCHEMA_BYTES_MAX: number = 16 * 1024 * 1024;
+/** The definitions of the indexes and schemas of a range that is merged into its left neighbour, in bytes. One log entry has them all. */
 export const MERGED_INDEX_BYTES_MAX: number = 4 * 1024 * 1024;
 /** Most keyspaces of one range whose writes are refused because a restore is about to replace them. */
 export const RANGE_FENCES_MAX = 512;
@@ -41,6 +44,11 @@ export function measureDefinitions(indexes: readonly RangeIndex[]): number {
 export function findExcess(before: RangeDescriptor, after: RangeDescriptor): MutationOutcome | undefined {
   const ofIndexes = findIndexExcess(before.indexes, after.indexes);
   if (ofIndexes !== undefined) return { ...APPLIED, verdict: 'too-many-indexes', payload: utf8(ofIndexes) };
+  const schemaBytes = after.schemas === before.schemas ? 0 : measureSchemas(after.schemas);
+  if (schemaBytes > RANGE_SCHEMA_BYTES_MAX) {
+    const reason = `the schemas of a range would have ${schemaBytes} bytes, and the limit is ${RANGE_SCHEMA_BYTES_MAX}: split the range between its keyspaces`;
+    return { ...APPLIED, verdict: 'too-many-schemas', payload: utf8(reason) };
+  }
   const refuse = (reason: string): MutationOutcome => ({
     ...APPLIED,
     verdict: 'range-full',

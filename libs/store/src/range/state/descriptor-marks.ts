@@ -1,10 +1,10 @@
 /**
- * A descriptor is stored as marks of the tree, so that it becomes durable together with the data: one for each index, by its
- * position, and one for everything else. A change of an index therefore writes that index and not the others.
+ * A descriptor is stored as marks of the tree, so that it becomes durable together with the data: one for each index and each schema, by
+ * its position, and one for everything else. A change of an index therefore writes that index and not the others.
  */
 import { assert, decodeUtf8, EMPTY_BYTES, type RangeId, utf8 } from '@holdfast/io';
 import { MARK_BYTES_MAX, type Tree, type WriteBatch } from '@holdfast/lsm';
-import { descriptorMarkId, indexMarkId } from './applied-mark.ts';
+import { descriptorMarkId, indexMarkId, schemaMarkId } from './applied-mark.ts';
 import { decodeDescriptor, encodeDescriptor, type RangeDescriptor } from './descriptor.ts';
 import {
   decodeRangeIndex,
@@ -12,6 +12,7 @@ import {
   type RangeIndex,
   type RangeIndexJson,
 } from './indexes/range-index.ts';
+import type { RangeSchema } from './schemas/range-schemas.ts';
 
 /** Changes of marks, by their ids. Empty bytes remove a mark. */
 export type Marks = readonly (readonly [id: number, content: Uint8Array])[];
@@ -25,9 +26,9 @@ export function descriptorMarks(
   descriptor: RangeDescriptor,
   before?: RangeDescriptor,
 ): Marks {
-  const { id, indexes, hasIndexMarks } = descriptor;
+  const { id, indexes, schemas = [], hasIndexMarks } = descriptor;
   // Earlier releases read only this form. What does not fit into it, they could not have stored either.
-  const whole = hasIndexMarks ? undefined : encodeDescriptor(descriptor);
+  const whole = hasIndexMarks || schemas.length > 0 ? undefined : encodeDescriptor(descriptor);
   if (whole !== undefined && whole.length <= MARK_BYTES_MAX) return replaceDescriptorMark(tree, id, whole);
   const stored = tree.mark(indexMarkId(id, 0)) === undefined ? undefined : before?.indexes;
   const changed: [number, Uint8Array][] = [];
@@ -35,24 +36,31 @@ export function descriptorMarks(
     if (index === stored?.[position]) continue;
     changed.push([indexMarkId(id, position), utf8(JSON.stringify(encodeRangeIndex(index)))]);
   }
-  const rest = encodeDescriptor({ ...descriptor, indexes: [] });
-  return [...changed, ...replaceDescriptorMark(tree, id, rest, indexes.length)];
+  for (const [position, schema] of schemas.entries()) {
+    if (schema !== before?.schemas?.[position])
+      changed.push([schemaMarkId(id, position), utf8(JSON.stringify(schema))]);
+  }
+  const rest = encodeDescriptor({ ...descriptor, indexes: [], schemas: undefined });
+  return [...changed, ...replaceDescriptorMark(tree, id, rest, indexes.length, schemas.length)];
 }
 
 /**
- * The marks that set the mark of the descriptor, and remove those of indexes.
+ * The marks that set the mark of the descriptor, and remove those of indexes and schemas.
  * @param content a descriptor, `REMOVAL_MARK` or `ABSORBED_MARK`
- * @param keptIndexes the positions below this stay
+ * @param keptIndexes the positions below this stay, and likewise for `keptSchemas`
  */
 export function replaceDescriptorMark(
   tree: Pick<Tree, 'mark'>,
   range: RangeId,
   content: Uint8Array,
   keptIndexes = 0,
+  keptSchemas = 0,
 ): Marks {
   const marks: [number, Uint8Array][] = [[descriptorMarkId(range), content]];
   for (let position = keptIndexes; tree.mark(indexMarkId(range, position)) !== undefined; position++)
     marks.push([indexMarkId(range, position), EMPTY_BYTES]);
+  for (let position = keptSchemas; tree.mark(schemaMarkId(range, position)) !== undefined; position++)
+    marks.push([schemaMarkId(range, position), EMPTY_BYTES]);
   return marks;
 }
 
@@ -67,5 +75,8 @@ export function readDescriptor(tree: Pick<Tree, 'mark'>, range: RangeId): RangeD
   const indexes: RangeIndex[] = [];
   for (let mark; (mark = tree.mark(indexMarkId(range, indexes.length))) !== undefined;)
     indexes.push(decodeRangeIndex(JSON.parse(decodeUtf8(mark) ?? '') as RangeIndexJson));
-  return indexes.length === 0 ? descriptor : { ...descriptor, indexes };
+  const schemas: RangeSchema[] = [];
+  for (let mark; (mark = tree.mark(schemaMarkId(range, schemas.length))) !== undefined;)
+    schemas.push(JSON.parse(decodeUtf8(mark) ?? '') as RangeSchema);
+  return { ...descriptor, ...(indexes.length > 0 && { indexes }), ...(schemas.length > 0 && { schemas }) };
 }

@@ -21,6 +21,7 @@ import type { Frozen, Merging } from '../../log/commands/merging.ts';
 import type { Splitting } from '../../log/commands/splitting.ts';
 import { compareDataKey } from '../../base/tree-keys.ts';
 import { ClosedKeyspaces } from './closed-keyspaces.ts';
+import type { RangeSchemas } from './schemas/range-schemas.ts';
 import type { WriteFences } from './write-fence.ts';
 
 /** The bounds of a range, its members, and its closed keyspaces. Replicated state of the range itself. */
@@ -49,6 +50,8 @@ export interface RangeDescriptor {
   readonly restoreEpoch?: number | undefined;
   /** Keyspaces whose writes are refused for a time. Absent: none. */
   readonly fences?: WriteFences;
+  /** The schemas that writes must satisfy, of the keyspaces within its bounds. Absent: none. */
+  readonly schemas?: RangeSchemas;
   /** The split in preparation. */
   readonly splitting?: Splitting | undefined;
   /** From this local key on, some can belong to rows that left with a split. Absent: there are none. */
@@ -105,6 +108,7 @@ interface DescriptorJson {
   readonly restoring?: RangeDescriptor['restoring'];
   readonly restoreEpoch?: number;
   readonly fences?: WriteFences;
+  readonly schemas?: RangeSchemas;
   readonly splitting?: {
     readonly right: number;
     readonly key: string;
@@ -149,6 +153,7 @@ export function encodeDescriptor(descriptor: RangeDescriptor): Uint8Array {
     ...(descriptor.restoring !== undefined && { restoring: descriptor.restoring }),
     ...(descriptor.restoreEpoch !== undefined && { restoreEpoch: descriptor.restoreEpoch }),
     ...(descriptor.fences !== undefined && { fences: descriptor.fences }),
+    ...(descriptor.schemas !== undefined && { schemas: descriptor.schemas }),
     ...(splitting !== undefined && {
       splitting: {
         right: splitting.right,
@@ -202,6 +207,7 @@ export function decodeDescriptor(bytes: Uint8Array): RangeDescriptor | undefined
     ...(json.restoring !== undefined && { restoring: json.restoring }),
     ...(json.restoreEpoch !== undefined && { restoreEpoch: json.restoreEpoch }),
     ...(json.fences !== undefined && { fences: json.fences }),
+    ...(json.schemas !== undefined && { schemas: json.schemas }),
     ...(splitting !== undefined && {
       splitting: {
         right: rangeId(splitting.right),

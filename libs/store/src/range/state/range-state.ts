@@ -6,6 +6,7 @@ import { RangeTransactions, type TransactionState } from './transactions/range-t
 import { type AppliedMark, appliedMarkId, encodeAppliedMark } from './applied-mark.ts';
 import type { RangeDescriptor } from './descriptor.ts';
 import { addMarks, descriptorMarks } from './descriptor-marks.ts';
+import { RowValidator } from './schemas/row-validator.ts';
 import type { CommandOverlay } from './writes/command-overlay.ts';
 import { DocumentWork } from './writes/document-work.ts';
 import { RecordedOutcomes } from './writes/recorded-outcomes.ts';
@@ -75,6 +76,8 @@ export class RangeState {
     this.#descriptor = descriptor;
     this.rules.follow(descriptor);
     this.rows.follow(descriptor, before);
+    if (descriptor.schemas !== this.documents.validator.schemas)
+      this.documents.validator = new RowValidator(descriptor.schemas);
   }
 
   /** A command begins. */

@@ -11,6 +11,7 @@ import { undoEntries } from './indexes/undo-entries.ts';
 import { applyMergeStep } from './merge/apply-step.ts';
 import { applyRestoreStep } from './restore/restore-steps.ts';
 import { unclaimed } from '../../base/key-spans.ts';
+import { concludeSchemaChange } from './schemas/conclude-change.ts';
 import type { StagedSnapshot } from './snapshot-head.ts';
 import { applySplitStep } from './split/apply-step.ts';
 import { PartApplier } from './transactions/part-applier.ts';
@@ -213,10 +214,14 @@ export class StateMachine {
     sink: MutationSink | undefined,
     known: CommandOverlay | undefined,
   ): Promise<void> | undefined {
-    const { rules, rows, batch } = this.#state;
+    const { rules, rows, batch, documents } = this.#state;
     let overlay = known;
     while (command.next()) {
-      if (isPlain(command, sink !== undefined) && !needsClaims(rows.unique, command)) {
+      if (
+        isPlain(command, sink !== undefined) &&
+        !needsClaims(rows.unique, command) &&
+        !documents.validator.has(command.keyspace)
+      ) {
         const { key, value, revision } = command;
         const refusal = rules.refusalOfWrite(command);
         if (refusal !== undefined) {
@@ -271,6 +276,10 @@ export class StateMachine {
       }
       case MutationKind.index:
         return applyIndexChange(this.#state, command, sink);
+      case MutationKind.schema:
+        // `effectOf` has changed the descriptor.
+        sink?.settled(command.index, concludeSchemaChange(this.#state, command));
+        return undefined;
       case MutationKind.prepare:
         return this.#parts.prepare(command, overlay, sink);
       case MutationKind.resolve:

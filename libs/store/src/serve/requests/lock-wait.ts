@@ -33,6 +33,7 @@ export function blockerOfWrite(reader: DataRequestReader, op: number, replica: R
     case OpKind.dropKeyspace:
     case OpKind.index:
     case OpKind.fence:
+    case OpKind.schema:
     case OpKind.restoreStep:
     case OpKind.splitRange:
     case OpKind.mergeRange:

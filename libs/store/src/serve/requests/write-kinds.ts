@@ -1,4 +1,4 @@
-import { decodeIndexRequest } from '@holdfast/catalog';
+import { decodeIndexRequest, decodeSchemaChange } from '@holdfast/catalog';
 import { compareBytes, EMPTY_BYTES, minKey, prefixEnd } from '@holdfast/io';
 import {
   AnswerFlag,
@@ -23,6 +23,7 @@ import { SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
 import { CLOSED_RUNS_MAX } from '../../range/state/closed-keyspaces.ts';
 import { rangeContains } from '../../range/state/descriptor.ts';
 import { proposeRestoredRows, proposeRestoreStep } from './propose-restore.ts';
+import { proposeSchemaChange } from './propose-schema.ts';
 import { comparedInterval, hasIntervals } from '../../control/transactions/partition.ts';
 import { requestMerge } from './request-merge.ts';
 import { requestSplit } from './request-split.ts';
@@ -106,6 +107,11 @@ const KINDS: Readonly<Partial<Record<number, WriteKind>>> = {
   [OpKind.index]: {
     frees: (reader, op) => decodeIndexRequest(reader.value(op))?.do === 'drop',
     propose: proposeIndexChange,
+    answer: counted,
+  },
+  [OpKind.schema]: {
+    frees: (reader, op) => decodeSchemaChange(reader.value(op))?.definition === undefined,
+    propose: proposeSchemaChange,
     answer: counted,
   },
   // The deletion of a staging keyspace lifts its fence.

@@ -3,6 +3,7 @@ import type { RangeIndex } from '../indexes/range-index.ts';
 import { keyspaceRowBounds } from '../indexes/row-bounds.ts';
 import type { RangeDescriptor } from '../descriptor.ts';
 import { findExcess, measureDefinitions, MERGED_INDEX_BYTES_MAX } from '../descriptor-limits.ts';
+import { joinSchemas, measureSchemas } from '../schemas/range-schemas.ts';
 import { joinFences } from '../write-fence.ts';
 import { originsAfterMerge } from '../split/entry-space.ts';
 
@@ -30,6 +31,7 @@ export function joinRanges(
     confRevision: Math.max(left.confRevision, right.confRevision),
     closed,
     fences: joinFences([left, right], closed),
+    schemas: joinSchemas(left.schemas, right.schemas, (keyspace) => closed.has(keyspace)),
     merging: undefined,
     ...originsAfterMerge(left, right, indexes, revision),
   };
@@ -37,7 +39,8 @@ export function joinRanges(
 
 /** Whether one log entry can describe the right range, and one descriptor can have the lists of both. */
 export function fitTogether(left: RangeDescriptor, right: RangeDescriptor): boolean {
-  if (measureDefinitions(right.indexes) > MERGED_INDEX_BYTES_MAX) return false;
+  if (measureDefinitions(right.indexes) + measureSchemas(right.schemas) > MERGED_INDEX_BYTES_MAX)
+    return false;
   const joined = joinRanges(left, right, 0);
   return joined === undefined || findExcess(left, joined) === undefined;
 }

@@ -11,6 +11,7 @@ import type { CommandOverlay } from '../writes/command-overlay.ts';
 import type { CommandReader } from '../../../log/commands/command-reader.ts';
 import type { MutationSink } from '../writes/mutation-sink.ts';
 import { APPLIED, type MutationOutcome, refused } from '../writes/outcome.ts';
+import type { PlannedWrite } from '../writes/planned-write.ts';
 import type { AtomicMutation } from '../writes/atomic-mutation.ts';
 import { type AppliedMark, appliedMarkId, encodeAppliedMark } from '../applied-mark.ts';
 import type { RangeDescriptor } from '../descriptor.ts';
@@ -71,36 +72,31 @@ export async function restoreRows(
 ): Promise<MutationOutcome> {
   const flags = value[0];
   const onlyAbsent = (flags & RestoreFlag.onlyAbsent) !== 0;
-  const counter =
-    (flags & RestoreFlag.keepRevisions) === 0
-      ? await restoreAnew(
-          state,
-          first,
-          value.subarray(RESTORED_ROWS_HEADER_BYTES),
-          revision,
-          onlyAbsent ? overlay : undefined,
-        )
-      : await restored.write(state.batch, first, value);
-  return { ...APPLIED, revision, counter };
+  // The restore of a whole cluster replaces the schemas too, and validates the rows afterwards.
+  if ((flags & RestoreFlag.keepRevisions) !== 0)
+    return { ...APPLIED, revision, counter: await restored.write(state.batch, first, value) };
+  const stored = value.subarray(RESTORED_ROWS_HEADER_BYTES);
+  const writes = await planWrites(state, first, stored, onlyAbsent ? overlay : undefined);
+  const refusal = await state.documents.validate(writes);
+  if (refusal !== undefined) return refusal;
+  for (const write of writes) state.rows.write(write.key, write.value, revision, undefined);
+  return { ...APPLIED, revision, counter: writes.length };
 }
 
 /** @param overlay rows stay out whose key has a value there; undefined: all are written */
-async function restoreAnew(
+async function planWrites(
   state: RangeState,
   first: Uint8Array,
   stored: Uint8Array,
-  revision: number,
   overlay: CommandOverlay | undefined,
-): Promise<number> {
-  let count = 0;
+): Promise<readonly PlannedWrite[]> {
+  const writes: PlannedWrite[] = [];
   for (const rows = new StoredRowsReader(stored, true); rows.next();) {
     const key = concatBytes([first, rows.key]);
     const found = overlay?.live(key, state.timeMs);
     // An unnecessary await would cost a turn of the microtask queue per row.
     const live = found instanceof Promise ? await found : found;
-    if (live?.value !== undefined) continue;
-    state.rows.write(key, rows.value, revision, undefined);
-    count++;
+    if (live?.value === undefined) writes.push({ key, value: rows.value });
   }
-  return count;
+  return writes;
 }

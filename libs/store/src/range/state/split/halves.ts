@@ -9,6 +9,7 @@ import {
   localKeys,
   decodeUserKey,
 } from '../../../base/tree-keys.ts';
+import { schemasWithin } from '../schemas/range-schemas.ts';
 import { originsAfter } from './entry-space.ts';
 import type { SplitStep } from '../../../log/commands/splitting.ts';
 
@@ -46,6 +47,7 @@ function leftHalf(descriptor: RangeDescriptor, key: Uint8Array, isMergeable: boo
     ...bounds,
     generation: descriptor.generation + 1,
     indexes: indexesWithin(indexes, bounds),
+    schemas: schemasWithin(descriptor.schemas, bounds),
     splitting: undefined,
     // Index entries of the right half are removed later. Its other local keys expire, or are removed, too.
     foreignFrom: isMergeable ? localKeys(id).start : indexes.length === 0 ? undefined : endOfExpiryKeys(id),
@@ -82,6 +84,7 @@ export function rightHalf(
     id,
     generation: descriptor.generation + 1,
     ...originsAfter(descriptor, indexes, revision),
+    schemas: schemasWithin(descriptor.schemas, bounds),
     splitting: undefined,
     foreignFrom: undefined,
     isMergeable: isMergeable ? true : undefined,

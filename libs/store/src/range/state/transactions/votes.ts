@@ -30,6 +30,7 @@ const PROBLEMS = [
   'too-large',
   'too-costly',
   'invalid-condition',
+  'violates-schema',
 ] as const;
 export type StepProblem = NonNullable<(typeof PROBLEMS)[number]>;
 

@@ -20,6 +20,7 @@ const VERDICTS: readonly MutationVerdict[] = [
   'too-large',
   'too-costly',
   'invalid-condition',
+  'violates-schema',
 ];
 const VERDICT_MASK = 0x0f;
 const Flag = { existed: 0x10, hasCounter: 0x20, isNegative: 0x40 } as const;

@@ -1,4 +1,4 @@
-import { BytesMap, EMPTY_BYTES, encodeInt64 } from '@holdfast/io';
+import { BytesMap, EMPTY_BYTES, encodeInt64, equalBytes } from '@holdfast/io';
 import { createDocumentBudget, type WorkBudget } from '@holdfast/query';
 import {
   encodeTransactionAnswer,
@@ -100,9 +100,22 @@ export class TransactionEvaluator {
     for (const { kind, key } of steps)
       if (kind === MutationKind.delete) this.#deleted.set(key, { hadValue: undefined });
     const stopped = this.#walk(steps, (step, live) => this.#do(step, live));
-    return stopped instanceof Promise
-      ? stopped.then((late) => this.#conclude(failedCheck, late))
-      : this.#conclude(failedCheck, stopped);
+    return after(
+      after(stopped, (late) => late ?? this.#validate(steps)),
+      (late) => this.#conclude(failedCheck, late),
+    );
+  }
+
+  /** Only the last write of each key has to satisfy its schema. Returns the position of the step that has made an invalid one. */
+  #validate(steps: readonly Step[]): number | undefined | Promise<number | undefined> {
+    if (this.#documents.validator.schemas === undefined) return undefined;
+    const writes = this.#writes.values();
+    return after(this.#documents.validate(writes), (refusal) => {
+      if (refusal === undefined) return undefined;
+      this.#refusal = refusal;
+      const { key } = writes[refusal.counter];
+      return steps.findLastIndex((step) => step.kind !== MutationKind.get && equalBytes(step.key, key));
+    });
   }
 
   #conclude(failedCheck: number | undefined, stopped: number | undefined): Decision {

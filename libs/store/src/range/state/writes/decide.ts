@@ -1,5 +1,6 @@
 import { ABSENT, type LiveVersion } from './command-overlay.ts';
 import { MutationKind } from '../../../log/commands/command.ts';
+import { after } from '../indexes/paced-work.ts';
 import { TransactionEvaluator } from './decide-transaction.ts';
 import type { DocumentWork } from './document-work.ts';
 import { APPLIED, refused } from './outcome.ts';
@@ -26,7 +27,14 @@ export function decide(
   const [step] = unit.success;
   const isSeen = unit.checks.length > 0 || step.returnsExisted || step.kind !== MutationKind.put;
   const live = isSeen ? readLive(step.key) : ABSENT;
-  return live instanceof Promise ? live.then((late) => decideOne(unit, late)) : decideOne(unit, live);
+  if (live instanceof Promise) return live.then((late) => validate(decideOne(unit, late), documents));
+  return validate(decideOne(unit, live), documents);
+}
+
+function validate(decision: Decision, documents: DocumentWork): Decision | Promise<Decision> {
+  const refusal = documents.validate(decision.writes);
+  if (refusal === undefined) return decision;
+  return after(refusal, (outcome) => (outcome === undefined ? decision : { outcome, writes: [] }));
 }
 
 function decideOne({ revision, checks, success: [step] }: AtomicMutation, live: LiveVersion): Decision {

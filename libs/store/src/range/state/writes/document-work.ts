@@ -2,6 +2,7 @@ import { briefBytes, keyText, loadU32, utf8 } from '@holdfast/io';
 import {
   applyPatch,
   CostError,
+  DOCUMENT_STEPS_MAX,
   matchesCondition,
   type Pacing,
   PatchError,
@@ -9,7 +10,7 @@ import {
   UNROUNDED_SUMS,
   type WorkBudget,
 } from '@holdfast/query';
-import { isJsonType, PatchFlag } from '@holdfast/wire';
+import { describeViolation, isJsonType, PatchFlag } from '@holdfast/wire';
 import { PLAIN_JSON_VERSION, ROUNDED_SUMS_VERSION } from '../../../base/format-version.ts';
 import {
   markPlainJson,
@@ -17,15 +18,17 @@ import {
   storedValueBytes,
   writeStoredValue,
 } from '../../../base/stored-value.ts';
-import { decodeUserKey } from '../../../base/tree-keys.ts';
+import { decodeKeyspaceId, decodeUserKey } from '../../../base/tree-keys.ts';
 import { ConditionKind, MutationKind, PATCH_HEAD_BYTES } from '../../../log/commands/command.ts';
 import { finish, type Work } from '../indexes/paced-work.ts';
+import { RowValidator } from '../schemas/row-validator.ts';
 import type { AtomicMutation, Step } from './atomic-mutation.ts';
 import type { LiveVersion } from './command-overlay.ts';
 import { type DocumentVerdict, type MutationOutcome, refused } from './outcome.ts';
+import type { PlannedWrite } from './planned-write.ts';
 
 /**
- * Steps for patches and conditions on fields after which a command postpones further ones. A patch of a few bytes can read and write
+ * Steps for patches, conditions on fields and schemas after which a command postpones further ones. A patch of a few bytes can read and write
  * a whole document, and the leader cannot know its size at that position of the log. So this limits the time and the memory of a
  * command, which its own size does not.
  */
@@ -41,8 +44,10 @@ export interface Patched {
   readonly returned: Uint8Array | undefined;
 }
 
-/** Evaluates the patches and the conditions on fields of one command after the other, with pauses. */
+/** Evaluates the patches, the conditions on fields and the schemas of one command after the other, with pauses. */
 export class DocumentWork {
+  /** Follows the descriptor. */
+  validator: RowValidator = new RowValidator(undefined);
   readonly #pacing: Pacing;
   #nowMs = 0;
   /** What the version of the current command adds to the flags of its patches. */
@@ -67,8 +72,10 @@ export class DocumentWork {
   /** The first mutation of a command is never postponed, so that every one is applied eventually. */
   findRefusal({ checks, success, failure }: AtomicMutation): 'postponed' | undefined {
     if (this.#steps < COMMAND_DOCUMENT_STEPS) return undefined;
-    const isConcerned = ({ kind, condition }: Step): boolean =>
-      kind === MutationKind.patch || condition === ConditionKind.matches;
+    const isConcerned = ({ kind, condition, key }: Step): boolean =>
+      kind === MutationKind.patch ||
+      condition === ConditionKind.matches ||
+      this.validator.has(decodeKeyspaceId(key));
     return [checks, success, failure].some((steps) => steps.some(isConcerned)) ? 'postponed' : undefined;
   }
 
@@ -103,6 +110,47 @@ export class DocumentWork {
     this.#steps += budget.steps - before;
     this.#pacing.charge(typeof result === 'boolean' ? budget.steps - before : COMMAND_DOCUMENT_STEPS);
     return this.#pacing.isOver ? this.#pacing.wait().then(() => result) : result;
+  }
+
+  /**
+   * Checks the writes of one mutation against the schemas of their keyspaces. Returns its refusal, whose `counter` is the position
+   * of the first invalid write; undefined: all may be stored.
+   *
+   * @param from the writes before it are valid, and have needed `steps`
+   */
+  validate(
+    writes: readonly PlannedWrite[],
+    from = 0,
+    steps = 0,
+  ): MutationOutcome | undefined | Promise<MutationOutcome | undefined> {
+    let total = steps;
+    for (let at = from; at < writes.length; at++) {
+      const { key, value } = writes[at];
+      const verdict = value && this.validator.validate(key, value);
+      if (verdict === undefined) continue;
+      total += verdict.steps;
+      this.#steps += verdict.steps;
+      this.#pacing.charge(verdict.steps);
+      let outcome: MutationOutcome | undefined;
+      if (verdict.violation !== undefined)
+        outcome = {
+          ...refused('violates-schema', 0),
+          counter: at,
+          payload: utf8(describeViolation(verdict.violation).toWellFormed()),
+        };
+      else if (total > DOCUMENT_STEPS_MAX)
+        outcome = {
+          ...refusal(
+            'too-costly',
+            `validating needs more than ${DOCUMENT_STEPS_MAX} steps of work: write fewer values at once`,
+          ),
+          counter: at,
+        };
+      if (this.#pacing.isOver)
+        return this.#pacing.wait().then(() => outcome ?? this.validate(writes, at + 1, total));
+      if (outcome !== undefined) return outcome;
+    }
+    return undefined;
   }
 
   /** Applies a step of the kind `patch`, or refuses its transaction. */

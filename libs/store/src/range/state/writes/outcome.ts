@@ -11,7 +11,7 @@ import type { ErrorCode } from '@holdfast/wire';
  * value. `abandoned`: a delayed copy of a write for which its client has stopped waiting. `postponed`: earlier patches of
  * the command have used its share of work, so the leader has to propose this one again. Only `applied` writes anything.
  *
- * `too-many-indexes`, `range-full`: a list in the descriptor of the range would exceed its limit, and the payload says which.
+ * `too-many-indexes`, `too-many-schemas`, `range-full`: a list in the descriptor of the range would exceed its limit, and the payload says which.
  *
  * `index-dropped`: the range has dropped an index with this id or a higher one.
  *
@@ -35,9 +35,10 @@ export type MutationVerdict =
   | 'unclaimed'
   | 'index-dropped'
   | 'too-many-indexes'
+  | 'too-many-schemas'
   | 'range-full';
 
-/** Why a patch or a condition on fields has refused its transaction. */
+/** Why a patch, a condition on fields or a schema has refused its transaction. */
 export const DOCUMENT_VERDICTS = {
   'no-document': 'HF_KEY_NOT_FOUND',
   malformed: 'HF_BAD_REQUEST',
@@ -46,6 +47,7 @@ export const DOCUMENT_VERDICTS = {
   'too-large': 'HF_VALUE_TOO_LARGE',
   'too-costly': 'HF_QUERY_TOO_LARGE',
   'invalid-condition': 'HF_QUERY_INVALID',
+  'violates-schema': 'HF_SCHEMA_VIOLATION',
 } as const satisfies Record<string, ErrorCode>;
 export type DocumentVerdict = keyof typeof DOCUMENT_VERDICTS;
 
@@ -101,5 +103,6 @@ export const VERDICT_CODE: Readonly<Record<Exclude<MutationVerdict, 'applied'>, 
   unclaimed: 'HF_CONFLICT',
   'index-dropped': 'HF_INDEX_EXISTS',
   'too-many-indexes': 'HF_INDEX_INVALID',
+  'too-many-schemas': 'HF_SCHEMA_INVALID',
   'range-full': 'HF_UNSUPPORTED',
 };

@@ -1,0 +1,102 @@
+import { decodeJsonObject, utf8 } from '@holdfast/io';
+import type { SchemaDefinition } from '@holdfast/schema';
+import type { SchemaViolation } from '@holdfast/wire';
+
+/** The schema of a keyspace in the system keyspace, as JSON. */
+export interface SchemaRecord {
+  /** Id of its keyspace. */
+  readonly keyspace: number;
+  /** Absent: the schema is being removed. */
+  readonly definition?: SchemaDefinition | undefined;
+  /**
+   * The version that all ranges enforce. Absent while some may not have it: the version then is the revision of this record, so
+   * versions increase even across a restore or a recovery.
+   */
+  readonly version?: number | undefined;
+  /** Without `version`: what is put back if a range has no room for the definition. */
+  readonly previous?: SchemaDefinition | undefined;
+  /** Of the last complete validation against this version. */
+  readonly findings?: SchemaFindings | undefined;
+}
+
+/** What a validation has found in the rows. */
+export interface SchemaFindings {
+  /** Rows that were checked. */
+  readonly rows: number;
+  readonly invalidRows: number;
+  /** Of the first invalid rows. Keys are hexadecimal. */
+  readonly violations: readonly (SchemaViolation & { readonly key: string })[];
+}
+
+/** Exists while a schema is being applied or validated, so that finding unfinished work does not read every schema. */
+export interface SchemaProgress extends SchemaFindings {
+  readonly keyspace: number;
+  /** The first key that was not checked, in hexadecimal. */
+  readonly next: string;
+}
+
+/** The schema of a keyspace in a range: the value of an operation of kind `schema`, and of its entry in the log. */
+export interface SchemaChange {
+  /** A range ignores a change unless it is newer than what it has. */
+  readonly version: number;
+  /** Absent: the keyspace has no schema. */
+  readonly definition?: SchemaDefinition | undefined;
+}
+
+/** Interval of the records: `[start, end)`. */
+export const SCHEMA_RECORDS = { start: utf8('schema/'), end: utf8('schema0') } as const;
+/** Interval of the {@link SchemaProgress} records. */
+export const SCHEMA_PROGRESS_RECORDS = {
+  start: utf8('schema-progress/'),
+  end: utf8('schema-progress0'),
+} as const;
+
+export function schemaRecordKey(keyspace: number): Uint8Array {
+  return utf8(`schema/${keyspace}`);
+}
+
+export function schemaProgressKey(keyspace: number): Uint8Array {
+  return utf8(`schema-progress/${keyspace}`);
+}
+
+/** The progress before the first row. */
+export function initialProgress(keyspace: number): SchemaProgress {
+  return { keyspace, next: '', rows: 0, invalidRows: 0, violations: [] };
+}
+
+export function encodeSchemaJson(json: SchemaRecord | SchemaProgress | SchemaChange): Uint8Array {
+  return utf8(JSON.stringify(json));
+}
+
+/** Undefined when the bytes are not a record. */
+export function decodeSchemaRecord(bytes: Uint8Array): SchemaRecord | undefined {
+  const json: Partial<SchemaRecord> | undefined = decodeJsonObject(bytes);
+  return typeof json?.keyspace === 'number' ? (json as SchemaRecord) : undefined;
+}
+
+/** Undefined when the bytes are not a record. */
+export function decodeSchemaProgress(bytes: Uint8Array): SchemaProgress | undefined {
+  const json: Partial<SchemaProgress> | undefined = decodeJsonObject(bytes);
+  return typeof json?.keyspace === 'number' && typeof json.next === 'string'
+    ? (json as SchemaProgress)
+    : undefined;
+}
+
+/** Undefined when the bytes are not a change. The result has no other members than those of its type. */
+export function decodeSchemaChange(bytes: Uint8Array): SchemaChange | undefined {
+  const { version, definition } = (decodeJsonObject(bytes) ?? {}) as Readonly<Record<string, unknown>>;
+  if (typeof version !== 'number' || !Number.isSafeInteger(version) || version <= 0) return undefined;
+  if (definition === undefined) return { version };
+  const { text, unicode } = (definition ?? {}) as Readonly<Record<string, unknown>>;
+  if (typeof text !== 'string') return undefined;
+  if (unicode === undefined) return { version, definition: { text } };
+  return isTextRecord(unicode) ? { version, definition: { text, unicode } } : undefined;
+}
+
+function isTextRecord(value: unknown): value is Readonly<Record<string, string>> {
+  return (
+    typeof value === 'object' &&
+    value !== null &&
+    Object.values(value).every((one) => typeof one === 'string')
+  );
+}

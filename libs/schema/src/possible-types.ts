@@ -1,0 +1,63 @@
+import { encodeUtf8 } from '@holdfast/io';
+import { Meter } from './meter.ts';
+import { ANY_TYPE, JsonType, type SchemaNode } from './schema-node.ts';
+
+/** A name of a member, the index of an element, or `true` for any element. */
+export type PathStep = string | number | true;
+
+/**
+ * The {@link JsonType}s that the value at a path can have in a valid document; 0: it cannot exist. The answer may have types
+ * that other keywords exclude, but never lacks one. The work is bounded by the size of the schema times the length of the path.
+ */
+export function findPossibleTypes(root: SchemaNode, path: readonly PathStep[]): number {
+  const known = path.map(() => new Map<SchemaNode, number>()).concat(new Map());
+  const find = (node: SchemaNode, depth: number): number => {
+    let types = known[depth].get(node);
+    if (types !== undefined) return types;
+    types = node.values.reduce((all, values) => all & values.types, node.types);
+    if (depth < path.length) {
+      const step = path[depth];
+      const inChild = (child: SchemaNode | undefined): number => (child ? find(child, depth + 1) : ANY_TYPE);
+      if ((types & (typeof step === 'string' ? JsonType.object : JsonType.array)) === 0) types = 0;
+      else if (typeof step === 'string')
+        types = listMemberSchemas(node, step).reduce((all, one) => all & inChild(one), ANY_TYPE);
+      else types = listElementSchemas(node, step).reduce((any, one) => any | inChild(one), 0);
+    }
+    const { allOf = [], anyOf, oneOf } = node.applicators ?? {};
+    for (const schema of allOf) types &= find(schema, depth);
+    for (const alternatives of [anyOf, oneOf])
+      if (alternatives) types &= alternatives.reduce((any, schema) => any | find(schema, depth), 0);
+    known[depth].set(node, types);
+    return types;
+  };
+  try {
+    return find(root, 0);
+  } catch {
+    // The patterns or the nesting have exceeded a limit, so nothing is known.
+    return ANY_TYPE;
+  }
+}
+
+/** The schemas that all apply to a member. */
+function listMemberSchemas(node: SchemaNode, name: string): readonly (SchemaNode | undefined)[] {
+  const { object, applicators, unevaluatedProperties } = node;
+  const bytes = encodeUtf8(name);
+  if (bytes === undefined) return [];
+  const meter = new Meter();
+  const matching = (object?.patterns ?? []).filter(({ pattern }) =>
+    pattern.test(bytes, 0, bytes.length, meter),
+  );
+  const own = object?.properties?.get(bytes)?.schema;
+  if (own !== undefined || matching.length > 0) return [own, ...matching.map(({ schema }) => schema)];
+  const isAlone = applicators === undefined && object?.hasDependencies !== true;
+  return [object?.additional ?? (isAlone ? unevaluatedProperties : undefined)];
+}
+
+/** The schemas of which one applies to an element. */
+function listElementSchemas(
+  { array }: SchemaNode,
+  index: number | true,
+): readonly (SchemaNode | undefined)[] {
+  const { prefix = [], items } = array ?? {};
+  return index === true || index < 0 ? [...prefix, items] : [prefix.at(index) ?? items];
+}

@@ -1,0 +1,97 @@
+import { findJsonProblem, isPlainJson, skipSpace } from '@holdfast/json';
+import { compileDefinition, type SchemaDefinition } from './definition.ts';
+import { findPointer, findRepeatedName, toSegment } from './json-text.ts';
+import { LimitError, Meter } from './meter.ts';
+import { findPossibleTypes, type PathStep } from './possible-types.ts';
+import type { SchemaNode } from './schema-node.ts';
+import { Validation } from './validation.ts';
+
+/** The first place at which a document breaks its schema. It has no values of the document. */
+export interface Violation {
+  /** A JSON pointer (RFC 6901) into the document; empty for the document as a whole. For `required`, it names the missing member. */
+  readonly pointer: string;
+  /** The keyword of the schema, such as `enum`; `json` for a value that is not JSON or repeats a member; `limit` for too much work. */
+  readonly rule: string;
+  /** What the rule requires, such as `it must be at least 1`. */
+  readonly message: string;
+}
+
+export interface Verdict {
+  /** Undefined: the document is valid. */
+  readonly violation: Violation | undefined;
+  /** The work, in steps of at most about ten nanoseconds. */
+  readonly steps: number;
+}
+
+/** Compiled schemas that a process keeps for their next users, such as other ranges of the same keyspace. */
+const RECENT_SCHEMAS = 64;
+const recent = new Map<string, Schema>();
+
+/**
+ * A compiled JSON Schema of draft 2020-12. Its verdicts and their steps depend only on the definition and the document. Replicas
+ * apply them, so changing either needs a new version of the commands (ADR 0127).
+ */
+export class Schema {
+  readonly #root: SchemaNode;
+
+  /** @throws SchemaError */
+  static compile(definition: SchemaDefinition): Schema {
+    const name = JSON.stringify(definition.unicode ?? {}) + definition.text;
+    const schema = recent.get(name) ?? new Schema(compileDefinition(definition));
+    recent.delete(name);
+    recent.set(name, schema);
+    if (recent.size > RECENT_SCHEMAS) recent.delete(recent.keys().next().value ?? '');
+    return schema;
+  }
+
+  private constructor(root: SchemaNode) {
+    this.#root = root;
+  }
+
+  /**
+   * @param json any bytes; undefined for a value whose content type is not JSON
+   * @param isPlain `isPlainJson` is known to be true of the bytes. It affects only the speed
+   */
+  validate(json: Uint8Array | undefined, isPlain = false): Verdict {
+    if (json === undefined) return { violation: notJson('', 'its content type must be JSON'), steps: 0 };
+    const meter = new Meter();
+    try {
+      const violation =
+        (isPlain || isPlainJson(json) ? undefined : findMalformation(json, meter)) ??
+        this.#validate(json, meter);
+      return { violation, steps: meter.steps };
+    } catch (error) {
+      if (!(error instanceof LimitError)) throw error;
+      return { violation: { pointer: '', rule: 'limit', message: error.message }, steps: meter.steps };
+    }
+  }
+
+  /**
+   * The `JsonType`s that the value at a path can have in a valid document; 0 if it cannot exist.
+   *
+   * @param path names of members, indexes of elements, and `true` for any element
+   */
+  findTypes(path: readonly PathStep[]): number {
+    return findPossibleTypes(this.#root, path);
+  }
+
+  #validate(json: Uint8Array, meter: Meter): Violation | undefined {
+    const validation = new Validation(json, meter);
+    if (validation.validate(this.#root, skipSpace(json, 0, json.length)) >= 0) return undefined;
+    const { at, rule, missing } = validation.failure;
+    const pointer = findPointer(json, at) + (missing === undefined ? '' : toSegment(missing));
+    return { pointer, rule: rule.keyword, message: rule.message };
+  }
+}
+
+/** Readers disagree about which of two members with one name counts, so no schema can vouch for such a document. */
+function findMalformation(json: Uint8Array, meter: Meter): Violation | undefined {
+  const problem = findJsonProblem(json);
+  if (problem !== undefined) return notJson('', `it must be JSON, but ${problem}`);
+  const repeated = findRepeatedName(json, meter);
+  return repeated === undefined ? undefined : notJson(findPointer(json, repeated), 'the member is repeated');
+}
+
+function notJson(pointer: string, message: string): Violation {
+  return { pointer, rule: 'json', message };
+}

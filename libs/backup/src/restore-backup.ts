@@ -25,6 +25,7 @@ import {
 import { warnOfCompanion } from './restore/companion-warning.ts';
 import { KeyspaceReplacement, type RestoreMode } from './restore/keyspace-replacement.ts';
 import { backedUpIndexes, buildIndexes, currentIndexes, hasClaims } from './restore/restored-indexes.ts';
+import { currentSchema, restoreSchema } from './restore/restored-schemas.ts';
 import { createStaging, removeStaging, copySettings, stagingName } from './restore/staging.ts';
 import { valueKind, writeAtOnce, writeRows } from './restore/write-rows.ts';
 import type { BackupWorld, Json } from './task.ts';
@@ -46,7 +47,7 @@ export interface RestoreBackupOptions extends BackupChoice {
   readonly overwrite?: boolean | undefined;
   /**
    * For a part: return to the state of the backup, which also removes the rows that were written later. Without a prefix, the
-   * keyspace gets the settings and the indexes of the backup too.
+   * keyspace gets the settings, the indexes and the schema of the backup too.
    */
   readonly rollback?: boolean | undefined;
   /** For everything: restore API keys too. A key that was revoked after the backup becomes valid again. */
@@ -298,6 +299,9 @@ class RestoreRun {
     if (mode === 'overwrite') {
       return (await this.#atOnce(selection, id)) ?? this.#staged(selection, to, target, mode, system);
     }
+    // With a schema, a row could be refused after others have been written.
+    if (!isResumed && (await currentSchema(world, id, signal)) !== undefined)
+      return this.#staged(selection, to, target, mode, system);
     if (!(await currentIndexes(world, id, signal)).some(hasClaims))
       return this.#inPlace(selection, target, RestoreFlag.onlyAbsent);
     if (!isResumed) return this.#staged(selection, to, target, mode, system);
@@ -375,7 +379,7 @@ class RestoreRun {
     name: string,
     target: KeyspaceInfo | undefined,
     mode: RestoreMode,
-    { indexes }: SystemRows,
+    { indexes, schemas }: SystemRows,
   ): Promise<number> {
     const world = this.#world;
     const keyspaces = world.client.keyspaceAdmin;
@@ -412,6 +416,12 @@ class RestoreRun {
           await buildIndexes(world, { id: into, name }, backedUpIndexes(indexes, source.id), this.#options);
         // Otherwise a read from one replica could miss a row after the switch.
         else await mergeReplicas(world, into as KeyspaceId, signal);
+        await restoreSchema(
+          world,
+          into,
+          schemas.find(({ keyspace }) => keyspace === source.id)?.definition?.text,
+          signal,
+        );
         await keyspaces.publish(staging, name, target?.id);
       } else {
         const both = { target: kept, staging };

@@ -62,3 +62,5 @@ export { applyPatch, checkPatch, createDocumentBudget, UNROUNDED_SUMS } from './
 export { PatchError, type PatchFailure } from './patch/patch-error.ts';
 export type { WorkBudget } from './value/work-budget.ts';
 export { DOCUMENT_STEPS_MAX } from './patch/patch.ts';
+export type { FieldCatalog } from './coordinator/check-fields.ts';
+export type { NamedField } from './language/ast.ts';

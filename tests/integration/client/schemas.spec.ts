@@ -78,6 +78,31 @@ describe.each(WAYS)('schemas through %s', (way) => {
     await rows.set('z', { ...OPEN, email: 'a@example.com' });
   });
 
+  it('make statements reject a field that cannot exist, once all rows are valid', async () => {
+    const { name, rows } = await create();
+    await rows.set('a', { ...OPEN, old: 1 });
+    await db.schemas.set(name, TICKET);
+    await db.query(`UPDATE ${name} REMOVE old WHERE old = 1`);
+    await db.schemas.validate(name);
+    const rejected = [
+      `SELECT key FROM ${name} WHERE staus = 'open'`,
+      `SELECT staus FROM ${name} ORDER BY staus`,
+      `SELECT key FROM ${name} ORDER BY status.code`,
+      `SELECT key FROM "default" WHERE key IN (SELECT staus FROM ${name})`,
+      `SELECT t.staus FROM "default" d JOIN ${name} t ON t.key = d.anything`,
+      `DELETE FROM ${name} WHERE staus IS NULL`,
+    ];
+    for (const statement of rejected)
+      await expect(db.query(statement), statement).rejects.toMatchObject({
+        code: 'HF_QUERY_INVALID',
+        detail: expect.stringContaining(`the schema of ${name} allows no field sta`) as string,
+      });
+    const grouped = `SELECT status AS s, COUNT(*) AS n FROM ${name} GROUP BY s HAVING n > 0 ORDER BY n`;
+    expect(await db.query(grouped)).toEqual([{ s: 'open', n: 1 }]);
+    await db.schemas.delete(name);
+    expect(await db.query(rejected[0])).toEqual([]);
+  });
+
   it('check only the result of a transaction', async () => {
     const { rows } = await create(TICKET);
     await rows.atomic().set('a', {}).update('a', OPEN).commit();

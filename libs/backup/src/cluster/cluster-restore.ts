@@ -4,18 +4,26 @@ import {
   decodeKeyspaceRecord,
   encodeIndexRecord,
   encodeKeyspaceRecord,
+  encodeSchemaJson,
+  initialProgress,
   INDEX_RECORDS,
   indexRecordKey,
   KEYSPACE_CHANGES_KEY,
   KEYSPACE_COUNTER_KEY,
   keyspaceRecordKey,
   type RestoreRecord,
+  SCHEMA_PROGRESS_RECORDS,
+  SCHEMA_RECORDS,
+  schemaProgressKey,
+  type SchemaRecord,
+  schemaRecordKey,
   SYSTEM_KEYSPACE_ID,
 } from '@holdfast/catalog';
 import {
   type AbortSignalLike,
   type KeyspaceInfo,
   MAP_AGE_WRITES_MS,
+  type OpResult,
   readInterval,
   type RequestedStep,
 } from '@holdfast/client';
@@ -23,6 +31,7 @@ import {
   decodeUtf8,
   EMPTY_BYTES,
   equalBytes,
+  type KeyInterval,
   type KeyspaceId,
   type RangeId,
   sleep,
@@ -143,8 +152,9 @@ export class ClusterRestore {
     }
     const own = await this.readOwnRecord();
     if (earlier !== undefined) {
-      // The clearing removes the indexes from the ranges. Another backup can use their ids for other indexes.
-      await this.#deleteIndexRecords(own);
+      // The clearing removes the indexes and schemas from the ranges. Another backup can use their ids for others.
+      for (const records of [INDEX_RECORDS, SCHEMA_RECORDS, SCHEMA_PROGRESS_RECORDS])
+        await this.#deleteRecords(own, records);
       // Whoever has just read one of these records is about to define its index in the ranges.
       await sleep(this.#cluster.clock, TAKEOVER_MS);
     }
@@ -158,10 +168,10 @@ export class ClusterRestore {
     });
   }
 
-  async #deleteIndexRecords(own: StoredRestoreRecord): Promise<void> {
+  async #deleteRecords(own: StoredRestoreRecord, records: KeyInterval): Promise<void> {
     const keys: Uint8Array[] = [];
     await readInterval(
-      INDEX_RECORDS,
+      records,
       (page) => execute(this.#cluster, { ...page, keyspace: SYSTEM }, this.#signal),
       ({ key }) => void keys.push(key),
     );
@@ -225,7 +235,7 @@ export class ClusterRestore {
     for (const { name } of await keyspaces.deleted()) await keyspaces.purge(name);
   }
 
-  /** Writes the keyspaces with their ids, and the indexes. The rows will fill the indexes. */
+  /** Writes the keyspaces with their ids, the schemas and the indexes. The rows will fill the indexes. */
   async describe(system: SystemRows): Promise<void> {
     const { keyspaces, indexes, counters } = system;
     const own = await this.readOwnRecord();
@@ -263,6 +273,30 @@ export class ClusterRestore {
       await put({ key: indexRecordKey(record), value });
     }
     if (indexes.length > 0) await this.#cluster.client.indexes.settle();
+    for (const record of system.schemas) await this.#enforceSchema(own, record);
+  }
+
+  /** The ranges get a schema before they accept writes. Its record stays unfinished, so the rows are validated after the restore. */
+  async #enforceSchema(own: StoredRestoreRecord, record: SchemaRecord): Promise<void> {
+    const { definition } = record;
+    const [keyspace, key] = [record.keyspace as KeyspaceId, schemaRecordKey(record.keyspace)];
+    await this.#write(
+      own,
+      putStep({ key: schemaProgressKey(keyspace), value: encodeSchemaJson(initialProgress(keyspace)) }),
+    );
+    await this.#write(own, putStep({ key, value: encodeSchemaJson(record) }));
+    const { revision: version } = await execute(
+      this.#cluster,
+      { kind: OpKind.get, keyspace: SYSTEM, key },
+      this.#signal,
+    );
+    // If another process has completed the restore, the record can be that of a later change.
+    if ((await this.readOwnRecord()).writtenAt !== own.writtenAt) return;
+    const change = { kind: OpKind.schema, keyspace, value: encodeSchemaJson({ version, definition }) };
+    for (let from: Uint8Array | undefined = EMPTY_BYTES; from !== undefined;) {
+      const result: OpResult = await execute(this.#cluster, { ...change, key: from }, this.#signal);
+      from = result.resumeKey?.slice();
+    }
   }
 
   /** Removes internal keyspaces, and those that an interrupted restore of another backup has left. They have no rows. */
@@ -280,7 +314,7 @@ export class ClusterRestore {
    * @returns the revision from which on all data are readable
    */
   async close(
-    { keyspaces, indexes }: SystemRows,
+    { keyspaces, indexes, schemas }: SystemRows,
     last: readonly SystemRow[],
     onWarning?: (warning: string) => void,
   ): Promise<number> {
@@ -312,6 +346,8 @@ export class ClusterRestore {
     if (fenced.length > 0) await cluster.client.indexes.settle();
     await this.#addMissing(record, last);
     await this.#advance('done');
+    // If this fails, gateways do it.
+    if (schemas.length > 0) await cluster.client.schemas.settle(options).catch(() => undefined);
     return readableAt;
   }
 
@@ -397,11 +433,12 @@ export class ClusterRestore {
     const { client } = this.#cluster;
     const others = (await client.keyspaces.list()).filter(({ name }) => name !== DEFAULT_KEYSPACE);
     let hasNothing = others.length === 0 && (await client.indexes.list(DEFAULT_KEYSPACE)).length === 0;
+    hasNothing &&= (await client.schemas.describe(DEFAULT_KEYSPACE)) === undefined;
     for (const name of [DEFAULT_KEYSPACE, ...(await this.#listInternal()).map((info) => info.name)])
       hasNothing &&= await isEmpty(this.#cluster, name, EMPTY_BYTES, this.#signal);
     if (hasNothing) return;
     const detail =
-      'the cluster is not empty, it has keyspaces, indexes, rows, leases or queues: restore everything into a new one, or one keyspace into this one';
+      'the cluster is not empty, it has keyspaces, indexes, schemas, rows, leases or queues: restore everything into a new one, or one keyspace into this one';
     throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
   }
 

@@ -3,12 +3,14 @@ import {
   decodeIndexRecord,
   decodeKeyspaceEnd,
   decodeKeyspaceRecord,
+  decodeSchemaRecord,
   INDEX_COUNTER_KEY,
   type IndexRecord,
   KEYSPACE_COUNTER_KEY,
   type KeyspaceRecord,
   LEASES_KEYSPACE,
   PRODUCERS_KEYSPACE,
+  type SchemaRecord,
   SYSTEM_KEYSPACE_ID,
   WEBHOOK_CHANGES_KEY,
   WEBHOOK_PREFIX,
@@ -25,6 +27,8 @@ export interface SystemRows {
   /** Including the internal ones. */
   readonly keyspaces: readonly KeyspaceRecord[];
   readonly indexes: readonly IndexRecord[];
+  /** Without their versions and findings, which belong to the cluster of the backup. */
+  readonly schemas: readonly SchemaRecord[];
   /** Counters of ids, so that no id is reused, and API keys, both in their storage format. */
   readonly counters: readonly SystemRow[];
   readonly apiKeys: readonly SystemRow[];
@@ -55,6 +59,7 @@ export async function systemRowsAt(
   const schedules: SystemRow[] = [];
   const webhooks: SystemRow[] = [];
   const indexes: IndexRecord[] = [];
+  const schemas: SchemaRecord[] = [];
   const counters: SystemRow[] = [];
   const apiKeys: SystemRow[] = [];
   const keyspaceEnds: SystemRow[] = [];
@@ -67,6 +72,10 @@ export async function systemRowsAt(
     } else if (name.startsWith('index/')) {
       const record = decodeIndexRecord(stored.value);
       if (record !== undefined && record.state !== 'dropping') indexes.push(record);
+    } else if (name.startsWith('schema/')) {
+      const record = decodeSchemaRecord(stored.value);
+      if (record?.definition !== undefined)
+        schemas.push({ keyspace: record.keyspace, definition: record.definition });
     } else if (COUNTERS.includes(name)) {
       counters.push({ key: utf8(name), ...stored });
     } else if (name.startsWith(API_KEYS)) {
@@ -88,6 +97,7 @@ export async function systemRowsAt(
   return {
     keyspaces,
     indexes: indexes.filter(({ keyspace }) => ids.has(keyspace)),
+    schemas: schemas.filter(({ keyspace }) => ids.has(keyspace)),
     counters,
     apiKeys,
     keyspaceEnds,

@@ -10,6 +10,7 @@ import { VersionStream } from '../format/row-stream.ts';
 import type { BackupWorld, TaskOptions } from '../task.ts';
 import { type BackedUpRows, selectedRows, startsWith } from './backed-up-rows.ts';
 import { buildIndexes, currentIndexes, hasClaims } from './restored-indexes.ts';
+import { checkRestoredRows, currentSchema, restoreSchema } from './restored-schemas.ts';
 import { copySettings } from './staging.ts';
 
 /** Interval between renewals of the lease of the restore, in milliseconds. */
@@ -24,8 +25,8 @@ const PASSES_MAX = 10;
 export type RestoreMode = 'add' | 'overwrite' | 'rollback';
 
 /**
- * Replaces a strong keyspace by a staging keyspace that has the rows of the backup, and keeps its other rows, its settings and its
- * indexes. No acknowledged write is lost, and an error before the switch leaves the keyspace unchanged.
+ * Replaces a strong keyspace by a staging keyspace that has the rows of the backup, and keeps its other rows, its settings, its
+ * schema and its indexes. No acknowledged write is lost, and an error before the switch leaves the keyspace unchanged.
  *
  * The other rows are copied while writes continue. Then a fence refuses writes, the copy catches up, and the unique and global indexes are
  * built, which cannot take blocks of rows. The fence holds until the staging keyspace has got the name or is deleted, so the caller
@@ -57,11 +58,14 @@ export class KeyspaceReplacement {
     this.#options = options;
   }
 
-  /** @throws HoldfastError `HF_NOT_UNIQUE` when a restored row and a kept one have the same value; `HF_CONFLICT` */
+  /** @throws HoldfastError `HF_NOT_UNIQUE` when a restored row and a kept one have the same value; `HF_SCHEMA_VIOLATION`; `HF_CONFLICT` */
   async copyAndSwitch(): Promise<void> {
     const [world, signal] = [this.#world, this.#options.signal];
     const { name, id } = this.#target;
     const owner = { id: this.#staging.id, name };
+    // Only the rows of the backup must satisfy the schema. Kept rows can be older than it, so it is set after the last of them.
+    const schema = (await currentSchema(world, id, signal))?.source;
+    if (schema !== undefined) await checkRestoredRows(world, owner.id, schema, signal);
     const { hold } = await RetentionHold.take(world, uniqueName(world), 0, signal);
     try {
       await this.#copy(hold, true);
@@ -77,8 +81,9 @@ export class KeyspaceReplacement {
       await world.client.keyspaceAdmin.fence(this.#staging, id, { signal, deadlineMs: RETRY_TIMEOUT_MS });
       await this.#catchUp(hold, true);
       await buildIndexes(world, owner, indexes.filter(hasClaims), this.#options);
-      await this.#checkDefinition(JSON.stringify(indexes));
+      await this.#checkDefinition(JSON.stringify(indexes), schema);
       await this.#catchUp(hold, !indexes.some(hasClaims));
+      await restoreSchema(world, owner.id, schema, signal);
       await world.client.keyspaceAdmin.publish(this.#staging, name, id);
     } finally {
       this.#cancelRenewal?.();
@@ -155,12 +160,13 @@ export class KeyspaceReplacement {
     return written;
   }
 
-  /** The staging keyspace has the settings and the indexes from the beginning, and must not undo a change of them. */
-  async #checkDefinition(indexes: string): Promise<void> {
+  /** The staging keyspace has the settings, the indexes and the schema from the beginning, and must not undo a change of them. */
+  async #checkDefinition(indexes: string, schema: string | undefined): Promise<void> {
     const { name, id } = this.#target;
     const now = await this.#world.client.keyspaces.describe(name, { signal: this.#options.signal });
     const isSame =
       now?.id === id &&
+      (await currentSchema(this.#world, id, this.#options.signal))?.source === schema &&
       JSON.stringify(copySettings(now)) === JSON.stringify(copySettings(this.#staging)) &&
       JSON.stringify(await currentIndexes(this.#world, id as KeyspaceId, this.#options.signal)) === indexes;
     if (!isSame) throw this.#changed();

@@ -80,6 +80,7 @@ export class DirectClient extends Client {
     const { clock, random } = options;
     const { transport, coordinator, keyspaceAdmin } = createPipeline(options);
     const indexAdmin = new IndexAdmin(transport, keyspaceAdmin);
+    const schemaAdmin = new SchemaAdmin(transport, keyspaceAdmin);
     const recordedCalls = new RecordedCalls(transport, options.kernels ?? pureKernels);
     super({
       transport,
@@ -87,9 +88,12 @@ export class DirectClient extends Client {
       cluster: checked<DirectCluster>(new ClusterAdmin(transport), DIRECT_CLUSTER),
       keyspaces: checked<DirectKeyspaces>(keyspaceAdmin, DIRECT_KEYSPACES),
       indexes: checked<DirectIndexes>(indexAdmin, DIRECT_INDEXES),
-      schemas: checked<DirectSchemas>(new SchemaAdmin(transport, keyspaceAdmin), DIRECT_SCHEMAS),
+      schemas: checked<DirectSchemas>(schemaAdmin, DIRECT_SCHEMAS),
       statements: new IndexStatements(
-        new QueryCoordinator(transport, clock, { indexes: new CachedGlobalIndexes(transport) }),
+        new QueryCoordinator(transport, clock, {
+          indexes: new CachedGlobalIndexes(transport),
+          fields: schemaAdmin.fields,
+        }),
         indexAdmin,
         recordedCalls,
         transport,

@@ -36,6 +36,7 @@ import { checkNotRestoring, ClusterRecords, type StoredRecord } from '../cluster
 import { checkAllowed, readRecoveredAt } from '../indexes/index-records.ts';
 import type { KeyspaceAdmin } from '../keyspaces/keyspace-admin.ts';
 import { checkRows, LISTED_VIOLATIONS_MAX } from './check-rows.ts';
+import { SchemaFields } from './schema-fields.ts';
 import { toSchemaText } from './schema-text.ts';
 import type {
   CheckedRows,
@@ -64,6 +65,8 @@ export class SchemaAdmin implements DirectSchemas {
   readonly #records: ClusterRecords<SchemaRecord>;
   readonly #progress: ClusterRecords<SchemaProgress>;
   readonly #pacer: Pacer;
+  /** For the statements of this client. */
+  readonly fields: SchemaFields;
   /** The recovery from the loss of a majority after which this client has checked all records. */
   #recoveredAt = 0;
 
@@ -73,6 +76,7 @@ export class SchemaAdmin implements DirectSchemas {
     this.#records = new ClusterRecords(transport, decodeSchemaRecord);
     this.#progress = new ClusterRecords(transport, decodeSchemaProgress);
     this.#pacer = Pacer.on(transport.clock);
+    this.fields = new SchemaFields(transport);
   }
 
   async set(
@@ -260,6 +264,7 @@ export class SchemaAdmin implements DirectSchemas {
         : [putProgress({ keyspace, next: toHex(next), ...found })];
     const unchanged = { key: progressKey, revision: progress?.revision ?? 0 };
     const revision = await this.#records.write(key, stored.revision, steps, options, unchanged);
+    if (next === undefined) this.fields.forget(keyspace);
     return revision !== undefined && next !== undefined;
   }
 

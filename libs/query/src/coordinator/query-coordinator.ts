@@ -13,6 +13,7 @@ import { GroupMemory } from '../execute/group-memory.ts';
 import { type Pacing, Pacer } from '../execute/pacer.ts';
 import { isCompound, type PlannedStatement, planParsed } from '../plan/plan-statement.ts';
 import { QUERY_CHARS_MAX, TEXT_STEPS } from '../language/token-stream.ts';
+import type { ParsedQuery } from '../language/ast.ts';
 import { QueryError } from '../language/query-error.ts';
 import { parseQuery } from '../language/parse-query.ts';
 import { STEPS_MAX } from '../value/work-budget.ts';
@@ -26,6 +27,7 @@ import {
   type Selection,
 } from './atomic-change.ts';
 import { changePage, type ChangingStatement, spanOfKey } from './change-page.ts';
+import { checkFields, type FieldCatalog } from './check-fields.ts';
 import { CompoundRun, type CompoundStatement } from './compound-run.ts';
 import { type GlobalIndexes, GlobalLookup } from './global-lookup.ts';
 import type { Pause } from './group-checkpoint.ts';
@@ -59,6 +61,7 @@ export class QueryCoordinator implements StatementRunner {
   readonly #memory = new GroupMemory();
   readonly #buffer: BufferWrites | undefined;
 
+  readonly #fields: FieldCatalog | undefined;
   readonly #lookup: GlobalLookup | undefined;
   readonly #runs: SortedRuns | undefined;
 
@@ -72,9 +75,15 @@ export class QueryCoordinator implements StatementRunner {
     {
       buffer,
       indexes,
-    }: { readonly buffer?: BufferWrites | undefined; readonly indexes?: GlobalIndexes } = {},
+      fields,
+    }: {
+      readonly buffer?: BufferWrites | undefined;
+      readonly indexes?: GlobalIndexes;
+      readonly fields?: FieldCatalog;
+    } = {},
   ) {
     this.#buffer = buffer;
+    this.#fields = fields;
     this.#lookup = indexes && new GlobalLookup(transport, indexes);
     this.#runs = buffer === undefined ? new SortedRuns(clock) : undefined;
     this.#transport = transport;
@@ -111,12 +120,17 @@ export class QueryCoordinator implements StatementRunner {
         endsAtMs: this.#clock.monotonicMs() + (request.deadlineMs ?? this.#transport.deadlineMs),
         warn,
       };
-      if ('parsed' in planned) return await new CompoundRun(scope, planned, cursor).page();
+      if ('parsed' in planned) {
+        const run = new CompoundRun(scope, planned, cursor);
+        await checkFields(this.#fields, planned.fields, request);
+        return await run.page();
+      }
       const { keyspace } = planned.plan;
       const rows = request.permit?.(keyspace, planned.kind) ?? {
         keyspace: userKeyspace(keyspace),
         keys: undefined,
       };
+      await checkFields(this.#fields, planned.fields, request);
       return await new StatementRun(scope, { planned, nowMs, rows, buffer: this.#buffer }).page(cursor);
     } catch (error) {
       throw toApiError(error);
@@ -452,7 +466,7 @@ async function planRequest(
   { text, parameters }: StatementRequest,
   nowMs: number,
   pacing: Pacing,
-): Promise<PlannedStatement | CompoundStatement> {
+): Promise<(PlannedStatement | CompoundStatement) & Pick<ParsedQuery, 'fields'>> {
   if (text.length > QUERY_CHARS_MAX || parameters.length > PARAMETERS_MAX) {
     const detail = `a statement has at most ${QUERY_CHARS_MAX} characters and ${PARAMETERS_MAX} parameters`;
     throw new HoldfastError('HF_QUERY_INVALID', { detail });
@@ -474,7 +488,7 @@ async function planRequest(
       const detail = `the statement does not use the parameter $${unused}; inside quotes or a comment, $${unused} is only text`;
       throw new HoldfastError('HF_QUERY_INVALID', { detail });
     }
-    return planned;
+    return { ...planned, fields: parsed.fields };
   } catch (error) {
     if (error instanceof CostError) pacing.charge(STEPS_MAX);
     throw error;

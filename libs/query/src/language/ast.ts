@@ -242,6 +242,13 @@ export type ChangeStatement = InsertStatement | UpdateStatement | DeleteStatemen
 
 export type Statement = SelectStatement | ChangeStatement;
 
+/** A field that a statement expects in stored rows. */
+export interface NamedField {
+  readonly keyspace: string;
+  readonly steps: readonly Step[];
+  readonly at: number;
+}
+
 export interface ParsedQuery {
   /** The number of the first given parameter that the statement does not use. */
   readonly unusedParameter?: number | undefined;
@@ -252,6 +259,8 @@ export interface ParsedQuery {
   readonly subqueries: readonly Subquery[];
   /** The columns of rows that it names, also in its subqueries. */
   readonly rowColumns: ReadonlySet<ColumnName>;
+  /** The fields that it reads or removes, also in its subqueries. */
+  readonly fields: readonly NamedField[];
   /** The keyspaces in FROM of a SELECT and of those subqueries, each once. */
   readonly keyspaces: readonly string[];
 }

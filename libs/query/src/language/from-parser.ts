@@ -58,7 +58,7 @@ export class FromParser {
     const alias = this.#tookAlias() ? scope.newName('a name for the keyspace') : undefined;
     const name = alias ?? keyspace;
     if (table === 0) scope.setKeyspace(keyspace, alias);
-    else scope.join(name, table, at);
+    else scope.join(keyspace, name, table, at);
     return { kind: 'keyspace', at, name, keyspace, isOptional: false, on: undefined };
   }
 

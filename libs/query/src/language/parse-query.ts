@@ -40,7 +40,8 @@ export function parseQuery(text: string, givens: Bindings): ParsedQuery {
   const tokens = new TokenStream(text);
   const expressions = new ExpressionParser(tokens, givens);
   const query = new StatementParser(tokens, expressions).query(givens.subqueries);
-  return { ...query, rowColumns: expressions.scope.rowColumns, unusedParameter: expressions.finish() };
+  const { rowColumns, namedFields } = expressions.scope;
+  return { ...query, rowColumns, fields: [...namedFields], unusedParameter: expressions.finish() };
 }
 
 /**
@@ -84,7 +85,7 @@ class StatementParser {
     this.#expressions = expressions;
   }
 
-  query(results: Bindings['subqueries']): Omit<ParsedQuery, 'rowColumns'> {
+  query(results: Bindings['subqueries']): Omit<ParsedQuery, 'rowColumns' | 'fields'> {
     const tokens = this.#tokens;
     const isExplained = tokens.tookWords('EXPLAIN');
     const explain = !isExplained
@@ -117,12 +118,14 @@ class StatementParser {
 
   #select(): SelectStatement | JoinStatement {
     const tokens = this.#tokens;
+    const select = tokens.peek().at;
     const { tables, end } = this.#lookAheadToFrom();
     const keyspaces = tables.filter((table) => table.kind === 'keyspace');
     const joined = keyspaces.length === 1 ? undefined : tables;
     const hasDistinct = !tokens.tookWords('ALL') && tokens.tookWords('DISTINCT');
     const hasOn = hasDistinct && tokens.isSymbol('(', 1) && tokens.tookWords('ON');
     const writtenOn = hasOn ? this.#distinctOn() : undefined;
+    const start = tokens.peek().at;
     const items = joined === undefined && this.#tookStar() ? undefined : this.#items(joined);
     if (items === undefined && tokens.isSymbol(',')) tokens.fail(tokens.peek().at, STAR_ALONE);
     if (end === undefined ? !endsColumn(tokens, 0) : !tokens.isWord('FROM'))
@@ -132,6 +135,7 @@ class StatementParser {
     const columns = items ?? EVERYTHING;
     const distinctOn = writtenOn?.map((written) => this.#resolve(written, columns, true));
     const where = this.#took('WHERE') ? this.#expressions.condition() : undefined;
+    const ofRows = { select, start, end: tokens.peek().at };
     const { scope } = this.#expressions;
     scope.setColumns(this.#named.filter((column) => !this.#aggregated.has(column)));
     const groupBy = this.#took('GROUP BY')
@@ -142,6 +146,7 @@ class StatementParser {
     const having = this.#took('HAVING') ? this.#expressions.condition() : undefined;
     scope.setColumns(this.#named.filter((column) => !this.#aggregated.has(column)));
     const orderBy = this.#took('ORDER BY') ? this.#list(() => this.#orderItem(columns)) : [];
+    scope.forgetColumns(columns, ofRows);
     const limit = this.#took('LIMIT') ? this.#count('LIMIT') : undefined;
     const offsetAt = tokens.peek().at;
     if (limit !== undefined && tokens.isSymbol(',')) {

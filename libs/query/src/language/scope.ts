@@ -4,6 +4,7 @@ import {
   COLUMNS,
   type ColumnName,
   type Expression,
+  type NamedField,
   type SelectItem,
   type Step,
   UNNEST_VARIABLES,
@@ -22,6 +23,8 @@ const EXCLUDED = 'excluded';
 export class Scope {
   /** The columns of rows that the statement has named so far, also in its subqueries. */
   readonly rowColumns: Set<ColumnName>;
+  /** The fields that the statement has read or removed so far, also in its subqueries. */
+  readonly namedFields: Set<NamedField>;
   readonly #tokens: TokenStream;
   #keyspace: string | undefined;
   #alias: string | undefined;
@@ -36,6 +39,8 @@ export class Scope {
   #outerVariables = 0;
   /** In a join: the positions of the keyspaces in FROM, by their names. */
   readonly #tables = new Map<string, number>();
+  /** The keyspaces of a join after the first one, by their positions. */
+  readonly #joined = new Map<number | undefined, string>();
   readonly #outer: Scope | undefined;
   #hasExcluded = false;
   /** Inside RETURNING: names, in lower case, that other dialects of SQL have for rows. */
@@ -46,6 +51,7 @@ export class Scope {
     this.#tokens = tokens;
     this.#outer = outer;
     this.rowColumns = outer?.rowColumns ?? new Set();
+    this.namedFields = outer?.namedFields ?? new Set();
   }
 
   /** The name that can stand before the fields of a row. */
@@ -64,7 +70,8 @@ export class Scope {
   }
 
   /** Adds a further keyspace. From here on, fields have the `table` that they name. */
-  join(name: string, table: number, at: number): void {
+  join(keyspace: string, name: string, table: number, at: number): void {
+    this.#joined.set(table, keyspace);
     if (this.#isTable(name) || this.#variables.includes(name))
       this.#tokens.fail(at, `FROM has the name ${name} twice: give this keyspace an alias`);
     if (this.#prefixes.has(name)) this.#tokens.fail(at, `FROM uses ${name} before it joins that keyspace`);
@@ -103,6 +110,18 @@ export class Scope {
     this.#columns = new Map(free.map(({ name, expression }) => [name, expression]));
   }
 
+  /** Outside of `[start, end)` of the text, the name of a column of the result may mean that column, and not a field. */
+  forgetColumns(
+    columns: readonly SelectItem[],
+    { select, start, end }: Readonly<Record<'select' | 'start' | 'end', number>>,
+  ): void {
+    const names = new Set<Step>(columns.map(({ name }) => name));
+    for (const field of this.namedFields) {
+      const { at, steps } = field;
+      if (at >= select && (at < start || at >= end) && names.has(steps[0])) this.namedFields.delete(field);
+    }
+  }
+
   /** Parses the name of an alias or a variable. */
   newName(expected: string): string {
     const { at } = this.#tokens.peek();
@@ -128,7 +147,7 @@ export class Scope {
   }
 
   /** `city`, `u.address.zip`, `items[-1].price`, `items[*].sku`, `"first name"`, `key`. */
-  field(): Expression {
+  field(isAssigned = false): Expression {
     const { at, kind, text } = this.#tokens.peek();
     const isQualified = this.#tookQualifier();
     const table = isQualified && this.#tables.has(text) ? { table: this.#tables.get(text) } : {};
@@ -154,6 +173,9 @@ export class Scope {
     }
     const steps = first === 'value' ? rest : [first, ...rest];
     if (typeof steps[0] === 'string' && !('table' in table)) this.#fields.add(steps[0]);
+    const keyspace = this.#joined.get(table.table) ?? this.#keyspace;
+    if (keyspace !== undefined && steps.length > 0 && !isAssigned)
+      this.namedFields.add({ keyspace, steps, at });
     const found = steps.findIndex((step) => step === ALL_ELEMENTS || (typeof step === 'number' && step < 0));
     const plain = found === -1 ? steps.length : found;
     return toMember(
@@ -164,7 +186,7 @@ export class Scope {
 
   /** A field that a statement changes. @param clause SET or REMOVE */
   target(clause: string): JsonPath {
-    const field = this.field();
+    const field = this.field(clause !== 'REMOVE');
     const { at } = field;
     if (field.kind === 'column')
       this.#tokens.fail(

@@ -59,6 +59,7 @@ export function runModelSeed(seed: number, options: RunOptions = {}): Promise<Ru
   // The other half keeps its time for keys, indexes and transactions.
   const hasCoordination = seed % 2 === 0;
   const hasFeeds = seed % 4 === 0;
+  const hasSchemas = !hasCoordination;
   const test = new ModelTest({
     cluster,
     random: random.fork(),
@@ -72,6 +73,7 @@ export function runModelSeed(seed: number, options: RunOptions = {}): Promise<Ru
     rangeChangeMs: randomPick(random, [50, 150]),
     hasCoordination,
     hasFeeds,
+    hasSchemas,
     hasGlobalIndexes: seed % 3 === 0,
     hasLostNode: () =>
       cluster.servers.some(
@@ -122,7 +124,11 @@ export function runModelSeed(seed: number, options: RunOptions = {}): Promise<Ru
     faultsMs: FAULTS_MS,
     hasDoneEnough: () => recorder.answers >= ANSWERS_MAX,
     nemesis,
-    parts: [...(hasCoordination ? ['coordination'] : []), ...(hasFeeds ? ['feeds'] : [])],
+    parts: [
+      ...(hasCoordination ? ['coordination'] : []),
+      ...(hasFeeds ? ['feeds'] : []),
+      ...(hasSchemas ? ['schemas'] : []),
+    ],
   };
   return simulate(seed, simulation, options);
 }

@@ -35,6 +35,7 @@ import { Knowledge } from './knowledge.ts';
 import { type EventName, EVENTS, isUnknown, pairName, Recorder } from './recorder.ts';
 import type { OperationName, Request } from './request.ts';
 import { KEYSPACE_NAMES, KEYSPACES, type RowKey } from './schema.ts';
+import { SchemaModel, TYPED_KEYSPACE } from './schemas/schema-model.ts';
 
 export interface ModelTestOptions {
   readonly cluster: Cluster;
@@ -60,6 +61,8 @@ export interface ModelTestOptions {
   readonly hasCoordination?: boolean | undefined;
   /** With `hasCoordination`: further sessions consume change feeds. Default: true. */
   readonly hasFeeds?: boolean | undefined;
+  /** Further sessions write to a keyspace whose schema changes. Default: true. */
+  readonly hasSchemas?: boolean | undefined;
   /** Most indexes are global, so most writes are transactions. Default: true. */
   readonly hasGlobalIndexes?: boolean | undefined;
   /** Whether a node is lost for good. The final read of the leaderless keys is then left out, because it needs every replica. */
@@ -76,6 +79,7 @@ export const EXPECTED_PAIRS: readonly string[] = [
   'idempotent lookup',
   'idempotent reuse',
   'backup and restore',
+  'write with a schema',
 ].flatMap((operation) => EVENTS.map((event) => pairName(operation, event)));
 
 /** Longer than any run, so that the whole change log can be read at the end. */
@@ -92,6 +96,8 @@ const FIRST_SPLITS = [
 const RANGE_OPERATORS = 4;
 const LEADERLESS_SESSIONS = 5;
 const FEED_SESSIONS = 3;
+const SCHEMA_SESSIONS = 3;
+const SCHEMA_CHANGE_MS = 500;
 const INDEX_CHANGE_MS = 500;
 const KEYSPACE_CHANGE_MS = 700;
 const BACKUP_MS = 4_000;
@@ -127,6 +133,7 @@ export class ModelTest implements Workload {
   readonly #leaderless: LeaderlessClient[] = [];
   readonly #coordination: CoordinationModel | undefined;
   readonly #feeds: FeedModel | undefined;
+  readonly #schemas: SchemaModel | undefined;
   #firstRevision = 0;
 
   constructor(options: ModelTestOptions) {
@@ -137,6 +144,7 @@ export class ModelTest implements Workload {
     this.#coordination = options.hasCoordination === false ? undefined : new CoordinationModel();
     this.#feeds =
       options.hasCoordination === false || options.hasFeeds === false ? undefined : new FeedModel();
+    this.#schemas = options.hasSchemas === false ? undefined : new SchemaModel();
     this.#context = { clock, recorder: this.recorder, knowledge: new Knowledge(), deadlineMs, http };
     this.#operator = new Session(-1, clients[0], { ...this.#context, deadlineMs: SETTLE_MS_MAX / 4 });
     this.#addWorkers();
@@ -169,6 +177,10 @@ export class ModelTest implements Workload {
     if (this.#feeds !== undefined)
       await this.#until('a keyspace for restores is created', () =>
         succeeds(client.keyspaces.create(REPLACED_KEYSPACE, {}, call)),
+      );
+    if (this.#schemas !== undefined)
+      await this.#until(`${TYPED_KEYSPACE} is created`, () =>
+        succeeds(client.keyspaces.create(TYPED_KEYSPACE, {}, call)),
       );
     // Otherwise all keyspaces would begin in one range.
     for (const [keyspace, key] of FIRST_SPLITS) {
@@ -249,6 +261,21 @@ export class ModelTest implements Workload {
         (session) => (own) => coordination.compete(session, own),
       );
     }
+    const schemas = this.#schemas;
+    if (schemas !== undefined) {
+      for (let i = 0; i < SCHEMA_SESSIONS; i++)
+        this.#addWorker(client(i), thinkMs, (session) => (own) => schemas.write(session, own));
+      this.#addWorker(
+        backups.client,
+        2 * SCHEMA_CHANGE_MS,
+        (session) => (own) => schemas.change(session, own),
+      );
+      this.#addWorker(
+        backups.client,
+        2 * SCHEMA_CHANGE_MS,
+        (session) => (own) => schemas.reshape(session, own),
+      );
+    }
     const feeds = this.#feeds;
     if (feeds === undefined) return;
     for (let i = 0; i < FEED_SESSIONS; i++)
@@ -319,6 +346,9 @@ export class ModelTest implements Workload {
     for (const client of this.#options.hasLostNode?.() === true ? [] : this.#leaderless)
       await this.#until('the leaderless keys are read', () => client.readAll());
     await this.#checkCoordination();
+    const schemas = this.#schemas;
+    if (schemas !== undefined)
+      await this.#until(`${TYPED_KEYSPACE} is read`, () => schemas.check(this.#operator));
     await this.#readAll();
     // A second read of the changes, from the stored versions: the live watchers are compared with it.
     const replays = KEYSPACE_NAMES.map(

@@ -20,7 +20,7 @@ import { type EntryId, rangeCovers, type RangeDescriptor } from './descriptor.ts
 import { findExcess } from './descriptor-limits.ts';
 import { DROPPED_INDEXES_VERSION, INDEX_MARKS_VERSION } from '../../base/format-version.ts';
 import { type MutationOutcome, refused } from './writes/outcome.ts';
-import { undecidedFences, withoutFence } from './write-fence.ts';
+import { isFenced, undecidedFences, withoutFence } from './write-fence.ts';
 
 /**
  * Whether the range may have been split between the proposal of a command and its place in the log. Only then are the
@@ -111,6 +111,7 @@ function describedBy(
     const { keyspace, key, value } = constraining;
     const change = decodeSchemaChange(value);
     if (change === undefined || closed.has(keyspace) || !isWithin(descriptor, key)) return undefined;
+    if (isFenced(descriptor.fences, keyspace)) return undefined;
     const schemas = withSchema(descriptor.schemas, { keyspace, ...change });
     return schemas === descriptor.schemas ? undefined : { ...descriptor, schemas };
   }

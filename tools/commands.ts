@@ -82,6 +82,11 @@ const BENCH: Cases = {
     file: 'tools/bench/patches.ts',
     needsBuild: true,
   },
+  schemas: {
+    about: 'puts with a schema of ten fields, beside those without one',
+    file: 'tools/bench/schemas.ts',
+    needsBuild: true,
+  },
   coordination: {
     about: 'locks beside etcd, queues beside BullMQ, and the cost of idle leases',
     file: 'tools/bench/coordination/main.ts',

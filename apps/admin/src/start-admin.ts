@@ -19,6 +19,7 @@ import { Jobs } from './jobs/jobs.ts';
 import { indexKinds } from './jobs/kinds/index-kinds.ts';
 import { jobKinds } from './jobs/kinds/job-kind.ts';
 import { purgeKind } from './jobs/kinds/purge-kind.ts';
+import { schemaKind } from './jobs/kinds/schema-kind.ts';
 import { replicaKinds } from './jobs/kinds/replica-kinds.ts';
 import { openQueue } from './jobs/queue/open-queue.ts';
 import { addApiPages } from './openapi/api-pages.ts';
@@ -49,6 +50,7 @@ export async function startAdmin(settings: Settings, log: Logger): Promise<Runni
   const kinds = jobKinds([
     ...indexKinds(client),
     ...backupKinds({ backups, ledger, clock, log }),
+    schemaKind(client),
     purgeKind(client),
     ...replicaKinds(client, () => clock.monotonicMs()),
   ]);

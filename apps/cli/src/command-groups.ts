@@ -23,6 +23,7 @@ const GROUPS: readonly (readonly [names: string, load: Load])[] = [
   ['doctor', async () => (await import('./commands/doctor-command.ts')).addDoctorCommand],
   ['keyspace', async () => (await import('./commands/keyspace-commands.ts')).addKeyspaceCommands],
   ['index', async () => (await import('./commands/index-commands.ts')).addIndexCommands],
+  ['schema', async () => (await import('./commands/schema-commands.ts')).addSchemaCommands],
   ['query', async () => (await import('./commands/query-command.ts')).addQueryCommand],
   ['api-key usage', async () => (await import('./commands/access-commands.ts')).addAccessCommands],
   ['audit', async () => (await import('./commands/audit-commands.ts')).addAuditCommands],

@@ -111,7 +111,7 @@ export function canonicalize(json: Uint8Array, start: number, meter: Meter): { t
   const first = json[start];
   if (first !== Char.openArray && first !== Char.openObject) {
     const end = findEnd(json, start);
-    meter.charge(ITEM_STEPS + end - start);
+    meter.charge(2 * ITEM_STEPS + end - start);
     if (first === Char.quote) {
       const content = keyText(unescapeString(json, start + 1, end - 1));
       return { text: `${content.length}"${content}`, end };
@@ -128,7 +128,7 @@ export function canonicalize(json: Uint8Array, start: number, meter: Meter): { t
     items.push(name ? name.text + text : text);
     at = skipComma(json, end);
   }
-  meter.charge(ITEM_STEPS + at - start);
+  meter.charge(2 * ITEM_STEPS + at - start);
   const text = first === Char.openObject ? `{${items.sort().join(',')}}` : `[${items.join(',')}]`;
   return { text, end: at + 1 };
 }

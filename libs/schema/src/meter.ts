@@ -1,4 +1,4 @@
-/** Most steps of work to validate one document. A step is one byte that is read, or takes about as long as ten of them. */
+/** Most steps of work to validate one document. A document needs about three for each byte, and more where patterns or alternatives apply. */
 export const VALIDATION_STEPS_MAX = 2 ** 23;
 /** States that one document may add to the caches of patterns. Adding one takes several times as long as its steps. */
 const CACHE_FILLS = 512;

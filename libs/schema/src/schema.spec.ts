@@ -120,7 +120,7 @@ describe('the work for a document', () => {
     const json = utf8(
       '{"id":"123e4567-e89b-12d3-a456-426614174000","price":1.5,"tags":["a",1],"\\u00e9":"x"}',
     );
-    expect([schema.validate(json), schema.validate(json)]).toEqual(times(2, () => ({ steps: 1230 })));
+    expect([schema.validate(json), schema.validate(json)]).toEqual(times(2, () => ({ steps: 1326 })));
   });
 });
 

@@ -1,7 +1,7 @@
 import { findJsonProblem, isPlainJson, skipSpace } from '@holdfast/json';
 import { compileDefinition, type SchemaDefinition } from './definition.ts';
 import { findPointer, findRepeatedName, toSegment } from './json-text.ts';
-import { LimitError, Meter } from './meter.ts';
+import { LimitError, Meter, VALIDATION_STEPS_MAX } from './meter.ts';
 import { findPossibleTypes, type PathStep } from './possible-types.ts';
 import type { SchemaNode } from './schema-node.ts';
 import { Validation } from './validation.ts';
@@ -19,7 +19,7 @@ export interface Violation {
 export interface Verdict {
   /** Undefined: the document is valid. */
   readonly violation: Violation | undefined;
-  /** The work, in steps of at most about ten nanoseconds. */
+  /** The work, in steps of about ten nanoseconds. */
   readonly steps: number;
 }
 
@@ -62,7 +62,11 @@ export class Schema {
       return { violation, steps: meter.steps };
     } catch (error) {
       if (!(error instanceof LimitError)) throw error;
-      return { violation: { pointer: '', rule: 'limit', message: error.message }, steps: meter.steps };
+      // How far the count has passed the limit depends on the caches.
+      return {
+        violation: { pointer: '', rule: 'limit', message: error.message },
+        steps: VALIDATION_STEPS_MAX,
+      };
     }
   }
 

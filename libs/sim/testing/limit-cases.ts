@@ -564,6 +564,7 @@ export const WITHOUT_CASE: Readonly<Record<string, readonly string[]>> = {
         (folder) => `query/src/${folder}/ *`,
       ),
       'plan/access-path *',
+      'index/ OFFSET_MS_MAX',
       'plan/single-paths *',
       'plan/global-path *',
       ...ids('wire/', 'COUNT_ROWS SCAN_ROWS SCAN_BYTES SCAN_READS SEEN_ROWS'),

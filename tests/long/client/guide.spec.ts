@@ -21,6 +21,7 @@ const pages = await Promise.all(
     'locks.md',
     'queues.md',
     'schedules.md',
+    'schemas.md',
   ].map(pageOf),
 );
 const run = promisify(execFile);

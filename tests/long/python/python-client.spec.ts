@@ -13,7 +13,7 @@ import { command } from '../../framework/command.ts';
 import { connect, connectToNodes } from '../../framework/patient-client.ts';
 import { pythonSkipReason, runPython } from '../../framework/python.ts';
 
-const skipReason = pythonSkipReason('flit_core', 'mypy', 'pip', 'pytest', 'ruff', 'unasync');
+const skipReason = pythonSkipReason('flit_core', 'mypy', 'pip', 'pydantic', 'pytest', 'ruff', 'unasync');
 
 it.for([
   { title: 'is formatted', args: ['-m', 'ruff', 'format', '--diff'] },
@@ -38,7 +38,7 @@ it('pip installs the Python client with its types', async ({ skip }) => {
   expect(readdirSync(join(target, 'holdfast_kv'))).toContain('py.typed');
 });
 
-it.for(['test_async.py', 'test_sync.py', 'test_runtimes.py'])(
+it.for(['test_async.py', 'test_sync.py', 'test_runtimes.py', 'test_schemas.py'])(
   'the Python client passes %s',
   async (file, { skip }) => {
     skip(skipReason !== undefined, skipReason);

@@ -43,8 +43,11 @@ export interface State {
 const CACHE_WORDS = 2 ** 21;
 const STATE_WORDS = 180;
 const TRANSITION_WORDS = 8;
-const CODE_BITS = 2 ** 21;
-const NOT_CACHED: (State | undefined)[] = [];
+const CODE_LIMIT = 2 ** 21;
+/** The nodes of a state beyond this number cost more steps, because an automaton with large states can have too many for the cache. */
+const SMALL_STATE = 8;
+const LARGE_STATE_STEPS = 3;
+const NO_SUCCESSORS: State['ascii'] = Array.from({ length: 128 }, () => undefined);
 
 const caches = new Set<Map<string | number, State>>();
 let cacheWords = 0;
@@ -72,7 +75,7 @@ export class Automaton {
   /** The state after a character. @param context of the position behind it */
   advance(from: State, code: number, context: number, meter: Meter): State {
     const isAscii = context === 0 && code < 128;
-    const key = context * CODE_BITS + code;
+    const key = context * CODE_LIMIT + code;
     const known = isAscii ? from.ascii[code] : from.others?.get(key);
     if (known !== undefined) return known;
     const pending: Node[] = [];
@@ -104,13 +107,14 @@ export class Automaton {
         if (node.other !== undefined) pending.push(node.other);
       }
     }
-    if (meter.cacheFills <= 0) return { nodes, isMatch, steps, ascii: NOT_CACHED, others: undefined };
+    steps += LARGE_STATE_STEPS * Math.max(0, steps - SMALL_STATE);
+    if (meter.cacheFills <= 0) return { nodes, isMatch, steps, ascii: NO_SUCCESSORS, others: undefined };
     meter.cacheFills--;
     if (cacheWords > CACHE_WORDS) clearCaches();
     const name = `${steps} ${isMatch} ${nodes.map(({ id }) => id).join()}`;
     let state = this.#cache.get(name);
     if (state === undefined) {
-      state = { nodes, isMatch, steps, ascii: Array.from({ length: 128 }), others: new Map() };
+      state = { nodes, isMatch, steps, ascii: NO_SUCCESSORS.slice(), others: new Map() };
       cacheWords += STATE_WORDS + 2 * nodes.length;
       this.#remember(name, state);
     }

@@ -8,6 +8,8 @@ import { type FindProperty, parsePattern, type Term, WORD } from './parse-patter
 const PATTERN_LOOKS_MAX = 24;
 /** The steps to begin a search. */
 const SEARCH_STEPS = 8;
+/** The further steps for a character that is not ASCII. There are too many of them to rely on the cache. */
+const WIDE_STEPS = 8;
 
 type Look = Term & { readonly kind: 'ahead' | 'behind' };
 
@@ -43,23 +45,21 @@ export class Pattern {
       this.#looks.length > 0 || this.#hasBoundary ? this.#mark(text, start, end, meter) : undefined;
     const automaton = this.#automaton;
     let state = automaton.begin(contexts?.[0] ?? Context.start | (start === end ? Context.end : 0), meter);
-    meter.charge(SEARCH_STEPS + state.steps);
-    for (let at = start; at < end && !state.isMatch && state.nodes.length > 0;) {
-      const byte = text[at];
-      if (byte < 0x80 && contexts === undefined && at + 1 < end) {
-        state = state.ascii[byte] ?? automaton.advance(state, byte, 0, meter);
-        at++;
-      } else {
-        const code = readCode(text, at);
-        at += measureCode(byte);
-        state = automaton.advance(
-          state,
-          code,
-          contexts?.[at - start] ?? (at === end ? Context.end : 0),
-          meter,
-        );
+    let steps = SEARCH_STEPS + state.steps;
+    // Before this position, the context after a character is empty.
+    const plainEnd = contexts === undefined ? end - 1 : start;
+    for (let at = start; ;) {
+      // A state at which the search ends has no successors in the cache.
+      for (let next; at < plainEnd && text[at] < 0x80 && (next = state.ascii[text[at]]) !== undefined; at++) {
+        state = next;
+        steps += next.steps;
       }
-      meter.charge(state.steps);
+      meter.charge(steps);
+      if (at === end || state.isMatch || state.nodes.length === 0) break;
+      const code = readCode(text, at);
+      at += measureCode(text[at]);
+      state = automaton.advance(state, code, contexts?.[at - start] ?? (at === end ? Context.end : 0), meter);
+      steps = state.steps + (code < 0x80 ? 0 : WIDE_STEPS);
     }
     return state.isMatch;
   }
@@ -84,6 +84,7 @@ export class Pattern {
         if (isBackward) while ((text[--at] & 0xc0) === 0x80);
         const code = readCode(text, at);
         if (!isBackward) at += measureCode(text[at]);
+        if (code >= 0x80) meter.charge(WIDE_STEPS);
         state = automaton.advance(state, code, contexts[at - start], meter);
       }
     }

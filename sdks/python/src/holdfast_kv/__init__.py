@@ -9,11 +9,12 @@ from ._async.query import AsyncQuery
 from ._async.queue import AsyncMessage, AsyncQueue, AsyncWorker
 from ._async.renewal import AsyncLossSignal
 from ._async.schedules import AsyncSchedules
+from ._async.schemas import AsyncSchemas
 from ._async.transaction import AsyncAtomic, AsyncTransaction
 from ._async.watch import AsyncWatch
 from ._async.webhooks import AsyncWebhooks
 from ._codecs import BYTES, JSON, TEXT, Codec
-from ._errors import HoldfastError, Outcome, UniqueConflict
+from ._errors import HoldfastError, Outcome, SchemaViolation, UniqueConflict
 from ._options import Fence, Key, MessageState
 from ._results import (
     Changes,
@@ -31,7 +32,9 @@ from ._results import (
     RateLimitResult,
     Replaced,
     RowFailure,
+    RowViolation,
     Schedule,
+    SchemaInfo,
     StatementError,
     StoredMessage,
     Swapped,
@@ -47,6 +50,7 @@ from ._sync.query import Query
 from ._sync.queue import Message, Queue, Worker
 from ._sync.renewal import LossSignal
 from ._sync.schedules import Schedules
+from ._sync.schemas import Schemas
 from ._sync.transaction import Atomic, Transaction
 from ._sync.watch import Watch
 from ._sync.webhooks import Webhooks
@@ -68,6 +72,7 @@ __all__ = [
     "AsyncQueue",
     "AsyncScan",
     "AsyncSchedules",
+    "AsyncSchemas",
     "AsyncTransaction",
     "AsyncWatch",
     "AsyncWebhooks",
@@ -104,9 +109,13 @@ __all__ = [
     "RateLimitResult",
     "Replaced",
     "RowFailure",
+    "RowViolation",
     "Scan",
     "Schedule",
     "Schedules",
+    "SchemaInfo",
+    "SchemaViolation",
+    "Schemas",
     "StatementError",
     "StoredMessage",
     "Swapped",

@@ -15,6 +15,15 @@ class UniqueConflict:
     key: str | None
 
 
+@dataclass(frozen=True)
+class SchemaViolation:
+    """Where a value breaks a schema: a JSON pointer into it, the keyword, and what the keyword requires."""
+
+    pointer: str
+    rule: str
+    message: str
+
+
 class HoldfastError(Exception):
     """A failed operation.
 
@@ -25,6 +34,7 @@ class HoldfastError(Exception):
         retryable: Whether the same call may succeed later.
         revision: The current revision of the key after `HF_PRECONDITION_FAILED`.
         conflict: The other row after `HF_NOT_UNIQUE`.
+        violation: The place and the rule after `HF_SCHEMA_VIOLATION`.
         request_id: Identifies the request in the log of the gateway.
     """
 
@@ -39,6 +49,7 @@ class HoldfastError(Exception):
         conflict: UniqueConflict | None = None,
         request_id: str | None = None,
         retry_after_ms: int = 0,
+        violation: SchemaViolation | None = None,
     ) -> None:
         super().__init__(code, detail)
         self.code = code
@@ -47,6 +58,7 @@ class HoldfastError(Exception):
         self.retryable = retryable
         self.revision = revision
         self.conflict = conflict
+        self.violation = violation
         self.request_id = request_id
         self.retry_after_ms = retry_after_ms
 
@@ -70,6 +82,7 @@ def parse_conflict(members: dict[str, Any]) -> UniqueConflict | None:
 
 def parse_problem(problem: dict[str, Any], retry_after_ms: int = 0) -> HoldfastError:
     """Converts a problem document (RFC 9457) of a gateway."""
+    violation = problem.get("violation")
     return HoldfastError(
         problem["code"],
         problem.get("detail") or problem.get("title", ""),
@@ -77,6 +90,8 @@ def parse_problem(problem: dict[str, Any], retry_after_ms: int = 0) -> HoldfastE
         retryable=problem.get("retryable", False),
         revision=problem.get("revision"),
         conflict=parse_conflict(problem),
+        violation=violation
+        and SchemaViolation(violation["pointer"], violation["rule"], violation["message"]),
         request_id=problem.get("request_id"),
         retry_after_ms=retry_after_ms,
     )

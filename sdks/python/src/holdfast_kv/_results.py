@@ -237,6 +237,33 @@ class IndexInfo:
 
 
 @dataclass(frozen=True)
+class RowViolation:
+    """A stored row that a schema does not allow, with a JSON pointer into its value and the keyword."""
+
+    key: str
+    pointer: str
+    rule: str
+    message: str
+
+
+@dataclass(frozen=True)
+class SchemaInfo:
+    """The schema of a keyspace. It is `valid` when all rows have been checked, and none violates it.
+
+    `rows` counts the checked rows, and `violations` has the first 100 of the `invalid_rows`.
+    """
+
+    schema: dict[str, Any] | bool
+    state: Literal["validating", "valid"]
+    version: int
+    enforced: bool
+    complete: bool
+    rows: int
+    invalid_rows: int
+    violations: list[RowViolation]
+
+
+@dataclass(frozen=True)
 class Enqueued:
     id: str
     is_duplicate: bool

@@ -17,7 +17,8 @@ _CONFLICT: Shape = {"index": str, "keyspace": str}
 _FAILURE: Shape = {"conflict?": _CONFLICT}
 _CHANGES: Shape = {"changed": int, "failed": int, "unknown": int, "atomic": bool, "failures": [_FAILURE]}
 RESULT = REVISION | {"rows": [dict], "cursor?": str, "warnings?": [str], "changes?": _CHANGES}
-PROBLEM = _FAILURE | {"code": str}
+_VIOLATION: Shape = {"pointer": str, "rule": str, "message": str}
+PROBLEM = _FAILURE | {"code": str, "violation?": _VIOLATION}
 
 RENEWED: Shape = {"token": int}
 GRANT = RENEWED | {"valid_for_ms": int}
@@ -58,6 +59,9 @@ KEYSPACE: Shape = {"name": str, "id": int, "state": str}
 KEYSPACES: Shape = {"keyspaces": [KEYSPACE], "next?": str}
 INDEX: Shape = {"name": str, "fields": [dict], "unique": bool, "state": str}
 INDEXES: Shape = {"indexes": [INDEX]}
+_CHECKED: Shape = {"rows": int, "invalid_rows": int, "violations": [_VIOLATION | {"key": str}]}
+SCHEMA = _CHECKED | {"schema": object, "state": str, "version": int, "enforced": bool, "complete": bool}
+VIOLATIONS = _CHECKED | {"next?": str}
 
 
 def has_shape(value: Any, shape: Any) -> bool:

@@ -19,6 +19,7 @@ from .lock import AsyncLock, acquire
 from .pagination import AsyncRows
 from .query import AsyncQuery, execute
 from .queue import AsyncQueue
+from .schemas import AsyncSchemas
 from .transaction import AsyncAtomic, AsyncTransaction, run_transaction
 from .transport import AsyncTransport, parse_gateways
 from .webhooks import AsyncWebhooks
@@ -67,6 +68,7 @@ class AsyncClient:
         self._transport = AsyncTransport(gateways, token, tls, deadline_ms)
         self.keyspaces = AsyncKeyspaces(self._transport)
         self.indexes = AsyncIndexes(self._transport)
+        self.schemas = AsyncSchemas(self._transport)
         self.webhooks = AsyncWebhooks(self._transport)
 
     async def close(self) -> None:

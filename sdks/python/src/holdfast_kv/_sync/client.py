@@ -20,6 +20,7 @@ from .lock import Lock, acquire
 from .pagination import Rows
 from .query import Query, execute
 from .queue import Queue
+from .schemas import Schemas
 from .transaction import Atomic, Transaction, run_transaction
 from .transport import Transport, parse_gateways
 from .webhooks import Webhooks
@@ -68,6 +69,7 @@ class Client:
         self._transport = Transport(gateways, token, tls, deadline_ms)
         self.keyspaces = Keyspaces(self._transport)
         self.indexes = Indexes(self._transport)
+        self.schemas = Schemas(self._transport)
         self.webhooks = Webhooks(self._transport)
 
     def close(self) -> None:

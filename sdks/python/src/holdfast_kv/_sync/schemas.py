@@ -1,0 +1,76 @@
+# Generated from _async/schemas.py by generate.py. Do not edit.
+"""The JSON Schemas of keyspaces."""
+
+from collections.abc import Iterator
+from typing import Any, Unpack
+
+from .. import _shapes as shapes
+from .._errors import HoldfastError
+from .._options import CallOptions, given
+from .._protocol import Request, present, resource_path
+from .._results import RowViolation, SchemaInfo, from_json
+from .transport import Transport
+
+
+def _schema_info(members: dict[str, Any]) -> SchemaInfo:
+    violations = [from_json(RowViolation, violation) for violation in members["violations"]]
+    return from_json(SchemaInfo, {**members, "violations": violations})
+
+
+class Schemas:
+    def __init__(self, transport: Transport) -> None:
+        self._transport = transport
+
+    def set(self, keyspace: str, schema: dict[str, Any], **options: Unpack[CallOptions]) -> SchemaInfo:
+        """Sets the schema, such as `Ticket.model_json_schema()`. Raises `HF_SCHEMA_INVALID` if it cannot.
+
+        From then on, a write that violates it raises `HF_SCHEMA_VIOLATION`. Up to 10,000 existing rows are
+        checked at once, and the others in the background.
+        """
+        path, checked = resource_path(keyspace, "schema"), given(options, CallOptions)
+        request = Request("PUT", path, "repeatable", checked, body=schema, recognizes_copies=True)
+        return _schema_info((self._transport.send(request, shapes.SCHEMA)).json)
+
+    def describe(self, keyspace: str, **options: Unpack[CallOptions]) -> SchemaInfo | None:
+        """Returns None if the keyspace has no schema."""
+        request = Request("GET", resource_path(keyspace, "schema"), "read", given(options, CallOptions))
+        try:
+            return _schema_info((self._transport.send(request, shapes.SCHEMA)).json)
+        except HoldfastError as error:
+            if error.code == "HF_SCHEMA_NOT_FOUND":
+                return None
+            raise
+
+    def validate(self, keyspace: str, **options: Unpack[CallOptions]) -> SchemaInfo:
+        """Validates the rows again after invalid ones have been repaired."""
+        path, checked = resource_path(keyspace, "schema", "validation"), given(options, CallOptions)
+        request = Request("POST", path, "repeatable", checked, recognizes_copies=True)
+        return _schema_info((self._transport.send(request, shapes.SCHEMA)).json)
+
+    def violations(
+        self, keyspace: str, schema: dict[str, Any] | None = None, **options: Unpack[CallOptions]
+    ) -> Iterator[RowViolation]:
+        """Lists the rows that violate the schema of the keyspace, or the given one. It changes nothing."""
+        checked, after = given(options, CallOptions), None
+        while True:
+            if schema is None:
+                path = resource_path(keyspace, "schema", "violations")
+                request = Request("GET", path, "read", checked, present(after=after))
+            else:
+                query = present(dry_run=True, after=after)
+                request = Request(
+                    "PUT", resource_path(keyspace, "schema"), "read", checked, query, body=schema
+                )
+            page = (self._transport.send(request, shapes.VIOLATIONS)).json
+            for violation in page["violations"]:
+                yield from_json(RowViolation, violation)
+            if (after := page.get("next")) is None:
+                return
+
+    def delete(self, keyspace: str, **options: Unpack[CallOptions]) -> None:
+        """Removes the schema, if there is one."""
+        path, checked = resource_path(keyspace, "schema"), given(options, CallOptions)
+        request = Request(
+            "DELETE", path, "repeatable", checked, {"confirm": keyspace}, recognizes_copies=True
+        )
+        self._transport.send(request, shapes.EMPTY)

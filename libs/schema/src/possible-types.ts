@@ -1,4 +1,5 @@
 import { encodeUtf8 } from '@holdfast/io';
+import { FORMATS } from './formats.ts';
 import { Meter } from './meter.ts';
 import { ANY_TYPE, JsonType, type SchemaNode } from './schema-node.ts';
 
@@ -8,13 +9,20 @@ export type PathStep = string | number | true;
 /**
  * The {@link JsonType}s that the value at a path can have in a valid document; 0: it cannot exist. The answer may have types
  * that other keywords exclude, but never lacks one. The work is bounded by the size of the schema times the length of the path.
+ *
+ * @param otherThan a checked format: strings that must have it are left out
  */
-export function findPossibleTypes(root: SchemaNode, path: readonly PathStep[]): number {
+export function findPossibleTypes(root: SchemaNode, path: readonly PathStep[], otherThan?: string): number {
   const known = path.map(() => new Map<SchemaNode, number>()).concat(new Map());
   const find = (node: SchemaNode, depth: number): number => {
     let types = known[depth].get(node);
     if (types !== undefined) return types;
     types = node.values.reduce((all, values) => all & values.types, node.types);
+    if (
+      otherThan !== undefined &&
+      node.patterns.some(({ pattern }) => pattern.source === FORMATS.get(otherThan))
+    )
+      types &= ~JsonType.string;
     if (depth < path.length) {
       const step = path[depth];
       const inChild = (child: SchemaNode | undefined): number => (child ? find(child, depth + 1) : ANY_TYPE);

@@ -74,9 +74,10 @@ export class Schema {
    * The `JsonType`s that the value at a path can have in a valid document; 0 if it cannot exist.
    *
    * @param path names of members, indexes of elements, and `true` for any element
+   * @param otherThan a checked format, such as `date-time`: strings that must have it are left out
    */
-  findTypes(path: readonly PathStep[]): number {
-    return findPossibleTypes(this.#root, path);
+  findTypes(path: readonly PathStep[], otherThan?: string): number {
+    return findPossibleTypes(this.#root, path, otherThan);
   }
 
   #validate(json: Uint8Array, meter: Meter): Violation | undefined {

@@ -40,16 +40,16 @@ class Ticket(BaseModel):
 
     id: UUID = Field(default_factory=uuid4, frozen=True)
     other_id: UUID4 = Field(default_factory=uuid4)
-    title: str = Field("Élan", min_length=1, max_length=5, pattern=r"^\p{L}+$", examples=["Help"])
+    title: str = Field(default="Élan", min_length=1, max_length=5, pattern=r"^\p{L}+$", examples=["Help"])
     status: Status = Status.OPEN
     due: datetime | None = datetime(2026, 1, 2, 3, 4, 5, 6, tzinfo=UTC)
     naive: datetime = datetime(2026, 1, 2)
     day: date = date(2028, 2, 29)
     at: time = time(3, 4)
     took: timedelta = timedelta(days=-1, seconds=1.5)
-    price: Decimal = Field(Decimal("19.99"), max_digits=6, decimal_places=2)
-    step: float = Field(0.3, multiple_of=0.1, gt=0)
-    big: int = Field(2**70, le=2**70)
+    price: Decimal = Field(default=Decimal("19.99"), max_digits=6, decimal_places=2)
+    step: float = Field(default=0.3, multiple_of=0.1, gt=0)
+    big: int = Field(default=2**70, le=2**70)
     tags: set[str] = {"a", "b"}
     point: tuple[int, str] = (1, "a")
     counts: dict[Status, int] = {Status.OPEN: 1}
@@ -63,7 +63,7 @@ class Ticket(BaseModel):
     data: bytes = b"x"
     embedded: Json[list[int]] | None = None
     anything: Any = None
-    old: int = Field(0, deprecated=True, description="No longer used.")
+    old: int = Field(default=0, deprecated=True, description="No longer used.")
 
 
 @pytest.fixture
@@ -78,7 +78,7 @@ def test_enforces_a_model(db: Client, mode: Literal["validation", "serialization
     assert db.schemas.set(name, Ticket.model_json_schema(mode=mode)).state == "valid"
     ticket = Ticket(children=[Ticket()]).model_dump(mode="json")
     db.keyspace(name).set("a", ticket)
-    for change, pointer, rule in [
+    cases: list[tuple[dict[str, Any], str, str]] = [
         ({"status": "clsoed"}, "/status", "enum"),
         ({"due": "tomorrow"}, "/due", "format"),
         ({"title": "a1"}, "/title", "pattern"),
@@ -86,7 +86,8 @@ def test_enforces_a_model(db: Client, mode: Literal["validation", "serialization
         ({"tags": ["a", "a"]}, "/tags/1", "uniqueItems"),
         ({"pet": {"lives": 10, "kind": "cat"}}, "/pet/lives", "maximum"),
         ({"children": [{"titel": "a"}]}, "/children/0/titel", "additionalProperties"),
-    ]:
+    ]
+    for change, pointer, rule in cases:
         with pytest.raises(HoldfastError) as caught:
             db.keyspace(name).set("a", ticket | change)
         violation = caught.value.violation

@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { createWriteStream, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ClientStore } from '../../../apps/cli/src/store/client-store.ts';
 import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
@@ -42,7 +43,9 @@ describe.each([
     // A repeated key waits for the earlier rows, so they are stored when the invalid line stops the import.
     const repeated = { key: 'repeated', text: 'imported' };
     const file = createFile(keyspace, [...rows, repeated, repeated, repeated, {}]);
-    expect((await holdfast('import', file, '-k', keyspace)).err).toContain('is no row');
+    expect((await holdfast('import', file, '-k', keyspace, '--allow-repeated-keys')).err).toContain(
+      'is no row',
+    );
     rewind(file);
     return file;
   }
@@ -59,7 +62,7 @@ describe.each([
     await holdfast('put', 'changed', 'newer', '-k', keyspace);
     await holdfast('put', 'expiring', 'newer', '-k', keyspace);
     await holdfast('del', 'deleted', '-k', keyspace);
-    const resume = ['import', file, '-k', keyspace, '--resume'];
+    const resume = ['import', file, '-k', keyspace, '--allow-repeated-keys', '--resume'];
     const read = (): Promise<string[]> => Promise.all(['changed', 'deleted', 'expiring'].map(get));
 
     expect((await command(resume, otherEnvironment())).err).toContain('another token or kind of address');
@@ -82,7 +85,7 @@ describe.each([
       '1 rows written\n',
     );
     const file = await importPartly(keyspace, rows);
-    const resume = ['import', file, '-k', keyspace, '--resume'];
+    const resume = ['import', file, '-k', keyspace, '--allow-repeated-keys', '--resume'];
     expect((await holdfast(...resume)).err).toMatch(/leaderless.*--rewrite/);
     expect((await holdfast(...resume, '--rewrite')).err).toContain('is no row');
   });
@@ -120,7 +123,11 @@ describe.each([
     await holdfast('keyspace', 'create', keyspace);
     const path = join(folder, keyspace);
     execFileSync('mkfifo', [path]);
-    const { ended } = startCommand(folder, ['import', path, '-k', keyspace], environment());
+    const { ended } = startCommand(
+      folder,
+      ['import', path, '-k', keyspace, '--allow-repeated-keys'],
+      environment(),
+    );
     const pipe = createWriteStream(path);
     // A repeated key sends the batch before it.
     pipe.write('{"key":"a","text":"x"}\n'.repeat(2));
@@ -154,8 +161,19 @@ describe.each([
     await expect(readRest()).rejects.toMatchObject({ code: 'HF_KEYSPACE_NOT_FOUND' });
   });
 
+  it('keeps the first record of a key in a pipe, and refuses the others', async () => {
+    const path = join(folder, `repeating-${name}`);
+    execFileSync('mkfifo', [path]);
+    const { ended } = startCommand(folder, ['import', path], environment());
+    createWriteStream(path).end(
+      gzipSync(['first', 'second'].map((text) => `{"key":"twice","text":"${text}"}\n`).join('')),
+    );
+    expect(await ended).toMatchObject({ code: 1, out: '1 rows written, 1 refused\n' });
+    expect((await holdfast('get', 'twice')).out).toBe('first');
+  });
+
   it('skips and reports a line that is too long', async () => {
-    const rows = [1, 9_000_000, 1].map((length) => ({ key: 'long', text: 'x'.repeat(length) }));
+    const rows = [1, 9_000_000, 1].map((length, i) => ({ key: `long${i}`, text: 'x'.repeat(length) }));
     const file = createFile(`long-${name}`, rows);
     expect(await holdfast('import', file, '--report', `${file}.report`)).toMatchObject({
       code: 1,

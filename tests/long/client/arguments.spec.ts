@@ -531,7 +531,11 @@ const SURFACES: Readonly<Record<string, Surface>> = {
         nameOrId,
         parameter(
           {},
-          (given) => ['string', 'boolean'].includes(typeof given) || given?.constructor === Object,
+          (given) =>
+            ['string', 'boolean'].includes(typeof given) ||
+            (given instanceof Object
+              ? given.constructor === Object
+              : typeof given === 'object' && given !== null),
         ),
         call(),
       ],

@@ -14,7 +14,7 @@ const SURROGATE_ESCAPE = /\\ud[89a-f]/i;
 /** Rows of CSV wait in memory up to this many characters, and beyond that in a temporary file. */
 const WAITING_CHARS = 4 * 1024 * 1024;
 
-export function isLiteral(text: string): boolean {
+function isLiteral(text: string): boolean {
   return LITERAL.test(text);
 }
 
@@ -89,5 +89,9 @@ function formatCell(json = 'null'): string {
   if (json === 'null') return '';
   if (isLiteral(json)) return json;
   const text = json.startsWith('"') ? (JSON.parse(json) as string) : json;
-  return stringify([[text]], { eof: false, quoted: isLiteral(text), quoted_empty: true });
+  return stringify([[text]], {
+    eof: false,
+    quoted: isLiteral(text) || /^(?:t|f|true|false)$/i.test(text),
+    quoted_empty: true,
+  });
 }

@@ -2,14 +2,16 @@ import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
 import type { Row } from '../store/store.ts';
 import { DocumentWriter } from './document-writer.ts';
-import { type DocumentOptions, readDocuments, toDocument } from './documents.ts';
+import { chooseColumns, readCsvRecords } from './csv-documents.ts';
+import { toDocument, toRows } from './documents.ts';
+import { readJsonRecords } from './json-records.ts';
 import { type Format, FORMATS } from './row-format.ts';
 
 /** One line for each record: its line number, and its key and document or why it is rejected. */
 async function read(
   format: Format,
   text: string,
-  options: DocumentOptions = { key: 'id' },
+  { key, strings }: { readonly key: string; readonly strings?: boolean } = { key: 'id' },
   chunkBytes = 65_536,
 ): Promise<readonly string[]> {
   const bytes = Buffer.from(text);
@@ -17,7 +19,12 @@ async function read(
     bytes.subarray(i * chunkBytes, (i + 1) * chunkBytes),
   );
   const records = [];
-  for await (const one of readDocuments(format, Readable.from(chunks), options)) records.push(one);
+  const [options, input] = [{ key: key.split(','), strings }, Readable.from(chunks)];
+  const documents =
+    format === 'csv'
+      ? readCsvRecords(input, await chooseColumns(Readable.from(chunks), options), options)
+      : readJsonRecords(input);
+  for await (const one of toRows(documents, { fields: options.key })) records.push(one);
   return records.map(
     (one) =>
       `${one.line} ${'reason' in one ? one.reason : `${String(one.entry.key)} ${String(one.entry.bytes)}`}`,
@@ -71,13 +78,23 @@ it('skips the lines of NDJSON that have no document or no key', async () => {
   ]);
 });
 
-it('recognizes numbers and booleans in CSV, unless they have quotes or all fields are strings', async () => {
-  const text = 'id,a,__proto__\r\n007,1.10,true\r\n2,"3",\r\n3,x\r\n4,"",null\r\n';
+it('composes different keys from different fields', async () => {
+  const lines = ['{"a":"x/y","b":"z"}', '{"a":"x","b":"y/z"}', '{"a":"x%2Fy","b":1}', '{"a":"x"}'];
+  expect(await read('ndjson', lines.join('\n'), { key: 'a,b' })).toEqual([
+    `1 x%2Fy/z ${lines[0]}`,
+    `2 x/y%2Fz ${lines[1]}`,
+    `3 x%252Fy/1 ${lines[2]}`,
+    expect.stringContaining('4 it has no key: b must be'),
+  ]);
+});
+
+it('gives each column of CSV one type', async () => {
+  const text = 'id,a,b,__proto__\r\n007,1.10,1,true\r\n2,3,"3",\r\n3,x\r\n4,,"",false\r\n';
   expect(await read('csv', text)).toEqual([
-    '2 007 {"id":"007","a":1.10,"__proto__":true}',
-    '3 2 {"id":2,"a":"3"}',
-    '4 it has 2 fields, and the header has 3',
-    '5 4 {"id":4,"a":"","__proto__":"null"}',
+    '2 007 {"id":"007","a":1.10,"b":"1","__proto__":true}',
+    '3 2 {"id":"2","a":3,"b":"3"}',
+    '4 it has 2 fields, and the header has 4',
+    '5 4 {"id":"4","b":"","__proto__":false}',
   ]);
   expect(await read('csv', 'id,a\n1,true', { key: 'id', strings: true })).toEqual([
     '2 1 {"id":"1","a":"true"}',
@@ -92,10 +109,11 @@ it('writes no empty line for a null or missing value in the only column of CSV',
 
 it.each(FORMATS)('reads what it has written as %s, also more than waits in memory', async (format) => {
   const documents = [
-    ...Array.from({ length: 5 }, (_, id) => `{"id":${id},"s":"${'x'.repeat(900_000)}"}`),
+    ...Array.from({ length: 5 }, (_, id) => `{"id":"${id}","s":"${'x'.repeat(900_000)}"}`),
     String.raw`{"id":"a","s":"1,\"2\"\r\n3","n":12345678901234567890.10}`,
     '{"id":"b","s":"true","10":false}',
     '{"id":"c","s":""}',
+    '{"id":"d","letter":"t","nested":{"a":[1]}}',
   ];
   const records = await read(format, await write(format, documents));
   expect(records.map((record) => record.slice(record.indexOf('{')))).toEqual(documents);
@@ -157,7 +175,7 @@ it('adds a key at its path in JSON, and as a column in CSV', () => {
 it('stores a CSV key that looks like a boolean as a string, so that the row can be exported again', async () => {
   expect(await read('csv', 'id,on\ntrue,true\n7,false\n')).toEqual([
     '2 true {"id":"true","on":true}',
-    '3 7 {"id":7,"on":false}',
+    '3 7 {"id":"7","on":false}',
   ]);
 });
 

@@ -1,57 +1,59 @@
 /** Files of plain documents, in which a field has the key: `--key <field>`. */
-import { Readable } from 'node:stream';
 import { findJsonProblem } from '@holdfast/json';
 import { isJsonType } from '@holdfast/wire';
 import type { Row } from '../store/store.ts';
 import { UsageError } from '../usage-error.ts';
-import { isLiteral } from './document-writer.ts';
 import type { Numbered, Unreadable } from './import-rows.ts';
-import { listMembers, readJsonRecords } from './json-records.ts';
+import { type JsonRecord, listMembers } from './json-records.ts';
 import { decodeText } from './json-row.ts';
-import { type Format, parseCsv, validUtf8 } from './row-format.ts';
+import type { Format } from './row-format.ts';
 
-export interface DocumentOptions {
-  /** The name of a member or a column; in JSON also a path such as `_id.$oid`. */
-  readonly key: string;
-  /** CSV: numbers and booleans are not recognized. */
-  readonly strings?: boolean | undefined;
-}
+/** Where the key of a document comes from. */
+export type KeyRule =
+  /** Names of members or columns; in JSON also paths such as `_id.$oid`. */
+  | { readonly fields: readonly string[] }
+  /** The key is this and the number of the record, in twelve hexadecimal digits. */
+  | { readonly prefix: string };
 
-/**
- * The documents of a file as they are written there, and the records that are none.
- *
- * @throws UsageError for an error after which the next record cannot be found
- */
-export async function* readDocuments(
-  format: Format,
-  input: Readable,
-  options: DocumentOptions,
+/** The documents of records as they are written there, with their keys, and the records that are none. */
+export async function* toRows(
+  records: AsyncIterable<JsonRecord | Unreadable>,
+  rule: KeyRule,
 ): AsyncGenerator<Numbered | Unreadable> {
-  if (format === 'csv') return yield* readCsv(Readable.from(validUtf8(input)), options);
-  for await (const record of readJsonRecords(validUtf8(input))) {
+  let count = 0;
+  for await (const record of records) {
+    count++;
     if ('reason' in record) {
       yield record;
       continue;
     }
-    const { text, line } = record;
-    const bytes = Buffer.from(text.trim());
+    const [{ line }, text] = [record, record.text.trim()];
+    const bytes = Buffer.from(text);
     const problem = findJsonProblem(bytes);
-    if (problem !== undefined) yield { line, reason: `it is not valid JSON: ${problem}` };
-    else yield toRow(line, toKey(findField(text.trim(), options.key)), bytes, options);
+    if (problem !== undefined) {
+      yield { line, reason: `it is not valid JSON: ${problem}` };
+      continue;
+    }
+    const key =
+      'prefix' in rule ? rule.prefix + count.toString(16).padStart(12, '0') : composeKey(text, rule.fields);
+    yield typeof key === 'string'
+      ? { line, entry: { key: Buffer.from(key), bytes, contentType: 'application/json' } }
+      : { line, ...key };
   }
 }
 
-function toRow(
-  line: number,
-  key: string | undefined,
-  bytes: Buffer,
-  options: DocumentOptions,
-): Numbered | Unreadable {
-  if (key?.isWellFormed() === false)
-    return { line, reason: `its key in ${options.key} has a lone surrogate, which UTF-8 cannot represent` };
-  if (key === undefined || key === '')
-    return { line, reason: `it has no key: ${options.key} must be a number or a string that is not empty` };
-  return { line, entry: { key: Buffer.from(key), bytes, contentType: 'application/json' } };
+/** Several fields are joined by slashes. Their own slashes are escaped as in a URL, so that different values give different keys. */
+function composeKey(json: string, fields: readonly string[]): string | Pick<Unreadable, 'reason'> {
+  const parts: string[] = [];
+  for (const field of fields) {
+    const part = toKey(findField(json, field));
+    if (part === undefined || (part === '' && fields.length === 1))
+      return { reason: `it has no key: ${field} must be a number or a string that is not empty` };
+    if (!part.isWellFormed())
+      return { reason: `its key in ${field} has a lone surrogate, which UTF-8 cannot represent` };
+    parts.push(fields.length === 1 ? part : part.replaceAll('%', '%25').replaceAll('/', '%2F'));
+  }
+  return parts.join('/');
 }
 
 /** The JSON text of a field. A member with the whole name takes precedence over a path. */
@@ -67,50 +69,6 @@ function findField(json: string, field: string): string | undefined {
 function toKey(json = ''): string | undefined {
   if (json.startsWith('"')) return JSON.parse(json) as string;
   return /^[-\d]/.test(json) ? json : undefined;
-}
-
-interface Cell {
-  readonly text: string;
-  readonly isQuoted: boolean;
-}
-
-async function* readCsv(input: Readable, options: DocumentOptions): AsyncGenerator<Numbered | Unreadable> {
-  let names: readonly string[] | undefined;
-  const records = parseCsv<readonly Cell[]>(input, {
-    relax_column_count: true,
-    cast: (text, isQuoted): Cell => ({ text, isQuoted }),
-  });
-  for await (const { record: cells, line } of records) {
-    if (names === undefined) {
-      names = checkHeader(
-        cells.map(({ text }) => text),
-        options.key,
-      );
-    } else if (cells.length === names.length) {
-      const members = names.flatMap((name, i) => {
-        const { text, isQuoted } = cells[i];
-        if (text === '' && !isQuoted) return [];
-        const isBooleanKey = name === options.key && (text === 'true' || text === 'false');
-        const isString = isQuoted || options.strings === true || !isLiteral(text) || isBooleanKey;
-        return [`${JSON.stringify(name)}:${isString ? JSON.stringify(text) : text}`];
-      });
-      yield toRow(line, cells[names.indexOf(options.key)]?.text, Buffer.from(`{${members.join()}}`), options);
-    } else {
-      yield { line, reason: `it has ${cells.length} fields, and the header has ${names.length}` };
-    }
-  }
-}
-
-function checkHeader(names: readonly string[], key: string): readonly string[] {
-  const seen = new Set<string>();
-  for (const name of names) {
-    if (seen.has(name)) throw new UsageError(`the header has the column ${JSON.stringify(name)} twice`);
-    seen.add(name);
-  }
-  if (names.includes(key)) return names;
-  throw new UsageError(
-    `the header has no column ${JSON.stringify(key)}; its columns are ${JSON.stringify(names)}`,
-  );
 }
 
 /** The document of a row, with its key in a field. @throws UsageError when an import would not give the same row */

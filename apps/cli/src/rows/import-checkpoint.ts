@@ -30,6 +30,8 @@ interface Checkpoint {
   readonly id?: string;
   /** A digest of the id and the scope of the keys. */
   readonly scope: string;
+  /** The beginning of generated keys. */
+  readonly keyPrefix?: string | undefined;
   readonly unconfirmed?: Unconfirmed | undefined;
   readonly keyspace: string;
   readonly keyspaceId: number | undefined;
@@ -49,6 +51,8 @@ interface Checkpoint {
  * can send the unconfirmed rows again, and the cluster applies only those that it has not seen.
  */
 export class ImportCheckpoint implements ImportJournal {
+  /** The beginning of generated keys. A resumed import has that of its first run. */
+  keyPrefix: string | undefined;
   readonly #path: string;
   readonly #head: Pick<Checkpoint, 'keyspace' | 'keyspaceId' | 'bytes' | 'modifiedMs' | 'reading'>;
   readonly #keyScope: string;
@@ -74,7 +78,8 @@ export class ImportCheckpoint implements ImportJournal {
    * @throws UsageError when there is no checkpoint, it is for another file or keyspace, or a row could be applied twice
    */
   resume(mayRewrite: boolean): Pick<Checkpoint, 'rows' | 'refused'> {
-    const { id = this.#id, scope, rows, refused, unconfirmed } = this.#read();
+    const { id = this.#id, scope, rows, refused, unconfirmed, keyPrefix } = this.#read();
+    this.keyPrefix = keyPrefix;
     this.#id = id;
     this.#progress = { rows, refused };
     if (unconfirmed === undefined || mayRewrite) return this.#progress;
@@ -120,6 +125,7 @@ export class ImportCheckpoint implements ImportJournal {
       ...this.#head,
       ...this.#progress,
       id: this.#id,
+      keyPrefix: this.keyPrefix,
       scope: this.#digestScope(),
       unconfirmed: oldest && { ...oldest, rows: Math.max(...this.#unconfirmed.map(({ rows }) => rows)) },
     };

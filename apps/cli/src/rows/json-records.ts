@@ -48,8 +48,15 @@ function toRecord(text: string, line: number): JsonRecord | Unreadable {
   return { line, reason: `it has more than ${RECORD_CHARS_MAX.toLocaleString('en-US')} characters` };
 }
 
-/** Finds the elements by their brackets and quotes only, so that the array need not fit into memory. */
-async function* splitArray(input: AsyncIterable<Uint8Array>): AsyncGenerator<JsonRecord | Unreadable> {
+/**
+ * Finds the elements by their brackets and quotes only, so that the array need not fit into memory.
+ *
+ * @param onTail receives each character after the array, except for white space. Without it, there must be none
+ */
+export async function* splitArray(
+  input: AsyncIterable<Uint8Array>,
+  onTail?: (char: string) => void,
+): AsyncGenerator<JsonRecord | Unreadable> {
   const decoder = new TextDecoder();
   let [line, depth, isInString, isEscaped, isClosed, hasComma] = [1, 0, false, false, false, false];
   /** The element that has begun, as far as earlier chunks have it. */
@@ -68,6 +75,8 @@ async function* splitArray(input: AsyncIterable<Uint8Array>): AsyncGenerator<Jso
         isEscaped = !isEscaped && char === '\\';
       } else if (SPACE.includes(char)) {
         continue;
+      } else if (isClosed && onTail !== undefined) {
+        onTail(char);
       } else if (depth === 0) {
         if (isClosed || char !== '[') fail('there is text outside of the array');
         depth = 1;

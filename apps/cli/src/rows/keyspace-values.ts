@@ -14,8 +14,12 @@ export function findImportObstacle(keyspace: KeyspaceInfo | undefined): string |
 export function checkImportTarget(keyspace: KeyspaceInfo | undefined, output: Output): void {
   const obstacle = findImportObstacle(keyspace);
   if (obstacle !== undefined) throw new UsageError(obstacle);
-  if (getValues(keyspace) === 'concurrent')
+  if (hasConcurrentValues(keyspace))
     output.note('warning: this keyspace keeps concurrent values, so a row does not replace those of its key');
+}
+
+export function hasConcurrentValues(keyspace: KeyspaceInfo | undefined): boolean {
+  return getValues(keyspace) === 'concurrent';
 }
 
 function getValues(keyspace: KeyspaceInfo | undefined): string | undefined {

@@ -25,14 +25,15 @@ const JSON_MEMBERS: readonly (keyof JsonRow)[] = [
   'text',
   'base64',
 ];
-const DOCUMENTS_HINT = 'To import plain documents, name the field of their keys with --key';
+const DOCUMENTS_HINT =
+  'To import plain documents, name the field of their keys with --key; for other formats, see --format';
 const LINE_FEED = 0x0a;
 /** Longest record of CSV in an imported file, in bytes. A longer one stops the import. */
 const CSV_RECORD_BYTES_MAX = 4 * 1024 * 1024;
 
-/** The format for the extension of a file; default: NDJSON. */
+/** The format for the extension of a file, also before `.gz`; default: NDJSON. */
 export function detectFormat(path: string): Format {
-  return FORMATS.find((format) => path.toLowerCase().endsWith(`.${format}`)) ?? 'ndjson';
+  return FORMATS.find((format) => path.toLowerCase().replace(/\.gz$/, '').endsWith(`.${format}`)) ?? 'ndjson';
 }
 
 /** The text before the first row. */

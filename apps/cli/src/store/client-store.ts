@@ -13,7 +13,7 @@ import {
   type PutOperation,
 } from '@holdfast/client';
 import { EMPTY_BYTES } from '@holdfast/io';
-import { toPatchFlags, TTL_MS_MAX, userKeyspace } from '@holdfast/wire';
+import { hasCode, toPatchFlags, TTL_MS_MAX, userKeyspace } from '@holdfast/wire';
 import { toClusterError, isOfConnection } from '../client-error.ts';
 import { type ConnectionOptions, connectTo, isGateway, resolveTarget } from '../connection.ts';
 import {
@@ -65,6 +65,16 @@ export class ClientStore implements AsyncDisposable {
     } catch (error) {
       if (!(error instanceof HoldfastError) || error.code === 'HF_UNAUTHENTICATED') throw error;
       if (!(isRequired && error.retryable)) return undefined;
+      throw error;
+    }
+  }
+
+  /** The JSON text of the schema of a keyspace. Undefined when there is none, or the token may not see it. */
+  async findSchema(keyspace: string): Promise<string | undefined> {
+    try {
+      return (await this.#client.schemas.describe(keyspace))?.source;
+    } catch (error) {
+      if (hasCode(error, 'HF_FORBIDDEN', 'HF_KEYSPACE_NOT_FOUND')) return undefined;
       throw error;
     }
   }

@@ -66,7 +66,7 @@ export class RestSchemas implements Schemas {
       rows: page.rows,
       invalidRows: page.invalid_rows,
       violations: page.violations,
-      next: page.next ?? undefined,
+      next: page.next,
     };
   }
 

@@ -34,6 +34,7 @@ class Request:
         sends_repeated_since: Whether a retry could change a keyspace that has replaced the original one.
         recognizes_copies: Whether it has an idempotency key although it is not `recorded`, because proxies
             repeat requests.
+        expects_no_content: Whether a success has the status 204.
     """
 
     method: str
@@ -47,6 +48,7 @@ class Request:
     reads_value: bool = False
     sends_repeated_since: bool = False
     recognizes_copies: bool = False
+    expects_no_content: bool = False
 
 
 @dataclass(frozen=True)

@@ -32,7 +32,7 @@ export const describedSchema = z.object({
 });
 
 export const pageSchema = checkedRows.extend({
-  next: z.string().nullable().describe('`after` for the next page; null when all rows have been checked.'),
+  next: z.string().optional().describe('`after` for the next page; absent when all rows have been checked.'),
 });
 
 export function schemaJson(info: Omit<SchemaInfo, 'schema'>): z.output<typeof describedSchema> {
@@ -41,7 +41,7 @@ export function schemaJson(info: Omit<SchemaInfo, 'schema'>): z.output<typeof de
 }
 
 export function pageJson(page: ViolationPage): z.output<typeof pageSchema> {
-  return { ...checkedJson(page), next: page.next ?? null };
+  return { ...checkedJson(page), next: page.next };
 }
 
 function checkedJson({ rows, invalidRows, violations }: CheckedRows): z.output<typeof checkedRows> {

@@ -71,6 +71,12 @@ class Schemas:
         """Removes the schema, if there is one."""
         path, checked = resource_path(keyspace, "schema"), given(options, CallOptions)
         request = Request(
-            "DELETE", path, "repeatable", checked, {"confirm": keyspace}, recognizes_copies=True
+            "DELETE",
+            path,
+            "repeatable",
+            checked,
+            {"confirm": keyspace},
+            recognizes_copies=True,
+            expects_no_content=True,
         )
         self._transport.send(request, shapes.EMPTY)

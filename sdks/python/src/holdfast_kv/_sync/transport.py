@@ -169,6 +169,8 @@ class Transport:
         revision = response.headers.get("holdfast-revision", "")
         if request.reads_value:
             members = {"revision": int(revision)} if revision.isdecimal() else None
+        elif request.expects_no_content:
+            members = {} if response.status_code == httpx.codes.NO_CONTENT else None
         else:
             members = parse_object(response.content)
         if not response.is_success or members is None or not has_shape(members, {"revision?": int} | shape):

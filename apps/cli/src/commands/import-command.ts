@@ -1,0 +1,277 @@
+import { appendFileSync, existsSync, statSync, writeFileSync } from 'node:fs';
+import { createDefinition, Schema } from '@holdfast/schema';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { EXIT } from '../cluster-error.ts';
+import { columns } from '../columns.ts';
+import type { ConnectionOptions } from '../connection.ts';
+import type { Output } from '../output.ts';
+import { Progress } from '../progress.ts';
+import { COLUMN_TYPES, type ColumnType } from '../rows/column-types.ts';
+import { ImportCheckpoint } from '../rows/import-checkpoint.ts';
+import { ImportInput, isRegularFile, STANDARD_STREAM } from '../rows/import-input.ts';
+import { IMPORT_DEADLINE_MS, importRows } from '../rows/import-rows.ts';
+import {
+  checkSourceOptions,
+  createKeyPrefix,
+  IMPORT_FORMATS,
+  type ImportFormat,
+  ImportSource,
+  type SourceOptions,
+} from '../rows/import-source.ts';
+import { checkImportTarget, hasConcurrentValues } from '../rows/keyspace-values.ts';
+import { detectFormat } from '../rows/row-format.ts';
+import { ClientStore } from '../store/client-store.ts';
+import { nonEmpty, UsageError, wholeNumber } from '../usage-error.ts';
+import { addDenoKvCommand } from './deno-kv-command.ts';
+
+interface ImportOptions extends ConnectionOptions, Omit<SourceOptions, 'format'> {
+  readonly keyspace: string;
+  readonly format?: ImportFormat;
+  readonly rate?: number;
+  readonly report?: string;
+  readonly dryRun?: boolean;
+  readonly resume?: boolean;
+  readonly rewrite?: boolean;
+}
+
+/** Maximum number of rejected rows that are listed. */
+const REFUSALS_SHOWN = 20;
+
+/** Completes the command `import`, which has the options of its connection and its keyspace. */
+export function addImportCommand(command: Command, output: Output): void {
+  command
+    .argument(
+      '<files...>',
+      'NDJSON, a JSON array or CSV, also with gzip; - is standard input. Only NDJSON can be several files',
+    )
+    .addOption(
+      new Option('--format <format>', 'by default as the name of the file ends').choices([...IMPORT_FORMATS]),
+    )
+    .option(
+      '--key <fields>',
+      'the file has plain documents, and these fields have their keys: id, or tenant,id',
+      parseFields,
+    )
+    .addOption(
+      new Option(
+        '--generate-keys',
+        'the file has plain documents, and each gets a new UUID as its key',
+      ).conflicts('key'),
+    )
+    .option('--allow-repeated-keys', 'of several records with one key, the last one wins')
+    .option(
+      '--type <column=type>',
+      `CSV: the type of a column, which is ${COLUMN_TYPES.join(', ')}; repeatable`,
+      parseType,
+    )
+    .option('--strings', 'CSV: every column without --type has strings')
+    .option(
+      '--null <text>',
+      'CSV: this text without quotes is null, such as \\N; by default an empty field is omitted',
+    )
+    .addOption(
+      new Option('--dry-run', 'read the file and show the types of its columns, but write nothing').conflicts(
+        'resume',
+      ),
+    )
+    .option(
+      '--report <file>',
+      'write every rejected line with its reason into this new file, as NDJSON',
+      nonEmpty,
+    )
+    .option('--rate <rows>', 'rows per second at most', wholeNumber(1, 1e7))
+    .option('--resume', 'go on where the last import of this file was interrupted')
+    .option('--rewrite', 'with --resume: continue even if the last rows could be written twice')
+    .description('write the rows of a file; --resume continues after an interruption')
+    .action((files: readonly string[], options: ImportOptions) => importFiles(files, options, output));
+  addDenoKvCommand(command, output);
+}
+
+async function importFiles(files: readonly string[], options: ImportOptions, output: Output): Promise<void> {
+  const [file] = files;
+  const {
+    keyspace,
+    report,
+    format = detectFormat(file),
+    resume = false,
+    rewrite = false,
+    json = false,
+  } = options;
+  if (rewrite && !resume) throw new UsageError('--rewrite belongs to --resume');
+  const paths = listFiles(files, format);
+  const isResumable = files.length === 1 && isRegularFile(file);
+  if (resume && !isResumable)
+    throw new UsageError('standard input and pipes cannot be resumed, and neither can several files');
+  checkSourceOptions({ ...options, format });
+  if (report !== undefined && !resume && existsSync(report)) throw new UsageError(`${report} exists`);
+  using input = new ImportInput(paths);
+  await using store = await ClientStore.open({ deadlineMs: IMPORT_DEADLINE_MS, ...options });
+  const described = await store.describe(keyspace, resume);
+  checkImportTarget(described, output);
+  const allowRepeatedKeys = options.allowRepeatedKeys === true || hasConcurrentValues(described);
+  const source = await ImportSource.open(input, { ...options, format, allowRepeatedKeys }, async () => {
+    // A leaderless keyspace has none, and takes rows while the records of the cluster are unavailable.
+    const text = described?.replication === 'raft' ? await store.findSchema(keyspace) : undefined;
+    return text === undefined ? undefined : Schema.compile(createDefinition(text));
+  });
+  const types = source.columns?.map(({ name, type, source: from }) => [name, type, from]);
+  if (types !== undefined && !json) output.note(columns(['column', 'type', 'from'], types));
+  const { key, generateKeys, null: nullMarker } = options;
+  const target = { keyspace, keyspaceId: described?.id, keyScope: store.keyScope };
+  const reading = { key, generateKeys, nullMarker, columns: source.columns };
+  const checkpoint = isResumable ? new ImportCheckpoint(file, target, reading) : undefined;
+  const before = resume ? checkpoint?.resume(rewrite) : undefined;
+  await source.checkKeys();
+  const keyPrefix = checkpoint?.keyPrefix ?? createKeyPrefix(Date.now());
+  if (checkpoint !== undefined && generateKeys === true) checkpoint.keyPrefix = keyPrefix;
+  const refusals = new Refusals(output, report, before?.refused);
+  const records = source.read(keyPrefix);
+  const run = {
+    store,
+    keyspace,
+    keyspaceId: described?.id,
+    checkpoint,
+    skip: before?.rows ?? 0,
+    input,
+    refusals,
+  };
+  const counts =
+    options.dryRun === true
+      ? await countRows(records, refusals)
+      : await writeRows(records, run, options, output);
+  const { rows, written, expired } = counts;
+  const [refused, omitted] = [refusals.count, source.leased];
+  if (omitted > 0)
+    output.note(`omitted keys that are attached to leases: ${omitted}. An import would make them permanent.`);
+  const others = Object.entries({ refused, expired }).map(([name, count]) =>
+    count === 0 ? '' : `, ${count} ${name}`,
+  );
+  const typesByName =
+    source.columns && Object.fromEntries(source.columns.map(({ name, type }) => [name, type]));
+  if (json)
+    output.json({
+      rows,
+      written,
+      refused,
+      expired,
+      ...(omitted > 0 && { omitted }),
+      ...(typesByName && { types: typesByName }),
+    });
+  else if (options.dryRun === true) output.line(`${rows} rows read${others.join('')}; nothing was written`);
+  else output.line(`${written} rows written${others.join('')}`);
+  refusals.finish();
+}
+
+/** @throws UsageError */
+function listFiles(files: readonly string[], format: ImportFormat): readonly string[] {
+  if (files.length > 1 && format !== 'ndjson')
+    throw new UsageError(`an import reads only one file of ${format}`);
+  return files.flatMap((file) => {
+    if (file === STANDARD_STREAM) return [file];
+    if (!existsSync(file)) throw new UsageError(`${file}: there is no such file`);
+    if (statSync(file).isDirectory()) throw new UsageError(`${file} is a directory`);
+    return [file];
+  });
+}
+
+/** Shows the first rejected records, and reports all of them. */
+class Refusals {
+  count: number;
+  readonly #output: Output;
+  readonly #report: string | undefined;
+
+  /** @param count those of earlier runs */
+  constructor(output: Output, report: string | undefined, count = 0) {
+    this.#output = output;
+    this.#report = report;
+    this.count = count;
+    if (report !== undefined) writeFileSync(report, '', { flag: 'a' });
+  }
+
+  add(line: number, code: string, message: string): void {
+    if (this.#report !== undefined)
+      appendFileSync(this.#report, `${JSON.stringify({ line, code, message })}\n`);
+    if (++this.count <= REFUSALS_SHOWN)
+      this.#output.note(`line ${line}: ${message.startsWith(code) ? message : `${code}: ${message}`}`);
+  }
+
+  finish(): void {
+    if (this.count > REFUSALS_SHOWN && this.#report === undefined)
+      this.#output.note(`only the first ${REFUSALS_SHOWN} refused rows are shown; --report <file> lists all`);
+    if (this.count > 0) process.exitCode = EXIT.refused;
+  }
+}
+
+type Records = ReturnType<ImportSource['read']>;
+type Counts = Readonly<Record<'rows' | 'written' | 'expired', number>>;
+
+async function countRows(records: Records, refusals: Refusals): Promise<Counts> {
+  let rows = 0;
+  for await (const record of records) {
+    rows++;
+    if ('reason' in record) refusals.add(record.line, 'HF_BAD_REQUEST', record.reason);
+  }
+  return { rows, written: 0, expired: 0 };
+}
+
+interface Run {
+  readonly store: ClientStore;
+  readonly keyspace: string;
+  readonly keyspaceId: number | undefined;
+  readonly checkpoint: ImportCheckpoint | undefined;
+  /** The rows that earlier runs have settled. */
+  readonly skip: number;
+  readonly input: ImportInput;
+  readonly refusals: Refusals;
+}
+
+async function writeRows(
+  records: Records,
+  { checkpoint, input, refusals, ...run }: Run,
+  { rate }: ImportOptions,
+  output: Output,
+): Promise<Counts> {
+  using progress = new Progress(output, 'import', input.size, 'rows');
+  let settled = run.skip;
+  let interrupted = false;
+  const interrupt = (): void => void (interrupted = true);
+  process.once('SIGINT', interrupt);
+  try {
+    const counts = await importRows(records, {
+      ...run,
+      journal: checkpoint,
+      rowsPerSecond: rate,
+      stopped: () => interrupted,
+      onRefused: (line, { code, message }) => refusals.add(line, code, message),
+      onProgress(rows) {
+        settled = rows;
+        progress.update(input.bytesRead, rows);
+        checkpoint?.settle(rows, refusals.count);
+      },
+    });
+    if (interrupted)
+      throw new UsageError(`interrupted after ${settled} rows${checkpoint ? '; go on with --resume' : ''}`);
+    checkpoint?.remove();
+    return { rows: settled, ...counts };
+  } catch (error) {
+    checkpoint?.write();
+    throw error;
+  } finally {
+    process.off('SIGINT', interrupt);
+  }
+}
+
+function parseFields(text: string, before: readonly string[] = []): readonly string[] {
+  return [...before, ...text.split(',').map(nonEmpty)];
+}
+
+function parseType(
+  text: string,
+  before: ReadonlyMap<string, ColumnType> = new Map(),
+): ReadonlyMap<string, ColumnType> {
+  const at = text.lastIndexOf('=');
+  const type = COLUMN_TYPES.find((name) => name === text.slice(at + 1));
+  if (at < 1 || type === undefined)
+    throw new InvalidArgumentError(`a column, = and one of ${COLUMN_TYPES.join(', ')}.`);
+  return new Map(before).set(text.slice(0, at), type);
+}

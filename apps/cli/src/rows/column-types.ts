@@ -1,0 +1,127 @@
+/** The types of columns of CSV, and their texts as PostgreSQL's `COPY` and most other programs write them. */
+import { findSyntaxProblem } from '@holdfast/json';
+import { parseTime } from './json-row.ts';
+
+/** In the order in which inference prefers them. Every text is a string. */
+export const COLUMN_TYPES = [
+  'number',
+  'boolean',
+  'timestamp',
+  'json',
+  'number[]',
+  'boolean[]',
+  'timestamp[]',
+  'string[]',
+  'string',
+] as const;
+export type ColumnType = (typeof COLUMN_TYPES)[number];
+
+export interface Cell {
+  readonly text: string;
+  readonly isQuoted: boolean;
+}
+
+/** As in JSON. So `01067` and `+4930123456` are not inferred to be numbers. */
+const PLAIN_NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d{1,14})?$/;
+const ANY_NUMBER = /^(?:\+|(-))?(?=\.?\d)(\d*)(?:\.(\d*))?([eE][+-]?\d{1,14})?$/;
+const PLAIN_BOOLEAN = /^(?:t|f|[tT]rue|[fF]alse|TRUE|FALSE)$/;
+const TIMESTAMP = /^(\d{4}-\d\d-\d\d)([ T])(\d\d:\d\d:\d\d)(\.\d+)?(Z|[+-]\d\d(?::?[0-5]\d){0,2})?$/;
+/** A bracket or a comma, an element in quotes, or one without. */
+const ARRAY_TOKEN = /[{},]|"((?:[^"\\]|\\.)*)"|[^{},"\\\s]+/sy;
+
+/** The JSON text of a cell; undefined if it is not of the type. */
+export function convertCell(type: ColumnType, text: string): string | undefined {
+  switch (type) {
+    case 'string':
+      return JSON.stringify(text);
+    case 'number':
+      return toNumber(text);
+    case 'boolean':
+      return /^(?:t|true|y|yes|1)$/i.test(text)
+        ? 'true'
+        : /^(?:f|false|n|no|0)$/i.test(text)
+          ? 'false'
+          : undefined;
+    case 'timestamp':
+      return toTimestamp(text);
+    case 'json':
+      return findSyntaxProblem(Buffer.from(text)) === undefined ? text.trim() : undefined;
+    case 'number[]':
+    case 'boolean[]':
+    case 'timestamp[]':
+    case 'string[]':
+      return text.startsWith('[')
+        ? convertCell('json', text)
+        : toArray(text, (cell) => convertCell(getElementType(type), cell.text));
+  }
+}
+
+/** The types that all cells of a column have so far. */
+export class ColumnInference {
+  #types: readonly ColumnType[] = COLUMN_TYPES;
+  #isEmpty = true;
+  #hasStructure = false;
+
+  /** @param cell not null */
+  add(cell: Cell): void {
+    this.#isEmpty = false;
+    this.#hasStructure ||= cell.text.startsWith('{') || cell.text.startsWith('[');
+    if (this.#types.length > 1) this.#types = this.#types.filter((type) => looksLike(type, cell));
+  }
+
+  /** The preferred one is first. */
+  get types(): readonly ColumnType[] {
+    // Digits in quotes are JSON too, but a column of them is text.
+    return this.#isEmpty ? ['string'] : this.#types.filter((type) => type !== 'json' || this.#hasStructure);
+  }
+}
+
+/** Stricter than {@link convertCell}. Quotes mark a number or a boolean as text, as in an export. */
+function looksLike(type: ColumnType, { text, isQuoted }: Cell): boolean {
+  if (type === 'number') return !isQuoted && PLAIN_NUMBER.test(text);
+  if (type === 'boolean') return !isQuoted && PLAIN_BOOLEAN.test(text);
+  if (!type.endsWith('[]')) return convertCell(type, text) !== undefined;
+  return toArray(text, (cell) => (looksLike(getElementType(type), cell) ? '0' : undefined)) !== undefined;
+}
+
+function getElementType(type: ColumnType): ColumnType {
+  return type.slice(0, -'[]'.length) as ColumnType;
+}
+
+/** The digits are kept, however many there are. */
+function toNumber(text: string): string | undefined {
+  const parts = ANY_NUMBER.exec(text);
+  if (parts === null) return undefined;
+  const [, sign = '', whole, fraction = '', exponent = ''] = parts;
+  return sign + (whole.replace(/^0+/, '') || '0') + (fraction && `.${fraction}`) + exponent;
+}
+
+/** RFC 3339. A time that has this form is kept, and any other with an offset becomes UTC. A time without a zone gets none. */
+function toTimestamp(text: string): string | undefined {
+  const [, date, separator, time, fraction = '', zone = ''] = TIMESTAMP.exec(text) ?? [];
+  const localMs = parseTime(`${date}T${time}Z`);
+  const [hours = 0, minutes = 0, seconds = 0] = zone.match(/\d\d/g)?.map(Number) ?? [];
+  if (Number.isNaN(localMs) || hours > 23) return undefined;
+  if (zone === '' || (separator === 'T' && /^(?:Z|...:..)$/.test(zone)))
+    return `"${date}T${time}${fraction}${zone}"`;
+  const offsetMs = (zone.startsWith('-') ? -1000 : 1000) * (3600 * hours + 60 * minutes + seconds);
+  return `"${new Date(localMs - offsetMs).toISOString().slice(0, -'.000Z'.length)}${fraction}Z"`;
+}
+
+/** Converts an array of PostgreSQL, such as `{a,"b c",NULL}`, with any number of dimensions. */
+function toArray(text: string, convert: (element: Cell) => string | undefined): string | undefined {
+  if (!text.startsWith('{')) return undefined;
+  const parts: string[] = [];
+  for (ARRAY_TOKEN.lastIndex = 0; ARRAY_TOKEN.lastIndex < text.length;) {
+    const found = ARRAY_TOKEN.exec(text);
+    if (found === null) return undefined;
+    const [token, quoted] = [found[0], found.at(1)];
+    const bracket = token === '{' ? '[' : token === '}' ? ']' : token === ',' ? ',' : undefined;
+    const cell = { text: quoted?.replaceAll(/\\(.)/gs, '$1') ?? token, isQuoted: quoted !== undefined };
+    const part = bracket ?? (token === 'NULL' ? 'null' : convert(cell));
+    // Two elements without a comma must not become one number.
+    if (part === undefined || (bracket === undefined && !'[,'.includes(parts.at(-1) ?? ''))) return undefined;
+    parts.push(part);
+  }
+  return convertCell('json', parts.join(''));
+}

@@ -1,0 +1,132 @@
+/** CSV whose records are documents. Each column has one type. */
+import { Readable } from 'node:stream';
+import { JsonType, type Schema } from '@holdfast/schema';
+import { UsageError } from '../usage-error.ts';
+import { type Cell, COLUMN_TYPES, ColumnInference, type ColumnType, convertCell } from './column-types.ts';
+import type { Unreadable } from './import-rows.ts';
+import type { JsonRecord } from './json-records.ts';
+import { parseCsv, validUtf8 } from './row-format.ts';
+
+export interface CsvOptions {
+  /** The columns that have the key. */
+  readonly key?: readonly string[] | undefined;
+  /** The types that the user has chosen, by column. */
+  readonly types?: ReadonlyMap<string, ColumnType> | undefined;
+  /** All other columns are strings. */
+  readonly strings?: boolean | undefined;
+  /** The text of a null, unless it has quotes. Default: the empty field. */
+  readonly nullMarker?: string | undefined;
+  /** That of the keyspace. */
+  readonly schema?: Schema | undefined;
+}
+
+export interface Column {
+  readonly name: string;
+  readonly type: ColumnType;
+  readonly source: 'option' | 'schema' | 'inferred';
+  /** A null becomes a member. Otherwise the document lacks it. */
+  readonly keepsNull: boolean;
+}
+
+const ALL_TYPES = Object.values(JsonType).reduce<number>((all, type) => all | type, 0);
+
+/** Chooses the type of each column: that of the options, or one that the schema allows and all cells have. @throws UsageError */
+export async function chooseColumns(input: Readable, options: CsvOptions): Promise<readonly Column[]> {
+  let names: readonly string[] | undefined;
+  let inferences: readonly ColumnInference[] = [];
+  for await (const { record: cells } of readCells(input)) {
+    if (names === undefined) {
+      names = checkHeader(cells, options);
+      inferences = names.map(() => new ColumnInference());
+    } else if (cells.length === names.length) {
+      for (const [i, cell] of cells.entries()) if (!isNull(cell, options)) inferences[i].add(cell);
+    }
+  }
+  return (names ?? []).map((name, i) => chooseColumn(name, inferences[i].types, options));
+}
+
+/** The JSON of each record, or why it has none. @param columns from {@link chooseColumns} for the same input */
+export async function* readCsvRecords(
+  input: Readable,
+  columns: readonly Column[],
+  options: CsvOptions,
+): AsyncGenerator<JsonRecord | Unreadable> {
+  const prefixes = columns.map(({ name }) => `${JSON.stringify(name)}:`);
+  const toRecord = (cells: readonly Cell[], line: number): JsonRecord | Unreadable => {
+    if (cells.length !== columns.length)
+      return { line, reason: `it has ${cells.length} fields, and the header has ${columns.length}` };
+    const members: string[] = [];
+    for (const [i, { name, type, keepsNull }] of columns.entries()) {
+      const isMissing = isNull(cells[i], options);
+      const json = isMissing ? 'null' : convertCell(type, cells[i].text);
+      if (json === undefined)
+        return { line, reason: `its field ${JSON.stringify(name)} is not of the type ${type}` };
+      if (keepsNull || !isMissing) members.push(prefixes[i] + json);
+    }
+    return { line, text: `{${members.join()}}` };
+  };
+  let isHeader = true;
+  for await (const { record, line } of readCells(input)) {
+    if (!isHeader) yield toRecord(record, line);
+    isHeader = false;
+  }
+}
+
+function readCells(
+  input: Readable,
+): AsyncGenerator<{ readonly record: readonly Cell[]; readonly line: number }> {
+  return parseCsv(Readable.from(validUtf8(input)), {
+    relax_column_count: true,
+    cast: (text, isQuoted): Cell => ({ text, isQuoted }),
+  });
+}
+
+function isNull({ text, isQuoted }: Cell, { nullMarker = '' }: CsvOptions): boolean {
+  return text === nullMarker && !isQuoted;
+}
+
+function chooseColumn(name: string, inferred: readonly ColumnType[], options: CsvOptions): Column {
+  const { key = [], types, strings, nullMarker, schema } = options;
+  const allowed = schema?.findTypes([name]) ?? ALL_TYPES;
+  const keepsNull = allowed === ALL_TYPES ? nullMarker !== undefined : (allowed & JsonType.null) !== 0;
+  const chosen = types?.get(name) ?? (strings === true ? 'string' : undefined);
+  if (chosen !== undefined) return { name, type: chosen, source: 'option', keepsNull };
+  // A key is a string or a number.
+  const usable = inferred.filter(
+    (type) => !key.includes(name) || ['number', 'timestamp', 'string'].includes(type),
+  );
+  const fitting =
+    schema === undefined || allowed === ALL_TYPES
+      ? []
+      : COLUMN_TYPES.filter((type) => fits(type, schema, name));
+  if (fitting.length === 0) return { name, type: usable[0], source: 'inferred', keepsNull };
+  // If no type suits all cells, the records with the others are refused. An array type also takes JSON.
+  const type = usable.find(
+    (one) => fitting.includes(one) && (one !== 'json' || (allowed & JsonType.object) !== 0),
+  );
+  return { name, type: type ?? fitting.find((one) => one !== 'json') ?? 'json', source: 'schema', keepsNull };
+}
+
+/** Whether the schema allows a member of this type. A string is only rewritten as a timestamp if the schema demands one. */
+function fits(type: ColumnType, schema: Schema, name: string): boolean {
+  const path: readonly (string | true)[] = type.endsWith('[]') ? [name, true] : [name];
+  const allowed = schema.findTypes(path);
+  const isTimestamp = (allowed & ~schema.findTypes(path, 'date-time') & JsonType.string) !== 0;
+  if (type.startsWith('timestamp')) return isTimestamp;
+  if (type.startsWith('string')) return !isTimestamp && (allowed & JsonType.string) !== 0;
+  if (type === 'json') return (allowed & (JsonType.object | JsonType.array)) !== 0;
+  return (allowed & (type.startsWith('number') ? JsonType.number : JsonType.boolean)) !== 0;
+}
+
+function checkHeader(cells: readonly Cell[], { key = [], types = new Map() }: CsvOptions): readonly string[] {
+  const names = new Set<string>();
+  for (const { text } of cells) {
+    if (names.has(text)) throw new UsageError(`the header has the column ${JSON.stringify(text)} twice`);
+    names.add(text);
+  }
+  const absent = [...key, ...types.keys()].find((name) => !names.has(name));
+  if (absent === undefined) return [...names];
+  throw new UsageError(
+    `the header has no column ${JSON.stringify(absent)}; its columns are ${JSON.stringify([...names])}`,
+  );
+}

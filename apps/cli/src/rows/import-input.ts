@@ -1,0 +1,100 @@
+import { createReadStream, createWriteStream, mkdtempSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pipeline as pipe, Readable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import { createGunzip } from 'node:zlib';
+import { standardInput } from '../standard-input.ts';
+import { UsageError } from '../usage-error.ts';
+
+export const STANDARD_STREAM = '-';
+/** Names of open descriptors. Even if one stands for a regular file, no progress can be stored beside it. */
+const DESCRIPTOR_PATH = /^\/(?:dev\/std(?:in|out|err)|(?:dev|proc\/\w+)\/fd\/\d+)$/;
+const GZIP_MAGIC = Buffer.of(0x1f, 0x8b);
+const LINE_FEED = 0x0a;
+
+export function isRegularFile(path: string): boolean {
+  return path !== STANDARD_STREAM && statSync(path).isFile() && !DESCRIPTOR_PATH.test(path);
+}
+
+/** The bytes of an import: files of lines one after the other, or a stream. Each is decompressed if it begins like gzip. */
+export class ImportInput implements Disposable {
+  /** Of the current pass, before decompression. */
+  bytesRead = 0;
+  #paths: readonly string[];
+  #source: Readable | undefined;
+  #folder: string | undefined;
+
+  constructor(paths: readonly string[]) {
+    this.#paths = paths;
+  }
+
+  /** Whether it can be read more than once. */
+  get isRepeatable(): boolean {
+    return this.#paths.every(isRegularFile);
+  }
+
+  /** In bytes; 0 for a stream. */
+  get size(): number {
+    return this.isRepeatable ? this.#paths.reduce((sum, path) => sum + statSync(path).size, 0) : 0;
+  }
+
+  /** Copies a stream into a temporary file, so that it can be read more than once. */
+  async makeRepeatable(): Promise<void> {
+    if (this.isRepeatable) return;
+    this.#folder = mkdtempSync(join(tmpdir(), 'holdfast-import-'));
+    const copy = join(this.#folder, 'input');
+    await pipeline(this.#read(this.#paths[0]), createWriteStream(copy));
+    this.#paths = [copy];
+  }
+
+  /** Begins a pass. The stream fails with a UsageError if compressed data are damaged. */
+  open(): Readable {
+    this.bytesRead = 0;
+    return Readable.from(this.#readAll());
+  }
+
+  [Symbol.dispose](): void {
+    this.#source?.destroy();
+    if (this.#folder !== undefined) rmSync(this.#folder, { recursive: true, force: true });
+  }
+
+  async *#readAll(): AsyncGenerator<Uint8Array> {
+    let last: number | undefined;
+    for (const path of this.#paths) {
+      // The last line of a file can lack its end.
+      if (last !== undefined && last !== LINE_FEED) yield Uint8Array.of((last = LINE_FEED));
+      for await (const chunk of decompress(this.#read(path), path)) {
+        last = chunk.at(-1) ?? last;
+        yield chunk;
+      }
+    }
+  }
+
+  async *#read(path: string): AsyncGenerator<Buffer> {
+    this.#source?.destroy();
+    this.#source = path === STANDARD_STREAM ? standardInput() : createReadStream(path);
+    for await (const chunk of this.#source as AsyncIterable<Buffer>) {
+      this.bytesRead += chunk.length;
+      yield chunk;
+    }
+  }
+}
+
+async function* decompress(chunks: AsyncGenerator<Buffer>, path: string): AsyncGenerator<Uint8Array> {
+  let head = Buffer.alloc(0);
+  for (let next; head.length < GZIP_MAGIC.length && (next = await chunks.next()).done !== true;)
+    head = Buffer.concat([head, next.value]);
+  async function* all(): AsyncGenerator<Buffer> {
+    yield head;
+    yield* chunks;
+  }
+  if (!head.subarray(0, GZIP_MAGIC.length).equals(GZIP_MAGIC)) return yield* all();
+  try {
+    // An error of the source reaches the reader of the last stream.
+    yield* pipe(all(), createGunzip(), () => undefined) as AsyncIterable<Buffer>;
+  } catch (error) {
+    const { code = '', message } = error as NodeJS.ErrnoException;
+    throw code.startsWith('Z_') ? new UsageError(`${path} is damaged or incomplete gzip: ${message}`) : error;
+  }
+}

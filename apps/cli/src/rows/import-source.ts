@@ -1,0 +1,125 @@
+import { randomBytes } from 'node:crypto';
+import type { Schema } from '@holdfast/schema';
+import { UsageError } from '../usage-error.ts';
+import type { ColumnType } from './column-types.ts';
+import { chooseColumns, type Column, type CsvOptions, readCsvRecords } from './csv-documents.ts';
+import { type KeyRule, toRows } from './documents.ts';
+import { readEtcdDump } from './etcd-dump.ts';
+import type { ImportInput } from './import-input.ts';
+import type { Numbered, Unreadable } from './import-rows.ts';
+import { readJsonRecords } from './json-records.ts';
+import { refuseRepeatedKeys } from './repeated-keys.ts';
+import { FORMATS, readEntries, validUtf8 } from './row-format.ts';
+
+export const IMPORT_FORMATS = [...FORMATS, 'etcd'] as const;
+export type ImportFormat = (typeof IMPORT_FORMATS)[number];
+
+/** The options that turn the records of a file into rows. */
+export interface SourceOptions {
+  readonly format: ImportFormat;
+  /** The fields that have the key. */
+  readonly key?: readonly string[] | undefined;
+  readonly generateKeys?: boolean | undefined;
+  readonly allowRepeatedKeys?: boolean | undefined;
+  /** For CSV. */
+  readonly type?: ReadonlyMap<string, ColumnType> | undefined;
+  readonly strings?: boolean | undefined;
+  readonly null?: string | undefined;
+}
+
+/** @throws UsageError for options that do not go together */
+export function checkSourceOptions(options: SourceOptions): void {
+  const { format, key, generateKeys } = options;
+  const hasDocuments = key !== undefined || generateKeys === true;
+  if (hasDocuments && format === 'etcd') throw new UsageError('a dump of etcd has its own keys');
+  const ofCsv = (['strings', 'type', 'null'] as const).find((name) => options[name] !== undefined);
+  if (ofCsv !== undefined && !(hasDocuments && format === 'csv'))
+    throw new UsageError(`--${ofCsv} applies to CSV with --key or --generate-keys`);
+}
+
+/** The first 24 characters of a UUID of version 7 (RFC 9562). The keys of one import share them, and end with the number of their record. */
+export function createKeyPrefix(nowMs: number): string {
+  const [time, random] = [nowMs.toString(16).padStart(12, '0'), randomBytes(3).toString('hex')];
+  return `${time.slice(0, 8)}-${time.slice(8)}-7${random.slice(0, 3)}-8${random.slice(3)}-`;
+}
+
+/** The rows of an import, in any format. */
+export class ImportSource {
+  /** Of CSV with documents. */
+  readonly columns: readonly Column[] | undefined;
+  /** Keys of the last pass that were left out, because they have a lease. */
+  leased = 0;
+  readonly #input: ImportInput;
+  readonly #options: SourceOptions;
+
+  /** Reads CSV with documents once, for the types of its columns. @throws UsageError */
+  static async open(
+    input: ImportInput,
+    options: SourceOptions,
+    findSchema: () => Promise<Schema | undefined>,
+  ): Promise<ImportSource> {
+    const { format, key, generateKeys } = options;
+    if (format !== 'csv' || (key === undefined && generateKeys !== true))
+      return new ImportSource(input, options, undefined);
+    await input.makeRepeatable();
+    const schema = await findSchema();
+    return new ImportSource(
+      input,
+      options,
+      await chooseColumns(input.open(), { ...toCsvOptions(options), schema }),
+    );
+  }
+
+  private constructor(input: ImportInput, options: SourceOptions, columns: readonly Column[] | undefined) {
+    this.#input = input;
+    this.#options = options;
+    this.columns = columns;
+  }
+
+  /** Reads a file once without writing, unless keys may repeat. @throws UsageError if they do, or the file cannot be read to its end */
+  async checkKeys(): Promise<void> {
+    if (!this.#input.isRepeatable || !this.#needsUniqueKeys) return;
+    let [count, first] = [0, ''];
+    for await (const record of refuseRepeatedKeys(this.#read(''))) {
+      if (!('isRepeated' in record)) continue;
+      count++;
+      first ||= `line ${record.line}: ${record.reason}`;
+    }
+    if (count === 0) return;
+    const others =
+      this.#options.key === undefined ? '' : 'Name more fields with --key, use --generate-keys, or ';
+    throw new UsageError(
+      `${first}. Records that repeat a key: ${count}. Nothing was written. ${others}${others ? 'l' : 'L'}et the last record of each key win with --allow-repeated-keys`,
+    );
+  }
+
+  /** Begins a pass. In a stream, which {@link checkKeys} cannot read, the repetitions of a key are unreadable. @param keyPrefix of generated keys */
+  read(keyPrefix: string): AsyncIterable<Numbered | Unreadable> {
+    const records = this.#read(keyPrefix);
+    return this.#needsUniqueKeys && !this.#input.isRepeatable ? refuseRepeatedKeys(records) : records;
+  }
+
+  get #needsUniqueKeys(): boolean {
+    return this.#options.allowRepeatedKeys !== true && this.#options.generateKeys !== true;
+  }
+
+  #read(keyPrefix: string): AsyncIterable<Numbered | Unreadable> {
+    const { format, key, generateKeys } = this.#options;
+    const input = this.#input.open();
+    this.leased = 0;
+    if (format === 'etcd') return readEtcdDump(input, () => this.leased++);
+    const rule: KeyRule | undefined = generateKeys === true ? { prefix: keyPrefix } : key && { fields: key };
+    if (rule === undefined) return readEntries(format, input);
+    const { columns } = this;
+    return toRows(
+      columns
+        ? readCsvRecords(input, columns, toCsvOptions(this.#options))
+        : readJsonRecords(validUtf8(input)),
+      rule,
+    );
+  }
+}
+
+function toCsvOptions({ key, type, strings, null: nullMarker }: SourceOptions): CsvOptions {
+  return { key, types: type, strings, nullMarker };
+}

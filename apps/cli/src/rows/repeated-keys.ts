@@ -1,0 +1,70 @@
+import { hash } from 'node:crypto';
+import type { Numbered, Unreadable } from './import-rows.ts';
+
+/** A slot has three words of a digest, and the line of its key. */
+const SLOT_WORDS = 4;
+/** Each part grows by itself, so that growing needs little more memory than the table has. */
+const PARTS = 256;
+
+/**
+ * The keys of an import so far, by 104 bits of their digests. It needs about 32 bytes for each key, and unlike a `Set` it can have
+ * more than 16 million.
+ */
+class SeenKeys {
+  readonly #parts = Array.from({ length: PARTS }, () => ({
+    slots: new Uint32Array(8 * SLOT_WORDS),
+    count: 0,
+  }));
+
+  /** Returns the line of an earlier record with this key; 0: there is none. @param line from 1 */
+  add(key: Uint8Array, line: number): number {
+    const digest = hash('sha256', key, 'buffer');
+    const part = this.#parts[digest[12]];
+    const earlier = insert(part.slots, [
+      digest.readUInt32LE(0),
+      digest.readUInt32LE(4),
+      digest.readUInt32LE(8),
+      line,
+    ]);
+    if (earlier === 0 && ++part.count * SLOT_WORDS > 0.75 * part.slots.length) {
+      const { slots } = part;
+      part.slots = new Uint32Array(2 * slots.length);
+      for (let at = 0; at < slots.length; at += SLOT_WORDS)
+        if (slots[at + 3] !== 0) insert(part.slots, slots.subarray(at, at + SLOT_WORDS));
+    }
+    return earlier;
+  }
+}
+
+/** Linear probing. Returns the line of an equal slot, or 0 after it has added this one. */
+function insert(slots: Uint32Array, slot: ArrayLike<number>): number {
+  for (let at = (slot[0] * SLOT_WORDS) % slots.length; ; at = (at + SLOT_WORDS) % slots.length) {
+    if (slots[at + 3] === 0) {
+      slots.set(slot, at);
+      return 0;
+    }
+    if (slots[at] === slot[0] && slots[at + 1] === slot[1] && slots[at + 2] === slot[2]) return slots[at + 3];
+  }
+}
+
+/** A record with the key of an earlier one. */
+export interface Repeated extends Unreadable {
+  readonly isRepeated: true;
+}
+
+/** Passes on the records, but makes one unreadable if an earlier one has its key. */
+export async function* refuseRepeatedKeys(
+  records: AsyncIterable<Numbered | Unreadable>,
+): AsyncGenerator<Numbered | Unreadable | Repeated> {
+  const seen = new SeenKeys();
+  for await (const record of records) {
+    const earlier = 'entry' in record ? seen.add(record.entry.key, record.line) : 0;
+    if (earlier === 0 || !('entry' in record)) yield record;
+    else
+      yield {
+        line: record.line,
+        reason: `its key ${JSON.stringify(String(record.entry.key))} is that of line ${earlier}`,
+        isRepeated: true,
+      };
+  }
+}

@@ -136,6 +136,10 @@ const GEN: Cases = {
     about: 'the wire code, from its schema (the default)',
     file: 'libs/wire/scripts/gen.ts',
   },
+  dynamodb: {
+    about: 'the parser of the expressions of DynamoDB, from its grammar',
+    file: 'libs/dynamodb/scripts/generate-parser.ts',
+  },
   sdk: {
     about: 'the TypeScript SDK, from docs/openapi.json',
     file: 'tools/sdk/typescript.ts',

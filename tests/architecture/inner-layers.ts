@@ -27,9 +27,13 @@ export const INNER_LAYERS: Readonly<Record<string, InnerLayers>> = {
   },
   'apps/gateway': {
     // The files beside the folders compose them.
-    order: ['core/', 'rest/', 'deno-kv/', ''],
+    order: ['core/', 'rest/', 'deno-kv/', 'dynamodb/', ''],
     // Protocols do not know each other, and reach the cluster only through a `CallerClient`.
-    forbidden: { 'rest/': UNCHECKED, 'deno-kv/': ['rest/', ...UNCHECKED] },
+    forbidden: {
+      'rest/': UNCHECKED,
+      'deno-kv/': ['rest/', ...UNCHECKED],
+      'dynamodb/': ['rest/', 'deno-kv/', ...UNCHECKED],
+    },
   },
 };
 

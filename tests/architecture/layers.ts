@@ -50,6 +50,7 @@ const EVERY_LIB = libs(
   'level',
   'adapters',
   'deno-kv',
+  'dynamodb',
   'telemetry',
   'service',
   'http',
@@ -112,6 +113,14 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'libs/testing': { imports: libs('io', 'wire', 'client', 'sim', 'gateway'), nodeUnder: 'src/' },
   'libs/deno-kv': {
     imports: [...libs('io', 'json', 'wire', 'client'), '@bufbuild/protobuf'],
+    nodeUnder: 'src/',
+  },
+  'libs/dynamodb': {
+    imports: [
+      ...libs('io', 'json', 'wire', 'catalog', 'index', 'transport', 'coordination', 'client'),
+      'big.js',
+      'zod',
+    ],
     nodeUnder: 'src/',
   },
   'libs/nest': { imports: [...libs('client'), '@nestjs/common'], nodeUnder: 'src/' },

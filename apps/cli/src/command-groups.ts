@@ -17,6 +17,7 @@ const GROUPS: readonly (readonly [names: string, load: Load])[] = [
   ['webhook', async () => (await import('./commands/webhook-commands.ts')).addWebhookCommands],
   ['rate-limit', async () => (await import('./commands/rate-limit-commands.ts')).addRateLimitCommands],
   ['import export', async () => (await import('./commands/transfer-commands.ts')).addTransferCommands],
+  ['dynamodb', async () => (await import('./commands/dynamodb-command.ts')).addDynamoDbCommand],
   ['backup', async () => (await import('./commands/backup-commands.ts')).addBackupCommands],
   ['bench', async () => (await import('./commands/bench-command.ts')).addBenchCommand],
   ['status', async () => (await import('./commands/status-command.ts')).addStatusCommand],

@@ -31,6 +31,7 @@ import { DEPENDENCIES, type Dependencies } from './core/dependencies.ts';
 import { Exchanges } from './core/exchange/exchanges.ts';
 import { LongWork } from './core/exchange/long-work.ts';
 import { KEY_ROUTE } from './rest/keys/key-target.ts';
+import { SignatureGate } from './dynamodb/signature-gate.ts';
 
 /**
  * Creates the HTTP application, without listening.
@@ -82,6 +83,7 @@ function addHooks(app: NestFastifyApplication): void {
   });
   if (auditor !== undefined) addAuditHooks(fastify, auditor);
   addAccessGate(fastify, app.get(Exchanges), dependencies);
+  app.get(SignatureGate).attach(fastify);
   if (metricsTokens !== undefined) requireMetricsToken(fastify, metricsTokens);
   traces?.follow(fastify, KEY_ROUTE);
   ROUTE_INPUTS.check(fastify);

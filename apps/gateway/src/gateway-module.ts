@@ -8,10 +8,11 @@ import { ConnectModule } from './deno-kv/connect-module.ts';
 import { FastPathModule } from './rest/fast-path/fast-path-module.ts';
 import { RESOURCE_MODULES } from './rest/resource-modules.ts';
 import { errorAtRoute } from './rest/routing-error.ts';
+import { DynamoDbModule } from './dynamodb/dynamodb-module.ts';
 
 /** The root module: the core, the protocols, and the guard, pipe and filter of all routes. */
 @Module({
-  imports: [...RESOURCE_MODULES, FastPathModule, ConnectModule],
+  imports: [...RESOURCE_MODULES, FastPathModule, ConnectModule, DynamoDbModule],
   providers: [
     { provide: APP_GUARD, useClass: RightsGuard },
     { provide: APP_PIPE, useClass: SchemaPipe },

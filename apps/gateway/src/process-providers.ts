@@ -8,6 +8,7 @@ import {
   TenantMetrics,
 } from '@holdfast/access';
 import { KeyspacePurger } from '@holdfast/control';
+import { DynamoDb } from '@holdfast/dynamodb';
 import { MetricsTokens, type Environment } from '@holdfast/service';
 import { type Logger, type MetricSource, openSpanExport, createSampler } from '@holdfast/telemetry';
 import type { OnApplicationShutdown, Provider } from '@nestjs/common';
@@ -51,6 +52,8 @@ class BackgroundWork implements OnApplicationShutdown {
   readonly cursors: ClusterCursorSecret;
   readonly queueMetrics: QueueMetrics;
   readonly webhooks: Webhooks;
+  readonly dynamoDb: DynamoDb;
+  readonly #expiredItems: { close(): void };
   readonly #cluster: ClusterConnection;
   readonly #access: Access;
   readonly #closeOthers: () => Promise<void>;
@@ -87,12 +90,17 @@ class BackgroundWork implements OnApplicationShutdown {
     this.cursors.preload();
     this.queueMetrics = new QueueMetrics(client.coordination);
     this.webhooks = new Webhooks(cluster, options, this.queueMetrics, log);
+    this.dynamoDb = new DynamoDb(client, clock, random);
+    this.#expiredItems = this.dynamoDb.sweepExpiredItems((err) =>
+      log.warn({ err }, 'expired items of a table wait for the next try'),
+    );
   }
 
   async onApplicationShutdown(): Promise<void> {
     clearInterval(this.#usageTimer);
     this.purger.close();
     this.cursors.close();
+    this.#expiredItems.close();
     this.#access.close();
     await Promise.all([this.#access.management.usage.write(), this.auditor.close(), this.webhooks.close()]);
     await this.#cluster.close();
@@ -154,7 +162,7 @@ export function listProcessProviders(settings: Settings, log: Logger, options: P
       useFactory: (
         { client, metrics }: ClusterConnection,
         { authenticator, management, jwts }: Access,
-        { purger, auditor, cursors, queueMetrics, webhooks }: BackgroundWork,
+        { purger, auditor, cursors, queueMetrics, webhooks, dynamoDb }: BackgroundWork,
         metricsTokens: MetricsTokens,
         traces: RequestTraces,
         spans: Spans,
@@ -169,6 +177,7 @@ export function listProcessProviders(settings: Settings, log: Logger, options: P
         cursors,
         queueMetrics,
         webhooks,
+        dynamoDb,
         metricsTokens,
         traces,
         slowQueryMs: settings.slowRequestMs,

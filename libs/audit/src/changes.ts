@@ -66,7 +66,7 @@ const KINDS: Readonly<Record<string, Describe>> = {
       keyspace: name,
       details: pick(
         json,
-        'id replication defaultTtlMs keyBytesMax valueBytesMax retentionMs leaderZone staging successor',
+        'id replication defaultTtlMs keyBytesMax valueBytesMax retentionMs leaderZone table staging successor',
       ),
     };
   },

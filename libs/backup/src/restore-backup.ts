@@ -395,7 +395,13 @@ class RestoreRun {
         : undefined;
     const staging =
       (from && left) ??
-      (await createStaging(world, temporary, 'restore', copySettings(kept ?? source), signal));
+      (await createStaging(
+        world,
+        temporary,
+        'restore',
+        { ...copySettings(kept ?? source), table: (kept ?? source).table },
+        signal,
+      ));
     if (from === undefined) this.#discardProgress();
     const into = staging.id;
     let isResumable = from !== undefined;

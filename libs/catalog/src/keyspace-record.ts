@@ -21,6 +21,8 @@ export interface KeyspaceRecord {
   readonly retentionMs: number;
   /** The zone whose nodes lead its ranges and those of its companion, while they can. Absent: any. */
   readonly leaderZone?: string | undefined;
+  /** If it is a table of DynamoDB: its definition, as JSON data that only `libs/dynamodb` reads. */
+  readonly table?: object | undefined;
   /** Only of a keyspace that a restore fills under a temporary name. */
   readonly staging?: StagingState | undefined;
   /** With `staging`: the id of the keyspace whose writes the restore may have fenced. Deleting this keyspace lifts the fence. */
@@ -150,7 +152,7 @@ export function decodeKeyspaceRecord(bytes: Uint8Array): KeyspaceRecord | undefi
   const replication = readReplication(json.replication);
   if (typeof id !== 'number' || typeof name !== 'string' || replication === undefined) return undefined;
   const limits = { defaultTtlMs, keyBytesMax, valueBytesMax, retentionMs };
-  const { staging, fenced, isRestoring, successor, origin, replacedAt, leaderZone } = json;
+  const { staging, fenced, isRestoring, successor, origin, replacedAt, leaderZone, table } = json;
   return {
     id,
     name,
@@ -158,6 +160,7 @@ export function decodeKeyspaceRecord(bytes: Uint8Array): KeyspaceRecord | undefi
     state,
     ...limits,
     ...(leaderZone !== undefined && { leaderZone }),
+    ...(table !== undefined && { table }),
     ...(staging !== undefined && { staging }),
     ...(fenced !== undefined && { fenced }),
     ...(isRestoring === true && { isRestoring }),

@@ -10,6 +10,7 @@ import {
   type Transport,
 } from '@holdfast/transport';
 import { HoldfastError } from '@holdfast/wire';
+import { ChangeLogs, LOG_SOURCE } from './change-logs/change-logs.ts';
 import { executeCoordinated } from './coordinated-write.ts';
 import type {
   AcquireRequest,
@@ -40,6 +41,8 @@ type Result<Method extends keyof Coordination> = ReturnType<Coordination[Method]
 
 /** {@link Coordination} over connections to the nodes. It has no state that matters, so any number of them can work together. */
 export class Coordinator implements Coordination {
+  /** For the streams of DynamoDB. They have no routes of their own. */
+  readonly changeLogs: ChangeLogs;
   readonly #transport: Transport;
   readonly #kernels: Kernels;
   readonly #keyspaces: InternalKeyspaces;
@@ -64,6 +67,9 @@ export class Coordinator implements Coordination {
     this.#keyspaces = keyspaces;
     this.#random = random;
     this.#directory = new Directory(keyspaces);
+    this.changeLogs = new ChangeLogs(this.#directory, (keyspace, options, request) =>
+      this.#run([{ keyspace }], options, request),
+    );
     this.#feeds = new Feeds(this.#directory);
     this.#leases = new Leases(this.#directory);
     this.#locks = new Locks(this.#directory, this.#leases, random);
@@ -245,7 +251,7 @@ export class Coordinator implements Coordination {
       keyspaces: this.#keyspaces,
       queues: this.#queues,
       random: this.#random,
-      sources: [SCHEDULE_SOURCE, createFeedSource(this.#random)],
+      sources: [SCHEDULE_SOURCE, createFeedSource(this.#random), LOG_SOURCE],
       failed,
     });
   }

@@ -1,4 +1,12 @@
 export { listQueueSteps } from '@holdfast/transport';
+export type { ChangeLogInfo, ChangeLogs } from './change-logs/change-logs.ts';
+export {
+  CHANGE_LOG_RETENTION_MS,
+  type ChangeLogEntry,
+  POSITION_DIGITS,
+  positionAfter,
+  revisionAt,
+} from './change-logs/log-rows.ts';
 export { CoordinatingTransport } from './coordinating-transport.ts';
 export type {
   AcquireRequest,

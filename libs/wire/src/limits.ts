@@ -18,7 +18,7 @@ export const VALUE_BYTES_MAX = 1024 * 1024;
 /** Steps of one transaction, checks included. */
 export const TRANSACTION_STEPS_MAX = 1100;
 /** The steps of one transaction, and its response, in bytes. */
-export const TRANSACTION_BYTES_MAX = 4 * 1024 * 1024;
+export const TRANSACTION_BYTES_MAX = 8 * 1024 * 1024;
 /** The keys of one transaction together, in bytes. A node compares and hashes each of them many times, in one piece of work. */
 export const TRANSACTION_KEY_BYTES_MAX = 512 * 1024;
 /** Rows of a backup in one request, in bytes. Nodes can write them as a table of their own. */

@@ -1,5 +1,6 @@
 import type { AccessManagement, Auditor, Authenticator, JwtTokens } from '@holdfast/access';
 import type { KeyspacePurger } from '@holdfast/control';
+import type { DynamoDb } from '@holdfast/dynamodb';
 import type { MetricsTokens } from '@holdfast/service';
 import type { Logger, MetricSource } from '@holdfast/telemetry';
 import type { CursorSecret } from './cursors/cursor-secret.ts';
@@ -26,6 +27,8 @@ export interface Dependencies {
   readonly jwts?: Pick<JwtTokens, 'settle'> | undefined;
   /** Default: there are no webhooks. */
   readonly webhooks?: Webhooks | undefined;
+  /** Default: the API of DynamoDB is not served. */
+  readonly dynamoDb?: Pick<DynamoDb, 'execute'> | undefined;
   /** Default: they cover the queues that requests use. */
   readonly queueMetrics?: QueueMetrics | undefined;
   /** Default: cursors are valid in this process only. */

@@ -18,6 +18,7 @@ import {
   SchemaAdmin,
 } from '@holdfast/control';
 import {
+  type ChangeLogs,
   type Coordinator,
   type LeaseReaper,
   type ProducerId,
@@ -112,6 +113,11 @@ export class DirectClient extends Client {
   /** For restores and the purger. @internal */
   get keyspaceAdmin(): KeyspaceAdmin {
     return this.#keyspaceAdmin;
+  }
+
+  /** For the streams of DynamoDB. @internal */
+  get changeLogs(): ChangeLogs {
+    return this.#coordinator.changeLogs;
   }
 
   /** For gateways, whose requests can arrive several times. @internal */

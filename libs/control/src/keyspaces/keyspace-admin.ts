@@ -75,6 +75,22 @@ export class KeyspaceAdmin implements DirectKeyspaces {
   }
 
   /**
+   * Creates a keyspace with default settings that is a table of DynamoDB. If one with these settings exists, it is returned as it is.
+   *
+   * @param define gets the id of the keyspace
+   */
+  createTable(name: string, define: (id: number) => object, options: CallOptions): Promise<KeyspaceInfo> {
+    return this.#create(name, {}, { define }, options);
+  }
+
+  /** Replaces the definition of a table. @returns false if the record no longer has this revision */
+  async changeTable(name: string, revision: number, table: object, options: CallOptions): Promise<boolean> {
+    await checkNotRestoring(this.#transport, options);
+    const { record } = await this.#active(name, options);
+    return (await this.#change({ ...record, table }, revision, options)) !== undefined;
+  }
+
+  /**
    * Returns the name of the internal keyspace with all leases, and creates it if needed. The deadline applies to each step.
    *
    * @throws HoldfastError `HF_CONFLICT` while a backup is restored into the cluster
@@ -133,11 +149,11 @@ export class KeyspaceAdmin implements DirectKeyspaces {
   /** Creates a keyspace that a restore or a drill fills. @param name one for which `isStagingKeyspace` is true */
   stage(
     name: string,
-    settings: KeyspaceSettings,
+    { table, ...settings }: KeyspaceSettings & Pick<KeyspaceRecord, 'table'>,
     staging: 'restore' | 'drill',
     options: CallOptions = {},
   ): Promise<KeyspaceInfo> {
-    return this.#create(name, settings, { staging }, options);
+    return this.#create(name, settings, { staging, define: () => table }, options);
   }
 
   /**
@@ -211,7 +227,10 @@ export class KeyspaceAdmin implements DirectKeyspaces {
   async #create(
     name: string,
     settings: KeyspaceSettings,
-    marks: Pick<KeyspaceRecord, 'staging'>,
+    {
+      define,
+      ...marks
+    }: Pick<KeyspaceRecord, 'staging'> & { readonly define?: (id: number) => object | undefined },
     options: CallOptions,
   ): Promise<KeyspaceInfo> {
     if (marks.staging === undefined) checkKeyspaceName(name);
@@ -234,7 +253,16 @@ export class KeyspaceAdmin implements DirectKeyspaces {
         detail: `a cluster has at most ${KEYSPACES_MAX} keyspaces`,
       });
     const replication = await this.place(wanted.replication, id, options);
-    const record: KeyspaceRecord = { id, name, state: 'active', ...wanted, replication, ...marks };
+    const table = define?.(id);
+    const record: KeyspaceRecord = {
+      id,
+      name,
+      state: 'active',
+      ...wanted,
+      replication,
+      ...marks,
+      ...(table && { table }),
+    };
     const revision = await this.#change(record, 0, options);
     if (revision !== undefined) return toKeyspaceInfo({ record, revision });
     const winner = await this.#read(name, options);

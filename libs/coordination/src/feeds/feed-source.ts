@@ -9,7 +9,15 @@ import { Draft } from '../rows/draft.ts';
 import { wait } from '../rows/wait.ts';
 import { ChangeBuffer, toInterval } from './change-buffer.ts';
 import { selectEvents, type StoredVersion, toEvents } from './events.ts';
-import { deleteHold, encodeWhere, FEED_KIND, type FeedCheckpoint, HOLD_MOVE_MS, putHold } from './feed.ts';
+import {
+  deleteHold,
+  encodeWhere,
+  FEED_KIND,
+  type FeedCheckpoint,
+  type FollowedChanges,
+  HOLD_MOVE_MS,
+  putHold,
+} from './feed.ts';
 import type { FeedDefinition, FeedFailure } from './feed-types.ts';
 import { type Destination, EVENTS_MAX, QueueDestination } from './queue-destination.ts';
 
@@ -34,18 +42,25 @@ export function createFeedSource(random: Random): ProducerSource<FeedDefinition,
   return {
     kind: FEED_KIND.name,
     isContinuous: true,
-    async run(run) {
+    run(run) {
       const { keyspace, definition } = run.record;
-      const destination = new QueueDestination(run.id.companion, keyspace, definition, random);
-      await run.fail(await new FeedRun(run, destination).runUntilFailure(), deleteHold(new Draft(), run.id));
-      return Number.POSITIVE_INFINITY;
+      return followFeed(run, new QueueDestination(run.id.companion, keyspace, definition, random));
     },
   };
 }
 
+/** Sends the changes to the destination until the feed fails or ends. @returns as `ProducerSource.run` */
+export async function followFeed(
+  run: ProducerRun<FollowedChanges, FeedCheckpoint>,
+  destination: Destination,
+): Promise<number> {
+  await run.fail(await new FeedRun(run, destination).runUntilStopped(), deleteHold(new Draft(), run.id));
+  return Number.POSITIVE_INFINITY;
+}
+
 /** Reads the next batch while the previous one is being committed. */
 class FeedRun {
-  readonly #run: ProducerRun<FeedDefinition, FeedCheckpoint>;
+  readonly #run: ProducerRun<FollowedChanges, FeedCheckpoint>;
   readonly #destination: Destination;
   readonly #keyspace: KeyspaceId;
   readonly #where: Uint8Array | undefined;
@@ -61,7 +76,7 @@ class FeedRun {
   /** The changes that the next batch reads old values for. It follows what has fitted, so few large values are read in vain. */
   #window = WINDOW_FIRST;
 
-  constructor(run: ProducerRun<FeedDefinition, FeedCheckpoint>, destination: Destination) {
+  constructor(run: ProducerRun<FollowedChanges, FeedCheckpoint>, destination: Destination) {
     const { checkpoint, definition, keyspace } = run.record;
     this.#run = run;
     this.#destination = destination;
@@ -77,13 +92,15 @@ class FeedRun {
   }
 
   /** @throws any error after which another run can continue */
-  async runUntilFailure(): Promise<FeedFailure> {
+  async runUntilStopped(): Promise<FeedFailure | 'ended'> {
     for (let attempts = 1; ; attempts++) {
       if (await this.#isRestored(this.#run.call())) return 'restored';
       const before = this.#checkpoint;
       try {
         while (this.#checkpoint.copyFrom !== undefined) await this.#copyPage(this.#checkpoint.copyFrom);
         await this.#follow();
+        await this.#committing;
+        return 'ended';
       } catch (error) {
         await this.#committing;
         if (error instanceof LagExceeded) return 'lag_exceeded';
@@ -130,7 +147,7 @@ class FeedRun {
     await this.#commit({ copyFrom: next && toHex(next) }, batch.events, batch.finish());
   }
 
-  async #follow(): Promise<never> {
+  async #follow(): Promise<void> {
     const { transport, record, signal } = this.#run;
     const buffer = new ChangeBuffer(
       transport,
@@ -139,7 +156,8 @@ class FeedRun {
       this.#checkpoint.revision,
     );
     try {
-      for (let batchMs = Number.NEGATIVE_INFINITY; ;) {
+      const { endRevision = Number.POSITIVE_INFINITY } = record.definition;
+      for (let batchMs = Number.NEGATIVE_INFINITY; this.#checkpoint.revision < endRevision;) {
         if (buffer.length > 0) {
           const leftMs = batchMs + BATCH_INTERVAL_MS - this.#nowMs;
           if (leftMs > 0 && buffer.length < this.#window) await wait(transport.clock, leftMs, signal);
@@ -160,7 +178,8 @@ class FeedRun {
   }
 
   get #isCommitDue(): boolean {
-    return this.#nowMs - this.#committedMs >= IDLE_COMMIT_MS;
+    const isEnding = this.#run.record.definition.endRevision !== undefined;
+    return isEnding || this.#nowMs - this.#committedMs >= IDLE_COMMIT_MS;
   }
 
   async #enqueueChanges(buffer: ChangeBuffer): Promise<void> {

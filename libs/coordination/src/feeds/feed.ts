@@ -30,6 +30,12 @@ export const FEED_KIND: ProducerKind = {
 /** A running feed moves its hold so often, in milliseconds. Each time, every node reads all holds. */
 export const HOLD_MOVE_MS = 60_000;
 
+/** What a run needs to know of a feed or a change log. */
+export interface FollowedChanges extends Pick<FeedDefinition, 'prefix' | 'where' | 'maxLagMs'> {
+  /** It ends when it has all changes up to this revision. Default: never. */
+  readonly endRevision?: number | undefined;
+}
+
 export interface FeedCheckpoint extends Pick<FeedInfo, 'startRevision' | 'revision' | 'events'> {
   /** A restore gives the keyspace another id. */
   readonly keyspaceId: number;
@@ -66,20 +72,24 @@ export function isSameSelection(a: FeedSelection, b: FeedSelection): boolean {
   return describe(a) === describe(b);
 }
 
-type FeedId = Pick<ProducerId, 'companion' | 'name'>;
-
 /** Makes the nodes keep the changes after the checkpoint. The hold expires, so it ends even if nothing runs the feed. */
-export function putHold(draft: Draft, id: FeedId, checkpoint: FeedCheckpoint, maxLagMs: number): Draft {
+export function putHold(draft: Draft, id: ProducerId, checkpoint: FeedCheckpoint, maxLagMs: number): Draft {
   const value = encodeRetentionHold({ revision: checkpoint.revision, keyspace: checkpoint.keyspaceId });
   draft.success.push({ kind: OpKind.put, ...toHold(id), value, ttlMs: maxLagMs + 2 * HOLD_MOVE_MS });
   return draft;
 }
 
-export function deleteHold(draft: Draft, id: FeedId): Draft {
+export function deleteHold(draft: Draft, id: ProducerId): Draft {
   draft.success.push({ kind: OpKind.delete, ...toHold(id) });
   return draft;
 }
 
-function toHold({ companion, name }: FeedId): { readonly keyspace: KeyspaceId; readonly key: Uint8Array } {
-  return { keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: retentionHoldKey(`feed/${companion}/${name}`) };
+function toHold({ companion, kind, name }: ProducerId): {
+  readonly keyspace: KeyspaceId;
+  readonly key: Uint8Array;
+} {
+  return {
+    keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId,
+    key: retentionHoldKey(`${kind}/${companion}/${name}`),
+  };
 }

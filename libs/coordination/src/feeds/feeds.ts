@@ -33,7 +33,7 @@ export class Feeds {
     const { keyspace, name } = request;
     const definition = toDefinition(request, await this.#directory.name(keyspace, call));
     const existing = await this.#producers.get(request, call);
-    const id = { companion: await this.#directory.companion(keyspace, call), name };
+    const id = { companion: await this.#directory.companion(keyspace, call), kind: FEED_KIND.name, name };
     const start =
       existing.record === undefined ? await this.#findStart(keyspace, definition, call) : undefined;
     let nowMs = 0;
@@ -69,7 +69,11 @@ export class Feeds {
   async delete(named: Named, call: Call): Promise<boolean> {
     checkName('the name', named.name);
     const companion = await this.#directory.companion(named.keyspace, call);
-    return this.#producers.delete(named, call, deleteHold(new Draft(), { companion, name: named.name }));
+    return this.#producers.delete(
+      named,
+      call,
+      deleteHold(new Draft(), { companion, kind: FEED_KIND.name, name: named.name }),
+    );
   }
 
   async list(request: ListQueuesRequest, call: Call): Promise<FeedPage> {
@@ -77,34 +81,38 @@ export class Feeds {
     return { feeds: records.map((record) => toInfo(record, nowMs)), next };
   }
 
-  /** A revision above those of all acknowledged writes, and below those of all that begin afterwards. */
   async #findStart(
     named: Named['keyspace'],
     definition: FeedDefinition,
     call: Call,
   ): Promise<FeedCheckpoint> {
     const { prefix, includeExisting } = definition;
-    const { start, end } = toInterval(prefix);
-    const { revision, keyspaceId = 0 } = await call.execute({
-      kind: OpKind.scan,
-      // The id in a grant can be from before a restore.
-      keyspace: await this.#directory.name(named, call),
-      key: start,
-      endKey: end,
-      limit: 1,
-      keysOnly: true,
-      pinned: true,
-    });
-    // Until a range has closed the revision, a leader with a slow clock can still assign a lower one.
-    const changes = new ChangeBuffer(call.transport, keyspaceId as KeyspaceId, prefix, revision);
-    try {
-      while (changes.closed <= revision) await changes.wait(call.remaining.deadlineMs, call.options.signal);
-    } finally {
-      changes.close();
-    }
-    const copyFrom = includeExisting ? toHex(utf8(prefix)) : undefined;
-    return { keyspaceId, startRevision: revision, revision, events: 0, copyFrom };
+    // The id in a grant can be from before a restore.
+    const start = await findStart(await this.#directory.name(named, call), prefix, call);
+    return { ...start, copyFrom: includeExisting ? toHex(utf8(prefix)) : undefined };
   }
+}
+
+/** A checkpoint whose revision is above those of all acknowledged writes, and below those of all that begin afterwards. */
+export async function findStart(keyspace: string, prefix: string, call: Call): Promise<FeedCheckpoint> {
+  const { start, end } = toInterval(prefix);
+  const { revision, keyspaceId = 0 } = await call.execute({
+    kind: OpKind.scan,
+    keyspace,
+    key: start,
+    endKey: end,
+    limit: 1,
+    keysOnly: true,
+    pinned: true,
+  });
+  // Until a range has closed the revision, a leader with a slow clock can still assign a lower one.
+  const changes = new ChangeBuffer(call.transport, keyspaceId as KeyspaceId, prefix, revision);
+  try {
+    while (changes.closed <= revision) await changes.wait(call.remaining.deadlineMs, call.options.signal);
+  } finally {
+    changes.close();
+  }
+  return { keyspaceId, startRevision: revision, revision, events: 0 };
 }
 
 function conflict(detail: string): HoldfastError {

@@ -33,8 +33,8 @@ export class Draft {
     return this.#add(OpKind.put, place, { ...toValue(value), ttlMs });
   }
 
-  putBytes(place: Place, value: Uint8Array): this {
-    return this.#add(OpKind.put, place, { value });
+  putBytes(place: Place, value: Uint8Array, ttlMs?: number): this {
+    return this.#add(OpKind.put, place, { value, ttlMs });
   }
 
   /** Writes the key `atRevision(place.key, revision of the transaction)`. A transaction can do that once for each prefix. */

@@ -27,7 +27,12 @@ function bind(...grants: readonly Grant[]): { readonly client: CallerClient; rea
       },
     });
   const caller = new Caller({ id: 'a', tenant: 'a', grants, limits: {} });
-  const request = { caller, spendOperations: () => undefined, noteRefusal: () => undefined };
+  const request = {
+    caller,
+    spendOperations: () => undefined,
+    holdLarge: () => undefined,
+    noteRefusal: () => undefined,
+  };
   return { client: new CallerClient(record('') as Services, request), calls };
 }
 

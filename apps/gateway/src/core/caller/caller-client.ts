@@ -22,6 +22,7 @@ import {
   type WatchHandle,
   type WatchSink,
 } from '@holdfast/client';
+import type { RequestOptions } from '@holdfast/dynamodb';
 import { keyspaceId } from '@holdfast/io';
 import { hasCode, HoldfastError, isOfData, type OperationRecord, OpKind } from '@holdfast/wire';
 import type { SlowQueryLog } from '../slow-query-log.ts';
@@ -34,6 +35,7 @@ import { isCoordinated, mayKnow, recordedWrite } from './recorded-write.ts';
 import type { CallerRequest, Services } from './services.ts';
 import type { StoreClient } from '../store-client.ts';
 import type { Webhooks } from '../webhooks/webhooks.ts';
+import { bindTables } from './caller-tables.ts';
 
 /** An operation on keys of keyspaces that it names. */
 export type CallerOperation = Exclude<DataOperation, { readonly kind: typeof OpKind.lookup }>;
@@ -220,6 +222,19 @@ export class CallerClient {
 
   get schemas(): Schemas {
     return bindSchemas(this.#services, this.caller);
+  }
+
+  /** See `DynamoDb.execute`. */
+  async executeDynamoDb(
+    target: string,
+    input: unknown,
+    options: Omit<RequestOptions, 'rights'>,
+  ): Promise<object> {
+    const { dynamoDb, purger } = this.#services;
+    const rights = bindTables(this.#request);
+    const output = await provided(dynamoDb, 'DynamoDB API').execute(target, input, { ...options, rights });
+    if (target.endsWith('.DeleteTable')) purger?.wake();
+    return output;
   }
 
   /** A temporary token with some of the rights of the caller. */

@@ -1,5 +1,6 @@
 import type { AccessManagement, Auditor, Caller, JwtTokens } from '@holdfast/access';
 import type { KeyspacePurger } from '@holdfast/control';
+import type { DynamoDb } from '@holdfast/dynamodb';
 import type { HoldfastError } from '@holdfast/wire';
 import type { QueueMetrics } from '../queue-metrics.ts';
 import type { SlowQueryLog } from '../slow-query-log.ts';
@@ -19,6 +20,7 @@ export interface Services {
   readonly management?: AccessManagement | undefined;
   readonly auditor?: Auditor | undefined;
   readonly webhooks?: Webhooks | undefined;
+  readonly dynamoDb?: Pick<DynamoDb, 'execute'> | undefined;
   readonly purger?: Pick<KeyspacePurger, 'wake'> | undefined;
   readonly jwts?: Pick<JwtTokens, 'settle'> | undefined;
 }
@@ -28,6 +30,8 @@ export interface CallerRequest {
   readonly caller: Caller;
   /** Charges work to the limits of the caller. */
   spendOperations(count: number): void;
+  /** Reserves memory for a large response. */
+  holdLarge(bytes: number): void;
   /** Tells the audit log of a denial that does not end the request. */
   noteRefusal(error: HoldfastError): void;
 }

@@ -3,20 +3,27 @@ import { freeMemory } from '@holdfast/io-node';
 import { HoldfastError, VALUE_BYTES_MAX } from '@holdfast/wire';
 import type { FastifyRequest } from 'fastify';
 import { SMALL_BODY_BYTES } from './held-bytes.ts';
+import type { RequestContext } from './request-context.ts';
 
 type Done = (error: Error | null, body?: Buffer) => void;
 
 /**
  * Reads the body of a request into one piece of memory, which the exchange holds until it ends. The body of an
- * unauthenticated request is not read. Rejects a body beyond the limit of the route (`HF_VALUE_TOO_LARGE`, or
+ * unauthenticated request is not read, nor is one that an earlier hook has read. Rejects a body beyond the limit of the route (`HF_VALUE_TOO_LARGE`, or
  * `HF_BATCH_TOO_LARGE` for routes with several values), and one for which there is no memory.
  */
 export function readBody(request: FastifyRequest, payload: IncomingMessage, done: Done): void {
-  const { exchange, headers, routeOptions, server } = request;
-  if (exchange === undefined) {
-    done(null);
-    return;
-  }
+  if (request.exchange === undefined || payload.readableEnded) done(null);
+  else readBodyWith(request.exchange, request, payload, done);
+}
+
+/** {@link readBody} with the memory of another owner than the exchange of the request. */
+export function readBodyWith(
+  exchange: Pick<RequestContext, 'hold' | 'arrived'>,
+  { headers, routeOptions, server }: FastifyRequest,
+  payload: IncomingMessage,
+  done: Done,
+): void {
   const bytesMax = routeOptions.bodyLimit ?? VALUE_BYTES_MAX;
   const declared = headers['content-length'] === undefined ? undefined : Number(headers['content-length']);
   /** The received bytes, at the beginning of the buffer. */

@@ -1,0 +1,60 @@
+import { RequireToken } from '@holdfast/access';
+import { parseBody, REQUEST_BYTES_MAX } from '@holdfast/dynamodb';
+import { bearerToken, RouteOptions } from '@holdfast/http';
+import { assert } from '@holdfast/io';
+import { HoldfastError } from '@holdfast/wire';
+import { Controller, Header, HttpCode, Inject, Post, Req, Res } from '@nestjs/common';
+import type { FastifyReply, FastifyRequest } from 'fastify';
+import { getRequestContext } from '../core/exchange/request-context.ts';
+import { Credentials } from './credentials.ts';
+import { replyError, replyJson, translateProblem } from './dynamodb-reply.ts';
+
+/** The API of DynamoDB: `docs/guide/dynamodb.md`. `SignatureGate` has verified the request before. */
+@Controller('dynamodb')
+export class DynamoDbController {
+  constructor(@Inject(Credentials) private readonly credentials: Credentials) {}
+
+  @Post()
+  @RequireToken()
+  @RouteOptions({
+    onSend: translateProblem,
+    errorHandler: replyError,
+    bodyLimit: REQUEST_BYTES_MAX,
+    allowTrailingSlash: true,
+  })
+  async execute(@Req() request: FastifyRequest, @Res() reply: FastifyReply): Promise<void> {
+    try {
+      const { signed, headers } = request;
+      assert(signed !== undefined, 'the route is behind the signature gate');
+      const exchange = getRequestContext(request);
+      exchange.arrived(signed.body.length);
+      exchange.holdLarge(signed.body.length);
+      const target = String(headers['x-amz-target']);
+      const id = headers['amz-sdk-invocation-id'];
+      // Not every SDK signs the id, so it counts only together with what the signature covers.
+      const invocation = id === undefined ? undefined : `${String(id)} ${target} ${signed.digest}`;
+      const options = { region: signed.region, invocation };
+      replyJson(
+        reply,
+        JSON.stringify(await exchange.client.executeDynamoDb(target, parseBody(signed.body), options)),
+      );
+    } catch (error) {
+      replyError(error, request, reply);
+    }
+  }
+
+  /** The credentials for the bearer token of the request. They have its rights, and end with it. */
+  @Post('credentials')
+  @RequireToken()
+  @HttpCode(200)
+  @Header('Cache-Control', 'no-store')
+  async issue(@Req() { headers, caller }: FastifyRequest): Promise<object> {
+    const token = bearerToken(headers.authorization);
+    if (token === undefined && caller?.principal.authority !== undefined)
+      throw new HoldfastError('HF_BAD_REQUEST', {
+        detail: 'credentials for DynamoDB need a bearer token, and not a certificate',
+      });
+    const { accessKeyId, secretAccessKey } = await this.credentials.issue(token ?? 'anonymous');
+    return { access_key_id: accessKeyId, secret_access_key: secretAccessKey };
+  }
+}

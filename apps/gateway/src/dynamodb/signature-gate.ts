@@ -1,0 +1,84 @@
+import { hash } from 'node:crypto';
+import { type Authenticator, OpenAccess } from '@holdfast/access';
+import { DynamoDbError } from '@holdfast/dynamodb';
+import type { Clock } from '@holdfast/io';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { HeldBytes } from '../core/exchange/held-bytes.ts';
+import { readBodyWith } from '../core/exchange/read-body.ts';
+import type { Credentials } from './credentials.ts';
+import { replyError } from './dynamodb-reply.ts';
+import { readSignature, verifySignature } from './signature.ts';
+
+export const DYNAMODB_ROUTE = /^\/dynamodb\/?$/;
+
+declare module 'fastify' {
+  interface FastifyRequest {
+    /** Set before the token gate, for the route of DynamoDB. */
+    signed: { readonly body: Buffer; readonly digest: string; readonly region: string } | undefined;
+  }
+}
+
+/**
+ * Turns a signed request into one with a bearer token, before the token gate sees it. So grants, limits, revocation and the audit log
+ * need to know nothing of signatures.
+ *
+ * Several SDKs sign the body without sending its digest, so it has to be read before the caller is known. That happens only for an
+ * access key id of this cluster, and with memory of its own: whoever knows an id cannot use up the limits of its owner.
+ */
+export class SignatureGate {
+  readonly #credentials: Credentials;
+  readonly #clock: Clock;
+  /** Authentication is off, so any credentials are accepted. */
+  readonly #isOpen: boolean;
+  readonly #unverified = new HeldBytes();
+
+  constructor(credentials: Credentials, authenticator: Authenticator, clock: Clock) {
+    this.#credentials = credentials;
+    this.#clock = clock;
+    this.#isOpen = authenticator instanceof OpenAccess;
+  }
+
+  /** Must be called after the token gate has been added, and before any route is. */
+  attach(fastify: FastifyInstance): void {
+    fastify.decorateRequest('signed');
+    const hook = (request: FastifyRequest, reply: FastifyReply, done: () => void): void => {
+      this.#verify(request).then(done, (error: unknown) => replyError(error, request, reply));
+    };
+    fastify.addHook('onRoute', (route) => {
+      if (DYNAMODB_ROUTE.test(route.url)) route.onRequest = [hook, ...[route.onRequest ?? []].flat()];
+    });
+  }
+
+  async #verify(request: FastifyRequest): Promise<void> {
+    const { headers, raw, url } = request;
+    const signature = readSignature(headers, this.#clock.wallMs());
+    const key = await this.#credentials.open(signature.accessKeyId);
+    if (key === undefined && !this.#isOpen)
+      throw new DynamoDbError(
+        'UnrecognizedClientException',
+        'The security token included in the request is invalid.',
+      );
+    const body = await this.#readBody(request, signature.accessKeyId);
+    const digest = hash('sha256', body);
+    if (key !== undefined) verifySignature(signature, { url, headers, body, digest }, key.secretAccessKey);
+    raw.headers.authorization = key && `Bearer ${key.token}`;
+    request.signed = { body, digest, region: signature.region };
+  }
+
+  #readBody(request: FastifyRequest, accessKeyId: string): Promise<Buffer> {
+    let held = 0;
+    const hold = (bytes: number): void => {
+      this.#unverified.take(accessKeyId, bytes);
+      held += bytes;
+    };
+    return new Promise((resolve, reject) => {
+      // A connection that has closed meanwhile emits no further event.
+      if (request.raw.destroyed) return;
+      readBodyWith({ hold, arrived: () => undefined }, request, request.raw, (error, body) => {
+        if (held > 0) this.#unverified.giveBack(accessKeyId, held);
+        if (body === undefined) reject(error);
+        else resolve(body);
+      });
+    });
+  }
+}

@@ -1,0 +1,76 @@
+/** Expressions with their placeholders resolved. The legacy parameters, such as `Expected`, become the same structures. */
+import { invalid } from '../errors.ts';
+import { EVALUATION_STEPS_MAX } from '../limits.ts';
+import type { Item, Value } from '../values/attribute-value.ts';
+
+/** The name of an attribute, followed by names in maps and positions in lists. */
+export type Path = readonly (string | number)[];
+
+export type Operand =
+  | { readonly kind: 'path' | 'size'; readonly path: Path }
+  | { readonly kind: 'value'; readonly value: Value }
+  | { readonly kind: 'if_not_exists' | 'list_append' | '+' | '-'; readonly operands: readonly Operand[] };
+
+export type Comparator = '=' | '<>' | '<' | '<=' | '>' | '>=';
+export type Predicate =
+  | 'attribute_exists'
+  | 'attribute_not_exists'
+  | 'attribute_type'
+  | 'begins_with'
+  | 'contains';
+
+export interface Test {
+  readonly kind: 'test';
+  readonly name: Comparator | Predicate | 'BETWEEN' | 'IN';
+  readonly operands: readonly Operand[];
+}
+
+export type Condition =
+  | Test
+  | { readonly kind: 'and' | 'or'; readonly operands: readonly Condition[] }
+  | { readonly kind: 'not'; readonly operand: Condition };
+
+/** No path of an update is a prefix of another one. */
+export type Action =
+  | { readonly name: 'SET'; readonly path: Path; readonly operand: Operand }
+  | { readonly name: 'ADD' | 'DELETE'; readonly path: Path; readonly value: Value }
+  | { readonly name: 'REMOVE'; readonly path: Path };
+
+export function resolvePath(item: Item | undefined, path: Path): Value | undefined {
+  let value: Value | undefined = item && { M: item };
+  for (const step of path) value = typeof step === 'number' ? value?.L?.[step] : value?.M?.[step];
+  return value;
+}
+
+/** The top-level attributes that a condition reads. */
+export function listAttributes(condition: Condition): readonly string[] {
+  if (condition.kind === 'not') return listAttributes(condition.operand);
+  if (condition.kind !== 'test') return condition.operands.flatMap(listAttributes);
+  return condition.operands.flatMap((operand) => ('path' in operand ? String(operand.path[0]) : []));
+}
+
+/** Bounds the work of expressions, which can compare a large attribute hundreds of times. */
+export class EvaluationBudget {
+  steps = 0;
+
+  /** Counts one pass over the value. @throws DynamoDbError */
+  read(value: Value): void {
+    this.steps += countSteps(value);
+    if (this.steps > EVALUATION_STEPS_MAX)
+      throw invalid('The expression compares or copies too much data for one request');
+  }
+}
+
+const knownSteps = new WeakMap<Value, number>();
+
+function countSteps(value: Value): number {
+  const text = value.S ?? value.N ?? value.B;
+  if (text !== undefined) return 1 + (text.length >> 6);
+  let steps = knownSteps.get(value);
+  if (steps !== undefined) return steps;
+  steps = 1;
+  for (const element of value.SS ?? value.NS ?? value.BS ?? []) steps += 1 + (element.length >> 6);
+  for (const child of value.L ?? Object.values(value.M ?? {})) steps += countSteps(child);
+  if (steps > 64) knownSteps.set(value, steps);
+  return steps;
+}

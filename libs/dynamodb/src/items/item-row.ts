@@ -1,0 +1,48 @@
+import { utf8 } from '@holdfast/io';
+import { OpKind } from '@holdfast/wire';
+import type { Call } from '../requests/call.ts';
+import type { Table } from '../tables/table.ts';
+import type { Item } from '../values/attribute-value.ts';
+import { encodeKey } from '../values/item-key.ts';
+
+/** The place of an item, which the caller may access. */
+export interface ItemRow {
+  readonly table: Table;
+  readonly key: string;
+  readonly bytes: Uint8Array;
+  /** Unique in the cluster. */
+  readonly id: string;
+}
+
+/** The content of a row. */
+export interface Version {
+  /** Undefined: the row does not exist. */
+  readonly value: Uint8Array | undefined;
+  /** Also undefined for a row that is no item. */
+  readonly item: Item | undefined;
+  /** Undefined for a version that has not been committed yet. */
+  readonly revision: number | undefined;
+}
+
+/** @param key has valid key attributes @throws HoldfastError without the right */
+export function locate(call: Call, role: 'read' | 'write', table: Table, key: Item): ItemRow {
+  const text = encodeKey(table.key, key);
+  const bytes = utf8(text);
+  call.rights.permit(role, table.keyspace, { key: bytes });
+  return { table, key: text, bytes, id: `${table.keyspace.id}/${text}` };
+}
+
+/** @param revision default: the latest one, which is read strongly */
+export async function readRow(call: Call, row: ItemRow, revision?: number): Promise<Version> {
+  const keyspace = row.table.keyspace.id;
+  return toVersion(row, await call.execute({ kind: OpKind.get, keyspace, key: row.bytes, revision }));
+}
+
+export function toVersion(
+  { table, key }: ItemRow,
+  read: { found: boolean; value: Uint8Array; contentType: Uint8Array; revision: number },
+): Version {
+  const { found, value, contentType, revision } = read;
+  if (!found) return { value: undefined, item: undefined, revision };
+  return { value, item: table.toItem(key, value, contentType), revision };
+}

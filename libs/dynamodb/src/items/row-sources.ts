@@ -1,0 +1,189 @@
+/**
+ * The rows that `Query` and `Scan` read, in batches. Those of a table are an interval of its keyspace. Those of a secondary index come
+ * from a statement, so they are never stale, and the index of the keyspace only makes it fast.
+ */
+import { formatPath, quoteName } from '@holdfast/index';
+import {
+  copyBytes,
+  EMPTY_BYTES,
+  type KeyInterval,
+  keySuccessor,
+  maxKey,
+  minKey,
+  compareBytes,
+  prefixEnd,
+  utf8,
+} from '@holdfast/io';
+import { OpKind } from '@holdfast/wire';
+import type { KeyCondition, KeyTest } from '../expressions/key-condition.ts';
+import { PAGE_BYTES_MAX } from '../limits.ts';
+import type { Call } from '../requests/call.ts';
+import type { IndexDefinition, Table } from '../tables/table.ts';
+import { type Item, toBytes, type Value } from '../values/attribute-value.ts';
+import { formatValue, HEX_MEMBER } from '../values/document.ts';
+import { encodeKey, encodePartition, encodeSortKey, type KeyAttribute } from '../values/item-key.ts';
+
+/** Rows of one batch. */
+const BATCH_ROWS = 1000;
+
+export interface Row {
+  /** Undefined if it is not UTF-8. */
+  readonly key: string | undefined;
+  readonly value: Uint8Array;
+  /** Absent for JSON. */
+  readonly contentType?: Uint8Array;
+}
+
+export interface Selection {
+  readonly table: Table;
+  readonly index: IndexDefinition | undefined;
+  /** Undefined for a scan. */
+  readonly condition: KeyCondition | undefined;
+  /** The key attributes of the table and the index, after which the rows begin. */
+  readonly after: Item | undefined;
+  readonly isReverse: boolean;
+  /** How many rows are probably needed. */
+  readonly rows: number;
+}
+
+/** @throws HoldfastError without the right to read the partition, or for a scan or a global index, the whole table */
+export function readRows(call: Call, selection: Selection): AsyncGenerator<readonly Row[]> {
+  const { table, index, condition } = selection;
+  const partition =
+    condition === undefined || index?.isGlobal === true ? undefined : toPartition(table, condition.partition);
+  call.rights.permit('read', table.keyspace, partition);
+  return index === undefined ? readTable(call, selection, partition) : readIndex(call, selection, index);
+}
+
+function toPartition({ key }: Table, value: Value): KeyInterval {
+  const text = encodePartition(value);
+  return key.length === 1
+    ? { start: utf8(text), end: utf8(`${text}\0`) }
+    : { start: utf8(`${text}/`), end: utf8(`${text}0`) };
+}
+
+async function* readTable(
+  call: Call,
+  selection: Selection,
+  partition: KeyInterval | undefined,
+): AsyncGenerator<readonly Row[]> {
+  const { table, condition, after, isReverse } = selection;
+  let { start, end } = partition ?? { start: EMPTY_BYTES, end: EMPTY_BYTES };
+  if (condition?.sort !== undefined)
+    ({ start, end } = toInterval(condition.partition, condition.sort, { start, end }));
+  if (after !== undefined) {
+    const key = utf8(encodeKey(table.key, after));
+    if (isReverse) end = minKey(end, key);
+    else start = maxKey(start, keySuccessor(key));
+  }
+  for (
+    let limit = Math.min(selection.rows, BATCH_ROWS);
+    end.length === 0 || compareBytes(start, end) < 0;
+    limit = Math.min(2 * limit, BATCH_ROWS)
+  ) {
+    const page = await call.execute({
+      kind: OpKind.scan,
+      keyspace: table.keyspace.id,
+      key: start,
+      endKey: end,
+      reverse: isReverse,
+      limit,
+      limitBytes: PAGE_BYTES_MAX,
+    });
+    const rows: Row[] = [];
+    for (const row = page.rows(); row.next();)
+      rows.push({ key: row.keyText(), value: row.value, contentType: row.contentType });
+    call.rights.spend({ rows: page.reads ?? rows.length });
+    yield rows;
+    if (page.resumeKey === undefined) return;
+    if (isReverse) end = copyBytes(page.resumeKey);
+    else start = copyBytes(page.resumeKey);
+  }
+}
+
+function toInterval(partition: Value, { name, values }: KeyTest, { start, end }: KeyInterval): KeyInterval {
+  const [low, high = low] = values.map((value) =>
+    utf8(`${encodePartition(partition)}/${encodeSortKey(value)}`),
+  );
+  if (name === '<' || name === '<=') return { start, end: name === '<' ? low : keySuccessor(low) };
+  if (name === '>' || name === '>=') return { start: name === '>' ? keySuccessor(low) : low, end };
+  return { start: low, end: name === 'begins_with' ? (prefixEnd(low) ?? end) : keySuccessor(high) };
+}
+
+/** The path to the value of a key attribute, as statements and indexes write it. */
+export function toField({ name, type }: KeyAttribute): string {
+  return ['value', quoteName(name), ...(type === 'B' ? [formatPath([HEX_MEMBER])] : [])].join('.');
+}
+
+async function* readIndex(
+  call: Call,
+  selection: Selection,
+  index: IndexDefinition,
+): AsyncGenerator<readonly Row[]> {
+  const { table, condition, after, isReverse } = selection;
+  const parameters: string[] = [];
+  const bind = (value: Value): string =>
+    `$${parameters.push(formatValue(value.B === undefined ? value : { S: toBytes(value).toString('hex') }))}`;
+  const fields = index.key.map(toField);
+  const tests = index.key.flatMap(({ type }, position) => {
+    const field = fields[position];
+    if (position === 0 && condition !== undefined) return `${field} = ${bind(condition.partition)}`;
+    if (position === 1 && condition?.sort !== undefined) return formatTest(field, condition.sort, bind);
+    // Values of other types do not compare, so this selects those of the type of the key.
+    return type === 'N' ? `${field} > -1e126` : `${field} > ''`;
+  });
+  if (condition !== undefined && !index.isGlobal) {
+    const text = encodePartition(condition.partition);
+    tests.push(`key >= ${bind({ S: `${text}/` })} AND key < ${bind({ S: `${text}0` })}`);
+  }
+  const skipped = condition === undefined ? 0 : 1;
+  const order = [...fields.slice(skipped), 'key'];
+  if (after !== undefined) {
+    const values = [
+      ...index.key.slice(skipped).map(({ name }) => after[name]),
+      { S: encodeKey(table.key, after) },
+    ];
+    tests.push(`(${order.join(', ')}) ${isReverse ? '<' : '>'} (${values.map(bind).join(', ')})`);
+  }
+  const sorting = order.map((field) => (isReverse ? `${field} DESC` : field)).join(', ');
+  const text = `SELECT key, value FROM ${quoteName(table.keyspace.name)} WHERE ${tests.join(' AND ')} ORDER BY ${sorting}`;
+  const permit = () => ({ keyspace: table.keyspace.id, keys: undefined });
+  const statement = { text, parameters, permit, tenant: call.rights.tenant.id };
+  let cursor: string | undefined;
+  let rowsMax = Math.min(selection.rows, BATCH_ROWS);
+  do {
+    const page = await call.retrying(() =>
+      call.cluster.statements.page({ ...statement, cursor, rowsMax, ...call.remaining }),
+    );
+    call.rights.spend({ rows: page.reads ?? page.rows.length });
+    yield page.rows.map(splitRow);
+    ({ cursor } = page);
+    rowsMax = Math.min(2 * rowsMax, BATCH_ROWS);
+  } while (cursor !== undefined);
+}
+
+function formatTest(field: string, { name, values }: KeyTest, bind: (value: Value) => string): string {
+  if (name === 'BETWEEN') return `${field} >= ${bind(values[0])} AND ${field} <= ${bind(values[1])}`;
+  if (name !== 'begins_with') return `${field} ${name} ${bind(values[0])}`;
+  const end = findTextAfter(encodeSortKey(values[0]));
+  return `${field} >= ${bind(values[0])}${end === undefined ? '' : ` AND ${field} < ${bind({ S: end })}`}`;
+}
+
+/** The least text after all that begin with `prefix`. */
+function findTextAfter(prefix: string): string | undefined {
+  const points = Array.from(prefix, (char) => char.codePointAt(0) as number);
+  while (points.at(-1) === 0x10ffff) points.pop();
+  const last = points.pop();
+  return last === undefined
+    ? undefined
+    : String.fromCodePoint(...points, last === 0xd7ff ? 0xe000 : last + 1);
+}
+
+const ROW_HEAD = /^\{"key":("(?:[^"\\]|\\.)*"),"value":/;
+
+/** The document keeps its text, and so all digits of its numbers. */
+function splitRow(row: string): Row {
+  const head = ROW_HEAD.exec(row);
+  if (head === null) return { key: undefined, value: EMPTY_BYTES };
+  return { key: JSON.parse(head[1]) as string, value: Buffer.from(row.slice(head[0].length, -1)) };
+}

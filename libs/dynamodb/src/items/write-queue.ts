@@ -1,0 +1,264 @@
+/**
+ * Commits writes that depend on the old items (ADR 0133). Each request is one transaction, which checks the versions that its decision
+ * is based on. The writes of one item take turns, so those of one process do not conflict. Those that wait together are sent together,
+ * each on condition of the value that its predecessor writes, and so share one round trip and one log entry.
+ *
+ * Invariant: a request is applied at most once, and all its copies get the same response. Attempt `n` has the same idempotency key in
+ * every copy, and a copy goes on to `n + 1` only after the cluster has recorded that `n` was a conflict. Refusals are recorded too:
+ * otherwise a retry could report that the condition has failed because of its own first attempt.
+ */
+import { assert, EMPTY_BYTES, utf8 } from '@holdfast/io';
+import type { OpResult, RequestedCheck, RequestedStep } from '@holdfast/transport';
+import { Condition, OpKind, wallMsOfRevision } from '@holdfast/wire';
+import type { DynamoDbError } from '../errors.ts';
+import type { Call, Identity } from '../requests/call.ts';
+import type { Item } from '../values/attribute-value.ts';
+import { type ItemRow, readRow, toVersion, type Version } from './item-row.ts';
+
+const JSON_TYPE = utf8('application/json');
+/** One round has no further request after so many requests, or bytes of values. */
+const ROUND_REQUESTS = 256;
+const ROUND_BYTES = 1024 * 1024;
+/** A value up to this size, in bytes, comes back with a conflict, so that the next round needs no read. */
+const RETURNED_BYTES = 16 * 1024;
+/** After so many rounds without progress, a pause lets the other writers finish. */
+const EAGER_ROUNDS = 3;
+
+export interface Target extends ItemRow {
+  /** The decision depends on its old item. */
+  readonly isRead: boolean;
+  readonly isWritten: boolean;
+}
+
+export type Decision<T> =
+  | { readonly refusal: DynamoDbError }
+  | {
+      /** For each target that is written: its new content. */
+      readonly versions: readonly (Pick<Version, 'value' | 'item'> | undefined)[];
+      readonly result: T;
+    };
+
+export interface Change<T> {
+  /** Distinct rows. */
+  readonly targets: readonly Target[];
+  readonly identity: Identity;
+  /** Pure. @param old for each target that is read */
+  decide(old: readonly (Item | undefined)[]): Decision<T>;
+}
+
+interface Request {
+  readonly call: Call;
+  readonly change: Change<unknown>;
+  readonly resolve: (result: unknown) => void;
+  readonly reject: (error: unknown) => void;
+  attempt: number;
+}
+
+/** The requests for one row, in the order of their arrival. It exists only while there are any. */
+interface Line {
+  readonly requests: Set<Request>;
+  /** A round is in progress. */
+  isBusy?: boolean;
+  /** What the row probably has. Every use of it is checked in a transaction. */
+  expected?: Version | undefined;
+}
+
+/** A request runs when it is the first in the lines of all its rows. It joins them all at once, so there is no deadlock. */
+export class WriteQueue {
+  readonly #lines = new Map<string, Line>();
+
+  /** @throws DynamoDbError the refusal. HoldfastError if the outcome is unknown, or the store has refused the write. */
+  commit<T>(call: Call, change: Change<T>): Promise<T> {
+    return new Promise<T>((resolve, reject) => {
+      const request = { call, change, resolve, reject, attempt: 0 } as Request;
+      for (const { id } of change.targets) {
+        const line = this.#lines.get(id) ?? { requests: new Set() };
+        this.#lines.set(id, line);
+        line.requests.add(request);
+      }
+      this.#startIfFirst(request);
+    });
+  }
+
+  #line({ id }: Target): Line {
+    return this.#lines.get(id) as Line;
+  }
+
+  #startIfFirst(request: Request | undefined): void {
+    const lines = request?.change.targets.map((target) => this.#line(target)) ?? [];
+    if (request === undefined || lines.some((line) => line.isBusy === true || first(line) !== request))
+      return;
+    for (const line of lines) line.isBusy = true;
+    void this.#run(request, lines);
+  }
+
+  /** Runs rounds until `head` has ended, and then passes the turn on. */
+  async #run(head: Request, lines: readonly Line[]): Promise<void> {
+    const { call, change } = head;
+    for (let round = 0; lines[0].requests.has(head); round++) {
+      try {
+        if (round >= EAGER_ROUNDS) await call.backOff(Math.min(round - EAGER_ROUNDS, 2));
+        const unknown = change.targets.filter(({ isRead }, i) => isRead && lines[i].expected === undefined);
+        if (unknown.length > 0) {
+          const versions = await Promise.all(unknown.map((target) => readRow(call, target)));
+          for (const [i, target] of unknown.entries()) this.#line(target).expected = versions[i];
+        }
+        await this.#runRound(head, lines);
+      } catch (error) {
+        for (const line of lines) line.expected = undefined;
+        this.#remove(head).reject(error);
+      }
+    }
+    for (const [i, line] of lines.entries()) {
+      line.isBusy = false;
+      if (line.requests.size === 0) this.#lines.delete(change.targets[i].id);
+    }
+    for (const line of lines) this.#startIfFirst(first(line));
+  }
+
+  async #runRound(head: Request, lines: readonly Line[]): Promise<void> {
+    const attempts: Attempt[] = [];
+    let versions = lines.map(({ expected }) => expected);
+    let bytes = 0;
+    for (const request of lines.length === 1 ? lines[0].requests : [head]) {
+      const isFull = attempts.length === ROUND_REQUESTS || bytes > ROUND_BYTES;
+      if (isFull || request.change.targets.length !== lines.length) break;
+      const attempt = new Attempt(request, versions);
+      attempts.push(attempt);
+      bytes += (versions[0]?.value?.length ?? 0) + (attempt.after[0]?.value?.length ?? 0);
+      versions = attempt.after;
+    }
+    const last = attempts.length - 1;
+    const outcomes = await Promise.all(attempts.map((attempt, i) => this.#send(attempt, i === last)));
+    for (const [i, line] of lines.entries()) line.expected = outcomes[last]?.[i];
+  }
+
+  /** Ends the request unless it was a conflict. @returns the committed versions of its rows, as far as they are known */
+  async #send(attempt: Attempt, isLast: boolean): Promise<readonly (Version | undefined)[] | undefined> {
+    const { request, decision, after } = attempt;
+    const { call, change } = request;
+    try {
+      const result = await attempt.execute(isLast);
+      const { failedCheck, results } = result.transaction();
+      const ageMs = call.clock.wallMs() - wallMsOfRevision(result.revision);
+      const isOutdated = result.replayed && ageMs > (change.identity.windowMs ?? Number.POSITIVE_INFINITY);
+      if (isOutdated || (failedCheck !== undefined && failedCheck < attempt.versionChecks)) {
+        request.attempt++;
+        return results.length === 1 && !result.replayed
+          ? [toVersion(change.targets[0], results[0])]
+          : undefined;
+      }
+      this.#remove(request);
+      if (result.replayed) {
+        recall(request, result).then(request.resolve, request.reject);
+        return undefined;
+      }
+      if ('refusal' in decision) {
+        request.reject(decision.refusal);
+        return undefined;
+      }
+      request.resolve(decision.result);
+      return after.map((version, i) =>
+        version !== undefined && change.targets[i].isWritten
+          ? { ...version, revision: result.revision }
+          : version,
+      );
+    } catch (error) {
+      this.#remove(request).reject(error);
+      return undefined;
+    }
+  }
+
+  #remove(request: Request): Request {
+    for (const target of request.change.targets) this.#line(target).requests.delete(request);
+    return request;
+  }
+}
+
+function first({ requests }: Line): Request | undefined {
+  return requests.values().next().value;
+}
+
+/** The decision of a request for the expected versions of its rows, and the transaction for it. */
+class Attempt {
+  readonly request: Request;
+  readonly decision: Decision<unknown>;
+  readonly after: (Version | undefined)[];
+  /** The first checks of the transaction compare versions. */
+  readonly versionChecks: number;
+  readonly #before: readonly (Version | undefined)[];
+
+  constructor(request: Request, before: readonly (Version | undefined)[]) {
+    const { change } = request;
+    const { targets } = change;
+    const decision = change.decide(
+      before.map((version, i) => (targets[i].isRead ? version?.item : undefined)),
+    );
+    this.request = request;
+    this.decision = decision;
+    this.#before = before;
+    this.versionChecks = targets.filter(({ isRead }) => isRead).length;
+    this.after = before.map((version, i) => {
+      const written = 'versions' in decision ? decision.versions[i] : undefined;
+      return written === undefined ? version : { ...written, revision: undefined };
+    });
+  }
+
+  execute(returnsRow: boolean): Promise<OpResult> {
+    const { call, change, attempt } = this.request;
+    const { targets, identity } = change;
+    const isRefused = 'refusal' in this.decision;
+    const checks: RequestedCheck[] = [];
+    const success: RequestedStep[] = [];
+    for (const [i, target] of targets.entries()) {
+      const row = { keyspace: target.table.keyspace.id, key: target.bytes };
+      if (target.isRead) checks.push({ ...row, ...toCondition(this.#before[i]) });
+      if (!target.isWritten) continue;
+      const value = isRefused ? undefined : this.after[i]?.value;
+      success.push(
+        value === undefined
+          ? { kind: OpKind.delete, ...row }
+          : { kind: OpKind.put, ...row, value, contentType: JSON_TYPE },
+      );
+    }
+    const row = { keyspace: targets[0].table.keyspace.id, key: targets[0].bytes };
+    // One of these always fails. The transaction then changes nothing, but its outcome is recorded like that of any write.
+    if (isRefused)
+      checks.push({ ...row, condition: Condition.exists }, { ...row, condition: Condition.absent });
+    const isSmall = (this.#before[0]?.value ?? EMPTY_BYTES).length <= RETURNED_BYTES;
+    const failure =
+      returnsRow && targets.length === 1 && checks.length > 0 && isSmall
+        ? [{ kind: OpKind.get, ...row }]
+        : [];
+    return call.execute({
+      kind: OpKind.transaction,
+      ...row,
+      transaction: { checks, success, failure },
+      idempotencyKey: call.toKey(identity, attempt),
+      idempotencyScope: identity.windowMs === undefined ? 'call' : undefined,
+      fingerprint: identity.fingerprint,
+    });
+  }
+}
+
+function toCondition(version: Version | undefined): Pick<RequestedCheck, 'condition' | 'revision' | 'value'> {
+  assert(version !== undefined, 'a row has been read or written earlier in the round');
+  const { value, revision } = version;
+  if (value === undefined) return { condition: Condition.absent };
+  return revision === undefined
+    ? { condition: Condition.valueEquals, value }
+    : { condition: Condition.revisionEquals, revision };
+}
+
+/** The response of an earlier copy: the same decision, for the items just before its transaction. */
+async function recall({ call, change }: Request, { revision, succeeded }: OpResult): Promise<unknown> {
+  const old = await Promise.all(
+    change.targets.map(async (target) =>
+      target.isRead ? (await readRow(call, target, revision - 1)).item : undefined,
+    ),
+  );
+  const decision = change.decide(old);
+  assert(succeeded === 'result' in decision, 'the same items lead to the same decision');
+  if ('refusal' in decision) throw decision.refusal;
+  return decision.result;
+}

@@ -1,0 +1,244 @@
+/**
+ * DynamoDB Streams. A stream is a change log of the keyspace, so it has the writes of all protocols. It has one shard, and the
+ * position of an entry in the log is its sequence number.
+ */
+import { hash } from 'node:crypto';
+import {
+  CHANGE_LOG_RETENTION_MS,
+  type ChangeLogEntry,
+  type ChangeLogInfo,
+  POSITION_DIGITS,
+  positionAfter,
+  revisionAt,
+} from '@holdfast/coordination';
+import { decodeUtf8 } from '@holdfast/io';
+import { wallMsOfRevision } from '@holdfast/wire';
+import { z } from 'zod';
+import { DynamoDbError, invalid, notFound } from '../errors.ts';
+import { PAGE_BYTES_MAX } from '../limits.ts';
+import type { Call } from '../requests/call.ts';
+import { readShape, tableName } from '../requests/shapes.ts';
+import { describeKeySchema, toStreamArn } from '../tables/description.ts';
+import { listVisible } from '../tables/table-operations.ts';
+import type { StreamDefinition, Table } from '../tables/table.ts';
+import { isSameItem, sizeOfItem } from '../values/attribute-value.ts';
+import { pickKey } from '../values/item-key.ts';
+
+const STREAM_ARN = /^arn:[\w-]+:dynamodb:[\w-]*:\d*:table\/([\w.-]{1,255})\/stream\/([\w:.-]+)$/;
+const POSITION = new RegExp(`^\\d{${POSITION_DIGITS}}$`);
+const ITERATOR_MS = 15 * 60 * 1000;
+const LISTED = 100;
+const RECORDS = 1000;
+
+const arn = z.string().min(37).max(1024);
+const listShape = z.object({
+  TableName: tableName.optional(),
+  ExclusiveStartStreamArn: arn.optional(),
+  Limit: z.int().min(1).max(LISTED).default(LISTED),
+});
+const describeShape = z.object({
+  StreamArn: arn,
+  ExclusiveStartShardId: z.string().optional(),
+  ShardFilter: z.unknown().optional(),
+});
+const iteratorShape = z.object({
+  StreamArn: arn,
+  ShardId: z.string(),
+  ShardIteratorType: z.enum(['TRIM_HORIZON', 'LATEST', 'AT_SEQUENCE_NUMBER', 'AFTER_SEQUENCE_NUMBER']),
+  SequenceNumber: z.string().optional(),
+});
+const recordsShape = z.object({
+  ShardIterator: z.string().min(1).max(2048),
+  Limit: z.int().min(1).max(RECORDS).default(RECORDS),
+});
+
+interface Stream {
+  readonly table: Table;
+  readonly definition: StreamDefinition;
+  readonly log: { readonly keyspace: string; readonly name: string };
+  readonly info: ChangeLogInfo;
+  readonly shardId: string;
+}
+
+export async function listStreams(call: Call, json: unknown): Promise<object> {
+  const { TableName: name, ExclusiveStartStreamArn: after = '', Limit: limit } = readShape(listShape, json);
+  const tables = name === undefined ? await listVisible(call) : [await call.read(name)];
+  const streams = tables
+    .flatMap((table) =>
+      listOwnStreams(table).map(({ label }) => ({
+        StreamArn: toStreamArn(table, call.region, label),
+        TableName: table.name,
+        StreamLabel: label,
+      })),
+    )
+    .filter(({ StreamArn }) => StreamArn > after)
+    .sort((a, b) => (a.StreamArn < b.StreamArn ? -1 : 1));
+  return {
+    Streams: streams.slice(0, limit),
+    LastEvaluatedStreamArn: streams.length > limit ? streams[limit - 1].StreamArn : undefined,
+  };
+}
+
+export async function describeStream(call: Call, json: unknown): Promise<object> {
+  const {
+    StreamArn,
+    ExclusiveStartShardId: after = '',
+    ShardFilter: children,
+  } = readShape(describeShape, json);
+  const { table, definition, info, shardId } = await openStream(call, StreamArn);
+  const isOpen = info.state === 'running' || info.state === 'ending';
+  const SequenceNumberRange = {
+    StartingSequenceNumber: positionAfter(info.startRevision),
+    EndingSequenceNumber: isOpen ? undefined : positionAfter(info.revision + 1),
+  };
+  const StreamDescription = {
+    StreamArn,
+    StreamLabel: definition.label,
+    StreamStatus: isOpen ? (definition.isEnabled ? 'ENABLED' : 'DISABLING') : 'DISABLED',
+    StreamViewType: definition.viewType,
+    CreationRequestDateTime: Date.parse(`${definition.label}Z`) / 1000,
+    TableName: table.name,
+    KeySchema: describeKeySchema(table.key),
+    Shards: shardId > after && children === undefined ? [{ ShardId: shardId, SequenceNumberRange }] : [],
+  };
+  return { StreamDescription };
+}
+
+export async function getShardIterator(call: Call, json: unknown): Promise<object> {
+  const {
+    StreamArn,
+    ShardId,
+    ShardIteratorType: type,
+    SequenceNumber: number,
+  } = readShape(iteratorShape, json);
+  const stream = await openStream(call, StreamArn);
+  if (ShardId !== stream.shardId) throw notFound('Shard does not exist');
+  if (
+    type.endsWith('_SEQUENCE_NUMBER') !== (number !== undefined) ||
+    (number !== undefined && !POSITION.test(number))
+  )
+    throw invalid(`The SequenceNumber is not valid for the ShardIteratorType ${type}`);
+  if (type === 'TRIM_HORIZON') return { ShardIterator: toIterator(call, StreamArn, '') };
+  const from =
+    number ??
+    positionAfter(
+      await call.retrying(() => call.cluster.changeLogs.findRevision(stream.log.keyspace, call.remaining)),
+    );
+  checkRetained(call, from);
+  return { ShardIterator: toIterator(call, StreamArn, type === 'AFTER_SEQUENCE_NUMBER' ? next(from) : from) };
+}
+
+export async function getRecords(call: Call, json: unknown): Promise<object> {
+  const { ShardIterator: iterator, Limit: limit } = readShape(recordsShape, json);
+  const [streamArn, from, madeAtMs] = iterator.split('|');
+  if (!STREAM_ARN.test(streamArn) || !(from === '' || POSITION.test(from)) || !/^\d+$/.test(madeAtMs))
+    throw invalid('Invalid ShardIterator');
+  if (call.clock.wallMs() - Number(madeAtMs) > ITERATOR_MS)
+    throw new DynamoDbError('ExpiredIteratorException', 'The iterator has expired');
+  // The state is read first: all entries up to its revision are then in the log.
+  const stream = await openStream(call, streamArn);
+  const { table, log, info } = stream;
+  call.rights.permit('read', table.keyspace);
+  if (from !== '') checkRetained(call, from);
+  const { entries, isComplete } = await call.retrying(() =>
+    call.cluster.changeLogs.read(
+      { ...log, from, limit, bytesMax: PAGE_BYTES_MAX },
+      { ...call.remaining, tenant: call.rights.tenant.id },
+    ),
+  );
+  call.rights.spend({ rows: entries.length });
+  const isAtEnd = isComplete && entries.length === 0;
+  if (isAtEnd && info.state === 'failed')
+    throw new DynamoDbError(
+      'TrimmedDataAccessException',
+      `The stream has lost the changes after this position (${info.failure})`,
+    );
+  // Without entries the position advances too, so that it never looks older than the retention.
+  const positions = [
+    from,
+    ...entries.slice(-1).map(({ position }) => next(position)),
+    isComplete ? positionAfter(info.revision) : '',
+  ];
+  const position = positions.reduce((a, b) => (a > b ? a : b));
+  return {
+    Records: entries.flatMap((entry) => toRecord(stream, entry, call.region) ?? []),
+    NextShardIterator:
+      isComplete && info.state === 'ended' ? undefined : toIterator(call, streamArn, position),
+  };
+}
+
+/** Undefined for a row that is no item, and for a write that has changed nothing. */
+function toRecord(
+  { table, definition: { viewType } }: Stream,
+  entry: ChangeLogEntry,
+  region: string,
+): object | undefined {
+  const key = decodeUtf8(entry.key);
+  const [old, current] = [entry.old, entry.new].map(
+    (version) => version && table.toItem(key, version.value, version.contentType),
+  );
+  const item = current ?? old;
+  if (item === undefined || (old !== undefined && current !== undefined && isSameItem(old, current)))
+    return undefined;
+  const Keys = pickKey(table.key, item);
+  const OldImage = viewType.includes('OLD') ? old : undefined;
+  const NewImage = viewType.includes('NEW') ? current : undefined;
+  return {
+    eventID: hash('sha256', `${table.definition.id} ${entry.position}`).slice(0, 32),
+    eventName: old === undefined ? 'INSERT' : current === undefined ? 'REMOVE' : 'MODIFY',
+    eventVersion: '1.1',
+    eventSource: 'aws:dynamodb',
+    awsRegion: region,
+    userIdentity:
+      entry.type === 'expire' ? { Type: 'Service', PrincipalId: 'dynamodb.amazonaws.com' } : undefined,
+    dynamodb: {
+      ApproximateCreationDateTime: Math.floor(wallMsOfRevision(revisionAt(entry.position)) / 1000),
+      Keys,
+      OldImage,
+      NewImage,
+      SequenceNumber: entry.position,
+      SizeBytes: sizeOfItem(Keys) + sizeOfItem(OldImage) + sizeOfItem(NewImage),
+      StreamViewType: viewType,
+    },
+  };
+}
+
+/** Those from before a restore do not lead to the restored items. */
+function listOwnStreams({ definition, keyspace }: Table): readonly StreamDefinition[] {
+  return definition.streams.filter(({ keyspaceId }) => keyspaceId === keyspace.id);
+}
+
+async function openStream(call: Call, streamArn: string): Promise<Stream> {
+  const [, name, label] = STREAM_ARN.exec(streamArn) ?? [];
+  if (name === undefined) throw invalid('Invalid StreamArn');
+  const table = await call.find(name);
+  const definition = table && listOwnStreams(table).find((one) => one.label === label);
+  if (table === undefined || definition === undefined) throw notFound(`Stream: ${streamArn} not found`);
+  const log = { keyspace: table.keyspace.name, name: label };
+  const info = await call.retrying(() => call.cluster.changeLogs.get(log, call.remaining));
+  if (info === undefined) throw notFound(`Stream: ${streamArn} not found`);
+  return {
+    table,
+    definition,
+    log,
+    info,
+    shardId: `shardId-${String(Date.parse(`${label}Z`)).padStart(20, '0')}-00000001`,
+  };
+}
+
+function checkRetained(call: Call, position: string): void {
+  if (call.clock.wallMs() - wallMsOfRevision(revisionAt(position)) <= CHANGE_LOG_RETENTION_MS) return;
+  throw new DynamoDbError(
+    'TrimmedDataAccessException',
+    'The position is older than the records that the stream keeps',
+  );
+}
+
+/** It grants nothing, because each request is authorized by itself. @param from the first position; empty: the oldest one */
+function toIterator(call: Call, streamArn: string, from: string): string {
+  return `${streamArn}|${from}|${Math.floor(call.clock.wallMs())}`;
+}
+
+function next(position: string): string {
+  return String(BigInt(position) + 1n).padStart(POSITION_DIGITS, '0');
+}

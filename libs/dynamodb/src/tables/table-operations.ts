@@ -1,0 +1,205 @@
+/** The operations on tables, their tags and their time to live. Each change is one compare-and-set of the record of the keyspace. */
+import { toHex } from '@holdfast/io';
+import { hasCode } from '@holdfast/wire';
+import { z } from 'zod';
+import { DynamoDbError, invalid } from '../errors.ts';
+import { CALLER_TABLES_MAX, TAGS_MAX } from '../limits.ts';
+import type { Call } from '../requests/call.ts';
+import { attributeName, readShape, readTableArn, resourceName, tableName } from '../requests/shapes.ts';
+import { isObject } from '../values/attribute-value.ts';
+import {
+  changeStream,
+  changeTable,
+  createShape,
+  defineTable,
+  mergeTags,
+  tagsShape,
+  updateShape,
+} from './definition.ts';
+import { describeTable } from './description.ts';
+import { reconcile } from './reconcile.ts';
+import { ACCOUNT, Table, type TableDefinition, toKeyspaceName } from './table.ts';
+
+const LISTED_TABLES = 100;
+const named = z.object({ TableName: tableName });
+const listShape = z.object({
+  ExclusiveStartTableName: resourceName.optional(),
+  Limit: z.int().min(1).max(LISTED_TABLES).default(LISTED_TABLES),
+});
+const ttlShape = named.extend({
+  TimeToLiveSpecification: z.object({ Enabled: z.boolean(), AttributeName: attributeName }),
+});
+const resource = z.object({ ResourceArn: z.string().min(1).max(1283) });
+const tagShape = resource.extend({ Tags: tagsShape });
+const untagShape = resource.extend({ TagKeys: z.array(z.string().min(1).max(128)).max(TAGS_MAX) });
+
+/** The table is usable when this returns, because a waiter that sees `CREATING` sleeps for 20 seconds. */
+export async function createTable(call: Call, json: unknown): Promise<object> {
+  if (isObject(json) && json['TableName'] === undefined)
+    throw invalid("The parameter 'TableName' is required but was not present in the request");
+  const request = readShape(createShape, json);
+  const nowMs = call.clock.wallMs();
+  // A retry has the same id, and so recognizes its table.
+  const id = toHex(call.toKey(call.identify(), 0)).replace(
+    /^(.{8})(.{4})(.{4})(.{4})(.{12}).*/,
+    '$1-$2-$3-$4-$5',
+  );
+  const definition = defineTable(request, id, nowMs);
+  const stream =
+    request.StreamSpecification?.StreamEnabled === true ? request.StreamSpecification : undefined;
+  const withStream = (keyspaceId: number): TableDefinition =>
+    changeStream(definition, stream, keyspaceId, nowMs);
+  withStream(0);
+  const keyspace = toKeyspaceName(definition.name);
+  call.rights.permitCreation(keyspace);
+  if (!call.rights.isClusterAdministrator && (await listVisible(call)).length >= CALLER_TABLES_MAX)
+    throw new DynamoDbError(
+      'LimitExceededException',
+      `A caller can have at most ${CALLER_TABLES_MAX} tables`,
+    );
+  await call
+    .retrying(() => call.cluster.keyspaceAdmin.createTable(keyspace, withStream, call.remaining))
+    .catch((error: unknown) => {
+      if (!hasCode(error, 'HF_KEYSPACE_EXISTS')) throw error;
+    });
+  const table = await call.find(definition.name);
+  if (table?.definition.id !== id)
+    throw new DynamoDbError('ResourceInUseException', `Table already exists: ${definition.name}`);
+  await reconcile(call, table);
+  return { TableDescription: describeTable(table, call.region, { status: 'ACTIVE' }) };
+}
+
+/** It also completes a change whose gateway has failed. */
+export async function readTable(call: Call, json: unknown): Promise<object> {
+  const table = await call.read(readShape(named, json).TableName);
+  return {
+    Table: describeTable(table, call.region, { status: 'ACTIVE', building: await reconcile(call, table) }),
+  };
+}
+
+export async function listTables(call: Call, json: unknown): Promise<object> {
+  const { ExclusiveStartTableName: after = '', Limit: limit } = readShape(listShape, json);
+  const names = (await listVisible(call)).map(({ name }) => name).filter((name) => name > after);
+  return {
+    TableNames: names.slice(0, limit),
+    LastEvaluatedTableName: names.length > limit ? names[limit - 1] : undefined,
+  };
+}
+
+/** By name. */
+export async function listVisible(call: Call): Promise<readonly Table[]> {
+  const keyspaces = await call.retrying(() => call.cluster.keyspaceAdmin.list(call.remaining));
+  call.rights.spend({ rows: keyspaces.length });
+  const tables = keyspaces.flatMap((info) => (call.rights.maySee(info) ? (Table.of(info) ?? []) : []));
+  return tables.sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+export async function updateTable(call: Call, json: unknown): Promise<object> {
+  const request = readShape(updateShape, json);
+  const { table, building } = await change(call, request.TableName, ({ definition, keyspace }) =>
+    changeStream(
+      changeTable(definition, request),
+      request.StreamSpecification,
+      keyspace.id,
+      call.clock.wallMs(),
+    ),
+  );
+  return { TableDescription: describeTable(table, call.region, { status: 'ACTIVE', building }) };
+}
+
+export async function deleteTable(call: Call, json: unknown): Promise<object> {
+  const table = await call.read(readShape(named, json).TableName);
+  call.rights.permit('admin', table.keyspace);
+  if (table.definition.isProtected)
+    throw invalid(
+      'Resource cannot be deleted as it is currently protected against deletion. Disable deletion protection first.',
+    );
+  await call.cluster.keyspaceAdmin.delete(table.keyspace.name, call.remaining);
+  await call.find(table.name);
+  return { TableDescription: describeTable(table, call.region, { status: 'DELETING' }) };
+}
+
+export async function updateTimeToLive(call: Call, json: unknown): Promise<object> {
+  const { TableName, TimeToLiveSpecification } = readShape(ttlShape, json);
+  const { Enabled: isEnabled, AttributeName: attribute } = TimeToLiveSpecification;
+  await change(call, TableName, ({ definition }) => {
+    const { ttl, nextSerial: serial } = definition;
+    if (ttl !== undefined && ttl.attribute !== attribute)
+      throw invalid(
+        `TimeToLive is active on a different AttributeName: current AttributeName is ${ttl.attribute}`,
+      );
+    if (isEnabled === (ttl !== undefined))
+      throw invalid(`TimeToLive is already ${isEnabled ? 'enabled' : 'disabled'}`);
+    return isEnabled
+      ? { ...definition, ttl: { attribute, serial }, nextSerial: serial + 1 }
+      : { ...definition, ttl: undefined };
+  });
+  return { TimeToLiveSpecification };
+}
+
+export async function describeTimeToLive(call: Call, json: unknown): Promise<object> {
+  const { ttl } = (await call.read(readShape(named, json).TableName)).definition;
+  return {
+    TimeToLiveDescription: {
+      TimeToLiveStatus: ttl === undefined ? 'DISABLED' : 'ENABLED',
+      AttributeName: ttl?.attribute,
+    },
+  };
+}
+
+export async function tagResource(call: Call, json: unknown): Promise<object> {
+  const { ResourceArn, Tags } = readShape(tagShape, json);
+  await change(call, toTableName(ResourceArn), ({ definition }) => ({
+    ...definition,
+    tags: mergeTags(definition.tags, Tags),
+  }));
+  return {};
+}
+
+export async function untagResource(call: Call, json: unknown): Promise<object> {
+  const { ResourceArn, TagKeys } = readShape(untagShape, json);
+  await change(call, toTableName(ResourceArn), ({ definition }) => ({
+    ...definition,
+    tags: definition.tags.filter(({ Key }) => !TagKeys.includes(Key)),
+  }));
+  return {};
+}
+
+export async function listTagsOfResource(call: Call, json: unknown): Promise<object> {
+  const name = toTableName(readShape(resource, json).ResourceArn);
+  return { Tags: (await call.read(name)).definition.tags };
+}
+
+/** Terraform and its relatives ask for this whenever they read a table. */
+export async function describeContinuousBackups(call: Call, json: unknown): Promise<object> {
+  await call.read(readShape(named, json).TableName);
+  const PointInTimeRecoveryDescription = { PointInTimeRecoveryStatus: 'DISABLED' };
+  return {
+    ContinuousBackupsDescription: { ContinuousBackupsStatus: 'DISABLED', PointInTimeRecoveryDescription },
+  };
+}
+
+function toTableName(arn: string): string {
+  const name = readTableArn(arn);
+  if (name === undefined) throw invalid('Invalid TableArn');
+  if (!arn.includes(`:${ACCOUNT}:`))
+    throw new DynamoDbError('AccessDeniedException', 'The resource belongs to another account');
+  return readShape(tableName, name, ['ResourceArn']);
+}
+
+async function change(
+  call: Call,
+  name: string,
+  decide: (table: Table) => TableDefinition,
+): Promise<{ readonly table: Table; readonly building: ReadonlySet<number> }> {
+  for (let attempt = 0; ; attempt++) {
+    const before = await call.read(name);
+    call.rights.permit('admin', before.keyspace);
+    const { keyspace, revision } = before;
+    if (await call.cluster.keyspaceAdmin.changeTable(keyspace.name, revision, decide(before), call.remaining))
+      break;
+    await call.backOff(attempt);
+  }
+  const table = await call.read(name);
+  return { table, building: await reconcile(call, table) };
+}

@@ -1,0 +1,179 @@
+import { invalid, invalidParameter, malformed } from '../errors.ts';
+import { ITEM_DEPTH_MAX } from '../limits.ts';
+import { compareNumbers, sizeOfNumber, toCanonicalNumber } from './number.ts';
+
+/**
+ * A value as the API writes it, with exactly one member. Numbers and base64 are canonical, so equal scalars have equal text. Values
+ * are never changed, so items share them.
+ */
+export interface Value {
+  readonly S?: string;
+  readonly N?: string;
+  readonly B?: string;
+  readonly BOOL?: boolean;
+  readonly NULL?: true;
+  readonly SS?: readonly string[];
+  readonly NS?: readonly string[];
+  readonly BS?: readonly string[];
+  readonly L?: readonly Value[];
+  readonly M?: Item;
+}
+
+/** Attributes by name. It has no prototype, because any name is valid. */
+export type Item = Readonly<Record<string, Value>>;
+
+export const VALUE_TYPES = ['S', 'N', 'B', 'BOOL', 'NULL', 'SS', 'NS', 'BS', 'L', 'M'] as const;
+export type ValueType = (typeof VALUE_TYPES)[number];
+/** The types that keys can have. */
+export type ScalarType = 'S' | 'N' | 'B';
+export type SetType = 'SS' | 'NS' | 'BS';
+
+const TYPES: ReadonlySet<string> = new Set(VALUE_TYPES);
+const EMPTY_SETS = {
+  SS: 'An string set  may not be empty',
+  NS: 'An number set  may not be empty',
+  BS: 'Binary sets should not be empty',
+};
+
+export function createItem(...sources: readonly (Item | undefined)[]): Record<string, Value> {
+  return Object.assign(Object.create(null) as Record<string, Value>, ...sources) as Record<string, Value>;
+}
+
+export function typeOf(value: Value): ValueType {
+  for (const type in value) return type as ValueType;
+  throw new TypeError('a value has a type');
+}
+
+export function isSetType(type: ValueType): type is SetType {
+  return type === 'SS' || type === 'NS' || type === 'BS';
+}
+
+export function isScalarType(type: ValueType): type is ScalarType {
+  return type === 'S' || type === 'N' || type === 'B';
+}
+
+export function isObject(json: unknown): json is Readonly<Record<string, unknown>> {
+  return typeof json === 'object' && json !== null && !Array.isArray(json);
+}
+
+/** Validates the attributes of a request. @throws DynamoDbError */
+export function readItem(json: unknown, depth = 1): Item {
+  if (!isObject(json)) throw malformed('Attributes must be a JSON object');
+  const item = createItem();
+  for (const name of Object.keys(json)) {
+    if (name === '' && depth === 1) throw invalidParameter('Empty attribute name');
+    item[readText(name)] = readValue(json[name], depth);
+  }
+  return item;
+}
+
+/** Validates a value of a request, and makes it canonical. @throws DynamoDbError */
+export function readValue(json: unknown, depth = 1): Value {
+  if (depth > ITEM_DEPTH_MAX) throw tooDeep();
+  if (!isObject(json)) throw malformed('An AttributeValue must be a JSON object');
+  const types = Object.keys(json).filter((name) => TYPES.has(name) && json[name] !== null);
+  if (types.length !== 1) {
+    const problem = types.length === 0 ? 'is empty' : 'has more than one datatypes set';
+    throw invalid(`Supplied AttributeValue ${problem}, must contain exactly one of the supported datatypes`);
+  }
+  const type = types[0] as ValueType;
+  const content = json[type];
+  if (type === 'S') return { S: readText(content) };
+  if (type === 'N' || type === 'B') return { [type]: readScalar(type, content) };
+  if (type === 'M') return { M: readItem(content, depth + 1) };
+  if (type === 'BOOL' || type === 'NULL') {
+    if (typeof content !== 'boolean') throw malformed(`${type} must be a JSON boolean`);
+    if (type === 'NULL' && !content)
+      throw invalidParameter('Null attribute value types must have the value of true');
+    return { [type]: content };
+  }
+  if (!Array.isArray(content)) throw malformed(`${type} must be a JSON array`);
+  if (type === 'L') return { L: content.map((element) => readValue(element, depth + 1)) };
+  if (content.length === 0) throw invalidParameter(EMPTY_SETS[type]);
+  const elements = content.map((element) => readScalar(type[0] as ScalarType, element));
+  if (new Set(elements).size < elements.length)
+    throw invalidParameter(`Input collection [${content.join(', ').slice(0, 1000)}] contains duplicates.`);
+  return { [type]: elements };
+}
+
+function readScalar(type: ScalarType, json: unknown): string {
+  const text = readText(json);
+  if (type === 'S') return text;
+  if (type === 'N') return toCanonicalNumber(text);
+  if (!isBase64(text)) throw malformed('A binary value must be base64 with padding');
+  return text;
+}
+
+function readText(json: unknown): string {
+  if (typeof json !== 'string') throw malformed('Strings, numbers and binary values must be JSON strings');
+  if (!json.isWellFormed()) throw invalidParameter('A string has a surrogate without its partner');
+  return json;
+}
+
+/** Only the canonical form. Node.js skips what it cannot decode. */
+export function isBase64(text: string): boolean {
+  return Buffer.from(text, 'base64').toString('base64') === text;
+}
+
+export function tooDeep(): Error {
+  return invalid('Nesting Levels have exceeded supported limits');
+}
+
+/** 1 for a value without elements. */
+export function depthOf({ L, M }: Value): number {
+  const children = L ?? (M && Object.values(M)) ?? [];
+  return 1 + children.reduce((depth, child) => Math.max(depth, depthOf(child)), 0);
+}
+
+/** The size in bytes by which DynamoDB limits and bills an item ("Item sizes and formats" in its developer guide). */
+export function sizeOfItem(item: Item | undefined): number {
+  let size = 0;
+  for (const name in item) size += Buffer.byteLength(name) + sizeOfValue(item[name]);
+  return size;
+}
+
+export function sizeOfValue(value: Value): number {
+  const type = typeOf(value);
+  if (isScalarType(type)) return sizeOfScalar(type, value[type] as string);
+  if (isSetType(type))
+    return (value[type] ?? []).reduce((sum, text) => sum + sizeOfScalar(type[0] as ScalarType, text), 0);
+  if (value.L !== undefined) return value.L.reduce((sum, element) => sum + 1 + sizeOfValue(element), 3);
+  return value.M === undefined ? 1 : 3 + Object.keys(value.M).length + sizeOfItem(value.M);
+}
+
+function sizeOfScalar(type: ScalarType, text: string): number {
+  return type === 'N' ? sizeOfNumber(text) : Buffer.byteLength(text, type === 'S' ? 'utf8' : 'base64');
+}
+
+/** The bytes of a string or a binary value. */
+export function toBytes({ S, B = '' }: Value): Buffer {
+  return S === undefined ? Buffer.from(B, 'base64') : Buffer.from(S);
+}
+
+/** Strings and binary values are ordered by their bytes. Undefined unless both are scalars of the same type. */
+export function compareValues(left: Value, right: Value): number | undefined {
+  const type = typeOf(left);
+  if (!isScalarType(type) || type !== typeOf(right)) return undefined;
+  if (type === 'N') return compareNumbers(left.N as string, right.N as string);
+  return Buffer.compare(toBytes(left), toBytes(right));
+}
+
+/** Sets and maps have no order. */
+export function isEqual(left: Value, right: Value | undefined): boolean {
+  const type = typeOf(left);
+  if (right === undefined || type !== typeOf(right)) return false;
+  if (isSetType(type)) {
+    const elements = new Set(left[type]);
+    return elements.size === right[type]?.length && right[type].every((text) => elements.has(text));
+  }
+  if (left.L !== undefined)
+    return left.L.length === right.L?.length && left.L.every((element, i) => isEqual(element, right.L?.[i]));
+  return left.M === undefined ? left[type] === right[type] : isSameItem(left.M, right.M as Item);
+}
+
+export function isSameItem(left: Item, right: Item): boolean {
+  const names = Object.keys(left);
+  return (
+    names.length === Object.keys(right).length && names.every((name) => isEqual(left[name], right[name]))
+  );
+}

@@ -1,0 +1,176 @@
+/**
+ * An item is stored as a plain JSON document (docs/formats/dynamodb.md). The types that JSON lacks are objects with one member:
+ *
+ * | value | JSON |
+ * | --- | --- |
+ * | binary, up to 2,048 bytes | `{"$hex": "00ff"}`, whose text sorts like the bytes, so an index can have it |
+ * | longer binary | `{"$base64": "…"}` |
+ * | set | `{"$set": [1, 2]}` |
+ * | map whose only member has one of these names | `{"$map": {"$set": 1}}` |
+ *
+ * Every other JSON object is a map, so each document has one meaning, whoever has written it.
+ */
+import { deflateRawSync, inflateRawSync } from 'node:zlib';
+import { decodeUtf8 } from '@holdfast/io';
+import { findSyntaxProblem, mayHaveLongNumber, parseJson, parseJsonNumbers } from '@holdfast/json';
+import { VALUE_BYTES_MAX } from '@holdfast/wire';
+import { ITEM_BYTES_MAX, PARTITION_KEY_BYTES_MAX } from '../limits.ts';
+import {
+  createItem,
+  isBase64,
+  isObject,
+  isScalarType,
+  isSetType,
+  type Item,
+  sizeOfValue,
+  typeOf,
+  type Value,
+} from './attribute-value.ts';
+import { readStoredNumber, toJsonNumber } from './number.ts';
+
+/** The member of a binary value that an index of it must name. */
+export const HEX_MEMBER = '$hex';
+const TAGS: ReadonlySet<string> = new Set([HEX_MEMBER, '$base64', '$set', '$map']);
+/** The member of a document with the attributes that did not fit as JSON: a document of its own, as base64 of DEFLATE (RFC 1951). */
+const PACKED = '$packed';
+/** JSON needs at most this many bytes for a byte of an item. The worst case is a list of short binary values. */
+const GROWTH = 16;
+/** JSON text that is shorter than this times the size of its value is not worth compressing. Base64 has 1.33. */
+const PACKED_GROWTH = 1.4;
+
+/** A number of a document that a double may not represent. */
+class LongNumber {
+  readonly text: string;
+
+  constructor(text: string) {
+    this.text = text;
+  }
+}
+
+/** The JSON text of a value. */
+export function formatValue(value: Value): string {
+  if (value.S !== undefined) return JSON.stringify(value.S);
+  if (value.N !== undefined) return toJsonNumber(value.N);
+  if (value.B !== undefined) {
+    if (sizeOfValue(value) > PARTITION_KEY_BYTES_MAX) return `{"$base64":"${value.B}"}`;
+    return `{"${HEX_MEMBER}":"${Buffer.from(value.B, 'base64').toString('hex')}"}`;
+  }
+  if (value.L !== undefined) return `[${value.L.map(formatValue).join(',')}]`;
+  if (value.M !== undefined) {
+    const names = Object.keys(value.M);
+    const text = formatMembers(value.M, names);
+    return names.length === 1 && TAGS.has(names[0]) ? `{"$map":${text}}` : text;
+  }
+  const type = typeOf(value);
+  if (!isSetType(type)) return String(value.BOOL ?? null);
+  return `{"$set":[${value[type]?.map((text) => formatValue({ [type[0]]: text })).join(',')}]}`;
+}
+
+function formatMembers(item: Item, names: readonly string[]): string {
+  return `{${names.map((name) => `${JSON.stringify(name)}:${formatValue(item[name])}`).join(',')}}`;
+}
+
+/**
+ * The document of an item. A valid item can be too large as JSON, for example with 400 KB of control characters. Its longest
+ * attributes are then packed, which hides them from SQL.
+ *
+ * @param indexed the attributes that are never packed
+ * @param bytesMax the result is longer only if packing does not help
+ */
+export function encodeItem(
+  item: Item,
+  indexed: ReadonlySet<string> = new Set(),
+  bytesMax = VALUE_BYTES_MAX,
+): Uint8Array {
+  const names = Object.keys(item);
+  const plain = Buffer.from(formatMembers(item, names));
+  if (plain.length <= bytesMax && !(PACKED in item)) return plain;
+  const wasteful = names
+    .filter((name) => !indexed.has(name) && name !== PACKED)
+    .map((name) => {
+      const bytes = Buffer.byteLength(formatMembers(item, [name]));
+      return { name, waste: bytes - PACKED_GROWTH * (Buffer.byteLength(name) + sizeOfValue(item[name])) };
+    })
+    .filter(({ waste }) => waste > 0)
+    .sort((a, b) => b.waste - a.waste);
+  const packed = new Set(PACKED in item ? [PACKED] : []);
+  let excess = plain.length - 0.9 * bytesMax;
+  for (const { name, waste } of plain.length <= bytesMax ? [] : wasteful) {
+    if (excess <= 0) break;
+    packed.add(name);
+    excess -= waste;
+  }
+  if (packed.size === 0) return plain;
+  const S = deflateRawSync(formatMembers(item, [...packed]), { level: 1 }).toString('base64');
+  const kept = names.filter((name) => !packed.has(name));
+  return Buffer.from(formatMembers(createItem(item, { [PACKED]: { S } }), [...kept, PACKED]));
+}
+
+/** Undefined unless the bytes are a JSON object. */
+export function decodeItem(bytes: Uint8Array): Item | undefined {
+  const item = parseMembers(bytes);
+  const packed = item?.[PACKED]?.S;
+  const rest = packed === undefined ? undefined : unpack(packed);
+  if (item === undefined || rest === undefined) return item;
+  delete item[PACKED];
+  return createItem(rest, item);
+}
+
+function unpack(base64: string): Item | undefined {
+  try {
+    const options = { maxOutputLength: GROWTH * ITEM_BYTES_MAX };
+    return parseMembers(inflateRawSync(Buffer.from(base64, 'base64'), options));
+  } catch {
+    // Another protocol has written a string under this name.
+    return undefined;
+  }
+}
+
+function parseMembers(bytes: Uint8Array): Record<string, Value> | undefined {
+  const text = decodeUtf8(bytes);
+  if (text === undefined || findSyntaxProblem(bytes) !== undefined) return undefined;
+  const json = mayHaveLongNumber(text)
+    ? parseJsonNumbers(text, (source) => new LongNumber(source))
+    : parseJson(text);
+  return isMap(json) ? toItem(json) : undefined;
+}
+
+function isMap(json: unknown): json is Readonly<Record<string, unknown>> {
+  return isObject(json) && !(json instanceof LongNumber);
+}
+
+function toItem(json: Readonly<Record<string, unknown>>): Record<string, Value> {
+  const item = createItem();
+  for (const name of Object.keys(json)) item[name] = toValue(json[name]);
+  return item;
+}
+
+function toValue(json: unknown): Value {
+  if (typeof json === 'string') return { S: json };
+  if (typeof json === 'number') return { N: readStoredNumber(String(json)) };
+  if (typeof json === 'boolean') return { BOOL: json };
+  if (json instanceof LongNumber) return { N: readStoredNumber(json.text) };
+  if (Array.isArray(json)) return { L: json.map(toValue) };
+  if (!isMap(json)) return { NULL: true };
+  const [name, second] = Object.keys(json);
+  if (second !== undefined || !TAGS.has(name)) return { M: toItem(json) };
+  const content = json[name];
+  if (name === '$map' && isMap(content)) return { M: toItem(content) };
+  const inner = toValue(content);
+  return readTagged(name, inner) ?? { M: createItem({ [name]: inner }) };
+}
+
+/** Undefined unless {@link formatValue} writes it so. */
+function readTagged(tag: string, { S: text, L: elements }: Value): Value | undefined {
+  if (tag === HEX_MEMBER && text !== undefined && text.length <= 2 * PARTITION_KEY_BYTES_MAX)
+    return /^(?:[0-9a-f]{2})*$/.test(text) ? { B: Buffer.from(text, 'hex').toString('base64') } : undefined;
+  if (tag === '$base64' && text !== undefined)
+    return isBase64(text) && sizeOfValue({ B: text }) > PARTITION_KEY_BYTES_MAX ? { B: text } : undefined;
+  if (tag !== '$set' || elements === undefined || elements.length === 0) return undefined;
+  const type = typeOf(elements[0]);
+  if (!isScalarType(type)) return undefined;
+  const texts = elements.map((element) => element[type]);
+  return texts.includes(undefined) || new Set(texts).size < texts.length
+    ? undefined
+    : { [`${type}S`]: texts };
+}

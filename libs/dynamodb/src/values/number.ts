@@ -1,0 +1,94 @@
+/** Numbers are decimal text with up to 38 significant digits, between 1E-130 and 1E+126 in magnitude. */
+import { Big } from 'big.js';
+import { invalid } from '../errors.ts';
+import { NUMBER_DIGITS_MAX } from '../limits.ts';
+
+const EXPONENT_MIN = -130;
+const EXPONENT_MAX = 125;
+const SMALL_INTEGER = /^(?:0|-?[1-9]\d{0,14})$/;
+const NUMBER = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d{1,9})?$/i;
+/** Longer text is refused before it is parsed, in characters. The longest canonical number has 170. */
+const TEXT_CHARS = 1024;
+
+/**
+ * The canonical form, which has no exponent, because the JavaScript document client refuses large numbers with one. Equal numbers
+ * have equal text.
+ *
+ * @throws DynamoDbError
+ */
+export function toCanonicalNumber(text: string): string {
+  if (SMALL_INTEGER.test(text)) return text;
+  if (text.length > TEXT_CHARS || !NUMBER.test(text))
+    throw invalid(`The parameter cannot be converted to a numeric value: ${text.slice(0, 100)}`);
+  return checked(new Big(text.replace(/^\+/, '')));
+}
+
+/** For the numbers of stored documents. Other protocols can write one beyond the limits, which keeps its text. */
+export function readStoredNumber(text: string): string {
+  if (SMALL_INTEGER.test(text) || text.length > TEXT_CHARS) return text;
+  const number = new Big(text);
+  return findProblem(number) === undefined ? format(number) : text;
+}
+
+/** @throws DynamoDbError if an operand or the exact result is beyond the limits */
+export function addNumbers(left: string, right: string, sign: 1 | -1 = 1): string {
+  if (SMALL_INTEGER.test(left) && SMALL_INTEGER.test(right))
+    return String(Number(left) + sign * Number(right) + 0);
+  return checked(new Big(toCanonicalNumber(left)).plus(new Big(toCanonicalNumber(right)).times(sign)));
+}
+
+export function compareNumbers(left: string, right: string): number {
+  // Rounding to doubles keeps the order, and can only make different numbers equal.
+  return Math.sign(Number(left) - Number(right)) || (left === right ? 0 : new Big(left).cmp(right));
+}
+
+/** One byte for two significant digits, one for the exponent, and one for a minus sign. */
+export function sizeOfNumber(text: string): number {
+  const first = text.search(/[1-9]/);
+  if (first < 0) return 1;
+  let end = text.length;
+  while (text[end - 1] === '0') end--;
+  const point = text.indexOf('.');
+  const digits = end - first - (point > first && point < end ? 1 : 0);
+  return 1 + Math.ceil(digits / 2) + (text[0] === '-' ? 1 : 0);
+}
+
+/**
+ * Text whose order is that of the numbers: `n` for negative ones, `o` for zero or `p`, then the exponent plus 500 and the digits. For
+ * a negative number, both are complemented, and `~` sorts it after those with further digits.
+ */
+export function toSortableNumber(text: string): string {
+  const { s: sign, e: exponent, c: digits } = new Big(text);
+  if (digits[0] === 0) return 'o';
+  if (sign > 0) return `p${500 + exponent}.${digits.join('')}`;
+  return `n${500 - exponent}.${digits.map((digit) => 9 - digit).join('')}~`;
+}
+
+/** The shorter of two spellings for JSON. Only a long run of zeros gets an exponent. */
+export function toJsonNumber(text: string): string {
+  return text.length <= NUMBER_DIGITS_MAX + 3 ? text : new Big(text).toExponential();
+}
+
+export function isValidNumber(text: string): boolean {
+  return SMALL_INTEGER.test(text) || (text.length <= TEXT_CHARS && findProblem(new Big(text)) === undefined);
+}
+
+function checked(number: Big): string {
+  const problem = findProblem(number);
+  if (problem !== undefined) throw invalid(problem);
+  return format(number);
+}
+
+function format(number: Big): string {
+  return number.c[0] === 0 ? '0' : number.toFixed();
+}
+
+function findProblem({ c: digits, e: exponent }: Big): string | undefined {
+  if (digits.length > NUMBER_DIGITS_MAX)
+    return `Attempting to store more than ${NUMBER_DIGITS_MAX} significant digits in a Number`;
+  if (exponent > EXPONENT_MAX)
+    return 'Number overflow. Attempting to store a number with magnitude larger than supported range';
+  if (exponent < EXPONENT_MIN)
+    return 'Number underflow. Attempting to store a number with magnitude smaller than supported range';
+  return undefined;
+}

@@ -167,7 +167,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   },
   // What a run takes from its host: V8's queue of microtasks is emptied between two events; native checksums.
   'libs/sim': {
-    imports: libs(...CORES),
+    imports: libs(...CORES, 'dynamodb'),
     nodeUnder: 'src/bin/',
     nodeFiles: ['src/world/drain-microtasks.ts', 'src/world/host-kernels.ts'],
   },

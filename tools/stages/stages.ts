@@ -71,6 +71,7 @@ export function listStages(cores: number = availableParallelism()): readonly Sta
     simulate('sim-large', COMPUTE, 'large', 3, '--once'),
     simulate('sim-model', COMPUTE, 'model', 4),
     simulate('sim-leaderless', COMPUTE, 'leaderless', 40),
+    simulate('sim-dynamodb', COMPUTE, 'dynamodb', 20, '--once'),
     simulate('sim-raft', COMPUTE, 'raft', 400),
     {
       name: 'canaries',
@@ -95,7 +96,15 @@ export function listStages(cores: number = availableParallelism()): readonly Sta
 
 const STATIC = ['format', 'lint', 'types', 'layering'];
 const QUICK = ['unit', 'integration', 'sim'];
-const SEEDS = ['sim-cluster', 'sim-repeatable', 'sim-large', 'sim-model', 'sim-leaderless', 'sim-raft'];
+const SEEDS = [
+  'sim-cluster',
+  'sim-repeatable',
+  'sim-large',
+  'sim-model',
+  'sim-leaderless',
+  'sim-dynamodb',
+  'sim-raft',
+];
 const LONG = ['long-integration', 'long-unit'];
 
 /** What every run of CI has. */

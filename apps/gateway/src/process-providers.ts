@@ -90,7 +90,7 @@ class BackgroundWork implements OnApplicationShutdown {
     this.cursors.preload();
     this.queueMetrics = new QueueMetrics(client.coordination);
     this.webhooks = new Webhooks(cluster, options, this.queueMetrics, log);
-    this.dynamoDb = new DynamoDb(client, clock, random);
+    this.dynamoDb = new DynamoDb(client);
     this.#expiredItems = this.dynamoDb.sweepExpiredItems((err) =>
       log.warn({ err }, 'expired items of a table wait for the next try'),
     );

@@ -1,7 +1,6 @@
 import { OpenAccess } from '@holdfast/access';
 import type { DirectClient } from '@holdfast/client/direct';
 import { DynamoDb } from '@holdfast/dynamodb';
-import type { Clock, Random } from '@holdfast/io';
 import { createLogger } from '@holdfast/telemetry';
 import { createGatewayApp, serveHttp2 } from './gateway-app.ts';
 import { Readiness } from './core/readiness.ts';
@@ -19,17 +18,16 @@ export interface ServedClient {
 /**
  * Serves HTTP in front of a client that the caller has, for tests. Every request has all rights, with any token.
  *
- * @param world those of the client
  * @param port 0: any that is free
  */
-export async function serveClient(
-  client: DirectClient,
-  { clock, random }: { readonly clock: Clock; readonly random: Random },
-  port = 0,
-): Promise<ServedClient> {
+export async function serveClient(client: DirectClient, port = 0): Promise<ServedClient> {
   const log = createLogger({ app: 'gateway', level: 'silent' });
-  const dynamoDb = new DynamoDb(client, clock, random);
-  const dependencies: Dependencies = { client, log, dynamoDb, authenticator: new OpenAccess() };
+  const dependencies: Dependencies = {
+    client,
+    log,
+    dynamoDb: new DynamoDb(client),
+    authenticator: new OpenAccess(),
+  };
   const app = await createGatewayApp(log, [{ provide: DEPENDENCIES, useValue: dependencies }]);
   serveHttp2(app, IDLE_MS);
   await app.listen(port, '127.0.0.1');

@@ -1,4 +1,3 @@
-import type { Clock, Random } from '@holdfast/io';
 import { hasCode } from '@holdfast/wire';
 import { DynamoDbError } from './errors.ts';
 import { batchGetItem, batchWriteItem } from './items/batches.ts';
@@ -21,7 +20,8 @@ export class DynamoDb {
   /** By the value of the header field `X-Amz-Target`. */
   readonly #handlers: ReadonlyMap<string, Handler>;
 
-  constructor(cluster: Cluster, clock: Clock, random: Random) {
+  constructor(cluster: Cluster) {
+    const { clock, random } = cluster.world;
     this.#environment = { cluster, clock, random, tables: new TableCache(cluster.keyspaceAdmin, clock) };
     const queue = new WriteQueue();
     const ofTables: Record<string, Handler> = {

@@ -71,6 +71,8 @@ export class DirectClient extends Client {
   declare readonly schemas: DirectSchemas;
   /** The replicas of rows, one by one. */
   readonly replicas: Replicas;
+  /** For the libraries that gateways run on this client. @internal */
+  readonly world: Pick<ClientOptions, 'clock' | 'random'>;
   readonly #transport: Transport;
   readonly #coordinator: Coordinator;
   readonly #keyspaceAdmin: KeyspaceAdmin;
@@ -103,6 +105,7 @@ export class DirectClient extends Client {
       createLocalRunner,
     });
     this.replicas = checked(new Replicas(transport), REPLICAS);
+    this.world = { clock, random };
     this.#transport = transport;
     this.#coordinator = coordinator;
     this.#keyspaceAdmin = keyspaceAdmin;

@@ -17,6 +17,7 @@ export const SEEDS_MAX: Readonly<Record<WorldName, number>> = {
   cluster: 200,
   large: 3,
   leaderless: 40,
+  dynamodb: 20,
   raft: 400,
 };
 

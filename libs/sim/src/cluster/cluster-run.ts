@@ -105,7 +105,8 @@ export function runClusterSeed(seed: number, options: RunOptions = {}): Promise<
   return simulate(seed, simulation, options);
 }
 
-function drawOptions(random: Prng, buggify: Buggify<StoreBuggifyPoint>): StoreClusterOptions {
+/** The machines and the settings of a run. */
+export function drawOptions(random: Prng, buggify: Buggify<StoreBuggifyPoint>): StoreClusterOptions {
   const seed = random.nextU32();
   const sizes = new Prng(seed);
   const limits = new Prng(seed).fork();

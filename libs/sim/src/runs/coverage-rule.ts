@@ -9,6 +9,7 @@ import type { WorldName } from './worlds.ts';
  */
 const EXPECTED: Readonly<Record<WorldName, readonly string[]>> = {
   model: EXPECTED_PAIRS,
+  dynamodb: ['leader elected'],
   cluster: [
     ...STORE_BUGGIFY_POINTS.map((point) => `buggify: ${point}`),
     'snapshot installed',

@@ -1,5 +1,6 @@
 import { runClusterSeed } from '../cluster/cluster-run.ts';
 import { runLargeSeed } from '../cluster/large-run.ts';
+import { runDynamoDbSeed } from '../dynamodb/dynamodb-run.ts';
 import { runLeaderlessSeed } from '../leaderless/leaderless-run.ts';
 import { runModelSeed } from '../model/model-run.ts';
 import { runRaftSeed } from '../raft-only/raft-run.ts';
@@ -8,16 +9,17 @@ import type { RunOptions, RunReport } from './report.ts';
 /**
  * `model`: the whole public API against a reference model. `cluster`: focused workloads under every fault, including those
  * of disks and clocks. `large`: the same with up to seven nodes, hundreds of ranges and slow links. `leaderless`: the same
- * for a leaderless keyspace. `raft`: only the consensus core, with a hundred
+ * for a leaderless keyspace. `dynamodb`: the same through the API of DynamoDB. `raft`: only the consensus core, with a hundred
  * times as many seeds.
  */
-export type WorldName = 'model' | 'cluster' | 'large' | 'leaderless' | 'raft';
+export type WorldName = 'model' | 'cluster' | 'large' | 'leaderless' | 'dynamodb' | 'raft';
 
 const WORLDS: Readonly<Record<WorldName, (seed: number, options?: RunOptions) => Promise<RunReport>>> = {
   model: runModelSeed,
   cluster: runClusterSeed,
   large: runLargeSeed,
   leaderless: runLeaderlessSeed,
+  dynamodb: runDynamoDbSeed,
   raft: runRaftSeed,
 };
 

@@ -117,7 +117,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   },
   'libs/dynamodb': {
     imports: [
-      ...libs('io', 'json', 'wire', 'catalog', 'index', 'transport', 'coordination', 'client'),
+      ...libs('io', 'json', 'wire', 'catalog', 'index', 'schema', 'transport', 'coordination', 'client'),
       'big.js',
       'zod',
     ],

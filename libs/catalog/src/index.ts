@@ -39,6 +39,7 @@ export {
   KEYSPACES_MAX,
   RETENTION_MS_MAX,
   type StagingState,
+  type TableRecord,
   SYSTEM_KEYSPACE_ID,
 } from './keyspace-record.ts';
 export {

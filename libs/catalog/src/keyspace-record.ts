@@ -1,4 +1,5 @@
 import { decodeJsonObject, decodeUtf8, encodeUtf8, utf8 } from '@holdfast/io';
+import type { KeySchema } from '@holdfast/schema';
 import { KEYSPACE_NAME_BYTES_MAX } from '@holdfast/wire';
 import { readReplication, type Replication } from './replication.ts';
 
@@ -21,8 +22,8 @@ export interface KeyspaceRecord {
   readonly retentionMs: number;
   /** The zone whose nodes lead its ranges and those of its companion, while they can. Absent: any. */
   readonly leaderZone?: string | undefined;
-  /** If it is a table of DynamoDB: its definition, as JSON data that only `libs/dynamodb` reads. */
-  readonly table?: object | undefined;
+  /** If it is a table of DynamoDB: its definition, whose other members only `libs/dynamodb` reads. */
+  readonly table?: TableRecord | undefined;
   /** Only of a keyspace that a restore fills under a temporary name. */
   readonly staging?: StagingState | undefined;
   /** With `staging`: the id of the keyspace whose writes the restore may have fenced. Deleting this keyspace lifts the fence. */
@@ -35,6 +36,10 @@ export interface KeyspaceRecord {
   readonly origin?: number | undefined;
   /** After a restore has replaced the keyspace: the revision of that decision. It cannot be read at earlier ones. */
   readonly replacedAt?: number | undefined;
+}
+
+export interface TableRecord {
+  readonly key: KeySchema;
 }
 
 /**

@@ -1,5 +1,5 @@
 import { decodeJsonObject, utf8 } from '@holdfast/io';
-import type { SchemaDefinition } from '@holdfast/schema';
+import type { KeySchema, SchemaDefinition } from '@holdfast/schema';
 import type { SchemaViolation } from '@holdfast/wire';
 
 /** The schema of a keyspace in the system keyspace, as JSON. */
@@ -87,10 +87,23 @@ export function decodeSchemaChange(bytes: Uint8Array): SchemaChange | undefined 
   const { version, definition } = (decodeJsonObject(bytes) ?? {}) as Readonly<Record<string, unknown>>;
   if (typeof version !== 'number' || !Number.isSafeInteger(version) || version <= 0) return undefined;
   if (definition === undefined) return { version };
-  const { text, unicode } = (definition ?? {}) as Readonly<Record<string, unknown>>;
-  if (typeof text !== 'string') return undefined;
-  if (unicode === undefined) return { version, definition: { text } };
-  return isTextRecord(unicode) ? { version, definition: { text, unicode } } : undefined;
+  const { text, unicode, key } = (definition ?? {}) as Readonly<Record<string, unknown>>;
+  if (typeof text !== 'string' || !(unicode === undefined || isTextRecord(unicode))) return undefined;
+  if (key !== undefined && !isKeySchema(key)) return undefined;
+  const attributes = key?.map(({ name, type }) => ({ name, type }));
+  return {
+    version,
+    definition: { text, ...(unicode && { unicode }), ...(attributes && { key: attributes }) },
+  };
+}
+
+function isKeySchema(value: unknown): value is KeySchema {
+  const isAttribute = (one: unknown): boolean =>
+    isTextRecord(one) &&
+    /^[SNB]$/.test(one['type']) &&
+    one['name']?.length <= 255 &&
+    one['name'].isWellFormed();
+  return Array.isArray(value) && value.length >= 1 && value.length <= 2 && value.every(isAttribute);
 }
 
 function isTextRecord(value: unknown): value is Readonly<Record<string, string>> {

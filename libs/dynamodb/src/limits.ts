@@ -6,10 +6,6 @@ export const REQUEST_BYTES_MAX = 16 * 1024 * 1024;
 export const REQUEST_TOKENS_MAX = 500_000;
 /** An item, in bytes. */
 export const ITEM_BYTES_MAX = 400 * 1024;
-/** The value of a partition key, in bytes. */
-export const PARTITION_KEY_BYTES_MAX = 2048;
-/** The value of a sort key, in bytes. */
-export const SORT_KEY_BYTES_MAX = 1024;
 /** Nesting of lists and maps in an item. */
 export const ITEM_DEPTH_MAX = 32;
 /** Significant digits of a number. */

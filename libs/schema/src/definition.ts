@@ -4,6 +4,7 @@ import { compile } from './compile.ts';
 import { decodeCodePoints, encodeCodePoints, lookUpProperty } from './pattern/code-points.ts';
 import { SchemaError } from './schema-error.ts';
 import type { SchemaNode } from './schema-node.ts';
+import type { KeySchema } from './key-rule.ts';
 
 /** The JSON text of a schema, in bytes, without white space. */
 export const SCHEMA_BYTES_MAX: number = 128 * 1024;
@@ -21,6 +22,8 @@ export interface SchemaDefinition {
    * versions of Node.js with different versions of Unicode.
    */
   readonly unicode?: Readonly<Record<string, string>> | undefined;
+  /** Of a table of DynamoDB: the attributes from which the key of each row must follow. */
+  readonly key?: KeySchema | undefined;
 }
 
 /** Checks a JSON Schema, removes its white space, and fixes its Unicode properties. @throws SchemaError */

@@ -2,3 +2,15 @@ export { createDefinition, SCHEMA_BYTES_MAX, type SchemaDefinition } from './def
 export { JsonType } from './schema-node.ts';
 export { SchemaError } from './schema-error.ts';
 export { Schema, type Verdict, type Violation } from './schema.ts';
+export {
+  findRowKey,
+  formatPartitionKey,
+  formatRowKey,
+  formatSortKey,
+  HEX_MEMBER,
+  type KeyAttribute,
+  type KeySchema,
+  type KeyValue,
+  PARTITION_KEY_BYTES_MAX,
+  SORT_KEY_BYTES_MAX,
+} from './key-rule.ts';

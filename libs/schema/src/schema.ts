@@ -1,3 +1,4 @@
+import { equalBytes, utf8 } from '@holdfast/io';
 import { findJsonProblem, isPlainJson, skipSpace } from '@holdfast/json';
 import { compileDefinition, type SchemaDefinition } from './definition.ts';
 import { findPointer, findRepeatedName, toSegment } from './json-text.ts';
@@ -5,12 +6,13 @@ import { LimitError, Meter, VALIDATION_STEPS_MAX } from './meter.ts';
 import { findPossibleTypes, type PathStep } from './possible-types.ts';
 import type { SchemaNode } from './schema-node.ts';
 import { Validation } from './validation.ts';
+import { findRowKey, type KeySchema } from './key-rule.ts';
 
 /** The first place at which a document breaks its schema. It has no values of the document. */
 export interface Violation {
   /** A JSON pointer (RFC 6901) into the document; empty for the document as a whole. For `required`, it names the missing member. */
   readonly pointer: string;
-  /** The keyword of the schema, such as `enum`; `json` for a value that is not JSON or repeats a member; `limit` for too much work. */
+  /** The keyword of the schema, such as `enum`; `json` for a value that is not JSON or repeats a member; `limit` for too much work; `key` for the key of a table. */
   readonly rule: string;
   /** What the rule requires, such as `it must be at least 1`. */
   readonly message: string;
@@ -33,31 +35,35 @@ const recent = new Map<string, Schema>();
  */
 export class Schema {
   readonly #root: SchemaNode;
+  readonly #key: KeySchema | undefined;
 
   /** @throws SchemaError */
   static compile(definition: SchemaDefinition): Schema {
-    const name = JSON.stringify(definition.unicode ?? {}) + definition.text;
-    const schema = recent.get(name) ?? new Schema(compileDefinition(definition));
+    const name = JSON.stringify([definition.unicode, definition.key]) + definition.text;
+    const schema = recent.get(name) ?? new Schema(compileDefinition(definition), definition.key);
     recent.delete(name);
     recent.set(name, schema);
     if (recent.size > RECENT_SCHEMAS) recent.delete(recent.keys().next().value ?? '');
     return schema;
   }
 
-  private constructor(root: SchemaNode) {
+  private constructor(root: SchemaNode, key: KeySchema | undefined) {
     this.#root = root;
+    this.#key = key;
   }
 
   /**
    * @param json any bytes; undefined for a value whose content type is not JSON
    * @param isPlain `isPlainJson` is known to be true of the bytes. It affects only the speed
+   * @param rowKey without it, the key of a table is not checked
    */
-  validate(json: Uint8Array | undefined, isPlain = false): Verdict {
+  validate(json: Uint8Array | undefined, isPlain = false, rowKey?: Uint8Array): Verdict {
     if (json === undefined) return { violation: notJson('', 'its content type must be JSON'), steps: 0 };
     const meter = new Meter();
     try {
       const violation =
         (isPlain || isPlainJson(json) ? undefined : findMalformation(json, meter)) ??
+        this.#validateKey(json, rowKey, meter) ??
         this.#validate(json, meter);
       return { violation, steps: meter.steps };
     } catch (error) {
@@ -78,6 +84,18 @@ export class Schema {
    */
   findTypes(path: readonly PathStep[], otherThan?: string): number {
     return findPossibleTypes(this.#root, path, otherThan);
+  }
+
+  #validateKey(json: Uint8Array, rowKey: Uint8Array | undefined, meter: Meter): Violation | undefined {
+    if (this.#key === undefined || rowKey === undefined) return undefined;
+    const found = findRowKey(this.#key, json, meter);
+    if (typeof found !== 'string') return { ...found, rule: 'key' };
+    if (equalBytes(utf8(found), rowKey)) return undefined;
+    return {
+      pointer: '',
+      rule: 'key',
+      message: 'the key of the row must follow from the key attributes of the table',
+    };
   }
 
   #validate(json: Uint8Array, meter: Meter): Violation | undefined {

@@ -73,6 +73,8 @@ export class DirectClient extends Client {
   readonly replicas: Replicas;
   /** For the libraries that gateways run on this client. @internal */
   readonly world: Pick<ClientOptions, 'clock' | 'random'>;
+  /** For the tables of DynamoDB. @internal */
+  readonly schemaAdmin: Pick<SchemaAdmin, 'enforceKey'>;
   readonly #transport: Transport;
   readonly #coordinator: Coordinator;
   readonly #keyspaceAdmin: KeyspaceAdmin;
@@ -105,6 +107,7 @@ export class DirectClient extends Client {
       createLocalRunner,
     });
     this.replicas = checked(new Replicas(transport), REPLICAS);
+    this.schemaAdmin = schemaAdmin;
     this.world = { clock, random };
     this.#transport = transport;
     this.#coordinator = coordinator;

@@ -24,8 +24,8 @@ import { chooseScope } from '../base/retry/idempotent-writes.ts';
 const JSON_TYPE = 'application/json';
 /** Longest deadline that a gateway accepts, in milliseconds. The client itself can wait longer. */
 const REST_DEADLINE_MS_MAX = 60_000;
-/** Most bytes of a page or a transaction result: 4 MiB and a row, times six for text of only escaped characters. */
-export const PAGE_BYTES_MAX = 32 * 1024 * 1024;
+/** Most bytes of a page or a transaction result: 8 MiB, times six for text of only escaped characters. */
+export const PAGE_BYTES_MAX = 64 * 1024 * 1024;
 /** Keys that no proxy changes in a path. */
 const PLAIN_KEY = /^[A-Za-z0-9_~-][A-Za-z0-9._~-]*$/;
 

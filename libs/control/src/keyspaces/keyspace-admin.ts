@@ -18,11 +18,12 @@ import {
   keyspaceRecordKey,
   KEYSPACES_MAX,
   LEASES_KEYSPACE,
-  PRODUCERS_KEYSPACE,
   MEMBERSHIP_KEY,
   placeKeyspace,
+  PRODUCERS_KEYSPACE,
   type Replication,
   schemaRecordKey,
+  type TableRecord,
   wantedVoters,
 } from '@holdfast/catalog';
 import type { KeyspaceId, NodeId, Revision } from '@holdfast/io';
@@ -79,12 +80,21 @@ export class KeyspaceAdmin implements DirectKeyspaces {
    *
    * @param define gets the id of the keyspace
    */
-  createTable(name: string, define: (id: number) => object, options: CallOptions): Promise<KeyspaceInfo> {
+  createTable(
+    name: string,
+    define: (id: number) => TableRecord,
+    options: CallOptions,
+  ): Promise<KeyspaceInfo> {
     return this.#create(name, {}, { define }, options);
   }
 
   /** Replaces the definition of a table. @returns false if the record no longer has this revision */
-  async changeTable(name: string, revision: number, table: object, options: CallOptions): Promise<boolean> {
+  async changeTable(
+    name: string,
+    revision: number,
+    table: TableRecord,
+    options: CallOptions,
+  ): Promise<boolean> {
     await checkNotRestoring(this.#transport, options);
     const { record } = await this.#active(name, options);
     return (await this.#change({ ...record, table }, revision, options)) !== undefined;
@@ -230,7 +240,7 @@ export class KeyspaceAdmin implements DirectKeyspaces {
     {
       define,
       ...marks
-    }: Pick<KeyspaceRecord, 'staging'> & { readonly define?: (id: number) => object | undefined },
+    }: Pick<KeyspaceRecord, 'staging'> & { readonly define?: (id: number) => TableRecord | undefined },
     options: CallOptions,
   ): Promise<KeyspaceInfo> {
     if (marks.staging === undefined) checkKeyspaceName(name);

@@ -51,6 +51,8 @@ type Stored = StoredRecord<SchemaRecord>;
 
 /** How often a change is recorded again while other clients keep changing the record. */
 const CHANGE_ATTEMPTS = 8;
+/** The schema of a table that has none of its own, which only carries the rule for its key. Callers do not see it. */
+const OF_TABLE: SchemaDefinition = { text: '{"$comment":"any item of a table"}' };
 const APPLYING = 'the change of the schema is being applied';
 
 /**
@@ -102,6 +104,11 @@ export class SchemaAdmin implements DirectSchemas {
 
   async delete(keyspace: string | KeyspaceId, options: CallOptions = {}): Promise<void> {
     await this.#change(await this.#findId(keyspace, options), undefined, options);
+  }
+
+  /** Makes the ranges of a table of DynamoDB enforce its key. Its schema stays as it is. */
+  async enforceKey(keyspace: KeyspaceId, options: CallOptions): Promise<void> {
+    await this.#change(keyspace, 'current', options);
   }
 
   async validate(keyspace: string | KeyspaceId, options: CallOptions = {}): Promise<SchemaInfo> {
@@ -166,14 +173,17 @@ export class SchemaAdmin implements DirectSchemas {
   /** Makes all ranges enforce a definition, or none. */
   async #change(
     keyspace: KeyspaceId,
-    definition: SchemaDefinition | undefined,
+    wanted: SchemaDefinition | undefined | 'current',
     options: CallOptions,
   ): Promise<void> {
     await checkNotRestoring(this.#transport, options);
+    const key = (await this.#keyspaces.findById(keyspace, options))?.table?.key;
     for (let attempt = 0; attempt < CHANGE_ATTEMPTS; attempt++) {
       const before = await this.#read(keyspace, options);
       const { definition: current, version, previous } = before?.record ?? {};
-      const isSame = current?.text === definition?.text;
+      const own = wanted === 'current' ? current : wanted;
+      const definition = key === undefined ? own : { ...(own ?? OF_TABLE), key };
+      const isSame = current?.text === definition?.text && (key === undefined || current?.key !== undefined);
       if (isSame && before === undefined) return;
       const record = { keyspace, definition, previous: version === undefined ? previous : current };
       const stored = isSame ? before : await this.#record(record, before, options);
@@ -272,7 +282,8 @@ export class SchemaAdmin implements DirectSchemas {
     // In this order, because a validation that ends in between moves its findings into the record.
     const progress = await this.#progress.read(schemaProgressKey(keyspace), options);
     const stored = await this.#read(keyspace, options);
-    if (stored?.record.definition === undefined) return undefined;
+    if (stored?.record.definition === undefined || stored.record.definition.text === OF_TABLE.text)
+      return undefined;
     const { definition, findings } = stored.record;
     const version = getVersion(stored);
     const isRunning =

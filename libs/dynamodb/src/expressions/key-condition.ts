@@ -1,6 +1,7 @@
+import type { KeySchema } from '@holdfast/schema';
 import { invalid, invalidParameter } from '../errors.ts';
 import type { Value } from '../values/attribute-value.ts';
-import { checkKeySize, type KeySchema } from '../values/item-key.ts';
+import { checkKeySize } from '../values/item-key.ts';
 import type { Condition, Test } from './expression.ts';
 
 const SORT_TESTS = ['=', '<', '<=', '>', '>=', 'BETWEEN', 'begins_with'] as const;

@@ -14,14 +14,15 @@ import {
   prefixEnd,
   utf8,
 } from '@holdfast/io';
+import { HEX_MEMBER, type KeyAttribute } from '@holdfast/schema';
 import { OpKind } from '@holdfast/wire';
 import type { KeyCondition, KeyTest } from '../expressions/key-condition.ts';
 import { PAGE_BYTES_MAX } from '../limits.ts';
 import type { Call } from '../requests/call.ts';
 import type { IndexDefinition, Table } from '../tables/table.ts';
 import { type Item, toBytes, type Value } from '../values/attribute-value.ts';
-import { formatValue, HEX_MEMBER } from '../values/document.ts';
-import { encodeKey, encodePartition, encodeSortKey, type KeyAttribute } from '../values/item-key.ts';
+import { formatValue } from '../values/document.ts';
+import { encodeKey, encodePartition, encodeSortKey } from '../values/item-key.ts';
 
 /** Rows of one batch. */
 const BATCH_ROWS = 1000;
@@ -124,7 +125,7 @@ async function* readIndex(
   const parameters: string[] = [];
   const bind = (value: Value): string =>
     `$${parameters.push(formatValue(value.B === undefined ? value : { S: toBytes(value).toString('hex') }))}`;
-  const fields = index.key.map(toField);
+  const fields = index.key.map((attribute) => `${toField(attribute)} COLLATE BINARY`);
   const tests = index.key.flatMap(({ type }, position) => {
     const field = fields[position];
     if (position === 0 && condition !== undefined) return `${field} = ${bind(condition.partition)}`;
@@ -148,18 +149,26 @@ async function* readIndex(
   const sorting = order.map((field) => (isReverse ? `${field} DESC` : field)).join(', ');
   const text = `SELECT key, value FROM ${quoteName(table.keyspace.name)} WHERE ${tests.join(' AND ')} ORDER BY ${sorting}`;
   const permit = () => ({ keyspace: table.keyspace.id, keys: undefined });
-  const statement = { text, parameters, permit, tenant: call.rights.tenant.id };
-  let cursor: string | undefined;
-  let rowsMax = Math.min(selection.rows, BATCH_ROWS);
-  do {
-    const page = await call.retrying(() =>
-      call.cluster.statements.page({ ...statement, cursor, rowsMax, ...call.remaining }),
-    );
-    call.rights.spend({ rows: page.reads ?? page.rows.length });
-    yield page.rows.map(splitRow);
-    ({ cursor } = page);
-    rowsMax = Math.min(2 * rowsMax, BATCH_ROWS);
-  } while (cursor !== undefined);
+  const statement = { parameters, permit, tenant: call.rights.tenant.id };
+  // Without a LIMIT, the planner would choose the cheapest way to all rows instead of that to the first ones.
+  let revision: number | undefined;
+  for (let offset = 0, limit = Math.min(selection.rows, BATCH_ROWS); ; limit *= 4) {
+    const [end, limited] = [
+      offset + limit,
+      { ...statement, text: `${text} LIMIT ${limit} OFFSET ${offset}`, revision },
+    ];
+    let cursor: string | undefined;
+    do {
+      const page = await call.retrying(() =>
+        call.cluster.statements.page({ ...limited, cursor, ...call.remaining }),
+      );
+      call.rights.spend({ rows: page.reads ?? page.rows.length });
+      yield page.rows.map(splitRow);
+      ({ cursor, revision } = page);
+      offset += page.rows.length;
+    } while (cursor !== undefined);
+    if (offset < end) return;
+  }
 }
 
 function formatTest(field: string, { name, values }: KeyTest, bind: (value: Value) => string): string {

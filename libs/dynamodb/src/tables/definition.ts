@@ -1,4 +1,5 @@
 /** The definitions that `CreateTable` and `UpdateTable` ask for. Every function is pure, and throws a DynamoDbError. */
+import type { KeyAttribute, KeySchema } from '@holdfast/schema';
 import { z } from 'zod';
 import { DynamoDbError, invalid, invalidParameter, notFound } from '../errors.ts';
 import {
@@ -9,7 +10,6 @@ import {
   TAGS_MAX,
 } from '../limits.ts';
 import { attributeName, resourceName, tableName } from '../requests/shapes.ts';
-import type { KeyAttribute, KeySchema } from '../values/item-key.ts';
 import { type IndexDefinition, type TableDefinition, type Throughput, VIEW_TYPES } from './table.ts';
 
 const attributes = z

@@ -1,4 +1,4 @@
-import type { KeySchema } from '../values/item-key.ts';
+import type { KeySchema } from '@holdfast/schema';
 import { listKeyAttributes } from './definition.ts';
 import type { Table, Throughput } from './table.ts';
 

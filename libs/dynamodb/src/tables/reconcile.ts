@@ -1,5 +1,5 @@
 /**
- * Makes the indexes and change logs of a keyspace follow the definition of its table. Any number of gateways can do that at the same
+ * Makes the indexes, the rule for keys and the change logs of a keyspace follow the definition of its table. Any number of gateways can do that at the same
  * time, also with an outdated definition: serials and labels only grow, and nothing is removed that is newer than the definition.
  */
 import { hasCode } from '@holdfast/wire';
@@ -13,6 +13,7 @@ const INDEX_NAME = /^dynamodb-(\d+)$/;
 export async function reconcile(call: Call, table: Table): Promise<ReadonlySet<number>> {
   const [building] = await Promise.all([
     call.retrying(() => reconcileIndexes(call, table)),
+    call.retrying(() => call.cluster.schemaAdmin.enforceKey(table.keyspace.id, call.remaining)),
     call.retrying(() => reconcileStreams(call, table)),
   ]);
   return building;

@@ -2,10 +2,11 @@ import { hash } from 'node:crypto';
 import { isKeyspaceName } from '@holdfast/catalog';
 import type { KeyspaceInfo } from '@holdfast/client';
 import { decodeUtf8, type KeyspaceId } from '@holdfast/io';
+import type { KeySchema } from '@holdfast/schema';
 import { isJsonType, isStagingKeyspace } from '@holdfast/wire';
 import type { Item } from '../values/attribute-value.ts';
 import { decodeItem } from '../values/document.ts';
-import { encodeKey, hasKey, type KeySchema } from '../values/item-key.ts';
+import { encodeKey, hasKey } from '../values/item-key.ts';
 
 /** The account in every ARN. */
 export const ACCOUNT = '123456789012';
@@ -89,7 +90,7 @@ export class Table {
   /** Undefined for a keyspace that is no table, or is being deleted or restored. */
   static of(info: KeyspaceInfo | undefined): Table | undefined {
     if (info?.table === undefined || info.state !== 'active' || info.staging !== undefined) return undefined;
-    return new Table(info, info.table as unknown as TableDefinition);
+    return new Table(info, info.table as TableDefinition);
   }
 
   get key(): KeySchema {

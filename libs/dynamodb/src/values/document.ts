@@ -13,8 +13,9 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { decodeUtf8 } from '@holdfast/io';
 import { findSyntaxProblem, mayHaveLongNumber, parseJson, parseJsonNumbers } from '@holdfast/json';
+import { HEX_MEMBER, PARTITION_KEY_BYTES_MAX } from '@holdfast/schema';
 import { VALUE_BYTES_MAX } from '@holdfast/wire';
-import { ITEM_BYTES_MAX, PARTITION_KEY_BYTES_MAX } from '../limits.ts';
+import { ITEM_BYTES_MAX } from '../limits.ts';
 import {
   createItem,
   isBase64,
@@ -28,8 +29,6 @@ import {
 } from './attribute-value.ts';
 import { readStoredNumber, toJsonNumber } from './number.ts';
 
-/** The member of a binary value that an index of it must name. */
-export const HEX_MEMBER = '$hex';
 const TAGS: ReadonlySet<string> = new Set([HEX_MEMBER, '$base64', '$set', '$map']);
 /** The member of a document with the attributes that did not fit as JSON: a document of its own, as base64 of DEFLATE (RFC 1951). */
 const PACKED = '$packed';

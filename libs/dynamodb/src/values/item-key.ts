@@ -1,50 +1,35 @@
-/**
- * The key of an item in its keyspace is text: the partition key, and with a sort key a slash and that. So the items of a partition are
- * adjacent and in the order of their sort keys, and grants for prefixes apply to them.
- */
-import { hash } from 'node:crypto';
-import { invalid, invalidParameter } from '../errors.ts';
-import { PARTITION_KEY_BYTES_MAX, SORT_KEY_BYTES_MAX } from '../limits.ts';
+/** The key attributes of items. `libs/schema` derives the key of a row from them, because ranges enforce that for other protocols. */
 import {
-  createItem,
-  type Item,
-  type ScalarType,
-  sizeOfValue,
-  toBytes,
-  typeOf,
-  type Value,
-} from './attribute-value.ts';
-import { isValidNumber, toSortableNumber } from './number.ts';
+  formatPartitionKey,
+  formatRowKey,
+  formatSortKey,
+  type KeySchema,
+  type KeyValue,
+  PARTITION_KEY_BYTES_MAX,
+  SORT_KEY_BYTES_MAX,
+} from '@holdfast/schema';
+import { invalid, invalidParameter } from '../errors.ts';
+import { createItem, type Item, sizeOfValue, toBytes, typeOf, type Value } from './attribute-value.ts';
+import { isValidNumber } from './number.ts';
 
-export interface KeyAttribute {
-  readonly name: string;
-  readonly type: ScalarType;
+function toKeyValue(value: Value): KeyValue {
+  if (value.S !== undefined) return { type: 'S', text: value.S };
+  return value.N === undefined
+    ? { type: 'B', text: toBytes(value).toString('hex') }
+    : { type: 'N', text: value.N };
 }
 
-/** The partition key, and possibly the sort key. */
-export type KeySchema = readonly KeyAttribute[];
-
-/** A longer partition key is cut, and ends with its digest. Then the keys of 100 items fit into a transaction. In bytes. */
-const PARTITION_TEXT_BYTES = 256;
-const KEPT_CHARS = 64;
-
-/** The beginning of the keys of all items with this partition key, without the slash. It has no slash itself. */
 export function encodePartition(value: Value): string {
-  const text =
-    value.S?.replaceAll('%', '%25').replaceAll('/', '%2F') ?? value.N ?? toBytes(value).toString('hex');
-  if (Buffer.byteLength(text) <= PARTITION_TEXT_BYTES) return text;
-  return `${text.slice(0, KEPT_CHARS).toWellFormed()}%#${hash('sha256', text, 'base64url')}`;
+  return formatPartitionKey(toKeyValue(value));
 }
 
-/** Keeps the order, and for strings and binary values also prefixes. */
 export function encodeSortKey(value: Value): string {
-  return value.S ?? (value.N === undefined ? toBytes(value).toString('hex') : toSortableNumber(value.N));
+  return formatSortKey(toKeyValue(value));
 }
 
 /** @param item has valid key attributes */
-export function encodeKey([partition, sort]: KeySchema, item: Item): string {
-  const text = encodePartition(item[partition.name]);
-  return sort === undefined ? text : `${text}/${encodeSortKey(item[sort.name])}`;
+export function encodeKey(schema: KeySchema, item: Item): string {
+  return formatRowKey(schema.map(({ name }) => toKeyValue(item[name])));
 }
 
 export function pickKey(schema: KeySchema, item: Item): Item {

@@ -53,17 +53,6 @@ export function sizeOfNumber(text: string): number {
   return 1 + Math.ceil(digits / 2) + (text[0] === '-' ? 1 : 0);
 }
 
-/**
- * Text whose order is that of the numbers: `n` for negative ones, `o` for zero or `p`, then the exponent plus 500 and the digits. For
- * a negative number, both are complemented, and `~` sorts it after those with further digits.
- */
-export function toSortableNumber(text: string): string {
-  const { s: sign, e: exponent, c: digits } = new Big(text);
-  if (digits[0] === 0) return 'o';
-  if (sign > 0) return `p${500 + exponent}.${digits.join('')}`;
-  return `n${500 - exponent}.${digits.map((digit) => 9 - digit).join('')}~`;
-}
-
 /** The shorter of two spellings for JSON. Only a long run of zeros gets an exponent. */
 export function toJsonNumber(text: string): string {
   return text.length <= NUMBER_DIGITS_MAX + 3 ? text : new Big(text).toExponential();

@@ -3,7 +3,7 @@ import { compareInstants, type Instant, OrderedWriter, Tag } from '@holdfast/ind
 import { Char } from '@holdfast/json';
 import type { ArithmeticOperator, ComparisonOperator, Expression } from '../language/ast.ts';
 import { formatExpression } from '../language/format-expression.ts';
-import { isWrittenTime } from '../language/time-comparisons.ts';
+import { isBinary, isWrittenTime } from '../language/time-comparisons.ts';
 import { isLookedUp } from '../plan/statement-steps.ts';
 import { createCalculator, opposite } from '../value/arithmetic.ts';
 import { decodeValue, isArray, visitElements } from '../value/elements.ts';
@@ -317,7 +317,7 @@ export class Compiler {
   }
 
   #comparison(operator: ComparisonOperator, left: Expression, right: Expression): Test {
-    const isOrder = operator !== '=' && operator !== '<>';
+    const isOrder = operator !== '=' && operator !== '<>' && ![left, right].some(isBinary);
     const field = left.kind === 'literal' ? right : left;
     if (isOrder && field.kind === 'path' && [left, right].some(isWrittenTime)) {
       // The constant is a position in the order of the statement: see `withPositions`.

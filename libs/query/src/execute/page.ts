@@ -311,7 +311,9 @@ function listRankedFields(plan: SelectPlan): readonly (Expression & { readonly k
     for (const { name, operand } of plan.aggregates)
       if (name === 'MIN' || name === 'MAX') sorted.push(operand);
   }
-  return sorted.filter((expression) => expression?.kind === 'path');
+  return sorted
+    .filter((expression) => expression?.kind === 'path')
+    .filter(({ isBinary }) => isBinary !== true);
 }
 
 function toWanted(plan: SelectPlan, keys: readonly KeyInterval[] | undefined): Wanted {

@@ -54,6 +54,7 @@ describe.each([undefined, 'due', 'TIME_MS(due)'])('with an index on %s', (field)
     ['WHERE ANY d IN [due] SATISFIES d < NOW() END', 'k1'],
     ['WHERE TIME_MS(due) IS NOT NULL ORDER BY TIME_MS(due)', 'k1 k2 k0'],
     ["WHERE due = '2026-12-18T00:00:00Z'", ''],
+    ["WHERE due COLLATE BINARY > '2026-12-17T23:00:00Z' ORDER BY due COLLATE BINARY", 'k2 k1'],
   ])('%s', async (rest, keys) => {
     expect(await select(open(TICKETS, field), rest)).toBe(keys);
   });

@@ -34,7 +34,14 @@ export type Expression =
       readonly table?: number;
     }
   /** A field of the document; an empty path is the document itself. */
-  | { readonly kind: 'path'; readonly at: number; readonly path: JsonPath; readonly table?: number }
+  | {
+      readonly kind: 'path';
+      readonly at: number;
+      readonly path: JsonPath;
+      readonly table?: number;
+      /** `COLLATE BINARY`: its strings are text, even if they look like times. */
+      readonly isBinary?: true;
+    }
   /** The end of a path that a {@link JsonPath} cannot express, or a path in the value of a variable. */
   | {
       readonly kind: 'member';

@@ -25,7 +25,7 @@ import {
   LEASE_ID,
 } from './ast.ts';
 import { computedNull } from './subqueries.ts';
-import { isExpiry, isTime, isWrittenTime, TIME_RESULTS } from './time-comparisons.ts';
+import { isBinary, isExpiry, isTime, isWrittenTime, TIME_RESULTS } from './time-comparisons.ts';
 import type { TokenStream } from './token-stream.ts';
 
 const NULL_COMPARED = 'nothing compares with NULL: use IS NULL or IS NOT NULL';
@@ -134,7 +134,7 @@ export class ExpressionBuilder {
     const hasTime = sides.some((side) => isTime(side) || (!isEquality && isWrittenTime(side)));
     // A constant has got the format of `expires_at`.
     const isAligned = sides.some(isExpiry) && sides.some(({ kind }) => kind === 'literal');
-    if (isKey || isAligned || !hasTime) return plain;
+    if (isKey || isAligned || !hasTime || sides.some(isBinary)) return plain;
     for (const side of sides) {
       if (side.kind === 'literal' && !isNull(side.value) && toInstant(side.value) === undefined)
         this.#tokens.fail(side.at, 'a time is compared with a time such as 2026-12-18T09:30:00Z');

@@ -259,10 +259,16 @@ export class ExpressionParser {
     const tokens = this.#tokens;
     const { at } = tokens.peek();
     if (tokens.tookSymbol('+')) return tokens.nested(() => this.#unary());
-    if (!tokens.tookSymbol('-')) return this.#primary();
+    if (!tokens.tookSymbol('-')) return this.#collated(this.#primary());
     const operand = tokens.nested(() => this.#unary());
     if (operand.kind === 'literal' && isNumeric(operand.value)) return literal(at, negate(operand.value));
     return { kind: 'negate', at, operand };
+  }
+
+  #collated(operand: Expression): Expression {
+    if (!this.#tokens.tookWords('COLLATE', 'BINARY')) return operand;
+    if (operand.kind !== 'path') this.#tokens.fail(operand.at, 'COLLATE BINARY follows a field');
+    return { ...operand, isBinary: true };
   }
 
   #primary(): Expression {

@@ -22,6 +22,11 @@ export function isExpiry(expression: Expression): boolean {
   return keepsType && listOperands(expression).some(isExpiry);
 }
 
+/** Whether the statement has declared that an expression is no time. */
+export function isBinary(expression: Expression): boolean {
+  return expression.kind === 'path' && expression.isBinary === true;
+}
+
 /** Whether an expression is a constant string with a date and a time of day. */
 export function isWrittenTime(expression: Expression): boolean {
   return expression.kind === 'literal' && toInstant(expression.value)?.hasClock === true;

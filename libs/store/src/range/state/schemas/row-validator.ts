@@ -2,7 +2,7 @@ import { keyText } from '@holdfast/io';
 import { Schema, type Verdict } from '@holdfast/schema';
 import { isJsonType } from '@holdfast/wire';
 import { findValueStart, isMarkedPlainJson, readStoredValue } from '../../../base/stored-value.ts';
-import { decodeKeyspaceId } from '../../../base/tree-keys.ts';
+import { decodeKeyspaceId, decodeUserKey } from '../../../base/tree-keys.ts';
 import type { RangeSchema, RangeSchemas } from './range-schemas.ts';
 
 /** Each is compiled at its first write, because a node can have thousands of idle keyspaces. */
@@ -40,8 +40,10 @@ export class RowValidator {
     if (own?.definition === undefined) return undefined;
     let schema = compiled.get(own);
     if (schema === undefined) compiled.set(own, (schema = Schema.compile(own.definition)));
-    if (isMarkedPlainJson(stored)) return schema.validate(stored.subarray(findValueStart(stored, 0)), true);
+    const rowKey = own.definition.key && decodeUserKey(key);
+    if (isMarkedPlainJson(stored))
+      return schema.validate(stored.subarray(findValueStart(stored, 0)), true, rowKey);
     const { contentType, value } = readStoredValue(stored);
-    return schema.validate(isJsonType(keyText(contentType)) ? value : undefined);
+    return schema.validate(isJsonType(keyText(contentType)) ? value : undefined, false, rowKey);
   }
 }

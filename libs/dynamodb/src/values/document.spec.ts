@@ -1,0 +1,56 @@
+import { Prng, randomInteger, utf8 } from '@holdfast/io';
+import { VALUE_BYTES_MAX } from '@holdfast/wire';
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { ITEMS } from '../../testing/arbitraries.ts';
+import { ITEM_BYTES_MAX } from '../limits.ts';
+import { isSameItem, type Item, readItem, sizeOfItem } from './attribute-value.ts';
+import { decodeItem, encodeItem } from './document.ts';
+
+it('returns every item unchanged, also when it is packed', () => {
+  fc.assert(
+    fc.property(ITEMS, fc.constantFrom(0, VALUE_BYTES_MAX), (item, bytesMax) =>
+      isSameItem(item, decodeItem(encodeItem(item, new Set(), bytesMax)) as Item),
+    ),
+    { numRuns: 500 },
+  );
+});
+
+it('writes plain JSON, with all digits', () => {
+  const item = readItem({
+    a: { N: '12345678901234567890.123456789012345678' },
+    b: { N: '1E+125' },
+    c: { SS: ['x'] },
+    d: { B: 'AP8=' },
+  });
+  expect(Buffer.from(encodeItem(item)).toString()).toBe(
+    '{"a":12345678901234567890.123456789012345678,"b":1e+125,"c":{"$set":["x"]},"d":{"$hex":"00ff"}}',
+  );
+});
+
+it.each([
+  ['{"$set":[]}', { M: { $set: { L: [] } } }],
+  ['{"$set":[1,1.0]}', { M: { $set: { L: [{ N: '1' }, { N: '1' }] } } }],
+  ['{"$set":[1,"a"]}', { M: { $set: { L: [{ N: '1' }, { S: 'a' }] } } }],
+  ['{"$hex":"0F"}', { M: { $hex: { S: '0F' } } }],
+  ['1e400', { N: '1e400' }],
+  ['-0.50e1', { N: '-5' }],
+])('reads %s, which another protocol has written', (json, value) => {
+  expect(decodeItem(utf8(`{"a":${json}}`))).toEqual({ a: value });
+});
+
+const random = new Prng(1);
+it.each([
+  [
+    'control characters',
+    { S: Array.from({ length: 409_000 }, () => String.fromCharCode(randomInteger(random, 0, 31))).join('') },
+  ],
+  ['empty binary values', { L: Array.from({ length: 100_000 }, () => ({ B: '' })) }],
+])('packs an item of %s into a row, and keeps the other attributes plain', (_, large) => {
+  const item = readItem({ id: { S: '\0' }, other: { S: 'plain' }, large });
+  expect(sizeOfItem(item)).toBeLessThan(ITEM_BYTES_MAX);
+  const bytes = encodeItem(item, new Set(['id']));
+  expect(bytes.length).toBeLessThan(VALUE_BYTES_MAX);
+  expect(JSON.parse(Buffer.from(bytes).toString())).toMatchObject({ id: '\0', other: 'plain' });
+  expect(isSameItem(item, decodeItem(bytes) as Item)).toBe(true);
+});

@@ -1,0 +1,220 @@
+import type { DirectClient } from '@holdfast/client/direct';
+import { Prng } from '@holdfast/io';
+import { beforeEach, describe, expect, it } from 'vitest';
+import { CalmCluster } from '../../../testing/calm-cluster.ts';
+import { Tables } from './tables.ts';
+
+const Key = { id: { S: 'a' } };
+const ADD = { Key, UpdateExpression: 'ADD n :one', ExpressionAttributeValues: { ':one': { N: '1' } } };
+const STREAM = { StreamSpecification: { StreamEnabled: true, StreamViewType: 'NEW_AND_OLD_IMAGES' } };
+
+let world: CalmCluster;
+let client: DirectClient;
+let [first, second]: Tables[] = [];
+
+beforeEach(() => {
+  world = new CalmCluster().start();
+  client = world.connect(0);
+  [first, second] = [client, world.connect(1)].map((one) => new Tables(world, one));
+});
+
+describe('a retry at another gateway', () => {
+  beforeEach(() => first.create({ id: 'S' }));
+
+  it('gets the first response, although the item has changed since', async () => {
+    const request = { ...ADD, ReturnValues: 'ALL_NEW' };
+    const response = await first.send('UpdateItem', request, 'call');
+    await first.send('UpdateItem', ADD);
+    expect(await second.send('UpdateItem', request, 'call')).toEqual(response);
+    expect((await second.send('GetItem', { Key })).Item?.['n']).toEqual({ N: '2' });
+  });
+
+  it('does not fail because of its own write', async () => {
+    const request = { Item: Key, ConditionExpression: 'attribute_not_exists(id)' };
+    await first.send('PutItem', request, 'call');
+    await second.send('PutItem', request, 'call');
+    await expect(second.send('PutItem', request, 'other call')).rejects.toThrow(
+      'The conditional request failed',
+    );
+    await first.send('DeleteItem', { Key });
+    await expect(first.send('PutItem', request, 'other call')).rejects.toThrow(
+      'The conditional request failed',
+    );
+  });
+
+  it('is recognized by its token for ten minutes', async () => {
+    const request = {
+      TransactItems: [{ Update: { TableName: 'items', ...ADD } }],
+      ClientRequestToken: 'token',
+    };
+    await first.send('TransactWriteItems', request);
+    await world.pass(9 * 60_000);
+    await second.send('TransactWriteItems', request);
+    expect((await second.send('GetItem', { Key })).Item?.['n']).toEqual({ N: '1' });
+    await world.pass(2 * 60_000);
+    for (const gateway of [first, second]) await gateway.send('TransactWriteItems', request);
+    expect((await second.send('GetItem', { Key })).Item?.['n']).toEqual({ N: '2' });
+  });
+});
+
+it('serves both gateways that update one item without a pause, in few round trips', async () => {
+  await first.create({ id: 'S' });
+  const counts = [0, 0];
+  let isRunning = true;
+  const callers = Array.from({ length: 32 }, async (_, i) => {
+    for (; isRunning; counts[i % 2]++) await [first, second][i % 2].begin('UpdateItem', ADD);
+  });
+  await world.pass(300);
+  isRunning = false;
+  await world.within(Promise.all(callers));
+  expect(Math.min(...counts)).toBeGreaterThan(64);
+  expect((await first.send('GetItem', { Key })).Item?.['n']).toEqual({ N: String(counts[0] + counts[1]) });
+});
+
+it('follows a table that another gateway has replaced by one with another key', async () => {
+  await first.create({ id: 'S' });
+  await second.send('PutItem', { Item: Key });
+  await first.send('DeleteTable');
+  await first.create({ id: 'S', at: 'N' });
+  await second.send('PutItem', { Item: { ...Key, at: { N: '1' } } });
+  expect((await first.send('Scan')).Items).toEqual([{ ...Key, at: { N: '1' } }]);
+});
+
+it('refuses the writes of other protocols that break the key, with or without a schema', async () => {
+  await first.create({ id: 'S', at: 'N' });
+  const items = client.keyspace('items');
+  const check = async (): Promise<void> => {
+    await world.within(items.set('a/p501.42', { id: 'a', at: 42 }));
+    for (const write of [
+      () => items.set('b/p501.42', { id: 'a', at: 42 }),
+      () => items.set('a/p501.42', { id: 'a', at: '42' }),
+      () => items.update('a/p501.42', { at: 43 }),
+      () => items.set('a/p501.42', 42),
+    ])
+      await expect(world.within<unknown>(write())).rejects.toMatchObject({ code: 'HF_SCHEMA_VIOLATION' });
+  };
+  await check();
+  expect(await world.within(client.schemas.describe('items'))).toBeUndefined();
+  await world.within(client.schemas.set('items', { properties: { n: { maximum: 0 } } }));
+  await first.send('DescribeTable');
+  await check();
+  await expect(first.send('UpdateItem', { ...ADD, Key: { ...Key, at: { N: '42' } } })).rejects.toThrow(
+    'maximum',
+  );
+  await world.within(client.schemas.delete('items'));
+  await check();
+  expect((await first.send('Scan')).Items).toEqual([{ ...Key, at: { N: '42' } }]);
+});
+
+describe('the largest requests', () => {
+  const TableName = `_${'t'.repeat(254)}`;
+  const random = new Prng(1);
+  const randomBase64 = (length: number): string =>
+    Buffer.from(Array.from({ length }, () => random.nextU32())).toString('base64');
+
+  it.each([
+    [
+      'ten binary items of 390 KB',
+      10,
+      () => ({ pk: { S: 'a' }, sk: { B: randomBase64(8) }, data: { B: randomBase64(390 * 1024) } }),
+    ],
+    [
+      'ten items of control characters',
+      10,
+      () => ({
+        pk: { S: 'a' },
+        sk: { B: randomBase64(8) },
+        data: {
+          S: randomBase64(300_000).replaceAll(/[\s\S]/g, (char) =>
+            String.fromCharCode(char.charCodeAt(0) % 32),
+          ),
+        },
+      }),
+    ],
+    ['a hundred keys of 3 KB', 100, () => ({ pk: { S: '/'.repeat(2048) }, sk: { B: randomBase64(1024) } })],
+  ])('writes and reads %s in a transaction', async (_, length, createItem) => {
+    await first.create({ pk: 'S', sk: 'B' }, { TableName });
+    const items = Array.from({ length }, createItem);
+    const TransactItems = items.map((Item) => ({
+      Put: { TableName, Item, ConditionExpression: 'attribute_not_exists(pk)' },
+    }));
+    await first.send('TransactWriteItems', { TransactItems });
+    const { Responses } = await first.send('TransactGetItems', {
+      TransactItems: items.map(({ pk, sk }) => ({ Get: { TableName, Key: { pk, sk } } })),
+    });
+    expect(
+      JSON.stringify(Responses.map(({ Item }) => [Item?.['sk'], Item?.['data']])) ===
+        JSON.stringify(items.map((item) => [item.sk, 'data' in item ? item.data : undefined])),
+    ).toBe(true);
+    expect(await first.send('ListTables')).toMatchObject({ TableNames: [TableName] });
+  });
+});
+
+describe('a stream', () => {
+  let arn: string;
+  beforeEach(async () => {
+    arn = (await first.create({ id: 'S' }, STREAM)).TableDescription.LatestStreamArn;
+  });
+
+  it('has the writes of other protocols, omits those without a change, and ends when it is disabled', async () => {
+    const large = 'x'.repeat(900_000);
+    await first.send('UpdateItem', ADD);
+    const latest = await first.openShard(arn, 'LATEST');
+    await first.send('PutItem', { Item: { ...Key, n: { N: '1.0' } } });
+    await world.within(client.query('UPDATE items SET n = n + 1, padding = $1 WHERE TRUE', [large]).all());
+    await world.within(client.keyspace('items').update('a', { n: 3 }));
+    await world.within(client.keyspace('items').delete('a'));
+    await first.send('UpdateTable', { StreamSpecification: { StreamEnabled: false } });
+    const records = await second.readRecords(await second.openShard(arn, 'TRIM_HORIZON'));
+    const summary = records.map(({ eventName, dynamodb }) => [
+      eventName,
+      dynamodb.OldImage?.['n']['N'],
+      dynamodb.NewImage?.['n']['N'],
+    ]);
+    expect(summary).toEqual([
+      ['INSERT', undefined, '1'],
+      ['MODIFY', '1', '2'],
+      ['MODIFY', '2', '3'],
+      ['REMOVE', '3', undefined],
+    ]);
+    const numbers = records.map(({ dynamodb }) => dynamodb.SequenceNumber);
+    const readNumbers = async (iterator: string): Promise<string[]> =>
+      (await second.readRecords(iterator)).map(({ dynamodb }) => dynamodb.SequenceNumber);
+    expect(await readNumbers(latest)).toEqual(numbers.slice(1));
+    expect(await readNumbers(await second.openShard(arn, 'AT_SEQUENCE_NUMBER', numbers[2]))).toEqual(
+      numbers.slice(2),
+    );
+    expect(await readNumbers(await second.openShard(arn, 'AFTER_SEQUENCE_NUMBER', numbers[2]))).toEqual(
+      numbers.slice(3),
+    );
+  });
+
+  it('shows the deletion of an item whose time to live was enabled later', async () => {
+    const nowSeconds = Math.floor(client.world.clock.wallMs() / 1000);
+    const times = {
+      due: { N: `${nowSeconds - 1}` },
+      later: { N: `${nowSeconds + 3600}` },
+      ancient: { N: '1' },
+      text: { S: `${nowSeconds - 1}` },
+    };
+    for (const [id, ends] of Object.entries(times))
+      await first.send('PutItem', { Item: { id: { S: id }, ends } });
+    const iterator = await first.openShard(arn, 'LATEST');
+    const errors: Error[] = [];
+    const sweepers = [first, second].map(({ api }) => api.sweepExpiredItems((error) => errors.push(error)));
+    await first.send('UpdateTimeToLive', {
+      TimeToLiveSpecification: { Enabled: true, AttributeName: 'ends' },
+    });
+    await world.pass(20_000);
+    expect(await first.readRecords(iterator, 1)).toMatchObject([
+      {
+        eventName: 'REMOVE',
+        userIdentity: { Type: 'Service' },
+        dynamodb: { OldImage: { id: { S: 'due' }, ends: times.due } },
+      },
+    ]);
+    expect((await first.send('Scan')).Items.map(({ id }) => id['S'])).toEqual(['ancient', 'later', 'text']);
+    for (const sweeper of sweepers) sweeper.close();
+    expect(errors).toEqual([]);
+  });
+});

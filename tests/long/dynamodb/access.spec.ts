@@ -1,0 +1,133 @@
+import type { DynamoDB } from '@aws-sdk/client-dynamodb';
+import { until } from '@holdfast/launcher';
+import { beforeAll, expect, it } from 'vitest';
+import { sharedCluster, type TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { connectSdk, defineTable } from './sdk.ts';
+
+let cluster: TestCluster;
+beforeAll(async () => {
+  cluster = await sharedCluster();
+});
+
+const connectRoot = (config = {}): Promise<DynamoDB> =>
+  connectSdk(cluster.gatewayUrl, cluster.rootKey, config);
+const findError = (request: Promise<unknown>): Promise<string> =>
+  request.then(
+    () => 'none',
+    ({ name }: Error) => name,
+  );
+
+async function createKey(grants: readonly object[], limits = {}): Promise<{ id: string; sdk: DynamoDB }> {
+  const { id, key } = await cluster.call<{ id: string; key: string }>(
+    cluster.gatewayUrl,
+    'POST',
+    '/v1/api-keys',
+    { tenant: 'acme', grants, limits },
+  );
+  return { id, sdk: await connectSdk(cluster.gatewayUrl, key, { maxAttempts: 1 }) };
+}
+
+it('lets the administrator of a prefix of names create its tables, and hides all others', async () => {
+  await (await connectRoot()).createTable(defineTable('secrets'));
+  const { sdk } = await createKey([{ role: 'admin', keyspace: 'acme-*' }]);
+  await sdk.createTable(defineTable('acme-orders'));
+  expect(await findError(sdk.createTable(defineTable('other')))).toBe('AccessDeniedException');
+  expect(await findError(sdk.scan({ TableName: 'secrets' }))).toBe('ResourceNotFoundException');
+  expect((await sdk.listTables()).TableNames).toEqual(['acme-orders']);
+  await sdk.deleteTable({ TableName: 'acme-orders' });
+});
+
+it('applies grants for prefixes to partition keys, and changes nothing when one item of a request is denied', async () => {
+  const TableName = 'notes';
+  const root = await connectRoot();
+  await root.createTable(defineTable(TableName));
+  const { sdk } = await createKey([{ role: 'write', keyspace: TableName, prefix: 'ada#' }]);
+  const [own, foreign] = ['ada#1', 'bob#1'].map((S) => ({ id: { S } }));
+  const denied = [
+    sdk.getItem({ TableName, Key: foreign }),
+    sdk.scan({ TableName }),
+    sdk.batchWriteItem({
+      RequestItems: { [TableName]: [own, foreign].map((Item) => ({ PutRequest: { Item } })) },
+    }),
+    sdk.transactWriteItems({
+      TransactItems: [
+        { Put: { TableName, Item: own } },
+        { ConditionCheck: { TableName, Key: foreign, ConditionExpression: 'attribute_not_exists(id)' } },
+      ],
+    }),
+    sdk.updateTimeToLive({ TableName, TimeToLiveSpecification: { Enabled: true, AttributeName: 'ends' } }),
+    sdk.deleteTable({ TableName }),
+  ];
+  expect(new Set(await Promise.all(denied.map(findError)))).toEqual(new Set(['AccessDeniedException']));
+  expect((await root.scan({ TableName })).Count).toBe(0);
+  await sdk.putItem({ TableName, Item: own });
+  expect(
+    (
+      await sdk.query({
+        TableName,
+        KeyConditionExpression: 'id = :id',
+        ExpressionAttributeValues: { ':id': own.id },
+      })
+    ).Count,
+  ).toBe(1);
+});
+
+it('ends with the API key, and counts against its limits', async () => {
+  const { id, sdk } = await createKey([{ role: 'read', keyspace: '*' }], { requestsPerSecond: 1 });
+  const errors = await Promise.all(Array.from({ length: 30 }, () => findError(sdk.listTables())));
+  expect(errors).toContain('ThrottlingException');
+  await cluster.call(cluster.gatewayUrl, 'DELETE', `/v1/api-keys/${id}`);
+  expect(await findError(sdk.listTables())).toBe('UnrecognizedClientException');
+});
+
+it('refuses a wrong secret, a foreign id, a changed body and a bearer token', async () => {
+  const credentials = await (await connectRoot()).config.credentials();
+  const listWith = async (changes: object): Promise<string> =>
+    findError((await connectRoot({ credentials: { ...credentials, ...changes } })).listTables());
+  expect(await listWith({ secretAccessKey: 'wrong' })).toBe('InvalidSignatureException');
+  expect(await listWith({ accessKeyId: 'HFother' })).toBe('UnrecognizedClientException');
+  const changing = await connectRoot();
+  changing.middlewareStack.add(
+    (next) => (args) => {
+      Object.assign(args.request as object, { body: '{"Limit":2}' });
+      return next(args);
+    },
+    { step: 'deserialize' },
+  );
+  expect(await findError(changing.listTables({ Limit: 1 }))).toBe('InvalidSignatureException');
+  const headers = {
+    authorization: `Bearer ${cluster.rootKey}`,
+    'x-amz-target': 'DynamoDB_20120810.ListTables',
+  };
+  const response = await fetch(`${cluster.gatewayUrl}/dynamodb`, { method: 'POST', headers, body: '{}' });
+  expect(await response.json()).toMatchObject({
+    __type: expect.stringContaining('IncompleteSignatureException') as string,
+  });
+});
+
+it('lets an SDK with a wrong clock correct it', async () => {
+  expect(await findError((await connectRoot({ systemClockOffset: -3_600_000 })).listTables())).toBe('none');
+});
+
+it('answers PartiQL with the error for an unknown operation', async () => {
+  expect(await findError((await connectRoot()).executeStatement({ Statement: 'SELECT * FROM t' }))).toBe(
+    'UnknownOperationException',
+  );
+});
+
+it('records the creation of a table and a denial in the audit log', async () => {
+  const { id, sdk } = await createKey([{ role: 'admin', keyspace: 'audited-*' }]);
+  await sdk.createTable(defineTable('audited-table'));
+  await findError(sdk.createTable(defineTable('forbidden')));
+  await until('both are recorded', WAIT_MS_MAX, async () => {
+    const { records } = await cluster.call<{ records: { action: string; outcome: string }[] }>(
+      cluster.gatewayUrl,
+      'GET',
+      `/v1/audit?actor=${id}`,
+    );
+    return (
+      records.some(({ action }) => action === 'keyspace.create') &&
+      records.some(({ outcome }) => outcome === 'denied')
+    );
+  });
+});

@@ -1,7 +1,7 @@
 /** The parameters from before expressions existed ("Legacy conditional parameters" in the developer guide of DynamoDB). */
 import { z } from 'zod';
 import { invalid, invalidParameter } from '../errors.ts';
-import { attributeMap, readMembers } from '../requests/shapes.ts';
+import { type attributeMap, readMembers } from '../requests/shapes.ts';
 import {
   compareValues,
   isScalarType,

@@ -102,6 +102,11 @@ const BENCH: Cases = {
     file: 'tools/bench/deno-kv.ts',
     needsBuild: true,
   },
+  dynamodb: {
+    about: 'the API of DynamoDB beside the REST routes, and beside dynalite',
+    file: 'tools/bench/dynamodb.ts',
+    needsBuild: true,
+  },
   engine: {
     about: 'the storage engine beside LevelDB, LMDB and RocksDB',
     file: 'tools/bench/engine/main.ts',

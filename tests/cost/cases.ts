@@ -5,6 +5,7 @@ import { serialize } from 'node:v8';
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import type { Genes } from './genes.ts';
 import { characters, documents, documentsWithArray, fill, jsonValue, statement } from './inputs.ts';
+import { dynamoDb } from './dynamodb-cases.ts';
 
 export interface Request {
   readonly method: string;
@@ -336,5 +337,5 @@ function routes(genes: Genes): readonly Request[] {
   return [createKeyspace(), request];
 }
 
-export const CASES = { writes, patches, statements, leaderless, queues, denoKv, routes } as const;
+export const CASES = { writes, patches, statements, leaderless, queues, denoKv, dynamoDb, routes } as const;
 export type CaseKind = keyof typeof CASES;

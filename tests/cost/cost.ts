@@ -23,6 +23,7 @@ const SCHEDULE: readonly CaseKind[] = [
   'routes',
   'denoKv',
   'patches',
+  'dynamoDb',
   'statements',
   'routes',
   'leaderless',

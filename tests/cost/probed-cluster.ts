@@ -10,6 +10,7 @@ import { request as send } from 'undici';
 import { START_MS } from '../framework/cluster.ts';
 import { KEYSPACE, type Request } from './cases.ts';
 import type { Reading } from './probe.ts';
+import { DynamoDbSigner } from '../../tools/dynamodb-signer.ts';
 
 /** What one request has cost the process that it affected most. */
 export interface Cost extends Reading {
@@ -31,6 +32,7 @@ const DEAD: Reading = { blockMs: Infinity, cpuMs: Infinity, grownBytes: 0 };
 export class ProbedCluster implements AsyncDisposable {
   readonly #cluster: LocalCluster;
   readonly #names: readonly string[];
+  #signer: DynamoDbSigner | undefined;
 
   /** @param root the checkout whose build the processes run */
   static async start(root: string): Promise<ProbedCluster> {
@@ -76,7 +78,10 @@ export class ProbedCluster implements AsyncDisposable {
 
   async #send({ method, path, headers, body, repeatWhile }: Request): Promise<number> {
     const { gatewayUrl, rootKey } = this.#cluster;
-    const own = { authorization: `Bearer ${rootKey}`, 'holdfast-deadline-ms': String(DEADLINE_MS) };
+    const own =
+      path === '/dynamodb'
+        ? await this.#sign(headers, body)
+        : { authorization: `Bearer ${rootKey}`, 'holdfast-deadline-ms': String(DEADLINE_MS) };
     const signal = AbortSignal.timeout(HANG_MS);
     try {
       for (; ; await sleep(POLL_MS)) {
@@ -92,6 +97,12 @@ export class ProbedCluster implements AsyncDisposable {
       // A gateway may close the connection of a request that it refuses. The probes tell whether it has survived.
       return 0;
     }
+  }
+
+  async #sign(headers: Request['headers'], body: Request['body']): Promise<Record<string, string>> {
+    const { gatewayUrl, rootKey } = this.#cluster;
+    this.#signer ??= await DynamoDbSigner.create(gatewayUrl, rootKey);
+    return this.#signer.sign(headers ?? {}, body ?? '');
   }
 
   async #read(): Promise<Reading & { readonly process: string }> {

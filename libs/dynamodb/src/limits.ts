@@ -2,8 +2,8 @@
 
 /** The body of a request, in bytes. */
 export const REQUEST_BYTES_MAX = 16 * 1024 * 1024;
-/** The objects, arrays and commas in the body of a request, which bounds the time to parse it. */
-export const REQUEST_TOKENS_MAX = 500_000;
+/** The JSON values in the body of a request, which bounds its memory. Each attribute or element has two. */
+export const REQUEST_VALUES_MAX = 1_000_000;
 /** An item, in bytes. */
 export const ITEM_BYTES_MAX = 400 * 1024;
 /** Nesting of lists and maps in an item. */

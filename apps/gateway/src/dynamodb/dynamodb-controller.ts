@@ -1,5 +1,5 @@
 import { RequireToken } from '@holdfast/access';
-import { parseBody, REQUEST_BYTES_MAX } from '@holdfast/dynamodb';
+import { formatBody, parseBody, REQUEST_BYTES_MAX } from '@holdfast/dynamodb';
 import { bearerToken, RouteOptions } from '@holdfast/http';
 import { assert } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
@@ -34,10 +34,13 @@ export class DynamoDbController {
       // Not every SDK signs the id, so it counts only together with what the signature covers.
       const invocation = id === undefined ? undefined : `${String(id)} ${target} ${signed.digest}`;
       const options = { region: signed.region, invocation };
-      replyJson(
-        reply,
-        JSON.stringify(await exchange.client.executeDynamoDb(target, parseBody(signed.body), options)),
+      const { longWork } = request.server;
+      const output = await exchange.client.executeDynamoDb(
+        target,
+        await longWork.begin(parseBody(signed.body)),
+        options,
       );
+      replyJson(reply, await longWork.begin(formatBody(output)));
     } catch (error) {
       replyError(error, request, reply);
     }

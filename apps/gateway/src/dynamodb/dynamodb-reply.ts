@@ -8,8 +8,9 @@ import { replyWhole } from '../core/whole-reply.ts';
 const MEDIA_TYPE = 'application/x-amz-json-1.0';
 const SIGNATURE_ERROR = /Signature|Token|Client/;
 
-export function replyJson(reply: FastifyReply, text: string, status = 200): void {
-  const body = Buffer.from(text);
+export function replyJson(reply: FastifyReply, body: Buffer, status = 200): void {
+  // The response takes the place of the request and of the rows that were read.
+  reply.request.exchange?.giveBackAll();
   reply.request.exchange?.holdLarge(body.length);
   const fields = [
     'Content-Type',
@@ -33,7 +34,7 @@ export function replyError(thrown: unknown, request: FastifyRequest, reply: Fast
     const { status, body } = formatError(thrown);
     // The memory for the response can be refused, which has to be reported instead.
     try {
-      replyJson(reply, body, status);
+      replyJson(reply, Buffer.from(body), status);
     } catch (error) {
       replyError(error, request, reply);
     }

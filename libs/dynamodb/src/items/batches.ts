@@ -16,10 +16,13 @@ import {
 import { type Item, readItem, sizeOfItem } from '../values/attribute-value.ts';
 import { checkKey } from '../values/item-key.ts';
 import { Capacity } from './capacity.ts';
-import { type ItemRow, locate, readRow } from './item-row.ts';
+import { type ItemRow, locate, readVersions } from './item-row.ts';
 import { ItemWrite, readWrite } from './item-write.ts';
 import { commitWrite, readProjection, returnMetrics } from './single-items.ts';
 import type { WriteQueue } from './write-queue.ts';
+
+/** Rows of 400 KB would otherwise need more memory than a caller can have, before the response is cut. */
+const READ_TOGETHER = 25;
 
 const batchShape = z.object({ RequestItems: attributeMap.optional(), ...returnCapacity, ...returnMetrics });
 const keysShape = z.object({
@@ -69,36 +72,42 @@ export async function batchGetItem(call: Call, json: unknown): Promise<object> {
   }
   const count = tables.reduce((sum, { part }) => sum + part.Keys.length, 0);
   if (count > BATCH_GETS_MAX) throw invalid('Too many items requested for the BatchGetItem call');
-  const parts = await Promise.all(
-    tables.map(async ({ given, name, part }) => {
-      const [keys, project] = [part.Keys.map((key) => readItem(key)), readProjection(part)];
-      const table = await call.open(name);
-      for (const key of keys) checkKey(table.key, key);
-      return { given, part, project, rows: keys.map((key) => locate(call, 'read', table, key)) };
-    }),
-  );
-  checkDistinct(parts.flatMap(({ rows }) => rows));
+  const parts: {
+    given: string;
+    part: z.output<typeof keysShape>;
+    project: (item: Item) => Item;
+    rows: ItemRow[];
+  }[] = [];
+  for (const { given, name, part } of tables) {
+    const [keys, project] = [await call.map(part.Keys, (key) => readItem(key)), readProjection(part)];
+    const table = await call.open(name);
+    for (const key of keys) checkKey(table.key, key);
+    parts.push({ given, part, project, rows: keys.map((key) => locate(call, 'read', table, key)) });
+  }
+  const allRows = parts.flatMap(({ rows }) => rows);
+  checkDistinct(allRows);
   call.rights.spend({ operations: count - 1 });
   const capacity = new Capacity(request.ReturnConsumedCapacity);
+  const items = new Map<ItemRow, Item | undefined>();
   let bytes = 0;
-  const results = await Promise.all(
-    parts.map(async ({ given, part, project, rows }) => {
-      const outcomes = await Promise.all(
-        rows.map(async (row): Promise<Item | 'unprocessed' | undefined> => {
-          const { item, value } = await readRow(call, row);
-          const size = sizeOfItem(item);
-          if (bytes + size > BATCH_GET_BYTES_MAX) return 'unprocessed';
-          bytes += size;
-          call.rights.hold(value?.length ?? 0);
-          capacity.read(row.table, size, part.ConsistentRead);
-          return item && project(item);
-        }),
-      );
-      const Keys = part.Keys.filter((_, i) => outcomes[i] === 'unprocessed');
-      const items = outcomes.filter((outcome) => typeof outcome === 'object');
-      return { given, items, rest: Keys.length === 0 ? [] : [[given, { ...part, Keys }] as const] };
-    }),
-  );
+  for (let at = 0; at < count && bytes <= BATCH_GET_BYTES_MAX; at += READ_TOGETHER) {
+    const rows = allRows.slice(at, at + READ_TOGETHER);
+    await call.map(await readVersions(call, rows), ({ item }, i) => {
+      const size = sizeOfItem(item);
+      if ((bytes += size) > BATCH_GET_BYTES_MAX) return;
+      const { part, project } = parts.find((one) => one.rows.includes(rows[i])) as (typeof parts)[number];
+      capacity.read(rows[i].table, size, part.ConsistentRead);
+      items.set(rows[i], item && project(item));
+    });
+  }
+  const results = parts.map(({ given, part, rows }) => {
+    const Keys = part.Keys.filter((_, i) => !items.has(rows[i]));
+    return {
+      given,
+      items: rows.flatMap((row) => items.get(row) ?? []),
+      rest: Keys.length === 0 ? [] : [[given, { ...part, Keys }] as const],
+    };
+  });
   return {
     Responses: Object.fromEntries(results.map(({ given, items }) => [given, items])),
     UnprocessedKeys: Object.fromEntries(results.flatMap(({ rest }) => rest)),
@@ -121,7 +130,7 @@ export async function batchWriteItem(queue: WriteQueue, call: Call, json: unknow
   const entries = tables.flatMap(({ name, part }) => part.map((entry) => ({ TableName: name, ...entry })));
   if (entries.length > BATCH_WRITES_MAX)
     throw invalid('Too many items requested for the BatchWriteItem call');
-  const requested = entries.map(({ TableName, PutRequest: put, DeleteRequest: deletion }) => {
+  const requested = await call.map(entries, ({ TableName, PutRequest: put, DeleteRequest: deletion }) => {
     if ((put === undefined) === (deletion === undefined))
       throw invalid('A WriteRequest must contain exactly one of PutRequest and DeleteRequest');
     return readWrite(put === undefined ? 'Delete' : 'Put', { TableName, ...put, ...deletion });
@@ -132,15 +141,15 @@ export async function batchWriteItem(queue: WriteQueue, call: Call, json: unknow
   );
   checkDistinct(writes.map(({ target }) => target));
   call.rights.spend({ operations: writes.length - 1 });
-  const outcomes = await Promise.allSettled(
-    writes.map(async (write, i) => {
-      const { old, item } = await commitWrite(queue, call, write, call.identify(i));
-      capacity.write(write.table, old, item);
-    }),
+  const errors: unknown[] = [];
+  const commit = async (write: ItemWrite, i: number): Promise<void> => {
+    const { old, item } = await commitWrite(queue, call, write, call.identify(i));
+    capacity.write(write.table, old, item);
+  };
+  await Promise.all(
+    await call.map(writes, (write, i) => commit(write, i).catch((error: unknown) => errors.push(error))),
   );
-  const errors = outcomes.flatMap((outcome): unknown[] =>
-    outcome.status === 'rejected' ? [outcome.reason] : [],
-  );
+
   // An error that no retry mends comes first.
   if (errors.length > 0)
     throw errors.find((error) => !(error instanceof HoldfastError && error.retryable)) ?? errors[0];

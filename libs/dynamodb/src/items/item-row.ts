@@ -32,10 +32,19 @@ export function locate(call: Call, role: 'read' | 'write', table: Table, key: It
   return { table, key: text, bytes, id: `${table.keyspace.id}/${text}` };
 }
 
-/** @param revision default: the latest one, which is read strongly */
-export async function readRow(call: Call, row: ItemRow, revision?: number): Promise<Version> {
-  const keyspace = row.table.keyspace.id;
-  return toVersion(row, await call.execute({ kind: OpKind.get, keyspace, key: row.bytes, revision }));
+/** Reads each row by itself. @param revision default: the latest one, which is read strongly */
+export async function readVersions(
+  call: Call,
+  rows: readonly ItemRow[],
+  revision?: number,
+): Promise<readonly Version[]> {
+  const results = await Promise.all(
+    rows.map(({ table, bytes }) =>
+      call.execute({ kind: OpKind.get, keyspace: table.keyspace.id, key: bytes, revision }),
+    ),
+  );
+  call.rights.hold(results.reduce((sum, { value }) => sum + value.length, 0));
+  return call.map(results, (result, i) => toVersion(rows[i], result));
 }
 
 export function toVersion(

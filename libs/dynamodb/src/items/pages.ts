@@ -1,5 +1,5 @@
 /** `Query` and `Scan`. A page ends with the key of an item, so it can be continued at any time and at any gateway. */
-import { crc32, sleep, utf8 } from '@holdfast/io';
+import { crc32, utf8 } from '@holdfast/io';
 import { z } from 'zod';
 import { invalid, invalidParameter } from '../errors.ts';
 import { Binder } from '../expressions/binder.ts';
@@ -202,13 +202,11 @@ async function openSource(
 
 async function readPage(call: Call, selection: Selection, reading: Reading): Promise<object> {
   const page = new Page(selection, reading);
-  let isFirst = true;
   for await (const rows of readRows(call, selection)) {
-    // Other requests get a turn between the batches, also if a sorted run supplies them without waiting.
-    if (!isFirst) await sleep(call.clock, 0);
-    isFirst = false;
     call.rights.hold(rows.reduce((sum, { value }) => sum + value.length, 0));
-    if (!rows.every((row) => page.add(row))) break;
+    let hasRoom = true;
+    await call.map(rows, (row) => (hasRoom &&= page.add(row)));
+    if (!hasRoom) break;
   }
   return page.toResponse();
 }

@@ -17,7 +17,7 @@ import {
 import { type Item, readItem, sizeOfItem } from '../values/attribute-value.ts';
 import { checkKey } from '../values/item-key.ts';
 import { Capacity } from './capacity.ts';
-import { locate, readRow } from './item-row.ts';
+import { locate, readVersions } from './item-row.ts';
 import { ItemWrite, keyShape, legacyCondition, putShape, readWrite, updateShape } from './item-write.ts';
 import type { WriteQueue } from './write-queue.ts';
 
@@ -58,7 +58,7 @@ export async function getItem(call: Call, json: unknown): Promise<object> {
   const project = readProjection(request);
   const table = await call.open(request.TableName);
   checkKey(table.key, key);
-  const { item } = await readRow(call, locate(call, 'read', table, key));
+  const [{ item }] = await readVersions(call, [locate(call, 'read', table, key)]);
   const capacity = new Capacity(request.ReturnConsumedCapacity);
   if (capacity.isWanted) capacity.read(table, sizeOfItem(item), request.ConsistentRead);
   return { Item: item && project(item), ConsumedCapacity: capacity.only() };

@@ -8,7 +8,7 @@ import { EvaluationBudget } from '../expressions/expression.ts';
 import { TRANSACTION_ITEM_BYTES_MAX, TRANSACTION_ITEMS_MAX } from '../limits.ts';
 import type { Call, Identity } from '../requests/call.ts';
 import { attributeMap, projection, readShape, returnCapacity, tableName } from '../requests/shapes.ts';
-import { type Item, readItem, sizeOfItem } from '../values/attribute-value.ts';
+import { isObject, type Item, readItem, sizeOfItem } from '../values/attribute-value.ts';
 import { checkKey } from '../values/item-key.ts';
 import { describeCollections, hasDuplicates } from './batches.ts';
 import { Capacity } from './capacity.ts';
@@ -47,8 +47,14 @@ type Items = readonly (Item | undefined)[];
 
 export async function transactWriteItems(queue: WriteQueue, call: Call, json: unknown): Promise<object> {
   const request = readShape(writeShape, json);
-  const requested = request.TransactItems.map(readAction);
-  if (isTooLarge(requested.map(({ attributes }) => attributes))) throw tooLarge();
+  const requested = await call.map(request.TransactItems, readAction);
+  if (
+    await isTooLarge(
+      call,
+      requested.map(({ attributes }) => attributes),
+    )
+  )
+    throw tooLarge();
   const capacity = new Capacity(request.ReturnConsumedCapacity, 2);
   const tables = await Promise.all(requested.map(({ tableName: name }) => call.open(name)));
   const writes = cancelIfInvalid(
@@ -64,20 +70,30 @@ export async function transactWriteItems(queue: WriteQueue, call: Call, json: un
       ? call.identify()
       : {
           name: `token ${token}`,
-          fingerprint: computeFingerprint(KERNELS, requested),
+          fingerprint: computeFingerprint(KERNELS, await call.map(requested, toFingerprint)),
           windowMs: TOKEN_WINDOW_MS,
         };
   const { old, items } = await queue.commit(call, {
     targets,
     identity,
-    decide: (before) => decide(writes, before),
+    decide: (before) => decide(call, writes, before),
   });
-  for (const [i, { table }] of writes.entries()) capacity.write(table, old[i], items[i]);
+  await call.map(writes, ({ table }, i) => capacity.write(table, old[i], items[i]));
   return {
     ConsumedCapacity: capacity.list(),
     ItemCollectionMetrics:
       request.ReturnItemCollectionMetrics === 'SIZE' ? describeCollections(writes) : undefined,
   };
+}
+
+/** The Go SDK writes the members of a map in a different order each time. */
+function toFingerprint(write: RequestedWrite): Uint8Array {
+  const text = JSON.stringify(write, (_, value: unknown) =>
+    isObject(value) && Object.keys(value).length > 1
+      ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
+      : value,
+  );
+  return KERNELS.sha256(Buffer.from(text));
 }
 
 function readAction(action: z.output<typeof actionShape>): RequestedWrite {
@@ -88,22 +104,33 @@ function readAction(action: z.output<typeof actionShape>): RequestedWrite {
   return readWrite(kinds[0], parameters);
 }
 
-function decide(writes: readonly ItemWrite[], old: Items): Decision<{ old: Items; items: Items }> {
+async function decide(
+  call: Call,
+  writes: readonly ItemWrite[],
+  old: Items,
+): Promise<Decision<{ old: Items; items: Items }>> {
   const budget = new EvaluationBudget();
-  const outcomes = writes.map((write, i) => write.apply(old[i], budget));
+  const outcomes = await call.map(writes, (write, i) => write.apply(old[i], budget));
   if (outcomes.some((outcome) => outcome instanceof DynamoDbError))
     return { refusal: cancellation(outcomes) };
   const items = outcomes as Items;
-  if (isTooLarge(items.filter((_, i) => writes[i].target.isWritten))) return { refusal: tooLarge() };
-  const versions = writes.map((write, i) => write.encode(items[i]));
+  if (
+    await isTooLarge(
+      call,
+      items.filter((_, i) => writes[i].target.isWritten),
+    )
+  )
+    return { refusal: tooLarge() };
+  const versions = await call.map(writes, (write, i) => write.encode(items[i]));
   const bytes = versions.reduce((sum, version) => sum + (version?.value?.length ?? 0), 0);
-  const fitting = bytes <= DOCUMENT_BYTES ? versions : writes.map((write, i) => write.encode(items[i], 0));
+  const fitting =
+    bytes <= DOCUMENT_BYTES ? versions : await call.map(writes, (write, i) => write.encode(items[i], 0));
   return { versions: fitting, result: { old, items } };
 }
 
 export async function transactGetItems(call: Call, json: unknown): Promise<object> {
   const request = readShape(getShape, json);
-  const gets = request.TransactItems.map(({ Get }) => ({
+  const gets = await call.map(request.TransactItems, ({ Get }) => ({
     key: readItem(Get.Key),
     project: readProjection(Get),
   }));
@@ -127,10 +154,10 @@ export async function transactGetItems(call: Call, json: unknown): Promise<objec
     });
   const { results } = result.transaction();
   call.rights.hold(results.reduce((sum, { value }) => sum + value.length, 0));
-  const items = results.map((read, i) => toVersion(rows[i], read).item);
-  if (isTooLarge(items)) throw tooLarge();
+  const items = await call.map(results, (read, i) => toVersion(rows[i], read).item);
+  if (await isTooLarge(call, items)) throw tooLarge();
   const capacity = new Capacity(request.ReturnConsumedCapacity, 2);
-  for (const [i, item] of items.entries()) capacity.read(tables[i], sizeOfItem(item), true);
+  await call.map(items, (item, i) => capacity.read(tables[i], sizeOfItem(item), true));
   return {
     Responses: items.map((item, i) => ({ Item: item && gets[i].project(item) })),
     ConsumedCapacity: capacity.list(),
@@ -170,8 +197,10 @@ function checkDistinct(rows: readonly ItemRow[]): void {
     throw invalid('Transaction request cannot include multiple operations on one item');
 }
 
-function isTooLarge(items: Items): boolean {
-  return items.reduce((sum, item) => sum + sizeOfItem(item), 0) > TRANSACTION_ITEM_BYTES_MAX;
+async function isTooLarge(call: Call, items: Items): Promise<boolean> {
+  return (
+    (await call.map(items, sizeOfItem)).reduce((sum, size) => sum + size, 0) > TRANSACTION_ITEM_BYTES_MAX
+  );
 }
 
 function tooLarge(): DynamoDbError {

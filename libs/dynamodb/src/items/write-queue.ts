@@ -13,12 +13,13 @@ import { Condition, OpKind, wallMsOfRevision } from '@holdfast/wire';
 import type { DynamoDbError } from '../errors.ts';
 import type { Call, Identity } from '../requests/call.ts';
 import type { Item } from '../values/attribute-value.ts';
-import { type ItemRow, readRow, toVersion, type Version } from './item-row.ts';
+import { type ItemRow, readVersions, toVersion, type Version } from './item-row.ts';
 
 const JSON_TYPE = utf8('application/json');
-/** One round has no further request after so many requests, or bytes of values. */
+/** One round has no further request after so many requests, bytes of values, or milliseconds of evaluation. */
 const ROUND_REQUESTS = 256;
 const ROUND_BYTES = 1024 * 1024;
+const ROUND_MS = 10;
 /** A value up to this size, in bytes, comes back with a conflict, so that the next round needs no read. */
 const RETURNED_BYTES = 16 * 1024;
 /** After so many rounds without progress, a pause lets the other writers finish. */
@@ -43,7 +44,7 @@ export interface Change<T> {
   readonly targets: readonly Target[];
   readonly identity: Identity;
   /** Pure. @param old for each target that is read */
-  decide(old: readonly (Item | undefined)[]): Decision<T>;
+  decide(old: readonly (Item | undefined)[]): Decision<T> | Promise<Decision<T>>;
 }
 
 interface Request {
@@ -100,7 +101,7 @@ export class WriteQueue {
         if (round >= EAGER_ROUNDS) await call.backOff(Math.min(round - EAGER_ROUNDS, 2));
         const unknown = change.targets.filter(({ isRead }, i) => isRead && lines[i].expected === undefined);
         if (unknown.length > 0) {
-          const versions = await Promise.all(unknown.map((target) => readRow(call, target)));
+          const versions = await readVersions(call, unknown);
           for (const [i, target] of unknown.entries()) this.#line(target).expected = versions[i];
         }
         await this.#runRound(head, lines);
@@ -120,10 +121,17 @@ export class WriteQueue {
     const attempts: Attempt[] = [];
     let versions = lines.map(({ expected }) => expected);
     let bytes = 0;
+    const { clock } = head.call;
+    const endsAtMs = clock.monotonicMs() + ROUND_MS;
     for (const request of lines.length === 1 ? lines[0].requests : [head]) {
-      const isFull = attempts.length === ROUND_REQUESTS || bytes > ROUND_BYTES;
+      const isFull =
+        attempts.length === ROUND_REQUESTS ||
+        bytes > ROUND_BYTES ||
+        (bytes > 0 && clock.monotonicMs() > endsAtMs);
       if (isFull || request.change.targets.length !== lines.length) break;
-      const attempt = new Attempt(request, versions);
+      const { change } = request;
+      const old = versions.map((version, i) => (change.targets[i].isRead ? version?.item : undefined));
+      const attempt = new Attempt(request, versions, await change.decide(old));
       attempts.push(attempt);
       bytes += (versions[0]?.value?.length ?? 0) + (attempt.after[0]?.value?.length ?? 0);
       versions = attempt.after;
@@ -188,12 +196,8 @@ class Attempt {
   readonly versionChecks: number;
   readonly #before: readonly (Version | undefined)[];
 
-  constructor(request: Request, before: readonly (Version | undefined)[]) {
-    const { change } = request;
-    const { targets } = change;
-    const decision = change.decide(
-      before.map((version, i) => (targets[i].isRead ? version?.item : undefined)),
-    );
+  constructor(request: Request, before: readonly (Version | undefined)[], decision: Decision<unknown>) {
+    const { targets } = request.change;
     this.request = request;
     this.decision = decision;
     this.#before = before;
@@ -252,12 +256,9 @@ function toCondition(version: Version | undefined): Pick<RequestedCheck, 'condit
 
 /** The response of an earlier copy: the same decision, for the items just before its transaction. */
 async function recall({ call, change }: Request, { revision, succeeded }: OpResult): Promise<unknown> {
-  const old = await Promise.all(
-    change.targets.map(async (target) =>
-      target.isRead ? (await readRow(call, target, revision - 1)).item : undefined,
-    ),
-  );
-  const decision = change.decide(old);
+  const read = change.targets.filter(({ isRead }) => isRead);
+  const versions = await readVersions(call, read, revision - 1);
+  const decision = await change.decide(change.targets.map((target) => versions[read.indexOf(target)]?.item));
   assert(succeeded === 'result' in decision, 'the same items lead to the same decision');
   if ('refusal' in decision) throw decision.refusal;
   return decision.result;

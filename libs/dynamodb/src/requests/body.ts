@@ -1,25 +1,53 @@
-import { decodeUtf8 } from '@holdfast/io';
-import { Char, parseJson, skipString } from '@holdfast/json';
+/** The bodies of requests and responses. Both can have megabytes, so they are converted in steps between which the caller can pause. */
+import { StrictParser } from '@holdfast/json';
 import { invalid, malformed } from '../errors.ts';
-import { REQUEST_TOKENS_MAX } from '../limits.ts';
+import { REQUEST_VALUES_MAX } from '../limits.ts';
+import { isObject } from '../values/attribute-value.ts';
+
+type Steps<T> = Generator<undefined, T, undefined>;
+
+const NO_MEMBERS: ReadonlySet<string> = new Set();
+/** The members of responses with many items. */
+const LISTS: ReadonlySet<string> = new Set(['Items', 'Responses', 'Records']);
 
 /** An empty body counts as `{}`. @throws DynamoDbError */
-export function parseBody(body: Uint8Array): unknown {
-  if (body.length > REQUEST_TOKENS_MAX && countTokens(body) > REQUEST_TOKENS_MAX)
-    throw invalid(`The request has more than ${REQUEST_TOKENS_MAX} objects, arrays and commas`);
+export function* parseBody(body: Uint8Array): Steps<unknown> {
   try {
-    return body.length === 0 ? {} : parseJson(decodeUtf8(body) ?? '');
-  } catch {
-    throw malformed('The body is not JSON in UTF-8');
+    return body.length === 0 ? {} : yield* new StrictParser(body, NO_MEMBERS, REQUEST_VALUES_MAX).document();
+  } catch (error) {
+    if (error instanceof RangeError)
+      throw invalid(`The request has more than ${REQUEST_VALUES_MAX} JSON values`);
+    throw error instanceof SyntaxError ? malformed(error.message) : error;
   }
 }
 
-function countTokens(body: Uint8Array): number {
-  let count = 0;
-  for (let at = 0; at >= 0 && at < body.length;) {
-    const byte = body[at];
-    if (byte === Char.comma || byte === Char.openArray || byte === Char.openObject) count++;
-    at = byte === Char.quote ? skipString(body, at, body.length) : at + 1;
+export function* formatBody(output: object): Steps<Buffer> {
+  if (!Object.keys(output).some((name) => LISTS.has(name))) return Buffer.from(JSON.stringify(output));
+  const parts: Buffer[] = [];
+  let text = '';
+  // Only objects contain lists, and an element of a list is at most one item or record.
+  function* write(json: unknown): Steps<void> {
+    if (Array.isArray(json)) {
+      text += '[';
+      for (const [i, element] of json.entries()) {
+        text += (i === 0 ? '' : ',') + JSON.stringify(element);
+        if (text.length < 65_536) continue;
+        parts.push(Buffer.from(text));
+        text = '';
+        yield;
+      }
+      text += ']';
+    } else if (isObject(json)) {
+      text += '{';
+      for (const [i, [name, member]] of Object.entries(json)
+        .filter(([, one]) => one !== undefined)
+        .entries()) {
+        text += `${i === 0 ? '' : ','}${JSON.stringify(name)}:`;
+        yield* write(member);
+      }
+      text += '}';
+    } else text += JSON.stringify(json);
   }
-  return count;
+  yield* write(output);
+  return Buffer.concat([...parts, Buffer.from(text)]);
 }

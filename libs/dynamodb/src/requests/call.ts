@@ -12,6 +12,7 @@ import type { Cluster, NamedKeyspace, Rights } from './cluster.ts';
  * this long for a leader or for its turn, in milliseconds.
  */
 const DEADLINE_MS = 20_000;
+const TURN_MS = 4;
 const RETRY = { base: 10, cap: 500 };
 
 /** What all requests of a process share. */
@@ -153,6 +154,19 @@ export class Call {
         await this.backOff(attempt);
       }
     }
+  }
+
+  /** Like `Array.map`, for work on items. Other requests get a turn between two of them whenever it has taken a while. */
+  async map<T, R>(list: readonly T[], convert: (element: T, position: number) => R): Promise<R[]> {
+    const results: R[] = [];
+    let sinceMs = this.clock.monotonicMs();
+    for (const [position, element] of list.entries()) {
+      results.push(convert(element, position));
+      if (this.clock.monotonicMs() - sinceMs < TURN_MS) continue;
+      await sleep(this.clock, 0);
+      sinceMs = this.clock.monotonicMs();
+    }
+    return results;
   }
 
   backOff(attempt: number): Promise<void> {

@@ -161,7 +161,7 @@ export async function getRecords(call: Call, json: unknown): Promise<object> {
   ];
   const position = positions.reduce((a, b) => (a > b ? a : b));
   return {
-    Records: entries.flatMap((entry) => toRecord(stream, entry, call.region) ?? []),
+    Records: (await call.map(entries, (entry) => toRecord(stream, entry, call.region) ?? [])).flat(),
     NextShardIterator:
       isComplete && info.state === 'ended' ? undefined : toIterator(call, streamArn, position),
   };

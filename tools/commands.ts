@@ -154,6 +154,11 @@ const GEN: Cases = {
     file: 'tools/sdk/other-languages.ts',
     needsBuild: true,
   },
+  'dynamodb-clients': {
+    about: 'SDKs, tools and frameworks of DynamoDB, installed and tried against a cluster',
+    file: 'tools/sdk/dynamodb/main.ts',
+    needsBuild: true,
+  },
   reference: {
     about: 'the reference of the client library, in docs/api',
     file: 'node_modules/typedoc/bin/typedoc',

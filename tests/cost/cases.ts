@@ -76,7 +76,7 @@ const transaction = (steps: readonly string[]): Request =>
 /** Rows are written, replaced, read and deleted in every way, under indexes that are created before or after them. */
 function writes(genes: Genes): readonly Request[] {
   const way = genes.pick('way', ['put', 'put', 'batch', 'transaction', 'transaction']);
-  const bytesMax = { put: MIB, batch: 8 * MIB - 1024, transaction: 4 * MIB - 1024 }[way] ?? 0;
+  const bytesMax = { put: MIB, batch: 8 * MIB - 1024, transaction: 8 * MIB - 1024 }[way] ?? 0;
   const rows = drawRows(genes, bytesMax, genes.pick('documents', [documents, documentsWithArray]));
   const send = way === 'batch' ? batch : transaction;
   const write = way === 'put' ? post(`${KEYSPACE_PATH}/keys/k`, rows.document(0), 'PUT') : send(rows.puts());

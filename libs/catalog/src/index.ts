@@ -97,6 +97,7 @@ export {
 } from './restore-record.ts';
 export { WEBHOOK_CHANGES_KEY, WEBHOOK_PREFIX } from './webhook-keys.ts';
 export {
+  ANY_ITEM,
   decodeSchemaChange,
   decodeSchemaProgress,
   decodeSchemaRecord,

@@ -43,6 +43,9 @@ export interface SchemaChange {
   readonly definition?: SchemaDefinition | undefined;
 }
 
+/** The schema of a table that has none of its own, which only carries the rule for its key. Callers do not see it. */
+export const ANY_ITEM: SchemaDefinition = { text: '{"$comment":"any item of a table"}' };
+
 /** Interval of the records: `[start, end)`. */
 export const SCHEMA_RECORDS = { start: utf8('schema/'), end: utf8('schema0') } as const;
 /** Interval of the {@link SchemaProgress} records. */

@@ -570,7 +570,13 @@ export const WITHOUT_CASE: Readonly<Record<string, readonly string[]>> = {
       ...ids('wire/', 'COUNT_ROWS SCAN_ROWS SCAN_BYTES SCAN_READS SEEN_ROWS'),
     ],
   'It limits a program that reaches the nodes through the client library, where the limits with a case apply as well.':
-    ['apps/gateway/ *', 'apps/cli/ *', 'libs/deno-kv/ *', 'libs/dynamodb/ *'],
+    [
+      'apps/gateway/ *',
+      'apps/cli/ *',
+      'libs/deno-kv/ *',
+      'libs/dynamodb/ *',
+      ...ids('schema/', 'PARTITION_KEY_BYTES SORT_KEY_BYTES'),
+    ],
   'It limits records that are ordinary rows, so a node refuses one above the size of a value before it is in the log.':
     ['libs/audit/ *', 'apps/admin/src/jobs/ *', ...ids('libs/access/', 'GRANTS CREATED_PER_SECOND')],
   'It limits the configuration of a process or the members, which no request for data can change.': [

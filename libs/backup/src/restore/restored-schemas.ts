@@ -1,3 +1,4 @@
+import { ANY_ITEM } from '@holdfast/catalog';
 import type { AbortSignalLike, SchemaInfo } from '@holdfast/client';
 import type { KeyspaceId } from '@holdfast/io';
 import { describeViolation, HoldfastError } from '@holdfast/wire';
@@ -12,15 +13,17 @@ export function currentSchema(
   return client.schemas.describe(keyspace as KeyspaceId, { signal, deadlineMs: RETRY_TIMEOUT_MS });
 }
 
-/** Gives a staging keyspace a schema, if there is one. Gateways complete its validation. @param schema JSON text */
+/** Gives a staging keyspace its schema, or the rule for the keys of a table. Gateways complete its validation. @param schema JSON text */
 export async function restoreSchema(
   { client }: BackupWorld,
   staging: number,
   schema: string | undefined,
   signal: AbortSignalLike | undefined,
 ): Promise<void> {
-  if (schema !== undefined)
-    await client.schemas.set(staging as KeyspaceId, schema, { signal, deadlineMs: RETRY_TIMEOUT_MS });
+  const options = { signal, deadlineMs: RETRY_TIMEOUT_MS };
+  if (schema === undefined || schema === ANY_ITEM.text)
+    await client.schemaAdmin.enforceKey(staging as KeyspaceId, options);
+  else await client.schemas.set(staging as KeyspaceId, schema, options);
 }
 
 /**

@@ -1,4 +1,5 @@
 import {
+  ANY_ITEM,
   decodeSchemaProgress,
   decodeSchemaRecord,
   encodeSchemaJson,
@@ -51,8 +52,6 @@ type Stored = StoredRecord<SchemaRecord>;
 
 /** How often a change is recorded again while other clients keep changing the record. */
 const CHANGE_ATTEMPTS = 8;
-/** The schema of a table that has none of its own, which only carries the rule for its key. Callers do not see it. */
-const OF_TABLE: SchemaDefinition = { text: '{"$comment":"any item of a table"}' };
 const APPLYING = 'the change of the schema is being applied';
 
 /**
@@ -182,7 +181,7 @@ export class SchemaAdmin implements DirectSchemas {
       const before = await this.#read(keyspace, options);
       const { definition: current, version, previous } = before?.record ?? {};
       const own = wanted === 'current' ? current : wanted;
-      const definition = key === undefined ? own : { ...(own ?? OF_TABLE), key };
+      const definition = key === undefined ? own : { ...(own ?? ANY_ITEM), key };
       const isSame = current?.text === definition?.text && (key === undefined || current?.key !== undefined);
       if (isSame && before === undefined) return;
       const record = { keyspace, definition, previous: version === undefined ? previous : current };
@@ -282,7 +281,7 @@ export class SchemaAdmin implements DirectSchemas {
     // In this order, because a validation that ends in between moves its findings into the record.
     const progress = await this.#progress.read(schemaProgressKey(keyspace), options);
     const stored = await this.#read(keyspace, options);
-    if (stored?.record.definition === undefined || stored.record.definition.text === OF_TABLE.text)
+    if (stored?.record.definition === undefined || stored.record.definition.text === ANY_ITEM.text)
       return undefined;
     const { definition, findings } = stored.record;
     const version = getVersion(stored);

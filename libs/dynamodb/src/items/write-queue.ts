@@ -7,7 +7,7 @@
  * every copy, and a copy goes on to `n + 1` only after the cluster has recorded that `n` was a conflict. Refusals are recorded too:
  * otherwise a retry could report that the condition has failed because of its own first attempt.
  */
-import { assert, EMPTY_BYTES, utf8 } from '@holdfast/io';
+import { assert, type Clock, EMPTY_BYTES, sleep, utf8 } from '@holdfast/io';
 import type { OpResult, RequestedCheck, RequestedStep } from '@holdfast/transport';
 import { Condition, OpKind, wallMsOfRevision } from '@holdfast/wire';
 import type { DynamoDbError } from '../errors.ts';
@@ -22,8 +22,16 @@ const ROUND_BYTES = 1024 * 1024;
 const ROUND_MS = 10;
 /** A value up to this size, in bytes, comes back with a conflict, so that the next round needs no read. */
 const RETURNED_BYTES = 16 * 1024;
-/** After so many rounds without progress, a pause lets the other writers finish. */
+/** After so many conflicts, a transaction over several items pauses between its attempts. */
 const EAGER_ROUNDS = 3;
+/**
+ * A process that writes a row without a gap always wins against others, and does not notice them. So after a streak of rounds, it
+ * pauses for as long as a few of them have taken.
+ */
+const STREAK_ROUNDS = 16;
+const PAUSED_ROUNDS = 3;
+/** The longest pause, in milliseconds. A round can have waited for an election. */
+const PAUSE_MS = 500;
 
 export interface Target extends ItemRow {
   /** The decision depends on its old item. */
@@ -60,6 +68,8 @@ interface Line {
   readonly requests: Set<Request>;
   /** A round is in progress. */
   isBusy?: boolean;
+  /** The number of rounds since `sinceMs` that were no conflict. */
+  streak?: { rounds: number; readonly sinceMs: number } | undefined;
   /** What the row probably has. Every use of it is checked in a transaction. */
   expected?: Version | undefined;
 }
@@ -97,19 +107,22 @@ export class WriteQueue {
   async #run(head: Request, lines: readonly Line[]): Promise<void> {
     const { call, change } = head;
     for (let round = 0; lines[0].requests.has(head); round++) {
+      if (round > 0 || lines[0].streak === undefined)
+        lines[0].streak = { rounds: 0, sinceMs: call.clock.monotonicMs() };
       try {
-        if (round >= EAGER_ROUNDS) await call.backOff(Math.min(round - EAGER_ROUNDS, 2));
+        if (round >= EAGER_ROUNDS && lines.length > 1) await call.backOff(Math.min(round - EAGER_ROUNDS, 2));
         const unknown = change.targets.filter(({ isRead }, i) => isRead && lines[i].expected === undefined);
         if (unknown.length > 0) {
           const versions = await readVersions(call, unknown);
           for (const [i, target] of unknown.entries()) this.#line(target).expected = versions[i];
         }
-        await this.#runRound(head, lines);
+        await this.#runRound(head, lines, round > 0);
       } catch (error) {
         for (const line of lines) line.expected = undefined;
         this.#remove(head).reject(error);
       }
     }
+    await pauseAfterStreak(call.clock, lines[0]);
     for (const [i, line] of lines.entries()) {
       line.isBusy = false;
       if (line.requests.size === 0) this.#lines.delete(change.targets[i].id);
@@ -117,13 +130,14 @@ export class WriteQueue {
     for (const line of lines) this.#startIfFirst(first(line));
   }
 
-  async #runRound(head: Request, lines: readonly Line[]): Promise<void> {
+  /** @param isContended only `head` is sent, because the requests behind it would probably fail with it */
+  async #runRound(head: Request, lines: readonly Line[], isContended: boolean): Promise<void> {
     const attempts: Attempt[] = [];
     let versions = lines.map(({ expected }) => expected);
     let bytes = 0;
     const { clock } = head.call;
     const endsAtMs = clock.monotonicMs() + ROUND_MS;
-    for (const request of lines.length === 1 ? lines[0].requests : [head]) {
+    for (const request of lines.length === 1 && !isContended ? lines[0].requests : [head]) {
       const isFull =
         attempts.length === ROUND_REQUESTS ||
         bytes > ROUND_BYTES ||
@@ -181,6 +195,16 @@ export class WriteQueue {
     for (const target of request.change.targets) this.#line(target).requests.delete(request);
     return request;
   }
+}
+
+async function pauseAfterStreak(clock: Clock, line: Line): Promise<void> {
+  const { streak } = line;
+  if (streak === undefined || ++streak.rounds < STREAK_ROUNDS) return;
+  line.streak = undefined;
+  await sleep(
+    clock,
+    Math.min(PAUSE_MS, (PAUSED_ROUNDS * (clock.monotonicMs() - streak.sinceMs)) / STREAK_ROUNDS),
+  );
 }
 
 function first({ requests }: Line): Request | undefined {

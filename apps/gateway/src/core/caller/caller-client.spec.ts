@@ -69,7 +69,14 @@ describe('a caller without grants', () => {
   };
   const parts = ['coordination', 'keyspaces', 'indexes', 'schemas'] as const;
   /** What these find decides which rights are needed. The tests of their routes cover them. */
-  const checkedLater = ['openStatement', 'findWrite', 'findCall', 'runOnce', 'createToken'];
+  const checkedLater = [
+    'openStatement',
+    'findWrite',
+    'findCall',
+    'runOnce',
+    'createToken',
+    'executeDynamoDb',
+  ];
 
   it('is tested with every member of its handle', () => {
     expect(listMembers(bind().client).toSorted()).toEqual(

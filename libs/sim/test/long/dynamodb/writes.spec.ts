@@ -64,10 +64,10 @@ it('serves both gateways that update one item without a pause, in few round trip
   const callers = Array.from({ length: 32 }, async (_, i) => {
     for (; isRunning; counts[i % 2]++) await [first, second][i % 2].begin('UpdateItem', ADD);
   });
-  await world.pass(300);
+  await world.pass(600);
   isRunning = false;
   await world.within(Promise.all(callers));
-  expect(Math.min(...counts)).toBeGreaterThan(64);
+  expect(Math.min(...counts)).toBeGreaterThan(Math.max(200, ...counts.map((count) => count / 5)));
   expect((await first.send('GetItem', { Key })).Item?.['n']).toEqual({ N: String(counts[0] + counts[1]) });
 });
 

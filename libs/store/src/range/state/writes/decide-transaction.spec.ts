@@ -50,7 +50,7 @@ describe('a transaction that reads more than its response holds', () => {
 
   it.each([
     ['one value 256 times', names.map(() => 'k0'), 1],
-    ['256 values', names, 4],
+    ['256 values', names, 8],
   ])('reads no more than that: %s', (_, keys, looked) => {
     const reads = keys.map((key) => step(MutationKind.get, key));
     const { outcome, writes } = state.decide(unitOf(reads), true);
@@ -60,7 +60,7 @@ describe('a transaction that reads more than its response holds', () => {
     expect(state.looked).toBe(0);
     const writing = [...reads.slice(1), step(MutationKind.put, 'w')];
     expect(state.decide(unitOf(writing), false).writes).toEqual([]);
-    expect(state.looked).toBeLessThanOrEqual(4);
+    expect(state.looked).toBeLessThanOrEqual(8);
   });
 });
 

@@ -1,20 +1,26 @@
 import { encodeUtf8 } from '@holdfast/io';
 import { FORMATS } from './formats.ts';
-import { Meter } from './meter.ts';
+import { Meter, VALIDATION_STEPS_MAX } from './meter.ts';
 import { ANY_TYPE, JsonType, type SchemaNode } from './schema-node.ts';
+
+/** The work for one path, of which a statement can have hundreds. */
+const PATH_STEPS = 2 ** 14;
 
 /** A name of a member, the index of an element, or `true` for any element. */
 export type PathStep = string | number | true;
 
 /**
  * The {@link JsonType}s that the value at a path can have in a valid document; 0: it cannot exist. The answer may have types
- * that other keywords exclude, but never lacks one. The work is bounded by the size of the schema times the length of the path.
+ * that other keywords exclude, but never lacks one. The work is bounded.
  *
  * @param otherThan a checked format: strings that must have it are left out
  */
 export function findPossibleTypes(root: SchemaNode, path: readonly PathStep[], otherThan?: string): number {
+  const meter = new Meter();
+  meter.charge(VALIDATION_STEPS_MAX - PATH_STEPS);
   const known = path.map(() => new Map<SchemaNode, number>()).concat(new Map());
   const find = (node: SchemaNode, depth: number): number => {
+    meter.charge(1);
     let types = known[depth].get(node);
     if (types !== undefined) return types;
     types = node.values.reduce((all, values) => all & values.types, node.types);
@@ -28,7 +34,7 @@ export function findPossibleTypes(root: SchemaNode, path: readonly PathStep[], o
       const inChild = (child: SchemaNode | undefined): number => (child ? find(child, depth + 1) : ANY_TYPE);
       if ((types & (typeof step === 'string' ? JsonType.object : JsonType.array)) === 0) types = 0;
       else if (typeof step === 'string')
-        types = listMemberSchemas(node, step).reduce((all, one) => all & inChild(one), ANY_TYPE);
+        types = listMemberSchemas(node, step, meter).reduce((all, one) => all & inChild(one), ANY_TYPE);
       else types = listElementSchemas(node, step).reduce((any, one) => any | inChild(one), 0);
     }
     const { allOf = [], anyOf, oneOf } = node.applicators ?? {};
@@ -41,17 +47,20 @@ export function findPossibleTypes(root: SchemaNode, path: readonly PathStep[], o
   try {
     return find(root, 0);
   } catch {
-    // The patterns or the nesting have exceeded a limit, so nothing is known.
+    // The work or the nesting has exceeded a limit, so nothing is known.
     return ANY_TYPE;
   }
 }
 
 /** The schemas that all apply to a member. */
-function listMemberSchemas(node: SchemaNode, name: string): readonly (SchemaNode | undefined)[] {
+function listMemberSchemas(
+  node: SchemaNode,
+  name: string,
+  meter: Meter,
+): readonly (SchemaNode | undefined)[] {
   const { object, applicators, unevaluatedProperties } = node;
   const bytes = encodeUtf8(name);
   if (bytes === undefined) return [];
-  const meter = new Meter();
   const matching = (object?.patterns ?? []).filter(({ pattern }) =>
     pattern.test(bytes, 0, bytes.length, meter),
   );

@@ -490,8 +490,11 @@ export const LIMIT_CASES: Readonly<Record<string, LimitCase>> = {
     },
   },
   schema: {
-    limits: ['schema/ SCHEMA_BYTES_MAX', 'schema/ SCHEMA_UNICODE_PROPERTIES_MAX'],
-    async run({ db, name, keys }, [schemaBytes, properties]) {
+    limits: ['schema/ SCHEMA_BYTES_MAX', 'schema/ SCHEMA_UNICODE_PROPERTIES_MAX', 'wire/ KEY_BYTES_MAX'],
+    async run({ db, name, keys }, [schemaBytes, properties, keyBytes]) {
+      // The record of a schema lists the keys of invalid rows.
+      await keys.setMany(times(100, (i) => [pad(i, keyBytes), 1]));
+      await db.schemas.set(name, { const: '\\'.repeat(schemaBytes / 2 - 10) });
       // Each backslash doubles again in the records and marks.
       const title = (size: number): string => '\\'.repeat(size >> 1) + 'x'.repeat(size % 2);
       await edge(schemaBytes - '{"title":""}'.length, (size) => db.schemas.set(name, { title: title(size) }));

@@ -52,6 +52,8 @@ type Stored = StoredRecord<SchemaRecord>;
 
 /** How often a change is recorded again while other clients keep changing the record. */
 const CHANGE_ATTEMPTS = 8;
+/** The hexadecimal keys of the violations in a record. */
+const LISTED_KEY_CHARS = 128 * 1024;
 const APPLYING = 'the change of the schema is being applied';
 
 /**
@@ -265,7 +267,7 @@ export class SchemaAdmin implements DirectSchemas {
     const found: SchemaFindings = {
       rows: before.rows + more.rows,
       invalidRows: before.invalidRows + more.invalidRows,
-      violations: [...before.violations, ...more.violations].slice(0, LISTED_VIOLATIONS_MAX),
+      violations: keepFirst([...before.violations, ...more.violations]),
     };
     const steps =
       next === undefined
@@ -353,6 +355,14 @@ function define(schema: JsonSchema): SchemaDefinition {
       ? new HoldfastError('HF_SCHEMA_INVALID', { detail: error.message })
       : error;
   }
+}
+
+/** As many as fit into a record beside the largest definitions. */
+function keepFirst(violations: SchemaFindings['violations']): SchemaFindings['violations'] {
+  let chars = 0;
+  return violations
+    .slice(0, LISTED_VIOLATIONS_MAX)
+    .filter(({ key }) => (chars += key.length) <= LISTED_KEY_CHARS);
 }
 
 function getVersion({ record, revision }: Stored): number {

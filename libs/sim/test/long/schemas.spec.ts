@@ -53,6 +53,28 @@ it('validates a large keyspace in steps, which any client continues', async () =
   });
 });
 
+it('puts the previous schema back into all ranges when one has no room for the new one', async () => {
+  const world = new BackupCluster(1, createStore());
+  const { client } = world;
+  // Each is stored in nearly 256 KiB.
+  const large = { title: '\\'.repeat(65_000), type: 'string' };
+  await run(world, async () => {
+    await createRows(world);
+    await client.schemas.set('rows', SCHEMA);
+    // They share the second range of `rows`.
+    for (let i = 0; i < 64; i++) {
+      await client.keyspaces.create(`other${i}`);
+      await client.schemas.set(`other${i}`, large);
+    }
+    await expect(client.schemas.set('rows', large)).rejects.toMatchObject({ code: 'HF_SCHEMA_INVALID', outcome: 'not_applied' });
+    expect(await client.schemas.describe('rows')).toMatchObject({ schema: SCHEMA, enforced: true });
+    for (const key of ['b', 'y']) {
+      await client.keyspace('rows').set(key, { n: 1 });
+      await expect(client.keyspace('rows').set(key, 'text')).rejects.toMatchObject(VIOLATION);
+    }
+  });
+});
+
 describe('a restore', () => {
   it('of a whole cluster accepts no violation at any moment, and validates the rows again', async () => {
     const objects = createStore();

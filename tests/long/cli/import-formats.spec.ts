@@ -1,8 +1,9 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
+import { DynamoDB } from '@aws-sdk/client-dynamodb';
+import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { sharedCluster, type TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
 import { command, type Ended } from '../../framework/command.ts';
 
@@ -146,5 +147,66 @@ it('reads a dump of etcd without its leases, but not a part of one', async () =>
     { key: '/config/app', value: { replicas: 3 } },
     { key: '/config/name', text: 'héllo' },
     { key: '/empty', text: '' },
+  ]);
+});
+
+it('reads an export of DynamoDB into a table, whose API returns the same items', async () => {
+  const { out } = await holdfast('dynamodb', 'env');
+  const read = (name: string): string => new RegExp(`${name}=['"]?([^'"\\s]+)`).exec(out)?.[1] ?? '';
+  const credentials = {
+    accessKeyId: read('AWS_ACCESS_KEY_ID'),
+    secretAccessKey: read('AWS_SECRET_ACCESS_KEY'),
+  };
+  const dynamo = new DynamoDB({ endpoint: `${cluster.gatewayUrl}/dynamodb`, region: 'local', credentials });
+  onTestFinished(() => dynamo.destroy());
+  await dynamo.createTable({
+    TableName: 'exported',
+    KeySchema: [
+      { AttributeName: 'user', KeyType: 'HASH' },
+      { AttributeName: 'n', KeyType: 'RANGE' },
+    ],
+    AttributeDefinitions: [
+      { AttributeName: 'user', AttributeType: 'S' },
+      { AttributeName: 'n', AttributeType: 'N' },
+    ],
+    BillingMode: 'PAY_PER_REQUEST',
+  });
+  const items = [
+    { user: { S: 'a/b' }, n: { N: '9' }, big: { N: '12345678901234567890.5' }, tags: { SS: ['x'] } },
+    { user: { S: 'a/b' }, n: { N: '10' }, nested: { M: { list: { L: [{ BOOL: true }, { NULL: true }] } } } },
+  ];
+  const data = join(folder, 'AWSDynamoDB', '0176-abc', 'data');
+  mkdirSync(data, { recursive: true });
+  const manifest = items.map(
+    (_, i) => `{"itemCount":1,"dataFileS3Key":"AWSDynamoDB/0176-abc/data/${i}.json.gz"}\n`,
+  );
+  writeFileSync(join(data, '../manifest-files.json'), manifest.join(''));
+  const paths = items.map((_, i) => join(data, `${i}.json.gz`));
+  const write = (i: number): void => writeFileSync(paths[i], gzipSync(JSON.stringify({ Item: items[i] })));
+  const args = ['import', '--format', 'dynamodb'];
+  write(0);
+  expect((await holdfast(...args, folder, '-k', 'exported')).err).toContain('1.json.gz is missing');
+  write(1);
+  expect(await holdfast(...args, folder, '-k', 'exported')).toMatchObject({
+    code: 0,
+    out: '2 rows written\n',
+  });
+  const query = {
+    TableName: 'exported',
+    KeyConditionExpression: '#u = :u',
+    ExpressionAttributeNames: { '#u': 'user' },
+  };
+  expect((await dynamo.query({ ...query, ExpressionAttributeValues: { ':u': { S: 'a/b' } } })).Items).toEqual(
+    items,
+  );
+
+  expect((await holdfast(...args, ...paths, '-k', keyspace)).err).toContain('not a table of DynamoDB');
+  const invalid = save('invalid.json', '{"Item":{"user":{"N":"x"}}}\n{"Keys":{}}\n{"Item":{}}\n{');
+  expect((await holdfast(...args, ...paths, invalid, '-k', keyspace, '--key', 'user,n')).out).toBe(
+    '2 rows written, 4 refused\n',
+  );
+  expect(await readRows()).toMatchObject([
+    { value: { n: 9 } },
+    { value: { nested: { list: [true, null] } } },
   ]);
 });

@@ -71,12 +71,15 @@ describe('jobs of real processes', () => {
   });
 
   it('a job validates the rows of a keyspace against its schema', async () => {
-    await using db = await connectToNodes(cluster.nodesUrl);
+    await using db = await connect(cluster.nodesUrl);
     await db.keyspaces.create('typed');
     await db.keyspace('typed').setMany(Array.from({ length: 20_001 }, (_, n) => [`k${n}`, n]));
     await db.schemas.set('typed', { minimum: 1 });
     const { out } = await cli('job', 'start', 'schema-validate', 'keyspace=typed', '--json');
-    expect((JSON.parse(out) as Job).result).toMatchObject({ rows: 20_001, violations: [{ key: 'k0', rule: 'minimum' }] });
+    expect((JSON.parse(out) as Job).result).toMatchObject({
+      rows: 20_001,
+      violations: [{ key: 'k0', rule: 'minimum' }],
+    });
   });
 
   it('the command line starts, lists and follows them', async () => {

@@ -7,6 +7,7 @@ import type { ConnectionOptions } from '../connection.ts';
 import type { Output } from '../output.ts';
 import { Progress } from '../progress.ts';
 import { COLUMN_TYPES, type ColumnType } from '../rows/column-types.ts';
+import { listExportFiles } from '../rows/dynamodb-export.ts';
 import { ImportCheckpoint } from '../rows/import-checkpoint.ts';
 import { ImportInput, isRegularFile, STANDARD_STREAM } from '../rows/import-input.ts';
 import { IMPORT_DEADLINE_MS, importRows } from '../rows/import-rows.ts';
@@ -42,7 +43,7 @@ export function addImportCommand(command: Command, output: Output): void {
   command
     .argument(
       '<files...>',
-      'NDJSON, a JSON array or CSV, also with gzip; - is standard input. Only NDJSON can be several files',
+      'NDJSON, a JSON array or CSV, also with gzip; - is standard input. NDJSON and exports of DynamoDB can be several files',
     )
     .addOption(
       new Option('--format <format>', 'by default as the name of the file ends').choices([...IMPORT_FORMATS]),
@@ -109,14 +110,16 @@ async function importFiles(files: readonly string[], options: ImportOptions, out
   const described = await store.describe(keyspace, resume);
   checkImportTarget(described, output);
   const allowRepeatedKeys = options.allowRepeatedKeys === true || hasConcurrentValues(described);
-  const source = await ImportSource.open(input, { ...options, format, allowRepeatedKeys }, async () => {
+  const key =
+    options.key ?? (format === 'dynamodb' ? described?.table?.key.map(({ name }) => name) : undefined);
+  const source = await ImportSource.open(input, { ...options, format, key, allowRepeatedKeys }, async () => {
     // A leaderless keyspace has none, and takes rows while the records of the cluster are unavailable.
     const text = described?.replication === 'raft' ? await store.findSchema(keyspace) : undefined;
     return text === undefined ? undefined : Schema.compile(createDefinition(text));
   });
   const types = source.columns?.map(({ name, type, source: from }) => [name, type, from]);
   if (types !== undefined && !json) output.note(columns(['column', 'type', 'from'], types));
-  const { key, generateKeys, null: nullMarker } = options;
+  const { generateKeys, null: nullMarker } = options;
   const target = { keyspace, keyspaceId: described?.id, keyScope: store.keyScope };
   const reading = { key, generateKeys, nullMarker, columns: source.columns };
   const checkpoint = isResumable ? new ImportCheckpoint(file, target, reading) : undefined;
@@ -164,13 +167,14 @@ async function importFiles(files: readonly string[], options: ImportOptions, out
 
 /** @throws UsageError */
 function listFiles(files: readonly string[], format: ImportFormat): readonly string[] {
-  if (files.length > 1 && format !== 'ndjson')
+  if (files.length > 1 && format !== 'ndjson' && format !== 'dynamodb')
     throw new UsageError(`an import reads only one file of ${format}`);
   return files.flatMap((file) => {
     if (file === STANDARD_STREAM) return [file];
     if (!existsSync(file)) throw new UsageError(`${file}: there is no such file`);
-    if (statSync(file).isDirectory()) throw new UsageError(`${file} is a directory`);
-    return [file];
+    if (!statSync(file).isDirectory()) return [file];
+    if (format === 'dynamodb') return listExportFiles(file);
+    throw new UsageError(`${file} is a directory`);
   });
 }
 

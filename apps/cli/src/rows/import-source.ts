@@ -4,6 +4,7 @@ import { UsageError } from '../usage-error.ts';
 import type { ColumnType } from './column-types.ts';
 import { chooseColumns, type Column, type CsvOptions, readCsvRecords } from './csv-documents.ts';
 import { type KeyRule, toRows } from './documents.ts';
+import { readItems } from './dynamodb-export.ts';
 import { readEtcdDump } from './etcd-dump.ts';
 import type { ImportInput } from './import-input.ts';
 import type { Numbered, Unreadable } from './import-rows.ts';
@@ -11,7 +12,7 @@ import { readJsonRecords } from './json-records.ts';
 import { refuseRepeatedKeys } from './repeated-keys.ts';
 import { FORMATS, readEntries, validUtf8 } from './row-format.ts';
 
-export const IMPORT_FORMATS = [...FORMATS, 'etcd'] as const;
+export const IMPORT_FORMATS = [...FORMATS, 'dynamodb', 'etcd'] as const;
 export type ImportFormat = (typeof IMPORT_FORMATS)[number];
 
 /** The options that turn the records of a file into rows. */
@@ -32,6 +33,8 @@ export function checkSourceOptions(options: SourceOptions): void {
   const { format, key, generateKeys } = options;
   const hasDocuments = key !== undefined || generateKeys === true;
   if (hasDocuments && format === 'etcd') throw new UsageError('a dump of etcd has its own keys');
+  if (format === 'dynamodb' && (generateKeys === true || (key?.length ?? 0) > 2))
+    throw new UsageError('the key of an item is its partition key, and possibly its sort key');
   const ofCsv = (['strings', 'type', 'null'] as const).find((name) => options[name] !== undefined);
   if (ofCsv !== undefined && !(hasDocuments && format === 'csv'))
     throw new UsageError(`--${ofCsv} applies to CSV with --key or --generate-keys`);
@@ -108,6 +111,13 @@ export class ImportSource {
     const input = this.#input.open();
     this.leased = 0;
     if (format === 'etcd') return readEtcdDump(input, () => this.leased++);
+    if (format === 'dynamodb') {
+      if (key === undefined)
+        throw new UsageError(
+          'the keyspace is not a table of DynamoDB: create the table, or name its key attributes with --key',
+        );
+      return readItems(readJsonRecords(validUtf8(input)), key);
+    }
     const rule: KeyRule | undefined = generateKeys === true ? { prefix: keyPrefix } : key && { fields: key };
     if (rule === undefined) return readEntries(format, input);
     const { columns } = this;

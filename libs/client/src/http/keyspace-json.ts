@@ -19,6 +19,7 @@ export interface KeyspaceJson {
   readonly value_bytes_max: number;
   readonly retention_ms: number;
   readonly leader_zone?: string;
+  readonly table?: KeyspaceInfo['table'];
   readonly revision: Revision;
 }
 
@@ -52,6 +53,7 @@ export function keyspaceJson(info: KeyspaceInfo): KeyspaceJson {
     value_bytes_max: info.valueBytesMax,
     retention_ms: info.retentionMs,
     ...(info.leaderZone !== undefined && { leader_zone: info.leaderZone }),
+    ...(info.table !== undefined && { table: { key: info.table.key } }),
     revision,
   };
 }

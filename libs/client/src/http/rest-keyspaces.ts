@@ -126,6 +126,7 @@ function toKeyspaceInfo(json: KeyspaceJson): KeyspaceInfo {
     valueBytesMax: json.value_bytes_max,
     retentionMs: json.retention_ms,
     ...(json.leader_zone !== undefined && { leaderZone: json.leader_zone }),
+    ...(json.table !== undefined && { table: json.table }),
     revision: json.revision,
   };
 }

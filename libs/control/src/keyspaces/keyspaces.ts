@@ -80,7 +80,7 @@ export interface KeyspaceInfo extends Required<Omit<KeyspaceSettings, 'replicati
   readonly origin?: number | undefined;
   /** Only of a temporary keyspace of a restore or a drill. Not reported over a gateway. */
   readonly staging?: StagingState | undefined;
-  /** Only of a table of DynamoDB. Not reported over a gateway. @internal */
+  /** Only of a table of DynamoDB. A gateway reports only its key attributes. */
   readonly table?: KeyspaceRecord['table'];
 }
 const NAME_RULE = `a name has at most ${KEYSPACE_NAME_BYTES_MAX} letters, digits, ".", "_" and "-", a letter or digit first`;

@@ -116,6 +116,10 @@ export const keyspaceSchema = z.object({
   value_bytes_max: z.int(),
   retention_ms: z.int(),
   leader_zone: z.string().optional().describe('Absent: any zone.'),
+  table: z
+    .object({ key: z.array(z.object({ name: z.string(), type: z.enum(['S', 'N', 'B']) })).readonly() })
+    .optional()
+    .describe('Only of a table of DynamoDB: its partition key, and possibly its sort key.'),
   revision: z.int().describe('Of the last change of these settings.'),
 });
 

@@ -6,6 +6,8 @@ export const REQUEST_BYTES_MAX = 16 * 1024 * 1024;
 export const REQUEST_VALUES_MAX = 1_000_000;
 /** An item, in bytes. */
 export const ITEM_BYTES_MAX = 400 * 1024;
+/** The attributes and elements of an item, or of the placeholders of a request. It bounds the time for one item. A number counts once more for each 16 zeros that its exponent stands for. */
+export const ITEM_VALUES_MAX = 131_072;
 /** Nesting of lists and maps in an item. */
 export const ITEM_DEPTH_MAX = 32;
 /** Significant digits of a number. */
@@ -17,7 +19,7 @@ export const EXPRESSION_DEPTH_MAX = 150;
 /** Operands on the right side of `IN`. */
 export const IN_OPERANDS_MAX = 100;
 /** Steps for evaluating the expressions of one request for one item. A step is one compared element, or 64 compared characters. */
-export const EVALUATION_STEPS_MAX = 2_000_000;
+export const EVALUATION_STEPS_MAX = 1_000_000;
 /** The items that one page of `Query` or `Scan` reads, and the records of `GetRecords`, in bytes. */
 export const PAGE_BYTES_MAX = 1024 * 1024;
 /** Keys of `BatchGetItem`. */

@@ -71,3 +71,13 @@ export function isMultiple(value: Decimal, divisor: Decimal): boolean {
   }
   return rest === 0n;
 }
+
+/** Without an exponent, so the caller has to limit that. */
+export function formatDecimal({ sign, digits, exponent }: Omit<Decimal, 'short'>): string {
+  if (sign === 0) return '0';
+  const padded = exponent >= 0 ? digits + '0'.repeat(exponent) : digits.padStart(1 - exponent, '0');
+  return (
+    (sign < 0 ? '-' : '') +
+    (exponent >= 0 ? padded : `${padded.slice(0, exponent)}.${padded.slice(exponent)}`)
+  );
+}

@@ -4,7 +4,7 @@
  */
 import { base64Url, decodeUtf8, equalBytes, pureKernels, utf8 } from '@holdfast/io';
 import { Char, isDigit, skipSpace } from '@holdfast/json';
-import { type Decimal, readDecimal } from './decimal.ts';
+import { type Decimal, formatDecimal, readDecimal } from './decimal.ts';
 import { findEnd, ITEM_STEPS, listMembers, readBytes, toSegment } from './json-text.ts';
 import type { Meter } from './meter.ts';
 
@@ -37,7 +37,7 @@ const TYPE_NAMES = { S: 'a string', N: 'a number of DynamoDB', B: `{"${HEX_MEMBE
 /** The beginning of the keys of all rows with this partition key. It has no slash. */
 export function formatPartitionKey({ type, text: content }: KeyValue): string {
   const text =
-    type === 'N' ? formatPlain(toDecimal(content)) : content.replaceAll('%', '%25').replaceAll('/', '%2F');
+    type === 'N' ? formatDecimal(toDecimal(content)) : content.replaceAll('%', '%25').replaceAll('/', '%2F');
   if (text.length <= PARTITION_TEXT_BYTES / 3 || utf8(text).length <= PARTITION_TEXT_BYTES) return text;
   return `${text.slice(0, KEPT_CHARS).toWellFormed()}%#${base64Url(pureKernels.sha256(utf8(text)))}`;
 }
@@ -117,13 +117,4 @@ function readKeyText(
 
 function toDecimal(text: string): Decimal {
   return readDecimal(utf8(text), 0, text.length);
-}
-
-function formatPlain({ sign, digits, exponent }: Decimal): string {
-  if (sign === 0) return '0';
-  const padded = exponent >= 0 ? digits + '0'.repeat(exponent) : digits.padStart(1 - exponent, '0');
-  return (
-    (sign < 0 ? '-' : '') +
-    (exponent >= 0 ? padded : `${padded.slice(0, exponent)}.${padded.slice(exponent)}`)
-  );
 }

@@ -7,6 +7,7 @@ import {
   typeOf,
   type Value,
   VALUE_TYPES,
+  ValueCount,
   type ValueType,
 } from '../values/attribute-value.ts';
 import type { Action, Condition, Operand, Path, Test } from './expression.ts';
@@ -70,9 +71,10 @@ export class Binder {
         throw invalid(`ExpressionAttributeNames contains invalid value: Empty attribute name for key ${key}`);
       this.#names.set(key, name);
     }
+    const count = new ValueCount();
     for (const [key, json] of listPlaceholders('ExpressionAttributeValues', values, /^:\w{1,254}$/)) {
       try {
-        this.#values.set(key, readValue(json));
+        this.#values.set(key, readValue(json, count));
       } catch (error) {
         if (!(error instanceof DynamoDbError) || error.type !== 'ValidationException') throw error;
         throw invalid(`ExpressionAttributeValues contains invalid value: ${error.message} for key ${key}`);

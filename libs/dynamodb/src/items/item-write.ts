@@ -16,7 +16,7 @@ import {
   tableName,
 } from '../requests/shapes.ts';
 import type { Table } from '../tables/table.ts';
-import { type Item, readItem, sizeOfItem } from '../values/attribute-value.ts';
+import { type Item, readItem, sizeOfItem, ValueCount } from '../values/attribute-value.ts';
 import { encodeItem } from '../values/document.ts';
 import { checkIndexKey, checkItemKey, checkKey, pickKey } from '../values/item-key.ts';
 import { locate, type Version } from './item-row.ts';
@@ -136,6 +136,7 @@ export class ItemWrite {
   #update(old: Item, budget: EvaluationBudget): Item {
     const { actions } = this.requested;
     const item = applyUpdate(actions, old, budget);
+    new ValueCount().addAll(Object.values(item));
     if (sizeOfItem(item) > ITEM_BYTES_MAX)
       throw invalid('Item size to update has exceeded the maximum allowed size');
     // An item from before an index can have other types for its keys, which only keeps it out of the index.

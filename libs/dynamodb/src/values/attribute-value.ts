@@ -1,5 +1,5 @@
 import { invalid, invalidParameter, malformed } from '../errors.ts';
-import { ITEM_DEPTH_MAX } from '../limits.ts';
+import { ITEM_DEPTH_MAX, ITEM_VALUES_MAX } from '../limits.ts';
 import { compareNumbers, sizeOfNumber, toCanonicalNumber } from './number.ts';
 
 /**
@@ -56,50 +56,90 @@ export function isObject(json: unknown): json is Readonly<Record<string, unknown
   return typeof json === 'object' && json !== null && !Array.isArray(json);
 }
 
+/** Counts the attributes and elements of an item. */
+export class ValueCount {
+  #count = 0;
+
+  /** @throws DynamoDbError */
+  add(count: number): void {
+    if ((this.#count += count) > ITEM_VALUES_MAX)
+      throw invalid(
+        `An item, or the values of the expressions of a request, can have at most ${ITEM_VALUES_MAX} attributes and elements`,
+      );
+  }
+
+  /** @throws DynamoDbError */
+  addAll(values: readonly Value[]): void {
+    this.add(values.length);
+    for (const { L, M, SS, NS, BS } of values) {
+      if (L !== undefined || M !== undefined) this.addAll(L ?? Object.values(M as Item));
+      else this.add((SS ?? NS ?? BS)?.length ?? 0);
+    }
+  }
+}
+
 /** Validates the attributes of a request. @throws DynamoDbError */
-export function readItem(json: unknown, depth = 1): Item {
+export function readItem(json: unknown, count = new ValueCount(), depth = 1): Item {
   if (!isObject(json)) throw malformed('Attributes must be a JSON object');
-  const item = createItem();
-  for (const name of Object.keys(json)) {
+  const item = Object.create(null) as Record<string, Value>;
+  for (const name in json) {
     if (name === '' && depth === 1) throw invalidParameter('Empty attribute name');
-    item[readText(name)] = readValue(json[name], depth);
+    item[readText(name)] = readValue(json[name], count, depth);
   }
   return item;
 }
 
 /** Validates a value of a request, and makes it canonical. @throws DynamoDbError */
-export function readValue(json: unknown, depth = 1): Value {
+export function readValue(json: unknown, count = new ValueCount(), depth = 1): Value {
   if (depth > ITEM_DEPTH_MAX) throw tooDeep();
   if (!isObject(json)) throw malformed('An AttributeValue must be a JSON object');
-  const types = Object.keys(json).filter((name) => TYPES.has(name) && json[name] !== null);
-  if (types.length !== 1) {
-    const problem = types.length === 0 ? 'is empty' : 'has more than one datatypes set';
-    throw invalid(`Supplied AttributeValue ${problem}, must contain exactly one of the supported datatypes`);
-  }
-  const type = types[0] as ValueType;
+  count.add(1);
+  const type = readType(json);
   const content = json[type];
   if (type === 'S') return { S: readText(content) };
-  if (type === 'N' || type === 'B') return { [type]: readScalar(type, content) };
-  if (type === 'M') return { M: readItem(content, depth + 1) };
+  if (type === 'N') return { N: readScalar(type, content, count) };
+  if (type === 'B') return { B: readScalar(type, content, count) };
+  if (type === 'M') return { M: readItem(content, count, depth + 1) };
   if (type === 'BOOL' || type === 'NULL') {
     if (typeof content !== 'boolean') throw malformed(`${type} must be a JSON boolean`);
-    if (type === 'NULL' && !content)
-      throw invalidParameter('Null attribute value types must have the value of true');
-    return { [type]: content };
+    if (type === 'BOOL') return { BOOL: content };
+    if (!content) throw invalidParameter('Null attribute value types must have the value of true');
+    return { NULL: true };
   }
   if (!Array.isArray(content)) throw malformed(`${type} must be a JSON array`);
-  if (type === 'L') return { L: content.map((element) => readValue(element, depth + 1)) };
+  if (type === 'L') return { L: content.map((element) => readValue(element, count, depth + 1)) };
   if (content.length === 0) throw invalidParameter(EMPTY_SETS[type]);
-  const elements = content.map((element) => readScalar(type[0] as ScalarType, element));
+  count.add(content.length);
+  const elements = content.map((element) => readScalar(type[0] as ScalarType, element, count));
   if (new Set(elements).size < elements.length)
-    throw invalidParameter(`Input collection [${content.join(', ').slice(0, 1000)}] contains duplicates.`);
+    throw invalidParameter(
+      `Input collection [${content.slice(0, 100).join(', ').slice(0, 1000)}] contains duplicates.`,
+    );
   return { [type]: elements };
 }
 
-function readScalar(type: ScalarType, json: unknown): string {
+function readType(json: Readonly<Record<string, unknown>>): ValueType {
+  const refuse = (problem: string): Error =>
+    invalid(`Supplied AttributeValue ${problem}, must contain exactly one of the supported datatypes`);
+  let type: string | undefined;
+  for (const name in json) {
+    if (!TYPES.has(name) || json[name] === null) continue;
+    if (type !== undefined) throw refuse('has more than one datatypes set');
+    type = name;
+  }
+  if (type === undefined) throw refuse('is empty');
+  return type as ValueType;
+}
+
+function readScalar(type: ScalarType, json: unknown, count: ValueCount): string {
   const text = readText(json);
   if (type === 'S') return text;
-  if (type === 'N') return toCanonicalNumber(text);
+  if (type === 'N') {
+    const number = toCanonicalNumber(text);
+    // Five characters can stand for 126.
+    count.add(Math.max(0, number.length - text.length) >> 4);
+    return number;
+  }
   if (!isBase64(text)) throw malformed('A binary value must be base64 with padding');
   return text;
 }
@@ -112,7 +152,7 @@ function readText(json: unknown): string {
 
 /** Only the canonical form. Node.js skips what it cannot decode. */
 export function isBase64(text: string): boolean {
-  return Buffer.from(text, 'base64').toString('base64') === text;
+  return text === '' || Buffer.from(text, 'base64').toString('base64') === text;
 }
 
 export function tooDeep(): Error {
@@ -142,7 +182,8 @@ export function sizeOfValue(value: Value): number {
 }
 
 function sizeOfScalar(type: ScalarType, text: string): number {
-  return type === 'N' ? sizeOfNumber(text) : Buffer.byteLength(text, type === 'S' ? 'utf8' : 'base64');
+  if (type !== 'B') return type === 'N' ? sizeOfNumber(text) : Buffer.byteLength(text);
+  return (3 * text.length) / 4 - (text.endsWith('==') ? 2 : text.endsWith('=') ? 1 : 0);
 }
 
 /** The bytes of a string or a binary value. */

@@ -24,7 +24,7 @@ it('writes plain JSON, with all digits', () => {
     d: { B: 'AP8=' },
   });
   expect(Buffer.from(encodeItem(item)).toString()).toBe(
-    '{"a":12345678901234567890.123456789012345678,"b":1e+125,"c":{"$set":["x"]},"d":{"$hex":"00ff"}}',
+    '{"a":12345678901234567890.123456789012345678,"b":1e125,"c":{"$set":["x"]},"d":{"$hex":"00ff"}}',
   );
 });
 

@@ -139,20 +139,22 @@ function isMap(json: unknown): json is Readonly<Record<string, unknown>> {
 }
 
 function toItem(json: Readonly<Record<string, unknown>>): Record<string, Value> {
-  const item = createItem();
-  for (const name of Object.keys(json)) item[name] = toValue(json[name]);
+  const item = Object.create(null) as Record<string, Value>;
+  for (const name in json) item[name] = toValue(json[name]);
   return item;
 }
 
 function toValue(json: unknown): Value {
   if (typeof json === 'string') return { S: json };
-  if (typeof json === 'number') return { N: readStoredNumber(String(json)) };
+  if (typeof json === 'number')
+    return { N: Number.isSafeInteger(json) ? String(json) : readStoredNumber(String(json)) };
   if (typeof json === 'boolean') return { BOOL: json };
   if (json instanceof LongNumber) return { N: readStoredNumber(json.text) };
   if (Array.isArray(json)) return { L: json.map(toValue) };
   if (!isMap(json)) return { NULL: true };
-  const [name, second] = Object.keys(json);
-  if (second !== undefined || !TAGS.has(name)) return { M: toItem(json) };
+  const names = Object.keys(json);
+  const name = names[0];
+  if (names.length !== 1 || !TAGS.has(name)) return { M: toItem(json) };
   const content = json[name];
   if (name === '$map' && isMap(content)) return { M: toItem(content) };
   const inner = toValue(content);

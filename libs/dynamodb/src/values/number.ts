@@ -1,12 +1,17 @@
 /** Numbers are decimal text with up to 38 significant digits, between 1E-130 and 1E+126 in magnitude. */
+import { type Decimal, formatDecimal } from '@holdfast/schema';
 import { Big } from 'big.js';
 import { invalid } from '../errors.ts';
 import { NUMBER_DIGITS_MAX } from '../limits.ts';
 
+type Digits = Omit<Decimal, 'short'>;
+
 const EXPONENT_MIN = -130;
 const EXPONENT_MAX = 125;
+/** Most numbers are already canonical, and need no arithmetic. */
+const CANONICAL = /^(?=.{1,38}$)(?:0|-?(?:[1-9]\d*(?:\.\d*[1-9])?|0\.\d*[1-9]))$/;
 const SMALL_INTEGER = /^(?:0|-?[1-9]\d{0,14})$/;
-const NUMBER = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d{1,9})?$/i;
+const NUMBER = /^([+-]?)(?=\.?\d)(\d*)(?:\.(\d*))?(?:e([+-]?\d{1,15}))?$/i;
 /** Longer text is refused before it is parsed, in characters. The longest canonical number has 170. */
 const TEXT_CHARS = 1024;
 
@@ -17,24 +22,29 @@ const TEXT_CHARS = 1024;
  * @throws DynamoDbError
  */
 export function toCanonicalNumber(text: string): string {
-  if (SMALL_INTEGER.test(text)) return text;
+  if (CANONICAL.test(text)) return text;
   if (text.length > TEXT_CHARS || !NUMBER.test(text))
     throw invalid(`The parameter cannot be converted to a numeric value: ${text.slice(0, 100)}`);
-  return checked(new Big(text.replace(/^\+/, '')));
+  const number = parse(text);
+  const problem = findProblem(number);
+  if (problem !== undefined) throw invalid(problem);
+  return formatDecimal(number);
 }
 
 /** For the numbers of stored documents. Other protocols can write one beyond the limits, which keeps its text. */
 export function readStoredNumber(text: string): string {
-  if (SMALL_INTEGER.test(text) || text.length > TEXT_CHARS) return text;
-  const number = new Big(text);
-  return findProblem(number) === undefined ? format(number) : text;
+  if (CANONICAL.test(text) || text.length > TEXT_CHARS) return text;
+  const number = parse(text);
+  return findProblem(number) === undefined ? formatDecimal(number) : text;
 }
 
 /** @throws DynamoDbError if an operand or the exact result is beyond the limits */
 export function addNumbers(left: string, right: string, sign: 1 | -1 = 1): string {
   if (SMALL_INTEGER.test(left) && SMALL_INTEGER.test(right))
     return String(Number(left) + sign * Number(right) + 0);
-  return checked(new Big(toCanonicalNumber(left)).plus(new Big(toCanonicalNumber(right)).times(sign)));
+  return toCanonicalNumber(
+    new Big(toCanonicalNumber(left)).plus(new Big(toCanonicalNumber(right)).times(sign)).toExponential(),
+  );
 }
 
 export function compareNumbers(left: string, right: string): number {
@@ -55,29 +65,37 @@ export function sizeOfNumber(text: string): number {
 
 /** The shorter of two spellings for JSON. Only a long run of zeros gets an exponent. */
 export function toJsonNumber(text: string): string {
-  return text.length <= NUMBER_DIGITS_MAX + 3 ? text : new Big(text).toExponential();
+  if (text.length <= NUMBER_DIGITS_MAX + 3) return text;
+  const { sign, digits, exponent } = parse(text);
+  return `${sign < 0 ? '-' : ''}${digits || 0}e${exponent}`;
 }
 
 export function isValidNumber(text: string): boolean {
-  return SMALL_INTEGER.test(text) || (text.length <= TEXT_CHARS && findProblem(new Big(text)) === undefined);
+  return CANONICAL.test(text) || (text.length <= TEXT_CHARS && findProblem(parse(text)) === undefined);
 }
 
-function checked(number: Big): string {
-  const problem = findProblem(number);
-  if (problem !== undefined) throw invalid(problem);
-  return format(number);
+/** @param text matches `NUMBER` */
+function parse(text: string): Digits {
+  const [, sign, whole, fraction = '', power = '0'] = NUMBER.exec(text) as RegExpExecArray;
+  const all = whole + fraction;
+  const first = all.search(/[1-9]/);
+  if (first < 0) return { sign: 0, digits: '', exponent: 0 };
+  let end = all.length;
+  while (all[end - 1] === '0') end--;
+  return {
+    sign: sign === '-' ? -1 : 1,
+    digits: all.slice(first, end),
+    exponent: Number(power) + whole.length - end,
+  };
 }
 
-function format(number: Big): string {
-  return number.c[0] === 0 ? '0' : number.toFixed();
-}
-
-function findProblem({ c: digits, e: exponent }: Big): string | undefined {
+function findProblem({ digits, exponent }: Digits): string | undefined {
+  const power = digits.length + exponent - 1;
   if (digits.length > NUMBER_DIGITS_MAX)
     return `Attempting to store more than ${NUMBER_DIGITS_MAX} significant digits in a Number`;
-  if (exponent > EXPONENT_MAX)
+  if (power > EXPONENT_MAX)
     return 'Number overflow. Attempting to store a number with magnitude larger than supported range';
-  if (exponent < EXPONENT_MIN)
+  if (power < EXPONENT_MIN)
     return 'Number underflow. Attempting to store a number with magnitude smaller than supported range';
   return undefined;
 }

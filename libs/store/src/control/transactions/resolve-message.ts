@@ -1,4 +1,4 @@
-import { EMPTY_BYTES } from '@holdfast/io';
+import { EMPTY_BYTES, maxKey, minKey } from '@holdfast/io';
 import { type TransactionMessage, TransactionMessageKind } from '@holdfast/wire';
 import { Resolution } from '../../log/commands/command.ts';
 import type { DecidedTransaction } from '../../range/state/transactions/records.ts';
@@ -8,7 +8,8 @@ export const REMIND_MS = 1000;
 
 /**
  * Ends the locks of a transaction.
- * @param keys sorted, in one range
+ * @param keys in one range as far as this node knows, in any order. The receiver tells from the least and the greatest one whether
+ * a split has given some of them to another range
  * @param decided undefined: nothing is written
  */
 export function resolveMessage(
@@ -19,8 +20,8 @@ export function resolveMessage(
   const { resolution, revision } = toResolution(decided);
   return {
     kind: TransactionMessageKind.resolve,
-    key: keys[0],
-    lastKey: keys[keys.length - 1],
+    key: keys.reduce(minKey),
+    lastKey: keys.reduce(maxKey),
     transaction,
     anchor: EMPTY_BYTES,
     revision,

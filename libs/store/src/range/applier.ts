@@ -103,6 +103,8 @@ export class Applier {
   /** An entry could not be applied, because data that it reads are damaged or because of an exception. A snapshot repairs this. */
   #stuck = false;
   #held = false;
+  /** The snapshot of a range that has taken over this one is being installed. Unlike a hold, a repair must not end that. */
+  isSuperseded = false;
   /** False: the locks of the range cannot be read here, so any revision can lack writes. */
   #hasLocks = true;
   /** Ranges that splits have created in the tree, and that have no replica object yet. */
@@ -201,12 +203,12 @@ export class Applier {
 
   /** Committed entries are applied in the next turns. One of them can create a range, so a snapshot has to wait. */
   get isBehind(): boolean {
-    return this.#toApply.length > 0 && !this.#stuck && !this.#held;
+    return this.#toApply.length > 0 && !this.#stuck && !this.#held && !this.isSuperseded;
   }
 
   /** Every committed entry is applied, and nothing keeps later ones from it. */
   get isIdle(): boolean {
-    return this.#toApply.length === 0 && !this.#applying && !this.#stuck && !this.#held;
+    return this.#toApply.length === 0 && !this.#applying && !this.#stuck && !this.#held && !this.isSuperseded;
   }
 
   /** Data that an entry reads are damaged here, or there is a {@link failure}. Nothing is applied until a snapshot arrives. */
@@ -324,7 +326,7 @@ export class Applier {
    */
   apply<Replica>(replica: Replica, out: TurnOutput<Replica>): void {
     this.#reportRanges(replica, out);
-    if (this.#applying || this.#stuck || this.#held) {
+    if (this.#applying || this.#stuck || this.#held || this.isSuperseded) {
       this.#expectRows();
       this.#serveReads();
       return;

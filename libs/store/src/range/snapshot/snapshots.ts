@@ -163,7 +163,7 @@ export class Snapshots implements Service {
     }
     this.#installing.set(replica.id, descriptor);
     for (const ended of absorbed) {
-      ended.applier.hold(true);
+      ended.applier.isSuperseded = true;
       this.#ended.superseded.add(ended);
     }
     void this.#install(replica, staged, absorbed)
@@ -171,7 +171,7 @@ export class Snapshots implements Service {
         for (const ended of absorbed) {
           this.#ended.superseded.delete(ended);
           if (installed) this.#ended.ended(ended.id, false);
-          else ended.applier.hold(false);
+          else ended.applier.isSuperseded = false;
         }
         if (installed) this.#ranges.step(replica, message);
       })

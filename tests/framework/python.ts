@@ -7,7 +7,17 @@ const ROOT = join(import.meta.dirname, '..', '..');
 const PYTHON_SDK = join(ROOT, 'sdks', 'python');
 /** The environment that `.ci/programs` creates. */
 const VENV_PYTHON = join(ROOT, '.holdfast', 'python', 'bin', 'python');
-const PYTHON = existsSync(VENV_PYTHON) ? VENV_PYTHON : 'python3';
+export const PYTHON = existsSync(VENV_PYTHON) ? VENV_PYTHON : 'python3';
+const CACHES = join(ROOT, '.holdfast', 'python-caches');
+/** With these, a program can import the client without an installation. */
+export const PYTHON_VARIABLES = {
+  PYTHONPATH: join(PYTHON_SDK, 'src'),
+  PYTHONUTF8: '1',
+  PYTHONDONTWRITEBYTECODE: '',
+  PYTHONPYCACHEPREFIX: join(CACHES, 'bytecode'),
+  MYPY_CACHE_DIR: join(CACHES, 'mypy'),
+  RUFF_NO_CACHE: 'true',
+};
 const RUN_MS_MAX = 170_000;
 
 /** The reason to skip a test that needs the Python client and these further modules, or undefined if all are installed. */
@@ -27,17 +37,7 @@ export async function runPython(
   args: readonly string[],
   variables: Readonly<Record<string, string>> = {},
 ): Promise<string> {
-  const caches = join(ROOT, '.holdfast', 'python-caches');
-  const env = {
-    ...process.env,
-    PYTHONPATH: join(PYTHON_SDK, 'src'),
-    PYTHONUTF8: '1',
-    PYTHONDONTWRITEBYTECODE: '',
-    PYTHONPYCACHEPREFIX: join(caches, 'bytecode'),
-    MYPY_CACHE_DIR: join(caches, 'mypy'),
-    RUFF_NO_CACHE: 'true',
-    ...variables,
-  };
+  const env = { ...process.env, ...PYTHON_VARIABLES, ...variables };
   try {
     return (await promisify(execFile)(PYTHON, args, { cwd: PYTHON_SDK, env, timeout: RUN_MS_MAX })).stdout;
   } catch (error) {

@@ -13,7 +13,10 @@ A request beyond a limit fails with a status of 4xx and changes nothing, and its
 const SECTIONS: readonly (readonly [title: string, files: RegExp])[] = [
   ['Deno KV', /^(apps\/gateway\/src\/kv-connect|libs\/deno-kv)\//],
   ['DynamoDB', /^libs\/dynamodb\//],
-  ['Keys, values, batches and transactions', /^libs\/(wire\/src\/(limits|seen-rows|number-types)|json\/)/],
+  [
+    'Keys, values, batches and transactions',
+    /^libs\/(wire\/src\/(limits|seen-rows|seen-matches|number-types)|json\/)/,
+  ],
   ['Queries', /^(libs\/(query|client\/src\/query)|apps\/gateway\/src\/statements)\//],
   ['Keyspaces and indexes', /^libs\/(catalog|index|store\/src\/(indexes|unique))\//],
   ['Schemas', /^libs\/(schema|control\/src\/schemas)\//],

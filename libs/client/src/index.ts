@@ -127,6 +127,8 @@ export {
   type StatementPage,
   type StatementRequest,
   type StatementRunner,
+  type TransactionEffects,
+  type TransactionState,
   mayHaveChanged,
   sumOfChanges,
 } from '@holdfast/query';

@@ -3,6 +3,7 @@ export { LANGUAGE_WORDS } from './language/language-words.ts';
 export { CostError } from './value/cost-error.ts';
 export { AccessGoneError, SelectRunner, type PageWork } from './execute/page.ts';
 export type { EntryCursor, RowCursor, Source } from './execute/source.ts';
+export { RecordingSource } from './execute/read-spans.ts';
 export { type Pacing, TURN_STEPS, Pacer } from './execute/pacer.ts';
 export { COLUMNS } from './language/ast.ts';
 export { classifyStatement } from './language/parse-query.ts';
@@ -17,7 +18,7 @@ export type { AccessPath, IndexPath, PlanningContext } from './plan/path-types.t
 export { parseIndexCondition } from './plan/index-condition.ts';
 export { explainPlan, type PlanStep } from './plan/explain.ts';
 export { encodeJointAnswer, type JointAnswer, NO_RESULTS } from './message/multi-range-response.ts';
-export { encodePageAnswer, type PageAnswer } from './message/page-response.ts';
+export { encodePageAnswer, type PageAnswer, type ReadCheck } from './message/page-response.ts';
 export {
   decodeQueryRequest,
   encodeQueryRequest,
@@ -26,16 +27,15 @@ export {
   PARAMETERS_MAX,
   type QueryRequest,
   QueryRequestError,
+  type SentStatement,
 } from './message/query-request.ts';
 export { planStatement } from './plan/plan-statement.ts';
-export { listResultColumns, usesColumn } from './plan/result-columns.ts';
+export { listResultColumns } from './plan/result-columns.ts';
 export { checkLookup, IndexNotReadyError } from './plan/table-plan.ts';
 export type { SelectPlan } from './plan/select-plan.ts';
 export type { KeyStatistics } from './plan/statistics.ts';
-export type { RowWrite } from './change/row-writes.ts';
+export { deriveRowKeys } from './plan/row-keys.ts';
 export { ATOMIC_ROWS_MAX } from './language/change-parser.ts';
-export { toStep } from './coordinator/write-operation.ts';
-export { createLocalTransport, type LocalRows } from './local/local-transport.ts';
 export type { GlobalIndexes } from './coordinator/global-lookup.ts';
 export { GLOBAL_ROWS_MAX, type GlobalIndex } from './plan/global-path.ts';
 export { QueryCoordinator } from './coordinator/query-coordinator.ts';
@@ -48,6 +48,8 @@ export {
   type StatementPage,
   type StatementRequest,
   type StatementRunner,
+  type TransactionEffects,
+  type TransactionState,
   mayHaveChanged,
   sumOfChanges,
 } from './coordinator/statement.ts';
@@ -59,6 +61,8 @@ export {
   readsExpiryOrLease,
 } from './patch/field-condition.ts';
 export { applyPatch, checkPatch, createDocumentBudget, UNROUNDED_SUMS } from './patch/patch.ts';
+export { encodeRowFilter, RowFilter } from './patch/row-filter.ts';
+export { StatementPatcher, type StatementEffect } from './patch/statement-patch.ts';
 export { PatchError, type PatchFailure } from './patch/patch-error.ts';
 export type { WorkBudget } from './value/work-budget.ts';
 export { DOCUMENT_STEPS_MAX } from './patch/patch.ts';

@@ -570,7 +570,8 @@ export const WITHOUT_CASE: Readonly<Record<string, readonly string[]>> = {
       'index/ OFFSET_MS_MAX',
       'plan/single-paths *',
       'plan/global-path *',
-      ...ids('wire/', 'COUNT_ROWS SCAN_ROWS SCAN_BYTES SCAN_READS SEEN_ROWS'),
+      ...ids('wire/', 'COUNT_ROWS SCAN_ROWS SCAN_BYTES SCAN_READS SEEN_ROWS TRANSACTION_READS'),
+      'patch/statement-patch *',
     ],
   'It limits a program that reaches the nodes through the client library, where the limits with a case apply as well.':
     [

@@ -294,6 +294,8 @@ export interface RequestedCheck {
   readonly revision?: number | undefined;
   /** For `Condition.valueEquals`. For `Condition.matches`: from `encodeFieldCondition`. */
   readonly value?: Uint8Array | undefined;
+  /** Over HTTP, in place of the other fields of `Condition.sameMatches`: the checks of a statement, as its gateway has sealed them. */
+  readonly sealed?: string | undefined;
   /** See `CheckStep.isRequired`. Not over HTTP. */
   readonly isRequired?: boolean | undefined;
 }

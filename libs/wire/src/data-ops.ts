@@ -84,6 +84,11 @@ export const PatchFlag = {
   returnsOld: 16,
   /** A key with a value keeps its expiry or its lease, so the time to live of the step applies only to a new one. */
   keepsExpiry: 32,
+  /**
+   * The value is an `UPDATE`, a `DELETE` or an `INSERT … ON CONFLICT DO UPDATE` for this row: see `statement-step.ts`. The result
+   * of the step is `found` if the statement has changed the row. From version 5.
+   */
+  statement: 64,
 } as const;
 
 /** The {@link PatchFlag}s of a put that keeps the expiry of its key. */
@@ -261,6 +266,8 @@ export const Condition = {
   sameRows: 5,
   /** Checks of transactions: the key has a document for which an expression is true, see `field-condition.ts` of `libs/query`. From version 3. */
   matches: 6,
+  /** Checks of transactions: a statement would find the same rows, see `seen-matches.ts`. From version 5. */
+  sameMatches: 7,
 } as const;
 export type Condition = (typeof Condition)[keyof typeof Condition];
 

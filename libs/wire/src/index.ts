@@ -181,11 +181,22 @@ export {
   hasSmallOutcome,
   usesDocuments,
   usesLeases,
+  usesStatements,
+  findEndKey,
+  countStatementReads,
   type Transaction,
   TRANSACTION_ANSWER_HEAD_BYTES,
   type TransactionAnswer,
   type TransactionStep,
 } from './transaction.ts';
+export {
+  encodeSeenMatches,
+  readSeenMatches,
+  type ReadSpan,
+  type SeenMatches,
+  TRANSACTION_READS_MAX,
+} from './seen-matches.ts';
+export { encodeStatementStep, isStatementStep, readStatementStep } from './statement-step.ts';
 export { readSeenRows, SEEN_ROWS_MAX, SeenRowsBuilder } from './seen-rows.ts';
 export {
   EMPTY_TRANSACTION_MESSAGE,
@@ -217,6 +228,7 @@ export {
 export {
   FINGERPRINTS_VERSION,
   LEASES_VERSION,
+  STATEMENTS_VERSION,
   PROTOCOL_VERSION_MAX,
   PROTOCOL_VERSION_MIN,
 } from './version.ts';

@@ -22,6 +22,8 @@ import {
 import { ProtocolError } from './holdfast-error.ts';
 import { readNumber } from './number-types.ts';
 import { isKeyOfNextRevision } from './revision-key.ts';
+import { readSeenMatches, TRANSACTION_READS_MAX } from './seen-matches.ts';
+import { isStatementStep } from './statement-step.ts';
 import { readSeenRows, SEEN_ROWS_MAX } from './seen-rows.ts';
 import { KEY_BYTES_MAX, TRANSACTION_STEPS_MAX, VALUE_BYTES_MAX } from './limits.ts';
 import { assertU53, putU53 } from './u53.ts';
@@ -76,6 +78,34 @@ export function usesLeases({ success, failure }: Transaction): boolean {
   return success.some(hasLease) || failure.some(hasLease);
 }
 
+/** Whether a transaction needs `STATEMENTS_VERSION`. */
+export function usesStatements({ checks, success, failure }: Transaction): boolean {
+  return (
+    checks.some(({ condition }) => condition === Condition.sameMatches) ||
+    success.some(isStatementStep) ||
+    failure.some(isStatementStep)
+  );
+}
+
+/** The end of the interval of a check, empty for that of the keyspace; undefined for a check of one key. @throws ProtocolError */
+export function findEndKey({
+  condition,
+  value,
+}: Pick<CheckStep, 'condition' | 'value'>): Uint8Array | undefined {
+  if (condition === Condition.sameRows) return readSeenRows(value).endKey;
+  return condition === Condition.sameMatches ? readSeenMatches(value).endKey : undefined;
+}
+
+/** What the checks of statements read again: see {@link TRANSACTION_READS_MAX}. @throws ProtocolError */
+export function countStatementReads(
+  checks: readonly { readonly condition: Condition; readonly value?: Uint8Array | undefined }[],
+): number {
+  let reads = 0;
+  for (const { condition, value } of checks)
+    if (condition === Condition.sameMatches && value !== undefined) reads += readSeenMatches(value).reads;
+  return reads;
+}
+
 function hasLease({ lease }: TransactionStep): boolean {
   return lease !== undefined;
 }
@@ -90,7 +120,7 @@ export function hasSmallOutcome(transaction: Transaction): boolean {
     return false;
   const [step] = success;
   const isWrite = step.kind === OpKind.put || step.kind === OpKind.delete || step.kind === StepKind.patch;
-  return isWrite && findReturned(step) === undefined && usesDocuments(transaction);
+  return isWrite && findReturned(step) === undefined && !isStatementStep(step) && usesDocuments(transaction);
 }
 
 /** A condition on one key before the transaction. */
@@ -99,9 +129,9 @@ export interface CheckStep {
   readonly key: Uint8Array;
   /** Not `none`. */
   readonly condition: Condition;
-  /** For `revisionEquals`. */
+  /** For `revisionEquals`. For `sameMatches`: the revision that was read. */
   readonly revision: number;
-  /** For `valueEquals`. For `sameRows`: `SeenRows`. For `matches`: the encoded expression. */
+  /** For `valueEquals`. For `sameRows`: `SeenRows`. For `sameMatches`: `SeenMatches`. For `matches`: the encoded expression. */
   readonly value: Uint8Array;
   /**
    * If it fails, the transaction ends with `HF_PRECONDITION_FAILED` and the revision of the key, as a conditional put does. Only in
@@ -264,6 +294,8 @@ export function readTransaction(bytes: Uint8Array): Transaction {
     at += STEP.bytes + step.key.length + step.contentType.length + step.value.length;
   }
   if (at !== bytes.length) throw new ProtocolError('malformed', 'steps and bytes differ in length');
+  if (countStatementReads(lists.checks) > TRANSACTION_READS_MAX)
+    throw new ProtocolError('limit', 'the reads of statements');
   return lists as Transaction;
 }
 
@@ -332,11 +364,12 @@ function isPossible(step: AnyStep, check: boolean): boolean {
   }
   if (check) {
     if (kind !== KIND_CHECK && step.isRequired !== true) return false;
-    if (condition <= Condition.none || condition > Condition.matches) return false;
+    if (condition <= Condition.none || condition > Condition.sameMatches) return false;
+    if (condition === Condition.sameMatches) return value.length > 0;
     if (condition === Condition.sameRows) return readSeenRows(value).count <= SEEN_ROWS_MAX;
     return condition === Condition.valueEquals || condition === Condition.matches || value.length === 0;
   }
-  if (kind === StepKind.patch) return (step.patchFlags ?? 0) < 2 * PatchFlag.keepsExpiry;
+  if (kind === StepKind.patch) return (step.patchFlags ?? 0) < 2 * PatchFlag.statement;
   if (condition !== Condition.none) return false;
   switch (kind) {
     case OpKind.put:

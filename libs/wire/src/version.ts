@@ -20,3 +20,6 @@ export function commonVersion(
   const version = Math.min(ourMax, theirMax);
   return version >= Math.max(ourMin, theirMin) ? version : undefined;
 }
+
+/** From this version of the protocol and of the commands, replicas evaluate statements: in checks, and in patches. */
+export const STATEMENTS_VERSION: number = 5;

@@ -1217,3 +1217,38 @@ async def test_cancels_defers_and_purges_messages(db: AsyncClient) -> None:
     await message.defer(60_000)
     assert (await queue.stats()).delayed == 1
     assert await queue.purge() == 1
+
+
+async def test_runs_statements_inside_a_transaction(db: AsyncClient, keys: Keys) -> None:
+    await db.execute(f"INSERT INTO {keys.name} (key, n) VALUES ('a', 1), ('b', 2), ('c', 3)")
+    await db.execute(f"CREATE INDEX by_n ON {keys.name} (n)")
+    results: list[list[str]] = []
+
+    async def run(tx: AsyncTransaction) -> Any:
+        assert await tx.query("SELECT 1 AS one").first() == {"one": 1}
+        tx.set(keys, "d", {"n": 0})
+        tx.delete(keys, "b")
+        changes = await tx.execute(f"UPDATE {keys.name} SET n = n + 10 WHERE n < 2 RETURNING key")
+        assert (changes.changed, changes.revision, changes.rows) == (2, 0, [{"key": "a"}, {"key": "d"}])
+        with pytest.raises(StatementError):
+            await tx.execute(f"INSERT INTO {keys.name} (key, n) VALUES ('z', 0), ('d', 0)")
+        results.append([row["key"] async for row in tx.query(f"SELECT key FROM {keys.name} ORDER BY n")])
+        if len(results) == 1:
+            await keys.set("phantom", {"n": 5})
+        item = await tx.get(keys, "a")
+        return item and item.value
+
+    assert await db.transaction(run) == {"n": 11}
+    assert results == [["c", "d", "a"], ["c", "phantom", "d", "a"]]
+    assert [await read(keys, key) for key in "bdz"] == ["absent", {"n": 10}, "absent"]
+
+
+async def test_fails_a_transaction_whose_query_has_failed(db: AsyncClient, keys: Keys) -> None:
+    async def run(tx: AsyncTransaction) -> None:
+        tx.set(keys, "a", 1)
+        with pytest.raises(HoldfastError):
+            await tx.query("SELECT FROM").all()
+
+    with pytest.raises(HoldfastError, match="HF_QUERY_INVALID"):
+        await db.transaction(run)
+    assert await read(keys, "a") == "absent"

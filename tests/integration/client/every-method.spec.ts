@@ -203,16 +203,11 @@ describe.each(WAYS.toSorted((a, b) => b.localeCompare(a)))('over %s', (way) => {
     expect((await queue.receive({ maxMessages: 9 })).map(({ body }) => body)).toEqual([3, 4]);
   });
 
-  // The only difference between the transports: a gateway cannot yet validate the intervals that a transaction has read.
-  it('scans inside a transaction only over holdfast://', async () => {
-    const keys = db.transaction((tx) =>
+  it('scans inside a transaction', async () => {
+    const rows = db.transaction((tx) =>
       collect(track('TransactionKeys', tx.in(db.keyspace('users'))).scan()),
     );
-    const outcome = await keys.then(
-      ({ length }) => length,
-      ({ code }: { code: string }) => code,
-    );
-    expect(outcome).toBe(way === 'http://' ? 'HF_UNSUPPORTED' : 2);
+    expect(await rows).toHaveLength(2);
   });
 
   it('manages indexes and runs statements', async () => {

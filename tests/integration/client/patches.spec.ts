@@ -276,6 +276,10 @@ it('a transaction that reads a key without a grant fails with the reason', async
   await using db = await connect(cluster.gatewayUrl, { token });
   const read = (keys: readonly string[]): Promise<unknown> =>
     db.transaction((tx) => tx.query('SELECT * FROM default WHERE key IN $1', [keys]).all());
-  await expect(read(['mine/a', 'other'])).rejects.toThrow(/HF_KEY_NOT_FOUND: .*may not read/);
-  await expect(read(['other'])).rejects.toMatchObject(refused('HF_FORBIDDEN'));
+  // As outside of a transaction, a statement omits such a row.
+  expect(await read(['mine/a', 'other'])).toEqual([]);
+  const get = (keys: readonly string[]): Promise<unknown> =>
+    db.transaction((tx) => Promise.all(keys.map((key) => tx.in(db.keyspace('default')).get(key))));
+  await expect(get(['mine/a', 'other'])).rejects.toThrow(/HF_KEY_NOT_FOUND: .*may not read/);
+  await expect(get(['other'])).rejects.toMatchObject(refused('HF_FORBIDDEN'));
 });

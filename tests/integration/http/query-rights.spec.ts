@@ -173,3 +173,36 @@ it('only administrators of a keyspace create and drop its indexes by statements'
     }
   }
 });
+
+it('validates the reads of a transaction among the rows of its token only', async () => {
+  const read = async (text: string): Promise<string> => {
+    const { transaction } = await query(acme, text, { transaction: {} });
+    return (transaction as { readonly reads: string }).reads;
+  };
+  const commit = async (http: Http, ...checks: readonly object[]): Promise<unknown> => {
+    const body = JSON.stringify({ checks, else: [] });
+    return parseBody(await http.request('POST', '/v1/transactions', { headers: HEADERS, body }));
+  };
+  const put = (key: string): Promise<unknown> => cluster.http.put(key, '{"pay":7}', HEADERS);
+  const other = await read('SELECT key FROM default WHERE pay = 8');
+  const reads = await read('SELECT key FROM default WHERE pay = 7');
+  await put('beta/phantom');
+  expect(await commit(acme, { reads: other }, { reads })).toMatchObject({ succeeded: true });
+  await put('acme/phantom');
+  expect(await commit(acme, { reads: other }, { reads })).toMatchObject({
+    succeeded: false,
+    failed_check: 1,
+  });
+  for (const [http, check] of [
+    [cluster.http, { reads }],
+    [acme, { reads: reads.slice(0, -4) }],
+    [acme, { reads, key: 'acme/0' }],
+  ] as const)
+    expect(await commit(http, check)).toMatchObject({ code: 'HF_BAD_REQUEST' });
+  const writes = ['acme/own', 'beta/own'].map((key) => ({ op: 'put', key, value: { pay: 8 } }));
+  expect(
+    await query(acme, 'SELECT key FROM default WHERE pay = 8', { transaction: { writes } }),
+  ).toMatchObject({
+    rows: [{ key: 'acme/own' }],
+  });
+});

@@ -1,4 +1,5 @@
-import { compareBytes, EMPTY_BYTES, equalBytes, type Revision } from '@holdfast/io';
+import { compareBytes, EMPTY_BYTES, equalBytes, keyText, type Revision } from '@holdfast/io';
+import type { StatementRunner, TransactionEffects } from '@holdfast/query';
 import {
   type CallOptions,
   execute,
@@ -8,7 +9,6 @@ import {
 } from '@holdfast/transport';
 import { badRequest, Consistency, HoldfastError, keyBehind, OpKind } from '@holdfast/wire';
 import { CoordinatedParts } from './coordination/coordinated-parts.ts';
-import type { CreateLocalRunner, TransactionStatements } from './query/transaction-statements.ts';
 import { UnreadableValueError } from './unreadable-value.ts';
 
 /** A key that an attempt has read, with its revision; 0 = it had no value. */
@@ -22,14 +22,25 @@ export interface ReadInterval {
   readonly rows: { readonly key: Uint8Array; readonly revision: number }[];
 }
 
+/** What a page of a statement has read. */
+export interface StatementRead extends Omit<TransactionEffects, 'writes'> {
+  /** Equal for statements with the same text and parameters. */
+  readonly name: string;
+}
+
+/** Identifies a key among the reads and the writes of an attempt. */
+export function readName(keyspace: Read['keyspace'], key: Uint8Array): string {
+  return `${keyspace}\0${keyText(key)}`;
+}
+
 /** The reads and the pending writes of one run of the function of a transaction. */
 export class Attempt {
   readonly transport: Transport;
   readonly endsAtMs: number;
-  readonly createLocalRunner: CreateLocalRunner;
   readonly signal: CallOptions['signal'];
   /** All reads see the state at this revision. */
   revision: Promise<Revision> | undefined;
+  readonly statementReads: StatementRead[] = [];
   readonly reads = new Map<string, Read>();
   readonly intervals: ReadInterval[] = [];
   readonly writes = new Map<string, RequestedStep>();
@@ -37,19 +48,13 @@ export class Attempt {
   /** The first error of a read. What the function has concluded from it cannot be checked, so the attempt must not commit. */
   failure: HoldfastError | undefined;
   isOver = false;
-  /** Created by the first statement. */
-  statements: TransactionStatements | undefined;
   readonly #operationMs: number;
   /** The key whose leader has determined the revision. */
   #pinnedBy: Read | undefined;
+  /** Ends with a statement that may determine the revision. */
+  #pinning: Promise<unknown> | undefined;
 
-  constructor(
-    transport: Transport,
-    endsAtMs: number,
-    { deadlineMs, signal }: CallOptions,
-    createLocalRunner: CreateLocalRunner,
-  ) {
-    this.createLocalRunner = createLocalRunner;
+  constructor(transport: Transport, endsAtMs: number, { deadlineMs, signal }: CallOptions) {
     this.#operationMs = deadlineMs ?? transport.deadlineMs;
     this.transport = transport;
     this.endsAtMs = endsAtMs;
@@ -83,6 +88,7 @@ export class Attempt {
       (outer.end.length === 0 || (inner.end.length > 0 && compareBytes(inner.end, outer.end) <= 0));
     return (
       [...this.reads.keys()].every((name) => earlier.reads.has(name)) &&
+      this.statementReads.every(({ scope }) => earlier.statementReads.some((read) => read.scope === scope)) &&
       this.intervals.every((inner) => earlier.intervals.some((outer) => covers(outer, inner)))
     );
   }
@@ -93,8 +99,25 @@ export class Attempt {
     return pinned !== undefined && pinned.keyspace === keyspace && equalBytes(pinned.key, key);
   }
 
+  /** Runs a statement, which determines the snapshot if it is the first one to read rows. They run one at a time. */
+  async readAtSnapshot(
+    read: (revision: Revision | undefined) => ReturnType<StatementRunner['page']>,
+  ): ReturnType<StatementRunner['page']> {
+    if (this.revision !== undefined) return this.revision.then(read).catch(this.abort);
+    const page = Promise.resolve(undefined).then(read).catch(this.abort);
+    this.#pinning = page
+      .then(({ revision }) => {
+        if (revision !== 0) this.revision = Promise.resolve(revision);
+      })
+      .catch(() => undefined)
+      .finally(() => (this.#pinning = undefined));
+    await this.#pinning;
+    return page;
+  }
+
   /** The revision of the snapshot, determined by the leader of the first key that is read. */
   snapshot(keyspace: string, key: Uint8Array): Promise<Revision> {
+    if (this.#pinning !== undefined) return this.#pinning.then(() => this.snapshot(keyspace, key));
     if (this.revision === undefined) this.#pinnedBy = { keyspace, key };
     this.revision ??= execute(
       this.transport,

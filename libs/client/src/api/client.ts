@@ -45,7 +45,6 @@ import { idempotencyKeyBytes } from './idempotency-key.ts';
 import { InteractiveTransactions, type Transaction } from './interaction.ts';
 import { KeyOperationMapper } from './key-operation-mapper.ts';
 import { Keyspace } from './keyspace.ts';
-import type { CreateLocalRunner } from './query/transaction-statements.ts';
 
 /** What a client is made of. Each transport has its own implementation of these. @internal */
 export interface ClientParts {
@@ -59,7 +58,6 @@ export interface ClientParts {
   readonly schemas: Schemas;
   readonly statements: StatementRunner;
   readonly coordination: Coordination;
-  readonly createLocalRunner: CreateLocalRunner;
 }
 
 /**
@@ -97,7 +95,7 @@ export class Client {
   constructor({ transport, random, coordination, ...parts }: ClientParts) {
     this.#transport = transport;
     this.#session = new Session(coordination, transport.clock, random);
-    this.#interactions = new InteractiveTransactions(transport, random, parts.createLocalRunner);
+    this.#interactions = new InteractiveTransactions(transport, random, parts.statements);
     this.cluster = parts.cluster;
     this.keyspaces = parts.keyspaces;
     this.indexes = parts.indexes;

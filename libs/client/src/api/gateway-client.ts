@@ -1,4 +1,3 @@
-import type { StatementRunner } from '@holdfast/query';
 import { IdempotentWrites } from '../base/retry/idempotent-writes.ts';
 import { AdminRoutes } from '../http/admin-routes.ts';
 import { CoordinationRoutes } from '../http/coordination-routes.ts';
@@ -14,7 +13,6 @@ import { Access } from './access.ts';
 import { ACCESS, CLUSTER, INDEXES, KEYSPACES, SCHEMAS, WEBHOOKS } from './arguments/admin-signatures.ts';
 import { checked } from './arguments/signature.ts';
 import { Client } from './client.ts';
-import type { StatementHost } from './query/transaction-statements.ts';
 import { Webhooks } from './webhooks.ts';
 
 /** A client that is connected to gateways over HTTP. It can also manage what only gateways know. */
@@ -40,20 +38,8 @@ export class GatewayClient extends Client {
       schemas: checked(new RestSchemas(adminRoutes), SCHEMAS),
       statements: new RestStatements(rest, random),
       coordination: new RestCoordination(coordinationRoutes),
-      createLocalRunner: createLazyRunner,
     });
     this.access = checked(new Access(adminRoutes), ACCESS);
     this.webhooks = checked(new Webhooks(coordinationRoutes), WEBHOOKS);
   }
-}
-
-/** Only statements inside a transaction run in this client, so the SQL engine is loaded with the first of them. */
-function createLazyRunner(host: StatementHost): StatementRunner {
-  let runner: StatementRunner | undefined;
-  return {
-    async page(request) {
-      runner ??= (await import('./query/local-statements.ts')).createLocalRunner(host);
-      return runner.page(request);
-    },
-  };
 }

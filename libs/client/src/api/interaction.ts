@@ -2,13 +2,14 @@ import {
   type Cancel,
   compareBytes,
   EMPTY_BYTES,
-  keyText,
   type Random,
   type Revision,
   fullJitterMs,
 } from '@holdfast/io';
+import type { StatementRunner } from '@holdfast/query';
 import {
   capture,
+  ConflictQueues,
   type Delivery,
   type Fence,
   type Operation,
@@ -34,21 +35,18 @@ import { rejectGenerator } from './arguments/reject-generator.ts';
 import { TRANSACTION, TRANSACTION_KEYS } from './arguments/data-signatures.ts';
 import { checkMethods } from './arguments/signature.ts';
 import { SLOW_ANSWER_MS, TRANSACTION_DEADLINES, TRANSACTION_RETRY_MS } from '../base/limits.ts';
-import { Attempt, type Read, type ReadInterval } from './attempt.ts';
-import { ConflictQueues } from './conflict-queues.ts';
+import { Attempt, type Read, type ReadInterval, readName } from './attempt.ts';
 import { toInterval, isEmptyInterval } from './interval.ts';
-import { bytes as byteCodec } from './codec.ts';
-import { ContentTypes } from './content-type.ts';
 import { CoordinatedParts, toFence } from './coordination/coordinated-parts.ts';
 import type { MessageOptions, MessageStepOptions, Queue } from './coordination/queue.ts';
-import { KeyOperationMapper } from './key-operation-mapper.ts';
+import type { KeyOperationMapper } from './key-operation-mapper.ts';
 import type { Keyspace } from './keyspace.ts';
 import type { StoredItem } from './results.ts';
 import type { QueryOptions, ScanCallOptions, SetStepOptions } from './options.ts';
 import { type Query, queryOver, toStatement, writes as isWriting } from './query/query.ts';
 import type { Statement } from './query/sql-template.ts';
 import { StatementError } from './query/statement-error.ts';
-import { type CreateLocalRunner, TransactionStatements } from './query/transaction-statements.ts';
+import { TransactionStatements } from './query/transaction-statements.ts';
 import { type Row, scanPages } from './scan.ts';
 
 /**
@@ -61,8 +59,10 @@ export class Transaction {
   }
 
   readonly #attempt: Attempt;
+  readonly #statements: TransactionStatements;
 
-  constructor(attempt: Attempt) {
+  constructor(attempt: Attempt, statements: TransactionStatements) {
+    this.#statements = statements;
     this.#attempt = attempt;
   }
 
@@ -103,13 +103,12 @@ export class Transaction {
   }
 
   /**
-   * Runs a statement as a part of this transaction; see {@link Client.query}. It sees the earlier writes of the transaction, and
-   * its own are sent at the end. It reads as `get` and `scan` do, without indexes, so the commit fails if others have added,
-   * changed or removed a row among the keys that it has read. The revision of an own write is 0, and so is that of
-   * a statement that writes.
+   * Runs a statement as a part of this transaction; see {@link Client.query}. It uses indexes, and sees the earlier writes of the
+   * transaction. Its own are sent at the end. The commit fails if others have added, changed or removed a row that matches its
+   * condition in the intervals that it has read. The revision of an own write is 0, and so is that of a statement that writes.
    *
-   * The result fails with `HF_QUERY_TOO_LARGE` when it scans more than SEEN_ROWS_MAX rows or changes more than 500, and with
-   * `HF_UNSUPPORTED` over a gateway unless the statement names its keys. If the function ends without awaiting a statement that
+   * The result fails with `HF_QUERY_TOO_LARGE` when it reads more than TRANSACTION_READS_MAX rows and entries, or changes more than
+   * 500 rows. Every error but a `StatementError` also fails the transaction. If the function ends without awaiting a statement that
    * writes, the transaction fails with `HF_BAD_REQUEST`.
    */
   query<T = Record<string, unknown>>(
@@ -117,27 +116,12 @@ export class Transaction {
     parameters: readonly unknown[] = [],
     options: Pick<QueryOptions, 'bigint'> = {},
   ): Query<T> {
-    const statements = (this.#attempt.statements ??= createStatements(this.#attempt));
-    const runner = statements.createRunner();
     const given = toStatement(statement, parameters);
+    const { runner, expect } = this.#statements.createRunner();
     const query = queryOver<T>(runner, given, options, this.#attempt.abort);
-    if (isWriting(given.text)) statements.expect(runner);
+    if (isWriting(given.text)) expect();
     return query;
   }
-}
-
-function createStatements(attempt: Attempt): TransactionStatements {
-  const contentTypes = new ContentTypes();
-  return new TransactionStatements({
-    clock: attempt.transport.clock,
-    createRunner: attempt.createLocalRunner,
-    deadlineMs: () => attempt.open().deadlineMs,
-    revision: () => attempt.revision,
-    stored: (name) =>
-      new TransactionKeys(attempt, new KeyOperationMapper(name, byteCodec, contentTypes), new Map()),
-    writes: () => [...attempt.writes.values()],
-    write: (step) => attempt.open().writes.set(readName(step.keyspace, step.key), step),
-  });
 }
 
 /** A keyspace in a {@link Transaction}. */
@@ -148,11 +132,8 @@ export class TransactionKeys<T> {
 
   readonly #attempt: Attempt;
   readonly #requests: KeyOperationMapper<T>;
-  readonly #visibleWrites: ReadonlyMap<string, RequestedStep>;
 
-  /** @param visibleWrites those that `get` returns instead of stored values */
-  constructor(attempt: Attempt, requests: KeyOperationMapper<T>, visibleWrites = attempt.writes) {
-    this.#visibleWrites = visibleWrites;
+  constructor(attempt: Attempt, requests: KeyOperationMapper<T>) {
     this.#attempt = attempt;
     this.#requests = requests;
   }
@@ -161,7 +142,7 @@ export class TransactionKeys<T> {
   async get(key: Key): Promise<StoredItem<T> | undefined> {
     const attempt = this.#attempt.open();
     const bytes = keyBytes(key);
-    const written = this.#visibleWrites.get(this.#formatName(bytes));
+    const written = attempt.writes.get(this.#formatName(bytes));
     if (written !== undefined) return this.#toItem(written);
     const { keyspace } = this.#requests;
     const revision = await attempt.snapshot(keyspace, bytes);
@@ -201,9 +182,9 @@ export class TransactionKeys<T> {
 
   /**
    * The rows of an interval in the order of keys. The transaction fails to commit when another one adds, changes or
-   * removes a row up to the last one that was read. At most SEEN_ROWS_MAX rows of each range. Does not see own writes.
+   * removes a row up to the last one that was read. Over a connection to the nodes, at most SEEN_ROWS_MAX rows of each range. Does not see own writes.
    *
-   * @throws HoldfastError `HF_UNSUPPORTED` over a gateway; `HF_BAD_REQUEST` for other options, such as `reverse`
+   * @throws HoldfastError `HF_BAD_REQUEST` for other options, such as `reverse`
    */
   scan(
     options: Pick<ScanCallOptions, 'start' | 'end' | 'prefix' | 'limit' | 'pageSize'> = {},
@@ -219,11 +200,6 @@ export class TransactionKeys<T> {
     const start = first.length === 0 ? FIRST_KEY : first;
     if (isEmptyInterval({ start, end })) return;
     const revision = await attempt.snapshot(keyspace, start);
-    if (attempt.transport.topology === undefined) {
-      throw new HoldfastError('HF_UNSUPPORTED', {
-        detail: 'scans in transactions need a connection to the nodes',
-      });
-    }
     const read = { ...this.#requests.get(start, {}, revision), deadlineMs: attempt.deadlineMs };
     const decodeRow = this.#requests.rowMaker(false);
     const { limit, pageSize } = options;
@@ -273,10 +249,6 @@ export class TransactionKeys<T> {
   }
 }
 
-function readName(keyspace: Read['keyspace'], key: Uint8Array): string {
-  return `${keyspace}\0${keyText(key)}`;
-}
-
 /** Keys are never empty, so this is the first possible one. */
 const FIRST_KEY = Uint8Array.of(0);
 
@@ -293,7 +265,7 @@ const LATE: ReadonlySet<string> = new Set([
 
 /** Why an attempt has failed, and what the next one can learn from that. */
 interface Conflict {
-  /** The name of the key whose check has failed. */
+  /** The name of the key or of the statement whose check has failed. */
   readonly key?: string;
   readonly cause?: HoldfastError;
   /**
@@ -307,11 +279,11 @@ interface Conflict {
 export class InteractiveTransactions {
   readonly #transport: Transport;
   readonly #random: Random;
-  readonly #createLocalRunner: CreateLocalRunner;
+  readonly #statements: StatementRunner;
   readonly #queues: ConflictQueues;
 
-  constructor(transport: Transport, random: Random, createLocalRunner: CreateLocalRunner) {
-    this.#createLocalRunner = createLocalRunner;
+  constructor(transport: Transport, random: Random, statements: StatementRunner) {
+    this.#statements = statements;
     this.#transport = transport;
     this.#random = random;
     this.#queues = new ConflictQueues(transport.clock);
@@ -328,11 +300,13 @@ export class InteractiveTransactions {
     let endTurn: Cancel | undefined;
     for (let attempts = 1; ; attempts++) {
       const beganMs = clock.monotonicMs();
-      const attempt = new Attempt(transport, endsAtMs, options, this.#createLocalRunner);
+      const attempt = new Attempt(transport, endsAtMs, options);
+      const statements = new TransactionStatements(attempt, this.#statements);
       const current = conflict?.current;
       if (current !== undefined) attempt.revision = Promise.resolve(current.revision);
       try {
-        const ending = await runFunction(perform, attempt);
+        const ending = await runFunction(perform, attempt, statements);
+        if (transport.topology === undefined) await statements.readIntervals();
         // An exception is a conclusion from the reads, like a result. It is passed on only if they were current.
         conflict = await commit(attempt, current?.attempt, 'result' in ending);
         if (conflict === undefined) {
@@ -385,21 +359,20 @@ export class InteractiveTransactions {
 async function runFunction<R>(
   perform: (transaction: Transaction) => Promise<R> | R,
   attempt: Attempt,
+  statements: TransactionStatements,
 ): Promise<{ readonly result: R } | { readonly thrown: unknown }> {
   let result: R;
   try {
-    result = await perform(new Transaction(attempt));
+    result = await perform(new Transaction(attempt, statements));
   } catch (thrown) {
     if (attempt.failure !== undefined) throw attempt.failure;
-    // A statement has read more rows than a check can have.
-    if (thrown instanceof HoldfastError && thrown.code === 'HF_QUERY_TOO_LARGE') throw thrown;
     return { thrown };
   } finally {
     attempt.isOver = true;
   }
   rejectGenerator(result, 'the function of a transaction');
   if (attempt.failure !== undefined) throw attempt.failure;
-  if (attempt.statements?.isUnfinished === true)
+  if (statements.isUnfinished)
     throw badRequest('the function of a transaction has ended before one of its statements: await them');
   return { result };
 }
@@ -444,7 +417,7 @@ async function commit(
   checked: Attempt | undefined,
   hasEffects: boolean,
 ): Promise<Conflict | undefined> {
-  const { reads, intervals, transport, signal } = attempt;
+  const { reads, intervals, statementReads, transport, signal } = attempt;
   const success = hasEffects ? [...attempt.writes.values()] : [];
   const coordinated = hasEffects ? attempt.coordinated : new CoordinatedParts();
   const { target } = coordinated;
@@ -453,9 +426,15 @@ async function commit(
   const checks = [
     ...Array.from(reads.values(), toCheck),
     ...intervals.flatMap((interval) => buildChecks(transport, interval)),
+    ...statementReads.flatMap((read) => read.checks),
   ];
   // A single strong read needs no check.
-  if (isReadOnly && checks.length <= 1 && checks.every((check) => attempt.isPinnedBy(check)))
+  if (
+    isReadOnly &&
+    checks.length <= 1 &&
+    statementReads.length === 0 &&
+    checks.every((check) => attempt.isPinnedBy(check))
+  )
     return undefined;
   const first = checks[0] ?? success[0] ?? target;
   const operation: Operation = {
@@ -472,8 +451,9 @@ async function commit(
     }
     const { revision } = result;
     if (isReadOnly && revision > 0) return { current: { attempt, revision } };
-    const { keyspace, key } = checks[result.transaction().failedCheck ?? 0];
-    return { key: readName(keyspace, key) };
+    const failed = checks[result.transaction().failedCheck ?? 0];
+    const statement = statementReads.find((read) => read.checks.includes(failed));
+    return { key: statement?.name ?? readName(failed.keyspace, failed.key) };
   };
   return execute(transport, operation, toConflict, signal).catch((cause: unknown) => {
     if (!isReadOnly || !(cause instanceof HoldfastError) || cause.outcome === 'not_applied') throw cause;

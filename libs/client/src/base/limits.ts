@@ -132,8 +132,6 @@ export const SCAN_PAGE_ROWS = 1000;
 export const TRANSACTION_RETRY_MS = { base: 2, attemptsMax: 64, cap: 4000 } as const;
 /** The default deadline of an interactive transaction with all its attempts, as a multiple of that of one operation. */
 export const TRANSACTION_DEADLINES = 6;
-/** Longest time for which one attempt delays the other transactions of its client that have conflicted on the same key. */
-export const TRANSACTION_TURN_MS_MAX = 500;
 
 /** Fixed size of an operation for the limits of the client, in bytes; at least that of its struct on the wire. */
 export const OP_OVERHEAD_BYTES = 64;

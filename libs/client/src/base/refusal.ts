@@ -11,6 +11,7 @@ import {
   allSteps,
   badRequest,
   CONTENT_TYPE_BYTES_MAX,
+  countStatementReads,
   EXPIRES_AT_MS_MAX,
   FINGERPRINT_BYTES,
   HoldfastError,
@@ -26,6 +27,7 @@ import {
   PatchFlag,
   TRANSACTION_BYTES_MAX,
   TRANSACTION_KEY_BYTES_MAX,
+  TRANSACTION_READS_MAX,
   TRANSACTION_STEPS_MAX,
   TTL_MS_MAX,
   VALUE_BYTES_MAX,
@@ -165,6 +167,8 @@ function transactionRefusal(transaction: TransactionRequest): HoldfastError | un
       detail: `a transaction has at most ${TRANSACTION_BYTES_MAX} bytes`,
     });
   }
+  const excess = readsRefusal(checks);
+  if (excess !== undefined) return excess;
   const all = [...checks, ...steps];
   if (all.reduce((sum, { key }) => sum + key.length, 0) > TRANSACTION_KEY_BYTES_MAX) {
     const detail = `the keys of a transaction have at most ${TRANSACTION_KEY_BYTES_MAX} bytes together`;
@@ -190,6 +194,16 @@ function transactionRefusal(transaction: TransactionRequest): HoldfastError | un
     if (refusal !== undefined) return refusal;
   }
   return undefined;
+}
+
+function readsRefusal(checks: TransactionRequest['checks']): HoldfastError | undefined {
+  try {
+    if (countStatementReads(checks) <= TRANSACTION_READS_MAX) return undefined;
+  } catch {
+    return badRequest('the check of a statement is not one that a statement has returned');
+  }
+  const detail = `the statements of a transaction read at most ${TRANSACTION_READS_MAX} rows and entries`;
+  return new HoldfastError('HF_QUERY_TOO_LARGE', { detail });
 }
 
 function findLeaseProblem({ kind, lease, ttlMs, patchFlags = 0 }: RequestedStep): string | undefined {

@@ -51,7 +51,6 @@ import { KeyOperationMapper } from '../api/key-operation-mapper.ts';
 import { Keyspace } from '../api/keyspace.ts';
 
 import { Client } from '../api/client.ts';
-import { createLocalRunner } from '../api/query/local-statements.ts';
 import type { ClientOptions } from '../base/client-options.ts';
 import { createPipeline } from './pipeline.ts';
 
@@ -104,7 +103,6 @@ export class DirectClient extends Client {
         transport,
       ),
       coordination: coordinator,
-      createLocalRunner,
     });
     this.replicas = checked(new Replicas(transport), REPLICAS);
     this.schemaAdmin = schemaAdmin;

@@ -1,15 +1,26 @@
-import { decodeUtf8, type Random, type Revision, utf8 } from '@holdfast/io';
+import {
+  base64Url,
+  decodeUtf8,
+  EMPTY_BYTES,
+  fromBase64,
+  type Random,
+  type Revision,
+  utf8,
+} from '@holdfast/io';
 import {
   classifyStatement,
   type StatementPage,
   type StatementRequest,
   type StatementRunner,
+  type TransactionEffects,
+  type TransactionState,
 } from '@holdfast/query';
-import { type Idempotency, revisionRefusal } from '@holdfast/transport';
-import { HoldfastError } from '@holdfast/wire';
+import { type Idempotency, type RequestedStep, revisionRefusal } from '@holdfast/transport';
+import { Condition, HoldfastError, KEEP_TTL, OpKind } from '@holdfast/wire';
 import { parseJson } from './rest-problem.ts';
 import type { HttpRequest } from './http-exchange.ts';
 import { addReadLevel, idempotencyHeaders, PAGE_BYTES_MAX } from './rest-request.ts';
+import { toStepsJson } from './rest-transaction.ts';
 import type { RestTransport } from './rest-transport.ts';
 
 /**
@@ -29,11 +40,13 @@ export class RestStatements implements StatementRunner {
   }
 
   async page(given: StatementRequest): Promise<StatementPage> {
-    const { text, parameters, cursor, atomic, rowsMax = 1000, deadlineMs, signal } = given;
+    const { text, parameters, cursor, atomic, rowsMax = 1000, deadlineMs, signal, transaction } = given;
     const refusal = revisionRefusal(given);
     if (refusal !== undefined) throw refusal;
     const kind = classifyStatement(text);
-    const isWrite = given.idempotencyKey !== undefined || (kind !== 'read' && kind !== 'explain');
+    const isWrite =
+      given.idempotencyKey !== undefined ||
+      (kind !== 'read' && kind !== 'explain' && transaction === undefined);
     // If a gateway fails during DROP INDEX, its retry runs again, and could drop a successor.
     const idempotent = isWrite && kind !== 'drop';
     const headers = {
@@ -43,7 +56,13 @@ export class RestStatements implements StatementRunner {
     };
     const query: string[] = [];
     addReadLevel(query, headers, given);
-    const members = JSON.stringify({ query: text, cursor, limit: rowsMax, atomic }).slice(0, -1);
+    const members = JSON.stringify({
+      query: text,
+      cursor,
+      limit: rowsMax,
+      atomic,
+      transaction: transaction && toStateJson(transaction),
+    }).slice(0, -1);
     const request: HttpRequest = {
       method: 'POST',
       target: query.length === 0 ? '/v1/query' : `/v1/query?${query.join('&')}`,
@@ -63,15 +82,71 @@ export class RestStatements implements StatementRunner {
       { deadlineMs, signal },
     );
     const lines = (decodeUtf8(body) ?? '').trimEnd().split('\n');
-    const end = parseJson(utf8(lines.pop() ?? ''))?.['end'] as Partial<StatementPage> | undefined;
+    const end = parseJson(utf8(lines.pop() ?? ''))?.['end'] as EndJson | undefined;
     if (end?.revision === undefined) {
       throw new HoldfastError('HF_PROTOCOL', { outcome: 'unknown', detail: 'the response is incomplete' });
     }
-    return { ...end, rows: lines, revision: end.revision as Revision };
+    const { transaction: effects, ...page } = end;
+    return {
+      ...page,
+      rows: lines,
+      revision: end.revision as Revision,
+      ...(effects && { transaction: toEffects(effects) }),
+    };
   }
 
   #generateKey(): Idempotency {
     const digits = Array.from({ length: 4 }, () => this.#random.nextU32().toString(36));
     return { idempotencyKey: utf8(`query-${digits.join('')}`), idempotencyScope: 'long-call' };
   }
+}
+
+interface WriteJson {
+  readonly op: 'put' | 'delete';
+  readonly keyspace: string;
+  readonly key_base64url: string;
+  readonly base64?: string;
+  readonly content_type?: string;
+  readonly ttl_ms?: number;
+  readonly keep_ttl?: true;
+  readonly lease?: number;
+}
+
+interface EffectsJson {
+  readonly reads?: string;
+  readonly scope: string;
+  readonly writes: readonly WriteJson[];
+}
+
+type EndJson = Partial<Omit<StatementPage, 'transaction'>> & { readonly transaction?: EffectsJson };
+
+/** A check needs a key, which the gateway does not get. */
+const ANY_KEY = Uint8Array.of(0);
+
+function toStateJson({ writes, interval }: TransactionState): object {
+  const { start = EMPTY_BYTES, end = EMPTY_BYTES } = interval ?? {};
+  return {
+    writes: toStepsJson(writes, ''),
+    start_base64url: base64Url(start) || undefined,
+    end_base64url: base64Url(end) || undefined,
+  };
+}
+
+function toEffects({ reads: sealed, scope, writes }: EffectsJson): TransactionEffects {
+  const checks = sealed === undefined ? [] : [{ key: ANY_KEY, condition: Condition.sameMatches, sealed }];
+  return { checks, scope, writes: writes.map(toStep) };
+}
+
+function toStep(json: WriteJson): RequestedStep {
+  const place = { keyspace: json.keyspace, key: fromBase64(json.key_base64url) };
+  if (json.op === 'delete') return { kind: OpKind.delete, ...place };
+  return {
+    kind: OpKind.put,
+    ...place,
+    value: fromBase64(json.base64 ?? ''),
+    contentType: utf8(json.content_type ?? ''),
+    ttlMs: json.ttl_ms === 0 ? 'never' : json.ttl_ms,
+    patchFlags: json.keep_ttl && KEEP_TTL,
+    lease: json.lease,
+  };
 }

@@ -40,20 +40,30 @@ export function missingInTransaction({ transaction, keyspace }: Operation): stri
   if (steps.some(({ kind, lease }) => lease !== undefined && kind === OpKind.delete))
     return 'deletions that depend on a lease';
   if (transaction.checks.some(({ isRequired }) => isRequired === true)) return 'required checks';
+  const isOfInterval = ({ condition, sealed }: RequestedCheck): boolean =>
+    condition === Condition.sameRows || (condition === Condition.sameMatches && sealed === undefined);
+  if (transaction.checks.some(isOfInterval)) return 'checks of intervals';
   return undefined;
 }
 
 /** The body of `POST /v1/transactions`. Always has `else`, so that a failed check is not an error. */
 export function transactionBody({ transaction, keyspace }: Operation): string {
   const { checks, success, failure } = transaction as TransactionRequest;
-  const steps = (list: readonly RequestedStep[]): string =>
-    JSON.stringify(list.map((step) => ({ ...toPlaceJson(step, keyspace), ...stepJson(step) })));
-  const checked = checks.map((check) =>
-    check.condition === Condition.matches
+  const steps = (list: readonly RequestedStep[]): string => JSON.stringify(toStepsJson(list, keyspace));
+  const checked = checks.map((check) => {
+    if (check.sealed !== undefined) return JSON.stringify({ reads: check.sealed });
+    return check.condition === Condition.matches
       ? withCondition(toPlaceJson(check, keyspace), check.value)
-      : JSON.stringify({ ...toPlaceJson(check, keyspace), ...checkJson(check) }),
-  );
+      : JSON.stringify({ ...toPlaceJson(check, keyspace), ...checkJson(check) });
+  });
   return `{"checks":[${checked.join(',')}],"then":${steps(success)},"else":${steps(failure)}${coordinatedMembers(transaction as TransactionRequest)}}`;
+}
+
+export function toStepsJson(
+  steps: readonly RequestedStep[],
+  keyspace: Operation['keyspace'],
+): readonly JsonObject[] {
+  return steps.map((step) => ({ ...toPlaceJson(step, keyspace), ...stepJson(step) }));
 }
 
 /** The text of an object that is not empty, with a condition on fields if there is one. Its parameters keep their digits. */

@@ -60,6 +60,10 @@ export class IndexStatements implements StatementRunner {
       idempotencyScope,
       deadlineMs = this.#deadlineMs,
     } = capture(request);
+    if (request.transaction !== undefined)
+      throw new HoldfastError('HF_BAD_REQUEST', {
+        detail: 'CREATE INDEX and DROP INDEX cannot be part of a transaction',
+      });
     if (permit !== undefined && permitAdmin === undefined) throw new HoldfastError('HF_FORBIDDEN');
     const keyspace = permitAdmin?.(statement.keyspace) ?? statement.keyspace;
     if (parameters.length > 0 || cursor !== undefined || revision !== 0) {

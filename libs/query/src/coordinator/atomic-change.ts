@@ -1,4 +1,6 @@
 import {
+  type Cancel,
+  EMPTY_BYTES,
   equalBytes,
   fullJitterMs,
   type KeyInterval,
@@ -7,8 +9,10 @@ import {
   type Revision,
   sleep,
 } from '@holdfast/io';
-import { asIs, execute, type Operation } from '@holdfast/transport';
+import { asIs, execute, type OpResult } from '@holdfast/transport';
 import {
+  type ErrorCode,
+  hasCode,
   HoldfastError,
   type OperationRecord,
   OpKind,
@@ -22,6 +26,14 @@ import { ATOMIC_ROWS_MAX } from '../language/change-parser.ts';
 import type { PlannedStatement } from '../plan/plan-statement.ts';
 import { CostError } from '../value/cost-error.ts';
 import { type ChangingStatement, describeFailures, spanOfKey } from './change-page.ts';
+import {
+  type GuardedKey,
+  isEvaluatedResult,
+  listEvaluatedWrites,
+  toEvaluatedOperation,
+} from './evaluated-write.ts';
+import type { TransactionView } from './transaction-view.ts';
+import { toGuard } from '../patch/statement-patch.ts';
 import type { ChangedRows } from './statement.ts';
 import type { Intent, PageResult, SelectedRows } from './statement-record.ts';
 import { toOperation } from './write-operation.ts';
@@ -32,6 +44,14 @@ const RETRY_MS_MAX = 100;
 /** The keys of the rows of an atomic statement together, in bytes. Its transaction has each of them twice, in a check and in a step. */
 const KEYS_BYTES_MAX = TRANSACTION_KEY_BYTES_MAX / 2;
 
+/** The errors of a step whose statement a range evaluates. */
+const EVALUATION_ERRORS: ReadonlySet<ErrorCode> = new Set([
+  'HF_PATCH_TEST_FAILED',
+  'HF_PATCH_FAILED',
+  'HF_QUERY_TOO_LARGE',
+  'HF_BAD_REQUEST',
+]);
+
 /** The results of the query of a change at one revision. */
 export interface Selection {
   readonly planned: PlannedStatement;
@@ -39,6 +59,8 @@ export interface Selection {
   readonly nowMs: number;
   readonly revision: Revision;
   readonly rows: readonly string[];
+  /** The order key of each row. */
+  readonly orders: readonly Uint8Array[];
   /** False when the statement has further rows. */
   readonly isWhole: boolean;
 }
@@ -50,9 +72,6 @@ export interface Selection {
  * @param at undefined = in the latest state
  */
 export type SelectAgain = (keys: readonly KeyInterval[] | undefined, at?: SelectedRows) => Promise<Selection>;
-
-/** Adds all writes of a statement to a transaction that is committed later. @throws HoldfastError, and then adds none */
-export type BufferWrites = (keyspace: Operation['keyspace'], writes: readonly RowWrite[]) => void;
 
 export interface AtomicResult extends PageResult {
   readonly rows: readonly string[];
@@ -76,7 +95,8 @@ type AttemptResult = AtomicResult | Excess | 'conflict';
 
 /**
  * Changes all rows of a statement in one transaction, which requires the revisions that were read. After a conflict, the rows
- * are selected again, until the deadline.
+ * are selected again, and the ranges evaluate the statement for them when they apply the transaction, so that other writes cannot
+ * starve it (ADR 0130). The two kinds of attempts alternate until the deadline.
  *
  * With an idempotency key, each attempt first records its {@link Intent}. A repeated request follows the recorded intents, so it
  * sends the same transactions under the same keys, and at most one of them is ever applied (ADR 0106).
@@ -84,20 +104,23 @@ type AttemptResult = AtomicResult | Excess | 'conflict';
 export class AtomicChange {
   readonly #statement: ChangingStatement;
   readonly #select: SelectAgain;
-  readonly #buffer: BufferWrites | undefined;
+  /** Takes the writes instead of the transport. */
+  readonly #transaction: TransactionView | undefined;
   /** The keys of the rows that are selected again; undefined = all. */
   #keys: readonly KeyInterval[] | undefined;
   /** The revision of a recorded attempt is gone, so it is not known which keys the later ones have selected from. */
   #isCompacted = false;
+  /** Set once it is the turn of this statement among those that compete for the same first rows. */
+  #endTurn: Cancel | undefined;
 
-  constructor(statement: ChangingStatement, select: SelectAgain, buffer: BufferWrites | undefined) {
+  constructor(statement: ChangingStatement, select: SelectAgain, transaction: TransactionView | undefined) {
     this.#statement = statement;
     this.#select = select;
-    this.#buffer = buffer;
+    this.#transaction = transaction;
   }
 
   get #mustBeAtomic(): boolean {
-    return this.#statement.planned.mustBeAtomic === true || this.#buffer !== undefined;
+    return this.#statement.planned.mustBeAtomic === true || this.#transaction !== undefined;
   }
 
   intentFor(selection: Selection): Intent {
@@ -110,7 +133,11 @@ export class AtomicChange {
    * @returns undefined when nothing was changed, and the rows have to be changed one by one
    * @throws HoldfastError `HF_CONFLICT` at the deadline; `HF_QUERY_TOO_LARGE` when they must not be changed one by one
    */
-  async run(first: Selection, recorded: Intent | undefined): Promise<AtomicResult | undefined> {
+  run(first: Selection, recorded: Intent | undefined): Promise<AtomicResult | undefined> {
+    return this.#run(first, recorded).finally(() => this.#endTurn?.());
+  }
+
+  async #run(first: Selection, recorded: Intent | undefined): Promise<AtomicResult | undefined> {
     const { record, keyspaceId, clock } = this.#statement;
     let [selection, intent, earlier] = [first, this.intentFor(first), recorded];
     for (let attempt = 0, beganMs = clock.monotonicMs(); ; attempt++) {
@@ -133,21 +160,47 @@ export class AtomicChange {
   }
 
   async #attempt(selection: Selection, attempt: number): Promise<AttemptResult> {
-    const { keyspace, keyspaceId, transport, request, record, planned, readable } = this.#statement;
+    const { request, planned, readable } = this.#statement;
     const prepared = await this.#prepare(selection);
     if ('excess' in prepared) return prepared;
     const { writes, failures } = prepared;
     if (failures.length > 0 || writes.length === 0)
       return unchanged(selection, describeFailures(failures, readable), true);
-    if (this.#buffer !== undefined) {
+    if (this.#transaction !== undefined) {
       const rows = await this.#rowsAt(0, selection, prepared);
-      this.#buffer(keyspace, writes);
+      this.#transaction.buffer(planned.plan.keyspace, writes);
       return changedAll(writes.length, selection.revision, rows);
     }
-    const operation = toOperation(writes);
     // Only LIMIT lets other rows take the place of these. Otherwise a long search is not repeated, which shortens the next attempt.
     if (planned.insertion === undefined && planned.plan.limit === undefined)
       this.#keys = writes.map(({ key }) => spanOfKey(key));
+    const evaluated = isEvaluated(attempt)
+      ? toEvaluatedOperation(request, selection, listGuardedKeys(selection, writes))
+      : undefined;
+    let result = await this.#send(evaluated ?? toOperation(writes), attempt);
+    // During an upgrade. The same key is used again, so that only one of the two can ever be applied.
+    const isUnsupported = evaluated !== undefined && hasCode(result, 'HF_UNSUPPORTED');
+    if (isUnsupported) result = await this.#send(toOperation(writes), attempt);
+    const wasEvaluated = evaluated !== undefined && !isUnsupported;
+    if (result instanceof HoldfastError) {
+      if (wasEvaluated && (await this.#isRefusedForGood(result, attempt))) return 'conflict';
+      return this.#toFailure(result, selection, writes);
+    }
+    if (!wasEvaluated && writes.length > 1 && !result.succeeded) return 'conflict';
+    const { revision } = result;
+    const written = wasEvaluated ? listEvaluatedWrites(writes, result.transaction().results) : writes;
+    try {
+      const rows = wasEvaluated
+        ? await this.#format(selection, written, revision)
+        : await this.#rowsAt(revision, selection, prepared);
+      return changedAll(written.length, revision, rows);
+    } catch (error) {
+      throw asApplied(error, written.length);
+    }
+  }
+
+  async #send(operation: ReturnType<typeof toOperation>, attempt: number): Promise<OpResult | HoldfastError> {
+    const { keyspace, keyspaceId, transport, request, record } = this.#statement;
     const common = {
       keyspace,
       keyspaceId,
@@ -158,27 +211,37 @@ export class AtomicChange {
         idempotencyScope: request.idempotencyScope,
       }),
     };
-    let revision: number;
     try {
-      const result = await execute(transport, { ...operation, ...common }, asIs, undefined);
-      if (operation.kind === OpKind.transaction && !result.succeeded) return 'conflict';
-      ({ revision } = result);
+      return await execute(transport, { ...operation, ...common }, asIs, undefined);
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;
-      if (error.outcome !== 'not_applied' || error.code === 'HF_IDEMPOTENCY_MISMATCH')
-        return unchanged(selection, { unknown: writes.length }, false);
-      if (error.code === 'HF_PRECONDITION_FAILED') return 'conflict';
-      const excess = error.detail ?? error.message;
-      if (error.code === 'HF_BATCH_TOO_LARGE') return { excess };
-      // During an upgrade to version 3, only single writes can keep their expiry.
-      if (error.code === 'HF_UNSUPPORTED' && writes.length > 1 && !this.#mustBeAtomic) return { excess };
-      return unchanged(selection, describeFailures(blame(writes, error), readable), !error.retryable);
+      return error;
     }
-    try {
-      return changedAll(writes.length, revision, await this.#rowsAt(revision, selection, prepared));
-    } catch (error) {
-      throw asApplied(error, writes.length);
-    }
+  }
+
+  /**
+   * Whether a range could not evaluate the statement for a row. The next attempt finds the reason itself, and may begin only if no
+   * repetition of this one can still be applied.
+   */
+  async #isRefusedForGood({ code, outcome }: HoldfastError, attempt: number): Promise<boolean> {
+    const { record, keyspaceId } = this.#statement;
+    if (outcome !== 'not_applied' || !EVALUATION_ERRORS.has(code)) return false;
+    return record === undefined || (await record.findAttempt(keyspaceId, attempt))?.refusal !== undefined;
+  }
+
+  #toFailure(error: HoldfastError, selection: Selection, writes: readonly RowWrite[]): AttemptResult {
+    if (error.outcome !== 'not_applied' || error.code === 'HF_IDEMPOTENCY_MISMATCH')
+      return unchanged(selection, { unknown: writes.length }, false);
+    if (error.code === 'HF_PRECONDITION_FAILED') return 'conflict';
+    const excess = error.detail ?? error.message;
+    if (error.code === 'HF_BATCH_TOO_LARGE') return { excess };
+    // During an upgrade to version 3, only single writes can keep their expiry.
+    if (error.code === 'HF_UNSUPPORTED' && writes.length > 1 && !this.#mustBeAtomic) return { excess };
+    return unchanged(
+      selection,
+      describeFailures(blame(writes, error), this.#statement.readable),
+      !error.retryable,
+    );
   }
 
   /** Finishes an attempt that an earlier request has begun, or finds its result. */
@@ -190,21 +253,31 @@ export class AtomicChange {
       return selection === undefined ? 'conflict' : this.#attempt(selection, attempt);
     }
     const { kind, payload, revision } = outcome;
-    const changed = kind === OpKind.transaction ? readTransactionAnswer(payload).results.length : 1;
+    if (kind === OpKind.transaction && payload.length === 0) {
+      const detail = `the statement was applied at the revision ${revision}, but the rows of RETURNING are no longer available`;
+      throw new HoldfastError('HF_COMPACTED', { detail, outcome: 'applied' });
+    }
+    const results = kind === OpKind.transaction ? readTransactionAnswer(payload).results : undefined;
+    const wasEvaluated = results?.some(isEvaluatedResult) === true;
+    const changed = (wasEvaluated ? results.filter(({ found }) => found) : results)?.length ?? 1;
     if (planned.returning === undefined) return changedAll(changed, revision, []);
     try {
-      return changedAll(changed, revision, await this.#recomputeRows(intent, outcome, changed));
+      const [selection, prepared] = await this.#prepareAgain(intent, outcome, results?.length ?? 1);
+      const rows = wasEvaluated
+        ? await this.#format(selection, listEvaluatedWrites(prepared.writes, results), revision)
+        : await this.#rowsAt(revision, selection, prepared);
+      return changedAll(changed, revision, rows);
     } catch (error) {
       throw asApplied(error, changed);
     }
   }
 
-  /** The rows of RETURNING for the transaction of an earlier request. */
-  async #recomputeRows(
+  /** The rows of the transaction of an earlier request. */
+  async #prepareAgain(
     intent: SelectedRows,
     { revision, keys }: OperationRecord,
-    changed: number,
-  ): Promise<readonly string[]> {
+    steps: number,
+  ): Promise<readonly [Selection, Prepared]> {
     const selection = await this.#selectAt(intent);
     const prepared = selection && (await this.#prepare(selection));
     // Other rows than those that were written must never be returned.
@@ -212,10 +285,10 @@ export class AtomicChange {
     const isSame =
       prepared !== undefined &&
       'writes' in prepared &&
-      prepared.writes.length === changed &&
+      prepared.writes.length === steps &&
       prepared.writes.every(({ key }) => written.has(keyText(key)));
-    if (selection !== undefined && isSame) return this.#rowsAt(revision, selection, prepared);
-    const detail = `the statement has changed ${changed} rows at the revision ${revision}, but the rows of RETURNING are no longer available`;
+    if (selection !== undefined && isSame) return [selection, prepared];
+    const detail = `the statement has changed ${steps} rows at the revision ${revision}, but the rows of RETURNING are no longer available`;
     throw new HoldfastError('HF_COMPACTED', { detail, outcome: 'applied' });
   }
 
@@ -287,17 +360,26 @@ export class AtomicChange {
       : rows;
   }
 
-  /** Statements that have failed together must not retry together. @throws HoldfastError `HF_CONFLICT` when no time is left */
+  /**
+   * Statements that have failed together must not retry together. Of those with a `LIMIT`, only one can get the first rows, so they
+   * take turns.
+   *
+   * @throws HoldfastError `HF_CONFLICT` when no time is left
+   */
   async #backOff(attempt: number, tookMs: number, { revision }: Selection): Promise<void> {
-    const { clock, endsAtMs } = this.#statement;
+    const { clock, endsAtMs, planned, queues, request, keyspaceId } = this.#statement;
+    const takesTurns = planned.plan.limit !== undefined;
     const random = new Prng((revision + Math.floor(endsAtMs * 1000)) % 2 ** 32);
-    const delayMs = fullJitterMs(
-      { base: Math.min(Math.max(1, tookMs), RETRY_MS_MAX), cap: RETRY_MS_MAX },
-      attempt,
-      random,
-    );
+    const base = Math.min(Math.max(1, tookMs), RETRY_MS_MAX);
+    const delayMs = takesTurns ? 0 : fullJitterMs({ base, cap: RETRY_MS_MAX }, attempt, random);
     // A write that is still under way at the deadline has an unknown outcome, so no attempt begins just before it.
-    if (this.#leftMs < delayMs + 2 * Math.min(tookMs, RETRY_MS_MAX) + 1) {
+    const lastMs = endsAtMs - 2 * Math.min(tookMs, RETRY_MS_MAX) - 1;
+    if (takesTurns) {
+      // The parameters often differ only in who takes the rows.
+      const name = JSON.stringify([request.tenant, keyspaceId, request.text]);
+      this.#endTurn ??= await new Promise<Cancel>((resolve) => queues.wait(name, lastMs, resolve));
+    }
+    if (clock.monotonicMs() + delayMs >= lastMs) {
       const detail = `${attempt + 1} attempts conflicted with other writes; nothing was changed`;
       throw new HoldfastError('HF_CONFLICT', { detail });
     }
@@ -305,7 +387,7 @@ export class AtomicChange {
   }
 
   #tooLarge({ excess }: Excess): HoldfastError {
-    const subject = this.#buffer
+    const subject = this.#transaction
       ? 'a statement inside a transaction'
       : 'an INSERT, or a change with LIMIT or RETURNING,';
     const detail = `${subject} must fit into one transaction, but ${excess}; change fewer rows at once`;
@@ -319,6 +401,17 @@ export class AtomicChange {
   readonly #checkDeadline = (): void => {
     if (this.#leftMs <= 0) throw new HoldfastError('HF_DEADLINE_EXCEEDED');
   };
+}
+
+/** All repetitions of a request must agree on this, so it depends on nothing else. */
+function isEvaluated(attempt: number): boolean {
+  return attempt % 2 === 1;
+}
+
+/** With `LIMIT`, another row has to take the place of one that no longer qualifies. Such a statement has a write for each row. */
+function listGuardedKeys({ planned, orders }: Selection, writes: readonly RowWrite[]): readonly GuardedKey[] {
+  const isLimited = planned.plan.limit !== undefined;
+  return writes.map(({ key }, i) => ({ key, guard: isLimited ? toGuard(orders[i]) : EMPTY_BYTES }));
 }
 
 function fits({ isWhole, rows }: Selection): boolean {

@@ -8,14 +8,16 @@ import {
   keySuccessor,
   utf8,
 } from '@holdfast/io';
-import { execute, type Operation, type Transport } from '@holdfast/transport';
-import { Condition, HoldfastError, OpKind, type UniqueValueConflict } from '@holdfast/wire';
+import { type ConflictQueues, execute, type Operation, type Transport } from '@holdfast/transport';
+import { Condition, hasCode, HoldfastError, OpKind, type UniqueValueConflict } from '@holdfast/wire';
 import { isAmong, type PermitWrite, ROW_STEPS, type RowFailure, toRowError } from '../change/row-writes.ts';
 import { type FoundRow, buildNewDocument, readFoundRow } from '../change/row-change.ts';
 import type { Pacing } from '../execute/pacer.ts';
 import type { PlannedStatement } from '../plan/plan-statement.ts';
 import { type ChangedRows, FAILED_ROWS_MAX, type FailedRow, type StatementRequest } from './statement.ts';
 import type { StatementRecord } from './statement-record.ts';
+import { toEvaluatedOperation } from './evaluated-write.ts';
+import { MUST_MATCH } from '../patch/statement-patch.ts';
 import { keepLifetime } from './write-operation.ts';
 
 /** Maximum number of attempts to change a row that other clients change at the same time. */
@@ -28,10 +30,13 @@ export interface ChangingStatement {
   readonly transport: Transport;
   readonly clock: Clock;
   readonly pacing: Pacing;
+  readonly queues: ConflictQueues;
   readonly request: StatementRequest;
   /** Undefined without an idempotency key. */
   readonly record: StatementRecord | undefined;
   readonly planned: PlannedStatement;
+  /** The time with which it was planned. */
+  readonly nowMs: number;
   readonly keyspace: string | KeyspaceId;
   /** The keyspace in which the rows were found. They are not written to another one with its name. */
   readonly keyspaceId: number;
@@ -45,7 +50,7 @@ export interface ChangingStatement {
 
 /**
  * Changes each row independently. The write requires the revision that matched the condition; after a conflict, the row
- * is evaluated again. The page is complete unless a repetition could still change one of its rows.
+ * is evaluated again, every other time by its range. The page is complete unless a repetition could still change one of its rows.
  *
  * @param isRepeated an earlier request with the same idempotency key has begun this page
  */
@@ -145,14 +150,20 @@ class RowChange {
   /** Undefined when the row has changed. */
   async #write(row: FoundRow, tries: number): Promise<Fate | undefined> {
     const { transport } = this.#statement;
+    const send = async (isEvaluated: boolean): Promise<unknown> =>
+      execute(transport, await this.#operation(row, idempotencyKey, isEvaluated), () => undefined, undefined);
     const idempotencyKey = this.#statement.record?.rowKey(row.key, tries);
     try {
-      await execute(transport, await this.#operation(row, idempotencyKey), () => undefined, undefined);
+      await send(tries % 2 === 1).catch((error: unknown) => {
+        // During an upgrade.
+        if (tries % 2 === 0 || !hasCode(error, 'HF_UNSUPPORTED')) throw error;
+        return send(false);
+      });
       return 'changed';
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;
       if (error.outcome !== 'not_applied') return 'unknown';
-      if (error.code === 'HF_PRECONDITION_FAILED') return undefined;
+      if (error.code === 'HF_PRECONDITION_FAILED' || error.code === 'HF_PATCH_TEST_FAILED') return undefined;
       // An earlier request with this key has changed the row at another revision.
       if (error.code !== 'HF_IDEMPOTENCY_MISMATCH' || idempotencyKey === undefined) throw error;
       const outcome = await this.#lookUp(idempotencyKey);
@@ -172,7 +183,11 @@ class RowChange {
     return otherwise;
   }
 
-  async #operation(row: FoundRow, idempotencyKey: Uint8Array | undefined): Promise<Operation> {
+  async #operation(
+    row: FoundRow,
+    idempotencyKey: Uint8Array | undefined,
+    isEvaluated: boolean,
+  ): Promise<Operation> {
     const { clock, pacing, request, planned, keyspace, keyspaceId, endsAtMs } = this.#statement;
     const { tenant } = request;
     const checkDeadline = (): void => {
@@ -181,16 +196,12 @@ class RowChange {
     // First, because it can take a part of the time until the deadline.
     const value =
       planned.kind === 'delete' ? undefined : await buildNewDocument(row, planned, pacing, checkDeadline);
-    const common = {
-      keyspace,
-      keyspaceId,
-      key: row.key,
-      condition: Condition.revisionEquals,
-      revision: row.revision,
-      idempotencyKey,
-      tenant,
-      deadlineMs: Math.max(1, endsAtMs - clock.monotonicMs()),
-    };
+    const deadlineMs = Math.max(1, endsAtMs - clock.monotonicMs());
+    const call = { keyspace, keyspaceId, idempotencyKey, tenant, deadlineMs };
+    const evaluated =
+      isEvaluated && toEvaluatedOperation(request, this.#statement, [{ key: row.key, guard: MUST_MATCH }]);
+    if (evaluated) return { ...evaluated, ...call };
+    const common = { ...call, key: row.key, condition: Condition.revisionEquals, revision: row.revision };
     if (value === undefined) return { kind: OpKind.delete, ...common };
     return {
       kind: OpKind.put,

@@ -9,7 +9,7 @@ import {
   type Revision,
   utf8,
 } from '@holdfast/io';
-import { asIs, execute, type OpResult, type Transport } from '@holdfast/transport';
+import { asIs, type ConflictQueues, execute, type OpResult, type Transport } from '@holdfast/transport';
 import { Consistency, hasCode, HoldfastError, KEY_BYTES_MAX, OpKind } from '@holdfast/wire';
 import type { GroupMemory } from '../execute/group-memory.ts';
 import type { Pacing } from '../execute/pacer.ts';
@@ -22,6 +22,7 @@ import type { PageResources, SelectPage } from './result-page.ts';
 import { type ReadAt, SelectRun, spanOfResult } from './select-page.ts';
 import { type ResultPosition, stringifyWithBytes } from './statement-cursor.ts';
 import { choosePageRows, type GrantedRows, type StatementRequest } from './statement.ts';
+import type { ReadStored, TransactionView } from './transaction-view.ts';
 import type { PagedResult, SortedRuns } from './sorted-runs.ts';
 
 /** The request for one page of a statement, and what it runs on. */
@@ -30,9 +31,11 @@ export interface RequestScope {
   readonly clock: Clock;
   readonly pacing: Pacing;
   readonly memory: GroupMemory;
+  readonly queues: ConflictQueues;
   readonly lookup?: GlobalLookup | undefined;
   /** Undefined inside a transaction, whose rows can change between two pages. */
   readonly runs?: SortedRuns | undefined;
+  readonly transaction?: TransactionView | undefined;
   readonly request: StatementRequest;
   /** The deadline, on the monotonic clock. */
   readonly endsAtMs: number;
@@ -66,11 +69,12 @@ export function toPageResources(scope: RequestScope, pause: Pause | undefined): 
 
 /**
  * An aggregate pauses after half of the time of its request. The rest is for the pages that the ranges are reading, and for the
- * response.
+ * response. It never pauses inside a transaction.
  *
  * @param granted the rows of each keyspace of the statement
  */
-export function createPause(scope: RequestScope, granted: readonly GrantedRows[]): Pause {
+export function createPause(scope: RequestScope, granted: readonly GrantedRows[]): Pause | undefined {
+  if (scope.transaction !== undefined) return undefined;
   const { deadlineMs = scope.transport.deadlineMs } = scope.request;
   let digest: string | undefined;
   return {
@@ -117,7 +121,7 @@ export class KeyspaceReader {
 
   constructor(scope: RequestScope, rows: GrantedRows) {
     this.#scope = scope;
-    this.rows = rows;
+    this.rows = scope.transaction?.restrict(rows) ?? rows;
   }
 
   select(statement: SentStatement, plan: SelectPlan, options: SelectOptions): Pick<SelectRun, 'page'> {
@@ -134,6 +138,7 @@ export class KeyspaceReader {
       statement,
       keyspace: this.rows.keyspace,
       explain: isAnalyzed,
+      transaction: this.#scope.transaction?.open(statement, plan, this.#readStored),
       firstPages: new Map<number, Uint8Array>(),
       answered: (result: OpResult): void => this.#answered(result),
     };
@@ -254,6 +259,21 @@ export class KeyspaceReader {
     this.#answered(result);
     return result;
   }
+
+  readonly #readStored: ReadStored = async (key, revision) => {
+    const { keyspaceId, deadlineMs, tenant } = this.#readAt(revision, this.#scope);
+    const get = {
+      kind: OpKind.get,
+      keyspace: this.rows.keyspace,
+      key,
+      revision,
+      keyspaceId,
+      deadlineMs,
+      tenant,
+    };
+    const result = await execute(this.#scope.transport, get, asIs, undefined);
+    return result.found ? { revision: result.revision, expiresAtMs: result.expiresAtMs } : undefined;
+  };
 
   #answered({ keyspaceId = 0 }: OpResult): void {
     this.id ||= keyspaceId;

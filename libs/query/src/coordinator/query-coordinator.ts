@@ -1,5 +1,5 @@
 import { assert, type Clock, type KeyInterval } from '@holdfast/io';
-import { capture, revisionRefusal, type Transport } from '@holdfast/transport';
+import { capture, ConflictQueues, revisionRefusal, type Transport } from '@holdfast/transport';
 import { Consistency, hasCode, HoldfastError, userKeyspace } from '@holdfast/wire';
 import { isAmong } from '../change/row-writes.ts';
 import {
@@ -22,7 +22,6 @@ import {
   asApplied,
   AtomicChange,
   type AtomicResult,
-  type BufferWrites,
   type SelectAgain,
   type Selection,
 } from './atomic-change.ts';
@@ -49,6 +48,7 @@ import {
 } from './statement-cursor.ts';
 import { type Intent, type SelectedRows, StatementRecord } from './statement-record.ts';
 import { SortedRuns } from './sorted-runs.ts';
+import { TransactionView } from './transaction-view.ts';
 
 /** Executes statements on the nodes: each range processes its own rows, and the results are merged here. */
 export class QueryCoordinator implements StatementRunner {
@@ -59,33 +59,21 @@ export class QueryCoordinator implements StatementRunner {
   /** Parsing and planning cannot pause, so concurrent statements take turns. They do not wait for running ones. */
   readonly #planningPacer: Pacer;
   readonly #memory = new GroupMemory();
-  readonly #buffer: BufferWrites | undefined;
-
   readonly #fields: FieldCatalog | undefined;
   readonly #lookup: GlobalLookup | undefined;
-  readonly #runs: SortedRuns | undefined;
+  readonly #runs: SortedRuns;
+  readonly #queues: ConflictQueues;
 
-  /**
-   * @param buffer takes the writes instead of the transport, for statements inside a transaction
-   * @param indexes without them, a statement asks every range that can have its keys
-   */
+  /** @param indexes without them, a statement asks every range that can have its keys */
   constructor(
     transport: Transport,
     clock: Clock,
-    {
-      buffer,
-      indexes,
-      fields,
-    }: {
-      readonly buffer?: BufferWrites | undefined;
-      readonly indexes?: GlobalIndexes;
-      readonly fields?: FieldCatalog;
-    } = {},
+    { indexes, fields }: { readonly indexes?: GlobalIndexes; readonly fields?: FieldCatalog } = {},
   ) {
-    this.#buffer = buffer;
     this.#fields = fields;
     this.#lookup = indexes && new GlobalLookup(transport, indexes);
-    this.#runs = buffer === undefined ? new SortedRuns(clock) : undefined;
+    this.#runs = new SortedRuns(clock);
+    this.#queues = new ConflictQueues(clock);
     this.#transport = transport;
     this.#clock = clock;
     this.#pacer = Pacer.on(clock);
@@ -94,13 +82,24 @@ export class QueryCoordinator implements StatementRunner {
 
   async page(given: StatementRequest): Promise<StatementPage> {
     const warnings = new Set<string>();
-    const page = await this.#page(capture(given), (warning) => {
+    const request = capture(given);
+    const transaction = request.transaction && new TransactionView(request, request.transaction, this.#pacer);
+    const page = await this.#page(request, transaction, (warning) => {
       if (warnings.size < WARNINGS_MAX) warnings.add(warning);
     });
-    return warnings.size === 0 ? page : { ...page, warnings: [...warnings] };
+    return {
+      ...page,
+      ...(warnings.size > 0 && { warnings: [...warnings] }),
+      ...(transaction && { transaction: transaction.effects }),
+    };
   }
 
-  async #page(request: StatementRequest, warn: RequestScope['warn']): Promise<StatementPage> {
+  async #page(
+    request: StatementRequest,
+    transaction: TransactionView | undefined,
+    warn: RequestScope['warn'],
+  ): Promise<StatementPage> {
+    if (transaction !== undefined) checkFitsTransaction(request);
     const cursor = decodeStatementCursor(request);
     const nowMs = cursor?.nowMs ?? this.#clock.wallMs();
     try {
@@ -114,8 +113,10 @@ export class QueryCoordinator implements StatementRunner {
         clock: this.#clock,
         pacing: this.#pacer,
         memory: this.#memory,
-        lookup: this.#lookup,
-        runs: this.#runs,
+        // Neither has checks for what it reads.
+        ...(transaction === undefined && { lookup: this.#lookup, runs: this.#runs }),
+        transaction,
+        queues: this.#queues,
         request,
         endsAtMs: this.#clock.monotonicMs() + (request.deadlineMs ?? this.#transport.deadlineMs),
         warn,
@@ -131,7 +132,7 @@ export class QueryCoordinator implements StatementRunner {
         keys: undefined,
       };
       await checkFields(this.#fields, planned.fields, request);
-      return await new StatementRun(scope, { planned, nowMs, rows, buffer: this.#buffer }).page(cursor);
+      return await new StatementRun(scope, { planned, nowMs, rows }).page(cursor);
     } catch (error) {
       throw toApiError(error);
     }
@@ -162,6 +163,13 @@ function checkReadsLatest({ consistency = Consistency.strong, revision = 0 }: St
   throw new HoldfastError('HF_BAD_REQUEST', { detail });
 }
 
+/** @throws HoldfastError `HF_BAD_REQUEST` */
+function checkFitsTransaction({ consistency = Consistency.strong, idempotencyKey }: StatementRequest): void {
+  if (consistency === Consistency.strong && idempotencyKey === undefined) return;
+  const detail = 'a statement inside a transaction takes no idempotency key, and no consistency but strong';
+  throw new HoldfastError('HF_BAD_REQUEST', { detail });
+}
+
 /** Converts errors of the query library to those of the API. */
 function toApiError(error: unknown): unknown {
   if (error instanceof QueryError) return new HoldfastError('HF_QUERY_INVALID', { detail: error.message });
@@ -181,7 +189,6 @@ interface RunnableStatement {
   /** The time with which it was planned, in milliseconds since 1970. */
   readonly nowMs: number;
   readonly rows: GrantedRows;
-  readonly buffer: BufferWrites | undefined;
 }
 
 /** One page of one statement. */
@@ -190,20 +197,18 @@ class StatementRun {
   /** A repeated change takes the time of the first request, and is planned again with it. */
   #planned: PlannedStatement;
   #nowMs: number;
-  readonly #buffer: BufferWrites | undefined;
   readonly #rows: GrantedRows;
   readonly #reader: KeyspaceReader;
-  readonly #pause: Pause;
+  readonly #pause: Pause | undefined;
   /** What a change has read after its first selection: see `StatementPage.reads`. */
   #laterReads = 0;
 
-  constructor(scope: RequestScope, { planned, nowMs, rows, buffer }: RunnableStatement) {
+  constructor(scope: RequestScope, { planned, nowMs, rows }: RunnableStatement) {
     this.#scope = scope;
     this.#planned = planned;
     this.#nowMs = nowMs;
-    this.#rows = rows;
-    this.#buffer = buffer;
     this.#reader = new KeyspaceReader(scope, rows);
+    this.#rows = this.#reader.rows;
     this.#pause = createPause(scope, [rows]);
   }
 
@@ -218,7 +223,7 @@ class StatementRun {
       const detail = 'EXPLAIN ANALYZE runs a SELECT only; EXPLAIN shows the plan of a change';
       throw new HoldfastError('HF_QUERY_INVALID', { detail });
     }
-    if (kind !== 'select') checkReadsLatest(this.#scope.request);
+    if (kind !== 'select' && this.#scope.transaction === undefined) checkReadsLatest(this.#scope.request);
     const refusal = revisionRefusal(this.#scope.request);
     if (refusal !== undefined) throw refusal;
     this.#reader.id = cursor?.keyspaceId ?? 0;
@@ -240,7 +245,7 @@ class StatementRun {
   }
 
   get #mustBeAtomic(): boolean {
-    return this.#planned.mustBeAtomic === true || this.#buffer !== undefined;
+    return this.#planned.mustBeAtomic === true || this.#scope.transaction !== undefined;
   }
 
   /** False when each row is changed by itself, however few there are. */
@@ -312,15 +317,18 @@ class StatementRun {
   }
 
   async #change(cursor: StatementCursor | undefined, pageRows: number): Promise<StatementPage> {
-    const page = this.#toPage(await this.#findChanged(cursor, pageRows));
+    const selected = await this.#findChanged(cursor, pageRows);
+    const page = this.#toPage(selected);
     const record = this.#record();
     const statement: ChangingStatement = {
       transport: this.#scope.transport,
       clock: this.#scope.clock,
       pacing: this.#scope.pacing,
+      queues: this.#scope.queues,
       request: this.#scope.request,
       record,
       planned: this.#planned,
+      nowMs: this.#nowMs,
       keyspace: this.#rows.keyspace,
       keyspaceId: this.#keyspaceId,
       readable: this.#rows.keys,
@@ -335,8 +343,12 @@ class StatementRun {
       reread: async (key) =>
         (await this.#select([spanOfKey(key)], Consistency.strong).page(undefined, 1, 0)).rows[0],
     };
-    const atomic = new AtomicChange(statement, (...wanted) => this.#selectAgain(...wanted), this.#buffer);
-    const first = this.#toSelection(page, page.cursor === undefined && this.#mayBeAtomic);
+    const atomic = new AtomicChange(
+      statement,
+      (...wanted) => this.#selectAgain(...wanted),
+      this.#scope.transaction,
+    );
+    const first = this.#toSelection(selected, page.cursor === undefined && this.#mayBeAtomic);
     const earlier = await record?.begin(this.#keyspaceId, atomic.intentFor(first));
     const reads = (): number => (page.reads ?? 0) + this.#laterReads;
     const { rows = this.#planned.returning ? undefined : [] } = earlier?.result ?? {};
@@ -346,10 +358,14 @@ class StatementRun {
       throw earlier?.result === undefined ? error : asApplied(error, earlier.result.changes.changed);
     });
     const changeSeparately = async (intent: Intent | undefined): Promise<AtomicResult> => {
-      const selected = intent !== undefined && 'revision' in intent ? intent : undefined;
-      const repeated = selected && (await this.#findRepeated(cursor, pageRows, selected));
+      const recorded = intent !== undefined && 'revision' in intent ? intent : undefined;
+      const repeated = recorded && (await this.#findRepeated(cursor, pageRows, recorded));
       const { rows: found, revision, cursor: next } = repeated ?? page;
-      const { changes, isComplete } = await changePage(statement, found, intent !== undefined);
+      const { changes, isComplete } = await changePage(
+        { ...statement, nowMs: this.#nowMs },
+        found,
+        intent !== undefined,
+      );
       return {
         changes:
           intent !== undefined && repeated === undefined ? { ...changes, undercounted: true } : changes,
@@ -381,9 +397,9 @@ class StatementRun {
     this.#nowMs = nowMs;
   }
 
-  #toSelection({ rows, revision }: Pick<StatementPage, 'rows' | 'revision'>, isWhole: boolean): Selection {
+  #toSelection({ rows, orders, revision }: SelectPage, isWhole: boolean): Selection {
     this.#reserve(rows);
-    return { planned: this.#planned, nowMs: this.#nowMs, revision, rows, isWhole };
+    return { planned: this.#planned, nowMs: this.#nowMs, revision, rows, orders, isWhole };
   }
 
   #reserve(rows: readonly string[]): void {

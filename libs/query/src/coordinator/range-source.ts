@@ -3,6 +3,7 @@ import { asIs, execute, type Operation, type OpResult, type Transport } from '@h
 import { HoldfastError, OpKind } from '@holdfast/wire';
 import { decodePageAnswer, type PageAnswer } from '../message/page-response.ts';
 import { encodeQueryRequest, QueryRequestError, type SentStatement } from '../message/query-request.ts';
+import type { TransactionQuery } from './transaction-view.ts';
 import type { Place, PlacePage, PlaceRequest } from '../execute/gather.ts';
 
 /** Common parameters of all requests of one statement. */
@@ -10,6 +11,7 @@ export interface Asking {
   readonly transport: Transport;
   readonly statement: SentStatement;
   readonly explain: boolean;
+  readonly transaction?: TransactionQuery | undefined;
   readonly keyspace: Operation['keyspace'];
   /** Encoded requests for first pages, by their number of rows: all ranges get the same. */
   readonly firstPages: Map<number, Uint8Array>;
@@ -56,11 +58,20 @@ export async function requestPage(
   }
 }
 
-function encodePageRequest({ statement, explain, firstPages }: Asking, request: PlaceRequest): Uint8Array {
+function encodePageRequest(
+  { statement, explain, firstPages, transaction }: Asking,
+  request: PlaceRequest,
+): Uint8Array {
   const isFirst = request.after === undefined && request.resume === undefined;
   const known = isFirst ? firstPages.get(request.rowsMax) : undefined;
   if (known !== undefined) return known;
-  const value = encodeQueryRequest({ kind: 'page', ...statement, ...request, explain });
+  const value = encodeQueryRequest({
+    kind: 'page',
+    ...statement,
+    ...request,
+    explain,
+    hidden: transaction?.hidden,
+  });
   if (isFirst) firstPages.set(request.rowsMax, value);
   return value;
 }
@@ -121,7 +132,8 @@ export class RangeSource implements Place {
     this.#first = undefined;
     this.#sendCombined = undefined;
     this.#log.answered(this, answer);
-    const { next } = answer;
+    const { next, check, revision } = answer;
+    if (check !== undefined) this.#asking.transaction?.record(check, revision);
     if (next === undefined) return answer;
     const { start, end } = this.#span;
     this.#span = { start, end: next };

@@ -112,8 +112,8 @@ export class ResultPage implements PlaceLog {
     };
   }
 
-  /** @param places those of {@link progress}, if there is one */
-  async read(places: readonly Place[], revision: number): Promise<Omit<SelectPage, 'plan'>> {
+  /** @param places those of {@link progress}, if there is one @param own see `gather` */
+  async read(places: readonly Place[], revision: number, own?: Place): Promise<Omit<SelectPage, 'plan'>> {
     const { plan, pacing } = this;
     const { memory, pause } = this.#resources;
     const checkpoint =
@@ -132,6 +132,7 @@ export class ResultPage implements PlaceLog {
         after,
         pacing,
         memory,
+        own,
       )) {
         rows.push(row.text);
         orders.push(row.order);
@@ -145,7 +146,7 @@ export class ResultPage implements PlaceLog {
       if (!isLateError(error) && !(error instanceof PausedError)) throw error;
       // The next page continues after what has been read, also if none of it has matched.
       progress = error instanceof PausedError ? error.progress : checkpoint?.progress();
-      const read = this.#resumedAfter;
+      const read = own === undefined ? this.#resumedAfter : undefined;
       const hasRead = isInKeyOrder(plan) && read !== undefined && (plan.offset === 0 || rows.length > 0);
       if (hasRead && compareBytes(read, after ?? EMPTY_BYTES) > 0) after = read;
       else if (rows.length === 0 && progress === undefined) throw error;

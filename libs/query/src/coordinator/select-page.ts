@@ -74,7 +74,7 @@ export class SelectRun {
           : await this.#places(cursor?.after, at, limit + offset, page);
         at = places.revision;
         return {
-          ...(await page.read(places.all, at)),
+          ...(await page.read(places.all, at, this.#asking.transaction?.own?.(at))),
           plan: this.#asking.explain ? page.explain() : undefined,
         };
       } catch (error) {
@@ -122,6 +122,7 @@ export class SelectRun {
    * place. Undefined when the query has to begin in its first range.
    */
   async #everywhere(whole: KeyInterval, request: PlaceRequest, log: PlaceLog): Promise<Places | undefined> {
+    if (this.#asking.transaction !== undefined) return undefined;
     const needsAll = this.#plan.where !== undefined || this.#plan.kind === 'groups';
     const parts = needsAll ? this.#knownParts(whole.start, whole.end) : undefined;
     if (parts === undefined || parts.length < 2) return undefined;
@@ -191,6 +192,8 @@ export class SelectRun {
 
 /** Places that ask for their first pages together. */
 function jointPlaces(asking: Asking, log: PlaceLog): (part: RangePart) => RangeSource {
+  // Only the response of a single range has a check.
+  if (asking.transaction !== undefined) return (part) => new RangeSource(asking, part, log);
   const joint = new MultiRangePages(asking);
   return (part) => {
     const sendCombined = (request: PlaceRequest): Promise<PlaceAnswer | undefined> =>

@@ -1,5 +1,5 @@
 import type { KeyInterval, KeyspaceId, Revision } from '@holdfast/io';
-import type { AbortSignalLike, IdempotencyScope } from '@holdfast/transport';
+import type { AbortSignalLike, IdempotencyScope, RequestedCheck, RequestedStep } from '@holdfast/transport';
 import type { PlanStep } from '../plan/explain.ts';
 import type { StatementKind } from '../plan/plan-statement.ts';
 import type { Consistency } from '@holdfast/wire';
@@ -40,6 +40,8 @@ export interface StatementRequest {
   readonly repeatedSince?: number | undefined;
   readonly idempotencyScope?: IdempotencyScope | undefined;
   readonly tenant?: number | undefined;
+  /** The statement is a part of a transaction, whose snapshot is `revision`. It returns its writes instead of applying them. */
+  readonly transaction?: TransactionState | undefined;
   /**
    * Returns the rows that exist for the caller.
    *
@@ -52,6 +54,24 @@ export interface StatementRequest {
    * @throws HoldfastError when the caller is no administrator of the keyspace
    */
   readonly permitAdmin?: (keyspace: string) => string | KeyspaceId;
+}
+
+/** What a statement needs to know of its transaction. */
+export interface TransactionState {
+  /** The pending puts and deletions, each with the name of its keyspace. All pages of a statement need the same ones. */
+  readonly writes: readonly RequestedStep[];
+  /** Only rows with these keys exist for the statement. An empty end is that of the keyspace. */
+  readonly interval?: KeyInterval | undefined;
+}
+
+/** What a page of a statement adds to the commit of its transaction. */
+export interface TransactionEffects {
+  /** They hold as long as the page would have the same result. */
+  readonly checks: readonly RequestedCheck[];
+  /** Equal for pages whose checks are about the same keys. */
+  readonly scope: string;
+  /** Each replaces the pending write of its key. */
+  readonly writes: readonly RequestedStep[];
 }
 
 /** The part of a keyspace that the caller can access. */
@@ -146,6 +166,8 @@ export interface StatementPage {
   readonly warnings?: readonly string[] | undefined;
   /** Rows and index entries that the nodes have read for this page. Undefined through a gateway. */
   readonly reads?: number | undefined;
+  /** For a request with `transaction`. */
+  readonly transaction?: TransactionEffects | undefined;
 }
 
 /** Executes statements page by page, on the nodes or through a gateway. */

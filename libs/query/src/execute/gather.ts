@@ -42,6 +42,7 @@ const CHEAP_READS_MAX = 1000;
  * @param after only rows after this order key
  * @param pacing lets other work run while groups are computed. Default: it does not
  * @param memory shared with concurrent statements
+ * @param own has the pending rows of a transaction, whose keys can be anywhere
  * @throws CostError, HoldfastError `HF_OVERLOADED`, and errors of the places
  */
 export async function* gather(
@@ -50,13 +51,17 @@ export async function* gather(
   after?: Uint8Array,
   pacing: Pacing = new Pacer(() => Promise.resolve()),
   memory: GroupMemory = new GroupMemory(),
+  own?: Place,
 ): AsyncGenerator<ResultRow, void, undefined> {
   const { limit = Number.POSITIVE_INFINITY, offset } = plan;
   if (limit === 0) return;
-  const all =
-    plan.kind === 'groups'
-      ? gatherGroups(plan, places, pacing, memory)
-      : gatherRows(plan, places, after, limit + offset);
+  let all: AsyncGenerator<ResultRow, void, undefined>;
+  if (plan.kind === 'groups') {
+    all = gatherGroups(plan, own === undefined ? places : [...places, own], pacing, memory);
+  } else {
+    all = gatherRows(plan, places, after, limit + offset);
+    if (own !== undefined) all = interleave(all, gatherRows(plan, [own], after, limit + offset));
+  }
   // After a cursor, the offset was already skipped. Groups skip it themselves, without computing their columns.
   let toSkip = after === undefined && plan.kind === 'rows' ? offset : 0;
   let left = limit;
@@ -87,6 +92,22 @@ async function* gatherRows(
     return;
   }
   yield* merge(await openAll(feeds), rowsMax, plan.offset > 0 && after === undefined);
+}
+
+/** Merges two sorted sequences, and reads neither further than necessary. */
+async function* interleave(
+  first: AsyncGenerator<ResultRow, void, undefined>,
+  second: AsyncGenerator<ResultRow, void, undefined>,
+): AsyncGenerator<ResultRow, void, undefined> {
+  let next = await second.next();
+  for await (const row of first) {
+    for (; next.done !== true && compareOrders(next.value.order, row.order) < 0; next = await second.next())
+      yield next.value;
+    yield row;
+  }
+  if (next.done === true) return;
+  yield next.value;
+  yield* second;
 }
 
 /** Reads the first page of each feed. The result includes the feeds of their remainders. */

@@ -1,5 +1,5 @@
 import { ORDERED_BYTES_MAX } from '@holdfast/index';
-import { compareBytes, type Kernels, type KeyInterval, pureKernels } from '@holdfast/io';
+import { compareBytes, type Kernels, type KeyInterval, keyText, pureKernels } from '@holdfast/io';
 import { compileAssignment } from '../evaluate/assignment.ts';
 import { Compiler, type Evaluate, type Test, type Write } from '../evaluate/compiler.ts';
 import { RawFilter } from '../evaluate/raw-filter.ts';
@@ -44,6 +44,8 @@ export interface PageRequest {
   /** Limits for reading: rows and entries, and their bytes. */
   readonly readsMax: number;
   readonly readBytesMax: number;
+  /** The rows with these keys do not exist, because the transaction of the statement has written them. */
+  readonly hidden?: readonly Uint8Array[] | undefined;
 }
 
 export interface ResumePoint {
@@ -157,11 +159,12 @@ export class SelectRunner {
       rawFilter,
     );
     const isByKey = isInKeyOrder(this.#plan);
+    const hidden = new Set(request.hidden?.map((key) => keyText(key)));
     let warning: string | undefined;
     const checks = this.#ranked.map(([name, evaluate]) => [new TextOrderCheck(name), evaluate] as const);
     const read = (visit: Visit): Promise<Position | undefined> => {
       const visitMatch: Visit = () => {
-        if (!this.#isVisible()) return 'next';
+        if (!this.#isVisible() || (hidden.size > 0 && hidden.has(keyText(this.#view.row.key)))) return 'next';
         warning ??= this.#view.findWarning();
         if (this.#where(this.#view) !== true) return 'next';
         for (const [check, evaluate] of checks) check.add(evaluate(this.#view), this.#view.budget);

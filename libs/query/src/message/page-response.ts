@@ -1,9 +1,16 @@
-import { concatBytes, decodeUtf8, loadU32, storeU32, utf8 } from '@holdfast/io';
+import { concatBytes, decodeUtf8, keyText, loadU32, storeU32, utf8 } from '@holdfast/io';
 import type { PartialGroup } from '../execute/groups.ts';
 import type { Page, ResumePoint } from '../execute/page.ts';
 import type { ResultRow } from '../execute/top-rows.ts';
 import type { PlanStep } from '../plan/explain.ts';
-import { jsonOfResume, parseObject, QueryRequestError, parseResume } from './query-request.ts';
+import {
+  expectObject,
+  jsonOfResume,
+  parseBytes,
+  parseObject,
+  QueryRequestError,
+  parseResume,
+} from './query-request.ts';
 
 /** The cost of a page. */
 interface PageCost {
@@ -14,11 +21,19 @@ interface PageCost {
   readonly ms: number;
 }
 
+/** The key and the value of a check with `Condition.sameMatches`. */
+export interface ReadCheck {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+}
+
 /** A page in its transport form. */
 export interface PageAnswer extends Omit<Page, 'work'> {
   readonly cost: PageCost;
   /** Only if requested. */
   readonly plan: PlanStep | undefined;
+  /** Inside a transaction, unless no write could change the page. */
+  readonly check?: ReadCheck | undefined;
 }
 
 const NUMBER_BYTES = 4;
@@ -28,8 +43,9 @@ const NUMBER_BYTES = 4;
  * u32 head bytes | head: JSON | for each row: u32 order bytes | u32 text bytes | order | text
  * ```
  */
-export function encodePageAnswer({ rows, resume, ...head }: PageAnswer): Uint8Array {
-  const text = utf8(JSON.stringify({ ...head, resume: jsonOfResume(resume) }));
+export function encodePageAnswer({ rows, resume, check, ...head }: PageAnswer): Uint8Array {
+  const checkJson = check && { key: keyText(check.key), value: keyText(check.value) };
+  const text = utf8(JSON.stringify({ ...head, resume: jsonOfResume(resume), check: checkJson }));
   const parts: Uint8Array[] = [numbers(text.length), text];
   for (const row of rows) {
     const json = utf8(row.text);
@@ -51,6 +67,7 @@ interface HeadJson {
   readonly warning?: string;
   readonly cost: PageCost;
   readonly plan?: PlanStep;
+  readonly check?: unknown;
 }
 
 /** @throws QueryRequestError for invalid bytes */
@@ -69,5 +86,15 @@ export function decodePageAnswer(bytes: Uint8Array): PageAnswer {
   }
   const { groups, isSorted, cost, plan, warning } = head;
   const resume: ResumePoint | undefined = head.resume === undefined ? undefined : parseResume(head.resume);
-  return { rows, groups, isSorted, resume, cost, plan, ...(warning !== undefined && { warning }) };
+  const check = head.check === undefined ? undefined : expectObject(head.check);
+  return {
+    rows,
+    groups,
+    isSorted,
+    resume,
+    cost,
+    plan,
+    ...(warning !== undefined && { warning }),
+    ...(check && { check: { key: parseBytes(check['key']), value: parseBytes(check['value']) } }),
+  };
 }

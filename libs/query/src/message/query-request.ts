@@ -40,6 +40,8 @@ export type QueryRequest =
       readonly rowsMax: number;
       /** Include the plan in the response. */
       readonly explain: boolean;
+      /** Inside a transaction, and only there: see `PageRequest`. The response then has a check for the commit. */
+      readonly hidden?: readonly Uint8Array[] | undefined;
     })
   /** Returns the first pages of several ranges with the same leader: see `encodeJointAnswer`. */
   | (SentStatement & {
@@ -91,9 +93,10 @@ function requestToJson(request: QueryRequest): object {
       };
     }
     case 'page': {
-      const { keys, after, resume, rowsMax } = request;
+      const { keys, after, resume, rowsMax, hidden } = request;
       return {
         ...request,
+        hidden: hidden?.map((key) => keyText(key)),
         keys: keys?.map(jsonOfSpan),
         after: after === undefined ? undefined : keyText(after),
         resume: jsonOfResume(resume),
@@ -143,6 +146,7 @@ export function decodeQueryRequest(bytes: Uint8Array): QueryRequest {
         resume: json['resume'] === undefined ? undefined : parseResume(json['resume']),
         rowsMax: json['rowsMax'] === undefined ? Number.POSITIVE_INFINITY : parseNumber(json['rowsMax']),
         explain: json['explain'] === true,
+        ...(json['hidden'] !== undefined && { hidden: parseList(json['hidden'], SPANS_MAX).map(parseBytes) }),
       };
     default:
       throw new QueryRequestError('a request of an unknown kind');

@@ -120,13 +120,11 @@ export function readsExpiryOrLease(encoded: Uint8Array): boolean {
   );
 }
 
-function parse(encoded: Uint8Array, nowMs: number, budget?: WorkBudget): Expression {
-  const { text, parameters } = decodeFieldCondition(encoded);
-  if (parameters.length > PARAMETERS_MAX)
-    throw new QueryError('', 0, `it has more than ${PARAMETERS_MAX} parameters`);
-  budget?.charge(TEXT_STEPS * text.length);
-  const tokens = new TokenStream(text);
-  // Before the parser calls functions of constants.
+/**
+ * @param refused further words that must not follow an opening parenthesis
+ * @throws QueryError for the first word about which replicas with different versions of Node.js could disagree
+ */
+export function refuseRuntimeDependence(tokens: TokenStream, refused: readonly string[] = []): void {
   for (let ahead = 0; tokens.peek(ahead).kind !== 'end'; ahead++) {
     const { kind, text: word, at } = tokens.peek(ahead);
     if (kind !== 'word') continue;
@@ -135,11 +133,21 @@ function parse(encoded: Uint8Array, nowMs: number, budget?: WorkBudget): Express
       tokens.fail(at, 'in the condition of a write, a name beyond ASCII needs double quotes');
     const name = word.toUpperCase();
     if (
-      (name === 'SELECT' && ahead > 0 && tokens.isSymbol('(', ahead - 1)) ||
+      (refused.includes(name) && ahead > 0 && tokens.isSymbol('(', ahead - 1)) ||
       (RUNTIME_FUNCTIONS.includes(name) && tokens.isSymbol('(', ahead + 1))
     )
       tokens.fail(at, `the condition of a write cannot use ${name}`);
   }
+}
+
+function parse(encoded: Uint8Array, nowMs: number, budget?: WorkBudget): Expression {
+  const { text, parameters } = decodeFieldCondition(encoded);
+  if (parameters.length > PARAMETERS_MAX)
+    throw new QueryError('', 0, `it has more than ${PARAMETERS_MAX} parameters`);
+  budget?.charge(TEXT_STEPS * text.length);
+  const tokens = new TokenStream(text);
+  // Before the parser calls functions of constants.
+  refuseRuntimeDependence(tokens, ['SELECT']);
   const parser = new ExpressionParser(tokens, bind(parameters, nowMs));
   const condition = parser.condition();
   if (tokens.peek().kind !== 'end') tokens.unexpected('the end of the condition');

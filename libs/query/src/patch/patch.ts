@@ -16,7 +16,7 @@ import { PatchError } from './patch-error.ts';
  */
 export const DOCUMENT_STEPS_MAX = 2 ** 26;
 /** Steps for each byte that a patch stores. They also limit the patched documents of a transaction to about 5 MiB. */
-const STORED_BYTE_STEPS = 12;
+export const STORED_BYTE_STEPS = 12;
 /** Steps to check and parse one byte of a patch. */
 const PATCH_BYTE_STEPS = 4;
 

@@ -26,7 +26,7 @@ export const WEIGHTS: Readonly<Record<OperationName, number>> = {
   batch: 4,
   transaction: 18,
   'read-only transaction': 4,
-  'interactive transaction': 4,
+  'interactive transaction': 6,
   scan: 6,
   'scan without snapshot': 1,
   count: 3,
@@ -113,6 +113,11 @@ export class Generator {
           usesSql: this.#chance(0.3),
           reads,
           scan,
+          query: this.#maybe(0.6, () => ({
+            select: this.#select(this.#chance(0.7)),
+            seesWrites: this.#chance(0.5),
+            pauseMs: this.#pick([0, 50, 200]),
+          })),
           writes: targets.map((key) => ({ ...key, document: this.document(key.keyspace) })),
           throws: this.#chance(0.3),
         };

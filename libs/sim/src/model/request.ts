@@ -54,6 +54,10 @@ export type Request =
       readonly reads: readonly RowKey[];
       /** The function calls `next()` this many times, and never ends the scan. */
       readonly scan: (Interval & { readonly rows: number }) | undefined;
+      /** It runs after the writes if it `seesWrites`. The function then waits, so that other writes can change its result. */
+      readonly query:
+        | { readonly select: Select; readonly seesWrites: boolean; readonly pauseMs: number }
+        | undefined;
       /** Each run of the function writes the documents with new ids. */
       readonly writes: readonly (RowKey & { readonly document: Document })[];
       /** The function ends with an exception, so its writes must have no effect, and its reads must still be current. */

@@ -62,6 +62,34 @@ it('a transaction over 40 ranges that competes with others does not take a round
     { nodes: 7, votersMin: 3, latency: { minMs: 80, meanMs: 2, spikes: 0, bandwidth: 100_000 } },
   ));
 
+it('each of 12 writers that compete for 5 to 40 of the same ranges commits', () =>
+  inCluster(
+    async (db, world) => {
+      const keys = Array.from({ length: 40 }, (_, i) => `key-${100 + i}`);
+      for (const key of keys) await db.cluster.split('default', key, PATIENT);
+      await world.sleep(10_000);
+      const { clock } = world.cluster;
+      const endMs = clock.nowMs() + 40_000;
+      const random = new Prng(1);
+      const write = async (): Promise<number> => {
+        const keyspace = world.open().db.keyspace('default');
+        let commits = 0;
+        while (clock.nowMs() < endMs) {
+          const count = randomInteger(random, 5, keys.length);
+          const from = randomInteger(random, 0, keys.length - count);
+          const transaction = keyspace.atomic();
+          for (const key of keys.slice(from, from + count)) transaction.set(key, commits);
+          await transaction.commit(PATIENT);
+          if (clock.nowMs() < endMs) commits++;
+        }
+        return commits;
+      };
+      const commits = await Promise.all(Array.from({ length: 12 }, write));
+      expect(Math.min(...commits)).toBeGreaterThanOrEqual(3);
+    },
+    { nodes: 7, votersMin: 3, latency: { minMs: 60, meanMs: 2, spikes: 0, bandwidth: 100_000 } },
+  ));
+
 it('a lease that is renewed lasts with a latency of 80 ms', () =>
   inCluster(
     async (db, world) => {

@@ -32,6 +32,8 @@ it('gives the results and the state that the same statements give one after the 
   const rows = { a: { n: 1 }, c: { n: 2 }, n: { n: 3 }, y: { n: 4 } };
   await create('inside', rows);
   await create('outside', rows);
+  for (const name of ['inside', 'outside'])
+    await within(client.query(`CREATE INDEX by_n ON ${name} (n)`).all());
   const key = (): string => `'${randomPick(random, keys)}'`;
   const where = (): string =>
     randomPick(random, [
@@ -49,6 +51,9 @@ it('gives the results and the state that the same statements give one after the 
       `DELETE FROM @ WHERE ${where()} ORDER BY n DESC LIMIT 1 RETURNING *`,
       `SELECT * FROM @ WHERE ${where()} LIMIT 3`,
       `SELECT * FROM @ WHERE ${where()} ORDER BY key DESC`,
+      `SELECT key, n FROM @ WHERE ${where()} ORDER BY n LIMIT 2 OFFSET 1`,
+      `SELECT MAX(n) FROM @ WHERE ${where()}`,
+      `SELECT l.key AS l, r.key AS r FROM @ l JOIN @ r ON r.n = l.n`,
       `SELECT COUNT(*), SUM(n) FROM @ WHERE ${where()}`,
       `SELECT key FROM @ WHERE n IN (SELECT n FROM @ WHERE ${where()})`,
       `SELECT l.key, r.n FROM @ l LEFT JOIN @ r ON r.key = CASE WHEN l.n > 2 THEN ${key()} ELSE ${key()} END`,
@@ -139,9 +144,9 @@ it('refuses what it could not isolate', async () => {
   const rows = client.keyspace('large');
   const update = "UPDATE large SET n = -1 WHERE key = 'k1000'";
   const refusals: readonly (readonly [string, (tx: Transaction) => unknown])[] = [
-    ['scans at most 1000 rows', (tx) => tx.query('SELECT key FROM large WHERE n = 5')],
+    ['cannot be part of a transaction', (tx) => tx.query('CREATE INDEX by_n ON large (n)')],
     ['must fit into one transaction', (tx) => tx.query("DELETE FROM large WHERE key < 'k1501'")],
-    ['join only by key', (tx) => tx.query('SELECT a.key FROM large a JOIN large b ON b.n = a.n')],
+    ['needs a ready index', (tx) => tx.query('SELECT a.key FROM large a JOIN large b ON b.n = a.n')],
     ['await them', (tx) => void tx.query(update).catch(() => undefined)],
     [
       'await the statement first',
@@ -160,8 +165,8 @@ it('refuses what it could not isolate', async () => {
     });
   const late = await within(client.transaction((tx) => [tx.query('SELECT key FROM large')]));
   expect(await failure(late[0].all())).toMatchObject({ code: 'HF_BAD_REQUEST' });
-  const count = "SELECT COUNT(*) AS n FROM large WHERE key < 'k2000' AND n >= 0";
-  expect(await within(client.transaction((tx) => tx.query(count).all()))).toEqual([{ n: 1000 }]);
+  const count = 'SELECT COUNT(*) AS n FROM large WHERE n >= 0';
+  expect(await within(client.transaction((tx) => tx.query(count).all()))).toEqual([{ n: 1001 }]);
 });
 
 it('reports the revision 0 for changes, which get theirs at the commit', async () => {

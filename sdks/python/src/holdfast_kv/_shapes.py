@@ -17,6 +17,8 @@ _CONFLICT: Shape = {"index": str, "keyspace": str}
 _FAILURE: Shape = {"conflict?": _CONFLICT}
 _CHANGES: Shape = {"changed": int, "failed": int, "unknown": int, "atomic": bool, "failures": [_FAILURE]}
 RESULT = REVISION | {"rows": [dict], "cursor?": str, "warnings?": [str], "changes?": _CHANGES}
+_WRITE: Shape = {"op": str, "keyspace": str, "key_base64url": str}
+TRANSACTION_RESULT = RESULT | {"transaction": {"reads?": str, "scope": str, "writes": [_WRITE]}}
 _VIOLATION: Shape = {"pointer": str, "rule": str, "message": str}
 PROBLEM = _FAILURE | {"code": str, "violation?": _VIOLATION}
 

@@ -25,19 +25,22 @@ import { withOutcome } from '../../core/reply-sink.ts';
 import { readDeadline, readLevel, type ReadQuery } from '../../core/request-options.ts';
 import { CURSOR_SECRET } from '../../core/tokens.ts';
 import { replyWhole } from '../../core/whole-reply.ts';
+import { SealedReads } from '../transactions/sealed-reads.ts';
+import { TRANSACTION_BODY_BYTES_MAX } from '../transactions/transaction-controller.ts';
+import { RAW_MEMBERS } from '../values/json-value.ts';
+import { formatEffects, readTransactionState, transactionStateSchema } from './statement-transaction.ts';
 import { StatementCursors } from './statement-cursors.ts';
 import { STATEMENT_SCHEMAS } from './statement-docs.ts';
-import {
-  STATEMENT_BODY_BYTES_MAX,
-  STATEMENT_RAW_MEMBERS,
-  toStatementRequest,
-  statementSchema,
-} from './statement-schema.ts';
+import { STATEMENT_BODY_BYTES_MAX, toStatementRequest, statementSchema } from './statement-schema.ts';
 import type { CallerClient } from '../../core/caller/caller-client.ts';
 
 const NDJSON = 'application/x-ndjson';
 
-type StatementBody = z.output<typeof statementSchema>;
+const bodySchema = statementSchema.extend({ transaction: transactionStateSchema.optional() });
+type StatementBody = z.output<typeof bodySchema>;
+
+/** The members of a response other than its rows, without braces. */
+type FormatMembers = (page: Omit<StatementPage, 'rows'>) => string;
 
 /** Runs one statement and returns its rows as a page or as lines. */
 @Controller('v1/query')
@@ -62,7 +65,10 @@ export class StatementController {
     },
   })
   async execute(
-    @JsonBody(statementSchema, { bytesMax: STATEMENT_BODY_BYTES_MAX, rawMembers: STATEMENT_RAW_MEMBERS })
+    @JsonBody(bodySchema, {
+      bytesMax: STATEMENT_BODY_BYTES_MAX + TRANSACTION_BODY_BYTES_MAX,
+      rawMembers: RAW_MEMBERS,
+    })
     statement: StatementBody,
     @Store() client: CallerClient,
     @Req() request: FastifyRequest,
@@ -71,16 +77,28 @@ export class StatementController {
     const statements = client.openStatement((keyspace) => markAdministrative(request, keyspace));
     const { headers } = request;
     const given = toRequest(statement, request);
-    const cursors = new StatementCursors(await this.secret.cipher(), given);
-    const wanted = { ...given, cursor: cursors.open(given.cursor) };
+    const transaction =
+      statement.transaction &&
+      (await request.server.longWork.run(readTransactionState(statement.transaction)));
+    const cipher = await this.secret.cipher();
+    const cursors = new StatementCursors(cipher, given);
+    const reads = new SealedReads(cipher, client.caller.principal.tenant);
+    const format: FormatMembers = ({ revision, cursor, plan, changes, warnings, transaction: effects }) =>
+      JSON.stringify({
+        revision,
+        cursor: cursors.seal(cursor),
+        plan,
+        changes,
+        warnings,
+        transaction: effects && formatEffects(effects, reads),
+      }).slice(1, -1);
+    const wanted = { ...given, cursor: cursors.open(given.cursor), transaction };
     const exchange = getRequestContext(request);
-    if (prefersLines(headers.accept)) return stream(statements, wanted, cursors, exchange, reply);
+    if (prefersLines(headers.accept)) return stream(statements, wanted, format, exchange, reply);
     const page = await fetchPage(statements, wanted, exchange);
     const { rows } = page;
     reply.header('holdfast-revision', String(page.revision)).header('content-type', 'application/json');
-    const body = Buffer.from(
-      `{"rows":[${rows.join(',')}],"count":${rows.length},${formatMembers(page, cursors)}}`,
-    );
+    const body = Buffer.from(`{"rows":[${rows.join(',')}],"count":${rows.length},${format(page)}}`);
     try {
       exchange.holdLarge(body.length);
     } catch (error) {
@@ -109,15 +127,17 @@ async function fetchPage(
   exchange: RequestContext,
 ): Promise<StatementPage> {
   const page = await statements.page(wanted);
-  const { rows, reads = 0, changes } = page;
-  exchange.spendOperations((changes?.changed ?? 0) + rows.length / PER_OPERATION.returned);
+  const { rows, reads = 0, changes, transaction } = page;
+  // The commit of a transaction pays for its writes.
+  const changed = transaction === undefined ? (changes?.changed ?? 0) : 0;
+  exchange.spendOperations(changed + rows.length / PER_OPERATION.returned);
   exchange.spendReads(reads);
   return page;
 }
 
 /** The outcome for an error that takes the place of a page. */
-function classifyOutcome({ changes }: StatementPage): Outcome {
-  if (changes === undefined || !mayHaveChanged(changes)) return 'not_applied';
+function classifyOutcome({ changes, transaction }: StatementPage): Outcome {
+  if (changes === undefined || transaction !== undefined || !mayHaveChanged(changes)) return 'not_applied';
   return changes.atomic && changes.unknown === 0 ? 'applied' : 'unknown';
 }
 
@@ -125,7 +145,7 @@ function classifyOutcome({ changes }: StatementPage): Outcome {
 async function stream(
   statements: StatementRunner,
   wanted: StatementRequest,
-  cursors: StatementCursors,
+  format: FormatMembers,
   exchange: RequestContext,
   reply: FastifyReply,
 ): Promise<void> {
@@ -145,14 +165,14 @@ async function stream(
     for (;;) {
       count += page.rows.length;
       if (page.rows.length > 0) await lines.write(`${page.rows.map(oneLine).join('\n')}\n`);
-      // With a limit, the caller requests each page itself.
-      if (page.cursor === undefined || wanted.rowsMax !== undefined) break;
+      // With a limit, the caller requests each page itself. In a transaction, it needs the reads of each.
+      if (page.cursor === undefined || (wanted.rowsMax ?? wanted.transaction) !== undefined) break;
       exchange.throwIfEnded();
       page = await fetchPage(statements, { ...wanted, cursor: page.cursor, isStreamed: true }, exchange);
       if (page.changes !== undefined) changes = sumOfChanges(changes, page.changes);
       warnings ??= page.warnings;
     }
-    lines.end(`{"end":{"count":${count},${formatMembers({ ...page, changes, warnings }, cursors)}}}\n`);
+    lines.end(`{"end":{"count":${count},${format({ ...page, changes, warnings })}}}\n`);
   } catch (error) {
     const { server, request } = reply;
     if (!(error instanceof HoldfastError)) server.faults.note('stream', error, request.id);
@@ -163,11 +183,4 @@ async function stream(
 /** A row has the white space of its document. In JSON, a line break can only stand between two tokens. */
 function oneLine(row: string): string {
   return row.replaceAll(/[\r\n]/g, ' ');
-}
-
-function formatMembers(
-  { revision, cursor, plan, changes, warnings }: Omit<StatementPage, 'rows'>,
-  cursors: StatementCursors,
-): string {
-  return JSON.stringify({ revision, cursor: cursors.seal(cursor), plan, changes, warnings }).slice(1, -1);
 }

@@ -26,6 +26,23 @@ export const STATEMENT_SCHEMAS: Readonly<Record<string, Json>> = {
       },
       cursor: { type: 'string', description: 'For the next page; absent on the last one.' },
       plan: ref('PlanStep'),
+      transaction: {
+        type: 'object',
+        description: 'For a request with `transaction`: what this page adds to the commit.',
+        required: ['scope', 'writes'],
+        properties: {
+          reads: {
+            type: 'string',
+            description: 'For a check of the commit. Absent if no write could change the result.',
+          },
+          scope: { type: 'string', description: 'Equal for pages whose `reads` are about the same keys.' },
+          writes: {
+            type: 'array',
+            items: ref('Step'),
+            description: 'Each replaces the pending write of its key.',
+          },
+        },
+      },
       warnings: {
         type: 'array',
         items: { type: 'string' },

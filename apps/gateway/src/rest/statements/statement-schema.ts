@@ -11,8 +11,6 @@ import { z } from 'zod';
 
 /** Largest statement with its parameters, in bytes. */
 export const STATEMENT_BODY_BYTES_MAX = 1024 * 1024;
-/** These members keep their original text, so that numbers with many digits are compared exactly. */
-export const STATEMENT_RAW_MEMBERS: ReadonlySet<string> = new Set(['parameters']);
 
 export const statementSchema = z.strictObject({
   query: z
@@ -39,7 +37,7 @@ export const statementSchema = z.strictObject({
     ),
 });
 
-/** Converts the body for the client. @throws HoldfastError HF_BAD_REQUEST */
+/** Converts the body for the client. @throws HoldfastError HF_BAD_REQUEST, HF_BATCH_TOO_LARGE */
 export function toStatementRequest({
   query,
   parameters,
@@ -50,6 +48,11 @@ export function toStatementRequest({
   StatementRequest,
   'text' | 'parameters' | 'cursor' | 'rowsMax' | 'atomic'
 > {
+  // The body can be larger, for the pending writes of a transaction.
+  if (Buffer.byteLength(query) + Buffer.byteLength(parameters?.text ?? '') > STATEMENT_BODY_BYTES_MAX) {
+    const detail = `the limit of a statement with its parameters is ${STATEMENT_BODY_BYTES_MAX} bytes`;
+    throw new HoldfastError('HF_BATCH_TOO_LARGE', { detail });
+  }
   return { text: query, parameters: parameterTexts(parameters), cursor, rowsMax: limit, atomic };
 }
 

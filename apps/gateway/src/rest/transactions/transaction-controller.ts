@@ -3,8 +3,8 @@ import { JSON_TEXT_MEMBERS, listQueueSteps } from '@holdfast/coordination';
 import { Endpoint, Resource } from '@holdfast/http';
 import { type Json, json, ref, REQUEST_ID, toJsonSchema, success } from '@holdfast/http/openapi';
 import { utf8 } from '@holdfast/io';
-import { OpKind, TRANSACTION_BYTES_MAX } from '@holdfast/wire';
-import { Controller, HttpCode, Post, Req, Res } from '@nestjs/common';
+import { countStatementReads, OpKind, TRANSACTION_BYTES_MAX } from '@holdfast/wire';
+import { Controller, HttpCode, Inject, Post, Req, Res } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { z } from 'zod';
 import { getRequestContext, Store } from '../../core/exchange/request-context.ts';
@@ -22,12 +22,21 @@ import {
 } from '../openapi/parts.ts';
 import { readDeadline } from '../../core/request-options.ts';
 import { RAW_MEMBERS } from '../values/json-value.ts';
+import type { CursorSecret } from '../../core/cursors/cursor-secret.ts';
+import { CURSOR_SECRET } from '../../core/tokens.ts';
+import { SealedReads } from './sealed-reads.ts';
 import { TransactionReply } from './transaction-reply.ts';
-import { envelopeSchema, readTransaction, stepSchema, transactionSchema } from './transaction-schema.ts';
+import {
+  envelopeSchema,
+  hasReads,
+  readTransaction,
+  stepSchema,
+  transactionSchema,
+} from './transaction-schema.ts';
 import type { CallerClient } from '../../core/caller/caller-client.ts';
 
 /** Largest body of a transaction, in bytes. Base64 is a third longer than its content. */
-const TRANSACTION_BODY_BYTES_MAX = 2 * TRANSACTION_BYTES_MAX;
+export const TRANSACTION_BODY_BYTES_MAX = 2 * TRANSACTION_BYTES_MAX;
 const TRANSACTION_RAW_MEMBERS: ReadonlySet<string> = new Set([...RAW_MEMBERS, ...JSON_TEXT_MEMBERS]);
 
 /**
@@ -76,6 +85,8 @@ type Envelope = z.output<typeof envelopeSchema>;
 @Controller('v1/transactions')
 @Resource({ tag: 'Transactions', schemas: TRANSACTION_SCHEMAS })
 export class TransactionController {
+  constructor(@Inject(CURSOR_SECRET) private readonly secret: CursorSecret) {}
+
   @Post()
   @HttpCode(200)
   @RequireToken()
@@ -112,29 +123,35 @@ export class TransactionController {
       ),
     },
   })
-  execute(
+  async execute(
     @JsonBody(envelopeSchema, { bytesMax: TRANSACTION_BODY_BYTES_MAX, rawMembers: TRANSACTION_RAW_MEMBERS })
     body: Envelope,
     @Store() client: CallerClient,
     @Req() request: FastifyRequest,
     @Res() reply: FastifyReply,
   ): Promise<void> {
-    return request.server.longWork.begin(executeInSteps(client, body, request, reply));
+    const reads = hasReads(body)
+      ? new SealedReads(await this.secret.cipher(), client.caller.principal.tenant)
+      : undefined;
+    return request.server.longWork.begin(executeInSteps(client, body, reads, request, reply));
   }
 }
 
 function* executeInSteps(
   client: CallerClient,
   body: Envelope,
+  reads: SealedReads | undefined,
   request: FastifyRequest,
   reply: FastifyReply,
 ): Generator<undefined, void, undefined> {
-  const transaction = yield* readTransaction(body);
+  const parsed = yield* readTransaction(body, reads);
+  const { transaction } = parsed;
   const { checks, success, failure, fences = [] } = transaction;
   const steps = [...checks, ...success, ...failure];
   const named = [...fences, ...listQueueSteps(transaction)];
   const first = steps.at(0) ?? { keyspace: named[0].keyspace, key: utf8(named[0].name) };
   getRequestContext(request).admitOperations(steps.length + named.length);
+  if (reads !== undefined) getRequestContext(request).spendReads(countStatementReads(checks));
   const operation = {
     kind: OpKind.transaction,
     keyspace: first.keyspace,
@@ -143,5 +160,5 @@ function* executeInSteps(
     ...readIdempotency(request),
     deadlineMs: readDeadline(request),
   };
-  client.submit(operation, new TransactionReply(reply, transaction, body.else !== undefined));
+  client.submit(operation, new TransactionReply(reply, parsed, body.else !== undefined));
 }

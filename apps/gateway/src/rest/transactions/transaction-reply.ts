@@ -7,24 +7,27 @@ import { wantsBase64 } from '../../core/request-options.ts';
 import { returnedMembers } from '../values/patch.ts';
 import { valueMembers } from '../values/json-value.ts';
 import { lifetimeMember } from '../values/lifetime.ts';
-import type { Transaction } from './transaction-schema.ts';
+import type { ParsedTransaction, Transaction } from './transaction-schema.ts';
 
 /** Responds to a transaction. */
 export class TransactionReply extends ReplySink {
   readonly #transaction: Transaction;
+  readonly #checkPositions: readonly number[];
   readonly #hasElse: boolean;
   readonly #asBase64: boolean;
 
-  constructor(reply: FastifyReply, transaction: Transaction, hasElse: boolean) {
+  constructor(reply: FastifyReply, { transaction, checkPositions }: ParsedTransaction, hasElse: boolean) {
     super(reply);
     this.#transaction = transaction;
+    this.#checkPositions = checkPositions;
     this.#hasElse = hasElse;
     this.#asBase64 = wantsBase64(reply.request.headers);
   }
 
   protected answer(result: OpResult): void {
     const { succeeded } = result;
-    const { failedCheck, results } = result.transaction();
+    const { failedCheck: expanded, results } = result.transaction();
+    const failedCheck = expanded === undefined ? undefined : this.#checkPositions[expanded];
     if (!succeeded && !this.#hasElse) {
       const detail = `checks.${failedCheck} did not hold`;
       this.refuse(new HoldfastError('HF_PRECONDITION_FAILED', { detail }), 0);

@@ -30,6 +30,7 @@ import {
 import { toFence } from '../coordination/write-conditions.ts';
 import { atPlace, readMember } from '../../core/json-body.ts';
 import { toFieldCondition } from '../values/patch.ts';
+import type { SealedReads } from './sealed-reads.ts';
 import { jsonValueSchema, toStored } from '../values/json-value.ts';
 
 const checkSchema = z.strictObject({
@@ -40,6 +41,10 @@ const checkSchema = z.strictObject({
   text: z.string().optional().describe('The value is this text.'),
   base64: jsonValueSchema.base64.describe('The value has these bytes.'),
   ...whereSchema,
+  reads: z
+    .string()
+    .optional()
+    .describe('In place of a key: `transaction.reads` of a statement, which would still find the same rows.'),
 });
 export const stepSchema = z.discriminatedUnion('op', [
   putSchema,
@@ -147,14 +152,23 @@ export interface Transaction extends TransactionRequest {
   readonly failure: readonly (RequestedStep & Placed)[];
 }
 
+/** The `reads` of a statement stand for several checks. */
+export interface ParsedTransaction {
+  readonly transaction: Transaction;
+  /** For each of its checks, the position in the body. */
+  readonly checkPositions: readonly number[];
+}
+
 /**
  * Validates a transaction, and yields after each check and step.
  *
+ * @param reads needed if the body {@link hasReads}
  * @throws HoldfastError HF_BAD_REQUEST, HF_KEY_INVALID, HF_KEY_TOO_LARGE, HF_VALUE_TOO_LARGE, HF_BATCH_TOO_LARGE.
  */
 export function* readTransaction(
   body: z.output<typeof envelopeSchema>,
-): Generator<undefined, Transaction, undefined> {
+  reads: SealedReads | undefined,
+): Generator<undefined, ParsedTransaction, undefined> {
   const {
     checks,
     then: success,
@@ -177,8 +191,9 @@ export function* readTransaction(
     });
   }
 
-  return {
-    checks: yield* readEach(checks, 'checks', checkSchema, toCheck),
+  const expanded = yield* readEach(checks, 'checks', checkSchema, (check) => toChecks(check, reads));
+  const transaction = {
+    checks: expanded.flat(),
     success: yield* readEach(success, 'then', stepSchema, readStep),
     failure: yield* readEach(failure, 'else', stepSchema, readStep),
     ...(fences.length > 0 && {
@@ -193,9 +208,14 @@ export function* readTransaction(
       reschedule: yield* readEach(reschedule, 'reschedule', rescheduleSchema, fromJsonForm),
     }),
   };
+  return { transaction, checkPositions: expanded.flatMap((list, position) => list.map(() => position)) };
 }
 
-function* readEach<S extends z.ZodType, T>(
+export function hasReads({ checks }: z.output<typeof envelopeSchema>): boolean {
+  return checks.some((check) => typeof check === 'object' && check !== null && 'reads' in check);
+}
+
+export function* readEach<S extends z.ZodType, T>(
   items: readonly unknown[],
   member: string,
   schema: S,
@@ -208,6 +228,13 @@ function* readEach<S extends z.ZodType, T>(
     yield;
   }
   return results;
+}
+
+function toChecks(check: Check, reads: SealedReads | undefined): readonly (RequestedCheck & Placed)[] {
+  const { reads: sealed, keyspace, ...others } = check;
+  if (sealed === undefined || reads === undefined) return [toCheck(check)];
+  if (keyspace === 'default' && Object.keys(others).length === 0) return reads.open(sealed);
+  throw new HoldfastError('HF_BAD_REQUEST', { detail: 'a check with reads has no other members' });
 }
 
 function toCheck(check: Check): RequestedCheck & Placed {
@@ -230,7 +257,7 @@ function toCheck(check: Check): RequestedCheck & Placed {
 }
 
 /** The client validates the values of a transaction in one piece, so only large ones and unusual types are checked ahead. */
-function readStep(json: Step): RequestedStep & Placed {
+export function readStep(json: Step): RequestedStep & Placed {
   const step = toStep(json);
   const isUsual = !('content_type' in json) && (step.value?.length ?? 0) <= SMALL_VALUE_BYTES;
   return isUsual ? step : checkedStep(step);

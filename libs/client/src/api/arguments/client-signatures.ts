@@ -1,5 +1,6 @@
 /** The arguments of the methods of the client itself. */
-import type { StatementRequest, StatementRunner } from '@holdfast/query';
+import type { KeyInterval } from '@holdfast/io';
+import type { StatementRequest, StatementRunner, TransactionState } from '@holdfast/query';
 import type {
   ChangeSetOperation,
   DeleteOperation,
@@ -66,7 +67,7 @@ const kind = integer(0, 0xff);
 
 const checks = arrayOf(
   object<RequestedCheck>(
-    { isRequired: boolean, keyspace, key: byteArray, condition, revision, value: byteArray },
+    { isRequired: boolean, sealed: string, keyspace, key: byteArray, condition, revision, value: byteArray },
     'key',
     'condition',
   ),
@@ -285,6 +286,13 @@ export const STATEMENTS: Signatures<StatementRunner> = {
         idempotencyKey: byteArray,
         repeatedSince: number,
         tenant: number,
+        transaction: object<TransactionState>(
+          {
+            writes: steps,
+            interval: object<KeyInterval>({ start: byteArray, end: byteArray }, 'start', 'end'),
+          },
+          'writes',
+        ),
         permit: callable,
         permitAdmin: callable,
       },

@@ -1,6 +1,6 @@
 import type { Entry, Read, ReadObservation } from '../history.ts';
 import { list } from '../reference/listing.ts';
-import { select } from '../reference/statement.ts';
+import { isUnordered, select } from '../reference/statement.ts';
 import type { Snapshot } from '../reference/versioned-map.ts';
 import { keysIn, type RowKey } from '../schema.ts';
 import { canonical, violation } from './compare.ts';
@@ -79,9 +79,7 @@ function predict(snapshot: Snapshot, read: Read): unknown {
 /** One line for each row of an answer; sorted where the order of the rows is not defined. */
 function toLines(read: Read, answer: unknown): readonly string[] {
   const lines = (Array.isArray(answer) ? answer : [answer]).map(canonical);
-  const isGrouped =
-    read.kind === 'select' && ['groups', 'distinct', 'tags', 'firsts'].includes(read.projection);
-  return isGrouped ? lines.sort() : lines;
+  return read.kind === 'select' && isUnordered(read) ? lines.sort() : lines;
 }
 
 /** The difference of two multisets. */

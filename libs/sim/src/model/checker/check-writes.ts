@@ -23,14 +23,17 @@ export function checkWrite(timeline: Timeline, write: Write, { revisions }: Attr
   const named = outcome.status === 'decided' ? outcome.revision : undefined;
   const seen = written === undefined ? named : written - 1;
   if (seen !== undefined) {
-    const floor = timeline.floor(keys, startMs);
+    // A statement does not ask the ranges that cannot have its rows, so their revisions can be ahead of this one.
+    const checks = transaction.checks.filter((check) => !('select' in check));
+    const asked = checks.length < transaction.checks.length ? keysNamed({ ...transaction, checks }) : keys;
+    const floor = timeline.floor(asked, startMs);
     if (seen < floor) {
       throw violation('real-time', 'A transaction precedes a write that was committed before it began.', {
         write,
         floor,
       });
     }
-    checkCausality(timeline, write, keys, seen);
+    checkCausality(timeline, write, asked, seen);
   }
   if (reportsWrite(write)) return;
   for (const at of seen === undefined ? timeline.revisionsDuring(keys, write) : [seen]) {

@@ -17,12 +17,13 @@ import {
   type SwapResult,
   type Written,
 } from '@holdfast/client';
-import { DirectClient } from '@holdfast/client/direct';
 import { decodeInt64, decodeUtf8, utf8 } from '@holdfast/io';
 import { ERRORS, KEEP_TTL, toPatchFlags } from '@holdfast/wire';
 import { canonical, violation } from '../checker/compare.ts';
 import type { WriteOutcome } from '../history.ts';
+import { selectToSql } from '../reference/statement.ts';
 import {
+  type Check,
   CREATED,
   type FieldCheck,
   type KeyCheck,
@@ -400,15 +401,20 @@ export async function interactiveTransaction(
   request: RequestFor<'interactive transaction'>,
 ): Promise<void> {
   const startMs = session.clock.nowMs();
-  // Through a gateway, a function can read only single keys.
-  const scan = session.client instanceof DirectClient ? request.scan : undefined;
+  const { scan, query } = request;
   let last: Transaction | undefined;
   const thrown = new Error('the function of the transaction has thrown');
   const ended: WriteOutcome = { status: 'decided', results: [] };
   const outcome = await session.client
     .transaction(async (tx) => {
       last = undefined;
-      const checks: (KeyCheck | ScanCheck)[] = [];
+      const checks: Check[] = [];
+      const success: (Step & { readonly op: 'put' })[] = [];
+      const runQuery = async ({ select, pauseMs }: NonNullable<typeof query>): Promise<void> => {
+        checks.push({ select, pending: [...success], answer: await tx.query(selectToSql(select)) });
+        await session.clock.sleep(pauseMs);
+      };
+      if (query?.seesWrites === false) await runQuery(query);
       for (const { keyspace, key } of request.reads) {
         const select = { text: `SELECT revision, value FROM ${keyspace} WHERE key = $1`, parameters: [key] };
         const item = request.usesSql
@@ -429,7 +435,6 @@ export async function interactiveTransaction(
         const end = rows.length < rowsMax ? bounds.end : `${rows.at(-1)?.key}\0`;
         checks.push({ keyspace, ...bounds, end, rows });
       }
-      const success: Step[] = [];
       for (const { keyspace, key, document } of request.writes) {
         const value = { ...document, id: session.knowledge.nextId() };
         if (request.usesSql) {
@@ -440,6 +445,7 @@ export async function interactiveTransaction(
         }
         success.push({ keyspace, key, op: 'put', value });
       }
+      if (query?.seesWrites === true) await runQuery(query);
       last = { checks, success: request.throws ? [] : success, failure: [] };
       if (request.throws) throw thrown;
     }, session.call)

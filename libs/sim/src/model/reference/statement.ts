@@ -196,6 +196,11 @@ export function select(snapshot: Snapshot, statement: Select): readonly object[]
   }
 }
 
+/** Whether the rows of a statement can come in any order. */
+export function isUnordered({ projection }: Select): boolean {
+  return ['groups', 'distinct', 'tags', 'firsts'].includes(projection);
+}
+
 const sum = (x: number, y: number): number => x + y;
 
 function aggregate(

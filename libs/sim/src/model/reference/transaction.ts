@@ -1,4 +1,5 @@
 /** The meaning of transactions and of writes of single keys, as `docs/guide/http.md` defines it. */
+import { canonical } from '../checker/compare.ts';
 import {
   formatKey,
   type Interval,
@@ -8,6 +9,7 @@ import {
   type RowKey,
   type Value,
 } from '../schema.ts';
+import { isUnordered, type Select, select } from './statement.ts';
 import { list } from './listing.ts';
 import type { Row, Snapshot } from './versioned-map.ts';
 
@@ -29,6 +31,15 @@ export type KeyCheck = RowKey & Condition;
 export interface ScanCheck extends Interval {
   readonly rows: readonly { readonly key: string | undefined; readonly revision: number }[];
 }
+
+/** A statement of `db.transaction`: it has this answer, with the pending writes in place of the stored rows. */
+export interface QueryCheck {
+  readonly select: Select;
+  readonly pending: readonly (RowKey & { readonly value: Value })[];
+  readonly answer: readonly unknown[];
+}
+
+export type Check = KeyCheck | ScanCheck | QueryCheck;
 
 export const CREATED = { b: 'w', tags: [] } as const;
 
@@ -57,8 +68,8 @@ export type Step = RowKey &
     | { readonly op: 'increment'; readonly delta: number; readonly ttlMs?: number | undefined }
   );
 
-export interface Transaction<Check = KeyCheck | ScanCheck> {
-  readonly checks: readonly Check[];
+export interface Transaction<C = Check> {
+  readonly checks: readonly C[];
   readonly success: readonly Step[];
   readonly failure: readonly Step[];
 }
@@ -139,7 +150,20 @@ export function execute(before: Snapshot, transaction: Transaction, revision: nu
   return { failedCheck: failed < 0 ? undefined : failed, results, effects: changes };
 }
 
-function holds(snapshot: Snapshot, check: KeyCheck | ScanCheck): boolean {
+function hasAnswer(snapshot: Snapshot, { select: statement, pending, answer }: QueryCheck): boolean {
+  const withPending: Snapshot = (key) => {
+    const own = pending.findLast((write) => formatKey(write) === formatKey(key));
+    return own ? { value: own.value, contentType: JSON_TYPE, revision: 0, expires: false } : snapshot(key);
+  };
+  const [predicted, actual] = [select(withPending, statement), answer].map((rows) => {
+    const lines = rows.map(canonical);
+    return (isUnordered(statement) ? lines.sort() : lines).join();
+  });
+  return predicted === actual;
+}
+
+function holds(snapshot: Snapshot, check: Check): boolean {
+  if ('select' in check) return hasAnswer(snapshot, check);
   if ('rows' in check) {
     const rows = list(snapshot, check).map(({ key, revision }) => ({ key, revision }));
     return JSON.stringify(rows) === JSON.stringify(check.rows);
@@ -156,7 +180,9 @@ export function keysUsed(transaction: Transaction, failedCheck: number | undefin
   const { checks, success, failure } = transaction;
   const checked = failedCheck === undefined ? checks : checks.slice(0, failedCheck + 1);
   return [
-    ...checked.flatMap((check) => ('rows' in check ? keysIn(check) : [check])),
+    ...checked.flatMap((check) =>
+      'select' in check ? keysIn(check.select) : 'rows' in check ? keysIn(check) : [check],
+    ),
     ...(failedCheck === undefined ? success : failure),
   ];
 }

@@ -1,22 +1,19 @@
 import { Prng, randomInteger, randomPick } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
+import { mustYield, type Priority, Waiting } from '../../range/state/transactions/priority.ts';
 import { Coordination, type Errand } from './coordination.ts';
 
 const RANGES = 9;
 
 /** A range with one lock. Requests wait in their order. */
 class Range {
-  holder: Client | undefined;
-  readonly queue: { readonly client: Client; readonly attempt: number; readonly go: () => void }[] = [];
+  holder: { readonly client: Client; readonly priority: Priority } | undefined;
+  readonly queue: (() => void)[] = [];
 
   release(client: Client): void {
-    if (this.holder === client) this.holder = undefined;
-    while (this.holder === undefined && this.queue.length > 0) {
-      const { client: next, attempt, go } = this.queue.shift()!;
-      if (next.attempt !== attempt) continue;
-      this.holder = next;
-      go();
-    }
+    if (this.holder?.client !== client) return;
+    this.holder = undefined;
+    for (const resume of this.queue.splice(0)) resume();
   }
 }
 
@@ -25,113 +22,111 @@ class Client {
   attempt = 0;
   isDone = false;
   readonly #coordination = new Coordination();
+  readonly #beganAt: number;
   readonly #ranges: readonly Range[];
   readonly #later: (event: () => void) => void;
 
   /** @param ranges in the order of their keys */
-  constructor(ranges: readonly Range[], later: (event: () => void) => void) {
+  constructor(beganAt: number, ranges: readonly Range[], later: (event: () => void) => void) {
+    this.#beganAt = beganAt;
     this.#ranges = ranges;
     this.#later = later;
   }
 
   begin(): void {
-    this.attempt++;
     this.#perform(this.#coordination.begin(this.#ranges.length - 1));
-  }
-
-  #perform(errands: readonly Errand[]): void {
-    const { attempt } = this;
-    for (const errand of errands) {
-      this.#later(() => {
-        if (this.attempt !== attempt) return;
-        if (errand.kind === 'decide') this.#decide();
-        else this.#lock(errand.part, errand.waits);
-      });
-    }
-  }
-
-  #lock(part: number, waits: boolean): void {
-    const range = this.#ranges[part];
-    const { attempt } = this;
-    const go = (): void =>
-      this.#later(() => this.attempt === attempt && this.#perform(this.#coordination.prepared()));
-    if (range.holder === undefined) {
-      range.holder = this;
-      go();
-    } else if (waits) {
-      range.queue.push({ client: this, attempt, go });
-    } else {
-      this.#conflicted();
-    }
   }
 
   /** Nothing has happened for a while. */
   timeOut(): void {
-    if (!this.isDone && this.#coordination.waitsOutOfOrder) this.#conflicted();
+    if (!this.isDone && this.#ranges.some(({ holder }) => holder?.client === this)) this.#restart();
   }
 
-  #conflicted(): void {
-    this.#coordination.conflicted();
-    this.attempt++;
-    this.#release();
-    this.#later(() => this.begin());
+  /** Runs a step unless the attempt has ended by then. */
+  #within(step: () => void): () => void {
+    const { attempt } = this;
+    return () => this.attempt === attempt && step();
+  }
+
+  #perform(errands: readonly Errand[]): void {
+    for (const errand of errands)
+      this.#later(this.#within(() => (errand.kind === 'decide' ? this.#decide() : this.#lock(errand))));
+  }
+
+  #lock(errand: Errand & { readonly kind: 'prepare' }): void {
+    const { part, waiting } = errand;
+    const range = this.#ranges[part];
+    if (range.holder === undefined) {
+      range.holder = {
+        client: this,
+        priority: { beganAt: this.#beganAt, waiting: waiting ?? Waiting.inOrder },
+      };
+      this.#later(this.#within(() => this.#perform(this.#coordination.prepared())));
+    } else if (waiting === undefined || mustYield(this.#beganAt, waiting, range.holder.priority)) {
+      this.#coordination.conflicted(part);
+      this.#restart();
+    } else {
+      range.queue.push(this.#within(() => this.#lock(errand)));
+    }
   }
 
   #decide(): void {
-    const last = this.#ranges.at(-1)!;
-    if (last.holder !== undefined) {
-      last.queue.push({ client: this, attempt: this.attempt, go: () => this.#finish(last) });
-      return;
+    const { holder, queue } = this.#ranges.at(-1)!;
+    if (holder === undefined) {
+      expect(this.#ranges.slice(0, -1).every((range) => range.holder?.client === this)).toBe(true);
+      this.isDone = true;
+      this.#release();
+    } else if (this.#ranges.length > 1 && mustYield(this.#beganAt, 'deciding', holder.priority)) {
+      this.#release();
+      queue.push(this.#within(() => this.begin()));
+    } else {
+      queue.push(this.#within(() => this.#decide()));
     }
-    this.#finish(last);
   }
 
-  #finish(last: Range): void {
-    expect(this.#ranges.slice(0, -1).every(({ holder }) => holder === this)).toBe(true);
-    this.isDone = true;
-    this.attempt++;
-    last.release(this);
+  #restart(): void {
     this.#release();
+    this.#later(this.#within(() => this.begin()));
   }
 
   #release(): void {
+    this.attempt++;
     for (const range of this.#ranges) range.release(this);
   }
 }
 
 describe('the order of locks', () => {
-  it('one other range is locked with waiting, several at once without, and in order after a conflict', () => {
+  it('one other range is locked with waiting, and several at once without', () => {
     const pair = new Coordination();
-    expect(pair.begin(1)).toEqual([{ kind: 'prepare', part: 0, waits: true }]);
+    expect(pair.begin(1)).toEqual([{ kind: 'prepare', part: 0, waiting: Waiting.inOrder }]);
     expect(pair.prepared()).toEqual([{ kind: 'decide' }]);
-    const three = new Coordination();
-    expect(three.begin(2)).toEqual([0, 1].map((part) => ({ kind: 'prepare', part, waits: false })));
-    three.conflicted();
-    expect(three.begin(2)).toEqual([{ kind: 'prepare', part: 0, waits: true }]);
-    expect(three.prepared()).toEqual([{ kind: 'prepare', part: 1, waits: true }]);
-    expect(three.prepared()).toEqual([{ kind: 'decide' }]);
+    expect(new Coordination().begin(2)).toEqual(
+      [0, 1].map((part) => ({ kind: 'prepare', part, waiting: undefined })),
+    );
   });
 
-  it('a wide transaction twice waits for its first part, and then for all others out of order', () => {
+  it('after a conflict, a transaction waits for that part, and then for younger ones in all others', () => {
     const wide = new Coordination();
-    for (const next of [[1, 2, 3], [1, 2, 3], [1]]) {
-      wide.conflicted();
-      expect(wide.begin(4)).toEqual([{ kind: 'prepare', part: 0, waits: true }]);
-      expect(wide.prepared()).toEqual(next.map((part) => ({ kind: 'prepare', part, waits: true })));
-      expect(wide.waitsOutOfOrder).toBe(next.length > 1);
-    }
+    wide.conflicted(2);
+    expect(wide.begin(4)).toEqual([{ kind: 'prepare', part: 2, waiting: Waiting.first }]);
+    expect(wide.prepared()).toEqual(
+      [0, 1, 3].map((part) => ({ kind: 'prepare', part, waiting: Waiting.forYounger })),
+    );
+    expect([wide.prepared(), wide.prepared(), wide.prepared()]).toEqual([[], [], [{ kind: 'decide' }]]);
   });
 
-  it('ends every transaction, in whatever order messages arrive', () => {
+  it('ends every transaction, in whatever order messages arrive, and hardly ever by a timeout', () => {
+    let timeouts = 0;
     for (let seed = 1; seed <= 300; seed++) {
       const random = new Prng(seed);
       const ranges = Array.from({ length: RANGES }, () => new Range());
       const events: (() => void)[] = [];
-      const clients = Array.from({ length: randomInteger(random, 2, 12) }, () => {
+      const clients = Array.from({ length: randomInteger(random, 2, 12) }, (_, beganAt) => {
         const own = new Set(
           Array.from({ length: randomInteger(random, 1, RANGES) }, () => randomPick(random, ranges)),
         );
         return new Client(
+          beganAt,
           ranges.filter((range) => own.has(range)),
           (event) => events.push(event),
         );
@@ -140,9 +135,12 @@ describe('the order of locks', () => {
       for (let left = 10_000; events.length > 0 && left > 0; left--) {
         const [event] = events.splice(randomInteger(random, 0, events.length - 1), 1);
         event();
-        if (events.length === 0) for (const client of clients) client.timeOut();
+        if (events.length > 0 || clients.every(({ isDone }) => isDone)) continue;
+        timeouts++;
+        for (const client of clients) client.timeOut();
       }
       expect([seed, clients.filter(({ isDone }) => !isDone).length]).toEqual([seed, 0]);
     }
+    expect(timeouts).toBeLessThan(3);
   });
 });

@@ -1,14 +1,10 @@
 import { assert } from '@holdfast/io';
-
-/** A transaction with this many parts besides the deciding one is wide. */
-const WIDE_PARTS_MIN = 4;
-/** Attempts of a wide transaction that lock its first part, and then all others at the same time. */
-const WIDE_RETRIES_MAX = 2;
+import { type Priority, Waiting } from '../../range/state/transactions/priority.ts';
 
 /** What the deciding range does next. */
 export type Errand =
-  /** Ask a range to lock its part. `waits`: for locks of others; otherwise it refuses at once. */
-  | { readonly kind: 'prepare'; readonly part: number; readonly waits: boolean }
+  /** Ask a range to lock its part. `waiting`: for which locks of others; undefined: it refuses at once. */
+  | { readonly kind: 'prepare'; readonly part: number; readonly waiting: Priority['waiting'] | undefined }
   /** Every other range has locked its part. */
   | { readonly kind: 'decide' };
 
@@ -16,17 +12,14 @@ export type Errand =
  * The order in which the ranges of a transaction lock their parts. Parts are numbered in the order of their keys, and the
  * deciding range has the greatest ones.
  *
- * A transaction waits for a lock without a limit only while all locks that it has are on smaller keys, so no cycle of waiting
- * transactions can last. Therefore all parts are first locked at the same time without waiting, and after a conflict one
- * after the other.
- *
- * That takes a round trip for each part, so a wide transaction first waits for its first part, and then briefly for all others
- * at the same time. It must wait for those: the first attempt of each newcomer locks them until it has learned of its own
- * conflict, and would otherwise defeat the transaction whose turn it is.
+ * All parts are first locked at the same time without waiting. After a conflict, the transaction waits for the part that was
+ * locked, while it has no lock itself. It then asks all others at the same time, and waits there only for younger transactions
+ * (see `mustYield`). So the number of rounds does not depend on the number of ranges, and the oldest transaction gets its locks.
  */
 export class Coordination {
   #parts = 0;
-  #conflicts = 0;
+  /** The part for which the last attempt has failed; undefined before the first conflict. */
+  #contended: number | undefined;
   #prepared = 0;
 
   /**
@@ -37,8 +30,11 @@ export class Coordination {
     this.#parts = parts;
     this.#prepared = 0;
     if (parts === 0) return [{ kind: 'decide' }];
-    if (this.#conflicts > 0 || parts === 1) return [{ kind: 'prepare', part: 0, waits: true }];
-    return this.#prepareRest();
+    if (parts === 1) return [{ kind: 'prepare', part: 0, waiting: Waiting.inOrder }];
+    if (this.#contended === undefined) return this.#prepareAllBut(undefined, undefined);
+    // Ranges can have been merged.
+    this.#contended = Math.min(this.#contended, parts - 1);
+    return [{ kind: 'prepare', part: this.#contended, waiting: Waiting.first }];
   }
 
   /** A part is locked. */
@@ -46,37 +42,22 @@ export class Coordination {
     this.#prepared++;
     assert(this.#prepared <= this.#parts, 'each part is locked once');
     if (this.#prepared === this.#parts) return [{ kind: 'decide' }];
-    if (this.#isInOrder) return [{ kind: 'prepare', part: this.#prepared, waits: true }];
-    return this.#conflicts > 0 && this.#prepared === 1 ? this.#prepareRest() : [];
+    const isFirst = this.#contended !== undefined && this.#prepared === 1;
+    return isFirst ? this.#prepareAllBut(this.#contended, Waiting.forYounger) : [];
   }
 
-  /** A part was locked by another transaction, or for too long if the attempt {@link waitsOutOfOrder}. The attempt has failed. */
-  conflicted(): void {
-    this.#conflicts++;
+  /** Another transaction has locked this part. The attempt has failed. */
+  conflicted(part: number): void {
+    this.#contended = part;
   }
 
   /** How many more times the attempt waits for other ranges, including the request that is due now. */
   get roundsLeft(): number {
-    const partsLeft = this.#parts - this.#prepared;
-    if (this.#isInOrder) return partsLeft;
-    return this.#conflicts > 0 && this.#prepared === 0 ? Math.min(2, partsLeft) : 1;
+    return this.#contended !== undefined && this.#prepared === 0 ? Math.min(2, this.#parts) : 1;
   }
 
-  /** The attempt may be part of a deadlock, which the caller must end by a short timeout. */
-  get waitsOutOfOrder(): boolean {
-    return this.#conflicts > 0 && !this.#isInOrder && this.#prepared > 0 && this.#prepared < this.#parts;
-  }
-
-  get #isInOrder(): boolean {
-    return this.#conflicts > (this.#parts < WIDE_PARTS_MIN ? 0 : WIDE_RETRIES_MAX);
-  }
-
-  #prepareRest(): readonly Errand[] {
-    const first = this.#prepared;
-    return Array.from({ length: this.#parts - first }, (_, i) => ({
-      kind: 'prepare',
-      part: first + i,
-      waits: this.#conflicts > 0,
-    }));
+  #prepareAllBut(locked: number | undefined, waiting: Priority['waiting'] | undefined): readonly Errand[] {
+    const parts = Array.from({ length: this.#parts }, (_, part) => part).filter((part) => part !== locked);
+    return parts.map((part) => ({ kind: 'prepare', part, waiting }));
   }
 }

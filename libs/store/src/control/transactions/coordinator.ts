@@ -14,6 +14,7 @@ import {
   RunningTransaction,
   type TransactionContext,
 } from './running-transaction.ts';
+import { WOUND } from '../../range/state/transactions/priority.ts';
 import { encodeTransactionId } from '../../range/state/transactions/transaction-id.ts';
 
 /** Decides transactions for the ranges that this node leads. */
@@ -24,8 +25,8 @@ export class Coordinator {
   readonly #calls: () => RangeRpc;
   readonly #environment: TransactionContext;
   #serial = 0;
-  /** Ids of attempts without an outcome. */
-  readonly #running = new BytesMap<true>();
+  /** The attempts without an outcome, by id. */
+  readonly #running = new BytesMap<Pick<RunningTransaction, 'wound'>>();
   readonly #transactions = new TransientSet<RunningTransaction>();
   /** When decisions were sent to the other ranges, in monotonic milliseconds. */
   readonly #sent = new WeakMap<DecidedTransaction, number>();
@@ -46,8 +47,8 @@ export class Coordinator {
       locator,
       calls,
       nextId: ({ id, raft }) => encodeTransactionId(id, raft.term, ++this.#serial),
-      running: (id, isRunning) => {
-        if (isRunning) this.#running.set(id, true);
+      running: (id, transaction) => {
+        if (transaction !== undefined) this.#running.set(id, transaction);
         else this.#running.delete(id);
       },
       carryOut: (replica, decided) => this.#carryOut(replica, decided),
@@ -78,7 +79,11 @@ export class Coordinator {
    * Answers a range that has locks of a transaction; with `HF_CONFLICT` while that is running.
    * With `waits`, a majority confirms even that response: no later leader has completed the transaction.
    */
-  inquire({ key, transaction: id, waits }: TransactionMessage, reply: Reply): void {
+  inquire({ key, transaction: id, waits, resolution }: TransactionMessage, reply: Reply): void {
+    if (resolution === WOUND) {
+      this.#running.get(id)?.wound();
+      return reply(refusal('HF_CONFLICT'));
+    }
     const replica = this.#locator.locate(key)?.replica;
     if (replica?.isLeader !== true) return reply(refusal('HF_NOT_LEADER'));
     const isRunning = this.#running.has(id);

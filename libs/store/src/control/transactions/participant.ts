@@ -1,9 +1,12 @@
 import { briefBytes, concatBytes, EMPTY_BYTES, keyText } from '@holdfast/io';
 import {
+  EMPTY_TRANSACTION_MESSAGE,
   readTransaction,
   allSteps,
   usesDocuments,
   usesLeases,
+  usesStatements,
+  STATEMENTS_VERSION,
   LEASES_VERSION,
   type Transaction,
   type TransactionMessage,
@@ -32,7 +35,10 @@ import { lookUpClaims, toTransaction } from '../unique/claimed-values.ts';
 import { hasIntervals, countOps, partition, collectUsedKeys } from './partition.ts';
 import { type RangeAnswer, type RangeRpc, type RangeRequest, refusal, type Reply } from './range-rpc.ts';
 import type { RangeLocator } from './range-locator.ts';
+import type { Lock, UsedKeys } from '../../range/state/transactions/lock-table.ts';
+import type { QueuedRequest, RangeLocks } from '../../range/state/transactions/range-locks.ts';
 import type { PreparedPart } from '../../range/state/transactions/records.ts';
+import { mustYield, type Priority, Waiting, WOUND } from '../../range/state/transactions/priority.ts';
 import { decodeVote } from '../../range/state/transactions/votes.ts';
 
 /** Age of a lock after which its range requests the decision, and the interval of further requests. Milliseconds. */
@@ -188,6 +194,8 @@ export class Participant {
       return reply(refusal('HF_UNSUPPORTED'));
     if (usesLeases(transaction) && replica.proposals.version < LEASES_VERSION)
       return reply(refusal('HF_UNSUPPORTED'));
+    if (usesStatements(transaction) && replica.proposals.version < STATEMENTS_VERSION)
+      return reply(refusal('HF_UNSUPPORTED'));
     const { unique } = replica;
     if (unique !== undefined && allSteps(transaction).some((step) => unique.forbids(step)))
       return reply(refusal('HF_UNSUPPORTED'));
@@ -200,17 +208,28 @@ export class Participant {
     const used = collectUsedKeys(parts[0]);
     const { reads, intervals, writes } = used;
     const { locks } = replica;
-    const blocker = locks.findBlocker(used);
-    if (blocker !== undefined) {
-      if (!request.waits) return reply(refusal('HF_CONFLICT'));
+    const isClaim = request.kind === TransactionMessageKind.claim;
+    const priority = { beganAt: request.revision, waiting: request.resolution as Priority['waiting'] };
+    const blocking = isClaim
+      ? findHolder(locks, used)
+      : (findHolder(locks, used) ?? findAhead(locks, id, used, priority));
+    if (blocking !== undefined) {
+      const [blocker, other] = blocking;
+      if (!request.waits || mustYield(priority.beganAt, priority.waiting, other))
+        return reply(refusal('HF_CONFLICT'));
+      if (priority.waiting === Waiting.forYounger) this.#wound(locks, blocker);
       const name = partName(replica, id);
       this.#waiting.add(name);
-      locks.wait(blocker, () => {
-        // Otherwise the transaction has ended meanwhile.
-        if (!this.#waiting.delete(name)) return;
-        if (this.#context.clock.monotonicMs() >= endsAtMs) reply(refusal('HF_TIMEOUT'));
-        else again();
-      });
+      locks.wait(
+        blocker,
+        () => {
+          // Otherwise the transaction has ended meanwhile.
+          if (!this.#waiting.delete(name)) return;
+          if (this.#context.clock.monotonicMs() >= endsAtMs) reply(refusal('HF_CONFLICT'));
+          else again();
+        },
+        { used, priority },
+      );
       return;
     }
     const indexed = isAdmitted ? undefined : writes.find((key) => replica.admission.costs.concerns(key));
@@ -229,6 +248,7 @@ export class Participant {
       return;
     }
     locks.proposed.add({ id, offer: Number.POSITIVE_INFINITY, reads, intervals, writes });
+    if (!isClaim) locks.priorities.set(id, { ...priority, anchor: request.anchor.slice() });
     const proposed = new PartWaiter((answer) => {
       locks.proposed.delete(id);
       if (answer.refusal !== undefined) locks.ended(id);
@@ -241,6 +261,20 @@ export class Participant {
     const { time } = this.#context;
     addTransaction(command, transaction, (ttlMs) => time.computeExpiry(ttlMs));
     this.#ranges.wake(replica);
+  }
+
+  /**
+   * Asks a younger holder to begin again if it is still waiting for other locks. The oldest transaction could otherwise wait for a
+   * whole chain of them.
+   */
+  #wound(locks: RangeLocks, { id }: Lock): void {
+    const { anchor, waiting } = locks.priorities.get(id) ?? {};
+    if (anchor === undefined || waiting === Waiting.inOrder) return;
+    const inquiry = { kind: TransactionMessageKind.inquire, key: anchor, lastKey: anchor, transaction: id };
+    this.#calls().call(
+      { ...EMPTY_TRANSACTION_MESSAGE, ...inquiry, resolution: WOUND, deadlineMs: INQUIRE_MS },
+      () => undefined,
+    );
   }
 
   /** Ends the locks of a transaction in the range that has these keys. */
@@ -289,6 +323,29 @@ export class Participant {
       },
     });
   }
+}
+
+/** A lock to wait for, and the transaction that gets the keys first, as far as it is known. */
+type Blocking = readonly [Lock, Priority | undefined];
+
+function findHolder(locks: RangeLocks, used: UsedKeys): Blocking | undefined {
+  const lock = locks.findBlocker(used);
+  return lock && [lock, locks.priorities.get(lock.id)];
+}
+
+/** A transaction that has other locks overtakes younger ones, and yields to older ones. */
+function findAhead(
+  locks: RangeLocks,
+  id: Uint8Array,
+  used: UsedKeys,
+  { beganAt, waiting }: Priority,
+): Blocking | undefined {
+  const rival = waiting === Waiting.first ? locks.findRival(id, used) : undefined;
+  if (rival !== undefined) return [rival, undefined];
+  const isYounger = ({ priority }: QueuedRequest): boolean => (priority?.beganAt ?? 0) >= beganAt;
+  const [lock, request] =
+    locks.findQueued(id, used, (other) => waiting === Waiting.forYounger && isYounger(other)) ?? [];
+  return lock && [lock, request?.priority ?? locks.priorities.get(lock.id)];
 }
 
 /** Messages between ranges name no tenant, so the parts of each keyspace share a queue. @param row tree key */

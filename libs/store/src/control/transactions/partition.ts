@@ -6,9 +6,18 @@ import {
   keySuccessor,
   type RangeId,
 } from '@holdfast/io';
-import { type CheckStep, Condition, OpKind, readSeenRows, type Transaction } from '@holdfast/wire';
+import {
+  type CheckStep,
+  encodeStatementStep,
+  findEndKey,
+  isStatementStep,
+  OpKind,
+  readStatementStep,
+  type Transaction,
+  type TransactionStep,
+} from '@holdfast/wire';
 import type { RangeDescriptor } from '../../range/state/descriptor.ts';
-import { dataKey } from '../../base/tree-keys.ts';
+import { dataKey, decodeKeyspaceId } from '../../base/tree-keys.ts';
 import type { UsedKeys } from '../../range/state/transactions/lock-table.ts';
 import type { OtherKey } from '../../range/state/transactions/votes.ts';
 
@@ -37,6 +46,7 @@ export function partition(
   const parts = new Map<RangeId, Draft>();
   for (const list of LISTS) {
     const steps = transaction[list];
+    let statement: Uint8Array = EMPTY_BYTES;
     for (let place = 0; place < steps.length; place++) {
       const step = steps[place];
       const key = dataKey(step.keyspace, step.key);
@@ -44,7 +54,13 @@ export function partition(
       if (range === undefined) return undefined;
       let part = parts.get(range);
       if (part === undefined) parts.set(range, (part = new Draft(range)));
-      part.add(list, place, step, key);
+      if ('kind' in step && isStatementStep(step)) {
+        const given = readStatementStep(step.value).statement;
+        if (given.length > 0) statement = given;
+        part.add(list, place, part.withStatement(step, statement), key);
+      } else {
+        part.add(list, place, step, key);
+      }
     }
   }
   const finished: TransactionPart[] = [];
@@ -64,9 +80,17 @@ class Draft {
   readonly #places: Record<keyof Transaction, number[]> = { checks: [], success: [], failure: [] };
   readonly #keys = new BytesMap<OtherKey>();
   readonly #intervals: KeyInterval[] = [];
+  #statement: Uint8Array | undefined;
 
   constructor(range: RangeId) {
     this.#range = range;
+  }
+
+  /** The first step of a statement in each part has its text. */
+  withStatement(step: TransactionStep, statement: Uint8Array): TransactionStep {
+    if (statement === this.#statement) return step;
+    this.#statement = statement;
+    return { ...step, value: encodeStatementStep({ ...readStatementStep(step.value), statement }) };
   }
 
   add(list: keyof Transaction, place: number, step: AnyStep, key: Uint8Array): void {
@@ -96,6 +120,18 @@ class Draft {
   }
 }
 
+/**
+ * The first part with an interval in the same keyspace as this one; the part itself if it has none. Statements that read all ranges of
+ * a keyspace conflict in any of them, and must agree on one to wait in.
+ */
+export function findFirstOfIntervals(parts: readonly TransactionPart[], part: number): number {
+  const keyspaces = new Set(parts[part].intervals.map(({ start }) => decodeKeyspaceId(start)));
+  if (keyspaces.size === 0) return part;
+  return parts.findIndex(({ intervals }) =>
+    intervals.some(({ start }) => keyspaces.has(decodeKeyspaceId(start))),
+  );
+}
+
 /** What a part locks. */
 export function collectUsedKeys({ keys, intervals }: Pick<TransactionPart, 'keys' | 'intervals'>): UsedKeys {
   const reads: Uint8Array[] = [];
@@ -110,9 +146,10 @@ export function listSpans({ reads, intervals }: UsedKeys): readonly KeyInterval[
 }
 
 /** The interval whose rows a check compares; undefined for a check of one key. */
-export function comparedInterval({ condition, keyspace, key, value }: CheckStep): KeyInterval | undefined {
-  if (condition !== Condition.sameRows) return undefined;
-  const { endKey } = readSeenRows(value);
+export function comparedInterval(check: CheckStep): KeyInterval | undefined {
+  const { keyspace, key } = check;
+  const endKey = findEndKey(check);
+  if (endKey === undefined) return undefined;
   const end = endKey.length === 0 ? dataKey(keyspace + 1, EMPTY_BYTES) : dataKey(keyspace, endKey);
   return { start: dataKey(keyspace, key), end };
 }
@@ -128,7 +165,7 @@ export function hasIntervals(
 /** The part without its checks of intervals, which can be in several ranges by now. */
 export function withoutIntervals(part: TransactionPart): TransactionPart {
   if (part.intervals.length === 0) return part;
-  const checks = part.transaction.checks.filter(({ condition }) => condition !== Condition.sameRows);
+  const checks = part.transaction.checks.filter((check) => findEndKey(check) === undefined);
   return { ...part, transaction: { ...part.transaction, checks }, intervals: [] };
 }
 

@@ -1,5 +1,5 @@
 import { EMPTY_BYTES, isWithin } from '@holdfast/io';
-import type { Lookup, Tree } from '@holdfast/lsm';
+import type { Lookup } from '@holdfast/lsm';
 import {
   EMPTY_TRANSACTION_MESSAGE,
   type ErrorCode,
@@ -129,7 +129,7 @@ export class ReadOnlyParts {
       completeTo = replica.applied.revision;
 
     const nowMs = Math.min(time.nowMs(), wallMsOfRevision(revision));
-    const { vote, expiries } = await voteAt(this.#context, part.transaction, revision, nowMs);
+    const { vote, expiries } = await voteAt(this.#context, part, revision, nowMs);
     if (completeTo > revision && (await isWrittenIn(tree, listSpans(used), revision, completeTo)))
       return OVERTAKEN;
     const current = this.#getPart(request);
@@ -210,7 +210,7 @@ function listWriters({ replica, used: { reads, intervals } }: Part): readonly Pr
  */
 async function voteAt(
   { tree, pacing }: Pick<NodeContext, 'tree' | 'pacing'>,
-  transaction: Transaction,
+  { transaction, replica: { descriptor } }: Part,
   revision: number,
   nowMs: number,
 ): Promise<{ readonly vote: Uint8Array; readonly expiries: readonly number[] }> {
@@ -218,8 +218,7 @@ async function voteAt(
   addTransaction(builder, transaction, () => 0);
   const command = new CommandReader(builder.finish(1, nowMs));
   command.next();
-  const rows: Pick<Tree, 'iterator'> = { iterator: (options) => tree.iterator({ ...options, revision }) };
-  const unit = await withRowsCompared(rows, readUnit(command), nowMs);
+  const unit = await withRowsCompared({ tree, revision, nowMs, descriptor, pacing }, readUnit(command));
   const expiries: number[] = [];
   const live = (found: Lookup | undefined): LiveVersion => {
     if (found === undefined) return ABSENT;

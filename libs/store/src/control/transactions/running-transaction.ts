@@ -15,6 +15,7 @@ import { ClaimLocks, type UniqueConflict } from '../unique/claim-locks.ts';
 import { foreseeClaims, type ForeseenClaims, isUnchangedSince } from '../unique/foresee-claims.ts';
 import { Coordination, type Errand } from './coordination.ts';
 import {
+  findFirstOfIntervals,
   hasIntervals,
   countOps,
   partition,
@@ -26,6 +27,8 @@ import type { RangeAnswer, RangeRpc } from './range-rpc.ts';
 import type { RangeLocator } from './range-locator.ts';
 import { isReadOnly, readSnapshot } from './read-only.ts';
 import type { DecidedTransaction } from '../../range/state/transactions/records.ts';
+import type { Lock, UsedKeys } from '../../range/state/transactions/lock-table.ts';
+import { mustYield, type Priority, Waiting } from '../../range/state/transactions/priority.ts';
 import { resolveMessage } from './resolve-message.ts';
 import { tally } from './tally.ts';
 import {
@@ -42,8 +45,6 @@ const RETRY_MS = 30;
 const DECIDE_WITHIN = 0.9;
 /** Longest time for which an attempt keeps locks without progress, in milliseconds. Its whole duration grows with its ranges. */
 const HOLD_MS_MAX = 2000;
-/** Longest wait for locks out of their order. The first attempt of another transaction releases its locks within two calls. */
-const OUT_OF_ORDER_WAIT = { calls: 3, extraMs: 50 } as const;
 /** Longest wait of a read-only transaction for a range, in milliseconds, before it looks for its leader again. */
 const READ_MS_MAX = 1000;
 /** Most revisions of a read-only transaction that writes may overtake. It then takes locks, so that it ends in any case. */
@@ -86,7 +87,7 @@ export interface TransactionContext {
   readonly calls: () => RangeRpc;
   nextId(replica: Replica): Uint8Array;
   /** An attempt begins, or has an outcome. */
-  running(id: Uint8Array, isRunning: boolean): void;
+  running(id: Uint8Array, transaction: Pick<RunningTransaction, 'wound'> | undefined): void;
   /** The transaction is decided: the other ranges have to carry it out. */
   carryOut(replica: Replica, decided: DecidedTransaction): void;
 }
@@ -111,6 +112,8 @@ export class RunningTransaction {
   readonly #request: TransactionRequest;
   readonly #node: TransactionContext;
   readonly #endsAtMs: number;
+  /** See `Priority`. */
+  readonly #beganAt: number;
   #ended: () => void = () => undefined;
   readonly #coordination = new Coordination();
   /** Of the current attempt. */
@@ -143,6 +146,7 @@ export class RunningTransaction {
   constructor(request: TransactionRequest, node: TransactionContext) {
     this.#request = request;
     this.#node = node;
+    this.#beganAt = node.context.hybridClock.now();
     this.#endsAtMs = node.context.clock.monotonicMs() + request.deadlineMs * DECIDE_WITHIN;
   }
 
@@ -157,19 +161,13 @@ export class RunningTransaction {
     if (!this.#request.replica.isLeader) this.#fail('not-leader');
     else if (nowMs >= this.#endsAtMs || !this.#request.wants()) this.#giveUp(this.#lastFailure);
     else if (nowMs >= this.#retryAtMs) this.#attempt();
-    else if (this.#suspectsDeadlock(nowMs)) this.#conflicted();
     else if (nowMs - this.#progressedAtMs > HOLD_MS_MAX) this.#restart(RETRY_MS);
   }
 
-  #suspectsDeadlock(nowMs: number): boolean {
-    if (this.#id.length === 0 || !this.#coordination.waitsOutOfOrder) return false;
-    const limitMs = OUT_OF_ORDER_WAIT.calls * this.#node.calls().callMs + OUT_OF_ORDER_WAIT.extraMs;
-    return nowMs - this.#progressedAtMs > Math.min(limitMs, HOLD_MS_MAX);
-  }
-
-  #conflicted(): void {
+  /** An older transaction waits for a lock of this attempt. One that has all its locks ends soon anyway. */
+  wound(): void {
+    if (this.#isOver || this.#isDeciding || !this.#votes.includes(undefined)) return;
     this.#lastFailure = 'HF_CONFLICT';
-    this.#coordination.conflicted();
     this.#restart(0);
   }
 
@@ -200,7 +198,7 @@ export class RunningTransaction {
       this.#read(id, parts).catch(() => this.#attemptFailed(id, 'HF_INTERNAL'));
       return;
     }
-    this.#node.running(this.#id, true);
+    this.#node.running(this.#id, this);
     this.#perform(this.#coordination.begin(this.#others.length));
   }
 
@@ -235,11 +233,12 @@ export class RunningTransaction {
       // A range on this node can refuse at once, which ends the attempt.
       if (id !== this.#id) return;
       if (errand.kind === 'decide') this.#decide(this.#id);
-      else this.#prepare(errand.part, errand.waits);
+      else this.#prepare(errand.part, errand.waiting);
     }
   }
 
-  #prepare(part: number, waits: boolean): void {
+  #prepare(part: number, waiting: Priority['waiting'] | undefined): void {
+    const waits = waiting !== undefined;
     const id = this.#id;
     const { transaction, keys } = this.#others[part];
     const [anchor] = this.#own?.keys ?? [];
@@ -257,8 +256,8 @@ export class RunningTransaction {
         lastKey: keys[keys.length - 1].key,
         transaction: id,
         anchor: anchor.key,
-        revision: 0,
-        resolution: 0,
+        revision: this.#beganAt,
+        resolution: waiting ?? Waiting.inOrder,
         refusal: undefined,
         deadlineMs: Math.max(1, Math.ceil(leftMs - neededMs)),
         waits,
@@ -277,8 +276,8 @@ export class RunningTransaction {
       this.#lastFailure = failure;
       if (!UNCERTAIN.has(failure))
         this.#requestedParts = this.#requestedParts.filter((other) => other !== part);
-      if (failure === 'HF_CONFLICT') this.#conflicted();
-      else if (PASSING.has(failure)) this.#restart(RETRY_MS);
+      if (failure === 'HF_CONFLICT') this.#coordination.conflicted(findFirstOfIntervals(this.#others, part));
+      if (PASSING.has(failure)) this.#restart(failure === 'HF_CONFLICT' ? 0 : RETRY_MS);
       else this.#giveUp(failure);
       return;
     }
@@ -298,12 +297,9 @@ export class RunningTransaction {
     // The client may already have the response that the transaction was not applied.
     if (!this.#request.wants()) return this.#giveUp(this.#lastFailure);
     const usesKeys = !isOver && this.#readAt === undefined;
-    const blocker = usesKeys ? replica.locks.findBlocker(collectUsedKeys(this.#own)) : undefined;
-    if (blocker !== undefined) {
-      this.#isDeciding = false;
-      replica.locks.wait(blocker, () => this.#decide(id));
-      return;
-    }
+    const used = collectUsedKeys(this.#own);
+    const blocker = usesKeys ? replica.locks.findBlocker(used) : undefined;
+    if (blocker !== undefined) return this.#waitFor(blocker, used, id);
     if (usesKeys && !this.#isClaimed && this.#concernsUniqueRows) {
       // What cannot be read now is being repaired.
       this.#claim(id).catch(() => this.#attemptFailed(id, 'HF_UNAVAILABLE'));
@@ -326,6 +322,20 @@ export class RunningTransaction {
     }
     this.#addOwn(command);
     this.#node.ranges.wake(replica);
+  }
+
+  /** Waits in the deciding range. If the holder may be waiting for the locks of this attempt, a new one begins after it. */
+  #waitFor(blocker: Lock, used: UsedKeys, id: Uint8Array): void {
+    const { locks } = this.#request.replica;
+    const request = { used, priority: { beganAt: this.#beganAt, waiting: Waiting.inOrder } };
+    this.#isDeciding = false;
+    if (this.#others.length === 0 || !mustYield(this.#beganAt, 'deciding', locks.priorities.get(blocker.id)))
+      return locks.wait(blocker, () => this.#decide(id), request);
+    this.#lastFailure = 'HF_CONFLICT';
+    this.#restart(HOLD_MS_MAX);
+    locks.wait(blocker, () => {
+      if (!this.#isOver && this.#id.length === 0) this.#restart(0);
+    });
   }
 
   /** Adds the part of the deciding range to a command. */
@@ -353,16 +363,10 @@ export class RunningTransaction {
     const { context, locator, calls } = this.#node;
     const { clock, time, tree, hybridClock } = context;
     const since = replica.applied.revision;
-    const foreseen = await foreseeClaims(
-      context,
-      replica.unique,
-      replica.proposals.version,
-      time.nowMs(),
-      (command) => {
-        command.note(MutationKind.decide, encodeVotes(this.#collected(id)));
-        this.#addOwn(command);
-      },
-    );
+    const foreseen = await foreseeClaims(context, replica, time.nowMs(), (command) => {
+      command.note(MutationKind.decide, encodeVotes(this.#collected(id)));
+      this.#addOwn(command);
+    });
     if (this.#isOver || id !== this.#id) return;
     const { succeeded } = foreseen;
     const votes = this.#votes.map((vote) => vote?.[succeeded ? 'success' : 'failure'].claims);
@@ -474,10 +478,11 @@ export class RunningTransaction {
 
   /** Ends the attempt, and its locks in other ranges. */
   #drop(): void {
-    this.#node.running(this.#id, false);
+    this.#node.running(this.#id, undefined);
     this.#release(() => true);
     this.#isDeciding = false;
     this.#id = EMPTY_BYTES;
+    this.#progressedAtMs = Number.POSITIVE_INFINITY;
   }
 
   /**
@@ -524,7 +529,7 @@ export class RunningTransaction {
 
   #end(): void {
     this.#isOver = true;
-    this.#node.running(this.#id, false);
+    this.#node.running(this.#id, undefined);
     this.#ended();
   }
 }

@@ -4,7 +4,6 @@ import { CommandBuilder } from '../../log/commands/command-builder.ts';
 import { CommandOverlay } from '../../range/state/writes/command-overlay.ts';
 import { CommandReader } from '../../log/commands/command-reader.ts';
 import { decide } from '../../range/state/writes/decide.ts';
-import type { CommandVersion } from '../../base/format-version.ts';
 import { DocumentWork } from '../../range/state/writes/document-work.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import { VERDICT_CODE } from '../../range/state/writes/outcome.ts';
@@ -17,7 +16,7 @@ import type { UsedKeys } from '../../range/state/transactions/lock-table.ts';
 import { hasIntervals, listSpans } from '../transactions/partition.ts';
 import { usedKeys } from '../../range/state/transactions/prepare.ts';
 import { type ClaimChanges, NO_CLAIMS } from '../../range/state/unique/claim.ts';
-import { computeClaims, type UniqueRows } from '../../range/state/unique/unique-rows.ts';
+import { computeClaims } from '../../range/state/unique/unique-rows.ts';
 
 export interface ForeseenClaims {
   /** The list of steps that will be performed. */
@@ -31,13 +30,11 @@ export interface ForeseenClaims {
 
 /**
  * What a write will change about claims, if it is applied to the current state of its leader.
- * @param version of the commands of its range
  * @param addUnit adds the write to a command
  */
 export async function foreseeClaims(
   { tree, pacing }: Pick<NodeContext, 'tree' | 'pacing'>,
-  unique: UniqueRows | undefined,
-  version: CommandVersion,
+  { unique, descriptor, proposals: { version } }: Replica,
   nowMs: number,
   addUnit: (command: CommandBuilder) => void,
 ): Promise<ForeseenClaims> {
@@ -46,7 +43,8 @@ export async function foreseeClaims(
   const command = new CommandReader(builder.finish(1, nowMs));
   command.next();
   const read = readUnit(command);
-  const unit = comparesRows(read) ? await withRowsCompared(tree, read, nowMs) : read;
+  const state = { tree, revision: undefined, nowMs, descriptor, pacing };
+  const unit = comparesRows(read) ? await withRowsCompared(state, read) : read;
   const overlay = new CommandOverlay(tree);
   const documents = new DocumentWork(pacing).begin(nowMs, version);
   const { outcome, writes } = await decide(unit, (key) => overlay.live(key, nowMs), false, documents);

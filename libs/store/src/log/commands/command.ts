@@ -14,7 +14,7 @@ import type { CommandVersion } from '../../base/format-version.ts';
  * put            tree key            stored value
  * delete, get    tree key
  * increment      tree key            i64 delta | u64 expiry of a counter that begins, ms since 1970, 0 = never
- * check          tree key            value to compare with (`valueEquals`), `SeenRows` (`sameRows`), or an expression (`matches`)
+ * check          tree key            value to compare with (`valueEquals`), `SeenRows`, `SeenMatches`, or an expression (`matches`)
  * transaction                        u16 checks | u16 success | u16 failure: numbers of its steps, which follow
  * idempotencyKey idempotency key     fingerprint | u64 expiry, ms since 1970: applies to the next op
  * expire         expiry key          condition revision: the version to remove
@@ -135,6 +135,8 @@ export const ConditionKind = {
   sameRows: 5,
   /** An expression is true for the document of the key. From version 3. */
   matches: 6,
+  /** Of an interval, like `sameRows`. From version 5. */
+  sameMatches: 7,
 } as const;
 export type ConditionKind = (typeof ConditionKind)[keyof typeof ConditionKind];
 

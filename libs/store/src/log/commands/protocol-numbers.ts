@@ -14,6 +14,7 @@ const CONDITIONS: Readonly<Record<Condition, ConditionKind>> = {
   [Condition.valueEquals]: ConditionKind.valueEquals,
   [Condition.sameRows]: ConditionKind.sameRows,
   [Condition.matches]: ConditionKind.matches,
+  [Condition.sameMatches]: ConditionKind.sameMatches,
 };
 
 /** The number of a protocol condition in the log. */

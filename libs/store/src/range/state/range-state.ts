@@ -50,6 +50,7 @@ export class RangeState {
   emptied: EmptiedInterval | undefined;
   /** Evaluates the patches and conditions of the current command. */
   readonly documents: DocumentWork;
+  readonly pacing: Pacing;
   #descriptor: RangeDescriptor | undefined;
   #mark: AppliedMark | undefined;
   #outcomes: RecordedOutcomes | undefined;
@@ -58,6 +59,7 @@ export class RangeState {
   constructor(tree: Tree, range: RangeId, { wrote, pacing = UNPACED }: ApplyOptions = {}) {
     this.tree = tree;
     this.range = range;
+    this.pacing = pacing;
     this.#wrote = wrote;
     this.transactions = new RangeTransactions(range);
     this.rules = new WriteRules(this.transactions.locks);

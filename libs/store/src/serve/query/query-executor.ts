@@ -22,6 +22,7 @@ import {
   QueryError,
   type QueryRequest,
   QueryRequestError,
+  RecordingSource,
   type SelectPlan,
   SelectRunner,
   TEXT_STEPS,
@@ -33,6 +34,7 @@ import { toTreeInterval } from '../../range/state/indexes/row-bounds.ts';
 import type { Replica } from '../../range/replica.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import { type JointHost, MultiRangePages, type JointReads } from './multi-range-pages.ts';
+import { buildReadCheck } from './read-check.ts';
 import { QueryStatistics } from './statistics.ts';
 import { SHARED_STEPS_MIN, type SourceView, TreeSource } from './tree-source.ts';
 import { findLocalEntrySpace } from '../../range/local-entry-space.ts';
@@ -120,7 +122,7 @@ export class QueryExecutor {
     const { request } = known;
     const keyspace = reader.keyspaceId(op);
     // The range contains all of these keys: see `holdsKeysOf`.
-    const bounds = toTreeInterval(keyspace, reader.key(op), reader.endKey(op));
+    const requested = { start: reader.key(op).slice(), end: reader.endKey(op).slice() };
     // One frame can have many different statements, such as the repetitions for the rows of a DELETE that have changed.
     if (known.parsingSteps >= SHARED_STEPS_MIN) {
       if (this.#turns.isOver) await this.#turns.wait();
@@ -137,7 +139,7 @@ export class QueryExecutor {
       }
       case 'plan':
       case 'page':
-        return this.#statement(request, known.plan(), replica, keyspace, bounds, view, rows);
+        return this.#statement(request, known.plan(), replica, keyspace, requested, view, rows);
     }
   }
 
@@ -159,11 +161,12 @@ export class QueryExecutor {
     plan: SelectPlan,
     replica: Replica,
     keyspace: number,
-    bounds: KeyInterval,
+    requested: KeyInterval,
     view: SourceView,
     rows: Reads,
   ): Promise<Uint8Array> {
     const { descriptor } = replica;
+    const bounds = toTreeInterval(keyspace, requested.start, requested.end);
     const space = findLocalEntrySpace(this.#ranges, replica, view.revision, bounds);
     const known = await this.#statistics.environment(replica, keyspace, view.revision);
     const environment = space === undefined ? { ...known, indexes: [] } : known;
@@ -186,8 +189,10 @@ export class QueryExecutor {
       descriptor.indexes,
       this.#turns,
     );
-    const { after, resume, rowsMax, explain } = request;
-    const { work, ...page } = await runner.run(source, environment, {
+    const { after, resume, rowsMax, explain, hidden } = request;
+    const recording = hidden && new RecordingSource(source);
+    const { work, ...page } = await runner.run(recording ?? source, environment, {
+      hidden,
       after,
       resume,
       rowsMax,
@@ -195,10 +200,18 @@ export class QueryExecutor {
       readBytesMax: PAGE_READ_BYTES_MAX,
     });
     const { entries, rows: read, bytes } = work;
+    const { revision, nowMs } = view;
+    const check =
+      recording &&
+      (await buildReadCheck(
+        { tree: rows, revision, nowMs, space, indexes: descriptor.indexes, pacing: this.#turns },
+        { statement: request, plan, keyspace, requested, spans: recording.spans },
+      ));
     // The last row can have filled the turn, and made the page large.
     if (this.#turns.isOver) await this.#turns.wait();
     const response = encodePageAnswer({
       ...page,
+      check,
       cost: { entries, rows: read, bytes, ms: source.workedMs },
       plan: explain ? explainPlan(plan, work.access, hasEstimates) : undefined,
     });

@@ -2,16 +2,30 @@ import { compareBytes, EMPTY_BYTES, type KeyInterval } from '@holdfast/io';
 import { type DataRequestReader, OpKind } from '@holdfast/wire';
 import { rangeContains } from '../../range/state/descriptor.ts';
 import type { Replica } from '../../range/replica.ts';
-import type { Lock } from '../../range/state/transactions/lock-table.ts';
+import type { Lock, UsedKeys } from '../../range/state/transactions/lock-table.ts';
 import { partition, collectUsedKeys } from '../../control/transactions/partition.ts';
 import { dataKey } from '../../base/tree-keys.ts';
 import { toTransaction } from '../../control/transactions/to-transaction.ts';
 import { toTreeInterval } from '../../range/state/indexes/row-bounds.ts';
 
+/** A lock, and what the request that waits for it will use. */
+export interface Blocked {
+  readonly lock: Lock;
+  readonly used: UsedKeys;
+}
+
 /** A transaction over several ranges that a write has to wait for. Other writes of these keys would fail in the log. */
-export function blockerOfWrite(reader: DataRequestReader, op: number, replica: Replica): Lock | undefined {
+export function blockerOfWrite(reader: DataRequestReader, op: number, replica: Replica): Blocked | undefined {
   const { locks, descriptor } = replica;
   if (!locks.isOpen) return undefined;
+  const forKeys = (used: UsedKeys): Blocked | undefined => {
+    const lock = locks.findBlocker(used);
+    return lock && { lock, used };
+  };
+  const forInterval = (interval: KeyInterval): Blocked | undefined => {
+    const lock = locks.holderIn(interval);
+    return lock && { lock, used: { reads: [], intervals: [], writes: [interval.start] } };
+  };
   const keyspace = reader.keyspaceId(op);
   switch (reader.kind(op)) {
     case OpKind.transaction: {
@@ -21,12 +35,12 @@ export function blockerOfWrite(reader: DataRequestReader, op: number, replica: R
       if (steps?.every((step) => rangeContains(descriptor, step.keyspace, step.key)) !== true)
         return undefined;
       const [part] = (transaction && partition(transaction, () => replica.id)) ?? [];
-      return part === undefined ? undefined : locks.findBlocker(collectUsedKeys(part));
+      return part === undefined ? undefined : forKeys(collectUsedKeys(part));
     }
     case OpKind.deleteRange:
-      return locks.holderIn(toInterval(reader, op));
+      return forInterval(toInterval(reader, op));
     case OpKind.restoreRows:
-      return locks.holderIn({
+      return forInterval({
         start: dataKey(keyspace, EMPTY_BYTES),
         end: dataKey(keyspace + 1, EMPTY_BYTES),
       });
@@ -39,7 +53,7 @@ export function blockerOfWrite(reader: DataRequestReader, op: number, replica: R
     case OpKind.mergeRange:
       return undefined;
     default:
-      return locks.findBlocker({ reads: [], intervals: [], writes: [dataKey(keyspace, reader.key(op))] });
+      return forKeys({ reads: [], intervals: [], writes: [dataKey(keyspace, reader.key(op))] });
   }
 }
 

@@ -102,7 +102,7 @@ export class WriteExecutor implements WriteProposer {
       return;
     }
     call.awaits(op, OpWait.transaction);
-    replica.locks.wait(blocker, () => this.retry(write));
+    replica.locks.wait(blocker.lock, () => this.retry(write), blocker);
   }
 
   #propose(write: PendingWrite): void {

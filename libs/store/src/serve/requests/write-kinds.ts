@@ -12,6 +12,8 @@ import {
   TTL_MS_MAX,
   usesDocuments,
   usesLeases,
+  usesStatements,
+  STATEMENTS_VERSION,
 } from '@holdfast/wire';
 import { INDEX_MARKS_VERSION, DOCUMENTS_VERSION } from '../../base/format-version.ts';
 import { hasLimits, withLimits } from './keyspace-limits.ts';
@@ -200,6 +202,10 @@ function proposeTransaction(writes: WriteProposer, write: PendingWrite): void {
   const propose = (valid: Transaction): void => proposeSteps(writes, write, valid);
   if (usesLeases(transaction) && !writes.takesLeases(replica)) {
     const detail = 'leases need an upgrade of all nodes, which has to be finalized';
+    return call.refuse(op, 'HF_UNSUPPORTED', { detail });
+  }
+  if (usesStatements(transaction) && replica.proposals.version < STATEMENTS_VERSION) {
+    const detail = 'statements in transactions need an upgrade of all nodes, which has to be finalized';
     return call.refuse(op, 'HF_UNSUPPORTED', { detail });
   }
   if (!usesDocuments(transaction)) return propose(transaction);

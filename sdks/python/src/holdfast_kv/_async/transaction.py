@@ -27,14 +27,17 @@ from .._protocol import (
     encode_merge_patch,
     expiry_members,
     parse_item,
+    parse_key,
+    present,
     put_step,
     snapshot_request,
     step,
     to_bytes,
 )
-from .._results import Committed, Item
+from .._results import Changes, Committed, Item, statement_error
 from .._retries import backoff_ms, now_ms
 from .keyspace import AsyncKeyspace
+from .query import AsyncQuery, check_numbers, prepare_change
 from .queue import AsyncMessage, AsyncQueue
 from .transport import AsyncTransport
 
@@ -42,6 +45,8 @@ T = TypeVar("T")
 R = TypeVar("R")
 # A keyspace and a key.
 _Name = tuple[str, bytes]
+# A key, or the scope of a statement, which stands for the keys that it has read.
+_Read = _Name | str
 
 # After these errors, nothing was applied, and the function can run again on a newer state.
 _CONFLICTS = ("HF_CONFLICT", "HF_COMPACTED")
@@ -168,7 +173,7 @@ class AsyncTransaction:
     """
 
     def __init__(
-        self, transport: AsyncTransport, revision: int | None, current_keys: AbstractSet[_Name]
+        self, transport: AsyncTransport, revision: int | None, current_keys: AbstractSet[_Read]
     ) -> None:
         self._transport = transport
         self._revision = revision
@@ -176,6 +181,10 @@ class AsyncTransaction:
         # The keys for which the snapshot is known to include every acknowledged write.
         self._current_keys = current_keys
         self._reads: dict[_Name, int] = {}
+        # The checks of the pages of statements, and their scopes.
+        self._statement_reads: dict[str, str] = {}
+        self._statement_mutex = Mutex()
+        self._running_statements = 0
         self._writes: dict[_Name, dict[str, Any]] = {}
         self._atomic = AsyncAtomic(transport)
         self._failure: HoldfastError | None = None
@@ -207,6 +216,28 @@ class AsyncTransaction:
             raise
         self._reads[name] = 0 if item is None else item.revision
         return item
+
+    def query(self, text: str, parameters: Sequence[Any] = ()) -> AsyncQuery:
+        """The rows of a `SELECT`, which uses indexes and sees the earlier writes of the transaction.
+
+        At the commit, no row that matches its condition must have been added, changed or removed. If the
+        query fails, the transaction fails too, even if the function catches the error.
+        """
+        self._open()
+        return _TransactionQuery(self, text, parameters)
+
+    async def execute(self, text: str, parameters: Sequence[Any] = ()) -> Changes:
+        """Runs an `INSERT`, `UPDATE` or `DELETE` of up to 500 rows, whose writes are sent at the commit.
+
+        If a row fails, it changes none and raises `StatementError`, after which the function can continue.
+        The `revision` of the result is 0.
+        """
+        page, _ = await self._run(prepare_change(text, parameters), None)
+        changes = Changes()
+        changes._add(page | {"revision": 0})
+        if changes.failed:
+            raise statement_error(changes, None)
+        return changes
 
     def set(self, keyspace: AsyncKeyspace[T], key: Key, value: T, **options: Unpack[SetStepOptions]) -> None:
         name = self._name(keyspace, key)
@@ -240,6 +271,48 @@ class AsyncTransaction:
         """Like `cancel`, but makes the message due in `delay_ms`."""
         self._open().reschedule(queue, id, delay_ms, if_waiting=if_waiting)
 
+    async def _run(
+        self, body: dict[str, Any], writes: list[dict[str, Any]] | None
+    ) -> tuple[dict[str, Any], list[dict[str, Any]]]:
+        """Runs one page of a statement, and returns it with the `writes` that it has seen.
+
+        By default, those are the pending ones.
+        """
+        self._open()
+        self._running_statements += 1
+        try:
+            async with self._statement_mutex:
+                writes = list(self._writes.values()) if writes is None else writes
+                page = await self._send_statement(body | {"transaction": {"writes": writes}})
+                self._open()
+                effects = page["transaction"]
+                if "reads" in effects:
+                    self._statement_reads[effects["reads"]] = effects["scope"]
+                if effects["writes"] and list(self._writes.values()) != writes:
+                    raise bad_request("the transaction has written while a statement was running")
+                for write in effects["writes"]:
+                    self._writes[write["keyspace"], parse_key(write)] = write
+                return page, writes
+        finally:
+            self._running_statements -= 1
+
+    async def _send_statement(self, body: dict[str, Any]) -> dict[str, Any]:
+        try:
+            # The first statement that reads rows determines the snapshot.
+            async with self._snapshot_mutex:
+                request = Request("POST", "/v1/query", "read", {}, body=body)
+                request.query |= present(revision=self._revision)
+                page: dict[str, Any] = (await self._transport.send(request, shapes.TRANSACTION_RESULT)).json
+                self._revision = self._revision or page["revision"] or None
+            check_numbers(page["rows"])
+        except HoldfastError as error:
+            self._failure = self._failure or error
+            raise
+        return page
+
+    def _list_reads(self) -> AbstractSet[_Read]:
+        return {*self._reads, *self._statement_reads.values()}
+
     def _check_process(self) -> None:
         # Parent and child would both commit the writes from before the fork.
         if self._process != current_process():
@@ -264,9 +337,23 @@ class AsyncTransaction:
     async def _commit(self) -> Committed:
         for (keyspace, key), revision in self._reads.items():
             self._atomic._add("checks", step(None, keyspace, key, revision=revision))
+        for reads in self._statement_reads:
+            self._atomic._add("checks", {"reads": reads})
         for write in self._writes.values():
             self._atomic._add("then", write)
         return await self._atomic.commit()
+
+
+class _TransactionQuery(AsyncQuery):
+    def __init__(self, transaction: AsyncTransaction, text: str, parameters: Sequence[Any]) -> None:
+        super().__init__(transaction._transport, text, parameters, {})
+        self._transaction = transaction
+        self._writes: list[dict[str, Any]] | None = None
+
+    async def _send(self, body: dict[str, Any]) -> dict[str, Any]:
+        # All pages show the writes from before the first one, so a loop does not meet its own writes.
+        page, self._writes = await self._transaction._run(body, self._writes if "cursor" in body else None)
+        return page
 
 
 async def run_transaction(
@@ -276,7 +363,7 @@ async def run_transaction(
     # A read-only run has been checked at this revision, which was the present for the keys that it read.
     # The next run can read them there without a check, however often they change.
     checked_revision: int | None = None
-    checked_keys: set[_Name] = set()
+    checked_keys: AbstractSet[_Read] = set()
     attempts = 0
     while True:
         began_ms = now_ms()
@@ -295,15 +382,19 @@ async def run_transaction(
             tx._check_process()
             if tx._failure is not None:
                 raise tx._failure
+            if tx._running_statements and raised is None:
+                raise bad_request("the function of a transaction has ended before one of its statements")
             is_read_only = not tx._writes and not tx._atomic._parts
-            if (is_read_only and tx._reads.keys() <= tx._current_keys) or (commit := await tx._commit()):
+            if (is_read_only and tx._list_reads() <= tx._current_keys) or (commit := await tx._commit()):
                 if raised is not None:
                     raise raised
                 return result
             checked_revision = commit.revision if is_read_only and commit.revision else None
-            checked_keys = set(tx._reads) if checked_revision else set()
+            checked_keys = tx._list_reads() if checked_revision else set()
         except HoldfastError as error:
-            if error.code not in _CONFLICTS or error.outcome != "not_applied":
+            # A commit fails like this if a range was split after a statement has read it.
+            is_split = error.code == "HF_PRECONDITION_FAILED" and error is not raised
+            if not (error.code in _CONFLICTS or is_split) or error.outcome != "not_applied":
                 raise
             cause, checked_revision, checked_keys = error, None, set()
         # Transactions that have failed together must not retry together.

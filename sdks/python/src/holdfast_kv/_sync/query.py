@@ -34,7 +34,7 @@ def _statement(text: str, parameters: Sequence[Any]) -> dict[str, Any]:
     return {"query": text, "parameters": list(parameters)}
 
 
-def _check_numbers(rows: list[dict[str, Any]]) -> None:
+def check_numbers(rows: list[dict[str, Any]]) -> None:
     for row in rows:
         check_finite(row, f"the row {row['key']!r}" if "key" in row else "a row")
 
@@ -89,24 +89,31 @@ class Query:
 
     def _page(self, cursor: str | None, limit: int) -> dict[str, Any]:
         body = self._statement | present(cursor=cursor, limit=limit)
-        request = with_read_options(Request("POST", "/v1/query", "read", self._options, body=body))
-        page = (self._transport.send(request, shapes.RESULT)).json
-        _check_numbers(page["rows"])
+        page = self._send(body)
+        check_numbers(page["rows"])
         self.revision = page["revision"]
         self.warnings += [warning for warning in page.get("warnings", []) if warning not in self.warnings]
         return page
+
+    def _send(self, body: dict[str, Any]) -> dict[str, Any]:
+        request = with_read_options(Request("POST", "/v1/query", "read", self._options, body=body))
+        page: dict[str, Any] = (self._transport.send(request, shapes.RESULT)).json
+        return page
+
+
+def prepare_change(text: str, parameters: Sequence[Any]) -> dict[str, Any]:
+    """The body of the request for a statement that writes."""
+    if not _writes(text):
+        raise bad_request("execute runs INSERT, UPDATE, DELETE, CREATE and DROP; use query to read")
+    return _statement(text, parameters) | {"limit": PAGE_ROWS_MAX}
 
 
 def execute(
     transport: Transport, text: str, parameters: Sequence[Any], atomic: bool, options: dict[str, Any]
 ) -> Changes:
-    if not _writes(text):
-        raise bad_request("execute runs INSERT, UPDATE, DELETE, CREATE and DROP; use query to read")
     if not isinstance(atomic, bool):
         raise bad_request(f"atomic must be True or False, not {atomic!r}")
-    statement = (
-        _statement(text, parameters) | {"limit": PAGE_ROWS_MAX} | ({} if atomic else {"atomic": False})
-    )
+    statement = prepare_change(text, parameters) | ({} if atomic else {"atomic": False})
     changes = Changes()
     cursor = None
     while True:
@@ -128,7 +135,7 @@ def execute(
     if changes.failed or changes.unknown:
         raise statement_error(changes, None)
     try:
-        _check_numbers(changes.rows)
+        check_numbers(changes.rows)
     except HoldfastError as error:
         error.outcome = "applied"
         raise

@@ -1,7 +1,15 @@
-import { BytesMap, type Clock, type KeyInterval } from '@holdfast/io';
+import { BytesMap, type Clock, equalBytes, isWithin, type KeyInterval, overlaps } from '@holdfast/io';
 import { decodeKeyspaceId } from '../../../base/tree-keys.ts';
 import { type Lock, LockTable, type UsedKeys } from './lock-table.ts';
+import { type Priority, Waiting } from './priority.ts';
 import type { PreparedPart } from './records.ts';
+
+/** A request that waits to use these keys. */
+export interface QueuedRequest {
+  readonly used: UsedKeys;
+  /** Undefined for a write within the range. */
+  readonly priority?: Priority | undefined;
+}
 
 /** The locks of a range, and the requests on this node that wait for them. */
 export class RangeLocks {
@@ -9,8 +17,15 @@ export class RangeLocks {
   readonly held = new LockTable<PreparedPart>();
   /** Locks that this leader has proposed and not applied yet: later requests wait instead of failing in the log. */
   readonly proposed = new LockTable();
-  /** Requests by the transaction that they wait for, in order of arrival. */
-  readonly #waiting = new BytesMap<(() => void)[]>();
+  /**
+   * Requests by the transaction that they wait for. Reads and writes within the range take no lock, so they delay nobody, and go first,
+   * in order of arrival. Transactions follow, the oldest first.
+   */
+  readonly #waiting = new BytesMap<{ readonly beganAt: number; readonly resume: () => void }[]>();
+  /** Those of them that later transactions must not overtake, by the same key. */
+  readonly #queued = new BytesMap<{ readonly lock: Lock; readonly requests: QueuedRequest[] }>();
+  /** Of the locks that this leader has proposed, with a key of the range that decides. */
+  readonly priorities = new BytesMap<Priority & Pick<PreparedPart, 'anchor'>>();
   #awake: (() => void)[] = [];
   /** Add ops that need no entry of their own. */
   #late: (() => void)[] = [];
@@ -33,11 +48,52 @@ export class RangeLocks {
   }
 
   /** Calls `resume` once when the transaction has no lock here any more, or this node no longer leads the range. */
-  wait({ id }: Lock, resume: () => void): void {
-    const waiting = this.#waiting.get(id);
-    if (waiting === undefined) this.#waiting.set(id, [resume]);
-    else waiting.push(resume);
+  wait(lock: Lock, resume: () => void, request?: QueuedRequest): void {
+    const { id } = lock;
+    if (request !== undefined) {
+      const queue = this.#queued.get(id);
+      if (queue === undefined) this.#queued.set(id, { lock, requests: [request] });
+      else queue.requests.push(request);
+    }
+    const waiting = this.#waiting.get(id) ?? [];
+    this.#waiting.set(id, waiting);
+    const beganAt = request?.priority?.beganAt ?? 0;
+    waiting.splice(waiting.findLastIndex((other) => other.beganAt <= beganAt) + 1, 0, { beganAt, resume });
     this.join();
+  }
+
+  /**
+   * A transaction that has begun another attempt here, with some of the same intervals. They could share this lock, but would then all
+   * ask their other ranges at once, where only one of them can win.
+   */
+  findRival(id: Uint8Array, { intervals }: UsedKeys): Lock | undefined {
+    if (intervals.length === 0) return undefined;
+    const isRival = (lock: Lock): boolean =>
+      this.priorities.get(lock.id)?.waiting === Waiting.first &&
+      !equalBytes(lock.id, id) &&
+      lock.intervals.some((other) => intervals.some((interval) => overlaps(interval, other)));
+    return this.held.values().find(isRival) ?? this.proposed.values().find(isRival);
+  }
+
+  /**
+   * A waiting request that a transaction would overtake, and the lock that it waits for. Several transactions can lock an interval, or
+   * keys in it, at the same time. If they kept overlapping, the request would never get its turn.
+   *
+   * @param mayOvertake whether the transaction need not wait for this request
+   */
+  findQueued(
+    id: Uint8Array,
+    used: UsedKeys,
+    mayOvertake: (request: QueuedRequest) => boolean,
+  ): readonly [Lock, QueuedRequest] | undefined {
+    if (this.#queued.size === 0) return undefined;
+    const isAhead = (other: QueuedRequest): boolean =>
+      (writesInto(used, other.used) || writesInto(other.used, used)) && !mayOvertake(other);
+    for (const { lock, requests } of this.#queued.values()) {
+      const request = equalBytes(lock.id, id) ? undefined : requests.find(isAhead);
+      if (request !== undefined) return [lock, request];
+    }
+    return undefined;
   }
 
   /**
@@ -79,8 +135,10 @@ export class RangeLocks {
 
   /** The transaction has released its locks, and its writes are visible. */
   ended(id: Uint8Array): void {
+    this.#queued.delete(id);
+    this.priorities.delete(id);
     const waiting = this.#waiting.delete(id);
-    if (waiting !== undefined) this.#awake.push(...waiting);
+    if (waiting !== undefined) this.#awake.push(...waiting.map(({ resume }) => resume));
   }
 
   /**
@@ -89,8 +147,10 @@ export class RangeLocks {
    */
   restart(): void {
     this.proposed.clear();
+    this.#queued.clear();
+    this.priorities.clear();
     this.#late = [];
-    for (const waiting of this.#waiting.values()) this.#awake.push(...waiting);
+    for (const waiting of this.#waiting.values()) this.#awake.push(...waiting.map(({ resume }) => resume));
     this.#waiting.clear();
   }
 
@@ -102,4 +162,8 @@ export class RangeLocks {
       for (const resume of awake) resume();
     }
   }
+}
+
+function writesInto({ writes }: UsedKeys, { intervals }: UsedKeys): boolean {
+  return intervals.some((interval) => writes.some((key) => isWithin(interval, key)));
 }

@@ -2,6 +2,7 @@ import { BytesMap, EMPTY_BYTES, encodeInt64, equalBytes } from '@holdfast/io';
 import { createDocumentBudget, type WorkBudget } from '@holdfast/query';
 import {
   encodeTransactionAnswer,
+  isStatementStep,
   STEP_RESULT_HEAD_BYTES,
   type StepResult,
   TRANSACTION_ANSWER_HEAD_BYTES,
@@ -29,6 +30,9 @@ import type { Step, AtomicMutation } from './atomic-mutation.ts';
 /** How many of the following steps are read in advance when one must be read from disk. */
 const AHEAD_MAX = 8;
 
+/** The result of a statement without a document. Its one byte tells it from that of a put, also in the record of an idempotency key. */
+const NOT_RETURNED = { value: Uint8Array.of(0), contentType: EMPTY_BYTES, expiresAtMs: 0 };
+
 /**
  * The evaluation of a transaction. It reads one version at a time and keeps only what the response needs. The size of
  * the response is known before it is built, because a small request can name a large value many times. At most
@@ -41,6 +45,7 @@ export class TransactionEvaluator {
   readonly #documents: DocumentWork;
   /** Of the checks, and then of the steps. Created by the first one that needs it. */
   #budget: WorkBudget | undefined;
+  #evaluateStatement: ReturnType<DocumentWork['openStatements']> | undefined;
   /** Why a check or a step has refused the transaction. */
   #refusal: MutationOutcome | undefined;
   /** Versions written or read (as copies) by earlier steps. */
@@ -182,7 +187,8 @@ export class TransactionEvaluator {
   /** False when a step is not possible: a patch, an increment, a sum, a minimum or a maximum. */
   #do(step: Step, live: LiveVersion): boolean | Promise<boolean> {
     const { key, kind, value } = step;
-    if (kind === MutationKind.patch) return this.#patch(step, live);
+    if (kind === MutationKind.patch)
+      return isStatementStep({ patchFlags: value[0] }) ? this.#evaluate(step, live) : this.#patch(step, live);
     if (kind === MutationKind.get) {
       this.#read(key, live);
       return true;
@@ -226,6 +232,28 @@ export class TransactionEvaluator {
     });
   }
 
+  async #evaluate(step: Step, live: LiveVersion): Promise<boolean> {
+    const { key } = step;
+    const hadValue = live.revision !== 0;
+    this.#budget ??= createDocumentBudget('patching');
+    this.#evaluateStatement ??= this.#documents.openStatements(this.#budget);
+    const result = await this.#evaluateStatement(step, live);
+    if ('verdict' in result) {
+      this.#refusal = result;
+      return false;
+    }
+    const { isChanged, stored: value, returned } = result;
+    const { revision } = this.#unit;
+    if (isChanged) {
+      this.#plan(key, value);
+      this.#deleted.set(key, { hadValue: this.#deleted.get(key)?.hadValue ?? hadValue });
+    }
+    const shown = returned?.value === undefined ? NOT_RETURNED : readStoredValue(returned.value);
+    // A deleted row is returned with the revision that it had.
+    this.#answer({ ...shown, found: isChanged, revision: returned?.revision || revision });
+    return true;
+  }
+
   #read(key: Uint8Array, live: LiveVersion): void {
     if (live.value === undefined) {
       this.#answer({
@@ -256,13 +284,18 @@ export class TransactionEvaluator {
     returned?: Uint8Array,
   ): void {
     const { revision } = this.#unit;
-    this.#known.set(key, value === undefined ? ABSENT : { revision, value });
-    this.#writes.set(key, { key, value });
+    this.#plan(key, value);
     const found = before.revision !== 0;
     const deleted = this.#deleted.get(key);
     if (deleted !== undefined) deleted.hadValue ??= found;
     if (returned !== undefined) this.#answer({ revision, found, ...readStoredValue(returned) });
     else this.#answer({ revision, found, value: answer, contentType: EMPTY_BYTES, expiresAtMs: 0 });
+  }
+
+  #plan(key: Uint8Array, value: Uint8Array | undefined): void {
+    const { revision } = this.#unit;
+    this.#known.set(key, value === undefined ? ABSENT : { revision, value });
+    this.#writes.set(key, { key, value });
   }
 
   #answer(result: StepResult): void {

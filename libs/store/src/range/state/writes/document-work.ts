@@ -1,4 +1,4 @@
-import { briefBytes, keyText, loadU32, utf8 } from '@holdfast/io';
+import { briefBytes, EMPTY_BYTES, keyText, loadU32, utf8 } from '@holdfast/io';
 import {
   applyPatch,
   CostError,
@@ -7,6 +7,8 @@ import {
   type Pacing,
   PatchError,
   QueryError,
+  type Row,
+  StatementPatcher,
   UNROUNDED_SUMS,
   type WorkBudget,
 } from '@holdfast/query';
@@ -43,6 +45,17 @@ export interface Patched {
   /** The version that the caller has asked for, if there is one. */
   readonly returned: Uint8Array | undefined;
 }
+
+/** The effect of a step that is a statement. */
+export interface Evaluated {
+  readonly isChanged: boolean;
+  /** The new stored value; undefined for a deletion, and if nothing is changed. */
+  readonly stored: Uint8Array | undefined;
+  /** The version that the caller has asked for, if there is one. */
+  readonly returned: LiveVersion | undefined;
+}
+
+const JSON_TYPE = utf8('application/json');
 
 /** Evaluates the patches, the conditions on fields and the schemas of one command after the other, with pauses. */
 export class DocumentWork {
@@ -82,18 +95,11 @@ export class DocumentWork {
   /** Whether the expression of a check is true, or the refusal of its transaction. */
   matches(
     { key, value }: Step,
-    { revision, value: stored }: LiveVersion,
+    live: LiveVersion,
     budget: WorkBudget,
   ): boolean | MutationOutcome | Promise<boolean | MutationOutcome> {
-    const { contentType, expiresAtMs, value: bytes } = readStoredValue(stored ?? NO_VALUE);
-    const place = { bytes, start: 0, end: bytes.length, epoch: 0 };
-    const row = stored && {
-      key: decodeUserKey(key),
-      revision,
-      contentType: keyText(contentType),
-      expiresAtMs,
-      ...place,
-    };
+    const stored = toRow(key, live);
+    const row = stored && { ...stored, lease: undefined };
     const before = budget.steps;
     let result: boolean | MutationOutcome;
     try {
@@ -162,6 +168,51 @@ export class DocumentWork {
     return finish(this.#patch(step, live, budget));
   }
 
+  /** For the steps of one transaction that are statements. */
+  openStatements(
+    budget: WorkBudget,
+  ): (step: Step, live: LiveVersion) => Promise<Evaluated | MutationOutcome> {
+    const patcher = new StatementPatcher(budget, this.#pacing);
+    return async (step, { revision, value }) => {
+      const before = budget.steps;
+      try {
+        // The version can be a view that is not valid after a pause.
+        return await this.#evaluate(patcher, step, { revision, value: value && copy(value) });
+      } catch (error) {
+        if (!(error instanceof PatchError || error instanceof CostError)) throw error;
+        return refusal(error instanceof PatchError ? error.failure : 'too-costly', error.message);
+      } finally {
+        this.#steps += budget.steps - before;
+      }
+    };
+  }
+
+  async #evaluate(patcher: StatementPatcher, { key, value }: Step, old: LiveVersion): Promise<Evaluated> {
+    const given = readStoredValue(value, PATCH_HEAD_BYTES);
+    const effect = await patcher.apply(given.value, decodeUserKey(key), toRow(key, old), loadU32(value, 1));
+    const returnsOld = (value[0] & PatchFlag.returnsOld) !== 0;
+    if (effect.kind !== 'put') {
+      const isChanged = effect.kind === 'delete';
+      return { isChanged, stored: undefined, returned: isChanged && returnsOld ? old : undefined };
+    }
+    const current = old.value && readStoredValue(old.value);
+    const contentType = effect.isReplaced ? JSON_TYPE : (current?.contentType ?? EMPTY_BYTES);
+    const stored = this.#toStored(effect.document, contentType, current ?? given);
+    const returnsNew = (value[0] & PatchFlag.returnsNew) !== 0;
+    return { isChanged: true, stored, returned: returnsNew ? { revision: 0, value: stored } : undefined };
+  }
+
+  #toStored(
+    document: Uint8Array,
+    contentType: Uint8Array,
+    { expiresAtMs, lease }: Pick<ReturnType<typeof readStoredValue>, 'expiresAtMs' | 'lease'>,
+  ): Uint8Array {
+    const stored = briefBytes(storedValueBytes(contentType.length, document.length, expiresAtMs, lease));
+    writeStoredValue(stored, 0, contentType, document, expiresAtMs, lease);
+    if (this.#marksPlainJson) markPlainJson(stored);
+    return stored;
+  }
+
   *#patch({ value }: Step, live: LiveVersion, budget: WorkBudget): Work<Patched | MutationOutcome> {
     const has = (flag: number): boolean => (value[0] & flag) !== 0;
     const given = readStoredValue(value, PATCH_HEAD_BYTES);
@@ -185,10 +236,8 @@ export class DocumentWork {
     this.#steps += budget.steps - before;
     if ('verdict' in document) return document;
     const { contentType } = isPartial ? current : given;
-    const { expiresAtMs, lease } = current !== undefined && has(PatchFlag.keepsExpiry) ? current : given;
-    const stored = briefBytes(storedValueBytes(contentType.length, document.length, expiresAtMs, lease));
-    writeStoredValue(stored, 0, contentType, document, expiresAtMs, lease);
-    if (this.#marksPlainJson) markPlainJson(stored);
+    const lifetime = current !== undefined && has(PatchFlag.keepsExpiry) ? current : given;
+    const stored = this.#toStored(document, contentType, lifetime);
     return {
       stored,
       returned: has(PatchFlag.returnsNew) ? stored : has(PatchFlag.returnsOld) ? old : undefined,
@@ -221,7 +270,21 @@ export function* patchDocument(
   return result;
 }
 
-const NO_VALUE = new Uint8Array(2);
+/** A version as the input of expressions; undefined if it has no value. @param key its tree key */
+export function toRow(key: Uint8Array, { revision, value: stored }: LiveVersion): Row | undefined {
+  if (stored === undefined) return undefined;
+  const { contentType, expiresAtMs, lease, value: bytes } = readStoredValue(stored);
+  const place = { bytes, start: 0, end: bytes.length, epoch: 0 };
+  return {
+    key: decodeUserKey(key),
+    revision,
+    contentType: keyText(contentType),
+    expiresAtMs,
+    lease,
+    ...place,
+  };
+}
+
 /** Longest reason, in characters. It is stored with the idempotency key. */
 const REASON_CHARS_MAX = 300;
 

@@ -63,7 +63,7 @@ export class MutationApplier {
     next: (unit: AtomicMutation) => Promise<void> | undefined,
   ): Promise<void> | undefined {
     if (!comparesRows(unit)) return next(unit);
-    const { tree, rules } = this.#state;
+    const { tree, rules, descriptor, pacing, timeMs: nowMs } = this.#state;
     // Rows of another range can be in the same tree, in any state.
     const hasLeft = unit.checks.some((check) => {
       const interval = checkedInterval(check);
@@ -73,7 +73,7 @@ export class MutationApplier {
       sink?.settled(unit.op, refused('moved', 0));
       return undefined;
     }
-    return withRowsCompared(tree, unit, this.#state.timeMs).then(next);
+    return withRowsCompared({ tree, revision: undefined, nowMs, descriptor, pacing }, unit).then(next);
   }
 
   #apply(

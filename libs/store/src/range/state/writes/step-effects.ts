@@ -22,6 +22,7 @@ export function holds(check: Step, live: LiveVersion): boolean {
       return live.value !== undefined && equalBytes(readStoredValue(live.value).value, check.value);
     case ConditionKind.matches:
     case ConditionKind.sameRows:
+    case ConditionKind.sameMatches:
       throw new Error('expressions and the rows of intervals are checked elsewhere');
     default:
       return unreachable(condition, 'condition kind');

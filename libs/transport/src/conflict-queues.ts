@@ -1,5 +1,7 @@
 import type { Cancel, Clock } from '@holdfast/io';
-import { TRANSACTION_TURN_MS_MAX } from '../base/limits.ts';
+
+/** Longest time for which one attempt delays the other transactions of its client that have conflicted on the same key. */
+const TRANSACTION_TURN_MS_MAX = 500;
 
 const NOTHING: Cancel = () => undefined;
 
@@ -10,7 +12,7 @@ interface Waiter {
 }
 
 /**
- * Lets the transactions of one client that have conflicted on the same key retry one at a time. Only one of them could commit
+ * Lets the transactions or statements of one client that have conflicted on the same key retry one at a time. Only one of them could commit
  * anyway, so n transactions need about 2n attempts instead of n²/2. The one with the earliest deadline goes first.
  *
  * This only saves work: the checks of each commit keep transactions apart. So a turn ends after TRANSACTION_TURN_MS_MAX, and

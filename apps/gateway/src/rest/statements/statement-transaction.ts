@@ -1,0 +1,70 @@
+import type { RequestedStep, TransactionEffects, TransactionState } from '@holdfast/client';
+import { base64, base64Url, EMPTY_BYTES, keyText } from '@holdfast/io';
+import { KEEP_TTL, OpKind, TRANSACTION_STEPS_MAX } from '@holdfast/wire';
+import { z } from 'zod';
+import { atPlace } from '../../core/json-body.ts';
+import { decodeKey, deleteSchema, putSchema } from '../batch/operation-schema.ts';
+import type { SealedReads } from '../transactions/sealed-reads.ts';
+import { readEach, readStep } from '../transactions/transaction-schema.ts';
+
+const writeSchema = z.discriminatedUnion('op', [putSchema, deleteSchema]);
+
+/** The member `transaction` of a statement. {@link readTransactionState} validates its writes one at a time. */
+export const transactionStateSchema = z
+  .strictObject({
+    writes: z
+      .array(z.unknown())
+      .max(TRANSACTION_STEPS_MAX)
+      .default([])
+      .describe('The pending `put` and `delete` steps of the transaction, which the statement sees.'),
+    start_base64url: z.string().optional().describe('The statement sees only rows from this key on.'),
+    end_base64url: z.string().optional().describe('The statement sees only rows before this key.'),
+  })
+  .describe(
+    'Runs the statement as a part of a transaction, whose snapshot is the parameter `revision`. Nothing is written: the response has the checks and steps for the commit.',
+  )
+  .meta({ title: 'TransactionState' });
+
+/** Yields after each write. @throws HoldfastError HF_BAD_REQUEST, HF_KEY_INVALID, HF_KEY_TOO_LARGE, HF_VALUE_TOO_LARGE. */
+export function* readTransactionState({
+  writes,
+  start_base64url: start,
+  end_base64url: end,
+}: z.output<typeof transactionStateSchema>): Generator<undefined, TransactionState, undefined> {
+  const toBound = (key_base64url: string | undefined): Uint8Array =>
+    key_base64url === undefined ? EMPTY_BYTES : atPlace('transaction', () => decodeKey({ key_base64url }));
+  return {
+    writes: yield* readEach(writes, 'transaction.writes', writeSchema, readStep),
+    interval: (start ?? end) === undefined ? undefined : { start: toBound(start), end: toBound(end) },
+  };
+}
+
+/** The member `transaction` of a response. */
+export function formatEffects({ checks, scope, writes }: TransactionEffects, reads: SealedReads): object {
+  return {
+    reads: checks.length === 0 ? undefined : reads.seal(checks),
+    scope,
+    writes: writes.map(formatWrite),
+  };
+}
+
+function formatWrite(step: RequestedStep): object {
+  const {
+    kind,
+    keyspace,
+    key,
+    value = EMPTY_BYTES,
+    contentType = EMPTY_BYTES,
+    ttlMs,
+    patchFlags,
+    lease,
+  } = step;
+  const place = { keyspace, key_base64url: base64Url(key) };
+  if (kind === OpKind.delete) return { op: 'delete', ...place };
+  const lifetime = {
+    ttl_ms: ttlMs === 'never' ? 0 : ttlMs,
+    keep_ttl: patchFlags === KEEP_TTL || undefined,
+    lease,
+  };
+  return { op: 'put', ...place, base64: base64(value), content_type: keyText(contentType), ...lifetime };
+}

@@ -1,0 +1,71 @@
+import type { RequestedCheck } from '@holdfast/client';
+import { type Condition, HoldfastError } from '@holdfast/wire';
+import type { CursorCipher } from '../../core/cursors/cursor-cipher.ts';
+
+type PlacedCheck = RequestedCheck & { readonly keyspace: string };
+type CheckHead = readonly [
+  keyspace: string,
+  condition: Condition,
+  revision: number,
+  keyBytes: number,
+  valueBytes: number,
+];
+
+/**
+ * The checks of a statement as one text, which its caller passes on to the commit. It is encrypted and authenticated, because the
+ * checks name entries of indexes and bounds of ranges that the caller may not be allowed to see. Every gateway opens it to the same
+ * checks, so a repeated commit is the same request.
+ *
+ * ```
+ * JSON array with the head of each check | line feed | key | value | key | value | …
+ * ```
+ */
+export class SealedReads {
+  readonly #cipher: CursorCipher;
+  readonly #scope: Uint8Array;
+
+  /** @param tenant the name of the only one that can use the result */
+  constructor(cipher: CursorCipher, tenant: string) {
+    this.#cipher = cipher;
+    this.#scope = Buffer.from(`reads ${tenant}`);
+  }
+
+  seal(checks: readonly RequestedCheck[]): string {
+    const heads = checks.map(({ keyspace, condition, revision = 0, key, value }): CheckHead => [
+      String(keyspace),
+      condition,
+      revision,
+      key.length,
+      value?.length ?? 0,
+    ]);
+    const parts = checks.flatMap(({ key, value }) => (value === undefined ? [key] : [key, value]));
+    return this.#cipher.seal(
+      this.#scope,
+      Buffer.concat([Buffer.from(`${JSON.stringify(heads)}\n`), ...parts]),
+    );
+  }
+
+  /** @throws HoldfastError HF_BAD_REQUEST unless a gateway has sealed the text for this tenant. */
+  open(sealed: string): readonly PlacedCheck[] {
+    const bytes = this.#decrypt(sealed);
+    let at = bytes.indexOf('\n') + 1;
+    const take = (length: number): Uint8Array => new Uint8Array(bytes.subarray(at, (at += length)));
+    const heads = JSON.parse(bytes.toString('utf8', 0, at)) as readonly CheckHead[];
+    return heads.map(([keyspace, condition, revision, keyBytes, valueBytes]) => ({
+      keyspace,
+      condition,
+      revision,
+      key: take(keyBytes),
+      value: take(valueBytes),
+    }));
+  }
+
+  #decrypt(sealed: string): Buffer {
+    try {
+      return this.#cipher.open(this.#scope, sealed);
+    } catch (cause) {
+      const detail = 'reads must be those that a statement of this tenant has returned, unchanged';
+      throw new HoldfastError('HF_BAD_REQUEST', { detail, cause });
+    }
+  }
+}

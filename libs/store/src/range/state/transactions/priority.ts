@@ -1,0 +1,37 @@
+/** How a transaction waits for locks. Numbers are part of the protocol: the field `resolution` of a `prepare`. */
+export const Waiting = {
+  /** Only in the order of the keys: for its one other range, and in the range that decides it. */
+  inOrder: 0,
+  /** It has no lock yet, and will ask for the others with `forYounger`. */
+  first: 1,
+  /** It has locks on any keys. */
+  forYounger: 2,
+} as const;
+
+/** The field `resolution` of an `inquire` from a range in which an older transaction waits for this one. */
+export const WOUND = 1;
+
+/** What a leader knows of a transaction that has a lock, or wants one. It is not replicated, and only decides who waits. */
+export interface Priority {
+  /** The revision of the clock of its deciding node when its first attempt began. */
+  readonly beganAt: number;
+  readonly waiting: (typeof Waiting)[keyof typeof Waiting];
+}
+
+/**
+ * Whether a transaction has to release its locks instead of waiting for another one. This is wait-die (Rosenkrantz, Stearns and Lewis,
+ * "System level concurrency control for distributed database systems", 1978), only for transactions that wait out of order. A cycle
+ * that includes others is rare, and ends by a timeout.
+ *
+ * @param waiting `deciding`: it has locks in other ranges, and waits in the one that decides it
+ * @param holder undefined if its lock is from an earlier leader
+ */
+export function mustYield(
+  beganAt: number,
+  waiting: Priority['waiting'] | 'deciding',
+  holder: Priority | undefined,
+): boolean {
+  if (holder === undefined) return waiting === Waiting.forYounger;
+  if (holder.beganAt >= beganAt) return false;
+  return waiting === 'deciding' ? holder.waiting !== Waiting.inOrder : waiting === Waiting.forYounger;
+}

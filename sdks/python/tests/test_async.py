@@ -1229,7 +1229,7 @@ async def test_runs_statements_inside_a_transaction(db: AsyncClient, keys: Keys)
         tx.set(keys, "d", {"n": 0})
         tx.delete(keys, "b")
         changes = await tx.execute(f"UPDATE {keys.name} SET n = n + 10 WHERE n < 2 RETURNING key")
-        assert (changes.changed, changes.revision, changes.rows) == (2, 0, [{"key": "a"}, {"key": "d"}])
+        assert (changes.changed, changes.rows) == (2, [{"key": "a"}, {"key": "d"}])
         with pytest.raises(StatementError):
             await tx.execute(f"INSERT INTO {keys.name} (key, n) VALUES ('z', 0), ('d', 0)")
         results.append([row["key"] async for row in tx.query(f"SELECT key FROM {keys.name} ORDER BY n")])

@@ -227,11 +227,10 @@ class Transaction:
         """Runs an `INSERT`, `UPDATE` or `DELETE` of up to 500 rows, whose writes are sent at the commit.
 
         If a row fails, it changes none and raises `StatementError`, after which the function can continue.
-        The `revision` of the result is 0.
         """
         page, _ = self._run(prepare_change(text, parameters), None)
         changes = Changes()
-        changes._add(page | {"revision": 0})
+        changes._add(page)
         if changes.failed:
             raise statement_error(changes, None)
         return changes

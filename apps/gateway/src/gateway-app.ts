@@ -64,7 +64,14 @@ export async function createGatewayApp(
 
 /** Also serves HTTP/2 on the port of the application. @returns see `addHttp2` */
 export function serveHttp2(app: NestFastifyApplication, idleMs: number): () => void {
-  return addHttp2(app.getHttpAdapter().getInstance(), idleMs, app.get(DirectConnect));
+  const [direct, signatures] = [app.get(DirectConnect), app.get(SignatureGate)];
+  return addHttp2(app.getHttpAdapter().getInstance(), idleMs, {
+    authenticate: (request, connection) =>
+      signatures.identifyStream(request) ?? direct.authenticate(request, connection),
+    collects: direct.collects.bind(direct),
+    serve: direct.serve.bind(direct),
+    onException: direct.onException.bind(direct),
+  });
 }
 
 /** The steps before the guard, in their order. NestJS adds the routes later, when the application is initialized. */

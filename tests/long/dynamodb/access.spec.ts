@@ -1,5 +1,6 @@
 import type { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { until } from '@holdfast/launcher';
+import { NodeHttp2Handler } from '@smithy/node-http-handler';
 import { beforeAll, expect, it } from 'vitest';
 import { sharedCluster, type TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
 import { connectSdk, defineTable } from './sdk.ts';
@@ -103,6 +104,22 @@ it('refuses a wrong secret, a foreign id, a changed body and a bearer token', as
   expect(await response.json()).toMatchObject({
     __type: expect.stringContaining('IncompleteSignatureException') as string,
   });
+});
+
+it('verifies signatures over HTTP/2', async () => {
+  const connect = (config = {}): Promise<DynamoDB> =>
+    connectRoot({ requestHandler: new NodeHttp2Handler(), ...config });
+  const sdk = await connect();
+  await sdk.createTable(defineTable('streams'));
+  await sdk.putItem({ TableName: 'streams', Item: { id: { S: 'a' }, text: { S: 'x'.repeat(300_000) } } });
+  const credentials = await sdk.config.credentials();
+  for (const [changes, error] of [
+    [{ secretAccessKey: 'wrong' }, 'InvalidSignatureException'],
+    [{ accessKeyId: 'other' }, 'UnrecognizedClientException'],
+  ] as const)
+    expect(
+      await findError((await connect({ credentials: { ...credentials, ...changes } })).listTables()),
+    ).toBe(error);
 });
 
 it('lets an SDK with a wrong clock correct it', async () => {

@@ -1,13 +1,15 @@
 import { hash } from 'node:crypto';
+import type { IncomingHttpHeaders } from 'node:http';
 import { type Authenticator, OpenAccess } from '@holdfast/access';
 import { DynamoDbError } from '@holdfast/dynamodb';
+import { type DirectRequest, findTokenRefusal } from '@holdfast/http';
 import type { Clock } from '@holdfast/io';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { HeldBytes } from '../core/exchange/held-bytes.ts';
 import { readBodyWith } from '../core/exchange/read-body.ts';
-import type { Credentials } from './credentials.ts';
+import type { AccessKey, Credentials } from './credentials.ts';
 import { replyError } from './dynamodb-reply.ts';
-import { readSignature, verifySignature } from './signature.ts';
+import { readSignature, type Signature, verifySignature } from './signature.ts';
 
 export const DYNAMODB_ROUTE = /^\/dynamodb\/?$/;
 
@@ -49,15 +51,36 @@ export class SignatureGate {
     });
   }
 
-  async #verify(request: FastifyRequest): Promise<void> {
-    const { headers, raw, url } = request;
+  /**
+   * For HTTP/2, which admits a stream before it is routed. The SDK for Go uses it over TLS.
+   *
+   * @returns the owner of the limits of the stream, which is its access key id; undefined for another route
+   */
+  identifyStream({ url, headers }: DirectRequest): Promise<string> | undefined {
+    if (!DYNAMODB_ROUTE.test(url)) return undefined;
+    return this.#open(headers as IncomingHttpHeaders).then(
+      ({ signature }) => `access key ${signature.accessKeyId}`,
+    );
+  }
+
+  async #open(
+    headers: IncomingHttpHeaders,
+  ): Promise<{ readonly signature: Signature; readonly key: AccessKey | undefined }> {
     const signature = readSignature(headers, this.#clock.wallMs());
     const key = await this.#credentials.open(signature.accessKeyId);
-    if (key === undefined && !this.#isOpen)
-      throw new DynamoDbError(
-        'UnrecognizedClientException',
-        'The security token included in the request is invalid.',
-      );
+    if (key !== undefined || this.#isOpen) return { signature, key };
+    throw new DynamoDbError(
+      'UnrecognizedClientException',
+      'The security token included in the request is invalid.',
+    );
+  }
+
+  async #verify(request: FastifyRequest): Promise<void> {
+    const { headers, raw, url } = request;
+    const { signature, key } = await this.#open(headers);
+    // The body of such a stream has been dropped.
+    const refusal = findTokenRefusal(raw);
+    if (refusal !== undefined) throw refusal;
     const body = await this.#readBody(request, signature.accessKeyId);
     const digest = hash('sha256', body);
     if (key !== undefined) verifySignature(signature, { url, headers, body, digest }, key.secretAccessKey);

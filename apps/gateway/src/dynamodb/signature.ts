@@ -5,7 +5,7 @@ import { DynamoDbError } from '@holdfast/dynamodb';
 import aws4 from 'aws4';
 
 const AUTHORIZATION =
-  /^AWS4-HMAC-SHA256 Credential=([^/\s]+)\/\d{8}\/([\w-]{1,64})\/dynamodb\/aws4_request, ?SignedHeaders=([\w;-]+), ?Signature=([0-9a-f]{64})$/;
+  /^AWS4-HMAC-SHA256 Credential=([^/\s]+)\/\d{8}\/([\w-]{1,64})\/dynamodb\/aws4_request, ?SignedHeaders=([\w:;-]+), ?Signature=([0-9a-f]{64})$/;
 const DATE = /^(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\dZ)$/;
 /** Without these, a captured signature would be valid for another server, time or operation. */
 const REQUIRED_FIELDS = ['host', 'x-amz-date', 'x-amz-target'];
@@ -37,7 +37,7 @@ export function readSignature(headers: IncomingHttpHeaders, nowMs: number): Sign
   const signedAtMs = DATE.test(String(date))
     ? Date.parse(String(date).replace(DATE, '$1-$2-$3:$4:$5'))
     : Number.NaN;
-  if (Number.isNaN(signedAtMs) || !REQUIRED_FIELDS.every((name) => fields.includes(name))) {
+  if (Number.isNaN(signedAtMs) || !REQUIRED_FIELDS.every((name) => fields.map(toHttp1).includes(name))) {
     const message = `The request needs a Signature Version 4 for the service dynamodb that covers ${REQUIRED_FIELDS.join(', ')}`;
     throw new DynamoDbError('IncompleteSignatureException', message);
   }
@@ -56,7 +56,7 @@ export function verifySignature(signature: Signature, request: SignedRequest, se
   const { url: path, headers, body, digest } = request;
   // The signer takes this field for the digest, and then ignores the body.
   const hasItsBody = (headers['x-amz-content-sha256'] ?? digest) === digest;
-  const signed = Object.fromEntries(fields.map((name) => [name, String(headers[name] ?? '')]));
+  const signed = Object.fromEntries(fields.map((name) => [name, String(headers[toHttp1(name)] ?? '')]));
   const options = {
     method: 'POST',
     path,
@@ -66,7 +66,7 @@ export function verifySignature(signature: Signature, request: SignedRequest, se
     headers: signed,
     extraHeadersToInclude: Object.fromEntries(fields.map((name) => [name, true])),
     // It would add these by itself.
-    extraHeadersToIgnore: { 'content-length': true, 'content-type': true },
+    extraHeadersToIgnore: { host: true, 'content-length': true, 'content-type': true },
   };
   const expected = String(
     aws4.sign(options, { accessKeyId, secretAccessKey }).headers?.['Authorization'],
@@ -75,4 +75,9 @@ export function verifySignature(signature: Signature, request: SignedRequest, se
   const message =
     'The request signature we calculated does not match the signature you provided. Check your secret access key, and that no proxy changes the path or a signed header field.';
   throw new DynamoDbError('InvalidSignatureException', message);
+}
+
+/** Over HTTP/2, the SDK for JavaScript signs the pseudo-header. */
+function toHttp1(field: string): string {
+  return field === ':authority' ? 'host' : field;
 }

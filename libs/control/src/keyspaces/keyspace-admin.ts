@@ -88,16 +88,16 @@ export class KeyspaceAdmin implements DirectKeyspaces {
     return this.#create(name, {}, { define }, options);
   }
 
-  /** Replaces the definition of a table. @returns false if the record no longer has this revision */
+  /** Replaces the definition of a table. @returns the new revision of the record; undefined if it no longer has this one */
   async changeTable(
     name: string,
     revision: number,
     table: TableRecord,
     options: CallOptions,
-  ): Promise<boolean> {
+  ): Promise<Revision | undefined> {
     await checkNotRestoring(this.#transport, options);
     const { record } = await this.#active(name, options);
-    return (await this.#change({ ...record, table }, revision, options)) !== undefined;
+    return this.#change({ ...record, table }, revision, options);
   }
 
   /**

@@ -65,7 +65,7 @@ export async function createTable(call: Call, json: unknown): Promise<object> {
   const table = await call.find(definition.name);
   if (table?.definition.id !== id)
     throw new DynamoDbError('ResourceInUseException', `Table already exists: ${definition.name}`);
-  await reconcile(call, table);
+  await reconcileOrUndo(call, table, () => call.cluster.keyspaceAdmin.delete(keyspace, call.remaining));
   return { TableDescription: describeTable(table, call.region, { status: 'ACTIVE' }) };
 }
 
@@ -192,14 +192,35 @@ async function change(
   name: string,
   decide: (table: Table) => TableDefinition,
 ): Promise<{ readonly table: Table; readonly building: ReadonlySet<number> }> {
+  const { keyspaceAdmin } = call.cluster;
   for (let attempt = 0; ; attempt++) {
     const before = await call.read(name);
-    call.rights.permit('admin', before.keyspace);
-    const { keyspace, revision } = before;
-    if (await call.cluster.keyspaceAdmin.changeTable(keyspace.name, revision, decide(before), call.remaining))
-      break;
+    const { keyspace } = before;
+    call.rights.permit('admin', keyspace);
+    const wanted = decide(before);
+    const revision = await keyspaceAdmin.changeTable(keyspace.name, before.revision, wanted, call.remaining);
+    if (revision !== undefined) {
+      const table = await call.read(name);
+      const previous = { ...before.definition, nextSerial: wanted.nextSerial };
+      const undo = (): Promise<unknown> =>
+        keyspaceAdmin.changeTable(keyspace.name, revision, previous, call.remaining);
+      return { table, building: await reconcileOrUndo(call, table, undo) };
+    }
     await call.backOff(attempt);
   }
-  const table = await call.read(name);
-  return { table, building: await reconcile(call, table) };
+}
+
+/** A keyspace has a limit for its indexes, and the cluster for its streams. A definition beyond them would never become true. */
+async function reconcileOrUndo(
+  call: Call,
+  table: Table,
+  undo: () => Promise<unknown>,
+): Promise<ReadonlySet<number>> {
+  try {
+    return await reconcile(call, table);
+  } catch (error) {
+    if (!hasCode(error, 'HF_QUOTA_EXCEEDED', 'HF_INDEX_INVALID', 'HF_SCHEMA_INVALID')) throw error;
+    await undo();
+    throw new DynamoDbError('LimitExceededException', error.message);
+  }
 }

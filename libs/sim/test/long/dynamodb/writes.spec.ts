@@ -1,8 +1,9 @@
+import { KEYSPACE_INDEXES_MAX } from '@holdfast/catalog';
 import type { DirectClient } from '@holdfast/client/direct';
 import { Prng } from '@holdfast/io';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { CalmCluster } from '../../../testing/calm-cluster.ts';
-import { Tables } from './tables.ts';
+import { Tables, toKeySchema } from './tables.ts';
 
 const Key = { id: { S: 'a' } };
 const ADD = { Key, UpdateExpression: 'ADD n :one', ExpressionAttributeValues: { ':one': { N: '1' } } };
@@ -104,6 +105,23 @@ it('refuses the writes of other protocols that break the key, with or without a 
   await world.within(client.schemas.delete('items'));
   await check();
   expect((await first.send('Scan')).Items).toEqual([{ ...Key, at: { N: '42' } }]);
+});
+
+it('undoes the creation of an index for which the keyspace has no room', async () => {
+  await first.create({ id: 'S' });
+  for (let i = 0; i < KEYSPACE_INDEXES_MAX; i++)
+    await world.within(client.indexes.create('items', `own${i}`, [`a${i}`]));
+  const Create = {
+    IndexName: 'by-tag',
+    KeySchema: toKeySchema('tag'),
+    Projection: { ProjectionType: 'ALL' },
+  };
+  const request = {
+    AttributeDefinitions: [{ AttributeName: 'tag', AttributeType: 'S' }],
+    GlobalSecondaryIndexUpdates: [{ Create }],
+  };
+  await expect(first.send('UpdateTable', request)).rejects.toMatchObject({ type: 'LimitExceededException' });
+  expect(await second.send('DescribeTable')).toMatchObject({ Table: { GlobalSecondaryIndexes: undefined } });
 });
 
 describe('the largest requests', () => {

@@ -38,6 +38,7 @@ const CORES = [
   'store',
   'client',
   'backup',
+  'migrate',
 ];
 const lib = (name: string): string => `@holdfast/${name}`;
 const libs = (...names: readonly string[]): string[] => names.map(lib);
@@ -130,6 +131,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     nodeUnder: 'src/platform/',
     platformImports: ['@aws-sdk/*'],
   },
+  'libs/migrate': { core: true, imports: libs('io', 'wire', 'query', 'client') },
   'libs/launcher': { imports: libs('io', 'client', 'service'), nodeUnder: 'src/' },
   'libs/io-node': { imports: libs('io'), nodeUnder: 'src/' },
   'libs/encryption': { imports: libs('io', 'io-node'), nodeUnder: 'src/' },

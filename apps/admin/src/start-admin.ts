@@ -21,6 +21,7 @@ import { jobKinds } from './jobs/kinds/job-kind.ts';
 import { purgeKind } from './jobs/kinds/purge-kind.ts';
 import { schemaKind } from './jobs/kinds/schema-kind.ts';
 import { replicaKinds } from './jobs/kinds/replica-kinds.ts';
+import { statementKind } from './jobs/kinds/statement-kind.ts';
 import { openQueue } from './jobs/queue/open-queue.ts';
 import { addApiPages } from './openapi/api-pages.ts';
 import type { Settings } from './settings.ts';
@@ -51,6 +52,7 @@ export async function startAdmin(settings: Settings, log: Logger): Promise<Runni
     ...indexKinds(client),
     ...backupKinds({ backups, ledger, clock, log }),
     schemaKind(client),
+    statementKind(client, clock, random),
     purgeKind(client),
     ...replicaKinds(client, () => clock.monotonicMs()),
   ]);

@@ -26,6 +26,7 @@ const GROUPS: readonly (readonly [names: string, load: Load])[] = [
   ['index', async () => (await import('./commands/index-commands.ts')).addIndexCommands],
   ['schema', async () => (await import('./commands/schema-commands.ts')).addSchemaCommands],
   ['query', async () => (await import('./commands/query-command.ts')).addQueryCommand],
+  ['migrate', async () => (await import('./commands/migrate-command.ts')).addMigrateCommand],
   ['api-key usage', async () => (await import('./commands/access-commands.ts')).addAccessCommands],
   ['audit', async () => (await import('./commands/audit-commands.ts')).addAuditCommands],
   ['cluster', async () => (await import('./commands/cluster-command.ts')).addClusterCommand],

@@ -37,6 +37,7 @@ const BOOKKEEPING: readonly string[] = [
   'ended-keyspace/',
   'history-marker/',
   'index-ids',
+  'job-checkpoint/',
   'job-lease/',
   'job-open/',
   'keyspace-changes',

@@ -13,7 +13,7 @@ export {
   parseIndexStatement,
 } from './language/index-statement.ts';
 export { QueryError } from './language/query-error.ts';
-export { QUERY_CHARS_MAX, TEXT_STEPS } from './language/token-stream.ts';
+export { QUERY_CHARS_MAX, TEXT_STEPS, TokenStream } from './language/token-stream.ts';
 export type { AccessPath, IndexPath, PlanningContext } from './plan/path-types.ts';
 export { parseIndexCondition } from './plan/index-condition.ts';
 export { explainPlan, type PlanStep } from './plan/explain.ts';
@@ -29,6 +29,8 @@ export {
   QueryRequestError,
   type SentStatement,
 } from './message/query-request.ts';
+export { type ChangeOutline, outlineChange } from './plan/change-outline.ts';
+export { type Token, tokenize } from './language/token.ts';
 export { planStatement } from './plan/plan-statement.ts';
 export { listResultColumns } from './plan/result-columns.ts';
 export { checkLookup, IndexNotReadyError } from './plan/table-plan.ts';

@@ -17,6 +17,7 @@ const PAGES = [
   'queries.md',
   'query-cookbook.md',
   'jobs.md',
+  'migrations.md',
   'backups.md',
   'locks.md',
   'queues.md',
@@ -34,6 +35,7 @@ const WITH_TOKEN: ReadonlySet<string> = new Set([
   'queries.md',
   'query-cookbook.md',
   'jobs.md',
+  'migrations.md',
 ]);
 const run = promisify(execFile);
 

@@ -169,11 +169,11 @@ async function ended(admin: HttpConnection, begun: Job, output: Output): Promise
   if (job.state === 'done') return job;
   const { code, message } = job.error ?? { code: 'HF_CANCELLED', message: 'it was not seen to its end' };
   const detail = `the job ${id} ${job.state === 'failed' ? 'has failed' : 'was cancelled'}: ${message}`;
-  // A cancelled attempt can have done a part of the work, or all of it before its process ended. So can a restore that has written rows.
+  // A cancelled attempt can have done a part of the work, or all of it before its process ended. So can a restore or a statement that has made progress.
   const mayHaveWritten =
     job.state === 'cancelled'
       ? job.started_at !== undefined
-      : job.kind === 'restore' && (job.progress?.done ?? 0) > 0;
+      : ['restore', 'statement'].includes(job.kind) && (job.progress?.done ?? 0) > 0;
   throw new ClusterError({
     status: 409,
     code,

@@ -16,7 +16,7 @@ import {
   type TransactionState,
 } from '@holdfast/query';
 import { type Idempotency, type RequestedStep, revisionRefusal } from '@holdfast/transport';
-import { Condition, HoldfastError, KEEP_TTL, OpKind } from '@holdfast/wire';
+import { Condition, HoldfastError, KEEP_TTL, OpKind, PatchFlag } from '@holdfast/wire';
 import { parseJson } from './rest-problem.ts';
 import type { HttpRequest } from './http-exchange.ts';
 import { addReadLevel, idempotencyHeaders, PAGE_BYTES_MAX } from './rest-request.ts';
@@ -102,7 +102,7 @@ export class RestStatements implements StatementRunner {
 }
 
 interface WriteJson {
-  readonly op: 'put' | 'delete';
+  readonly op: 'put' | 'delete' | 'evaluate';
   readonly keyspace: string;
   readonly key_base64url: string;
   readonly base64?: string;
@@ -123,10 +123,11 @@ type EndJson = Partial<Omit<StatementPage, 'transaction'>> & { readonly transact
 /** A check needs a key, which the gateway does not get. */
 const ANY_KEY = Uint8Array.of(0);
 
-function toStateJson({ writes, interval }: TransactionState): object {
+function toStateJson({ writes, interval, readCommitted }: TransactionState): object {
   const { start = EMPTY_BYTES, end = EMPTY_BYTES } = interval ?? {};
   return {
     writes: toStepsJson(writes, ''),
+    read_committed: readCommitted,
     start_base64url: base64Url(start) || undefined,
     end_base64url: base64Url(end) || undefined,
   };
@@ -140,6 +141,13 @@ function toEffects({ reads: sealed, scope, writes }: EffectsJson): TransactionEf
 function toStep(json: WriteJson): RequestedStep {
   const place = { keyspace: json.keyspace, key: fromBase64(json.key_base64url) };
   if (json.op === 'delete') return { kind: OpKind.delete, ...place };
+  if (json.op === 'evaluate')
+    return {
+      kind: OpKind.put,
+      ...place,
+      value: fromBase64(json.base64 ?? ''),
+      patchFlags: PatchFlag.statement,
+    };
   return {
     kind: OpKind.put,
     ...place,

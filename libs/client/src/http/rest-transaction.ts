@@ -97,6 +97,7 @@ export function stepJson({
   const expiry = { ttl_ms: ttlMs === 'never' ? 0 : ttlMs, lease };
   if (kind === OpKind.increment) return { op: 'increment', delta: readDelta(value), ...expiry };
   if (kind === OpKind.get) return { op: 'get' };
+  if (patchFlags === PatchFlag.statement) return { op: 'evaluate', base64: base64(value) };
   if (patchFlags !== undefined && patchFlags !== KEEP_TTL) {
     return {
       op: (patchFlags & PatchFlag.jsonPatch) === 0 ? 'merge' : 'patch',

@@ -18,6 +18,8 @@ import type { FieldChanges } from './row-change.ts';
 export interface ChangePlan extends FieldChanges {
   readonly plan: RowsPlan;
   readonly insertion?: Insertion | undefined;
+  /** Why the query of an INSERT has given no rows. It is thrown only after the records of earlier requests have been read. */
+  readonly sourceError?: Error;
   readonly returning?: Returning | undefined;
   /** The statement has no meaning as separate writes, and is refused if its rows do not fit into one transaction. */
   readonly mustBeAtomic?: boolean;

@@ -24,13 +24,15 @@ export class Insertion {
   /** In the order of VALUES, all different. */
   readonly keys: readonly string[];
   readonly onConflict: InsertStatement['onConflict'];
+  /** Its rows are the results of a query, which only the coordinator has. */
+  readonly hasSource: boolean;
   /** The work of compiling its expressions, in the steps of a `WorkBudget`. */
   readonly steps: number;
   readonly #rows: InsertStatement['rows'];
   #compiled: { readonly where: Test; readonly values: readonly Write[]; readonly view: RowView } | undefined;
 
   /** @throws QueryError for an invalid or repeated key, an aggregate, or a field in VALUES; CostError */
-  constructor(text: string, { rows, onConflict }: InsertStatement) {
+  constructor(text: string, { rows, source, onConflict }: InsertStatement) {
     const given = rows.flatMap(({ key, assignments }) => [key, ...assignments.map(({ value }) => value)]);
     const { where, assignments = [] } = typeof onConflict === 'object' ? onConflict : {};
     const updated = [...assignments.map(({ value }) => value), ...(where === undefined ? [] : [where])];
@@ -44,7 +46,8 @@ export class Insertion {
     refuse([...given, ...updated], ['aggregate'], 'rows are inserted one by one: no aggregates');
     refuse(given, ['path', 'column'], 'VALUES cannot read fields; a string has single quotes');
     this.#rows = rows;
-    this.keys = evaluateKeys(text, rows);
+    this.hasSource = source !== undefined;
+    this.keys = evaluateKeys(text, rows, this.hasSource);
     this.onConflict =
       typeof onConflict === 'string'
         ? onConflict
@@ -101,7 +104,7 @@ export class Insertion {
   }
 }
 
-function evaluateKeys(text: string, rows: InsertStatement['rows']): readonly string[] {
+function evaluateKeys(text: string, rows: InsertStatement['rows'], hasSource: boolean): readonly string[] {
   const fields = new FieldList();
   const evaluators = rows.map(({ key }) => new Compiler(fields).value(key));
   const view = new RowView(fields);
@@ -113,7 +116,14 @@ function evaluateKeys(text: string, rows: InsertStatement['rows']): readonly str
       throw new QueryError(text, at, `a key is a string, and this one has the type ${typeName(key)}`);
     if (key === '' || !key.isWellFormed() || utf8(key).length > KEY_BYTES_MAX)
       throw new QueryError(text, at, `a key has 1 to ${KEY_BYTES_MAX} bytes of UTF-8`);
-    if (keys.has(key)) throw new QueryError(text, at, 'VALUES has this key twice');
+    if (keys.has(key))
+      throw new QueryError(
+        text,
+        at,
+        hasSource
+          ? `SELECT returns the key ${JSON.stringify(key.slice(0, 100))} twice`
+          : 'VALUES has this key twice',
+      );
     keys.add(key);
   }
   return [...keys];

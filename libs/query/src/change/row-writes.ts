@@ -47,6 +47,7 @@ export async function* buildWrites(
   context: RowContext,
 ): AsyncGenerator<RowWrite | RowFailure, void, undefined> {
   const { pacing, permitWrite, checkDeadline } = context;
+  if (planned.sourceError !== undefined) throw planned.sourceError;
   const rows: FoundRow[] = [];
   for (const text of found) {
     if (pacing.isOver) await pacing.wait().then(checkDeadline);

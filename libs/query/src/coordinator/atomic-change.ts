@@ -33,7 +33,7 @@ import {
   toEvaluatedOperation,
 } from './evaluated-write.ts';
 import type { TransactionView } from './transaction-view.ts';
-import { toGuard } from '../patch/statement-patch.ts';
+import { MUST_MATCH, toGuard } from '../patch/statement-patch.ts';
 import type { ChangedRows } from './statement.ts';
 import type { Intent, PageResult, SelectedRows } from './statement-record.ts';
 import { toOperation } from './write-operation.ts';
@@ -168,7 +168,12 @@ export class AtomicChange {
       return unchanged(selection, describeFailures(failures, readable), true);
     if (this.#transaction !== undefined) {
       const rows = await this.#rowsAt(0, selection, prepared);
-      this.#transaction.buffer(planned.plan.keyspace, writes);
+      const isRowByRow = this.#transaction.isReadCommitted && planned.mustBeAtomic !== true;
+      const guarded = writes.map(({ key }) => ({ key, guard: MUST_MATCH }));
+      const steps = isRowByRow
+        ? toEvaluatedOperation(request, selection, guarded)?.transaction.success
+        : undefined;
+      this.#transaction.buffer(planned.plan.keyspace, writes, steps);
       return changedAll(writes.length, selection.revision, rows);
     }
     // Only LIMIT lets other rows take the place of these. Otherwise a long search is not repeated, which shortens the next attempt.

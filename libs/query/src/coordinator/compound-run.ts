@@ -5,6 +5,7 @@ import type { ParsedQuery, Subquery } from '../language/ast.ts';
 import type { Bindings } from '../language/expression-parser.ts';
 import { parseQuery } from '../language/parse-query.ts';
 import { QueryError } from '../language/query-error.ts';
+import { cutOut } from '../language/subqueries.ts';
 import { TEXT_STEPS } from '../language/token-stream.ts';
 import type { PlanStep } from '../plan/explain.ts';
 import { planJoin } from '../plan/join-plan.ts';
@@ -178,8 +179,7 @@ export class CompoundRun {
     { use, at, end }: Subquery,
     charsMax: number,
   ): Promise<{ readonly values: string; readonly plan: PlanStep | undefined }> {
-    // The spaces keep the positions of errors.
-    const text = outer.slice(0, at).replaceAll(/[^\n]/gu, ' ') + outer.slice(at, end);
+    const text = cutOut(outer, { at, end });
     const select = await this.#prepare(text, await this.#parse(text));
     const prefix = `{${JSON.stringify(select.plan.items[0].name)}:`;
     const rowsEnough = { exists: 1, value: 2, values: Number.POSITIVE_INFINITY }[use];

@@ -25,7 +25,7 @@ export function toEvaluatedOperation(
   rows: readonly GuardedKey[],
 ): OperationWithout<'keyspace', Exact<TransactionOperation>> | undefined {
   const { kind, insertion, returning } = planned;
-  if (typeof insertion?.onConflict === 'string') return undefined;
+  if (typeof insertion?.onConflict === 'string' || insertion?.hasSource === true) return undefined;
   const sent = { text, parameters, nowMs, keys: undefined };
   const statement = encodeLoggedStatement(sent, PATCHING_STATEMENT_BYTES_MAX);
   if (statement === undefined) return undefined;

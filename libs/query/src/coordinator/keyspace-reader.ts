@@ -22,6 +22,7 @@ import type { PageResources, SelectPage } from './result-page.ts';
 import { type ReadAt, SelectRun, spanOfResult } from './select-page.ts';
 import { type ResultPosition, stringifyWithBytes } from './statement-cursor.ts';
 import { choosePageRows, type GrantedRows, type StatementRequest } from './statement.ts';
+import type { FieldCatalog } from './check-fields.ts';
 import type { ReadStored, TransactionView } from './transaction-view.ts';
 import type { PagedResult, SortedRuns } from './sorted-runs.ts';
 
@@ -32,6 +33,7 @@ export interface RequestScope {
   readonly pacing: Pacing;
   readonly memory: GroupMemory;
   readonly queues: ConflictQueues;
+  readonly fields?: FieldCatalog | undefined;
   readonly lookup?: GlobalLookup | undefined;
   /** Undefined inside a transaction, whose rows can change between two pages. */
   readonly runs?: SortedRuns | undefined;

@@ -46,6 +46,7 @@ import {
   type ResultPosition,
   type StatementCursor,
 } from './statement-cursor.ts';
+import { InsertSourceRun } from './insert-source.ts';
 import { type Intent, type SelectedRows, StatementRecord } from './statement-record.ts';
 import { SortedRuns } from './sorted-runs.ts';
 import { TransactionView } from './transaction-view.ts';
@@ -113,6 +114,7 @@ export class QueryCoordinator implements StatementRunner {
         clock: this.#clock,
         pacing: this.#pacer,
         memory: this.#memory,
+        fields: this.#fields,
         // Neither has checks for what it reads.
         ...(transaction === undefined && { lookup: this.#lookup, runs: this.#runs }),
         transaction,
@@ -200,6 +202,7 @@ class StatementRun {
   readonly #rows: GrantedRows;
   readonly #reader: KeyspaceReader;
   readonly #pause: Pause | undefined;
+  readonly #source: InsertSourceRun | undefined;
   /** What a change has read after its first selection: see `StatementPage.reads`. */
   #laterReads = 0;
 
@@ -207,6 +210,7 @@ class StatementRun {
     this.#scope = scope;
     this.#planned = planned;
     this.#nowMs = nowMs;
+    this.#source = planned.insertion?.hasSource === true ? new InsertSourceRun(scope) : undefined;
     this.#reader = new KeyspaceReader(scope, rows);
     this.#rows = this.#reader.rows;
     this.#pause = createPause(scope, [rows]);
@@ -218,7 +222,7 @@ class StatementRun {
 
   async #page(cursor: StatementCursor | undefined): Promise<StatementPage> {
     const { explain, kind } = this.#planned;
-    if (explain === 'plan') return this.#explain();
+    if (explain === 'plan') return this.#source?.explain(this.#nowMs) ?? this.#explain();
     if (explain === 'analyze' && kind !== 'select') {
       const detail = 'EXPLAIN ANALYZE runs a SELECT only; EXPLAIN shows the plan of a change';
       throw new HoldfastError('HF_QUERY_INVALID', { detail });
@@ -447,6 +451,21 @@ class StatementRun {
     consistency: Consistency | undefined,
     endsAtMs = this.#scope.endsAtMs,
   ): Pick<SelectRun, 'page'> {
+    const source = this.#source;
+    if (source !== undefined) {
+      return {
+        page: async (cursor, rowsMax, wanted) => {
+          const { planned, subqueries, revision, reads } = await source.load(this.#nowMs, wanted);
+          this.#planned = planned;
+          this.#laterReads += reads;
+          const run = this.#reader.select({ ...this.#sent(keys), subqueries }, planned.plan, {
+            consistency,
+            endsAtMs,
+          });
+          return run.page(cursor, rowsMax, revision);
+        },
+      };
+    }
     const { plan, explain, kind } = this.#planned;
     const pause = kind === 'select' && explain === 'no' ? this.#pause : undefined;
     return this.#reader.select(this.#sent(keys), plan, {

@@ -60,8 +60,13 @@ export interface StatementRequest {
 export interface TransactionState {
   /** The pending puts and deletions, each with the name of its keyspace. All pages of a statement need the same ones. */
   readonly writes: readonly RequestedStep[];
-  /** Only rows with these keys exist for the statement. An empty end is that of the keyspace. */
+  /** Only rows with these keys exist for the statement. An empty end is that of the keyspace. For `INSERT … SELECT`, it applies to the first keyspace of the query. */
   readonly interval?: KeyInterval | undefined;
+  /**
+   * For a change without pending writes: the commit does not check what it has merely read, and the ranges evaluate an UPDATE or DELETE
+   * again for the rows that it has found. So it commits beside frequent writers, with the isolation of a statement that stands alone.
+   */
+  readonly readCommitted?: boolean | undefined;
 }
 
 /** What a page of a statement adds to the commit of its transaction. */

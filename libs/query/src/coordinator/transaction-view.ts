@@ -32,7 +32,7 @@ import { deriveRowKeys } from '../plan/row-keys.ts';
 import type { SelectPlan } from '../plan/select-plan.ts';
 import { UNKNOWN } from '../plan/statistics.ts';
 import type { GrantedRows, StatementRequest, TransactionEffects, TransactionState } from './statement.ts';
-import { toStep } from './write-operation.ts';
+import { toCheck, toStep } from './write-operation.ts';
 
 /** The stored version of a row at a revision; undefined if there is none. */
 export type ReadStored = (
@@ -55,8 +55,10 @@ export interface TransactionQuery {
  * their indexes. The pending writes are one more place of the query, in this process (ADR 0129).
  */
 export class TransactionView {
+  /** See `TransactionState.readCommitted`. */
+  readonly isReadCommitted: boolean;
   readonly #request: StatementRequest;
-  readonly #state: TransactionState;
+  #interval: KeyInterval | undefined;
   readonly #pacing: Pacing;
   /** The last write of each key, by keyspace and `keyText`. */
   readonly #pending = new Map<string, Map<string, RequestedStep>>();
@@ -68,8 +70,11 @@ export class TransactionView {
   #needsExpiry: boolean | undefined;
 
   constructor(request: StatementRequest, state: TransactionState, pacing: Pacing) {
+    this.isReadCommitted = state.readCommitted === true;
+    if (this.isReadCommitted && state.writes.length > 0)
+      throw badRequest('a statement with read_committed takes no pending writes');
     this.#request = request;
-    this.#state = state;
+    this.#interval = state.interval;
     this.#pacing = pacing;
     for (const step of state.writes) {
       const name = String(step.keyspace);
@@ -85,16 +90,14 @@ export class TransactionView {
 
   /** The rows of the caller that exist for the statement. */
   restrict(rows: GrantedRows): GrantedRows {
-    const { interval } = this.#state;
-    if (interval === undefined) return rows;
-    const close = ({ start, end }: KeyInterval): KeyInterval => ({
-      start,
-      end: end.length === 0 ? ALL_KEYS.end : end,
-    });
-    const keys = (rows.keys ?? [ALL_KEYS]).flatMap(
-      (span) => intersectSpans(close(span), close(interval)) ?? [],
-    );
-    return { ...rows, keys };
+    return restrictTo(this.#interval, rows);
+  }
+
+  /** From here on, the interval applies only to the rows that are passed to the result. */
+  takeInterval(): (rows: GrantedRows) => GrantedRows {
+    const interval = this.#interval;
+    this.#interval = undefined;
+    return (rows) => restrictTo(interval, rows);
   }
 
   open(statement: SentStatement, plan: SelectPlan, readStored: ReadStored): TransactionQuery {
@@ -116,14 +119,18 @@ export class TransactionView {
       hidden: steps.map(({ key }) => key),
       own: puts.length === 0 ? undefined : createPlace,
       record: ({ key, value }, revision) => {
+        if (this.isReadCommitted) return;
         const { endKey, reads } = readSeenMatches(value);
         this.#add({ keyspace, key, condition: Condition.sameMatches, revision, value }, endKey, reads);
       },
     };
   }
 
-  /** Takes all writes of the statement. */
-  buffer(keyspace: string, writes: readonly RowWrite[]): void {
+  /** Takes all writes of the statement. @param evaluated steps that can take their place, and need no checks */
+  buffer(keyspace: string, writes: readonly RowWrite[], evaluated?: readonly RequestedStep[]): void {
+    if (evaluated !== undefined)
+      return void this.#writes.push(...evaluated.map((step) => ({ ...step, keyspace })));
+    if (this.isReadCommitted) this.#checks.push(...writes.map((write) => ({ ...toCheck(write), keyspace })));
     for (const write of writes) {
       const step = { ...toStep(write), keyspace };
       const earlier =
@@ -162,6 +169,18 @@ export class TransactionView {
     this.#add({ keyspace, key, condition: Condition.revisionEquals, revision: stored.revision }, key, 1);
     return { ...row, expiresAtMs: stored.expiresAtMs };
   }
+}
+
+function restrictTo(interval: KeyInterval | undefined, rows: GrantedRows): GrantedRows {
+  if (interval === undefined) return rows;
+  const close = ({ start, end }: KeyInterval): KeyInterval => ({
+    start,
+    end: end.length === 0 ? ALL_KEYS.end : end,
+  });
+  const keys = (rows.keys ?? [ALL_KEYS]).flatMap(
+    (span) => intersectSpans(close(span), close(interval)) ?? [],
+  );
+  return { ...rows, keys };
 }
 
 const NO_INDEXES = { rows: UNKNOWN, indexes: [] };

@@ -40,7 +40,7 @@ export function keepLifetime({
   return lease === undefined ? { ttlMs: keepExpiry(expiresAtMs) } : { patchFlags: KEEP_TTL };
 }
 
-function toCheck({ kind, key, revision }: RowWrite): Omit<RequestedCheck, 'keyspace'> {
+export function toCheck({ kind, key, revision }: RowWrite): Omit<RequestedCheck, 'keyspace'> {
   return kind === 'insert'
     ? { key, condition: Condition.absent }
     : { key, condition: Condition.revisionEquals, revision };

@@ -236,10 +236,18 @@ export interface ConflictUpdate extends Pick<UpdateStatement, 'assignments' | 'r
   readonly where: Expression | undefined;
 }
 
+/** The query of `INSERT … SELECT`. The coordinator runs it as a statement of its own. */
+export interface InsertSource extends Pick<Subquery, 'at' | 'end'> {
+  /** What each of its columns becomes. */
+  readonly columns: readonly (JsonPath | 'key')[];
+}
+
 export interface InsertStatement {
   readonly kind: 'insert';
   readonly keyspace: string;
+  /** With a `source`: only their keys, and none before it has run. */
   readonly rows: readonly InsertedRow[];
+  readonly source?: InsertSource | undefined;
   /** What happens to a row whose key has a value. */
   readonly onConflict: 'fail' | 'skip' | ConflictUpdate;
   readonly returning: readonly SelectItem[] | undefined;

@@ -6,6 +6,7 @@ import type {
   DeleteStatement,
   Expression,
   InsertedRow,
+  InsertSource,
   InsertStatement,
   OrderItem,
   SelectItem,
@@ -100,14 +101,38 @@ export class ChangeParser {
     const tokens = this.#tokens;
     tokens.expectWord('INTO');
     const keyspace = this.#shared.keyspace();
-    const columns = this.#insertedColumns();
-    tokens.expectWord('VALUES');
+    const columns = tokens.isWord('SELECT') ? (['key', []] as const) : this.#insertedColumns();
+    const given = tokens.isWord('SELECT') ? this.#source(columns) : this.#values(columns);
+    const onConflict = tokens.tookWords('ON') ? this.#onConflict() : 'fail';
+    return { kind: 'insert', keyspace, ...given, onConflict, returning: this.#returning(true) };
+  }
+
+  #values(columns: InsertSource['columns']): Pick<InsertStatement, 'rows'> {
+    const tokens = this.#tokens;
+    if (!tokens.tookWords('VALUES')) tokens.unexpected('VALUES or SELECT');
     const { at } = tokens.peek();
     const rows = tokens.list(() => this.#insertedRow(columns));
     if (rows.length > ATOMIC_ROWS_MAX)
       tokens.fail(at, `VALUES has ${rows.length} rows, the limit is ${ATOMIC_ROWS_MAX}`);
-    const onConflict = tokens.tookWords('ON') ? this.#onConflict() : 'fail';
-    return { kind: 'insert', keyspace, rows, onConflict, returning: this.#returning(true) };
+    return { rows };
+  }
+
+  #source(columns: InsertSource['columns']): Pick<InsertStatement, 'rows' | 'source'> {
+    const tokens = this.#tokens;
+    const { at } = tokens.peek();
+    const isEnd = (): boolean =>
+      tokens.isSymbol(';') ||
+      tokens.isWord('RETURNING') ||
+      (tokens.isWord('ON') && tokens.isWord('CONFLICT', 1) && !tokens.isSymbol('.', 2));
+    // After a dot or AS, a keyword is a name.
+    for (
+      let isName = false;
+      tokens.peek().kind !== 'end' && (isName || !isEnd());
+      this.#expressions.skipToken()
+    )
+      isName = tokens.isSymbol('.') || tokens.isWord('AS');
+    const rows = this.#expressions.listInsertedKeys(at).map((key) => ({ key, assignments: [] }));
+    return { rows, source: { at, end: tokens.peek().at, columns } };
   }
 
   #insertedColumns(): readonly (JsonPath | 'key')[] {

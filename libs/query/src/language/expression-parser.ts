@@ -1,10 +1,18 @@
 import { quoteName } from '@holdfast/index';
 import { negate } from '../value/decimal.ts';
-import { isArray } from '../value/elements.ts';
+import { isArray, listElements } from '../value/elements.ts';
 import { FUNCTIONS } from '../value/functions.ts';
 import { MOMENTS } from '../value/time-functions.ts';
 import { isNumeric, JsonText, type Value, valueOfJson } from '../value/value.ts';
-import type { AggregateName, ArithmeticOperator, ComparisonOperator, Expression, Subquery } from './ast.ts';
+import { WorkBudget } from '../value/work-budget.ts';
+import {
+  type AggregateName,
+  type ArithmeticOperator,
+  COLUMNS,
+  type ComparisonOperator,
+  type Expression,
+  type Subquery,
+} from './ast.ts';
 import { CAST_TYPES, OTHER_FUNCTIONS } from './dialects.ts';
 import { ExpressionBuilder, isConstant, literal, timeLiteral } from './expression-builder.ts';
 import { Scope } from './scope.ts';
@@ -31,7 +39,7 @@ export interface Bindings {
   readonly parameterTexts?: readonly string[] | undefined;
   /** The time for all time functions of the statement, milliseconds since 1970. */
   readonly nowMs: number;
-  /** Once the subqueries have run: for each one, the array of its values, which for EXISTS is `[true]` or `[false]`. */
+  /** Once the subqueries have run: for each one, the array of its values, which for EXISTS is `[true]` or `[false]`. For `INSERT … SELECT`: one array, of the keys. */
   readonly subqueries?: readonly Value[] | undefined;
 }
 
@@ -92,6 +100,21 @@ export class ExpressionParser {
     if (expression.kind !== 'literal')
       this.#tokens.fail(at, `expected ${expected}: a literal or a parameter`);
     return { value: expression.value, at };
+  }
+
+  /** Passes over a token of the query of an INSERT, and notes what it uses. */
+  skipToken(): void {
+    const { kind, text } = this.#tokens.take();
+    if (kind === 'parameter') this.#usedParameters.add(Number(text));
+    const column = COLUMNS.find((name) => name === text);
+    if (column !== undefined && kind !== 'string') this.scope.rowColumns.add(column);
+  }
+
+  /** The keys that the query of an INSERT has returned; none before it has run. */
+  listInsertedKeys(at: number): readonly Expression[] {
+    const keys = this.#givens.subqueries?.at(0);
+    if (!isArray(keys)) return [];
+    return listElements(keys, new WorkBudget('parsing the statement')).map((key) => literal(at, key));
   }
 
   /** Called at the end of the statement. @returns the number of the first parameter that it does not use, if any */

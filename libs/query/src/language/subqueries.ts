@@ -11,6 +11,11 @@ export function computedNull(at: number): Expression {
   return { kind: 'case', at, operands: [] };
 }
 
+/** A part of a statement as a statement of its own. Spaces before it keep the positions of errors. */
+export function cutOut(text: string, { at, end }: Pick<Subquery, 'at' | 'end'>): string {
+  return text.slice(0, at).replaceAll(/[^\n]/gu, ' ') + text.slice(at, end);
+}
+
 /**
  * The subqueries of a statement. It is parsed twice: first to find them, and after they have run, with their results as
  * constants, so that indexes can be searched for them.

@@ -86,6 +86,48 @@ function cast([value, type]: readonly Value[], budget: WorkBudget): Value {
   return rounded(number, isNegative(number) ? 'ceil' : 'floor') ?? null;
 }
 
+/** Steps for each part into which a string is split. */
+const PART_STEPS = 4;
+
+/** Splits at whole characters. As in PostgreSQL, an empty delimiter occurs nowhere. @throws CostError */
+function split(text: string, delimiter: string, budget: WorkBudget): readonly string[] {
+  if (delimiter === '') return [text];
+  const parts: string[] = [];
+  const isInsidePair = (at: number): boolean => at > 0 && characterLength(text, at - 1) === 2;
+  // The search of the runtime can take quadratic time, so this one is that of Knuth, Morris and Pratt.
+  budget.charge(text.length + delimiter.length);
+  const borders = new Int32Array(delimiter.length);
+  const advance = (matched: number, unit: number): number => {
+    let length = matched;
+    while (length > 0 && delimiter.charCodeAt(length) !== unit) length = borders[length - 1];
+    return delimiter.charCodeAt(length) === unit ? length + 1 : 0;
+  };
+  for (let i = 1; i < delimiter.length; i++) borders[i] = advance(borders[i - 1], delimiter.charCodeAt(i));
+  let start = 0;
+  for (let end = 1, matched = 0; end <= text.length; end++) {
+    matched = advance(matched, text.charCodeAt(end - 1));
+    if (matched < delimiter.length || isInsidePair(end - matched) || isInsidePair(end)) continue;
+    budget.charge(PART_STEPS);
+    parts.push(text.slice(start, end - matched));
+    [start, matched] = [end, 0];
+  }
+  return [...parts, text.slice(start)];
+}
+
+function replace([text, old, replacement]: readonly Value[], budget: WorkBudget): Value {
+  if (typeof text !== 'string' || typeof old !== 'string' || typeof replacement !== 'string') return null;
+  const parts = split(text, old, budget);
+  // Before the result is built, because it can be far longer than the operands.
+  budget.charge((parts.length - 1) * replacement.length);
+  return parts.join(replacement);
+}
+
+function splitPart([text, delimiter, number]: readonly Value[], budget: WorkBudget): Value {
+  if (typeof text !== 'string' || typeof delimiter !== 'string' || typeof number !== 'number' || number === 0)
+    return null;
+  return split(text, delimiter, budget).at(number > 0 ? number - 1 : number) ?? '';
+}
+
 export const FUNCTIONS: FunctionTable = {
   ...ARRAY_FUNCTIONS,
   ...TIME_FUNCTIONS,
@@ -117,6 +159,12 @@ export const FUNCTIONS: FunctionTable = {
     expands: /[ßŉǰΐΰև\u1e96-\u1e9a\u1f50-\u1ffc\ufb00-\ufb17]/,
   },
   TRIM: ofText('TRIM(string)', TEXT_FUNCTIONS.TRIM),
+  REPLACE: { usage: 'REPLACE(string, old text, new text)', operands: [3, 3], call: replace },
+  SPLIT_PART: {
+    usage: 'SPLIT_PART(string, delimiter, number of the part from 1)',
+    operands: [3, 3],
+    call: splitPart,
+  },
   LENGTH: {
     usage: 'LENGTH(string or array)',
     operands: [1, 1],

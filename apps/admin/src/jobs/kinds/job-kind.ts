@@ -4,6 +4,7 @@ import type { JobProgress } from '../record/job-record.ts';
 
 /** The context of a running job. */
 export interface JobContext<P = unknown> {
+  readonly id: string;
   readonly parameters: P;
   /**
    * Aborted when the job is cancelled, when this process stops, or when another process may have claimed the job. The

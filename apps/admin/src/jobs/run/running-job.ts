@@ -44,6 +44,10 @@ export class RunningJob implements JobContext {
     this.#schedule();
   }
 
+  get id(): string {
+    return this.#parts.claim.job.id;
+  }
+
   get signal(): AbortSignal {
     return this.#abort.signal;
   }

@@ -1,6 +1,6 @@
 import type { RequestedStep, TransactionEffects, TransactionState } from '@holdfast/client';
 import { base64, base64Url, EMPTY_BYTES, keyText } from '@holdfast/io';
-import { KEEP_TTL, OpKind, TRANSACTION_STEPS_MAX } from '@holdfast/wire';
+import { KEEP_TTL, OpKind, PatchFlag, TRANSACTION_STEPS_MAX } from '@holdfast/wire';
 import { z } from 'zod';
 import { atPlace } from '../../core/json-body.ts';
 import { decodeKey, deleteSchema, putSchema } from '../batch/operation-schema.ts';
@@ -17,6 +17,12 @@ export const transactionStateSchema = z
       .max(TRANSACTION_STEPS_MAX)
       .default([])
       .describe('The pending `put` and `delete` steps of the transaction, which the statement sees.'),
+    read_committed: z
+      .boolean()
+      .optional()
+      .describe(
+        'For a change without `writes`: the commit does not check what it has merely read, so it succeeds beside frequent writers.',
+      ),
     start_base64url: z.string().optional().describe('The statement sees only rows from this key on.'),
     end_base64url: z.string().optional().describe('The statement sees only rows before this key.'),
   })
@@ -28,13 +34,15 @@ export const transactionStateSchema = z
 /** Yields after each write. @throws HoldfastError HF_BAD_REQUEST, HF_KEY_INVALID, HF_KEY_TOO_LARGE, HF_VALUE_TOO_LARGE. */
 export function* readTransactionState({
   writes,
+  read_committed: readCommitted,
   start_base64url: start,
   end_base64url: end,
 }: z.output<typeof transactionStateSchema>): Generator<undefined, TransactionState, undefined> {
   const toBound = (key_base64url: string | undefined): Uint8Array =>
     key_base64url === undefined ? EMPTY_BYTES : atPlace('transaction', () => decodeKey({ key_base64url }));
   return {
-    writes: yield* readEach(writes, 'transaction.writes', writeSchema, readStep),
+    writes: yield* readEach(writes, 'transaction.writes', writeSchema, (step) => readStep(step)),
+    readCommitted,
     interval: (start ?? end) === undefined ? undefined : { start: toBound(start), end: toBound(end) },
   };
 }
@@ -44,11 +52,11 @@ export function formatEffects({ checks, scope, writes }: TransactionEffects, rea
   return {
     reads: checks.length === 0 ? undefined : reads.seal(checks),
     scope,
-    writes: writes.map(formatWrite),
+    writes: writes.map((step) => formatWrite(step, reads)),
   };
 }
 
-function formatWrite(step: RequestedStep): object {
+function formatWrite(step: RequestedStep, reads: SealedReads): object {
   const {
     kind,
     keyspace,
@@ -61,6 +69,8 @@ function formatWrite(step: RequestedStep): object {
   } = step;
   const place = { keyspace, key_base64url: base64Url(key) };
   if (kind === OpKind.delete) return { op: 'delete', ...place };
+  if (((patchFlags ?? 0) & PatchFlag.statement) !== 0)
+    return { op: 'evaluate', ...place, base64: base64(reads.sealStep(String(keyspace), key, value)) };
   const lifetime = {
     ttl_ms: ttlMs === 'never' ? 0 : ttlMs,
     keep_ttl: patchFlags === KEEP_TTL || undefined,

@@ -22,7 +22,7 @@ type CheckHead = readonly [
  */
 export class SealedReads {
   readonly #cipher: CursorCipher;
-  readonly #scope: Uint8Array;
+  readonly #scope: Buffer;
 
   /** @param tenant the name of the only one that can use the result */
   constructor(cipher: CursorCipher, tenant: string) {
@@ -60,11 +60,33 @@ export class SealedReads {
     }));
   }
 
-  #decrypt(sealed: string): Buffer {
+  /**
+   * The value of a step that a range evaluates. Its outcome discloses something about the row, so a caller can have one only for a row
+   * that its statement has found.
+   */
+  sealStep(keyspace: string, key: Uint8Array, value: Uint8Array): Uint8Array {
+    return Buffer.from(this.#cipher.seal(this.#stepScope(keyspace, key), Buffer.from(value)), 'base64url');
+  }
+
+  /** @throws HoldfastError HF_BAD_REQUEST unless a gateway has sealed the value for this tenant and this row. */
+  openStep(keyspace: string, key: Uint8Array, sealed: Uint8Array): Uint8Array {
+    return new Uint8Array(
+      this.#decrypt(Buffer.from(sealed).toString('base64url'), this.#stepScope(keyspace, key)),
+    );
+  }
+
+  #stepScope(keyspace: string, key: Uint8Array): Uint8Array {
+    return Buffer.from(
+      `step ${JSON.stringify([this.#scope.toString(), keyspace, Buffer.from(key).toString('base64')])}`,
+    );
+  }
+
+  #decrypt(sealed: string, scope: Uint8Array = this.#scope): Buffer {
     try {
-      return this.#cipher.open(this.#scope, sealed);
+      return this.#cipher.open(scope, sealed);
     } catch (cause) {
-      const detail = 'reads must be those that a statement of this tenant has returned, unchanged';
+      const detail =
+        'reads and evaluated steps must be those that a statement of this tenant has returned, unchanged';
       throw new HoldfastError('HF_BAD_REQUEST', { detail, cause });
     }
   }

@@ -5,7 +5,7 @@ import {
   type TransactionRequest,
 } from '@holdfast/client';
 import { DELAY_MS_MAX, fromJsonForm, MESSAGES_MAX } from '@holdfast/coordination';
-import { Condition, HoldfastError, OpKind, TRANSACTION_STEPS_MAX } from '@holdfast/wire';
+import { Condition, HoldfastError, OpKind, PatchFlag, TRANSACTION_STEPS_MAX } from '@holdfast/wire';
 import { z } from 'zod';
 import { encodeInt64 } from '@holdfast/io';
 import {
@@ -46,6 +46,17 @@ const checkSchema = z.strictObject({
     .optional()
     .describe('In place of a key: `transaction.reads` of a statement, which would still find the same rows.'),
 });
+const evaluateSchema = z
+  .strictObject({
+    op: z.literal('evaluate'),
+    keyspace: keyspaceSchema,
+    key_base64url: z.string(),
+    base64: z.base64(),
+  })
+  .describe(
+    'One of the `transaction.writes` of a statement with `read_committed`, unchanged and in their order.',
+  )
+  .meta({ title: 'EvaluateStep' });
 export const stepSchema = z.discriminatedUnion('op', [
   putSchema,
   deleteSchema,
@@ -53,6 +64,7 @@ export const stepSchema = z.discriminatedUnion('op', [
   getSchema,
   patchSchema,
   mergeSchema,
+  evaluateSchema,
 ]);
 
 const queueSchema = {
@@ -194,8 +206,8 @@ export function* readTransaction(
   const expanded = yield* readEach(checks, 'checks', checkSchema, (check) => toChecks(check, reads));
   const transaction = {
     checks: expanded.flat(),
-    success: yield* readEach(success, 'then', stepSchema, readStep),
-    failure: yield* readEach(failure, 'else', stepSchema, readStep),
+    success: yield* readEach(success, 'then', stepSchema, (step) => readStep(step, reads)),
+    failure: yield* readEach(failure, 'else', stepSchema, (step) => readStep(step)),
     ...(fences.length > 0 && {
       fences: yield* readEach(fences, 'fences', fenceSchema, (fence) => toFence(fence, 'default')),
     }),
@@ -211,8 +223,12 @@ export function* readTransaction(
   return { transaction, checkPositions: expanded.flatMap((list, position) => list.map(() => position)) };
 }
 
-export function hasReads({ checks }: z.output<typeof envelopeSchema>): boolean {
-  return checks.some((check) => typeof check === 'object' && check !== null && 'reads' in check);
+export function hasReads({ checks, then: steps }: z.output<typeof envelopeSchema>): boolean {
+  const isSealed = (part: unknown): boolean =>
+    typeof part === 'object' &&
+    part !== null &&
+    ('reads' in part || ('op' in part && part.op === 'evaluate'));
+  return checks.some(isSealed) || steps.some(isSealed);
 }
 
 export function* readEach<S extends z.ZodType, T>(
@@ -257,13 +273,26 @@ function toCheck(check: Check): RequestedCheck & Placed {
 }
 
 /** The client validates the values of a transaction in one piece, so only large ones and unusual types are checked ahead. */
-export function readStep(json: Step): RequestedStep & Placed {
+export function readStep(json: Step, reads?: SealedReads): RequestedStep & Placed {
+  if (json.op === 'evaluate') {
+    if (reads === undefined)
+      throw new HoldfastError('HF_BAD_REQUEST', { detail: 'evaluate is a step of then' });
+    const [{ keyspace }, key] = [json, decodeKey(json)];
+    const value = reads.openStep(keyspace, key, Buffer.from(json.base64, 'base64'));
+    return {
+      kind: OpKind.put,
+      keyspace,
+      key,
+      value,
+      patchFlags: PatchFlag.statement | PatchFlag.keepsExpiry,
+    };
+  }
   const step = toStep(json);
   const isUsual = !('content_type' in json) && (step.value?.length ?? 0) <= SMALL_VALUE_BYTES;
   return isUsual ? step : checkedStep(step);
 }
 
-function toStep(step: Step): RequestedStep & Placed {
+function toStep(step: Exclude<Step, { op: 'evaluate' }>): RequestedStep & Placed {
   const place = { keyspace: step.keyspace, key: decodeKey(step) };
   switch (step.op) {
     case 'get':

@@ -289,6 +289,7 @@ export const STATEMENTS: Signatures<StatementRunner> = {
         transaction: object<TransactionState>(
           {
             writes: steps,
+            readCommitted: boolean,
             interval: object<KeyInterval>({ start: byteArray, end: byteArray }, 'start', 'end'),
           },
           'writes',

@@ -7,6 +7,8 @@ export const KEYSPACE = 'coordinated';
 export const OTHER_KEYSPACE = 'coordinated-too';
 /** The keyspace with schedules, which restores roll back. */
 export const SCHEDULED_KEYSPACE = 'scheduled';
+/** The keyspace that large statements change in batches. */
+export const BACKFILLED_KEYSPACE = 'backfilled';
 
 /** The share of a time to live that true time can lack, because the clocks of machines drift. */
 export const DRIFT = 0.01;

@@ -3,7 +3,15 @@ import { type Client, HoldfastError } from '@holdfast/client';
 import { type Random, randomPick } from '@holdfast/io';
 import { violation } from '../checker/compare.ts';
 import type { Session } from '../clients/session.ts';
-import { CONFLICT, KEYSPACE, OTHER_KEYSPACE, SCHEDULED_KEYSPACE, send } from './context.ts';
+import { BackfillModel } from './backfill-model.ts';
+import {
+  BACKFILLED_KEYSPACE,
+  CONFLICT,
+  KEYSPACE,
+  OTHER_KEYSPACE,
+  SCHEDULED_KEYSPACE,
+  send,
+} from './context.ts';
 import { LeaseModel } from './lease-model.ts';
 import { LockModel } from './lock-model.ts';
 import { PurgeModel } from './purge-model.ts';
@@ -11,7 +19,12 @@ import { QueueModel } from './queue-model.ts';
 import { ScheduleModel } from './schedule-model.ts';
 import { asDirect } from '../../rig/as-direct.ts';
 
-export const COORDINATION_KEYSPACES: readonly string[] = [KEYSPACE, OTHER_KEYSPACE, SCHEDULED_KEYSPACE];
+export const COORDINATION_KEYSPACES: readonly string[] = [
+  KEYSPACE,
+  OTHER_KEYSPACE,
+  SCHEDULED_KEYSPACE,
+  BACKFILLED_KEYSPACE,
+];
 export const COORDINATION_OPERATIONS: readonly string[] = [
   'grant lease',
   'renew lease',
@@ -26,6 +39,7 @@ export const COORDINATION_OPERATIONS: readonly string[] = [
   'purge',
   'put schedule',
   'rate limit',
+  'backfill',
 ];
 
 /** No unit is replenished during a run, even if a clock is a month ahead. */
@@ -41,7 +55,7 @@ const SPLIT_KEYS = {
 export type CoordinationStep = (session: Session, random: Random) => Promise<void>;
 
 /**
- * The part of the model test for leases, locks, elections, queues, schedules and rate limits. Their results depend on timing, so it checks
+ * The part of the model test for leases, locks, elections, queues, schedules, rate limits and statements in batches. Their results depend on timing, so it checks
  * invariants instead of predicting each response.
  */
 export class CoordinationModel {
@@ -50,6 +64,7 @@ export class CoordinationModel {
   readonly #queue = new QueueModel();
   readonly #purges = new PurgeModel();
   readonly #schedules = new ScheduleModel();
+  readonly #backfills = new BackfillModel();
   readonly #allowed = new Map<string, number>();
 
   /** One for each session. */
@@ -63,6 +78,7 @@ export class CoordinationModel {
     (session, random) => this.#purges.purge(session, random),
     (session, random) => this.#schedules.change(session, random),
     (session) => this.#schedules.consume(session),
+    ...Array<CoordinationStep>(2).fill((session, random) => this.#backfills.work(session, random)),
   ];
 
   /** Runs the schedules beside the runner of the cluster. The session needs a connection to the nodes. */
@@ -105,6 +121,7 @@ export class CoordinationModel {
       this.#locks.check(session),
       this.#queue.check(session),
       this.#purges.check(session),
+      this.#backfills.check(session),
     ]);
     return !((await session.attempt(checks, CONFLICT)) instanceof HoldfastError);
   }

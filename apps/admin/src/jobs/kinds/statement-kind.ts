@@ -1,0 +1,95 @@
+import type { DirectClient } from '@holdfast/client/direct';
+import { type Clock, keyspaceId, type Random, sleep } from '@holdfast/io';
+import { BATCH_KEYS_MAX, type BatchProgress, checkChange, Checkpoint, runInBatches } from '@holdfast/migrate';
+import { HoldfastError } from '@holdfast/wire';
+import { z } from 'zod';
+import type { JobKind } from './job-kind.ts';
+
+const QUERY_CHARS_MAX = 16_384;
+const SYSTEM_KEYSPACE = keyspaceId(0);
+/** A checkpoint outlasts its last batch by 90 days, and the record of a job its end by 30. */
+const CHECKPOINT_TTL_MS = 90 * 86_400_000;
+
+const parameters = z.strictObject({
+  query: z
+    .string()
+    .min(1)
+    .max(QUERY_CHARS_MAX)
+    .describe('An UPDATE, a DELETE or an INSERT … SELECT, without parameters.'),
+  batch_size: z
+    .int()
+    .min(1)
+    .max(BATCH_KEYS_MAX)
+    .optional()
+    .describe('Most keys of one transaction. Smaller batches leave more capacity to others.'),
+  keyspace: z.string().optional().describe('Set by the cluster: the keyspace that the statement changes.'),
+  keyspace_ids: z
+    .record(z.string(), z.int())
+    .optional()
+    .describe('Set by the cluster: the ids of its keyspaces when the job is created.'),
+});
+
+/** A change of any number of rows. Its checkpoint is a system record of its own, because each batch writes it in its transaction. */
+export function statementKind(
+  client: DirectClient,
+  clock: Clock,
+  random: Random,
+): JobKind<z.output<typeof parameters>> {
+  return {
+    name: 'statement',
+    description: 'Runs a large UPDATE, DELETE or INSERT in batches, and changes each row once.',
+    parameters,
+    target: ({ keyspace }) => `statement/${keyspace}`,
+    permit(caller, { query, keyspace_ids: ids = {} }) {
+      const { target, sources } = checkChange(query, []);
+      const named = (name: string) => ({ name, id: Object.hasOwn(ids, name) ? ids[name] : undefined });
+      caller.permitKeyspace('write', named(target));
+      for (const source of sources) caller.permitKeyspace('read', named(source));
+    },
+    async complete({ query, batch_size: batchSize }) {
+      const { target, sources } = checkChange(query, []);
+      const ids = new Map<string, number>();
+      for (const name of [target, ...sources]) {
+        const found = await client.keyspaces.describe(name);
+        if (found?.state !== 'active') throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
+        ids.set(name, found.id);
+      }
+      return { query, batch_size: batchSize, keyspace: target, keyspace_ids: Object.fromEntries(ids) };
+    },
+    async run(context) {
+      const checkpoint = new Checkpoint<Partial<BatchProgress>>(
+        client,
+        SYSTEM_KEYSPACE,
+        `job-checkpoint/${context.id}`,
+        CHECKPOINT_TTL_MS,
+      );
+      // From here on, the row exists. If it is gone, starting again would change rows twice.
+      if (context.checkpoint === undefined) {
+        if ((await checkpoint.read()) === undefined) await checkpoint.write({});
+        await context.save({ isBegun: true });
+      }
+      const { changed } = await runInBatches({
+        client,
+        sleep: (delayMs) => sleep(clock, delayMs),
+        random,
+        text: context.parameters.query,
+        parameters: [],
+        keysMax: context.parameters.batch_size,
+        keyspaceIds: context.parameters.keyspace_ids,
+        checkpoint,
+        readProgress: (row) => {
+          if (row === undefined)
+            throw new HoldfastError('HF_NOT_FOUND', { detail: 'the checkpoint of the job has expired' });
+          return row.next === undefined ? undefined : (row as BatchProgress);
+        },
+        toRow: (progress) => progress,
+        checkStop: () => context.signal.throwIfAborted(),
+        onProgress: ({ next, scanned, total, changed: rows }) => {
+          const done = Math.max(scanned, rows);
+          context.progress({ done, total: next === null ? done : Math.max(done, total), unit: 'rows' });
+        },
+      });
+      return { changed };
+    },
+  };
+}

@@ -1,0 +1,85 @@
+import type { Client } from '@holdfast/client';
+import { hasCode, HoldfastError } from '@holdfast/wire';
+import type { Step } from './migration-files.ts';
+
+/** Most invalid rows that an error names. */
+const VIOLATIONS_MAX = 3;
+
+export interface DefinitionRun {
+  readonly client: Pick<Client, 'keyspaces' | 'schemas' | 'query'>;
+  /** An earlier attempt may have had its effect. */
+  readonly isRepeated: boolean;
+  /** Waits a moment before the next look at work in the background. It ends the run by throwing. */
+  readonly pause: () => Promise<void>;
+}
+
+/**
+ * Applies a statement on a keyspace, an index or a schema, and waits until it is complete. These cannot be in a transaction with the
+ * record of the migration, so each can be repeated instead.
+ *
+ * @throws HoldfastError
+ */
+export async function applyDefinition({ text, action }: Step, run: DefinitionRun): Promise<void> {
+  const { client, isRepeated, pause } = run;
+  const tolerate = (code: Parameters<typeof hasCode>[1], isTolerated: boolean) => (error: unknown) => {
+    if (!isTolerated || !hasCode(error, code)) throw error;
+  };
+  switch (action.kind) {
+    case 'createKeyspace':
+      await client.keyspaces
+        .create(action.keyspace, action.settings)
+        .catch(tolerate('HF_KEYSPACE_EXISTS', action.isConditional));
+      return;
+    case 'alterKeyspace':
+      await client.keyspaces.update(action.keyspace, action.settings);
+      return;
+    case 'dropKeyspace':
+      await client.keyspaces
+        .delete(action.keyspace)
+        .catch(tolerate('HF_KEYSPACE_NOT_FOUND', action.isConditional || isRepeated));
+      return;
+    case 'createIndex':
+      while ((await client.query<{ state: string }>(text))[0].state !== 'ready') await pause();
+      return;
+    case 'dropIndex':
+      await client.query(text).catch(tolerate('HF_INDEX_NOT_FOUND', isRepeated));
+      return;
+    case 'setSchema':
+      return setSchema(action, run);
+    case 'dropSchema':
+      return client.schemas.delete(action.keyspace);
+    case 'change':
+      throw new TypeError('a change of rows is no definition');
+  }
+}
+
+async function setSchema(
+  { keyspace, schema, validates }: Step['action'] & { readonly kind: 'setSchema' },
+  { client: { schemas }, pause }: DefinitionRun,
+): Promise<void> {
+  // A dry run comes first, so that a migration which fails does not leave a schema that rejects the writes to old rows.
+  for (let after: string | undefined, isLeft = validates; isLeft; isLeft = after !== undefined) {
+    const page = await schemas.check(keyspace, { schema, after });
+    refuseViolations(page, 'not_applied');
+    after = page.next;
+  }
+  let info = await schemas.set(keyspace, schema);
+  if (!validates) return;
+  while (info.state !== 'valid') {
+    if (info.complete) refuseViolations(info, 'applied');
+    await pause();
+    info = await schemas.validate(keyspace);
+  }
+}
+
+function refuseViolations(
+  { violations }: Pick<Awaited<ReturnType<Client['schemas']['check']>>, 'violations'>,
+  outcome: 'applied' | 'not_applied',
+): void {
+  if (violations.length === 0) return;
+  const rows = violations
+    .slice(0, VIOLATIONS_MAX)
+    .map(({ key, pointer, message }) => `${key} at "${pointer}": ${message}`);
+  const detail = `existing rows violate the schema; repair them first, or add NOT VALID: ${rows.join('; ')}`;
+  throw new HoldfastError('HF_SCHEMA_VIOLATION', { detail, outcome });
+}

@@ -1,0 +1,11 @@
+export { BATCH_KEYS_MAX, type BatchProgress, checkChange, runInBatches } from './batches.ts';
+export { Checkpoint } from './checkpoint.ts';
+export {
+  listMigrations,
+  migrate,
+  type MigrateEvent,
+  type MigrateOptions,
+  MIGRATIONS_KEYSPACE,
+  type MigrationState,
+} from './migrate.ts';
+export { type Migration, type MigrationFiles, readMigrations } from './migration-files.ts';

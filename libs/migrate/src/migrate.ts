@@ -1,0 +1,251 @@
+import type { Client, Lock } from '@holdfast/client';
+import type { Random } from '@holdfast/io';
+import { hasCode, HoldfastError } from '@holdfast/wire';
+import { type BatchProgress, runInBatches } from './batches.ts';
+import { Checkpoint } from './checkpoint.ts';
+import { applyDefinition } from './definitions.ts';
+import { findPending, type MigrationRecord } from './history.ts';
+import type { Migration, Step } from './migration-files.ts';
+
+/** The default keyspace of the records and of the lock. */
+export const MIGRATIONS_KEYSPACE = 'migrations';
+const LOCK_NAME = 'migrate';
+/** How long the lock outlasts a crash, and the interval of looks at a build or a validation, in milliseconds. */
+const LOCK_TTL_MS = 10_000;
+const POLL_MS = 250;
+/** The keys of the records begin with it, so that the keyspace can have other rows. */
+const RECORD_PREFIX = 'migration/';
+
+export interface MigrationState {
+  readonly version: number;
+  readonly file: string;
+  /** `partial`: it has begun. It is running, or it has failed or was interrupted. */
+  readonly state: 'pending' | 'partial' | 'applied';
+  readonly appliedAt: string | undefined;
+  /** Of the statement at which a partial migration stands. */
+  readonly progress: BatchProgress | undefined;
+}
+
+export type MigrateEvent =
+  /** Another process has the lock. */
+  | { readonly kind: 'waiting' }
+  | {
+      readonly kind: 'progress';
+      readonly migration: Migration;
+      readonly step: Step;
+      readonly progress: BatchProgress;
+    }
+  /** @param changed the rows that its statements have changed, as far as this run has completed them */
+  | { readonly kind: 'applied'; readonly migration: Migration; readonly changed: number };
+
+export interface MigrateOptions {
+  readonly sleep: (delayMs: number) => Promise<void>;
+  /** Milliseconds since 1970. */
+  readonly wallMs: () => number;
+  readonly random: Random;
+  /** Of the records and the lock. It is created if needed. */
+  readonly keyspace: string;
+  /** Apply no migration with a higher number. */
+  readonly to?: number | undefined;
+  /** Longest wait for the lock, in milliseconds. Default: no limit. */
+  readonly waitMs?: number | undefined;
+  /** Continue a statement that was edited after it had changed some of its rows. */
+  readonly acceptsEdit?: boolean | undefined;
+  readonly onEvent?: (event: MigrateEvent) => void;
+}
+
+/**
+ * The state of each file, and of each record without a file, by their numbers. It changes nothing.
+ *
+ * @throws HoldfastError, also if {@link migrate} would refuse the files
+ */
+export async function listMigrations(
+  client: Client,
+  migrations: readonly Migration[],
+  { keyspace, acceptsEdit = false }: Pick<MigrateOptions, 'keyspace' | 'acceptsEdit'>,
+): Promise<readonly MigrationState[]> {
+  const records = await readRecords(client, keyspace);
+  findPending(migrations, records, acceptsEdit);
+  const states = new Map<number, MigrationState>();
+  for (const { version, file } of migrations)
+    states.set(version, { version, file, state: 'pending', appliedAt: undefined, progress: undefined });
+  for (const { version, file, applied_at: appliedAt, begun } of records)
+    states.set(version, {
+      version,
+      file,
+      state: appliedAt === undefined ? 'partial' : 'applied',
+      appliedAt,
+      progress: begun?.progress,
+    });
+  return [...states.values()].sort((a, b) => a.version - b.version);
+}
+
+/**
+ * Applies the migrations that are not complete, in order, and continues one that was interrupted. Concurrent calls wait for each other.
+ *
+ * @returns the number of migrations that this call has completed
+ * @throws HoldfastError with the file and the line of the statement that has failed. The statements before it stay applied.
+ */
+export async function migrate(
+  client: Client,
+  migrations: readonly Migration[],
+  options: MigrateOptions,
+): Promise<number> {
+  const { keyspace, to = Number.POSITIVE_INFINITY, waitMs, acceptsEdit = false, onEvent } = options;
+  const listPending = async (): Promise<readonly Migration[]> =>
+    findPending(migrations, await readRecords(client, keyspace), acceptsEdit).filter(
+      ({ version }) => version <= to,
+    );
+  if ((await listPending()).length === 0) return 0;
+  if ((await client.keyspaces.describe(keyspace)) === undefined) await client.keyspaces.create(keyspace);
+  let lock = await client.tryLock(LOCK_NAME, { keyspace, ttlMs: LOCK_TTL_MS });
+  if (lock === undefined) onEvent?.({ kind: 'waiting' });
+  lock ??= await client.lock(LOCK_NAME, { keyspace, ttlMs: LOCK_TTL_MS, waitMs });
+  try {
+    const pending = await listPending();
+    for (const migration of pending) await new MigrationRun(client, migration, lock, options).run();
+    return pending.length;
+  } finally {
+    // If the release fails, the lock expires.
+    await lock.release().catch(() => undefined);
+  }
+}
+
+async function readRecords(client: Client, keyspace: string): Promise<readonly MigrationRecord[]> {
+  const records: MigrationRecord[] = [];
+  try {
+    for await (const { value } of client
+      .keyspace<MigrationRecord>(keyspace)
+      .scan({ prefix: RECORD_PREFIX, consistency: 'strong' }))
+      records.push(value);
+  } catch (error) {
+    if (!hasCode(error, 'HF_KEYSPACE_NOT_FOUND')) throw error;
+  }
+  return records;
+}
+
+/** One migration, under the lock. The lock orders the processes; what keeps a change from being repeated is the checkpoint. */
+class MigrationRun {
+  readonly #client: Client;
+  readonly #migration: Migration;
+  readonly #lock: Lock;
+  readonly #options: MigrateOptions;
+  readonly #checkpoint: Checkpoint<MigrationRecord>;
+  #record: MigrationRecord;
+
+  constructor(client: Client, migration: Migration, lock: Lock, options: MigrateOptions) {
+    const { version, file } = migration;
+    this.#client = client;
+    this.#migration = migration;
+    this.#lock = lock;
+    this.#options = options;
+    this.#checkpoint = new Checkpoint(client, options.keyspace, RECORD_PREFIX + version);
+    this.#record = { version, file, done: [], started_at: this.#now() };
+  }
+
+  async run(): Promise<void> {
+    const migration = this.#migration;
+    this.#record = (await this.#checkpoint.read()) ?? this.#record;
+    let changed = 0;
+    for (const step of migration.steps.slice(this.#record.done.length)) {
+      try {
+        if (step.action.kind === 'change') changed += await this.#change(step);
+        else await this.#define(step);
+        await this.#save({ done: [...this.#record.done, step.digest], begun: undefined });
+      } catch (cause) {
+        throw cause instanceof HoldfastError ? this.#locate(cause, step) : cause;
+      }
+    }
+    await this.#save({ applied_at: this.#now(), begun: undefined });
+    this.#options.onEvent?.({ kind: 'applied', migration, changed });
+  }
+
+  async #change(step: Step): Promise<number> {
+    const { sleep, random, onEvent } = this.#options;
+    const position = this.#record.done.length;
+    const toRow = (progress: BatchProgress): MigrationRecord => ({
+      ...this.#record,
+      begun: { digest: step.digest, progress },
+    });
+    const { changed } = await runInBatches({
+      client: this.#client,
+      sleep,
+      random,
+      text: step.text,
+      parameters: [],
+      checkpoint: this.#checkpoint,
+      readProgress: (record) => {
+        if ((record?.done.length ?? 0) !== position) throw overtaken();
+        this.#record = record ?? this.#record;
+        return record?.begun?.progress;
+      },
+      toRow,
+      checkStop: () => this.#checkLock(),
+      onProgress: (progress) => {
+        this.#record = toRow(progress);
+        onEvent?.({ kind: 'progress', migration: this.#migration, step, progress });
+      },
+    });
+    return changed;
+  }
+
+  async #define(step: Step): Promise<void> {
+    const isRepeated = this.#record.begun?.digest === step.digest;
+    await this.#save({ begun: { digest: step.digest } });
+    const pause = async (): Promise<void> => {
+      await this.#options.sleep(POLL_MS);
+      this.#checkLock();
+    };
+    try {
+      this.#checkLock();
+      await applyDefinition(step, { client: this.#client, isRepeated, pause });
+    } catch (error) {
+      // Otherwise the next run would take the missing index of a mistyped DROP for its own work.
+      if (!isRepeated && error instanceof HoldfastError && error.outcome === 'not_applied')
+        await this.#save({ begun: undefined });
+      throw error;
+    }
+  }
+
+  async #save(change: Partial<MigrationRecord>): Promise<void> {
+    const record = { ...this.#record, ...change };
+    const isWritten = await this.#checkpoint.write(record).catch((error: unknown) => {
+      if (!(error instanceof HoldfastError) || error.outcome === 'not_applied') throw error;
+      return false;
+    });
+    if (!isWritten) {
+      // The response can have been lost. If the write is still under way, either it or this one fails.
+      const stored = JSON.stringify((await this.#checkpoint.read()) ?? this.#record);
+      const isSaved =
+        stored === JSON.stringify(record) ||
+        (stored === JSON.stringify(this.#record) && (await this.#checkpoint.write(record)));
+      if (!isSaved) throw overtaken();
+    }
+    this.#record = record;
+  }
+
+  #checkLock(): void {
+    if (this.#lock.signal.aborted) throw overtaken();
+  }
+
+  #locate(cause: HoldfastError, { line }: Step): HoldfastError {
+    const { begun } = this.#record;
+    const rows =
+      begun?.progress === undefined ? '' : `; it has changed ${begun.progress.changed} rows so far`;
+    const detail = `${this.#migration.file}:${line}: ${cause.detail ?? cause.message}${rows}. The next run continues at this statement`;
+    return new HoldfastError(cause.code, {
+      detail,
+      outcome: cause.outcome,
+      retryable: cause.retryable,
+      cause,
+    });
+  }
+
+  #now(): string {
+    return new Date(this.#options.wallMs()).toISOString();
+  }
+}
+
+function overtaken(): HoldfastError {
+  return new HoldfastError('HF_LOCK_NOT_HELD', { detail: 'the lock of the migrations was lost' });
+}

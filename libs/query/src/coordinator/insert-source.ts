@@ -1,0 +1,159 @@
+import { FieldReader } from '@holdfast/index';
+import { decodeUtf8, utf8 } from '@holdfast/io';
+import { hasCode, userKeyspace } from '@holdfast/wire';
+import type { InsertedRow, InsertSource, InsertStatement, ParsedQuery } from '../language/ast.ts';
+import { ATOMIC_ROWS_MAX } from '../language/change-parser.ts';
+import { literal } from '../language/expression-builder.ts';
+import { parseQuery } from '../language/parse-query.ts';
+import { QueryError } from '../language/query-error.ts';
+import { TEXT_STEPS } from '../language/token-stream.ts';
+import { RESULT_CHARS_ENOUGH } from '../execute/result-size.ts';
+import { parseBindings } from '../message/query-request.ts';
+import { type ParsedSource, parseSource } from '../plan/change-outline.ts';
+import { type PlannedStatement, planParsed } from '../plan/plan-statement.ts';
+import { CostError } from '../value/cost-error.ts';
+import { JsonText, valueOfJson } from '../value/value.ts';
+import { checkFields } from './check-fields.ts';
+import { CompoundRun } from './compound-run.ts';
+import type { RequestScope } from './keyspace-reader.ts';
+import { decodeStatementCursor } from './statement-cursor.ts';
+import type { GrantedRows, StatementPage, StatementRequest } from './statement.ts';
+
+/** Most characters of the keys of one INSERT … SELECT. Each request to a range contains them. */
+const KEYS_CHARS_MAX = 192 * 1024;
+
+/** An INSERT whose query has run. */
+export interface LoadedInsert {
+  readonly planned: PlannedStatement;
+  /** What the ranges need to plan it: see `Bindings.subqueries`. */
+  readonly subqueries: readonly string[];
+  /** That of the query; 0 if it has failed before it had one. */
+  readonly revision: number;
+  readonly reads: number;
+}
+
+/** Runs the query of an `INSERT … SELECT`, whose results then take the place of `VALUES`. */
+export class InsertSourceRun {
+  readonly #scope: RequestScope;
+  readonly #restrict: ((rows: GrantedRows) => GrantedRows) | undefined;
+
+  /** Call this before any keyspace of the statement is read. */
+  constructor(scope: RequestScope) {
+    this.#scope = scope;
+    this.#restrict = scope.transaction?.takeInterval();
+  }
+
+  /** The plan of the query. */
+  explain(nowMs: number): Promise<StatementPage> {
+    const { run } = this.#prepare(nowMs);
+    return run(this.#scope.request.revision ?? 0, undefined);
+  }
+
+  /** @param revision 0 = the latest one, of the keyspaces of the query and of the INSERT */
+  async load(nowMs: number, revision: number): Promise<LoadedInsert> {
+    const { text } = this.#scope.request;
+    const { parsed, insert, source, run } = this.#prepare(nowMs);
+    const plan = (rows: readonly InsertedRow[]): PlannedStatement =>
+      planParsed(text, { ...parsed, statement: { ...insert, rows } });
+    const rows: InsertedRow[] = [];
+    let [at, reads, chars] = [revision, 0, 0];
+    try {
+      let cursor: string | undefined;
+      do {
+        const page = await run(at, cursor);
+        [at, cursor, reads] = [page.revision, page.cursor, reads + (page.reads ?? 0)];
+        for (const row of page.rows) chars += row.length;
+        if (rows.length + page.rows.length > ATOMIC_ROWS_MAX || chars > RESULT_CHARS_ENOUGH) throw tooLarge();
+        rows.push(...toRows(page.rows, insert.source, source));
+      } while (cursor !== undefined);
+      const planned = plan(rows);
+      this.#scope.pacing.charge(planned.plan.steps + chars);
+      const keys = JSON.stringify(planned.insertion?.keys);
+      if (keys.length > KEYS_CHARS_MAX) throw tooLarge();
+      return { planned, subqueries: [keys], revision: at, reads };
+    } catch (error) {
+      const isOfRows =
+        error instanceof QueryError ||
+        error instanceof CostError ||
+        hasCode(error, 'HF_QUERY_INVALID') ||
+        hasCode(error, 'HF_QUERY_TOO_LARGE');
+      if (!isOfRows) throw error;
+      return {
+        planned: { ...plan([]), sourceError: error as Error },
+        subqueries: ['[]'],
+        revision: at,
+        reads,
+      };
+    }
+  }
+
+  /** @throws QueryError, CostError */
+  #prepare(nowMs: number) {
+    const scope = this.#scope;
+    const { text, parameters, permit } = scope.request;
+    scope.pacing.charge(parameters.reduce((sum, { length }) => sum + length, 2 * TEXT_STEPS * text.length));
+    const bindings = parseBindings({ parameters, nowMs });
+    const parsed = parseQuery(text, bindings);
+    const insert = parsed.statement as InsertStatement & { readonly source: InsertSource };
+    const source = parseSource(text, insert.source, bindings);
+    const { keyspaces } = source.parsed;
+    const request: StatementRequest = {
+      ...scope.request,
+      text: source.text,
+      rowsMax: ATOMIC_ROWS_MAX + 1,
+      permit: (keyspace, kind) => {
+        const rows = permit?.(keyspace, kind) ?? { keyspace: userKeyspace(keyspace), keys: undefined };
+        return keyspace === keyspaces.at(0) ? (this.#restrict?.(rows) ?? rows) : rows;
+      },
+    };
+    // The conflicts are found at the revision of the query, which therefore has to include the writes to the target.
+    const query: ParsedQuery = {
+      ...source.parsed,
+      explain: parsed.explain,
+      keyspaces: [...new Set([...keyspaces, insert.keyspace])],
+    };
+    const run = async (revision: number, cursor: string | undefined): Promise<StatementPage> => {
+      const page = { ...request, revision: revision === 0 ? undefined : revision, cursor };
+      const compound = new CompoundRun(
+        { ...scope, request: page },
+        { parsed: query, bindings },
+        decodeStatementCursor(page),
+      );
+      await checkFields(scope.fields, query.fields, page);
+      return compound.page();
+    };
+    return { parsed, insert, source, run };
+  }
+}
+
+/** Values keep their text, and a missing one sets no field. */
+function toRows(
+  results: readonly string[],
+  { at, columns }: InsertSource,
+  { names }: ParsedSource,
+): readonly InsertedRow[] {
+  const reader = new FieldReader(names.map((name) => [name]));
+  return results.map((result) => {
+    const json = utf8(result);
+    reader.read(json);
+    const texts = names.map((_, i) =>
+      reader.start(i) === -1 ? undefined : decodeUtf8(json.subarray(reader.start(i), reader.end(i))),
+    );
+    const key = texts[columns.indexOf('key')];
+    return {
+      key: literal(at, key === undefined ? undefined : valueOfJson(key)),
+      assignments: columns.flatMap((path, i) => {
+        const text = texts[i];
+        // Without a whole document, the row fails.
+        if (path === 'key' || (text === undefined && path.length > 0)) return [];
+        return [{ path, value: literal(at, text === undefined ? undefined : new JsonText(text)) }];
+      }),
+    };
+  });
+}
+
+function tooLarge(): CostError {
+  return new CostError(
+    `an INSERT is one transaction, of at most ${ATOMIC_ROWS_MAX} rows with ${RESULT_CHARS_ENOUGH} characters, of which the keys have ${KEYS_CHARS_MAX}: select fewer rows, or run it in a migration or as a job`,
+  );
+}

@@ -1,0 +1,174 @@
+import type { DirectClient } from '@holdfast/client/direct';
+import { Prng, sleep } from '@holdfast/io';
+import { listMigrations, migrate, type MigrateOptions, readMigrations } from '@holdfast/migrate';
+import { expect, it } from 'vitest';
+import { CalmCluster } from '../../testing/calm-cluster.ts';
+
+const WAIT_MS_MAX = 3_600_000;
+const ROWS = 1500;
+
+type Files = Readonly<Record<string, string>>;
+
+const parse = (files: Files) => readMigrations({ names: Object.keys(files), read: (path) => files[path] });
+
+class World {
+  readonly calm = new CalmCluster({ nodes: 1 }).start();
+  readonly client = this.calm.connect(0);
+  readonly #clock = this.calm.cluster.client(9).clock;
+
+  run(test: () => Promise<void>): Promise<void> {
+    return this.calm.within(this.client.ready(WAIT_MS_MAX).then(test), WAIT_MS_MAX);
+  }
+
+  migrate(
+    files: Files,
+    options: Partial<MigrateOptions> = {},
+    client: DirectClient = this.client,
+  ): Promise<number> {
+    return migrate(client, parse(files), {
+      sleep: (delayMs) => sleep(this.#clock, delayMs),
+      wallMs: () => this.#clock.wallMs(),
+      random: new Prng(1),
+      keyspace: 'migrations',
+      ...options,
+    });
+  }
+
+  async states(files: Files): Promise<readonly string[]> {
+    return (await listMigrations(this.client, parse(files), { keyspace: 'migrations' })).map(
+      ({ state }) => state,
+    );
+  }
+
+  /** Rows with n = 0 in two ranges. The last key is not UTF-8. */
+  async fill(): Promise<void> {
+    await this.client.keyspaces.create('t');
+    const key = (i: number) => (i === ROWS - 1 ? Uint8Array.of(0xff) : `k${1000 + i}`);
+    await this.client.keyspace('t').setMany(Array.from({ length: ROWS }, (_, i) => [key(i), { n: 0, i }]));
+    await this.client.cluster.split('t', 'k1700');
+  }
+
+  countByN(): Promise<unknown> {
+    return this.client.query('SELECT n, COUNT(*) AS c FROM t GROUP BY n ORDER BY n').all();
+  }
+}
+
+const INCREMENT = { '1_add.sql': 'UPDATE t SET n = n + 1 WHERE TRUE' };
+
+it('applies keyspaces, indexes, schemas and statements once, in the order of their numbers', async () => {
+  const world = new World();
+  const { client } = world;
+  const files = {
+    '10_schema.sql': "ALTER KEYSPACE users SET SCHEMA FROM 'user.json'; DROP KEYSPACE old",
+    '2_fill.sql':
+      "INSERT INTO users (key, mail) VALUES ('a', 'a;@x'); -- ;\nUPDATE users SET n = COALESCE(n, 0) + 1 WHERE TRUE;",
+    '1_create.sql':
+      'CREATE KEYSPACE users WITH (retention_ms = 3600000); CREATE KEYSPACE old; CREATE UNIQUE INDEX mail ON users (mail)',
+    'user.json': '{"required": ["n"]}',
+  };
+  await world.run(async () => {
+    expect(await world.states(files)).toEqual(['pending', 'pending', 'pending']);
+    expect(await client.keyspaces.describe('migrations')).toBeUndefined();
+    expect(await world.migrate(files, { to: 1 })).toBe(1);
+    const others = [1, 2, 3].map((i) => world.calm.connect(i));
+    const counts = await Promise.all(others.map((other) => world.migrate(files, {}, other)));
+    expect(counts.toSorted((a, b) => a - b)).toEqual([0, 0, 2]);
+    expect(await client.query('SELECT mail, n FROM users')).toEqual([{ mail: 'a;@x', n: 1 }]);
+    expect(await client.keyspaces.describe('users')).toMatchObject({ retentionMs: 3_600_000 });
+    expect(await client.keyspaces.describe('old')).toBeUndefined();
+    expect(await client.indexes.describe('users', 'mail')).toMatchObject({ state: 'ready' });
+    expect(await client.schemas.describe('users')).toMatchObject({ state: 'valid' });
+  });
+});
+
+it('continues after a crash', async () => {
+  const world = new World();
+  await world.run(async () => {
+    await world.fill();
+    const crashing = world.calm.connect(1);
+    await expect(
+      world.migrate(INCREMENT, { onEvent: () => void crashing.close() }, crashing),
+    ).rejects.toThrow();
+    expect(await world.countByN()).toEqual([
+      { n: 0, c: ROWS - 250 },
+      { n: 1, c: 250 },
+    ]);
+    expect(await world.states(INCREMENT)).toEqual(['partial']);
+    expect(await world.migrate(INCREMENT)).toBe(1);
+    expect(await world.countByN()).toEqual([{ n: 1, c: ROWS }]);
+  });
+});
+
+it('stops at a row that fails, and continues with a repaired row or an accepted edit', async () => {
+  const world = new World();
+  const t = world.client.keyspace('t');
+  await world.run(async () => {
+    await world.fill();
+    await t.setMany([
+      ['k1400', {}],
+      ['k2400', {}],
+    ]);
+    await expect(world.migrate(INCREMENT)).rejects.toThrow(
+      /1_add.sql:1: the row k1400: .* changed 250 rows so far/,
+    );
+    await t.set('k1400', { n: 0 });
+    await expect(world.migrate(INCREMENT)).rejects.toThrow('the row k2400');
+    const edited = { '1_add.sql': 'UPDATE t SET n = COALESCE(n, 0) + 1 WHERE TRUE' };
+    await expect(world.migrate(edited)).rejects.toThrow('--accept-edit');
+    await world.migrate(edited, { acceptsEdit: true });
+    expect(await world.countByN()).toEqual([{ n: 1, c: ROWS }]);
+  });
+});
+
+it('copies and deletes any number of rows, beside writers', async () => {
+  const world = new World();
+  const { client } = world;
+  await world.run(async () => {
+    await world.fill();
+    let [isDone, patches] = [false, 0];
+    const write = async (): Promise<void> => {
+      while (!isDone) {
+        await client.query("UPDATE t SET n = n + 1 WHERE key = 'k1003'");
+        patches++;
+      }
+    };
+    const files = {
+      ...INCREMENT,
+      '2_copy.sql':
+        'CREATE KEYSPACE c; INSERT INTO c (key, i) SELECT CAST(-i AS TEXT), i FROM t; DELETE FROM c WHERE i >= 100',
+    };
+    await Promise.all([write(), write(), write(), world.migrate(files).finally(() => (isDone = true))]);
+    expect(await world.countByN()).toEqual([
+      { n: 1, c: ROWS - 1 },
+      { n: 1 + patches, c: 1 },
+    ]);
+    expect(await client.query('SELECT COUNT(*) AS c, SUM(i) AS s FROM c')).toEqual([{ c: 100, s: 4950 }]);
+  });
+});
+
+it('does not divide a statement whose batches would depend on each other', async () => {
+  const world = new World();
+  await world.run(async () => {
+    await world.fill();
+    const files = { '1.sql': "INSERT INTO t (key, n) SELECT 'z' || CAST(i AS TEXT), n FROM t" };
+    await expect(world.migrate(files)).rejects.toMatchObject({ code: 'HF_QUERY_TOO_LARGE' });
+    expect(await world.client.keyspace('t').count()).toBe(ROWS);
+  });
+});
+
+it('a statement that has failed without an effect fails again, and can be corrected', async () => {
+  const world = new World();
+  const { client } = world;
+  await world.run(async () => {
+    await world.fill();
+    for (let i = 0; i < 2; i++)
+      await expect(world.migrate({ '1.sql': 'DROP INDEX typo ON t' })).rejects.toMatchObject({
+        code: 'HF_INDEX_NOT_FOUND',
+      });
+    const schema = `ALTER KEYSPACE t SET SCHEMA '{"properties": {"i": {"minimum": 1}}}'`;
+    await expect(world.migrate({ '1.sql': schema })).rejects.toThrow('k1000 at "/i"');
+    expect(await client.schemas.describe('t')).toBeUndefined();
+    await world.migrate({ '1.sql': `${schema} NOT VALID` });
+    expect(await client.schemas.describe('t')).toMatchObject({ state: 'validating' });
+  });
+});

@@ -1,0 +1,159 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Client } from '@holdfast/client';
+import { until } from '@holdfast/launcher';
+import { OpKind } from '@holdfast/wire';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { ROOT, TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { connect } from '../../framework/patient-client.ts';
+
+const ROWS = 10_000;
+const TEST_MS = 4 * WAIT_MS_MAX;
+
+interface Job {
+  readonly id: string;
+  readonly state: string;
+  readonly progress?: { readonly done: number };
+}
+
+let cluster: TestCluster;
+let db: Client;
+beforeAll(async () => {
+  cluster = await TestCluster.start();
+  db = await connect(cluster.nodesUrl);
+}, 2 * WAIT_MS_MAX);
+afterAll(async () => {
+  await db.close();
+  await cluster[Symbol.asyncDispose]();
+});
+
+async function fill(keyspace: string): Promise<void> {
+  await db.keyspaces.create(keyspace);
+  await db
+    .keyspace(keyspace)
+    .setMany(Array.from({ length: ROWS }, (_, i) => [`k${i}`, { n: 0, hits: 0 }] as const));
+  await db.cluster.split(keyspace, 'k5');
+}
+
+const countByN = (keyspace: string): Promise<unknown[]> =>
+  db.query(`SELECT n, COUNT(*) AS c FROM ${keyspace} GROUP BY n`).all();
+
+const untilBegun = (keyspace: string): Promise<unknown> =>
+  until(
+    'the first row is changed',
+    WAIT_MS_MAX,
+    async () => (await db.keyspace<{ n: number }>(keyspace).get('k0'))?.value.n === 1,
+  );
+
+function startCli(args: readonly string[], token = cluster.rootKey) {
+  const child = spawn(process.execPath, [join(ROOT, 'apps/cli/bin/holdfast.js'), ...args], {
+    env: { HOLDFAST_TOKEN: token, HOLDFAST_URL: cluster.gatewayUrl },
+  });
+  let out = '';
+  for (const stream of [child.stdout, child.stderr])
+    stream.on('data', (chunk: Buffer) => (out += chunk.toString()));
+  const ended = new Promise<{ code: number | null; out: string }>((resolve) => {
+    child.once('close', (code) => resolve({ code, out }));
+  });
+  return { child, ended };
+}
+
+it(
+  'holdfast migrate changes each row once after it was killed, beside writers of one row',
+  { timeout: TEST_MS },
+  async () => {
+    await fill('m');
+    const directory = join(cluster.directory, 'migrations');
+    mkdirSync(directory);
+    writeFileSync(join(directory, '1_add.sql'), 'UPDATE m SET n = n + 1 WHERE TRUE');
+    const killed = startCli(['migrate', directory]);
+    await untilBegun('m');
+    killed.child.kill('SIGKILL');
+    await killed.ended;
+    expect(await countByN('m')).toHaveLength(2);
+    let [isDone, hits] = [false, 0];
+    const write = async (): Promise<void> => {
+      while (!isDone) {
+        await db.query("UPDATE m SET hits = hits + 1 WHERE key = 'k9000'");
+        hits++;
+      }
+    };
+    const migrating = startCli(['migrate', directory]).ended.finally(() => (isDone = true));
+    const [result] = await Promise.all([migrating, write(), write()]);
+    expect(result).toEqual({
+      code: 0,
+      out: expect.stringContaining(`1_add.sql applied, ${ROWS} rows changed`) as string,
+    });
+    expect(await countByN('m')).toEqual([{ n: 1, c: ROWS }]);
+    expect(await db.query('SELECT SUM(hits) AS hits FROM m')).toEqual([{ hits }]);
+    expect(await startCli(['migrate', directory]).ended).toEqual({ code: 0, out: 'nothing to apply\n' });
+  },
+);
+
+it('a job changes each row once after its process was killed', { timeout: TEST_MS }, async () => {
+  await fill('j');
+  const first = await cluster.addAdmin();
+  const parameters = { query: 'UPDATE j SET n = n + 1 WHERE TRUE', batch_size: 100 };
+  const { id } = await cluster.call<Job>(first.url, 'POST', '/v1/jobs', { kind: 'statement', parameters });
+  await untilBegun('j');
+  first.child.signal('SIGKILL');
+  expect(await countByN('j')).toHaveLength(2);
+  const second = await cluster.addAdmin();
+  const done = await until('the job ends', TEST_MS, async () => {
+    const job = await cluster.call<Job>(second.url, 'GET', `/v1/jobs/${id}`);
+    return job.state !== 'running' && job;
+  });
+  expect(done).toMatchObject({
+    state: 'done',
+    attempts: 2,
+    result: { changed: ROWS },
+    progress: { done: ROWS, total: ROWS },
+  });
+  expect(await countByN('j')).toEqual([{ n: 1, c: ROWS }]);
+});
+
+it('a job needs the rights for all keys that it reads and writes', async () => {
+  const admin = await cluster.addAdmin();
+  const created = startCli([
+    'api-key',
+    'create',
+    '--tenant',
+    'backfill',
+    '--grant',
+    'write:j',
+    '--grant',
+    'write:m:k1',
+  ]);
+  const [token] = (await once(created.child.stdout, 'data')).map((line) => String(line).trim());
+  await created.ended;
+  const start = async (query: string): Promise<number | null> =>
+    (await startCli(['job', 'start', 'statement', `query=${query}`, '--admin', admin.url], token).ended).code;
+  expect(await start("DELETE FROM j WHERE key = 'k1'")).toBe(0);
+  expect(await start('DELETE FROM m WHERE TRUE')).toBe(4);
+  expect(await start('INSERT INTO j SELECT * FROM m')).toBe(4);
+  expect(await start('DELETE FROM j')).toBe(1);
+  expect(await db.keyspace('j').count()).toBe(ROWS - 1);
+});
+
+it('an evaluated step works only for the row that it was returned for', async () => {
+  await using http = await connect(cluster.gatewayUrl, { token: cluster.rootKey });
+  const text = "UPDATE m SET n = 7 WHERE key < 'k1'";
+  const page = await http.statements.page({
+    text,
+    parameters: [],
+    transaction: { writes: [], readCommitted: true },
+  });
+  const [step] = page.transaction?.writes ?? [];
+  const commit = (key: Uint8Array) =>
+    http.execute({
+      kind: OpKind.transaction,
+      keyspace: 'm',
+      key,
+      transaction: { checks: [], success: [{ ...step, key }], failure: [] },
+    });
+  await expect(commit(Buffer.from('k00'))).rejects.toMatchObject({ code: 'HF_BAD_REQUEST' });
+  await commit(step.key);
+  expect((await db.keyspace('m').get('k0'))?.value).toMatchObject({ n: 7 });
+});

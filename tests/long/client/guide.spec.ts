@@ -16,6 +16,7 @@ const pages = await Promise.all(
     'client.md',
     'patches.md',
     'queries.md',
+    '../sql.md',
     'transactions.md',
     'feeds.md',
     'locks.md',

@@ -1,4 +1,4 @@
-"""SQL statements. docs/guide/queries.md describes the language."""
+"""SQL statements. docs/sql.md describes the language."""
 
 import re
 from collections.abc import AsyncIterator, Sequence

@@ -70,6 +70,14 @@ it.each(['^(a+)+$', '^(a|a)*$', '(?=(a*)*b)', 'a*a*a*b', '^(?!.*b)(a|aa)+$'])(
   },
 );
 
+it('gives the same answers while its cache overflows and is emptied', () => {
+  const pattern = compile('a[ab]{16}$');
+  const bits = (i: number): string =>
+    (Math.imul(i, 0x9e3779b1) >>> 0).toString(2).replaceAll('0', 'a').replaceAll('1', 'b');
+  const texts = Array.from({ length: 3000 }, (_, i) => bits(i));
+  expect(texts.filter((text) => search(pattern, text))).toEqual(texts.filter((text) => text.at(-17) === 'a'));
+});
+
 it('knows Unicode properties beyond the first plane', () => {
   const pattern = compile(String.raw`^\p{Lu}\P{Lu}$`);
   expect(['Éa', '𝐀😀', 'aa', 'A𝐀'].map((text) => search(pattern, text))).toEqual([true, true, false, false]);

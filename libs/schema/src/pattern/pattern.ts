@@ -50,10 +50,17 @@ export class Pattern {
     const plainEnd = contexts === undefined ? end - 1 : start;
     for (let at = start; ;) {
       // A state at which the search ends has no successors in the cache.
-      for (let next; at < plainEnd && text[at] < 0x80 && (next = state.ascii[text[at]]) !== undefined; at++) {
-        state = next;
-        steps += next.steps;
+      const { table, columns } = automaton;
+      let { row } = state;
+      for (
+        let next;
+        at < plainEnd && text[at] < 0x80 && (next = table[row + columns[text[at]]]) !== 0;
+        at++
+      ) {
+        row = next;
+        steps += table[row];
       }
+      if (row !== state.row) state = automaton.getState(row);
       meter.charge(steps);
       if (at === end || state.isMatch || state.nodes.length === 0) break;
       const code = readCode(text, at);

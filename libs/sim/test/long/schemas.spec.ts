@@ -66,7 +66,10 @@ it('puts the previous schema back into all ranges when one has no room for the n
       await client.keyspaces.create(`other${i}`);
       await client.schemas.set(`other${i}`, large);
     }
-    await expect(client.schemas.set('rows', large)).rejects.toMatchObject({ code: 'HF_SCHEMA_INVALID', outcome: 'not_applied' });
+    await expect(client.schemas.set('rows', large)).rejects.toMatchObject({
+      code: 'HF_SCHEMA_INVALID',
+      outcome: 'not_applied',
+    });
     expect(await client.schemas.describe('rows')).toMatchObject({ schema: SCHEMA, enforced: true });
     for (const key of ['b', 'y']) {
       await client.keyspace('rows').set(key, { n: 1 });

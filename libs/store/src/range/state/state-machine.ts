@@ -220,7 +220,7 @@ export class StateMachine {
       if (
         isPlain(command, sink !== undefined) &&
         !needsClaims(rows.unique, command) &&
-        !documents.validator.has(command.keyspace)
+        (!documents.validator.has(command.keyspace) || isAcceptedAtOnce(this.#state, command))
       ) {
         const { key, value, revision } = command;
         const refusal = rules.refusalOfWrite(command);
@@ -323,4 +323,9 @@ function needsClaims(unique: UniqueRows | undefined, { kind, keyspace }: Command
 function isPlain(command: CommandReader, waited: boolean): boolean {
   if (command.kind !== MutationKind.put) return false;
   return command.conditionKind === ConditionKind.none && !(waited && command.returnsExisted);
+}
+
+/** A put can be plain on followers only. Like the other path, this one must not count steps for a put that the rules refuse. */
+function isAcceptedAtOnce({ rules, documents }: RangeState, command: CommandReader): boolean {
+  return rules.refusalOfWrite(command) === undefined && documents.accepts(command.key, command.value);
 }

@@ -119,6 +119,18 @@ export class DocumentWork {
   }
 
   /**
+   * The shortcut of {@link validate} for a plain put: whether it can be stored at once. If not, nothing has been counted, so all
+   * replicas count the same steps, although they pause at different places.
+   */
+  accepts(key: Uint8Array, stored: Uint8Array): boolean {
+    if (this.#steps >= COMMAND_DOCUMENT_STEPS || this.#pacing.isOver) return false;
+    const { violation, steps = 0 } = this.validator.validate(key, stored) ?? {};
+    this.#pacing.charge(steps);
+    if (violation === undefined) this.#steps += steps;
+    return violation === undefined;
+  }
+
+  /**
    * Checks the writes of one mutation against the schemas of their keyspaces. Returns its refusal, whose `counter` is the position
    * of the first invalid write; undefined: all may be stored.
    *

@@ -69,7 +69,13 @@ export class SchemaModel {
     ];
     const [levels, write] = randomPick(random, paths);
     const startMs = clock.nowMs();
-    const result = await send(session, 'write with a schema', Promise.resolve(write()), VIOLATION, 'HF_PRECONDITION_FAILED');
+    const result = await send(
+      session,
+      'write with a schema',
+      Promise.resolve(write()),
+      VIOLATION,
+      'HF_PRECONDITION_FAILED',
+    );
     // Each range can have another one of them.
     const possible = this.#changes.filter((_, i) => (this.#changes.at(i + 1)?.endMs ?? Infinity) >= startMs);
     const evidence = { key, id, levels, startMs, possible };

@@ -11,7 +11,7 @@ const cwd = mkdtempSync('opentofu-');
 const run = (program, line) => promisify(execFile)(program, line.split(' '), { cwd });
 const events = new EventEmitter();
 let state;
-const s3 = createServer(async (request, response) => {
+async function serve(request, response) {
   if (request.url.includes('list-type')) return void response.end('<ListBucketResult></ListBucketResult>');
   if (request.method === 'PUT') {
     const body = await buffer(request);
@@ -22,7 +22,8 @@ const s3 = createServer(async (request, response) => {
   response
     .writeHead(state === undefined ? 404 : 200)
     .end(request.method === 'PUT' ? '' : (state ?? '<Error><Code>NoSuchKey</Code></Error>'));
-});
+}
+const s3 = createServer((request, response) => void serve(request, response));
 await once(s3.listen(0, '127.0.0.1'), 'listening');
 writeFileSync(
   `${cwd}/main.tf`,

@@ -3,8 +3,9 @@ import { list } from '../reference/listing.ts';
 import { isUnordered, select } from '../reference/statement.ts';
 import type { Snapshot } from '../reference/versioned-map.ts';
 import { keysIn, type RowKey } from '../schema.ts';
-import { canonical, violation } from './compare.ts';
+import { violation } from './compare.ts';
 import type { Timeline } from './timeline.ts';
+import { canonical } from '../canonical.ts';
 
 /** Lines of each kind in the report of a wrong answer. */
 const DIFFERENCES_MAX = 8;

@@ -1,8 +1,9 @@
 import type { Report } from '../../checkers/violation.ts';
 import type { Change, ChangeLog, Entry, WatchObservation } from '../history.ts';
 import { formatKey, keysIn } from '../schema.ts';
-import { canonical, violation } from './compare.ts';
+import { violation } from './compare.ts';
 import type { Timeline } from './timeline.ts';
+import { canonical } from '../canonical.ts';
 
 /**
  * Checks that a watch delivered every change of its interval once and in order, and none at or below a progress mark that

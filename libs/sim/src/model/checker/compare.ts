@@ -1,18 +1,8 @@
 import { Violation } from '../../checkers/violation.ts';
 import type { Version } from './timeline.ts';
+import { canonical } from '../canonical.ts';
 
 const DETAIL_CHARACTERS_MAX = 2_500;
-
-/** JSON with the members of each object in alphabetical order, and without undefined members. */
-export function canonical(value: unknown): string {
-  return (
-    JSON.stringify(value, (_, member: unknown) =>
-      typeof member === 'object' && member !== null && !Array.isArray(member)
-        ? Object.fromEntries(Object.entries(member).sort(([x], [y]) => (x < y ? -1 : 1)))
-        : member,
-    ) ?? 'undefined'
-  );
-}
 
 /** Whether every member that a response has is as predicted. */
 export function agrees(actual: object, predicted: object | undefined): boolean {

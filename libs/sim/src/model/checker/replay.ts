@@ -3,8 +3,9 @@ import type { BulkObservation, Entry, Period, WriteObservation } from '../histor
 import { fields, matches, updated } from '../reference/statement.ts';
 import { type Execution, execute, keysNamed, type Step } from '../reference/transaction.ts';
 import { formatKey, keysIn } from '../schema.ts';
-import { agrees, brief, canonical, violation } from './compare.ts';
+import { agrees, brief, violation } from './compare.ts';
 import { CLOCK_ERROR_MS, type Expiry, mayHaveExpired, type Timeline, type Version } from './timeline.ts';
+import { canonical } from '../canonical.ts';
 
 type Write = Entry<WriteObservation>;
 type Bulk = Entry<BulkObservation>;

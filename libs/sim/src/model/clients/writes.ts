@@ -19,7 +19,7 @@ import {
 } from '@holdfast/client';
 import { decodeInt64, decodeUtf8, utf8 } from '@holdfast/io';
 import { ERRORS, KEEP_TTL, toPatchFlags } from '@holdfast/wire';
-import { canonical, violation } from '../checker/compare.ts';
+import { violation } from '../checker/compare.ts';
 import type { WriteOutcome } from '../history.ts';
 import { selectToSql } from '../reference/statement.ts';
 import {
@@ -36,6 +36,7 @@ import type { Idempotency, KeyWrite, RequestFor } from '../request.ts';
 import { JSON_TYPE, type RowKey, type Value } from '../schema.ts';
 import { recordGet } from './reads.ts';
 import { type Session, toRow } from './session.ts';
+import { canonical } from '../canonical.ts';
 
 /** The errors with which the data, and not a fault, can refuse a write. */
 const MISFITS = ['HF_VALUE_NOT_INTEGER', 'HF_PATCH_FAILED', 'HF_KEY_NOT_FOUND'];

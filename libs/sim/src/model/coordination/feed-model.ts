@@ -2,11 +2,12 @@ import { type BackupWorld, createBackup, restoreBackup } from '@holdfast/backup'
 import { type FeedEvent, type NewFeed, HoldfastError, type Message, type Queue } from '@holdfast/client';
 import { type Random, randomChance, randomInteger, randomPick } from '@holdfast/io';
 import { asDirect } from '../../rig/as-direct.ts';
-import { canonical, violation } from '../checker/compare.ts';
+import { violation } from '../checker/compare.ts';
 import type { Session } from '../clients/session.ts';
 import type { Change, ChangeLog } from '../history.ts';
 import type { KeyspaceName, Value } from '../schema.ts';
 import { CONFLICT, KEYSPACE, readEffects, send } from './context.ts';
+import { canonical } from '../canonical.ts';
 
 const STALE = 'HF_RECEIPT_STALE';
 const VISIBILITY_MS = 1000;

@@ -1,5 +1,4 @@
 /** The meaning of transactions and of writes of single keys, as `docs/guide/http.md` defines it. */
-import { canonical } from '../checker/compare.ts';
 import {
   formatKey,
   type Interval,
@@ -12,6 +11,7 @@ import {
 import { isUnordered, type Select, select } from './statement.ts';
 import { list } from './listing.ts';
 import type { Row, Snapshot } from './versioned-map.ts';
+import { canonical } from '../canonical.ts';
 
 /** Revision 0 stands for a key without a value. */
 type Condition =

@@ -3,7 +3,7 @@ import { compareInstants, type Instant, OrderedWriter, Tag } from '@holdfast/ind
 import { Char } from '@holdfast/json';
 import type { ArithmeticOperator, ComparisonOperator, Expression } from '../language/ast.ts';
 import { formatExpression } from '../language/format-expression.ts';
-import { isBinary, isWrittenTime } from '../language/time-comparisons.ts';
+import { isBinary } from '../language/time-comparisons.ts';
 import { isLookedUp } from '../plan/statement-steps.ts';
 import { createCalculator, opposite } from '../value/arithmetic.ts';
 import { decodeValue, isArray, visitElements } from '../value/elements.ts';
@@ -18,7 +18,7 @@ import { fieldAgainstConstant, fieldIsNull } from './field-comparison.ts';
 import { hasElement } from './has-element.ts';
 import { compileMember } from './member.ts';
 import type { FieldList, RowView } from './row-view.ts';
-import { checkTextOrder, compareFields, readInstant } from './time-order.ts';
+import { compareFields, comparePosition, readInstant } from './time-order.ts';
 
 export type Evaluate = (view: RowView) => Value;
 export type Test = (view: RowView) => Truth;
@@ -192,7 +192,7 @@ export class Compiler {
       }
       case 'comparison':
         return expression.byInstants === true
-          ? this.#compareInstants(expression.operator, expression.left, expression.right)
+          ? this.#compareInstants(expression)
           : this.#comparison(expression.operator, expression.left, expression.right);
       case 'in':
         return this.#in(expression.operand, expression.items);
@@ -304,7 +304,17 @@ export class Compiler {
     throw new OperandError(`${operation} has no result for ${operands.map(describe).join(' and ')}`);
   }
 
-  #compareInstants(operator: ComparisonOperator, left: Expression, right: Expression): Test {
+  #compareInstants({
+    operator,
+    left,
+    right,
+    isPosition,
+  }: Expression & { readonly kind: 'comparison' }): Test {
+    if (isPosition === true) {
+      const name = formatExpression(left.kind === 'literal' ? right : left);
+      const [a, b] = [this.value(left), this.value(right)];
+      return (view) => comparePosition(name, operator, [a(view), b(view)], view.budget);
+    }
     const [first, second] = [left, right].map((side): ((view: RowView) => Instant | undefined) => {
       const evaluate = this.value(side);
       const constant = side.kind === 'literal' ? toInstant(side.value) : undefined;
@@ -318,16 +328,6 @@ export class Compiler {
 
   #comparison(operator: ComparisonOperator, left: Expression, right: Expression): Test {
     const isOrder = operator !== '=' && operator !== '<>' && ![left, right].some(isBinary);
-    const field = left.kind === 'literal' ? right : left;
-    if (isOrder && field.kind === 'path' && [left, right].some(isWrittenTime)) {
-      // The constant is a position in the order of the statement: see `withPositions`.
-      const [name, first, second] = [formatExpression(field), this.operand(left), this.operand(right)];
-      return (view) => {
-        const [a, b] = [first(view), second(view)];
-        checkTextOrder(name, a, b, view.budget);
-        return compareValues(operator, a, b);
-      };
-    }
     if (right.kind === 'literal' && left.kind === 'path') {
       return fieldAgainstConstant(this.#fields.readNumber(left.path), operator, right.value);
     }

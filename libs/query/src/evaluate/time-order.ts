@@ -27,13 +27,37 @@ export function compareFields(operator: ComparisonOperator, a: Value, b: Value, 
 }
 
 /**
+ * Compares the instants of a field and of a position in the order of its text.
+ *
+ * @param name the field, for the message
+ * @throws QueryError if their texts are in another order, because the row would be on no page, or on two
+ */
+export function comparePosition(
+  name: string,
+  operator: ComparisonOperator,
+  [a, b]: readonly [Value, Value],
+  budget: WorkBudget,
+): Truth {
+  if (typeof a !== 'string' || typeof b !== 'string') return null;
+  const [first, second] = [readInstant(a, budget), readInstant(b, budget)];
+  if (first === undefined || second === undefined) return null;
+  const order = Math.sign(compareInstants(first, second));
+  if (order === Number(a > b) - Number(a < b)) return holds(operator, order);
+  throw new QueryError(
+    '',
+    undefined,
+    `${name} and the position have times with different offsets or formats, so pages would skip or repeat rows: compare and sort by TIME_MS(${name}), or by ${name} COLLATE BINARY`,
+  );
+}
+
+/**
  * Fails if two times are in the wrong order as text, because they are written with different offsets or separators. A different
  * number of decimals is tolerated: it moves a time by less than a second, and many libraries omit a fraction of zero.
  *
  * @param name the field that has them, for the message
  * @throws QueryError
  */
-export function checkTextOrder(name: string, a: Value, b: Value, budget: WorkBudget): void {
+function checkTextOrder(name: string, a: Value, b: Value, budget: WorkBudget): void {
   if (!mayBeTime(a) || !mayBeTime(b)) return;
   const hasSameSeparator = a[SEPARATOR_AT] === b[SEPARATOR_AT];
   if (hasSameSeparator && a.endsWith('Z') && b.endsWith('Z')) return;

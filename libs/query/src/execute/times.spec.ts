@@ -77,6 +77,63 @@ describe.each([undefined, 'due', 'TIME_MS(due)'])('with an index on %s', (field)
     }
   });
 
+  it.each([
+    [0, ' '],
+    [2, 'T'],
+    [-5, 'T'],
+  ])('ORDER BY does not change which rows match, with the offset %i and "%s"', async (hours, separator) => {
+    const source = open(
+      [-2, -1, 0, 1, 2, 3].map((i) => ({ due: write(NOW_MS + i * HOUR_MS, hours, separator) })),
+      field,
+    );
+    const bounds = [NOW_MS, NOW_MS + 2 * HOUR_MS].map((ms) => new Date(ms).toISOString());
+    for (const order of ['', 'ORDER BY due', 'ORDER BY due COLLATE BINARY', 'ORDER BY TIME_MS(due)'])
+      expect(await select(source, `WHERE due >= $1 AND due < $2 ${order}`, ...bounds), order).toBe('k2 k3');
+    expect(await select(source, 'WHERE due < $1 ORDER BY due DESC LIMIT 2', bounds[1])).toBe('k3 k2');
+  });
+
+  describe.each([
+    ['>', 'ASC'],
+    ['<', 'DESC'],
+  ])('keyset pagination with %s', (after, direction) => {
+    const UNIFORM = [1, 0, 1, 30, 2].map((i) => write(NOW_MS + i * HOUR_MS, 2, ' '));
+    const DECIMALS = ['05', '05.5', '05.55', '05.0', '06'].map((seconds) => `2026-01-02T03:04:${seconds}Z`);
+    const OFFSETS = [9, -9, 0, 5, -5].map((hours, i) => write(NOW_MS + i * HOUR_MS, hours));
+    const ALL = ['k0', 'k1', 'k2', 'k3', 'k4'];
+
+    /** The sorted keys of all pages of one row. */
+    async function paginate(times: readonly string[], where: string, order: string): Promise<string[]> {
+      const source = open(
+        times.map((due) => ({ due })),
+        field,
+      );
+      const rest = `ORDER BY ${order} ${direction}, key ${direction} LIMIT 1`;
+      const keys: string[] = [];
+      for (let key = await select(source, rest); key !== '' && keys.length <= times.length;) {
+        keys.push(key);
+        key = await select(source, `WHERE ${where} ${rest}`, times[Number(key.slice(1))], key);
+      }
+      return keys.toSorted();
+    }
+
+    it.each([`(due, key) ${after} ($1, $2)`, `due ${after} $1 OR (due = $1 AND key ${after} $2)`])(
+      'returns each row once, or fails: %s',
+      async (where) => {
+        expect(await paginate(UNIFORM, where, 'due')).toEqual(ALL);
+        for (const times of [DECIMALS, OFFSETS])
+          await expect(paginate(times, where, 'due')).rejects.toThrow('TIME_MS(due)');
+      },
+    );
+
+    it.each([
+      [`(due COLLATE BINARY, key) ${after} ($1, $2)`, 'due COLLATE BINARY'],
+      [`(TIME_MS(due), key) ${after} (TIME_MS($1), $2)`, 'TIME_MS(due)'],
+    ])('returns each row once: %s', async (where, order) => {
+      for (const times of [UNIFORM, DECIMALS, OFFSETS])
+        expect(await paginate(times, where, order)).toEqual(ALL);
+    });
+  });
+
   it('tells apart the times within a millisecond', async () => {
     const source = open(
       ['1', '2', '3'].map((last) => ({ due: `2026-01-02T03:04:05.00000${last}Z` })),
@@ -92,7 +149,6 @@ it.each([
   'SELECT DISTINCT ON (other) key FROM t ORDER BY other, due',
   'SELECT due, COUNT(*) FROM t GROUP BY due ORDER BY due',
   'SELECT DISTINCT due FROM t ORDER BY due',
-  "SELECT key FROM t WHERE due > '2026-12-18T00:00:00Z' AND key = 'k0' ORDER BY due",
 ])('refuses to sort times as text if that is not their order: %s', async (text) => {
   await expect(runQuery(text, [open(TICKETS)])).rejects.toThrow('write TIME_MS(due)');
 });

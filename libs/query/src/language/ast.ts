@@ -77,6 +77,8 @@ export type Expression =
       readonly operator: ComparisonOperator;
       /** Both sides are read as times, and any other value is NULL. Never with `=` or `<>`. */
       readonly byInstants?: true;
+      /** The constant is a position in the order of the statement: see `markPositions`. */
+      readonly isPosition?: true;
       readonly left: Expression;
       readonly right: Expression;
     }

@@ -32,14 +32,11 @@ export function isWrittenTime(expression: Expression): boolean {
   return expression.kind === 'literal' && toInstant(expression.value)?.hasClock === true;
 }
 
-/** The same condition, in which the comparisons by instants that have a property compare text instead. */
-export function compareAsText(
-  condition: Expression,
-  isWanted: (left: Expression, right: Expression) => boolean = () => true,
-): Expression {
+/** The same condition, in which the comparisons by instants compare text instead. */
+export function compareAsText(condition: Expression): Expression {
   if (condition.kind === 'and' || condition.kind === 'or' || condition.kind === 'not')
-    return mapOperands(condition, (operand) => compareAsText(operand, isWanted));
+    return mapOperands(condition, compareAsText);
   if (condition.kind !== 'comparison' || condition.byInstants !== true) return condition;
   const { kind, at, operator, left, right } = condition;
-  return isWanted(left, right) ? { kind, at, operator, left, right } : condition;
+  return { kind, at, operator, left, right };
 }

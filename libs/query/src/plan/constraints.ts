@@ -87,7 +87,9 @@ export function deriveConstraints(
     case 'comparison': {
       const { left, right } = condition;
       const operator = holds ? condition.operator : INVERSE[condition.operator];
-      const derive = condition.byInstants === true ? timeComparison : comparison;
+      // The check of a position must see the rows that follow it as text, which an index on `TIME_MS` could skip.
+      const ofTime = condition.isPosition === true ? timeTextComparison : timeComparison;
+      const derive = condition.byInstants === true ? ofTime : comparison;
       if (right.kind === 'literal') return derive(left, operator, right.value, variables);
       return left.kind === 'literal' ? derive(right, MIRRORED[operator], left.value, variables) : ANY;
     }
@@ -175,10 +177,7 @@ function comparison(
   return ofField(operand, valueSpans(operator, toOrderedBytes(value)), variables);
 }
 
-/**
- * An index on `TIME_MS` of the operand finds the rows to the millisecond. One on its text finds them too, among all those whose
- * offset could move them across the bound.
- */
+/** An index on `TIME_MS` of the operand finds the rows to the millisecond. */
 function timeComparison(
   operand: Expression,
   operator: ComparisonOperator,
@@ -190,10 +189,23 @@ function timeComparison(
   const isUpper = operator === '<' || operator === '<=';
   const instant: Expression = { kind: 'call', at: 0, name: 'TIME_MS', operands: [operand] };
   const exact = comparison(instant, isUpper ? '<=' : '>=', ms, variables);
+  return both(exact, timeTextComparison(operand, operator, value, variables));
+}
+
+/** An index on the text of a time finds the rows among all those whose offset could move them across the bound. */
+function timeTextComparison(
+  operand: Expression,
+  operator: ComparisonOperator,
+  value: Value,
+  variables: Variables,
+): Constraints {
+  const ms = toInstant(value)?.ms;
+  if (ms === undefined) return ANY;
+  const isUpper = operator === '<' || operator === '<=';
   const day = formatTime(ms + (isUpper ? OFFSET_MS_MAX : -OFFSET_MS_MAX))?.slice(0, 10) ?? '';
   // Outside of the years 0 to 9999, the text begins with a sign.
-  if (!/^\d/.test(day)) return exact;
-  return both(exact, comparison(operand, isUpper ? '<' : '>=', isUpper ? `${day}~` : day, variables));
+  if (!/^\d/.test(day)) return ANY;
+  return comparison(operand, isUpper ? '<' : '>=', isUpper ? `${day}~` : day, variables);
 }
 
 function valueSpans(operator: ComparisonOperator, value: Uint8Array): readonly KeyInterval[] {

@@ -12,10 +12,9 @@ import {
 } from '../language/ast.ts';
 import { findExpression, listConjuncts, listOperands, mapOperands } from '../language/operands.ts';
 import { QueryError } from '../language/query-error.ts';
-import { compareAsText, isTime } from '../language/time-comparisons.ts';
-import { toInstant } from '../value/time-functions.ts';
 import { WorkBudget } from '../value/work-budget.ts';
 import { formatFieldName } from './indexed-expression.ts';
+import { markPositions } from './keyset-positions.ts';
 import { stepsOfExpressions } from './statement-steps.ts';
 
 export interface Aggregate {
@@ -94,7 +93,7 @@ export function planSelect(text: string, statement: SelectStatement): SelectPlan
   const isGrouped =
     statement.groupBy.length > 0 || having !== undefined || outputs.some((one) => findAggregate(one));
   if (!isGrouped && !distinct && distinctOn === undefined && unnest === undefined) {
-    const where = statement.where && withPositions(statement.where, orderBy);
+    const where = statement.where && markPositions(statement.where, orderBy);
     return {
       kind: 'rows',
       keyspace,
@@ -159,23 +158,6 @@ export function listEverything({ unnest }: SelectStatement): readonly SelectItem
     ...EVERYTHING,
     { name, expression: { kind: 'variable', at: 0, variable: UnnestVariable.element, name } },
   ];
-}
-
-/**
- * In `WHERE created < $1 ORDER BY created DESC`, a time in UTC is a position in that order, which is one of text. By instants, every
- * page would have to read a further day of the index. A row for which the two differ fails the statement: see `checkTextOrder`.
- */
-function withPositions(where: Expression, orderBy: readonly OrderItem[]): Expression {
-  const sorted = new Set(orderBy.map(({ expression }) => formatFieldName(expression)));
-  const isPosition = (field: Expression, constant: Expression): boolean =>
-    field.kind === 'path' &&
-    field.path.length > 0 &&
-    sorted.has(formatFieldName(field)) &&
-    constant.kind === 'literal' &&
-    !isTime(constant) &&
-    (toInstant(constant.value)?.offsetMs ?? 0) === 0;
-  if (orderBy.length === 0) return where;
-  return compareAsText(where, (left, right) => isPosition(left, right) || isPosition(right, left));
 }
 
 /** A field that the condition compares with one value does not change the order, but it would hide that an index has it. */

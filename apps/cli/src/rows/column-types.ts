@@ -96,7 +96,10 @@ function toNumber(text: string): string | undefined {
   return sign + (whole.replace(/^0+/, '') || '0') + (fraction && `.${fraction}`) + exponent;
 }
 
-/** RFC 3339. A time that has this form is kept, and any other with an offset becomes UTC. A time without a zone gets none. */
+/**
+ * RFC 3339. A time that has this form is kept, and any other with an offset becomes UTC, unless its year would then not have four
+ * digits. A time without a zone gets none.
+ */
 function toTimestamp(text: string): string | undefined {
   const [, date, separator, time, fraction = '', zone = ''] = TIMESTAMP.exec(text) ?? [];
   const localMs = parseTime(`${date}T${time}Z`);
@@ -105,7 +108,11 @@ function toTimestamp(text: string): string | undefined {
   if (zone === '' || (separator === 'T' && /^(?:Z|...:..)$/.test(zone)))
     return `"${date}T${time}${fraction}${zone}"`;
   const offsetMs = (zone.startsWith('-') ? -1000 : 1000) * (3600 * hours + 60 * minutes + seconds);
-  return `"${new Date(localMs - offsetMs).toISOString().slice(0, -'.000Z'.length)}${fraction}Z"`;
+  const utc = new Date(localMs - offsetMs).toISOString();
+  if (/^\d/.test(utc)) return `"${utc.slice(0, -'.000Z'.length)}${fraction}Z"`;
+  // An offset of RFC 3339 has no seconds.
+  if (seconds !== 0) return undefined;
+  return `"${date}T${time}${fraction}${zone.slice(0, 3)}:${String(minutes).padStart(2, '0')}"`;
 }
 
 /** Converts an array of PostgreSQL, such as `{a,"b c",NULL}`, with any number of dimensions. */

@@ -35,6 +35,11 @@ it.each([
     ['2026-01-02 03:04:05', '2026-01-02T03:04:05+02:00'],
     'timestamp "2026-01-02T03:04:05" "2026-01-02T03:04:05+02:00"',
   ],
+  [
+    ['9999-12-31 23:59:59-05', '0000-01-01 00:00:00.5+0530'],
+    'timestamp "9999-12-31T23:59:59-05:00" "0000-01-01T00:00:00.5+05:30"',
+  ],
+  [['9999-12-31 23:59:59-05:00:01'], 'string "9999-12-31 23:59:59-05:00:01"'],
   [['2026-02-30 00:00:00'], 'string "2026-02-30 00:00:00"'],
 ])('infers the type of %j from the whole column', async (fields, expected) => {
   expect(await read(fields)).toBe(expected);
@@ -69,4 +74,17 @@ it('takes the type of an option, and a marker for null', async () => {
     String.raw`string "1" null "\\N" ""`,
   );
   await expect(read([], { types: new Map([['b', 'json']]) })).rejects.toThrow('no column "b"');
+});
+
+it.each<[string, CsvOptions, readonly string[]]>([
+  ['a\nx\n\ny\n', {}, ['2 {"a":"x"}', '3 {}', '4 {"a":"y"}']],
+  ['\r\na\r\n\r\n1\r\n\r\n', { nullMarker: '' }, ['3 {"a":null}', '4 {"a":1}', '5 {"a":null}']],
+  ['a\n\n\\N\n', { nullMarker: '\\N' }, ['2 {"a":""}', '3 {"a":null}']],
+  ['\na,b\n\n1,2\n\n', {}, ['4 {"a":1,"b":2}']],
+])('takes an empty line for a record only if there is one column: %j', async (csv, options, expected) => {
+  const open = (): Readable => Readable.from([Buffer.from(csv)]);
+  const records: string[] = [];
+  for await (const record of readCsvRecords(open(), await chooseColumns(open(), options), options))
+    records.push(`${record.line} ${'reason' in record ? record.reason : record.text}`);
+  expect(records).toEqual(expected);
 });

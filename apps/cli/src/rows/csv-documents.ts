@@ -72,13 +72,22 @@ export async function* readCsvRecords(
   }
 }
 
-function readCells(
+/** The header and the records. An empty line is a record only if there is one column: that is how `COPY` writes its null. */
+async function* readCells(
   input: Readable,
 ): AsyncGenerator<{ readonly record: readonly Cell[]; readonly line: number }> {
-  return parseCsv(Readable.from(validUtf8(input)), {
+  const records = parseCsv<readonly Cell[]>(Readable.from(validUtf8(input)), {
     relax_column_count: true,
+    skip_empty_lines: false,
     cast: (text, isQuoted): Cell => ({ text, isQuoted }),
   });
+  let columns: number | undefined;
+  for await (const found of records) {
+    const { record } = found;
+    if (columns !== 1 && record.length === 1 && record[0].text === '' && !record[0].isQuoted) continue;
+    columns ??= record.length;
+    yield found;
+  }
 }
 
 function isNull({ text, isQuoted }: Cell, { nullMarker = '' }: CsvOptions): boolean {

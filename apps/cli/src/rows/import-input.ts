@@ -1,9 +1,9 @@
 import { createReadStream, createWriteStream, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { pipeline as pipe, Readable } from 'node:stream';
+import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { createGunzip } from 'node:zlib';
+import { createGunzip, type Gunzip } from 'node:zlib';
 import { standardInput } from '../standard-input.ts';
 import { UsageError } from '../usage-error.ts';
 
@@ -81,7 +81,8 @@ export class ImportInput implements Disposable {
   }
 }
 
-async function* decompress(chunks: AsyncGenerator<Buffer>, path: string): AsyncGenerator<Uint8Array> {
+/** The bytes of a file, decompressed if they begin like gzip. @throws UsageError */
+export async function* decompress(chunks: AsyncGenerator<Buffer>, path: string): AsyncGenerator<Uint8Array> {
   let head = Buffer.alloc(0);
   for (let next; head.length < GZIP_MAGIC.length && (next = await chunks.next()).done !== true;)
     head = Buffer.concat([head, next.value]);
@@ -90,11 +91,35 @@ async function* decompress(chunks: AsyncGenerator<Buffer>, path: string): AsyncG
     yield* chunks;
   }
   if (!head.subarray(0, GZIP_MAGIC.length).equals(GZIP_MAGIC)) return yield* all();
+  const damaged = (reason: string): UsageError =>
+    new UsageError(`${path} is damaged or incomplete gzip: ${reason}`);
+  const gunzip = createGunzip();
+  const feeding = feed(gunzip, all());
+  feeding.catch((error: unknown) => gunzip.destroy(error as Error));
   try {
-    // An error of the source reaches the reader of the last stream.
-    yield* pipe(all(), createGunzip(), () => undefined) as AsyncIterable<Buffer>;
+    yield* gunzip as AsyncIterable<Buffer>;
   } catch (error) {
     const { code = '', message } = error as NodeJS.ErrnoException;
-    throw code.startsWith('Z_') ? new UsageError(`${path} is damaged or incomplete gzip: ${message}`) : error;
+    throw code.startsWith('Z_') ? damaged(message) : error;
   }
+  if (!(await feeding)) throw damaged('data follow the zeros after its end');
+}
+
+/**
+ * Writes one chunk at a time, because zlib takes a zero after a member for the end, and silently ignores the rest.
+ *
+ * @returns whether all that zlib has ignored is zeros
+ */
+async function feed(gunzip: Gunzip, chunks: AsyncIterable<Buffer>): Promise<boolean> {
+  let offset = 0;
+  for await (const chunk of chunks) {
+    if (gunzip.bytesWritten === offset) await new Promise((resolve) => gunzip.write(chunk, resolve));
+    if (chunk.subarray(Math.max(0, gunzip.bytesWritten - offset)).some((byte) => byte !== 0)) {
+      gunzip.end();
+      return false;
+    }
+    offset += chunk.length;
+  }
+  gunzip.end();
+  return true;
 }

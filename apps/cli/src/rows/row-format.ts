@@ -128,7 +128,7 @@ async function* readCsv(input: Readable) {
   }
 }
 
-interface CsvOptions extends Pick<Options, 'columns' | 'relax_column_count'> {
+interface CsvOptions extends Pick<Options, 'columns' | 'relax_column_count' | 'skip_empty_lines'> {
   readonly cast?: (text: string, isQuoted: boolean) => unknown;
 }
 
@@ -147,9 +147,9 @@ export async function* parseCsv<T>(
   let recordLines = options.columns === undefined ? 0 : 1;
   const parser = input.pipe(
     parse({
+      skip_empty_lines: true,
       ...options,
       bom: true,
-      skip_empty_lines: true,
       max_record_size: CSV_RECORD_BYTES_MAX,
       // By default, the first line end is the only one, and any other becomes a part of a field.
       record_delimiter: ['\r\n', '\n', '\r'],

@@ -91,6 +91,9 @@ describe.each(WAYS)('schemas through %s', (way) => {
       `SELECT key FROM "default" WHERE key IN (SELECT staus FROM ${name})`,
       `SELECT t.staus FROM "default" d JOIN ${name} t ON t.key = d.anything`,
       `DELETE FROM ${name} WHERE staus IS NULL`,
+      `SELECT key FROM ${name} WHERE ANY e IN status SATISFIES e.v = 1 END`,
+      `SELECT e.v FROM ${name}, UNNEST(status) AS e`,
+      `INSERT INTO ${name} (key, status) VALUES ('a', 'open') ON CONFLICT (key) DO UPDATE SET status = excluded.staus`,
     ];
     for (const statement of rejected)
       await expect(db.query(statement), statement).rejects.toMatchObject({

@@ -220,7 +220,7 @@ export class ExpressionParser {
     const array = this.build.array(word, this.#unary());
     tokens.expectWord('SATISFIES');
     const variable = this.scope.nextVariable;
-    const condition = this.scope.withVariable(name, () => this.condition());
+    const condition = this.scope.withVariable(name, array, () => this.condition());
     tokens.expectWord('END');
     return { kind: 'quantifier', at, isEvery: word === 'EVERY', variable, name, array, condition };
   }

@@ -78,7 +78,7 @@ export class FromParser {
     tokens.expectSymbol(')');
     tokens.tookWords('AS');
     const name = scope.newName('a name for the element');
-    scope.setElement(name);
+    scope.setElement(name, array);
     return { kind: 'unnest', at, name, array };
   }
 

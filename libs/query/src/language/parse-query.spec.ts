@@ -184,3 +184,28 @@ it('ORDER BY of a change cannot use a column of RETURNING', () => {
   expect(() => parse('RETURNING b AS a ORDER BY -a LIMIT 1')).toThrow('column a of RETURNING');
   expect(() => parse('ORDER BY a, b.c, key LIMIT 1 RETURNING key, a, b, b.c, a + 1 AS d')).not.toThrow();
 });
+
+it.each([
+  ['SELECT key FROM k WHERE ANY e IN it SATISFIES e.v = 1 END', 'k.it k.it.*.v'],
+  [
+    'SELECT key FROM k WHERE EVERY e IN it SATISFIES ANY e IN e.t SATISFIES e.v END END',
+    'k.it k.it.*.t k.it.*.t.*.v',
+  ],
+  ['SELECT key FROM k WHERE ANY e IN it[*].t[*] SATISFIES e.v END', 'k.it.*.t.* k.it.*.t.*.v'],
+  ['SELECT key FROM k WHERE ANY e IN it[*].t SATISFIES e[0] END', 'k.it.*.t k.it.*.t.0'],
+  ['SELECT key FROM k WHERE ANY e IN value SATISFIES e.v END', 'k.*.v'],
+  ['SELECT key FROM k WHERE ANY e IN COALESCE(a, b) SATISFIES e.v END', 'k.a k.b'],
+  ['SELECT key FROM k WHERE ANY e IN a SATISFIES e END AND ANY e IN [b] SATISFIES e.v END', 'k.a k.b'],
+  ['SELECT i.v FROM k, UNNEST(it) AS i', 'k.it k.it.*.v'],
+  ['SELECT i.v FROM k JOIN j ON j.key = k.key, UNNEST(j.it) AS i', 'j.it j.it.*.v'],
+  [
+    "INSERT INTO k (key, a) VALUES ('a', 1) ON CONFLICT (key) DO UPDATE SET a = [EXCLUDED.b, excluded.value.c, excluded.key, excluded.value]",
+    'k.b k.c',
+  ],
+])('lists the fields that a schema must allow: %s', (text, expected) => {
+  const { fields } = parseQuery(text, { parameters: [], nowMs: 0 });
+  const names = fields.map(({ keyspace, steps }) =>
+    [keyspace, ...steps.map((step) => step ?? '*')].join('.'),
+  );
+  expect(names.join(' ')).toBe(expected);
+});

@@ -19,6 +19,9 @@ const FIELD_STEPS_MAX = 64;
 /** The name of the row that an INSERT has proposed, in `ON CONFLICT DO UPDATE`. Like a keyword, it can have any case. */
 const EXCLUDED = 'excluded';
 
+/** Where a value is in the documents of a keyspace. */
+type Origin = Omit<NamedField, 'at'>;
+
 /** Parses paths, and knows what their first names stand for: the keyspace, a variable, a column or a field. */
 export class Scope {
   /** The columns of rows that the statement has named so far, also in its subqueries. */
@@ -30,6 +33,10 @@ export class Scope {
   #alias: string | undefined;
   /** The names of the variables, by their numbers. */
   readonly #variables: (string | undefined)[] = Array.from({ length: UNNEST_VARIABLES }, () => undefined);
+  /** By the numbers of the variables. An element of a computed array has none. */
+  readonly #origins = new Map<number, Origin | undefined>();
+  /** For each path so far, the origin of its elements if it is used as an array. */
+  readonly #elementOrigins = new Map<Expression, Origin>();
   /** The first names of the fields that the statement has used so far. */
   readonly #fields = new Set<string>();
   /** The first names of the unqualified paths so far that continue with a member. */
@@ -87,13 +94,16 @@ export class Scope {
     return name === this.qualifier || this.#tables.has(name);
   }
 
-  setElement(name: string): void {
+  setElement(name: string, array: Expression): void {
     this.#variables[UnnestVariable.element] = name;
+    this.#origins.set(UnnestVariable.element, this.#elementOrigins.get(array));
   }
 
   /** From here on, `excluded` is the proposed row of an INSERT. */
   setExcluded(): void {
-    this.setElement(EXCLUDED);
+    const keyspace = this.#keyspace;
+    this.#variables[UnnestVariable.element] = EXCLUDED;
+    this.#origins.set(UnnestVariable.element, keyspace === undefined ? undefined : { keyspace, steps: [] });
     this.#hasExcluded = true;
   }
 
@@ -131,7 +141,8 @@ export class Scope {
     return name;
   }
 
-  withVariable<T>(name: string, parse: () => T): T {
+  withVariable<T>(name: string, array: Expression, parse: () => T): T {
+    this.#origins.set(this.nextVariable, this.#elementOrigins.get(array));
     this.#variables.push(name);
     const result = parse();
     this.#variables.pop();
@@ -158,7 +169,16 @@ export class Scope {
     const variable = isQualified ? -1 : this.#variables.lastIndexOf(name);
     if (variable >= UNNEST_VARIABLES && variable < this.#outerVariables)
       this.#tokens.fail(at, `an aggregate is computed over rows, and cannot use the element ${first}`);
-    if (variable !== -1) return toMember({ kind: 'variable', at, variable, name: first }, rest);
+    if (variable !== -1) {
+      const member = toMember({ kind: 'variable', at, variable, name: first }, rest);
+      const isRow = this.#hasExcluded && variable === UnnestVariable.element;
+      if (isRow && rest.length === 1 && isColumn(String(rest[0]))) return member;
+      return this.#record(
+        member,
+        this.#origins.get(variable),
+        isRow && rest[0] === 'value' ? rest.slice(1) : rest,
+      );
+    }
     const column = isQualified ? undefined : this.#columns.get(first);
     if (column !== undefined) return toMember(column, rest);
     if (!isQualified) this.#refuseCorrelation(first, rest, at);
@@ -174,14 +194,25 @@ export class Scope {
     const steps = first === 'value' ? rest : [first, ...rest];
     if (typeof steps[0] === 'string' && !('table' in table)) this.#fields.add(steps[0]);
     const keyspace = this.#joined.get(table.table) ?? this.#keyspace;
-    if (keyspace !== undefined && steps.length > 0 && !isAssigned)
-      this.namedFields.add({ keyspace, steps, at });
     const found = steps.findIndex((step) => step === ALL_ELEMENTS || (typeof step === 'number' && step < 0));
     const plain = found === -1 ? steps.length : found;
-    return toMember(
-      { kind: 'path', at, path: steps.slice(0, plain) as JsonPath, ...table },
-      steps.slice(plain),
-    );
+    const path: Expression = { kind: 'path', at, path: steps.slice(0, plain) as JsonPath, ...table };
+    const origin = keyspace === undefined || isAssigned ? undefined : { keyspace, steps: [] };
+    return this.#record(toMember(path, steps.slice(plain)), origin, steps);
+  }
+
+  /** Notes that an expression reads what is some steps below an origin, and returns it. */
+  #record(expression: Expression, origin: Origin | undefined, written: readonly Step[]): Expression {
+    if (origin === undefined) return expression;
+    const { keyspace } = origin;
+    const steps = [...origin.steps, ...written];
+    // Nested quantifiers could otherwise make each of many fields very long.
+    if (steps.length > FIELD_STEPS_MAX) return expression;
+    if (written.length > 0) this.namedFields.add({ keyspace, steps, at: expression.at });
+    // A path with `[*]` is the array of the values that it finds.
+    const ofElements: readonly Step[] = written.includes(ALL_ELEMENTS) ? steps : [...steps, ALL_ELEMENTS];
+    this.#elementOrigins.set(expression, { keyspace, steps: ofElements });
+    return expression;
   }
 
   /** A field that a statement changes. @param clause SET or REMOVE */

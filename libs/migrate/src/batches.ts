@@ -1,8 +1,11 @@
 import { type Client, StatementError } from '@holdfast/client';
 import { base64Url, EMPTY_BYTES, fromBase64, fullJitterMs, type KeyspaceId, type Random } from '@holdfast/io';
 import { type ChangeOutline, CostError, outlineChange, QueryError, QueryRequestError } from '@holdfast/query';
-import { type ErrorCode, HoldfastError } from '@holdfast/wire';
-import type { Checkpoint, Effects } from './checkpoint.ts';
+import { badRequest, type ErrorCode, HoldfastError, keyspaceNotFound } from '@holdfast/wire';
+import { type Batch, BatchFinder } from './batch-finder.ts';
+import { type Checkpoint, type Effects, formatKey } from './checkpoint.ts';
+import { findRepeatedKey } from './repeated-key.ts';
+import { bindToIds, readColumn, type StatementAccess } from './statement-rows.ts';
 
 /** The keys of the first batch, and the most of any batch. */
 const KEYS_FIRST = 250;
@@ -20,6 +23,7 @@ const TOO_LARGE: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'HF_BATCH_TOO_LARGE',
   'HF_VALUE_TOO_LARGE',
 ]);
+const WHOLE: Batch = { first: undefined, end: undefined, keys: 0 };
 
 /** How far a statement has come. */
 export interface BatchProgress {
@@ -29,10 +33,17 @@ export interface BatchProgress {
   /** The keys that the batches have covered, and the number of all keys at the beginning. Both are 0 for a single transaction. */
   readonly scanned: number;
   readonly total: number;
+  /** The keyspaces that the batches have read and written, by their names. Absent for a single transaction. */
+  readonly ids?: KeyspaceIds | undefined;
 }
 
-export interface BatchRun<T> {
-  readonly client: Pick<Client, 'statements' | 'keyspace'>;
+type KeyspaceIds = Readonly<Record<string, number>>;
+
+/** What to do with progress that was made in other keyspaces than those that now have their names. */
+export type IfReplaced = 'restart' | 'continue';
+
+export interface BatchRun<T> extends StatementAccess {
+  readonly client: Pick<Client, 'statements' | 'keyspace' | 'keyspaces'>;
   readonly sleep: (delayMs: number) => Promise<void>;
   readonly random: Random;
   readonly text: string;
@@ -42,12 +53,10 @@ export interface BatchRun<T> {
   /** The progress in the row of the checkpoint; undefined before the first batch. @throws if the row is not that of this statement */
   readonly readProgress: (row: T | undefined) => BatchProgress | undefined;
   readonly toRow: (progress: BatchProgress) => T;
-  /** The ids that the keyspaces of the statement must have, by their names. Only for a client that is connected to the nodes. */
-  readonly keyspaceIds?: Readonly<Record<string, number>> | undefined;
+  /** Default: the run fails. */
+  readonly ifReplaced?: IfReplaced | undefined;
   /** Most keys of a batch. With it, even a statement that fits into one transaction is divided. */
   readonly keysMax?: number | undefined;
-  /** Called before each attempt. It ends the run by throwing. */
-  readonly checkStop: () => void;
   readonly onProgress: (progress: BatchProgress) => void;
 }
 
@@ -70,7 +79,22 @@ export function checkChange(text: string, parameters: readonly string[]): Change
  */
 export async function runInBatches<T>(run: BatchRun<T>): Promise<BatchProgress> {
   const { checkpoint, random } = run;
-  const { divisibleBy } = checkChange(run.text, run.parameters);
+  const outline = checkChange(run.text, run.parameters);
+  const { divisibleBy } = outline;
+  /** Those at the first batch of this run, or at its first look at earlier progress. */
+  let ids = run.keyspaceIds;
+  const readProgress = async (): Promise<BatchProgress | undefined> => {
+    const stored = run.readProgress(await checkpoint.read());
+    if (stored === undefined || stored.next === null || run.keyspaceIds !== undefined) return stored;
+    ids ??= await readIds(run, outline);
+    const replaced = findReplaced(stored.ids, ids);
+    if (replaced === undefined || run.ifReplaced === 'continue') return stored;
+    if (run.ifReplaced === 'restart') return undefined;
+    throw replacedError(replaced);
+  };
+  const finder = new BatchFinder(run);
+  let areKeysChecked = false;
+  let batch: Batch = WHOLE;
   let progress: BatchProgress | undefined;
   let isKnown = false;
   let total: number | undefined;
@@ -82,23 +106,32 @@ export async function runInBatches<T>(run: BatchRun<T>): Promise<BatchProgress> 
     const readCommitted = attempt % 2 === 1;
     let isCommitting = false;
     try {
-      if (!isKnown) progress = run.readProgress(await checkpoint.read());
+      if (!isKnown) progress = await readProgress();
       if (progress?.next === null) return progress;
       isKnown = false;
       if (progress !== undefined) keys ??= KEYS_FIRST;
       const start = fromBase64(progress?.next ?? '');
-      let batch: Batch = { end: undefined, keys: 0 };
+      batch = WHOLE;
       if (keys !== undefined && divisibleBy !== undefined) {
-        total ??= progress?.total ?? (await run.client.keyspace(divisibleBy).count({ snapshot: false }));
-        batch = await findBatch(run.client, divisibleBy, start, keys);
+        ids ??= await readIds(run, outline);
+        if (!areKeysChecked) await checkInsertedKeys(run, outline);
+        areKeysChecked = true;
+        total ??= progress?.total ?? (await finder.count(divisibleBy));
+        batch = await finder.find(divisibleBy, start, keys);
       }
       const effects = await evaluate(run, start, batch.end, readCommitted);
+      // After the reads, so that they are known to be of these keyspaces.
+      if (ids !== undefined && run.keyspaceIds === undefined) {
+        const replaced = findReplaced(ids, await readIds(run, outline));
+        if (replaced !== undefined) throw replacedError(replaced);
+      }
       isCommitting = true;
       const next: BatchProgress = {
         next: batch.end === undefined ? null : base64Url(batch.end),
         changed: (progress?.changed ?? 0) + effects.writes.length,
         scanned: (progress?.scanned ?? 0) + batch.keys,
         total: total ?? 0,
+        ids,
       };
       if (!(await checkpoint.write(run.toRow(next), effects)))
         throw new HoldfastError('HF_CONFLICT', {
@@ -119,8 +152,8 @@ export async function runInBatches<T>(run: BatchRun<T>): Promise<BatchProgress> 
         (readCommitted && isCommitting);
       if (!isTemporary && !(isTooLarge && canShrink)) {
         // Rows can fail because this batch has been committed meanwhile, by another worker or by an attempt without a response.
-        const stored = run.readProgress(await checkpoint.read());
-        if (stored?.next === progress?.next) throw error;
+        const stored = await readProgress();
+        if (stored?.next === progress?.next) throw isTooLarge ? explainExcess(error, outline, batch) : error;
         continue;
       }
       // The first conflict is no reason for smaller batches, because the next attempt avoids it.
@@ -131,46 +164,67 @@ export async function runInBatches<T>(run: BatchRun<T>): Promise<BatchProgress> 
   }
 }
 
-interface Batch {
-  /** Undefined: that of the keyspace. */
-  readonly end: Uint8Array | undefined;
-  readonly keys: number;
+/** @throws HoldfastError `HF_KEYSPACE_NOT_FOUND` */
+async function readIds<T>({ client }: BatchRun<T>, { target, sources }: ChangeOutline): Promise<KeyspaceIds> {
+  const read = async (name: string): Promise<readonly [string, number]> => {
+    const found = await client.keyspaces.describe(name);
+    if (found?.state !== 'active') throw keyspaceNotFound(name);
+    return [name, found.id];
+  };
+  return Object.fromEntries(await Promise.all([target, ...sources].map((name) => read(name))));
 }
 
-/** The interval from `start` that has so many keys at present. */
-async function findBatch(
-  client: Pick<Client, 'keyspace'>,
-  keyspace: string,
-  start: Uint8Array,
-  keys: number,
-): Promise<Batch> {
-  let found = 0;
-  const options = {
-    keysOnly: true,
-    snapshot: false,
-    limit: keys + 1,
-    ...(start.length > 0 && { start }),
-  } as const;
-  for await (const { keyBytes } of client.keyspace(keyspace).scan(options)) {
-    if (found++ === keys) return { end: keyBytes, keys };
-  }
-  return { end: undefined, keys: found };
+/** A keyspace gets a new id when it is created again or restored. */
+function findReplaced(earlier: KeyspaceIds | undefined, current: KeyspaceIds): string | undefined {
+  return Object.keys(current).find((name) => earlier?.[name] !== current[name]);
+}
+
+function replacedError(name: string): HoldfastError {
+  return badRequest(
+    `"${name}" is not the keyspace in which the statement has begun, as after a restore or a deletion: pass --if-replaced restart if none of the changes of the statement are left, or --if-replaced continue if all of them are`,
+  );
+}
+
+/** A batch sees only its own keys, so it would take a key that an earlier one has inserted for an existing row. */
+async function checkInsertedKeys<T>(run: BatchRun<T>, { insertedKeys }: ChangeOutline): Promise<void> {
+  if (insertedKeys === undefined) return;
+  const { text, column } = insertedKeys;
+  const key = await findRepeatedKey(() => readColumn(run, { text, parameters: run.parameters }, column));
+  if (key === undefined) return;
+  const detail = `SELECT returns the key ${JSON.stringify(key.slice(0, 100))} twice`;
+  throw new HoldfastError('HF_QUERY_INVALID', { detail });
+}
+
+/** Adds why smaller batches are no remedy. */
+function explainExcess(
+  cause: HoldfastError,
+  { divisibleBy, obstacle }: ChangeOutline,
+  { first }: Batch,
+): HoldfastError {
+  const { code, outcome, detail: reason = cause.message } = cause;
+  if (obstacle === undefined ? first === undefined : code === 'HF_VALUE_TOO_LARGE') return cause;
+  const subject =
+    first === undefined
+      ? `the statement cannot run in batches, because ${obstacle}`
+      : `the row ${formatKey(first)} of "${divisibleBy}" is too much for a batch, which cannot divide a row`;
+  return new HoldfastError(code, { detail: `${subject}: ${reason}`, outcome, cause });
 }
 
 /** Runs the statement for an interval of keys, as the only one of a transaction. @throws HoldfastError, also if a row fails */
 async function evaluate<T>(
-  { client, text, parameters, keyspaceIds }: BatchRun<T>,
+  run: BatchRun<T>,
   start: Uint8Array,
   end: Uint8Array | undefined,
   readCommitted: boolean,
 ): Promise<Effects> {
+  const { client, text, parameters, keyspaceIds } = run;
   const toId = (name: string | KeyspaceId | undefined): KeyspaceId =>
     keyspaceIds?.[String(name)] as KeyspaceId;
   const { changes, transaction } = await client.statements.page({
     text,
     parameters,
     transaction: { writes: [], readCommitted, interval: { start, end: end ?? EMPTY_BYTES } },
-    ...(keyspaceIds && { permit: (name: string) => ({ keyspace: toId(name), keys: undefined }) }),
+    ...bindToIds(run),
   });
   if (changes === undefined || transaction === undefined)
     throw new HoldfastError('HF_UNSUPPORTED', {

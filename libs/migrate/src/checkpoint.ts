@@ -1,7 +1,7 @@
 import type { Client } from '@holdfast/client';
-import { decodeUtf8, type KeyspaceId, utf8 } from '@holdfast/io';
+import { base64Url, decodeUtf8, type KeyspaceId, utf8 } from '@holdfast/io';
 import type { StatementPage } from '@holdfast/query';
-import { Condition, Consistency, OpKind } from '@holdfast/wire';
+import { Condition, Consistency, HoldfastError, OpKind, readFailedStep } from '@holdfast/wire';
 
 const JSON_TYPE = utf8('application/json');
 
@@ -60,16 +60,34 @@ export class Checkpoint<T> {
       contentType: JSON_TYPE,
       ttlMs: this.#ttlMs,
     };
-    const result = await this.#client.execute({
-      kind: OpKind.transaction,
-      ...this.#place,
-      transaction: {
-        checks: [{ ...this.#place, ...isUnchanged }, ...checks],
-        success: [{ ...this.#place, ...put }, ...writes],
-        failure: [],
-      },
-    });
+    const result = await this.#client
+      .execute({
+        kind: OpKind.transaction,
+        ...this.#place,
+        transaction: {
+          checks: [{ ...this.#place, ...isUnchanged }, ...checks],
+          success: [{ ...this.#place, ...put }, ...writes],
+          failure: [],
+        },
+      })
+      .catch((error: unknown) => {
+        throw error instanceof HoldfastError ? nameRow(error, writes) : error;
+      });
     if (result.succeeded) this.#revision = result.revision;
     return result.succeeded;
   }
+}
+
+/** A key in a message, as in the failures of a statement. */
+export function formatKey(key: Uint8Array): string {
+  return decodeUtf8(key) ?? `base64url:${base64Url(key)}`;
+}
+
+/** Replaces the position of a step with its row. The first step writes the checkpoint. */
+function nameRow(cause: HoldfastError, writes: Effects['writes']): HoldfastError {
+  const step = readFailedStep(cause);
+  if (step === undefined || step.position < 1 || step.position > writes.length) return cause;
+  const { code, outcome, retryable, conflict } = cause;
+  const detail = `the row ${formatKey(writes[step.position - 1].key)}: ${step.reason}`;
+  return new HoldfastError(code, { detail, outcome, retryable, conflict, cause });
 }

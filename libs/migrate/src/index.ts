@@ -1,4 +1,4 @@
-export { BATCH_KEYS_MAX, type BatchProgress, checkChange, runInBatches } from './batches.ts';
+export { BATCH_KEYS_MAX, type BatchProgress, checkChange, type IfReplaced, runInBatches } from './batches.ts';
 export { Checkpoint } from './checkpoint.ts';
 export {
   listMigrations,

@@ -1,7 +1,7 @@
 import type { Client, Lock } from '@holdfast/client';
 import type { Random } from '@holdfast/io';
 import { hasCode, HoldfastError } from '@holdfast/wire';
-import { type BatchProgress, runInBatches } from './batches.ts';
+import { type BatchProgress, type IfReplaced, runInBatches } from './batches.ts';
 import { Checkpoint } from './checkpoint.ts';
 import { applyDefinition } from './definitions.ts';
 import { findPending, type MigrationRecord } from './history.ts';
@@ -51,6 +51,8 @@ export interface MigrateOptions {
   readonly waitMs?: number | undefined;
   /** Continue a statement that was edited after it had changed some of its rows. */
   readonly acceptsEdit?: boolean | undefined;
+  /** For a statement whose keyspace was created again or restored after some of its batches. Default: the run fails. */
+  readonly ifReplaced?: IfReplaced | undefined;
   readonly onEvent?: (event: MigrateEvent) => void;
 }
 
@@ -161,7 +163,7 @@ class MigrationRun {
   }
 
   async #change(step: Step): Promise<number> {
-    const { sleep, random, onEvent } = this.#options;
+    const { sleep, random, onEvent, ifReplaced } = this.#options;
     const position = this.#record.done.length;
     const toRow = (progress: BatchProgress): MigrationRecord => ({
       ...this.#record,
@@ -180,6 +182,7 @@ class MigrationRun {
         return record?.begun?.progress;
       },
       toRow,
+      ifReplaced,
       checkStop: () => this.#checkLock(),
       onProgress: (progress) => {
         this.#record = toRow(progress);

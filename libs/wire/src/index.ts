@@ -284,3 +284,4 @@ export { afterChange } from './after-change.ts';
 export { INDEX_FAILURES, indexFailureCode } from './index-failure.ts';
 export { badRequest, hasCode } from './holdfast-error.ts';
 export { describeViolation, type SchemaViolation, shortenViolation } from './schema-violation.ts';
+export { describeFailedStep, readFailedStep } from './failed-step.ts';

@@ -157,3 +157,37 @@ it('an evaluated step works only for the row that it was returned for', async ()
   await commit(step.key);
   expect((await db.keyspace('m').get('k0'))?.value).toMatchObject({ n: 7 });
 });
+
+it(
+  'a token for a prefix changes its own rows in batches, and learns which row fails',
+  { timeout: TEST_MS },
+  async () => {
+    await fill('p');
+    await db.keyspaces.create('p_records');
+    await db.keyspaces.create('p_copy');
+    await db.query('CREATE UNIQUE INDEX u ON p (u)');
+    const grants = ['write:p:k2', 'write:p:k7', 'write:p_records', 'write:p_copy'].flatMap((grant) => [
+      '--grant',
+      grant,
+    ]);
+    const created = startCli(['api-key', 'create', '--tenant', 'prefixed', ...grants]);
+    const [token] = (await once(created.child.stdout, 'data')).map((line) => String(line).trim());
+    await created.ended;
+    const directory = join(cluster.directory, 'prefixed');
+    mkdirSync(directory);
+    const run = (file: string, text: string, ...flags: string[]) => {
+      writeFileSync(join(directory, file), text);
+      return startCli(['migrate', directory, '--keyspace', 'p_records', ...flags], token).ended;
+    };
+    const both = 'UPDATE p SET n = n + 1 WHERE TRUE; INSERT INTO p_copy (key, n) SELECT UPPER(key), n FROM p';
+    expect((await run('1.sql', both)).out).toContain('applied, 4444 rows changed');
+    expect(await countByN('p')).toEqual([
+      { n: 0, c: ROWS - 2222 },
+      { n: 1, c: 2222 },
+    ]);
+    const repeated = "UPDATE p SET u = REPLACE(key, 'k7500', 'k2') WHERE TRUE";
+    expect((await run('2.sql', repeated)).out).toContain('2.sql:1: the row k7500: index u');
+    await db.query("DELETE FROM p WHERE key = 'k7500'");
+    expect(await run('2.sql', repeated, '--if-replaced', 'restart')).toMatchObject({ code: 0 });
+  },
+);

@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { HoldfastError } from '@holdfast/client';
 import { Prng } from '@holdfast/io';
 import {
+  type IfReplaced,
   listMigrations,
   migrate,
   type MigrateEvent,
@@ -13,7 +14,7 @@ import {
   type MigrationState,
   readMigrations,
 } from '@holdfast/migrate';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { columns } from '../columns.ts';
 import { connectionOptions, type ConnectionOptions, openClient } from '../connection.ts';
 import type { Output } from '../output.ts';
@@ -29,6 +30,7 @@ interface MigrateOptions extends ConnectionOptions {
   readonly wait?: number;
   readonly dryRun?: boolean;
   readonly acceptEdit?: boolean;
+  readonly ifReplaced?: IfReplaced;
 }
 
 /** `migrate`: applies the numbered SQL files of a directory. */
@@ -41,6 +43,12 @@ export function addMigrateCommand(program: Command, output: Output): void {
     .option('-k, --keyspace <name>', 'keyspace of the records and the lock', MIGRATIONS_KEYSPACE)
     .option('--wait <time>', 'give up if another run has the lock for this time (default: never)', duration)
     .option('--accept-edit', 'continue a statement that was edited after it had changed some of its rows')
+    .addOption(
+      new Option(
+        '--if-replaced <action>',
+        'for a partial statement whose keyspace was created again or restored',
+      ).choices(['restart', 'continue']),
+    )
     .action(async (directory: string, options: MigrateOptions) => {
       const { keyspace, to, wait: waitMs, acceptEdit: acceptsEdit, json } = options;
       const migrations = readDirectory(directory);
@@ -58,6 +66,7 @@ export function addMigrateCommand(program: Command, output: Output): void {
         to,
         waitMs,
         acceptsEdit,
+        ifReplaced: options.ifReplaced,
         onEvent: (event) => printer.print(event),
       });
       if (applied === 0 && json !== true) output.line('nothing to apply');

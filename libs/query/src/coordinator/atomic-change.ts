@@ -16,6 +16,7 @@ import {
   HoldfastError,
   type OperationRecord,
   OpKind,
+  readFailedStep,
   readTransactionAnswer,
   TRANSACTION_BYTES_MAX,
   TRANSACTION_KEY_BYTES_MAX,
@@ -443,6 +444,12 @@ export function asApplied(error: unknown, changed: number): unknown {
 /** The row that has caused the error of a transaction; all of them if the error does not tell. */
 function blame(writes: readonly RowWrite[], cause: HoldfastError): readonly RowFailure[] {
   const { code, conflict, detail: reason = cause.message } = cause;
+  const step = readFailedStep(cause);
+  const failed = step && writes.at(step.position);
+  if (failed !== undefined)
+    return [
+      { key: failed.key, error: new HoldfastError(code, { detail: step?.reason ?? reason, conflict }) },
+    ];
   const rejectedKey = writes.length === 1 ? writes[0].key : conflict?.rejectedKey;
   const rejected = rejectedKey && writes.find(({ key }) => equalBytes(key, rejectedKey));
   if (rejected !== undefined) return [{ key: rejected.key, error: cause }];

@@ -63,13 +63,14 @@ export class InsertSourceRun {
         const page = await run(at, cursor);
         [at, cursor, reads] = [page.revision, page.cursor, reads + (page.reads ?? 0)];
         for (const row of page.rows) chars += row.length;
-        if (rows.length + page.rows.length > ATOMIC_ROWS_MAX || chars > RESULT_CHARS_ENOUGH) throw tooLarge();
+        if (rows.length + page.rows.length > ATOMIC_ROWS_MAX || chars > RESULT_CHARS_ENOUGH)
+          throw this.#tooLarge();
         rows.push(...toRows(page.rows, insert.source, source));
       } while (cursor !== undefined);
       const planned = plan(rows);
       this.#scope.pacing.charge(planned.plan.steps + chars);
       const keys = JSON.stringify(planned.insertion?.keys);
-      if (keys.length > KEYS_CHARS_MAX) throw tooLarge();
+      if (keys.length > KEYS_CHARS_MAX) throw this.#tooLarge();
       return { planned, subqueries: [keys], revision: at, reads };
     } catch (error) {
       const isOfRows =
@@ -85,6 +86,17 @@ export class InsertSourceRun {
         reads,
       };
     }
+  }
+
+  #tooLarge(): CostError {
+    // Migrations and jobs run their statements inside transactions.
+    const advice =
+      this.#scope.transaction === undefined
+        ? ': select fewer rows, or run it in a migration or as a job'
+        : '';
+    return new CostError(
+      `an INSERT is one transaction, of at most ${ATOMIC_ROWS_MAX} rows with ${RESULT_CHARS_ENOUGH} characters, of which the keys have ${KEYS_CHARS_MAX}${advice}`,
+    );
   }
 
   /** @throws QueryError, CostError */
@@ -150,10 +162,4 @@ function toRows(
       }),
     };
   });
-}
-
-function tooLarge(): CostError {
-  return new CostError(
-    `an INSERT is one transaction, of at most ${ATOMIC_ROWS_MAX} rows with ${RESULT_CHARS_ENOUGH} characters, of which the keys have ${KEYS_CHARS_MAX}: select fewer rows, or run it in a migration or as a job`,
-  );
 }

@@ -1,8 +1,9 @@
-import type { InsertSource, ParsedQuery } from '../language/ast.ts';
+import type { Expression, InsertSource, ParsedQuery } from '../language/ast.ts';
 import type { Bindings } from '../language/expression-parser.ts';
 import { parseQuery } from '../language/parse-query.ts';
 import { QueryError } from '../language/query-error.ts';
 import { cutOut } from '../language/subqueries.ts';
+import { tokenize } from '../language/token.ts';
 import { parseBindings } from '../message/query-request.ts';
 import { planJoin } from './join-plan.ts';
 import { planParsed } from './plan-statement.ts';
@@ -19,6 +20,13 @@ export interface ChangeOutline {
    * other. Undefined if there is none.
    */
   readonly divisibleBy: string | undefined;
+  /** Why there is none, as a clause such as `it has OFFSET`. */
+  readonly obstacle?: string | undefined;
+  /**
+   * Set if two intervals could insert the same key, which the whole statement refuses. It is divisible only if no value of this
+   * column of this query is repeated. The query takes the parameters of the statement.
+   */
+  readonly insertedKeys?: { readonly text: string; readonly column: string } | undefined;
 }
 
 /** The query of an INSERT. */
@@ -45,13 +53,27 @@ export function outlineChange(text: string, parameters: readonly string[]): Chan
     throw new QueryError(text, undefined, `the statement does not use the parameter $${unusedParameter}`);
   const { keyspace: target } = statement;
   const { mustBeAtomic } = planParsed(text, parsed);
-  if (statement.kind !== 'insert' || statement.source === undefined)
-    return { target, sources: [], divisibleBy: mustBeAtomic === true ? undefined : target };
+  const indivisible = (obstacle: string, sources: readonly string[] = []): ChangeOutline => ({
+    target,
+    sources,
+    divisibleBy: undefined,
+    obstacle,
+  });
+  if (statement.kind !== 'insert' || statement.source === undefined) {
+    if (mustBeAtomic !== true) return { target, sources: [], divisibleBy: target };
+    return indivisible(statement.kind === 'insert' ? 'it has VALUES' : 'it has LIMIT or RETURNING');
+  }
   const source = parseSource(text, statement.source, bindings);
   const sources = source.parsed.keyspaces;
+  if (statement.returning !== undefined) return indivisible('it has RETURNING', sources);
   // A later interval could have the rows that an earlier one has inserted.
-  const isDivisible = statement.returning === undefined && !sources.includes(target) && isRowByRow(source);
-  return { target, sources, divisibleBy: isDivisible ? sources[0] : undefined };
+  if (sources.includes(target)) return indivisible('it reads the keyspace that it writes', sources);
+  const obstacle = findObstacle(source);
+  if (obstacle !== undefined) return indivisible(obstacle, sources);
+  const position = statement.source.columns.indexOf('key');
+  if (hasDistinctValues(source, position)) return { target, sources, divisibleBy: sources[0] };
+  const insertedKeys = { text: withoutOrder(source.text), column: source.names[position] };
+  return { target, sources, divisibleBy: sources[0], insertedKeys };
 }
 
 /** @throws QueryError, CostError */
@@ -74,17 +96,46 @@ export function parseSource(insert: string, source: InsertSource, bindings: Bind
   return { text, parsed, names: items.map(({ name }) => name) };
 }
 
-/** Whether each result depends on one row of the first keyspace, and on no other row of it. */
-function isRowByRow({ text, parsed: { statement, subqueries } }: ParsedSource): boolean {
-  if ((statement.kind !== 'select' && statement.kind !== 'join') || subqueries.length > 0) return false;
-  if (statement.limit !== undefined || statement.offset > 0 || statement.distinct || statement.distinctOn)
-    return false;
+/** Undefined if each result depends on one row of the first keyspace, and on no other row of it. */
+function findObstacle({
+  text,
+  parsed: { statement, subqueries, keyspaces },
+}: ParsedSource): string | undefined {
+  if ((statement.kind !== 'select' && statement.kind !== 'join') || keyspaces.length === 0)
+    return 'it reads no keyspace';
+  if (subqueries.length > 0) return 'it has a subquery';
+  if (statement.limit !== undefined) return 'it has LIMIT';
+  if (statement.offset > 0) return 'it has OFFSET';
+  if (statement.distinct || statement.distinctOn) return 'it has DISTINCT';
   const names =
     statement.kind === 'join'
       ? statement.tables.flatMap((table) => (table.kind === 'keyspace' ? table.keyspace : []))
       : [];
-  if (names.includes(names[0], 1)) return false;
+  if (names.includes(names[0], 1)) return 'it reads its first keyspace twice';
   const plan = statement.kind === 'join' ? planJoin(text, statement).result : planSelect(text, statement);
   // UNNEST is computed like groups, with one for each element.
-  return plan.kind === 'rows' || plan.first !== undefined;
+  return plan.kind === 'rows' || plan.first !== undefined ? undefined : 'it has groups or aggregates';
+}
+
+/** Whether a column differs between all rows, whatever the data is. */
+function hasDistinctValues({ parsed: { statement } }: ParsedSource, position: number): boolean {
+  if (statement.kind !== 'select' || statement.unnest !== undefined) return false;
+  return isKeyWithAffixes((statement.items ?? listEverything(statement))[position].expression);
+}
+
+function isKeyWithAffixes(expression: Expression): boolean {
+  if (expression.kind === 'column') return expression.name === 'key';
+  if (expression.kind !== 'arithmetic' || expression.operator !== '||') return false;
+  const { left, right } = expression;
+  return left.kind === 'literal'
+    ? isKeyWithAffixes(right)
+    : right.kind === 'literal' && isKeyWithAffixes(left);
+}
+
+/** Sorting all results would cost much more than reading them. @param text a query without subqueries and LIMIT */
+function withoutOrder(text: string): string {
+  const tokens = [...tokenize(text)];
+  const isWord = (i: number, word: string): boolean =>
+    tokens.at(i)?.kind === 'word' && tokens[i].text.toUpperCase() === word;
+  return text.slice(0, tokens.find((_, i) => isWord(i, 'ORDER') && isWord(i + 1, 'BY'))?.at);
 }

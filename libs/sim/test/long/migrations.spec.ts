@@ -172,3 +172,113 @@ it('a statement that has failed without an effect fails again, and can be correc
     expect(await client.schemas.describe('t')).toMatchObject({ state: 'validating' });
   });
 });
+
+const copy = (rest: string): Files => ({ '1.sql': `INSERT INTO c (key, i) SELECT ${rest}` });
+
+it('refuses a key that two batches would insert, before it writes anything', async () => {
+  const world = new World();
+  const { client } = world;
+  await world.run(async () => {
+    await world.fill();
+    await client.keyspaces.create('c');
+    await client.keyspace('t').setMany([
+      ['k1000', { i: 0, tags: ['x'] }],
+      ['k2400', { i: 1400, tags: ['x'] }],
+    ]);
+    for (const rest of [
+      'CAST(i % 1400 AS TEXT), i FROM t ORDER BY i DESC ON CONFLICT DO NOTHING',
+      'CAST(i % 1400 AS TEXT) AS k, i FROM t ON CONFLICT DO UPDATE SET i = excluded.i',
+      'CAST(i % 1400 AS TEXT), i FROM t',
+      'e, i FROM t, UNNEST(COALESCE(tags, [CAST(i AS TEXT)])) AS e ON CONFLICT DO NOTHING',
+      'b.key, a.i FROM t a JOIN d b ON b.key = CAST(a.i % 1400 AS TEXT) ON CONFLICT DO NOTHING',
+    ]) {
+      if (rest.includes('JOIN'))
+        await world.migrate(
+          {
+            '1.sql':
+              'CREATE KEYSPACE d; INSERT INTO d (key, i) SELECT CAST(i AS TEXT), i FROM t ORDER BY i DESC',
+          },
+          { keyspace: 'other' },
+        );
+      await expect(world.migrate(copy(rest))).rejects.toThrow(/SELECT returns the key "[0x]" twice/);
+      expect(await client.keyspace('c').count()).toBe(0);
+    }
+  });
+});
+
+it('does not continue in a keyspace that has replaced the one of its checkpoint', async () => {
+  for (const [ifReplaced, counts] of [
+    ['restart', [{ n: 1, c: ROWS }]],
+    [
+      'continue',
+      [
+        { n: 0, c: 250 },
+        { n: 1, c: ROWS - 250 },
+      ],
+    ],
+  ] as const) {
+    const world = new World();
+    const { client } = world;
+    await world.run(async () => {
+      await world.fill();
+      await client.keyspace('t').set('k1400', {});
+      await expect(world.migrate(INCREMENT)).rejects.toThrow('the row k1400');
+      await world.migrate({ '1.sql': 'DROP KEYSPACE t' }, { keyspace: 'other' });
+      await world.fill();
+      await expect(world.migrate(INCREMENT)).rejects.toThrow(/"t" is not the keyspace .* --if-replaced/);
+      expect(await world.countByN()).toEqual([{ n: 0, c: ROWS }]);
+      await world.migrate(INCREMENT, { ifReplaced });
+      expect(await world.countByN()).toEqual(counts);
+    });
+  }
+});
+
+it('names only the row that violates a schema or a unique index', async () => {
+  const world = new World();
+  const { client } = world;
+  await world.run(async () => {
+    await world.fill();
+    const rules = `CREATE UNIQUE INDEX u ON t (u); ALTER KEYSPACE t SET SCHEMA '{"properties": {"z": {"minimum": 1}}}' NOT VALID`;
+    await world.migrate({ '1.sql': rules }, { keyspace: 'other' });
+    await client.query("UPDATE t SET u = 703 WHERE key = 'k1000'");
+    // The rows are in two ranges.
+    for (const [change, key] of [
+      ['z = ABS(i - 697)', 'k1697'],
+      ['z = ABS(i - 702)', 'k1702'],
+      ['u = i', 'k1703'],
+    ]) {
+      const text = `UPDATE t SET ${change} WHERE i >= 695 AND i < 705`;
+      const { changes } = await client.statements.page({ text, parameters: [] });
+      expect(changes).toMatchObject({
+        failed: 1,
+        failures: [{ key, detail: expect.not.stringContaining('step') as string }],
+      });
+      await expect(world.migrate({ '1.sql': text })).rejects.toThrow(
+        new RegExp(`1.sql:1: the row ${key}: (the value|index u)`),
+      );
+    }
+  });
+});
+
+it('says why a statement that is too large cannot be divided', async () => {
+  const world = new World();
+  const { client } = world;
+  await world.run(async () => {
+    await world.fill();
+    await client.keyspaces.create('c');
+    await client.keyspace('t').set('k1003', { tags: Array.from({ length: 501 }, (_, i) => `e${i}`) });
+    for (const [rest, reason] of [
+      [
+        'key, i FROM t WHERE key IS NOT NULL ORDER BY key OFFSET 100',
+        'cannot run in batches, because it has OFFSET',
+      ],
+      ['DISTINCT CAST(i AS TEXT), i FROM t WHERE i > 5', 'cannot run in batches, because it has DISTINCT'],
+      ['e, 1 FROM t, UNNEST(tags) AS e', 'the row k1003 of "t" is too much for a batch'],
+    ]) {
+      const message = await world.migrate(copy(rest)).catch(String);
+      expect(message).toContain(reason);
+      expect(message).not.toContain('in a migration');
+      expect(await client.keyspace('c').count()).toBe(0);
+    }
+  });
+});

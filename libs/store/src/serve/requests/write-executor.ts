@@ -1,9 +1,10 @@
-import { EMPTY_BYTES, type KeyspaceId } from '@holdfast/io';
+import { EMPTY_BYTES, type KeyspaceId, equalBytes } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
 import {
   type DataRequestReader,
   DEADLINE_MS_DEFAULT,
   decodeSequencedKey,
+  describeFailedStep,
   type ErrorCode,
   IDEMPOTENCY_BRIEF_WINDOW_MS,
   IDEMPOTENCY_WINDOW_MS,
@@ -226,7 +227,7 @@ export class WriteExecutor implements WriteProposer {
           outcome: 'not_applied',
           retryAfterMs: RETRY_AFTER_MS,
           ...(conflict !== undefined && {
-            detail: `index ${conflict.index}`,
+            detail: describeConflict(transaction, conflict),
             conflict: this.#toConflict(conflict),
           }),
         });
@@ -462,4 +463,14 @@ function createEstimate(
   if (!isOfRow || !known.has(keyspace)) return undefined;
   return (costs) =>
     costs.ofWrites([toRowWrite({ kind, keyspace, key: reader.key(op), value: reader.value(op) })]);
+}
+
+/** Names the step too, if there are several, and only one of them is about the rejected row. */
+function describeConflict(transaction: Transaction, { index, row }: UniqueConflict): string {
+  const [reason, steps] = [`index ${index}`, allSteps(transaction)];
+  const [id, rejected] = [decodeKeyspaceId(row), decodeUserKey(row)];
+  const positions = steps.flatMap(({ keyspace, key }, i) =>
+    keyspace === id && equalBytes(key, rejected) ? i : [],
+  );
+  return steps.length > 1 && positions.length === 1 ? describeFailedStep(positions[0], reason) : reason;
 }

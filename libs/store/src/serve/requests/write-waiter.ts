@@ -1,5 +1,5 @@
 import { type Buggify, decodeUtf8, type NodeId } from '@holdfast/io';
-import { allSteps, ERRORS, OpKind } from '@holdfast/wire';
+import { allSteps, describeFailedStep, ERRORS, OpKind } from '@holdfast/wire';
 import { toTransaction } from '../../control/transactions/to-transaction.ts';
 import { OF_CONDITION } from '../../range/state/writes/document-work.ts';
 import { RECORD_PAYLOAD_BYTES_MAX } from '../../range/state/writes/idempotency-record.ts';
@@ -96,7 +96,7 @@ export class CallWriteWaiter implements WriteWaiter {
       const reason = decodeUtf8(outcome.payload) || ERRORS[VERDICT_CODE[verdict]].description;
       const isOfStep =
         !reason.startsWith(OF_CONDITION) && transaction !== undefined && allSteps(transaction).length > 1;
-      const detail = isOfStep ? `step ${outcome.counter}: ${reason}` : reason;
+      const detail = isOfStep ? describeFailedStep(outcome.counter, reason) : reason;
       call.refuse(op, VERDICT_CODE[verdict], { flags, detail });
     } else if (verdict === 'too-many-indexes' || verdict === 'too-many-schemas' || verdict === 'range-full') {
       call.refuse(op, VERDICT_CODE[verdict], { detail: decodeUtf8(outcome.payload) ?? '' });

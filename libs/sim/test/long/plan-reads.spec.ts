@@ -60,7 +60,7 @@ it('reads little more than the rows of a page', () =>
         ["AND 'zebra' IN words ORDER BY created DESC LIMIT 21", 10, 10],
         ["AND 'the' IN words ORDER BY created DESC LIMIT 21", 21, 22],
         ["AND (tie, key) > (7, 'r12000') ORDER BY tie, key LIMIT 10", 10, 11],
-        ["AND created < '2020-01-01T00:20:00.000Z' ORDER BY created DESC LIMIT 10", 10, 11],
+        ["AND created COLLATE BINARY < '2020-01-01T00:20:00.000Z' ORDER BY created DESC LIMIT 10", 10, 11],
         // The matching rows are the last ones of the order, which no statistics show.
         ["AND state = 'old' ORDER BY created DESC LIMIT 5", 5, 800],
       ] as const) {

@@ -40,6 +40,8 @@ export interface KeyspaceRecord {
 
 export interface TableRecord {
   readonly key: KeySchema;
+  /** The keyspace cannot be deleted. */
+  readonly isProtected?: boolean;
 }
 
 /**

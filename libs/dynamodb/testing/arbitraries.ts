@@ -30,6 +30,7 @@ const { members } = fc.letrec<{ value: object; members: object }>((tie) => ({
       { BOOL: false },
       { S: '' },
       { S: '00ff' },
+      { S: '\0'.repeat(3000) },
       { B: '' },
       { B: 'AAAA'.repeat(700) },
     ),

@@ -61,7 +61,7 @@ export async function* readItems(
     if (attributes === undefined)
       return { line, reason: 'it has no member Item, as the lines of a full export do' };
     const item = readItem(attributes);
-    const bytes = Buffer.from(encodeItem(item, new Set(keyNames)));
+    const bytes = Buffer.from(encodeItem(item));
     const toAttribute = (name: string): KeyAttribute => ({
       name,
       type: KEY_TYPES.find((type) => item[name]?.[type] !== undefined) ?? 'S',

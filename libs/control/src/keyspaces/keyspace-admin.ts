@@ -338,6 +338,10 @@ export class KeyspaceAdmin implements DirectKeyspaces {
       await this.#close(stored, options);
       return this.delete(name, options);
     }
+    if (stored.record.table?.isProtected === true && stored.record.staging === undefined) {
+      const detail = 'this table of DynamoDB has deletion protection: disable it with UpdateTable first';
+      throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
+    }
     const doomed = stored.record.state === 'active' ? await this.#doom(stored, options) : stored;
     await afterChange('the keyspace is being deleted', () => this.#close(doomed, options));
     return toKeyspaceInfo(doomed);

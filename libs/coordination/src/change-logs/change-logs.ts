@@ -27,7 +27,11 @@ export const LOG_SOURCE: ProducerSource<FollowedChanges, FeedCheckpoint> = {
   run: (run) =>
     followFeed(
       run,
-      new LogDestination(toLogRows(run.id.companion, run.id.name), run.record.checkpoint.events),
+      new LogDestination(
+        toLogRows(run.id.companion, run.id.name),
+        run.record.checkpoint.events,
+        run.record.definition.endRevision,
+      ),
     ),
 };
 

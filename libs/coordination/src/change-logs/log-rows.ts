@@ -83,10 +83,12 @@ export function decodeEntry(position: string, bytes: Uint8Array): ChangeLogEntry
 export class LogDestination implements Destination {
   readonly room: number = EVENTS_MAX;
   readonly #rows: Place;
+  readonly #endRevision: number;
   #events: number;
 
-  /** @param events how many the log has had */
-  constructor(rows: Place, events: number) {
+  /** @param events how many the log has had @param endRevision later changes are dropped */
+  constructor(rows: Place, events: number, endRevision = Number.POSITIVE_INFINITY) {
+    this.#endRevision = endRevision;
     this.#rows = rows;
     this.#events = events;
   }
@@ -101,6 +103,7 @@ export class LogDestination implements Destination {
     const batch = {
       events: 0,
       add: (events: readonly FeedEvent[]): boolean => {
+        if (events.some(({ revision }) => revision > this.#endRevision)) return true;
         const entries = events.map(encodeEntry);
         bytes += entries.reduce((sum, { length }) => sum + length, 0);
         if (batch.events > 0 && (bytes > BATCH_BYTES || batch.events + events.length > EVENTS_MAX))

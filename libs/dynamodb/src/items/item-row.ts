@@ -1,5 +1,5 @@
 import { utf8 } from '@holdfast/io';
-import { OpKind } from '@holdfast/wire';
+import { OpKind, type StepResult } from '@holdfast/wire';
 import type { Call } from '../requests/call.ts';
 import type { Table } from '../tables/table.ts';
 import type { Item } from '../values/attribute-value.ts';
@@ -22,6 +22,8 @@ export interface Version {
   readonly item: Item | undefined;
   /** Undefined for a version that has not been committed yet. */
   readonly revision: number | undefined;
+  /** Another protocol, or the default of the keyspace, has given the row an expiry or a lease. */
+  readonly expires?: boolean | undefined;
 }
 
 /** @param key has valid key attributes @throws HoldfastError without the right */
@@ -47,11 +49,13 @@ export async function readVersions(
   return call.map(results, (result, i) => toVersion(rows[i], result));
 }
 
-export function toVersion(
-  { table, key }: ItemRow,
-  read: { found: boolean; value: Uint8Array; contentType: Uint8Array; revision: number },
-): Version {
+export function toVersion({ table, key }: ItemRow, read: StepResult): Version {
   const { found, value, contentType, revision } = read;
   if (!found) return { value: undefined, item: undefined, revision };
-  return { value, item: table.toItem(key, value, contentType), revision };
+  return {
+    value,
+    item: table.toItem(key, value, contentType),
+    revision,
+    expires: read.expiresAtMs !== 0 || read.lease !== undefined,
+  };
 }

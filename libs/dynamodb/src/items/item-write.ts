@@ -92,7 +92,12 @@ export class ItemWrite {
     const isRead = needsOld || kind === 'Update' || condition !== undefined;
     this.requested = requested;
     this.table = table;
-    this.target = { ...locate(call, isWritten ? 'write' : 'read', table, attributes), isRead, isWritten };
+    this.target = {
+      ...locate(call, isWritten ? 'write' : 'read', table, attributes),
+      isRead,
+      isWritten,
+      keepsExpiry: kind === 'Update',
+    };
     if (isRead && isWritten) call.rights.permit('read', table.keyspace, { key: this.target.bytes });
   }
 
@@ -118,9 +123,7 @@ export class ItemWrite {
 
   /** @param bytesMax see `encodeItem` */
   encode(item: Item | undefined, bytesMax?: number): Pick<Version, 'value' | 'item'> | undefined {
-    return this.target.isWritten
-      ? { item, value: item && encodeItem(item, this.table.indexed, bytesMax) }
-      : undefined;
+    return this.target.isWritten ? { item, value: item && encodeItem(item, bytesMax) } : undefined;
   }
 
   /** For `ReturnItemCollectionMetrics`. A partition has no limit of its size here, so the estimate is a constant. */

@@ -9,7 +9,7 @@
  */
 import { assert, type Clock, EMPTY_BYTES, sleep, utf8 } from '@holdfast/io';
 import type { OpResult, RequestedCheck, RequestedStep } from '@holdfast/transport';
-import { Condition, OpKind, wallMsOfRevision } from '@holdfast/wire';
+import { Condition, KEEP_TTL, OpKind, wallMsOfRevision } from '@holdfast/wire';
 import type { DynamoDbError } from '../errors.ts';
 import type { Call, Identity } from '../requests/call.ts';
 import type { Item } from '../values/attribute-value.ts';
@@ -37,6 +37,8 @@ export interface Target extends ItemRow {
   /** The decision depends on its old item. */
   readonly isRead: boolean;
   readonly isWritten: boolean;
+  /** As with `UPDATE` in SQL. Otherwise the row gets the default of its keyspace. */
+  readonly keepsExpiry: boolean;
 }
 
 export type Decision<T> =
@@ -228,7 +230,9 @@ class Attempt {
     this.versionChecks = targets.filter(({ isRead }) => isRead).length;
     this.after = before.map((version, i) => {
       const written = 'versions' in decision ? decision.versions[i] : undefined;
-      return written === undefined ? version : { ...written, revision: undefined };
+      return written === undefined
+        ? version
+        : { ...written, revision: undefined, expires: targets[i].keepsExpiry && version?.expires };
     });
   }
 
@@ -246,7 +250,13 @@ class Attempt {
       success.push(
         value === undefined
           ? { kind: OpKind.delete, ...row }
-          : { kind: OpKind.put, ...row, value, contentType: JSON_TYPE },
+          : {
+              kind: OpKind.put,
+              ...row,
+              value,
+              contentType: JSON_TYPE,
+              patchFlags: this.after[i]?.expires === true ? KEEP_TTL : undefined,
+            },
       );
     }
     const row = { keyspace: targets[0].table.keyspace.id, key: targets[0].bytes };

@@ -4,7 +4,14 @@ import type { KeyInterval } from '@holdfast/io';
 /** The part of a client that tables need. It checks no rights. */
 export type Cluster = Pick<
   DirectClient,
-  'world' | 'execute' | 'statements' | 'keyspaceAdmin' | 'indexes' | 'schemaAdmin' | 'changeLogs'
+  | 'world'
+  | 'execute'
+  | 'statements'
+  | 'keyspaceAdmin'
+  | 'indexes'
+  | 'schemaAdmin'
+  | 'recordedCalls'
+  | 'changeLogs'
 >;
 
 export interface NamedKeyspace {

@@ -3,15 +3,15 @@ import type { Cluster } from '../requests/cluster.ts';
 import { Table } from './table.ts';
 
 /** An older entry is read again in the background, in milliseconds. */
-const REFRESH_MS = 1000;
-/** An older entry is read again before it is used. */
-const STALE_MS = 5000;
+const REFRESH_MS = 700;
+/** An older entry is read again before it is used. So all gateways know a change after this time. */
+export const STALE_MS = 2000;
 const READ_DEADLINE_MS = 10_000;
 const CACHED_TABLES = 10_000;
 
 /**
  * The definitions of tables, by the names of their keyspaces. Operations name a keyspace by its id, whose key schema never changes. So
- * an outdated entry can only lack recent changes of indexes, or lead to `HF_KEYSPACE_NOT_FOUND`.
+ * an outdated entry can only lack a change of indexes that has not been acknowledged yet, or lead to `HF_KEYSPACE_NOT_FOUND`.
  */
 export class TableCache {
   readonly #keyspaces: Cluster['keyspaceAdmin'];

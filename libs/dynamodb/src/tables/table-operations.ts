@@ -1,5 +1,5 @@
 /** The operations on tables, their tags and their time to live. Each change is one compare-and-set of the record of the keyspace. */
-import { toHex } from '@holdfast/io';
+import { sleep, toHex } from '@holdfast/io';
 import { hasCode } from '@holdfast/wire';
 import { z } from 'zod';
 import { DynamoDbError, invalid } from '../errors.ts';
@@ -19,6 +19,7 @@ import {
 import { describeTable } from './description.ts';
 import { reconcile } from './reconcile.ts';
 import { ACCOUNT, Table, type TableDefinition, toKeyspaceName } from './table.ts';
+import { STALE_MS } from './table-cache.ts';
 
 const LISTED_TABLES = 100;
 const named = z.object({ TableName: tableName });
@@ -30,6 +31,7 @@ const ttlShape = named.extend({
   TimeToLiveSpecification: z.object({ Enabled: z.boolean(), AttributeName: attributeName }),
 });
 const resource = z.object({ ResourceArn: z.string().min(1).max(1283) });
+const targetShape = named.extend(resource.shape).partial();
 const tagShape = resource.extend({ Tags: tagsShape });
 const untagShape = resource.extend({ TagKeys: z.array(z.string().min(1).max(128)).max(TAGS_MAX) });
 
@@ -179,6 +181,38 @@ export async function describeContinuousBackups(call: Call, json: unknown): Prom
   };
 }
 
+/**
+ * Executes a change once for all attempts of a call. A second execution would fail because of the first one, or delete the next table
+ * of the name.
+ */
+export function once(execute: (call: Call, json: unknown) => Promise<object>): typeof execute {
+  return async (call, json) => {
+    const { TableName, ResourceArn } = readShape(targetShape, json);
+    const name = TableName ?? (ResourceArn === undefined ? undefined : toTableName(ResourceArn));
+    const keyspace = { name: toKeyspaceName(name ?? '') };
+    // These are refused. Callers without rights must not leave records.
+    if (name === undefined || !call.rights.maySee(keyspace)) return execute(call, json);
+    call.rights.permit('admin', keyspace);
+    const recorded = {
+      request: {},
+      idempotencyKey: call.toKey(call.identify(), 0),
+      idempotencyScope: 'call',
+      ...call.remaining,
+    } as const;
+    const ending = await call.cluster.recordedCalls.run(recorded, () =>
+      execute(call, json).then(
+        (output) => ({ output }),
+        (error: unknown) => {
+          if (!(error instanceof DynamoDbError)) throw error;
+          return { type: error.type, message: error.message };
+        },
+      ),
+    );
+    if ('output' in ending) return ending.output;
+    throw new DynamoDbError(ending.type, ending.message);
+  };
+}
+
 function toTableName(arn: string): string {
   const name = readTableArn(arn);
   if (name === undefined) throw invalid('Invalid TableArn');
@@ -204,7 +238,11 @@ async function change(
       const previous = { ...before.definition, nextSerial: wanted.nextSerial };
       const undo = (): Promise<unknown> =>
         keyspaceAdmin.changeTable(keyspace.name, revision, previous, call.remaining);
-      return { table, building: await reconcileOrUndo(call, table, undo) };
+      const building = await reconcileOrUndo(call, table, undo);
+      const listSerials = ({ indexes }: TableDefinition): string =>
+        indexes.map(({ serial }) => serial).join();
+      if (listSerials(wanted) !== listSerials(before.definition)) await sleep(call.clock, STALE_MS);
+      return { table, building };
     }
     await call.backOff(attempt);
   }

@@ -69,8 +69,6 @@ export class Table {
   /** Of the record. */
   readonly revision: number;
   readonly definition: TableDefinition;
-  /** The attributes of all keys, and that for the time to live. */
-  readonly indexed: ReadonlySet<string>;
 
   private constructor(info: KeyspaceInfo, stored: TableDefinition) {
     const streams = stored.streams.map((one) => ({
@@ -83,8 +81,6 @@ export class Table {
     this.keyspace = { name: info.name, id: info.id as KeyspaceId };
     this.revision = info.revision;
     this.definition = definition;
-    const names = [definition, ...definition.indexes].flatMap(({ key }) => key.map(({ name }) => name));
-    this.indexed = new Set([...names, ...(definition.ttl === undefined ? [] : [definition.ttl.attribute])]);
   }
 
   /** Undefined for a keyspace that is no table, or is being deleted or restored. */

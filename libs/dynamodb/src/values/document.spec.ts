@@ -10,7 +10,7 @@ import { decodeItem, encodeItem } from './document.ts';
 it('returns every item unchanged, also when it is packed', () => {
   fc.assert(
     fc.property(ITEMS, fc.constantFrom(0, VALUE_BYTES_MAX), (item, bytesMax) =>
-      isSameItem(item, decodeItem(encodeItem(item, new Set(), bytesMax)) as Item),
+      isSameItem(item, decodeItem(encodeItem(item, bytesMax)) as Item),
     ),
     { numRuns: 500 },
   );
@@ -49,8 +49,12 @@ it.each([
 ])('packs an item of %s into a row, and keeps the other attributes plain', (_, large) => {
   const item = readItem({ id: { S: '\0' }, other: { S: 'plain' }, large });
   expect(sizeOfItem(item)).toBeLessThan(ITEM_BYTES_MAX);
-  const bytes = encodeItem(item, new Set(['id']));
+  const bytes = encodeItem(item);
   expect(bytes.length).toBeLessThan(VALUE_BYTES_MAX);
-  expect(JSON.parse(Buffer.from(bytes).toString())).toMatchObject({ id: '\0', other: 'plain' });
+  expect(JSON.parse(Buffer.from(bytes).toString())).toMatchObject({
+    id: '\0',
+    other: 'plain',
+    large: { $packed: expect.any(String) as string },
+  });
   expect(isSameItem(item, decodeItem(bytes) as Item)).toBe(true);
 });

@@ -6,6 +6,7 @@
  * | binary, up to 2,048 bytes | `{"$hex": "00ff"}`, whose text sorts like the bytes, so an index can have it |
  * | longer binary | `{"$base64": "…"}` |
  * | set | `{"$set": [1, 2]}` |
+ * | attribute that is too long as JSON | `{"$packed": "…"}`: its JSON, as base64 of DEFLATE (RFC 1951) |
  * | map whose only member has one of these names | `{"$map": {"$set": 1}}` |
  *
  * Every other JSON object is a map, so each document has one meaning, whoever has written it.
@@ -29,9 +30,8 @@ import {
 } from './attribute-value.ts';
 import { readStoredNumber, toJsonNumber } from './number.ts';
 
-const TAGS: ReadonlySet<string> = new Set([HEX_MEMBER, '$base64', '$set', '$map']);
-/** The member of a document with the attributes that did not fit as JSON: a document of its own, as base64 of DEFLATE (RFC 1951). */
 const PACKED = '$packed';
+const TAGS: ReadonlySet<string> = new Set([HEX_MEMBER, '$base64', '$set', '$map', PACKED]);
 /** JSON needs at most this many bytes for a byte of an item. The worst case is a list of short binary values. */
 const GROWTH = 16;
 /** JSON text that is shorter than this times the size of its value is not worth compressing. Base64 has 1.33. */
@@ -70,68 +70,65 @@ function formatMembers(item: Item, names: readonly string[]): string {
 }
 
 /**
- * The document of an item. A valid item can be too large as JSON, for example with 400 KB of control characters. Its longest
- * attributes are then packed, which hides them from SQL.
+ * The document of an item. A valid item can be too large as JSON, for example with 400 KB of control characters. The values of the
+ * attributes that grow most are then packed. No value that can be a key is, so indexes have all items.
  *
- * @param indexed the attributes that are never packed
  * @param bytesMax the result is longer only if packing does not help
  */
-export function encodeItem(
-  item: Item,
-  indexed: ReadonlySet<string> = new Set(),
-  bytesMax = VALUE_BYTES_MAX,
-): Uint8Array {
-  const names = Object.keys(item);
-  const plain = Buffer.from(formatMembers(item, names));
-  if (plain.length <= bytesMax && !(PACKED in item)) return plain;
-  const wasteful = names
-    .filter((name) => !indexed.has(name) && name !== PACKED)
-    .map((name) => {
-      const bytes = Buffer.byteLength(formatMembers(item, [name]));
-      return { name, waste: bytes - PACKED_GROWTH * (Buffer.byteLength(name) + sizeOfValue(item[name])) };
-    })
-    .filter(({ waste }) => waste > 0)
-    .sort((a, b) => b.waste - a.waste);
-  const packed = new Set(PACKED in item ? [PACKED] : []);
-  let excess = plain.length - 0.9 * bytesMax;
-  for (const { name, waste } of plain.length <= bytesMax ? [] : wasteful) {
+export function encodeItem(item: Item, bytesMax = VALUE_BYTES_MAX): Uint8Array {
+  const texts = new Map(Object.keys(item).map((name) => [name, formatValue(item[name])]));
+  const join = (): Buffer =>
+    Buffer.from(`{${[...texts].map(([name, text]) => `${JSON.stringify(name)}:${text}`).join(',')}}`);
+  const plain = join();
+  if (plain.length <= bytesMax) return plain;
+  const candidates = [...texts]
+    .map(([name, text]) => ({ name, text, size: sizeOfValue(item[name]), bytes: Buffer.byteLength(text) }))
+    .filter(({ size, bytes }) => size > PARTITION_KEY_BYTES_MAX && bytes > PACKED_GROWTH * size)
+    .sort((a, b) => b.bytes - b.size - (a.bytes - a.size));
+  let excess = plain.length - bytesMax;
+  for (const { name, text, bytes } of candidates) {
     if (excess <= 0) break;
-    packed.add(name);
-    excess -= waste;
+    const packed = `{"${PACKED}":"${deflateRawSync(text, { level: 1 }).toString('base64')}"}`;
+    if (packed.length < bytes) texts.set(name, packed);
+    excess -= Math.max(0, bytes - packed.length);
   }
-  if (packed.size === 0) return plain;
-  const S = deflateRawSync(formatMembers(item, [...packed]), { level: 1 }).toString('base64');
-  const kept = names.filter((name) => !packed.has(name));
-  return Buffer.from(formatMembers(createItem(item, { [PACKED]: { S } }), [...kept, PACKED]));
+  return join();
 }
 
 /** Undefined unless the bytes are a JSON object. */
 export function decodeItem(bytes: Uint8Array): Item | undefined {
-  const item = parseMembers(bytes);
-  const packed = item?.[PACKED]?.S;
-  const rest = packed === undefined ? undefined : unpack(packed);
-  if (item === undefined || rest === undefined) return item;
-  delete item[PACKED];
-  return createItem(rest, item);
+  const json = parseDocument(bytes);
+  if (!isMap(json)) return undefined;
+  const item = Object.create(null) as Record<string, Value>;
+  let bytesLeft = GROWTH * ITEM_BYTES_MAX;
+  for (const name in json) {
+    const member = json[name];
+    const isPacked = isMap(member) && typeof member[PACKED] === 'string' && Object.keys(member).length === 1;
+    const inflated = isPacked ? inflate(member[PACKED] as string, bytesLeft) : undefined;
+    // After a failure, no further work is spent.
+    if (isPacked) bytesLeft -= inflated?.length ?? bytesLeft;
+    item[name] = toValue((inflated && parseDocument(inflated)) ?? member);
+  }
+  return item;
 }
 
-function unpack(base64: string): Item | undefined {
+function inflate(base64: string, maxOutputLength: number): Uint8Array | undefined {
   try {
-    const options = { maxOutputLength: GROWTH * ITEM_BYTES_MAX };
-    return parseMembers(inflateRawSync(Buffer.from(base64, 'base64'), options));
+    return maxOutputLength === 0
+      ? undefined
+      : inflateRawSync(Buffer.from(base64, 'base64'), { maxOutputLength });
   } catch {
-    // Another protocol has written a string under this name.
+    // Another protocol has written it, so it is a map.
     return undefined;
   }
 }
 
-function parseMembers(bytes: Uint8Array): Record<string, Value> | undefined {
+function parseDocument(bytes: Uint8Array): unknown {
   const text = decodeUtf8(bytes);
   if (text === undefined || findSyntaxProblem(bytes) !== undefined) return undefined;
-  const json = mayHaveLongNumber(text)
+  return mayHaveLongNumber(text)
     ? parseJsonNumbers(text, (source) => new LongNumber(source))
     : parseJson(text);
-  return isMap(json) ? toItem(json) : undefined;
 }
 
 function isMap(json: unknown): json is Readonly<Record<string, unknown>> {

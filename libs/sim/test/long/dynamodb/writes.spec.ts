@@ -43,6 +43,14 @@ describe('a retry at another gateway', () => {
     );
   });
 
+  it('does not change a table again, or delete its successor', async () => {
+    for (const gateway of [first, second]) await gateway.send('UpdateTable', STREAM, 'update');
+    await first.send('DeleteTable', {}, 'delete');
+    await first.create({ id: 'S' });
+    await second.send('DeleteTable', {}, 'delete');
+    await second.send('PutItem', { Item: Key });
+  });
+
   it('is recognized by its token for ten minutes', async () => {
     const request = {
       TransactItems: [{ Update: { TableName: 'items', ...ADD } }],
@@ -105,6 +113,37 @@ it('refuses the writes of other protocols that break the key, with or without a 
   await world.within(client.schemas.delete('items'));
   await check();
   expect((await first.send('Scan')).Items).toEqual([{ ...Key, at: { N: '42' } }]);
+});
+
+it('has a new index at every gateway when its creation returns', async () => {
+  await first.create({ id: 'S' });
+  const Create = {
+    IndexName: 'by-tag',
+    KeySchema: toKeySchema('tag'),
+    Projection: { ProjectionType: 'ALL' },
+  };
+  const Item = { ...Key, tag: { N: '1' } };
+  await second.send('PutItem', { Item });
+  await first.send('UpdateTable', {
+    AttributeDefinitions: [{ AttributeName: 'tag', AttributeType: 'S' }],
+    GlobalSecondaryIndexUpdates: [{ Create }],
+  });
+  await expect(second.send('PutItem', { Item })).rejects.toThrow('Type mismatch for Index Key');
+});
+
+it('keeps what other protocols rely on: the expiry of an updated row, its schema, and the protection of its table', async () => {
+  await first.create({ id: 'S' }, { DeletionProtectionEnabled: true });
+  const items = client.keyspace('items');
+  await world.within(items.set('a', { id: 'a' }, { ttlMs: 10_000 }));
+  await world.within(Promise.all([1, 2, 3].map(() => first.begin('UpdateItem', ADD))));
+  expect((await first.send('GetItem', { Key })).Item?.['n']).toEqual({ N: '3' });
+  await world.pass(11_000);
+  expect((await first.send('GetItem', { Key })).Item).toBeUndefined();
+  await world.within(client.schemas.set('items', { properties: { x: { type: 'string', maxLength: 10 } } }));
+  await expect(
+    first.send('PutItem', { Item: { ...Key, x: { S: '\0'.repeat(300_000) } } }),
+  ).rejects.toMatchObject({ code: 'HF_SCHEMA_VIOLATION' });
+  await expect(world.within(client.keyspaces.delete('items'))).rejects.toThrow('deletion protection');
 });
 
 it('undoes the creation of an index for which the keyspace has no room', async () => {
@@ -183,6 +222,7 @@ describe('a stream', () => {
     await world.within(client.keyspace('items').update('a', { n: 3 }));
     await world.within(client.keyspace('items').delete('a'));
     await first.send('UpdateTable', { StreamSpecification: { StreamEnabled: false } });
+    await first.send('PutItem', { Item: Key });
     const records = await second.readRecords(await second.openShard(arn, 'TRIM_HORIZON'));
     const summary = records.map(({ eventName, dynamodb }) => [
       eventName,

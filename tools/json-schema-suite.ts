@@ -1,6 +1,6 @@
 /**
  * Runs the official JSON Schema test suite (github.com/json-schema-org/JSON-Schema-Test-Suite) against the validator. It fails on
- * any verdict that differs, and on any refused schema, unless docs/schemas.md lists the reason.
+ * any verdict that differs, and on any refused schema, unless docs/reference/schemas.md lists the reason.
  *
  *     node --conditions=holdfast-source tools/json-schema-suite.ts <checkout of the suite>
  */

@@ -1,4 +1,4 @@
-/** Compares what a shell example prints with the output that its page shows. */
+/** Compares what an example prints with the output that its page shows. */
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { expect } from 'vitest';
@@ -30,7 +30,7 @@ const VARYING: Readonly<Record<string, RegExp>> = {
 const hasJq = spawnSync('jq', ['--version']).status === 0;
 
 /** Examples use jq to pass a value from one response to the next request. */
-export function lacksJq(examples: readonly PageExample[]): boolean {
+export function lacksJq(examples: readonly { readonly code: string }[]): boolean {
   return !hasJq && examples.some(({ code }) => /\bjq /.test(code));
 }
 
@@ -70,15 +70,9 @@ export function expectOutput(
   errors = '',
 ): void {
   if (isSameOutput(printed, output)) return;
-  if (process.env['UPDATE'] !== '1') expect(printed, `${code}\n${errors}`).toBe(output);
   const block = (text: string): string => `${code}\`\`\`\n\n\`\`\`text\n${text}\`\`\``;
+  const file = files.find((path) => readFileSync(path, 'utf8').includes(block(output)));
+  if (process.env['UPDATE'] !== '1' || file === undefined) return expect(printed, `${code}\n${errors}`).toBe(output);
   const lines = printed.replaceAll('\r', '').replace(/(?<=.)$/, '\n');
-  for (const file of files) {
-    const page = readFileSync(file, 'utf8');
-    if (page.includes(block(output)))
-      writeFileSync(
-        file,
-        page.replace(block(output), () => block(lines)),
-      );
-  }
+  writeFileSync(file, readFileSync(file, 'utf8').replace(block(output), () => block(lines)));
 }

@@ -2,6 +2,7 @@
 import { cpSync, existsSync, globSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
 import { ROOT } from '../root.ts';
+import { withTabs } from './examples.ts';
 import { replaceLinks, toSitePath } from './links.ts';
 import { findUnlisted } from './navigation.ts';
 
@@ -49,7 +50,7 @@ export function writeSources(directory: string, repositoryUrl: string | undefine
     const output = join(directory, toSitePath(page));
     mkdirSync(dirname(output), { recursive: true });
     // An empty output only tells the tests to run the example above it.
-    writeFileSync(output, text.replaceAll('\n```text\n```\n', ''));
+    writeFileSync(output, withTabs(text).replaceAll('\n```text\n```\n', ''));
   }
   return problems;
 }

@@ -38,7 +38,7 @@ function toText(value: unknown): string | undefined {
   return typeof value === 'string' ? value : undefined;
 }
 
-/** Exit codes of all commands, as documented in `docs/guide/cli.md`. */
+/** Exit codes of all commands, as documented in `docs/reference/cli.md`. */
 export const EXIT = {
   done: 0,
   /** The cluster has rejected the request, and would do so again. */

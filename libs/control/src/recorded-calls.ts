@@ -54,7 +54,7 @@ interface CallRecord {
 
 /**
  * Recognizes the copies of a call that consists of several reads and writes, such as the deletion of a keyspace. Its second execution
- * would find the work done, and report that nothing was applied, or would do it to another object (docs/retries.md).
+ * would find the work done, and report that nothing was applied, or would do it to another object (docs/reference/retries.md).
  *
  * The first copy creates a record, and stores its result or its error there. Further copies wait for that until their deadline. Only an
  * error that invites a retry, and guarantees that nothing was applied, deletes the record.

@@ -1,6 +1,6 @@
 /**
  * A young heap collects garbage far too often for a server: frames and entries live outside of it, and with the
- * small initial limit each few megabytes of them start a full collection (`docs/adr/measurements/data-path.md`).
+ * small initial limit each few megabytes of them start a full collection (ADR 0064).
  * With `--expose-gc`, the background threads release their garbage between jobs.
  */
 export const RUNTIME_FLAGS: readonly string[] = [

@@ -2,7 +2,7 @@ import { badRequest } from '@holdfast/wire';
 import type { BatchProgress } from './batches.ts';
 import type { Migration } from './migration-files.ts';
 
-/** The row of a migration that has begun. Its key is the number. The format is in `docs/migrations.md`. */
+/** The row of a migration that has begun. Its key is the number. The format is in `docs/reference/migrations.md`. */
 export interface MigrationRecord {
   readonly version: number;
   readonly file: string;

@@ -79,7 +79,7 @@ export interface ReadFields {
  */
 export type IdempotencyScope = 'call' | 'long-call';
 
-/** What makes a retry of a write recognizable (docs/retries.md). */
+/** What makes a retry of a write recognizable (docs/reference/retries.md). */
 export interface Idempotency {
   /** 1 to IDEMPOTENCY_KEY_BYTES_MAX bytes. With it, a write with an unknown outcome is retried. */
   readonly idempotencyKey?: Uint8Array | undefined;

@@ -91,13 +91,13 @@ it.for([
   },
 );
 
-it('sends a CloudEvent as the guide shows it, with every digit of the body', async () => {
+it('sends a CloudEvent as the reference shows it, with every digit of the body', async () => {
   const { url, next } = await startReceiver();
   const { secret = '' } = await db.webhooks.set('default', 'orders/paid', { url, format: 'cloudevents' });
   const message = { body: '{"order":9007199254740993}', group: 'customer/7' };
   await db.coordination.enqueue({ keyspace: 'default', name: 'orders/paid' }, [message]);
   const request = await next();
-  const guide = readFileSync(join(ROOT, 'docs', 'guide', 'webhooks.md'), 'utf8');
+  const guide = readFileSync(join(ROOT, 'docs', 'reference', 'webhooks.md'), 'utf8');
   expect(verifyInJavaScript(secret, request)).toEqual({
     ...(JSON.parse(/```json\n([^`]+)/.exec(guide)?.[1] ?? '') as object),
     id: request.headers['webhook-id'],

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { parseExamples, withTabs } from '../../../tools/site/examples.ts';
 import { findBrokenLinks, findLinks, toSitePath } from '../../../tools/site/links.ts';
 import { findUnlisted, parseNavigation } from '../../../tools/site/navigation.ts';
 
@@ -76,5 +77,39 @@ describe('the check of the built site', () => {
     ['<script src="https://example.com/a.js">', 'loads https://example.com/a.js from another host'],
   ])('reports %s', (html, problem) => {
     expect(check(html)).toEqual([`guide/page.html: ${problem}`]);
+  });
+});
+
+describe('examples', () => {
+  const fence = (language: string, code: string): string => `\`\`\`${language}\n${code}\n\`\`\`\n`;
+  const [ts, python, bash] = [fence('ts', 'a()'), fence('python', 'b()'), fence('bash', '# c')];
+  const [one, two] = [fence('text', '1'), fence('text', '2')];
+  const outputsOf = (...parts: string[]) =>
+    parseExamples(parts.join('\n')).map(({ blocks }) => blocks.map(({ output }) => output));
+
+  it('share the next output', () => {
+    expect(outputsOf(ts, python, one, bash, two)).toEqual([['1\n', '1\n', '2\n']]);
+  });
+
+  it('end at text, at another kind of block, and where a language repeats', () => {
+    expect(outputsOf(ts, 'Text.\n', python, one)).toEqual([[undefined], ['1\n']]);
+    expect(outputsOf(ts, fence('json', '{}'), one)).toEqual([[undefined]]);
+    expect(outputsOf(bash, one, bash, two)).toEqual([['1\n'], ['2\n']]);
+  });
+
+  it('become tabs, each with its output, if they have several languages', () => {
+    expect(withTabs([ts, python, one, 'Text.\n', bash, two].join('\n'))).toBe(
+      [
+        ':::tabs key:language\n== TypeScript\n',
+        ts,
+        one,
+        '== Python\n',
+        python,
+        one,
+        ':::\n\nText.\n',
+        bash,
+        two,
+      ].join('\n'),
+    );
   });
 });

@@ -45,7 +45,7 @@ const ERROR_FILTER: ExceptionFilter = {
 
 /**
  * KV Connect, the protocol of Deno KV: `Deno.openKv('http://gateway/kv/default')`. Its specification is
- * `proto/kv-connect.md` in denoland/denokv; how its clients behave beyond that is in `docs/guide/deno-kv.md`.
+ * `proto/kv-connect.md` in denoland/denokv; how its clients behave beyond that is in `docs/reference/deno-kv.md`.
  */
 @Controller()
 @UseFilters(ERROR_FILTER)

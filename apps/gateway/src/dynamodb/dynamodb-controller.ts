@@ -9,7 +9,7 @@ import { getRequestContext } from '../core/exchange/request-context.ts';
 import { Credentials } from './credentials.ts';
 import { replyError, replyJson, translateProblem } from './dynamodb-reply.ts';
 
-/** The API of DynamoDB: `docs/guide/dynamodb.md`. `SignatureGate` has verified the request before. */
+/** The API of DynamoDB: `docs/reference/dynamodb.md`. `SignatureGate` has verified the request before. */
 @Controller('dynamodb')
 export class DynamoDbController {
   constructor(@Inject(Credentials) private readonly credentials: Credentials) {}

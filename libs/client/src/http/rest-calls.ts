@@ -31,7 +31,7 @@ interface Failure {
 
 /**
  * The calls of a client that are in progress over HTTP. This is the only retry loop for them: it ends each call at its deadline,
- * never sends a write again where that could apply it twice, and reports an outcome for all its attempts (docs/retries.md).
+ * never sends a write again where that could apply it twice, and reports an outcome for all its attempts (docs/reference/retries.md).
  */
 export class RestCalls {
   readonly #options: RestOptions;

@@ -1,4 +1,4 @@
-/** What a change becomes: no, one or two events, each as the JSON text of a message (docs/feeds.md). */
+/** What a change becomes: no, one or two events, each as the JSON text of a message (docs/reference/feeds.md). */
 import { base64, base64Url, copyBytes, decodeUtf8, equalBytes, pureKernels, toHex } from '@holdfast/io';
 import { isPlainJson, JSON_DEPTH_MAX } from '@holdfast/json';
 import { CostError, createDocumentBudget, matchesCondition, QueryError } from '@holdfast/query';

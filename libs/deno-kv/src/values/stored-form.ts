@@ -64,7 +64,7 @@ const DENO_VERSION = 16;
 
 /**
  * A value for Node.js, which refuses the newer format of Deno. Only the number of the version differs for everything that Deno
- * writes: see `docs/guide/deno-kv.md`.
+ * writes: see `docs/reference/deno-kv.md`.
  */
 export function forNode(value: KvValue): KvValue {
   const { encoding, data } = value;

@@ -19,7 +19,7 @@ interface Report {
   readonly found: number;
 }
 
-/** A command in docs/adr/measurements/engine-limits.md runs the full size. */
+/** `npm run bench -- engine-memory` runs the full size. */
 it('a tree with a memory budget loads sixteen times as much', async () => {
   const script = fileURLToPath(new URL('../../testing/memory-load.ts', import.meta.url));
   const { stdout } = await promisify(execFile)(

@@ -6,7 +6,7 @@ import { MemorySource } from '../../testing/memory-source.ts';
 import { makeRow, runQuery } from '../../testing/run-query.ts';
 
 /** The guide compares engines in tables. This test runs the cells of Holdfast and SQLite. */
-const PAGE = join(import.meta.dirname, '..', '..', '..', '..', 'docs', 'sql.md');
+const PAGE = join(import.meta.dirname, '..', '..', '..', '..', 'docs', 'reference', 'sql.md');
 const VALUES = ['1', '1.0', '"1"', 'true', 'null', '[1,2]', '{"b":1}', 'missing'];
 const documents = VALUES.map((value) => (value === 'missing' ? '{}' : `{"a":${value}}`));
 

@@ -32,7 +32,7 @@ const STAR_ALONE = '* stands alone: with other columns, name them, as in key, va
 const LIST_MAX = 64;
 
 /**
- * Parses one statement. The grammar is in `docs/sql.md`.
+ * Parses one statement. The grammar is in `docs/reference/sql.md`.
  *
  * @throws QueryError with line, column, and the expected syntax
  */

@@ -7,7 +7,7 @@ import { parseQuery } from '../../src/language/parse-query.ts';
 import { QueryError } from '../../src/language/query-error.ts';
 
 /** The guide page with the grammar. */
-const PAGE = join(import.meta.dirname, '..', '..', '..', '..', 'docs', 'sql.md');
+const PAGE = join(import.meta.dirname, '..', '..', '..', '..', 'docs', 'reference', 'sql.md');
 const [, ebnf = ''] = /^```ebnf\n([\s\S]*?)^```/m.exec(readFileSync(PAGE, 'utf8')) ?? [];
 
 type Part =

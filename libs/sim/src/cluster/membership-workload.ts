@@ -74,8 +74,12 @@ export class MembershipWorkload extends RecordedWorkload<MembershipCall, Members
       this.history.ok(operation, { kind: 'begun' });
     };
     await perform({ kind: 'take back' }, () => cluster.cancelChange());
-    const add = lost.map(() => addNode(this.#cluster));
-    const remove = lost.map(({ id }) => id);
+    // The nodes that were joining now leave, which is a change of its own, and a lost node may be among them.
+    await cluster.settled(SETTLED_MS);
+    const members = await cluster.members();
+    const remove = members.map(({ id }) => id).filter((id) => lost.some((server) => server.id === id));
+    if (remove.length === 0) return;
+    const add = remove.map(() => addNode(this.#cluster));
     const call = { kind: 'change', add: add.map(({ id }) => id), remove } as const;
     await perform(call, () => cluster.change({ add, remove }));
     this.#coverage.hit('lost member replaced');

@@ -1,4 +1,5 @@
+import { enhanceAppWithTabs } from 'vitepress-plugin-tabs/client';
 import theme from 'vitepress/theme';
 import './style.css';
 
-export default theme;
+export default { extends: theme, enhanceApp: ({ app }) => enhanceAppWithTabs(app) };

@@ -1,4 +1,4 @@
-/** SQL statements as data: their text for the store, and their meaning as `docs/sql.md` defines it. */
+/** SQL statements as data: their text for the store, and their meaning as `docs/reference/sql.md` defines it. */
 import type { Document, Interval, KeyspaceName, Value } from '../schema.ts';
 import { type KeyedRow, list } from './listing.ts';
 import type { Snapshot } from './versioned-map.ts';

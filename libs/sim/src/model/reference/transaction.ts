@@ -1,4 +1,4 @@
-/** The meaning of transactions and of writes of single keys, as `docs/guide/http.md` defines it. */
+/** The meaning of transactions and of writes of single keys, as `docs/reference/transactions.md` defines it. */
 import {
   formatKey,
   type Interval,

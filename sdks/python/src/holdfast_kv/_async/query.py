@@ -1,4 +1,4 @@
-"""SQL statements. docs/sql.md describes the language."""
+"""SQL statements. docs/reference/sql.md describes the language."""
 
 import re
 from collections.abc import AsyncIterator, Sequence

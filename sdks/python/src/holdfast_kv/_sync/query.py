@@ -1,5 +1,5 @@
 # Generated from _async/query.py by generate.py. Do not edit.
-"""SQL statements. docs/sql.md describes the language."""
+"""SQL statements. docs/reference/sql.md describes the language."""
 
 import re
 from collections.abc import Iterator, Sequence

@@ -1,0 +1,207 @@
+/** Runs the examples of the guides as a reader of one language would: docs/TESTING.md. */
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
+import { EventEmitter, once } from 'node:events';
+import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { type CodeBlock, type Example, parseExamples } from '../../tools/site/examples.ts';
+import { ROOT, TestCluster, WAIT_MS_MAX } from './cluster.ts';
+import { expectOutput, lacksJq } from './page-output.ts';
+import { PYTHON, PYTHON_VARIABLES } from './python.ts';
+
+export type Language = 'ts' | 'python' | 'bash';
+type Step = CodeBlock & { readonly title: string };
+
+const PAGES = [
+  'sdks/python/README.md',
+  'docs/getting-started.md',
+  'docs/tutorial/*.md',
+  'docs/guide/*.md',
+  'docs/reference/*.md',
+];
+const END = '-- end of a block, status ';
+const PAGE_MS_MAX = 400_000;
+const FILE_NAME = /^(?:\/\/|#) ([\w-]+\.(?:ts|py))\n/;
+const CONNECTS = /\b(?:connect(?:Sync)?|(?:Async)?Client)\(/;
+
+/** How to run several blocks as one program, which reports the end of each and then waits for a line. */
+const RUNNERS = {
+  ts: {
+    command: [process.execPath, '--conditions=holdfast-source'],
+    file: 'example.ts',
+    start: `const $turns = process.getBuiltinModule('readline').createInterface(process.stdin)[Symbol.asyncIterator]();`,
+    pause: `console.log('${END}0'); await $turns.next();`,
+  },
+  python: {
+    command: [PYTHON, '-u'],
+    file: 'example.py',
+    // The default deadline of five seconds is too short on a saturated machine.
+    start: [
+      'for _kind in (__import__("holdfast_kv").Client, __import__("holdfast_kv").AsyncClient):',
+      '    _kind.__init__.__kwdefaults__["deadline_ms"] = 60_000',
+    ].join('\n'),
+    pause: `print("${END}0"); __import__("sys").stdin.readline()`,
+  },
+  bash: {
+    command: ['bash', '--norc', '-uo', 'pipefail'],
+    file: 'example.sh',
+    start: 'exec 3<&0 </dev/null',
+    pause: `echo "${END}$?"; read -r <&3 || exit 0`,
+  },
+} as const;
+
+/** Defines a test for each page that has examples in this language. Each gets a new cluster. */
+export function testPages(language: Language, skipReason?: string): void {
+  const pages = globSync(PAGES, { cwd: ROOT })
+    .toSorted()
+    .map(
+      (path) => [path, selectSteps(parseExamples(readFileSync(join(ROOT, path), 'utf8')), language)] as const,
+    )
+    .filter(([, steps]) => steps.length > 0);
+  it.for(pages)('%s', { timeout: PAGE_MS_MAX }, async ([path, steps], { skip }) => {
+    skip(skipReason !== undefined, skipReason);
+    skip(lacksJq(steps), 'needs jq');
+    await using cluster = await TestCluster.start();
+    using reader = new Reader(cluster);
+    await reader.follow(join(ROOT, path), steps);
+  });
+}
+
+/** The blocks in this language, and the shell commands that have no tabs, since every reader runs those. */
+function selectSteps(examples: readonly Example[], language: Language): Step[] {
+  const all = examples.flatMap(({ title, blocks }) =>
+    blocks.map((block) => ({ ...block, title, isCommon: blocks.length === 1 && block.language === 'bash' })),
+  );
+  const languages = new Set(all.filter(({ isCommon }) => !isCommon).map((step) => step.language));
+  if (languages.size === 0) languages.add('bash');
+  return languages.has(language) ? all.filter((step) => step.isCommon || step.language === language) : [];
+}
+
+const beginsProgram = ({ language, code }: Step): boolean =>
+  language !== 'bash' && (FILE_NAME.test(code) || CONNECTS.test(code));
+
+class Reader {
+  readonly #cluster: TestCluster;
+  readonly #directory: string;
+  readonly #programs = new Map<string, Program>();
+
+  constructor(cluster: TestCluster) {
+    this.#cluster = cluster;
+    // Within the repository, so that the programs find the client.
+    mkdirSync(join(ROOT, '.holdfast'), { recursive: true });
+    this.#directory = mkdtempSync(join(ROOT, '.holdfast', 'page-'));
+    const cli = `#!/bin/sh\nexec '${process.execPath}' '${join(ROOT, 'apps/cli/bin/holdfast.js')}' "$@"\n`;
+    writeFileSync(join(this.#directory, 'holdfast'), cli, { mode: 0o755 });
+  }
+
+  async follow(page: string, steps: readonly Step[]): Promise<void> {
+    for (const [index, step] of steps.entries()) {
+      const name = FILE_NAME.exec(step.code)?.[1];
+      if (name !== undefined && step.output === undefined) {
+        this.#write(name, step.code);
+        continue;
+      }
+      let program = this.#programs.get(step.language);
+      if (program === undefined || beginsProgram(step)) {
+        await program?.finish();
+        const later = steps.slice(index + 1).filter(({ language }) => language === step.language);
+        const next = later.findIndex(beginsProgram);
+        program = this.#start([step, ...(next === -1 ? later : later.slice(0, next))], name);
+        this.#programs.set(step.language, program);
+      }
+      const { printed, status } = await program.runBlock();
+      const context = `${step.title}\n${program.errors}`;
+      // A command may fail on purpose, if the page shows what it then prints.
+      if (status === undefined || (status !== 0 && !step.output))
+        expect.fail(`an example has failed:\n${step.code}\n${printed}\n${context}`);
+      expectOutput([page], { ...step, output: step.output ?? '' }, printed, context);
+    }
+    for (const program of this.#programs.values()) await program.finish();
+  }
+
+  [Symbol.dispose](): void {
+    for (const program of this.#programs.values()) program.kill();
+    rmSync(this.#directory, { recursive: true, force: true });
+  }
+
+  #start(steps: readonly Step[], name: string | undefined): Program {
+    const { command, file, start, pause } = RUNNERS[steps[0].language as Language];
+    this.#write(name ?? file, [start, ...steps.flatMap(({ code }) => [code, pause])].join('\n'));
+    const env = {
+      ...PYTHON_VARIABLES,
+      PATH: `${this.#directory}:${process.env['PATH']}`,
+      HOME: this.#directory,
+      HOLDFAST_URL: this.#cluster.gatewayUrl,
+      HOLDFAST_ADMIN: this.#cluster.adminUrl,
+      HOLDFAST_TOKEN: this.#cluster.rootKey,
+    };
+    const [program, ...options] = command;
+    // A process group of its own, so that it ends with everything that it has started.
+    return new Program(
+      spawn(program, [...options, name ?? file], { cwd: this.#directory, env, detached: true }),
+    );
+  }
+
+  /** The ports of a page stand for those of this cluster. */
+  #write(name: string, code: string): void {
+    const { gatewayUrl, adminUrl, addresses } = this.#cluster;
+    const text = code
+      .replaceAll('http://127.0.0.1:7700', gatewayUrl)
+      .replaceAll('http://127.0.0.1:7800', adminUrl)
+      .replaceAll(/127\.0\.0\.1:771([1-3])/g, (_, node: string) => addresses[Number(node) - 1]);
+    writeFileSync(join(this.#directory, name), text);
+  }
+}
+
+class Program {
+  errors = '';
+  readonly #child: ChildProcessWithoutNullStreams;
+  readonly #changes = new EventEmitter();
+  #printed = '';
+  #isPaused = false;
+  #hasEnded = false;
+
+  constructor(child: ChildProcessWithoutNullStreams) {
+    this.#child = child;
+    child.stdout.setEncoding('utf8').on('data', (text: string) => {
+      this.#printed += text;
+      this.#changes.emit('change');
+    });
+    child.stderr.setEncoding('utf8').on('data', (text: string) => (this.errors += text));
+    child.once('close', () => {
+      this.#hasEnded = true;
+      this.#changes.emit('change');
+    });
+  }
+
+  /** The status is undefined if the program has ended within the block. */
+  async runBlock(): Promise<{ printed: string; status: number | undefined }> {
+    if (this.#isPaused) this.#child.stdin.write('\n');
+    this.#isPaused = true;
+    const end = new RegExp(`${END}(\\d+)\\n`);
+    await this.#until(() => this.#hasEnded || end.test(this.#printed));
+    const [printed, status, rest = ''] = this.#printed.split(end);
+    this.#printed = rest;
+    return { printed, status: status === undefined ? undefined : Number(status) };
+  }
+
+  /** A program must end by itself, without further output. */
+  async finish(): Promise<void> {
+    this.#child.stdin.end();
+    await this.#until(() => this.#hasEnded);
+    expect([this.#child.exitCode, this.#printed], this.errors).toEqual([0, '']);
+  }
+
+  kill(): void {
+    if (!this.#hasEnded && this.#child.pid !== undefined) process.kill(-this.#child.pid, 'SIGKILL');
+  }
+
+  async #until(isDone: () => boolean): Promise<void> {
+    const signal = AbortSignal.timeout(2 * WAIT_MS_MAX);
+    while (!isDone()) {
+      await once(this.#changes, 'change', { signal }).catch(() =>
+        expect.fail(`an example does not end:\n${this.#printed}\n${this.errors}`),
+      );
+    }
+  }
+}

@@ -1,0 +1,4 @@
+import { testPages } from '../../framework/page-reader.ts';
+import { pythonSkipReason } from '../../framework/python.ts';
+
+testPages('python', pythonSkipReason());

@@ -1,0 +1,3 @@
+import { testPages } from '../../framework/page-reader.ts';
+
+testPages('bash');

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 
 const ROOT = join(import.meta.dirname, '..', '..');
-const PYTHON_SDK = join(ROOT, 'sdks', 'python');
+export const PYTHON_SDK = join(ROOT, 'sdks', 'python');
 /** The environment that `.ci/programs` creates. */
 const VENV_PYTHON = join(ROOT, '.holdfast', 'python', 'bin', 'python');
 export const PYTHON = existsSync(VENV_PYTHON) ? VENV_PYTHON : 'python3';
@@ -17,6 +17,8 @@ export const PYTHON_VARIABLES = {
   PYTHONPYCACHEPREFIX: join(CACHES, 'bytecode'),
   MYPY_CACHE_DIR: join(CACHES, 'mypy'),
   RUFF_NO_CACHE: 'true',
+  // For the fixtures of the pytest plugin.
+  HOLDFAST_TEST_COMMAND: `'${process.execPath}' '${join(ROOT, 'apps', 'cli', 'bin', 'holdfast.js')}'`,
 };
 const RUN_MS_MAX = 170_000;
 

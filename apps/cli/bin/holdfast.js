@@ -5,5 +5,12 @@ import { statSync } from 'node:fs';
 const timeOf = (path) => statSync(new URL(path, import.meta.url), { throwIfNoEntry: false })?.mtimeMs ?? 0;
 const BUNDLES = '../../../.holdfast/servers/dist/';
 
+// As in the package `holdfast`. The fixtures of the Python client rely on it.
+if (process.argv[2] === 'start') {
+  await import('../../../tools/bootstrap.mjs');
+  // It ends this process together with the servers.
+  await new Promise(() => undefined);
+}
+
 const isBundled = timeOf(`${BUNDLES}complete`) > timeOf('../dist/.tsbuildinfo');
 await import(isBundled ? `${BUNDLES}cli.js` : '../dist/main.js');

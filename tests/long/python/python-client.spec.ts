@@ -11,7 +11,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 import { command } from '../../framework/command.ts';
 import { connect, connectToNodes } from '../../framework/patient-client.ts';
-import { pythonSkipReason, runPython } from '../../framework/python.ts';
+import { PYTHON_SDK, pythonSkipReason, runPython } from '../../framework/python.ts';
 
 const skipReason = pythonSkipReason('flit_core', 'mypy', 'pip', 'pydantic', 'pytest', 'ruff', 'unasync');
 
@@ -38,7 +38,7 @@ it('pip installs the Python client with its types', async ({ skip }) => {
   expect(readdirSync(join(target, 'holdfast_kv'))).toContain('py.typed');
 });
 
-it.for(['test_async.py', 'test_sync.py', 'test_runtimes.py', 'test_schemas.py'])(
+it.for(readdirSync(join(PYTHON_SDK, 'tests')).filter((file) => /^test_.*\.py$/.test(file)))(
   'the Python client passes %s',
   async (file, { skip }) => {
     skip(skipReason !== undefined, skipReason);

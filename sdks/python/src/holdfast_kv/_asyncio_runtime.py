@@ -3,8 +3,10 @@
 import asyncio
 import inspect
 from collections.abc import Awaitable, Callable
-from contextlib import suppress
-from typing import TypeAlias, TypeVar
+from contextlib import AbstractContextManager, suppress
+from typing import Any, TypeAlias, TypeVar
+
+import anyio
 
 from ._callbacks import reject_pending
 
@@ -12,9 +14,10 @@ T = TypeVar("T")
 
 Returns: TypeAlias = Awaitable[T]
 Mutex = asyncio.Lock
+CANCELLATIONS: tuple[type[BaseException], ...] = (asyncio.CancelledError,)
 
 # The event loop has only weak references to its tasks.
-_tasks: set[asyncio.Future[None]] = set()
+_tasks: set[asyncio.Future[Any]] = set()
 
 
 class Flag:
@@ -35,12 +38,82 @@ def current_loop() -> object:
     return asyncio.get_running_loop()
 
 
+def has_ended(loop: object) -> bool:
+    return isinstance(loop, asyncio.AbstractEventLoop) and loop.is_closed()
+
+
+def _start(function: Callable[[], Awaitable[T]], tasks: set[asyncio.Future[Any]]) -> asyncio.Future[T]:
+    task = asyncio.ensure_future(function())
+    tasks.add(task)
+    task.add_done_callback(tasks.discard)
+    return task
+
+
 def spawn(function: Callable[[], Awaitable[None]]) -> Callable[[], object]:
     """Runs a function in the background. The result cancels it."""
-    task = asyncio.ensure_future(function())
-    _tasks.add(task)
-    task.add_done_callback(_tasks.discard)
-    return task.cancel
+    return _start(function, _tasks).cancel
+
+
+def outside_cancel_scopes() -> AbstractContextManager[object]:
+    """A cancelled scope of anyio interrupts every `await` in it, including those that clean up."""
+    return anyio.CancelScope(shield=True)
+
+
+async def shielded(function: Callable[[], Awaitable[T]]) -> T:
+    """Runs a function to its end, and only then passes on a cancellation. It needs a deadline of its own."""
+    return await _outlast(_start(function, _tasks))
+
+
+async def _outlast(task: asyncio.Future[T]) -> T:
+    cancellation = None
+    with outside_cancel_scopes():
+        while not task.done():
+            try:
+                await asyncio.wait([task])
+            except asyncio.CancelledError as error:
+                cancellation = error
+    if cancellation is None:
+        return task.result()
+    _result(task)
+    raise cancellation
+
+
+def _result(task: asyncio.Future[T]) -> T | None:
+    return None if task.cancelled() or task.exception() else task.result()
+
+
+class Unfinished:
+    """The work of a client that continues although its caller is cancelled."""
+
+    def __init__(self) -> None:
+        self._tasks: set[asyncio.Future[Any]] = set()
+
+    async def finish(self, function: Callable[[], Awaitable[T]]) -> T:
+        """Like `shielded`."""
+        return await _outlast(_start(function, self._tasks))
+
+    async def detach(
+        self, function: Callable[[], Awaitable[T]], undo: Callable[[T | None], Awaitable[None]]
+    ) -> T:
+        """A cancelled caller leaves at once, and `undo` later gets the result, or None after an error."""
+        task = _start(function, self._tasks)
+
+        async def abandon() -> None:
+            await asyncio.wait([task])
+            await undo(_result(task))
+
+        try:
+            await asyncio.wait([task])
+        except asyncio.CancelledError:
+            _start(abandon, self._tasks)
+            raise
+        return task.result()
+
+    async def wait(self, timeout_ms: float) -> None:
+        with suppress(TimeoutError):
+            async with asyncio.timeout(timeout_ms / 1000):
+                while self._tasks:
+                    await asyncio.wait(self._tasks)
 
 
 async def checked(call: Awaitable[T]) -> T:

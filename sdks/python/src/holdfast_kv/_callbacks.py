@@ -14,4 +14,6 @@ def reject_pending(result: object) -> None:
     if inspect.isgenerator(result) or inspect.isasyncgen(result):
         raise TypeError("the function must not be or return a generator")
     if isinstance(result, Builder) and not result._is_sent:
-        raise TypeError("the function has returned a transaction without calling commit()")
+        raise TypeError(
+            "the function has returned a transaction or a batch without calling commit() or send()"
+        )

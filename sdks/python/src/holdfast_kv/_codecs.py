@@ -8,6 +8,7 @@ from decimal import Decimal, InvalidOperation
 from typing import Any, Generic, Self, TypeVar
 
 from ._errors import bad_request
+from ._models import check_instance, dump, load
 
 T = TypeVar("T")
 
@@ -56,9 +57,10 @@ def _parse_float(text: str) -> float:
 def encode_json(value: Any) -> bytes:
     """Encodes a value, or raises `HF_BAD_REQUEST` if JSON cannot represent it, as with NaN or a set."""
     try:
-        text = _dumps(value)
-        return (_dumps_digits(value) if _check_parts(value) else text).encode()
-    except (TypeError, ValueError, RecursionError) as error:
+        long_floats: list[LongFloat] = []
+        plain = _to_plain(value, long_floats)
+        return (_dumps_digits(plain) if long_floats else _dumps(plain)).encode()
+    except (TypeError, ValueError, OverflowError, RecursionError) as error:
         raise bad_request(f"the value cannot be written as JSON: {error}") from error
 
 
@@ -75,38 +77,53 @@ def _dumps_digits(value: Any) -> str:
     return repr(value) if isinstance(value, LongFloat) else _dumps(value)
 
 
-def _check_parts(value: Any) -> bool:
-    """Rejects names that are not strings, and returns whether the value contains a `LongFloat`."""
-    has_long_float = isinstance(value, LongFloat)
+def _to_plain(value: Any, long_floats: list[LongFloat]) -> Any:
+    """Returns a value of JSON's types, and collects its numbers that `json.dumps` would round."""
     if isinstance(value, dict):
-        for name, member in value.items():
+        for name in value:
             # json.dumps would turn {1: "a"} into {"1": "a"}, which is read back as another value.
             if not isinstance(name, str):
                 raise TypeError(f"the key {name!r} of a dict is not a string")
-            has_long_float |= _check_parts(member)
-    elif isinstance(value, list | tuple):
-        for element in value:
-            has_long_float |= _check_parts(element)
-    return has_long_float
+        return {name: _to_plain(member, long_floats) for name, member in value.items()}
+    if isinstance(value, list | tuple):
+        return [_to_plain(element, long_floats) for element in value]
+    if isinstance(value, Decimal):
+        value = LongFloat(str(value))
+    if isinstance(value, LongFloat):
+        if not math.isfinite(value):
+            raise ValueError(f"{value!r:.40} is not within the range of a float")
+        long_floats.append(value)
+    if value is None or isinstance(value, str | int | float):
+        return value
+    return _to_plain(dump(value), long_floats)
 
 
-def decode_json(data: bytes) -> Any:
-    """Raises `ValueError` where `json.loads` would return an infinity or NaN, as for `1e400`."""
-    return json.loads(data, parse_float=_finite, parse_constant=_finite)
+def decode_json(data: bytes, keeps_digits: bool = False) -> Any:
+    """Raises `ValueError` where `json.loads` would return an infinity or NaN, as for `1e400`.
+
+    With `keeps_digits`, every fraction remembers its text, so that `19.90` can become that `Decimal`.
+    """
+
+    def finite(text: str) -> float:
+        if not math.isfinite(number := LongFloat(text) if keeps_digits else _parse_float(text)):
+            raise ValueError(f"{text[:40]} is not within the range of a float")
+        return number
+
+    return json.loads(data, parse_float=finite, parse_constant=finite)
 
 
-def _finite(text: str) -> float:
-    if not math.isfinite(number := _parse_float(text)):
-        raise ValueError(f"{text[:40]} is not within the range of a float")
-    return number
+def snapshot(value: Any) -> Any:
+    """A copy to send later, because the caller can change the value meanwhile."""
+    return decode_json(encode_json(value), keeps_digits=True)
 
 
-def parse_response(content: bytes | str) -> Any:
+def parse_response(content: bytes | str, keeps_digits: bool = False) -> Any:
     """Reads an integer with too many digits for `int` as infinity, so that it fails only its own value."""
+    parse_float = LongFloat if keeps_digits else _parse_float
     try:
-        return json.loads(content, parse_float=_parse_float)
+        return json.loads(content, parse_float=parse_float)
     except ValueError:
-        return json.loads(content, parse_float=_parse_float, parse_int=_integer_or_infinity)
+        return json.loads(content, parse_float=parse_float, parse_int=_integer_or_infinity)
 
 
 def _integer_or_infinity(text: str) -> float:
@@ -132,7 +149,41 @@ def encode_value(codec: Codec[T], value: T) -> bytes:
         raise bad_request(f"the value cannot be written as {codec.content_type}: {error}") from error
 
 
+def from_model(model: Any, value: Any) -> Any:
+    """The JSON of a value that is sent as a part of a request."""
+    try:
+        check_instance(model, value)
+    except TypeError as error:
+        raise bad_request(f"the value cannot be written: {error}") from error
+    return snapshot(value)
+
+
+def to_model(model: Any, value: Any, subject: str, convert: Callable[[Any, Any], Any] = load) -> Any:
+    """Converts a stored value that was parsed as a part of a response. `Any` stands for plain JSON."""
+    check_finite(value, subject)
+    try:
+        return value if model is Any else convert(model, value)
+    except ValueError as error:
+        raise bad_request(f"{subject} does not fit its model: {error}") from error
+
+
+def to_codec(model: Any) -> Codec[Any]:
+    if isinstance(model, Codec):
+        return model
+    if model is Any:
+        return JSON
+
+    def encode(value: Any) -> bytes:
+        check_instance(model, value)
+        return encode_json(value)
+
+    return Codec(JSON.content_type, encode, lambda data: load(model, decode_json(data, keeps_digits=True)))
+
+
 JSON: Codec[Any] = Codec("application/json", encode_json, decode_json)
+"""The default codec."""
 TEXT: Codec[str] = Codec("text/plain; charset=utf-8", str.encode, bytes.decode)
+"""Stores text as UTF-8."""
 # bytes(3) would be three zeros, whereas memoryview(3) is an error.
 BYTES: Codec[bytes] = Codec("application/octet-stream", lambda value: bytes(memoryview(value)), bytes)
+"""Stores bytes as they are."""

@@ -2,11 +2,15 @@
 
 from collections.abc import Mapping, Sequence
 from datetime import datetime
-from typing import Any, Literal, Protocol, TypeAlias, TypedDict
+from typing import Any, Generic, Literal, NotRequired, Protocol, TypeAlias, TypedDict, TypeVar, Unpack
+from uuid import UUID
 
 from ._errors import bad_request
 
-Key: TypeAlias = str | bytes
+T = TypeVar("T")
+
+Key: TypeAlias = str | bytes | UUID
+"""Text is stored as UTF-8, and a UUID as its text."""
 MessageState: TypeAlias = Literal["ready", "delayed", "blocked", "in_flight", "dead"]
 
 
@@ -21,9 +25,16 @@ class Fence(Protocol):
     def token(self) -> int: ...
 
 
+class LeaseReference(Protocol):
+    """A `Lease`."""
+
+    @property
+    def id(self) -> int: ...
+
+
 class CallOptions(TypedDict, total=False):
     deadline_ms: int | None
-    """Limits the request and its retries. Defaults to the deadline of the client."""
+    """Limits the wait for a connection, the request and its retries. Defaults to that of the client."""
 
 
 class ReadOptions(CallOptions, total=False):
@@ -38,6 +49,16 @@ class ReadOptions(CallOptions, total=False):
     """Reads the state at this time, which must have a time zone. Not together with `revision`."""
 
 
+class PageOptions(TypedDict, total=False):
+    page_size: int | None
+    """The rows of a page: 1 to 1,000, which is the default."""
+
+
+class QueryOptions(ReadOptions, PageOptions, total=False):
+    cursor: str | None
+    """Continues after the page that has returned it."""
+
+
 class Bounds(TypedDict, total=False):
     """Either a `prefix`, or an inclusive `start` and an exclusive `end`.
 
@@ -50,11 +71,14 @@ class Bounds(TypedDict, total=False):
 
 
 class CountOptions(ReadOptions, Bounds, total=False):
-    pass
+    snapshot: bool | None
+    """False reads the latest state for each page, so the listing can outlast the retention window."""
 
 
 class ScanOptions(CountOptions, total=False):
     reverse: bool | None
+    keys_only: bool | None
+    """Omits the values, so the `value` of an item raises an error."""
 
 
 class CommitOptions(CallOptions, total=False):
@@ -62,13 +86,44 @@ class CommitOptions(CallOptions, total=False):
     """Names the write for a day, so that another call can repeat it safely. Printable ASCII."""
 
 
-class WriteOptions(CommitOptions, total=False):
+class LevelOptions(TypedDict, total=False):
+    """For writes in leaderless keyspaces."""
+
+    consistency: Literal["one", "quorum", "all"] | None
+    """The replicas that must have the write. Defaults to the level of the keyspace."""
+    min_revision: int | None
+    """The new revision is above this one."""
+
+
+class ChangeOptions(CallOptions, LevelOptions, total=False):
+    pass
+
+
+class DeleteRangeOptions(ChangeOptions, Bounds, total=False):
+    pass
+
+
+class Fenced(TypedDict, total=False):
     fence: Fence
+    """The write is applied only while this grant holds its lock. Otherwise: `HF_LOCK_NOT_HELD`."""
+
+
+class WriteOptions(CommitOptions, LevelOptions, Fenced, total=False):
+    pass
+
+
+class Replacement(TypedDict, total=False):
+    context: str | None
+    """From `get_concurrent` or an earlier write. The write replaces the values that it stands for."""
+    return_existed: bool | None
+    """Reports whether the key had a value, which costs a read. Deletions do so by default."""
 
 
 class Expiry(TypedDict, total=False):
     ttl_ms: int | Literal["never"] | None
     """The time to live. Defaults to that of the keyspace; patches and increments keep the expiry."""
+    lease: int | LeaseReference
+    """The key is deleted when this lease ends. Not together with `ttl_ms`."""
 
 
 class Where(TypedDict, total=False):
@@ -80,20 +135,26 @@ class Where(TypedDict, total=False):
 class SetStepOptions(Expiry, total=False):
     keep_ttl: bool | None
     """Keeps the expiry that the key has."""
+    content_type: str | None
+    """Defaults to that of the codec."""
 
 
-class SetOptions(WriteOptions, SetStepOptions, Where, total=False):
+class SetOptions(WriteOptions, SetStepOptions, Where, Replacement, total=False):
     pass
 
 
-class SwapOptions(WriteOptions, SetStepOptions, total=False):
+class SetManyOptions(ChangeOptions, Fenced, SetStepOptions, Where, total=False):
+    return_existed: bool | None
+
+
+class SwapOptions(WriteOptions, SetStepOptions, Where, total=False):
     if_revision: int
     """The revision that the key must have; 0 means that it has no value."""
     if_absent: Literal[True]
     if_exists: Literal[True]
 
 
-class DeleteOptions(WriteOptions, Where, total=False):
+class DeleteOptions(WriteOptions, Where, Replacement, total=False):
     if_revision: int
     if_exists: Literal[True]
 
@@ -105,16 +166,19 @@ class IncrementOptions(WriteOptions, Expiry, total=False):
 class PatchStepOptions(Expiry, total=False):
     create: bool | None
     """Begins with `{}` if the key has no value."""
-
-
-class PatchOptions(WriteOptions, PatchStepOptions, Where, total=False):
-    if_revision: int
     returning: Literal["new", "old"] | None
+    """Returns the document from after the patch, or from before it."""
+
+
+class PatchOptions(CommitOptions, Fenced, PatchStepOptions, Where, total=False):
+    if_revision: int
 
 
 class Check(Where, total=False):
     revision: int
     exists: bool
+    value: Any
+    """The stored bytes must equal the encoding of this value."""
 
 
 class MessageOptions(TypedDict, total=False):
@@ -127,6 +191,14 @@ class MessageOptions(TypedDict, total=False):
     deduplication_ms: int | None
     max_attempts: int | None
     backoff_ms: int | None
+
+
+class NewMessage(Generic[T]):
+    """A body with options of its own, for `enqueue_many`."""
+
+    def __init__(self, body: T, **options: Unpack[MessageOptions]) -> None:
+        self.body = body
+        self.options = given(options, MessageOptions)
 
 
 class EnqueueOptions(CommitOptions, MessageOptions, total=False):
@@ -146,19 +218,41 @@ class WebhookSettings(CallOptions, total=False):
     paused: bool | None
 
 
-class LockOptions(CallOptions, total=False):
-    keyspace: str | None
-    """Defaults to `default`."""
+class HoldOptions(CallOptions, total=False):
     ttl_ms: int | None
     """How long the lock outlasts a holder that has crashed: 500 to a day. Defaults to 10,000."""
+
+
+class LockOptions(HoldOptions, total=False):
+    keyspace: str | None
+    """Defaults to `default`."""
     mode: Literal["exclusive", "shared", "counting"] | None
     permits: int | None
     """The number of holders of a `counting` lock."""
 
 
+class Grant(TypedDict):
+    """A role in a keyspace, or with `*` in all, for the keys with a prefix."""
+
+    role: Literal["monitor", "read", "write", "admin"]
+    keyspace: str
+    prefix: NotRequired[str]
+
+
+class Leaderless(TypedDict):
+    """The replication of a leaderless keyspace. See docs/guide/leaderless.md."""
+
+    mode: Literal["leaderless", "async"]
+    factor: NotRequired[int]
+    write: NotRequired[int]
+    read: NotRequired[int]
+    values: NotRequired[Literal["latest", "counter", "set", "concurrent"]]
+
+
 class KeyspaceSettings(CallOptions, total=False):
     """See docs/guide/keyspaces.md."""
 
+    replication: Literal["raft"] | Leaderless | None
     default_ttl_ms: int | None
     retention_ms: int | None
     leader_zone: str | None
@@ -167,7 +261,7 @@ class KeyspaceSettings(CallOptions, total=False):
     value_bytes_max: int | None
 
 
-_CONDITIONS = frozenset({"fence", "if_revision", "if_absent", "if_exists", "where", "exists"})
+_CONDITIONS = frozenset({"fence", "if_revision", "if_absent", "if_exists", "where", "exists", "lease"})
 
 
 def given(options: Mapping[str, Any], kind: type) -> dict[str, Any]:

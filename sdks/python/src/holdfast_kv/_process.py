@@ -1,6 +1,7 @@
 """Tells a forked child from its parent, whose sockets, thread locks and grants it has inherited."""
 
 import os
+import sys
 from collections.abc import Callable
 from typing import Generic, TypeAlias, TypeVar
 
@@ -40,3 +41,17 @@ class PerProcess(Generic[T]):
         if process not in self._values:
             self._values.setdefault(process, self._create())
         return self._values[process]
+
+    def renew(self) -> T:
+        value = self._values[current_process()] = self._create()
+        return value
+
+
+def open_files_max() -> int:
+    """The number of file descriptors that this process may have."""
+    if sys.platform == "win32":
+        return 1024
+    import resource
+
+    limit = resource.getrlimit(resource.RLIMIT_NOFILE)[0]
+    return sys.maxsize if limit == resource.RLIM_INFINITY else limit

@@ -1,23 +1,29 @@
 """The requests and responses of the HTTP API (docs/guide/http.md), without any I/O."""
 
+import re
 from base64 import b64decode, b64encode, urlsafe_b64decode, urlsafe_b64encode
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Any, Literal, TypeVar
+from typing import Any, Literal, TypeAlias, TypeVar
 from urllib.parse import quote
+from uuid import UUID
 
 import httpx
 
 from ._codecs import Codec, encode_json, encode_value, parse_response
 from ._errors import HoldfastError, Outcome, bad_request, parse_problem, protocol_error
 from ._options import Fence, Key
-from ._results import Item
+from ._results import Item, Written
 from ._shapes import PROBLEM, has_shape
 
 T = TypeVar("T")
 
 EXACT_VALUES = {"holdfast-value-encoding": "base64"}
 PAGE_ROWS_MAX = 1000
+# The attempts of a call with at most this deadline arrive within the five minutes of a brief record.
+_BRIEF_CALL_MS_MAX = 120_000
+
+Pool: TypeAlias = Literal["calls", "renewals", "releases", "settlements", "polls", "watches"]
 
 
 @dataclass
@@ -34,7 +40,12 @@ class Request:
         sends_repeated_since: Whether a retry could change a keyspace that has replaced the original one.
         recognizes_copies: Whether it has an idempotency key although it is not `recorded`, because proxies
             repeat requests.
-        expects_no_content: Whether a success has the status 204.
+        expects_no_content: Whether a success has no body.
+        pool: The connections that it uses. A long poll uses `polls`, of whose slots its caller holds one.
+        steps: The gateway applies the deadline to each step of its work, so the response can take longer.
+        keeps_digits: Whether the fractions in the response remember their text, for a model.
+        has_write_window: Whether it can write to a leaderless keyspace; see `WriteWindows`.
+        accepts: The statuses besides those of successes whose response is a result.
     """
 
     method: str
@@ -49,11 +60,24 @@ class Request:
     sends_repeated_since: bool = False
     recognizes_copies: bool = False
     expects_no_content: bool = False
+    pool: Pool = "calls"
+    steps: int = 1
+    keeps_digits: bool = False
+    has_write_window: bool = False
+    accepts: tuple[int, ...] = ()
+    # The state of its attempts.
+    maybe_applied: bool = False
+    since_revision: int | None = None
+    sent_ms: float = 0
+    before_revision: int = 0
+    after_revision: int = 0
+    expirations: int = 0
 
 
 @dataclass(frozen=True)
 class Response:
-    """A successful response. `sent_ms` is the monotonic time at which its attempt began.
+    """A successful response. `sent_ms` is the monotonic time at which its attempt began,
+    and `began_ms` that of the first attempt.
 
     `has_copy` says that an earlier attempt had an unknown outcome, and so may still arrive.
     """
@@ -63,10 +87,30 @@ class Response:
     json: dict[str, Any]
     sent_ms: float
     has_copy: bool = False
+    began_ms: float = 0
+    status: int = 200
 
     @property
     def replayed(self) -> bool:
         return bool(self.headers.get("idempotent-replayed") == "true")
+
+    @property
+    def details(self) -> dict[str, Any]:
+        """The header fields of a response for one key, as a batch has them in each result."""
+        existed, lease = self.headers.get("holdfast-existed"), self.headers.get("holdfast-lease", "")
+        return present(
+            revision=self.json.get("revision"),
+            replayed=self.replayed,
+            existed=existed and existed == "true",
+            context=self.headers.get("holdfast-context"),
+            consistency=self.headers.get("holdfast-consistency"),
+            expires_at=self.headers.get("holdfast-expires-at"),
+            lease=int(lease) if lease.isdecimal() else None,
+        )
+
+
+def idempotency_window(deadline_ms: int) -> str:
+    return "5m" if deadline_ms <= _BRIEF_CALL_MS_MAX else "call"
 
 
 def present(**members: Any) -> dict[str, Any]:
@@ -87,8 +131,10 @@ def resource_path(keyspace: str, *names: str) -> str:
 def to_bytes(key: Key) -> bytes:
     if isinstance(key, bytes):
         return key
+    if isinstance(key, UUID):
+        return str(key).encode()
     if not isinstance(key, str):
-        raise HoldfastError("HF_KEY_INVALID", f"a key is str or bytes, not {type(key).__name__}")
+        raise HoldfastError("HF_KEY_INVALID", f"a key is str, bytes or a UUID, not {type(key).__name__}")
     try:
         return key.encode()
     except UnicodeEncodeError as error:
@@ -110,7 +156,10 @@ def key_request(method: str, keyspace: str, key: Key, options: dict[str, Any], a
         return with_read_options(request)
     request.kind = "recorded"
     request.sends_repeated_since = True
-    request.headers |= _condition(options)
+    request.has_write_window = method != "PATCH"
+    request.headers |= condition_headers(options) | present(**{"holdfast-context": options.get("context")})
+    if options.get("return_existed"):
+        request.headers["holdfast-return-existed"] = "true"
     request.query |= present(where=options.get("where"))
     if "parameters" in options:
         request.query["parameters"] = encode_json(options["parameters"]).decode()
@@ -119,14 +168,28 @@ def key_request(method: str, keyspace: str, key: Key, options: dict[str, Any], a
         request.headers["holdfast-ttl"] = "keep"
     elif "ttl_ms" in expiry:
         request.headers["holdfast-ttl"] = f"{expiry['ttl_ms']}ms" if expiry["ttl_ms"] else "never"
+    if "lease" in expiry:
+        request.headers["holdfast-lease"] = str(expiry["lease"])
     if "fence" in options:
-        fence: Fence = options["fence"]
-        names = f"keyspace={segment(fence.keyspace)}, name={segment(fence.name)}"
-        request.headers["holdfast-fence"] = f"{names}, token={fence.token:d}"
-    return request
+        fence = fence_members(options["fence"])
+        names = f"keyspace={segment(fence['keyspace'])}, name={segment(fence['name'])}"
+        election = ", is_election=true" if "is_election" in fence else ""
+        request.headers["holdfast-fence"] = f"{names}, token={fence['token']:d}{election}"
+    return with_read_options(request)
 
 
-def _condition(options: dict[str, Any]) -> dict[str, str]:
+def fence_members(fence: Fence) -> dict[str, Any]:
+    is_election = getattr(fence, "is_election", False) or None
+    return present(keyspace=fence.keyspace, name=fence.name, token=fence.token, is_election=is_election)
+
+
+def require_condition(options: dict[str, Any]) -> dict[str, Any]:
+    if not condition_headers(options):
+        raise bad_request("compare_and_set needs if_revision, if_absent or if_exists")
+    return options
+
+
+def condition_headers(options: dict[str, Any]) -> dict[str, str]:
     match {name: value for name, value in options.items() if name.startswith("if_")}:
         case conditions if not conditions:
             return {}
@@ -141,6 +204,10 @@ def _condition(options: dict[str, Any]) -> dict[str, str]:
 
 def expiry_members(options: dict[str, Any]) -> dict[str, Any]:
     ttl_ms = options.get("ttl_ms")
+    if "lease" in options:
+        if ttl_ms is not None or options.get("keep_ttl"):
+            raise bad_request("lease excludes ttl_ms and keep_ttl")
+        return {"lease": positive("lease", getattr(options["lease"], "id", options["lease"]))}
     if options.get("keep_ttl"):
         if ttl_ms is not None:
             raise bad_request("keep_ttl and ttl_ms exclude each other")
@@ -158,6 +225,7 @@ def positive(name: str, value: Any) -> int:
 
 
 def with_read_options(request: Request) -> Request:
+    """Writes have two of these options, `consistency` and `min_revision`."""
     options = request.options
     request.query |= present(consistency=options.get("consistency"), revision=options.get("revision"))
     if "at" in options:
@@ -173,19 +241,21 @@ def with_read_options(request: Request) -> Request:
 
 def bounds_query(options: dict[str, Any]) -> dict[str, Any]:
     bounds: dict[str, str] = {
-        name: encode_key(options[name]) for name in ("prefix", "start", "end") if name in options
+        name: encode_key(options[name]) for name in ("key", "prefix", "start", "end") if name in options
     }
     return {"key_encoding": "base64url", **(bounds or {"prefix": ""})}
 
 
 def listing_request(keyspace: str, options: dict[str, Any], **query: Any) -> Request:
-    query = bounds_query(options) | present(reverse=options.get("reverse"), **query)
+    flags = {name: options.get(name) for name in ("reverse", "keys_only", "snapshot")}
+    query = bounds_query(options) | present(**flags | query)
     path = resource_path(keyspace, "keys")
     return with_read_options(Request("GET", path, "read", options, query, dict(EXACT_VALUES)))
 
 
 def snapshot_request(keyspace: str, options: dict[str, Any]) -> Request:
     """Asks for a revision that includes every completed write within the bounds."""
+    options = {"prefix": options["key"]} if "key" in options else options
     return listing_request(keyspace, options | {"consistency": "strong"}, limit=1, keys_only=True)
 
 
@@ -196,8 +266,18 @@ def step(op: str | None, keyspace: str, key: Key, **members: Any) -> dict[str, A
 
 def put_step(keyspace: str, key: Key, codec: Codec[T], value: T, options: dict[str, Any]) -> dict[str, Any]:
     content = b64encode(encode_value(codec, value)).decode()
-    return step(
-        "put", keyspace, key, base64=content, content_type=codec.content_type, **expiry_members(options)
+    content_type = options.get("content_type", codec.content_type)
+    return step("put", keyspace, key, base64=content, content_type=content_type, **expiry_members(options))
+
+
+def patch_step(op: str, keyspace: str, key: Key, patch: bytes, options: dict[str, Any]) -> dict[str, Any]:
+    members = expiry_members(options) | {"create": options.get("create"), "return": options.get("returning")}
+    return step(op, keyspace, key, base64=b64encode(patch).decode(), **members)
+
+
+def parse_written(result: dict[str, Any]) -> Written:
+    return Written(
+        result["revision"], result.get("replayed", False), result.get("existed"), result.get("context")
     )
 
 
@@ -225,6 +305,8 @@ def parse_item(
 ) -> Item[T]:
     """`outcome` is that of the error for a malformed row."""
     expires_at = row.get("expires_at")
+    level = re.search(r"\bserved=(\w+)", row.get("consistency", ""))
+    staleness = re.search(r"\bstaleness-ms=(\d{1,10})\b", row.get("consistency", ""))
     try:
         return Item(
             key,
@@ -233,14 +315,17 @@ def parse_item(
             row.get("content_type") or "application/octet-stream",
             datetime.fromisoformat(expires_at) if expires_at else None,
             codec,
+            row.get("lease"),
+            level[1] if level else None,
+            int(staleness[1]) if staleness else None,
         )
     except ValueError as error:
         raise protocol_error(f"the response has a malformed row for {key!r}: {error}", outcome) from error
 
 
-def parse_object(content: bytes | str) -> dict[str, Any] | None:
+def parse_object(content: bytes | str, keeps_digits: bool = False) -> dict[str, Any] | None:
     try:
-        members = parse_response(content)
+        members = parse_response(content, keeps_digits)
     except (ValueError, RecursionError):
         return None
     return members if isinstance(members, dict) else None
@@ -265,7 +350,7 @@ def response_error(response: httpx.Response) -> HoldfastError:
         return parse_problem(problem, 1000 * int(seconds) if seconds.isdecimal() else 0)
     status = response.status_code
     if status == 300 and has_shape(problem, {"values": list}):
-        detail = "the key has concurrent values, which this client cannot read; use the HTTP API"
+        detail = "the key has concurrent values, which get_concurrent returns"
         return HoldfastError("HF_CONCURRENT_VALUES", detail)
     return HoldfastError(
         _CODE_OF_STATUS.get(status, "HF_BAD_REQUEST" if response.is_client_error else "HF_PROTOCOL"),

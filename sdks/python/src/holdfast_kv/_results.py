@@ -1,12 +1,13 @@
 """What operations return."""
 
 from dataclasses import dataclass, field, fields
-from datetime import datetime
+from datetime import date, datetime
 from functools import cached_property
 from typing import Any, Generic, Literal, TypeVar
 
-from ._codecs import Codec, check_finite
+from ._codecs import Codec, to_model
 from ._errors import HoldfastError, Outcome, UniqueConflict, parse_conflict
+from ._options import Grant
 
 T = TypeVar("T")
 
@@ -21,6 +22,12 @@ class Item(Generic[T]):
     content_type: str
     expires_at: datetime | None
     _codec: Codec[T] = field(compare=False)
+    lease: int | None = None
+    """The id of the lease that the key ends with."""
+    served_level: str | None = field(default=None, compare=False)
+    """The consistency that a `get` has achieved."""
+    staleness_ms: int | None = field(default=None, compare=False)
+    """The greatest age of the response to a `get`, or None if it is not known."""
 
     @property
     def key(self) -> str:
@@ -59,6 +66,27 @@ class Written:
 
     revision: int
     replayed: bool
+    existed: bool | None = None
+    """Whether the key had a value: after a deletion, and with `return_existed`."""
+    context: str | None = None
+    """In a keyspace with concurrent values, the context for a write that replaces this one."""
+
+
+@dataclass(frozen=True)
+class ConcurrentValues(Generic[T]):
+    """The values of a key that were written concurrently, and the `context` that replaces them all."""
+
+    values: list[Item[T]]
+    context: str | None
+
+
+@dataclass(frozen=True)
+class QueryPage(Generic[T]):
+    """A part of the rows of a query. `cursor` is None on the last page, which can be empty."""
+
+    rows: list[T]
+    cursor: str | None
+    revision: int
 
 
 @dataclass(frozen=True)
@@ -73,9 +101,11 @@ class Swapped:
 
 
 @dataclass(frozen=True)
-class Counted(Written):
+class Counted:
     """The result of an increment, with the new value."""
 
+    revision: int
+    replayed: bool
     value: int
 
 
@@ -86,6 +116,7 @@ class Patched(Generic[T]):
     revision: int
     replayed: bool
     _item: Item[T] | None = field(repr=False)
+    existed: bool
 
     @property
     def value(self) -> T | None:
@@ -104,6 +135,10 @@ class Committed:
     committed: bool
     revision: int
     failed_check: int | None
+    results: list[Any] = field(repr=False)
+    """For each step that was run: the item of a `get`, the new value of an `increment`, the `Patched` of a
+    patch, and otherwise None."""
+    replayed: bool = field(repr=False)
 
     def __bool__(self) -> bool:
         return self.committed
@@ -113,7 +148,7 @@ class Committed:
 class Event(Generic[T]):
     """A change that a watch has seen. Only a `put` has a value. Its expiry is not part of the event."""
 
-    type: Literal["put", "delete", "expire"]
+    type: Literal["put", "delete", "expire", "progress"]
     key_bytes: bytes
     revision: int
     _item: Item[T] | None = field(repr=False)
@@ -221,6 +256,7 @@ class KeyspaceInfo:
     key_bytes_max: int
     value_bytes_max: int
     leader_zone: str | None = None
+    replication: Literal["raft"] | dict[str, Any] = "raft"
 
 
 @dataclass(frozen=True)
@@ -234,6 +270,8 @@ class IndexInfo:
     where: str | None
     state: Literal["building", "ready", "dropping", "failed"]
     reason: str | None
+    rows: int | None = field(default=None, repr=False, compare=False)
+    """The number of rows that have been indexed."""
 
 
 @dataclass(frozen=True)
@@ -277,12 +315,14 @@ class Replaced:
 
 
 @dataclass(frozen=True)
-class StoredMessage:
+class StoredMessage(Generic[T]):
     """A message that is listed, and not received. Times are milliseconds since 1970."""
 
     id: str
     _body: Any
+    _model: Any
     attempts: int
+    max_attempts: int
     error: str | None
     priority: int
     group: str | None
@@ -292,10 +332,10 @@ class StoredMessage:
     scheduled_at_ms: int | None
 
     @property
-    def body(self) -> Any:
-        """Checked on access, so that an unreadable body does not end the listing."""
-        check_finite(self._body, f"the message {self.id}")
-        return self._body
+    def body(self) -> T:
+        """Converted on access, so that an unreadable body does not end the listing."""
+        body: T = to_model(self._model, self._body, f"the message {self.id}")
+        return body
 
     def __repr__(self) -> str:
         members = f"id={self.id!r}, body={self._body!r}, attempts={self.attempts}, error={self.error!r}"
@@ -385,6 +425,218 @@ class RateLimitResult:
         return self.allowed
 
 
+@dataclass(frozen=True)
+class FeedValue(Generic[T]):
+    """A version of a key in a `FeedEvent`. JSON is in `value`, and other content in `text` or `base64`."""
+
+    revision: int
+    content_type: str | None = None
+    value: T | None = None
+    text: str | None = None
+    base64: str | None = None
+
+
+@dataclass(frozen=True)
+class FeedEvent(Generic[T]):
+    """A model for the queue of a change feed, as in `db.queue("changes", FeedEvent[Ticket])`."""
+
+    type: Literal["existing", "put", "delete", "expire"]
+    keyspace: str
+    revision: int
+    old: FeedValue[T] | None
+    new: FeedValue[T] | None
+    key: str | None = None
+    key_base64url: str | None = None
+    """In place of a `key` that is not text."""
+    matches: bool | None = None
+    """Whether the new value matches the condition of the feed, if that has one."""
+
+
+@dataclass(frozen=True)
+class Leader(Generic[T]):
+    """The leader of an election, with its fencing token and the value of its campaign."""
+
+    token: int
+    value: T
+
+
+@dataclass(frozen=True)
+class LeasedKey:
+    keyspace: str
+    key_bytes: bytes
+
+    @property
+    def key(self) -> str:
+        return self.key_bytes.decode(errors="surrogateescape")
+
+
+@dataclass(frozen=True)
+class LeasedLock:
+    keyspace: str
+    name: str
+    is_election: bool
+
+
+@dataclass(frozen=True)
+class LeaseInfo:
+    """A lease with what ends together with it. `renewed_at_ms` counts from 1970."""
+
+    id: int
+    ttl_ms: int
+    renewed_at_ms: int
+    keys: list[LeasedKey]
+    locks: list[LeasedLock]
+
+
+@dataclass(frozen=True)
+class OperationRecord:
+    """The stored result of a write with an idempotency key. `code` is that of its error, if it has failed."""
+
+    operation: Literal["put", "delete", "increment", "transaction", "delete_range", "statement", "call"]
+    outcome: Outcome
+    code: str | None
+    revision: int
+    value: int | None
+    """The result of an increment."""
+    existed: bool | None
+    succeeded: bool | None
+    """Whether the checks of a transaction have held."""
+    expires_at: datetime
+
+
+@dataclass(frozen=True)
+class VerifiedIndex:
+    """The keys whose entries an index lacks, and those of entries that belong to no row."""
+
+    revision: int
+    rows: int
+    entries: int
+    missing: list[str]
+    foreign: list[str]
+
+
+@dataclass(frozen=True)
+class Replica:
+    """A replica of a leaderless keyspace. If it cannot be reached, it has only the code of the `error`."""
+
+    node: int
+    error: str | None
+    complete: bool | None
+    keys: int | None
+    settled_ms: int | None
+    others: list[dict[str, Any]] | None
+
+
+@dataclass(frozen=True)
+class Repaired:
+    """The differences that a repair has removed, and the nodes that it could not reach."""
+
+    differences: int
+    unreachable: list[int]
+
+
+@dataclass(frozen=True)
+class ApiKey:
+    """An API key. `prefix` is the beginning of its secret."""
+
+    id: str
+    prefix: str
+    name: str
+    tenant: str
+    state: Literal["active", "expired", "revoked"]
+    grants: list[Grant]
+    limits: dict[str, float]
+    created_at: datetime
+    created_by: str | None
+    last_used_at: datetime | None
+    expires_at: datetime | None
+    revoked_at: datetime | None
+    key: str | None = field(repr=False)
+    """The secret, which only `create_key` returns."""
+
+
+@dataclass(frozen=True)
+class Usage:
+    """The counts of a tenant by their names, in `total` and for each of the `days`."""
+
+    tenant: str
+    from_day: date
+    to_day: date
+    total: dict[str, int]
+    days: list[dict[str, Any]]
+
+
+@dataclass(frozen=True)
+class ClusterMember:
+    id: int
+    address: str
+    state: Literal["voter", "joining", "leaving"]
+    drained: bool
+    connected: bool
+
+
+@dataclass(frozen=True)
+class ClusterStatus:
+    """The nodes of a cluster. `leaders` maps the id of each range to that of its leader, or to 0."""
+
+    members: list[ClusterMember]
+    leaders: dict[int, int]
+    removed: list[int]
+    lacks_majority: bool
+    formats: int
+
+
+@dataclass(frozen=True)
+class ClusterRange:
+    """A range. Each bound is the id of a keyspace and a key; the last range has no `end`."""
+
+    id: int
+    start: tuple[int, bytes]
+    end: tuple[int, bytes] | None
+    leader: int
+    nodes: list[int]
+
+
+@dataclass(frozen=True)
+class PlacementDecision:
+    reason: str
+    at: datetime
+
+
+class BatchError(HoldfastError):
+    """Some operations of a batch have failed. The code is that of the first failure.
+
+    The outcome is `not_applied` only if certainly nothing was written.
+    """
+
+    results: list[Any]
+    """For each operation, in order: its result or its `HoldfastError`."""
+
+
+def batch_error(results: list[Any], writes: list[bool]) -> BatchError:
+    failures = [result for result in results if isinstance(result, HoldfastError)]
+    has_effect = any(
+        result.outcome != "not_applied" if isinstance(result, HoldfastError) else is_write
+        for result, is_write in zip(results, writes, strict=True)
+    )
+    detail = f"{len(failures)} of {len(results)} operations have failed; the first: {failures[0].detail}"
+    error = BatchError(failures[0].code, detail, outcome="unknown" if has_effect else "not_applied")
+    error.results, error.__cause__ = results, failures[0]
+    return error
+
+
+class RangeDeletionError(HoldfastError):
+    """`delete_range` has failed after some of its steps. Call it again to delete the rest."""
+
+    deleted: int
+    """The number of keys that are certainly deleted."""
+
+
 def from_json(kind: type[T], members: dict[str, Any]) -> T:
     """Builds a dataclass from the members of the same names. Newer gateways can send further ones."""
-    return kind(**{each.name: members.get(each.name) for each in fields(kind)})  # type: ignore[arg-type]
+    values = {}
+    for each in fields(kind):  # type: ignore[arg-type]
+        value = members.get(each.name)
+        is_time = isinstance(value, str) and each.type in (datetime, datetime | None)
+        values[each.name] = datetime.fromisoformat(str(value)) if is_time else value
+    return kind(**values)

@@ -16,6 +16,12 @@ _VERDICTS = frozenset(
         "HF_SCHEMA_VIOLATION",
     }
 )
+REVISIONS_PER_MS = 4096
+_WINDOW_MS = 1024
+_WINDOW_STEP = 2**21
+_ROUND_TRIP_MS_MAX = 2000
+# The estimate stops this long after the last response, because the local clock drifts.
+_EXTRAPOLATED_MS_MAX = 60_000
 # It has no state that forked processes, or those with the same seed, would share.
 _random = random.SystemRandom()
 
@@ -36,10 +42,36 @@ def may_retry(request: Request, error: HoldfastError) -> bool:
     return request.kind != "unrepeatable" or error.outcome == "not_applied"
 
 
-def final_outcome(request: Request, error: HoldfastError, maybe_applied: bool) -> Outcome:
+def final_outcome(kind: str, error: HoldfastError, maybe_applied: bool) -> Outcome:
     """The outcome of a call that ends with `error`, if an earlier attempt has `maybe_applied` it."""
-    if request.kind == "read":
+    if kind == "read":
         return "not_applied"
     if not maybe_applied or error.outcome != "not_applied":
         return error.outcome
-    return "not_applied" if request.kind == "recorded" and error.code in _VERDICTS else "unknown"
+    return "not_applied" if kind == "recorded" and error.code in _VERDICTS else "unknown"
+
+
+class WriteWindows:
+    """Bounds the revision of each attempt, so that a late one cannot overtake later leaderless writes.
+
+    A wrong estimate cannot reorder writes: if it is too low, the attempt expires and corrects it, and if it
+    is too high, a retry waits longer. See docs/guide/leaderless.md.
+    """
+
+    def __init__(self) -> None:
+        # A revision, and the monotonic time of the attempt that was executed at it.
+        self._known = (0, 0.0)
+
+    def bound(self, request: Request) -> int:
+        revision, at_ms = self._known
+        elapsed_ms = min(now_ms() - at_ms, _EXTRAPOLATED_MS_MAX) if revision else 0
+        expected = max(request.after_revision, revision + int(elapsed_ms * REVISIONS_PER_MS))
+        # The first expiry usually means that there was no estimate, not that the path is slow.
+        window_ms: int = _WINDOW_MS * 2 ** min(max(0, request.expirations - 1), 6)
+        return (expected + window_ms * REVISIONS_PER_MS) // _WINDOW_STEP * _WINDOW_STEP
+
+    def executed(self, request: Request, revision: int) -> None:
+        if revision:
+            # A retry may have waited for its window to begin, which says nothing about the path.
+            earliest_ms = now_ms() - (0 if request.after_revision else _ROUND_TRIP_MS_MAX)
+            self._known = (revision, max(request.sent_ms, earliest_ms))

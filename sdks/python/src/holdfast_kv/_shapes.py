@@ -11,7 +11,7 @@ COUNTED = REVISION | {"value": int}
 ROW = REVISION | {"base64?": str, "content_type?": str, "expires_at?": str}
 PAGE: Shape = {"rows": [ROW], "cursor?": str, "revision?": int}
 COUNT: Shape = {"count": int, "cursor?": str}
-COMMITTED = REVISION | {"succeeded": bool, "failed_check?": int}
+COMMITTED = REVISION | {"succeeded": bool, "failed_check?": int, "results": [dict]}
 
 _CONFLICT: Shape = {"index": str, "keyspace": str}
 _FAILURE: Shape = {"conflict?": _CONFLICT}
@@ -27,8 +27,16 @@ GRANT = RENEWED | {"valid_for_ms": int}
 RELEASED: Shape = {"released": bool}
 RATE_LIMIT: Shape = {"allowed": bool, "remaining": int, "retry_after_ms": int, "reset_after_ms": int}
 
+LOCK: Shape = {"holders": [RENEWED]}
+LEASE: Shape = {"id": int, "ttl_ms": int}
+_NAMED: Shape = {"keyspace": str, "name": str}
+LEASE_INFO = LEASE | {"renewed_at_ms": int, "keys": [{"keyspace": str}], "locks": [_NAMED]}
+OUTCOME: Shape = {"status": int, "revision?": int, "retry_after?": int, "problem?": PROBLEM}
+DELETED: Shape = {"deleted": int, "cursor?": str}
+OPERATION = REVISION | {"operation": str, "outcome": str, "expires_at": str}
+
 _MESSAGE: Shape = {"id": str, "body": object, "attempts": int, "max_attempts": int}
-ENQUEUED: Shape = {"messages": ({"id": str, "is_duplicate": bool},)}
+ENQUEUED: Shape = {"id": str, "is_duplicate": bool}
 RECEIVED: Shape = {"messages": [_MESSAGE | {"receipt": str, "valid_for_ms": int}]}
 MESSAGES: Shape = {"messages": [_MESSAGE], "cursor?": str}
 NAMES: Shape = {"names": [str], "next?": str}
@@ -58,7 +66,14 @@ SCHEDULES: Shape = {"schedules": [SCHEDULE], "next?": str}
 SCHEDULE_DELETED: Shape = {"deleted": bool}
 
 KEYSPACE: Shape = {"name": str, "id": int, "state": str}
-KEYSPACES: Shape = {"keyspaces": [KEYSPACE], "next?": str}
+REPLICAS: Shape = {"replicas": [{"node": int}]}
+REPAIRED: Shape = {"differences": int, "unreachable": [int]}
+VERIFIED = REVISION | {"rows": int, "entries": int, "missing": [str], "foreign": [str]}
+API_KEY: Shape = {"id": str, "tenant": str, "grants": [dict], "limits": dict}
+USAGE: Shape = {"tenant": str, "from": str, "to": str, "total": dict, "days": [dict]}
+_LED: Shape = {"id": int, "leader": int}
+CLUSTER: Shape = {"members": [{"id": int, "state": str}], "ranges": [_LED], "formats": int}
+RANGE = _LED | {"start": {"keyspace": int}, "end?": {"keyspace": int}, "nodes": [int]}
 INDEX: Shape = {"name": str, "fields": [dict], "unique": bool, "state": str}
 INDEXES: Shape = {"indexes": [INDEX]}
 _CHECKED: Shape = {"rows": int, "invalid_rows": int, "violations": [_VIOLATION | {"key": str}]}

@@ -3,14 +3,17 @@
 import inspect
 import threading
 from collections.abc import Callable
+from contextlib import AbstractContextManager, nullcontext
 from typing import Annotated, TypeAlias, TypeVar
 
 from ._callbacks import reject_pending
+from ._retries import now_ms
 
 T = TypeVar("T")
 
 Returns: TypeAlias = Annotated[T, "synchronous"]
 Mutex = threading.Lock
+CANCELLATIONS: tuple[type[BaseException], ...] = ()
 
 
 class Flag:
@@ -29,10 +32,48 @@ def current_loop() -> object:
     return None
 
 
+def has_ended(loop: object) -> bool:
+    return False
+
+
 def spawn(function: Callable[[], None]) -> Callable[[], object]:
     """Runs a function in the background. The result does nothing, because a thread cannot be cancelled."""
     threading.Thread(target=function, name="holdfast-kv", daemon=True).start()
     return lambda: None
+
+
+def outside_cancel_scopes() -> AbstractContextManager[object]:
+    return nullcontext()
+
+
+def shielded(function: Callable[[], T]) -> T:
+    return function()
+
+
+class Unfinished:
+    """A thread cannot be cancelled, so each caller runs its work to the end."""
+
+    def __init__(self) -> None:
+        self._running: dict[Flag, int] = {}
+
+    def finish(self, function: Callable[[], T]) -> T:
+        ended = Flag()
+        try:
+            self._running[ended] = threading.get_ident()
+            return function()
+        finally:
+            self._running.pop(ended, None)
+            ended.set()
+
+    def detach(self, function: Callable[[], T], undo: Callable[[T | None], None]) -> T:
+        return self.finish(function)
+
+    def wait(self, timeout_ms: float) -> None:
+        ends_ms = now_ms() + timeout_ms
+        for ended, thread in self._running.copy().items():
+            # A signal handler runs in the thread that it has interrupted.
+            if thread != threading.get_ident():
+                ended.wait(ends_ms - now_ms())
 
 
 def checked(result: T) -> T:

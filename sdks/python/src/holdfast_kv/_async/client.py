@@ -8,14 +8,19 @@ from typing import Any, Self, TypeVar, Unpack, overload
 
 from .. import _shapes as shapes
 from .._asyncio_runtime import Returns
-from .._codecs import JSON, Codec
+from .._codecs import Codec, to_codec
 from .._errors import HoldfastError, bad_request
-from .._options import CallOptions, CommitOptions, LockOptions, ReadOptions, given
-from .._protocol import Request, positive, present, resource_path
-from .._results import Changes, RateLimitResult, from_json
+from .._options import CallOptions, CommitOptions, LockOptions, QueryOptions, given
+from .._protocol import Request, positive, present, resource_path, segment
+from .._results import Changes, OperationRecord, RateLimitResult, from_json
+from .access import AsyncAccess
 from .admin import AsyncIndexes, AsyncKeyspaces
+from .batch import AsyncBatch
+from .cluster import AsyncCluster
+from .election import AsyncElection
 from .keyspace import AsyncKeyspace
-from .lock import AsyncLock, acquire
+from .lease import AsyncLease, grant
+from .lock import AsyncLock, LockName, acquire
 from .pagination import AsyncRows
 from .query import AsyncQuery, execute
 from .queue import AsyncQueue
@@ -43,7 +48,13 @@ class AsyncClient:
             for every request, so it must return at once and must not be `async`.
         ca: A PEM file with the authorities to trust, in place of those of the system.
         tls: A context of your own in place of `ca`, for example with a client certificate.
-        deadline_ms: The default limit for a request and its retries.
+        deadline_ms: The default limit for a request and its retries. While other requests succeed, it does
+            not include the wait for a connection, whereas the `deadline_ms` of a call does.
+        max_connections: The number of concurrent requests; further ones wait in order. Renewals, releases,
+            acknowledgements, long polls and watches have connections of their own.
+        max_long_polls: The number of connections that wait for a lock, a leader or a message. Further waits
+            ask every few seconds. It is also the number of open watches. Defaults to a quarter of the file
+            descriptors of the process, and at most 4,096.
     """
 
     def __init__(
@@ -54,6 +65,8 @@ class AsyncClient:
         ca: str | os.PathLike[str] | None = None,
         tls: ssl.SSLContext | None = None,
         deadline_ms: int = 5000,
+        max_connections: int = 64,
+        max_long_polls: int | None = None,
     ) -> None:
         gateways = parse_gateways(urls)
         if ca is not None and tls is not None:
@@ -65,14 +78,25 @@ class AsyncClient:
                 raise bad_request(f"ca cannot be read as PEM certificates: {error}") from error
         elif ca is not None or tls is not None:
             raise bad_request("ca and tls need an address with https://")
-        self._transport = AsyncTransport(gateways, token, tls, deadline_ms)
+        self._transport = AsyncTransport(gateways, token, tls, deadline_ms, max_connections, max_long_polls)
         self.keyspaces = AsyncKeyspaces(self._transport)
         self.indexes = AsyncIndexes(self._transport)
         self.schemas = AsyncSchemas(self._transport)
         self.webhooks = AsyncWebhooks(self._transport)
+        self.access = AsyncAccess(self._transport)
+        self.cluster = AsyncCluster(self._transport)
+
+    async def ready(self, **options: Unpack[CallOptions]) -> None:
+        """Waits until a gateway responds and accepts the token. Other calls do not need this."""
+        request = Request("GET", "/v1/keyspaces", "read", given(options, CallOptions), {"limit": 1})
+        await self._transport.send(request, {"keyspaces": list})
 
     async def close(self) -> None:
-        """Closes the connections. Locks that are still held are no longer renewed, and expire."""
+        """Withdraws waiting requests for locks, completes releases, and closes the connections.
+
+        That takes at most five seconds. Locks and leases that are still held are no longer renewed, and
+        expire. Workers stop.
+        """
         await self._transport.close()
 
     async def __aenter__(self) -> Self:
@@ -84,10 +108,36 @@ class AsyncClient:
     @overload
     def keyspace(self, name: str) -> AsyncKeyspace[Any]: ...
     @overload
-    def keyspace(self, name: str, codec: Codec[T]) -> AsyncKeyspace[T]: ...
-    def keyspace(self, name: str, codec: Codec[Any] = JSON) -> AsyncKeyspace[Any]:
-        """The keys of an existing keyspace, with JSON values by default. This sends no request."""
-        return AsyncKeyspace(self._transport, name, codec)
+    def keyspace(self, name: str, model: type[T] | Codec[T]) -> AsyncKeyspace[T]: ...
+    @overload
+    def keyspace(self, name: str, *, codec: Codec[T]) -> AsyncKeyspace[T]: ...
+    def keyspace(self, name: str, model: Any = Any, *, codec: Codec[Any] | None = None) -> AsyncKeyspace[Any]:
+        """The keys of an existing keyspace. This sends no request.
+
+        Values are plain JSON by default. `model` is a pydantic model, a dataclass, another type such as
+        `list[Decimal]`, or a `Codec` for values that are not JSON.
+        """
+        if codec is not None and model is not Any:
+            raise bad_request("model and codec exclude each other")
+        return AsyncKeyspace(self._transport, name, codec or to_codec(model))
+
+    def batch(self) -> AsyncBatch:
+        """Begins a batch of independent operations on any keyspaces."""
+        return AsyncBatch(self._transport)
+
+    async def operation(self, idempotency_key: str, **options: Unpack[CallOptions]) -> OperationRecord | None:
+        """The stored result of the write with this idempotency key, which is kept for a day.
+
+        None means that it has not been applied so far. One that is in progress may still be.
+        """
+        path = f"/v1/operations/{segment(idempotency_key)}"
+        try:
+            request = Request("GET", path, "read", given(options, CallOptions))
+            return from_json(OperationRecord, (await self._transport.send(request, shapes.OPERATION)).json)
+        except HoldfastError as error:
+            if error.code == "HF_NOT_FOUND":
+                return None
+            raise
 
     def atomic(self) -> AsyncAtomic:
         """Begins a transaction whose checks and steps are known in advance."""
@@ -107,9 +157,23 @@ class AsyncClient:
             deadline_ms = _TRANSACTION_DEADLINES * self._transport.deadline_ms
         return await run_transaction(self._transport, function, positive("deadline_ms", deadline_ms))
 
-    def query(self, text: str, parameters: Sequence[Any] = (), **options: Unpack[ReadOptions]) -> AsyncQuery:
-        """The rows of a `SELECT`, in which `$1` stands for the first parameter."""
-        return AsyncQuery(self._transport, text, parameters, given(options, ReadOptions))
+    @overload
+    def query(
+        self, text: str, parameters: Sequence[Any] = (), **options: Unpack[QueryOptions]
+    ) -> AsyncQuery[dict[str, Any]]: ...
+    @overload
+    def query(
+        self, text: str, parameters: Sequence[Any] = (), *, model: type[T], **options: Unpack[QueryOptions]
+    ) -> AsyncQuery[T]: ...
+    def query(
+        self, text: str, parameters: Sequence[Any] = (), *, model: Any = Any, **options: Unpack[QueryOptions]
+    ) -> AsyncQuery[Any]:
+        """The rows of a `SELECT`, in which `$1` stands for the first parameter.
+
+        Rows are dicts, or instances of a `model` whose fields are named like the columns. With `SELECT *`,
+        the model gets the document of each row, and its key if it has a field `key`.
+        """
+        return AsyncQuery(self._transport, text, parameters, model, given(options, QueryOptions))
 
     async def execute(
         self,
@@ -125,24 +189,53 @@ class AsyncClient:
         """
         return await execute(self._transport, text, parameters, atomic, given(options, CommitOptions))
 
-    async def lock(
-        self, name: str, *, wait_ms: float = math.inf, **options: Unpack[LockOptions]
-    ) -> AsyncLock:
-        """Waits for a lock, and raises `HF_LOCK_BUSY` after `wait_ms`. Locks are not reentrant."""
-        return await acquire(self._transport, name, wait_ms, given(options, LockOptions))
+    async def lease(self, *, ttl_ms: int, **options: Unpack[CallOptions]) -> AsyncLease:
+        """Grants a lease that renews itself until it is revoked or lost. `ttl_ms` is 500 to a day."""
+        return await grant(self._transport, ttl_ms, given(options, CallOptions))
 
-    async def try_lock(self, name: str, **options: Unpack[LockOptions]) -> AsyncLock | None:
+    async def lock(
+        self,
+        name: str,
+        *,
+        wait_ms: float = math.inf,
+        lease: AsyncLease | None = None,
+        **options: Unpack[LockOptions],
+    ) -> AsyncLock:
+        """Waits for a lock, and raises `HF_LOCK_BUSY` after `wait_ms`. Locks are not reentrant.
+
+        With a `lease` in place of `ttl_ms`, the lock ends with it. A cancelled wait gives up its place.
+        """
+        checked = given(options, LockOptions)
+        lock = LockName(checked.get("keyspace", "default"), name)
+        members = present(mode=checked.get("mode"), permits=checked.get("permits"))
+        return await acquire(self._transport, lock, members, wait_ms, lease, checked)
+
+    async def try_lock(
+        self, name: str, *, lease: AsyncLease | None = None, **options: Unpack[LockOptions]
+    ) -> AsyncLock | None:
         """Takes a lock without waiting. Returns None if others hold it or wait for it."""
         try:
-            return await self.lock(name, wait_ms=0, **options)
+            return await self.lock(name, wait_ms=0, lease=lease, **options)
         except HoldfastError as error:
             if error.code == "HF_LOCK_BUSY":
                 return None
             raise
 
-    def queue(self, name: str, *, keyspace: str = "default") -> AsyncQueue[Any]:
-        """A queue of JSON messages. This sends no request."""
-        return AsyncQueue(self._transport, keyspace, name)
+    @overload
+    def election(self, name: str, *, keyspace: str = "default") -> AsyncElection[Any]: ...
+    @overload
+    def election(self, name: str, model: type[T], *, keyspace: str = "default") -> AsyncElection[T]: ...
+    def election(self, name: str, model: Any = Any, *, keyspace: str = "default") -> AsyncElection[Any]:
+        """An election whose candidates have JSON values, or those of a `model`. This sends no request."""
+        return AsyncElection(self._transport, keyspace, name, model)
+
+    @overload
+    def queue(self, name: str, *, keyspace: str = "default") -> AsyncQueue[Any]: ...
+    @overload
+    def queue(self, name: str, model: type[T], *, keyspace: str = "default") -> AsyncQueue[T]: ...
+    def queue(self, name: str, model: Any = Any, *, keyspace: str = "default") -> AsyncQueue[Any]:
+        """A queue whose messages have JSON bodies, or those of a `model`. This sends no request."""
+        return AsyncQueue(self._transport, keyspace, name, model)
 
     def queues(
         self, *, keyspace: str = "default", prefix: str = "", **options: Unpack[CallOptions]

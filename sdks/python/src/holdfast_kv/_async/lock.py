@@ -3,53 +3,82 @@
 import math
 import secrets
 from contextlib import suppress
+from dataclasses import dataclass
+from functools import partial
 from typing import Any, Self, Unpack
 
 from .. import _shapes as shapes
+from .._asyncio_runtime import spawn
 from .._errors import HoldfastError, bad_request
 from .._options import CallOptions, given
 from .._protocol import Request, Response, present, resource_path
-from .._retries import backoff_ms, now_ms
-from .renewal import AsyncLossSignal, keep_alive
+from .._retries import backoff_ms
+from .lease import AsyncLease
+from .polls import AsyncPolls
+from .renewal import AsyncLossSignal, is_transient, keep_alive
 from .transport import AsyncTransport
 
 _TTL_MS_DEFAULT = 10_000
-_POLL_MS = 20_000
+
+
+@dataclass(frozen=True)
+class LockName:
+    keyspace: str
+    name: str
+    is_election: bool = False
+
+    @property
+    def path(self) -> str:
+        return resource_path(self.keyspace, "elections" if self.is_election else "locks", self.name)
 
 
 class AsyncLock:
-    """A granted lock, which is renewed in the background. Leaving its `with` statement releases it.
+    """A granted lock, or the leadership of an election, which is renewed in the background.
 
-    Attributes:
-        token: The fencing token, which is greater than that of every earlier grant.
-        lost: Set before another process can be granted the lock, even if the cluster is unreachable.
-            That cannot stop a paused process, so pass the lock as the `fence` of writes.
+    Leaving its `with` statement releases it, and raises no error if it was lost before.
     """
 
     def __init__(
-        self, transport: AsyncTransport, keyspace: str, name: str, token: int, lost: AsyncLossSignal
+        self,
+        transport: AsyncTransport,
+        name: LockName,
+        token: int,
+        lost: AsyncLossSignal,
+        lease: AsyncLease | None,
     ) -> None:
         self._transport = transport
-        self._path = resource_path(keyspace, "locks", name)
-        self.keyspace = keyspace
-        self.name = name
-        self.token = token
-        self.lost = lost
+        self._name = name
+        self._lease = lease
         self._is_entered = False
-        keep_alive(transport, lost, self._renew)
+        self.keyspace = name.keyspace
+        self.name = name.name
+        self.is_election = name.is_election
+        self.token = token
+        """The fencing token, which is greater than that of every earlier grant."""
+        self.lost = lost
+        """Set before another process can be granted the lock, even if the cluster is unreachable.
+
+        That cannot stop a paused process, so pass the lock as the `fence` of writes. If someone else releases
+        the lock, only the next renewal notices it.
+        """
+        if lease is None:
+            keep_alive(transport, lost, self._renew)
+        else:
+            spawn(partial(self._check, lease))
 
     async def release(self, **options: Unpack[CallOptions]) -> None:
-        """Sets `lost`, and hands the lock to the next waiter. If this fails, the lock expires.
+        """Sets `lost`, and hands the lock to the next waiter, even if the caller is cancelled.
 
-        In a forked child, it raises `HF_LOCK_NOT_HELD`, and the parent keeps the lock.
+        If this fails, the lock expires, or further attempts release it while its lease lasts. In a forked
+        child, it raises `HF_LOCK_NOT_HELD`, and the parent keeps the lock.
         """
         checked = given(options, CallOptions)
         if self.lost._is_inherited():
             self.lost.raise_if_set()
         self.lost._set(HoldfastError("HF_LOCK_NOT_HELD", "the lock was released"))
         body = {"token": self.token}
-        await self._transport.send(
-            Request("POST", f"{self._path}:release", "recorded", checked, body=body), shapes.RELEASED
+        await self._transport.finish(
+            partial(_release, self._transport, self._name, body, self._lease, checked)
         )
 
     async def __aenter__(self) -> Self:
@@ -65,66 +94,127 @@ class AsyncLock:
 
     async def _renew(self, deadline_ms: int) -> Response:
         options, body = {"deadline_ms": deadline_ms}, {"token": self.token}
-        return await self._transport.send(
-            Request("POST", f"{self._path}:renew", "repeatable", options, body=body), shapes.RENEWED
-        )
+        request = Request("POST", f"{self._name.path}:renew", "repeatable", options, body=body)
+        request.pool = "renewals"
+        return await self._transport.send(request, shapes.RENEWED)
+
+    async def _check(self, lease: AsyncLease) -> None:
+        """The renewals of a lease do not show that someone else has released one of its locks."""
+        while not await self.lost.wait(wait_ms=lease.ttl_ms / 3):
+            try:
+                state = await self._transport.send(Request("GET", self._name.path, "read"), shapes.LOCK)
+                if all(holder["token"] != self.token for holder in state.json["holders"]):
+                    raise HoldfastError("HF_LOCK_NOT_HELD", "someone else has released the lock")
+            except HoldfastError as error:
+                if not is_transient(error):
+                    self.lost._set(error)
 
 
-async def acquire(transport: AsyncTransport, name: str, wait_ms: float, options: dict[str, Any]) -> AsyncLock:
+async def _release(
+    transport: AsyncTransport,
+    name: LockName,
+    body: dict[str, Any],
+    lease: AsyncLease | None,
+    options: dict[str, Any],
+) -> None:
+    """`body` has a token or a request id."""
+
+    async def send() -> None:
+        path = f"{name.path}:{'resign' if name.is_election else 'release'}"
+        request = Request("POST", path, "repeatable", options, body=body, pool="releases")
+        if "token" in body:
+            request.kind = "recorded"
+        await transport.send(request, shapes.RELEASED)
+
+    async def persist(lost: AsyncLossSignal) -> None:
+        failures = 0
+        while not await lost.wait(wait_ms=backoff_ms(failures := failures + 1, 50, 2000)):
+            try:
+                return await send()
+            except HoldfastError as error:
+                if not is_transient(error):
+                    return
+
+    try:
+        await send()
+    except HoldfastError as error:
+        # With a lease that is still renewed, the request would never expire.
+        if lease is not None and is_transient(error):
+            spawn(partial(persist, lease.lost))
+        raise
+
+
+async def acquire(
+    transport: AsyncTransport,
+    name: LockName,
+    members: dict[str, Any],
+    wait_ms: float,
+    lease: AsyncLease | None,
+    options: dict[str, Any],
+) -> AsyncLock:
     """Waits with long polls. They share a request id, so the request keeps its place between them."""
     if not wait_ms >= 0:
         raise bad_request(f"wait_ms must not be negative, but is {wait_ms!r}")
-    keyspace = options.get("keyspace", "default")
+    if lease is not None and "ttl_ms" in options:
+        raise bad_request("lease and ttl_ms exclude each other")
     ttl_ms = options.get("ttl_ms", _TTL_MS_DEFAULT)
-    path = resource_path(keyspace, "locks", name)
-    body = present(ttl_ms=ttl_ms, mode=options.get("mode"), permits=options.get("permits"))
-    until_ms = now_ms() + wait_ms
+    path = f"{name.path}:{'campaign' if name.is_election else 'acquire'}"
+    body = members | present(ttl_ms=None if lease else ttl_ms, lease=lease and lease.id)
     request_id = {"request_id": secrets.token_hex(16)}
     may_be_queued = False
     failures = 0
-    try:
-        while True:
-            poll_ms = math.ceil(min(_POLL_MS, max(0, until_ms - now_ms())))
-            request = Request(
-                "POST", f"{path}:acquire", "repeatable", options, body=body | request_id, wait_ms=poll_ms
-            )
-            was_queued, may_be_queued = may_be_queued, True
-            try:
-                response = await transport.send(request, shapes.GRANT)
-                grant = response.json
-                lost = AsyncLossSignal("HF_LOCK_NOT_HELD", ttl_ms, response.sent_ms + grant["valid_for_ms"])
-                if not lost.is_set():
-                    return AsyncLock(transport, keyspace, name, grant["token"], lost)
-                # A repetition renews the grant, or finds that it has ended.
-                raise HoldfastError(
-                    "HF_TIMEOUT", "the grant has arrived too late", outcome="unknown", retryable=True
-                )
-            except HoldfastError as error:
-                if error.code == "HF_LOCK_NOT_HELD":
-                    request_id, may_be_queued = {"request_id": secrets.token_hex(16)}, False
-                    if now_ms() >= until_ms:
-                        raise HoldfastError("HF_LOCK_BUSY", "the wait has ended", retryable=True) from error
-                    continue
-                is_busy = error.code == "HF_LOCK_BUSY"
-                may_be_queued = (
-                    poll_ms > 0
-                    if is_busy
-                    else was_queued or error.outcome != "not_applied" or (error.retryable and poll_ms > 0)
-                )
-                has_ended = now_ms() >= until_ms
-                if is_busy and has_ended:
-                    # The refusal of a poll says that the request stays queued, but it is withdrawn below.
-                    raise HoldfastError("HF_LOCK_BUSY", "the wait has ended", retryable=True) from error
-                if not error.retryable or has_ended:
-                    raise
-                failures = 0 if is_busy else failures + 1
-                await transport.closed.wait(backoff_ms(failures))
-    except BaseException:
-        # This includes a cancellation. An abandoned request would hold up others for its time to live.
+
+    async def withdraw(_: Response | None = None) -> None:
         if may_be_queued:
+            await _release(transport, name, request_id, lease, options)
+
+    def to_lock(response: Response) -> AsyncLock:
+        if lease is None:
+            ends_ms = response.sent_ms + response.json["valid_for_ms"]
+            lost = AsyncLossSignal("HF_LOCK_NOT_HELD", ttl_ms, ends_ms)
+        else:
+            lost = AsyncLossSignal("HF_LOCK_NOT_HELD", 0, math.inf, lease.lost)
+        if lost.is_set():
+            # A repetition renews the grant, or finds that it has ended.
+            raise HoldfastError(
+                "HF_TIMEOUT", "the grant has arrived too late", outcome="unknown", retryable=True
+            )
+        return AsyncLock(transport, name, response.json["token"], lost, lease)
+
+    with transport.withdrawing(withdraw), AsyncPolls(transport, wait_ms) as polls:
+        try:
+            while True:
+                if lease is not None:
+                    lease.lost.raise_if_set()
+                poll_ms = await polls.next_wait_ms()
+                request = Request("POST", path, "repeatable", options, body=body | request_id)
+                request.wait_ms = poll_ms
+                was_queued, may_be_queued = may_be_queued, True
+                try:
+                    shape = shapes.RENEWED if lease else shapes.GRANT
+                    return to_lock(await transport.claim(request, shape, withdraw))
+                except HoldfastError as error:
+                    is_over = error.code == "HF_LOCK_NOT_HELD"
+                    is_busy = error.code == "HF_LOCK_BUSY"
+                    if is_over:
+                        request_id, may_be_queued = {"request_id": secrets.token_hex(16)}, False
+                    elif is_busy:
+                        may_be_queued = poll_ms > 0
+                    else:
+                        may_have_effect = error.outcome != "not_applied" or (error.retryable and poll_ms > 0)
+                        may_be_queued = was_queued or may_have_effect
+                    if (is_over or is_busy) and polls.has_ended:
+                        # The refusal of a poll says that the request stays queued, but it is withdrawn below.
+                        raise HoldfastError("HF_LOCK_BUSY", "the wait has ended", retryable=True) from error
+                    if not (is_over or error.retryable) or polls.has_ended:
+                        raise
+                    failures = 0 if is_over or is_busy else failures + 1
+                    await transport.closed.wait(backoff_ms(failures))
+        except GeneratorExit:
+            # The event loop has ended.
+            raise
+        except BaseException:
+            # This includes a cancellation. An abandoned request would hold up others for its time to live.
             with suppress(HoldfastError):
-                await transport.send(
-                    Request("POST", f"{path}:release", "repeatable", options, body=request_id),
-                    shapes.RELEASED,
-                )
-        raise
+                await transport.finish(withdraw)
+            raise

@@ -2,15 +2,18 @@
 
 import re
 from collections.abc import AsyncIterator, Sequence
-from typing import Any
+from typing import Any, Generic, TypeVar
 
 from .. import _shapes as shapes
-from .._codecs import check_finite
+from .._codecs import check_finite, snapshot, to_model
 from .._errors import HoldfastError, bad_request
-from .._protocol import PAGE_ROWS_MAX, Request, present, with_read_options
-from .._results import Changes, statement_error
+from .._models import load_row
+from .._protocol import PAGE_ROWS_MAX, Request, positive, present, with_read_options
+from .._results import Changes, QueryPage, statement_error
 from .pagination import AsyncRows
 from .transport import AsyncTransport
+
+T = TypeVar("T")
 
 # White space and comments must be those of the server, or a statement that writes could be retried as a read.
 _FIRST_WORD = re.compile(r"(?:[\s\ufeff]|--[^\r\n]*|/\*.*?\*/)*+(\w*)", re.DOTALL)
@@ -30,61 +33,79 @@ def _writes(text: str) -> bool:
 def _statement(text: str, parameters: Sequence[Any]) -> dict[str, Any]:
     if not isinstance(parameters, list | tuple):
         raise bad_request("the parameters must be a list or a tuple")
-    return {"query": text, "parameters": list(parameters)}
+    return {"query": text, "parameters": snapshot(parameters)}
 
 
 def check_numbers(rows: list[dict[str, Any]]) -> None:
     for row in rows:
-        check_finite(row, f"the row {row['key']!r}" if "key" in row else "a row")
+        check_finite(row, _subject(row))
 
 
-def _rows(page: dict[str, Any]) -> list[dict[str, Any]]:
-    # An empty result would look like that of the explained statement.
-    if "plan" in page:
-        raise bad_request("EXPLAIN has no rows: call plan() for its result")
-    rows: list[dict[str, Any]] = page["rows"]
-    return rows
+def _subject(row: dict[str, Any]) -> str:
+    return f"the row {row['key']!r}" if "key" in row else "a row"
 
 
-class AsyncQuery:
-    """The rows of a `SELECT`, as dicts. Each iteration runs the query, and loads its pages on demand.
-
-    Attributes:
-        revision: The revision of the rows, after the first page.
-        warnings: Hints of the gateway about conditions that are probably mistakes.
-    """
+class AsyncQuery(Generic[T]):
+    """The rows of a `SELECT`. Each iteration runs the query, and loads its pages on demand."""
 
     def __init__(
-        self, transport: AsyncTransport, text: str, parameters: Sequence[Any], options: dict[str, Any]
+        self,
+        transport: AsyncTransport,
+        text: str,
+        parameters: Sequence[Any],
+        model: Any,
+        options: dict[str, Any],
     ) -> None:
         if _writes(text):
             raise bad_request("query only reads; run a statement that changes rows with execute")
         self._transport = transport
         self._statement = _statement(text, parameters)
+        self._model = model
         self._options = options
+        self._page_size = positive("page_size", options.get("page_size", PAGE_ROWS_MAX))
+        self._start: str = options.get("cursor", "")
         self.revision: int | None = None
+        """The revision of the rows, after the first page."""
         self.warnings: list[str] = []
+        """Hints of the gateway about conditions that are probably mistakes."""
 
-    def __aiter__(self) -> AsyncIterator[dict[str, Any]]:
-        return AsyncRows(self._load, "")
+    def __aiter__(self) -> AsyncIterator[T]:
+        return AsyncRows(self._load, self._start)
 
-    async def _load(self, cursor: str) -> tuple[list[dict[str, Any]], str | None]:
-        page = await self._page(cursor or None, PAGE_ROWS_MAX)
-        return _rows(page), page.get("cursor")
-
-    async def all(self) -> list[dict[str, Any]]:
+    async def all(self) -> list[T]:
         return [row async for row in self]
 
-    async def first(self) -> dict[str, Any] | None:
+    async def first(self) -> T | None:
         """The first row, or None if there is none."""
-        page = await self._page(None, 1)
-        while not page["rows"] and "cursor" in page:
-            page = await self._page(page["cursor"], 1)
-        return next(iter(_rows(page)), None)
+        return next(iter((await self._fill(self._start, 1)).rows), None)
+
+    async def page(self) -> QueryPage[T]:
+        """Reads up to `page_size` rows. Unless the page is the last, it has at least one, and a `cursor`.
+
+        Pass that to `query` with the same statement and parameters to continue, also in another process. All
+        pages show one revision, so a cursor raises `HF_COMPACTED` after the retention window.
+        """
+        return await self._fill(self._start, self._page_size)
 
     async def plan(self) -> dict[str, Any] | None:
         """The plan of an `EXPLAIN`."""
         return (await self._page(None, PAGE_ROWS_MAX)).get("plan")
+
+    async def _load(self, cursor: str) -> tuple[list[T], str | None]:
+        page = await self._fill(cursor, self._page_size)
+        return page.rows, page.cursor
+
+    async def _fill(self, cursor: str, limit: int) -> QueryPage[T]:
+        page = await self._page(cursor or None, limit)
+        while not page["rows"] and "cursor" in page:
+            page = await self._page(page["cursor"], limit)
+        # An empty result would look like that of the explained statement.
+        if "plan" in page:
+            raise bad_request("EXPLAIN has no rows: call plan() for its result")
+        rows = page["rows"]
+        if self._model is not Any:
+            rows = [to_model(self._model, row, _subject(row), load_row) for row in rows]
+        return QueryPage(rows, page.get("cursor"), page["revision"])
 
     async def _page(self, cursor: str | None, limit: int) -> dict[str, Any]:
         body = self._statement | present(cursor=cursor, limit=limit)
@@ -96,6 +117,7 @@ class AsyncQuery:
 
     async def _send(self, body: dict[str, Any]) -> dict[str, Any]:
         request = with_read_options(Request("POST", "/v1/query", "read", self._options, body=body))
+        request.keeps_digits = self._model is not Any
         page: dict[str, Any] = (await self._transport.send(request, shapes.RESULT)).json
         return page
 

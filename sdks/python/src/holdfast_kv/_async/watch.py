@@ -6,6 +6,7 @@ from contextlib import aclosing
 from typing import Any, Generic, Self, TypeAlias, TypeVar
 
 from .. import _shapes as shapes
+from .._asyncio_runtime import outside_cancel_scopes
 from .._codecs import Codec
 from .._errors import HoldfastError, bad_request, parse_problem, protocol_error
 from .._process import PerProcess
@@ -45,12 +46,14 @@ class AsyncWatch(Generic[T]):
         codec: Codec[T],
         bounds: dict[str, Any],
         after: int | None,
+        has_progress: bool,
     ) -> None:
         self._transport = transport
         self._keyspace = keyspace
         self._codec = codec
         self._bounds = bounds
         self._resume = after
+        self._has_progress = has_progress
         self._is_stopped = False
         self._is_entered = False
         self._has_exited = False
@@ -136,8 +139,9 @@ class AsyncWatch(Generic[T]):
 
     async def _disconnect(self) -> None:
         paused = self._paused.get()
-        while paused:
-            await paused.pop()[0].aclose()
+        with outside_cancel_scopes():
+            while paused:
+                await paused.pop()[0].aclose()
 
     async def _revisions(self) -> _Stream[T]:
         """The complete revisions of one connection. An incomplete one is dropped: the next repeats it."""
@@ -159,6 +163,8 @@ class AsyncWatch(Generic[T]):
                     key = parse_key(row)
                     item = parse_item(key, row, self._codec) if message.event == "put" else None
                     waiting.append(Event(message.event, key, row["revision"], item))  # type: ignore[arg-type]
+                elif message.event == "progress" and self._has_progress:
+                    waiting.append(Event("progress", b"", row["revision"], None))
                 # The id advances with the last change of a revision.
                 if message.id == str(row["revision"]):
                     yield row["revision"], waiting

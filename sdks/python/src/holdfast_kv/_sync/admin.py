@@ -8,14 +8,19 @@ from .. import _shapes as shapes
 from .._errors import HoldfastError
 from .._options import CallOptions, KeyspaceSettings, given
 from .._protocol import Request, present, resource_path
-from .._results import IndexInfo, KeyspaceInfo, from_json
+from .._results import IndexInfo, KeyspaceInfo, Repaired, Replica, VerifiedIndex, from_json
 from .._retries import now_ms
+from .pagination import list_all
 from .transport import Transport
 
 _INDEX_POLL_MS = 100
+# A gateway reads the record of a keyspace, and then has up to seven replicas compare their keys.
+_REPAIR_STEPS = 9
 
 
 class Keyspaces:
+    """Creates, changes and deletes keyspaces."""
+
     def __init__(self, transport: Transport) -> None:
         self._transport = transport
 
@@ -39,16 +44,31 @@ class Keyspaces:
             raise
 
     def list(self, **options: Unpack[CallOptions]) -> Sequence[KeyspaceInfo]:
-        keyspaces: list[KeyspaceInfo] = []
-        after = None
-        while True:
-            request = Request(
-                "GET", "/v1/keyspaces", "read", given(options, CallOptions), present(after=after)
-            )
-            page = (self._transport.send(request, shapes.KEYSPACES)).json
-            keyspaces += [from_json(KeyspaceInfo, keyspace) for keyspace in page["keyspaces"]]
-            if (after := page.get("next")) is None:
-                return keyspaces
+        checked = given(options, CallOptions)
+        found = list_all(self._transport, "/v1/keyspaces", "keyspaces", shapes.KEYSPACE, checked)
+        return [from_json(KeyspaceInfo, keyspace) for keyspace in found]
+
+    def update(self, name: str, **settings: Unpack[KeyspaceSettings]) -> KeyspaceInfo:
+        """Changes the given settings, and keeps the others."""
+        options = given(settings, KeyspaceSettings)
+        body = {option: value for option, value in options.items() if option != "deadline_ms"}
+        request = Request("PATCH", resource_path(name), "unrepeatable", options, body=body, steps=2)
+        request.recognizes_copies = True
+        return from_json(KeyspaceInfo, (self._transport.send(request, shapes.KEYSPACE)).json)
+
+    def replicas(self, name: str, **options: Unpack[CallOptions]) -> Sequence[Replica]:
+        """The state of each replica of a leaderless keyspace."""
+        request = Request(
+            "GET", resource_path(name, "replicas"), "read", given(options, CallOptions), steps=2
+        )
+        replicas = (self._transport.send(request, shapes.REPLICAS)).json["replicas"]
+        return [from_json(Replica, replica) for replica in replicas]
+
+    def repair(self, name: str, **options: Unpack[CallOptions]) -> Repaired:
+        """Has the replicas of a leaderless keyspace compare their keys now."""
+        path, checked = resource_path(name, "repair"), given(options, CallOptions)
+        request = Request("POST", path, "repeatable", checked, steps=_REPAIR_STEPS)
+        return from_json(Repaired, (self._transport.send(request, shapes.REPAIRED)).json)
 
     def delete(self, name: str, **options: Unpack[CallOptions]) -> None:
         """Deletes a keyspace with its keys, indexes, locks and queues."""
@@ -75,6 +95,8 @@ def _index_info(members: dict[str, Any]) -> IndexInfo:
 
 
 class Indexes:
+    """The indexes of keyspaces."""
+
     def __init__(self, transport: Transport) -> None:
         self._transport = transport
 
@@ -131,6 +153,18 @@ class Indexes:
         return [
             _index_info(index) for index in (self._transport.send(request, shapes.INDEXES)).json["indexes"]
         ]
+
+    def rebuild(self, keyspace: str, name: str, **options: Unpack[CallOptions]) -> IndexInfo:
+        """Builds an index again from the rows, in the background."""
+        path = f"{resource_path(keyspace, 'indexes', name)}:rebuild"
+        request = Request("POST", path, "unrepeatable", given(options, CallOptions), recognizes_copies=True)
+        return _index_info((self._transport.send(request, shapes.INDEX)).json)
+
+    def verify(self, keyspace: str, name: str, **options: Unpack[CallOptions]) -> VerifiedIndex:
+        """Compares an index with the rows at one revision."""
+        path = f"{resource_path(keyspace, 'indexes', name)}:verify"
+        request = Request("POST", path, "read", given(options, CallOptions))
+        return from_json(VerifiedIndex, (self._transport.send(request, shapes.VERIFIED)).json)
 
     def delete(self, keyspace: str, name: str, **options: Unpack[CallOptions]) -> None:
         path = resource_path(keyspace, "indexes", name)

@@ -8,15 +8,20 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Self, TypeVar, Unpack, overload
 
 from .. import _shapes as shapes
-from .._codecs import JSON, Codec
+from .._codecs import Codec, to_codec
 from .._errors import HoldfastError, bad_request
-from .._options import CallOptions, CommitOptions, LockOptions, ReadOptions, given
-from .._protocol import Request, positive, present, resource_path
-from .._results import Changes, RateLimitResult, from_json
+from .._options import CallOptions, CommitOptions, LockOptions, QueryOptions, given
+from .._protocol import Request, positive, present, resource_path, segment
+from .._results import Changes, OperationRecord, RateLimitResult, from_json
 from .._thread_runtime import Returns
+from .access import Access
 from .admin import Indexes, Keyspaces
+from .batch import Batch
+from .cluster import Cluster
+from .election import Election
 from .keyspace import Keyspace
-from .lock import Lock, acquire
+from .lease import Lease, grant
+from .lock import Lock, LockName, acquire
 from .pagination import Rows
 from .query import Query, execute
 from .queue import Queue
@@ -44,7 +49,13 @@ class Client:
             for every request, so it must return at once and must not be `async`.
         ca: A PEM file with the authorities to trust, in place of those of the system.
         tls: A context of your own in place of `ca`, for example with a client certificate.
-        deadline_ms: The default limit for a request and its retries.
+        deadline_ms: The default limit for a request and its retries. While other requests succeed, it does
+            not include the wait for a connection, whereas the `deadline_ms` of a call does.
+        max_connections: The number of concurrent requests; further ones wait in order. Renewals, releases,
+            acknowledgements, long polls and watches have connections of their own.
+        max_long_polls: The number of connections that wait for a lock, a leader or a message. Further waits
+            ask every few seconds. It is also the number of open watches. Defaults to a quarter of the file
+            descriptors of the process, and at most 4,096.
     """
 
     def __init__(
@@ -55,6 +66,8 @@ class Client:
         ca: str | os.PathLike[str] | None = None,
         tls: ssl.SSLContext | None = None,
         deadline_ms: int = 5000,
+        max_connections: int = 64,
+        max_long_polls: int | None = None,
     ) -> None:
         gateways = parse_gateways(urls)
         if ca is not None and tls is not None:
@@ -66,14 +79,25 @@ class Client:
                 raise bad_request(f"ca cannot be read as PEM certificates: {error}") from error
         elif ca is not None or tls is not None:
             raise bad_request("ca and tls need an address with https://")
-        self._transport = Transport(gateways, token, tls, deadline_ms)
+        self._transport = Transport(gateways, token, tls, deadline_ms, max_connections, max_long_polls)
         self.keyspaces = Keyspaces(self._transport)
         self.indexes = Indexes(self._transport)
         self.schemas = Schemas(self._transport)
         self.webhooks = Webhooks(self._transport)
+        self.access = Access(self._transport)
+        self.cluster = Cluster(self._transport)
+
+    def ready(self, **options: Unpack[CallOptions]) -> None:
+        """Waits until a gateway responds and accepts the token. Other calls do not need this."""
+        request = Request("GET", "/v1/keyspaces", "read", given(options, CallOptions), {"limit": 1})
+        self._transport.send(request, {"keyspaces": list})
 
     def close(self) -> None:
-        """Closes the connections. Locks that are still held are no longer renewed, and expire."""
+        """Withdraws waiting requests for locks, completes releases, and closes the connections.
+
+        That takes at most five seconds. Locks and leases that are still held are no longer renewed, and
+        expire. Workers stop.
+        """
         self._transport.close()
 
     def __enter__(self) -> Self:
@@ -85,10 +109,36 @@ class Client:
     @overload
     def keyspace(self, name: str) -> Keyspace[Any]: ...
     @overload
-    def keyspace(self, name: str, codec: Codec[T]) -> Keyspace[T]: ...
-    def keyspace(self, name: str, codec: Codec[Any] = JSON) -> Keyspace[Any]:
-        """The keys of an existing keyspace, with JSON values by default. This sends no request."""
-        return Keyspace(self._transport, name, codec)
+    def keyspace(self, name: str, model: type[T] | Codec[T]) -> Keyspace[T]: ...
+    @overload
+    def keyspace(self, name: str, *, codec: Codec[T]) -> Keyspace[T]: ...
+    def keyspace(self, name: str, model: Any = Any, *, codec: Codec[Any] | None = None) -> Keyspace[Any]:
+        """The keys of an existing keyspace. This sends no request.
+
+        Values are plain JSON by default. `model` is a pydantic model, a dataclass, another type such as
+        `list[Decimal]`, or a `Codec` for values that are not JSON.
+        """
+        if codec is not None and model is not Any:
+            raise bad_request("model and codec exclude each other")
+        return Keyspace(self._transport, name, codec or to_codec(model))
+
+    def batch(self) -> Batch:
+        """Begins a batch of independent operations on any keyspaces."""
+        return Batch(self._transport)
+
+    def operation(self, idempotency_key: str, **options: Unpack[CallOptions]) -> OperationRecord | None:
+        """The stored result of the write with this idempotency key, which is kept for a day.
+
+        None means that it has not been applied so far. One that is in progress may still be.
+        """
+        path = f"/v1/operations/{segment(idempotency_key)}"
+        try:
+            request = Request("GET", path, "read", given(options, CallOptions))
+            return from_json(OperationRecord, (self._transport.send(request, shapes.OPERATION)).json)
+        except HoldfastError as error:
+            if error.code == "HF_NOT_FOUND":
+                return None
+            raise
 
     def atomic(self) -> Atomic:
         """Begins a transaction whose checks and steps are known in advance."""
@@ -108,9 +158,23 @@ class Client:
             deadline_ms = _TRANSACTION_DEADLINES * self._transport.deadline_ms
         return run_transaction(self._transport, function, positive("deadline_ms", deadline_ms))
 
-    def query(self, text: str, parameters: Sequence[Any] = (), **options: Unpack[ReadOptions]) -> Query:
-        """The rows of a `SELECT`, in which `$1` stands for the first parameter."""
-        return Query(self._transport, text, parameters, given(options, ReadOptions))
+    @overload
+    def query(
+        self, text: str, parameters: Sequence[Any] = (), **options: Unpack[QueryOptions]
+    ) -> Query[dict[str, Any]]: ...
+    @overload
+    def query(
+        self, text: str, parameters: Sequence[Any] = (), *, model: type[T], **options: Unpack[QueryOptions]
+    ) -> Query[T]: ...
+    def query(
+        self, text: str, parameters: Sequence[Any] = (), *, model: Any = Any, **options: Unpack[QueryOptions]
+    ) -> Query[Any]:
+        """The rows of a `SELECT`, in which `$1` stands for the first parameter.
+
+        Rows are dicts, or instances of a `model` whose fields are named like the columns. With `SELECT *`,
+        the model gets the document of each row, and its key if it has a field `key`.
+        """
+        return Query(self._transport, text, parameters, model, given(options, QueryOptions))
 
     def execute(
         self,
@@ -126,22 +190,53 @@ class Client:
         """
         return execute(self._transport, text, parameters, atomic, given(options, CommitOptions))
 
-    def lock(self, name: str, *, wait_ms: float = math.inf, **options: Unpack[LockOptions]) -> Lock:
-        """Waits for a lock, and raises `HF_LOCK_BUSY` after `wait_ms`. Locks are not reentrant."""
-        return acquire(self._transport, name, wait_ms, given(options, LockOptions))
+    def lease(self, *, ttl_ms: int, **options: Unpack[CallOptions]) -> Lease:
+        """Grants a lease that renews itself until it is revoked or lost. `ttl_ms` is 500 to a day."""
+        return grant(self._transport, ttl_ms, given(options, CallOptions))
 
-    def try_lock(self, name: str, **options: Unpack[LockOptions]) -> Lock | None:
+    def lock(
+        self,
+        name: str,
+        *,
+        wait_ms: float = math.inf,
+        lease: Lease | None = None,
+        **options: Unpack[LockOptions],
+    ) -> Lock:
+        """Waits for a lock, and raises `HF_LOCK_BUSY` after `wait_ms`. Locks are not reentrant.
+
+        With a `lease` in place of `ttl_ms`, the lock ends with it. A cancelled wait gives up its place.
+        """
+        checked = given(options, LockOptions)
+        lock = LockName(checked.get("keyspace", "default"), name)
+        members = present(mode=checked.get("mode"), permits=checked.get("permits"))
+        return acquire(self._transport, lock, members, wait_ms, lease, checked)
+
+    def try_lock(
+        self, name: str, *, lease: Lease | None = None, **options: Unpack[LockOptions]
+    ) -> Lock | None:
         """Takes a lock without waiting. Returns None if others hold it or wait for it."""
         try:
-            return self.lock(name, wait_ms=0, **options)
+            return self.lock(name, wait_ms=0, lease=lease, **options)
         except HoldfastError as error:
             if error.code == "HF_LOCK_BUSY":
                 return None
             raise
 
-    def queue(self, name: str, *, keyspace: str = "default") -> Queue[Any]:
-        """A queue of JSON messages. This sends no request."""
-        return Queue(self._transport, keyspace, name)
+    @overload
+    def election(self, name: str, *, keyspace: str = "default") -> Election[Any]: ...
+    @overload
+    def election(self, name: str, model: type[T], *, keyspace: str = "default") -> Election[T]: ...
+    def election(self, name: str, model: Any = Any, *, keyspace: str = "default") -> Election[Any]:
+        """An election whose candidates have JSON values, or those of a `model`. This sends no request."""
+        return Election(self._transport, keyspace, name, model)
+
+    @overload
+    def queue(self, name: str, *, keyspace: str = "default") -> Queue[Any]: ...
+    @overload
+    def queue(self, name: str, model: type[T], *, keyspace: str = "default") -> Queue[T]: ...
+    def queue(self, name: str, model: Any = Any, *, keyspace: str = "default") -> Queue[Any]:
+        """A queue whose messages have JSON bodies, or those of a `model`. This sends no request."""
+        return Queue(self._transport, keyspace, name, model)
 
     def queues(
         self, *, keyspace: str = "default", prefix: str = "", **options: Unpack[CallOptions]

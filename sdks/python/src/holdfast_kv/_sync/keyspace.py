@@ -3,21 +3,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, Generic, NamedTuple, TypeVar, Unpack
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import Any, Generic, NamedTuple, NoReturn, TypeVar, Unpack, overload
 
 from .. import _shapes as shapes
-from .._codecs import Codec, encode_json, encode_value
+from .._codecs import Codec, encode_json, encode_value, to_codec
 from .._errors import HoldfastError, bad_request
 from .._options import (
     Bounds,
+    ChangeOptions,
     CountOptions,
     DeleteOptions,
+    DeleteRangeOptions,
     IncrementOptions,
     Key,
     PatchOptions,
     ReadOptions,
     ScanOptions,
+    SetManyOptions,
     SetOptions,
     SwapOptions,
     given,
@@ -25,23 +28,40 @@ from .._options import (
 from .._protocol import (
     EXACT_VALUES,
     PAGE_ROWS_MAX,
+    Request,
+    bounds_query,
     encode_merge_patch,
     key_request,
     listing_request,
     parse_item,
     parse_key,
+    parse_written,
     positive,
     present,
+    require_condition,
+    resource_path,
     to_bytes,
+    with_read_options,
 )
-from .._results import Counted, Item, Page, Patched, Swapped, Written
+from .._results import ConcurrentValues, Counted, Item, Page, Patched, RangeDeletionError, Swapped, Written
+from .batch import Batch
 from .feeds import Feeds
 from .pagination import Rows
+from .queue import Queue
 from .schedules import Schedules
 from .transport import Transport
 from .watch import Watch
 
 T = TypeVar("T")
+U = TypeVar("U")
+K = TypeVar("K", bound=Key)
+
+
+def _no_value(_: object) -> NoReturn:
+    raise ValueError("the scan has keys_only")
+
+
+_KEYS_ONLY: Codec[Any] = Codec("a value", _no_value, _no_value)
 
 
 class Keyspace(Generic[T]):
@@ -59,6 +79,18 @@ class Keyspace(Generic[T]):
         self.feeds = Feeds(transport, name)
         self.schedules = Schedules(transport, name)
 
+    def with_model(self, model: type[U] | Codec[U]) -> Keyspace[U]:
+        """The same keyspace with values of another type."""
+        return Keyspace(self._transport, self.name, to_codec(model))
+
+    @overload
+    def queue(self, name: str) -> Queue[Any]: ...
+    @overload
+    def queue(self, name: str, model: type[U]) -> Queue[U]: ...
+    def queue(self, name: str, model: Any = Any) -> Queue[Any]:
+        """A queue of this keyspace, like `Client.queue`."""
+        return Queue(self._transport, self.name, name, model)
+
     def get(self, key: Key, **options: Unpack[ReadOptions]) -> Item[T] | None:
         """Reads a key, linearizably by default. Returns None if it has no value."""
         try:
@@ -69,22 +101,67 @@ class Keyspace(Generic[T]):
             if error.code == "HF_KEY_NOT_FOUND":
                 return None
             raise
-        row = {
-            "revision": response.json["revision"],
-            "content_type": response.headers.get("content-type"),
-            "expires_at": response.headers.get("holdfast-expires-at"),
-        }
+        row = response.details | {"content_type": response.headers.get("content-type")}
         return parse_item(to_bytes(key), row, self.codec, response.content)
+
+    def get_many(self, keys: Iterable[Key], **options: Unpack[ReadOptions]) -> list[Item[T] | None]:
+        """Reads up to 65,536 keys in few requests, and returns their results in order.
+
+        Each is read separately, so the results are not a snapshot. Raises `BatchError` if a read fails.
+        """
+        if isinstance(keys, str | bytes):
+            raise bad_request("get_many takes several keys, not one")
+        batch, deadline_ms = Batch(self._transport), options.pop("deadline_ms", None)
+        for key in keys:
+            batch.get(self, key, **options)
+        return batch.send(deadline_ms=deadline_ms)
+
+    def get_concurrent(self, key: Key, **options: Unpack[ReadOptions]) -> ConcurrentValues[T]:
+        """All values of a key, in a leaderless keyspace that keeps concurrent ones.
+
+        There, `get` raises `HF_CONCURRENT_VALUES` if a key has several. Replace them with the `context`.
+        """
+        request = key_request("GET", self.name, key, given(options, ReadOptions))
+        request.headers |= EXACT_VALUES
+        request.accepts = (300, 404)
+        response = self._transport.send(request, {"values?": [shapes.ROW], "code?": str})
+        name, details = to_bytes(key), response.details
+        if response.status == 404:
+            if response.json.get("code") != "HF_KEY_NOT_FOUND":
+                raise HoldfastError(
+                    response.json.get("code", "HF_NOT_FOUND"), response.json.get("detail", "")
+                )
+            values = []
+        elif response.status == 300:
+            values = [parse_item(name, row, self.codec) for row in response.json["values"]]
+        else:
+            row = details | {"content_type": response.headers.get("content-type")}
+            values = [parse_item(name, row, self.codec, response.content)]
+        return ConcurrentValues(values, details.get("context"))
 
     def set(self, key: Key, value: T, **options: Unpack[SetOptions]) -> Written:
         """Writes a value, and returns when it is on the disks of a majority."""
         return self._put(key, value, given(options, SetOptions))
 
+    def set_many(
+        self, entries: Mapping[K, T] | Iterable[tuple[K, T]], **options: Unpack[SetManyOptions]
+    ) -> list[Written]:
+        """Writes up to 65,536 entries in few requests. Of those with the same key, the last one wins.
+
+        Each is written separately, so this is not a transaction. Raises `BatchError` if a write fails.
+        """
+        checked = given(options, SetManyOptions)
+        batch, deadline_ms = Batch(self._transport), checked.pop("deadline_ms", None)
+        pairs: Iterable[Any] = entries.items() if isinstance(entries, Mapping) else entries
+        for pair in pairs:
+            if not isinstance(pair, tuple | list) or len(pair) != 2:
+                raise bad_request("each entry of set_many must be a pair of a key and a value")
+            batch.set(self, pair[0], pair[1], **checked)
+        return batch.send(deadline_ms=deadline_ms)
+
     def compare_and_set(self, key: Key, value: T, **options: Unpack[SwapOptions]) -> Swapped:
         """Writes a value if `if_revision`, `if_absent` or `if_exists` holds. A mismatch is not an error."""
-        checked = given(options, SwapOptions)
-        if not any(name.startswith("if_") for name in checked):
-            raise bad_request("compare_and_set needs if_revision, if_absent or if_exists")
+        checked = require_condition(given(options, SwapOptions))
         try:
             return Swapped(True, (self._put(key, value, checked)).revision)
         except HoldfastError as error:
@@ -94,10 +171,40 @@ class Keyspace(Generic[T]):
 
     def delete(self, key: Key, **options: Unpack[DeleteOptions]) -> Written:
         """Deletes a key. Without a condition, it is not an error if the key has no value."""
-        response = self._transport.send(
-            key_request("DELETE", self.name, key, given(options, DeleteOptions)), shapes.REVISION
-        )
-        return Written(response.json["revision"], response.replayed)
+        checked = {"return_existed": True} | given(options, DeleteOptions)
+        response = self._transport.send(key_request("DELETE", self.name, key, checked), shapes.REVISION)
+        return parse_written(response.details)
+
+    def delete_range(self, *, limit: int | None = None, **options: Unpack[DeleteRangeOptions]) -> int:
+        """Deletes the keys within the bounds, or the first `limit` of them, and returns their number.
+
+        Only `prefix=""` selects all keys. Each step of 1,000 keys is atomic, but the whole is not: after a
+        `RangeDeletionError`, call it again.
+        """
+        checked = given(options, DeleteRangeOptions)
+        if "end" in checked and not checked["end"]:
+            raise bad_request("the end of a range deletion must not be empty")
+        if "prefix" not in checked and not checked.get("start") and "end" not in checked:
+            raise bad_request('delete_range needs a prefix, a start or an end; prefix="" deletes all keys')
+        left = None if limit is None else positive("limit", limit)
+        deleted, cursor = 0, None
+        while True:
+            size = min(PAGE_ROWS_MAX, left - deleted) if left else PAGE_ROWS_MAX
+            query = bounds_query(checked) | present(limit=size, cursor=cursor)
+            request = Request("DELETE", resource_path(self.name, "keys"), "recorded", checked, query)
+            request.sends_repeated_since = request.has_write_window = True
+            try:
+                page = (self._transport.send(with_read_options(request), shapes.DELETED)).json
+            except HoldfastError as error:
+                if not deleted:
+                    raise
+                detail = f"{deleted} keys were deleted; call again for the rest: {error.detail}"
+                failure = RangeDeletionError(error.code, detail, outcome="unknown", retryable=error.retryable)
+                failure.deleted = deleted
+                raise failure from error
+            deleted, cursor = deleted + int(page["deleted"]), page.get("cursor")
+            if cursor is None or deleted == left:
+                return deleted
 
     def increment(self, key: Key, delta: int = 1, **options: Unpack[IncrementOptions]) -> Counted:
         """Adds to a counter, which begins at 0. `ttl_ms` applies only when this creates the counter."""
@@ -105,6 +212,22 @@ class Keyspace(Generic[T]):
         request.body = {"delta": delta}
         response = self._transport.send(request, shapes.COUNTED)
         return Counted(response.json["revision"], response.replayed, response.json["value"])
+
+    def change(
+        self,
+        key: Key,
+        *,
+        add: Iterable[str] = (),
+        remove: Iterable[str] = (),
+        **options: Unpack[ChangeOptions],
+    ) -> Written:
+        """Changes a set of strings, in a leaderless keyspace whose values are sets."""
+        if isinstance(add, str) or isinstance(remove, str):
+            raise bad_request("add and remove take several strings, not one")
+        request = key_request("POST", self.name, key, given(options, ChangeOptions), ":change")
+        request.kind, request.sends_repeated_since = "repeatable", False
+        request.body = {"add": list(add), "remove": list(remove)}
+        return parse_written((self._transport.send(request, shapes.REVISION)).details)
 
     def update(self, key: Key, members: dict[str, Any], **options: Unpack[PatchOptions]) -> Patched[T]:
         """Merges members into a document (RFC 7396). A member that is None is removed."""
@@ -120,7 +243,8 @@ class Keyspace(Generic[T]):
         """Reads up to `limit` rows, at most 1,000. To continue, pass the same options and the cursor."""
         request = listing_request(self.name, given(options, ScanOptions), limit=limit, cursor=cursor)
         page = (self._transport.send(request, shapes.PAGE)).json
-        rows = [parse_item(parse_key(row), row, self.codec) for row in page["rows"]]
+        codec = _KEYS_ONLY if options.get("keys_only") else self.codec
+        rows = [parse_item(parse_key(row), row, codec) for row in page["rows"]]
         return Page(rows, page.get("cursor"), page.get("revision"))
 
     def scan(
@@ -141,16 +265,34 @@ class Keyspace(Generic[T]):
             if cursor is None:
                 return int(total)
 
-    def watch(self, *, from_revision: int | None = None, **bounds: Unpack[Bounds]) -> Watch[T]:
-        """Follows the changes after a revision, or from now on. Use the result in a `with` statement."""
-        return Watch(self._transport, self.name, self.codec, given(bounds, Bounds), from_revision)
+    def watch(
+        self,
+        *,
+        key: Key | None = None,
+        from_revision: int | None = None,
+        progress: bool = False,
+        **bounds: Unpack[Bounds],
+    ) -> Watch[T]:
+        """Follows the changes after a revision, or from now on. Use the result in a `with` statement.
+
+        It covers one `key`, or the keys within the bounds. With `progress`, events of that type report the
+        revision up to which there are no further changes.
+        """
+        checked = given(bounds, Bounds)
+        if key is not None:
+            if checked:
+                raise bad_request("key cannot be combined with prefix, start or end")
+            if not to_bytes(key):
+                raise HoldfastError("HF_KEY_INVALID", "the key is empty")
+            checked = {"key": key}
+        return Watch(self._transport, self.name, self.codec, checked, from_revision, progress)
 
     def _put(self, key: Key, value: T, options: dict[str, Any]) -> Written:
         request = key_request("PUT", self.name, key, options)
-        request.headers["content-type"] = self.codec.content_type
+        request.headers["content-type"] = options.get("content_type", self.codec.content_type)
         request.body = encode_value(self.codec, value)
         response = self._transport.send(request, shapes.REVISION)
-        return Written(response.json["revision"], response.replayed)
+        return parse_written(response.details)
 
     def _patch(self, key: Key, kind: str, body: bytes, options: dict[str, Any]) -> Patched[T]:
         request = key_request("PATCH", self.name, key, options)
@@ -162,7 +304,7 @@ class Keyspace(Generic[T]):
         item = (
             parse_item(to_bytes(key), result, self.codec, outcome="unknown") if "base64" in result else None
         )
-        return Patched(result["revision"], response.replayed, item)
+        return Patched(result["revision"], response.replayed, item, response.details.get("existed", True))
 
 
 class _Position(NamedTuple):

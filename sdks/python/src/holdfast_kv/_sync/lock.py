@@ -4,52 +4,81 @@
 import math
 import secrets
 from contextlib import suppress
+from dataclasses import dataclass
+from functools import partial
 from typing import Any, Self, Unpack
 
 from .. import _shapes as shapes
 from .._errors import HoldfastError, bad_request
 from .._options import CallOptions, given
 from .._protocol import Request, Response, present, resource_path
-from .._retries import backoff_ms, now_ms
-from .renewal import LossSignal, keep_alive
+from .._retries import backoff_ms
+from .._thread_runtime import spawn
+from .lease import Lease
+from .polls import Polls
+from .renewal import LossSignal, is_transient, keep_alive
 from .transport import Transport
 
 _TTL_MS_DEFAULT = 10_000
-_POLL_MS = 20_000
+
+
+@dataclass(frozen=True)
+class LockName:
+    keyspace: str
+    name: str
+    is_election: bool = False
+
+    @property
+    def path(self) -> str:
+        return resource_path(self.keyspace, "elections" if self.is_election else "locks", self.name)
 
 
 class Lock:
-    """A granted lock, which is renewed in the background. Leaving its `with` statement releases it.
+    """A granted lock, or the leadership of an election, which is renewed in the background.
 
-    Attributes:
-        token: The fencing token, which is greater than that of every earlier grant.
-        lost: Set before another process can be granted the lock, even if the cluster is unreachable.
-            That cannot stop a paused process, so pass the lock as the `fence` of writes.
+    Leaving its `with` statement releases it, and raises no error if it was lost before.
     """
 
-    def __init__(self, transport: Transport, keyspace: str, name: str, token: int, lost: LossSignal) -> None:
+    def __init__(
+        self,
+        transport: Transport,
+        name: LockName,
+        token: int,
+        lost: LossSignal,
+        lease: Lease | None,
+    ) -> None:
         self._transport = transport
-        self._path = resource_path(keyspace, "locks", name)
-        self.keyspace = keyspace
-        self.name = name
-        self.token = token
-        self.lost = lost
+        self._name = name
+        self._lease = lease
         self._is_entered = False
-        keep_alive(transport, lost, self._renew)
+        self.keyspace = name.keyspace
+        self.name = name.name
+        self.is_election = name.is_election
+        self.token = token
+        """The fencing token, which is greater than that of every earlier grant."""
+        self.lost = lost
+        """Set before another process can be granted the lock, even if the cluster is unreachable.
+
+        That cannot stop a paused process, so pass the lock as the `fence` of writes. If someone else releases
+        the lock, only the next renewal notices it.
+        """
+        if lease is None:
+            keep_alive(transport, lost, self._renew)
+        else:
+            spawn(partial(self._check, lease))
 
     def release(self, **options: Unpack[CallOptions]) -> None:
-        """Sets `lost`, and hands the lock to the next waiter. If this fails, the lock expires.
+        """Sets `lost`, and hands the lock to the next waiter, even if the caller is cancelled.
 
-        In a forked child, it raises `HF_LOCK_NOT_HELD`, and the parent keeps the lock.
+        If this fails, the lock expires, or further attempts release it while its lease lasts. In a forked
+        child, it raises `HF_LOCK_NOT_HELD`, and the parent keeps the lock.
         """
         checked = given(options, CallOptions)
         if self.lost._is_inherited():
             self.lost.raise_if_set()
         self.lost._set(HoldfastError("HF_LOCK_NOT_HELD", "the lock was released"))
         body = {"token": self.token}
-        self._transport.send(
-            Request("POST", f"{self._path}:release", "recorded", checked, body=body), shapes.RELEASED
-        )
+        self._transport.finish(partial(_release, self._transport, self._name, body, self._lease, checked))
 
     def __enter__(self) -> Self:
         self.lost.raise_if_set()
@@ -64,66 +93,127 @@ class Lock:
 
     def _renew(self, deadline_ms: int) -> Response:
         options, body = {"deadline_ms": deadline_ms}, {"token": self.token}
-        return self._transport.send(
-            Request("POST", f"{self._path}:renew", "repeatable", options, body=body), shapes.RENEWED
-        )
+        request = Request("POST", f"{self._name.path}:renew", "repeatable", options, body=body)
+        request.pool = "renewals"
+        return self._transport.send(request, shapes.RENEWED)
+
+    def _check(self, lease: Lease) -> None:
+        """The renewals of a lease do not show that someone else has released one of its locks."""
+        while not self.lost.wait(wait_ms=lease.ttl_ms / 3):
+            try:
+                state = self._transport.send(Request("GET", self._name.path, "read"), shapes.LOCK)
+                if all(holder["token"] != self.token for holder in state.json["holders"]):
+                    raise HoldfastError("HF_LOCK_NOT_HELD", "someone else has released the lock")
+            except HoldfastError as error:
+                if not is_transient(error):
+                    self.lost._set(error)
 
 
-def acquire(transport: Transport, name: str, wait_ms: float, options: dict[str, Any]) -> Lock:
+def _release(
+    transport: Transport,
+    name: LockName,
+    body: dict[str, Any],
+    lease: Lease | None,
+    options: dict[str, Any],
+) -> None:
+    """`body` has a token or a request id."""
+
+    def send() -> None:
+        path = f"{name.path}:{'resign' if name.is_election else 'release'}"
+        request = Request("POST", path, "repeatable", options, body=body, pool="releases")
+        if "token" in body:
+            request.kind = "recorded"
+        transport.send(request, shapes.RELEASED)
+
+    def persist(lost: LossSignal) -> None:
+        failures = 0
+        while not lost.wait(wait_ms=backoff_ms(failures := failures + 1, 50, 2000)):
+            try:
+                return send()
+            except HoldfastError as error:
+                if not is_transient(error):
+                    return
+
+    try:
+        send()
+    except HoldfastError as error:
+        # With a lease that is still renewed, the request would never expire.
+        if lease is not None and is_transient(error):
+            spawn(partial(persist, lease.lost))
+        raise
+
+
+def acquire(
+    transport: Transport,
+    name: LockName,
+    members: dict[str, Any],
+    wait_ms: float,
+    lease: Lease | None,
+    options: dict[str, Any],
+) -> Lock:
     """Waits with long polls. They share a request id, so the request keeps its place between them."""
     if not wait_ms >= 0:
         raise bad_request(f"wait_ms must not be negative, but is {wait_ms!r}")
-    keyspace = options.get("keyspace", "default")
+    if lease is not None and "ttl_ms" in options:
+        raise bad_request("lease and ttl_ms exclude each other")
     ttl_ms = options.get("ttl_ms", _TTL_MS_DEFAULT)
-    path = resource_path(keyspace, "locks", name)
-    body = present(ttl_ms=ttl_ms, mode=options.get("mode"), permits=options.get("permits"))
-    until_ms = now_ms() + wait_ms
+    path = f"{name.path}:{'campaign' if name.is_election else 'acquire'}"
+    body = members | present(ttl_ms=None if lease else ttl_ms, lease=lease and lease.id)
     request_id = {"request_id": secrets.token_hex(16)}
     may_be_queued = False
     failures = 0
-    try:
-        while True:
-            poll_ms = math.ceil(min(_POLL_MS, max(0, until_ms - now_ms())))
-            request = Request(
-                "POST", f"{path}:acquire", "repeatable", options, body=body | request_id, wait_ms=poll_ms
-            )
-            was_queued, may_be_queued = may_be_queued, True
-            try:
-                response = transport.send(request, shapes.GRANT)
-                grant = response.json
-                lost = LossSignal("HF_LOCK_NOT_HELD", ttl_ms, response.sent_ms + grant["valid_for_ms"])
-                if not lost.is_set():
-                    return Lock(transport, keyspace, name, grant["token"], lost)
-                # A repetition renews the grant, or finds that it has ended.
-                raise HoldfastError(
-                    "HF_TIMEOUT", "the grant has arrived too late", outcome="unknown", retryable=True
-                )
-            except HoldfastError as error:
-                if error.code == "HF_LOCK_NOT_HELD":
-                    request_id, may_be_queued = {"request_id": secrets.token_hex(16)}, False
-                    if now_ms() >= until_ms:
-                        raise HoldfastError("HF_LOCK_BUSY", "the wait has ended", retryable=True) from error
-                    continue
-                is_busy = error.code == "HF_LOCK_BUSY"
-                may_be_queued = (
-                    poll_ms > 0
-                    if is_busy
-                    else was_queued or error.outcome != "not_applied" or (error.retryable and poll_ms > 0)
-                )
-                has_ended = now_ms() >= until_ms
-                if is_busy and has_ended:
-                    # The refusal of a poll says that the request stays queued, but it is withdrawn below.
-                    raise HoldfastError("HF_LOCK_BUSY", "the wait has ended", retryable=True) from error
-                if not error.retryable or has_ended:
-                    raise
-                failures = 0 if is_busy else failures + 1
-                transport.closed.wait(backoff_ms(failures))
-    except BaseException:
-        # This includes a cancellation. An abandoned request would hold up others for its time to live.
+
+    def withdraw(_: Response | None = None) -> None:
         if may_be_queued:
+            _release(transport, name, request_id, lease, options)
+
+    def to_lock(response: Response) -> Lock:
+        if lease is None:
+            ends_ms = response.sent_ms + response.json["valid_for_ms"]
+            lost = LossSignal("HF_LOCK_NOT_HELD", ttl_ms, ends_ms)
+        else:
+            lost = LossSignal("HF_LOCK_NOT_HELD", 0, math.inf, lease.lost)
+        if lost.is_set():
+            # A repetition renews the grant, or finds that it has ended.
+            raise HoldfastError(
+                "HF_TIMEOUT", "the grant has arrived too late", outcome="unknown", retryable=True
+            )
+        return Lock(transport, name, response.json["token"], lost, lease)
+
+    with transport.withdrawing(withdraw), Polls(transport, wait_ms) as polls:
+        try:
+            while True:
+                if lease is not None:
+                    lease.lost.raise_if_set()
+                poll_ms = polls.next_wait_ms()
+                request = Request("POST", path, "repeatable", options, body=body | request_id)
+                request.wait_ms = poll_ms
+                was_queued, may_be_queued = may_be_queued, True
+                try:
+                    shape = shapes.RENEWED if lease else shapes.GRANT
+                    return to_lock(transport.claim(request, shape, withdraw))
+                except HoldfastError as error:
+                    is_over = error.code == "HF_LOCK_NOT_HELD"
+                    is_busy = error.code == "HF_LOCK_BUSY"
+                    if is_over:
+                        request_id, may_be_queued = {"request_id": secrets.token_hex(16)}, False
+                    elif is_busy:
+                        may_be_queued = poll_ms > 0
+                    else:
+                        may_have_effect = error.outcome != "not_applied" or (error.retryable and poll_ms > 0)
+                        may_be_queued = was_queued or may_have_effect
+                    if (is_over or is_busy) and polls.has_ended:
+                        # The refusal of a poll says that the request stays queued, but it is withdrawn below.
+                        raise HoldfastError("HF_LOCK_BUSY", "the wait has ended", retryable=True) from error
+                    if not (is_over or error.retryable) or polls.has_ended:
+                        raise
+                    failures = 0 if is_over or is_busy else failures + 1
+                    transport.closed.wait(backoff_ms(failures))
+        except GeneratorExit:
+            # The event loop has ended.
+            raise
+        except BaseException:
+            # This includes a cancellation. An abandoned request would hold up others for its time to live.
             with suppress(HoldfastError):
-                transport.send(
-                    Request("POST", f"{path}:release", "repeatable", options, body=request_id),
-                    shapes.RELEASED,
-                )
-        raise
+                transport.finish(withdraw)
+            raise

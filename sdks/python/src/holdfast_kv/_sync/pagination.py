@@ -3,9 +3,12 @@
 
 from collections import deque
 from collections.abc import Callable, Iterable
-from typing import Generic, Self, TypeVar
+from typing import Any, Generic, Self, TypeVar
 
+from .._protocol import Request, present
+from .._shapes import Shape
 from .._thread_runtime import Returns
+from .transport import Transport
 
 T = TypeVar("T")
 P = TypeVar("P")
@@ -34,3 +37,16 @@ class Rows(Generic[T, P]):
             if self._page is page:
                 self._page = (deque(rows), position)
         return page[0].popleft()
+
+
+def list_all(
+    transport: Transport, path: str, member: str, shape: Shape, options: dict[str, Any]
+) -> list[dict[str, Any]]:
+    """The items of all pages of a listing that continues with `next` and `after`."""
+    items, after = [], None
+    while True:
+        request = Request("GET", path, "read", options, present(limit=1000, after=after))
+        page = (transport.send(request, {member: [shape]})).json
+        items += page[member]
+        if (after := page.get("next")) is None:
+            return items

@@ -5,20 +5,29 @@ from __future__ import annotations
 
 import inspect
 import sys
-from collections.abc import Callable, Iterator, Sequence
-from functools import partial
-from typing import Any, Generic, Self, TypeVar, Unpack, cast
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import cached_property, partial
+from typing import Any, Generic, Self, TypeVar, Unpack
 
 from .. import _shapes as shapes
-from .._codecs import check_finite
+from .._codecs import from_model, to_model
 from .._errors import HoldfastError, bad_request
-from .._options import CallOptions, EnqueueOptions, MessageOptions, MessageState, ReplaceOptions, given
+from .._options import (
+    CallOptions,
+    EnqueueOptions,
+    MessageOptions,
+    MessageState,
+    NewMessage,
+    ReplaceOptions,
+    given,
+)
 from .._process import current_process
 from .._protocol import Request, Response, positive, present, resource_path
 from .._results import Enqueued, QueueStats, Replaced, StoredMessage, from_json
 from .._retries import backoff_ms
-from .._thread_runtime import Flag, Returns, checked, spawn
+from .._thread_runtime import Flag, Returns, checked, outside_cancel_scopes, spawn
 from .pagination import Rows
+from .polls import Polls
 from .renewal import LossSignal, is_transient, keep_alive
 from .transport import Transport, logger
 
@@ -26,30 +35,39 @@ T = TypeVar("T")
 
 _MESSAGES_MAX = 100
 _VISIBILITY_MS_DEFAULT = 30_000
-# A worker that is stopped completes its poll, so that no delivered message is dropped.
-_WORKER_POLL_MS = 1000
+# A poll runs to its end although its caller has left, so that no delivered message is dropped.
+_POLL_MS = 1000
 _ERROR_CHARS_MAX = 2000
 
 
 class Queue(Generic[T]):
     """A queue of JSON messages, each of which is delivered at least once. It needs no creation."""
 
-    def __init__(self, transport: Transport, keyspace: str, name: str) -> None:
+    def __init__(self, transport: Transport, keyspace: str, name: str, model: Any) -> None:
         self._transport = transport
+        self._model = model
         self._path = resource_path(keyspace, "queues", name)
         self.keyspace = keyspace
         self.name = name
 
     def enqueue(self, body: T, **options: Unpack[EnqueueOptions]) -> Enqueued:
         """Adds a message, whose body has at most 256 KiB."""
-        present_options = given(options, EnqueueOptions)
-        message = {
-            name: value for name, value in present_options.items() if name in MessageOptions.__annotations__
-        }
-        members = {"messages": [message | {"body": body}]}
-        request = Request("POST", f"{self._path}:enqueue", "recorded", present_options, body=members)
+        return (self.enqueue_many([body], **options))[0]
+
+    def enqueue_many(
+        self, messages: Iterable[T | NewMessage[T]], **options: Unpack[EnqueueOptions]
+    ) -> list[Enqueued]:
+        """Adds up to 100 messages atomically. Each is a body, or a `NewMessage` with options of its own."""
+        checked = given(options, EnqueueOptions)
+        shared = {name: value for name, value in checked.items() if name in MessageOptions.__annotations__}
+        wrapped = [each if isinstance(each, NewMessage) else NewMessage(each) for each in messages]
+        members = [shared | each.options | {"body": from_model(self._model, each.body)} for each in wrapped]
+        if not members:
+            return []
+        request = Request("POST", f"{self._path}:enqueue", "recorded", checked, body={"messages": members})
         request.sends_repeated_since = True
-        return from_json(Enqueued, (self._transport.send(request, shapes.ENQUEUED)).json["messages"][0])
+        response = self._transport.send(request, {"messages": (shapes.ENQUEUED,) * len(members)})
+        return [from_json(Enqueued, each) for each in response.json["messages"]]
 
     def replace(self, body: T, **options: Unpack[ReplaceOptions]) -> Replaced:
         """Adds a message in place of the waiting one with its `deduplication_id`, which is required.
@@ -57,7 +75,8 @@ class Queue(Generic[T]):
         With `delay_ms`, this debounces: of a burst of calls, only the last one is delivered.
         """
         settings = given(options, ReplaceOptions)
-        members = {name: value for name, value in settings.items() if name != "deadline_ms"} | {"body": body}
+        members = {name: value for name, value in settings.items() if name != "deadline_ms"}
+        members["body"] = from_model(self._model, body)
         request = Request("POST", f"{self._path}:replace", "unrepeatable", settings, body=members)
         request.recognizes_copies = True
         return from_json(Replaced, (self._transport.send(request, shapes.REPLACED)).json)
@@ -72,16 +91,34 @@ class Queue(Generic[T]):
     ) -> list[Message[T]]:
         """Takes up to 100 messages, and waits up to `wait_ms` for the first one.
 
-        They are delivered again unless they are acknowledged within `visibility_ms`.
+        They are delivered again unless they are acknowledged within `visibility_ms`. Those that arrive after
+        a cancellation return to the queue at once, and keep their attempts.
         """
+        checked = given(options, CallOptions)
+        with Polls(self._transport, wait_ms and positive("wait_ms", wait_ms)) as polls:
+            while True:
+                poll_ms = polls.next_wait_ms(_POLL_MS)
+                messages = self._poll(max_messages, visibility_ms, poll_ms, checked)
+                if messages or polls.has_ended:
+                    return messages
+
+    def _poll(
+        self, max_messages: int, visibility_ms: int, wait_ms: int, options: dict[str, Any]
+    ) -> list[Message[T]]:
+        def to_messages(response: Response) -> list[Message[T]]:
+            delivered = response.json["messages"]
+            return [Message(self, each, visibility_ms, response.sent_ms) for each in delivered]
+
+        def give_back(response: Response | None) -> None:
+            for message in to_messages(response) if response else ():
+                message.defer(0)
+
         body = {"max_messages": max_messages, "visibility_ms": visibility_ms}
-        path = f"{self._path}:receive"
-        request = Request("POST", path, "unrepeatable", given(options, CallOptions), body=body)
-        request.wait_ms = wait_ms and positive("wait_ms", wait_ms)
-        response = self._transport.send(request, shapes.RECEIVED)
-        return [
-            Message(self, message, visibility_ms, response.sent_ms) for message in response.json["messages"]
-        ]
+        request = Request(
+            "POST", f"{self._path}:receive", "unrepeatable", options, body=body, wait_ms=wait_ms
+        )
+        request.keeps_digits = self._model is not Any
+        return to_messages(self._transport.claim(request, shapes.RECEIVED, give_back))
 
     def work(
         self,
@@ -145,32 +182,40 @@ class Queue(Generic[T]):
             if result["is_complete"]:
                 return total
 
-    def messages(self, state: MessageState, **options: Unpack[CallOptions]) -> Iterator[StoredMessage]:
+    def messages(self, state: MessageState, **options: Unpack[CallOptions]) -> Iterator[StoredMessage[T]]:
         """Iterates over the messages in one state, without receiving them."""
         return Rows(partial(self._list, state, given(options, CallOptions)), "")
 
     def _list(
         self, state: str, options: dict[str, Any], cursor: str
-    ) -> tuple[list[StoredMessage], str | None]:
+    ) -> tuple[list[StoredMessage[T]], str | None]:
         query = present(state=state, cursor=cursor or None)
         request = Request("GET", f"{self._path}:messages", "read", options, query)
+        request.keeps_digits = self._model is not Any
         page = (self._transport.send(request, shapes.MESSAGES)).json
-        messages = [from_json(StoredMessage, each | {"_body": each["body"]}) for each in page["messages"]]
+        messages = [
+            from_json(StoredMessage, each | {"_body": each["body"], "_model": self._model})
+            for each in page["messages"]
+        ]
         return messages, page.get("cursor")
 
-    def redrive(self, ids: Sequence[str] | None = None, **options: Unpack[CallOptions]) -> list[str]:
+    def redrive(
+        self, ids: Sequence[str] | None = None, *, limit: int | None = None, **options: Unpack[CallOptions]
+    ) -> list[str]:
         """Returns some of these dead letters, or of all, to the queue. The result has their ids.
 
         One call moves up to 100, and fewer if they are large, so repeat it until the result is empty.
         """
-        return self._select("redrive", ids, given(options, CallOptions))
+        return self._select("redrive", present(ids=ids, limit=limit), given(options, CallOptions))
 
-    def discard(self, ids: Sequence[str] | None = None, **options: Unpack[CallOptions]) -> list[str]:
+    def discard(
+        self, ids: Sequence[str] | None = None, *, limit: int | None = None, **options: Unpack[CallOptions]
+    ) -> list[str]:
         """Deletes some of these dead letters, or of all. Repeat it like `redrive`."""
-        return self._select("discard", ids, given(options, CallOptions))
+        return self._select("discard", present(ids=ids, limit=limit), given(options, CallOptions))
 
-    def _select(self, action: str, ids: Sequence[str] | None, options: dict[str, Any]) -> list[str]:
-        request = Request("POST", f"{self._path}:{action}", "unrepeatable", options, body=present(ids=ids))
+    def _select(self, action: str, body: dict[str, Any], options: dict[str, Any]) -> list[str]:
+        request = Request("POST", f"{self._path}:{action}", "unrepeatable", options, body=body)
         request.recognizes_copies = True
         return list((self._transport.send(request, shapes.IDS)).json["ids"])
 
@@ -192,6 +237,10 @@ class Message(Generic[T]):
         self._body = members["body"]
         self.attempts: int = members["attempts"]
         self.max_attempts: int = members["max_attempts"]
+        self.priority: int = members.get("priority", 0)
+        self.enqueued_at_ms: int = members.get("enqueued_at_ms", 0)
+        self.error: str | None = members.get("error")
+        """Why the last attempt has failed."""
         self.group: str | None = members.get("group")
         self.schedule: str | None = members.get("schedule")
         self.scheduled_at_ms: int | None = members.get("scheduled_at_ms")
@@ -204,19 +253,18 @@ class Message(Generic[T]):
         self._runs_alone: bool = members.get("runs_alone", False)
         self._unanswered_ms = sys.maxsize
 
-    @property
+    @cached_property
     def body(self) -> T:
-        """Checked on access, so that an unreadable body fails only its own message."""
-        check_finite(self._body, f"the message {self.id}")
-        return cast(T, self._body)
+        """Converted on access, so that an unreadable body fails only its own message."""
+        body: T = to_model(self.queue._model, self._body, f"the message {self.id}")
+        return body
 
     def __repr__(self) -> str:
         return f"Message(id={self.id!r}, body={self._body!r}, attempts={self.attempts})"
 
     def acknowledge(self, **options: Unpack[CallOptions]) -> None:
         """Removes the message from the queue."""
-        self._send("acknowledge", {}, given(options, CallOptions))
-        self._settle()
+        self._end("acknowledge", {}, given(options, CallOptions))
 
     def retry(
         self,
@@ -230,15 +278,13 @@ class Message(Generic[T]):
         self._is_rejected = True
         reason = error and error[:_ERROR_CHARS_MAX].encode(errors="replace").decode()
         members = present(delay_ms=delay_ms, dead=dead or None, error=reason)
-        response = self._send("retry", members, given(options, CallOptions))
-        self._settle()
+        response = self._end("retry", members, given(options, CallOptions))
         return bool(response.json["is_dead"])
 
     def defer(self, delay_ms: int, **options: Unpack[CallOptions]) -> None:
         """Returns the message to the queue for `delay_ms`. Unlike `retry`, this does not use an attempt."""
         self._is_rejected = True
-        self._send("retry", {"delay_ms": delay_ms, "keeps_attempt": True}, given(options, CallOptions))
-        self._settle()
+        self._end("retry", {"delay_ms": delay_ms, "keeps_attempt": True}, given(options, CallOptions))
 
     def extend(self, visibility_ms: int, **options: Unpack[CallOptions]) -> None:
         """Lets the visibility timeout end `visibility_ms` from now.
@@ -262,9 +308,18 @@ class Message(Generic[T]):
     def _renew(self, deadline_ms: int) -> Response:
         return self._send("extend", {"visibility_ms": self.lost._ttl_ms}, {"deadline_ms": deadline_ms})
 
+    def _end(self, action: str, members: dict[str, Any], options: dict[str, Any]) -> Response:
+        def run() -> Response:
+            response = self._send(action, members, options)
+            self._settle()
+            return response
+
+        return self.queue._transport.finish(run)
+
     def _send(self, action: str, members: dict[str, Any], options: dict[str, Any]) -> Response:
         body = members | {"receipt": self.receipt}
         request = Request("POST", f"{self.queue._path}:{action}", "unrepeatable", options, body=body)
+        request.pool = "renewals" if action == "extend" else "settlements"
         if action == "retry":
             request.recognizes_copies = True
         else:
@@ -340,7 +395,9 @@ class Worker(Generic[T]):
 
     def __exit__(self, *_: object) -> None:
         if not self._is_inherited():
-            self.close()
+            # Like a single cancellation of asyncio, a cancelled scope lets the running handlers finish.
+            with outside_cancel_scopes():
+                self.close()
 
     def _is_inherited(self) -> bool:
         return self._owner != current_process()
@@ -361,7 +418,7 @@ class Worker(Generic[T]):
             try:
                 messages = self._queue.receive(
                     max_messages=min(_MESSAGES_MAX, self._concurrency - len(self._running)),
-                    wait_ms=_WORKER_POLL_MS,
+                    wait_ms=_POLL_MS,
                     visibility_ms=self._visibility_ms,
                 )
             except HoldfastError as error:

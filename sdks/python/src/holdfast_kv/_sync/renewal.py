@@ -1,5 +1,7 @@
 # Generated from _async/renewal.py by generate.py. Do not edit.
-"""Keeps a lock or the delivery of a message alive, and signals its loss."""
+"""Keeps a lock, a lease or the delivery of a message alive, and signals its loss."""
+
+from __future__ import annotations
 
 import math
 from collections.abc import Callable
@@ -17,25 +19,32 @@ _ATTEMPT_MS_MIN = 1000
 
 
 class LossSignal:
-    """Set when a lock or a message must no longer be relied on. It is never cleared.
+    """Set when a lock, a lease or a message must no longer be relied on. It is never cleared.
 
     It compares the local monotonic clock with the end of the last renewed term, so it depends neither on
     a response of the cluster nor on a background thread or task. In a forked child, it is always set.
     """
 
-    def __init__(self, code: str, ttl_ms: int, ends_ms: float) -> None:
+    def __init__(self, code: str, ttl_ms: int, ends_ms: float, parent: LossSignal | None = None) -> None:
         self._code = code
         self._ttl_ms = ttl_ms
         self._ends_ms = ends_ms
         self._reason: HoldfastError | None = None
         self._flag = Flag()
         self._process = current_process()
+        # The signal of a lock with a lease is set together with that of the lease.
+        self._parent = parent
+        self._children: set[LossSignal] = set()
+        if parent is not None:
+            parent._children.add(self)
 
     @property
     def reason(self) -> HoldfastError | None:
         """Why the signal is set, or None if it is not."""
         if self._is_inherited():
             return HoldfastError(self._code, "it belongs to the process from which this one was forked")
+        if self._parent is not None and (reason := self._parent.reason) is not None:
+            self._set(reason)
         if self._reason is None and self._left_ms() <= 0:
             self._set(HoldfastError(self._code, "it could not be renewed in time, and may end at any moment"))
         return self._reason
@@ -61,6 +70,8 @@ class LossSignal:
         return self._process != current_process()
 
     def _left_ms(self) -> float:
+        if self._parent is not None:
+            return self._parent._left_ms()
         return self._ends_ms - _MARGIN * self._ttl_ms - now_ms()
 
     def _shorten(self, ttl_ms: int) -> None:
@@ -76,6 +87,10 @@ class LossSignal:
         if not self._is_inherited():
             self._reason = self._reason or reason
             self._flag.set()
+            if self._parent is not None:
+                self._parent._children.discard(self)
+            for child in list(self._children):
+                child._set(reason)
 
 
 def is_transient(error: HoldfastError) -> bool:

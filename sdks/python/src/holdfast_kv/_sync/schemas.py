@@ -5,7 +5,8 @@ from collections.abc import Iterator
 from typing import Any, Unpack
 
 from .. import _shapes as shapes
-from .._errors import HoldfastError
+from .._errors import HoldfastError, bad_request
+from .._models import is_pydantic
 from .._options import CallOptions, given
 from .._protocol import Request, present, resource_path
 from .._results import RowViolation, SchemaInfo, from_json
@@ -17,18 +18,28 @@ def _schema_info(members: dict[str, Any]) -> SchemaInfo:
     return from_json(SchemaInfo, {**members, "violations": violations})
 
 
+def _to_schema(schema: Any) -> Any:
+    if is_pydantic(schema):
+        return schema.model_json_schema()
+    if isinstance(schema, type):
+        raise bad_request(f"{schema.__name__} is not a pydantic model; pass a JSON Schema")
+    return schema
+
+
 class Schemas:
+    """The JSON Schemas of keyspaces."""
+
     def __init__(self, transport: Transport) -> None:
         self._transport = transport
 
-    def set(self, keyspace: str, schema: dict[str, Any], **options: Unpack[CallOptions]) -> SchemaInfo:
-        """Sets the schema, such as `Ticket.model_json_schema()`. Raises `HF_SCHEMA_INVALID` if it cannot.
+    def set(self, keyspace: str, schema: dict[str, Any] | type, **options: Unpack[CallOptions]) -> SchemaInfo:
+        """Sets a JSON Schema, or that of a pydantic model. Raises `HF_SCHEMA_INVALID` if it cannot.
 
         From then on, a write that violates it raises `HF_SCHEMA_VIOLATION`. Up to 10,000 existing rows are
         checked at once, and the others in the background.
         """
         path, checked = resource_path(keyspace, "schema"), given(options, CallOptions)
-        request = Request("PUT", path, "repeatable", checked, body=schema, recognizes_copies=True)
+        request = Request("PUT", path, "repeatable", checked, body=_to_schema(schema), recognizes_copies=True)
         return _schema_info((self._transport.send(request, shapes.SCHEMA)).json)
 
     def describe(self, keyspace: str, **options: Unpack[CallOptions]) -> SchemaInfo | None:
@@ -48,7 +59,7 @@ class Schemas:
         return _schema_info((self._transport.send(request, shapes.SCHEMA)).json)
 
     def violations(
-        self, keyspace: str, schema: dict[str, Any] | None = None, **options: Unpack[CallOptions]
+        self, keyspace: str, schema: dict[str, Any] | type | None = None, **options: Unpack[CallOptions]
     ) -> Iterator[RowViolation]:
         """Lists the rows that violate the schema of the keyspace, or the given one. It changes nothing."""
         checked, after = given(options, CallOptions), None
@@ -59,7 +70,7 @@ class Schemas:
             else:
                 query = present(dry_run=True, after=after)
                 request = Request(
-                    "PUT", resource_path(keyspace, "schema"), "read", checked, query, body=schema
+                    "PUT", resource_path(keyspace, "schema"), "read", checked, query, body=_to_schema(schema)
                 )
             page = (self._transport.send(request, shapes.VIOLATIONS)).json
             for violation in page["violations"]:

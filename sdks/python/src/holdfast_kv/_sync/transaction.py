@@ -2,42 +2,51 @@
 """Transactions. docs/guide/transactions.md describes their guarantees and limits."""
 
 from base64 import b64encode
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
-from typing import Any, Self, TypeVar, Unpack
+from typing import Any, Self, TypeVar, Unpack, overload
 
 from .. import _shapes as shapes
 from .._callbacks import Builder
-from .._codecs import decode_json, encode_json
+from .._codecs import encode_json, encode_value, from_model, snapshot
 from .._errors import HoldfastError, bad_request
 from .._options import (
+    Bounds,
     Check,
     CommitOptions,
     Expiry,
     Fence,
     Key,
     MessageOptions,
+    PageOptions,
     PatchStepOptions,
     SetStepOptions,
     given,
 )
 from .._process import current_process
 from .._protocol import (
+    EXACT_VALUES,
+    PAGE_ROWS_MAX,
     Request,
+    encode_key,
     encode_merge_patch,
     expiry_members,
+    fence_members,
     parse_item,
     parse_key,
+    patch_step,
+    positive,
     present,
     put_step,
     snapshot_request,
     step,
     to_bytes,
 )
-from .._results import Changes, Committed, Item, statement_error
+from .._results import Changes, Committed, Item, Patched, statement_error
 from .._retries import backoff_ms, now_ms
 from .._thread_runtime import Mutex, Returns, checked
 from .keyspace import Keyspace
+from .pagination import Rows
 from .query import Query, check_numbers, prepare_change
 from .queue import Message, Queue
 from .transport import Transport
@@ -54,33 +63,32 @@ _CONFLICTS = ("HF_CONFLICT", "HF_COMPACTED")
 _BACKOFF_MS_MAX = 2000
 
 
-class Atomic(Builder):
-    """Checks and steps that are known in advance. Nothing is sent before `commit`.
+class AtomicSteps:
+    """The steps of a transaction, or those of its `otherwise`."""
 
-    The checks apply to the state before the transaction. If all hold, the steps are applied at one
-    revision, and each sees the writes before it.
-    """
+    def __init__(self) -> None:
+        self._steps: list[dict[str, Any]] = []
+        self._parsers: list[Callable[[dict[str, Any]], Any]] = []
 
-    def __init__(self, transport: Transport) -> None:
-        self._transport = transport
-        self._parts: dict[str, list[dict[str, Any]]] = {}
-        self._acknowledged: list[Message[Any]] = []
-
-    def check(self, keyspace: Keyspace[Any], key: Key, **condition: Unpack[Check]) -> Self:
-        """Requires a `revision` (0 for no value), that the key `exists` or not, or a condition on fields."""
-        return self._add("checks", step(None, keyspace.name, key, **_copy(given(condition, Check))))
-
-    def set(self, keyspace: Keyspace[T], key: Key, value: T, **options: Unpack[SetStepOptions]) -> Self:
-        return self._add(
-            "then", put_step(keyspace.name, key, keyspace.codec, value, given(options, SetStepOptions))
+    def get(self, keyspace: Keyspace[Any], key: Key) -> Self:
+        """Reads a key. The item, or None, is in the `results` of the commit."""
+        name = to_bytes(key)
+        return self._step(
+            step("get", keyspace.name, key),
+            lambda row: parse_item(name, row, keyspace.codec, outcome="unknown") if row["found"] else None,
         )
 
+    def set(self, keyspace: Keyspace[T], key: Key, value: T, **options: Unpack[SetStepOptions]) -> Self:
+        return self._step(put_step(keyspace.name, key, keyspace.codec, value, given(options, SetStepOptions)))
+
     def delete(self, keyspace: Keyspace[Any], key: Key) -> Self:
-        return self._add("then", step("delete", keyspace.name, key))
+        return self._step(step("delete", keyspace.name, key))
 
     def increment(self, keyspace: Keyspace[Any], key: Key, delta: int = 1, **options: Unpack[Expiry]) -> Self:
         expiry = expiry_members(given(options, Expiry))
-        return self._add("then", step("increment", keyspace.name, key, **expiry) | {"delta": delta})
+        return self._step(
+            step("increment", keyspace.name, key, **expiry) | {"delta": delta}, lambda row: row["value"]
+        )
 
     def update(
         self,
@@ -90,7 +98,7 @@ class Atomic(Builder):
         **options: Unpack[PatchStepOptions],
     ) -> Self:
         """Merges members into a document (RFC 7396)."""
-        return self._patch("merge", keyspace.name, key, encode_merge_patch(members), options)
+        return self._patch("merge", keyspace, key, encode_merge_patch(members), options)
 
     def patch(
         self,
@@ -100,15 +108,58 @@ class Atomic(Builder):
         **options: Unpack[PatchStepOptions],
     ) -> Self:
         """Applies a JSON Patch (RFC 6902)."""
-        return self._patch("patch", keyspace.name, key, encode_json(operations), options)
+        return self._patch("patch", keyspace, key, encode_json(operations), options)
+
+    def _patch(
+        self, op: str, keyspace: Keyspace[Any], key: Key, patch: bytes, options: PatchStepOptions
+    ) -> Self:
+        def parse(row: dict[str, Any]) -> Patched[Any]:
+            item = parse_item(name, row, keyspace.codec, outcome="unknown") if "base64" in row else None
+            return Patched(row["revision"], False, item, row.get("existed", True))
+
+        name = to_bytes(key)
+        return self._step(patch_step(op, keyspace.name, key, patch, given(options, PatchStepOptions)), parse)
+
+    def _step(self, members: dict[str, Any], parse: Callable[[dict[str, Any]], Any] = lambda _: None) -> Self:
+        self._steps.append(members)
+        self._parsers.append(parse)
+        return self
+
+
+class Atomic(AtomicSteps, Builder):
+    """Checks and steps that are known in advance. Nothing is sent before `commit`.
+
+    The checks apply to the state before the transaction. If all hold, the steps are applied at one
+    revision, and each sees the writes before it.
+    """
+
+    def __init__(self, transport: Transport) -> None:
+        super().__init__()
+        self._otherwise = AtomicSteps()
+        self._transport = transport
+        self._parts: dict[str, list[dict[str, Any]]] = {}
+        self._acknowledged: list[Message[Any]] = []
+
+    def check(self, keyspace: Keyspace[Any], key: Key, **condition: Unpack[Check]) -> Self:
+        """Requires a `revision` (0 for no value), that the key `exists` or not, a `value`, or a `where`."""
+        members = given(condition, Check)
+        if "value" in condition:
+            members.pop("value", None)
+            members["base64"] = b64encode(encode_value(keyspace.codec, condition["value"])).decode()
+        return self._add("checks", step(None, keyspace.name, key, **snapshot(members)))
+
+    def otherwise(self, add_steps: Callable[[AtomicSteps], object]) -> Self:
+        """Calls a function to add the steps that are applied instead if a check fails."""
+        add_steps(self._otherwise)
+        return self
 
     def fence(self, lock: Fence) -> Self:
         """The commit raises `HF_LOCK_NOT_HELD` unless this grant still holds its lock."""
-        return self._add("fences", {"keyspace": lock.keyspace, "name": lock.name, "token": lock.token})
+        return self._add("fences", fence_members(lock))
 
     def enqueue(self, queue: Queue[T], body: T, **options: Unpack[MessageOptions]) -> Self:
         """Adds a message. The commit raises `HF_DUPLICATE_MESSAGE` for a known deduplication id."""
-        message = {"keyspace": queue.keyspace, "name": queue.name, "body": _copy(body)}
+        message = {"keyspace": queue.keyspace, "name": queue.name, "body": from_model(queue._model, body)}
         return self._add("enqueue", message | given(options, MessageOptions))
 
     def acknowledge(self, message: Message[Any]) -> Self:
@@ -136,33 +187,31 @@ class Atomic(Builder):
         """Sends the transaction. A failed check is not an error: the result is then false."""
         self._is_sent = True
         # With an `else` branch, a failed check is a result that names the check.
-        body = {"then": [], "else": [], **self._parts}
+        body = {"then": self._steps, "else": self._otherwise._steps, **self._parts}
         request = Request(
             "POST",
             "/v1/transactions",
             "recorded",
             given(options, CommitOptions),
+            headers=dict(EXACT_VALUES),
             body=body,
             sends_repeated_since=True,
         )
-        result = (self._transport.send(request, shapes.COMMITTED)).json
+        response = self._transport.send(request, shapes.COMMITTED)
+        result = response.json
         if result["succeeded"]:
             for message in self._acknowledged:
                 message._settle()
-        return Committed(result["succeeded"], result["revision"], result.get("failed_check"))
-
-    def _patch(self, op: str, keyspace: str, key: Key, patch: bytes, options: PatchStepOptions) -> Self:
-        members = expiry_members(given(options, PatchStepOptions)) | {"create": options.get("create")}
-        return self._add("then", step(op, keyspace, key, base64=b64encode(patch).decode(), **members))
+        revision, parsers = result["revision"], (self if result["succeeded"] else self._otherwise)._parsers
+        rows = [{"revision": revision} | row for row in result["results"]]
+        results = [parse(row) for parse, row in zip(parsers, rows, strict=False)]
+        return Committed(
+            result["succeeded"], revision, result.get("failed_check"), results, response.replayed
+        )
 
     def _add(self, part: str, members: dict[str, Any]) -> Self:
         self._parts.setdefault(part, []).append(members)
         return self
-
-
-def _copy(value: Any) -> Any:
-    """The caller can change a value between a step and the commit."""
-    return decode_json(encode_json(value))
 
 
 class Transaction:
@@ -200,13 +249,7 @@ class Transaction:
             is_put = written["op"] == "put"
             return parse_item(name[1], written | {"revision": 0}, keyspace.codec) if is_put else None
         try:
-            with self._snapshot_mutex:
-                if self._revision is None:
-                    response = self._transport.send(
-                        snapshot_request(keyspace.name, {"prefix": key}), shapes.REVISION
-                    )
-                    self._revision = response.json["revision"]
-                    self._current_keys = {name}
+            self._take_snapshot(keyspace.name, {"prefix": key}, {name})
             item = keyspace.get(key, revision=self._revision)
         except HoldfastError as error:
             self._failure = self._failure or error
@@ -214,14 +257,74 @@ class Transaction:
         self._reads[name] = 0 if item is None else item.revision
         return item
 
-    def query(self, text: str, parameters: Sequence[Any] = ()) -> Query:
+    def scan(
+        self,
+        keyspace: Keyspace[T],
+        *,
+        limit: int | None = None,
+        page_size: int = PAGE_ROWS_MAX,
+        **bounds: Unpack[Bounds],
+    ) -> Iterator[Item[T]]:
+        """Iterates over the rows of the snapshot in the order of their keys, without the own writes.
+
+        At the commit, no key must have been added, changed or removed within the pages that were loaded.
+        """
+        self._name(keyspace, b"")
+        first, end = _interval(given(bounds, Bounds))
+        positive("page_size", page_size)
+
+        def load(position: tuple[bytes, int | None]) -> tuple[list[Item[T]], Any]:
+            start, left = position
+            if end and start >= end:
+                return [], None
+            size = min(page_size, left or page_size)
+            try:
+                self._take_snapshot(keyspace.name, {"start": start, "end": end}, set())
+                page = keyspace.page(limit=size, start=start, end=end, revision=self._revision)
+                while not page.rows and page.cursor is not None:
+                    page = keyspace.page(
+                        limit=size, start=start, end=end, revision=self._revision, cursor=page.cursor
+                    )
+            except HoldfastError as error:
+                self._failure = self._failure or error
+                raise
+            left = left and left - len(page.rows)
+            is_last = page.cursor is None and left != 0
+            stop = end if is_last else page.rows[-1].key_bytes + b"\0"
+            # A statement over the same interval yields the check, for which a client must know the ranges.
+            interval = present(
+                start_base64url=encode_key(start) or None, end_base64url=encode_key(stop) or None
+            )
+            count = {"query": f'SELECT COUNT(*) FROM "{keyspace.name}"'}
+            self._run(count, [], interval)
+            return page.rows, None if is_last or left == 0 else (stop, left)
+
+        return Rows(load, (first, None if limit is None else positive("limit", limit)))
+
+    def _take_snapshot(self, keyspace: str, bounds: dict[str, Any], covered: AbstractSet[_Read]) -> None:
+        with self._snapshot_mutex:
+            if self._revision is None:
+                response = self._transport.send(snapshot_request(keyspace, bounds), shapes.REVISION)
+                self._revision, self._current_keys = response.json["revision"], covered
+
+    @overload
+    def query(
+        self, text: str, parameters: Sequence[Any] = (), **options: Unpack[PageOptions]
+    ) -> Query[dict[str, Any]]: ...
+    @overload
+    def query(
+        self, text: str, parameters: Sequence[Any] = (), *, model: type[T], **options: Unpack[PageOptions]
+    ) -> Query[T]: ...
+    def query(
+        self, text: str, parameters: Sequence[Any] = (), *, model: Any = Any, **options: Unpack[PageOptions]
+    ) -> Query[Any]:
         """The rows of a `SELECT`, which uses indexes and sees the earlier writes of the transaction.
 
         At the commit, no row that matches its condition must have been added, changed or removed. If the
         query fails, the transaction fails too, even if the function catches the error.
         """
         self._open()
-        return _TransactionQuery(self, text, parameters)
+        return _TransactionQuery(self, text, parameters, model, given(options, PageOptions))
 
     def execute(self, text: str, parameters: Sequence[Any] = ()) -> Changes:
         """Runs an `INSERT`, `UPDATE` or `DELETE` of up to 500 rows, whose writes are sent at the commit.
@@ -241,7 +344,9 @@ class Transaction:
         if "keep_ttl" in put and (earlier := self._writes.get(name)) is not None:
             # Only the last write of a key is sent, so it takes the expiry that the earlier one has left.
             del put["keep_ttl"]
-            put |= {member: earlier[member] for member in ("ttl_ms", "keep_ttl") if member in earlier}
+            put |= {
+                member: earlier[member] for member in ("ttl_ms", "keep_ttl", "lease") if member in earlier
+            }
         self._writes[name] = put
 
     def delete(self, keyspace: Keyspace[Any], key: Key) -> None:
@@ -268,7 +373,11 @@ class Transaction:
         self._open().reschedule(queue, id, delay_ms, if_waiting=if_waiting)
 
     def _run(
-        self, body: dict[str, Any], writes: list[dict[str, Any]] | None
+        self,
+        body: dict[str, Any],
+        writes: list[dict[str, Any]] | None,
+        interval: dict[str, str] | None = None,
+        keeps_digits: bool = False,
     ) -> tuple[dict[str, Any], list[dict[str, Any]]]:
         """Runs one page of a statement, and returns it with the `writes` that it has seen.
 
@@ -279,7 +388,9 @@ class Transaction:
         try:
             with self._statement_mutex:
                 writes = list(self._writes.values()) if writes is None else writes
-                page = self._send_statement(body | {"transaction": {"writes": writes}})
+                page = self._send_statement(
+                    body | {"transaction": {"writes": writes, **(interval or {})}}, keeps_digits
+                )
                 self._open()
                 effects = page["transaction"]
                 if "reads" in effects:
@@ -292,11 +403,11 @@ class Transaction:
         finally:
             self._running_statements -= 1
 
-    def _send_statement(self, body: dict[str, Any]) -> dict[str, Any]:
+    def _send_statement(self, body: dict[str, Any], keeps_digits: bool) -> dict[str, Any]:
         try:
             # The first statement that reads rows determines the snapshot.
             with self._snapshot_mutex:
-                request = Request("POST", "/v1/query", "read", {}, body=body)
+                request = Request("POST", "/v1/query", "read", {}, body=body, keeps_digits=keeps_digits)
                 request.query |= present(revision=self._revision)
                 page: dict[str, Any] = (self._transport.send(request, shapes.TRANSACTION_RESULT)).json
                 self._revision = self._revision or page["revision"] or None
@@ -336,19 +447,36 @@ class Transaction:
         for reads in self._statement_reads:
             self._atomic._add("checks", {"reads": reads})
         for write in self._writes.values():
-            self._atomic._add("then", write)
+            self._atomic._step(write)
         return self._atomic.commit()
 
 
-class _TransactionQuery(Query):
-    def __init__(self, transaction: Transaction, text: str, parameters: Sequence[Any]) -> None:
-        super().__init__(transaction._transport, text, parameters, {})
+def _interval(bounds: dict[str, Any]) -> tuple[bytes, bytes]:
+    """The start and the end of the keys within the bounds. An empty end does not restrict them."""
+    start, end, prefix = (to_bytes(bounds.get(name, b"")) for name in ("start", "end", "prefix"))
+    if stem := prefix.rstrip(b"\xff"):
+        behind = stem[:-1] + bytes([stem[-1] + 1])
+        end = min(end, behind) if end else behind
+    return max(start, prefix), end
+
+
+class _TransactionQuery(Query[Any]):
+    def __init__(
+        self,
+        transaction: Transaction,
+        text: str,
+        parameters: Sequence[Any],
+        model: Any,
+        options: dict[str, Any],
+    ) -> None:
+        super().__init__(transaction._transport, text, parameters, model, options)
         self._transaction = transaction
         self._writes: list[dict[str, Any]] | None = None
 
     def _send(self, body: dict[str, Any]) -> dict[str, Any]:
         # All pages show the writes from before the first one, so a loop does not meet its own writes.
-        page, self._writes = self._transaction._run(body, self._writes if "cursor" in body else None)
+        writes = self._writes if "cursor" in body else None
+        page, self._writes = self._transaction._run(body, writes, None, self._model is not Any)
         return page
 
 

@@ -6,29 +6,43 @@ import math
 import re
 import secrets
 import ssl
-from collections.abc import Callable, Generator, Sequence
+from collections.abc import Callable, Generator, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from functools import partial
+from typing import TypeVar
 
 import httpx
 from httpx_sse import EventSource, ServerSentEvent
 
 from .._codecs import encode_json
 from .._errors import HoldfastError, bad_request
-from .._process import PerProcess
-from .._protocol import Request, Response, network_error, parse_object, positive, response_error
-from .._retries import backoff_ms, final_outcome, may_retry, now_ms
+from .._process import PerProcess, open_files_max
+from .._protocol import (
+    Pool,
+    Request,
+    Response,
+    idempotency_window,
+    network_error,
+    parse_object,
+    positive,
+    response_error,
+)
+from .._retries import REVISIONS_PER_MS, WriteWindows, backoff_ms, final_outcome, may_retry, now_ms
 from .._shapes import Shape, has_shape
-from .._thread_runtime import Flag, current_loop
-from .connections import Connections
+from .._thread_runtime import Flag, Returns, Unfinished, current_loop, has_ended, shielded, spawn
+from .connections import Connections, Slots
+
+T = TypeVar("T")
 
 logger = logging.getLogger("holdfast_kv")
 
 _GATEWAY_DEADLINE_MS_MAX = 60_000
-# The attempts of a call with at most this deadline arrive within the five minutes of a brief record.
-_BRIEF_CALL_MS_MAX = 120_000
-# Revisions grow by 4,096 per millisecond, and the clocks of nodes differ by less than two seconds.
-_CLOCKS_APART_REVISIONS = 2000 * 4096
+# The clocks of nodes differ by less than two seconds.
+_CLOCKS_APART_REVISIONS = 2000 * REVISIONS_PER_MS
+_UPKEEP_CONNECTIONS = 16
+_POLLS_MAX = 4096
+_CLOSING_MS_MAX = 5000
 # A gateway sends something on a watch every three seconds.
 _STREAM_SILENCE_S = 7
 _UNUSABLE_STATUSES = (502, 503, 504)
@@ -57,6 +71,21 @@ def _printable(name: str, text: str) -> str:
     return text
 
 
+class _Session:
+    """What belongs to one process and one event loop.
+
+    On a socket that two processes share, one would read the response for the other.
+    """
+
+    def __init__(self, create: Callable[[], httpx.Client], sizes: dict[Pool, int]) -> None:
+        self.loop = current_loop()
+        self.closed = Flag()
+        self.unfinished = Unfinished()
+        self.withdrawals: set[Callable[[], Returns[None]]] = set()
+        # No kind of request can take the connections of another, so a burst of calls delays no renewal.
+        self.pools = {name: Connections(create, size) for name, size in sizes.items()}
+
+
 class Transport:
     def __init__(
         self,
@@ -64,11 +93,12 @@ class Transport:
         token: str | Callable[[], str] | None,
         tls: ssl.SSLContext | None,
         deadline_ms: int,
+        max_connections: int,
+        max_long_polls: int | None,
     ) -> None:
         self.deadline_ms = positive("deadline_ms", deadline_ms)
-        self._is_closed = False
-        self._closed = PerProcess(Flag)
-        self._loop = PerProcess(current_loop)
+        self._is_closing = self._is_closed = False
+        self._windows = WriteWindows()
         self.on_close: set[Callable[[HoldfastError], None]] = set()
         self._gateways = gateways
         self._current = 0
@@ -81,22 +111,100 @@ class Transport:
             limits=httpx.Limits(max_connections=None, max_keepalive_connections=1),
             trust_env=False,
         )
-        # On a socket that two processes share, one would read the response for the other.
-        self._connections = PerProcess(partial(Connections, create))
+        if max_long_polls is None:
+            max_long_polls = min(_POLLS_MAX, open_files_max() // 4)
+        self._polls_max = positive("max_long_polls", max_long_polls)
+        sizes: dict[Pool, int] = {
+            "calls": positive("max_connections", max_connections),
+            "renewals": _UPKEEP_CONNECTIONS,
+            "releases": _UPKEEP_CONNECTIONS,
+            "settlements": _UPKEEP_CONNECTIONS,
+            "polls": max_long_polls,
+            "watches": max_long_polls,
+        }
+        self._sessions = PerProcess(partial(_Session, create, sizes))
+
+    @property
+    def _session(self) -> _Session:
+        session = self._sessions.get()
+        if session.loop is current_loop():
+            return session
+        if has_ended(session.loop):
+            return self._sessions.renew()
+        # A connection of another loop could send a write, but not read its response.
+        raise bad_request("the client belongs to another event loop, which has not been closed")
 
     @property
     def closed(self) -> Flag:
-        flag = self._closed.get()
-        if self._is_closed:
+        flag = self._session.closed
+        if self._is_closing:
             flag.set()
         return flag
 
+    def slots(self, pool: Pool) -> Slots:
+        return self._session.pools[pool].slots
+
     def close(self) -> None:
-        self._is_closed = True
-        self._closed.get().set()
+        shielded(partial(self._close, self._session))
+
+    def _close(self, session: _Session) -> None:
+        """Until the connections are closed, only requests that give up a lock or a message are sent."""
+        self._is_closing = True
+        session.closed.set()
         for notify in list(self.on_close):
             notify(_closed_error())
-        self._connections.get().close()
+        ends_ms = now_ms() + min(_CLOSING_MS_MAX, self.deadline_ms)
+        if withdrawals := list(session.withdrawals):
+            withdrawn = Flag()
+
+            def withdraw_all() -> None:
+                for withdraw in withdrawals:
+                    with suppress(HoldfastError):
+                        withdraw()
+                withdrawn.set()
+
+            spawn(withdraw_all)
+            withdrawn.wait(ends_ms - now_ms())
+        session.unfinished.wait(ends_ms - now_ms())
+        self._is_closed = True
+        for pool in session.pools.values():
+            pool.close()
+
+    @contextmanager
+    def withdrawing(self, withdraw: Callable[[], Returns[None]]) -> Iterator[None]:
+        """Has `close` withdraw a request that waits in the cluster."""
+        withdrawals = self._session.withdrawals
+        withdrawals.add(withdraw)
+        try:
+            yield
+        finally:
+            withdrawals.discard(withdraw)
+
+    def finish(self, function: Callable[[], Returns[T]]) -> T:
+        """Runs a function to its end, although the caller is cancelled or the client is being closed."""
+        return self._session.unfinished.finish(function)
+
+    def claim(
+        self, request: Request, shape: Shape, undo: Callable[[Response | None], Returns[None]]
+    ) -> Response:
+        """Sends a request for something that others must then wait for, such as a lock or a message.
+
+        Ending its connection could lose a grant that is on its way. So if the caller is cancelled or the
+        client is closed, the request continues, and `undo` gets its response, or None after an error.
+        """
+
+        def give_back(response: Response | None) -> None:
+            with suppress(HoldfastError):
+                undo(response)
+
+        def run() -> Response:
+            response = self.send(request, shape)
+            if self._is_closing:
+                give_back(response)
+                raise _closed_error()
+            return response
+
+        return self._session.unfinished.detach(run, give_back)
 
     def send(self, request: Request, shape: Shape) -> Response:
         """Repeats the request while that is safe and its deadline allows it.
@@ -104,50 +212,103 @@ class Transport:
         A response that does not have the `shape` raises `HF_PROTOCOL`.
         """
         deadline_ms = positive("deadline_ms", request.options.get("deadline_ms", self.deadline_ms))
+        if request.wait_ms:
+            return self._repeat(request, shape, self._session.pools["polls"], deadline_ms, now_ms())
+        pool, called_ms = self._session.pools[request.pool], now_ms()
+
+        def starts_ms() -> float:
+            # The default deadline is for a cluster that does not answer, not for the caller's own backlog.
+            return called_ms if "deadline_ms" in request.options else max(called_ms, pool.succeeded_ms)
+
+        if not pool.slots.acquire(lambda: starts_ms() + 0.9 * deadline_ms - now_ms()):
+            error = HoldfastError(
+                "HF_DEADLINE_EXCEEDED", "no connection has become free in time", retryable=True
+            )
+            error.outcome = final_outcome(request.kind, error, request.maybe_applied)
+            raise error
+        try:
+            return self._repeat(request, shape, pool, deadline_ms, starts_ms())
+        finally:
+            pool.slots.release()
+
+    def _repeat(
+        self, request: Request, shape: Shape, pool: Connections, deadline_ms: int, starts_ms: float
+    ) -> Response:
         headers = request.headers | _idempotency_headers(request, deadline_ms)
-        retry_headers: dict[str, str] = {}
-        if request.sends_repeated_since:
-            # A keyspace that has been replaced since then has no record of the first attempt.
-            retry_headers["holdfast-repeated-since"] = str(max(0, self._revision - _CLOCKS_APART_REVISIONS))
-        ends_ms = now_ms() + request.wait_ms + deadline_ms
-        maybe_applied = False
+        if request.since_revision is None:
+            request.since_revision = max(0, self._revision - _CLOCKS_APART_REVISIONS)
+        began_ms, ends_ms = now_ms(), starts_ms + request.wait_ms + request.steps * deadline_ms
+        has_copy = False
         failures = 0
         while True:
             try:
-                response = self._attempt(request, shape, headers, deadline_ms, ends_ms)
-                return replace(response, has_copy=True) if maybe_applied else response
+                response = self._attempt(request, shape, pool, headers, deadline_ms, ends_ms)
+                pool.succeeded_ms = now_ms()
+                return replace(response, has_copy=has_copy, began_ms=began_ms)
             except HoldfastError as error:
-                delay_ms = error.retry_after_ms + backoff_ms(failures)
+                if not error.retryable:
+                    # Such as a key without a value: the cluster is answering.
+                    pool.succeeded_ms = now_ms()
+                is_expired = error.code == "HF_WRITE_EXPIRED"
+                delay_ms = 0 if is_expired and not failures else error.retry_after_ms + backoff_ms(failures)
                 # The last tenth is too short for an attempt, whose timeout would make the outcome unknown.
                 if not may_retry(request, error) or now_ms() + delay_ms >= ends_ms - deadline_ms / 10:
-                    error.outcome = final_outcome(request, error, maybe_applied)
+                    error.outcome = final_outcome(request.kind, error, request.maybe_applied)
                     raise
-                if error.outcome != "not_applied":
-                    maybe_applied = True
-                    headers |= retry_headers
+                has_copy |= error.outcome != "not_applied"
+                self.note_failure(request, error)
                 logger.debug("retrying %s %s after %s", request.method, request.path, error)
             failures += 1
-            self.closed.wait(delay_ms)
+            # Closing ends the pause, except that of a release which it waits for.
+            (Flag() if self._is_closing else self.closed).wait(delay_ms)
+
+    def note_failure(self, request: Request, error: HoldfastError) -> None:
+        """Prepares a request for another attempt."""
+        if error.outcome != "not_applied":
+            request.maybe_applied = True
+            request.after_revision = max(request.after_revision, request.before_revision)
+        elif error.code == "HF_WRITE_EXPIRED" and request.before_revision:
+            # All operations of a batch expire together.
+            request.expirations, request.before_revision = request.expirations + 1, 0
+            self._windows.executed(request, error.revision or 0)
+
+    def _attempt_headers(self, request: Request) -> dict[str, str]:
+        headers = self._authorization()
+        if request.sends_repeated_since and request.maybe_applied:
+            # A keyspace that has been replaced since then has no record of the first attempt.
+            headers["holdfast-repeated-since"] = str(request.since_revision)
+        if request.has_write_window:
+            request.before_revision = self._windows.bound(request)
+            headers["holdfast-before-revision"] = str(request.before_revision)
+            if request.after_revision:
+                headers["holdfast-after-revision"] = str(request.after_revision)
+        return headers
 
     def _attempt(
-        self, request: Request, shape: Shape, headers: dict[str, str], deadline_ms: int, ends_ms: float
+        self,
+        request: Request,
+        shape: Shape,
+        pool: Connections,
+        headers: dict[str, str],
+        deadline_ms: int,
+        ends_ms: float,
     ) -> Response:
-        sent_ms = now_ms()
+        sent_ms = request.sent_ms = now_ms()
         left_ms = max(1, ends_ms - sent_ms)
         # The gateway gives up first, so that its response, which knows the outcome, arrives in time.
         gateway_ms = min(_GATEWAY_DEADLINE_MS_MAX, math.ceil(0.9 * min(deadline_ms, left_ms)))
-        headers = headers | self._authorization() | {"holdfast-deadline-ms": str(gateway_ms)}
+        headers = headers | self._attempt_headers(request) | {"holdfast-deadline-ms": str(gateway_ms)}
         body = request.body
         if isinstance(body, dict):
             # A request for a lock keeps its place only if it waits, so a retry waits too.
             wait = {"wait_ms": max(1, math.ceil(left_ms - deadline_ms))} if request.wait_ms else {}
             body = encode_json(body | wait)
             headers["content-type"] = "application/json"
-        at = self._choose()
+        at = self._choose(request)
         # An unreachable gateway leaves time for the others.
         connect_ms = min(deadline_ms, left_ms) / len(self._gateways)
         try:
-            with self._connections.get().borrow() as http:
+            with pool.borrow() as http:
                 response = http.request(
                     request.method,
                     self._gateways[at] + request.path,
@@ -158,7 +319,7 @@ class Transport:
                 )
         except RuntimeError:
             # httpx raises this if another thread has just closed the client.
-            self._choose()
+            self._choose(request)
             raise
         except httpx.InvalidURL as error:
             raise bad_request(f"the request cannot be sent: {error}") from error
@@ -167,23 +328,30 @@ class Transport:
             raise network_error(self._gateways[at], error) from error
         # Only the value of a key can be anything but a JSON object, and it comes with its revision.
         revision = response.headers.get("holdfast-revision", "")
-        if request.reads_value:
+        if request.reads_value and response.status_code not in request.accepts:
             members = {"revision": int(revision)} if revision.isdecimal() else None
         elif request.expects_no_content:
-            members = {} if response.status_code == httpx.codes.NO_CONTENT else None
+            members = {} if response.status_code in (202, 204) else None
         else:
-            members = parse_object(response.content)
-        if not response.is_success or members is None or not has_shape(members, {"revision?": int} | shape):
+            members = parse_object(response.content, request.keeps_digits)
+        is_result = response.is_success or response.status_code in request.accepts
+        if not is_result or members is None or not has_shape(members, {"revision?": int} | shape):
             raise self._refusal(at, response)
         self._revision = max(self._revision, members.get("revision", 0))
-        return Response(response.headers, response.content, members, sent_ms)
+        result = Response(response.headers, response.content, members, sent_ms, status=response.status_code)
+        if request.has_write_window and not result.replayed:
+            self._windows.executed(request, members.get("revision", 0))
+        return result
 
     def events(self, request: Request) -> Generator[ServerSentEvent, None]:
         """The server-sent events of one connection."""
-        at = self._choose()
+        at, pool = self._choose(request), self._session.pools["watches"]
+        if not pool.slots.acquire(lambda: 0):
+            detail = f"the client has {self._polls_max} open watches; close some, or raise max_long_polls"
+            raise HoldfastError("HF_OVERLOADED", detail)
         try:
             with (
-                self._connections.get().borrow() as http,
+                pool.borrow() as http,
                 http.stream(
                     "GET",
                     self._gateways[at] + request.path,
@@ -202,6 +370,8 @@ class Transport:
         except httpx.RequestError as error:
             self._leave(at)
             raise network_error(self._gateways[at], error) from error
+        finally:
+            pool.slots.release()
 
     def _authorization(self) -> dict[str, str]:
         """An exception of the token function becomes the cause of an error that locks and workers handle."""
@@ -213,12 +383,9 @@ class Transport:
             raise HoldfastError("HF_UNAVAILABLE", "the token function has failed", retryable=True) from error
         return {"authorization": f"Bearer {_printable('the token', token)}"}
 
-    def _choose(self) -> int:
-        if self._is_closed:
+    def _choose(self, request: Request) -> int:
+        if self._is_closed or (self._is_closing and request.pool not in ("releases", "settlements")):
             raise _closed_error()
-        # A connection of another loop could send a write, but not read its response.
-        if self._loop.get() is not current_loop():
-            raise bad_request("the client belongs to the event loop of its first request")
         return self._current
 
     def _refusal(self, at: int, response: httpx.Response) -> HoldfastError:
@@ -237,7 +404,7 @@ def _idempotency_headers(request: Request, deadline_ms: int) -> dict[str, str]:
         return {}
     if "idempotency_key" in request.options:
         return {"idempotency-key": _printable("idempotency_key", request.options["idempotency_key"])}
-    window = "5m" if deadline_ms <= _BRIEF_CALL_MS_MAX else "call"
+    window = idempotency_window(deadline_ms)
     return {"idempotency-key": secrets.token_hex(16), "holdfast-idempotency-window": window}
 
 

@@ -22,6 +22,7 @@ from .._protocol import (
 )
 from .._results import Event
 from .._retries import backoff_ms
+from .._thread_runtime import outside_cancel_scopes
 from .transport import Transport, logger
 
 T = TypeVar("T")
@@ -46,12 +47,14 @@ class Watch(Generic[T]):
         codec: Codec[T],
         bounds: dict[str, Any],
         after: int | None,
+        has_progress: bool,
     ) -> None:
         self._transport = transport
         self._keyspace = keyspace
         self._codec = codec
         self._bounds = bounds
         self._resume = after
+        self._has_progress = has_progress
         self._is_stopped = False
         self._is_entered = False
         self._has_exited = False
@@ -135,8 +138,9 @@ class Watch(Generic[T]):
 
     def _disconnect(self) -> None:
         paused = self._paused.get()
-        while paused:
-            paused.pop()[0].close()
+        with outside_cancel_scopes():
+            while paused:
+                paused.pop()[0].close()
 
     def _revisions(self) -> _Stream[T]:
         """The complete revisions of one connection. An incomplete one is dropped: the next repeats it."""
@@ -158,6 +162,8 @@ class Watch(Generic[T]):
                     key = parse_key(row)
                     item = parse_item(key, row, self._codec) if message.event == "put" else None
                     waiting.append(Event(message.event, key, row["revision"], item))  # type: ignore[arg-type]
+                elif message.event == "progress" and self._has_progress:
+                    waiting.append(Event("progress", b"", row["revision"], None))
                 # The id advances with the last change of a revision.
                 if message.id == str(row["revision"]):
                     yield row["revision"], waiting

@@ -1,0 +1,197 @@
+"""Converts between JSON and the classes of an application. pydantic is used only if that has imported it."""
+
+import dataclasses
+import sys
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from datetime import UTC, date, datetime, time
+from decimal import Decimal
+from enum import Enum
+from functools import cache
+from types import NoneType, UnionType
+from typing import Any, Literal, TypeVar, Union, get_args, get_origin, get_type_hints, is_typeddict
+from uuid import UUID
+
+_TEXTS: dict[Any, Any] = {
+    datetime: datetime.fromisoformat,
+    date: date.fromisoformat,
+    time: time.fromisoformat,
+    UUID: UUID,
+}
+
+
+def is_pydantic(kind: object) -> bool:
+    main = sys.modules.get("pydantic.main")
+    return main is not None and isinstance(kind, type) and issubclass(kind, main.BaseModel)
+
+
+def format_time(moment: datetime) -> str:
+    """SQL sorts times as text, which is their order only if all have one offset and one length."""
+    if moment.utcoffset() is None:
+        raise ValueError(f"the datetime {moment} has no time zone; use datetime.now(UTC) or set tzinfo")
+    return moment.astimezone(UTC).replace(tzinfo=None).isoformat(timespec="microseconds") + "Z"
+
+
+def dump(value: Any) -> Any:
+    """Converts the outermost level of a value that is not of a JSON type."""
+    if isinstance(value, datetime):
+        return format_time(value)
+    if isinstance(value, date | time):
+        return value.isoformat()
+    if isinstance(value, UUID):
+        return str(value)
+    if isinstance(value, Enum):
+        return value.value
+    if is_pydantic(type(value)):
+        options = {"by_alias": True, "round_trip": True}
+        return _restore(value.model_dump(mode="json", **options), value.model_dump(**options))
+    if dataclasses.is_dataclass(value) and not isinstance(value, type):
+        return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+    raise TypeError(f"a {type(value).__name__} has no JSON form")
+
+
+def _restore(written: Any, original: Any) -> Any:
+    """Undoes what pydantic does by default, and keeps the results of a model's own serializers.
+
+    It writes a `Decimal` as text, which SQL cannot calculate with, times in varying forms, and NaN as null.
+    """
+    if isinstance(written, dict) and isinstance(original, dict) and len(written) == len(original):
+        return dict(zip(written, map(_restore, written.values(), original.values()), strict=True))
+    if isinstance(written, list) and isinstance(original, list | tuple) and len(written) == len(original):
+        return list(map(_restore, written, original))
+    if isinstance(original, Decimal | datetime):
+        return original if written == sys.modules["pydantic_core"].to_jsonable_python(original) else written
+    return original if isinstance(original, float) and written is None else written
+
+
+def load(kind: Any, value: Any, path: str = "the value") -> Any:
+    """Builds a `kind` from parsed JSON. Raises `ValueError` if the value does not fit it."""
+    origin, arguments = get_origin(kind) or kind, get_args(kind)
+    if kind is Any or kind is object or isinstance(kind, TypeVar):
+        return value
+    if inner := getattr(kind, "__supertype__", None) or getattr(kind, "__value__", None):
+        # A NewType, or an alias of the `type` statement.
+        return load(inner, value, path)
+    if hasattr(kind, "__metadata__"):
+        return load(arguments[0], value, path)
+    if is_pydantic(kind):
+        # A strict model would reject the JSON forms of its own times and UUIDs.
+        return kind.model_validate(value, strict=False)
+    if origin in (Union, UnionType):
+        return _load_union(arguments, value, path)
+    if dataclasses.is_dataclass(origin) or is_typeddict(origin):
+        if isinstance(value, dict):
+            return _load_members(kind, value, path)
+    elif origin in (dict, Mapping):
+        if isinstance(value, dict):
+            member = arguments[1] if arguments else Any
+            return {name: load(member, part, f"{path}.{name}") for name, part in value.items()}
+    elif origin in (list, Sequence, tuple):
+        if isinstance(value, list):
+            is_fixed = origin is tuple and arguments and ... not in arguments
+            kinds = arguments if is_fixed else (arguments[:1] or (Any,)) * len(value)
+            if len(kinds) == len(value):
+                parts = [load(kinds[at], part, f"{path}[{at}]") for at, part in enumerate(value)]
+                return tuple(parts) if origin is tuple else parts
+    else:
+        with suppress(ValueError, ArithmeticError):
+            return _load_scalar(kind, value)
+    raise ValueError(f"{path} is not {getattr(kind, '__name__', kind)}: {value!r:.60}")
+
+
+def _load_scalar(kind: Any, value: Any) -> Any:
+    is_number = isinstance(value, int | float) and not isinstance(value, bool)
+    if get_origin(kind) is Literal:
+        for choice in get_args(kind):
+            plain = choice.value if isinstance(choice, Enum) else choice
+            if type(plain) is type(value) and plain == value:
+                return choice
+    elif kind in _TEXTS:
+        if isinstance(value, str):
+            parsed = _TEXTS[kind](value)
+            # SQL takes a time without a zone as UTC.
+            return parsed.replace(tzinfo=UTC) if kind is datetime and parsed.tzinfo is None else parsed
+    elif kind is Decimal:
+        if is_number or isinstance(value, str):
+            return Decimal(str(value))
+    elif kind is float:
+        if is_number:
+            return float(value)
+    elif kind is int:
+        if is_number and (exact := Decimal(str(value))) == exact.to_integral_value():
+            return int(exact)
+    elif kind in (str, bool, NoneType):
+        if type(value) is kind:
+            return value
+    elif isinstance(kind, type) and issubclass(kind, Enum):
+        return kind(value)
+    else:
+        raise TypeError(f"{kind} cannot be read from JSON; use a pydantic model or a Codec")
+    raise ValueError
+
+
+def _load_union(choices: tuple[Any, ...], value: Any, path: str) -> Any:
+    if type(value) in choices:
+        return value
+    problems = []
+    for choice in choices:
+        try:
+            return load(choice, value, path)
+        except ValueError as error:
+            problems.append(str(error))
+    raise ValueError("; ".join(problems))
+
+
+@cache
+def _members(kind: Any) -> dict[str, Any]:
+    """The types of the members, with the arguments of a generic class in place of its parameters."""
+    origin = get_origin(kind) or kind
+    bound = dict(zip(getattr(origin, "__parameters__", ()), get_args(kind), strict=False))
+
+    def bind(hint: Any) -> Any:
+        if isinstance(hint, TypeVar):
+            return bound.get(hint, Any)
+        parameters = get_origin(hint) and getattr(hint, "__parameters__", ())
+        return hint[tuple(map(bind, parameters))] if parameters else hint
+
+    return {name: bind(hint) for name, hint in get_type_hints(origin).items()}
+
+
+def _load_members(kind: Any, value: dict[str, Any], path: str) -> Any:
+    origin, hints = get_origin(kind) or kind, _members(kind)
+    if is_typeddict(origin):
+        if missing := origin.__required_keys__ - value.keys():
+            raise ValueError(f"{path} lacks {min(missing)}")
+        return {name: load(hints.get(name, Any), part, f"{path}.{name}") for name, part in value.items()}
+    given: dict[str, Any] = {}
+    later: dict[str, Any] = {}
+    for field in dataclasses.fields(origin):
+        name = field.name
+        if name in value:
+            (given if field.init else later)[name] = load(hints[name], value[name], f"{path}.{name}")
+        elif field.init and field.default is field.default_factory is dataclasses.MISSING:
+            # A row of a query omits the fields that its document lacks.
+            if NoneType not in get_args(hints[name]):
+                raise ValueError(f"{path} lacks {name}")
+            given[name] = None
+    result = origin(**given)
+    for name, part in later.items():
+        object.__setattr__(result, name, part)
+    return result
+
+
+def load_row(kind: Any, row: dict[str, Any]) -> Any:
+    """`SELECT *` returns `key` and `value`, which stand for the document unless the model has a `value`."""
+    origin = get_origin(kind) or kind
+    if isinstance(row.get("value"), dict) and row.keys() <= {"key", "value"} and origin is not dict:
+        names = origin.model_fields if is_pydantic(origin) else _members(kind)
+        if "value" not in names:
+            row = ({"key": row["key"]} if "key" in names and "key" in row else {}) | row["value"]
+    return load(kind, row, "the row")
+
+
+def check_instance(kind: Any, value: object) -> None:
+    """Any other value could be stored, but might not be read again."""
+    origin = get_origin(kind) or kind
+    if (is_pydantic(origin) or dataclasses.is_dataclass(origin)) and not isinstance(value, origin):
+        raise TypeError(f"it is a {type(value).__name__}, not a {origin.__name__}")

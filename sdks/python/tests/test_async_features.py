@@ -1,0 +1,386 @@
+"""Batches, leases, elections, models and administration. test_sync.py derives their synchronous form."""
+
+import os
+import secrets
+from collections.abc import AsyncIterator
+from dataclasses import dataclass, field
+from datetime import UTC, date, datetime, timedelta, timezone
+from decimal import Decimal
+from enum import Enum
+from functools import partial
+from typing import Any, assert_type
+from uuid import UUID, uuid4
+
+import pydantic
+import pytest
+from support import PATIENCE_MS, AsyncTools, Proxy, fails
+
+from holdfast_kv import (
+    BYTES,
+    AsyncClient,
+    AsyncKeyspace,
+    AsyncTransaction,
+    BatchError,
+    FeedEvent,
+    HoldfastError,
+    Item,
+    NewMessage,
+    RangeDeletionError,
+)
+
+pytestmark = pytest.mark.anyio
+
+Keys = AsyncKeyspace[Any]
+NOON = datetime(2026, 1, 2, 12, tzinfo=UTC)
+
+
+def client_of(url: str, **options: Any) -> AsyncClient:
+    return AsyncClient(url, **{"token": os.environ["TOKEN"], "deadline_ms": PATIENCE_MS, **options})
+
+
+@pytest.fixture
+async def db() -> AsyncIterator[AsyncClient]:
+    async with client_of(os.environ["GATEWAY_URL"]) as client:
+        yield client
+
+
+@pytest.fixture
+async def keys(db: AsyncClient) -> Keys:
+    return db.keyspace((await db.keyspaces.create(f"test_{secrets.token_hex(6)}")).name)
+
+
+async def leaderless(db: AsyncClient, values: Any) -> Keys:
+    name = f"test_{secrets.token_hex(6)}"
+    await db.keyspaces.create(name, replication={"mode": "leaderless", "values": values})
+    return db.keyspace(name)
+
+
+async def contents(keys: Keys) -> dict[str, Any]:
+    return {row.key: row.value async for row in keys.scan()}
+
+
+class Plan(Enum):
+    FREE = "free"
+    PRO = "pro"
+
+
+@dataclass
+class Line:
+    price: Decimal
+    weight: float = 1.5
+
+
+@dataclass
+class Order:
+    id: UUID
+    placed: datetime
+    plan: Plan
+    due: date | None
+    lines: list[Line] = field(default_factory=list)
+
+
+class Invoice(pydantic.BaseModel, strict=True, extra="forbid"):
+    id: UUID
+    placed: datetime
+    total: Decimal = pydantic.Field(alias="totalAmount")
+    tags: set[str] = set()
+
+
+async def test_reads_and_writes_more_keys_than_a_request_takes(keys: Keys) -> None:
+    entries = {f"k{n:04}": n for n in range(2500)}
+    assert len(await keys.set_many(entries)) == 2500
+    items = await keys.get_many(["absent", *entries])
+    assert [item and item.value for item in items] == [None, *entries.values()]
+    assert await keys.get_many([]) == []
+    with fails("HF_BAD_REQUEST"):
+        await keys.get_many("k0001")
+
+    assert await keys.delete_range(prefix="k", limit=1200) == 1200
+    assert await keys.delete_range(start="k2400") == 100
+    unbounded: list[Any] = [{}, {"prefix": None}, {"start": ""}, {"start": "a", "end": ""}]
+    for bounds in unbounded:
+        with fails("HF_BAD_REQUEST"):
+            await keys.delete_range(**bounds)
+    assert await keys.delete_range(prefix="") == 1200
+
+
+async def test_reads_more_bytes_than_a_response_takes(keys: Keys) -> None:
+    blobs, value = keys.with_model(BYTES), bytes(1_000_000)
+    await blobs.set_many([("a", value), ("b", value)])
+    assert all(item and item.value == value for item in await blobs.get_many(["a", "b"] * 10))
+
+
+async def test_a_batch_has_a_result_for_each_operation(db: AsyncClient, keys: Keys) -> None:
+    batch = db.batch().set(keys, "a", {"n": 1}).update(keys, "a", {"m": 2}, returning="new")
+    batch.patch(keys, "a", [{"op": "remove", "path": "/n"}]).get(keys, "a").increment(keys, "n", 5)
+    batch.compare_and_set(keys, "a", 0, if_absent=True).delete(keys, "a").get(keys, "a")
+    _, updated, _, item, counted, swap, deleted, gone = await batch.send()
+    assert (updated.value, item.value, counted.value) == ({"n": 1, "m": 2}, {"m": 2}, 5)
+    assert (swap.swapped, swap.revision, deleted.existed, gone) == (False, item.revision, True, None)
+    with fails("HF_BAD_REQUEST"):
+        await batch.send()
+
+
+async def test_an_invalid_operation_fails_only_itself(db: AsyncClient, keys: Keys) -> None:
+    batch = db.batch().set(keys, "a", 1).set(keys, "b", 1, ttl_ms=2**70).set(keys, "c", 1, where="x = 1")
+    with pytest.raises(BatchError) as caught:
+        await batch.set(keys, "d", 1).send()
+    codes = [getattr(result, "code", None) for result in caught.value.results]
+    assert codes == [None, "HF_BAD_REQUEST", "HF_PRECONDITION_FAILED", None]
+    assert (caught.value.outcome, await contents(keys)) == ("unknown", {"a": 1, "d": 1})
+
+
+async def test_a_batch_is_applied_once_although_responses_are_lost(keys: Keys, proxy: Proxy) -> None:
+    proxy.loses = lambda _: proxy.lost < 2
+    async with client_of(proxy.url) as db:
+        far = db.keyspace(keys.name)
+        await db.batch().increment(far, "a").increment(far, "b").increment(far, "a").send()
+    assert (proxy.lost, await contents(keys)) == (2, {"a": 2, "b": 1})
+
+
+async def test_a_range_deletion_reports_how_far_it_has_come(keys: Keys) -> None:
+    await keys.set_many((f"k{n}", n) for n in range(1100))
+    tokens = iter([os.environ["TOKEN"]])
+    async with client_of(os.environ["GATEWAY_URL"], token=lambda: next(tokens, "revoked")) as db:
+        with pytest.raises(RangeDeletionError) as caught:
+            await db.keyspace(keys.name).delete_range(prefix="k")
+    assert (caught.value.deleted, await keys.count()) == (1000, 100)
+
+
+async def test_pages_through_a_query(db: AsyncClient, keys: Keys) -> None:
+    await keys.set_many({f"k{n}": {"n": n} for n in range(5)})
+    text, pages, cursor = f"SELECT n FROM {keys.name} WHERE n >= $1", [], None
+    while True:
+        page = await db.query(text, [0], page_size=2, cursor=cursor).page()
+        pages.append([row["n"] for row in page.rows])
+        await keys.delete("k4")
+        if (cursor := page.cursor) is None:
+            break
+    assert pages == [[0, 1], [2, 3], [4]]
+
+
+async def test_keys_and_locks_end_with_their_lease(db: AsyncClient, keys: Keys) -> None:
+    async with await db.lease(ttl_ms=PATIENCE_MS) as lease:
+        await keys.set("a", 1, lease=lease)
+        await db.atomic().set(keys, "b", 1, lease=lease).commit()
+        await keys.set_many({"c": 1}, lease=lease.id)
+        lock = await db.lock("l", keyspace=keys.name, lease=lease)
+        info, item = await lease.inspect(), await keys.get("a")
+        assert sorted(key.key for key in info.keys) == ["a", "b", "c"] and item and item.lease == lease.id
+        assert [(each.name, each.is_election) for each in info.locks] == [("l", False)]
+        assert not lock.lost
+    assert lease.lost and await lock.lost.wait() and await contents(keys) == {}
+    assert await db.try_lock("l", keyspace=keys.name)
+    with fails("HF_LEASE_NOT_FOUND"):
+        await keys.set("a", 1, lease=lease)
+    await lease.revoke()
+
+
+async def test_a_lease_is_renewed_until_it_is_cut_off(keys: Keys, proxy: Proxy) -> None:
+    async with client_of(proxy.url) as db:
+        lease = await db.lease(ttl_ms=3000)
+        lock = await db.lock("l", keyspace=keys.name, lease=lease)
+        await keys.set("a", 1, lease=lease)
+        assert not await lock.lost.wait(wait_ms=4000)
+        async with keys.watch(key="a") as watch:
+            proxy.drops = lambda _: True
+            assert (await anext(watch)).type != "put"
+        assert lock.lost and lease.lost
+
+
+async def test_elects_candidates_in_turn(db: AsyncClient, keys: Keys) -> None:
+    election = db.election("e", Line, keyspace=keys.name)
+    leaders = election.observe()
+    assert await anext(leaders) is None
+    first = await election.campaign(Line(Decimal("1.10")))
+    seen = await anext(leaders)
+    assert seen and (seen.token, str(seen.value.price)) == (first.token, "1.10")
+    await keys.set("a", 1, fence=first)
+    await db.atomic().fence(first).set(keys, "a", 2).commit()
+    with fails("HF_LOCK_BUSY"):
+        await election.campaign(Line(Decimal(2)), wait_ms=50)
+    campaign = partial(election.campaign, Line(Decimal(3)))
+    second, _, changed = await AsyncTools.together(campaign, first.release, partial(anext, leaders))
+    assert changed != seen and (leader := await election.leader()) and leader.token == second.token
+    with fails("HF_LOCK_NOT_HELD"):
+        await keys.set("a", 3, fence=first)
+
+
+async def test_sql_compares_times_and_decimals_by_their_values(db: AsyncClient, keys: Keys) -> None:
+    zone = timezone(timedelta(hours=-11))
+    times = [NOON + timedelta(microseconds=step) for step in (0, 1, 1000, 1_000_000)]
+    times[1] = times[1].astimezone(zone)
+    ids = [uuid4() for _ in times]
+    for id, time, price in zip(ids, times, ["9.90", "10.05", "100", "0.1"], strict=True):
+        await keys.set(id, {"id": id, "at": time, "price": Decimal(price)})
+
+    async def select(rest: str, *parameters: Any) -> list[UUID]:
+        return [UUID(row["id"]) async for row in db.query(f"SELECT id FROM {keys.name} {rest}", parameters)]
+
+    assert await select("ORDER BY at") == ids
+    assert await select("WHERE at = $1", NOON.astimezone(zone)) == ids[:1]
+    assert await select("WHERE at > $1 ORDER BY at", NOON) == ids[1:]
+    assert await select("WHERE price > $1 ORDER BY price", Decimal("9.90")) == ids[1:3]
+    assert await select("WHERE key = $1 AND id = $1", ids[2]) == ids[2:3]
+    await keys.update(ids[0], {"at": times[3]}, where="at = $1", parameters=[NOON])
+    for invalid in (datetime(2026, 1, 1), Decimal("NaN"), Decimal("sNaN"), Decimal("1e400")):
+        with fails("HF_BAD_REQUEST"):
+            await keys.set("a", invalid)
+        with fails("HF_BAD_REQUEST"):
+            await select("WHERE at = $1", invalid)
+
+
+async def test_a_dataclass_is_the_type_of_values_rows_and_messages(db: AsyncClient, keys: Keys) -> None:
+    orders = db.keyspace(keys.name, Order)
+    order = Order(uuid4(), NOON, Plan.PRO, None, [Line(Decimal("12345678901234567.890"))])
+    await orders.feeds.put("f", queue="changes")
+    await orders.set("a", order)
+    item = assert_type(await orders.get("a"), Item[Order] | None)
+    assert item and repr(item.value) == repr(order)
+    for columns in ("*", "id, placed, plan, due, lines"):
+        rows = await db.query(f"SELECT {columns} FROM {keys.name}", model=Order).all()
+        assert assert_type(rows, list[Order]) == [order]
+
+    queue = orders.queue("q", Order)
+    await queue.enqueue_many([NewMessage(order, delay_ms=PATIENCE_MS), order], priority=3)
+    (message,) = await queue.receive(max_messages=2)
+    assert (repr(assert_type(message.body, Order)), message.priority) == (repr(order), 3)
+    assert [each.body async for each in queue.messages("delayed")] == [order]
+    (change,) = await orders.queue("changes", FeedEvent[Order]).receive(wait_ms=PATIENCE_MS)
+    assert change.body.old is None and change.body.new and change.body.new.value == order
+
+    with fails("HF_BAD_REQUEST"):
+        await orders.set("b", {"id": 1})  # type: ignore[arg-type]
+    await keys.update("a", {"lines": [{"price": True}]})
+    with pytest.raises(HoldfastError, match=r"lines\[0\]\.price is not Decimal"):
+        _ = (await orders.scan().all())[0].value
+
+
+async def test_a_pydantic_model_is_the_type_of_values_and_rows(db: AsyncClient, keys: Keys) -> None:
+    invoices = db.keyspace(keys.name, Invoice)
+    await db.schemas.set(keys.name, Invoice)
+    invoice = Invoice(id=uuid4(), placed=NOON, totalAmount=Decimal("12345678901234567.80"), tags={"x"})
+    await invoices.set("a", invoice)
+    item = await invoices.get("a")
+    assert item and item.value == invoice and str(item.value.total) == "12345678901234567.80"
+    assert b'"2026-01-02T12:00:00.000000Z","totalAmount":12345678901234567.80,' in item.data
+
+    async def find(tx: AsyncTransaction) -> Invoice | None:
+        return await tx.query(f"SELECT * FROM {keys.name} WHERE placed = $1", [NOON], model=Invoice).first()
+
+    assert await db.transaction(find) == invoice
+    with fails("HF_BAD_REQUEST"):
+        await db.query(f"SELECT id FROM {keys.name}", model=Invoice).all()
+
+
+async def test_a_transaction_has_results_and_an_otherwise(db: AsyncClient, keys: Keys) -> None:
+    await keys.set("a", {"n": 1})
+    results = []
+    for _ in range(2):
+        atomic = db.atomic().check(keys, "a", value={"n": 1}).update(keys, "a", {"n": 2}, returning="old")
+        atomic.increment(keys, "c", 7).get(keys, "absent").otherwise(lambda steps: steps.get(keys, "a"))
+        results.append((await atomic.commit()).results)
+    (patched, count, absent), (item,) = results
+    assert (patched.value, count, absent, item.value) == ({"n": 1}, 7, None, {"n": 2})
+
+
+async def test_a_transaction_runs_again_if_a_scanned_interval_changes(db: AsyncClient, keys: Keys) -> None:
+    await keys.set_many({"a/1": 1, "a/3": 3, "b": 0})
+    intruders = ["c", "a/2"]
+    seen = []
+
+    async def total(tx: AsyncTransaction) -> None:
+        seen.append([row.value async for row in tx.scan(keys, prefix="a/", page_size=1)])
+        await keys.set(intruders.pop(), 2)
+        tx.set(keys, "sum", sum(seen[-1]))
+
+    await db.transaction(total)
+    assert seen == [[1, 3], [1, 2, 3]]
+
+
+async def test_options_of_reads_and_writes(db: AsyncClient, keys: Keys) -> None:
+    async with keys.watch(key="a", progress=True) as watch:
+        await keys.set("ab", 0)
+        first = await keys.set("a", 1, return_existed=True, content_type="application/x+json")
+        events = []
+        async for event in watch:
+            events.append((event.type, event.key))
+            if event.type == "progress" and event.revision > first.revision:
+                break
+    assert [event for event in events if event[0] != "progress"] == [("put", "a")]
+    item = await keys.get("a")
+    assert item and (first.existed, item.content_type, item.served_level) == (
+        False,
+        "application/x+json",
+        "strong",
+    )
+    assert [row.key async for row in keys.scan(keys_only=True, snapshot=False)] == ["a", "ab"]
+    assert [(await keys.delete("a")).existed for _ in range(2)] == [True, False]
+
+    name = secrets.token_hex(8)
+    assert await db.operation(name) is None
+    await keys.increment("n", 4, idempotency_key=name)
+    record = await db.operation(name)
+    assert record and (record.outcome, record.value) == ("applied", 4) and record.expires_at > NOON
+
+
+async def test_leaderless_values(db: AsyncClient) -> None:
+    carts = await leaderless(db, "concurrent")
+    assert (await carts.get_concurrent("a")).values == []
+    await carts.set("a", 1, consistency="all")
+    await carts.set_many({"a": 2}, consistency="all")
+    both = await carts.get_concurrent("a", consistency="all")
+    assert sorted(item.value for item in both.values) == [1, 2]
+    await carts.set("a", 3, context=both.context, consistency="all")
+    assert [item.value for item in (await carts.get_concurrent("a")).values] == [3]
+    with fails("HF_KEYSPACE_NOT_FOUND"):
+        await db.keyspace("missing").get_concurrent("a")
+
+    tags = await leaderless(db, "set")
+    await tags.change("t", add=["x", "y"], consistency="all")
+    await tags.change("t", remove=["x"], consistency="all")
+    assert await contents(tags) == {"t": ["y"]}
+    assert len(await db.keyspaces.replicas(tags.name)) == 3
+    assert (await db.keyspaces.repair(tags.name)).differences >= 0
+
+
+async def test_a_leaderless_increment_is_not_repeated(db: AsyncClient, proxy: Proxy) -> None:
+    counters = await leaderless(db, "counter")
+    proxy.loses = lambda data: proxy.lost == 0 and b'"value"' in data
+    async with client_of(proxy.url) as far:
+        with pytest.raises(HoldfastError) as caught:
+            await far.keyspace(counters.name).increment("n", deadline_ms=5000)
+    assert (caught.value.outcome, await contents(counters)) == ("unknown", {"n": 1})
+
+
+async def test_administration(db: AsyncClient, keys: Keys) -> None:
+    await db.ready()
+    assert (await db.keyspaces.update(keys.name, value_bytes_max=999)).value_bytes_max == 999
+    await keys.set("a", {"n": 1})
+    await db.indexes.create(keys.name, "i", ["n"])
+    await db.indexes.wait_until_ready(keys.name, "i")
+    await db.indexes.rebuild(keys.name, "i")
+    await db.indexes.wait_until_ready(keys.name, "i")
+    assert (await db.indexes.verify(keys.name, "i")).entries == 1
+
+    key = await db.access.create_key(
+        tenant="py", grants=[{"role": "read", "keyspace": "*"}], bytes_per_second=1e6
+    )
+    assert key.key and key.limits == {"bytes_per_second": 1e6} and key.created_at > NOON
+    assert key.id in [each.id for each in await db.access.list_keys()]
+    assert (await db.access.revoke_key(key.id)).state == "revoked"
+    assert (
+        await db.access.usage(tenant="py", to_day=NOON.date(), from_day=NOON.date())
+    ).to_day == NOON.date()
+
+    await db.cluster.settled()
+    assert {member.state for member in await db.cluster.members()} == {"voter"}
+    await db.cluster.split(keys.name, "m")
+    info = await db.keyspaces.describe(keys.name)
+    (upper,) = [each for each in await db.cluster.fetch_ranges() if info and each.start == (info.id, b"m")]
+    await db.cluster.explain(upper.id)
+    with pytest.raises(HoldfastError, match="every node has every range"):
+        await db.cluster.move(upper.id, upper.nodes)
+    await db.cluster.merge(keys.name, "m")
+    with pytest.raises(HoldfastError, match="99"):
+        await db.cluster.remove_node(99)

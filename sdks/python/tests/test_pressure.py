@@ -1,0 +1,281 @@
+"""Bursts, cancellations and closing, with cases from the bug reports of httpcore and redis-py."""
+
+import asyncio
+import os
+import resource
+import secrets
+import socket
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from typing import Any
+
+import anyio
+import pytest
+from support import PATIENCE_MS, AsyncTools, Proxy, fails
+
+from holdfast_kv import AsyncClient, AsyncMessage, Client, HoldfastError
+
+URL, TOKEN = os.environ["GATEWAY_URL"], os.environ["TOKEN"]
+# Nothing in these tests can be repaired by an expiry.
+LONG_MS = 10 * PATIENCE_MS
+Work = Callable[[], Awaitable[object]]
+Cancel = Callable[[Work, Work], Awaitable[None]]
+
+
+def connect(url: str = URL, **options: Any) -> AsyncClient:
+    return AsyncClient(url, **{"token": TOKEN, "deadline_ms": PATIENCE_MS, **options})
+
+
+@pytest.fixture
+async def db() -> AsyncIterator[AsyncClient]:
+    async with connect() as client:
+        yield client
+
+
+@pytest.fixture
+def name() -> str:
+    return secrets.token_hex(8)
+
+
+@pytest.fixture
+def few_files() -> Iterator[None]:
+    limits = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (256, limits[1]))
+    yield
+    resource.setrlimit(resource.RLIMIT_NOFILE, limits)
+
+
+async def by_scope(work: Work, moment: Work) -> None:
+    async def run() -> None:
+        await work()
+
+    async with anyio.create_task_group() as group:
+        group.start_soon(run)
+        await moment()
+        group.cancel_scope.cancel()
+
+
+async def by_task(work: Work, moment: Work) -> None:
+    task = asyncio.ensure_future(work())
+    await moment()
+    while task.cancel():  # noqa: ASYNC110
+        await asyncio.sleep(0)
+
+
+@pytest.fixture(params=[by_scope, by_task])
+def cancel(request: pytest.FixtureRequest) -> Any:
+    """Cancels some work at a moment, and again at each of its `await`s."""
+    return request.param
+
+
+async def until_waiting(name: str, count: int) -> None:
+    while await AsyncTools.lock_waiters("default", name) != count:
+        await AsyncTools.sleep(5)
+
+
+@pytest.mark.anyio
+@pytest.mark.usefixtures("few_files")
+async def test_a_burst_of_calls_neither_fails_nor_delays_a_renewal(name: str) -> None:
+    async with connect(deadline_ms=5000) as db, await db.lock(name, ttl_ms=3000) as lock:
+        keys = db.keyspace("default")
+        assert await asyncio.gather(*(keys.get(name) for _ in range(2000))) == [None] * 2000
+        assert not lock.lost
+
+
+@pytest.mark.usefixtures("few_files")
+def test_threads_share_a_limited_number_of_connections(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    opened, create = [], socket.create_connection
+
+    def record(*args: Any, **options: Any) -> socket.socket:
+        opened.append(args)
+        return create(*args, **options)
+
+    monkeypatch.setattr(socket, "create_connection", record)
+    with (
+        Client(URL, token=TOKEN, deadline_ms=PATIENCE_MS, max_connections=4) as db,
+        ThreadPoolExecutor(300) as pool,
+    ):
+        counts = pool.map(lambda _: db.keyspace("default").increment(name).value, range(600))
+        assert sorted(counts) == list(range(1, 601))
+    assert len(opened) <= 4
+
+
+@pytest.mark.anyio
+@pytest.mark.usefixtures("few_files")
+async def test_more_waiters_than_files_get_their_turns_and_block_nothing_else(name: str) -> None:
+    async with connect() as db:
+
+        async def take_turn() -> None:
+            async with await db.lock(name, ttl_ms=LONG_MS):
+                await db.keyspace("default").increment(name)
+
+        async with await db.lock(name, ttl_ms=LONG_MS):
+            waiters = asyncio.gather(*(take_turn() for _ in range(300)))
+            await until_waiting(name, 64)
+            async with await db.lock(f"{name}/other"):
+                await db.queue(name).enqueue(1)
+                assert await db.queue(name).receive(wait_ms=PATIENCE_MS)
+        await waiters
+        assert (await db.keyspace("default").increment(name, 0)).value == 300
+
+
+@pytest.mark.anyio
+async def test_a_call_that_gets_no_connection_has_no_effect(name: str, proxy: Proxy) -> None:
+    proxy.is_silent = True
+    async with connect(proxy.url, max_connections=1) as db:
+        stuck = asyncio.ensure_future(db.keyspace("default").get(name))
+        await asyncio.sleep(0)
+        with fails("HF_DEADLINE_EXCEEDED"):
+            await db.keyspace("default").set(name, 1, deadline_ms=50)
+        stuck.cancel()
+        proxy.is_silent = False
+        assert await db.keyspace("default").get(name) is None
+
+
+@pytest.mark.anyio
+async def test_watches_are_limited_and_free_their_connections(name: str, cancel: Cancel) -> None:
+    async with connect(max_long_polls=1) as db:
+        keys, has_event = db.keyspace("default"), asyncio.Event()
+        after = (await keys.set(name, 1)).revision - 1
+
+        async def follow() -> None:
+            async with keys.watch(key=name, from_revision=after) as watch:
+                await anext(watch)
+                has_event.set()
+                await asyncio.Event().wait()
+
+        async def add_another() -> None:
+            await has_event.wait()
+            has_event.clear()
+            with fails("HF_OVERLOADED"):
+                await follow()
+
+        for _ in range(2):
+            await cancel(follow, add_another)
+
+
+@pytest.mark.anyio
+async def test_cancelled_calls_leak_no_connection_and_shift_no_response(name: str, cancel: Cancel) -> None:
+    async with connect(max_connections=2) as db:
+        keys = db.keyspace("default")
+        await keys.set_many({f"{name}/{n}": n for n in range(40)})
+        for n in range(40):
+            calls = [partial(keys.get, name)] * 4
+            await cancel(partial(AsyncTools.together, *calls), partial(asyncio.sleep, n / 10_000))
+            assert (item := await keys.get(f"{name}/{n}")) and item.value == n
+
+
+@pytest.mark.anyio
+@pytest.mark.parametrize("kind", ["lock", "semaphore", "election", "lease"])
+async def test_a_cancellation_at_any_moment_leaves_nothing_held(
+    db: AsyncClient, name: str, cancel: Cancel, kind: str
+) -> None:
+    async def take(wait_ms: float = LONG_MS, **options: Any) -> Any:
+        if kind == "election":
+            return await db.election(name).campaign(1, wait_ms=wait_ms, ttl_ms=LONG_MS)
+        if kind == "semaphore":
+            return await db.lock(name, wait_ms=wait_ms, ttl_ms=LONG_MS, mode="counting", permits=1)
+        return await db.lock(name, wait_ms=wait_ms, **(options or {"ttl_ms": LONG_MS}))
+
+    async def hold() -> None:
+        if kind == "lease":
+            async with await db.lease(ttl_ms=LONG_MS) as lease:
+                await take(lease=lease)
+                await asyncio.Event().wait()
+        async with await take():
+            await asyncio.Event().wait()
+
+    for delay_ms in [*range(15), 50, 200]:
+        await cancel(hold, partial(asyncio.sleep, delay_ms / 1000))
+        await (await take(PATIENCE_MS / 4)).release()
+
+
+@pytest.mark.anyio
+async def test_a_cancelled_waiter_has_left_the_queue_when_it_ends(
+    db: AsyncClient, name: str, cancel: Cancel
+) -> None:
+    async def wait() -> None:
+        async with connect() as other:
+            await other.lock(name, ttl_ms=LONG_MS)
+
+    async with await db.lock(name, ttl_ms=LONG_MS):
+        await cancel(wait, partial(until_waiting, name, 1))
+        assert await AsyncTools.lock_waiters("default", name) == 0
+
+
+@pytest.mark.anyio
+async def test_a_cancelled_receive_returns_its_message(db: AsyncClient, name: str, cancel: Cancel) -> None:
+    queue = db.queue(name)
+
+    async def receive() -> None:
+        for message in await queue.receive(wait_ms=PATIENCE_MS, visibility_ms=LONG_MS):
+            await message.defer(0)
+
+    await queue.enqueue(1)
+    for delay_ms in range(15):
+        await cancel(receive, partial(asyncio.sleep, delay_ms / 1000))
+        (message,) = await queue.receive(wait_ms=PATIENCE_MS // 4)
+        assert message.attempts == 1
+        await message.defer(0)
+
+
+@pytest.mark.anyio
+async def test_a_cancelled_scope_lets_a_worker_finish(db: AsyncClient, name: str) -> None:
+    async def handle(_: AsyncMessage[int]) -> None:
+        scope.cancel()
+        await db.keyspace("default").set(name, 1)
+
+    await db.queue(name).enqueue(1)
+    with anyio.CancelScope() as scope:
+        async with connect() as other, other.queue(name).work(handle, visibility_ms=LONG_MS):
+            await asyncio.Event().wait()
+    stats = await db.queue(name).stats()
+    assert (stats.waiting, stats.in_flight) == (0, 0)
+
+
+@pytest.mark.anyio
+@pytest.mark.parametrize("is_threaded", [False, True])
+async def test_closing_withdraws_a_waiter(db: AsyncClient, name: str, is_threaded: bool) -> None:
+    threaded, other = Client(URL, token=TOKEN, deadline_ms=PATIENCE_MS), connect()
+    async with await db.lock(name, ttl_ms=LONG_MS):
+        call = asyncio.to_thread(threaded.lock, name) if is_threaded else other.lock(name)
+        waiter = asyncio.ensure_future(call)
+        await until_waiting(name, 1)
+        await asyncio.gather(asyncio.to_thread(threaded.close), other.close())
+        assert await AsyncTools.lock_waiters("default", name) == 0
+        with pytest.raises(HoldfastError, match="HF_CANCELLED"):
+            await waiter
+
+
+@pytest.mark.anyio
+async def test_closing_ends_the_calls_that_wait_for_a_connection(name: str) -> None:
+    db = connect(max_connections=2)
+    calls = [asyncio.ensure_future(db.keyspace("default").get(name)) for _ in range(200)]
+    await calls[0]
+    await db.close()
+    results = await asyncio.gather(*calls, return_exceptions=True)
+    assert {getattr(result, "code", result) for result in results} == {None, "HF_CANCELLED"}
+
+
+@pytest.mark.filterwarnings("ignore::ResourceWarning")
+def test_a_client_outlives_its_event_loop(name: str) -> None:
+    db = connect()
+    assert [asyncio.run(db.keyspace("default").increment(name)).value for _ in range(3)] == [1, 2, 3]
+    asyncio.run(db.close())
+
+
+@pytest.mark.anyio
+async def test_the_end_of_an_event_loop_releases_its_locks(db: AsyncClient, name: str) -> None:
+    async def main() -> None:
+        async def hold() -> None:
+            async with connect() as other, await other.lock(name, ttl_ms=LONG_MS):
+                is_held.set()
+                await asyncio.Event().wait()
+
+        is_held = asyncio.Event()
+        await asyncio.wait([asyncio.ensure_future(hold())], timeout=0)
+        await is_held.wait()
+
+    await asyncio.to_thread(asyncio.run, main())
+    assert await db.try_lock(name)

@@ -1,8 +1,8 @@
 name: release
 
 # When a version is tagged: checks it at length, publishes images, chart and every package of `npm run release`, and makes
-# the page of the release, with the results of the checks as its evidence. npm trusts this workflow by its identity: there
-# is no token, and each package names the workflow as its trusted publisher.
+# the page of the release, with the results of the checks as its evidence. npm and PyPI trust this workflow by its
+# identity: there is no token, and each package names the workflow as its trusted publisher.
 on:
   push:
     tags: ['v*']
@@ -66,9 +66,14 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version-file: .nvmrc
+      - uses: actions/setup-python@v5
+        with:
+          python-version: '3.11'
+      - run: pip install -r .ci/requirements.txt
       - run: npm ci --ignore-scripts
       - run: npm run build
       - run: npx vitest run tests/e2e/packages tests/nightly/packages
+      - run: npx vitest run tests/long/python/python-package.spec.ts
       - run: npm run release -- packages
       - run: node tools/release/publish.ts .holdfast/release
       - uses: actions/upload-artifact@v4
@@ -76,9 +81,30 @@ jobs:
           name: packages
           path: .holdfast/release
           include-hidden-files: true
+      - uses: actions/upload-artifact@v4
+        with:
+          name: pypi
+          path: .holdfast/release-pypi
+          include-hidden-files: true
+          if-no-files-found: error
+
+  # This job runs no code of the repository, because it can publish.
+  pypi:
+    needs: publish
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    environment: pypi
+    permissions:
+      id-token: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          name: pypi
+          path: dist
+      - uses: pypa/gh-action-pypi-publish@release/v1
 
   page:
-    needs: [images, publish]
+    needs: [images, publish, pypi]
     runs-on: ubuntu-latest
     timeout-minutes: 10
     permissions:

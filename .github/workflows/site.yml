@@ -29,6 +29,9 @@ jobs:
         with:
           node-version-file: .nvmrc
           cache: npm
+      - uses: actions/setup-python@v5
+        with:
+          python-version: '3.12'
       - id: pages
         uses: actions/configure-pages@v5
       - run: npm ci --ignore-scripts

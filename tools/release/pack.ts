@@ -1,13 +1,15 @@
 /**
  * `npm run release -- packages`: the published packages of this build, with their checksums and versions, in `.holdfast/release`.
+ * Those of the Python client need `python3`.
  * `npm run release -- test-upgrade .holdfast/release/holdfast-<version>.tgz` upgrades from them later.
  */
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { PROTOCOL_VERSION_MAX, PROTOCOL_VERSION_MIN } from '@holdfast/wire';
 import { packAll } from '../../packages/pack-all.ts';
+import { packPython } from './pack-python.ts';
 
 const ROOT = dirname(dirname(import.meta.dirname));
 
@@ -29,26 +31,13 @@ export function describeRelease(directory: string, archives: readonly string[], 
   writeFileSync(join(directory, 'release.json'), `${JSON.stringify(release, undefined, 2)}\n`);
 }
 
-/** Builds the wheel of the Python client. The release lacks it on a machine without Python. */
-function packWheel(directory: string): readonly string[] {
-  if (spawnSync('python3', ['-m', 'pip', '--version']).status !== 0) {
-    console.error('The wheel of the Python client was not built, because python3 with pip is not installed.');
-    return [];
-  }
-  const options = ['--quiet', '--disable-pip-version-check', '--no-deps', '--wheel-dir', directory];
-  execFileSync('python3', ['-m', 'pip', 'wheel', ...options, join(ROOT, 'sdks', 'python')], {
-    stdio: 'inherit',
-  });
-  return globSync('*.whl', { cwd: directory }).map((name) => join(directory, name));
-}
-
 if (import.meta.main) {
   const directory = join(ROOT, '.holdfast', 'release');
   rmSync(directory, { recursive: true, force: true });
   const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as Release;
   const revision = execFileSync('git', ['rev-parse', 'HEAD'], { cwd: ROOT, encoding: 'utf8' }).trim();
   const protocol = { min: PROTOCOL_VERSION_MIN, max: PROTOCOL_VERSION_MAX };
-  describeRelease(directory, [...packAll(directory), ...packWheel(directory)], {
+  describeRelease(directory, [...packAll(directory), ...packPython(directory)], {
     version,
     revision,
     protocol,

@@ -1,11 +1,12 @@
 /**
  * `node tools/release/publish.ts <directory of npm run release>`: publishes the archives of `SHA256SUMS` to npm, in
  * that order: the client before the packages that depend on it. Publishes none when one has another checksum.
+ * The archives of the Python client are copied to `<directory>-pypi`, for the job that publishes them.
  */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { cpSync, readFileSync } from 'node:fs';
+import { basename, join, resolve } from 'node:path';
 
 const PUBLISH_MS_MAX = 5 * 60_000;
 
@@ -21,7 +22,8 @@ const archives = lines.map((line) => {
   }
   return path;
 });
-// The wheel of the Python client is only attached to the page of the release.
-for (const archive of archives.filter((path) => !path.endsWith('.whl'))) {
+for (const archive of archives.filter((path) => /\.(whl|tar\.gz)$/.test(path)))
+  cpSync(archive, join(`${resolve(directory)}-pypi`, basename(archive)));
+for (const archive of archives.filter((path) => path.endsWith('.tgz'))) {
   execFileSync('npm', ['publish', archive, '--provenance'], { stdio: 'inherit', timeout: PUBLISH_MS_MAX });
 }

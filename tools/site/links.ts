@@ -49,7 +49,9 @@ export function findBrokenLinks(files: ReadonlyMap<string, string | undefined>, 
   );
   const problems = new Set<string>();
   for (const [path, html = ''] of files) {
-    for (const [, tag, link] of html.matchAll(/<(\w+)\s(?:[^<>]*?\s)?(?:href|src)="([^"]*)"/g)) {
+    // A script can contain templates of links.
+    const markup = html.replaceAll(/(<script\b[^>]*>)[^]*?<\/script>/g, '$1');
+    for (const [, tag, link] of markup.matchAll(/<(\w+)\s(?:[^<>]*?\s)?(?:href|src)="([^"]*)"/g)) {
       if (OUTSIDE.test(link)) {
         if (tag !== 'a' && !link.startsWith('data:'))
           problems.add(`${path}: loads ${link} from another host`);

@@ -1,12 +1,13 @@
 /**
  * `npm run gen -- site [--serve]`: builds the documentation site into `.holdfast/site`, and fails on a broken link or
- * anchor. `SITE_BASE` is the path under which the site will be served, if that is not `/`.
+ * anchor. `SITE_BASE` is the path under which the site will be served, if that is not `/`. The Python reference needs `python3`.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join, posix, relative } from 'node:path';
 import { parseArgs } from 'node:util';
+import { pythonWith } from '../python-environment.ts';
 import { ROOT } from '../root.ts';
 import { findBrokenLinks } from './links.ts';
 import { writeSources } from './sources.ts';
@@ -53,6 +54,12 @@ function buildTypeScriptReference(output: string): Promise<void> {
   return run(process.execPath, [join(ROOT, 'node_modules', 'typedoc', 'bin', 'typedoc'), ...args]);
 }
 
+function buildPythonReference(output: string): Promise<void> {
+  // pdoc imports the modules that it documents.
+  const python = pythonWith('site', ['pdoc', 'anyio', 'httpx', 'httpx-sse', 'pytest']);
+  return run(python, ['-B', join(HERE, 'python-reference', 'build.py'), output, base]);
+}
+
 function readSite(): Map<string, string | undefined> {
   const files = readdirSync(SITE, { recursive: true, withFileTypes: true }).filter((one) => one.isFile());
   const paths = files.map(({ parentPath, name }) => join(parentPath, name));
@@ -88,6 +95,7 @@ await Promise.all([
   install().then(() => run(process.execPath, [VITEPRESS, 'build', HERE])),
 ]);
 cpSync(typescript, join(SITE, 'reference', 'typescript'), { recursive: true });
+await buildPythonReference(join(SITE, 'reference', 'python-api'));
 await run(process.execPath, [join(HERE, 'http-reference.mjs'), join(SITE, 'reference', 'http')]);
 
 failOn(findBrokenLinks(readSite(), base));

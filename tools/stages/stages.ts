@@ -85,7 +85,10 @@ export function listStages(cores: number = availableParallelism()): readonly Sta
       byDefault: [60, 60],
       run: runCanaries,
     },
-    { ...script('site', COMPUTE, 'tools/site/main.ts'), listInputs: () => ['tools/site/main.ts', 'docs'] },
+    {
+      ...script('site', COMPUTE, 'tools/site/main.ts'),
+      listInputs: () => ['tools/site/main.ts', 'docs', 'sdks/python/src'],
+    },
     files('long-unit', COMPUTE, cores, [inPackages('long'), ...FUZZERS], [12, 12]),
 
     script('cost', ALONE, 'tests/cost/cost.ts', (seed) => `--minutes 0.5 --seed ${seed} --block-ms 150`),

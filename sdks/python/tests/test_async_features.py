@@ -92,6 +92,7 @@ async def test_reads_and_writes_more_keys_than_a_request_takes(keys: Keys) -> No
     items = await keys.get_many(["absent", *entries])
     assert [item and item.value for item in items] == [None, *entries.values()]
     assert await keys.get_many([]) == []
+    assert (await keys.count(limit=1500), await keys.count(limit=9999)) == (1500, 2500)
     with fails("HF_BAD_REQUEST"):
         await keys.get_many("k0001")
 

@@ -1,8 +1,7 @@
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { type AddressInfo, connect as connectTcp, type Server } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { createServer as createTlsServer } from 'node:tls';
@@ -13,7 +12,7 @@ import { command } from '../../framework/command.ts';
 import { connect, connectToNodes } from '../../framework/patient-client.ts';
 import { PYTHON_SDK, pythonSkipReason, runPython } from '../../framework/python.ts';
 
-const skipReason = pythonSkipReason('flit_core', 'mypy', 'pip', 'pydantic', 'pytest', 'ruff', 'unasync');
+const skipReason = pythonSkipReason('mypy', 'pydantic', 'pytest', 'ruff', 'unasync');
 
 it.for([
   { title: 'is formatted', args: ['-m', 'ruff', 'format', '--diff'] },
@@ -23,19 +22,6 @@ it.for([
 ])('the Python client $title', async ({ args }, { skip }) => {
   skip(skipReason !== undefined, skipReason);
   await expect(runPython(args)).resolves.toBeTypeOf('string');
-});
-
-it('pip installs the Python client with its types', async ({ skip }) => {
-  skip(skipReason !== undefined, skipReason);
-  const target = mkdtempSync(join(tmpdir(), 'holdfast-wheel-'));
-  onTestFinished(() => rmSync(target, { recursive: true, force: true }));
-  const offline = ['--no-index', '--no-build-isolation', '--no-deps', '--disable-pip-version-check'];
-  await runPython(['-m', 'pip', 'install', '--quiet', ...offline, '--target', target, '.']);
-  const location = await runPython(['-c', 'import holdfast_kv; print(*holdfast_kv.__path__)'], {
-    PYTHONPATH: target,
-  });
-  expect(location).toBe(`${join(target, 'holdfast_kv')}\n`);
-  expect(readdirSync(join(target, 'holdfast_kv'))).toContain('py.typed');
 });
 
 it.for(readdirSync(join(PYTHON_SDK, 'tests')).filter((file) => /^test_.*\.py$/.test(file)))(

@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { describeRelease } from '../../../tools/release/pack.ts';
@@ -17,7 +17,7 @@ function writePackages({ directory }: StandIns): readonly [string, string] {
   const packages = join(directory, 'packages');
   const archives = [join(packages, 'z-client.tgz'), join(packages, 'a-adapter.tgz')] as const;
   mkdirSync(packages);
-  const all = [...archives, join(packages, 'python.whl')];
+  const all = [...archives, join(packages, 'python.whl'), join(packages, 'python.tar.gz')];
   for (const path of all) writeFileSync(path, path);
   describeRelease(packages, all, { version, revision: 'abc', protocol: { min: 1, max: 1 } });
   return archives;
@@ -41,6 +41,7 @@ it('packages are published in the order of the release, and none when one is dam
     status: 0,
     calls: archives.map((path) => `npm publish ${path} --provenance`),
   });
+  expect(readdirSync(join(standIns.directory, 'packages-pypi'))).toEqual(['python.tar.gz', 'python.whl']);
   writeFileSync(archives[1], 'damaged');
   expect(publish()).toMatchObject({ status: 1, calls: [] });
 });
@@ -70,7 +71,7 @@ describe('the page of a release', () => {
         'helm registry login ghcr.io --username ada --password-stdin',
         `helm push holdfast-${version}.tgz oci://ghcr.io/example/charts`,
         `gh release create v${version} --verify-tag --notes-file notes.md evidence.tgz ` +
-          'packages/SHA256SUMS packages/a-adapter.tgz packages/python.whl packages/release.json packages/z-client.tgz',
+          'packages/SHA256SUMS packages/a-adapter.tgz packages/python.tar.gz packages/python.whl packages/release.json packages/z-client.tgz',
       ]);
       const read = (name: string): string => readFileSync(join(standIns.directory, name), 'utf8');
       const list = (name: string): string =>

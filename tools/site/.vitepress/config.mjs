@@ -14,6 +14,7 @@ const NOT_SEARCHED = /^(adr|formats|repository)\/|^(contents|TESTING)\.md$/;
 const REFERENCES = [
   { text: 'HTTP API reference', link: '/reference/http/', target: '_self' },
   { text: 'TypeScript API reference', link: '/reference/typescript/', target: '_self' },
+  { text: 'Python API reference', link: '/reference/python-api/holdfast_kv.html', target: '_self' },
 ];
 
 function toSidebarItem({ text, link, items }, depth) {
@@ -42,7 +43,7 @@ export default defineConfig({
   metaChunk: true,
   // The search index is one chunk, and is loaded only for a search.
   vite: { build: { chunkSizeWarningLimit: 2000 } },
-  // `findBrokenLinks` checks the finished site instead, with anchors and both references.
+  // `findBrokenLinks` checks the finished site instead, with anchors and the API references.
   ignoreDeadLinks: true,
   markdown: {
     // The same anchors as on GitHub, so that one link works in both places.

@@ -79,12 +79,12 @@ class AsyncClient:
         elif ca is not None or tls is not None:
             raise bad_request("ca and tls need an address with https://")
         self._transport = AsyncTransport(gateways, token, tls, deadline_ms, max_connections, max_long_polls)
-        self.keyspaces = AsyncKeyspaces(self._transport)
-        self.indexes = AsyncIndexes(self._transport)
-        self.schemas = AsyncSchemas(self._transport)
-        self.webhooks = AsyncWebhooks(self._transport)
-        self.access = AsyncAccess(self._transport)
-        self.cluster = AsyncCluster(self._transport)
+        self.keyspaces: AsyncKeyspaces = AsyncKeyspaces(self._transport)
+        self.indexes: AsyncIndexes = AsyncIndexes(self._transport)
+        self.schemas: AsyncSchemas = AsyncSchemas(self._transport)
+        self.webhooks: AsyncWebhooks = AsyncWebhooks(self._transport)
+        self.access: AsyncAccess = AsyncAccess(self._transport)
+        self.cluster: AsyncCluster = AsyncCluster(self._transport)
 
     async def ready(self, **options: Unpack[CallOptions]) -> None:
         """Waits until a gateway responds and accepts the token. Other calls do not need this."""

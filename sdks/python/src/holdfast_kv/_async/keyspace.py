@@ -55,6 +55,8 @@ T = TypeVar("T")
 U = TypeVar("U")
 K = TypeVar("K", bound=Key)
 
+_COUNT_KEYS_MAX = 1_000_000
+
 
 def _no_value(_: object) -> NoReturn:
     raise ValueError("the scan has keys_only")
@@ -75,8 +77,8 @@ class AsyncKeyspace(Generic[T]):
         self._transport = transport
         self.name = name
         self.codec = codec
-        self.feeds = AsyncFeeds(transport, name)
-        self.schedules = AsyncSchedules(transport, name)
+        self.feeds: AsyncFeeds = AsyncFeeds(transport, name)
+        self.schedules: AsyncSchedules = AsyncSchedules(transport, name)
 
     def with_model(self, model: type[U] | Codec[U]) -> AsyncKeyspace[U]:
         """The same keyspace with values of another type."""
@@ -255,15 +257,16 @@ class AsyncKeyspace(Generic[T]):
         given(options, ScanOptions)
         return AsyncScan(self, limit, positive("page_size", page_size), options)
 
-    async def count(self, **options: Unpack[CountOptions]) -> int:
-        """Counts the keys within the bounds, at one revision."""
+    async def count(self, *, limit: int | None = None, **options: Unpack[CountOptions]) -> int:
+        """Counts the keys within the bounds, at one revision. It stops at `limit`."""
         checked = given(options, CountOptions)
         total, cursor = 0, None
         while True:
-            request = listing_request(self.name, checked, count_only=True, cursor=cursor)
+            left = None if limit is None else min(_COUNT_KEYS_MAX, positive("limit", limit) - total)
+            request = listing_request(self.name, checked, count_only=True, cursor=cursor, limit=left)
             page = (await self._transport.send(request, shapes.COUNT)).json
             total, cursor = total + page["count"], page.get("cursor")
-            if cursor is None:
+            if cursor is None or total == limit:
                 return int(total)
 
     def watch(

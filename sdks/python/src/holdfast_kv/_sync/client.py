@@ -80,12 +80,12 @@ class Client:
         elif ca is not None or tls is not None:
             raise bad_request("ca and tls need an address with https://")
         self._transport = Transport(gateways, token, tls, deadline_ms, max_connections, max_long_polls)
-        self.keyspaces = Keyspaces(self._transport)
-        self.indexes = Indexes(self._transport)
-        self.schemas = Schemas(self._transport)
-        self.webhooks = Webhooks(self._transport)
-        self.access = Access(self._transport)
-        self.cluster = Cluster(self._transport)
+        self.keyspaces: Keyspaces = Keyspaces(self._transport)
+        self.indexes: Indexes = Indexes(self._transport)
+        self.schemas: Schemas = Schemas(self._transport)
+        self.webhooks: Webhooks = Webhooks(self._transport)
+        self.access: Access = Access(self._transport)
+        self.cluster: Cluster = Cluster(self._transport)
 
     def ready(self, **options: Unpack[CallOptions]) -> None:
         """Waits until a gateway responds and accepts the token. Other calls do not need this."""

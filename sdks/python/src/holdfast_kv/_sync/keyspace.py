@@ -56,6 +56,8 @@ T = TypeVar("T")
 U = TypeVar("U")
 K = TypeVar("K", bound=Key)
 
+_COUNT_KEYS_MAX = 1_000_000
+
 
 def _no_value(_: object) -> NoReturn:
     raise ValueError("the scan has keys_only")
@@ -76,8 +78,8 @@ class Keyspace(Generic[T]):
         self._transport = transport
         self.name = name
         self.codec = codec
-        self.feeds = Feeds(transport, name)
-        self.schedules = Schedules(transport, name)
+        self.feeds: Feeds = Feeds(transport, name)
+        self.schedules: Schedules = Schedules(transport, name)
 
     def with_model(self, model: type[U] | Codec[U]) -> Keyspace[U]:
         """The same keyspace with values of another type."""
@@ -254,15 +256,16 @@ class Keyspace(Generic[T]):
         given(options, ScanOptions)
         return Scan(self, limit, positive("page_size", page_size), options)
 
-    def count(self, **options: Unpack[CountOptions]) -> int:
-        """Counts the keys within the bounds, at one revision."""
+    def count(self, *, limit: int | None = None, **options: Unpack[CountOptions]) -> int:
+        """Counts the keys within the bounds, at one revision. It stops at `limit`."""
         checked = given(options, CountOptions)
         total, cursor = 0, None
         while True:
-            request = listing_request(self.name, checked, count_only=True, cursor=cursor)
+            left = None if limit is None else min(_COUNT_KEYS_MAX, positive("limit", limit) - total)
+            request = listing_request(self.name, checked, count_only=True, cursor=cursor, limit=left)
             page = (self._transport.send(request, shapes.COUNT)).json
             total, cursor = total + page["count"], page.get("cursor")
-            if cursor is None:
+            if cursor is None or total == limit:
                 return int(total)
 
     def watch(

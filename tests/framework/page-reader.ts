@@ -77,6 +77,7 @@ function selectSteps(examples: readonly Example[], language: Language): Step[] {
   return languages.has(language) ? all.filter((step) => step.isCommon || step.language === language) : [];
 }
 
+const isModule = ({ code, output }: Step): boolean => FILE_NAME.test(code) && output === undefined;
 const beginsProgram = ({ language, code }: Step): boolean =>
   language !== 'bash' && (FILE_NAME.test(code) || CONNECTS.test(code));
 
@@ -97,14 +98,16 @@ class Reader {
   async follow(page: string, steps: readonly Step[]): Promise<void> {
     for (const [index, step] of steps.entries()) {
       const name = FILE_NAME.exec(step.code)?.[1];
-      if (name !== undefined && step.output === undefined) {
+      if (name !== undefined && isModule(step)) {
         this.#write(name, step.code);
         continue;
       }
       let program = this.#programs.get(step.language);
       if (program === undefined || beginsProgram(step)) {
         await program?.finish();
-        const later = steps.slice(index + 1).filter(({ language }) => language === step.language);
+        const later = steps
+          .slice(index + 1)
+          .filter((one) => one.language === step.language && !isModule(one));
         const next = later.findIndex(beginsProgram);
         program = this.#start([step, ...(next === -1 ? later : later.slice(0, next))], name);
         this.#programs.set(step.language, program);

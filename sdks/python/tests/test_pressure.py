@@ -7,6 +7,7 @@ import secrets
 import socket
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import Any
 
@@ -76,11 +77,28 @@ async def until_waiting(name: str, count: int) -> None:
 
 @pytest.mark.anyio
 @pytest.mark.usefixtures("few_files")
-async def test_a_burst_of_calls_neither_fails_nor_delays_a_renewal(name: str) -> None:
-    async with connect(deadline_ms=5000) as db, await db.lock(name, ttl_ms=3000) as lock:
-        keys = db.keyspace("default")
-        assert await asyncio.gather(*(keys.get(name) for _ in range(2000))) == [None] * 2000
-        assert not lock.lost
+async def test_a_burst_of_calls_needs_few_files(db: AsyncClient, name: str) -> None:
+    keys = db.keyspace("default")
+    assert await asyncio.gather(*(keys.get(name) for _ in range(2000))) == [None] * 2000
+
+
+@pytest.mark.anyio
+async def test_a_lock_is_renewed_and_released_while_calls_have_all_connections(name: str) -> None:
+    async with connect(max_connections=1) as db:
+        async with await db.lock(name, ttl_ms=5000) as lock:
+            # A read of the future waits in the cluster.
+            later = datetime.now(UTC) + timedelta(seconds=9)
+            call = asyncio.ensure_future(db.keyspace("default").get(name, at=later))
+            assert not await lock.lost.wait(wait_ms=5000)
+        assert not call.done()
+        await call
+
+
+@pytest.mark.anyio
+async def test_the_default_deadline_does_not_count_a_backlog_that_advances(name: str) -> None:
+    async with connect(max_connections=1, deadline_ms=4000) as db:
+        times = [datetime.now(UTC) + timedelta(seconds=step) for step in range(1, 7)]
+        await asyncio.gather(*(db.keyspace("default").get(name, at=at) for at in times))
 
 
 @pytest.mark.usefixtures("few_files")

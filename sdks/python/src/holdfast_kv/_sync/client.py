@@ -66,7 +66,7 @@ class Client:
         ca: str | os.PathLike[str] | None = None,
         tls: ssl.SSLContext | None = None,
         deadline_ms: int = 5000,
-        max_connections: int = 64,
+        max_connections: int = 32,
         max_long_polls: int | None = None,
     ) -> None:
         gateways = parse_gateways(urls)

@@ -19,6 +19,7 @@ export {
   changeSettings,
   checkedSettings,
   checkKeyspaceName,
+  type DescribeOptions,
   type DirectKeyspaces,
   type KeyspaceInfo,
   type Keyspaces,

@@ -260,8 +260,10 @@ export {
 } from './maintenance-request.ts';
 export {
   type ClaimPage,
+  type DataSize,
   encodeClaimPage,
   encodeCompactionStatus,
+  encodeDataSize,
   encodeEntryStatus,
   encodeIndexStates,
   encodeIndexVerification,
@@ -272,6 +274,7 @@ export {
   type IndexVerification,
   readClaimPage,
   readCompactionStatus,
+  readDataSize,
   readEntryStatus,
   readIndexStates,
   readIndexVerification,

@@ -22,6 +22,11 @@ export type MaintenanceRequest =
   | { readonly kind: 'report' }
   /** Likewise: compares all versions with the other replicas. Returns how many some replica lacked. */
   | { readonly kind: 'repair' }
+  /**
+   * Returns the `DataSize` of the keyspace in the range, or that of an index unless `index` is 0. It is empty unless the key of the
+   * operation is the first one that the range has of the keyspace. The more `ranges` the sender adds up, the less each reads.
+   */
+  | { readonly kind: 'size'; readonly index: number; readonly ranges: number }
   | EntryRequest;
 
 /**
@@ -45,6 +50,7 @@ export const MAINTENANCE_KINDS = [
   'inspect-entry',
   'fence-entry',
   'skip-entry',
+  'size',
 ] as const;
 
 /** The name of a compaction is cut to this length. */
@@ -59,7 +65,15 @@ export function encodeMaintenanceRequest(request: MaintenanceRequest): Uint8Arra
     const kind = MAINTENANCE_KINDS.indexOf(request.kind) + 1;
     const index = 'index' in request ? request.index : 0;
     const entry = BigInt('entry' in request ? request.entry : 0);
-    return RequestTable.createMaintenanceRequest(builder, kind, index, position, name, entry);
+    return RequestTable.createMaintenanceRequest(
+      builder,
+      kind,
+      index,
+      position,
+      name,
+      entry,
+      'ranges' in request ? request.ranges : 0,
+    );
   });
 }
 
@@ -73,6 +87,8 @@ export function readMaintenanceRequest(bytes: Uint8Array): MaintenanceRequest {
     case 'verify':
     case 'claims':
       return { kind, index: table.indexId(), from: copyBytes(table.positionArray() ?? EMPTY_BYTES) };
+    case 'size':
+      return { kind, index: table.indexId(), ranges: table.ranges() };
     case 'compact':
       return { kind, name: toText(table.name(Encoding.UTF8_BYTES), NAME_BYTES_MAX, 'name') };
     case 'inspect-entry':

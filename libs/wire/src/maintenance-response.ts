@@ -4,6 +4,7 @@ import { buildTable, openTable, toText, toU53 } from './control-codec.ts';
 import { ClaimPage as ClaimPageTable } from './generated/claim-page.ts';
 import { Claim as ClaimTable } from './generated/claim.ts';
 import { CompactionStatus } from './generated/compaction-status.ts';
+import { DataSize as SizeTable } from './generated/data-size.ts';
 import { EntryStatus as EntryTable } from './generated/entry-status.ts';
 import { IndexProgress as ProgressTable } from './generated/index-progress.ts';
 import { IndexStates } from './generated/index-states.ts';
@@ -11,6 +12,7 @@ import { IndexVerification as VerificationTable } from './generated/index-verifi
 import {
   CLAIM_PAGE,
   COMPACTION_STATUS,
+  DATA_SIZE,
   ENTRY_STATUS,
   INDEX_STATES,
   INDEX_VERIFICATION,
@@ -158,6 +160,24 @@ export function encodeRowDigest({ rows, bytes, checksum, next }: RowDigest): Uin
 export function readRowDigest(bytes: Uint8Array): RowDigest {
   const table = DigestTable.getRootAsRowDigest(openTable(bytes, ROW_DIGEST));
   return { rows: table.rows(), bytes: table.bytes(), checksum: table.checksum(), next: readNext(table) };
+}
+
+/** An estimate of the current rows of a keyspace or an index. */
+export interface DataSize {
+  /** Without deleted and expired rows, and old versions. */
+  readonly rows: number;
+  /** Of their keys and values, before compression and replication. */
+  readonly bytes: number;
+}
+
+export function encodeDataSize({ rows, bytes }: DataSize): Uint8Array {
+  return buildTable((builder) => SizeTable.createDataSize(builder, BigInt(rows), BigInt(bytes)));
+}
+
+/** @throws ProtocolError */
+export function readDataSize(bytes: Uint8Array): DataSize {
+  const table = SizeTable.getRootAsDataSize(openTable(bytes, DATA_SIZE));
+  return { rows: toU53(table.rows(), 'rows'), bytes: toU53(table.bytes(), 'bytes') };
 }
 
 export function encodeCompactionStatus(hasEnded: boolean): Uint8Array {

@@ -16,7 +16,7 @@ import { INDEX_STATE_NAMES } from './maintenance-response.ts';
  */
 const HASH_OF_VERSION: Readonly<Record<number, string>> = {
   4: 'f506b044e83fced3',
-  5: '9e8e71e6a58a449e',
+  5: '3eeeb7ed69f2aaf0',
 };
 
 /** The schemas without comments and spaces, and the numbers that are defined in TypeScript. */

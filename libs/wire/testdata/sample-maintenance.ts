@@ -3,6 +3,7 @@ import {
   decodeReplicaReport,
   encodeClaimPage,
   encodeCompactionStatus,
+  encodeDataSize,
   encodeEntryStatus,
   encodeIndexStates,
   encodeIndexVerification,
@@ -12,6 +13,7 @@ import {
   type MaintenanceRequest,
   readClaimPage,
   readCompactionStatus,
+  readDataSize,
   readEntryStatus,
   readIndexStates,
   readIndexVerification,
@@ -77,4 +79,5 @@ export const MAINTENANCE_SAMPLES: readonly MaintenanceSample[] = [
       members: [1, 2, 3],
     }),
   ),
+  sample({ kind: 'size', index: 3, ranges: 2000 }, encodeDataSize, readDataSize, { rows: 336_776, bytes: 2 ** 40 }),
 ];

@@ -225,6 +225,14 @@ async def test_patches(keys: Keys) -> None:
         await keys.update("k", [1])  # type: ignore[arg-type]
 
 
+async def test_keyspace_sizes(db: AsyncClient, keys: Keys) -> None:
+    await keys.set("k", 12)
+    info = await db.keyspaces.describe(keys.name, sizes=True)
+    assert info is not None
+    assert info.size == {"rows": 1, "bytes": 3}
+    assert info in await db.keyspaces.list(sizes=True)
+
+
 async def test_keyspaces_and_unique_indexes(db: AsyncClient, keys: Keys) -> None:
     assert await db.keyspaces.create(keys.name) == await db.keyspaces.describe(keys.name)
     assert keys.name in [keyspace.name for keyspace in await db.keyspaces.list()]

@@ -375,7 +375,9 @@ describe.each([
     const updated = await done('keyspace', 'update', name, '--key-bytes-max', '99', '--json');
     expect(updated).toBe(await ofApi('?settings'));
     expect(JSON.parse(updated)).toMatchObject({ default_ttl_ms: 3_600_000, key_bytes_max: 99 });
-    expect(await done('keyspace', 'list')).toMatch(new RegExp(`${name} +active +3600000 +99 +none +default`));
+    expect(await done('keyspace', 'list')).toMatch(
+      new RegExp(`${name} +active +0 +0B +3600000 +99 +none +default`),
+    );
     writeFileSync(file('permanent.ndjson'), '{"key":"kept","text":"x"}\n');
     await done('import', file('permanent.ndjson'), '--keyspace', name);
     const kept: unknown = JSON.parse(

@@ -70,20 +70,20 @@ export function addKeyspaceCommands(program: Command, output: Output): void {
     });
 
   connectionOptions(keyspaces.command('list'))
-    .description('the keyspaces in which the token has a right')
+    .description('the keyspaces in which the token has a right, with their approximate rows and sizes')
     .action(async (options: ConnectionOptions) => {
       await using client = await openClient(options);
-      const all = await client.keyspaces.list();
+      const all = await client.keyspaces.list({ sizes: true });
       if (options.json === true) output.json(all.map(keyspaceJson));
       else output.line(formatTable(all));
     });
 
   connectionOptions(keyspaces.command('describe'))
-    .description('one keyspace')
+    .description('one keyspace, with its approximate rows and size')
     .argument('<name>')
     .action(async (name: string, options: ConnectionOptions) => {
       await using client = await openClient(options);
-      const info = await client.keyspaces.describe(name);
+      const info = await client.keyspaces.describe(name, { sizes: true });
       if (info === undefined) throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
       show(options, info);
     });
@@ -160,14 +160,26 @@ function toSettings({
 
 function formatTable(rows: readonly KeyspaceInfo[]): string {
   return columns(
-    ['name', 'state', 'default ttl ms', 'key bytes', 'value bytes', 'retention ms'],
-    rows.map(({ name, state, defaultTtlMs, keyBytesMax, valueBytesMax, retentionMs }) => [
+    ['name', 'state', 'rows', 'size', 'default ttl ms', 'key bytes', 'value bytes', 'retention ms'],
+    rows.map(({ name, state, size, defaultTtlMs, keyBytesMax, valueBytesMax, retentionMs }) => [
       name,
       state,
+      size?.rows ?? '',
+      size === undefined ? '' : formatBytes(size.bytes),
       ...[defaultTtlMs, keyBytesMax, valueBytesMax].map((n) => n || 'none'),
       retentionMs || 'default',
     ]),
   );
+}
+
+/** `512B`, `1.5kB`, `3.2GB`: a space would shift the columns after it. */
+function formatBytes(bytes: number): string {
+  const units = ['B', 'kB', 'MB', 'GB', 'TB', 'PB'];
+  const power = Math.max(
+    0,
+    units.findLastIndex((_, i) => bytes >= 1000 ** i),
+  );
+  return `${(bytes / 1000 ** power).toFixed(power === 0 ? 0 : 1)}${units[power]}`;
 }
 
 /** One line for a replica: its own state, and the reports of the others about it. */

@@ -73,7 +73,7 @@ export class AdminRoutes {
     const items: T[] = [];
     for (let after = ''; ;) {
       const page = await this.ask<Record<string, unknown>>(
-        { method: 'GET', target: `${path}?limit=1000${after}`, steps },
+        { method: 'GET', target: `${path}${path.includes('?') ? '&' : '?'}limit=1000${after}`, steps },
         options,
       );
       items.push(...(page[member] as readonly T[]));

@@ -20,6 +20,7 @@ export interface KeyspaceJson {
   readonly retention_ms: number;
   readonly leader_zone?: string;
   readonly table?: KeyspaceInfo['table'];
+  readonly size?: KeyspaceInfo['size'];
   readonly revision: Revision;
 }
 
@@ -54,6 +55,7 @@ export function keyspaceJson(info: KeyspaceInfo): KeyspaceJson {
     retention_ms: info.retentionMs,
     ...(info.leaderZone !== undefined && { leader_zone: info.leaderZone }),
     ...(info.table !== undefined && { table: { key: info.table.key } }),
+    ...(info.size !== undefined && { size: info.size }),
     revision,
   };
 }

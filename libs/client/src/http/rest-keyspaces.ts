@@ -3,6 +3,7 @@ import {
   changeSettings,
   checkedSettings,
   checkKeyspaceName,
+  type DescribeOptions,
   type KeyspaceInfo,
   type Keyspaces,
   type KeyspaceSettings,
@@ -41,14 +42,20 @@ export class RestKeyspaces implements Keyspaces {
     );
   }
 
-  async list(options: CallOptions = {}): Promise<readonly KeyspaceInfo[]> {
-    return (await this.#routes.list<KeyspaceJson>(PATH, 'keyspaces', options)).map(toKeyspaceInfo);
+  async list({ sizes = false, ...options }: DescribeOptions = {}): Promise<readonly KeyspaceInfo[]> {
+    const [path, steps] = sizes ? [`${PATH}?sizes=true`, STEPS] : [PATH, 1];
+    return (await this.#routes.list<KeyspaceJson>(path, 'keyspaces', options, steps)).map(toKeyspaceInfo);
   }
 
-  async describe(name: string, options: CallOptions = {}): Promise<KeyspaceInfo | undefined> {
+  async describe(
+    name: string,
+    { sizes = false, ...options }: DescribeOptions = {},
+  ): Promise<KeyspaceInfo | undefined> {
     try {
-      const target = `${buildPath(name)}?settings`;
-      return toKeyspaceInfo(await this.#routes.ask({ method: 'GET', target }, options));
+      const target = `${buildPath(name)}?settings${sizes ? '&sizes=true' : ''}`;
+      return toKeyspaceInfo(
+        await this.#routes.ask({ method: 'GET', target, steps: sizes ? STEPS : 1 }, options),
+      );
     } catch (error) {
       if (error instanceof HoldfastError && error.code === 'HF_KEYSPACE_NOT_FOUND') return undefined;
       throw error;
@@ -127,6 +134,7 @@ function toKeyspaceInfo(json: KeyspaceJson): KeyspaceInfo {
     retentionMs: json.retention_ms,
     ...(json.leader_zone !== undefined && { leaderZone: json.leader_zone }),
     ...(json.table !== undefined && { table: json.table }),
+    ...(json.size !== undefined && { size: json.size }),
     revision: json.revision,
   };
 }

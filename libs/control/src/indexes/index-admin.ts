@@ -46,6 +46,7 @@ import {
   readIndexVerification,
 } from '@holdfast/wire';
 import { dropPages } from '../keyspaces/drop-pages.ts';
+import { estimateInRanges } from '../keyspaces/sizes.ts';
 import type { KeyspaceAdmin } from '../keyspaces/keyspace-admin.ts';
 import { checkNotRestoring, ClusterRecords } from '../cluster-records.ts';
 import {
@@ -193,7 +194,20 @@ export class IndexAdmin implements DirectIndexes {
       // If this fails, `settle` does it.
       await this.#change(stored, { ...record, isBuilt: true }, options).catch(() => undefined);
     }
-    return info;
+    if (info.state !== 'ready') return info;
+    try {
+      const { rows } = await estimateInRanges(
+        this.#transport,
+        record.keyspace as KeyspaceId,
+        record.id,
+        options,
+      );
+      return { ...info, rows };
+    } catch (error) {
+      // During an upgrade, a node of the previous release does not know the request.
+      if (error instanceof HoldfastError && error.code === 'HF_BAD_REQUEST') return info;
+      throw error;
+    }
   }
 
   async delete(keyspace: string | KeyspaceId, name: string, options: CallOptions = {}): Promise<void> {

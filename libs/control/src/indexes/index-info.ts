@@ -52,7 +52,7 @@ export interface IndexInfo {
   readonly state: 'building' | 'ready' | 'dropping' | 'failed';
   /** Why its build failed. With the state `ready`: why its last rebuild failed; the previous index stayed in force. */
   readonly reason?: string | undefined;
-  /** Rows processed by the build. */
+  /** Of a ready index: an estimate of the rows that it has. Before that: the rows that its build has processed. */
   readonly rows: number;
   /** Number of ranges of the keyspace, and in how many of them the index is complete. */
   readonly ranges: number;

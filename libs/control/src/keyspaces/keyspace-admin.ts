@@ -37,12 +37,14 @@ import {
   OpKind,
 } from '@holdfast/wire';
 import { dropPages } from './drop-pages.ts';
+import { addSizes } from './sizes.ts';
 import { leaseStep, WriteFences } from './write-fence.ts';
 import { type KeyspaceRepair, LeaderlessReplicas, type ReplicaState } from './leaderless-replicas.ts';
 import { checkNotRestoring, ClusterRecords, type StoredRecord } from '../cluster-records.ts';
 import {
   type KeyspaceSettings,
   type KeyspaceInfo,
+  type DescribeOptions,
   type DirectKeyspaces,
   type Chosen,
   changeSettings,
@@ -280,8 +282,14 @@ export class KeyspaceAdmin implements DirectKeyspaces {
     return sameOrThrow(winner, wanted);
   }
 
-  async list(options: CallOptions = {}): Promise<readonly KeyspaceInfo[]> {
-    return (await this.listAll(options)).filter(isOfUser);
+  async list(options: DescribeOptions = {}): Promise<readonly KeyspaceInfo[]> {
+    const all = (await this.listAll(options)).filter(isOfUser);
+    return options.sizes === true ? this.addSizes(all, options) : all;
+  }
+
+  /** The keyspaces with their {@link KeyspaceInfo.size}, as far as that is known within the deadline. */
+  addSizes(keyspaces: readonly KeyspaceInfo[], options: CallOptions): Promise<readonly KeyspaceInfo[]> {
+    return addSizes(this.#transport, keyspaces, options);
   }
 
   /** The keyspace of a user with this id. It reads all keyspaces only if the map of this client lacks it. */
@@ -306,9 +314,11 @@ export class KeyspaceAdmin implements DirectKeyspaces {
     ];
   }
 
-  async describe(name: string, options: CallOptions = {}): Promise<KeyspaceInfo | undefined> {
+  async describe(name: string, options: DescribeOptions = {}): Promise<KeyspaceInfo | undefined> {
     const stored = await this.#read(name, options);
-    return stored === undefined ? undefined : toKeyspaceInfo(stored);
+    if (stored === undefined) return undefined;
+    const info = toKeyspaceInfo(stored);
+    return options.sizes === true ? (await this.addSizes([info], options))[0] : info;
   }
 
   async update(name: string, settings: KeyspaceSettings, options: CallOptions = {}): Promise<KeyspaceInfo> {

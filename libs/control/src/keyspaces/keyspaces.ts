@@ -9,6 +9,7 @@ import {
 import { encodeUtf8, type NodeId, type Revision } from '@holdfast/io';
 import type { CallOptions } from '@holdfast/transport';
 import {
+  type DataSize,
   HoldfastError,
   isStagingKeyspace,
   KEY_BYTES_MAX,
@@ -82,7 +83,19 @@ export interface KeyspaceInfo extends Required<Omit<KeyspaceSettings, 'replicati
   readonly staging?: StagingState | undefined;
   /** Only of a table of DynamoDB. A gateway reports only its key attributes. */
   readonly table?: KeyspaceRecord['table'];
+  /**
+   * Only with the option `sizes`: an estimate of its rows and their bytes. Absent if the token cannot read all its keys, or if its nodes
+   * have not responded in time.
+   */
+  readonly size?: DataSize | undefined;
 }
+
+/** Options for reading keyspaces. */
+export interface DescribeOptions extends CallOptions {
+  /** Adds {@link KeyspaceInfo.size}, which takes a request to each range. Default: false. */
+  readonly sizes?: boolean | undefined;
+}
+
 const NAME_RULE = `a name has at most ${KEYSPACE_NAME_BYTES_MAX} letters, digits, ".", "_" and "-", a letter or digit first`;
 
 const MERGING_VALUES = ['counter', 'set', 'concurrent'] as const;
@@ -201,9 +214,9 @@ export interface Keyspaces {
    */
   create(name: string, settings?: KeyspaceSettings, options?: CallOptions): Promise<KeyspaceInfo>;
   /** All keyspaces by name, including those whose deletion has not reached every range. */
-  list(options?: CallOptions): Promise<readonly KeyspaceInfo[]>;
+  list(options?: DescribeOptions): Promise<readonly KeyspaceInfo[]>;
   /** Undefined if there is none with this name. */
-  describe(name: string, options?: CallOptions): Promise<KeyspaceInfo | undefined>;
+  describe(name: string, options?: DescribeOptions): Promise<KeyspaceInfo | undefined>;
   /**
    * Changes the given settings. Omitted ones stay, also within `replication`, and existing values keep their time to live. The
    * later writes of this client, or of its gateway, get the new default time to live at once; those of others within ten seconds.

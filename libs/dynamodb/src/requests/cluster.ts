@@ -27,6 +27,8 @@ export interface Rights {
   readonly isClusterAdministrator: boolean;
   /** False: the table does not exist for the caller. */
   maySee(keyspace: NamedKeyspace): boolean;
+  /** Whether the caller can read all its items, and so may know their number. */
+  mayReadAll(keyspace: NamedKeyspace): boolean;
   /** Tells the audit log that a request has named such a table. */
   noteHidden(keyspace: string): void;
   /** Checks and counts an access. @param keys default: all */
@@ -46,6 +48,7 @@ export const ALL_RIGHTS: Rights = {
   tenant: { id: undefined, name: '' },
   isClusterAdministrator: true,
   maySee: () => true,
+  mayReadAll: () => true,
   noteHidden: () => undefined,
   permit: () => undefined,
   permitCreation: () => undefined,

@@ -1,4 +1,5 @@
 import type { KeySchema } from '@holdfast/schema';
+import type { DataSize } from '@holdfast/wire';
 import { listKeyAttributes } from './definition.ts';
 import type { Table, Throughput } from './table.ts';
 
@@ -6,6 +7,8 @@ export interface TableState {
   readonly status: 'ACTIVE' | 'DELETING';
   /** The serials of the indexes that are being built. */
   readonly building?: ReadonlySet<number>;
+  /** An estimate of the items. Default: none are reported. */
+  readonly size?: DataSize | undefined;
 }
 
 export function describeKeySchema(schema: KeySchema): readonly object[] {
@@ -16,8 +19,8 @@ export function toStreamArn(table: Table, region: string, label: string): string
   return `${table.arn(region)}/stream/${label}`;
 }
 
-/** The API defines the counts and sizes as figures that lag by hours. They are always 0 here. */
-export function describeTable(table: Table, region: string, { status, building }: TableState): object {
+/** The API defines the counts and sizes as figures that lag by hours. Those of indexes are always 0 here. */
+export function describeTable(table: Table, region: string, { status, building, size }: TableState): object {
   const { definition, enabledStream } = table;
   const label = definition.streams.at(-1)?.label;
   const describeIndexes = (isGlobal: boolean): readonly object[] | undefined => {
@@ -53,8 +56,8 @@ export function describeTable(table: Table, region: string, { status, building }
       BillingMode: definition.throughput === undefined ? 'PAY_PER_REQUEST' : 'PROVISIONED',
     },
     ProvisionedThroughput: describeThroughput(definition.throughput),
-    ItemCount: 0,
-    TableSizeBytes: 0,
+    ItemCount: size?.rows ?? 0,
+    TableSizeBytes: size?.bytes ?? 0,
     LocalSecondaryIndexes: describeIndexes(false),
     GlobalSecondaryIndexes: describeIndexes(true),
     StreamSpecification: enabledStream && { StreamEnabled: true, StreamViewType: enabledStream.viewType },

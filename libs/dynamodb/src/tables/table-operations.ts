@@ -74,9 +74,15 @@ export async function createTable(call: Call, json: unknown): Promise<object> {
 /** It also completes a change whose gateway has failed. */
 export async function readTable(call: Call, json: unknown): Promise<object> {
   const table = await call.read(readShape(named, json).TableName);
-  return {
-    Table: describeTable(table, call.region, { status: 'ACTIVE', building: await reconcile(call, table) }),
+  const building = await reconcile(call, table);
+  const describe = () => {
+    // A table whose size takes long is described without it.
+    const options = { sizes: true, deadlineMs: Math.ceil(call.remaining.deadlineMs / 2) };
+    return call.cluster.keyspaceAdmin.describe(table.keyspace.name, options);
   };
+  const info = call.rights.mayReadAll(table.keyspace) ? await call.retrying(describe) : undefined;
+  const size = info?.id === table.keyspace.id ? info.size : undefined;
+  return { Table: describeTable(table, call.region, { status: 'ACTIVE', building, size }) };
 }
 
 export async function listTables(call: Call, json: unknown): Promise<object> {

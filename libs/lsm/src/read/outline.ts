@@ -10,21 +10,26 @@ export interface OutlinePoint {
   readonly entries: number;
 }
 
-/** Largest number of points from one memtable, and from all tables together. */
+/** By default, the largest number of points from one memtable, and from all tables together. */
 const POINTS_MAX = 1024;
 
 /**
  * An estimate of what is in `[start, end)`, without reading the disk: keys in order, from the leaves of memtables and
  * the indexes of open tables. Old versions count, and a table that is not open is one point.
  */
-export function sampleOutline(view: View, start: Uint8Array, end: Uint8Array): readonly OutlinePoint[] {
+export function sampleOutline(
+  view: View,
+  start: Uint8Array,
+  end: Uint8Array,
+  pointsMax: number = POINTS_MAX,
+): readonly OutlinePoint[] {
   const points: OutlinePoint[] = [];
-  for (const memtable of view.memtables) addMemtable(points, memtable, start, end);
+  for (const memtable of view.memtables) addMemtable(points, memtable, pointsMax, start, end);
   const tables = [...view.version.tables()].filter(
     ({ meta }) => compareBytes(meta.largestKey, start) >= 0 && compareBytes(meta.smallestKey, end) < 0,
   );
   const blocks = tables.reduce((sum, { reader }) => sum + (reader?.index.blocks ?? 1), 0);
-  const step = Math.max(1, Math.ceil(blocks / POINTS_MAX));
+  const step = Math.max(1, Math.ceil(blocks / pointsMax));
   for (const table of tables) addTable(points, table, step, start, end);
   return points.sort((a, b) => compareBytes(a.key, b.key));
 }
@@ -32,11 +37,12 @@ export function sampleOutline(view: View, start: Uint8Array, end: Uint8Array): r
 function addMemtable(
   points: OutlinePoint[],
   { arena, tree }: Memtable,
+  pointsMax: number,
   start: Uint8Array,
   end: Uint8Array,
 ): void {
   const { bytes, words } = arena;
-  const step = Math.ceil(tree.count / POINTS_MAX);
+  const step = Math.ceil(tree.count / pointsMax);
   let entries = 0;
   for (const leaf of tree.leaves()) {
     entries += leaf.length;

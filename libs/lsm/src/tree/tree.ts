@@ -371,9 +371,9 @@ export class Tree implements Reads {
   }
 
   /** An estimate of the content of `[start, end)`, see {@link OutlinePoint}. Does not read the disk. */
-  outline(start: Uint8Array, end: Uint8Array): readonly OutlinePoint[] {
+  outline(start: Uint8Array, end: Uint8Array, pointsMax?: number): readonly OutlinePoint[] {
     this.#checkOpen();
-    return sampleOutline(this.#memtables.view, start, end);
+    return sampleOutline(this.#memtables.view, start, end, pointsMax);
   }
 
   /** About how many bytes each span takes, on disk and in memory: see {@link spanBytes}. Reads nothing from the disk. */

@@ -648,6 +648,20 @@ export const COMPACTION_STATUS_SLOT = {
   hasEnded: 0,
 } as const;
 
+export const DATA_SIZE: TableShape = {
+  name: 'DataSize',
+  fields: [
+    { name: 'rows', kind: 'scalar', bytes: 8, required: false },
+    { name: 'bytes', kind: 'scalar', bytes: 8, required: false },
+  ],
+};
+
+/** Slots of the table `DataSize`. */
+export const DATA_SIZE_SLOT = {
+  rows: 0,
+  bytes: 1,
+} as const;
+
 export const ENTRY_STATUS: TableShape = {
   name: 'EntryStatus',
   fields: [
@@ -736,6 +750,7 @@ export const MAINTENANCE_REQUEST: TableShape = {
     { name: 'position', kind: 'vector', bytes: 1, required: false },
     { name: 'name', kind: 'text', bytes: 1, required: false },
     { name: 'entry', kind: 'scalar', bytes: 8, required: false },
+    { name: 'ranges', kind: 'scalar', bytes: 4, required: false },
   ],
 };
 
@@ -746,6 +761,7 @@ export const MAINTENANCE_REQUEST_SLOT = {
   position: 2,
   name: 3,
   entry: 4,
+  ranges: 5,
 } as const;
 
 export const OTHER_REPLICA: TableShape = {

@@ -27,7 +27,7 @@ static getSizePrefixedRootAsMaintenanceRequest(bb:flatbuffers.ByteBuffer, obj?:M
 
 /**
  * 1 IndexStates, 2 IndexVerification, 3 ClaimPage, 4 RowDigest, 5 CompactionStatus, 6 ReplicaReport, 7 RepairResult,
- * 8 to 10 EntryStatus.
+ * 8 to 10 EntryStatus, 11 DataSize.
  */
 kind():number {
   const offset = this.bb!.__offset(this.bb_pos, 4);
@@ -35,7 +35,7 @@ kind():number {
 }
 
 /**
- * Kinds 2 and 3: the index, and `next` of the previous response; empty at first.
+ * Kinds 2 and 3: the index, and `next` of the previous response; empty at first. Kind 11: the index, or 0 for the rows.
  */
 indexId():number {
   const offset = this.bb!.__offset(this.bb_pos, 6);
@@ -75,8 +75,16 @@ entry():bigint {
   return offset ? this.bb!.readUint64(this.bb_pos + offset) : BigInt('0');
 }
 
+/**
+ * Kind 11: how many ranges the sender adds up. The more they are, the less each one reads.
+ */
+ranges():number {
+  const offset = this.bb!.__offset(this.bb_pos, 14);
+  return offset ? this.bb!.readUint32(this.bb_pos + offset) : 0;
+}
+
 static startMaintenanceRequest(builder:flatbuffers.Builder) {
-  builder.startObject(5);
+  builder.startObject(6);
 }
 
 static addKind(builder:flatbuffers.Builder, kind:number) {
@@ -111,18 +119,23 @@ static addEntry(builder:flatbuffers.Builder, entry:bigint) {
   builder.addFieldInt64(4, entry, BigInt('0'));
 }
 
+static addRanges(builder:flatbuffers.Builder, ranges:number) {
+  builder.addFieldInt32(5, ranges, 0);
+}
+
 static endMaintenanceRequest(builder:flatbuffers.Builder):flatbuffers.Offset {
   const offset = builder.endObject();
   return offset;
 }
 
-static createMaintenanceRequest(builder:flatbuffers.Builder, kind:number, indexId:number, positionOffset:flatbuffers.Offset, nameOffset:flatbuffers.Offset, entry:bigint):flatbuffers.Offset {
+static createMaintenanceRequest(builder:flatbuffers.Builder, kind:number, indexId:number, positionOffset:flatbuffers.Offset, nameOffset:flatbuffers.Offset, entry:bigint, ranges:number):flatbuffers.Offset {
   MaintenanceRequest.startMaintenanceRequest(builder);
   MaintenanceRequest.addKind(builder, kind);
   MaintenanceRequest.addIndexId(builder, indexId);
   MaintenanceRequest.addPosition(builder, positionOffset);
   MaintenanceRequest.addName(builder, nameOffset);
   MaintenanceRequest.addEntry(builder, entry);
+  MaintenanceRequest.addRanges(builder, ranges);
   return MaintenanceRequest.endMaintenanceRequest(builder);
 }
 }

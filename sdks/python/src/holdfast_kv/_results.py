@@ -257,6 +257,8 @@ class KeyspaceInfo:
     value_bytes_max: int
     leader_zone: str | None = None
     replication: Literal["raft"] | dict[str, Any] = "raft"
+    size: dict[str, int] | None = None
+    """Estimates of its `rows` and `bytes`, if they were requested and the caller can read all keys."""
 
 
 @dataclass(frozen=True)
@@ -271,7 +273,7 @@ class IndexInfo:
     state: Literal["building", "ready", "dropping", "failed"]
     reason: str | None
     rows: int | None = field(default=None, repr=False, compare=False)
-    """The number of rows that have been indexed."""
+    """An estimate of the rows of a ready index; before that, the rows that its build has read."""
 
 
 @dataclass(frozen=True)

@@ -3,6 +3,9 @@ import { expect, it } from 'vitest';
 import { createServices } from '../../../test/create-app.ts';
 import { CallerKeyspaces, TENANT_RETENTION_MS_MAX } from './caller-keyspaces.ts';
 
+const addSizes = async (all: readonly object[]) =>
+  all.map((info) => ({ ...info, size: { rows: 3, bytes: 40 } }));
+
 function bind(keyspaces: object, role: Role, keyspace: string, prefix = ''): CallerKeyspaces {
   const caller = new Caller({
     id: 'a',
@@ -10,7 +13,7 @@ function bind(keyspaces: object, role: Role, keyspace: string, prefix = ''): Cal
     grants: [toGrant({ role, keyspace, prefix })],
     limits: {},
   });
-  return new CallerKeyspaces(createServices({ keyspaces }), caller);
+  return new CallerKeyspaces(createServices({ keyspaces, keyspaceAdmin: { addSizes } }), caller);
 }
 
 it('shows the replicas of a keyspace only to callers that may read all its keys', async () => {
@@ -20,6 +23,24 @@ it('shows the replicas of a keyspace only to callers that may read all its keys'
     code: 'HF_FORBIDDEN',
   });
 });
+
+it.each([
+  ['read', 'carts', '', 3],
+  ['admin', '*', '', 3],
+  ['read', 'carts', 'acme/', undefined],
+  ['monitor', '*', '', undefined],
+] as const)(
+  'shows the role %s for %s with the prefix "%s" this number of rows: %s',
+  async (role, keyspace, prefix, rows) => {
+    const info = { name: 'carts', id: 7 };
+    const keyspaces = bind({ describe: async () => info, list: async () => [info] }, role, keyspace, prefix);
+    const found = [
+      ...(await keyspaces.list({ sizes: true })),
+      await keyspaces.describe('carts', { sizes: true }),
+    ];
+    expect(found.map(({ size }) => size?.rows)).toEqual([rows, rows]);
+  },
+);
 
 it.each([
   ['carts', 0, TENANT_RETENTION_MS_MAX, 'updated'],

@@ -1,6 +1,7 @@
 import { AccessDenied, type Caller, type Role } from '@holdfast/access';
 import type {
   CallOptions,
+  DescribeOptions,
   DirectIndexes,
   Indexes,
   KeyspaceInfo,
@@ -9,7 +10,7 @@ import type {
   KeyspaceSettings,
   ReplicaState,
 } from '@holdfast/client';
-import type { KeyspaceId } from '@holdfast/io';
+import { EMPTY_BYTES, type KeyspaceId } from '@holdfast/io';
 import { describeMissingKeyspace, HoldfastError, keyspaceNotFound } from '@holdfast/wire';
 import type { Services } from './services.ts';
 
@@ -38,18 +39,25 @@ export class CallerKeyspaces implements Keyspaces {
     return info;
   }
 
-  async list(options?: CallOptions): Promise<readonly KeyspaceInfo[]> {
-    return (await this.#keyspaces.list(options)).filter((info) => this.#caller.maySee(info));
+  /** @param page only the first keyspaces after a name */
+  async list(
+    { sizes, ...options }: DescribeOptions = {},
+    page?: { readonly after: string; readonly limit: number },
+  ): Promise<readonly KeyspaceInfo[]> {
+    const visible = (await this.#keyspaces.list(options))
+      .filter((info) => info.name > (page?.after ?? '') && this.#caller.maySee(info))
+      .slice(0, page?.limit);
+    return sizes === true ? this.#addSizes(visible, options) : visible;
   }
 
   /** @throws HoldfastError `HF_KEYSPACE_NOT_FOUND`, whether it is missing or hidden */
-  async describe(name: string, options?: CallOptions): Promise<KeyspaceInfo> {
+  async describe(name: string, { sizes, ...options }: DescribeOptions = {}): Promise<KeyspaceInfo> {
     if (!this.#caller.maySee({ name }))
       throw new AccessDenied('HF_KEYSPACE_NOT_FOUND', {}, describeMissingKeyspace(name));
     const info = await this.#find(name, options);
     if (!this.#caller.maySee(info))
       throw new AccessDenied('HF_KEYSPACE_NOT_FOUND', {}, describeMissingKeyspace(name));
-    return info;
+    return sizes === true ? (await this.#addSizes([info], options))[0] : info;
   }
 
   async update(name: string, settings: KeyspaceSettings, options?: CallOptions): Promise<KeyspaceInfo> {
@@ -83,6 +91,19 @@ export class CallerKeyspaces implements Keyspaces {
   async repair(name: string, options?: CallOptions): Promise<KeyspaceRepair> {
     await this.#permit('admin', name, options);
     return this.#keyspaces.repair(name, options);
+  }
+
+  /** A size counts all keys, so it is only for those who can read them all. */
+  async #addSizes(
+    keyspaces: readonly KeyspaceInfo[],
+    options: CallOptions,
+  ): Promise<readonly KeyspaceInfo[]> {
+    const readable = keyspaces.filter((info) =>
+      this.#caller.mayRead(info, { start: EMPTY_BYTES, end: EMPTY_BYTES }),
+    );
+    const sized = await this.#services.client.keyspaceAdmin.addSizes(readable, options);
+    const byId = new Map(sized.map((info) => [info.id, info]));
+    return keyspaces.map((info) => byId.get(info.id) ?? info);
   }
 
   /** Checks the name, and then the id too, because a grant can belong to an earlier keyspace of the same name. */

@@ -1,5 +1,6 @@
 import { AccessDenied } from '@holdfast/access';
 import type { Rights } from '@holdfast/dynamodb';
+import { EMPTY_BYTES } from '@holdfast/io';
 import { describeMissingKeyspace, OpKind } from '@holdfast/wire';
 import { PER_OPERATION } from '../exchange/per-operation.ts';
 import type { CallerRequest } from './services.ts';
@@ -16,6 +17,7 @@ export function bindTables(request: CallerRequest): Rights {
       return caller.mayCluster('admin');
     },
     maySee: (keyspace) => caller.maySee(keyspace),
+    mayReadAll: (keyspace) => caller.mayRead(keyspace, { start: EMPTY_BYTES, end: EMPTY_BYTES }),
     noteHidden(name) {
       request.noteRefusal(
         new AccessDenied('HF_KEYSPACE_NOT_FOUND', { keyspace: name }, describeMissingKeyspace(name)),
@@ -26,7 +28,7 @@ export function bindTables(request: CallerRequest): Rights {
         caller.permitKeyspace(role, keyspace);
         return;
       }
-      const span = keys ?? { start: new Uint8Array(0), end: new Uint8Array(0) };
+      const span = keys ?? { start: EMPTY_BYTES, end: EMPTY_BYTES };
       if (!(role === 'read' ? caller.mayRead(keyspace, span) : caller.mayWrite(keyspace, span)))
         throw new AccessDenied('HF_FORBIDDEN', { role, keyspace: keyspace.name });
       caller.noteAccess(role, keyspace.name);

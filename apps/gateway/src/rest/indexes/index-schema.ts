@@ -47,7 +47,9 @@ export const indexSchema = z.object({
     .string()
     .optional()
     .describe('Why its build has failed. With the state `ready`, why its last rebuild has failed.'),
-  rows: z.int().describe('Rows that the build has passed.'),
+  rows: z
+    .int()
+    .describe('Of a ready index: an estimate of its rows. Before that: the rows that the build has passed.'),
   ranges: z.int().describe('Parts of the keyspace.'),
   ranges_ready: z.int().describe('Parts in which the index is complete.'),
 });

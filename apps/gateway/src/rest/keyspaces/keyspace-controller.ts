@@ -33,7 +33,13 @@ import { runOnce } from '../../core/run-once.ts';
 
 const BODY = { bytesMax: 16 * 1024 };
 const PAGE_MAX = 1000;
-const pageSchema = z.object({
+const sizesSchema = z.object({
+  sizes: z
+    .enum(['true', 'false'])
+    .optional()
+    .describe('`true` adds `size`, which takes a request to each range.'),
+});
+const pageSchema = sizesSchema.extend({
   limit: z.coerce.number().int().min(1).max(PAGE_MAX).default(100).describe('Keyspaces of one page.'),
   after: z.string().max(KEYSPACE_NAME_BYTES_MAX).optional().describe('`next` of the page before.'),
 });
@@ -94,12 +100,12 @@ export class KeyspaceController {
     },
   })
   async list(
-    @Query({ schema: pageSchema }) { limit, after = '' }: z.output<typeof pageSchema>,
+    @Query({ schema: pageSchema }) { limit, after = '', sizes }: z.output<typeof pageSchema>,
     @Store() { keyspaces }: CallerClient,
     @Req() request: FastifyRequest,
   ): Promise<Record<string, unknown>> {
-    const all = await keyspaces.list({ deadlineMs: readDeadline(request) });
-    const seen = all.filter((info) => info.name > after);
+    const options = { deadlineMs: readDeadline(request), sizes: sizes === 'true' };
+    const seen = await keyspaces.list(options, { after, limit: limit + 1 });
     const page = seen.slice(0, limit);
     return {
       keyspaces: page.map((info) => keyspaceJson(info)),
@@ -174,8 +180,12 @@ export class KeyspaceController {
     @Req() request: FastifyRequest,
     @Param('name') name: string,
     @Query('settings') settings: unknown,
+    @Query({ schema: sizesSchema }) { sizes }: z.output<typeof sizesSchema>,
   ): Promise<KeyspaceJson> {
-    const info = await keyspaces.describe(name, { deadlineMs: readDeadline(request) });
+    const info = await keyspaces.describe(name, {
+      deadlineMs: readDeadline(request),
+      sizes: sizes === 'true',
+    });
     if (settings !== '' && settings !== 'true') {
       throw new HoldfastError('HF_BAD_REQUEST', {
         detail: `the settings of a keyspace are at ?settings; ${DOTS}`,

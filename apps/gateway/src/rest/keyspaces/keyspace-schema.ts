@@ -120,6 +120,15 @@ export const keyspaceSchema = z.object({
     .object({ key: z.array(z.object({ name: z.string(), type: z.enum(['S', 'N', 'B']) })).readonly() })
     .optional()
     .describe('Only of a table of DynamoDB: its partition key, and possibly its sort key.'),
+  size: z
+    .object({
+      rows: z.int().describe('Without deleted and expired rows.'),
+      bytes: z.int().describe('Of their keys and values, before compression and replication.'),
+    })
+    .optional()
+    .describe(
+      'An estimate, only with `sizes=true`. Absent if the token cannot read all keys of the keyspace, or if its nodes have not responded within the deadline.',
+    ),
   revision: z.int().describe('Of the last change of these settings.'),
 });
 

@@ -6,6 +6,7 @@ import type { MembershipChange } from '@holdfast/catalog';
 import type {
   CheckOptions,
   Cluster,
+  DescribeOptions,
   DirectCluster,
   DirectIndexes,
   DirectKeyspaces,
@@ -63,11 +64,12 @@ const settings = object<KeyspaceSettings>({
   leaderZone: string,
 });
 const ofKeyspace = rejects({ name: string, options: callOptions });
+const describeOptions = options<DescribeOptions>({ ...CALL, sizes: boolean });
 
 export const KEYSPACES: Signatures<Keyspaces> = {
   create: rejects({ name: string, settings: optional(settings), options: callOptions }),
-  list: rejects({ options: callOptions }),
-  describe: ofKeyspace,
+  list: rejects({ options: describeOptions }),
+  describe: rejects({ name: string, options: describeOptions }),
   update: rejects({ name: string, settings, options: callOptions }),
   delete: ofKeyspace,
   replicas: ofKeyspace,

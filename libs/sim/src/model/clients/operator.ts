@@ -161,7 +161,7 @@ export async function changeKeyspace(session: Session, random: Random): Promise<
     const name = randomPick(random, KEYSPACE_NAMES);
     const { revision } = await client.keyspaces.update(name, limits, call);
     const found = [
-      await client.keyspaces.describe(name, call),
+      await client.keyspaces.describe(name, { ...call, sizes: true }),
       (await client.keyspaces.list(call)).find((other) => other.name === name),
     ];
     if (found.every((info) => info !== undefined && info.revision >= revision)) return;

@@ -89,7 +89,7 @@ export class Leaderless implements Service {
     this.#comparisons = new AntiEntropy(context, requests, isMember, (upTo) => stamps.pass(upTo, tree));
     const damaged = { tree, keyspaces, requests, stamps, isMember, comparisons: this.#comparisons };
     this.#damage = new DamageRepair(context, damaged);
-    const maintenance = new ReplicaMaintenance(context, requests, hints, this.#comparisons);
+    const maintenance = new ReplicaMaintenance(context, requests, hints, this.#comparisons, tree);
     const parts = { diskSpace, tree, requests, stamps, writes, reads, maintenance };
     this.#operations = new ClientOperations(context, parts);
     const handovers = new ReplicaDecommission(context, {

@@ -1,6 +1,8 @@
 import { EMPTY_BYTES } from '@holdfast/io';
+import { Pacer } from '@holdfast/query';
 import {
   Consistency,
+  encodeDataSize,
   encodeRepairResult,
   encodeReplicaReport,
   type MaintenanceRequest,
@@ -13,6 +15,8 @@ import type { AntiEntropy } from './anti-entropy.ts';
 import type { Hints } from './hints.ts';
 import { type LeaderlessKeyspace, otherReplicas } from './keyspace-replicas.ts';
 import type { ReplicaRequests } from './replica-requests.ts';
+import type { LeaderlessTree } from './leaderless-tree.ts';
+import { SizeEstimates } from '../maintenance/size-estimates.ts';
 import { toMaintenanceRefusal } from '../maintenance/maintenance-refusal.ts';
 
 type MaintenanceContext = Pick<NodeContext, 'clock' | 'time' | 'self'>;
@@ -23,17 +27,22 @@ export class ReplicaMaintenance {
   readonly #requests: Pick<ReplicaRequests, 'canReach'>;
   readonly #hints: Pick<Hints, 'sinceMs'>;
   readonly #comparisons: Pick<AntiEntropy, 'compared' | 'repair'>;
+  readonly #tree: Pick<LeaderlessTree, 'tree'>;
+  readonly #sizes: SizeEstimates;
 
   constructor(
     context: MaintenanceContext,
     requests: Pick<ReplicaRequests, 'canReach'>,
     hints: Pick<Hints, 'sinceMs'>,
     comparisons: Pick<AntiEntropy, 'compared' | 'repair'>,
+    tree: Pick<LeaderlessTree, 'tree'>,
   ) {
     this.#context = context;
     this.#requests = requests;
     this.#hints = hints;
     this.#comparisons = comparisons;
+    this.#tree = tree;
+    this.#sizes = new SizeEstimates(context.clock, Pacer.on(context.clock));
   }
 
   async execute(call: DataCall, op: number, keyspace: LeaderlessKeyspace): Promise<void> {
@@ -58,7 +67,20 @@ export class ReplicaMaintenance {
     keyspace: LeaderlessKeyspace,
   ): Promise<Uint8Array | undefined> {
     if (kind === 'repair') return encodeRepairResult(await this.#comparisons.repair(keyspace));
+    if (kind === 'size') return this.#size(keyspace);
     return kind === 'report' ? this.#report(keyspace) : undefined;
+  }
+
+  async #size({ versions }: LeaderlessKeyspace): Promise<Uint8Array> {
+    const { tree } = this.#tree;
+    const state = {
+      name: String(versions.id),
+      ranges: 1,
+      writtenTo: undefined,
+      nowMs: this.#context.time.nowMs(),
+    };
+    const size = tree && (await this.#sizes.estimate(tree, { ...versions.span, ...state }));
+    return encodeDataSize(size ?? { rows: 0, bytes: 0 });
   }
 
   async #report(keyspace: LeaderlessKeyspace): Promise<Uint8Array> {

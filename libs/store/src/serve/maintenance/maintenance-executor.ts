@@ -1,17 +1,19 @@
-import type { Clock } from '@holdfast/io';
+import { VALUE_SPACE } from '@holdfast/index';
+import { type Clock, compareBytes, keyText } from '@holdfast/io';
 import type { Reads, Tree } from '@holdfast/lsm';
 import type { Pacer } from '@holdfast/query';
 import {
   type DataRequestReader,
   encodeClaimPage,
   encodeCompactionStatus,
+  encodeDataSize,
   encodeIndexStates,
   encodeIndexVerification,
   encodeRowDigest,
   HoldfastError,
   readMaintenanceRequest,
 } from '@holdfast/wire';
-import { localKeys } from '../../base/tree-keys.ts';
+import { encodeEntryKey, localKeys } from '../../base/tree-keys.ts';
 import { findLocalEntrySpace } from '../../range/local-entry-space.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
@@ -19,6 +21,7 @@ import { keyspaceRowBounds, toTreeInterval } from '../../range/state/indexes/row
 import { ManualCompactions } from './manual-compactions.ts';
 import { readClaims } from './read-claims.ts';
 import { digestRows } from './row-digest.ts';
+import { SizeEstimates } from './size-estimates.ts';
 import { verifyIndex } from './verify-index.ts';
 
 /** The state that a request reads. */
@@ -33,6 +36,7 @@ export class MaintenanceExecutor {
   readonly #ranges: Pick<Ranges, 'get'>;
   readonly #pacer: Pacer;
   readonly #compactions: ManualCompactions;
+  readonly #sizes: SizeEstimates;
 
   /** @param pacer shared with statements: a step fills a turn of the event loop, and concurrent ones would otherwise add up */
   constructor(
@@ -44,6 +48,7 @@ export class MaintenanceExecutor {
     this.#ranges = ranges;
     this.#pacer = pacer;
     this.#compactions = new ManualCompactions(tree, clock);
+    this.#sizes = new SizeEstimates(clock, pacer);
   }
 
   /** @throws errors that `toMaintenanceRefusal` converts, and CorruptionError */
@@ -90,6 +95,18 @@ export class MaintenanceExecutor {
         await this.#pacer.wait();
         const { end } = keyspaceRowBounds(descriptor, keyspace);
         return encodeRowDigest(await digestRows(rows, { start: bounds.start, end }, view.revision));
+      }
+      case 'size': {
+        const all = keyspaceRowBounds(descriptor, keyspace);
+        if (compareBytes(bounds.start, all.start) > 0) return encodeDataSize({ rows: 0, bytes: 0 });
+        // The space of whole values has one entry for each row of the index.
+        const toEntry = (space: number): Uint8Array =>
+          encodeEntryKey(id, request.index, Uint8Array.of(space));
+        const interval =
+          request.index === 0 ? all : { start: toEntry(VALUE_SPACE), end: toEntry(VALUE_SPACE + 1) };
+        const name = `${id}/${request.index}/${all.start.length}/${keyText(all.start)}${keyText(all.end)}`;
+        const state = { name, ranges: request.ranges, writtenTo: replica.applied.index, nowMs: view.nowMs };
+        return encodeDataSize(await this.#sizes.estimate(this.#tree, { ...interval, ...state }));
       }
       case 'compact': {
         // Deleted rows leave index entries, and writes their idempotency records.

@@ -32,9 +32,13 @@ class AsyncKeyspaces:
         request = Request("POST", "/v1/keyspaces", "repeatable", options, body=body, recognizes_copies=True)
         return from_json(KeyspaceInfo, (await self._transport.send(request, shapes.KEYSPACE)).json)
 
-    async def describe(self, name: str, **options: Unpack[CallOptions]) -> KeyspaceInfo | None:
-        """Returns None if the caller can see no keyspace of this name."""
-        request = Request("GET", resource_path(name), "read", given(options, CallOptions), {"settings": True})
+    async def describe(
+        self, name: str, *, sizes: bool = False, **options: Unpack[CallOptions]
+    ) -> KeyspaceInfo | None:
+        """Returns None if the caller can see no keyspace of this name. `sizes` adds its `size`."""
+        query: dict[str, Any] = {"settings": True, "sizes": "true"} if sizes else {"settings": True}
+        checked = given(options, CallOptions)
+        request = Request("GET", resource_path(name), "read", checked, query, steps=2 if sizes else 1)
         try:
             return from_json(KeyspaceInfo, (await self._transport.send(request, shapes.KEYSPACE)).json)
         except HoldfastError as error:
@@ -42,9 +46,10 @@ class AsyncKeyspaces:
                 return None
             raise
 
-    async def list(self, **options: Unpack[CallOptions]) -> Sequence[KeyspaceInfo]:
+    async def list(self, *, sizes: bool = False, **options: Unpack[CallOptions]) -> Sequence[KeyspaceInfo]:
+        """The keyspaces that the caller can see. `sizes` adds the `size` of each."""
         checked = given(options, CallOptions)
-        found = await list_all(self._transport, "/v1/keyspaces", "keyspaces", shapes.KEYSPACE, checked)
+        found = await list_all(self._transport, "/v1/keyspaces", "keyspaces", shapes.KEYSPACE, checked, sizes)
         return [from_json(KeyspaceInfo, keyspace) for keyspace in found]
 
     async def update(self, name: str, **settings: Unpack[KeyspaceSettings]) -> KeyspaceInfo:

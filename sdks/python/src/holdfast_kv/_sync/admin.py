@@ -33,9 +33,13 @@ class Keyspaces:
         request = Request("POST", "/v1/keyspaces", "repeatable", options, body=body, recognizes_copies=True)
         return from_json(KeyspaceInfo, (self._transport.send(request, shapes.KEYSPACE)).json)
 
-    def describe(self, name: str, **options: Unpack[CallOptions]) -> KeyspaceInfo | None:
-        """Returns None if the caller can see no keyspace of this name."""
-        request = Request("GET", resource_path(name), "read", given(options, CallOptions), {"settings": True})
+    def describe(
+        self, name: str, *, sizes: bool = False, **options: Unpack[CallOptions]
+    ) -> KeyspaceInfo | None:
+        """Returns None if the caller can see no keyspace of this name. `sizes` adds its `size`."""
+        query: dict[str, Any] = {"settings": True, "sizes": "true"} if sizes else {"settings": True}
+        checked = given(options, CallOptions)
+        request = Request("GET", resource_path(name), "read", checked, query, steps=2 if sizes else 1)
         try:
             return from_json(KeyspaceInfo, (self._transport.send(request, shapes.KEYSPACE)).json)
         except HoldfastError as error:
@@ -43,9 +47,10 @@ class Keyspaces:
                 return None
             raise
 
-    def list(self, **options: Unpack[CallOptions]) -> Sequence[KeyspaceInfo]:
+    def list(self, *, sizes: bool = False, **options: Unpack[CallOptions]) -> Sequence[KeyspaceInfo]:
+        """The keyspaces that the caller can see. `sizes` adds the `size` of each."""
         checked = given(options, CallOptions)
-        found = list_all(self._transport, "/v1/keyspaces", "keyspaces", shapes.KEYSPACE, checked)
+        found = list_all(self._transport, "/v1/keyspaces", "keyspaces", shapes.KEYSPACE, checked, sizes)
         return [from_json(KeyspaceInfo, keyspace) for keyspace in found]
 
     def update(self, name: str, **settings: Unpack[KeyspaceSettings]) -> KeyspaceInfo:

@@ -40,12 +40,18 @@ class Rows(Generic[T, P]):
 
 
 def list_all(
-    transport: Transport, path: str, member: str, shape: Shape, options: dict[str, Any]
+    transport: Transport,
+    path: str,
+    member: str,
+    shape: Shape,
+    options: dict[str, Any],
+    sizes: bool = False,
 ) -> list[dict[str, Any]]:
     """The items of all pages of a listing that continues with `next` and `after`."""
     items, after = [], None
     while True:
-        request = Request("GET", path, "read", options, present(limit=1000, after=after))
+        query = present(limit=1000, after=after, sizes="true" if sizes else None)
+        request = Request("GET", path, "read", options, query, steps=2 if sizes else 1)
         page = (transport.send(request, {member: [shape]})).json
         items += page[member]
         if (after := page.get("next")) is None:

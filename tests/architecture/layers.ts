@@ -52,6 +52,7 @@ const EVERY_LIB = libs(
   'adapters',
   'deno-kv',
   'dynamodb',
+  'import',
   'telemetry',
   'service',
   'http',
@@ -132,6 +133,8 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     platformImports: ['@aws-sdk/*'],
   },
   'libs/migrate': { core: true, imports: libs('io', 'wire', 'query', 'client') },
+  // Runs in browsers too.
+  'libs/import': { imports: [...libs('io', 'json', 'schema'), 'csv-parse'] },
   'libs/launcher': { imports: libs('io', 'client', 'service'), nodeUnder: 'src/' },
   'libs/io-node': { imports: libs('io'), nodeUnder: 'src/' },
   'libs/encryption': { imports: libs('io', 'io-node'), nodeUnder: 'src/' },

@@ -10,7 +10,7 @@ import { until } from '@holdfast/launcher';
 import type { Page } from 'playwright-core';
 import { withCluster } from '../temporary-cluster.ts';
 import { openBrowser } from './open-browser.ts';
-import { ShopLoad } from './shop-load.ts';
+import { createProductCsv, ShopLoad } from './shop-load.ts';
 
 const { values } = parseArgs({
   options: {
@@ -32,29 +32,61 @@ const ROWS_QUERY = "SELECT * FROM shop\nWHERE city = 'Bern' AND total > 50\nORDE
 
 /** For `--all`. */
 const SCREENS = [
-  ['desktop', { width: 1280, height: 800 }, 'dark'],
-  ['phone', { width: 390, height: 800 }, 'light'],
+  ['desktop', { width: 1280, height: 800 }, 'light'],
+  ['phone', { width: 390, height: 800 }, 'dark'],
 ] as const;
-const STATES: readonly (readonly [name: string, address: string, button?: string])[] = [
+const PRODUCTS = 'view=data&keyspace=products';
+const FILTERED = `${PRODUCTS}&sort=.stock&where=${encodeURIComponent(JSON.stringify([['.status', '=', '"active"']]))}`;
+/** The name of a button to press, or what else to do. */
+type Step = string | ((page: Page) => Promise<void>);
+const STATES: readonly (readonly [name: string, address: string, ...steps: Step[]])[] = [
   ['overview', ''],
   ['node', 'view=node&node=1'],
   ['ranges', 'view=ranges&sort=reads'],
-  ['edit', 'view=data&keyspace=shop&key=flags/checkout', 'Edit'],
-  ['rows', `view=query&q=${encodeURIComponent(ROWS_QUERY)}`, 'Run'],
+  ['heatmap', 'view=heatmap'],
+  ['data', PRODUCTS],
+  ['data-filter', FILTERED, 'Filter'],
+  ['data-mixed', 'view=data&keyspace=shop&prefix=sessions/&key=flags/checkout'],
+  ['data-cell', PRODUCTS, enterWrongPrice],
+  [
+    'data-row',
+    `${PRODUCTS}&key=P-0002`,
+    'Edit',
+    (page) => page.getByLabel('name', { exact: true }).fill(''),
+    'Save',
+  ],
+  ['import', PRODUCTS, pickProducts],
+  ['import-report', PRODUCTS, pickProducts, 'Import', (page) => page.getByText('Done:').waitFor()],
+  ['query', `view=query&q=${encodeURIComponent(ROWS_QUERY)}`, 'Run'],
   ['keyspaces', 'view=keyspaces'],
+  ['keyspace', 'view=keyspaces&keyspace=products'],
+  ['schema', 'view=keyspaces&keyspace=products', 'Edit schema', 'Check rows'],
   ['new-keyspace', 'view=keyspaces', 'Create keyspace'],
-  ['new-index', 'view=keyspaces&keyspace=shop', 'Create index'],
-  ['delete-keyspace', 'view=keyspaces&keyspace=shop', 'Delete keyspace …'],
-  ['queues', 'view=queues&keyspace=shop'],
+  ['queues', 'view=queues&keyspace=shop', 'Show messages of receipts'],
   ['locks', 'view=locks&keyspace=shop'],
+  ['feeds', 'view=feeds&keyspace=shop'],
   ['backups', 'view=backups'],
-  ['new-schedule', 'view=backups', 'Create schedule'],
+  ['jobs', 'view=jobs'],
   ['slow-queries', 'view=slow-queries'],
   ['api-keys', 'view=api-keys'],
   ['new-key', 'view=api-keys', 'Create API key'],
   ['usage', 'view=usage'],
   ['audit', 'view=audit'],
 ];
+
+async function enterWrongPrice(page: Page): Promise<void> {
+  await page.locator('td.number').nth(4).dblclick();
+  await page.getByLabel('price', { exact: true }).fill('-5');
+  await page.keyboard.press('Enter');
+  await page.getByRole('alert').waitFor({ state: 'attached' });
+}
+
+async function pickProducts(page: Page): Promise<void> {
+  const file = { name: 'products.csv', mimeType: 'text/csv', buffer: Buffer.from(createProductCsv()) };
+  await page.locator('input[type=file]').setInputFiles(file);
+  await page.getByLabel('Use sku in the key').check();
+  await page.getByRole('list', { name: 'First keys' }).getByText('P-1200').waitFor();
+}
 
 async function save(page: Page, name: string): Promise<void> {
   const session = await page.context().newCDPSession(page);
@@ -95,15 +127,26 @@ await withCluster(async (cluster) => {
   page.on('pageerror', (error) => console.error(error));
   const show = async (address: string): Promise<void> => {
     await page.goto(`${cluster.adminUrl}/${address}`);
+    await page.locator('.loading').first().waitFor({ state: 'detached' });
     await sleep(SETTLE_MS);
   };
   const press = async (name: string): Promise<void> => {
     await page.getByRole('button', { name, exact: true }).first().click();
     await sleep(SETTLE_MS);
   };
+  const saveScreens = async (name: string): Promise<void> => {
+    for (const [size, viewport, colorScheme] of SCREENS.toReversed()) {
+      await page.setViewportSize(viewport);
+      await page.emulateMedia({ colorScheme });
+      await sleep(SETTLE_MS / 4);
+      await save(page, `${name}-${size}`);
+    }
+  };
   if (values.all) {
     await show('');
-    await save(page, 'sign-in');
+    await saveScreens('sign-in');
+    await page.setViewportSize({ width: 1440, height: 1160 });
+    await page.emulateMedia({ colorScheme: 'light' });
   }
   await show(`?last=1m#key=${cluster.rootKey}`);
   const restMs = Number(values.seconds) * 1000;
@@ -124,31 +167,25 @@ await withCluster(async (cluster) => {
   await page.setViewportSize({ width: 1440, height: 800 });
   await show('?view=heatmap&last=1m');
   await save(page, 'heatmap');
-  await show('?view=data&keyspace=shop&prefix=orders/&key=orders/2026/000042');
+  await shop.stop();
+  await show(`?${PRODUCTS}`);
+  await enterWrongPrice(page);
   await save(page, 'data');
+  await show(`?${PRODUCTS}`);
+  await pickProducts(page);
+  await save(page, 'import');
   await show(`?view=query&q=${encodeURIComponent(QUERY)}`);
   await press('Plan');
   await save(page, 'plan');
-  await show(`?view=query&q=${encodeURIComponent(ROWS_QUERY)}`);
-  await press('Run');
-  await save(page, 'query');
   await show('?view=backups');
-  await save(page, 'backups');
   await press('Restore …');
   await page.getByLabel('Keyspace in the backup').fill('shop');
   await save(page, 'restore');
-  await show('?view=keyspaces&keyspace=shop');
-  await save(page, 'keyspace');
   if (values.all) {
-    for (const [size, viewport, colorScheme] of SCREENS) {
-      await page.setViewportSize(viewport);
-      await page.emulateMedia({ colorScheme });
-      for (const [name, address, button] of STATES) {
-        await show(`?last=1m&${address}`);
-        if (button !== undefined) await press(button);
-        await save(page, `${size}-${name}`);
-      }
+    for (const [name, address, ...steps] of STATES) {
+      await show(`?last=5m&${address}`);
+      for (const step of steps) await (typeof step === 'string' ? press(step) : step(page));
+      await saveScreens(name);
     }
   }
-  await shop.stop();
 });

@@ -4,6 +4,54 @@ import { connect } from '@holdfast/client/node';
 const CITIES = ['Bern', 'Basel', 'Bonn', 'Oslo', 'Lyon', 'Turin'];
 const CUSTOMERS = 400;
 const CLERKS = 10;
+const PRODUCTS = 1200;
+const GOODS = [
+  'Notebook',
+  'Fountain pen',
+  'Desk lamp',
+  'Ink bottle',
+  'Pencil case',
+  'Sketchbook',
+  'Letter tray',
+];
+const COLOURS = ['black', 'navy', 'olive', 'red', 'sand'];
+const PRODUCT_SCHEMA = {
+  type: 'object',
+  required: ['sku', 'name', 'price'],
+  properties: {
+    sku: { type: 'string' },
+    name: { type: 'string', minLength: 1 },
+    status: { enum: ['active', 'draft', 'retired'] },
+    price: { type: 'number', minimum: 0 },
+    stock: { type: 'integer', minimum: 0 },
+    featured: { type: 'boolean' },
+    tags: { type: 'array', items: { type: 'string' } },
+    added: { type: 'string', format: 'date-time' },
+  },
+};
+
+function createProduct(i: number) {
+  const colour = COLOURS[i % COLOURS.length];
+  return {
+    sku: `P-${number(i)}`,
+    name: `${GOODS[i % GOODS.length]}, ${colour}`,
+    status: i % 11 === 3 ? 'draft' : i % 13 === 7 ? 'retired' : 'active',
+    price: (390 + ((i * 7919) % 9000)) / 100,
+    stock: (i * 37) % 240,
+    featured: i % 6 === 0,
+    tags: i % 3 === 0 ? [colour, 'gift'] : [colour],
+    added: new Date(Date.UTC(2026, 0, 5, 9) + i * 21_660_000).toISOString().replace('.000', ''),
+  };
+}
+
+/** Further products, as a file to import. The price of the last one violates the schema. */
+export function createProductCsv(): string {
+  const products = Array.from({ length: 300 }, (_, i) => createProduct(PRODUCTS + i));
+  const lines = products.map(({ sku, name, price, stock, featured, added }) =>
+    [sku, `"${name}"`, price, stock, featured, added].join(),
+  );
+  return ['sku,name,price,stock,featured,added', ...lines, 'P-9999,Voucher,-10,0,false,'].join('\n');
+}
 
 /** The load of a small shop: orders, sessions that expire, and one flag that every request reads. */
 export class ShopLoad {
@@ -19,7 +67,7 @@ export class ShopLoad {
     this.#token = token;
   }
 
-  /** Makes the keyspace `shop`, its customers, indexes, a queue, a lock and an API key, and begins to work. */
+  /** Makes the keyspaces `shop` and `products`, their rows and indexes, a feed, a queue, a lock and an API key, and begins to work. */
   async start(): Promise<void> {
     await this.#ask('POST', '/v1/keyspaces', { name: 'shop' });
     await this.#ask('PUT', '/v1/keyspaces/shop/indexes/by-city', { fields: ['city', 'total'] });
@@ -41,6 +89,12 @@ export class ShopLoad {
       grants: [{ role: 'write', keyspace: 'shop' }],
     });
     await using db = await connect(this.#url, { token: this.#token });
+    await this.#ask('POST', '/v1/keyspaces', { name: 'products' });
+    await this.#ask('PUT', '/v1/keyspaces/products/schema', PRODUCT_SCHEMA);
+    await this.#ask('PUT', '/v1/keyspaces/products/indexes/by-price', { fields: ['price'] });
+    const products = Array.from({ length: PRODUCTS }, (_, i) => createProduct(i));
+    await db.keyspace('products').setMany(products.map((product) => [product.sku, product] as const));
+    await this.#ask('PUT', '/v1/keyspaces/shop/feeds/flags', { queue: 'flag-changes', prefix: 'flags/' });
     const shop = db.keyspace('shop');
     for (let i = 0; i < CUSTOMERS; i++) {
       await shop.set(`customers/${number(i)}`, {

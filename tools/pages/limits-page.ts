@@ -27,7 +27,7 @@ const SECTIONS: readonly (readonly [title: string, files: RegExp])[] = [
   ['Tokens', /^libs\/access\//],
   ['Audit log', /^libs\/audit\//],
   ['Jobs and backups', /^(apps\/admin|libs\/backup)\//],
-  ['Client library, adapters and command line', /^(libs\/(client|adapters|nest)|apps\/cli)\//],
+  ['Client library, adapters and command line', /^(libs\/(client|adapters|nest|import)|apps\/cli)\//],
   ['Inside the cluster', /^(libs\/(store|wire|gossip|raft|io-node)|apps\/data-node)\//],
   ['Storage engine', /^libs\/(lsm|lsm-node|level|encryption)\//],
 ];

@@ -12,7 +12,12 @@ function isFresh() {
   const page = join(outDir, 'index.html');
   if (!existsSync(page)) return false;
   const builtMs = statSync(page).mtimeMs;
-  const sources = readdirSync(root, { recursive: true }).map((name) => join(root, name));
+  const libraries = ['import', 'io', 'json', 'schema'].map((name) =>
+    join(root, '../../../libs', name, 'src'),
+  );
+  const sources = [root, ...libraries].flatMap((folder) =>
+    readdirSync(folder, { recursive: true }).map((name) => join(folder, name)),
+  );
   return sources.every((path) => statSync(path).mtimeMs <= builtMs);
 }
 
@@ -25,7 +30,11 @@ if (!isFresh()) {
     base: './',
     logLevel: 'warn',
     // `npm start` does not compile the libraries.
-    resolve: { conditions: ['holdfast-source', ...defaultClientConditions] },
+    resolve: {
+      conditions: ['holdfast-source', ...defaultClientConditions],
+      // This build brings the streams and buffers of Node.js with it.
+      alias: { 'csv-parse': 'csv-parse/browser/esm' },
+    },
     build: {
       outDir,
       emptyOutDir: true,
@@ -34,6 +43,10 @@ if (!isFresh()) {
       assetsInlineLimit: 0,
       modulePreload: { polyfill: false },
       reportCompressedSize: false,
+      rolldownOptions: {
+        // The table library has `use client`, which only frameworks with server components read.
+        onLog: (level, log, handle) => log.code === 'MODULE_LEVEL_DIRECTIVE' || handle(level, log),
+      },
       license: { fileName: 'assets/licences.txt' },
     },
     oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },

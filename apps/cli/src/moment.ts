@@ -1,5 +1,5 @@
+import { parseTime } from '@holdfast/import';
 import { InvalidArgumentError } from 'commander';
-import { parseTime } from './rows/json-row.ts';
 import { duration } from './usage-error.ts';
 
 export type Moment = { readonly atMs: number } | { readonly agoMs: number };

@@ -577,6 +577,7 @@ export const WITHOUT_CASE: Readonly<Record<string, readonly string[]>> = {
     [
       'apps/gateway/ *',
       'apps/cli/ *',
+      'libs/import/ *',
       'libs/deno-kv/ *',
       'libs/dynamodb/ *',
       ...ids('schema/', 'PARTITION_KEY_BYTES SORT_KEY_BYTES'),

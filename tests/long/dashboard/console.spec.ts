@@ -93,7 +93,7 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
 
   it('writes and deletes a key in a leaderless keyspace, which has no conditions', async () => {
     await tab.page.getByRole('link', { name: 'Browse carts' }).click();
-    await tab.press('New key');
+    await tab.press('Insert row');
     await tab.page.getByLabel('Key', { exact: true }).fill('ada');
     await tab.page.getByRole('textbox', { name: 'Value' }).fill(ADA);
     await tab.press('Save');
@@ -162,12 +162,13 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
     await tab.row('one-per-city', 'failed').waitFor({ state: 'detached' });
   });
 
-  it('lists keys with preview, size and TTL, and edits a value without changing a large number', async () => {
+  it('lists rows with their fields and their expiry, and edits a value without changing a large number', async () => {
     await tab.page.getByRole('link', { name: 'Browse shop' }).click();
     await tab.row('users/bob', /1 h 5\d min|2 h 0 min/).waitFor();
-    await tab.row('users/ada', ADA, `${ADA.length} B`).click();
+    await tab.press('users/ada', tab.row('Ada', 'Bern', LARGE));
     await tab.page.getByRole('textbox', { name: 'Stored value' }).getByText(LARGE).waitFor();
     await tab.press('Edit');
+    await tab.press('JSON');
     await tab.press('Format');
     const value = tab.page.getByRole('textbox', { name: 'Value', exact: true });
     await value.press('ControlOrMeta+End');
@@ -483,7 +484,7 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
       'Overview Ranges Data Query Keyspaces Queues Locks Feeds Jobs Usage'.split(' '),
     );
     const buttons = (): Promise<number> =>
-      page.getByRole('button', { name: /Create|Edit|Delete|Drop|New key/ }).count();
+      page.getByRole('button', { name: /Create|Edit|Delete|Drop|Insert|Import|Add/ }).count();
     await reader.open('?view=data&key=users/ada');
     await page.getByRole('button', { name: 'Read again' }).waitFor();
     expect(await buttons()).toBe(0);
@@ -676,7 +677,7 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
     await api('POST', 'keyspaces/hits/keys/home:increment', { delta: 1 });
     await tab.open('?view=data&keyspace=hits&key=home');
     await tab.page.getByRole('button', { name: 'Delete …' }).waitFor();
-    expect(await tab.page.getByRole('button', { name: /Edit|New key/ }).count()).toBe(0);
+    expect(await tab.page.getByRole('button', { name: /Edit|Insert|Import/ }).count()).toBe(0);
   });
 
   it('runs an UPDATE beyond its first page, and changes each row once after lost responses', async () => {
@@ -758,7 +759,7 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
   });
 
   const VIEWS =
-    'overview ranges heatmap data query keyspaces queues locks backups jobs slow-queries api-keys usage audit';
+    'overview ranges heatmap data query keyspaces queues locks feeds backups jobs slow-queries api-keys usage audit';
   it.each([
     ['light', 1280],
     ['dark', 390],

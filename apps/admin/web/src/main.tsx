@@ -7,6 +7,7 @@ import './style/forms.css';
 import './style/charts.css';
 import './style/tables.css';
 import './style/data.css';
+import './style/table-editor.css';
 import { render } from 'preact';
 import { followCaller } from './api/rights.ts';
 import { completeSingleSignOn } from './api/single-sign-on.ts';

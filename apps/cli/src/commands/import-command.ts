@@ -1,4 +1,5 @@
 import { appendFileSync, existsSync, statSync, writeFileSync } from 'node:fs';
+import { COLUMN_TYPES, type ColumnType, createKeyPrefix, detectFormat } from '@holdfast/import';
 import { createDefinition, Schema } from '@holdfast/schema';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { EXIT } from '../cluster-error.ts';
@@ -6,21 +7,18 @@ import { columns } from '../columns.ts';
 import type { ConnectionOptions } from '../connection.ts';
 import type { Output } from '../output.ts';
 import { Progress } from '../progress.ts';
-import { COLUMN_TYPES, type ColumnType } from '../rows/column-types.ts';
 import { listExportFiles } from '../rows/dynamodb-export.ts';
 import { ImportCheckpoint } from '../rows/import-checkpoint.ts';
 import { ImportInput, isRegularFile, STANDARD_STREAM } from '../rows/import-input.ts';
 import { IMPORT_DEADLINE_MS, importRows } from '../rows/import-rows.ts';
 import {
   checkSourceOptions,
-  createKeyPrefix,
   IMPORT_FORMATS,
   type ImportFormat,
   ImportSource,
   type SourceOptions,
 } from '../rows/import-source.ts';
 import { checkImportTarget, hasConcurrentValues } from '../rows/keyspace-values.ts';
-import { detectFormat } from '../rows/row-format.ts';
 import { ClientStore } from '../store/client-store.ts';
 import { nonEmpty, UsageError, wholeNumber } from '../usage-error.ts';
 import { addDenoKvCommand } from './deno-kv-command.ts';

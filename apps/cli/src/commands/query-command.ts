@@ -8,6 +8,7 @@ import {
   type StatementPage,
   sumOfChanges,
 } from '@holdfast/client';
+import { type Format, FORMATS } from '@holdfast/import';
 import { type Command, Option } from 'commander';
 import { toClusterError } from '../client-error.ts';
 import { EXIT, toAppliedError } from '../cluster-error.ts';
@@ -16,7 +17,6 @@ import { type Output, OutputError } from '../output.ts';
 import { planText, ResultTable } from '../query/result-table.ts';
 import { resolveHistoryFile, StatementReader } from '../query/statement-reader.ts';
 import { DocumentWriter } from '../rows/document-writer.ts';
-import { type Format, FORMATS } from '../rows/row-format.ts';
 import { standardInput } from '../standard-input.ts';
 import { nonEmpty, UsageError } from '../usage-error.ts';
 import { type ReadOptions, reads } from './key-commands.ts';

@@ -8,6 +8,7 @@ import {
   truncateSync,
   writeFileSync,
 } from 'node:fs';
+import { detectFormat, type Format, FORMATS } from '@holdfast/import';
 import { type Command, Option } from 'commander';
 import { connectionOptions, type ConnectionOptions } from '../connection.ts';
 import type { Output } from '../output.ts';
@@ -18,7 +19,7 @@ import { ExportSource } from '../rows/export-source.ts';
 import { readTail } from '../rows/export-tail.ts';
 import { isRegularFile, STANDARD_STREAM } from '../rows/import-input.ts';
 import { findImportObstacle } from '../rows/keyspace-values.ts';
-import { type Format, FORMATS, detectFormat, formatHead, formatLine } from '../rows/row-format.ts';
+import { formatHead, formatLine } from '../rows/row-format.ts';
 import { ClientStore } from '../store/client-store.ts';
 import { type ReadLevel, SCAN_LEVELS } from '../store/store.ts';
 import { nonEmpty, UsageError } from '../usage-error.ts';

@@ -1,11 +1,9 @@
 import { appendFileSync, createReadStream, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { type Format, listMembers, splitLines } from '@holdfast/import';
 import { stringify } from 'csv-stringify/sync';
 import { UsageError } from '../usage-error.ts';
-import { listMembers } from './json-records.ts';
-import type { Format } from './row-format.ts';
-import { splitLines } from './split-lines.ts';
 
 /** Text that a CSV file has for a number or a boolean. As in JSON, `007` is none. */
 const LITERAL = /^(?:-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false)$/;

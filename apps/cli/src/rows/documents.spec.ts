@@ -1,11 +1,9 @@
 import { Readable } from 'node:stream';
+import { chooseColumns, type Format, FORMATS, readCsvRecords, readJsonRecords } from '@holdfast/import';
 import { expect, it } from 'vitest';
 import type { Row } from '../store/store.ts';
 import { DocumentWriter } from './document-writer.ts';
-import { chooseColumns, readCsvRecords } from './csv-documents.ts';
 import { toDocument, toRows } from './documents.ts';
-import { readJsonRecords } from './json-records.ts';
-import { type Format, FORMATS } from './row-format.ts';
 
 /** One line for each record: its line number, and its key and document or why it is rejected. */
 async function read(

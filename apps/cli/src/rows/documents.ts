@@ -1,74 +1,37 @@
 /** Files of plain documents, in which a field has the key: `--key <field>`. */
+import {
+  findField,
+  type Format,
+  type JsonRecord,
+  type KeyRule,
+  listMembers,
+  toDocuments,
+  toKey,
+  type Unreadable,
+} from '@holdfast/import';
 import { findJsonProblem } from '@holdfast/json';
 import { isJsonType } from '@holdfast/wire';
 import type { Row } from '../store/store.ts';
 import { UsageError } from '../usage-error.ts';
-import type { Numbered, Unreadable } from './import-rows.ts';
-import { type JsonRecord, listMembers } from './json-records.ts';
+import type { Numbered } from './import-rows.ts';
 import { decodeText } from './json-row.ts';
-import type { Format } from './row-format.ts';
 
-/** Where the key of a document comes from. */
-export type KeyRule =
-  /** Names of members or columns; in JSON also paths such as `_id.$oid`. */
-  | { readonly fields: readonly string[] }
-  /** The key is this and the number of the record, in twelve hexadecimal digits. */
-  | { readonly prefix: string };
-
-/** The documents of records as they are written there, with their keys, and the records that are none. */
+/** The rows of records, and the records that are none. */
 export async function* toRows(
   records: AsyncIterable<JsonRecord | Unreadable>,
   rule: KeyRule,
 ): AsyncGenerator<Numbered | Unreadable> {
-  let count = 0;
-  for await (const record of records) {
-    count++;
+  for await (const record of toDocuments(records, rule)) {
     if ('reason' in record) {
       yield record;
       continue;
     }
-    const [{ line }, text] = [record, record.text.trim()];
-    const bytes = Buffer.from(text);
-    const problem = findJsonProblem(bytes);
-    if (problem !== undefined) {
-      yield { line, reason: `it is not valid JSON: ${problem}` };
-      continue;
-    }
-    const key =
-      'prefix' in rule ? rule.prefix + count.toString(16).padStart(12, '0') : composeKey(text, rule.fields);
-    yield typeof key === 'string'
-      ? { line, entry: { key: Buffer.from(key), bytes, contentType: 'application/json' } }
-      : { line, ...key };
+    const { line, key, bytes } = record;
+    yield {
+      line,
+      entry: { key: Buffer.from(key), bytes: Buffer.from(bytes), contentType: 'application/json' },
+    };
   }
-}
-
-/** Several fields are joined by slashes. Their own slashes are escaped as in a URL, so that different values give different keys. */
-function composeKey(json: string, fields: readonly string[]): string | Pick<Unreadable, 'reason'> {
-  const parts: string[] = [];
-  for (const field of fields) {
-    const part = toKey(findField(json, field));
-    if (part === undefined || (part === '' && fields.length === 1))
-      return { reason: `it has no key: ${field} must be a number or a string that is not empty` };
-    if (!part.isWellFormed())
-      return { reason: `its key in ${field} has a lone surrogate, which UTF-8 cannot represent` };
-    parts.push(fields.length === 1 ? part : part.replaceAll('%', '%25').replaceAll('/', '%2F'));
-  }
-  return parts.join('/');
-}
-
-/** The JSON text of a field. A member with the whole name takes precedence over a path. */
-function findField(json: string, field: string): string | undefined {
-  const members = listMembers(json);
-  const dot = field.indexOf('.');
-  if (members === undefined || members.has(field) || dot < 0) return members?.get(field);
-  const parent = members.get(field.slice(0, dot));
-  return parent === undefined ? undefined : findField(parent, field.slice(dot + 1));
-}
-
-/** A string, or the digits of a number. */
-function toKey(json = ''): string | undefined {
-  if (json.startsWith('"')) return JSON.parse(json) as string;
-  return /^[-\d]/.test(json) ? json : undefined;
 }
 
 /** The document of a row, with its key in a field. @throws UsageError when an import would not give the same row */

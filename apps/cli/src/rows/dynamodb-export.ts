@@ -1,11 +1,11 @@
 /** An export of a table of DynamoDB to S3, in the format `DYNAMODB_JSON`: lines such as `{"Item":{"id":{"S":"a"}}}`. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import type { JsonRecord, Unreadable } from '@holdfast/import';
 import { parseJson } from '@holdfast/json';
 import { findRowKey, type KeyAttribute } from '@holdfast/schema';
 import { UsageError } from '../usage-error.ts';
-import type { Numbered, Unreadable } from './import-rows.ts';
-import type { JsonRecord } from './json-records.ts';
+import type { Numbered } from './import-rows.ts';
 
 const MANIFEST = 'manifest-files.json';
 const KEY_TYPES = ['S', 'N', 'B'] as const;

@@ -1,10 +1,9 @@
 /** The output of `etcdctl get --prefix '' -w json`: `{"header": …, "kvs": [{"key": base64, "value": base64, …}, …], "count": n}`. */
+import { splitArray, type Unreadable, validUtf8 } from '@holdfast/import';
 import { findJsonProblem } from '@holdfast/json';
 import { UsageError } from '../usage-error.ts';
-import type { Numbered, Unreadable } from './import-rows.ts';
-import { splitArray } from './json-records.ts';
+import type { Numbered } from './import-rows.ts';
 import { decodeBase64, decodeText, RowError } from './json-row.ts';
-import { validUtf8 } from './row-format.ts';
 
 /** The header has four numbers. In characters. */
 const HEAD_CHARS = 4096;

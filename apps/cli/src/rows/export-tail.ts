@@ -1,7 +1,8 @@
 import { closeSync, createReadStream, openSync, readSync, statSync } from 'node:fs';
 import { Readable } from 'node:stream';
+import type { Format } from '@holdfast/import';
 import { UsageError } from '../usage-error.ts';
-import { type Format, formatHead, readEntries } from './row-format.ts';
+import { formatHead, readEntries } from './row-format.ts';
 
 /** The position from which an export continues. Its last key is written again, because it can have more values than the file has. */
 export interface ExportTail {

@@ -1,5 +1,6 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Unreadable } from '@holdfast/import';
 import { equalJitterMs, Prng } from '@holdfast/io';
 import type { ClientStore } from '../store/client-store.ts';
 import { type Entry, hasExpired, PUT_MANY_MAX, type WriteFailure } from '../store/store.ts';
@@ -18,12 +19,6 @@ const random = new Prng(randomInt(2 ** 32));
 export interface Numbered {
   readonly entry: Entry;
   readonly line: number;
-}
-
-/** A record of the input that cannot be written. */
-export interface Unreadable {
-  readonly line: number;
-  readonly reason: string;
 }
 
 type Refusal = readonly [line: number, failure: Pick<WriteFailure, 'code' | 'message'>];

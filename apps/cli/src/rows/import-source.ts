@@ -1,16 +1,24 @@
-import { randomBytes } from 'node:crypto';
+import {
+  chooseColumns,
+  type Column,
+  type ColumnType,
+  type CsvOptions,
+  FORMATS,
+  type KeyRule,
+  readCsvRecords,
+  readJsonRecords,
+  type Unreadable,
+  validUtf8,
+} from '@holdfast/import';
 import type { Schema } from '@holdfast/schema';
 import { UsageError } from '../usage-error.ts';
-import type { ColumnType } from './column-types.ts';
-import { chooseColumns, type Column, type CsvOptions, readCsvRecords } from './csv-documents.ts';
-import { type KeyRule, toRows } from './documents.ts';
+import { toRows } from './documents.ts';
 import { readItems } from './dynamodb-export.ts';
 import { readEtcdDump } from './etcd-dump.ts';
 import type { ImportInput } from './import-input.ts';
-import type { Numbered, Unreadable } from './import-rows.ts';
-import { readJsonRecords } from './json-records.ts';
+import type { Numbered } from './import-rows.ts';
 import { refuseRepeatedKeys } from './repeated-keys.ts';
-import { FORMATS, readEntries, validUtf8 } from './row-format.ts';
+import { readEntries } from './row-format.ts';
 
 export const IMPORT_FORMATS = [...FORMATS, 'dynamodb', 'etcd'] as const;
 export type ImportFormat = (typeof IMPORT_FORMATS)[number];
@@ -38,12 +46,6 @@ export function checkSourceOptions(options: SourceOptions): void {
   const ofCsv = (['strings', 'type', 'null'] as const).find((name) => options[name] !== undefined);
   if (ofCsv !== undefined && !(hasDocuments && format === 'csv'))
     throw new UsageError(`--${ofCsv} applies to CSV with --key or --generate-keys`);
-}
-
-/** The first 24 characters of a UUID of version 7 (RFC 9562). The keys of one import share them, and end with the number of their record. */
-export function createKeyPrefix(nowMs: number): string {
-  const [time, random] = [nowMs.toString(16).padStart(12, '0'), randomBytes(3).toString('hex')];
-  return `${time.slice(0, 8)}-${time.slice(8)}-7${random.slice(0, 3)}-8${random.slice(3)}-`;
 }
 
 /** The rows of an import, in any format. */

@@ -1,9 +1,10 @@
 import { Readable } from 'node:stream';
+import type { Format } from '@holdfast/import';
 import { parseVerbatimJson } from '@holdfast/json';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { toEntry, type JsonRow, jsonRow } from './json-row.ts';
-import { type Format, formatHead, formatLine, readEntries } from './row-format.ts';
+import { formatHead, formatLine, readEntries } from './row-format.ts';
 
 const bytes = fc.oneof(
   fc.uint8Array({ maxLength: 40 }).map((array) => Buffer.from(array)),

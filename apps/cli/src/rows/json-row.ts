@@ -1,3 +1,4 @@
+import { parseTime } from '@holdfast/import';
 import { parseVerbatimJson } from '@holdfast/json';
 import { isJsonType } from '@holdfast/wire';
 import type { Entry, Row } from '../store/store.ts';
@@ -99,20 +100,6 @@ export function toEntry(row: JsonRow): Entry {
   if (Number.isNaN(expiresAtMs))
     throw new RowError('expires_at is not a valid time such as 2030-01-31T12:00:00Z');
   return { key: keyBytes, bytes, contentType: type ?? typeOfForm, expiresAtMs };
-}
-
-/** RFC 3339, and the six-digit years of `toISOString`. */
-const TIME = /^((?:\d{4}|\+\d{6})-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)$/;
-
-/** Milliseconds since 1970, or NaN. `Date.parse` alone guesses at other formats, and turns February 31 into March 3. */
-export function parseTime(text: unknown): number {
-  const match = typeof text === 'string' ? TIME.exec(text) : null;
-  if (match === null) return Number.NaN;
-  const [whole, local = ''] = match;
-  const date = new Date(`${local}Z`);
-  return !Number.isNaN(date.getTime()) && date.toISOString().startsWith(local)
-    ? Date.parse(whole)
-    : Number.NaN;
 }
 
 function encodeText(name: string, text: unknown): Buffer {

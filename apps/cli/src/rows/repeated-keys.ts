@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
-import type { Numbered, Unreadable } from './import-rows.ts';
+import type { Unreadable } from '@holdfast/import';
+import type { Numbered } from './import-rows.ts';
 
 /** A slot has three words of a digest, and the line of its key. */
 const SLOT_WORDS = 4;

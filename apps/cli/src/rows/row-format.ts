@@ -1,15 +1,11 @@
-import { Readable } from 'node:stream';
+import type { Readable } from 'node:stream';
+import { type Format, parseCsv, readJsonRecords, type Unreadable, validUtf8 } from '@holdfast/import';
 import { parseVerbatimJson } from '@holdfast/json';
-import { CsvError, type Options, parse } from 'csv-parse';
 import { stringify } from 'csv-stringify/sync';
 import type { Entry, Row } from '../store/store.ts';
 import { UsageError } from '../usage-error.ts';
-import type { Numbered, Unreadable } from './import-rows.ts';
-import { readJsonRecords } from './json-records.ts';
+import type { Numbered } from './import-rows.ts';
 import { toEntry, type JsonRow, jsonRow, decodeBase64, decodeText, RowError } from './json-row.ts';
-
-export const FORMATS = ['ndjson', 'json', 'csv'] as const;
-export type Format = (typeof FORMATS)[number];
 
 /** `key` and `value` are text unless `encoding` is `base64`. The default content type is plain text. */
 const CSV_COLUMNS = ['key', 'value', 'content_type', 'encoding', 'expires_at'] as const;
@@ -27,14 +23,6 @@ const JSON_MEMBERS: readonly (keyof JsonRow)[] = [
 ];
 const DOCUMENTS_HINT =
   'To import plain documents, name the field of their keys with --key; for other formats, see --format';
-const LINE_FEED = 0x0a;
-/** Longest record of CSV in an imported file, in bytes. A longer one stops the import. */
-const CSV_RECORD_BYTES_MAX = 4 * 1024 * 1024;
-
-/** The format for the extension of a file, also before `.gz`; default: NDJSON. */
-export function detectFormat(path: string): Format {
-  return FORMATS.find((format) => path.toLowerCase().replace(/\.gz$/, '').endsWith(`.${format}`)) ?? 'ndjson';
-}
 
 /** The text before the first row. */
 export function formatHead(format: Format): string {
@@ -57,32 +45,8 @@ export function formatLine(format: Format, row: Row, exact: boolean): string {
 
 /** Parses the rows of a stream, each with its position in the input. A record of JSON that is too long is unreadable. @throws UsageError with the position. */
 export async function* readEntries(format: Format, input: Readable): AsyncGenerator<Numbered | Unreadable> {
-  if (format === 'csv') yield* readCsv(Readable.from(validUtf8(input)));
+  if (format === 'csv') yield* readCsv(input);
   else yield* readLines(validUtf8(input));
-}
-
-/** Passes on the chunks of valid UTF-8. The parsers would replace invalid bytes, and so merge different keys. */
-export async function* validUtf8(input: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  const decoder = new TextDecoder('utf-8', { fatal: true });
-  let line = 1;
-  const check = (bytes?: Uint8Array): void => {
-    try {
-      decoder.decode(bytes, { stream: bytes !== undefined });
-    } catch {
-      throw new UsageError(`line ${line} is not valid UTF-8`);
-    }
-  };
-  for await (const chunk of input) {
-    for (let start = 0; start < chunk.length;) {
-      const next = chunk.indexOf(LINE_FEED, start) + 1;
-      check(chunk.subarray(start, next || chunk.length));
-      if (next === 0) break;
-      line += 1;
-      start = next;
-    }
-    yield chunk;
-  }
-  check();
 }
 
 /** @throws UsageError for a name that would be ignored, such as `ttl`. */
@@ -125,56 +89,6 @@ async function* readCsv(input: Readable) {
   };
   for await (const { record, line } of parseCsv<CsvRow>(input, { columns })) {
     yield { entry: atLine(line, entryOfCsv, record), line };
-  }
-}
-
-interface CsvOptions extends Pick<Options, 'columns' | 'relax_column_count' | 'skip_empty_lines'> {
-  readonly cast?: (text: string, isQuoted: boolean) => unknown;
-}
-
-/**
- * The records of CSV, each with its last line. Their type follows from the options. Any line can end with CRLF, LF or CR.
- *
- * @throws UsageError
- */
-export async function* parseCsv<T>(
-  input: Readable,
-  { cast = (text) => text, ...options }: CsvOptions,
-): AsyncGenerator<{ readonly record: T; readonly line: number }> {
-  // Inside of quotes, the parser counts CRLF as two lines.
-  let surplusLines = 0;
-  /** The lines up to the end of the last record or the header, without the empty ones between records. */
-  let recordLines = options.columns === undefined ? 0 : 1;
-  const parser = input.pipe(
-    parse({
-      skip_empty_lines: true,
-      ...options,
-      bom: true,
-      max_record_size: CSV_RECORD_BYTES_MAX,
-      // By default, the first line end is the only one, and any other becomes a part of a field.
-      record_delimiter: ['\r\n', '\n', '\r'],
-      cast(text, { quoting }) {
-        if (quoting) surplusLines += text.split('\r\n').length - 1;
-        return cast(text, quoting);
-      },
-      on_record(record, { lines, empty_lines: emptyLines }) {
-        recordLines = lines - surplusLines - emptyLines;
-        return { record, line: lines - surplusLines } as never;
-      },
-    }),
-  );
-  input.once('error', (error) => parser.destroy(error));
-  try {
-    yield* parser as AsyncIterable<{ readonly record: T; readonly line: number }>;
-  } catch (error) {
-    if (error instanceof UsageError) throw error;
-    if (error instanceof CsvError && error.code === 'CSV_MAX_RECORD_SIZE') {
-      const line = recordLines + parser.info.empty_lines + 1;
-      const limit = CSV_RECORD_BYTES_MAX.toLocaleString('en-US');
-      throw new UsageError(`line ${line}: the record has more than ${limit} bytes, or a quote is not closed`);
-    }
-    const message = error instanceof Error ? error.message : String(error);
-    throw new UsageError(message.replace(/(?<= line )\d+/, (line) => String(Number(line) - surplusLines)));
   }
 }
 

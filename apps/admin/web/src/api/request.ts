@@ -1,12 +1,21 @@
 import { toBase64url } from '../data/key-name.ts';
 import { isRefused, key } from './session.ts';
 
+/** Where and why a document violates the schema of its keyspace. */
+export interface Violation {
+  /** A JSON pointer; empty for the document as a whole. */
+  readonly pointer: string;
+  readonly message: string;
+}
+
 /** The used members of a problem document. */
-interface Problem {
+export interface Problem {
   readonly title?: string;
   readonly detail?: string;
   readonly code?: string;
   readonly outcome?: string;
+  readonly retryable?: boolean;
+  readonly violation?: Violation;
 }
 
 /** A failed request, with the text of its problem document (RFC 9457). */
@@ -15,12 +24,19 @@ export class RequestError extends Error {
   readonly code: string;
   /** The outcome of the request. */
   readonly outcome: string;
+  readonly isRetryable: boolean;
+  readonly violation: Violation | undefined;
 
-  constructor(status: number, { title, detail, code = '', outcome = 'unknown' }: Problem) {
+  constructor(
+    status: number,
+    { title, detail, code = '', outcome = 'unknown', retryable = false, violation }: Problem,
+  ) {
     super([title, detail].filter((part) => part !== undefined).join(': ') || `status ${status}`);
     this.status = status;
     this.code = code;
     this.outcome = outcome;
+    this.isRetryable = retryable;
+    this.violation = violation;
   }
 }
 

@@ -8,7 +8,12 @@ import { CLUSTER_ROLES, NAVIGATION, TITLES } from './views.ts';
 export function Navigation() {
   const nav = useRef<HTMLElement>(null);
   useEffect(() => {
-    nav.current?.querySelector('[aria-current]')?.scrollIntoView({ block: 'nearest', inline: 'center' });
+    const reveal = (): void =>
+      nav.current?.querySelector('[aria-current]')?.scrollIntoView({ block: 'nearest', inline: 'center' });
+    reveal();
+    const narrow = matchMedia('(max-width: 900px)');
+    narrow.addEventListener('change', reveal);
+    return () => narrow.removeEventListener('change', reveal);
   }, [view.value, caller.value]);
   return (
     <nav ref={nav} class="views" aria-label="Views">

@@ -2,49 +2,21 @@ import { keyspacePath } from '../api/action.ts';
 import { randomId, request, RequestError } from '../api/request.ts';
 import { type KeyName, keyOfRow, keyPath } from './key-name.ts';
 import { type NewValue, type Replaced, replacedHeaders } from './new-value.ts';
-import { previewText } from './value-forms.ts';
 
-const PAGE_KEYS = 100;
-const PREVIEW_BYTES = 200;
 /** As bytes, values have their exact size, and their numbers are never parsed. */
 const AS_BYTES = { 'holdfast-value-encoding': 'base64' };
 
-export interface ListedKey extends KeyName {
-  /** The beginning of the value on one line; undefined if it is not text. */
-  readonly preview: string | undefined;
-  /** Of the value, in bytes. */
-  readonly size: number;
-  /** On the clock of the browser. */
-  readonly expiresAtMs: number | undefined;
-  readonly hasLease: boolean;
-}
-
-export interface KeyPage {
-  readonly keys: readonly ListedKey[];
-  /** Undefined on the last page. */
-  readonly cursor: string | undefined;
-}
+/** The keys that this tab has written or found changed since the table has read its first page, as base64url. */
+export const staleKeys = new Set<string>();
 
 interface ListedRow {
+  readonly revision: number;
+  readonly content_type?: string;
   readonly key?: string;
   readonly key_base64url?: string;
   readonly base64?: string;
   readonly expires_at?: string;
   readonly lease?: number;
-}
-
-/** @throws RequestError */
-export async function listKeys(
-  keyspace: string,
-  prefix: string,
-  cursor: string | undefined,
-  signal: AbortSignal,
-): Promise<KeyPage> {
-  const query = new URLSearchParams({ prefix, limit: String(PAGE_KEYS) });
-  if (cursor !== undefined) query.set('cursor', cursor);
-  const response = await request(`${keyspacePath(keyspace)}/keys?${query}`, { headers: AS_BYTES, signal });
-  const page = (await response.json()) as { readonly rows: readonly ListedRow[]; readonly cursor?: string };
-  return { keys: page.rows.map((row) => toListedKey(row, response)), cursor: page.cursor };
 }
 
 /** Translates a time of the cluster to the clock of the browser, which can be wrong. `Date` is exact to a second. */
@@ -56,18 +28,6 @@ function toBrowserMs(time: string | undefined, { headers }: Response): number | 
 
 function toBytes(binary: string): Uint8Array {
   return Uint8Array.from(binary, (byte) => byte.charCodeAt(0));
-}
-
-function toListedKey(row: ListedRow, response: Response): ListedKey {
-  const value = atob(row.base64 ?? '');
-  const head = toBytes(value.slice(0, PREVIEW_BYTES));
-  return {
-    ...keyOfRow(row),
-    preview: previewText(head, value.length > head.length),
-    size: value.length,
-    expiresAtMs: toBrowserMs(row.expires_at, response),
-    hasLease: row.lease !== undefined,
-  };
 }
 
 /** A value as it was read. */
@@ -84,9 +44,40 @@ export interface StoredValue {
   readonly context: string | undefined;
 }
 
-interface ConcurrentRow extends ListedRow {
-  readonly revision: number;
-  readonly content_type?: string;
+export interface ListedValue extends Pick<
+  StoredValue,
+  'bytes' | 'contentType' | 'revision' | 'expiresAtMs' | 'lease'
+> {
+  readonly key: KeyName;
+}
+
+interface Listing {
+  readonly prefix: string;
+  readonly reverse: boolean;
+  readonly limit: number;
+  readonly cursor: string | undefined;
+}
+
+/** @returns no `cursor` on the last page @throws RequestError */
+export async function listValues(
+  keyspace: string,
+  { prefix, reverse, limit, cursor }: Listing,
+  signal: AbortSignal,
+): Promise<{ readonly values: readonly ListedValue[]; readonly cursor: string | undefined }> {
+  const query = new URLSearchParams({ prefix, limit: String(limit) });
+  if (reverse) query.set('reverse', 'true');
+  if (cursor !== undefined) query.set('cursor', cursor);
+  const response = await request(`${keyspacePath(keyspace)}/keys?${query}`, { headers: AS_BYTES, signal });
+  const page = (await response.json()) as { readonly rows: readonly ListedRow[]; readonly cursor?: string };
+  const values = page.rows.map((row) => ({
+    key: keyOfRow(row),
+    bytes: toBytes(atob(row.base64 ?? '')),
+    contentType: row.content_type ?? '',
+    revision: String(row.revision),
+    expiresAtMs: toBrowserMs(row.expires_at, response),
+    lease: row.lease?.toString(),
+  }));
+  return { values, cursor: page.cursor };
 }
 
 /** The value of a key, none, or several concurrent ones from the oldest to the newest. @throws RequestError */
@@ -110,7 +101,7 @@ export async function readValues(
       context: header('holdfast-context'),
     });
     if (response.status === 300) {
-      const { values } = (await response.json()) as { readonly values: readonly ConcurrentRow[] };
+      const { values } = (await response.json()) as { readonly values: readonly ListedRow[] };
       return values.map((row) => ({
         ...common(row.expires_at),
         bytes: toBytes(atob(row.base64 ?? '')),
@@ -135,6 +126,7 @@ export async function readValues(
 /** Writes only if the value is unchanged since it was read. @throws RequestError with status 412 otherwise */
 export async function writeValue(keyspace: string, key: KeyName, value: NewValue): Promise<void> {
   const { text, contentType, ttl } = value;
+  staleKeys.add(key.base64url);
   await request(`v1/gateway/${keyPath(keyspace, key, ttl === '' ? {} : { ttl })}`, {
     method: 'PUT',
     headers: { 'content-type': contentType, ...conditional(value) },
@@ -145,6 +137,7 @@ export async function writeValue(keyspace: string, key: KeyName, value: NewValue
 /** @throws RequestError with status 412 when the value has changed */
 export async function deleteValue(keyspace: string, key: KeyName, replaced: Replaced): Promise<void> {
   const headers = conditional(replaced);
+  staleKeys.add(key.base64url);
   await request(`v1/gateway/${keyPath(keyspace, key)}`, { method: 'DELETE', headers });
 }
 

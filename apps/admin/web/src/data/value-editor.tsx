@@ -1,26 +1,36 @@
-import { findJsonProblem } from '@holdfast/json';
 import { useSignal } from '@preact/signals';
 import { useMemo, useRef } from 'preact/hooks';
 import { gatewayUrl } from '../api/action.ts';
-import { describeChangeError, describeError, mayHaveApplied, RequestError } from '../api/request.ts';
+import {
+  describeChangeError,
+  describeError,
+  mayHaveApplied,
+  RequestError,
+  type Violation,
+} from '../api/request.ts';
 import { changes } from '../api/resource.ts';
 import { navigate } from '../app/address.ts';
 import { CodeEditor } from '../editor/code-editor.tsx';
 import {
   defaultTtlMs,
+  findActive,
   isStrong,
   type KeyspaceCheck,
   rememberKeyspaces,
   findValueKind,
 } from '../keyspaces/keyspaces.ts';
 import { formatDuration } from '../parts/form-values.ts';
+import { locatePointer, splitMembers } from '../parts/json-text.ts';
 import { useProblem } from '../parts/late-problems.tsx';
 import { Shell } from '../parts/shell.tsx';
 import { writeLines } from './data-lines.ts';
+import { DocumentForm } from './document-form.tsx';
+import type { Field } from './fields.ts';
 import { readValues, type StoredValue, writeValue } from './gateway.ts';
 import { type KeyName, keyOfText, shownKey } from './key-name.ts';
 import type { NewValue } from './new-value.ts';
-import { decodeText, indentedJson, isJsonType } from './value-forms.ts';
+import { findItemKey } from './table-key.ts';
+import { decodeText, describeViolation, indentedJson, isJsonType, isValidJson } from './value-forms.ts';
 
 const TYPES = ['application/json', 'text/plain; charset=utf-8'] as const;
 /** The remaining time of a value is known to about a second. */
@@ -28,6 +38,7 @@ const KEPT_TTL_MS_MIN = 2000;
 
 interface ValueEditorProps {
   readonly keyspace: string;
+  readonly fields: readonly Field[];
   /** Undefined for a new key. */
   readonly name: KeyName | undefined;
   readonly stored: StoredValue | undefined;
@@ -37,9 +48,11 @@ interface ValueEditorProps {
 }
 
 /** Changes a value if it is still the one that was read. */
-export function ValueEditor({ keyspace, name, stored, keyspaceCheck, onEnd }: ValueEditorProps) {
+export function ValueEditor({ keyspace, fields, name, stored, keyspaceCheck, onEnd }: ValueEditorProps) {
   const key = useSignal(name?.text ?? '');
-  const text = useSignal(stored === undefined ? '' : (decodeText(stored.bytes) ?? ''));
+  const text = useSignal(
+    stored === undefined ? (fields.length > 0 ? '{}' : '') : (decodeText(stored.bytes) ?? ''),
+  );
   const contentType = useSignal<string>(stored?.contentType ?? TYPES[0]);
   const ttl = useSignal(stored === undefined ? '' : 'keep');
   const revision = useSignal(stored?.revision ?? '0');
@@ -54,6 +67,26 @@ export function ValueEditor({ keyspace, name, stored, keyspaceCheck, onEnd }: Va
   const isSent = useSignal(false);
   const form = useRef<HTMLFormElement>(null);
   const isJson = isJsonType(contentType.value);
+  const members = isJson && isValidJson(text.value) ? splitMembers(text.value) : undefined;
+  const hasFields = members !== undefined && members.size + fields.length > 0;
+  const mode = useSignal<'Fields' | 'JSON'>(hasFields ? 'Fields' : 'JSON');
+  /** It is shown until the text changes. */
+  const refused = useSignal<{ readonly text: string; readonly violation: Violation } | undefined>(undefined);
+  const violation = refused.value?.text === text.value ? refused.value.violation : undefined;
+  const error = useMemo(
+    () =>
+      violation && {
+        at: isValidJson(text.value) ? locatePointer(text.value, violation.pointer) : 0,
+        message: violation.message,
+      },
+    [violation],
+  );
+  const refuse = (found: Violation): void => {
+    refused.value = { text: text.value, violation: found };
+    problem.value = describeViolation(found);
+  };
+  /** The key of a new item of a DynamoDB table follows from its attributes. */
+  const table = name === undefined ? findActive(keyspace)?.table : undefined;
   const defaultMs = defaultTtlMs(keyspace);
   const keepsRemainingTtl = (): boolean => ttl.value.trim() === 'keep' && !isStrong(keyspace);
   const wanted = (current = stored): NewValue => ({
@@ -64,6 +97,13 @@ export function ValueEditor({ keyspace, name, stored, keyspaceCheck, onEnd }: Va
     context: stored?.context,
   });
   const save = async (): Promise<void> => {
+    if (table !== undefined) {
+      const found = isValidJson(text.value)
+        ? findItemKey(table.key, text.value)
+        : { pointer: '', message: 'it must be JSON' };
+      if (typeof found !== 'string') return refuse(found);
+      key.value = found;
+    }
     const written = name ?? keyOfText(key.value);
     let current = stored;
     try {
@@ -84,7 +124,8 @@ export function ValueEditor({ keyspace, name, stored, keyspaceCheck, onEnd }: Va
       hasChanged.value = error instanceof RequestError && error.status === 412;
       const reason =
         stored === undefined ? 'this key already has a value' : 'the value has changed since you read it';
-      if (!hasChanged.value) problem.value = describeChangeError(error);
+      if (error instanceof RequestError && error.violation !== undefined) refuse(error.violation);
+      else if (!hasChanged.value) problem.value = describeChangeError(error);
       else if (mayBeSaved.current) problem.value = `Your earlier attempt may have been saved: ${reason}.`;
       else problem.value = `Not saved: ${reason}.`;
       mayBeSaved.current ||= mayHaveApplied(error);
@@ -106,7 +147,7 @@ export function ValueEditor({ keyspace, name, stored, keyspaceCheck, onEnd }: Va
       class="editor"
       // What is typed now would be lost when the editor closes.
       inert={isSent.value}
-      aria-label={name === undefined ? 'New key' : 'Edit'}
+      aria-label={name === undefined ? 'New row' : 'Edit'}
       onSubmit={(event) => {
         event.preventDefault();
         // A second request would fail because of the first one, and report the value as not saved.
@@ -120,7 +161,7 @@ export function ValueEditor({ keyspace, name, stored, keyspaceCheck, onEnd }: Va
         if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) event.currentTarget.requestSubmit();
       }}
     >
-      {name === undefined && (
+      {name === undefined && table === undefined && (
         <label>
           Key
           <input
@@ -132,17 +173,42 @@ export function ValueEditor({ keyspace, name, stored, keyspaceCheck, onEnd }: Va
           />
         </label>
       )}
-      <CodeEditor
-        label="Value"
-        language={isJson ? 'json' : 'text'}
-        autofocus={name !== undefined}
-        text={text.value}
-        onChange={(next) => (text.value = next)}
-        onSubmit={() => form.current?.requestSubmit()}
-      />
+      {isJson && (
+        <div class="segments" role="group" aria-label="Edit as">
+          {(['Fields', 'JSON'] as const).map((one) => (
+            <button
+              key={one}
+              type="button"
+              disabled={one === 'Fields' && !hasFields}
+              aria-pressed={mode.value === one}
+              onClick={() => (mode.value = one)}
+            >
+              {one}
+            </button>
+          ))}
+        </div>
+      )}
+      {mode.value === 'Fields' && hasFields ? (
+        <DocumentForm
+          fields={fields}
+          json={text.value}
+          violation={violation}
+          onChange={(next) => (text.value = next)}
+        />
+      ) : (
+        <CodeEditor
+          error={error}
+          label="Value"
+          language={isJson ? 'json' : 'text'}
+          autofocus={name !== undefined}
+          text={text.value}
+          onChange={(next) => (text.value = next)}
+          onSubmit={() => form.current?.requestSubmit()}
+        />
+      )}
       <div class="pair">
         <label>
-          Type
+          Content type
           <input
             list="types"
             value={contentType.value}
@@ -189,7 +255,7 @@ export function ValueEditor({ keyspace, name, stored, keyspaceCheck, onEnd }: Va
         >
           Cancel
         </button>
-        {isJson && (
+        {isJson && mode.value === 'JSON' && (
           <button
             type="button"
             disabled={!isValidJson(text.value)}
@@ -204,10 +270,6 @@ export function ValueEditor({ keyspace, name, stored, keyspaceCheck, onEnd }: Va
       />
     </form>
   );
-}
-
-function isValidJson(text: string): boolean {
-  return findJsonProblem(new TextEncoder().encode(text)) === undefined;
 }
 
 function describeLeaderlessWrite(keyspace: string, stored: StoredValue | undefined): string {

@@ -1,3 +1,5 @@
+import { findJsonProblem } from '@holdfast/json';
+
 /** Maximum number of bytes in the hexadecimal view of a value. */
 export const HEX_BYTES_MAX = 16 * 1024;
 const HEX_ROW_BYTES = 16;
@@ -22,6 +24,20 @@ export function previewText(head: Uint8Array, isCut: boolean): string | undefine
 
 export function isJsonType(contentType: string): boolean {
   return /[/+]json\b/i.test(contentType);
+}
+
+export function isValidJson(text: string): boolean {
+  return findJsonProblem(new TextEncoder().encode(text)) === undefined;
+}
+
+export function describeViolation({
+  pointer,
+  message,
+}: {
+  readonly pointer: string;
+  readonly message: string;
+}): string {
+  return `Not saved: ${pointer || 'the document'} violates the schema: ${message}.`;
 }
 
 const TOKEN = /"(?:[^"\\]|\\.)*"|[[\]{},:]|[^\s[\]{},:"]+/g;

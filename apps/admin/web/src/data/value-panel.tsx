@@ -1,5 +1,5 @@
 import { useSignal } from '@preact/signals';
-import { Fragment } from 'preact';
+import { type ComponentChildren, Fragment } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { gatewayUrl } from '../api/action.ts';
 import { describeChangeError, describeError, RequestError } from '../api/request.ts';
@@ -13,6 +13,7 @@ import { useProblem } from '../parts/late-problems.tsx';
 import { ask } from '../parts/question.tsx';
 import { Shell } from '../parts/shell.tsx';
 import { deleteLines, readLines } from './data-lines.ts';
+import type { Field } from './fields.ts';
 import { deleteValue, readValues, type StoredValue } from './gateway.ts';
 import { type KeyName, shownKey } from './key-name.ts';
 import { ValueEditor } from './value-editor.tsx';
@@ -20,12 +21,36 @@ import { HEX_BYTES_MAX, hexDump, indentedJson, decodeText, isJsonType } from './
 
 interface ValuePanelProps {
   readonly keyspace: string;
+  readonly fields: readonly Field[];
+  /** Undefined for a new row. */
   readonly name: KeyName | undefined;
-  readonly isNew: boolean;
+}
+
+function close(): void {
+  navigate({ new: undefined, key: undefined, key64: undefined });
+}
+
+function Frame({ title, children }: { readonly title: string; readonly children: ComponentChildren }) {
+  const heading = useRef<HTMLHeadingElement>(null);
+  // On a narrow screen, it replaces the table with the element that had the focus.
+  useEffect(() => void (document.activeElement?.checkVisibility() === true || heading.current?.focus()), []);
+  return (
+    <section class="value" aria-label="Row">
+      <div class="heading">
+        <h2 ref={heading} class="key" tabIndex={-1}>
+          {title}
+        </h2>
+        <button type="button" onClick={close}>
+          Close
+        </button>
+      </div>
+      {children}
+    </section>
+  );
 }
 
 /** The value of the selected key. Each key has a new panel. */
-export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
+export function ValuePanel({ keyspace, fields, name }: ValuePanelProps) {
   const stored = useSignal<readonly StoredValue[] | undefined>(undefined);
   const problem = useProblem(`${keyspace}/${name === undefined ? '' : shownKey(name)}`);
   const edited = useSignal<StoredValue | undefined>(undefined);
@@ -45,25 +70,17 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
   };
   useEffect(() => {
     const abort = new AbortController();
-    void read(abort.signal);
+    // A cell of this row can be changed in the table. An open editor keeps what it has read.
+    if (edited.value === undefined) void read(abort.signal);
     return () => abort.abort();
-  }, []);
+  }, [edited.value === undefined && changes.value]);
   const { value: values } = stored;
   const mayWrite = maySome('write', keyspace);
-  if (isNew)
-    return (
-      <ValueEditor
-        keyspace={keyspace}
-        name={undefined}
-        stored={undefined}
-        onEnd={() => navigate({ new: undefined })}
-      />
-    );
   if (name === undefined) {
     return (
-      <section class="value" aria-label="Value">
-        <p class="empty">Choose a key to see its value.</p>
-      </section>
+      <Frame title="New row">
+        <ValueEditor keyspace={keyspace} fields={fields} name={undefined} stored={undefined} onEnd={close} />
+      </Frame>
     );
   }
   const remove = async ({ revision, context }: StoredValue): Promise<void> => {
@@ -89,7 +106,6 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
     try {
       await deleteValue(keyspace, name, replaced);
       changes.value++;
-      await read();
     } catch (error) {
       const hasChanged = error instanceof RequestError && error.status === 412;
       if (hasChanged) await read();
@@ -101,15 +117,13 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
   const editButton = (value: StoredValue) =>
     mayWrite &&
     acceptsPuts(keyspace) &&
-    decodeText(value.bytes) !== undefined &&
-    name.text !== undefined && (
+    decodeText(value.bytes) !== undefined && (
       <button type="button" onClick={() => (edited.value = value)}>
         Edit
       </button>
     );
   return (
-    <section class="value" aria-label="Value">
-      <h2 class="key">{shownKey(name)}</h2>
+    <Frame title={shownKey(name)}>
       {problem.value !== '' && (
         <p class="problem" role="alert">
           {problem.value}
@@ -124,13 +138,11 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
       ) : edited.value !== undefined ? (
         <ValueEditor
           keyspace={keyspace}
+          fields={fields}
           name={name}
           stored={edited.value}
           keyspaceCheck={keyspaceCheck.current}
-          onEnd={() => {
-            edited.value = undefined;
-            void read();
-          }}
+          onEnd={() => (edited.value = undefined)}
         />
       ) : (
         <>
@@ -158,7 +170,7 @@ export function ValuePanel({ keyspace, name, isNew }: ValuePanelProps) {
           <Shell {...readLines({ gateway: gatewayUrl(), keyspace, key: name })} />
         </>
       )}
-    </section>
+    </Frame>
   );
 }
 

@@ -2,7 +2,7 @@ import { autocompletion, closeBrackets, closeBracketsKeymap } from '@codemirror/
 import { defaultKeymap, history, historyKeymap } from '@codemirror/commands';
 import { json, jsonParseLinter } from '@codemirror/lang-json';
 import { bracketMatching, HighlightStyle, indentOnInput, syntaxHighlighting } from '@codemirror/language';
-import { linter, setDiagnostics } from '@codemirror/lint';
+import { type Diagnostic, linter, setDiagnostics } from '@codemirror/lint';
 import { Compartment, EditorState, type Extension } from '@codemirror/state';
 import { EditorView, keymap, lineNumbers } from '@codemirror/view';
 import { tags } from '@lezer/highlight';
@@ -89,7 +89,7 @@ export function openEditor(host: HTMLElement, options: () => EditorOptions): Edi
         ...defaultKeymap,
         ...historyKeymap,
       ]),
-      languageSlot.of(toExtension(options())),
+      languageSlot.of(toExtension(options)),
       THEME,
     ],
   });
@@ -99,15 +99,18 @@ export function openEditor(host: HTMLElement, options: () => EditorOptions): Edi
       const next = options();
       if (next.text !== view.state.sliceDoc())
         view.dispatch({ changes: { from: 0, to: view.state.doc.length, insert: next.text } });
-      if (next.language !== language) view.dispatch({ effects: languageSlot.reconfigure(toExtension(next)) });
+      if (next.language !== language)
+        view.dispatch({ effects: languageSlot.reconfigure(toExtension(options)) });
       ({ language } = next);
-      if (language !== 'json') markError(view, next.error);
+      if (language !== 'json' || next.error !== undefined)
+        view.dispatch(setDiagnostics(view.state, toMarks(view, next.error)));
     },
     close: () => view.destroy(),
   };
 }
 
-function toExtension({ language, schema }: EditorOptions): Extension {
+function toExtension(options: () => EditorOptions): Extension {
+  const { language, schema } = options();
   if (language === 'text') return [];
   if (language === 'sql') return [sqlLanguage(schema), autocompletion({ icons: false }), closeBrackets()];
   const lint = jsonParseLinter();
@@ -115,17 +118,18 @@ function toExtension({ language, schema }: EditorOptions): Extension {
     json(),
     indentOnInput(),
     closeBrackets(),
-    linter((view) => (view.state.doc.length === 0 ? [] : lint(view))),
+    linter((view) => (view.state.doc.length === 0 ? [] : [...lint(view), ...toMarks(view, options().error)])),
   ];
 }
 
 /** Underlines the word at the position of the error. */
-function markError(view: EditorView, error: EditorOptions['error']): void {
-  const { state } = view;
-  const marks = (error === undefined ? [] : [error]).map(({ at, message }) => {
+function toMarks({ state }: EditorView, error: EditorOptions['error']): Diagnostic[] {
+  return (error === undefined ? [] : [error]).map(({ at, message }) => {
     const from = Math.min(at, state.doc.length);
-    const to = Math.min(state.doc.length, Math.max(from + 1, state.wordAt(from)?.to ?? 0));
+    const to = Math.min(
+      state.doc.length,
+      Math.max(from + 1, state.wordAt(from + Number(state.sliceDoc(from, from + 1) === '"'))?.to ?? 0),
+    );
     return { from, to, severity: 'error' as const, message };
   });
-  view.dispatch(setDiagnostics(state, marks));
 }

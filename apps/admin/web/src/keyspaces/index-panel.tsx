@@ -47,6 +47,11 @@ export function IndexPanel({ keyspace }: { readonly keyspace: string }) {
             columns={[
               { title: 'Name', cell: ({ name }) => name },
               { title: 'Definition', kind: 'wrap', cell: (index) => <code>{toDefinition(index)}</code> },
+              {
+                title: 'Rows',
+                kind: 'number',
+                cell: ({ state, rows }) => state === 'ready' && rows.toLocaleString('en'),
+              },
               { title: 'State', kind: 'wrap', cell: (index) => <IndexState {...index} /> },
               {
                 title: 'Actions',

@@ -3,16 +3,28 @@ import { may, mayCluster, maySome } from '../api/rights.ts';
 import { parameters, show } from '../app/address.ts';
 import { ranges } from '../live/live.ts';
 import { ActionButton } from '../parts/action-button.tsx';
+import { filter, Pagination } from '../parts/filters.tsx';
 import { formatDuration } from '../parts/form-values.ts';
-import { bytes, count, NOTHING } from '../parts/format.ts';
+import { bytes, count, NOTHING, quantity } from '../parts/format.ts';
 import { Facts, Forbidden, Link, Loaded, Page, Panel } from '../parts/page.tsx';
 import { Table } from '../parts/table.tsx';
 import { sqlName } from '../query/sql-names.ts';
 import { IndexPanel } from './index-panel.tsx';
 import { CreateKeyspace, EditKeyspace } from './keyspace-form.tsx';
-import { activeKeyspaces, type Keyspace, keyspaces, readKeyspaces, ReplacedError } from './keyspaces.ts';
+import {
+  activeKeyspaces,
+  type Keyspace,
+  keyspaces,
+  readKeyspaces,
+  ReplacedError,
+  useSize,
+  useSizes,
+} from './keyspaces.ts';
+import { SchemaPanel } from './schema-panel.tsx';
 
-/** The list of keyspaces, or the settings and indexes of one. */
+const PAGE_KEYSPACES = 100;
+
+/** The list of keyspaces, or the settings, the schema and the indexes of one. */
 export function KeyspacesView() {
   const name = parameters.value.get('keyspace');
   if (name !== null) {
@@ -29,11 +41,11 @@ export function KeyspacesView() {
   return (
     <Page
       title="Keyspaces"
-      lead="A keyspace is a named set of keys with its own settings, indexes and access rights. Its load is estimated from sampled keys."
+      lead="A keyspace is a named set of keys with its own settings, indexes and access rights. Its rows, size and load are estimates."
       actions={mayCluster('admin') && <CreateKeyspace />}
     >
       <div class="panel">
-        <Loaded resource={keyspaces.value}>{(rows) => <KeyspaceTable rows={rows} />}</Loaded>
+        <Loaded resource={keyspaces.value}>{(all) => <KeyspaceTable all={all} />}</Loaded>
       </div>
     </Page>
   );
@@ -49,36 +61,56 @@ function sumLoads(): ReadonlyMap<number, readonly [reads: number, writes: number
   return sums;
 }
 
-function KeyspaceTable({ rows }: { readonly rows: readonly Keyspace[] }) {
+function KeyspaceTable({ all }: { readonly all: readonly Keyspace[] }) {
+  const after = filter('after') ?? '';
+  const rest = all.filter(({ name }) => name > after);
+  const rows = rest.slice(0, PAGE_KEYSPACES);
+  const sizes = useSizes(after, PAGE_KEYSPACES);
   const loads = sumLoads();
   // Nodes sample only the keys of ranges.
   const load = ({ id, replication }: Keyspace, at: 0 | 1): string =>
     replication === 'raft' ? count(loads.get(id)?.[at] ?? 0) : NOTHING;
   return (
-    <Table
-      label="Keyspaces"
-      rows={rows}
-      idOf={({ id }) => id}
-      empty="There is no keyspace."
-      columns={[
-        {
-          title: 'Name',
-          cell: ({ name, state }) =>
-            state === 'active' ? (
-              <Link view="keyspaces" parameters={{ keyspace: name }}>
-                {name}
-              </Link>
-            ) : (
-              `${name} (being deleted)`
-            ),
-        },
-        { title: 'Consistency', cell: describeReplication },
-        { title: 'Default TTL', cell: ({ default_ttl_ms: ms }) => (ms === 0 ? 'none' : formatDuration(ms)) },
-        { title: 'Reads/s', kind: 'number', cell: (row) => load(row, 0) },
-        { title: 'Writes/s', kind: 'number', cell: (row) => load(row, 1) },
-        { title: 'Links', kind: 'actions', cell: (row) => row.state === 'active' && <DataLinks {...row} /> },
-      ]}
-    />
+    <>
+      <Table
+        label="Keyspaces"
+        rows={rows}
+        idOf={({ id }) => id}
+        empty="There is no keyspace."
+        columns={[
+          {
+            title: 'Name',
+            cell: ({ name, state }) =>
+              state === 'active' ? (
+                <Link view="keyspaces" parameters={{ keyspace: name }}>
+                  {name}
+                </Link>
+              ) : (
+                `${name} (being deleted)`
+              ),
+          },
+          {
+            title: 'Rows',
+            kind: 'number',
+            cell: ({ id }) => sizes.get(id)?.rows.toLocaleString('en') ?? NOTHING,
+          },
+          { title: 'Size', kind: 'number', cell: ({ id }) => bytes(sizes.get(id)?.bytes) },
+          { title: 'Consistency', cell: describeReplication },
+          {
+            title: 'Default TTL',
+            cell: ({ default_ttl_ms: ms }) => (ms === 0 ? 'none' : formatDuration(ms)),
+          },
+          { title: 'Reads/s', kind: 'number', cell: (row) => load(row, 0) },
+          { title: 'Writes/s', kind: 'number', cell: (row) => load(row, 1) },
+          {
+            title: 'Links',
+            kind: 'actions',
+            cell: (row) => row.state === 'active' && <DataLinks {...row} />,
+          },
+        ]}
+      />
+      <Pagination next={rest.length > rows.length ? rows.at(-1)?.name : undefined} />
+    </>
   );
 }
 
@@ -112,9 +144,14 @@ function DataLinks({ name, replication }: Keyspace) {
 function KeyspacePage({ keyspace }: { readonly keyspace: Keyspace }) {
   const { name, default_ttl_ms: ttlMs, retention_ms: retentionMs } = keyspace;
   const isAdmin = may('admin', name);
-  const limit = (size: number): string => (size === 0 ? 'default' : bytes(size));
+  const size = useSize(name);
+  const limit = (most: number): string => (most === 0 ? 'default' : bytes(most));
   return (
-    <Page title={name} lead={`Keyspace ${keyspace.id}`} actions={<DataLinks {...keyspace} />}>
+    <Page
+      title={name}
+      lead={`Keyspace ${keyspace.id}${size === undefined ? '' : `, with about ${quantity(size.rows, 'row')} and ${bytes(size.bytes)}`}`}
+      actions={<DataLinks {...keyspace} />}
+    >
       <Panel title="Settings" actions={isAdmin && <EditKeyspace keyspace={keyspace} />}>
         <Facts
           facts={{
@@ -128,9 +165,12 @@ function KeyspacePage({ keyspace }: { readonly keyspace: Keyspace }) {
       </Panel>
       {keyspace.replication === 'raft' &&
         (may('read', name) ? (
-          <IndexPanel keyspace={name} />
+          <>
+            <SchemaPanel keyspace={name} />
+            <IndexPanel keyspace={name} />
+          </>
         ) : (
-          <Panel title="Indexes">
+          <Panel title="Schema and indexes">
             <Forbidden needs={`the role read for all of ${name}`} />
           </Panel>
         ))}

@@ -1,10 +1,12 @@
+import type { KeySchema } from '@holdfast/schema';
 import { effect, signal } from '@preact/signals';
 import { describeError, RequestError } from '../api/request.ts';
-import { changes, readAll, type Resource } from '../api/resource.ts';
+import { changes, readAll, type Resource, useResource } from '../api/resource.ts';
 import { caller } from '../api/rights.ts';
 import { view } from '../app/address.ts';
 
 const POLL_MS = 10_000;
+const SIZE_POLL_MS = 30_000;
 
 /** A keyspace in the response to `GET /v1/keyspaces`. A limit of 0 stands for the default. */
 export interface Keyspace {
@@ -18,6 +20,30 @@ export interface Keyspace {
   readonly key_bytes_max: number;
   readonly value_bytes_max: number;
   readonly retention_ms: number;
+  /** Of a table of DynamoDB. */
+  readonly table?: { readonly key: KeySchema };
+}
+
+/** An estimate of the rows of a keyspace, and of the bytes of their keys and values. */
+export interface Size {
+  readonly rows: number;
+  readonly bytes: number;
+}
+
+/** Undefined until it is known, and for a caller who cannot read all keys. */
+export function useSize(name: string): Size | undefined {
+  const path = `v1/gateway/keyspaces/${encodeURIComponent(name)}?settings&sizes=true`;
+  return useResource<{ readonly size?: Size }>(path, { pollMs: SIZE_POLL_MS }).data?.size;
+}
+
+/** The sizes of one page of the keyspaces, by their ids. */
+export function useSizes(after: string, limit: number): ReadonlyMap<number, Size | undefined> {
+  const { data } = useResource<{
+    readonly keyspaces: readonly { readonly id: number; readonly size?: Size }[];
+  }>(`v1/gateway/keyspaces?${new URLSearchParams({ sizes: 'true', after, limit: String(limit) })}`, {
+    pollMs: SIZE_POLL_MS,
+  });
+  return new Map(data?.keyspaces.map(({ id, size }) => [id, size]));
 }
 
 /** The keyspaces that the caller can see, by name. */
@@ -94,7 +120,7 @@ export function activeKeyspaces(): readonly Keyspace[] {
   return (keyspaces.value.data ?? []).filter(({ state }) => state === 'active');
 }
 
-function findActive(name: string): Keyspace | undefined {
+export function findActive(name: string): Keyspace | undefined {
   return activeKeyspaces().find((one) => one.name === name);
 }
 

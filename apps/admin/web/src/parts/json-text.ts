@@ -10,28 +10,85 @@ const decoder = new TextDecoder();
  * @returns undefined for any other value
  */
 export function splitMembers(json: string): ReadonlyMap<string, string> | undefined {
-  const parts = split(json, Char.openObject);
-  return parts && new Map(parts.map(([name, value]) => [JSON.parse(name) as string, value]));
+  const bytes = encoder.encode(json);
+  const parts = split(bytes, Char.openObject);
+  return parts && new Map(parts.map(({ name, valueAt, end }) => [name, decode(bytes, valueAt, end)]));
 }
 
 /** The source texts of the elements of a valid JSON array; none for any other value. */
 export function splitElements(json: string): readonly string[] {
-  return (split(json, Char.openArray) ?? []).map(([, value]) => value);
+  const bytes = encoder.encode(json);
+  return (split(bytes, Char.openArray) ?? []).map(({ valueAt, end }) => decode(bytes, valueAt, end));
 }
 
-function split(json: string, opening: number): (readonly [name: string, value: string])[] | undefined {
+/** A valid JSON object in which one member is set, or removed for undefined. All other text stays as it is. */
+export function setMember(json: string, name: string, value: string | undefined): string {
   const bytes = encoder.encode(json);
+  const splice = (from: number, to: number, text = ''): string =>
+    decode(bytes, 0, from) + text + decode(bytes, to);
+  const parts = split(bytes, Char.openObject) ?? [];
+  const i = parts.findLastIndex((part) => part.name === name);
+  if (value === undefined) {
+    if (i < 0) return json;
+    const { at, end } = parts[i];
+    // The name can be repeated.
+    return setMember(
+      i > 0 ? splice(parts[i - 1].end, end) : splice(at, parts.at(1)?.at ?? end),
+      name,
+      undefined,
+    );
+  }
+  if (i >= 0) return splice(parts[i].valueAt, parts[i].end, value);
+  const inside = bytes.indexOf(Char.openObject) + 1;
+  const indent = decode(bytes, inside, parts.at(0)?.at ?? inside);
+  const end = parts.at(-1)?.end ?? inside;
+  return splice(
+    end,
+    end,
+    `${parts.length > 0 ? ',' : ''}${indent}${JSON.stringify(name)}:${indent && ' '}${value}`,
+  );
+}
+
+/** Where the value that a JSON pointer names begins in valid JSON, or else its nearest ancestor. In UTF-16 code units. */
+export function locatePointer(json: string, pointer: string): number {
+  const bytes = encoder.encode(json);
+  let at = skipSpace(bytes, 0, bytes.length);
+  for (const segment of pointer.split('/').slice(1)) {
+    const wanted = segment.replaceAll('~1', '/').replaceAll('~0', '~');
+    const parts = split(bytes, Char.openObject, at) ?? split(bytes, Char.openArray, at);
+    const found = parts?.findLast(({ name }) => name === wanted);
+    if (found === undefined) break;
+    at = found.valueAt;
+  }
+  return decode(bytes, 0, at).length;
+}
+
+/** A member, or an element with its index as the name. Positions are in bytes. */
+interface Part {
+  readonly name: string;
+  readonly at: number;
+  readonly valueAt: number;
+  readonly end: number;
+}
+
+function decode(bytes: Uint8Array, start: number, end?: number): string {
+  return decoder.decode(bytes.subarray(start, end));
+}
+
+function split(bytes: Uint8Array, opening: number, from = 0): readonly Part[] | undefined {
   const { length } = bytes;
-  let at = skipSpace(bytes, 0, length);
+  let at = skipSpace(bytes, from, length);
   if (bytes[at] !== opening) return undefined;
-  const parts: (readonly [string, string])[] = [];
+  const isObject = opening === Char.openObject;
+  const parts: Part[] = [];
   at = skipSpace(bytes, at + 1, length);
   while (bytes[at] !== Char.closeObject && bytes[at] !== Char.closeArray) {
-    const nameEnd = opening === Char.openObject ? skipString(bytes, at, length) : at;
-    const start = opening === Char.openObject ? skipColon(bytes, nameEnd, length) : at;
-    const end = skipValue(bytes, start, length, -ENVELOPE_DEPTH);
+    const nameEnd = isObject ? skipString(bytes, at, length) : at;
+    const valueAt = isObject ? skipColon(bytes, nameEnd, length) : at;
+    const end = skipValue(bytes, valueAt, length, -ENVELOPE_DEPTH);
     if (end < 0) throw new SyntaxError('The response is not valid JSON.');
-    parts.push([decoder.decode(bytes.subarray(at, nameEnd)), decoder.decode(bytes.subarray(start, end))]);
+    const name = isObject ? (JSON.parse(decode(bytes, at, nameEnd)) as string) : String(parts.length);
+    parts.push({ name, at, valueAt, end });
     at = skipComma(bytes, end);
   }
   return parts;

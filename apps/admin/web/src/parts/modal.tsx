@@ -5,11 +5,14 @@ interface ModalProps {
   readonly title: string;
   /** Called for the Escape key. */
   readonly onClose: () => void;
+  readonly isWide?: boolean;
+  /** What it edits. It opens there if the window has room for that. */
+  readonly anchor?: DOMRect;
   readonly children: ComponentChildren;
 }
 
 /** A modal dialog that is open for as long as it is rendered. */
-export function Modal({ title, onClose, children }: ModalProps) {
+export function Modal({ title, onClose, isWide = false, anchor, children }: ModalProps) {
   const dialog = useRef<HTMLDialogElement>(null);
   const id = useId();
   useLayoutEffect(() => {
@@ -19,7 +22,13 @@ export function Modal({ title, onClose, children }: ModalProps) {
     return () => current?.close();
   }, []);
   return (
-    <dialog ref={dialog} aria-labelledby={id} onClose={onClose}>
+    <dialog
+      ref={dialog}
+      class={anchor === undefined ? (isWide ? 'wide' : undefined) : 'anchored'}
+      style={anchor && { '--left': `${anchor.left}px`, '--top': `${anchor.bottom}px` }}
+      aria-labelledby={id}
+      onClose={onClose}
+    >
       <h2 id={id}>{title}</h2>
       {children}
     </dialog>

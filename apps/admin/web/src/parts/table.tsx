@@ -15,13 +15,15 @@ interface TableProps<T> {
   readonly columns: readonly Column<T>[];
   /** Shown in place of a table without rows. */
   readonly empty: ComponentChildren;
+  /** It keeps its columns on a narrow screen. By default, each row becomes a list of labelled values there. */
+  readonly isGrid?: boolean;
 }
 
-export function Table<T>({ label, rows, idOf, columns, empty }: TableProps<T>) {
+export function Table<T>({ label, rows, idOf, columns, empty, isGrid = false }: TableProps<T>) {
   if (rows.length === 0) return <p class="empty">{empty}</p>;
   return (
     <div class="scroll" tabIndex={0} role="group" aria-label={label}>
-      <table>
+      <table class={isGrid ? undefined : 'stacked'}>
         <thead>
           <tr>
             {columns.map(({ title, kind }) => (
@@ -40,7 +42,7 @@ export function Table<T>({ label, rows, idOf, columns, empty }: TableProps<T>) {
                     {cell(row)}
                   </th>
                 ) : (
-                  <td key={title} class={kind}>
+                  <td key={title} class={kind} data-title={title}>
                     {cell(row)}
                   </td>
                 ),

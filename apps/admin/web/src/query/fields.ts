@@ -3,15 +3,13 @@ import { useEffect, useState } from 'preact/hooks';
 import { changes } from '../api/resource.ts';
 import { key } from '../api/session.ts';
 import { splitMembers } from '../parts/json-text.ts';
-import { sqlName } from './sql-names.ts';
+import { sqlName, sqlPath } from './sql-names.ts';
 import { fetchPage } from './statements.ts';
 
 const SAMPLE_ROWS = 100;
 const DEPTH_MAX = 3;
 const PATHS_MAX = 500;
 const FRESH_MS = 60_000;
-/** A field with the name of a column of every row is only reached through `value`. */
-const COLUMNS = /^(?:key|value|revision|expires_at|content_type)$/i;
 
 const samples = new Map<string, { readonly atMs: number; readonly paths: Promise<readonly string[]> }>();
 effect(() => {
@@ -38,7 +36,7 @@ export function sampleFields(keyspace: string): Promise<readonly string[]> {
 function addPaths(found: Set<string>, json: string, parents: readonly string[]): void {
   for (const [name, value] of splitMembers(json) ?? []) {
     if (found.size >= PATHS_MAX) return;
-    const path = [...parents, parents.length === 0 && COLUMNS.test(name) ? `value.${name}` : sqlName(name)];
+    const path = [...parents, parents.length === 0 ? sqlPath(name) : sqlName(name)];
     found.add(path.join('.'));
     if (path.length < DEPTH_MAX) addPaths(found, value, path);
   }

@@ -1,6 +1,6 @@
+import { utf8 } from '@holdfast/io';
 import { Char, skipColon, skipComma, skipSpace, skipString, skipValue } from '@holdfast/json';
-import { UsageError } from '../usage-error.ts';
-import type { Unreadable } from './import-rows.ts';
+import { InputError, type Unreadable } from './input.ts';
 import { splitLines } from './split-lines.ts';
 
 /** A line of NDJSON or an element of an array, which need not be valid JSON. */
@@ -12,12 +12,13 @@ export interface JsonRecord {
 
 /** Longest line of NDJSON or element of an array in an imported file, in characters. A longer one is skipped. */
 const RECORD_CHARS_MAX = 8 * 1024 * 1024;
+const memberDecoder = new TextDecoder();
 const SPACE = ' \t\r\n';
 
 /**
  * The records of valid UTF-8: the elements of an array if it begins with `[`, and otherwise its lines that are not blank.
  *
- * @throws UsageError when the array is not complete, or other text follows it
+ * @throws InputError when the array is not complete, or other text follows it
  */
 export async function* readJsonRecords(
   input: AsyncIterable<Uint8Array>,
@@ -62,7 +63,7 @@ export async function* splitArray(
   /** The element that has begun, as far as earlier chunks have it. */
   let element: { text: string; readonly line: number } | undefined;
   const fail = (reason: string): never => {
-    throw new UsageError(`line ${element?.line ?? line}: ${reason}`);
+    throw new InputError(`line ${element?.line ?? line}: ${reason}`);
   };
   for await (const chunk of input) {
     const text = decoder.decode(chunk, { stream: true });
@@ -106,7 +107,7 @@ export async function* splitArray(
  * @returns undefined when it is not an object
  */
 export function listMembers(text: string): ReadonlyMap<string, string> | undefined {
-  const json = Buffer.from(text);
+  const json = utf8(text);
   const { length } = json;
   const start = skipSpace(json, 0, length);
   if (json[start] !== Char.openObject) return undefined;
@@ -116,8 +117,8 @@ export function listMembers(text: string): ReadonlyMap<string, string> | undefin
     const valueAt = skipColon(json, nameEnd, length);
     const end = skipValue(json, valueAt, length, 0);
     members.set(
-      JSON.parse(json.toString('utf8', at, nameEnd)) as string,
-      json.toString('utf8', valueAt, end),
+      JSON.parse(memberDecoder.decode(json.subarray(at, nameEnd))) as string,
+      memberDecoder.decode(json.subarray(valueAt, end)),
     );
     at = skipComma(json, end);
   }

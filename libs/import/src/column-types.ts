@@ -1,6 +1,7 @@
 /** The types of columns of CSV, and their texts as PostgreSQL's `COPY` and most other programs write them. */
+import { utf8 } from '@holdfast/io';
 import { findSyntaxProblem } from '@holdfast/json';
-import { parseTime } from './json-row.ts';
+import { parseTime } from './parse-time.ts';
 
 /** In the order in which inference prefers them. Every text is a string. */
 export const COLUMN_TYPES = [
@@ -45,7 +46,7 @@ export function convertCell(type: ColumnType, text: string): string | undefined 
     case 'timestamp':
       return toTimestamp(text);
     case 'json':
-      return findSyntaxProblem(Buffer.from(text)) === undefined ? text.trim() : undefined;
+      return findSyntaxProblem(utf8(text)) === undefined ? text.trim() : undefined;
     case 'number[]':
     case 'boolean[]':
     case 'timestamp[]':

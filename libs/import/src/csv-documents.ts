@@ -1,11 +1,9 @@
 /** CSV whose records are documents. Each column has one type. */
-import { Readable } from 'node:stream';
 import { JsonType, type Schema } from '@holdfast/schema';
-import { UsageError } from '../usage-error.ts';
 import { type Cell, COLUMN_TYPES, ColumnInference, type ColumnType, convertCell } from './column-types.ts';
-import type { Unreadable } from './import-rows.ts';
+import { InputError, type Unreadable } from './input.ts';
 import type { JsonRecord } from './json-records.ts';
-import { parseCsv, validUtf8 } from './row-format.ts';
+import { parseCsv } from './parse-csv.ts';
 
 export interface CsvOptions {
   /** The columns that have the key. */
@@ -20,6 +18,12 @@ export interface CsvOptions {
   readonly schema?: Schema | undefined;
 }
 
+export interface InferredColumn {
+  readonly name: string;
+  /** Those that all its cells have; the preferred one is first. */
+  readonly types: readonly ColumnType[];
+}
+
 export interface Column {
   readonly name: string;
   readonly type: ColumnType;
@@ -30,8 +34,19 @@ export interface Column {
 
 const ALL_TYPES = Object.values(JsonType).reduce<number>((all, type) => all | type, 0);
 
-/** Chooses the type of each column: that of the options, or one that the schema allows and all cells have. @throws UsageError */
-export async function chooseColumns(input: Readable, options: CsvOptions): Promise<readonly Column[]> {
+/** Chooses the type of each column: that of the options, or one that the schema allows and all cells have. @throws InputError */
+export async function chooseColumns(
+  input: AsyncIterable<Uint8Array>,
+  options: CsvOptions,
+): Promise<readonly Column[]> {
+  return (await inferColumns(input, options)).map((column) => chooseColumn(column, options));
+}
+
+/** The first half of {@link chooseColumns}, which reads the whole input. Of the options, only `nullMarker` changes its result. @throws InputError */
+export async function inferColumns(
+  input: AsyncIterable<Uint8Array>,
+  options: CsvOptions,
+): Promise<readonly InferredColumn[]> {
   let names: readonly string[] | undefined;
   let inferences: readonly ColumnInference[] = [];
   for await (const { record: cells } of readCells(input)) {
@@ -42,12 +57,12 @@ export async function chooseColumns(input: Readable, options: CsvOptions): Promi
       for (const [i, cell] of cells.entries()) if (!isNull(cell, options)) inferences[i].add(cell);
     }
   }
-  return (names ?? []).map((name, i) => chooseColumn(name, inferences[i].types, options));
+  return (names ?? []).map((name, i) => ({ name, types: inferences[i].types }));
 }
 
 /** The JSON of each record, or why it has none. @param columns from {@link chooseColumns} for the same input */
 export async function* readCsvRecords(
-  input: Readable,
+  input: AsyncIterable<Uint8Array>,
   columns: readonly Column[],
   options: CsvOptions,
 ): AsyncGenerator<JsonRecord | Unreadable> {
@@ -74,9 +89,9 @@ export async function* readCsvRecords(
 
 /** The header and the records. An empty line is a record only if there is one column: that is how `COPY` writes its null. */
 async function* readCells(
-  input: Readable,
+  input: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<{ readonly record: readonly Cell[]; readonly line: number }> {
-  const records = parseCsv<readonly Cell[]>(Readable.from(validUtf8(input)), {
+  const records = parseCsv<readonly Cell[]>(input, {
     relax_column_count: true,
     skip_empty_lines: false,
     cast: (text, isQuoted): Cell => ({ text, isQuoted }),
@@ -94,7 +109,8 @@ function isNull({ text, isQuoted }: Cell, { nullMarker = '' }: CsvOptions): bool
   return text === nullMarker && !isQuoted;
 }
 
-function chooseColumn(name: string, inferred: readonly ColumnType[], options: CsvOptions): Column {
+/** The second half of {@link chooseColumns}. */
+export function chooseColumn({ name, types: inferred }: InferredColumn, options: CsvOptions): Column {
   const { key = [], types, strings, nullMarker, schema } = options;
   const allowed = schema?.findTypes([name]) ?? ALL_TYPES;
   const keepsNull = allowed === ALL_TYPES ? nullMarker !== undefined : (allowed & JsonType.null) !== 0;
@@ -130,12 +146,12 @@ function fits(type: ColumnType, schema: Schema, name: string): boolean {
 function checkHeader(cells: readonly Cell[], { key = [], types = new Map() }: CsvOptions): readonly string[] {
   const names = new Set<string>();
   for (const { text } of cells) {
-    if (names.has(text)) throw new UsageError(`the header has the column ${JSON.stringify(text)} twice`);
+    if (names.has(text)) throw new InputError(`the header has the column ${JSON.stringify(text)} twice`);
     names.add(text);
   }
   const absent = [...key, ...types.keys()].find((name) => !names.has(name));
   if (absent === undefined) return [...names];
-  throw new UsageError(
+  throw new InputError(
     `the header has no column ${JSON.stringify(absent)}; its columns are ${JSON.stringify([...names])}`,
   );
 }

@@ -1,0 +1,105 @@
+import { useSignal } from '@preact/signals';
+import { navigate } from '../app/address.ts';
+import type { Field } from './fields.ts';
+import {
+  type Filter,
+  nameColumn,
+  type Operator,
+  OPERATORS,
+  takesOperand,
+  toColumnId,
+  toOperand,
+} from './selection.ts';
+
+function showFilters(filters: readonly Filter[]): void {
+  navigate({ where: filters.length === 0 ? undefined : JSON.stringify(filters) });
+}
+
+function describeFilter([column, operator, operand]: Filter): string {
+  return `${nameColumn(column)} ${operator}${takesOperand(operator) ? ` ${operand}` : ''}`;
+}
+
+/** The filters in force, each with a button that removes it. */
+export function FilterList({ filters }: { readonly filters: readonly Filter[] }) {
+  if (filters.length === 0) return null;
+  return (
+    <ul class="tools" aria-label="Filters">
+      {filters.map((filter, i) => (
+        <li key={i} class="chip">
+          <code>{describeFilter(filter)}</code>
+          <button
+            type="button"
+            class="quiet"
+            aria-label={`Remove the filter ${describeFilter(filter)}`}
+            onClick={() => showFilters(filters.toSpliced(i, 1))}
+          >
+            ×
+          </button>
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+interface FilterFormProps {
+  readonly fields: readonly Field[];
+  readonly filters: readonly Filter[];
+  readonly onDone: () => void;
+}
+
+/** Adds a filter. A row must match all of them. */
+export function FilterForm({ fields, filters, onDone }: FilterFormProps) {
+  const types = new Map<string, Field['type']>([
+    ...fields.map(({ name, type }) => [toColumnId(name), type] as const),
+    ['key', 'string'],
+    ['value', undefined],
+  ]);
+  const column = useSignal([...types.keys()][0]);
+  const operator = useSignal<Operator>('=');
+  const text = useSignal('');
+  return (
+    <form
+      class="tools filter-form"
+      aria-label="New filter"
+      onSubmit={(event) => {
+        event.preventDefault();
+        const operand = toOperand(text.value, operator.value, types.get(column.value));
+        showFilters([...filters, [column.value, operator.value, operand]]);
+        onDone();
+      }}
+    >
+      <select
+        aria-label="Field"
+        value={column.value}
+        onChange={({ currentTarget }) => (column.value = currentTarget.value)}
+      >
+        {[...types.keys()].map((id) => (
+          <option key={id} value={id}>
+            {id.startsWith('.') ? nameColumn(id) : `(${id})`}
+          </option>
+        ))}
+      </select>
+      <select
+        aria-label="Operator"
+        value={operator.value}
+        onChange={({ currentTarget }) => (operator.value = currentTarget.value as Operator)}
+      >
+        {OPERATORS.map((one) => (
+          <option key={one}>{one}</option>
+        ))}
+      </select>
+      {takesOperand(operator.value) && (
+        <input
+          aria-label="Compared with"
+          placeholder={types.get(column.value) ?? 'value'}
+          spellcheck={false}
+          value={text.value}
+          onInput={({ currentTarget }) => (text.value = currentTarget.value)}
+        />
+      )}
+      <button type="submit" class="primary">
+        Apply
+      </button>
+    </form>
+  );
+}

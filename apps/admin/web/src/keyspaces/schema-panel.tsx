@@ -1,0 +1,214 @@
+import { useSignal } from '@preact/signals';
+import { useMemo } from 'preact/hooks';
+import { gatewayUrl } from '../api/action.ts';
+import { describeChangeError, describeError, request } from '../api/request.ts';
+import { changes } from '../api/resource.ts';
+import { may } from '../api/rights.ts';
+import { indentedJson } from '../data/value-forms.ts';
+import { CodeEditor } from '../editor/code-editor.tsx';
+import { ActionButton } from '../parts/action-button.tsx';
+import { quantity } from '../parts/format.ts';
+import { Icon } from '../parts/icon.tsx';
+import { useProblem } from '../parts/late-problems.tsx';
+import { Modal } from '../parts/modal.tsx';
+import { Facts, Link, Loaded, Panel, Problem } from '../parts/page.tsx';
+import { curlLine } from '../parts/shell-lines.ts';
+import { Shell } from '../parts/shell.tsx';
+import { Table } from '../parts/table.tsx';
+import { rememberKeyspaces } from './keyspaces.ts';
+import {
+  type CheckedRows,
+  describeSchemaState,
+  type KeyspaceSchema,
+  readSchema,
+  schemaPath,
+  useSchema,
+} from './schema.ts';
+
+const POLL_MS = 3000;
+const FIRST_SCHEMA = '{"type":"object","properties":{},"required":[]}';
+const BINARY_KEY = 'base64url:';
+
+/** The JSON Schema of a strong keyspace, its state, and the rows that violate it. */
+export function SchemaPanel({ keyspace }: { readonly keyspace: string }) {
+  const resource = useSchema(keyspace, POLL_MS);
+  const { data: schema } = resource;
+  /** The schema when the editor was opened. */
+  const edited = useSignal<KeyspaceSchema | null | undefined>(undefined);
+  const actions = schema !== undefined && may('admin', keyspace) && (
+    <>
+      {schema?.complete === true && schema.state !== 'valid' && (
+        <ActionButton action={{ method: 'POST', path: `${schemaPath(keyspace)}/validation` }}>
+          Validate again
+        </ActionButton>
+      )}
+      <button type="button" onClick={() => (edited.value = schema)}>
+        {schema === null ? 'Add a schema' : 'Edit schema'}
+      </button>
+      {schema !== null && (
+        <ActionButton
+          class="destroy"
+          action={{
+            method: 'DELETE',
+            path: `${schemaPath(keyspace)}?confirm=${encodeURIComponent(keyspace)}`,
+          }}
+          question={{
+            title: `Remove the schema of ${keyspace}?`,
+            text: 'The rows stay as they are, and writes can then store any value.',
+            action: 'Remove schema',
+          }}
+        >
+          Remove …
+        </ActionButton>
+      )}
+    </>
+  );
+  return (
+    <Panel title="Schema" actions={actions}>
+      <Loaded resource={resource}>
+        {(found) =>
+          found === null ? (
+            <p class="empty">There is no schema, so a write can store any value.</p>
+          ) : (
+            <>
+              <Facts
+                facts={{
+                  State: (
+                    <>
+                      <Icon
+                        name={
+                          found.state === 'valid' ? 'healthy' : found.invalid_rows > 0 ? 'warning' : 'note'
+                        }
+                      />{' '}
+                      {describeSchemaState(found)}
+                    </>
+                  ),
+                  ...(found.state !== 'valid' && { 'Rows checked': found.rows.toLocaleString('en') }),
+                }}
+              />
+              <Violations keyspace={keyspace} checked={found} />
+              <CodeEditor label="Stored schema" language="json" text={indentedJson(found.text)} />
+            </>
+          )
+        }
+      </Loaded>
+      {edited.value !== undefined && (
+        <SchemaEditor keyspace={keyspace} before={edited.value} onClose={() => (edited.value = undefined)} />
+      )}
+    </Panel>
+  );
+}
+
+function Violations({ keyspace, checked }: { readonly keyspace: string; readonly checked: CheckedRows }) {
+  if (checked.violations.length === 0) return null;
+  const toAddress = (key: string) =>
+    key.startsWith(BINARY_KEY) ? { key64: key.slice(BINARY_KEY.length) } : { key };
+  return (
+    <div class="short-list">
+      <Table
+        label="Invalid rows"
+        rows={checked.violations}
+        idOf={({ key }) => key}
+        empty=""
+        columns={[
+          {
+            title: 'Invalid row',
+            cell: ({ key }) => (
+              <Link view="data" parameters={{ keyspace, ...toAddress(key) }}>
+                {key}
+              </Link>
+            ),
+          },
+          { title: 'Field', cell: ({ pointer }) => <code>{pointer || '(document)'}</code> },
+          { title: 'Problem', kind: 'wrap', cell: ({ message }) => message },
+        ]}
+      />
+    </div>
+  );
+}
+
+interface SchemaEditorProps {
+  readonly keyspace: string;
+  readonly before: KeyspaceSchema | null;
+  readonly onClose: () => void;
+}
+
+function SchemaEditor({ keyspace, before, onClose }: SchemaEditorProps) {
+  const text = useSignal(indentedJson(before?.text ?? FIRST_SCHEMA));
+  const checked = useSignal<(CheckedRows & { readonly next?: string; readonly text: string }) | undefined>(
+    undefined,
+  );
+  const problem = useProblem(`The schema of ${keyspace}`, text.value);
+  const isBusy = useSignal(false);
+  const checkKeyspace = useMemo(rememberKeyspaces, []);
+  const put = { method: 'PUT', headers: { 'Content-Type': 'application/json' }, body: text.value } as const;
+  const run = (work: () => Promise<void>) => (): void => {
+    if (isBusy.value) return;
+    [isBusy.value, problem.value] = [true, ''];
+    void work()
+      .catch((error: unknown) => (problem.value = describeError(error)))
+      .finally(() => (isBusy.value = false));
+  };
+  const check = run(async () => {
+    const response = await request(`${schemaPath(keyspace)}?dry_run=true`, { ...put, isRead: true });
+    checked.value = { ...((await response.json()) as CheckedRows), text: put.body };
+  });
+  const save = run(async () => {
+    await checkKeyspace((name) => name === keyspace);
+    if ((await readSchema(keyspace))?.text !== before?.text)
+      throw new Error('Not saved: the schema has changed since you opened it.');
+    try {
+      await request(schemaPath(keyspace), put);
+      onClose();
+    } catch (error) {
+      problem.value = describeChangeError(error);
+    }
+    changes.value++;
+  });
+  const result = checked.value?.text === text.value ? checked.value : undefined;
+  return (
+    <Modal title={`Schema of ${keyspace}`} isWide onClose={onClose}>
+      <p class="quiet-text">
+        A JSON Schema applies to all writes as soon as it is saved. Existing rows are checked, and stay as
+        they are.
+      </p>
+      <div class="editor" inert={isBusy.value}>
+        <CodeEditor
+          label="JSON Schema"
+          language="json"
+          autofocus
+          text={text.value}
+          onChange={(next) => (text.value = next)}
+          onSubmit={save}
+        />
+      </div>
+      {result !== undefined && (
+        <>
+          <p role="status">
+            Checked {result.next === undefined ? 'all' : 'the first'} {quantity(result.rows, 'row')}:{' '}
+            {result.invalid_rows} invalid.
+          </p>
+          <Violations keyspace={keyspace} checked={result} />
+        </>
+      )}
+      <Problem text={problem.value} />
+      <Shell
+        curl={curlLine(gatewayUrl(), {
+          ...put,
+          path: `/v1/keyspaces/${encodeURIComponent(keyspace)}/schema`,
+        })}
+      />
+      <div class="buttons">
+        <button type="button" disabled={isBusy.value} onClick={onClose}>
+          Cancel
+        </button>
+        <button type="button" disabled={isBusy.value} onClick={check}>
+          Check rows
+        </button>
+        <button type="button" class="primary" disabled={isBusy.value} onClick={save}>
+          Save
+        </button>
+      </div>
+    </Modal>
+  );
+}

@@ -1,0 +1,79 @@
+/** Files of plain documents, in which fields have the key. */
+import { utf8 } from '@holdfast/io';
+import { findJsonProblem } from '@holdfast/json';
+import type { Unreadable } from './input.ts';
+import { type JsonRecord, listMembers } from './json-records.ts';
+
+/** Where the key of a document comes from. */
+export type KeyRule =
+  /** Names of members or columns; in JSON also paths such as `_id.$oid`. */
+  | { readonly fields: readonly string[] }
+  /** The key is this and the number of the record, in twelve hexadecimal digits. */
+  | { readonly prefix: string };
+
+export interface KeyedDocument extends JsonRecord {
+  readonly key: string;
+  /** `text` as UTF-8. It is valid JSON. */
+  readonly bytes: Uint8Array;
+}
+
+/** The documents of records as they are written there, with their keys, and the records that are none. */
+export async function* toDocuments(
+  records: AsyncIterable<JsonRecord | Unreadable>,
+  rule: KeyRule,
+): AsyncGenerator<KeyedDocument | Unreadable> {
+  let count = 0;
+  for await (const record of records) {
+    count++;
+    if ('reason' in record) {
+      yield record;
+      continue;
+    }
+    const [{ line }, text] = [record, record.text.trim()];
+    const bytes = utf8(text);
+    const problem = findJsonProblem(bytes);
+    if (problem !== undefined) {
+      yield { line, reason: `it is not valid JSON: ${problem}` };
+      continue;
+    }
+    const key =
+      'prefix' in rule ? rule.prefix + count.toString(16).padStart(12, '0') : composeKey(text, rule.fields);
+    yield typeof key === 'string' ? { line, key, text, bytes } : { line, ...key };
+  }
+}
+
+/** Several fields are joined by slashes. Their own slashes are escaped as in a URL, so that different values give different keys. */
+function composeKey(json: string, fields: readonly string[]): string | Pick<Unreadable, 'reason'> {
+  const parts: string[] = [];
+  for (const field of fields) {
+    const part = toKey(findField(json, field));
+    if (part === undefined || (part === '' && fields.length === 1))
+      return { reason: `it has no key: ${field} must be a number or a string that is not empty` };
+    if (!part.isWellFormed())
+      return { reason: `its key in ${field} has a lone surrogate, which UTF-8 cannot represent` };
+    parts.push(fields.length === 1 ? part : part.replaceAll('%', '%25').replaceAll('/', '%2F'));
+  }
+  return parts.join('/');
+}
+
+/** The JSON text of a field. A member with the whole name takes precedence over a path. */
+export function findField(json: string, field: string): string | undefined {
+  const members = listMembers(json);
+  const dot = field.indexOf('.');
+  if (members === undefined || members.has(field) || dot < 0) return members?.get(field);
+  const parent = members.get(field.slice(0, dot));
+  return parent === undefined ? undefined : findField(parent, field.slice(dot + 1));
+}
+
+/** A string, or the digits of a number. */
+export function toKey(json = ''): string | undefined {
+  if (json.startsWith('"')) return JSON.parse(json) as string;
+  return /^[-\d]/.test(json) ? json : undefined;
+}
+
+/** The first 24 characters of a UUID of version 7 (RFC 9562). The keys of one import share them, and end with the number of their record. */
+export function createKeyPrefix(nowMs: number): string {
+  const time = nowMs.toString(16).padStart(12, '0');
+  const random = crypto.getRandomValues(new Uint32Array(1))[0].toString(16).padStart(8, '0').slice(2);
+  return `${time.slice(0, 8)}-${time.slice(8)}-7${random.slice(0, 3)}-8${random.slice(3)}-`;
+}

@@ -1,0 +1,23 @@
+export { COLUMN_TYPES, type ColumnType } from './column-types.ts';
+export {
+  chooseColumn,
+  chooseColumns,
+  type Column,
+  type CsvOptions,
+  inferColumns,
+  type InferredColumn,
+  readCsvRecords,
+} from './csv-documents.ts';
+export {
+  createKeyPrefix,
+  findField,
+  type KeyedDocument,
+  type KeyRule,
+  toDocuments,
+  toKey,
+} from './documents.ts';
+export { detectFormat, type Format, FORMATS, InputError, type Unreadable, validUtf8 } from './input.ts';
+export { type JsonRecord, listMembers, readJsonRecords, splitArray } from './json-records.ts';
+export { parseCsv } from './parse-csv.ts';
+export { parseTime } from './parse-time.ts';
+export { splitLines } from './split-lines.ts';

@@ -3,17 +3,13 @@
  * under the project's own Node. Plain JavaScript without dependencies, since it runs before anything is installed,
  * under any Node from 20.19.
  */
-import { spawn, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { constants } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { BROUGHT_NODE, continueAs, isOlder, NODE_OLDEST } from './node/project-node.mjs';
 
-/** Oldest version that runs the servers and scripts. */
-const NODE_OLDEST = [24, 11, 0];
-/** Runs where libraries are missing that later versions need, such as libatomic on small images. */
-const NODE_BROUGHT = '24.11.0';
 /** Older ones lack `node:ffi`, with which data nodes read files faster. `npm start` installs the project's own then. */
 const NODE_FAST = [26, 0, 0];
 /** The workspaces that `npm start` needs. With their dependencies, they are a quarter of all. */
@@ -27,6 +23,8 @@ const SERVERS = [
   'libs/launcher',
   'tools/bundle',
 ];
+/** Those that `npm run package -- client` needs. */
+const CLIENT = ['libs/client', 'tools/pack'];
 /** Only compilers and editors read these. */
 const UNUSED = ['@typescript/old'];
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
@@ -34,8 +32,8 @@ const modules = join(root, 'node_modules');
 const bin = join(modules, '.bin');
 /** npm's record of what is installed. */
 const installedRecord = join(modules, '.package-lock.json');
-/** Where only the servers' dependencies are installed: the hash of their lockfile, and the workspaces. */
-const serversRecord = join(modules, '.holdfast-servers');
+/** Where only a part of the lockfile is installed: the hash of that lockfile, and the workspaces. */
+const partRecord = join(modules, '.holdfast-part');
 
 const commands = {
   start: (args) => {
@@ -46,6 +44,7 @@ const commands = {
   },
   test: (args) => run('tools/stages/main.ts', args),
   build,
+  package: (args) => run('packages/pack-all.ts', args),
   run: (args) => run('tools/run.ts', args),
   /** For scripts that need more than `npm start` installs. */
   install: () => undefined,
@@ -55,7 +54,8 @@ const [name, ...rest] = process.argv.slice(2);
 if (!Object.hasOwn(commands, name ?? '')) {
   fail(`usage: node tools/bootstrap.mjs ${Object.keys(commands).join('|')} [arguments]`);
 }
-if (name === 'start') installServers();
+if (name === 'start') installPart(SERVERS);
+else if (name === 'package' && rest.join() === 'client') installPart(CLIENT);
 else install();
 const node = projectNode();
 commands[name](rest);
@@ -63,19 +63,19 @@ commands[name](rest);
 /** Installs exactly the lockfile, unless what is installed already agrees with it. */
 function install() {
   // `npm ci` begins by removing everything, which a running cluster and the user's shell may be using.
-  if (existsSync(serversRecord) && !installed()) {
+  if (existsSync(partRecord) && !installed()) {
     console.log('adding the remaining dependencies of the lockfile');
     npm(['install', '--no-save', '--no-audit', '--no-fund', '--loglevel=error'], root);
   }
-  if (!installed()) installWith([]);
+  if (!installed()) installWith(['ci']);
   // It stays when `npm install` has added the rest.
-  rmSync(serversRecord, { force: true });
+  rmSync(partRecord, { force: true });
 }
 
-/** Installs the part of the lockfile that the servers need, unless that or everything is there. */
-function installServers() {
+/** Installs the part of the lockfile that these workspaces need, unless that or everything is there. */
+function installPart(needed) {
   // Tools for development that were installed stay so when the lockfile changes.
-  if (existsSync(installedRecord) && !existsSync(serversRecord)) {
+  if (existsSync(installedRecord) && !existsSync(partRecord)) {
     install();
     return;
   }
@@ -85,21 +85,22 @@ function installServers() {
   // Some platforms have no package with Node.js. So the record counts, and not what the workspace has brought.
   // After the first start, npm runs this file with the project's own Node.js, which a new installation must not remove.
   const needsNode = isOlder(process.version, NODE_FAST) || process.execPath.startsWith(modules);
-  const workspaces = needsNode ? [...SERVERS, 'tools/node'] : SERVERS;
-  const [recorded, ...present] = existsSync(serversRecord)
-    ? readFileSync(serversRecord, 'utf8').split('\n')
-    : [];
-  const isRecorded = recorded === lock && workspaces.every((path) => present.includes(path));
-  if (isRecorded || installed()) return;
-  installWith(['--omit=dev', ...workspaces.flatMap((path) => ['-w', path])]);
+  const workspaces = needsNode ? [...needed, 'tools/node'] : needed;
+  const [recorded, ...present] = existsSync(partRecord) ? readFileSync(partRecord, 'utf8').split('\n') : [];
+  const kept = recorded === lock ? present : [];
+  if (workspaces.every((path) => kept.includes(path)) || installed()) return;
+  const all = [...new Set([...kept, ...workspaces])];
+  // Another part may be in use, by a running cluster for example, and `npm ci` would remove it first.
+  const command = kept.length === 0 ? ['ci'] : ['install', '--no-save'];
+  installWith([...command, '--omit=dev', ...all.flatMap((path) => ['-w', path])]);
   for (const path of UNUSED) rmSync(join(modules, path), { recursive: true, force: true });
-  writeFileSync(serversRecord, [lock, ...workspaces].join('\n'));
+  writeFileSync(partRecord, [lock, ...all].join('\n'));
 }
 
-function installWith(options) {
+function installWith(args) {
   console.log('installing dependencies from the lockfile');
-  const { status, error } = npm(['ci', '--no-audit', '--no-fund', '--loglevel=error', ...options], root);
-  if (status !== 0) fail(`npm ci failed${error ? `: ${error.message}` : ''}`);
+  const { status, error } = npm([...args, '--no-audit', '--no-fund', '--loglevel=error'], root);
+  if (status !== 0) fail(`npm ${args[0]} failed${error ? `: ${error.message}` : ''}`);
   // The headers of Node.js are a third of it, and for compilers of add-ons.
   for (const name of readdirSync(modules))
     if (/^node-(bin-)?(darwin|linux)-/.test(name))
@@ -160,22 +161,13 @@ function findProblem(candidate) {
   return isOlder(stdout.trim(), NODE_OLDEST) ? `is ${stdout.trim()}` : undefined;
 }
 
-/** @param version such as `v26.10.0` */
-function isOlder(version, than) {
-  const parts = version.slice(1).split('.').map(Number);
-  const differing = parts.findIndex((part, i) => part !== than[i]);
-  return differing >= 0 && parts[differing] < than[differing];
-}
-
 function broughtNode() {
-  const name = `node-${process.platform === 'win32' ? 'win' : process.platform}-${process.arch}`;
-  const directory = join(root, '.holdfast', 'node', NODE_BROUGHT);
-  const binary = join(directory, 'node_modules', name, 'bin', 'node');
+  const { name, version, directory, binary } = BROUGHT_NODE;
   if (existsSync(binary)) return binary;
-  console.log(`installing Node.js ${NODE_BROUGHT}`);
+  console.log(`installing Node.js ${version}`);
   mkdirSync(directory, { recursive: true });
   writeFileSync(join(directory, 'package.json'), '{}');
-  npm(['install', '--no-audit', '--no-fund', '--ignore-scripts', `${name}@${NODE_BROUGHT}`], directory);
+  npm(['install', '--no-audit', '--no-fund', '--ignore-scripts', `${name}@${version}`], directory);
   return binary;
 }
 
@@ -198,20 +190,11 @@ function step(args, failure) {
 /** Runs a script under the project's Node and ends as it ends. */
 function run(script, args) {
   const path = [dirname(node), bin, process.env.PATH ?? ''].join(delimiter);
-  const env = { ...process.env, PATH: path };
-  const command = ['--disable-warning=ExperimentalWarning', script, ...args];
-  // Takes the place of this process, which would only wait and hold memory. Node.js 22.15 and later.
-  if (process.platform !== 'win32' && typeof process.execve === 'function') {
-    process.chdir(root);
-    process.execve(node, [node, ...command], env);
-  }
-  const child = spawn(node, command, { cwd: root, stdio: 'inherit', env });
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
-    // A terminal sends SIGINT to the whole group, and twice would mean "now" instead of "please".
-    process.on(signal, () => (signal === 'SIGINT' && process.stdin.isTTY) || child.kill(signal));
-  }
-  child.on('error', (error) => fail(error.message));
-  child.on('exit', (code, signal) => process.exit(code ?? 128 + constants.signals[signal]));
+  process.chdir(root);
+  continueAs(node, ['--disable-warning=ExperimentalWarning', script, ...args], {
+    ...process.env,
+    PATH: path,
+  });
 }
 
 function fail(message) {

@@ -1,6 +1,7 @@
 #!/usr/bin/env node
 /** The command in a checkout: of `npm run build` or of `npm start`, whichever is newer. */
 import { statSync } from 'node:fs';
+import { importProgram } from '../../../tools/node/project-node.mjs';
 
 const timeOf = (path) => statSync(new URL(path, import.meta.url), { throwIfNoEntry: false })?.mtimeMs ?? 0;
 const BUNDLES = '../../../.holdfast/servers/dist/';
@@ -13,4 +14,4 @@ if (process.argv[2] === 'start') {
 }
 
 const isBundled = timeOf(`${BUNDLES}complete`) > timeOf('../dist/.tsbuildinfo');
-await import(isBundled ? `${BUNDLES}cli.js` : '../dist/main.js');
+await importProgram(new URL(isBundled ? `${BUNDLES}cli.js` : '../dist/main.js', import.meta.url));

@@ -1,2 +1,4 @@
 #!/usr/bin/env node
-import '../dist/main.js';
+import { importProgram } from '../../../tools/node/project-node.mjs';
+
+await importProgram(new URL('../dist/main.js', import.meta.url));

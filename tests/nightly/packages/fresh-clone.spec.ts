@@ -1,0 +1,61 @@
+/** The steps of the README in a new clone, on the oldest Node.js that it names. */
+import { execFile, execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { delimiter, dirname, join } from 'node:path';
+import { promisify } from 'node:util';
+import { freePorts, until } from '@holdfast/launcher';
+import { expect, it, onTestFinished } from 'vitest';
+import { ROOT } from '../../framework/cluster.ts';
+import { nodeBinary } from '../../framework/node-versions.ts';
+
+const STEP_MS_MAX = 300_000;
+const PORTS = ['GATEWAY', 'ADMIN', ...[1, 2, 3].flatMap((id) => [`NODE_${id}`, `NODE_${id}_HTTP`])];
+
+it('starts a cluster, packs the client, and runs the example', { timeout: 3 * STEP_MS_MAX }, async () => {
+  const readme = readFileSync(join(ROOT, 'README.md'), 'utf8');
+  const [, version] = /You need Node\.js (\d+\.\d+)/.exec(readme) ?? [];
+  const [, example, output] = /^```js\n([^]*?)^```\n\n```text\n([^]*?)^```/m.exec(readme) ?? [];
+  const directory = mkdtempSync(join(tmpdir(), 'holdfast-clone-'));
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+  const [clone, project] = [join(directory, 'holdfast'), join(directory, 'project')];
+  for (const path of execFileSync('git', ['ls-files'], { cwd: ROOT, encoding: 'utf8' }).trim().split('\n'))
+    cpSync(join(ROOT, path), join(clone, path));
+
+  const ports = await freePorts(PORTS.length);
+  const url = `http://127.0.0.1:${ports[0]}`;
+  const others = (process.env['PATH'] ?? '').split(delimiter).filter((path) => !path.startsWith(ROOT));
+  const env = {
+    ...process.env,
+    ...Object.fromEntries(PORTS.map((name, i) => [`HOLDFAST_${name}_PORT`, String(ports[i])])),
+    PATH: [dirname(await nodeBinary(`${version}.0`)), ...others].join(delimiter),
+  };
+  const run = async (cwd: string, command: string): Promise<string> =>
+    (await promisify(execFile)('sh', ['-c', command], { cwd, env, timeout: STEP_MS_MAX })).stdout;
+
+  const start = spawn('npm', ['start'], { cwd: clone, env, stdio: ['ignore', 'pipe', 'inherit'] });
+  const ended = once(start, 'close');
+  try {
+    let printed = '';
+    start.stdout.on('data', (chunk: Buffer) => (printed += chunk.toString()));
+    await until('a cluster', STEP_MS_MAX, () => printed.includes('Holdfast is ready'));
+
+    await run(clone, 'npm run package -- client');
+    expect(existsSync(join(clone, 'node_modules', 'vitest')), 'installs the tools for development').toBe(
+      false,
+    );
+
+    mkdirSync(project);
+    writeFileSync(join(project, 'package.json'), '{}');
+    writeFileSync(join(project, 'example.mjs'), example.replace('http://127.0.0.1:7700', url));
+    await run(project, 'npm install ../holdfast/.holdfast/packages/holdfast-client-*.tgz');
+    const token = 'HOLDFAST_TOKEN=$(cat ../holdfast/.holdfast/development-key)';
+    expect(await run(project, `${token} node example.mjs`)).toBe(output);
+    const command = `../holdfast/node_modules/.bin/holdfast --url ${url} get 1 --keyspace users`;
+    expect(await run(project, `${token} ${command}`)).toBe('{"email":"ada@example.com"}');
+  } finally {
+    start.kill('SIGTERM');
+    await ended;
+  }
+});

@@ -70,10 +70,8 @@ export class DirectClient extends Client {
   declare readonly schemas: DirectSchemas;
   /** The replicas of rows, one by one. */
   readonly replicas: Replicas;
-  /** For the libraries that gateways run on this client. @internal */
-  readonly world: Pick<ClientOptions, 'clock' | 'random'>;
-  /** For the tables of DynamoDB. @internal */
-  readonly schemaAdmin: Pick<SchemaAdmin, 'enforceKey'>;
+  readonly #world: Pick<ClientOptions, 'clock' | 'random'>;
+  readonly #schemaAdmin: SchemaAdmin;
   readonly #transport: Transport;
   readonly #coordinator: Coordinator;
   readonly #keyspaceAdmin: KeyspaceAdmin;
@@ -105,13 +103,23 @@ export class DirectClient extends Client {
       coordination: coordinator,
     });
     this.replicas = checked(new Replicas(transport), REPLICAS);
-    this.schemaAdmin = schemaAdmin;
-    this.world = { clock, random };
+    this.#schemaAdmin = schemaAdmin;
+    this.#world = { clock, random };
     this.#transport = transport;
     this.#coordinator = coordinator;
     this.#keyspaceAdmin = keyspaceAdmin;
     this.#recordedCalls = recordedCalls;
     this.#isProxy = options.proxy === true;
+  }
+
+  /** For the libraries that gateways run on this client. @internal */
+  get world(): Pick<ClientOptions, 'clock' | 'random'> {
+    return this.#world;
+  }
+
+  /** For the tables of DynamoDB. @internal */
+  get schemaAdmin(): Pick<SchemaAdmin, 'enforceKey'> {
+    return this.#schemaAdmin;
   }
 
   /** For restores and the purger. @internal */

@@ -55,7 +55,7 @@ export function withTabs(page: string): string {
     .filter(({ blocks }) => blocks.length > 1)
     .reduceRight(
       (text, { blocks, start, end }) =>
-        `${text.slice(0, start)}:::tabs key:language\n${blocks.map(toTab).join('')}:::${text.slice(end)}`,
+        `${text.slice(0, start)}:::tabs key:language variant:code\n${blocks.map(toTab).join('')}:::${text.slice(end)}`,
       page,
     );
 }

@@ -100,7 +100,7 @@ describe('examples', () => {
   it('become tabs, each with its output, if they have several languages', () => {
     expect(withTabs([ts, python, one, 'Text.\n', bash, two].join('\n'))).toBe(
       [
-        ':::tabs key:language\n== TypeScript\n',
+        ':::tabs key:language variant:code\n== TypeScript\n',
         ts,
         one,
         '== Python\n',

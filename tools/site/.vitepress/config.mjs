@@ -46,6 +46,8 @@ export default defineConfig({
   // `findBrokenLinks` checks the finished site instead, with anchors and the API references.
   ignoreDeadLinks: true,
   markdown: {
+    // The default themes lack the contrast that WCAG demands.
+    theme: { light: 'github-light-high-contrast', dark: 'github-dark-default' },
     // The same anchors as on GitHub, so that one link works in both places.
     anchor: { slugify: (heading) => slug(heading) },
     // GitHub has no `{.class}` syntax: braces are text.

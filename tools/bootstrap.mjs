@@ -25,7 +25,7 @@ const SERVERS = [
 ];
 /** Those that `npm run package -- client` needs. */
 const CLIENT = ['libs/client', 'tools/pack'];
-/** Only compilers and editors read these. */
+/** Only compilers, editors and the bundler of declarations read these. */
 const UNUSED = ['@typescript/old'];
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const modules = join(root, 'node_modules');
@@ -93,7 +93,8 @@ function installPart(needed) {
   // Another part may be in use, by a running cluster for example, and `npm ci` would remove it first.
   const command = kept.length === 0 ? ['ci'] : ['install', '--no-save'];
   installWith([...command, '--omit=dev', ...all.flatMap((path) => ['-w', path])]);
-  for (const path of UNUSED) rmSync(join(modules, path), { recursive: true, force: true });
+  if (!all.includes('tools/pack'))
+    for (const path of UNUSED) rmSync(join(modules, path), { recursive: true, force: true });
   writeFileSync(partRecord, [lock, ...all].join('\n'));
 }
 

@@ -52,7 +52,7 @@ it('starts a cluster, packs the client, and runs the example', { timeout: 3 * ST
     await run(project, 'npm install ../holdfast/.holdfast/packages/holdfast-client-*.tgz');
     const token = 'HOLDFAST_TOKEN=$(cat ../holdfast/.holdfast/development-key)';
     expect(await run(project, `${token} node example.mjs`)).toBe(output);
-    const command = `../holdfast/node_modules/.bin/holdfast --url ${url} get 1 --keyspace users`;
+    const command = `../holdfast/node_modules/.bin/holdfast get 1 --keyspace users --url ${url}`;
     expect(await run(project, `${token} ${command}`)).toBe('{"email":"ada@example.com"}');
   } finally {
     start.kill('SIGTERM');

@@ -53,7 +53,11 @@ afterAll(async () => {
 });
 
 const atThisRun = (code: string): string =>
-  code.replaceAll('127.0.0.1:7711', cluster.addresses[0]).replaceAll('127.0.0.1:7712', cluster.addresses[1]);
+  code
+    .replaceAll('127.0.0.1:7711', cluster.addresses[0])
+    .replaceAll('127.0.0.1:7712', cluster.addresses[1])
+    .replaceAll('http://127.0.0.1:7700', cluster.gatewayUrl)
+    .replaceAll('process.env.HOLDFAST_TOKEN', `'${cluster.rootKey}'`);
 
 describe.each(PACKAGES)('the package %s', (name) => {
   const manifestOf = async (): Promise<Manifest> =>

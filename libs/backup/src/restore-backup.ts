@@ -386,6 +386,13 @@ class RestoreRun {
     const { signal, onCheckpoint } = this.#options;
     const source = selection.keyspace;
     const kept = mode === 'rollback' && selection.prefix.length === 0 ? undefined : target;
+    const { table: restored } = kept ?? source;
+    const isProtected = target?.table?.isProtected === true;
+    if (isProtected && restored === undefined) {
+      const detail = `${name} is a table of DynamoDB with deletion protection, and the backup is not a table`;
+      throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
+    }
+    const table = restored && (isProtected ? { ...restored, isProtected } : restored);
     const temporary = stagingName('restore', name);
     const left = await keyspaces.describe(temporary, { signal });
     // Rows that were copied from the target may have changed since, so that phase begins with a new staging keyspace.
@@ -395,13 +402,7 @@ class RestoreRun {
         : undefined;
     const staging =
       (from && left) ??
-      (await createStaging(
-        world,
-        temporary,
-        'restore',
-        { ...copySettings(kept ?? source), table: (kept ?? source).table },
-        signal,
-      ));
+      (await createStaging(world, temporary, 'restore', { ...copySettings(kept ?? source), table }, signal));
     if (from === undefined) this.#discardProgress();
     const into = staging.id;
     let isResumable = from !== undefined;

@@ -65,7 +65,8 @@ export class KeyspaceReplacement {
     const owner = { id: this.#staging.id, name };
     // Only the rows of the backup must satisfy the schema. Kept rows can be older than it, so it is set after the last of them.
     const schema = (await currentSchema(world, id, signal))?.source;
-    if (schema !== undefined) await checkRestoredRows(world, owner.id, schema, signal);
+    if (schema !== undefined || this.#target.table !== undefined)
+      await checkRestoredRows(world, owner.id, schema ?? 'true', signal);
     const { hold } = await RetentionHold.take(world, uniqueName(world), 0, signal);
     try {
       await this.#copy(hold, true);

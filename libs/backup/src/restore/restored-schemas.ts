@@ -27,7 +27,7 @@ export async function restoreSchema(
 }
 
 /**
- * Checks the rows of a staging keyspace against the schema that it will get.
+ * Checks the rows of a staging keyspace against the schema that it will get, and against the key of its table.
  *
  * @throws HoldfastError `HF_SCHEMA_VIOLATION` for the first invalid row
  */

@@ -43,6 +43,8 @@ export async function checkRows(
       if (isFull()) return { ...found, next: copyBytes(row.key) };
       const { violation, steps } = schema.validate(
         isJsonType(keyText(row.contentType)) ? row.value : undefined,
+        false,
+        row.key,
       );
       if (violation !== undefined && ++found.invalidRows <= LISTED_VIOLATIONS_MAX)
         found.violations.push({ key: toHex(row.key), ...shortenViolation(violation) });

@@ -128,9 +128,10 @@ export class SchemaAdmin implements DirectSchemas {
     const given = schema === undefined ? undefined : define(schema);
     const id = await this.#findId(keyspace, options, given !== undefined);
     const definition = given ?? (await this.#read(id, options))?.record.definition ?? throwNotFound();
+    const key = (await this.#keyspaces.findById(id, options))?.table?.key;
     const check = {
       keyspace: id,
-      schema: Schema.compile(definition),
+      schema: Schema.compile(key === undefined ? definition : { ...definition, key }),
       from: fromHex(after ?? ''),
       listsAll: true,
     };

@@ -19,6 +19,7 @@ import { PAGE_BYTES_MAX } from '../limits.ts';
 import type { Call } from '../requests/call.ts';
 import { readShape, tableName } from '../requests/shapes.ts';
 import { describeKeySchema, toStreamArn } from '../tables/description.ts';
+import { reconcileStreams } from '../tables/reconcile.ts';
 import { listVisible } from '../tables/table-operations.ts';
 import type { StreamDefinition, Table } from '../tables/table.ts';
 import { isSameItem, sizeOfItem } from '../values/attribute-value.ts';
@@ -65,7 +66,7 @@ export async function listStreams(call: Call, json: unknown): Promise<object> {
   const tables = name === undefined ? await listVisible(call) : [await call.read(name)];
   const streams = tables
     .flatMap((table) =>
-      listOwnStreams(table).map(({ label }) => ({
+      table.streams.map(({ label }) => ({
         StreamArn: toStreamArn(table, call.region, label),
         TableName: table.name,
         StreamLabel: label,
@@ -73,6 +74,10 @@ export async function listStreams(call: Call, json: unknown): Promise<object> {
     )
     .filter(({ StreamArn }) => StreamArn > after)
     .sort((a, b) => (a.StreamArn < b.StreamArn ? -1 : 1));
+  const listed = new Set(streams.slice(0, limit).map(({ TableName }) => TableName));
+  await Promise.all(
+    tables.filter((table) => listed.has(table.name)).map((table) => reconcileStreams(call, table)),
+  );
   return {
     Streams: streams.slice(0, limit),
     LastEvaluatedStreamArn: streams.length > limit ? streams[limit - 1].StreamArn : undefined,
@@ -203,19 +208,19 @@ function toRecord(
   };
 }
 
-/** Those from before a restore do not lead to the restored items. */
-function listOwnStreams({ definition, keyspace }: Table): readonly StreamDefinition[] {
-  return definition.streams.filter(({ keyspaceId }) => keyspaceId === keyspace.id);
-}
-
 async function openStream(call: Call, streamArn: string): Promise<Stream> {
   const [, name, label] = STREAM_ARN.exec(streamArn) ?? [];
   if (name === undefined) throw invalid('Invalid StreamArn');
   const table = await call.find(name);
-  const definition = table && listOwnStreams(table).find((one) => one.label === label);
+  const definition = table && table.streams.find((one) => one.label === label);
   if (table === undefined || definition === undefined) throw notFound(`Stream: ${streamArn} not found`);
   const log = { keyspace: table.keyspace.name, name: label };
-  const info = await call.retrying(() => call.cluster.changeLogs.get(log, call.remaining));
+  const readInfo = () => call.retrying(() => call.cluster.changeLogs.get(log, call.remaining));
+  let info = await readInfo();
+  if (info === undefined || (info.state === 'running' && !definition.isEnabled)) {
+    await reconcileStreams(call, table);
+    info = await readInfo();
+  }
   if (info === undefined) throw notFound(`Stream: ${streamArn} not found`);
   return {
     table,

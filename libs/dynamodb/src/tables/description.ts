@@ -22,7 +22,7 @@ export function toStreamArn(table: Table, region: string, label: string): string
 /** The API defines the counts and sizes as figures that lag by hours. Those of indexes are always 0 here. */
 export function describeTable(table: Table, region: string, { status, building, size }: TableState): object {
   const { definition, enabledStream } = table;
-  const label = definition.streams.at(-1)?.label;
+  const label = table.streams.at(-1)?.label;
   const describeIndexes = (isGlobal: boolean): readonly object[] | undefined => {
     const indexes = definition.indexes.filter((index) => index.isGlobal === isGlobal);
     if (indexes.length === 0) return undefined;

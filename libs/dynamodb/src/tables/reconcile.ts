@@ -14,7 +14,7 @@ export async function reconcile(call: Call, table: Table): Promise<ReadonlySet<n
   const [building] = await Promise.all([
     call.retrying(() => reconcileIndexes(call, table)),
     call.retrying(() => call.cluster.schemaAdmin.enforceKey(table.keyspace.id, call.remaining)),
-    call.retrying(() => reconcileStreams(call, table)),
+    reconcileStreams(call, table),
   ]);
   return building;
 }
@@ -43,7 +43,12 @@ async function reconcileIndexes(call: Call, { keyspace, definition }: Table): Pr
   return building;
 }
 
-async function reconcileStreams(call: Call, { keyspace, definition: { streams } }: Table): Promise<void> {
+/** A gateway can fail after it has changed the definition. Whoever shows a stream calls this first, so it has all later writes. */
+export function reconcileStreams(call: Call, table: Table): Promise<void> {
+  return call.retrying(() => reconcileLogs(call, table));
+}
+
+async function reconcileLogs(call: Call, { keyspace, definition: { streams } }: Table): Promise<void> {
   if (streams.length === 0) return;
   const { changeLogs } = call.cluster;
   const logs = await changeLogs.list(keyspace.name, call.remaining);

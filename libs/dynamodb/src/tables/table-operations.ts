@@ -2,7 +2,7 @@
 import { sleep, toHex } from '@holdfast/io';
 import { hasCode } from '@holdfast/wire';
 import { z } from 'zod';
-import { DynamoDbError, invalid } from '../errors.ts';
+import { DynamoDbError, invalid, notFound } from '../errors.ts';
 import { CALLER_TABLES_MAX, TAGS_MAX } from '../limits.ts';
 import type { Call } from '../requests/call.ts';
 import { attributeName, readShape, readTableArn, resourceName, tableName } from '../requests/shapes.ts';
@@ -17,11 +17,13 @@ import {
   updateShape,
 } from './definition.ts';
 import { describeTable } from './description.ts';
-import { reconcile } from './reconcile.ts';
+import { reconcile, reconcileStreams } from './reconcile.ts';
 import { ACCOUNT, Table, type TableDefinition, toKeyspaceName } from './table.ts';
 import { STALE_MS } from './table-cache.ts';
 
 const LISTED_TABLES = 100;
+/** A retry is recognized unless so many other changes of its table have come between. */
+const REMEMBERED_CALLS = 16;
 const named = z.object({ TableName: tableName });
 const listShape = z.object({
   ExclusiveStartTableName: resourceName.optional(),
@@ -31,7 +33,6 @@ const ttlShape = named.extend({
   TimeToLiveSpecification: z.object({ Enabled: z.boolean(), AttributeName: attributeName }),
 });
 const resource = z.object({ ResourceArn: z.string().min(1).max(1283) });
-const targetShape = named.extend(resource.shape).partial();
 const tagShape = resource.extend({ Tags: tagsShape });
 const untagShape = resource.extend({ TagKeys: z.array(z.string().min(1).max(128)).max(TAGS_MAX) });
 
@@ -116,15 +117,22 @@ export async function updateTable(call: Call, json: unknown): Promise<object> {
 }
 
 export async function deleteTable(call: Call, json: unknown): Promise<object> {
-  const table = await call.read(readShape(named, json).TableName);
-  call.rights.permit('admin', table.keyspace);
-  if (table.definition.isProtected)
-    throw invalid(
-      'Resource cannot be deleted as it is currently protected against deletion. Disable deletion protection first.',
-    );
-  await call.cluster.keyspaceAdmin.delete(table.keyspace.name, call.remaining);
-  await call.find(table.name);
-  return { TableDescription: describeTable(table, call.region, { status: 'DELETING' }) };
+  const { TableName: name } = readShape(named, json);
+  const { keyspaceAdmin } = call.cluster;
+  const { id, description } = await findTarget(call, name);
+  await call.retrying(async () => {
+    // An earlier attempt can have begun the deletion, or completed it.
+    const keyspace = await keyspaceAdmin.describe(toKeyspaceName(name), call.remaining);
+    if (keyspace?.id !== id) return;
+    call.rights.permit('admin', keyspace);
+    if (keyspace.table?.isProtected === true)
+      throw invalid(
+        'Resource cannot be deleted as it is currently protected against deletion. Disable deletion protection first.',
+      );
+    await keyspaceAdmin.delete(keyspace.name, call.remaining);
+  });
+  await call.find(name);
+  return { TableDescription: description };
 }
 
 export async function updateTimeToLive(call: Call, json: unknown): Promise<object> {
@@ -188,35 +196,38 @@ export async function describeContinuousBackups(call: Call, json: unknown): Prom
 }
 
 /**
- * Executes a change once for all attempts of a call. A second execution would fail because of the first one, or delete the next table
- * of the name.
+ * The table that the first attempt of a call has found. A retry must not change the next table of that name.
+ *
+ * @throws DynamoDbError if there was none
  */
-export function once(execute: (call: Call, json: unknown) => Promise<object>): typeof execute {
-  return async (call, json) => {
-    const { TableName, ResourceArn } = readShape(targetShape, json);
-    const name = TableName ?? (ResourceArn === undefined ? undefined : toTableName(ResourceArn));
-    const keyspace = { name: toKeyspaceName(name ?? '') };
-    // These are refused. Callers without rights must not leave records.
-    if (name === undefined || !call.rights.maySee(keyspace)) return execute(call, json);
-    call.rights.permit('admin', keyspace);
-    const recorded = {
-      request: {},
-      idempotencyKey: call.toKey(call.identify(), 0),
-      idempotencyScope: 'call',
-      ...call.remaining,
-    } as const;
-    const ending = await call.cluster.recordedCalls.run(recorded, () =>
-      execute(call, json).then(
-        (output) => ({ output }),
-        (error: unknown) => {
-          if (!(error instanceof DynamoDbError)) throw error;
-          return { type: error.type, message: error.message };
-        },
-      ),
+async function findTarget(
+  call: Call,
+  name: string,
+): Promise<{ readonly id: number; readonly description: object }> {
+  const keyspace = { name: toKeyspaceName(name) };
+  const find = async () => {
+    const table = await call.find(name);
+    return (
+      table && {
+        id: table.keyspace.id,
+        description: describeTable(table, call.region, { status: 'DELETING' }),
+      }
     );
-    if ('output' in ending) return ending.output;
-    throw new DynamoDbError(ending.type, ending.message);
   };
+  // Callers without rights must not leave records.
+  const isVisible = call.rights.maySee(keyspace);
+  if (isVisible) call.rights.permit('admin', keyspace);
+  const recorded = {
+    request: {},
+    idempotencyKey: isVisible ? call.toKey(call.identify(), 0) : undefined,
+    idempotencyScope: 'call',
+    isRepeatable: true,
+  } as const;
+  const target = await call.retrying(() =>
+    call.cluster.recordedCalls.run({ ...recorded, ...call.remaining }, find),
+  );
+  if (target === undefined) throw notFound(`Table: ${name} not found`);
+  return target;
 }
 
 function toTableName(arn: string): string {
@@ -227,27 +238,41 @@ function toTableName(arn: string): string {
   return readShape(tableName, name, ['ResourceArn']);
 }
 
+/** The definition remembers the call, so a retry only completes what an earlier attempt has left undone. */
 async function change(
   call: Call,
   name: string,
   decide: (table: Table) => TableDefinition,
 ): Promise<{ readonly table: Table; readonly building: ReadonlySet<number> }> {
   const { keyspaceAdmin } = call.cluster;
+  const { id } = await findTarget(call, name);
+  const own = toHex(call.toKey(call.identify(), 0).subarray(0, 8));
   for (let attempt = 0; ; attempt++) {
     const before = await call.read(name);
-    const { keyspace } = before;
+    const { keyspace, definition } = before;
+    if (keyspace.id !== id) throw notFound(`Table: ${name} not found`);
     call.rights.permit('admin', keyspace);
-    const wanted = decide(before);
+    const { calls = [] } = definition;
+    if (calls.includes(own)) {
+      const building = await reconcile(call, before);
+      await sleep(call.clock, STALE_MS);
+      return { table: before, building };
+    }
+    // A stream that the cluster has no room for can still be disabled.
+    await reconcileStreams(call, before).catch((error: unknown) => {
+      if (!hasCode(error, 'HF_QUOTA_EXCEEDED')) throw error;
+    });
+    const wanted = { ...decide(before), calls: [...calls, own].slice(-REMEMBERED_CALLS) };
     const revision = await keyspaceAdmin.changeTable(keyspace.name, before.revision, wanted, call.remaining);
     if (revision !== undefined) {
       const table = await call.read(name);
-      const previous = { ...before.definition, nextSerial: wanted.nextSerial };
+      const previous = { ...definition, nextSerial: wanted.nextSerial };
       const undo = (): Promise<unknown> =>
         keyspaceAdmin.changeTable(keyspace.name, revision, previous, call.remaining);
       const building = await reconcileOrUndo(call, table, undo);
       const listSerials = ({ indexes }: TableDefinition): string =>
         indexes.map(({ serial }) => serial).join();
-      if (listSerials(wanted) !== listSerials(before.definition)) await sleep(call.clock, STALE_MS);
+      if (listSerials(wanted) !== listSerials(definition)) await sleep(call.clock, STALE_MS);
       return { table, building };
     }
     await call.backOff(attempt);

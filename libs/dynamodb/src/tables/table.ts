@@ -60,6 +60,8 @@ export interface TableDefinition {
   readonly tags: readonly { readonly Key: string; readonly Value: string }[];
   readonly isProtected: boolean;
   readonly tableClass?: string | undefined;
+  /** Digests of the latest calls that have changed it. */
+  readonly calls?: readonly string[] | undefined;
 }
 
 /** A table as it was read at one time. */
@@ -91,6 +93,11 @@ export class Table {
 
   get key(): KeySchema {
     return this.definition.key;
+  }
+
+  /** Those from before a restore do not lead to the restored items. */
+  get streams(): readonly StreamDefinition[] {
+    return this.definition.streams.filter(({ keyspaceId }) => keyspaceId === this.keyspace.id);
   }
 
   get enabledStream(): StreamDefinition | undefined {

@@ -58,3 +58,14 @@ it.each([
   });
   expect(isSameItem(item, decodeItem(bytes) as Item)).toBe(true);
 });
+
+it('keeps the packed members of a map into which another protocol has patched', () => {
+  const body = { S: '\u0001'.repeat(5000) };
+  const item = { v: { M: { body, inner: { M: { a: { N: '1' }, b: { N: '1' } } } } } };
+  const { v } = JSON.parse(Buffer.from(encodeItem(item, 1000)).toString()) as { v: object };
+  expect(Object.keys(v)).toEqual(['$packed']);
+  const patched = decodeItem(Buffer.from(JSON.stringify({ v: { ...v, inner: { b: 2 } } })));
+  expect(patched).toEqual({ v: { M: { body, inner: { M: { a: { N: '1' }, b: { N: '2' } } } } } });
+  const own = { v: { M: { $packed: { S: Object.values(v)[0] as string }, n: { N: '1' } } } };
+  expect(decodeItem(encodeItem(own))).toEqual(own);
+});

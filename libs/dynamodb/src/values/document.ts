@@ -7,7 +7,7 @@
  * | longer binary | `{"$base64": "…"}` |
  * | set | `{"$set": [1, 2]}` |
  * | attribute that is too long as JSON | `{"$packed": "…"}`: its JSON, as base64 of DEFLATE (RFC 1951) |
- * | map whose only member has one of these names | `{"$map": {"$set": 1}}` |
+ * | map whose only member has one of these names, or with a member `$packed` | `{"$map": {"$set": 1}}` |
  *
  * Every other JSON object is a map, so each document has one meaning, whoever has written it.
  */
@@ -58,7 +58,7 @@ export function formatValue(value: Value): string {
   if (value.M !== undefined) {
     const names = Object.keys(value.M);
     const text = formatMembers(value.M, names);
-    return names.length === 1 && TAGS.has(names[0]) ? `{"$map":${text}}` : text;
+    return (names.length === 1 && TAGS.has(names[0])) || names.includes(PACKED) ? `{"$map":${text}}` : text;
   }
   const type = typeOf(value);
   if (!isSetType(type)) return String(value.BOOL ?? null);
@@ -103,13 +103,29 @@ export function decodeItem(bytes: Uint8Array): Item | undefined {
   let bytesLeft = GROWTH * ITEM_BYTES_MAX;
   for (const name in json) {
     const member = json[name];
-    const isPacked = isMap(member) && typeof member[PACKED] === 'string' && Object.keys(member).length === 1;
+    const isPacked = isMap(member) && typeof member[PACKED] === 'string';
     const inflated = isPacked ? inflate(member[PACKED] as string, bytesLeft) : undefined;
     // After a failure, no further work is spent.
     if (isPacked) bytesLeft -= inflated?.length ?? bytesLeft;
-    item[name] = toValue((inflated && parseDocument(inflated)) ?? member);
+    const unpacked = inflated && parseDocument(inflated);
+    if (unpacked === undefined) item[name] = toValue(member);
+    else {
+      const { [PACKED]: _, ...added } = member as Readonly<Record<string, unknown>>;
+      item[name] =
+        Object.keys(added).length === 0
+          ? toValue(unpacked)
+          : overlay(toValue(unpacked), { M: toItem(added) });
+    }
   }
   return item;
+}
+
+/** A patch of another protocol puts the members that it sets beside the packed ones. */
+function overlay(packed: Value | undefined, added: Value): Value {
+  if (packed?.M === undefined || added.M === undefined) return added;
+  const members = Object.assign(Object.create(null) as Record<string, Value>, packed.M);
+  for (const name in added.M) members[name] = overlay(members[name], added.M[name]);
+  return { M: members };
 }
 
 function inflate(base64: string, maxOutputLength: number): Uint8Array | undefined {

@@ -42,11 +42,16 @@ it('restores a table in place, under another name, and into another cluster', as
     WAIT_MS,
   );
   await expectTable(source, tables, 'copy');
+  await tables.send('UpdateTable', { DeletionProtectionEnabled: true });
   await source.within(
     restoreBackup(source.backups, { backup, part: { keyspace: 'items' }, rollback: true }),
     WAIT_MS,
   );
   await expectTable(source, tables, 'items');
+  expect((await tables.send('DescribeTable')).Table).toMatchObject({
+    LatestStreamArn: undefined,
+    DeletionProtectionEnabled: true,
+  });
   // The stream lacks the changes of the restore.
   await expect(
     tables.send('DescribeStream', { StreamArn: TableDescription.LatestStreamArn }),
@@ -58,4 +63,21 @@ it('restores a table in place, under another name, and into another cluster', as
   const target = new BackupCluster(2, objects);
   await target.within(restoreBackup(target.backups, { backup }), WAIT_MS);
   await expectTable(target, new Tables(target, target.client), 'items');
+});
+
+it('refuses rows that are no items of the table, and the replacement of a protected table', async () => {
+  const world = new BackupCluster(1, new DirectoryStore(new SimDisk({ seed: 1 }), '/backups'));
+  const tables = new Tables(world, world.client);
+  await tables.create({ id: 'S' }, { DeletionProtectionEnabled: true });
+  // More than a restore writes without a staging keyspace.
+  await world.within(world.client.keyspace('default').set('a', { text: 'x'.repeat(200_000) }));
+  const { id: backup } = await world.within(createBackup(world.backups), WAIT_MS);
+  const restore = (mode: object) =>
+    world.within(
+      restoreBackup(world.backups, { backup, part: { keyspace: 'default', to: 'items' }, ...mode }),
+      WAIT_MS,
+    );
+  await expect(restore({ overwrite: true })).rejects.toMatchObject({ code: 'HF_SCHEMA_VIOLATION' });
+  await expect(restore({ rollback: true })).rejects.toThrow('deletion protection');
+  expect(await world.within(world.client.keyspace('items').count({ prefix: '' }))).toBe(0);
 });

@@ -12,6 +12,8 @@ export interface Output {
   readonly LastEvaluatedKey?: Item;
   readonly Responses: { readonly Item?: Item }[];
   readonly TableDescription: { readonly LatestStreamArn: string };
+  readonly Table: { readonly LatestStreamArn?: string; readonly DeletionProtectionEnabled: boolean };
+  readonly Streams: { readonly StreamArn: string }[];
   readonly StreamDescription: { readonly Shards: { readonly ShardId: string }[] };
   readonly ShardIterator: string;
   readonly NextShardIterator?: string;

@@ -51,6 +51,35 @@ describe('a retry at another gateway', () => {
     await second.send('PutItem', { Item: Key });
   });
 
+  /** Makes the first gateway stop for ever when it calls this method. */
+  const failAt = (part: object, method: string): void =>
+    void Reflect.set(part, method, () => new Promise(() => undefined));
+
+  it.each([
+    ['UpdateTable', STREAM, () => failAt(client.changeLogs, 'open')],
+    ['UpdateTable', STREAM, () => failAt(client.keyspaceAdmin, 'changeTable')],
+    ['DeleteTable', {}, () => failAt(client.keyspaceAdmin, 'delete')],
+  ])('completes %s after the first gateway has failed', async (operation, request, fail) => {
+    fail();
+    void first.begin(operation, request, 'call');
+    await world.pass(1000);
+    const { TableDescription } = await second.send(operation, request, 'call');
+    if (operation === 'DeleteTable') return expect(second.send('DescribeTable')).rejects.toThrow('not found');
+    await second.send('PutItem', { Item: Key });
+    const shard = await second.openShard(TableDescription.LatestStreamArn, 'TRIM_HORIZON');
+    expect(await second.readRecords(shard, 1)).toMatchObject([{ eventName: 'INSERT' }]);
+  });
+
+  it('is not needed for a stream that has been listed to have all later writes', async () => {
+    failAt(client.changeLogs, 'open');
+    void first.begin('UpdateTable', STREAM);
+    await world.pass(1000);
+    const [{ StreamArn }] = (await second.send('ListStreams')).Streams;
+    await second.send('PutItem', { Item: Key });
+    const shard = await second.openShard(StreamArn, 'TRIM_HORIZON');
+    expect(await second.readRecords(shard, 1)).toMatchObject([{ eventName: 'INSERT' }]);
+  });
+
   it('is recognized by its token for ten minutes', async () => {
     const request = {
       TransactItems: [{ Update: { TableName: 'items', ...ADD } }],

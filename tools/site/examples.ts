@@ -46,16 +46,14 @@ export function parseExamples(page: string): Example[] {
   return examples;
 }
 
-/** Puts each example with several languages into the container of `vitepress-plugin-tabs`. All share one selection. */
+/** Puts each example with several languages into the component `LanguageTabs` of the theme. */
 export function withTabs(page: string): string {
   const fence = (language: string, code: string): string => `\`\`\`${language}\n${code}\`\`\`\n\n`;
-  const toTab = ({ language, code, output = '' }: CodeBlock): string =>
-    `== ${TABS[language]}\n\n${fence(language, code)}${output === '' ? '' : fence('text', output)}`;
+  const toPanel = ({ language, code, output = '' }: CodeBlock): string =>
+    `<template #${TABS[language]}>\n\n${fence(language, code)}${output === '' ? '' : fence('text', output)}</template>\n`;
+  const toTabs = (blocks: readonly CodeBlock[]): string =>
+    `<LanguageTabs labels="${blocks.map(({ language }) => TABS[language]).join()}">\n${blocks.map(toPanel).join('')}</LanguageTabs>`;
   return parseExamples(page)
     .filter(({ blocks }) => blocks.length > 1)
-    .reduceRight(
-      (text, { blocks, start, end }) =>
-        `${text.slice(0, start)}:::tabs key:language variant:code\n${blocks.map(toTab).join('')}:::${text.slice(end)}`,
-      page,
-    );
+    .reduceRight((text, { blocks, start, end }) => text.slice(0, start) + toTabs(blocks) + text.slice(end), page);
 }

@@ -100,13 +100,13 @@ describe('examples', () => {
   it('become tabs, each with its output, if they have several languages', () => {
     expect(withTabs([ts, python, one, 'Text.\n', bash, two].join('\n'))).toBe(
       [
-        ':::tabs key:language variant:code\n== TypeScript\n',
+        '<LanguageTabs labels="TypeScript,Python">\n<template #TypeScript>\n',
         ts,
         one,
-        '== Python\n',
+        '</template>\n<template #Python>\n',
         python,
         one,
-        ':::\n\nText.\n',
+        '</template>\n</LanguageTabs>\n\nText.\n',
         bash,
         two,
       ].join('\n'),

@@ -3,7 +3,6 @@ import { readFileSync } from 'node:fs';
 import { posix } from 'node:path';
 import { slug } from 'github-slugger';
 import { defineConfig } from 'vitepress';
-import { tabsMarkdownPlugin } from 'vitepress-plugin-tabs';
 import { toSitePath } from '../links.ts';
 import { parseNavigation } from '../navigation.ts';
 
@@ -61,7 +60,6 @@ export default defineConfig({
       'traefik-routes': 'yaml',
     },
     config(markdown) {
-      markdown.use(tabsMarkdownPlugin);
       // Vue would evaluate `{{ … }}` in inline code.
       const inlineCode = markdown.renderer.rules.code_inline;
       markdown.renderer.rules.code_inline = (...args) => inlineCode(...args).replace('<code', '<code v-pre');

@@ -2,7 +2,7 @@
 
 import dataclasses
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from datetime import UTC, date, datetime, time
 from decimal import Decimal
@@ -43,8 +43,7 @@ def dump(value: Any) -> Any:
     if isinstance(value, Enum):
         return value.value
     if is_pydantic(type(value)):
-        options = {"by_alias": True, "round_trip": True}
-        return _restore(value.model_dump(mode="json", **options), value.model_dump(**options))
+        return _restore(value.model_dump(mode="json", by_alias=True, round_trip=True), value)
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
     raise TypeError(f"a {type(value).__name__} has no JSON form")
@@ -53,15 +52,58 @@ def dump(value: Any) -> Any:
 def _restore(written: Any, original: Any) -> Any:
     """Undoes what pydantic does by default, and keeps the results of a model's own serializers.
 
-    It writes a `Decimal` as text, which SQL cannot calculate with, times in varying forms, and NaN as null.
+    It writes a `Decimal` as text, which SQL cannot calculate with, times in varying forms, NaN as null, and
+    secrets as asterisks.
     """
-    if isinstance(written, dict) and isinstance(original, dict) and len(written) == len(original):
+    if is_pydantic(type(original)):
+        if original.__pydantic_root_model__:
+            return _restore(written, original.root)
+        return _restore_fields(written, original) if isinstance(written, dict) else written
+    if dataclasses.is_dataclass(original) and not isinstance(original, type) and isinstance(written, dict):
+        return {name: _restore(part, getattr(original, name, None)) for name, part in written.items()}
+    if isinstance(written, dict) and isinstance(original, Mapping) and len(written) == len(original):
         return dict(zip(written, map(_restore, written.values(), original.values()), strict=True))
-    if isinstance(written, list) and isinstance(original, list | tuple) and len(written) == len(original):
+    if isinstance(written, list) and isinstance(original, Collection) and len(written) == len(original):
         return list(map(_restore, written, original))
     if isinstance(original, Decimal | datetime):
         return original if written == sys.modules["pydantic_core"].to_jsonable_python(original) else written
+    if hasattr(original, "get_secret_value") and written == str(original) and written:
+        raise TypeError("pydantic would store a secret as asterisks; give its field a serializer")
     return original if isinstance(original, float) and written is None else written
+
+
+def _restore_fields(written: dict[str, Any], model: Any) -> dict[str, Any]:
+    """A field is stored under the name from which it is read, which is also the one in the schema."""
+    fields = {
+        field.serialization_alias or name: (_stored_name(name, field.validation_alias), getattr(model, name, None))
+        for name, field in type(model).model_fields.items()
+    }
+    restored = {}
+    for name, part in written.items():
+        stored_name, original = fields.get(name) or (name, (model.model_extra or {}).get(name))
+        restored[stored_name] = _restore(part, original)
+    return restored
+
+
+def _stored_name(name: str, alias: Any) -> str:
+    for choice in getattr(alias, "choices", [alias or name]):
+        path = getattr(choice, "path", [choice])
+        if len(path) == 1:
+            return str(path[0])
+    raise TypeError(f"the field {name} is read from a nested path, so it cannot be stored")
+
+
+def to_json_schema(model: Any) -> Any:
+    """The schema of the documents that `dump` makes of a pydantic model."""
+    base: Any = sys.modules["pydantic.json_schema"].GenerateJsonSchema
+
+    def decimal_schema(self: Any, schema: Any) -> Any:
+        # SQL would not find a Decimal that another writer has stored as text.
+        both = base.decimal_schema(self, schema)
+        numbers = [choice for choice in both.get("anyOf", []) if choice.get("type") == "number"]
+        return numbers[0] if numbers and "serialization" not in schema else both
+
+    return model.model_json_schema(schema_generator=type("Generator", (base,), {"decimal_schema": decimal_schema}))
 
 
 def load(kind: Any, value: Any, path: str = "the value") -> Any:
@@ -181,11 +223,11 @@ def _load_members(kind: Any, value: dict[str, Any], path: str) -> Any:
 
 
 def load_row(kind: Any, row: dict[str, Any]) -> Any:
-    """`SELECT *` returns `key` and `value`, which stand for the document unless the model has a `value`."""
+    """`SELECT *` returns `key` and `value`, which stand for the document unless the model has just those fields."""
     origin = get_origin(kind) or kind
     if isinstance(row.get("value"), dict) and row.keys() <= {"key", "value"} and origin is not dict:
         names = origin.model_fields if is_pydantic(origin) else _members(kind)
-        if "value" not in names:
+        if "value" not in names or names.keys() - {"key", "value"}:
             row = ({"key": row["key"]} if "key" in names and "key" in row else {}) | row["value"]
     return load(kind, row, "the row")
 

@@ -62,7 +62,8 @@ class QueryOptions(ReadOptions, PageOptions, total=False):
 class Bounds(TypedDict, total=False):
     """Either a `prefix`, or an inclusive `start` and an exclusive `end`.
 
-    A bound that is None or empty does not restrict the keys, as in the TypeScript client.
+    A bound that is None or empty does not restrict a read. `delete_range` refuses it, except for
+    `prefix=""`.
     """
 
     prefix: Key | None
@@ -182,7 +183,7 @@ class Check(Where, total=False):
 
 
 class MessageOptions(TypedDict, total=False):
-    """See docs/guide/queues.md."""
+    """The options of a message."""
 
     delay_ms: int | None
     priority: int | None
@@ -210,7 +211,7 @@ class ReplaceOptions(CallOptions, MessageOptions, total=False):
 
 
 class WebhookSettings(CallOptions, total=False):
-    """See docs/guide/webhooks.md."""
+    """The settings of a webhook."""
 
     format: Literal["plain", "cloudevents"] | None
     timeout_ms: int | None
@@ -240,7 +241,7 @@ class Grant(TypedDict):
 
 
 class Leaderless(TypedDict):
-    """The replication of a leaderless keyspace. See docs/guide/leaderless.md."""
+    """The replication of a leaderless keyspace."""
 
     mode: Literal["leaderless", "async"]
     factor: NotRequired[int]
@@ -250,7 +251,7 @@ class Leaderless(TypedDict):
 
 
 class KeyspaceSettings(CallOptions, total=False):
-    """See docs/guide/keyspaces.md."""
+    """The settings of a keyspace."""
 
     replication: Literal["raft"] | Leaderless | None
     default_ttl_ms: int | None

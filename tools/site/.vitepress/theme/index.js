@@ -1,5 +1,5 @@
-import { enhanceAppWithTabs } from 'vitepress-plugin-tabs/client';
 import theme from 'vitepress/theme';
+import LanguageTabs from './LanguageTabs.vue';
 import './style.css';
 
-export default { extends: theme, enhanceApp: ({ app }) => enhanceAppWithTabs(app) };
+export default { extends: theme, enhanceApp: ({ app }) => app.component('LanguageTabs', LanguageTabs) };

@@ -72,7 +72,11 @@ export function expectOutput(
   if (isSameOutput(printed, output)) return;
   const block = (text: string): string => `${code}\`\`\`\n\n\`\`\`text\n${text}\`\`\``;
   const file = files.find((path) => readFileSync(path, 'utf8').includes(block(output)));
-  if (process.env['UPDATE'] !== '1' || file === undefined) return expect(printed, `${code}\n${errors}`).toBe(output);
+  if (process.env['UPDATE'] !== '1' || file === undefined)
+    return expect(printed, `${code}\n${errors}`).toBe(output);
   const lines = printed.replaceAll('\r', '').replace(/(?<=.)$/, '\n');
-  writeFileSync(file, readFileSync(file, 'utf8').replace(block(output), () => block(lines)));
+  writeFileSync(
+    file,
+    readFileSync(file, 'utf8').replace(block(output), () => block(lines)),
+  );
 }

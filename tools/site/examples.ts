@@ -55,5 +55,8 @@ export function withTabs(page: string): string {
     `<LanguageTabs labels="${blocks.map(({ language }) => TABS[language]).join()}">\n${blocks.map(toPanel).join('')}</LanguageTabs>`;
   return parseExamples(page)
     .filter(({ blocks }) => blocks.length > 1)
-    .reduceRight((text, { blocks, start, end }) => text.slice(0, start) + toTabs(blocks) + text.slice(end), page);
+    .reduceRight(
+      (text, { blocks, start, end }) => text.slice(0, start) + toTabs(blocks) + text.slice(end),
+      page,
+    );
 }

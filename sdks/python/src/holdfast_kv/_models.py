@@ -75,7 +75,10 @@ def _restore(written: Any, original: Any) -> Any:
 def _restore_fields(written: dict[str, Any], model: Any) -> dict[str, Any]:
     """A field is stored under the name from which it is read, which is also the one in the schema."""
     fields = {
-        field.serialization_alias or name: (_stored_name(name, field.validation_alias), getattr(model, name, None))
+        field.serialization_alias or name: (
+            _stored_name(name, field.validation_alias),
+            getattr(model, name, None),
+        )
         for name, field in type(model).model_fields.items()
     }
     restored = {}
@@ -103,7 +106,9 @@ def to_json_schema(model: Any) -> Any:
         numbers = [choice for choice in both.get("anyOf", []) if choice.get("type") == "number"]
         return numbers[0] if numbers and "serialization" not in schema else both
 
-    return model.model_json_schema(schema_generator=type("Generator", (base,), {"decimal_schema": decimal_schema}))
+    return model.model_json_schema(
+        schema_generator=type("Generator", (base,), {"decimal_schema": decimal_schema})
+    )
 
 
 def load(kind: Any, value: Any, path: str = "the value") -> Any:
@@ -223,7 +228,7 @@ def _load_members(kind: Any, value: dict[str, Any], path: str) -> Any:
 
 
 def load_row(kind: Any, row: dict[str, Any]) -> Any:
-    """`SELECT *` returns `key` and `value`, which stand for the document unless the model has just those fields."""
+    """`SELECT *` returns `key` and `value`, which stand for the document unless the model has only those."""
     origin = get_origin(kind) or kind
     if isinstance(row.get("value"), dict) and row.keys() <= {"key", "value"} and origin is not dict:
         names = origin.model_fields if is_pydantic(origin) else _members(kind)

@@ -31,7 +31,12 @@ async function select(at) {
 
 <template>
   <div class="example-tabs">
-    <div role="tablist" aria-label="Language" @keydown.left="select(selected - 1)" @keydown.right="select(selected + 1)">
+    <div
+      role="tablist"
+      aria-label="Language"
+      @keydown.left="select(selected - 1)"
+      @keydown.right="select(selected + 1)"
+    >
       <button
         v-for="(name, index) in names"
         :id="`${id}-${index}`"
@@ -44,7 +49,13 @@ async function select(at) {
         {{ name }}
       </button>
     </div>
-    <div v-for="(name, index) in names" v-show="index === selected" :key="name" role="tabpanel" :aria-label="name">
+    <div
+      v-for="(name, index) in names"
+      v-show="index === selected"
+      :key="name"
+      role="tabpanel"
+      :aria-label="name"
+    >
       <slot :name="name" />
     </div>
   </div>

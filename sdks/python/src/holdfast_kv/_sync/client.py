@@ -96,7 +96,7 @@ class Client:
         """Withdraws waiting requests for locks, completes releases, and closes the connections.
 
         That takes at most five seconds. Locks and leases that are still held are no longer renewed, and
-        expire. Workers stop.
+        expire. The messages of running handlers are delivered again, so close workers first.
         """
         self._transport.close()
 

@@ -238,7 +238,7 @@ class Keyspace(Generic[T]):
     def patch(
         self, key: Key, operations: Sequence[Mapping[str, Any]], **options: Unpack[PatchOptions]
     ) -> Patched[T]:
-        """Applies a JSON Patch (RFC 6902), with the further operations of docs/guide/patches.md."""
+        """Applies a JSON Patch (RFC 6902), or `increment`, `add_to_set` and `remove_from_set`."""
         return self._patch(key, "json", encode_json(operations), given(options, PatchOptions))
 
     def page(self, *, limit: int = 100, cursor: str | None = None, **options: Unpack[ScanOptions]) -> Page[T]:

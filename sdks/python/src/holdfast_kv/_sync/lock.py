@@ -160,7 +160,7 @@ def acquire(
     path = f"{name.path}:{'campaign' if name.is_election else 'acquire'}"
     body = members | present(ttl_ms=None if lease else ttl_ms, lease=lease and lease.id)
     request_id = {"request_id": secrets.token_hex(16)}
-    may_be_queued = False
+    may_be_queued = was_busy = False
     failures = 0
 
     def withdraw(_: Response | None = None) -> None:
@@ -202,7 +202,10 @@ def acquire(
                     else:
                         may_have_effect = error.outcome != "not_applied" or (error.retryable and poll_ms > 0)
                         may_be_queued = was_queued or may_have_effect
-                    if (is_over or is_busy) and polls.has_ended:
+                    was_busy = was_busy or is_busy
+                    # With many waiters, the last request may find no free connection.
+                    is_unsent = error.code == "HF_DEADLINE_EXCEEDED" and error.outcome == "not_applied"
+                    if (is_over or is_busy or (was_busy and is_unsent)) and polls.has_ended:
                         # The refusal of a poll says that the request stays queued, but it is withdrawn below.
                         raise HoldfastError("HF_LOCK_BUSY", "the wait has ended", retryable=True) from error
                     if not (is_over or error.retryable) or polls.has_ended:

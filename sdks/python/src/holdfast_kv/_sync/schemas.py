@@ -6,7 +6,7 @@ from typing import Any, Unpack
 
 from .. import _shapes as shapes
 from .._errors import HoldfastError, bad_request
-from .._models import is_pydantic
+from .._models import is_pydantic, to_json_schema
 from .._options import CallOptions, given
 from .._protocol import Request, present, resource_path
 from .._results import RowViolation, SchemaInfo, from_json
@@ -20,7 +20,7 @@ def _schema_info(members: dict[str, Any]) -> SchemaInfo:
 
 def _to_schema(schema: Any) -> Any:
     if is_pydantic(schema):
-        return schema.model_json_schema()
+        return to_json_schema(schema)
     if isinstance(schema, type):
         raise bad_request(f"{schema.__name__} is not a pydantic model; pass a JSON Schema")
     return schema

@@ -7,6 +7,8 @@ const TYPES: Readonly<Partial<Record<ErrorCode, ErrorType>>> = {
   HF_OVERLOADED: 'ThrottlingException',
   HF_QUOTA_EXCEEDED: 'ThrottlingException',
   HF_IDEMPOTENCY_MISMATCH: 'IdempotentParameterMismatchException',
+  // The gateway has chosen the revision, so the request was valid. If it was a retry, its write has even been applied.
+  HF_COMPACTED: 'InternalServerError',
 };
 
 /** A problem document of the store, as far as the translation needs it. */

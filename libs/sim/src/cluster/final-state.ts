@@ -14,8 +14,8 @@ import type { Server } from './server.ts';
 const CONVERGE_MS = 10_000;
 /** Longest time until ranges are where they should be, and nothing is left elsewhere. */
 const PLACED_MS = 120_000;
-/** A request whose client has left can wait until its deadline, which is at most 5 s for those of the workloads. */
-const REQUESTS_MS = 6_000;
+/** A request whose client has left can wait until its deadline, which is at most 20 s, for the API of DynamoDB. */
+const REQUESTS_MS = 21_000;
 /** Longest time for the repair of damaged data, and the interval of checks. */
 const REPAIR_MS = 30_000;
 const REPAIR_POLL_INTERVAL_MS = 500;

@@ -393,6 +393,7 @@ export class StoreCluster implements DamagedCluster {
       slowSync: (_, ranges) => {
         if (ranges > 0) this.#coverage.hit('ranges offered because of a slow disk', ranges);
       },
+      shortOfSpace: (isShort) => this.#coverage.hit('node short of space', Number(isShort)),
       diskFull: (ranges) => this.#coverage.hit('ranges offered because of a full disk', ranges),
       noSpaceForSnapshot: () => this.#coverage.hit('snapshot without room'),
       logCut: () => this.#coverage.hit('tail of a log cut'),

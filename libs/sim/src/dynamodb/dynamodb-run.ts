@@ -36,7 +36,9 @@ export function runDynamoDbSeed(seed: number, options: RunOptions = {}): Promise
     cluster.clock,
     random.fork(),
   );
-  const all = [TableRegisters, TableBank, TableLists].map((Workload) => new Workload(cluster.clock, sdk));
+  const all = [TableRegisters, TableBank, TableLists].map(
+    (Workload) => new Workload(cluster.clock, sdk, coverage),
+  );
   for (const { name } of all) coverage.declare(`workload: ${name}`);
   const workloads = [randomPick(random, all)];
   const pace = { thinkMs: randomPick(random, [100, 300]), deadlineMs: 0 };

@@ -1,9 +1,10 @@
 import { HoldfastError } from '@holdfast/client';
-import { ALL_RIGHTS, type DynamoDb } from '@holdfast/dynamodb';
+import { ALL_RIGHTS, type DynamoDb, toDynamoDbError } from '@holdfast/dynamodb';
 import { type Random, randomChance, randomPick } from '@holdfast/io';
 import type { TestClock } from '../rig/cluster.ts';
 
 const ATTEMPTS = 4;
+const RETRIED = new Set(['InternalServerError', 'ThrottlingException']);
 const LOST_CHANCE = 0.15;
 /** When the connection of an attempt breaks, and by how much its request can be delayed, in milliseconds. */
 const DELAYS_MS = [0, 0, 1, 5, 50, 500];
@@ -43,7 +44,9 @@ export class Sdk {
         return (await attempt()) as Output;
       } catch (error) {
         if (!(error instanceof HoldfastError)) throw error;
-        if (!error.retryable && error.outcome !== 'unknown' && error.code !== 'HF_INTERNAL') throw error;
+        const { code, retryable, info } = error;
+        if (!RETRIED.has(toDynamoDbError({ code, retryable, status: info.status, title: info.title }).type))
+          throw error;
         if (count === ATTEMPTS)
           throw new HoldfastError('HF_UNAVAILABLE', { outcome: 'unknown', cause: error });
       }

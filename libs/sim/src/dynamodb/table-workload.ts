@@ -2,6 +2,7 @@ import type { Client } from '@holdfast/client';
 import { DynamoDbError } from '@holdfast/dynamodb';
 import type { Random } from '@holdfast/io';
 import type { History, Operation } from '../checkers/history.ts';
+import type { Coverage } from '../checkers/violation.ts';
 import type { TestClock } from '../rig/cluster.ts';
 import { persistently } from '../workloads/persistently.ts';
 import { RecordedWorkload } from '../workloads/recorded-workload.ts';
@@ -36,11 +37,14 @@ export async function unlessRefused<T>(request: Promise<T>): Promise<T | undefin
 /** A workload on a table of its own with the partition key `id`, which begins in several ranges. */
 export abstract class TableWorkload<Call, Result> extends RecordedWorkload<Call, Result> {
   protected readonly sdk: Sdk;
+  /** What has happened in the run. */
+  protected readonly coverage: Coverage;
   /** Further parameters of `CreateTable`. */
   protected readonly settings: object = {};
 
-  constructor(clock: TestClock, sdk: Sdk) {
+  constructor(clock: TestClock, sdk: Sdk, coverage: Coverage) {
     super(clock);
+    this.coverage = coverage;
     this.sdk = sdk;
   }
 

@@ -1,4 +1,5 @@
 /** The workloads of the simulator, as an application of DynamoDB would write them. */
+import { DynamoDbError } from '@holdfast/dynamodb';
 import { type Random, randomChance, randomInteger, randomPick } from '@holdfast/io';
 import { type Balances, type BankCall, bankProblems, type BankResult } from '../checkers/bank.ts';
 import type { RegisterCall, RegisterResult } from '../checkers/history.ts';
@@ -101,7 +102,8 @@ export class TableRegisters extends TableWorkload<RegisterCall, RegisterResult> 
       );
     const written = new Set<string>();
     const latest = new Map<string, string | undefined>();
-    for (const { Keys, OldImage, NewImage } of (await this.#readStream()).map(({ dynamodb }) => dynamodb)) {
+    const { records, isTrimmed } = await this.#readStream();
+    for (const { Keys, OldImage, NewImage } of records.map(({ dynamodb }) => dynamodb)) {
       const value = NewImage?.content.S;
       if (OldImage?.content.S !== latest.get(Keys.id.S) || written.has(value ?? ''))
         throw new Violation(
@@ -112,14 +114,14 @@ export class TableRegisters extends TableWorkload<RegisterCall, RegisterResult> 
       if (value !== undefined) written.add(value);
     }
     for (const { call, result } of history.operations) {
-      if (!('value' in call) || result === undefined || written.has(call.value) === (result.kind === 'done'))
-        continue;
+      if (!('value' in call) || result === undefined) continue;
+      if (result.kind === 'done' ? isTrimmed || written.has(call.value) : !written.has(call.value)) continue;
       throw new Violation('stream', `the stream does not agree with ${JSON.stringify({ call, result })}`);
     }
   }
 
-  /** Disables the stream, and reads it to its end. */
-  async #readStream(): Promise<readonly StreamRecord[]> {
+  /** Disables the stream, and reads it to its end. Only a node that was short of space excuses a reported gap. */
+  async #readStream(): Promise<{ readonly records: readonly StreamRecord[]; readonly isTrimmed: boolean }> {
     const send = async <Output>(operation: string, input: object): Promise<Output> =>
       (await persistently(() => this.sdk.send<Output>(operation, input, 'DynamoDBStreams'))) as Output;
     const { TableDescription } = await this.send<{ TableDescription: { LatestStreamArn: string } }>(
@@ -144,12 +146,16 @@ export class TableRegisters extends TableWorkload<RegisterCall, RegisterResult> 
       const page = await send<{ Records: StreamRecord[]; NextShardIterator?: string }>('GetRecords', {
         ShardIterator,
         Limit: 50,
+      }).catch((error: unknown) => {
+        const isGap = error instanceof DynamoDbError && error.type === 'TrimmedDataAccessException';
+        if (!isGap || this.coverage.count('node short of space') === 0) throw error;
       });
+      if (page === undefined) return { records, isTrimmed: true };
       records.push(...page.Records);
       ShardIterator = page.NextShardIterator;
       if (page.Records.length === 0) await this.clock.sleep(STREAM_POLL_MS);
     }
-    return records;
+    return { records, isTrimmed: false };
   }
 }
 

@@ -33,7 +33,7 @@ class Login(BaseModel):
 
 @pytest.fixture
 def store() -> Iterator[tuple[Client, str]]:
-    with Client(environ["HOLDFAST_URL"], token=environ["HOLDFAST_TOKEN"], deadline_ms=PATIENCE_MS) as db:
+    with Client(environ["GATEWAY_URL"], token=environ["TOKEN"], deadline_ms=PATIENCE_MS) as db:
         name = f"models_{secrets.token_hex(4)}"
         db.keyspaces.create(name)
         yield db, name

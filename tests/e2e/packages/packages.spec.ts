@@ -34,7 +34,7 @@ interface Manifest {
 }
 
 const findExamples = async (page: string): Promise<readonly string[]> =>
-  [...(await readFile(join(ROOT, page), 'utf8')).matchAll(/^```ts\n([\s\S]*?)^```/gm)].map(
+  [...(await readFile(join(ROOT, page), 'utf8')).matchAll(/^```(?:ts|typescript)\n([\s\S]*?)^```/gm)].map(
     ([, code]) => code,
   );
 /** The examples of the client's page that go on from each other, as one program. */

@@ -23,7 +23,10 @@ describe.each(globSync('docs/guide/*.md', { cwd: ROOT }))('%s', (path) => {
     expect(page).not.toContain('holdfast://');
   });
 
-  it.skipIf(/client|python/.test(path))('shows each example of one client library for the other too', () => {
+  // The guides to the libraries themselves have one language each.
+  if (/client|python/.test(path)) return;
+
+  it('shows each example of one client library for the other too', () => {
     const lonely = parseExamples(page).filter(
       ({ blocks }) => blocks.filter(({ language }) => language !== 'bash').length === 1,
     );

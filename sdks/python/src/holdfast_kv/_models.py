@@ -77,7 +77,7 @@ def _restore_fields(written: dict[str, Any], model: Any) -> dict[str, Any]:
     fields = {
         field.serialization_alias or name: (
             _stored_name(name, field.validation_alias),
-            getattr(model, name, None),
+            None if _has_own_form(model, name, field) else getattr(model, name, None),
         )
         for name, field in type(model).model_fields.items()
     }
@@ -86,6 +86,17 @@ def _restore_fields(written: dict[str, Any], model: Any) -> dict[str, Any]:
         stored_name, original = fields.get(name) or (name, (model.model_extra or {}).get(name))
         restored[stored_name] = _restore(part, original)
     return restored
+
+
+def _has_own_form(model: Any, name: str, field: Any) -> bool:
+    """The result of a serializer can equal the default form, and must be kept then too."""
+    if field.annotation not in (Decimal, datetime):
+        return False
+    methods = type(model).__pydantic_decorators__.field_serializers.values()
+    plain = sys.modules["pydantic"].PlainSerializer
+    return any(name in method.info.fields for method in methods) or any(
+        isinstance(part, plain) for part in field.metadata
+    )
 
 
 def _stored_name(name: str, alias: Any) -> str:

@@ -5,8 +5,12 @@ import { applyCanary, CANARY_VARIABLE, readCanary } from './libs/sim/src/bin/can
 import { COMMITTED, readDurations } from './tools/stages/durations.ts';
 import { FUZZERS, inFolder, inPackages, inTests, STAGE_FOLDERS } from './tools/stages/test-folders.ts';
 
-/** Tests that replace a module with `vi.mock`, which has no effect on a module that the worker has loaded already. */
-const replaceModules = ['tests/long/client/versions.spec.ts'];
+const isolated = [
+  // `vi.mock` has no effect on a module that the worker has loaded already.
+  'tests/long/client/versions.spec.ts',
+  // It computes for minutes, so it needs a longer timeout and a worker without a shared cluster.
+  'tests/long/webhooks/simulated.spec.ts',
+];
 const never = ['**/node_modules/**', '**/dist/**'];
 
 /** A limit for what hangs: far above what anything takes, so that a slow or busy machine fails no test. */
@@ -79,8 +83,8 @@ export default defineConfig({
         testTimeout: 5 * HANGS_MS,
         hookTimeout: 5 * HANGS_MS,
       }),
-      project('long-integration', [inTests('long')], replaceModules),
-      project('long-isolated', replaceModules, [], { isolate: true }),
+      project('long-integration', [inTests('long')], isolated),
+      project('long-isolated', isolated, [], { isolate: true, testTimeout: 5 * HANGS_MS }),
       project('e2e', inFolder('e2e'), [], oneByOne),
       project('nightly', inFolder('nightly')),
     ],

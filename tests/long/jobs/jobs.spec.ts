@@ -6,6 +6,7 @@ import { WAIT_MS_MAX, ROOT, TestCluster } from '../../framework/cluster.ts';
 import { connect } from '../../framework/patient-client.ts';
 
 const ROWS = 30_000;
+const TYPED_ROWS = 20_001;
 
 interface Job {
   readonly id: string;
@@ -73,11 +74,11 @@ describe('jobs of real processes', () => {
   it('a job validates the rows of a keyspace against its schema', async () => {
     await using db = await connect(cluster.nodesUrl);
     await db.keyspaces.create('typed');
-    await db.keyspace('typed').setMany(Array.from({ length: 20_001 }, (_, n) => [`k${n}`, n]));
+    await db.keyspace('typed').setMany(Array.from({ length: TYPED_ROWS }, (_, n) => [`k${n}`, n]));
     await db.schemas.set('typed', { minimum: 1 });
     const { out } = await cli('job', 'start', 'schema-validate', 'keyspace=typed', '--json');
     expect((JSON.parse(out) as Job).result).toMatchObject({
-      rows: 20_001,
+      rows: TYPED_ROWS,
       violations: [{ key: 'k0', rule: 'minimum' }],
     });
   });
@@ -115,7 +116,9 @@ describe('jobs of real processes', () => {
 
   it('every node is read and compared, and its files are merged', async () => {
     const scan = await cli('job', 'start', 'integrity-scan', '--json');
-    expect(JSON.parse(scan.out)).toMatchObject({ result: { rows: ROWS, nodes: [1, 2, 3], absent: [] } });
+    expect(JSON.parse(scan.out)).toMatchObject({
+      result: { rows: ROWS + TYPED_ROWS, nodes: [1, 2, 3], absent: [] },
+    });
     const compaction = await cli('compact', '--json');
     expect(JSON.parse(compaction.out)).toMatchObject({ state: 'done', result: { nodes: 3 } });
   });

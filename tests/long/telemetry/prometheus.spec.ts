@@ -6,6 +6,7 @@ import { answersOk, freePorts, until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { DASHBOARDS } from '../../../infra/grafana/source/dashboards.ts';
 import { WAIT_MS_MAX, TestCluster } from '../../framework/cluster.ts';
+import { connect } from '../../framework/patient-client.ts';
 import { skipIf } from '../../framework/skip-if.ts';
 
 const PROMETHEUS = join(dirname(dirname(dirname(import.meta.dirname))), 'infra', 'prometheus');
@@ -13,7 +14,7 @@ const hasPrometheus = spawnSync('prometheus', ['--version']).status === 0;
 
 /** Events that a healthy cluster without TLS and backups does not have in a few seconds, so their metrics have no samples. */
 const WITHOUT_SAMPLES =
-  /holdfast_(client_retries|client_disconnects|node_connections_refused|node_operations_refused)_total|holdfast_leaderless_hint_age_seconds|holdfast_raft_replica_stopped_entry|holdfast_backup_|holdfast_(tls|https)_|nodejs_gc_/;
+  /holdfast_(client_retries|client_disconnects|node_connections_refused|node_operations_refused|webhook_requests)_total|holdfast_leaderless_hint_age_seconds|holdfast_raft_replica_stopped_entry|holdfast_backup_|holdfast_(tls|https)_|nodejs_gc_/;
 
 /** The configuration of the operators' page, for the ports of this cluster, and in a hurry. */
 function exampleFor({ metricsTargets: { node, gateway, admin } }: TestCluster): string {
@@ -68,6 +69,8 @@ describe('a real Prometheus that scrapes a live cluster', skipIf(!hasPrometheus,
       { stdio: 'ignore' },
     );
     await until('Prometheus is ready', WAIT_MS_MAX, () => answersOk(`${url}/-/ready`));
+    await using db = await connect(cluster.nodesUrl);
+    await db.keyspace('default').schedules.put('yearly', { queue: 'reports', cron: '0 0 1 1 *', body: {} });
     // Rates need two scrapes with every kind of work before them.
     const work = async (): Promise<boolean> => {
       await cluster.http.put('key', 'value');

@@ -90,6 +90,23 @@ describe('RaftInvariants', () => {
     expect(found()).toEqual([]);
   });
 
+  it.each([
+    [1, []],
+    [2, ['append-synced-before-sent']],
+  ])(
+    'checks a response that outlives its replica against the log of that replica: index %i',
+    (index, violations) => {
+      const { node, found } = running();
+      const response = message(MessageKind.appendResponse, two, one, { index });
+      const waiting = ready({ messagesAfterPersist: [response], mustSync: false });
+      node(two).ready(group, waiting);
+      node(two).removed(group);
+      node(two).persisted(group, waiting);
+      node(two).sent(response);
+      expect(found()).toEqual(violations);
+    },
+  );
+
   it.each<[string, (world: ReturnType<typeof checker>) => void, () => ReturnType<typeof checker>]>([
     ['one-leader-per-term', ({ node }) => node(two).role(group, 'leader', 1, two), running],
     ['leader-completeness', ({ node }) => node(three).role(group, 'leader', 2, three), committed],

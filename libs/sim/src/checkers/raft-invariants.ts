@@ -379,8 +379,11 @@ export class RaftInvariants {
           );
         }
         // In a newer term the entries may have been replaced before they were synced, which is as if they were replaced
-        // just afterwards.
-        if (term === message.term && message.index > replica.synced.last) {
+        // just afterwards. Likewise, a response that is sent after the removal of its replica could have been delayed on its way.
+        if (
+          term === message.term &&
+          message.index > (replica.inherited.get(message) ?? replica.synced.last)
+        ) {
           const detail = `acknowledges ${message.index}, synced is ${replica.synced.last}`;
           this.#fail(group, replica, 'append-synced-before-sent', detail);
         }

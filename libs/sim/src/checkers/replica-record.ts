@@ -1,5 +1,5 @@
 import type { NodeId } from '@holdfast/io';
-import type { ConfState, Entry, HardState, Ready, Role } from '@holdfast/raft';
+import type { ConfState, Entry, HardState, Message, Ready, Role } from '@holdfast/raft';
 import { checksum } from '../world/host-kernels.ts';
 
 /** Terms and hash chain of a log by index. Two logs with the same chain value have the same prefix. */
@@ -91,6 +91,8 @@ export class ReplicaRecord {
   hardState: HardState = { term: 0, vote: 0, commit: 0 };
   /** The newest hard state sent to storage. */
   handedOut: HardState = this.hardState;
+  /** Messages of the deleted predecessor that still wait for the log, with the last index that it had synced. */
+  readonly inherited = new Map<Message, number>();
   /** Readies without a reported sync, oldest first. */
   #inStorage: Ready[] = [];
 
@@ -109,6 +111,8 @@ export class ReplicaRecord {
     next.handedOut = next.hardState;
     next.term = this.term;
     next.alive = this.alive;
+    for (const message of this.#inStorage.flatMap((ready) => ready.messagesAfterPersist))
+      next.inherited.set(message, this.synced.last);
     return next;
   }
 

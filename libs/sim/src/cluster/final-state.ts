@@ -14,8 +14,9 @@ import type { Server } from './server.ts';
 const CONVERGE_MS = 10_000;
 /** Longest time until ranges are where they should be, and nothing is left elsewhere. */
 const PLACED_MS = 120_000;
-/** A request whose client has left can wait until its deadline, which is at most 20 s, for the API of DynamoDB. */
-const REQUESTS_MS = 21_000;
+/** A request whose client has left can wait until its deadline, and is gone a second later. */
+const DEADLINE_MS_DEFAULT = 5000;
+const CLEANUP_MS = 1000;
 /** Longest time for the repair of damaged data, and the interval of checks. */
 const REPAIR_MS = 30_000;
 const REPAIR_POLL_INTERVAL_MS = 500;
@@ -46,9 +47,10 @@ export async function checkFinalState(cluster: StoreCluster): Promise<void> {
   if (uneven.length > 0) throw new Violation('liveness-converge', `replicas differ in ${uneven.join(', ')}`);
   await checkEqual(cluster);
   await checkSwept(cluster);
+  const requestsMs = (cluster.options.deadlineMsMax ?? DEADLINE_MS_DEFAULT) + CLEANUP_MS;
   for (const { id, machine, node } of cluster.members) {
     const inFlight = (): number => node?.status().requestsInFlight ?? 0;
-    await scheduler.runUntil(scheduler.nowUs + REQUESTS_MS * 1000, () => inFlight() === 0);
+    await scheduler.runUntil(scheduler.nowUs + requestsMs * 1000, () => inFlight() === 0);
     if (inFlight() > 0)
       throw new Violation('nothing-left', `node ${id} still works on ${inFlight()} requests`);
     const spare = (): number => tableFiles(machine) - liveTables(node);

@@ -64,6 +64,8 @@ export interface StoreClusterOptions {
   /** The initial wall time, in milliseconds since 1970. Default {@link WALL_START_MS}. */
   readonly wallStartMs?: number | undefined;
   readonly settings: Partial<NodeSettings>;
+  /** The longest deadline of the requests, if it exceeds 5 s. A node can work on them for that long after their client has left. */
+  readonly deadlineMsMax?: number | undefined;
   /** Options of the engine. */
   readonly tree?: TreeOptions;
   /** The fewest voters that a range may ever have. Default 1. */

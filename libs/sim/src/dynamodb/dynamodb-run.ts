@@ -26,7 +26,7 @@ export function runDynamoDbSeed(seed: number, options: RunOptions = {}): Promise
   const buggify = new SwarmBuggify(STORE_BUGGIFY_POINTS, random.fork(), coverage);
   const drawn = drawOptions(random, buggify.ask);
   const cluster = new SimulatedCluster(
-    { ...drawn, settings: { ...drawn.settings, retentionMs: RETENTION_MS } },
+    { ...drawn, settings: { ...drawn.settings, retentionMs: RETENTION_MS }, deadlineMsMax: 20_000 },
     coverage,
   );
   const nemesis = new Nemesis(cluster, random.fork(), swarm(random, clusterFaults(cluster)), mask);

@@ -16,6 +16,8 @@ export interface IndexRecord {
   readonly fields: readonly string[];
   /** The condition of a partial index, in SQL. */
   readonly where?: string | undefined;
+  /** Without it, the fields and the condition have the binary collation, as all had before version 5. */
+  readonly hasCollations?: true | undefined;
   /**
    * `defining`: some ranges may not have it yet. `active`: all ranges have it and build it. `dropping`: some ranges may
    * still have it. `failed`: a range has rejected it.
@@ -61,7 +63,7 @@ export function isIndexName(name: string): boolean {
 }
 
 export function encodeIndexRecord(record: IndexRecord): Uint8Array {
-  return utf8(JSON.stringify(withConditionInFields(record)));
+  return utf8(JSON.stringify(withAllInFields(record)));
 }
 
 /** Undefined when the bytes are not a record. */
@@ -92,6 +94,7 @@ export type IndexRequest =
       readonly name: string;
       readonly fields: readonly string[];
       readonly where?: string | undefined;
+      readonly hasCollations?: true | undefined;
       /** See {@link IndexRecord.claims}. */
       readonly claims?: number | undefined;
       readonly isGlobal?: true | undefined;
@@ -99,9 +102,7 @@ export type IndexRequest =
   | { readonly do: 'drop'; readonly id: number };
 
 export function encodeIndexRequest(request: IndexRequest): Uint8Array {
-  return (
-    encodeUtf8(JSON.stringify(request.do === 'define' ? withConditionInFields(request) : request)) ?? utf8('')
-  );
+  return encodeUtf8(JSON.stringify(request.do === 'define' ? withAllInFields(request) : request)) ?? utf8('');
 }
 
 /** Undefined when the bytes are not a request. */
@@ -122,26 +123,31 @@ export function decodeIndexRequest(bytes: Uint8Array): IndexRequest | undefined 
   };
 }
 
-type Definition = Pick<IndexRecord, 'fields' | 'where'>;
+type Definition = Pick<IndexRecord, 'fields' | 'where' | 'hasCollations'>;
 
-/**
- * Precedes the condition, which is encoded as the last of the fields. Older releases would ignore a member of its own, and so
- * create an index of all rows. They keep a field that is not a path, and refuse to create its index.
- */
+// The condition and `hasCollations` are encoded after the fields. Older releases would ignore members of their own, and so create
+// another index. They keep a field that is not a path, and refuse to create its index.
 const WHERE = '+WHERE ';
+const COLLATIONS = '+WITH COLLATIONS';
 
-function withConditionInFields(definition: Definition): Definition {
-  const { fields, where } = definition;
-  return where === undefined
-    ? definition
-    : { ...definition, fields: [...fields, WHERE + where], where: undefined };
+function withAllInFields(definition: Definition): Definition {
+  const { where, hasCollations } = definition;
+  const fields = [
+    ...definition.fields,
+    ...(hasCollations === true ? [COLLATIONS] : []),
+    ...(where === undefined ? [] : [WHERE + where]),
+  ];
+  return { ...definition, fields, where: undefined, hasCollations: undefined };
 }
 
-/** Separates the fields of an encoded record from its condition. */
-export function splitIndexFields(fields: readonly string[]): Definition {
-  const last = fields.at(-1);
-  if (last?.startsWith(WHERE) !== true) return { fields };
-  return { fields: fields.slice(0, -1), where: last.slice(WHERE.length) };
+/** Separates the fields of an encoded record from what follows them. */
+export function splitIndexFields(encoded: readonly string[]): Definition {
+  const where = encoded.find((text) => text.startsWith(WHERE));
+  return {
+    fields: encoded.filter((text) => text !== where && text !== COLLATIONS),
+    ...(where !== undefined && { where: where.slice(WHERE.length) }),
+    ...(encoded.includes(COLLATIONS) && { hasCollations: true }),
+  };
 }
 
 function isId(value: unknown): value is number {

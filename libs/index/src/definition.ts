@@ -1,4 +1,5 @@
 import type { KeyInterval } from '@holdfast/io';
+import type { Collation } from './collation.ts';
 import { formatPath, type JsonPath, parseSteps, type PathStep } from './json-path.ts';
 import { isTextFunction, type TextFunction } from './text-functions.ts';
 
@@ -21,6 +22,8 @@ export interface IndexExpression {
 interface IndexField extends IndexExpression {
   /** In descending order. */
   readonly descending: boolean;
+  /** Undefined: the default one. */
+  readonly collation?: Collation | undefined;
 }
 
 /** The fields by which an index sorts rows. Rows with equal values are in key order. */
@@ -30,7 +33,12 @@ export type IndexFields = readonly IndexField[];
  * Selects the rows of a partial index: each path has a value in one of its spans. The bounds of the spans are not arrays or
  * objects, and are shorter than the values that an index truncates.
  */
-export type IndexCondition = readonly { readonly path: JsonPath; readonly spans: readonly KeyInterval[] }[];
+export type IndexCondition = readonly {
+  readonly path: JsonPath;
+  readonly spans: readonly KeyInterval[];
+  /** Of the spans. Undefined: the default one. */
+  readonly collation?: Collation | undefined;
+}[];
 
 /** Everything that the entries of a row depend on, besides the row. */
 export interface IndexDefinition {
@@ -51,6 +59,35 @@ export function isComputed({ steps, functions }: IndexExpression): boolean {
 /** Whether nodes before version 3 can maintain the index. */
 export function isPlainIndex({ fields, where }: IndexDefinition): boolean {
   return where === undefined && !fields.some(isComputed);
+}
+
+/** Whether nodes before version 5, which know no other collation, can maintain the index. */
+export function isBinaryIndex({ fields, where = [] }: IndexDefinition): boolean {
+  return [...fields, ...where].every(({ collation }) => collation === 'binary');
+}
+
+/** What a definition from before version 5 means. The spans of its condition must be binary already. */
+export function toBinaryIndex({ fields, where }: IndexDefinition): IndexDefinition {
+  const collation = 'binary';
+  return {
+    fields: fields.map((field) => ({ ...field, collation })),
+    ...(where !== undefined && { where: where.map((test) => ({ ...test, collation })) }),
+  };
+}
+
+const COLLATE = /(?<=\S) +COLLATE +BINARY$/i;
+
+/** Parses an expression, which `COLLATE BINARY` can follow. @throws PathError, DefinitionError */
+export function parseIndexField(text: string): Omit<IndexField, 'descending'> {
+  const expression = text.replace(COLLATE, '');
+  return { ...parseIndexExpression(expression), ...(expression !== text && { collation: 'binary' }) };
+}
+
+/** The canonical text, which {@link parseIndexField} accepts. */
+export function formatIndexField(field: Omit<IndexField, 'descending'>): string {
+  // A number has no collation.
+  const isBinary = field.collation === 'binary' && field.functions?.at(-1) !== 'TIME_MS';
+  return formatIndexExpression(field) + (isBinary ? ' COLLATE BINARY' : '');
 }
 
 const CALL = /^([A-Za-z_]\w*) *\((.*)\)$/s;

@@ -29,7 +29,7 @@ function shown(fields: IndexFields, key: Uint8Array): string {
 function entries(fields: IndexFields, document: string, expires = false): readonly string[] {
   return new EntryMaker({ fields })
     .buildEntries(utf8('row'), utf8(document), expires)
-    .map(({ key, value }) => `${shown(fields, key)}${value === EntryValue.seeRow ? ' +' : ''}`);
+    .map(({ key, value }) => `${shown(fields, key)}${value[0] === EntryValue.seeRow ? ' +' : ''}`);
 }
 
 describe('the entries of a document', () => {
@@ -145,7 +145,7 @@ it('reads numbers and strings out of the index as JavaScript writes them', () =>
       const [{ key, value }] = maker.buildEntries(utf8('k'), utf8(json), false);
       reader.begin(key, 1);
       const read = reader.value(false);
-      if (value === EntryValue.complete) expect(`{"a":${read}}`).toBe(json);
+      if (value[0] === EntryValue.complete) expect(`{"a":${read}}`).toBe(json);
       if (a !== 0 && key.length < 500) expect(JSON.parse(read ?? '')).toEqual(a);
       expect(key.subarray(reader.position)).toEqual(utf8('k'));
     }),

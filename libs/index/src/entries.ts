@@ -1,5 +1,6 @@
-import { briefBytes, compareBytes, equalBytes, keyText } from '@holdfast/io';
+import { briefBytes, compareBytes, concatBytes, equalBytes, keyText } from '@holdfast/io';
 import { Char, nextItem, skipSpace } from '@holdfast/json';
+import type { Collation } from './collation.ts';
 import type { IndexDefinition, IndexFields } from './definition.ts';
 import { type IndexedDocument, IndexedPaths } from './indexed-document.ts';
 import { isCanonical } from './ordered-reader.ts';
@@ -41,16 +42,25 @@ function elementBytesMax(rowBytes: number): number {
 }
 
 /**
- * Value of an entry. `seeRow`: the row must be read even for a statement that needs the indexed fields only, because
- * the entry lacks their original spelling, or the row can have expired.
+ * The first byte of the value of an entry. `seeRow`: the row must be read even for a statement that needs the indexed fields only, because
+ * the entry lacks their original spelling, or the row can have expired. After `complete`, each time that the key has in
+ * another spelling follows as `u8 field | u8 length | JSON`.
  */
 export const EntryValue = { complete: 0, seeRow: 1 } as const;
-export type EntryValue = (typeof EntryValue)[keyof typeof EntryValue];
+const [COMPLETE, SEE_ROW] = [Uint8Array.of(EntryValue.complete), Uint8Array.of(EntryValue.seeRow)];
+
+/** The JSON of a field, if the value of a complete entry has it. Otherwise the key does. */
+export function findSpelling(value: Uint8Array, field: number): string | undefined {
+  for (let at = 1; at < value.length; at += 2 + value[at + 1])
+    if (value[at] === field) return keyText(value.subarray(at + 2, at + 2 + value[at + 1]));
+  return undefined;
+}
 
 export interface IndexEntry {
   /** Later calls do not change it. */
   readonly key: Uint8Array;
-  readonly value: EntryValue;
+  /** Begins with an {@link EntryValue}. Entries share it, so it must not be changed. */
+  readonly value: Uint8Array;
 }
 
 /**
@@ -113,14 +123,14 @@ export class EntryMaker {
     const whole = this.#wholeEntry(userKey, document, expires);
     const entries = [whole];
     let bytesLeft = elementBytesMax(userKey.length + document.bytes.length);
-    for (const [field, { descending }] of this.#fields.entries()) {
+    for (const [field, { descending, collation = 'default' }] of this.#fields.entries()) {
       const json = document.json(this.#numbers[field]);
       const start = document.start(this.#numbers[field]);
       if (start === -1 || json[start] !== Char.openArray) continue;
       const before = whole.key.subarray(0, this.#offsets[field]);
       const after = whole.key.subarray(this.#offsets[field + 1]);
-      const elements = document.encodeOnce(this.#numbers[field], 'elements', () =>
-        this.#listElements(json, start),
+      const elements = document.encodeOnce(this.#numbers[field], `elements ${collation}`, () =>
+        this.#listElements(json, start, collation),
       );
       const bytes = elements?.reduce((sum, { length }) => sum + before.length + length + after.length, 0);
       const fits =
@@ -137,7 +147,7 @@ export class EntryMaker {
         key.set(after, before.length + element.length);
         key[0] = elementSpace(field);
         // Only entries for whole values are used without their row.
-        entries.push({ key, value: EntryValue.seeRow });
+        entries.push({ key, value: SEE_ROW });
       }
     }
     return entries;
@@ -153,39 +163,46 @@ export class EntryMaker {
     writer.clear();
     writer.byte(VALUE_SPACE);
     let seeRow = expires;
-    for (const [i, { descending }] of this.#fields.entries()) {
+    let value: Uint8Array = COMPLETE;
+    for (const [i, { descending, collation = 'default' }] of this.#fields.entries()) {
       this.#offsets[i] = writer.length;
       const encoded = large[i];
-      if (encoded === undefined) seeRow = !this.#writeField(document, this.#numbers[i]) || seeRow;
+      const field = this.#numbers[i];
+      if (encoded === undefined) seeRow = !this.#writeField(document, field, collation) || seeRow;
       else writer.bytes(encoded.bytes);
       seeRow ||= encoded?.isExact === false;
+      if (!seeRow && encoded === undefined && writer.isRespelled) {
+        const json = document.json(field).subarray(document.start(field), document.end(field));
+        value = concatBytes([value, Uint8Array.of(i, json.length), json]);
+      }
       if (descending) writer.invert(this.#offsets[i]);
     }
     this.#offsets[this.#fields.length] = writer.length;
     writer.rowKey(userKey, this.#fields[this.#fields.length - 1].descending);
-    return { key: writer.view().slice(), value: seeRow ? EntryValue.seeRow : EntryValue.complete };
+    return { key: writer.view().slice(), value: seeRow ? SEE_ROW : value };
   }
 
   #encodeAlone(document: IndexedDocument, field: number): { bytes: Uint8Array; isExact: boolean } {
     this.#writer.clear();
-    const isExact = this.#writeField(document, field);
+    // No time is large.
+    const isExact = this.#writeField(document, field, 'binary');
     return { bytes: this.#writer.view().slice(), isExact };
   }
 
   /** Appends a field in ascending order. @returns false when the entry does not show the original text of its fields */
-  #writeField(document: IndexedDocument, field: number): boolean {
+  #writeField(document: IndexedDocument, field: number, collation: Collation): boolean {
     const start = document.start(field);
     if (start === -1) {
       this.#writer.missing();
       return true;
     }
     const json = document.json(field);
-    this.#writer.value(json, start);
+    this.#writer.value(json, start, false, json.length, collation);
     return !this.#writer.isCut && isCanonical(json, start, document.end(field));
   }
 
   /** The distinct elements of an array in their ascending form; undefined when it has too many. */
-  #listElements(json: Uint8Array, at: number): readonly Uint8Array[] | undefined {
+  #listElements(json: Uint8Array, at: number, collation: Collation): readonly Uint8Array[] | undefined {
     const elements = new Map<string, Uint8Array>();
     const writer = this.#writer;
     let next = skipSpace(json, at + 1, json.length);
@@ -193,7 +210,7 @@ export class EntryMaker {
       if (count === ELEMENTS_MAX) return undefined;
       this.elementsEncoded++;
       writer.clear();
-      writer.value(json, next);
+      writer.value(json, next, false, json.length, collation);
       const element = writer.view().slice();
       elements.set(keyText(element), element);
       next = nextItem(json, next);
@@ -223,7 +240,7 @@ export function diffEntries(before: readonly IndexEntry[], after: readonly Index
   for (const entry of now) {
     while (i < old.length && compareBytes(old[i].key, entry.key) < 0) removed.push(old[i++].key);
     const isSame = i < old.length && equalBytes(old[i].key, entry.key);
-    if (!isSame || old[i].value !== entry.value) added.push(entry);
+    if (!isSame || !equalBytes(old[i].value, entry.value)) added.push(entry);
     if (isSame) i++;
   }
   removed.push(...old.slice(i).map(({ key }) => key));
@@ -234,6 +251,6 @@ function changeOfOne(before: IndexEntry | undefined, after: IndexEntry | undefin
   const isSameKey = before !== undefined && after !== undefined && equalBytes(before.key, after.key);
   return {
     removed: before === undefined || isSameKey ? [] : [before.key],
-    added: after === undefined || (isSameKey && before.value === after.value) ? [] : [after],
+    added: after === undefined || (isSameKey && equalBytes(before.value, after.value)) ? [] : [after],
   };
 }

@@ -1,23 +1,29 @@
+export { type Collation, mayBeTime } from './collation.ts';
 export { computingSteps } from './computed-value.ts';
 export {
   checkFields,
   DefinitionError,
   formatIndexExpression,
+  formatIndexField,
   INDEX_FIELDS_MAX,
   type IndexCondition,
   type IndexDefinition,
   type IndexExpression,
   type IndexFields,
+  isBinaryIndex,
   isComputed,
   isPlainIndex,
   parseIndexExpression,
+  parseIndexField,
   splitSteps,
+  toBinaryIndex,
 } from './definition.ts';
 export {
   diffEntries,
   elementSpace,
   EntryMaker,
   EntryValue,
+  findSpelling,
   furtherElements,
   type IndexEntry,
   VALUE_SPACE,
@@ -25,7 +31,7 @@ export {
 export { FieldReader } from './field-reader.ts';
 export { GLOBAL_ELEMENTS_MAX, GlobalEntries, isCutInGlobalIndex, toGlobalSpans } from './global-entries.ts';
 export { type IndexedDocument, IndexedPaths } from './indexed-document.ts';
-export { compareInstants, type Instant, OFFSET_MS_MAX, parseInstant } from './instant.ts';
+export { compareInstants, type Instant, parseInstant } from './instant.ts';
 export { formatPath, type JsonPath, parsePath, PathError, quoteName } from './json-path.ts';
 export { decimalText, OrderedReader } from './ordered-reader.ts';
 export { ORDERED_BYTES_MAX, OrderedWriter, Tag } from './ordered-writer.ts';
@@ -45,6 +51,7 @@ export {
   spanOfType,
   typeSpan,
   spanUpTo,
+  toOtherCollation,
 } from './span.ts';
 export { isTextFunction, TEXT_FUNCTIONS } from './text-functions.ts';
 export { toUniqueKey, UNIQUE_COMPOUND_BYTES_MAX, UNIQUE_VALUES_MAX, UniqueValues } from './unique-values.ts';

@@ -1,3 +1,4 @@
+import type { Collation } from './collation.ts';
 import { type Compute, compileExpression } from './computed-value.ts';
 import {
   formatIndexExpression,
@@ -113,7 +114,7 @@ export class IndexedDocument {
    *
    * @param form names the encoding, which must depend on nothing but the field's value
    */
-  encodeOnce<T>(field: number, form: 'value' | 'elements' | 'unique', encode: () => T): T {
+  encodeOnce<T>(field: number, form: 'value' | `${'elements' | 'unique'} ${Collation}`, encode: () => T): T {
     if (!this.isLarge(field)) return encode();
     const encoded = (this.#encoded ??= new Map());
     const name = form + field;

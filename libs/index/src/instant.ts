@@ -11,9 +11,10 @@ export interface Instant {
 }
 
 /** Offsets are less than this, as in PostgreSQL. So is the difference between the text of a time and its instant. */
-export const OFFSET_MS_MAX = 16 * 3_600_000;
+const OFFSET_MS_MAX = 16 * 3_600_000;
 
-const TIME_CHARS_MAX = 64;
+/** Longest string that is read as a date or a time, in characters. */
+export const TIME_CHARS_MAX = 64;
 const TIME =
   /^(\d{4})-(\d\d)-(\d\d)(?:[Tt ](\d\d):(\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?(?:([Zz]|UTC)|([+-])(\d\d)(?::?([0-5]\d)(?::([0-5]\d))?)?)?(?:\[[\w/+:-]+\])?)?$/;
 
@@ -22,7 +23,7 @@ const TIME =
  * seconds, offsets such as `+02` and `+0200`, and the name of a zone in brackets after the offset (RFC 9557). A date is its
  * midnight, a time without a zone is in UTC, and a leap second is the first second of the next minute.
  *
- * Indexes store the results, so they must never change (ADR 0131). That rules out `Date.parse`, which differs between runtimes.
+ * Indexes store the results, so they must never change (ADR 0137). That rules out `Date.parse`, which differs between runtimes.
  *
  * @returns undefined for any other text
  */

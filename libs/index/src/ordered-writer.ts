@@ -12,6 +12,7 @@ import {
   unescapeString,
   ValueEnds,
 } from '@holdfast/json';
+import { type Collation, toCollationKey } from './collation.ts';
 
 /**
  * JSON values as bytes with the same order, so that a comparison corresponds to one interval of keys:
@@ -31,6 +32,8 @@ import {
  * are 80 + e. Larger ones are e1..e6 followed by 1 to 6 bytes, big-endian; smaller ones are 1f..1a followed by the
  * complement. There are two digits per byte, plus 1, followed by 00. For a negative number, exponent and digits are
  * complemented.
+ *
+ * With the default {@link Collation}, a string that is a time is written as its instant.
  *
  * The bytes of a value are never a prefix of another value, so bytes after a value do not change the order. Values are
  * truncated at {@link ORDERED_BYTES_MAX}. Those with the same beginning differ only in their documents.
@@ -73,6 +76,8 @@ const GROWTH_MAX = 3;
 
 /** Writes consecutive values into reusable memory. */
 export class OrderedWriter {
+  /** Whether the last value was a time that the collation has written differently. */
+  isRespelled = false;
   readonly #valueBytesMax: number;
   #bytes = new Uint8Array(FIRST_CAPACITY);
   #length = 0;
@@ -145,6 +150,7 @@ export class OrderedWriter {
   }
 
   missing(descending = false): void {
+    this.isRespelled = false;
     this.byte(descending ? 0xff - Tag.missing : Tag.missing);
   }
 
@@ -154,14 +160,21 @@ export class OrderedWriter {
    * @param descending reverses the order
    * @param end after the value, or further if the byte after the value is not a digit
    */
-  value(json: Uint8Array, at: number, descending = false, end = json.length): void {
+  value(
+    json: Uint8Array,
+    at: number,
+    descending = false,
+    end = json.length,
+    collation: Collation = 'binary',
+  ): void {
     const bytesMax = Math.min(this.#valueBytesMax, GROWTH_MAX * (end - at + FIRST_CAPACITY));
     this.#reserve(bytesMax);
     this.#end = this.#length + bytesMax;
     this.#textEnd = end;
     if (this.#isInOneDocument && json !== this.#remembered) this.#forget(json);
     const start = this.#length;
-    this.#value(json, at);
+    this.isRespelled = false;
+    this.#value(json, at, collation);
     if (!this.#isInOneDocument) this.#ends.clear();
     if (descending) this.invert(start);
   }
@@ -187,11 +200,11 @@ export class OrderedWriter {
   }
 
   /** Appends a string, given as UTF-8 without quotes and escapes. */
-  text(text: Uint8Array): void {
+  text(text: Uint8Array, collation: Collation = 'binary'): void {
     const bytesMax = Math.min(this.#valueBytesMax, GROWTH_MAX * (text.length + FIRST_CAPACITY));
     this.#reserve(bytesMax);
     this.#end = this.#length + bytesMax;
-    this.#string(text);
+    this.#collated(text, 0, text.length, collation);
   }
 
   /** Reverses the order of everything from `start` on. */
@@ -217,16 +230,17 @@ export class OrderedWriter {
   }
 
   /** Returns the position after the value, unless the writer is full. */
-  #value(json: Uint8Array, at: number): number {
+  #value(json: Uint8Array, at: number, collation: Collation = 'binary'): number {
     switch (json[at]) {
       case Char.quote: {
         const plainEnd = skipPlain(json, at + 1, json.length);
         if (json[plainEnd] === Char.quote) {
-          this.#string(json, at + 1, plainEnd);
+          this.#collated(json, at + 1, plainEnd, collation);
           return plainEnd + 1;
         }
         const end = skipString(json, at, json.length);
-        this.#string(unescapeString(json, at + 1, end - 1));
+        const text = unescapeString(json, at + 1, end - 1);
+        this.#collated(text, 0, text.length, collation);
         return end;
       }
       case Char.openObject:
@@ -246,6 +260,13 @@ export class OrderedWriter {
         this.#number(json, at);
     }
     return skipValue(json, at, this.#textEnd, 0);
+  }
+
+  #collated(text: Uint8Array, from: number, end: number, collation: Collation): void {
+    const key = collation === 'binary' ? undefined : toCollationKey(text, from, end);
+    this.isRespelled = key !== undefined;
+    if (key === undefined) this.#string(text, from, end);
+    else this.#string(key);
   }
 
   /** Appends the string `text[from .. end)`. */

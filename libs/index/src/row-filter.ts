@@ -13,7 +13,7 @@ export function compileRowFilter(
   const numbers = paths.numberFields(where);
   const writer = new OrderedWriter();
   return (document) =>
-    where.every(({ spans }, i) => {
+    where.every(({ spans, collation = 'default' }, i) => {
       const json = document.json(numbers[i]);
       const start = document.start(numbers[i]);
       writer.clear();
@@ -21,7 +21,7 @@ export function compileRowFilter(
       if (start === -1) writer.missing();
       else if (json[start] === Char.openArray) writer.byte(Tag.array);
       else if (json[start] === Char.openObject) writer.byte(Tag.object);
-      else writer.value(json, start);
+      else writer.value(json, start, false, json.length, collation);
       const value = writer.view();
       return spans.some((span) => isWithin(span, value));
     });

@@ -1,5 +1,6 @@
 import { concatBytes, keyText, pureKernels } from '@holdfast/io';
 import { Char, nextItem, skipSpace, skipValue } from '@holdfast/json';
+import type { Collation } from './collation.ts';
 import type { IndexDefinition } from './definition.ts';
 import { type IndexedDocument, IndexedPaths } from './indexed-document.ts';
 import { ORDERED_BYTES_MAX, OrderedWriter, Tag } from './ordered-writer.ts';
@@ -32,6 +33,7 @@ const NONE: readonly Uint8Array[] = [];
 export class UniqueValues {
   readonly #paths: IndexedPaths;
   readonly #fields: readonly number[];
+  readonly #collations: readonly Collation[];
   readonly #includes: (document: IndexedDocument) => boolean;
   readonly #writer = new OrderedWriter(Number.POSITIVE_INFINITY);
 
@@ -39,6 +41,7 @@ export class UniqueValues {
   constructor(index: IndexDefinition, paths: IndexedPaths = new IndexedPaths([index])) {
     this.#paths = paths;
     this.#fields = paths.numberFields(index.fields);
+    this.#collations = index.fields.map(({ collation = 'default' }) => collation);
     this.#includes = compileRowFilter(index.where, paths);
   }
 
@@ -60,9 +63,10 @@ export class UniqueValues {
     }
     if (compoundBytes > UNIQUE_COMPOUND_BYTES_MAX) return undefined;
     let values: readonly Uint8Array[] | undefined;
-    for (const field of this.#fields) {
-      const own = document.encodeOnce(field, 'unique', () =>
-        this.#valuesOfField(document.json(field), document.start(field), document.end(field)),
+    for (const [i, field] of this.#fields.entries()) {
+      const collation = this.#collations[i];
+      const own = document.encodeOnce(field, `unique ${collation}`, () =>
+        this.#valuesOfField(document.json(field), document.start(field), document.end(field), collation),
       );
       if (own.length === 0) return NONE;
       values = values === undefined ? own : combinations(values, own);
@@ -71,13 +75,18 @@ export class UniqueValues {
   }
 
   /** The distinct values of one field; at most one more than the limit. */
-  #valuesOfField(document: Uint8Array, start: number, end: number): readonly Uint8Array[] {
-    if (document[start] !== Char.openArray) return [this.#value(document, start, end)];
+  #valuesOfField(
+    document: Uint8Array,
+    start: number,
+    end: number,
+    collation: Collation,
+  ): readonly Uint8Array[] {
+    if (document[start] !== Char.openArray) return [this.#value(document, start, end, collation)];
     const values = new Map<string, Uint8Array>();
     let element = skipSpace(document, start + 1, end);
     while (document[element] !== Char.closeArray && values.size <= UNIQUE_VALUES_MAX) {
       if (document[element] !== Char.lowerN) {
-        const value = this.#value(document, element, skipValue(document, element, end, 0));
+        const value = this.#value(document, element, skipValue(document, element, end, 0), collation);
         values.set(keyText(value), value);
       }
       element = nextItem(document, element);
@@ -85,10 +94,10 @@ export class UniqueValues {
     return [...values.values()];
   }
 
-  #value(document: Uint8Array, start: number, end: number): Uint8Array {
+  #value(document: Uint8Array, start: number, end: number, collation: Collation): Uint8Array {
     const writer = this.#writer;
     writer.clear();
-    writer.value(document, start, false, end);
+    writer.value(document, start, false, end, collation);
     return shorten(writer.view());
   }
 }

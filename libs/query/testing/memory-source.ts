@@ -21,11 +21,7 @@ export class MemorySource implements Source {
       const definition = 'fields' in given ? given : { fields: given };
       const maker = new EntryMaker(definition);
       const entries = sorted(
-        rows.flatMap((row) =>
-          maker
-            .buildEntries(row.key, row.bytes, row.expiresAtMs !== 0)
-            .map(({ key, value }) => ({ key, value: Uint8Array.of(value) })),
-        ),
+        rows.flatMap((row) => maker.buildEntries(row.key, row.bytes, row.expiresAtMs !== 0)),
       );
       this.#entries.set(id, entries);
       return { id, name: `index-${id}`, ...definition, statistics: computeStatistics(entries) };

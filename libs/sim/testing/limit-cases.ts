@@ -567,7 +567,7 @@ export const WITHOUT_CASE: Readonly<Record<string, readonly string[]>> = {
         (folder) => `query/src/${folder}/ *`,
       ),
       'plan/access-path *',
-      'index/ OFFSET_MS_MAX',
+      'index/ TIME_CHARS_MAX',
       'plan/single-paths *',
       'plan/global-path *',
       ...ids('wire/', 'COUNT_ROWS SCAN_ROWS SCAN_BYTES SCAN_READS SEEN_ROWS TRANSACTION_READS'),

@@ -51,6 +51,7 @@ import type { KeyspaceAdmin } from '../keyspaces/keyspace-admin.ts';
 import { checkNotRestoring, ClusterRecords } from '../cluster-records.ts';
 import {
   checkAllowed,
+  isAllowed,
   endOfClaims,
   isUnfinished,
   mayLackClaims,
@@ -116,7 +117,8 @@ export class IndexAdmin implements DirectIndexes {
     const wanted = recordDefinition(fields, where, keyspaceName);
     const isWanted = (record: IndexRecord): boolean =>
       record.keyspace === id &&
-      isSameDefinition(record, wanted) &&
+      // An application finds the index that it has created before an upgrade.
+      isSameDefinition(record, { ...wanted, hasCollations: record.hasCollations }) &&
       (unique || global) === (record.claims !== undefined) &&
       global === (record.isGlobal === true);
     let seenId: number | undefined;
@@ -143,8 +145,9 @@ export class IndexAdmin implements DirectIndexes {
       const detail = `a keyspace has at most ${KEYSPACE_INDEXES_MAX} indexes`;
       throw new HoldfastError('HF_INDEX_INVALID', { detail });
     }
+    const hasCollations = (await isAllowed(this.#transport, 'a collation', options)) || undefined;
     const refused = await this.#begin(
-      { keyspace: id, name, ...wanted, isGlobal: global || undefined },
+      { keyspace: id, name, ...wanted, hasCollations, isGlobal: global || undefined },
       unique || global,
       undefined,
       options,
@@ -350,8 +353,9 @@ export class IndexAdmin implements DirectIndexes {
       name,
       fields,
       where,
+      hasCollations,
       isGlobal,
-    }: Pick<IndexRecord, 'keyspace' | 'name' | 'fields' | 'where' | 'isGlobal'>,
+    }: Pick<IndexRecord, 'keyspace' | 'name' | 'fields' | 'where' | 'hasCollations' | 'isGlobal'>,
     hasClaims: boolean,
     before: Stored | undefined,
     options: CallOptions,
@@ -369,6 +373,7 @@ export class IndexAdmin implements DirectIndexes {
       name,
       fields,
       where,
+      hasCollations,
       state: 'defining',
       claims,
       isGlobal,
@@ -450,11 +455,11 @@ export class IndexAdmin implements DirectIndexes {
   /** Returns the record of the failure if a range has refused the index. */
   async #define(stored: Stored, options: CallOptions): Promise<Stored | undefined> {
     const { record } = stored;
-    const { id, name, fields, where, claims, isGlobal } = record;
+    const { id, name, fields, where, hasCollations, claims, isGlobal } = record;
     try {
       await this.#sendRequest(
         record,
-        { do: 'define', id, name, fields: documentFields(fields), where, claims, isGlobal },
+        { do: 'define', id, name, fields: documentFields(fields), where, hasCollations, claims, isGlobal },
         options,
       );
     } catch (error) {

@@ -2,13 +2,14 @@ import type { IndexRecord } from '@holdfast/catalog';
 import {
   checkFields,
   DefinitionError,
-  formatIndexExpression,
+  formatIndexField,
   formatPath,
   type IndexDefinition,
   type IndexFields,
   type JsonPath,
-  parseIndexExpression,
+  parseIndexField,
   PathError,
+  toBinaryIndex,
 } from '@holdfast/index';
 import { COLUMNS, parseIndexCondition } from '@holdfast/query';
 import type { CallOptions } from '@holdfast/transport';
@@ -16,7 +17,7 @@ import { HoldfastError, type IndexProgress } from '@holdfast/wire';
 
 /**
  * A path into the documents as in statements, such as `address.city`, `tags[0]` or `items[*].sku`, or up to two of `LOWER`,
- * `CASEFOLD`, `TRIM` and `TIME_MS` around a path without `[*]`; and the sort order of its values, by default ascending.
+ * `CASEFOLD`, `TRIM` and `TIME_MS` around a path without `[*]`, optionally followed by `COLLATE BINARY`; and the sort order of its values, by default ascending.
  */
 export type IndexFieldOption =
   | string
@@ -85,7 +86,7 @@ export interface VerifiedIndex {
 }
 
 /** A definition as it is stored: the fields with their directions, and the condition, as the caller has written them. */
-export type RecordedDefinition = Pick<IndexRecord, 'fields' | 'where'>;
+export type RecordedDefinition = Pick<IndexRecord, 'fields' | 'where' | 'hasCollations'>;
 
 /** @throws HoldfastError HF_INDEX_INVALID */
 export function recordDefinition(
@@ -97,9 +98,9 @@ export function recordDefinition(
     typeof field === 'string' ? `+${field}` : `${field.order === 'desc' ? '-' : '+'}${field.path}`,
   );
   try {
-    for (const text of texts) checkMeaning(parseIndexExpression(text.slice(1)).path, keyspace);
+    for (const text of texts) checkMeaning(parseIndexField(text.slice(1)).path, keyspace);
     checkFields(texts.map(documentField));
-    if (where !== undefined) parseIndexCondition(where, keyspace);
+    if (where !== undefined) parseIndexCondition(where, { keyspace });
   } catch (error) {
     if (!(error instanceof PathError || error instanceof DefinitionError)) throw error;
     throw new HoldfastError('HF_INDEX_INVALID', { detail: error.message });
@@ -108,11 +109,13 @@ export function recordDefinition(
 }
 
 /** The meaning of a valid definition, in which its spelling is lost. */
-export function parseDefinition({ fields, where }: RecordedDefinition): IndexDefinition {
-  return {
+export function parseDefinition({ fields, where, hasCollations }: RecordedDefinition): IndexDefinition {
+  const collation = hasCollations === true ? 'default' : 'binary';
+  const definition = {
     fields: fields.map(documentField),
-    where: where === undefined ? undefined : parseIndexCondition(where),
+    where: where === undefined ? undefined : parseIndexCondition(where, { collation }),
   };
+  return hasCollations === true ? definition : toBinaryIndex(definition);
 }
 
 /** Whether two valid definitions differ at most in their spelling. */
@@ -123,9 +126,7 @@ export function isSameDefinition(a: RecordedDefinition, b: RecordedDefinition): 
 /** The recorded fields as ranges need them, with paths from the root of the document. */
 export function documentFields(recorded: readonly string[]): readonly string[] {
   return recorded.map((text) =>
-    isFromValue(parseIndexExpression(text.slice(1)).path)
-      ? text[0] + formatIndexExpression(documentField(text))
-      : text,
+    isFromValue(parseIndexField(text.slice(1)).path) ? text[0] + formatIndexField(documentField(text)) : text,
   );
 }
 
@@ -135,7 +136,7 @@ function isFromValue(path: JsonPath): boolean {
 }
 
 function documentField(recorded: string): IndexFields[number] {
-  const { path, ...computed } = parseIndexExpression(recorded.slice(1));
+  const { path, ...computed } = parseIndexField(recorded.slice(1));
   return {
     path: isFromValue(path) ? path.slice(1) : path,
     ...computed,

@@ -111,9 +111,10 @@ function toInterval(partition: Value, { name, values }: KeyTest, { start, end }:
   return { start: low, end: name === 'begins_with' ? (prefixEnd(low) ?? end) : keySuccessor(high) };
 }
 
-/** The path to the value of a key attribute, as statements and indexes write it. */
+/** The path to the value of a key attribute, as statements and indexes write it. DynamoDB orders all strings by their bytes. */
 export function toField({ name, type }: KeyAttribute): string {
-  return ['value', quoteName(name), ...(type === 'B' ? [formatPath([HEX_MEMBER])] : [])].join('.');
+  const path = ['value', quoteName(name), ...(type === 'B' ? [formatPath([HEX_MEMBER])] : [])];
+  return `${path.join('.')} COLLATE BINARY`;
 }
 
 async function* readIndex(
@@ -125,7 +126,7 @@ async function* readIndex(
   const parameters: string[] = [];
   const bind = (value: Value): string =>
     `$${parameters.push(formatValue(value.B === undefined ? value : { S: toBytes(value).toString('hex') }))}`;
-  const fields = index.key.map((attribute) => `${toField(attribute)} COLLATE BINARY`);
+  const fields = index.key.map(toField);
   const tests = index.key.flatMap(({ type }, position) => {
     const field = fields[position];
     if (position === 0 && condition !== undefined) return `${field} = ${bind(condition.partition)}`;

@@ -1,7 +1,7 @@
 import { compareBytes } from '@holdfast/io';
-import { Tag } from '@holdfast/index';
+import { type Collation, Tag } from '@holdfast/index';
 import type { ComparisonOperator } from '../language/ast.ts';
-import { isNull, toOrderedBytes, typeName, type Value } from '../value/value.ts';
+import { isNull, looksLikeTime, toOrderedBytes, typeName, type Value } from '../value/value.ts';
 
 /** The three values of SQL; null is "unknown". */
 export type Truth = boolean | null;
@@ -22,13 +22,14 @@ export function compareOrdered(operator: ComparisonOperator, a: Uint8Array, b: U
 }
 
 /** Compares values in their computed form, with the same result as {@link compareOrdered}. */
-export function compareValues(operator: ComparisonOperator, a: Value, b: Value): Truth {
+export function compareValues(operator: ComparisonOperator, a: Value, b: Value, collation: Collation): Truth {
   if (isNull(a) || isNull(b)) return null;
   if (typeof a === 'number' && typeof b === 'number') return holds(operator, a - b);
   const isEquality = operator === '=' || operator === '<>';
   if (typeName(a) !== typeName(b)) return isEquality ? operator === '<>' : null;
-  if (typeof a === 'string' && (isEquality || a === b)) return holds(operator, a === b ? 0 : 1);
-  return compareOrdered(operator, toOrderedBytes(a), toOrderedBytes(b));
+  if (typeof a === 'string' && (a === b || (isEquality && !looksLikeTime(a))))
+    return holds(operator, a === b ? 0 : 1);
+  return compareOrdered(operator, toOrderedBytes(a, collation), toOrderedBytes(b, collation));
 }
 
 /** @param order negative, zero or positive: the left side is less than, equal to or greater than the right side */

@@ -1,16 +1,14 @@
 import { AssertionError, decodeUtf8, keyText, utf8 } from '@holdfast/io';
-import { compareInstants, type Instant, OrderedWriter, Tag } from '@holdfast/index';
-import { Char } from '@holdfast/json';
+import { type Collation, compareInstants, type Instant, OrderedWriter, Tag } from '@holdfast/index';
 import type { ArithmeticOperator, ComparisonOperator, Expression } from '../language/ast.ts';
-import { formatExpression } from '../language/format-expression.ts';
-import { isBinary } from '../language/time-comparisons.ts';
+import { findCollation } from '../language/time-comparisons.ts';
 import { isLookedUp } from '../plan/statement-steps.ts';
 import { createCalculator, opposite } from '../value/arithmetic.ts';
 import { decodeValue, isArray, visitElements } from '../value/elements.ts';
 import { FUNCTIONS } from '../value/functions.ts';
 import { callFunction } from '../value/scalar-function.ts';
 import { LikePattern, PATTERN_CHAR_STEPS } from '../value/like.ts';
-import { valueSteps, stepsOfJson, stepsOfScan } from '../value/steps.ts';
+import { collationSteps, stepsOfOrdered, stepsOfScan, TIME_STEPS, valueSteps } from '../value/steps.ts';
 import { toInstant } from '../value/time-functions.ts';
 import { isNull, toJsonText, toOrderedBytes, typeName, type Value, writeOrdered } from '../value/value.ts';
 import { compareValues, holds, MIRRORED, not, type Truth } from './compare.ts';
@@ -18,7 +16,6 @@ import { fieldAgainstConstant, fieldIsNull } from './field-comparison.ts';
 import { hasElement } from './has-element.ts';
 import { compileMember } from './member.ts';
 import type { FieldList, RowView } from './row-view.ts';
-import { compareFields, comparePosition, readInstant } from './time-order.ts';
 
 export type Evaluate = (view: RowView) => Value;
 export type Test = (view: RowView) => Truth;
@@ -31,8 +28,6 @@ export type Order = (view: RowView, writer: OrderedWriter) => void;
 const COPIES: ReadonlySet<Expression['kind']> = new Set(['literal', 'path', 'member', 'variable']);
 /** Steps to evaluate an operator or an operand for one element. Unlike for a row, nothing else hides their constant cost. */
 const REPEATED_EXPRESSION_STEPS = 15;
-/** Longest JSON of a time, with its quotes. */
-const TIME_BYTES_MAX = 66;
 
 /** An operator or a function has no result for its operands, although none of them is NULL. */
 export class OperandError extends Error {
@@ -46,11 +41,16 @@ export class OperandError extends Error {
 export class Compiler {
   readonly #fields: FieldList;
   readonly #isStrict: boolean;
+  readonly #isBinary: boolean;
 
-  /** @param isStrict an operator or a function without a result throws an {@link OperandError} instead of returning null */
-  constructor(fields: FieldList, { isStrict = false } = {}) {
+  /**
+   * @param isStrict an operator or a function without a result throws an {@link OperandError} instead of returning null
+   * @param isBinary all strings are compared by their bytes, as in commands before version 5
+   */
+  constructor(fields: FieldList, { isStrict = false, isBinary = false } = {}) {
     this.#fields = fields;
     this.#isStrict = isStrict;
+    this.#isBinary = isBinary;
   }
 
   value(expression: Expression): Evaluate {
@@ -154,10 +154,10 @@ export class Compiler {
 
   /** As {@link value}, for a caller that reads all of the value: to compare, sort or group it. */
   operand(expression: Expression): Evaluate {
-    const evaluate = this.value(expression);
+    const [evaluate, collation] = [this.value(expression), this.#collation(expression)];
     return (view) => {
       const value = evaluate(view);
-      view.budget.charge(valueSteps(value));
+      view.budget.charge(valueSteps(value) + collationSteps(value, collation));
       return value;
     };
   }
@@ -191,7 +191,7 @@ export class Compiler {
         };
       }
       case 'comparison':
-        return expression.byInstants === true
+        return expression.byInstants === true && !this.#isBinary
           ? this.#compareInstants(expression)
           : this.#comparison(expression.operator, expression.left, expression.right);
       case 'in':
@@ -225,20 +225,11 @@ export class Compiler {
     };
   }
 
-  /** The value of a field if it can be a time, judging by one byte; else missing. */
-  timeText(expression: Expression & { readonly kind: 'path' }): Evaluate {
-    const field = this.#fields.readNumber(expression.path);
-    return (view) => {
-      const [start, end] = [view.start(field), view.end(field)];
-      const isTime = start !== -1 && end - start <= TIME_BYTES_MAX && view.json[start + 5] === Char.minus;
-      return isTime ? decodeValue(view.json, start, end, view.budget) : undefined;
-    };
-  }
-
   ordered(expression: Expression): Order {
+    const collation = this.#collation(expression);
     if (expression.kind !== 'path') {
       const evaluate = this.operand(expression);
-      return (view, writer) => writeOrdered(writer, evaluate(view));
+      return (view, writer) => writeOrdered(writer, evaluate(view), collation);
     }
     const field = this.#fields.readNumber(expression.path);
     return (view, writer) => {
@@ -247,9 +238,13 @@ export class Compiler {
         writer.missing();
         return;
       }
-      view.budget.charge(stepsOfJson(view.json, start, view.end(field)));
-      writer.value(view.json, start, false, view.end(field));
+      view.budget.charge(stepsOfOrdered(view.json, start, view.end(field), collation));
+      writer.value(view.json, start, false, view.end(field), collation);
     };
+  }
+
+  #collation(...expressions: readonly Expression[]): Collation {
+    return this.#isBinary ? 'binary' : findCollation(...expressions);
   }
 
   /** @param otherwise the result when no condition is true, without ELSE */
@@ -304,21 +299,15 @@ export class Compiler {
     throw new OperandError(`${operation} has no result for ${operands.map(describe).join(' and ')}`);
   }
 
-  #compareInstants({
-    operator,
-    left,
-    right,
-    isPosition,
-  }: Expression & { readonly kind: 'comparison' }): Test {
-    if (isPosition === true) {
-      const name = formatExpression(left.kind === 'literal' ? right : left);
-      const [a, b] = [this.value(left), this.value(right)];
-      return (view) => comparePosition(name, operator, [a(view), b(view)], view.budget);
-    }
+  #compareInstants({ operator, left, right }: Expression & { readonly kind: 'comparison' }): Test {
     const [first, second] = [left, right].map((side): ((view: RowView) => Instant | undefined) => {
       const evaluate = this.value(side);
       const constant = side.kind === 'literal' ? toInstant(side.value) : undefined;
-      return (view) => constant ?? readInstant(evaluate(view), view.budget);
+      if (constant !== undefined) return () => constant;
+      return (view) => {
+        view.budget.charge(TIME_STEPS);
+        return toInstant(evaluate(view));
+      };
     });
     return (view) => {
       const [a, b] = [first(view), second(view)];
@@ -327,17 +316,20 @@ export class Compiler {
   }
 
   #comparison(operator: ComparisonOperator, left: Expression, right: Expression): Test {
-    const isOrder = operator !== '=' && operator !== '<>' && ![left, right].some(isBinary);
+    const collation = this.#collation(left, right);
     if (right.kind === 'literal' && left.kind === 'path') {
-      return fieldAgainstConstant(this.#fields.readNumber(left.path), operator, right.value);
+      return fieldAgainstConstant(this.#fields.readNumber(left.path), operator, right.value, collation);
     }
     if (left.kind === 'literal' && right.kind === 'path') {
-      return fieldAgainstConstant(this.#fields.readNumber(right.path), MIRRORED[operator], left.value);
+      return fieldAgainstConstant(
+        this.#fields.readNumber(right.path),
+        MIRRORED[operator],
+        left.value,
+        collation,
+      );
     }
     const [valueLeft, valueRight] = [this.operand(left), this.operand(right)];
-    if (isOrder && [left, right].every(({ kind }) => kind !== 'literal' && kind !== 'column'))
-      return (view) => compareFields(operator, valueLeft(view), valueRight(view), view.budget);
-    return (view) => compareValues(operator, valueLeft(view), valueRight(view));
+    return (view) => compareValues(operator, valueLeft(view), valueRight(view), collation);
   }
 
   #in(operand: Expression, items: readonly Expression[]): Test {
@@ -354,7 +346,8 @@ export class Compiler {
 
   /** One hash lookup instead of a comparison with each constant. */
   #isAmong(operand: Expression, constants: readonly Value[]): Test {
-    const known = new Set(constants.map((constant) => keyText(toOrderedBytes(constant))));
+    const collation = this.#collation(operand);
+    const known = new Set(constants.map((constant) => keyText(toOrderedBytes(constant, collation))));
     const write = this.ordered(operand);
     const writer = newWriter();
     return (view) => {
@@ -367,13 +360,13 @@ export class Compiler {
 
   #element(operand: Expression, array: Expression): Test {
     const [evaluate, list] = [this.operand(operand), this.value(array)];
-    const item = newWriter();
+    const [item, collation] = [newWriter(), this.#collation(operand, array)];
     return (view) => {
       const [value, elements] = [evaluate(view), list(view)];
       // Without an array the result is unknown, so NOT IN does not match either.
       if (isNull(value) || !isArray(elements)) return null;
       view.budget.charge(stepsOfScan(elements));
-      return hasElement(utf8(elements.text), value, item, view.budget);
+      return hasElement(utf8(elements.text), value, collation, item, view.budget);
     };
   }
 

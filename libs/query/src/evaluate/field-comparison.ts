@@ -1,9 +1,9 @@
 import { utf8 } from '@holdfast/io';
-import { OrderedWriter, Tag } from '@holdfast/index';
+import { type Collation, OrderedWriter, Tag } from '@holdfast/index';
 import { Char } from '@holdfast/json';
 import type { ComparisonOperator } from '../language/ast.ts';
-import { stepsOfJson } from '../value/steps.ts';
-import { toOrderedBytes, type Value } from '../value/value.ts';
+import { stepsOfOrdered } from '../value/steps.ts';
+import { looksLikeTime, toOrderedBytes, type Value } from '../value/value.ts';
 import { compareOrdered, holds, type Truth } from './compare.ts';
 import type { RowView } from './row-view.ts';
 
@@ -19,12 +19,22 @@ export function fieldAgainstConstant(
   field: number,
   operator: ComparisonOperator,
   constant: Value,
+  collation: Collation,
 ): (view: RowView) => Truth {
-  const general = compareInGeneral(field, operator, constant);
+  const general = compareInGeneral(field, operator, constant, collation);
   if (typeof constant === 'number') return compareNumbers(field, operator, constant, general);
-  if (typeof constant === 'string' && constant.isWellFormed())
+  if (
+    typeof constant === 'string' &&
+    constant.isWellFormed() &&
+    (collation === 'binary' || !dependsOnTimes(operator, constant))
+  )
     return compareStrings(field, operator, utf8(constant), general);
   return general;
+}
+
+/** Whether the collation can matter. Both the text of a time and its key begin with a digit. */
+function dependsOnTimes(operator: ComparisonOperator, constant: string): boolean {
+  return operator === '=' || operator === '<>' ? looksLikeTime(constant) : /^\d/.test(constant);
 }
 
 export function fieldIsNull(field: number, missing: boolean): (view: RowView) => Truth {
@@ -38,6 +48,7 @@ function compareInGeneral(
   field: number,
   operator: ComparisonOperator,
   constant: Value,
+  collation: Collation,
 ): (view: RowView) => Truth {
   // Created on demand, because most fields are compared without it.
   let ordered: Uint8Array | undefined;
@@ -45,16 +56,16 @@ function compareInGeneral(
   return (view) => {
     const start = view.start(field);
     if (start === -1) return null;
-    ordered ??= toOrderedBytes(constant);
+    ordered ??= toOrderedBytes(constant, collation);
     const first = view.json[start];
     // An array or an object differs from a scalar by its type alone.
     if (ordered[0] < Tag.array && (first === Char.openArray || first === Char.openObject)) {
       return compareOrdered(operator, COMPOUND, ordered);
     }
-    view.budget.charge(stepsOfJson(view.json, start, view.end(field)));
+    view.budget.charge(stepsOfOrdered(view.json, start, view.end(field), collation));
     writer ??= new OrderedWriter(Number.POSITIVE_INFINITY);
     writer.clear();
-    writer.value(view.json, start, false, view.end(field));
+    writer.value(view.json, start, false, view.end(field), collation);
     return compareOrdered(operator, writer.view(), ordered);
   };
 }

@@ -1,8 +1,8 @@
 import { equalBytes, utf8 } from '@holdfast/io';
-import { type OrderedWriter, Tag } from '@holdfast/index';
+import { type Collation, type OrderedWriter, Tag } from '@holdfast/index';
 import { Char, isDigit, skipComma, skipSpace, skipValue } from '@holdfast/json';
-import { stepsOfJson } from '../value/steps.ts';
-import { toJsonText, toOrderedBytes, type Value } from '../value/value.ts';
+import { stepsOfOrdered } from '../value/steps.ts';
+import { looksLikeTime, toJsonText, toOrderedBytes, type Value } from '../value/value.ts';
 import type { WorkBudget } from '../value/work-budget.ts';
 
 /** Steps to compare one element in its ordered form, besides those for its characters. */
@@ -10,7 +10,7 @@ const ELEMENT_STEPS = 16;
 
 /**
  * Whether a valid JSON array has an element that equals a value other than null. The caller charges for one pass over the array.
- * Integers and strings without escapes have only one spelling among their kind, so they are compared as they are written.
+ * Integers, and strings without escapes that are no times, have one spelling among their kind, so they are compared as written.
  *
  * @param writer for the ordered form of other elements
  * @throws CostError
@@ -18,13 +18,17 @@ const ELEMENT_STEPS = 16;
 export function hasElement(
   json: Uint8Array,
   value: Value,
+  collation: Collation,
   writer: OrderedWriter,
   budget: WorkBudget,
 ): boolean {
-  const wanted = toOrderedBytes(value);
+  const wanted = toOrderedBytes(value, collation);
   const written = utf8(toJsonText(value) ?? '');
   // A number such as 1e21 equals an integer that is written in another way.
-  const isSpelledOnce = wanted[0] === Tag.string || isPlain(written, 0, written.length);
+  const isSpelledOnce =
+    wanted[0] === Tag.string
+      ? collation === 'binary' || !looksLikeTime(value)
+      : isPlain(written, 0, written.length);
   for (
     let at = skipSpace(json, 1, json.length), end = at;
     json[at] !== Char.closeArray;
@@ -39,9 +43,9 @@ export function hasElement(
       if (end - at === written.length && isAt(json, at, written)) return true;
       continue;
     }
-    budget.charge(ELEMENT_STEPS + stepsOfJson(json, at, end));
+    budget.charge(ELEMENT_STEPS + stepsOfOrdered(json, at, end, collation));
     writer.clear();
-    writer.value(json, at, false, end);
+    writer.value(json, at, false, end, collation);
     if (writer.length === wanted.length && equalBytes(writer.view(), wanted)) return true;
   }
   return false;

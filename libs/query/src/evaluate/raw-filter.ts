@@ -1,6 +1,7 @@
 import { type Kernels, utf8 } from '@holdfast/io';
 import type { Expression } from '../language/ast.ts';
 import { LikePattern } from '../value/like.ts';
+import { looksLikeTime, type Value } from '../value/value.ts';
 import type { Row } from './row-view.ts';
 
 /** After this many rows, the filter is switched off if it needed more than one search per two rows. */
@@ -62,12 +63,12 @@ function neededText(condition: Expression): string {
       const { operator, left, right } = condition;
       const [path, constant] = left.kind === 'path' ? [left, right] : [right, left];
       if (operator !== '=' || path.kind !== 'path' || constant.kind !== 'literal') return '';
-      return typeof constant.value === 'string' ? `"${constant.value}"` : '';
+      return toSpelling(constant.value);
     }
     case 'element': {
       const { operand, array } = condition;
       if (array.kind !== 'path' || operand.kind !== 'literal') return '';
-      return typeof operand.value === 'string' ? `"${operand.value}"` : '';
+      return toSpelling(operand.value);
     }
     case 'like': {
       const { operand, pattern, escape } = condition;
@@ -77,6 +78,11 @@ function neededText(condition: Expression): string {
     default:
       return '';
   }
+}
+
+/** The JSON that all equal values have; empty if there is none. */
+function toSpelling(value: Value): string {
+  return typeof value === 'string' && !looksLikeTime(value) ? `"${value}"` : '';
 }
 
 /** The next occurrence of a byte string: no other one begins in `[from, at)`. */

@@ -1,4 +1,6 @@
+import type { Collation } from '@holdfast/index';
 import { compareBytes } from '@holdfast/io';
+import { findCollation } from '../language/time-comparisons.ts';
 import type { Aggregate } from '../plan/select-plan.ts';
 import { ExactSum } from '../value/exact-sum.ts';
 import { GroupKeyMap, toGroupKey } from '../value/group-key.ts';
@@ -20,8 +22,9 @@ export interface Accumulator {
 
 /** @param budget for sums and results. The caller charges for the values that it adds */
 export function newAccumulator({ name, distinct, operand }: Aggregate, budget: WorkBudget): Accumulator {
+  const collation = operand === undefined ? 'default' : findCollation(operand);
   if (distinct && name !== 'MIN' && name !== 'MAX')
-    return new DistinctValues(newAccumulator({ name, distinct: false, operand }, budget), budget);
+    return new DistinctValues(newAccumulator({ name, distinct: false, operand }, budget), collation, budget);
   switch (name) {
     case 'COUNT':
       return new Count(operand === undefined);
@@ -29,9 +32,9 @@ export function newAccumulator({ name, distinct, operand }: Aggregate, budget: W
     case 'AVG':
       return new ExactSum(name === 'AVG', budget);
     case 'MIN':
-      return new Extreme(-1, budget);
+      return new Extreme(-1, collation, budget);
     case 'MAX':
-      return new Extreme(1, budget);
+      return new Extreme(1, collation, budget);
   }
 }
 
@@ -65,11 +68,13 @@ class Count implements Accumulator {
 /** The first or last value in the common order of all values. */
 class Extreme implements Accumulator {
   readonly #sign: number;
+  readonly #collation: Collation;
   readonly #budget: WorkBudget;
   #best: { readonly ordered: Uint8Array; readonly json: string } | undefined;
 
   /** @param sign -1 for the minimum, 1 for the maximum */
-  constructor(sign: number, budget: WorkBudget) {
+  constructor(sign: number, collation: Collation, budget: WorkBudget) {
+    this.#collation = collation;
     this.#sign = sign;
     this.#budget = budget;
   }
@@ -80,7 +85,7 @@ class Extreme implements Accumulator {
 
   add(value: Value): void {
     if (isNull(value)) return;
-    const ordered = toOrderedBytes(value);
+    const ordered = toOrderedBytes(value, this.#collation);
     if (this.#best !== undefined && compareBytes(ordered, this.#best.ordered) * this.#sign <= 0) return;
     this.#best = { ordered, json: toJsonText(value) ?? 'null' };
   }
@@ -103,12 +108,14 @@ class Extreme implements Accumulator {
 class DistinctValues implements Accumulator {
   /** Gets each value when it is first seen. */
   readonly #plain: Accumulator;
+  readonly #collation: Collation;
   /** JSON texts by the ordered form of their values. */
   readonly #values = new GroupKeyMap<string>();
   readonly #budget: WorkBudget;
   #bytes = 64;
 
-  constructor(plain: Accumulator, budget: WorkBudget) {
+  constructor(plain: Accumulator, collation: Collation, budget: WorkBudget) {
+    this.#collation = collation;
     this.#plain = plain;
     this.#budget = budget;
   }
@@ -119,7 +126,7 @@ class DistinctValues implements Accumulator {
 
   add(value: Value): void {
     if (isNull(value)) return;
-    const ordered = toGroupKey(value, this.#budget);
+    const ordered = toGroupKey(value, this.#collation, this.#budget);
     this.#values.getOrInsert(ordered, () => {
       const json = toJsonText(value) ?? 'null';
       this.#plain.add(value);

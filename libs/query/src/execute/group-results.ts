@@ -1,6 +1,7 @@
 import { compareBytes, EMPTY_BYTES } from '@holdfast/io';
 import { Compiler, type Evaluate, type Test, type Write } from '../evaluate/compiler.ts';
 import { FieldList, RowView } from '../evaluate/row-view.ts';
+import { findCollation } from '../language/time-comparisons.ts';
 import type { GroupsPlan } from '../plan/select-plan.ts';
 import { GroupKeyMap, toGroupKey } from '../value/group-key.ts';
 import { valueOfJson } from '../value/value.ts';
@@ -94,7 +95,11 @@ export class GroupResults {
     if (!this.#plan.distinct) return false;
     const view = this.#view;
     this.#load(group);
-    const key = this.#distinct.map((evaluate) => toGroupKey(evaluate(view) ?? null, view.budget)).join('');
+    const key = this.#distinct
+      .map((evaluate, i) =>
+        toGroupKey(evaluate(view) ?? null, findCollation(this.#plan.items[i].expression), view.budget),
+      )
+      .join('');
     if (this.#returned.getOrInsert(key, () => group) !== group) return true;
     this.#groups.grow(key.length);
     return false;

@@ -56,7 +56,7 @@ export class OwnEntries {
         return false;
       }
       const entry = computed.pop();
-      if (entry !== undefined) current = { key: entry.key, value: Uint8Array.of(entry.value) };
+      if (entry !== undefined) current = entry;
       return entry !== undefined;
     };
     const load = async (): Promise<boolean> => {

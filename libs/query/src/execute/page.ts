@@ -1,11 +1,9 @@
 import { ORDERED_BYTES_MAX } from '@holdfast/index';
 import { compareBytes, type Kernels, type KeyInterval, keyText, pureKernels } from '@holdfast/io';
 import { compileAssignment } from '../evaluate/assignment.ts';
-import { Compiler, type Evaluate, type Test, type Write } from '../evaluate/compiler.ts';
+import { Compiler, type Test, type Write } from '../evaluate/compiler.ts';
 import { RawFilter } from '../evaluate/raw-filter.ts';
 import { FieldList, RowView } from '../evaluate/row-view.ts';
-import { TextOrderCheck } from '../evaluate/time-order.ts';
-import { formatExpression } from '../language/format-expression.ts';
 import { type Expression, type OrderItem, type SelectItem, UnnestVariable } from '../language/ast.ts';
 import {
   chooseAccess,
@@ -96,8 +94,6 @@ export class SelectRunner {
   /** The conditions that can be branches of a union. */
   readonly #sides: ReadonlyMap<Expression, Test>;
   readonly #kernels: Pick<Kernels, 'indexOf'>;
-  /** The fields by whose values rows are ranked. */
-  readonly #ranked: readonly (readonly [name: string, evaluate: Evaluate])[];
 
   /** @param keys only rows with these keys exist for the statement; undefined = all */
   constructor(
@@ -116,7 +112,6 @@ export class SelectRunner {
     this.#orderKeys = new OrderKeys(compiler, isRows ? plan.orderBy : []);
     this.#columns = isRows ? compileColumns(plan.items, this.#fields) : [];
     this.#grouper = isRows ? undefined : new RowGrouper(plan, compiler);
-    this.#ranked = listRankedFields(plan).map((field) => [formatExpression(field), compiler.timeText(field)]);
     // Created last, because compiling the expressions adds the fields.
     this.#view = new RowView(this.#fields);
   }
@@ -161,14 +156,11 @@ export class SelectRunner {
     const isByKey = isInKeyOrder(this.#plan);
     const hidden = new Set(request.hidden?.map((key) => keyText(key)));
     let warning: string | undefined;
-    const checks = this.#ranked.map(([name, evaluate]) => [new TextOrderCheck(name), evaluate] as const);
     const read = (visit: Visit): Promise<Position | undefined> => {
       const visitMatch: Visit = () => {
         if (!this.#isVisible() || (hidden.size > 0 && hidden.has(keyText(this.#view.row.key)))) return 'next';
         warning ??= this.#view.findWarning();
-        if (this.#where(this.#view) !== true) return 'next';
-        for (const [check, evaluate] of checks) check.add(evaluate(this.#view), this.#view.budget);
-        return visit();
+        return this.#where(this.#view) === true ? visit() : 'next';
       };
       if (!isByKey) return reader.read(access, resume?.position ?? this.#seek(access, after), visitMatch);
       const scan = (): ReturnType<typeof keyAccess> => keyAccess(toWanted(this.#plan, this.#keys));
@@ -302,21 +294,6 @@ export function compileColumns(
 /** Whether the rows of a statement are returned in the order of their keys, because it names no other. */
 export function isInKeyOrder({ kind, orderBy }: Pick<SelectPlan, 'kind' | 'orderBy'>): boolean {
   return kind === 'rows' && orderBy.length === 0;
-}
-
-/** The fields in ORDER BY, MIN and MAX. */
-function listRankedFields(plan: SelectPlan): readonly (Expression & { readonly kind: 'path' })[] {
-  const sorted = plan.orderBy.map(({ expression }): Expression | undefined =>
-    plan.kind === 'groups' && expression.kind === 'slot' ? plan.groupBy.at(expression.slot) : expression,
-  );
-  if (plan.kind === 'groups') {
-    sorted.push(...(plan.first?.orderBy ?? []).map(({ expression }) => expression));
-    for (const { name, operand } of plan.aggregates)
-      if (name === 'MIN' || name === 'MAX') sorted.push(operand);
-  }
-  return sorted
-    .filter((expression) => expression?.kind === 'path')
-    .filter(({ isBinary }) => isBinary !== true);
 }
 
 function toWanted(plan: SelectPlan, keys: readonly KeyInterval[] | undefined): Wanted {

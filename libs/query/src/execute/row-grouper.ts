@@ -1,7 +1,8 @@
-import { ORDERED_BYTES_MAX } from '@holdfast/index';
+import { type Collation, ORDERED_BYTES_MAX } from '@holdfast/index';
 import type { Compiler, Evaluate } from '../evaluate/compiler.ts';
 import type { RowView } from '../evaluate/row-view.ts';
 import { UnnestVariable } from '../language/ast.ts';
+import { findCollation } from '../language/time-comparisons.ts';
 import type { GroupsPlan } from '../plan/select-plan.ts';
 import { isArray, visitElements } from '../value/elements.ts';
 import { bytesToGroupKey, toGroupKey } from '../value/group-key.ts';
@@ -27,7 +28,7 @@ export class RowGrouper {
   readonly add: Add;
   readonly #compiler: Compiler;
   #operands: readonly Evaluate[] = [];
-  readonly #knownKeys = new Map<string, string>();
+  readonly #knownKeys = { default: new Map<string, string>(), binary: new Map<string, string>() };
 
   constructor(plan: GroupsPlan, compiler: Compiler) {
     this.#compiler = compiler;
@@ -39,12 +40,13 @@ export class RowGrouper {
   /** Whether an index has the whole operand of the first aggregate. It does not order the values that it truncates. */
   isOrderedByIndex(view: RowView): boolean {
     const value = this.#operands[0](view);
-    return !isNull(value) && toOrderedBytes(value).length < ORDERED_BYTES_MAX;
+    return !isNull(value) && toOrderedBytes(value, 'binary').length < ORDERED_BYTES_MAX;
   }
 
   #toGroup({ groupBy, aggregates }: GroupsPlan): Add {
     const compiler = this.#compiler;
     const keys = groupBy.map((expression) => compiler.operand(expression));
+    const collations = groupBy.map((expression) => findCollation(expression));
     const operands = aggregates.map(({ operand }) =>
       operand === undefined ? () => true : compiler.operand(operand),
     );
@@ -56,19 +58,21 @@ export class RowGrouper {
     return (view, groups) => {
       let key = '';
       for (let i = 0; i < keys.length; i++) values[i] = keys[i](view) ?? null;
-      for (const value of values) key += this.#keyOf(value ?? null, view);
+      for (let i = 0; i < keys.length; i++) key += this.#keyOf(values[i] ?? null, collations[i], view);
       for (let i = 0; i < operands.length; i++) added[i] = operands[i](view);
       groups.add(key, readValues, added);
     };
   }
 
   /** Most rows repeat the short strings of earlier ones. */
-  #keyOf(value: Exclude<Value, undefined>, { budget }: RowView): string {
-    if (typeof value !== 'string' || value.length > KNOWN_CHARS_MAX) return toGroupKey(value, budget);
-    let key = this.#knownKeys.get(value);
+  #keyOf(value: Exclude<Value, undefined>, collation: Collation, { budget }: RowView): string {
+    if (typeof value !== 'string' || value.length > KNOWN_CHARS_MAX)
+      return toGroupKey(value, collation, budget);
+    const known = this.#knownKeys[collation];
+    let key = known.get(value);
     if (key !== undefined) return key;
-    key = toGroupKey(value, budget);
-    if (this.#knownKeys.size < KNOWN_KEYS_MAX) this.#knownKeys.set(value, key);
+    key = toGroupKey(value, collation, budget);
+    if (known.size < KNOWN_KEYS_MAX) known.set(value, key);
     return key;
   }
 
@@ -78,7 +82,9 @@ export class RowGrouper {
     const order = new OrderKeys(compiler, orderBy);
     const columns = groupBy.map((expression) => compiler.json(expression));
     return (view, groups) => {
-      const key = keys.map((evaluate) => toGroupKey(evaluate(view) ?? null, view.budget)).join('');
+      const key = keys
+        .map((evaluate, i) => toGroupKey(evaluate(view) ?? null, findCollation(on[i]), view.budget))
+        .join('');
       groups.keepFirst(key, bytesToGroupKey(order.encodeWhole(view), view.budget), () =>
         columns.map((write) => {
           const json = write(view);

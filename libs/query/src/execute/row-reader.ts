@@ -11,7 +11,9 @@ import {
   entriesWithPrefix,
   EntryMaker,
   EntryValue,
+  findSpelling,
   formatIndexExpression,
+  type IndexEntry,
   formatPath,
   intersectSpans,
   OrderedReader,
@@ -77,7 +79,7 @@ export type Visit = () => 'next' | 'pause' | 'end';
 interface Candidate {
   readonly key: Uint8Array;
   /** The fields of the statement, if a covering index has them. */
-  readonly entry: Uint8Array | undefined;
+  readonly entry: IndexEntry | undefined;
 }
 
 /** Maximum size of the entries that one page sorts by the keys of their rows, in bytes. */
@@ -178,8 +180,8 @@ export class RowReader {
       const { key, entry } = candidates.get(name) as Candidate;
       let row: Row | undefined;
       if (reader !== undefined && entry !== undefined) {
-        reader.begin(entry);
-        this.#view.loadFields(key, reader.texts());
+        reader.begin(entry.key);
+        this.#view.loadFields(key, reader.texts(entry.value));
       } else {
         const found = this.#source.row(key);
         row = found instanceof Promise ? await found : found;
@@ -205,10 +207,14 @@ export class RowReader {
     const isGuessed = listBranches(path).some((part) => part.kind === 'index' && part.among !== undefined);
     const readsMax = isGuessed ? GUESSED_ENTRIES_MAX : SORTED_ENTRIES_MAX;
     /** Returns whether more may be read. */
-    const add = (key: Uint8Array, entry?: Uint8Array): boolean => {
+    const add = (key: Uint8Array, entry?: IndexEntry): boolean => {
       if (after === undefined || compareBytes(key, after) > 0) {
         const name = keyText(key);
-        if (among?.has(name) !== false) found.set(name, { key: key.slice(), entry: entry?.slice() });
+        if (among?.has(name) !== false)
+          found.set(name, {
+            key: key.slice(),
+            entry: entry && { key: entry.key.slice(), value: entry.value.slice() },
+          });
       }
       return budget.entries + budget.rows <= readsMax && budget.bytes <= SORTED_BYTES_MAX;
     };
@@ -229,7 +235,7 @@ export class RowReader {
               budget.countEntry(key);
               reader.begin(key);
               const isComplete = isCovering && cursor.value[0] === EntryValue.complete;
-              if (!add(reader.rowKey(), isComplete ? key : undefined)) return undefined;
+              if (!add(reader.rowKey(), isComplete ? cursor : undefined)) return undefined;
             }
           }
         } finally {
@@ -345,7 +351,7 @@ export class RowReader {
           let then: ReturnType<Visit> = 'next';
           if (isWanted(rowKey)) {
             if (covering && cursor.value[0] === EntryValue.complete) {
-              this.#view.loadFields(rowKey, reader.texts());
+              this.#view.loadFields(rowKey, reader.texts(cursor.value));
               then = this.#process(undefined, visit);
             } else {
               // The bytes of the cursor are valid only until the next await.
@@ -470,13 +476,14 @@ class EntryReader {
     return this.#reader.rowKey(fields[fields.length - 1].descending);
   }
 
-  /** JSON of the fields, by their numbers. */
-  texts(): readonly (string | undefined)[] {
+  /** JSON of the fields, by their numbers. @param value of the entry */
+  texts(value: Uint8Array): readonly (string | undefined)[] {
     this.#reader.begin(this.#entry, 1);
     for (const [i, { descending }] of this.#path.index.fields.entries()) {
       const number = this.#fieldNumbers[i];
-      if (number === -1) this.#reader.skip(descending);
-      else this.#texts[number] = this.#reader.value(descending);
+      const spelling = findSpelling(value, i);
+      if (number === -1 || spelling !== undefined) this.#reader.skip(descending);
+      if (number !== -1) this.#texts[number] = spelling ?? this.#reader.value(descending);
     }
     return this.#texts;
   }

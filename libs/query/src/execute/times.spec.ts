@@ -1,4 +1,4 @@
-import { parseIndexExpression } from '@holdfast/index';
+import { parseIndexField } from '@holdfast/index';
 import { Prng, randomInteger, randomPick } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
@@ -15,7 +15,7 @@ function write(ms: number, hours: number, separator = 'T'): string {
 }
 
 function open(documents: readonly unknown[], field?: string): MemorySource {
-  const indexes = field === undefined ? [] : [[{ ...parseIndexExpression(field), descending: false }]];
+  const indexes = field === undefined ? [] : [[{ ...parseIndexField(field), descending: false }]];
   const source = new MemorySource(
     documents.map((document, i) => makeRow(`k${i}`, document)),
     indexes,
@@ -38,7 +38,7 @@ const TICKETS = [
   { due: 5 },
 ];
 
-describe.each([undefined, 'due', 'TIME_MS(due)'])('with an index on %s', (field) => {
+describe.each([undefined, 'due', 'due COLLATE BINARY', 'TIME_MS(due)'])('with an index on %s', (field) => {
   it.each([
     ['WHERE due < NOW()', 'k1'],
     ['WHERE CURRENT_TIMESTAMP <= due', 'k0 k2'],
@@ -53,7 +53,13 @@ describe.each([undefined, 'due', 'TIME_MS(due)'])('with an index on %s', (field)
     ['WHERE closed > due', 'k0'],
     ['WHERE ANY d IN [due] SATISFIES d < NOW() END', 'k1'],
     ['WHERE TIME_MS(due) IS NOT NULL ORDER BY TIME_MS(due)', 'k1 k2 k0'],
-    ["WHERE due = '2026-12-18T00:00:00Z'", ''],
+    ["WHERE due = '2026-12-18T00:00:00Z'", 'k2'],
+    ["WHERE due IN ('2026-12-18', '2026-12-18T01:00:00.000000Z', '')", 'k0 k2 k3'],
+    ["WHERE '2026-12-18' IN [due, closed]", 'k2'],
+    ["WHERE due COLLATE BINARY = '2026-12-18T00:00:00Z'", ''],
+    ["WHERE due LIKE '2026-12-17T%'", 'k0'],
+    ['ORDER BY due', 'k4 k3 k1 k2 k0'],
+    ['ORDER BY due DESC LIMIT 1', 'k0'],
     ["WHERE due COLLATE BINARY > '2026-12-17T23:00:00Z' ORDER BY due COLLATE BINARY", 'k2 k1'],
   ])('%s', async (rest, keys) => {
     expect(await select(open(TICKETS, field), rest)).toBe(keys);
@@ -99,6 +105,11 @@ describe.each([undefined, 'due', 'TIME_MS(due)'])('with an index on %s', (field)
     const UNIFORM = [1, 0, 1, 30, 2].map((i) => write(NOW_MS + i * HOUR_MS, 2, ' '));
     const DECIMALS = ['05', '05.5', '05.55', '05.0', '06'].map((seconds) => `2026-01-02T03:04:${seconds}Z`);
     const OFFSETS = [9, -9, 0, 5, -5].map((hours, i) => write(NOW_MS + i * HOUR_MS, hours));
+    const SAME = [
+      ...[9, -9, 0].map((hours) => write(NOW_MS, hours)),
+      '2026-12-18',
+      '2026-12-18T00:00:00.000Z',
+    ];
     const ALL = ['k0', 'k1', 'k2', 'k3', 'k4'];
 
     /** The sorted keys of all pages of one row. */
@@ -116,20 +127,13 @@ describe.each([undefined, 'due', 'TIME_MS(due)'])('with an index on %s', (field)
       return keys.toSorted();
     }
 
-    it.each([`(due, key) ${after} ($1, $2)`, `due ${after} $1 OR (due = $1 AND key ${after} $2)`])(
-      'returns each row once, or fails: %s',
-      async (where) => {
-        expect(await paginate(UNIFORM, where, 'due')).toEqual(ALL);
-        for (const times of [DECIMALS, OFFSETS])
-          await expect(paginate(times, where, 'due')).rejects.toThrow('TIME_MS(due)');
-      },
-    );
-
     it.each([
+      [`(due, key) ${after} ($1, $2)`, 'due'],
+      [`due ${after} $1 OR (due = $1 AND key ${after} $2)`, 'due'],
       [`(due COLLATE BINARY, key) ${after} ($1, $2)`, 'due COLLATE BINARY'],
       [`(TIME_MS(due), key) ${after} (TIME_MS($1), $2)`, 'TIME_MS(due)'],
     ])('returns each row once: %s', async (where, order) => {
-      for (const times of [UNIFORM, DECIMALS, OFFSETS])
+      for (const times of [UNIFORM, DECIMALS, OFFSETS, SAME])
         expect(await paginate(times, where, order)).toEqual(ALL);
     });
   });
@@ -143,19 +147,90 @@ describe.each([undefined, 'due', 'TIME_MS(due)'])('with an index on %s', (field)
   });
 });
 
-it.each([
-  'SELECT key FROM t ORDER BY due LIMIT 1',
-  'SELECT MAX(due) FROM t',
-  'SELECT DISTINCT ON (other) key FROM t ORDER BY other, due',
-  'SELECT due, COUNT(*) FROM t GROUP BY due ORDER BY due',
-  'SELECT DISTINCT due FROM t ORDER BY due',
-])('refuses to sort times as text if that is not their order: %s', async (text) => {
-  await expect(runQuery(text, [open(TICKETS)])).rejects.toThrow('write TIME_MS(due)');
+describe('random strings, most of them times', () => {
+  const random = new Prng(2);
+  /** A text, and the text by which it is ordered. */
+  function draw(): readonly [text: string, order: string] {
+    const ms =
+      Date.UTC(2027, 0, 1) + randomInteger(random, -8, 8) * 6 * HOUR_MS + randomPick(random, [0, 0, 500]);
+    const utc = new Date(ms).toISOString();
+    const other = randomPick(random, ['', '2026', '2027-01', '2026-12-31T18:00:00Z#a', '2027-01-32', 'soon']);
+    const local = write(ms, randomInteger(random, -15, 15), randomPick(random, ['T', ' ']));
+    return randomPick(random, [
+      [utc, utc],
+      [utc.replace('Z', '000+00:00'), utc],
+      [local.slice(0, 19) + utc.slice(19, 21) + local.slice(19), utc],
+      [utc.slice(0, 10), `${utc.slice(0, 10)}T00:00:00.000Z`],
+      [other, other],
+    ]);
+  }
+  const rows = Array.from({ length: 120 }, (_, i) => ({
+    key: `k${String(i).padStart(3, '0')}`,
+    due: draw(),
+  }));
+  const compare = (a: string, b: string): number => Number(a > b) - Number(a < b);
+
+  it.each([undefined, 'due', '-due', 'due COLLATE BINARY', '-due COLLATE BINARY'])(
+    'are found, sorted and returned as written in two ranges, with an index on %s',
+    async (field) => {
+      const indexes =
+        field === undefined
+          ? []
+          : [[{ ...parseIndexField(field.replace('-', '')), descending: field.startsWith('-') }]];
+      const sources = [rows.slice(0, 50), rows.slice(50)].map((some) => {
+        const source = new MemorySource(
+          some.map(({ key, due }) => makeRow(key, { due: due[0] })),
+          indexes,
+        );
+        Object.assign(source.environment, { rows: { count: 1e6, sample: [], perValue: [] } });
+        return source;
+      });
+      for (let i = 0; i < 60; i++) {
+        const [bound, by, sortedBy] = [draw(), randomPick(random, [0, 1]), randomPick(random, [0, 1])];
+        const [tested, sorted] = [by, sortedBy].map((one) => (one === 0 ? 'due COLLATE BINARY' : 'due'));
+        const prefix = bound[0].slice(0, randomInteger(random, 1, 14));
+        const [where, parameter, matches] = randomPick<
+          readonly [string, string, (due: readonly string[]) => boolean]
+        >(random, [
+          [`${tested} = $1`, bound[0], (due) => due[by] === bound[by]],
+          [`(${tested}, key) > ($1, 'l')`, bound[0], (due) => due[by] > bound[by]],
+          [`(${tested}, key) < ($1, 'l')`, bound[0], (due) => due[by] <= bound[by]],
+          ['due LIKE $1', `${prefix}%`, (due) => due[0].startsWith(prefix)],
+        ]);
+        const [sign, limit] = [randomPick(random, [1, -1]), randomPick(random, [3, 200])];
+        const expected = rows
+          .filter(({ due }) => matches(due))
+          .sort((a, b) => sign * (compare(a.due[sortedBy], b.due[sortedBy]) || compare(a.key, b.key)))
+          .slice(0, limit)
+          .map(({ key, due }) => JSON.stringify({ key, due: due[0] }));
+        const text = `SELECT key, due FROM t WHERE ${where} ORDER BY ${sorted} ${sign < 0 ? 'DESC' : ''} LIMIT ${limit}`;
+        expect(await runQuery(text, sources, [parameter]), `${text} with ${parameter}`).toEqual(expected);
+      }
+    },
+  );
 });
 
-it('sorts times as text if that is their order', async () => {
-  const source = open([{ due: write(NOW_MS, 1) }, { due: write(NOW_MS - 4000 * HOUR_MS, 2) }]);
-  expect(await select(source, 'ORDER BY due')).toBe('k1 k0');
+describe('the spellings of one instant', () => {
+  const TIMES = [write(NOW_MS, 9), write(NOW_MS, -9), write(NOW_MS + HOUR_MS, -12)];
+  const source = new MemorySource(TIMES.map((due) => makeRow(due, { due, all: [due] })));
+
+  it.each([
+    ['SELECT COUNT(DISTINCT due) AS n FROM t', [2]],
+    ['SELECT COUNT(DISTINCT due COLLATE BINARY) AS n FROM t', [3]],
+    ['SELECT COUNT(*) AS n FROM t GROUP BY due ORDER BY due', [2, 1]],
+    ['SELECT MAX(due) AS n FROM t', [TIMES[2]]],
+    ["SELECT COUNT(*) AS n FROM t WHERE '2026-12-18' IN value.all", [2]],
+    // Keys are bytes.
+    ['SELECT MAX(key) AS n FROM t', [TIMES[0]]],
+    ['SELECT DISTINCT key AS n FROM t ORDER BY key', TIMES.toSorted()],
+    ["SELECT COUNT(*) AS n FROM t WHERE key = '2026-12-18' OR key IN ('2026-12-18', 'a') OR due = 'a'", [0]],
+  ])('%s', async (text, expected) => {
+    expect(await runQuery(text, [source])).toEqual(expected.map((n) => JSON.stringify({ n })));
+  });
+});
+
+it('refuses a bound that is only the beginning of a time', async () => {
+  await expect(select(open([]), "WHERE due >= '2026-12-18 03'")).rejects.toThrow('is compared with a time');
 });
 
 it('refuses to compare a time with something else', async () => {
@@ -167,4 +242,17 @@ it('the condition of a write compares instants', () => {
   const matches = (ticket: unknown): boolean =>
     matchesCondition(condition, makeRow('k', ticket), NOW_MS, createDocumentBudget('checking'));
   expect(TICKETS.map(matches)).toEqual([false, true, false, false, false]);
+});
+
+it.each([
+  "due = '2026-12-18'",
+  "due IN ('2026-12-18', '')",
+  "due <= '2026-12-18T00:00:00Z' AND due > '2026-12-18'",
+])('the condition of a command from before version 5 compares bytes: %s', (text) => {
+  const condition = encodeFieldCondition({ text, parameters: [] }, 't');
+  const row = makeRow('k', { due: '2026-12-18 00:00:00Z' });
+  const [now, before] = (['default', 'binary'] as const).map((collation) =>
+    matchesCondition(condition, row, NOW_MS, createDocumentBudget('checking'), collation),
+  );
+  expect(before).toBe(!now);
 });

@@ -1,7 +1,9 @@
+import type { Collation } from '@holdfast/index';
 import { decodeUtf8 } from '@holdfast/io';
 import type { Evaluate, Test } from '../evaluate/compiler.ts';
 import type { GroupMemory } from '../execute/group-memory.ts';
 import type { Pacing } from '../execute/pacer.ts';
+import { findCollation } from '../language/time-comparisons.ts';
 import type { JoinStep, KeyspaceStep } from '../plan/join-plan.ts';
 import { CostError } from '../value/cost-error.ts';
 import { isArray, visitElements } from '../value/elements.ts';
@@ -57,6 +59,7 @@ export class TableJoin {
   /** Halved whenever a lookup is too large. */
   #lookupRows: number;
   /** The matches of earlier probes, by their keys. */
+  readonly #collations: readonly Collation[];
   #known = new GroupKeyMap<readonly string[]>();
   #knownChars = 0;
 
@@ -65,6 +68,7 @@ export class TableJoin {
     this.#table = table;
     this.#context = context;
     const isUnnest = step.kind === 'unnest';
+    this.#collations = isUnnest ? [] : step.equalities.map(({ inner, outer }) => findCollation(inner, outer));
     this.#lookupRows = isUnnest
       ? JOIN_BATCH_ROWS_MAX
       : Math.min(JOIN_BATCH_ROWS_MAX, context.valuesMax(table));
@@ -202,7 +206,9 @@ export class TableJoin {
     return this.#view.evaluate(row, (view) => {
       const values = sides.map((side) => side(view));
       if (values.some(isNull)) return undefined;
-      const key = values.map((value) => toGroupKey(value ?? null, view.budget)).join('');
+      const key = values
+        .map((value, i) => toGroupKey(value ?? null, this.#collations[i], view.budget))
+        .join('');
       return { key, values: values.map((value) => toJsonText(value) ?? 'null') };
     });
   }

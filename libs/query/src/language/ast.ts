@@ -75,10 +75,8 @@ export type Expression =
       readonly kind: 'comparison';
       readonly at: number;
       readonly operator: ComparisonOperator;
-      /** Both sides are read as times, and any other value is NULL. Never with `=` or `<>`. */
+      /** Both sides are read as times, and any other value is NULL. */
       readonly byInstants?: true;
-      /** The constant is a position in the order of the statement: see `markPositions`. */
-      readonly isPosition?: true;
       readonly left: Expression;
       readonly right: Expression;
     }
@@ -121,7 +119,7 @@ export type Expression =
       readonly operand: Expression | undefined;
     }
   /** A precomputed value of a group. Created by the planner only. */
-  | { readonly kind: 'slot'; readonly at: number; readonly slot: number };
+  | { readonly kind: 'slot'; readonly at: number; readonly slot: number; readonly isBinary?: true };
 
 export interface SelectItem {
   readonly expression: Expression;

@@ -25,11 +25,13 @@ import {
   LEASE_ID,
 } from './ast.ts';
 import { computedNull } from './subqueries.ts';
-import { isBinary, isExpiry, isTime, isWrittenTime, TIME_RESULTS } from './time-comparisons.ts';
+import { findCollation, isExpiry, isTime, isWrittenTime, TIME_RESULTS } from './time-comparisons.ts';
 import type { TokenStream } from './token-stream.ts';
 
 const NULL_COMPARED = 'nothing compares with NULL: use IS NULL or IS NOT NULL';
 const TIME = /^\d{4}-\d\d-\d\dT/;
+/** As a bound, it would be before all times of its day, because they are ordered as if they had a `T`. */
+const PARTIAL_TIME = /^\d{4}-\d\d-\d\d [\d:.]*$/;
 /** Most elements, and characters, of all constant arrays of a statement that are searched in indexes like the list of `IN (…)`. */
 const LISTED_ELEMENTS_MAX = 4096;
 const LISTED_CHARS_MAX = 192 * 1024;
@@ -125,24 +127,21 @@ export class ExpressionBuilder {
     return { kind: 'isNull', at, operand, missing };
   }
 
-  /** Times are compared by their instants. For `=` and `<>`, a string that merely looks like a time stays a string. */
+  /** A value that is no time is neither before nor after a time, and cannot be compared with `NOW()` at all. */
   comparison(operator: ComparisonOperator, at: number, left: Expression, right: Expression): Expression {
     const plain = this.#plainComparison(operator, at, left, right);
     const sides = [left, right];
     const isEquality = operator === '=' || operator === '<>';
-    const isKey = sides.some((side) => side.kind === 'column' && side.name === 'key');
-    const hasTime = sides.some((side) => isTime(side) || (!isEquality && isWrittenTime(side)));
     // A constant has got the format of `expires_at`.
     const isAligned = sides.some(isExpiry) && sides.some(({ kind }) => kind === 'literal');
-    if (isKey || isAligned || !hasTime || sides.some(isBinary)) return plain;
+    if (isAligned || findCollation(left, right) === 'binary') return plain;
+    const hasTime = sides.some((side) => isTime(side) || (!isEquality && isWrittenTime(side)));
     for (const side of sides) {
-      if (side.kind === 'literal' && !isNull(side.value) && toInstant(side.value) === undefined)
+      if (side.kind !== 'literal' || isNull(side.value) || toInstant(side.value) !== undefined) continue;
+      if (hasTime || (!isEquality && typeof side.value === 'string' && PARTIAL_TIME.test(side.value)))
         this.#tokens.fail(side.at, 'a time is compared with a time such as 2026-12-18T09:30:00Z');
     }
-    const compare = (by: ComparisonOperator): Expression => ({ ...plain, operator: by, byInstants: true });
-    if (!isEquality) return compare(operator);
-    const isSame: Expression = { kind: 'and', at, operands: [compare('>='), compare('<=')] };
-    return operator === '=' ? isSame : { kind: 'not', at, operand: isSame };
+    return hasTime ? { ...plain, byInstants: true } : plain;
   }
 
   #plainComparison(
@@ -160,7 +159,10 @@ export class ExpressionBuilder {
     };
   }
 
-  /** Rows are compared value by value, from the left (SQL:2016, 8.2). The result begins with a bound that an index can use. */
+  /**
+   * Rows are compared value by value, from the left (SQL:2016, 8.2). The result begins with a bound that an index can use. A row is
+   * a position in an order, so strings that are no times are compared too.
+   */
   rowComparison(
     operator: ComparisonOperator,
     at: number,
@@ -170,7 +172,7 @@ export class ExpressionBuilder {
     if (left.length !== right.length)
       this.#tokens.fail(at, `a row of ${left.length} values is compared with a row of ${right.length}`);
     const compare = (by: ComparisonOperator, i: number): Expression =>
-      this.comparison(by, at, left[i], right[i]);
+      this.#plainComparison(by, at, left[i], right[i]);
     if (operator === '=' || operator === '<>')
       return {
         kind: operator === '=' ? 'and' : 'or',

@@ -1,7 +1,8 @@
-import { formatIndexExpression } from '@holdfast/index';
+import { formatIndexField } from '@holdfast/index';
 import { toIndexExpression } from '../plan/indexed-expression.ts';
 import { COLUMNS } from './ast.ts';
 import { ExpressionParser } from './expression-parser.ts';
+import { findCollation } from './time-comparisons.ts';
 import { TokenStream } from './token-stream.ts';
 
 interface NamedIndex {
@@ -83,8 +84,9 @@ function parseField(
   keyspace: string,
 ): CreateIndexStatement['fields'][number] {
   const { at } = tokens.peek();
+  const expression = parser.expression();
   const field =
-    toIndexExpression(parser.expression()) ??
+    toIndexExpression(expression) ??
     tokens.fail(
       at,
       'a field of an index is a path into the document, such as address.city or items[*].sku, or LOWER, CASEFOLD, TRIM or TIME_MS of a path',
@@ -95,7 +97,11 @@ function parseField(
   const isAmbiguous =
     typeof first !== 'string' || first === keyspace || ['value', ...COLUMNS].includes(first.toLowerCase());
   return {
-    path: formatIndexExpression(isAmbiguous ? { ...field, path: ['value', ...field.path] } : field),
+    path: formatIndexField({
+      ...field,
+      path: isAmbiguous ? ['value', ...field.path] : field.path,
+      collation: findCollation(expression),
+    }),
     order,
   };
 }

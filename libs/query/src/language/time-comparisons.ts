@@ -1,8 +1,9 @@
+import type { Collation } from '@holdfast/index';
 import { toInstant } from '../value/time-functions.ts';
-import type { Expression } from './ast.ts';
+import { type Expression, KEY_BYTES } from './ast.ts';
 import { listOperands, mapOperands } from './operands.ts';
 
-// JSON has no type for times, so the statement decides which comparisons are about instants (ADR 0131).
+// JSON has no type for times. The default collation orders the strings that are times by their instants (ADR 0137).
 
 /** Functions whose result is a time. */
 export const TIME_RESULTS: ReadonlySet<string> = new Set(['TIME', 'DATE_TRUNC']);
@@ -22,9 +23,23 @@ export function isExpiry(expression: Expression): boolean {
   return keepsType && listOperands(expression).some(isExpiry);
 }
 
-/** Whether the statement has declared that an expression is no time. */
-export function isBinary(expression: Expression): boolean {
-  return expression.kind === 'path' && expression.isBinary === true;
+/** The collation in which these expressions are compared, sorted or grouped. Keys are always bytes. */
+export function findCollation(...expressions: readonly Expression[]): Collation {
+  return expressions.some(isBinary) ? 'binary' : 'default';
+}
+
+function isBinary(expression: Expression): boolean {
+  switch (expression.kind) {
+    case 'path':
+    case 'slot':
+      return expression.isBinary === true;
+    case 'column':
+      return expression.name === 'key' || expression.name === KEY_BYTES;
+    case 'aggregate':
+      return expression.operand !== undefined && isBinary(expression.operand);
+    default:
+      return false;
+  }
 }
 
 /** Whether an expression is a constant string with a date and a time of day. */
@@ -32,11 +47,12 @@ export function isWrittenTime(expression: Expression): boolean {
   return expression.kind === 'literal' && toInstant(expression.value)?.hasClock === true;
 }
 
-/** The same condition, in which the comparisons by instants compare text instead. */
-export function compareAsText(condition: Expression): Expression {
-  if (condition.kind === 'and' || condition.kind === 'or' || condition.kind === 'not')
-    return mapOperands(condition, compareAsText);
-  if (condition.kind !== 'comparison' || condition.byInstants !== true) return condition;
-  const { kind, at, operator, left, right } = condition;
-  return { kind, at, operator, left, right };
+/** The same condition, in which comparisons with a time also have a result for other strings, and fields have this collation. */
+export function compareAsStrings(expression: Expression, collation: Collation): Expression {
+  if (expression.kind === 'path')
+    return collation === 'binary' ? { ...expression, isBinary: true } : expression;
+  const mapped = mapOperands(expression, (operand) => compareAsStrings(operand, collation));
+  if (mapped.kind !== 'comparison') return mapped;
+  const { byInstants: _, ...plain } = mapped;
+  return plain;
 }

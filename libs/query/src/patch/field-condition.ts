@@ -1,5 +1,5 @@
 import { decodeUtf8, utf8 } from '@holdfast/io';
-import { formatPath } from '@holdfast/index';
+import { type Collation, formatPath } from '@holdfast/index';
 import { HoldfastError } from '@holdfast/wire';
 import { Compiler } from '../evaluate/compiler.ts';
 import { FieldList, type Row, RowView } from '../evaluate/row-view.ts';
@@ -88,6 +88,7 @@ export function decodeFieldCondition(encoded: Uint8Array): FieldCondition {
  * Whether a condition is true for a row. It is not for a key without a value.
  *
  * @param nowMs the time of `NOW()`, in milliseconds since 1970
+ * @param collation `binary` for a command from before version 5
  * @throws QueryError, CostError
  */
 export function matchesCondition(
@@ -95,13 +96,14 @@ export function matchesCondition(
   row: Row | undefined,
   nowMs: number,
   budget: WorkBudget,
+  collation: Collation = 'default',
 ): boolean {
   budget.charge(BYTE_STEPS * encoded.length);
   const condition = parse(encoded, nowMs, budget);
   budget.charge(stepsOfExpressions([condition]));
   if (row === undefined) return false;
   const fields = new FieldList();
-  const test = new Compiler(fields).test(condition);
+  const test = new Compiler(fields, { isBinary: collation === 'binary' }).test(condition);
   const view = new RowView(fields);
   try {
     view.load(row);

@@ -9,15 +9,17 @@ import {
 } from '@holdfast/io';
 import {
   ALL_KEYS,
+  type Collation,
   EVERYTHING,
   formatPath,
   type IndexCondition,
   formatIndexExpression,
+  formatIndexField,
+  type IndexExpression,
   intersectSpans,
   joinSpans,
   MISSING,
   NOT_NULL,
-  OFFSET_MS_MAX,
   ORDERED_BYTES_MAX,
   spanFrom,
   spanOfPrefix,
@@ -25,13 +27,15 @@ import {
   typeSpan,
   spanUpTo,
   Tag,
+  toOtherCollation,
 } from '@holdfast/index';
 import { MIRRORED } from '../evaluate/compare.ts';
 import type { ComparisonOperator, Expression } from '../language/ast.ts';
 import { listConjuncts } from '../language/operands.ts';
+import { findCollation } from '../language/time-comparisons.ts';
 import { toElementPath, toElements, toIndexExpression, type Variables } from './indexed-expression.ts';
 import { LikePattern } from '../value/like.ts';
-import { formatTime, toInstant } from '../value/time-functions.ts';
+import { toInstant } from '../value/time-functions.ts';
 import { isNull, toOrderedBytes, type Value } from '../value/value.ts';
 
 /**
@@ -39,7 +43,10 @@ import { isNull, toOrderedBytes, type Value } from '../value/value.ts';
  * after they are read. An empty list of spans means that no row matches.
  */
 export interface Constraints {
-  /** Intervals of the values of paths and of expressions that an index can have, by their text. */
+  /**
+   * Intervals of the values of paths and of expressions that an index can have, by their text. Like those of `elements`, they are
+   * in the default collation, unless the text ends in `COLLATE BINARY`. See {@link findSpans}.
+   */
   readonly fields: ReadonlyMap<string, readonly KeyInterval[]>;
   /** By the text of a path with `[*]`: at least one element is in these intervals. */
   readonly elements: ReadonlyMap<string, readonly KeyInterval[]>;
@@ -87,9 +94,7 @@ export function deriveConstraints(
     case 'comparison': {
       const { left, right } = condition;
       const operator = holds ? condition.operator : INVERSE[condition.operator];
-      // The check of a position must see the rows that follow it as text, which an index on `TIME_MS` could skip.
-      const ofTime = condition.isPosition === true ? timeTextComparison : timeComparison;
-      const derive = condition.byInstants === true ? ofTime : comparison;
+      const derive = condition.byInstants === true || operator === '=' ? timeComparison : comparison;
       if (right.kind === 'literal') return derive(left, operator, right.value, variables);
       return left.kind === 'literal' ? derive(right, MIRRORED[operator], left.value, variables) : ANY;
     }
@@ -120,7 +125,8 @@ export function deriveConstraints(
       const { operand, array } = condition;
       const elements = toElements(array, variables);
       if (!holds || operand.kind !== 'literal' || elements === undefined || isNull(operand.value)) return ANY;
-      const spans = [spanOfPrefix(toOrderedBytes(operand.value))];
+      // Strings with the same bytes are equal in the default collation too.
+      const spans = [spanOfPrefix(toOrderedBytes(operand.value, 'default'))];
       return { ...ANY, elements: new Map([[formatPath(elements), spans]]) };
     }
     case 'quantifier':
@@ -130,7 +136,7 @@ export function deriveConstraints(
       return condition.value === holds ? ANY : NOTHING;
     default:
       // Any value other than a boolean is neither true nor false.
-      return ofField(condition, valueSpans('=', toOrderedBytes(holds)), variables);
+      return ofField(condition, valueSpans('=', toOrderedBytes(holds, 'default')), variables);
   }
 }
 
@@ -154,13 +160,20 @@ function ofSomeElement(
   return { keys: inner.keys, fields, elements };
 }
 
-function ofField(operand: Expression, spans: readonly KeyInterval[], variables: Variables): Constraints {
+function ofField(
+  operand: Expression,
+  given: readonly KeyInterval[],
+  variables: Variables,
+  collation: Collation = findCollation(operand),
+): Constraints {
+  const spans = collation === 'binary' ? toOtherCollation(given) : given;
   const inElement = toElementPath(operand, variables);
   if (inElement !== undefined)
     return { ...ANY, fields: new Map([[ELEMENT_MARK + formatPath(inElement), spans]]) };
   const field = toIndexExpression(operand);
   if (field === undefined) return ANY;
   const fields = new Map([[formatIndexExpression(field), spans]]);
+  if (collation === 'binary') fields.set(formatIndexField({ ...field, collation }), given);
   // Functions have a result for strings only. So `LOWER(email) = $1` implies `email IS NOT NULL`.
   if (field.functions !== undefined && spans.every(({ start }) => compareBytes(start, NOT_NULL.start) >= 0))
     fields.set(OPERAND_MARK + formatPath(field.path), [spanOfType('string')]);
@@ -174,38 +187,22 @@ function comparison(
   variables: Variables,
 ): Constraints {
   if (operand.kind === 'column' && operand.name === 'key') return { ...ANY, keys: keySpans(operator, value) };
-  return ofField(operand, valueSpans(operator, toOrderedBytes(value)), variables);
+  return ofField(operand, valueSpans(operator, toOrderedBytes(value, findCollation(operand))), variables);
 }
 
-/** An index on `TIME_MS` of the operand finds the rows to the millisecond. */
+/** A comparison that only a time can satisfy if the value is one. An index on `TIME_MS` of the operand finds such rows too. */
 function timeComparison(
   operand: Expression,
   operator: ComparisonOperator,
   value: Value,
   variables: Variables,
 ): Constraints {
+  const own = comparison(operand, operator, value, variables);
   const ms = toInstant(value)?.ms;
-  if (ms === undefined) return ANY;
-  const isUpper = operator === '<' || operator === '<=';
+  if (ms === undefined || operator === '<>' || operand.kind === 'column') return own;
   const instant: Expression = { kind: 'call', at: 0, name: 'TIME_MS', operands: [operand] };
-  const exact = comparison(instant, isUpper ? '<=' : '>=', ms, variables);
-  return both(exact, timeTextComparison(operand, operator, value, variables));
-}
-
-/** An index on the text of a time finds the rows among all those whose offset could move them across the bound. */
-function timeTextComparison(
-  operand: Expression,
-  operator: ComparisonOperator,
-  value: Value,
-  variables: Variables,
-): Constraints {
-  const ms = toInstant(value)?.ms;
-  if (ms === undefined) return ANY;
-  const isUpper = operator === '<' || operator === '<=';
-  const day = formatTime(ms + (isUpper ? OFFSET_MS_MAX : -OFFSET_MS_MAX))?.slice(0, 10) ?? '';
-  // Outside of the years 0 to 9999, the text begins with a sign.
-  if (!/^\d/.test(day)) return ANY;
-  return comparison(operand, isUpper ? '<' : '>=', isUpper ? `${day}~` : day, variables);
+  const inclusive = operator === '<' ? '<=' : operator === '>' ? '>=' : operator;
+  return both(own, comparison(instant, inclusive, ms, variables));
 }
 
 function valueSpans(operator: ComparisonOperator, value: Uint8Array): readonly KeyInterval[] {
@@ -257,7 +254,12 @@ function like(
   if (isKey) return { ...ANY, keys: [{ start: bytes, end: prefixEnd(bytes) ?? ALL_KEYS.end }] };
   // The ordered form of a string is a tag and its bytes, up to the first zero byte.
   const plain = bytes.indexOf(0) === -1 ? bytes : bytes.subarray(0, bytes.indexOf(0));
-  return ofField(operand, [spanOfPrefix(concatBytes([Uint8Array.of(Tag.string), plain]))], variables);
+  return ofField(
+    operand,
+    [spanOfPrefix(concatBytes([Uint8Array.of(Tag.string), plain]))],
+    variables,
+    'binary',
+  );
 }
 
 /** Combines halves, so that no list of spans is copied once for each part. @param parts at least one */
@@ -316,7 +318,7 @@ function excludeMatches(condition: Expression): Constraints {
   if (condition.kind !== 'comparison' || condition.byInstants === true) return ANY;
   const { left, operator, right } = condition;
   if (right.kind !== 'literal' || isNull(right.value) || operator === '<>') return ANY;
-  const value = toOrderedBytes(right.value);
+  const value = toOrderedBytes(right.value, findCollation(left));
   // The span of a truncated value also has rows that do not match.
   const span = value.length < ORDERED_BYTES_MAX ? valueSpans(operator, value).at(0) : undefined;
   if (span === undefined) return ANY;
@@ -325,6 +327,19 @@ function excludeMatches(condition: Expression): Constraints {
     { start: span.end, end: EVERYTHING.end },
   ];
   return ofField(left, others, NO_VARIABLES);
+}
+
+/** The intervals of the values of a field in its collation; undefined if it can have any. */
+export function findSpans(
+  { fields }: Constraints,
+  field: IndexExpression & { readonly collation?: Collation | undefined },
+  mark = '',
+): readonly KeyInterval[] | undefined {
+  const spans = fields.get(mark + formatIndexExpression(field));
+  if (spans === undefined || field.collation !== 'binary') return spans;
+  // Comparisons of bytes are in both, and exact in the second.
+  const [all, binary] = [toOtherCollation(spans), fields.get(mark + formatIndexField(field))];
+  return binary === undefined ? all : intersectSpanLists(all, binary);
 }
 
 /** Restricts the constraints to rows with these keys. */
@@ -374,12 +389,11 @@ export function intersectSpanLists(
 }
 
 /** Whether every row with these constraints satisfies the condition of a partial index. */
-export function implies({ fields }: Constraints, condition: IndexCondition = []): boolean {
-  return condition.every(({ path, spans }) => {
+export function implies(constraints: Constraints, condition: IndexCondition = []): boolean {
+  return condition.every(({ spans, ...field }) => {
     const isInside = ({ start, end }: KeyInterval): boolean =>
       spans.some((span) => compareBytes(span.start, start) <= 0 && compareBytes(end, span.end) <= 0);
-    const name = formatPath(path);
-    return [name, OPERAND_MARK + name].some((known) => fields.get(known)?.every(isInside) === true);
+    return ['', OPERAND_MARK].some((mark) => findSpans(constraints, field, mark)?.every(isInside) === true);
   });
 }
 

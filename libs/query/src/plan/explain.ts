@@ -1,4 +1,4 @@
-import { formatIndexExpression } from '@holdfast/index';
+import { formatIndexField } from '@holdfast/index';
 import type { OrderItem } from '../language/ast.ts';
 import { formatExpression } from '../language/format-expression.ts';
 import type { GlobalIndex } from './global-path.ts';
@@ -48,7 +48,7 @@ export function explainGlobalIndex(index: GlobalIndex, found?: number): PlanStep
 }
 
 function formatIndex({ name, fields }: Pick<UsableIndex, 'name' | 'fields'>): string {
-  return `${name} (${fields.map((field) => `${formatIndexExpression(field)}${field.descending ? ' DESC' : ''}`).join(', ')})`;
+  return `${name} (${fields.map((field) => `${formatIndexField(field)}${field.descending ? ' DESC' : ''}`).join(', ')})`;
 }
 
 /** @param isInOrder the rows arrive in the order of the statement */

@@ -1,15 +1,15 @@
 import { type KeyInterval, keySuccessor } from '@holdfast/io';
 import {
-  formatIndexExpression,
   type IndexDefinition,
   isCutInGlobalIndex,
   isOneValue,
   joinSpans,
   toGlobalSpans,
+  toOtherCollation,
   toUniqueKey,
 } from '@holdfast/index';
 import type { Expression } from '../language/ast.ts';
-import { type Constraints, deriveConstraints, implies, isEmpty } from './constraints.ts';
+import { type Constraints, deriveConstraints, findSpans, implies, isEmpty } from './constraints.ts';
 import { formatElementsName } from './indexed-expression.ts';
 import { singlePaths } from './single-paths.ts';
 import { UNKNOWN } from './statistics.ts';
@@ -72,9 +72,10 @@ function findUniqueSpans(index: GlobalIndex, constraints: Constraints): readonly
   if (!implies(constraints, index.where)) return undefined;
   let combinations: readonly (readonly Uint8Array[])[] = [[]];
   for (const field of index.fields) {
+    const elements = constraints.elements.get(formatElementsName(field));
     const values =
-      constraints.fields.get(formatIndexExpression(field)) ??
-      constraints.elements.get(formatElementsName(field));
+      findSpans(constraints, field) ??
+      (field.collation === 'binary' && elements ? toOtherCollation(elements) : elements);
     if (values === undefined || values.length === 0 || combinations.length * values.length > GLOBAL_ROWS_MAX)
       return undefined;
     if (!values.every(isOneValue)) return undefined;

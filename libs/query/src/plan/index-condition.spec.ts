@@ -23,7 +23,7 @@ it.each([
   [Array.from({ length: 9 }, (_, i) => `f${i}`).join(' AND '), /at most 8 fields/],
   [`a = 1${' '.repeat(1020)}`, /the limit is 1024/],
 ])('rejects the condition %s', (text, reason) => {
-  expect(() => parseIndexCondition(text, 'users')).toThrow(reason);
+  expect(() => parseIndexCondition(text, { keyspace: 'users' })).toThrow(reason);
 });
 
 it('gives equivalent conditions the same form', () => {

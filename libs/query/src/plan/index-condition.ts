@@ -1,10 +1,18 @@
-import { DefinitionError, formatPath, type IndexCondition, joinSpans, parsePath } from '@holdfast/index';
+import {
+  type Collation,
+  DefinitionError,
+  formatIndexField,
+  formatPath,
+  type IndexCondition,
+  joinSpans,
+  parsePath,
+} from '@holdfast/index';
 import type { Expression } from '../language/ast.ts';
 import { ExpressionParser } from '../language/expression-parser.ts';
 import { formatExpression } from '../language/format-expression.ts';
 import { listConjuncts, listOperands } from '../language/operands.ts';
 import { QueryError } from '../language/query-error.ts';
-import { compareAsText } from '../language/time-comparisons.ts';
+import { compareAsStrings } from '../language/time-comparisons.ts';
 import { TokenStream } from '../language/token-stream.ts';
 import { CostError } from '../value/cost-error.ts';
 import { JsonText, toOrderedBytes } from '../value/value.ts';
@@ -30,9 +38,16 @@ const OPERATORS: ReadonlySet<string> = new Set(['AND', 'OR', 'NOT', 'IN', 'BETWE
  * that is equivalent, and not merely necessary.
  *
  * @param keyspace its name, to reject fields that a statement would read as qualified by it
+ * @param collation `binary` for an index from before version 5
  * @throws DefinitionError, PathError
  */
-export function parseIndexCondition(text: string, keyspace?: string): IndexCondition {
+export function parseIndexCondition(
+  text: string,
+  {
+    keyspace,
+    collation = 'default',
+  }: { readonly keyspace?: string | undefined; readonly collation?: Collation } = {},
+): IndexCondition {
   if (text.length > INDEX_CONDITION_CHARS_MAX) {
     throw new DefinitionError(
       `a condition has ${text.length} characters, the limit is ${INDEX_CONDITION_CHARS_MAX}`,
@@ -49,12 +64,15 @@ export function parseIndexCondition(text: string, keyspace?: string): IndexCondi
   for (const conjunct of listConjuncts(condition)) {
     if (new Set(listTestedPaths(conjunct)).size !== 1) throw refusal(conjunct);
   }
-  const constraints = deriveConstraints(condition);
+  // The index stores its condition as intervals of values.
+  const constraints = deriveConstraints(compareAsStrings(condition, collation));
   if (isEmpty(constraints)) throw new DefinitionError('no row can satisfy the condition');
   const { fields } = constraints;
-  const tests = [...fields.keys()]
-    .sort()
-    .map((name) => ({ path: parsePath(name), spans: joinSpans(fields.get(name) ?? []) }));
+  const tests = [...new Set(listTestedPaths(condition))].sort().flatMap((name) => {
+    const path = parsePath(name);
+    const spans = fields.get(formatIndexField({ path, collation }));
+    return spans === undefined ? [] : [{ path, spans: joinSpans(spans) }];
+  });
   if (tests.length > PATHS_MAX || tests.flatMap(({ spans }) => spans).length > SPANS_MAX) {
     throw new DefinitionError(
       `a condition tests at most ${PATHS_MAX} fields, for at most ${SPANS_MAX} values or intervals`,
@@ -74,9 +92,10 @@ function parseCondition(text: string, keyspace: string | undefined): Expression 
         isCall ||
         kind === 'parameter' ||
         tokens.isWord('CURRENT_TIMESTAMP', i) ||
-        tokens.isWord('SELECT', i)
+        tokens.isWord('SELECT', i) ||
+        (tokens.isWord('COLLATE', i) && tokens.isWord('BINARY', i + 1))
       )
-        throw new DefinitionError(`${RULE}; it has no functions, parameters or subqueries`);
+        throw new DefinitionError(`${RULE}; it has no functions, parameters or subqueries, and no COLLATE`);
     }
     const parser = new ExpressionParser(tokens, { parameters: [], nowMs: 0 });
     if (keyspace !== undefined) parser.scope.setKeyspace(keyspace, undefined);
@@ -85,8 +104,7 @@ function parseCondition(text: string, keyspace: string | undefined): Expression 
     parser.finish();
     // This bounds the walks through the expression.
     stepsOfExpressions([condition]);
-    // The index stores its condition as intervals of values.
-    return compareAsText(condition);
+    return condition;
   } catch (error) {
     if (error instanceof QueryError || error instanceof CostError)
       throw new DefinitionError(`where: ${error.message}`);
@@ -108,7 +126,7 @@ function listTestedPaths(condition: Expression): readonly string[] {
     throw refusal(condition);
   for (const constant of constants) {
     if (constant.kind !== 'literal' || constant.value instanceof JsonText) throw refusal(condition);
-    if (toOrderedBytes(constant.value).length > CONSTANT_BYTES_MAX)
+    if (toOrderedBytes(constant.value, 'binary').length > CONSTANT_BYTES_MAX)
       throw new DefinitionError(
         `a constant in the condition of an index has more than ${CONSTANT_BYTES_MAX} bytes`,
       );

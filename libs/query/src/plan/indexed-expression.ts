@@ -1,11 +1,13 @@
 import {
   formatIndexExpression,
+  formatIndexField,
   formatPath,
   type IndexExpression,
   isTextFunction,
   splitSteps,
 } from '@holdfast/index';
 import { ALL_ELEMENTS, type Expression, type Step } from '../language/ast.ts';
+import { findCollation } from '../language/time-comparisons.ts';
 
 /** By the number of a variable, the path with `[*]` that leads to all values which it takes, if there is one. */
 export type Variables = ReadonlyMap<number, readonly Step[] | undefined>;
@@ -24,10 +26,10 @@ export function toIndexExpression(expression: Expression): IndexExpression | und
   return splitSteps([...root.path, ...steps]);
 }
 
-/** The text by which constraints and indexes know an expression; undefined when no index can have it. */
-export function formatFieldName(expression: Expression): string | undefined {
+/** Equal for expressions that have the same values in the same order; undefined when no index can have the expression. */
+export function formatCollatedName(expression: Expression): string | undefined {
   const field = toIndexExpression(expression);
-  return field && formatIndexExpression(field);
+  return field && formatIndexField({ ...field, collation: findCollation(expression) });
 }
 
 /** The text by which constraints know the elements of a field of an index: `tags[*]` or `items[*].sku`. */

@@ -12,6 +12,7 @@ import { isConstant } from '../language/expression-builder.ts';
 import { formatExpression } from '../language/format-expression.ts';
 import { findExpression, listConjuncts, listOperands, mapOperands } from '../language/operands.ts';
 import { QueryError } from '../language/query-error.ts';
+import { findCollation } from '../language/time-comparisons.ts';
 import { planSelect, type SelectPlan } from './select-plan.ts';
 import { stepsOfExpressions } from './statement-steps.ts';
 
@@ -184,7 +185,8 @@ class JoinPlanner {
     const table = expression.table ?? implied ?? this.#refuse(expression);
     const name = formatFieldName(expression);
     this.#fields[table].set(name, withoutTables(expression));
-    return { kind: 'path', at, path: [this.#tables[table].name, name] };
+    const isBinary = findCollation(expression) === 'binary';
+    return { kind: 'path', at, path: [this.#tables[table].name, name], ...(isBinary && { isBinary }) };
   }
 
   /** In HAVING and ORDER BY, a name without a table is that of a column of the result. */

@@ -70,18 +70,14 @@ it.each([
   ['SELECT * FROM u WHERE state = $1', 'open', 30],
   ['SELECT * FROM u WHERE at < $1', '2026-01-01T05:30:00+02:00', 4],
   ['SELECT * FROM u ORDER BY TIME_MS(at) DESC LIMIT $1', 5, 5],
-  [
-    'SELECT * FROM u WHERE value.on AND at COLLATE BINARY < $1 ORDER BY at DESC LIMIT 5',
-    '2026-02-01T00:00:00.000Z',
-    5,
-  ],
+  ['SELECT * FROM u WHERE value.on AND at < $1 ORDER BY at DESC LIMIT 5', '2026-02-01T00:00:00.000Z', 5],
   [
     'SELECT * FROM u WHERE TIME_MS(at) < TIME_MS($1) ORDER BY TIME_MS(at) DESC LIMIT 5',
     '2026-02-01T00:00:00.000Z',
     5,
   ],
   [
-    'SELECT * FROM u WHERE (at COLLATE BINARY, key) > ($1, key) AND value.on ORDER BY at LIMIT 5',
+    'SELECT * FROM u WHERE (at, key) > ($1, key) AND value.on ORDER BY at LIMIT 5',
     '2026-02-01T00:00:00.000Z',
     6,
   ],

@@ -12,9 +12,9 @@ import {
 } from '../language/ast.ts';
 import { findExpression, listConjuncts, listOperands, mapOperands } from '../language/operands.ts';
 import { QueryError } from '../language/query-error.ts';
+import { findCollation } from '../language/time-comparisons.ts';
 import { WorkBudget } from '../value/work-budget.ts';
-import { formatFieldName } from './indexed-expression.ts';
-import { markPositions } from './keyset-positions.ts';
+import { formatCollatedName } from './indexed-expression.ts';
 import { stepsOfExpressions } from './statement-steps.ts';
 
 export interface Aggregate {
@@ -93,7 +93,7 @@ export function planSelect(text: string, statement: SelectStatement): SelectPlan
   const isGrouped =
     statement.groupBy.length > 0 || having !== undefined || outputs.some((one) => findAggregate(one));
   if (!isGrouped && !distinct && distinctOn === undefined && unnest === undefined) {
-    const where = statement.where && markPositions(statement.where, orderBy);
+    const { where } = statement;
     return {
       kind: 'rows',
       keyspace,
@@ -170,11 +170,11 @@ function withoutFixedItems(
     listConjuncts(where).map((one) => {
       if (one.kind !== 'comparison' || one.operator !== '=') return undefined;
       const [field, constant] = one.left.kind === 'literal' ? [one.right, one.left] : [one.left, one.right];
-      return constant.kind === 'literal' ? formatFieldName(field) : undefined;
+      return constant.kind === 'literal' ? formatCollatedName(field) : undefined;
     }),
   );
   fixed.delete(undefined);
-  const items = orderBy.filter(({ expression }) => !fixed.has(formatFieldName(expression)));
+  const items = orderBy.filter(({ expression }) => !fixed.has(formatCollatedName(expression)));
   const last = orderBy[orderBy.length - 1];
   if (items.at(-1) === last) return items;
   // The last item also gives the direction of the keys.
@@ -255,7 +255,9 @@ class SlotMaker {
     const shape = this.#describeShape(expression);
     this.#budget.charge(shape.length);
     const grouped = this.#groupBy.indexOf(shape);
-    if (grouped !== -1) return { kind: 'slot', at, slot: grouped };
+    const isBinary = findCollation(expression) === 'binary';
+    const toSlot = (slot: number): Expression => ({ kind: 'slot', at, slot, ...(isBinary && { isBinary }) });
+    if (grouped !== -1) return toSlot(grouped);
     switch (expression.kind) {
       case 'aggregate': {
         if (expression.operand !== undefined && findAggregate(expression.operand) !== undefined) {
@@ -265,7 +267,7 @@ class SlotMaker {
           this.#known.push(shape);
           this.aggregates.push(expression);
         }
-        return { kind: 'slot', at, slot: this.#groupBy.length + this.#known.indexOf(shape) };
+        return toSlot(this.#groupBy.length + this.#known.indexOf(shape));
       }
       case 'variable':
         return expression.variable < UNNEST_VARIABLES ? this.#refuse(at, expression.name) : expression;

@@ -4,6 +4,7 @@ import {
   elementSpace,
   entriesWithPrefix,
   formatIndexExpression,
+  formatIndexField,
   furtherElements,
   type IndexFields,
   isOneValue,
@@ -12,6 +13,7 @@ import {
   NOT_NULL,
   rowsIn,
   spanOfType,
+  toOtherCollation,
   VALUE_SPACE,
 } from '@holdfast/index';
 import type { OrderItem } from '../language/ast.ts';
@@ -20,13 +22,14 @@ import type { IndexPath, KeyPath, ReadOrder, PlanningContext, UsableIndex, Wante
 import {
   type Constraints,
   deriveConstraints,
+  findSpans,
   implies,
   inKeys,
   intersectSpanLists,
   isEmpty,
   listCases,
 } from './constraints.ts';
-import { formatElementsName, formatFieldName } from './indexed-expression.ts';
+import { formatCollatedName, formatElementsName } from './indexed-expression.ts';
 import { estimateKeys, type KeyStatistics, rankIn } from './statistics.ts';
 
 /**
@@ -160,7 +163,11 @@ function indexPaths(
       .map((some) => some.get(name))
       .filter((spans) => spans !== undefined)
       .slice(0, ELEMENT_SEARCHES_MAX)
-      .map((spans, number): ElementSearch => ({ field, spans, number }));
+      .map((spans, number): ElementSearch => ({
+        field,
+        spans: expression.collation === 'binary' ? toOtherCollation(spans) : spans,
+        number,
+      }));
   });
   return [undefined, ...elements].map((element) => indexPath(wanted, search, index, element, rowCount));
 }
@@ -189,7 +196,7 @@ function findEntries(
   for (const [field, expression] of fields.entries()) {
     const { descending } = expression;
     const isElement = field === element?.field;
-    const constraint = isElement ? element.spans : constraints.fields.get(formatIndexExpression(expression));
+    const constraint = isElement ? element.spans : findSpans(constraints, expression);
     if (constraint === undefined || prefixes.length * constraint.length > spansMax) break;
     const spans = prefixes.flatMap((prefix) => constraint.map((span) => keysIn(prefix, span, descending)));
     // Arrays with too many elements match any search, and their rows are tested.
@@ -347,7 +354,7 @@ function deriveOrder(
   let sortedItems = 0;
   for (const [i, { expression, descending, nullsFirst }] of orderBy.entries()) {
     if (i === rest.length || (i > 0 && nullsFirst === descending)) break;
-    if (formatFieldName(expression) !== formatIndexExpression(rest[i])) break;
+    if (formatCollatedName(expression) !== formatIndexField(rest[i])) break;
     reverse ??= descending !== rest[i].descending;
     if (reverse !== (descending !== rest[i].descending)) break;
     sortedItems++;

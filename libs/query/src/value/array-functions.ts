@@ -24,10 +24,10 @@ function toCompound(text: string, budget: WorkBudget): JsonText {
   return new JsonText(text);
 }
 
-/** Equal for values that are equal. */
+/** Equal for values that are equal as parts of an array. */
 function toKey(value: Value, budget: WorkBudget): string {
   budget.charge(KEY_STEPS + valueSteps(value));
-  return toGroupKey(value ?? null, budget);
+  return toGroupKey(value ?? null, 'binary', budget);
 }
 
 function makeObject(operands: readonly Value[], budget: WorkBudget): Value {

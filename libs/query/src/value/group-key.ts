@@ -1,3 +1,4 @@
+import type { Collation } from '@holdfast/index';
 import { keyText } from '@holdfast/io';
 import { toOrderedBytes, type Value } from './value.ts';
 import type { WorkBudget } from './work-budget.ts';
@@ -8,8 +9,12 @@ const KEY_BYTE_STEPS = 1.75;
 const ESCAPE_STEPS = 12;
 
 /** The ordered form of a value, one character per byte. It is equal for values that belong to one group. @throws CostError */
-export function toGroupKey(value: Exclude<Value, undefined>, budget: WorkBudget): string {
-  return bytesToGroupKey(toOrderedBytes(value), budget, typeof value === 'string');
+export function toGroupKey(
+  value: Exclude<Value, undefined>,
+  collation: Collation,
+  budget: WorkBudget,
+): string {
+  return bytesToGroupKey(toOrderedBytes(value, collation), budget, typeof value === 'string');
 }
 
 /** @param hasText whether the bytes can have more than a few control characters @throws CostError */

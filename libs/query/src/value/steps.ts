@@ -1,6 +1,7 @@
+import { type Collation, mayBeTime } from '@holdfast/index';
 import { Char } from '@holdfast/json';
 import { Decimal, DIGITS_APART_MAX, countDigits, type Numeric } from './decimal.ts';
-import { JsonText, type Value } from './value.ts';
+import { JsonText, looksLikeTime, type Value } from './value.ts';
 
 // The cost of values in the steps of a `WorkBudget`.
 
@@ -10,6 +11,8 @@ const COMPOUND_STEPS = 8;
 const SCAN_STEPS = 2;
 /** Steps of any operation on big integers. */
 const DECIMAL_STEPS = 100;
+/** Steps to parse or to format a time. */
+export const TIME_STEPS = 200;
 
 /** The steps to compare, sort or group a value. */
 export function valueSteps(value: Value): number {
@@ -27,6 +30,17 @@ export function stepsOfScan(value: Value): number {
 export function stepsOfJson(json: Uint8Array, start: number, end: number): number {
   const isCompound = json[start] === Char.openArray || json[start] === Char.openObject;
   return (isCompound ? COMPOUND_STEPS : TEXT_STEPS) * (end - start);
+}
+
+/** What a collation adds to {@link valueSteps}. */
+export function collationSteps(value: Value, collation: Collation): number {
+  return collation === 'default' && looksLikeTime(value) ? TIME_STEPS : 0;
+}
+
+/** As {@link stepsOfJson}, including what the collation adds. */
+export function stepsOfOrdered(json: Uint8Array, start: number, end: number, collation: Collation): number {
+  const isTime = collation === 'default' && mayBeTime(json, start + 1, end - 1);
+  return stepsOfJson(json, start, end) + (isTime ? TIME_STEPS : 0);
 }
 
 /** The steps of arithmetic. Operands are aligned first, so the distance of their exponents counts as digits. */

@@ -1,5 +1,6 @@
 import { type Instant, parseInstant } from '@holdfast/index';
 import type { FunctionTable } from './scalar-function.ts';
+import { TIME_STEPS } from './steps.ts';
 import type { Value } from './value.ts';
 import type { WorkBudget } from './work-budget.ts';
 
@@ -9,8 +10,7 @@ const TIME_MS_MAX = 8.64e15;
 const [CALENDAR_START_MS, CALENDAR_END_MS] = [Date.parse('0001-01-01'), Date.parse('9999-01-01')];
 const DAY_MS = 86_400_000;
 
-/** Steps to parse or to format a time, to look up the offset of a zone, and to prepare a zone for that. */
-export const TIME_STEPS = 200;
+/** Steps to look up the offset of a zone, and to prepare a zone for that. */
 const OFFSET_STEPS = 500;
 const ZONE_STEPS = 50_000;
 const ZONE_CHARS_MAX = 64;

@@ -1,5 +1,5 @@
 import { decodeUtf8, encodeUtf8, utf8 } from '@holdfast/io';
-import { OrderedWriter } from '@holdfast/index';
+import { type Collation, OrderedWriter } from '@holdfast/index';
 import { Char, nextItem, skipSpace, unescapeString } from '@holdfast/json';
 import { Decimal, DIGITS_MAX, type Numeric, numericText, parseNumeric } from './decimal.ts';
 
@@ -22,6 +22,11 @@ export function isNull(value: Value): value is undefined | null {
 
 export function isNumeric(value: Value): value is Numeric {
   return typeof value === 'number' || value instanceof Decimal;
+}
+
+/** A cheap test that every date and time passes. */
+export function looksLikeTime(value: Value): boolean {
+  return typeof value === 'string' && value[4] === '-' && value[7] === '-';
 }
 
 /** Reads the valid JSON value in `[start, end)`. */
@@ -88,8 +93,8 @@ export function toJsonText(value: Value): string | undefined {
 }
 
 /** Appends the complete ordered form of a value, without truncation. */
-export function writeOrdered(writer: OrderedWriter, value: Value): void {
-  if (typeof value === 'string' && value.isWellFormed()) return writer.text(utf8(value));
+export function writeOrdered(writer: OrderedWriter, value: Value, collation: Collation): void {
+  if (typeof value === 'string' && value.isWellFormed()) return writer.text(utf8(value), collation);
   const text = toJsonText(value);
   if (text === undefined) writer.missing();
   else writer.value(utf8(text), 0);
@@ -99,9 +104,9 @@ export function writeOrdered(writer: OrderedWriter, value: Value): void {
 const orderedWriter = new OrderedWriter(Number.POSITIVE_INFINITY);
 
 /** The complete ordered form of a value, without truncation. */
-export function toOrderedBytes(value: Value): Uint8Array {
+export function toOrderedBytes(value: Value, collation: Collation): Uint8Array {
   orderedWriter.clear();
-  writeOrdered(orderedWriter, value);
+  writeOrdered(orderedWriter, value, collation);
   return orderedWriter.view().slice();
 }
 

@@ -60,7 +60,7 @@ it('reads little more than the rows of a page', () =>
         ["AND 'zebra' IN words ORDER BY created DESC LIMIT 21", 10, 10],
         ["AND 'the' IN words ORDER BY created DESC LIMIT 21", 21, 22],
         ["AND (tie, key) > (7, 'r12000') ORDER BY tie, key LIMIT 10", 10, 11],
-        ["AND created COLLATE BINARY < '2020-01-01T00:20:00.000Z' ORDER BY created DESC LIMIT 10", 10, 11],
+        ["AND created < '2020-01-01T00:20:00.000Z' ORDER BY created DESC LIMIT 10", 10, 11],
         // The matching rows are the last ones of the order, which no statistics show.
         ["AND state = 'old' ORDER BY created DESC LIMIT 5", 5, 800],
       ] as const) {
@@ -71,15 +71,15 @@ it('reads little more than the rows of a page', () =>
     },
   ));
 
-it('finds and sorts times with offsets by an index on TIME_MS', () =>
-  withTickets(['TIME_MS(due)'], async (client) => {
-    expect(await measure(client, "WHERE due < '2020-01-01 02:09:30+02'")).toEqual([10, 10]);
-    expect(await client.query('SELECT key FROM t WHERE due < NOW() ORDER BY TIME_MS(due) LIMIT 3')).toEqual(
-      ['r10000', 'r10001', 'r10002'].map((key) => ({ key })),
-    );
-    await expect(client.query('SELECT key FROM t ORDER BY due LIMIT 3').all()).rejects.toMatchObject({
-      code: 'HF_QUERY_INVALID',
-      detail: expect.stringContaining('write TIME_MS(due)') as string,
-    });
+it.each(['due', 'TIME_MS(due)'])('finds and sorts times with offsets by an index on %s', (field) =>
+  withTickets([field], async (client) => {
+    const [found, reads] = await measure(client, "WHERE due < '2020-01-01 02:09:30+02'");
+    expect([found, reads]).toEqual([10, 10]);
+    expect(await measure(client, `WHERE due < NOW() ORDER BY ${field} DESC LIMIT 3`)).toEqual([3, 3]);
+    for (const order of [field, 'due'])
+      expect(await client.query(`SELECT key FROM t WHERE due < NOW() ORDER BY ${order} LIMIT 3`)).toEqual(
+        ['r10000', 'r10001', 'r10002'].map((key) => ({ key })),
+      );
     expect(await client.indexes.verify('t', 'i0')).toMatchObject({ entries: ROWS, missing: [], foreign: [] });
-  }));
+  }),
+);

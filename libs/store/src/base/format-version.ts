@@ -26,6 +26,8 @@ export const ROUNDED_SUMS_VERSION: CommandVersion = 5;
 export const PLAIN_JSON_VERSION: CommandVersion = 5;
 /** From this version, a keyspace can have a schema, which replicas enforce. */
 export const SCHEMAS_VERSION: CommandVersion = 5;
+/** From this version, indexes and the conditions of writes can compare times by their instants. */
+export const COLLATIONS_VERSION: CommandVersion = 5;
 
 /**
  * A newer release has written this, and its effect is unknown here. Other replicas have applied it, so the node ends instead

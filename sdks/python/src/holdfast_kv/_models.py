@@ -26,7 +26,7 @@ def is_pydantic(kind: object) -> bool:
 
 
 def format_time(moment: datetime) -> str:
-    """SQL sorts times as text, which is their order only if all have one offset and one length."""
+    """One offset and one length, so that times are also in order as text, for example in keys."""
     if moment.utcoffset() is None:
         raise ValueError(f"the datetime {moment} has no time zone; use datetime.now(UTC) or set tzinfo")
     return moment.astimezone(UTC).replace(tzinfo=None).isoformat(timespec="microseconds") + "Z"

@@ -1,4 +1,11 @@
-import { compareBytes, EMPTY_BYTES, intersection, type KeyInterval, type RangeId } from '@holdfast/io';
+import {
+  compareBytes,
+  equalBytes,
+  EMPTY_BYTES,
+  intersection,
+  type KeyInterval,
+  type RangeId,
+} from '@holdfast/io';
 import type { IndexEntry } from '@holdfast/index';
 import type { Reads } from '@holdfast/lsm';
 import { TURN_STEPS } from '@holdfast/query';
@@ -65,7 +72,9 @@ async function missingEntries(
         owed.map(({ key }) => encodeEntryKey(range, index.id, key)),
         revision,
       );
-      const isWhole = found.every((entry, i) => entry?.value[0] === owed[i].value);
+      const isWhole = found.every(
+        (entry, i) => entry !== undefined && equalBytes(entry.value, owed[i].value),
+      );
       if (!isWhole && missing.length < NAMED_MAX) missing.push(userKey);
     }
   } finally {

@@ -1,6 +1,11 @@
 import { EMPTY_BYTES } from '@holdfast/io';
-import { isPlainIndex } from '@holdfast/index';
-import { INDEX_MARKS_VERSION, DOCUMENTS_VERSION, GLOBAL_INDEXES_VERSION } from '../../base/format-version.ts';
+import { isBinaryIndex, isPlainIndex } from '@holdfast/index';
+import {
+  COLLATIONS_VERSION,
+  INDEX_MARKS_VERSION,
+  DOCUMENTS_VERSION,
+  GLOBAL_INDEXES_VERSION,
+} from '../../base/format-version.ts';
 import { MutationKind } from '../../log/commands/command.ts';
 import type { PendingWrite, WriteProposer } from './write-proposer.ts';
 import {
@@ -12,6 +17,7 @@ import { RANGE_INDEXES_MAX } from '../../range/state/indexes/range-index.ts';
 
 function requiredVersion(index: IndexChange & { readonly kind: 'define' }): number {
   if (index.isGlobal === true) return GLOBAL_INDEXES_VERSION;
+  if (!isBinaryIndex(index)) return COLLATIONS_VERSION;
   return isPlainIndex(index) ? 0 : DOCUMENTS_VERSION;
 }
 

@@ -176,7 +176,7 @@ export class EntryWriter {
         batch.delete(encodeEntryKey(range, id, entry), revision);
     }
     for (const entry of added) {
-      const content = Uint8Array.of(entry.value);
+      const content = entry.value;
       batch.put(encodeEntryKey(this.#range, id, entry.key), revision, content);
       this.right?.entryChanged(key, id, entry.key, content, revision, batch);
       for (const { range, until } of this.#listOrigins(key, revision)) {

@@ -15,6 +15,7 @@ import {
   type IndexCondition,
   type IndexFields,
   PathError,
+  toBinaryIndex,
 } from '@holdfast/index';
 import { parseIndexCondition } from '@holdfast/query';
 import {
@@ -143,9 +144,11 @@ export function requestedChange(
   try {
     const fields = decodeFields(request.fields);
     checkFields(fields);
-    const where = request.where === undefined ? undefined : parseIndexCondition(request.where);
-    const { name, claims, isGlobal } = request;
-    const change = { kind: 'define', id, name, fields, where, claims, isGlobal } as const;
+    const { name, claims, isGlobal, hasCollations = false } = request;
+    const collation = hasCollations ? 'default' : 'binary';
+    const where = request.where === undefined ? undefined : parseIndexCondition(request.where, { collation });
+    const definition = hasCollations ? { fields, where } : toBinaryIndex({ fields, where });
+    const change = { kind: 'define', id, name, ...definition, claims, isGlobal } as const;
     // The canonical text of a path can be longer than the given one, and every replica must be able to read it.
     decodeDefinition(encodeDefinition(change));
     return change;

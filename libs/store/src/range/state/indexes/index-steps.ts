@@ -44,8 +44,7 @@ export async function fillEntries(
       const row = cursor.key;
       // Not the revision of the command: a transaction can still write the row at a lower one.
       const at = cursor.revision;
-      for (const { key, value } of entries.of(decodeUserKey(row), cursor.value)) {
-        const content = Uint8Array.of(value);
+      for (const { key, value: content } of entries.of(decodeUserKey(row), cursor.value)) {
         batch.put(encodeEntryKey(range, index.id, key), at, content);
         right?.entryChanged(row, index.id, key, content, at, batch);
       }

@@ -13,7 +13,11 @@ import {
   type WorkBudget,
 } from '@holdfast/query';
 import { describeViolation, isJsonType, PatchFlag } from '@holdfast/wire';
-import { PLAIN_JSON_VERSION, ROUNDED_SUMS_VERSION } from '../../../base/format-version.ts';
+import {
+  COLLATIONS_VERSION,
+  PLAIN_JSON_VERSION,
+  ROUNDED_SUMS_VERSION,
+} from '../../../base/format-version.ts';
 import {
   markPlainJson,
   readStoredValue,
@@ -66,6 +70,7 @@ export class DocumentWork {
   /** What the version of the current command adds to the flags of its patches. */
   #versionFlags = 0;
   #marksPlainJson = false;
+  #comparesInstants = false;
   /** Of the current command. Equal on all replicas. */
   #steps = 0;
 
@@ -73,9 +78,10 @@ export class DocumentWork {
     this.#pacing = pacing;
   }
 
-  /** A command begins. @param nowMs its time @param version of the commands of its range. It matters only for patches */
+  /** A command begins. @param nowMs its time @param version of the commands of its range. */
   begin(nowMs: number, version = ROUNDED_SUMS_VERSION): this {
     this.#marksPlainJson = version >= PLAIN_JSON_VERSION;
+    this.#comparesInstants = version >= COLLATIONS_VERSION;
     this.#versionFlags = version < ROUNDED_SUMS_VERSION ? UNROUNDED_SUMS : 0;
     this.#nowMs = nowMs;
     this.#steps = 0;
@@ -103,7 +109,13 @@ export class DocumentWork {
     const before = budget.steps;
     let result: boolean | MutationOutcome;
     try {
-      result = matchesCondition(value, row, this.#nowMs, budget);
+      result = matchesCondition(
+        value,
+        row,
+        this.#nowMs,
+        budget,
+        this.#comparesInstants ? 'default' : 'binary',
+      );
     } catch (error) {
       if (!(error instanceof QueryError || error instanceof CostError)) throw error;
       // Work that ends at a limit has not been charged.

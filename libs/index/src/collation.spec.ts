@@ -1,0 +1,91 @@
+import { keyText, utf8 } from '@holdfast/io';
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { computeKey, FIRST_DAY, LAST_DAY, toCollationKey } from './collation.ts';
+import { parseIndexField } from './definition.ts';
+import { EntryMaker, findSpelling } from './entries.ts';
+import { UniqueValues } from './unique-values.ts';
+
+function toKey(text: string): string {
+  return keyText(toCollationKey(utf8(text), 0, text.length) ?? utf8(text));
+}
+
+// Indexes store these keys, so no row may change.
+it.each([
+  ['2026-01-02T03:04:05.678Z', '2026-01-02T03:04:05.678Z'],
+  ['2026-01-02', '2026-01-02T00:00:00.000Z'],
+  ['2026-01-01 00:30+02', '2025-12-31T22:30:00.000Z'],
+  ['2026-01-02T03:04:05.67 Z', '2026-01-02T03:04:05.670Z'],
+  ['2016-12-31T23:59:60.000Z', '2017-01-01T00:00:00.000Z'],
+  ['2026-01-02T03:04:05.678901Z', '2026-01-02T03:04:05.678Z\x89\x80\x81\x80\x80\x80'],
+  ['0000-01-01T00:00:00+01:00', '0000-01-00T23:00:00.000Z'],
+  ['9999-12-31T23:00:00-05:00', '9999-12-32T04:00:00.000Z'],
+  ['2026-02-30', '2026-02-30'],
+  ['2026-01-02T03:04:05Z#a', '2026-01-02T03:04:05Z#a'],
+])('%s is ordered as %s', (text, key) => {
+  expect(toKey(text)).toBe(key);
+});
+
+it('has shortcuts that agree with the parser, also for texts that are nearly times', () => {
+  const seconds = fc.constantFrom(
+    '05',
+    '59',
+    '05.',
+    '05.6',
+    '05.678',
+    '05.678000',
+    '05.678901',
+    '05.123456789',
+    '05.1234567891',
+  );
+  const clock = fc
+    .tuple(seconds, fc.constantFrom('Z', '+00:00', '', '+01:00'))
+    .map(([second, zone]) => `T23:04:${second}${zone}`);
+  fc.assert(
+    fc.property(
+      fc.constantFrom('2026-02-28', '2026-10-10'),
+      fc.oneof(fc.constant(''), clock),
+      fc.nat(45),
+      fc.constantFrom(...'0123469 :-.,TtZ'.split('')),
+      (date, time, at, char) => {
+        const text = (date + time)
+          .split('')
+          .map((own, i) => (i === at ? char : own))
+          .join('');
+        expect(toKey(text)).toBe(keyText(computeKey(text) ?? utf8(text)));
+      },
+    ),
+    { numRuns: 10_000 },
+  );
+});
+
+it('has the calendar of Date', () => {
+  const days = fc.integer({ min: FIRST_DAY, max: LAST_DAY });
+  fc.assert(
+    fc.property(days, (day) => {
+      const midnight = new Date(day * 86_400_000).toISOString();
+      expect(toKey(midnight.slice(0, 10))).toBe(midnight);
+    }),
+    { numRuns: 5000, examples: [[FIRST_DAY], [LAST_DAY], [11_016], [FIRST_DAY + 59]] },
+  );
+});
+
+it('an entry keeps the spelling of its times', () => {
+  const fields = ['a', 'b', 'c', 'd'].map((name) => ({ path: [name], descending: false }));
+  const document = utf8('{"a":"2026-01-02 03:04+01","c":"2026-01-02T03:04:05.678Z","d":"2026-01-02"}');
+  const [{ value }] = new EntryMaker({ fields }).buildEntries(utf8('k'), document, false);
+  expect([0, 1, 2, 3].map((i) => findSpelling(value, i))).toEqual([
+    '"2026-01-02 03:04+01"',
+    undefined,
+    undefined,
+    '"2026-01-02"',
+  ]);
+});
+
+it.each([
+  ['a', 1],
+  ['a collate binary', 2],
+])('a unique index on %s has %i values for two spellings of an instant', (field, count) => {
+  const values = new UniqueValues({ fields: [{ ...parseIndexField(field), descending: false }] });
+  expect(values.of(utf8('{"a":["2026-01-02","2026-01-02T01:00:00+01:00"]}'))).toHaveLength(count);
+});

@@ -167,6 +167,7 @@ it('starves neither transactions nor a put while 32 callers lock all of six rang
   await calm.pass(100);
   const before = progress.commits;
   await within(rows.set('0', {}));
-  expect(progress.commits - before).toBeLessThan(5);
+  // It waits at most for the transactions that have arrived before it, and not for their second round.
+  expect(progress.commits - before).toBeLessThan(32);
   await within(calls);
 });

@@ -106,6 +106,21 @@ export function findRepeatedName(json: Uint8Array, meter: Meter): number | undef
   return undefined;
 }
 
+/** The position of the first member, at any depth, that has one of these names; undefined: none. */
+export function findName(json: Uint8Array, names: readonly string[], meter: Meter): number | undefined {
+  meter.charge(json.length);
+  for (let at = 0; at < json.length; at++) {
+    if (json[at] !== Char.quote) continue;
+    const end = skipString(json, at, json.length);
+    if (skipColon(json, end, json.length) >= 0) {
+      meter.charge(ITEM_STEPS);
+      if (names.includes(keyText(readBytes(json, at)))) return at;
+    }
+    at = end - 1;
+  }
+  return undefined;
+}
+
 /** A text that two values share exactly if JSON Schema considers them equal, and the position after the value. */
 export function canonicalize(json: Uint8Array, start: number, meter: Meter): { text: string; end: number } {
   const first = json[start];

@@ -167,3 +167,16 @@ it('knows which types a path can have', () => {
   ]);
   expect(schema.findTypes(['free', 'a', true])).not.toBe(0);
 });
+
+it.each([
+  ['{"id":"a","profile":{"$packed":"AAAA"}}', 'packed'],
+  [String.raw`{"id":"a","list":[{"\u0024map":{"role":"admin"}}]}`, 'packed'],
+  ['{"id":"a","note":"$packed","tags":{"$set":["$map"]}}', undefined],
+])('a table with a schema refuses values that are wrapped: %s', (json, rule) => {
+  const key = [{ name: 'id', type: 'S' }] as const;
+  const [own, none] = [createDefinition('{"required":["id"]}'), createDefinition('{"$comment":""}')].map(
+    (definition) =>
+      Schema.compile({ ...definition, key }).validate(utf8(json), false, utf8('a')).violation?.rule,
+  );
+  expect([own, none]).toEqual([rule, undefined]);
+});

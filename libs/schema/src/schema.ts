@@ -1,7 +1,7 @@
 import { equalBytes, utf8 } from '@holdfast/io';
 import { findJsonProblem, isPlainJson, skipSpace } from '@holdfast/json';
 import { compileDefinition, type SchemaDefinition } from './definition.ts';
-import { findPointer, findRepeatedName, toSegment } from './json-text.ts';
+import { findName, findPointer, findRepeatedName, toSegment } from './json-text.ts';
 import { LimitError, Meter, VALIDATION_STEPS_MAX } from './meter.ts';
 import { findPossibleTypes, type PathStep } from './possible-types.ts';
 import type { SchemaNode } from './schema-node.ts';
@@ -12,7 +12,7 @@ import { findRowKey, type KeySchema } from './key-rule.ts';
 export interface Violation {
   /** A JSON pointer (RFC 6901) into the document; empty for the document as a whole. For `required`, it names the missing member. */
   readonly pointer: string;
-  /** The keyword of the schema, such as `enum`; `json` for a value that is not JSON or repeats a member; `limit` for too much work; `key` for the key of a table. */
+  /** The keyword of the schema, such as `enum`; `json` for a value that is not JSON or repeats a member; `limit` for too much work; `key` for the key of a table; `packed` for an item whose content a schema cannot see. */
   readonly rule: string;
   /** What the rule requires, such as `it must be at least 1`. */
   readonly message: string;
@@ -25,6 +25,8 @@ export interface Verdict {
   readonly steps: number;
 }
 
+/** In a table, they wrap a value that clients of DynamoDB see unwrapped, and that would thus escape its rules (docs/formats/dynamodb.md). */
+const WRAPPERS = ['$packed', '$map'];
 /** Compiled schemas that a process keeps for their next users, such as other ranges of the same keyspace. */
 const RECENT_SCHEMAS = 64;
 const recent = new Map<string, Schema>();
@@ -36,20 +38,24 @@ const recent = new Map<string, Schema>();
 export class Schema {
   readonly #root: SchemaNode;
   readonly #key: KeySchema | undefined;
+  readonly #refusesWrappers: boolean;
 
   /** @throws SchemaError */
   static compile(definition: SchemaDefinition): Schema {
     const name = JSON.stringify([definition.unicode, definition.key]) + definition.text;
-    const schema = recent.get(name) ?? new Schema(compileDefinition(definition), definition.key);
+    const schema = recent.get(name) ?? new Schema(definition);
     recent.delete(name);
     recent.set(name, schema);
     if (recent.size > RECENT_SCHEMAS) recent.delete(recent.keys().next().value ?? '');
     return schema;
   }
 
-  private constructor(root: SchemaNode, key: KeySchema | undefined) {
-    this.#root = root;
-    this.#key = key;
+  private constructor(definition: SchemaDefinition) {
+    this.#root = compileDefinition(definition);
+    this.#key = definition.key;
+    const { object, applicators, unevaluatedProperties } = this.#root;
+    const hasRulesForMembers = (object ?? applicators ?? unevaluatedProperties) !== undefined;
+    this.#refusesWrappers = definition.key !== undefined && hasRulesForMembers;
   }
 
   /**
@@ -64,6 +70,7 @@ export class Schema {
       const violation =
         (isPlain || isPlainJson(json) ? undefined : findMalformation(json, meter)) ??
         this.#validateKey(json, rowKey, meter) ??
+        (this.#refusesWrappers ? findWrapper(json, meter) : undefined) ??
         this.#validate(json, meter);
       return { violation, steps: meter.steps };
     } catch (error) {
@@ -113,6 +120,14 @@ function findMalformation(json: Uint8Array, meter: Meter): Violation | undefined
   if (problem !== undefined) return notJson('', `it must be JSON, but ${problem}`);
   const repeated = findRepeatedName(json, meter);
   return repeated === undefined ? undefined : notJson(findPointer(json, repeated), 'the member is repeated');
+}
+
+function findWrapper(json: Uint8Array, meter: Meter): Violation | undefined {
+  const at = findName(json, WRAPPERS, meter);
+  if (at === undefined) return undefined;
+  const message =
+    'a schema cannot check this value, which is too large as JSON or has a member with a reserved name';
+  return { pointer: findPointer(json, at), rule: 'packed', message };
 }
 
 function notJson(pointer: string, message: string): Violation {

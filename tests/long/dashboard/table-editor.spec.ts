@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
-import type { Browser, Locator } from 'playwright-core';
+import type { Browser, Locator, Route } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CHROMIUM, openBrowser } from '../../../tools/dashboard/open-browser.ts';
 import { TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
@@ -239,6 +239,37 @@ describe('the table of the console, in a browser', skipIf(CHROMIUM === undefined
     await cell('a', LARGE).waitFor();
     await tab.press('Sort by key');
     await beginsWith('b', 'a');
+  });
+
+  it('sends a batch again after a lost response, and lets the last record of a key win', async () => {
+    await api('POST', 'keyspaces', '{"name":"history"}');
+    await tab.open('?view=data&keyspace=history');
+    const loseResponse = (route: Route) => route.fetch().then(() => route.abort());
+    await tab.page.route('**/gateway/batch', loseResponse, { times: 1 });
+    await pick('history.csv', Buffer.from('id,n,s\na,1,x\na,2,x\nb,1,x\nb,2,x\na,3,x\n'));
+    await tab.dialog.getByLabel('the last record wins').click();
+    await tab.press('Import', tab.dialog);
+    await tab.seen('Done: 5 rows written, 0 refused.');
+    await tab.press('Close', tab.dialog);
+    await cell('a', '3').waitFor();
+    await cell('b', '2').waitFor();
+  });
+
+  it('edits a second cell of a row before the table shows the first change', async () => {
+    const edited = Promise.withResolvers<void>();
+    const delay = (route: Route) => edited.promise.then(() => route.continue()).catch(() => undefined);
+    await tab.page.route('**/keyspaces/history/keys?*', delay);
+    for (const [name, before, after] of [
+      ['n', '3', '4'],
+      ['s', 'x', 'y'],
+    ]) {
+      await cell('a', before).dblclick();
+      await tab.dialog.getByLabel(name, { exact: true }).fill(after);
+      await tab.press('Save', tab.dialog);
+      await tab.dialog.waitFor({ state: 'hidden' });
+    }
+    edited.resolve();
+    await becomes('history/keys/a', '{"id":"a","n":4,"s":"y"}');
   });
 
   it('derives the keys of a table of DynamoDB from its items, which it counts', async () => {

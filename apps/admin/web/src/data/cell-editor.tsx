@@ -21,6 +21,11 @@ import { decodeText, describeViolation } from './value-forms.ts';
 
 const CHANGED = 'the row has changed since you read it. Cancel to see its new content.';
 
+/** The latest change of a cell: the table shows one of the earlier revisions until it has been read again. */
+let lastEdit:
+  | { readonly row: string; readonly before: readonly string[]; readonly after: string }
+  | undefined;
+
 /** A field of a JSON object in a strong keyspace. */
 export interface EditedCell {
   readonly key: KeyName;
@@ -36,13 +41,13 @@ interface CellEditorProps {
   readonly onClose: () => void;
 }
 
-/** Changes one field, if its row still has the revision that the table shows. */
+/** Changes one field, if its row still has the revision that the table shows, or has only been changed by other cells since. */
 export function CellEditor({ keyspace, cell, onClose }: CellEditorProps) {
   const { key, revision, field, anchor } = cell;
   const json = useSignal(cell.json);
   const violation = useSignal<Violation | undefined>(undefined);
   const problem = useProblem(`${keyspace}/${shownKey(key)}`, json.value);
-  const checkKeyspace = useMemo(rememberKeyspaces, []);
+  const checkKeyspace = useMemo(() => rememberKeyspaces(keyspace), []);
   const isBusy = useSignal(false);
   const isSent = useSignal(false);
   const isClosed = useRef(false);
@@ -60,16 +65,20 @@ export function CellEditor({ keyspace, cell, onClose }: CellEditorProps) {
       // A statement does not return the white space of a document, or its content type.
       const stored = (await readValues(keyspace, key)).at(0);
       if (isClosed.current) return;
-      if (stored?.revision !== revision) throw new RequestError(412, {});
+      const row = `${keyspace}/${key.base64url}`;
+      const own = lastEdit?.row === row && lastEdit.before.includes(revision) ? lastEdit : undefined;
+      if (stored === undefined || stored.revision !== (own?.after ?? revision))
+        throw new RequestError(412, {});
       const text = setMember(decodeText(stored.bytes) ?? '', field.name, value);
       isSent.value = true;
-      await writeValue(keyspace, key, {
+      const after = await writeValue(keyspace, key, {
         text,
         contentType: stored.contentType,
         ttl: 'keep',
-        ifRevision: revision,
+        ifRevision: stored.revision,
         context: undefined,
       });
+      lastEdit = { row, before: [...(own?.before ?? []), stored.revision], after };
       if (!isClosed.current) close();
     } catch (error) {
       const refused = error instanceof RequestError ? error : undefined;

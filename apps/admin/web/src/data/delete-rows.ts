@@ -9,7 +9,7 @@ import type { Row } from './rows.ts';
 
 /** Asks, and deletes those rows of a strong keyspace that have not changed. @returns what was not deleted and why, or nothing */
 export async function deleteRows(keyspace: string, rows: readonly Row[]): Promise<string> {
-  const checkKeyspace = rememberKeyspaces();
+  const checkKeyspace = rememberKeyspaces(keyspace);
   const named = rows.flatMap(({ key, revision }) => (key === undefined ? [] : [{ key, revision }]));
   const isMeant = await ask({
     title: `Delete ${quantity(named.length, 'row')}?`,

@@ -8,7 +8,7 @@ import { isValidJson } from './value-forms.ts';
 
 type Kind = FieldType | 'null' | 'missing';
 const KINDS: readonly Kind[] = ['string', 'number', 'boolean', 'json', 'null', 'missing'];
-const HINTS: { readonly [kind in Kind]?: string } = {
+export const HINTS: { readonly [kind in Kind]?: string } = {
   number: 'Enter a number, such as 12.5.',
   boolean: 'Choose true or false.',
   json: 'Enter valid JSON.',

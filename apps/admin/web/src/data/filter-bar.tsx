@@ -1,11 +1,13 @@
 import { useSignal } from '@preact/signals';
 import { navigate } from '../app/address.ts';
+import { Problem } from '../parts/page.tsx';
+import { HINTS } from './field-input.tsx';
 import type { Field } from './fields.ts';
 import {
   type Filter,
+  listOperators,
   nameColumn,
   type Operator,
-  OPERATORS,
   takesOperand,
   toColumnId,
   toOperand,
@@ -55,16 +57,22 @@ export function FilterForm({ fields, filters, onDone }: FilterFormProps) {
     ['value', undefined],
   ]);
   const column = useSignal([...types.keys()][0]);
-  const operator = useSignal<Operator>('=');
+  const chosen = useSignal<Operator>('=');
   const text = useSignal('');
+  const problem = useSignal('');
+  const type = types.get(column.value);
+  const operators = listOperators(type);
+  const operator = operators.includes(chosen.value) ? chosen.value : operators[0];
   return (
     <form
       class="tools filter-form"
       aria-label="New filter"
+      onInput={() => (problem.value = '')}
       onSubmit={(event) => {
         event.preventDefault();
-        const operand = toOperand(text.value, operator.value, types.get(column.value));
-        showFilters([...filters, [column.value, operator.value, operand]]);
+        const operand = toOperand(text.value, operator, type);
+        if (operand === undefined) return void (problem.value = HINTS[type ?? 'json'] ?? '');
+        showFilters([...filters, [column.value, operator, operand]]);
         onDone();
       }}
     >
@@ -81,17 +89,17 @@ export function FilterForm({ fields, filters, onDone }: FilterFormProps) {
       </select>
       <select
         aria-label="Operator"
-        value={operator.value}
-        onChange={({ currentTarget }) => (operator.value = currentTarget.value as Operator)}
+        value={operator}
+        onChange={({ currentTarget }) => (chosen.value = currentTarget.value as Operator)}
       >
-        {OPERATORS.map((one) => (
+        {operators.map((one) => (
           <option key={one}>{one}</option>
         ))}
       </select>
-      {takesOperand(operator.value) && (
+      {takesOperand(operator) && (
         <input
           aria-label="Compared with"
-          placeholder={types.get(column.value) ?? 'value'}
+          placeholder={type ?? 'value'}
           spellcheck={false}
           value={text.value}
           onInput={({ currentTarget }) => (text.value = currentTarget.value)}
@@ -100,6 +108,7 @@ export function FilterForm({ fields, filters, onDone }: FilterFormProps) {
       <button type="submit" class="primary">
         Apply
       </button>
+      <Problem text={problem.value} />
     </form>
   );
 }

@@ -1,7 +1,7 @@
 /** Which rows the data view shows, and the statement that finds them. */
 import type { PlanStep } from '@holdfast/client';
 import { sqlName, sqlPath } from '../query/sql-names.ts';
-import type { FieldType } from './fields.ts';
+import { type FieldType, findType } from './fields.ts';
 
 /** The id of a column: `key`, `value`, `expires_at`, or a dot and the name of a field. */
 export type ColumnId = string;
@@ -15,7 +15,7 @@ export function nameColumn(id: ColumnId): string {
 }
 
 const COMPARISONS = ['=', '<>', '<', '<=', '>', '>='] as const;
-export const OPERATORS = [
+const OPERATORS = [
   ...COMPARISONS,
   'contains',
   'starts with',
@@ -43,12 +43,30 @@ export function takesOperand(operator: Operator): boolean {
   return !operator.startsWith('is ');
 }
 
-/** Comparisons do not convert types, so the text gets that of its column. Where that leaves a choice, quotes make it a string. */
-export function toOperand(text: string, operator: Operator, type: FieldType | undefined): string {
-  const isText = type === 'string' || operator === 'contains' || operator === 'starts with';
-  return !isText && (LITERAL.test(text.trim()) || STRING.test(text.trim()))
-    ? text.trim()
-    : JSON.stringify(text);
+/** The operators that can match a value of a type. A column with several types has them all. */
+export function listOperators(type: FieldType | undefined): readonly Operator[] {
+  const ofType: Readonly<Record<FieldType, readonly Operator[]>> = {
+    string: [...COMPARISONS, 'contains', 'starts with'],
+    number: COMPARISONS,
+    boolean: ['=', '<>'],
+    json: ['has element'],
+  };
+  return type === undefined ? OPERATORS : [...ofType[type], 'is null', 'is not null'];
+}
+
+/**
+ * Comparisons do not convert types, so the text gets that of its column. Quotes make it a string in any other column.
+ *
+ * @returns undefined if the text is no value of a column of numbers or booleans
+ */
+export function toOperand(text: string, operator: Operator, type: FieldType | undefined): string | undefined {
+  const trimmed = text.trim();
+  if (type === 'string' || operator === 'contains' || operator === 'starts with' || !takesOperand(operator))
+    return JSON.stringify(text);
+  if (STRING.test(trimmed)) return trimmed;
+  if (type === 'number' || type === 'boolean')
+    return LITERAL.test(trimmed) && findType(trimmed) === type ? trimmed : undefined;
+  return LITERAL.test(trimmed) ? trimmed : JSON.stringify(text);
 }
 
 /** Filters come from the address of the page, so whatever is not one is left out. */

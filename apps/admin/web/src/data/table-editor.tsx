@@ -164,6 +164,12 @@ export function TableEditor({ keyspace, choices }: TableEditorProps) {
         )}
         {tool.value === 'Columns' && <ColumnChoice grid={grid} />}
         <FilterList filters={selection.filters} />
+        {[selection.sort, ...selection.filters.map(([column]) => column)].includes('value') && (
+          <p class="quiet-text">
+            This compares whole JSON values, and does not search inside of objects. A value that is not JSON
+            counts as null.
+          </p>
+        )}
         {cost !== undefined && (
           <p class={cost.lacksIndex ? 'cost costly' : 'cost'} role="status">
             <Icon name={cost.lacksIndex ? 'warning' : 'healthy'} /> {cost.text}{' '}

@@ -1,7 +1,14 @@
 import { expect, it } from 'vitest';
 import { locatePointer, setMember, splitMembers } from '../parts/json-text.ts';
 import { addSampledFields, listDeclaredFields, splitPointer } from './fields.ts';
-import { describeCost, parseFilters, type Selection, toOperand, toStatement } from './selection.ts';
+import {
+  describeCost,
+  listOperators,
+  parseFilters,
+  type Selection,
+  toOperand,
+  toStatement,
+} from './selection.ts';
 
 const ALL: Selection = { keyspace: 'shop', prefix: '', filters: [], sort: 'key', isDescending: false };
 
@@ -77,6 +84,21 @@ it('writes filters as SQL, with quoted names, escaped patterns and all digits', 
     String.raw`SELECT * FROM shop WHERE key LIKE '5\%%' AND id = 9007199254740993 AND zip <> '8001' AND "first name" ILIKE '%o''\_%' AND value.key IS NULL AND '7' IN value.shop ORDER BY "order" DESC`,
   );
   expect(parseFilters('{')).toEqual([]);
+});
+
+it.each([
+  ['True', 'boolean'],
+  ['1', 'boolean'],
+  ['.5', 'number'],
+  ['2,000', 'number'],
+  ['true', 'number'],
+] as const)('refuses %s as a filter of a column of the type %s', (text, type) => {
+  expect(toOperand(text, '<>', type)).toBeUndefined();
+});
+
+it('offers only the operators that can match the type of a column', () => {
+  expect(listOperators('json')).toEqual(['has element', 'is null', 'is not null']);
+  expect(listOperators('number')).not.toContain('contains');
 });
 
 it('says what a plan without an index reads', () => {

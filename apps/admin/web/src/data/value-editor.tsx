@@ -57,7 +57,7 @@ export function ValueEditor({ keyspace, fields, name, stored, keyspaceCheck, onE
   const ttl = useSignal(stored === undefined ? '' : 'keep');
   const revision = useSignal(stored?.revision ?? '0');
   const problem = useProblem(`${keyspace}/${shownKey(name ?? keyOfText(key.value))}`, text.value);
-  const checkKeyspace = useMemo(() => keyspaceCheck ?? rememberKeyspaces(), []);
+  const checkKeyspace = useMemo(() => keyspaceCheck ?? rememberKeyspaces(keyspace), []);
   const hasChanged = useSignal(false);
   /** An earlier attempt may have been applied, and would then be the change that a later one finds. */
   const mayBeSaved = useRef(false);

@@ -59,7 +59,7 @@ export function ValuePanel({ keyspace, fields, name }: ValuePanelProps) {
   const read = async (signal?: AbortSignal): Promise<void> => {
     if (name === undefined) return;
     try {
-      const check = rememberKeyspaces();
+      const check = rememberKeyspaces(keyspace);
       const found = await readValues(keyspace, name, signal);
       keyspaceCheck.current = check;
       stored.value = found;

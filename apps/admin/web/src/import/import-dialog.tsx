@@ -108,7 +108,7 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
   const problem = useProblem(`The import of ${file.name}`);
   const stop = useMemo(() => new AbortController(), []);
   useEffect(() => () => stop.abort(), []);
-  const checkKeyspace = useMemo(rememberKeyspaces, []);
+  const checkKeyspace = useMemo(() => rememberKeyspaces(keyspace), []);
   const prefix = useMemo(() => createKeyPrefix(Date.now()), []);
   const { value: marker } = nullMarker;
   const inspected = useWork(

@@ -54,7 +54,9 @@ export async function* readBytes({ file, signal, onProgress }: Pass): AsyncGener
   const reader = (isGzip ? stored.pipeThrough(new DecompressionStream('gzip')) : stored).getReader();
   const fail = (error: unknown): never => {
     throw isGzip && error instanceof TypeError
-      ? new InputError('the file is damaged or incomplete gzip')
+      ? new InputError(
+          'the file is damaged or incomplete gzip, or has several members, which only holdfast import reads',
+        )
       : error;
   };
   for (let next; !(next = await reader.read().catch(fail)).done;) {

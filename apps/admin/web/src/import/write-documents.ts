@@ -7,6 +7,8 @@ const BATCH_ROWS = 500;
 /** The admin app forwards bodies of up to 2 MiB, which leaves room for the keys. A document has at most this size too. */
 const BATCH_BYTES = 1024 * 1024;
 const TRIES = 8;
+/** Of one request whose response is lost. */
+const SENDS = 3;
 const RETRY_MS = { base: 100, cap: 2000 } as const;
 
 /** A line of the report, as `holdfast import --report` writes it. */
@@ -29,12 +31,14 @@ export async function writeDocuments(
   records: AsyncIterable<KeyedDocument | Unreadable>,
   options: WriteOptions,
 ): Promise<void> {
-  const batch = new Map<string, KeyedDocument>();
-  let bytes = 0;
+  /** The first records of their keys, then the second ones, and so on. */
+  let batches: KeyedDocument[][] = [];
+  const occurrences = new Map<string, number>();
+  let [rows, bytes] = [0, 0];
   const send = async (): Promise<void> => {
-    await writeBatch([...batch.values()], options);
-    batch.clear();
-    bytes = 0;
+    for (const batch of batches) await writeBatch(batch, options);
+    occurrences.clear();
+    [batches, rows, bytes] = [[], 0, 0];
   };
   for await (const record of records) {
     const { line } = record;
@@ -48,8 +52,11 @@ export async function writeDocuments(
       options.onRefused({ line, code: 'HF_VALUE_TOO_LARGE', message: 'it is larger than a row can be' });
       continue;
     }
-    if (batch.size === BATCH_ROWS || bytes + size > BATCH_BYTES || batch.has(record.key)) await send();
-    batch.set(record.key, record);
+    if (rows === BATCH_ROWS || bytes + size > BATCH_BYTES) await send();
+    const earlier = occurrences.get(record.key) ?? 0;
+    occurrences.set(record.key, earlier + 1);
+    (batches[earlier] ??= []).push(record);
+    rows++;
     bytes += size;
   }
   await send();
@@ -86,10 +93,12 @@ async function writeBatch(batch: readonly KeyedDocument[], options: WriteOptions
   }
 }
 
-/** The failure of each row; undefined if it was written. */
+/** The failure of each row; undefined if it was written. After a lost response, it is sent again with the same idempotency key. */
 async function sendBatch(
   keyspace: string,
   batch: readonly KeyedDocument[],
+  idempotency = isStrong(keyspace) ? once() : undefined,
+  sendsLeft = SENDS - 1,
 ): Promise<readonly (RequestError | undefined)[]> {
   const operations = batch.map(
     ({ key, text }) =>
@@ -98,7 +107,7 @@ async function sendBatch(
   try {
     const response = await request('v1/gateway/batch', {
       method: 'POST',
-      headers: { 'content-type': 'application/json', ...(isStrong(keyspace) && once()) },
+      headers: { 'content-type': 'application/json', ...idempotency },
       body: `{"operations":[${operations.join()}]}`,
     });
     const { results } = (await response.json()) as {
@@ -108,8 +117,14 @@ async function sendBatch(
   } catch (error) {
     const failure =
       error instanceof RequestError ? error : new RequestError(0, { title: 'The response was lost' });
+    if (mayHaveApplied(failure) && idempotency !== undefined && sendsLeft > 0) {
+      const again = await sendBatch(keyspace, batch, idempotency, sendsLeft - 1);
+      // Unless the row itself is refused, the first request can still be applied.
+      return again.map((one) => (one === undefined || one.code === 'HF_SCHEMA_VIOLATION' ? one : failure));
+    }
     // One invalid operation can make the gateway refuse them all.
-    if (batch.length === 1 || ![400, 413, 414, 422].includes(failure.status)) return batch.map(() => failure);
+    if (batch.length === 1 || sendsLeft < SENDS - 1 || ![400, 413, 414, 422].includes(failure.status))
+      return batch.map(() => failure);
     const half = Math.ceil(batch.length / 2);
     return [
       ...(await sendBatch(keyspace, batch.slice(0, half))),

@@ -1,6 +1,6 @@
 import type { KeySchema } from '@holdfast/schema';
 import { effect, signal } from '@preact/signals';
-import { describeError, RequestError } from '../api/request.ts';
+import { describeError, request, RequestError } from '../api/request.ts';
 import { changes, readAll, type Resource, useResource } from '../api/resource.ts';
 import { caller } from '../api/rights.ts';
 import { view } from '../app/address.ts';
@@ -77,6 +77,18 @@ export function readKeyspaces(abort?: AbortSignal): Promise<readonly Keyspace[]>
   return readAll<Keyspace>('v1/gateway/keyspaces', 'keyspaces', abort);
 }
 
+/** A list with the keyspace of this name, if it exists. */
+async function readKeyspace(name: string): Promise<readonly Keyspace[]> {
+  try {
+    return [
+      (await (await request(`v1/gateway/keyspaces/${encodeURIComponent(name)}?settings`)).json()) as Keyspace,
+    ];
+  } catch (error) {
+    if (error instanceof RequestError && error.code === 'HF_KEYSPACE_NOT_FOUND') return [];
+    throw error;
+  }
+}
+
 /**
  * Checks that the keyspaces with these names are still those of an earlier moment.
  *
@@ -96,14 +108,18 @@ export class ReplacedError extends RequestError {
 /**
  * Call this when the user begins an action, and its result just before the request. Requests name keyspaces, so they would reach
  * one that has got the name in between, by a restore or by its creation.
+ *
+ * @param only the one keyspace of the action, if that is known. Reading all takes several requests in a large cluster
  */
-export function rememberKeyspaces(): KeyspaceCheck {
+export function rememberKeyspaces(only?: string): KeyspaceCheck {
+  const read = (): Promise<readonly Keyspace[]> =>
+    only === undefined ? readKeyspaces() : readKeyspace(only);
   // The list on the page is some seconds old, so it serves only if there is no current one.
   const shown = keyspaces.peek().data ?? [];
-  const seen = readKeyspaces().catch(() => shown);
+  const seen = read().catch(() => shown);
   return async (isNamed) => {
     const before = await seen;
-    const now = await readKeyspaces().catch((error: unknown) => {
+    const now = await read().catch((error: unknown) => {
       throw new RequestError(0, { title: describeError(error), outcome: 'not_applied' });
     });
     const findId = (list: readonly Keyspace[], name: string): number | undefined =>

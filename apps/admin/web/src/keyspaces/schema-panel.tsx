@@ -140,7 +140,7 @@ function SchemaEditor({ keyspace, before, onClose }: SchemaEditorProps) {
   );
   const problem = useProblem(`The schema of ${keyspace}`, text.value);
   const isBusy = useSignal(false);
-  const checkKeyspace = useMemo(rememberKeyspaces, []);
+  const checkKeyspace = useMemo(() => rememberKeyspaces(keyspace), []);
   const put = { method: 'PUT', headers: { 'Content-Type': 'application/json' }, body: text.value } as const;
   const run = (work: () => Promise<void>) => (): void => {
     if (isBusy.value) return;

@@ -52,7 +52,7 @@ function FormDialog(props: FormProps & { readonly onClose: () => void }) {
   const form = useRef<HTMLFormElement>(null);
   const values = useSignal(new FormValues());
   const problem = useProblem(title);
-  const checkKeyspace = useMemo(rememberKeyspaces, []);
+  const checkKeyspace = useMemo(() => rememberKeyspaces(), []);
   const isBusy = useSignal(false);
   /** Until then, closing the form prevents the request. */
   const isSent = useSignal(false);

@@ -18,7 +18,7 @@ const SPACE = ' \t\r\n';
 /**
  * The records of valid UTF-8: the elements of an array if it begins with `[`, and otherwise its lines that are not blank.
  *
- * @throws InputError when the array is not complete, or other text follows it
+ * @throws InputError when the array is not complete, other text follows it, or the first object has several lines
  */
 export async function* readJsonRecords(
   input: AsyncIterable<Uint8Array>,
@@ -38,7 +38,19 @@ export async function* readJsonRecords(
     yield* { [Symbol.asyncIterator]: () => chunks };
   }
   if (first.startsWith('[')) return yield* splitArray(all());
+  let isFirst = true;
   for await (const text of splitLines(all(), RECORD_CHARS_MAX)) {
+    // Otherwise the objects inside it that have a line of their own would become rows.
+    if (
+      isFirst &&
+      text.length <= RECORD_CHARS_MAX &&
+      text.trimStart().startsWith('{') &&
+      '{[,'.includes(text.trimEnd().slice(-1))
+    )
+      throw new InputError(
+        `line ${line}: the object continues in the next line; write one object in each line, or an array of objects`,
+      );
+    isFirst &&= text.trim() === '';
     if (text.length > RECORD_CHARS_MAX || text.trim() !== '') yield toRecord(text, line);
     line++;
   }

@@ -199,3 +199,9 @@ it('names the first line of a record of CSV that is too long', async () => {
 it('writes a row of CSV that is longer than an import takes', async () => {
   expect((await write('csv', [`{"a":"${LONG}"}`])).length).toBe(LONG.length + 3);
 });
+
+it('refuses an object of several lines, whose inner objects would become rows', async () => {
+  await expect(read('json', '{\n"id":1,\n"a":[\n{"id":2}\n]\n}', { key: 'id' })).rejects.toThrow(
+    'line 1: the object continues in the next line',
+  );
+});

@@ -155,7 +155,9 @@ async function ended(admin: HttpConnection, begun: Job, output: Output): Promise
   try {
     while (job.state === 'waiting' || job.state === 'running') {
       await sleep(POLL_MS);
-      job = await fetchJob(admin, id);
+      job = await fetchJob(admin, id).catch((error: unknown) => {
+        throw error instanceof ClusterError ? toPollError(id, error) : error;
+      });
       if (job.progress === undefined) continue;
       const { done, total = 0, unit } = job.progress;
       bar ??= new Progress(output, kind, total, unit);
@@ -179,6 +181,19 @@ async function ended(admin: HttpConnection, begun: Job, output: Output): Promise
     code,
     detail,
     outcome: mayHaveWritten ? 'unknown' : 'not_applied',
+  });
+}
+
+/** The outcome of a poll is not that of the job, which must not be started a second time. */
+function toPollError(id: string, { problem, status }: ClusterError): ClusterError {
+  const reason = String(problem['detail'] ?? problem['title']);
+  const detail = `the job ${id} continues, but could not be followed (${reason}): holdfast job watch ${id}`;
+  return new ClusterError({
+    ...problem,
+    status: status || 504,
+    detail,
+    outcome: 'unknown',
+    retryable: false,
   });
 }
 

@@ -259,7 +259,6 @@ it.each([
   ['post', '/v1/batch', 'Holdfast-TTL'],
   ['put', '/v1/keyspaces/default/keys/a', 'holdfast-ttl-ms'],
   ['post', '/v1/query', 'Holdfast-Keyspace-Id'],
-  ['post', '/v1/query', 'Holdfast-Fence'],
   ['post', '/v1/batch', 'Holdfast-Fence'],
   ['post', '/v1/transactions', 'Holdfast-Lease'],
   ['delete', '/v1/keyspaces/default/keys?prefix=', 'Holdfast-Fence'],

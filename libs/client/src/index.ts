@@ -98,6 +98,7 @@ export {
   type IndexFieldOption,
   type IndexInfo,
   type KeyspaceInfo,
+  type DefinitionOptions,
   type DescribeOptions,
   type KeyspaceRepair,
   type Keyspaces,

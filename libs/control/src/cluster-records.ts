@@ -4,11 +4,12 @@ import {
   KEYSPACE_CHANGES_KEY,
   SYSTEM_KEYSPACE_ID,
 } from '@holdfast/catalog';
-import { decodeInt64, encodeInt64, type KeyspaceId, type NodeId, type Revision } from '@holdfast/io';
+import { decodeInt64, encodeInt64, type KeyspaceId, type NodeId, type Revision, utf8 } from '@holdfast/io';
 import {
   asIs,
   type CallOptions,
   execute,
+  type Fence,
   type OperationWithout,
   type OpResult,
   readInterval,
@@ -21,6 +22,15 @@ import { Condition, Consistency, HoldfastError, OpKind } from '@holdfast/wire';
 export interface StoredRecord<R> {
   readonly record: R;
   readonly revision: Revision;
+}
+
+/** Options of a change of a keyspace, an index or a schema. */
+export interface DefinitionOptions extends CallOptions {
+  /**
+   * A lock, or its keyspace, name and token. The change fails with `HF_LOCK_NOT_HELD` if that grant has ended, so a delayed request
+   * cannot undo the work of a later holder.
+   */
+  readonly fence?: Fence | undefined;
 }
 
 /** The longest wait for a node to apply a change of the records, in milliseconds. */
@@ -105,6 +115,10 @@ export class ClusterRecords<R> {
 
   /**
    * Executes the steps if the record at `key` has the revision `before`; 0: if there is none.
+   *
+   * A fence is checked after the caller has read that revision. If a later holder of the lock changes the record, it does so after
+   * that check, and this write then either precedes the change or fails. So the system keyspace needs no transaction across ranges.
+   *
    * @param other a second record that must be unchanged
    * @returns undefined after a concurrent change
    */
@@ -112,9 +126,10 @@ export class ClusterRecords<R> {
     key: Uint8Array,
     before: number,
     steps: readonly RequestedStep[],
-    options: CallOptions,
+    options: DefinitionOptions,
     other?: { readonly key: Uint8Array; readonly revision: number },
   ): Promise<Revision | undefined> {
+    await this.#checkFence(options);
     const checks = [{ key, revision: before }, ...(other === undefined ? [] : [other])].map((check) => ({
       ...check,
       condition: Condition.revisionEquals,
@@ -122,6 +137,18 @@ export class ClusterRecords<R> {
     const transaction = { checks, success: steps, failure: [] };
     const result = await this.#execute({ kind: OpKind.transaction, key, transaction }, options);
     return result.succeeded ? result.revision : undefined;
+  }
+
+  async #checkFence({ fence, deadlineMs, signal }: DefinitionOptions): Promise<void> {
+    if (fence === undefined) return;
+    const transaction = { checks: [], success: [], failure: [], fences: [fence] };
+    const place = { keyspace: fence.keyspace, key: utf8(fence.name) };
+    await execute(
+      this.#transport,
+      { kind: OpKind.transaction, ...place, transaction, deadlineMs },
+      asIs,
+      signal,
+    );
   }
 
   #execute(operation: OperationWithout<'keyspace'>, { deadlineMs, signal }: CallOptions): Promise<OpResult> {

@@ -42,3 +42,4 @@ export type {
   Schemas,
   ViolationPage,
 } from './schemas/schemas.ts';
+export type { DefinitionOptions } from './cluster-records.ts';

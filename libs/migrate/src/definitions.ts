@@ -1,4 +1,4 @@
-import type { Client } from '@holdfast/client';
+import type { Client, Fence } from '@holdfast/client';
 import { hasCode, HoldfastError } from '@holdfast/wire';
 import type { Step } from './migration-files.ts';
 
@@ -6,7 +6,9 @@ import type { Step } from './migration-files.ts';
 const VIOLATIONS_MAX = 3;
 
 export interface DefinitionRun {
-  readonly client: Pick<Client, 'keyspaces' | 'schemas' | 'query'>;
+  readonly client: Pick<Client, 'keyspaces' | 'schemas' | 'statements'>;
+  /** The lock of the run. Without it, a delayed request could undo the later statements of another run. */
+  readonly fence: Fence;
   /** An earlier attempt may have had its effect. */
   readonly isRepeated: boolean;
   /** Waits a moment before the next look at work in the background. It ends the run by throwing. */
@@ -20,34 +22,36 @@ export interface DefinitionRun {
  * @throws HoldfastError
  */
 export async function applyDefinition({ text, action }: Step, run: DefinitionRun): Promise<void> {
-  const { client, isRepeated, pause } = run;
+  const { client, fence, isRepeated, pause } = run;
+  const runStatement = async (): Promise<{ readonly state: string }> =>
+    JSON.parse((await client.statements.page({ text, parameters: [], fence })).rows[0]) as { state: string };
   const tolerate = (code: Parameters<typeof hasCode>[1], isTolerated: boolean) => (error: unknown) => {
     if (!isTolerated || !hasCode(error, code)) throw error;
   };
   switch (action.kind) {
     case 'createKeyspace':
       await client.keyspaces
-        .create(action.keyspace, action.settings)
+        .create(action.keyspace, action.settings, { fence })
         .catch(tolerate('HF_KEYSPACE_EXISTS', action.isConditional));
       return;
     case 'alterKeyspace':
-      await client.keyspaces.update(action.keyspace, action.settings);
+      await client.keyspaces.update(action.keyspace, action.settings, { fence });
       return;
     case 'dropKeyspace':
       await client.keyspaces
-        .delete(action.keyspace)
+        .delete(action.keyspace, { fence })
         .catch(tolerate('HF_KEYSPACE_NOT_FOUND', action.isConditional || isRepeated));
       return;
     case 'createIndex':
-      while ((await client.query<{ state: string }>(text))[0].state !== 'ready') await pause();
+      while ((await runStatement()).state !== 'ready') await pause();
       return;
     case 'dropIndex':
-      await client.query(text).catch(tolerate('HF_INDEX_NOT_FOUND', isRepeated));
+      await runStatement().catch(tolerate('HF_INDEX_NOT_FOUND', isRepeated));
       return;
     case 'setSchema':
       return setSchema(action, run);
     case 'dropSchema':
-      return client.schemas.delete(action.keyspace);
+      return client.schemas.delete(action.keyspace, { fence });
     case 'change':
       throw new TypeError('a change of rows is no definition');
   }
@@ -55,7 +59,7 @@ export async function applyDefinition({ text, action }: Step, run: DefinitionRun
 
 async function setSchema(
   { keyspace, schema, validates }: Step['action'] & { readonly kind: 'setSchema' },
-  { client: { schemas }, pause }: DefinitionRun,
+  { client: { schemas }, fence, pause }: DefinitionRun,
 ): Promise<void> {
   // A dry run comes first, so that a migration which fails does not leave a schema that rejects the writes to old rows.
   for (let after: string | undefined, isLeft = validates; isLeft; isLeft = after !== undefined) {
@@ -63,7 +67,7 @@ async function setSchema(
     refuseViolations(page, 'not_applied');
     after = page.next;
   }
-  let info = await schemas.set(keyspace, schema);
+  let info = await schemas.set(keyspace, schema, { fence });
   if (!validates) return;
   while (info.state !== 'valid') {
     if (info.complete) refuseViolations(info, 'applied');

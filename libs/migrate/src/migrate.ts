@@ -126,7 +126,7 @@ async function readRecords(client: Client, keyspace: string): Promise<readonly M
   return records;
 }
 
-/** One migration, under the lock. The lock orders the processes; what keeps a change from being repeated is the checkpoint. */
+/** One migration, under the lock. The checkpoint keeps a change of rows from being repeated, and the lock fences all other statements. */
 class MigrationRun {
   readonly #client: Client;
   readonly #migration: Migration;
@@ -201,7 +201,7 @@ class MigrationRun {
     };
     try {
       this.#checkLock();
-      await applyDefinition(step, { client: this.#client, isRepeated, pause });
+      await applyDefinition(step, { client: this.#client, fence: this.#lock, isRepeated, pause });
     } catch (error) {
       // Otherwise the next run would take the missing index of a mistyped DROP for its own work.
       if (!isRepeated && error instanceof HoldfastError && error.outcome === 'not_applied')

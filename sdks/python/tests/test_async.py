@@ -453,6 +453,10 @@ async def test_a_lock_excludes_others_and_fences_writes(db: AsyncClient, keys: K
         await keys.set("k", 2, fence=first)
     with fails("HF_LOCK_NOT_HELD"):
         await db.atomic().fence(first).set(keys, "k", 2).commit()
+    with fails("HF_LOCK_NOT_HELD"):
+        await db.keyspaces.delete(keys.name, fence=first)
+    with fails("HF_LOCK_NOT_HELD"):
+        await db.schemas.set(keys.name, {}, fence=first)
     assert await read(keys, "k") == 1
     await db.close()
     assert second.lost.is_set()

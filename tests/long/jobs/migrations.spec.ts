@@ -1,6 +1,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import type { Client } from '@holdfast/client';
 import { until } from '@holdfast/launcher';
@@ -191,3 +193,39 @@ it(
     expect(await run('2.sql', repeated, '--if-replaced', 'restart')).toMatchObject({ code: 0 });
   },
 );
+
+it('a gateway refuses the definitions of a run that has lost its lock', async () => {
+  await using overHttp = await connect(cluster.gatewayUrl, { token: cluster.rootKey });
+  const { keyspaces, schemas, statements } = overHttp;
+  const fence = await overHttp.lock('definitions');
+  const runStatement = (text: string) => statements.page({ text, parameters: [], fence });
+  await keyspaces.create('fenced', {}, { fence });
+  await schemas.set('fenced', { type: 'object' }, { fence });
+  await runStatement('CREATE INDEX a ON fenced (a)');
+  await expect(runStatement('SELECT * FROM fenced')).rejects.toMatchObject({ code: 'HF_BAD_REQUEST' });
+  await fence.release();
+  for (const change of [
+    () => keyspaces.create('unfenced', {}, { fence }),
+    () => keyspaces.update('fenced', { defaultTtlMs: 1000 }, { fence }),
+    () => keyspaces.delete('fenced', { fence }),
+    () => schemas.set('fenced', true, { fence }),
+    () => schemas.delete('fenced', { fence }),
+    () => runStatement('CREATE INDEX b ON fenced (b)'),
+    () => runStatement('DROP INDEX a ON fenced'),
+  ])
+    await expect(change()).rejects.toMatchObject({ code: 'HF_LOCK_NOT_HELD', outcome: 'not_applied' });
+});
+
+it('a job that cannot be followed is not reported as not applied', async () => {
+  // An admin app that accepts the job, and is gone before the first poll.
+  const admin = createServer((_, response) => {
+    response.writeHead(202, { 'content-type': 'application/json', connection: 'close' });
+    response.end(JSON.stringify({ id: 'job-1', kind: 'statement', state: 'running' }));
+    admin.close();
+  }).listen(0, '127.0.0.1');
+  await once(admin, 'listening');
+  const url = `http://127.0.0.1:${(admin.address() as AddressInfo).port}`;
+  const { code, out } = await startCli(['job', 'start', 'statement', '--admin', url]).ended;
+  expect(out).toMatch(/holdfast job watch job-1 \(outcome: unknown\)/);
+  expect(code).toBe(5);
+});

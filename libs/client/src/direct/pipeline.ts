@@ -36,10 +36,11 @@ export function createPipeline(options: ClientOptions): Pipeline {
   const idempotent = new IdempotentWrites(engine, random, exactlyOnce ? joinsSession : undefined);
   const sending = exactlyOnce ? idempotent : engine;
   const audited = auditOrigin === undefined ? sending : new AuditingTransport(sending, auditOrigin);
-  const keyspaceAdmin = new KeyspaceAdmin(audited);
   // Its own writes are always applied once, and none of them is a system record.
-  const coordinator = new Coordinator(idempotent, keyspaceAdmin, random, kernels);
-  return { transport: new CoordinatingTransport(audited, coordinator), coordinator, keyspaceAdmin };
+  const coordinator = new Coordinator(idempotent, new KeyspaceAdmin(audited), random, kernels);
+  const transport = new CoordinatingTransport(audited, coordinator);
+  // Unlike that of the coordinator, this one can check fences.
+  return { transport, coordinator, keyspaceAdmin: new KeyspaceAdmin(transport) };
 }
 
 function createEngine(options: ClientOptions): Engine {

@@ -1,9 +1,10 @@
+import type { DefinitionOptions } from '@holdfast/control';
 import { type Random, utf8 } from '@holdfast/io';
 import type { CallOptions } from '@holdfast/transport';
 import type { HttpRequest } from './http-exchange.ts';
 import { parseJson } from './rest-problem.ts';
 import type { Routes } from './routes.ts';
-import { generateKeyHeaders } from './rest-request.ts';
+import { fenceHeaders, generateKeyHeaders } from './rest-request.ts';
 
 export interface AdminRequest {
   readonly method: HttpRequest['method'];
@@ -37,7 +38,7 @@ export class AdminRoutes {
   /** @returns the document of the response, whose type is not checked. @throws HoldfastError */
   ask<T extends object>(
     { method, target, body, steps = 1, isEmpty, inspect }: AdminRequest,
-    options: CallOptions = {},
+    options: DefinitionOptions = {},
   ): Promise<T> {
     const timeoutMs = steps * (options.deadlineMs ?? this.#routes.deadlineMs);
     const request: HttpRequest = {
@@ -45,6 +46,7 @@ export class AdminRoutes {
       target,
       headers: {
         ...(method !== 'GET' && generateKeyHeaders(this.#random, timeoutMs)),
+        ...fenceHeaders(options.fence),
         ...(body !== undefined && { 'content-type': 'application/json' }),
       },
       body: body === undefined ? undefined : utf8(typeof body === 'string' ? body : JSON.stringify(body)),

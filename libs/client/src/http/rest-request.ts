@@ -251,12 +251,16 @@ function addCondition(headers: Record<string, string>, operation: Operation): vo
 
 function addLeaseAndFence(headers: Record<string, string>, { lease, fence }: Operation): void {
   if (lease !== undefined) headers['holdfast-lease'] = String(lease);
-  if (fence === undefined) return;
+  Object.assign(headers, fenceHeaders(fence));
+}
+
+export function fenceHeaders(fence: Operation['fence']): Readonly<Record<string, string>> | undefined {
+  if (fence === undefined) return undefined;
   const [keyspace, name] = [String(fence.keyspace), fence.name].map((text) =>
     percentEncoded(encodeUtf8(text) ?? EMPTY_BYTES),
   );
   const election = fence.isElection === true ? ', is_election=true' : '';
-  headers['holdfast-fence'] = `keyspace=${keyspace}, name=${name}, token=${fence.token}${election}`;
+  return { 'holdfast-fence': `keyspace=${keyspace}, name=${name}, token=${fence.token}${election}` };
 }
 
 /** The path of a keyspace. A name with a lone surrogate belongs to none. */

@@ -19,7 +19,7 @@ import { type Idempotency, type RequestedStep, revisionRefusal } from '@holdfast
 import { Condition, HoldfastError, KEEP_TTL, OpKind, PatchFlag } from '@holdfast/wire';
 import { parseJson } from './rest-problem.ts';
 import type { HttpRequest } from './http-exchange.ts';
-import { addReadLevel, idempotencyHeaders, PAGE_BYTES_MAX } from './rest-request.ts';
+import { addReadLevel, fenceHeaders, idempotencyHeaders, PAGE_BYTES_MAX } from './rest-request.ts';
 import { toStepsJson } from './rest-transaction.ts';
 import type { RestTransport } from './rest-transport.ts';
 
@@ -51,6 +51,7 @@ export class RestStatements implements StatementRunner {
     const idempotent = isWrite && kind !== 'drop';
     const headers = {
       ...(isWrite && idempotencyHeaders(given.idempotencyKey === undefined ? this.#generateKey() : given)),
+      ...fenceHeaders(given.fence),
       'content-type': 'application/json',
       accept: 'application/x-ndjson',
     };

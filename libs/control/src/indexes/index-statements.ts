@@ -15,6 +15,7 @@ import type { IndexAdmin } from './index-admin.ts';
 import { TRIES_MAX } from './index-conflict.ts';
 import { BUILDING, type IndexInfo } from './index-info.ts';
 import type { RecordedCalls } from '../recorded-calls.ts';
+import type { DefinitionOptions } from '../cluster-records.ts';
 
 /** The pauses between two looks at a build, in milliseconds. */
 const POLL_MS = { first: 10, longest: 250 } as const;
@@ -49,10 +50,15 @@ export class IndexStatements implements StatementRunner {
   /** The result for an index is one row with its `name` and `state`. No rows are read, so the revision is 0. */
   async page(request: StatementRequest): Promise<StatementPage> {
     const statement = parse(request.text);
+    if (statement === undefined && request.fence !== undefined)
+      throw new HoldfastError('HF_BAD_REQUEST', {
+        detail: 'of all statements, only CREATE INDEX and DROP INDEX take a fence',
+      });
     if (statement === undefined) return this.#others.page(request);
     const {
       parameters,
       cursor,
+      fence,
       revision = 0,
       permit,
       permitAdmin,
@@ -71,7 +77,8 @@ export class IndexStatements implements StatementRunner {
       throw new HoldfastError('HF_BAD_REQUEST', { detail });
     }
     const startMs = this.#clock.monotonicMs();
-    const options = (): CallOptions => ({
+    const options = (): DefinitionOptions => ({
+      fence,
       deadlineMs: Math.max(1, Math.ceil(startMs + deadlineMs - this.#clock.monotonicMs())),
     });
     const call = {

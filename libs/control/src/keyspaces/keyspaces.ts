@@ -20,6 +20,7 @@ import {
   ZONE_BYTES_MAX,
 } from '@holdfast/wire';
 import type { KeyspaceRepair, ReplicaState } from './leaderless-replicas.ts';
+import type { DefinitionOptions } from '../cluster-records.ts';
 
 /** A leaderless keyspace: any replica accepts reads and writes, and the latest revision of a key counts. */
 interface LeaderlessOptions {
@@ -212,7 +213,7 @@ export interface Keyspaces {
    *
    * @throws HoldfastError `HF_KEYSPACE_INVALID`, `HF_KEYSPACE_EXISTS`, `HF_UNSUPPORTED`.
    */
-  create(name: string, settings?: KeyspaceSettings, options?: CallOptions): Promise<KeyspaceInfo>;
+  create(name: string, settings?: KeyspaceSettings, options?: DefinitionOptions): Promise<KeyspaceInfo>;
   /** All keyspaces by name, including those whose deletion has not reached every range. */
   list(options?: DescribeOptions): Promise<readonly KeyspaceInfo[]>;
   /** Undefined if there is none with this name. */
@@ -223,7 +224,7 @@ export interface Keyspaces {
    *
    * @throws HoldfastError `HF_KEYSPACE_NOT_FOUND`, `HF_KEYSPACE_INVALID`, `HF_CONFLICT`, `HF_UNSUPPORTED`.
    */
-  update(name: string, settings: KeyspaceSettings, options?: CallOptions): Promise<KeyspaceInfo>;
+  update(name: string, settings: KeyspaceSettings, options?: DefinitionOptions): Promise<KeyspaceInfo>;
   /**
    * Deletes a keyspace. When this resolves, it is neither readable nor writable, its watches have ended, and its name
    * is free. Gateways remove its data in the background. The deadline applies to each step.
@@ -234,7 +235,7 @@ export interface Keyspaces {
    * @returns the deleted keyspace
    * @throws HoldfastError `HF_KEYSPACE_NOT_FOUND`, `HF_CONFLICT`; `HF_KEYSPACE_INVALID` for the default keyspace.
    */
-  delete(name: string, options?: CallOptions): Promise<KeyspaceInfo>;
+  delete(name: string, options?: DefinitionOptions): Promise<KeyspaceInfo>;
   /**
    * The replicas of a leaderless keyspace, with what they lack.
    * @throws HoldfastError `HF_KEYSPACE_NOT_FOUND`; `HF_UNSUPPORTED` for strong keyspaces

@@ -1,6 +1,7 @@
 import type { KeyspaceId } from '@holdfast/io';
 import type { CallOptions } from '@holdfast/transport';
 import type { SchemaViolation } from '@holdfast/wire';
+import type { DefinitionOptions } from '../cluster-records.ts';
 
 /** A JSON Schema of draft 2020-12, or its JSON text, in which numbers can have any precision. */
 export type JsonSchema = object | boolean | string;
@@ -63,11 +64,11 @@ export interface Schemas<Keyspace = string> {
    *
    * @throws HoldfastError `HF_SCHEMA_INVALID`; `HF_UNSUPPORTED` for a leaderless keyspace; `HF_CONFLICT` if another change overtakes it
    */
-  set(keyspace: Keyspace, schema: JsonSchema, options?: CallOptions): Promise<SchemaInfo>;
+  set(keyspace: Keyspace, schema: JsonSchema, options?: DefinitionOptions): Promise<SchemaInfo>;
   /** Undefined if the keyspace has no schema. */
   describe(keyspace: Keyspace, options?: CallOptions): Promise<SchemaInfo | undefined>;
   /** Removes the schema, if there is one. */
-  delete(keyspace: Keyspace, options?: CallOptions): Promise<void>;
+  delete(keyspace: Keyspace, options?: DefinitionOptions): Promise<void>;
   /**
    * Checks up to 10,000 more rows, and leaves the others to the gateways. After a validation that has found invalid rows, it begins
    * again, so call it when they are repaired.

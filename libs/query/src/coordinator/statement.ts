@@ -1,5 +1,11 @@
 import type { KeyInterval, KeyspaceId, Revision } from '@holdfast/io';
-import type { AbortSignalLike, IdempotencyScope, RequestedCheck, RequestedStep } from '@holdfast/transport';
+import type {
+  Fence,
+  AbortSignalLike,
+  IdempotencyScope,
+  RequestedCheck,
+  RequestedStep,
+} from '@holdfast/transport';
 import type { PlanStep } from '../plan/explain.ts';
 import type { StatementKind } from '../plan/plan-statement.ts';
 import type { Consistency } from '@holdfast/wire';
@@ -40,6 +46,8 @@ export interface StatementRequest {
   readonly repeatedSince?: number | undefined;
   readonly idempotencyScope?: IdempotencyScope | undefined;
   readonly tenant?: number | undefined;
+  /** Only for `CREATE INDEX` and `DROP INDEX`: they fail with `HF_LOCK_NOT_HELD` if this grant has ended. */
+  readonly fence?: Fence | undefined;
   /** The statement is a part of a transaction, whose snapshot is `revision`. It returns its writes instead of applying them. */
   readonly transaction?: TransactionState | undefined;
   /**

@@ -1,6 +1,7 @@
 import type { DirectClient } from '@holdfast/client/direct';
 import { Prng, sleep } from '@holdfast/io';
 import { listMigrations, migrate, type MigrateOptions, readMigrations } from '@holdfast/migrate';
+import { HoldfastError } from '@holdfast/wire';
 import { expect, it } from 'vitest';
 import { CalmCluster } from '../../testing/calm-cluster.ts';
 
@@ -280,5 +281,55 @@ it('says why a statement that is too large cannot be divided', async () => {
       expect(message).not.toContain('in a migration');
       expect(await client.keyspace('c').count()).toBe(0);
     }
+  });
+});
+
+it.each([
+  ['DROP KEYSPACE t', 'CREATE KEYSPACE t'],
+  ['CREATE KEYSPACE u', 'DROP KEYSPACE u'],
+  ['ALTER KEYSPACE t SET (default_ttl_ms = 60000)', 'ALTER KEYSPACE t SET (default_ttl_ms = 0)'],
+  [`ALTER KEYSPACE t SET SCHEMA '{"required": ["a"]}'`, `ALTER KEYSPACE t SET SCHEMA '{"required": ["b"]}'`],
+  ['ALTER KEYSPACE t DROP SCHEMA', `ALTER KEYSPACE t SET SCHEMA '{"required": ["b"]}'`],
+  ['DROP INDEX e ON t', 'CREATE UNIQUE INDEX e ON t (e)'],
+  ['CREATE INDEX f ON t (f)', 'DROP INDEX f ON t'],
+])('a delayed request does not undo the work of the next run: %s', async (first, second) => {
+  const world = new World();
+  const { client } = world;
+  const files = {
+    '1_create.sql': 'CREATE KEYSPACE t; CREATE INDEX e ON t (e)',
+    '2_change.sql': `${first}; ${second}`,
+  };
+  const describeAll = async (): Promise<unknown> => [
+    await client.keyspaces.list(),
+    await client.indexes.list('t'),
+    await client.schemas.describe('t'),
+  ];
+  await world.run(async () => {
+    await world.migrate(files, { to: 1 });
+    // A network that holds the first change of a definition, and lets its caller time out.
+    const held: (() => Promise<unknown>)[] = [];
+    const slow = world.calm.connect(1);
+    const hold = <T extends object>(api: T, ...methods: readonly string[]): T =>
+      new Proxy(api, {
+        get:
+          (target, name) =>
+          (...given: unknown[]) => {
+            const send = (): Promise<unknown> =>
+              (Reflect.get(target, name) as (...all: unknown[]) => Promise<unknown>).apply(target, given);
+            if (!methods.includes(String(name))) return send();
+            held.push(send);
+            return Promise.reject(new HoldfastError('HF_TIMEOUT', { outcome: 'unknown' }));
+          },
+      });
+    Object.assign(slow, {
+      keyspaces: hold(slow.keyspaces, 'create', 'update', 'delete'),
+      schemas: hold(slow.schemas, 'set', 'delete'),
+      statements: hold(slow.statements, 'page'),
+    });
+    await expect(world.migrate(files, {}, slow)).rejects.toMatchObject({ code: 'HF_TIMEOUT' });
+    expect(await world.migrate(files)).toBe(1);
+    const before = await describeAll();
+    await expect(held[0]()).rejects.toMatchObject({ code: 'HF_LOCK_NOT_HELD', outcome: 'not_applied' });
+    expect(await describeAll()).toEqual(before);
   });
 });

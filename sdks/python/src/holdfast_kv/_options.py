@@ -109,6 +109,10 @@ class Fenced(TypedDict, total=False):
     """The write is applied only while this grant holds its lock. Otherwise: `HF_LOCK_NOT_HELD`."""
 
 
+class DefinitionOptions(CallOptions, Fenced, total=False):
+    """For changes of keyspaces and schemas."""
+
+
 class WriteOptions(CommitOptions, LevelOptions, Fenced, total=False):
     pass
 
@@ -250,7 +254,7 @@ class Leaderless(TypedDict):
     values: NotRequired[Literal["latest", "counter", "set", "concurrent"]]
 
 
-class KeyspaceSettings(CallOptions, total=False):
+class KeyspaceSettings(DefinitionOptions, total=False):
     """The settings of a keyspace."""
 
     replication: Literal["raft"] | Leaderless | None

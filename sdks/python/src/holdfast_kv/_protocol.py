@@ -170,12 +170,16 @@ def key_request(method: str, keyspace: str, key: Key, options: dict[str, Any], a
         request.headers["holdfast-ttl"] = f"{expiry['ttl_ms']}ms" if expiry["ttl_ms"] else "never"
     if "lease" in expiry:
         request.headers["holdfast-lease"] = str(expiry["lease"])
-    if "fence" in options:
-        fence = fence_members(options["fence"])
+    return with_read_options(with_fence(request))
+
+
+def with_fence(request: Request) -> Request:
+    if "fence" in request.options:
+        fence = fence_members(request.options["fence"])
         names = f"keyspace={segment(fence['keyspace'])}, name={segment(fence['name'])}"
         election = ", is_election=true" if "is_election" in fence else ""
         request.headers["holdfast-fence"] = f"{names}, token={fence['token']:d}{election}"
-    return with_read_options(request)
+    return request
 
 
 def fence_members(fence: Fence) -> dict[str, Any]:

@@ -64,6 +64,7 @@ describe('a caller without grants', () => {
     openReadable: (client) => client.openReadable('secret'),
     openWatch: (client) => client.openWatch('secret', EMPTY_BYTES, EMPTY_BYTES),
     readUsage: (client) => client.readUsage('other', '2026-01-01', '2026-01-02'),
+    permitFence: (client) => client.permitFence({ keyspace: 'secret', name: 'lock', token: 1 }),
     asMonitor: (client) => client.asMonitor(),
     asAdministrator: (client) => client.asAdministrator(),
   };

@@ -12,6 +12,7 @@ import { LEASES_KEYSPACE } from '@holdfast/catalog';
 import {
   type DataOperation,
   type DirectCluster,
+  type Fence,
   findOperation,
   type Indexes,
   type OpResult,
@@ -206,6 +207,11 @@ export class CallerClient {
     const call = (await recordedCalls.find(key, options)) ?? (await findFrequent());
     const { id } = this.caller.principal;
     return (call?.principal ?? id) === id ? call : undefined;
+  }
+
+  /** Checks the right to use a lock as the fence of a keyspace, an index or a schema, and binds it to the id in the grant. */
+  permitFence(fence: Fence | undefined): { readonly fence?: Fence } {
+    return fence === undefined ? {} : { fence: this.caller.permitName('read', fence) };
   }
 
   get coordination(): CallerCoordination {

@@ -114,8 +114,8 @@ export class CallerKeyspaces implements Keyspaces {
     return info;
   }
 
-  async #find(name: string, options: CallOptions | undefined): Promise<KeyspaceInfo> {
-    const info = await this.#keyspaces.describe(name, options);
+  async #find(name: string, { deadlineMs, signal }: CallOptions = {}): Promise<KeyspaceInfo> {
+    const info = await this.#keyspaces.describe(name, { deadlineMs, signal });
     if (info === undefined) throw keyspaceNotFound(name);
     return info;
   }

@@ -23,6 +23,7 @@ import { Controller, Delete, Get, HttpCode, Param, Patch, Post, Query, Req, Res 
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { z } from 'zod';
 import { JsonBody } from '../../core/json-body.ts';
+import { FENCE, readFence } from '../coordination/write-conditions.ts';
 import { DEADLINE, PROBLEMS, RECORDED_CALL, WRITE_PROBLEMS } from '../openapi/parts.ts';
 import { readDeadline } from '../../core/request-options.ts';
 import { keyspaceSchema, keyspaceSettingsSchema, newKeyspaceSchema, toSettings } from './keyspace-schema.ts';
@@ -61,19 +62,22 @@ export class KeyspaceController {
     summary: 'Make a keyspace',
     description:
       'For administrators of the cluster. Sent again with the same settings, it gives the same answer; with others, 409.',
-    parameters: [DEADLINE, ...RECORDED_CALL, REQUEST_ID],
+    parameters: [DEADLINE, FENCE, ...RECORDED_CALL, REQUEST_ID],
     responses: { ...WRITE_PROBLEMS, 201: success('The keyspace.', ref('Keyspace'), LOCATION) },
   })
   async create(
     @JsonBody(newKeyspaceSchema, BODY) { name, ...settings }: z.output<typeof newKeyspaceSchema>,
-    @Store() { keyspaces }: CallerClient,
+    @Store() client: CallerClient,
     @Req() request: FastifyRequest,
     @Res({ passthrough: true }) reply: FastifyReply,
   ): Promise<KeyspaceJson> {
-    const options = { deadlineMs: readDeadline(request) };
+    const options = {
+      deadlineMs: readDeadline(request),
+      ...client.permitFence(readFence(request.headers, 'default')),
+    };
     const created = await runOnce(
       request,
-      async () => keyspaceJson(await keyspaces.create(name, toSettings(settings), options)),
+      async () => keyspaceJson(await client.keyspaces.create(name, toSettings(settings), options)),
       { isRepeatable: true },
     );
     void reply.header('location', `/v1/keyspaces/${name}?settings`);
@@ -201,18 +205,21 @@ export class KeyspaceController {
     summary: 'Change settings of a keyspace',
     description:
       'For administrators of the keyspace. What is not given stays. Values that exist keep their time to live.',
-    parameters: [NAME, DEADLINE, ...RECORDED_CALL, REQUEST_ID],
+    parameters: [NAME, DEADLINE, FENCE, ...RECORDED_CALL, REQUEST_ID],
     responses: { ...WRITE_PROBLEMS, 200: success('The keyspace as it is now.', ref('Keyspace')) },
   })
   async update(
     @JsonBody(keyspaceSettingsSchema, BODY) settings: z.output<typeof keyspaceSettingsSchema>,
-    @Store() { keyspaces }: CallerClient,
+    @Store() client: CallerClient,
     @Req() request: FastifyRequest,
     @Param('name') name: string,
   ): Promise<KeyspaceJson> {
-    const options = { deadlineMs: readDeadline(request) };
+    const options = {
+      deadlineMs: readDeadline(request),
+      ...client.permitFence(readFence(request.headers, name)),
+    };
     return runOnce(request, async () =>
-      keyspaceJson(await keyspaces.update(name, toSettings(settings), options)),
+      keyspaceJson(await client.keyspaces.update(name, toSettings(settings), options)),
     );
   }
 
@@ -232,6 +239,7 @@ export class KeyspaceController {
       NAME,
       { ...parameter('query', 'confirm', 'The name once more.', text), required: true },
       DEADLINE,
+      FENCE,
       ...RECORDED_CALL,
       REQUEST_ID,
     ],
@@ -241,7 +249,7 @@ export class KeyspaceController {
     },
   })
   async delete(
-    @Store() { keyspaces }: CallerClient,
+    @Store() client: CallerClient,
     @Req() request: FastifyRequest,
     @Param('name') name: string,
     @Query('confirm') confirm: unknown,
@@ -251,7 +259,10 @@ export class KeyspaceController {
         detail: `deleting a keyspace deletes all its values: confirm with ?confirm=<name>; ${DOTS}`,
       });
     }
-    const options = { deadlineMs: readDeadline(request) };
-    return runOnce(request, async () => keyspaceJson(await keyspaces.delete(name, options)));
+    const options = {
+      deadlineMs: readDeadline(request),
+      ...client.permitFence(readFence(request.headers, name)),
+    };
+    return runOnce(request, async () => keyspaceJson(await client.keyspaces.delete(name, options)));
   }
 }

@@ -22,6 +22,7 @@ import { readDeadline } from '../../core/request-options.ts';
 import { runOnce } from '../../core/run-once.ts';
 import { DEADLINE, KEYSPACE, PROBLEMS, RECORDED_CALL, WRITE_PROBLEMS } from '../openapi/parts.ts';
 import { describedSchema, pageJson, pageSchema, schemaJson } from './schema-json.ts';
+import { FENCE, readFence } from '../coordination/write-conditions.ts';
 
 const SCHEMAS: Readonly<Record<string, Json>> = {
   KeyspaceSchema: toJsonSchema(describedSchema, 'output'),
@@ -49,7 +50,7 @@ export class SchemaController {
     summary: 'Set the schema of a keyspace',
     description:
       'From the response on, a write that would store a violating value fails with 422. Up to 10,000 existing rows are checked at once, and the others in the background.',
-    parameters: [KEYSPACE, DEADLINE, ...RECORDED_CALL, REQUEST_ID],
+    parameters: [KEYSPACE, DEADLINE, FENCE, ...RECORDED_CALL, REQUEST_ID],
     requestBody: {
       required: true,
       content: json({
@@ -76,7 +77,8 @@ export class SchemaController {
     if (dryRun !== 'false')
       return pageJson(await client.schemas.check(keyspace, { schema, after, deadlineMs }));
     if (after !== undefined) throw badRequest('"after" continues a dry run, and needs dry_run=true');
-    return changeOnce(request, () => client.schemas.set(keyspace, schema, { deadlineMs }));
+    const fenced = client.permitFence(readFence(request.headers, keyspace));
+    return changeOnce(request, () => client.schemas.set(keyspace, schema, { deadlineMs, ...fenced }));
   }
 
   @Get()
@@ -110,6 +112,7 @@ export class SchemaController {
       KEYSPACE,
       { ...parameter('query', 'confirm', 'The name of the keyspace once more.', text), required: true },
       DEADLINE,
+      FENCE,
       ...RECORDED_CALL,
       REQUEST_ID,
     ],
@@ -123,8 +126,9 @@ export class SchemaController {
   ): Promise<void> {
     // URL parsers turn the path of the key `../schema` into this one.
     if (confirm !== keyspace) throw badRequest('confirm the removal of the schema with ?confirm=<keyspace>');
+    const fenced = client.permitFence(readFence(request.headers, keyspace));
     const remove = (): Promise<null> =>
-      client.schemas.delete(keyspace, { deadlineMs: readDeadline(request) }).then(() => null);
+      client.schemas.delete(keyspace, { deadlineMs: readDeadline(request), ...fenced }).then(() => null);
     await runOnce(request, remove, { isRepeatable: true });
   }
 

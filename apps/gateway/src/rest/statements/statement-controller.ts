@@ -33,6 +33,7 @@ import { StatementCursors } from './statement-cursors.ts';
 import { STATEMENT_SCHEMAS } from './statement-docs.ts';
 import { STATEMENT_BODY_BYTES_MAX, toStatementRequest, statementSchema } from './statement-schema.ts';
 import type { CallerClient } from '../../core/caller/caller-client.ts';
+import { FENCE, readFence } from '../coordination/write-conditions.ts';
 
 const NDJSON = 'application/x-ndjson';
 
@@ -55,8 +56,8 @@ export class StatementController {
     operationId: 'query',
     summary: 'Run a statement',
     description:
-      'A subset of SQL over JSON values. Rows are an object each; with `Accept: application/x-ndjson` they come as lines, all of them, and `{"end": …}` behind the last. With an `Idempotency-Key`, INSERT, UPDATE and DELETE change each row once.',
-    parameters: [DEADLINE, REQUEST_ID, ...IDEMPOTENCY, ...READ_LEVEL],
+      'A subset of SQL over JSON values. Rows are an object each; with `Accept: application/x-ndjson` they come as lines, all of them, and `{"end": …}` behind the last. With an `Idempotency-Key`, INSERT, UPDATE and DELETE change each row once. `Holdfast-Fence` is for CREATE INDEX and DROP INDEX only.',
+    parameters: [DEADLINE, FENCE, REQUEST_ID, ...IDEMPOTENCY, ...READ_LEVEL],
     responses: {
       ...WRITE_PROBLEMS,
       200: success('A page of rows.', ref('QueryResult'), {
@@ -92,7 +93,8 @@ export class StatementController {
         warnings,
         transaction: effects && formatEffects(effects, reads),
       }).slice(1, -1);
-    const wanted = { ...given, cursor: cursors.open(given.cursor), transaction };
+    const fenced = client.permitFence(readFence(headers, 'default'));
+    const wanted = { ...given, cursor: cursors.open(given.cursor), transaction, ...fenced };
     const exchange = getRequestContext(request);
     if (prefersLines(headers.accept)) return stream(statements, wanted, format, exchange, reply);
     const page = await fetchPage(statements, wanted, exchange);

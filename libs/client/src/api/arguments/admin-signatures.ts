@@ -6,6 +6,7 @@ import type { MembershipChange } from '@holdfast/catalog';
 import type {
   CheckOptions,
   Cluster,
+  DefinitionOptions,
   DescribeOptions,
   DirectCluster,
   DirectIndexes,
@@ -21,7 +22,7 @@ import type {
 } from '@holdfast/control';
 import type { Access, ApiKeyLimits, Grant, NewApiKey, UsageQuery } from '../access.ts';
 import type { RotateOptions, Webhooks, WebhookSettings } from '../webhooks.ts';
-import { CALL, callOptions, milliseconds, nameOrId, U32_MAX } from './common-rules.ts';
+import { CALL, callOptions, fence, milliseconds, nameOrId, U32_MAX } from './common-rules.ts';
 import {
   arrayOf,
   boolean,
@@ -63,15 +64,16 @@ const settings = object<KeyspaceSettings>({
   retentionMs: number,
   leaderZone: string,
 });
+const definitionOptions = options<DefinitionOptions>({ ...CALL, fence: explicit(fence) });
 const ofKeyspace = rejects({ name: string, options: callOptions });
 const describeOptions = options<DescribeOptions>({ ...CALL, sizes: boolean });
 
 export const KEYSPACES: Signatures<Keyspaces> = {
-  create: rejects({ name: string, settings: optional(settings), options: callOptions }),
+  create: rejects({ name: string, settings: optional(settings), options: definitionOptions }),
   list: rejects({ options: describeOptions }),
   describe: rejects({ name: string, options: describeOptions }),
-  update: rejects({ name: string, settings, options: callOptions }),
-  delete: ofKeyspace,
+  update: rejects({ name: string, settings, options: definitionOptions }),
+  delete: rejects({ name: string, options: definitionOptions }),
   replicas: ofKeyspace,
   repair: ofKeyspace,
 };
@@ -121,9 +123,9 @@ const jsonSchema = stringOr(
 function describeSchemas(keyspace: Rule): Signatures<Schemas> {
   const ofSchema = rejects({ keyspace, options: callOptions });
   return {
-    set: rejects({ keyspace, schema: jsonSchema, options: callOptions }),
+    set: rejects({ keyspace, schema: jsonSchema, options: definitionOptions }),
     describe: ofSchema,
-    delete: ofSchema,
+    delete: rejects({ keyspace, options: definitionOptions }),
     validate: ofSchema,
     check: rejects({
       keyspace,

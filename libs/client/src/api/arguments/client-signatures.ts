@@ -286,6 +286,7 @@ export const STATEMENTS: Signatures<StatementRunner> = {
         idempotencyKey: byteArray,
         repeatedSince: number,
         tenant: number,
+        fence,
         transaction: object<TransactionState>(
           {
             writes: steps,

@@ -6,8 +6,8 @@ from typing import Any, Unpack
 from .. import _shapes as shapes
 from .._errors import HoldfastError, bad_request
 from .._models import is_pydantic, to_json_schema
-from .._options import CallOptions, given
-from .._protocol import Request, present, resource_path
+from .._options import CallOptions, DefinitionOptions, given
+from .._protocol import Request, present, resource_path, with_fence
 from .._results import RowViolation, SchemaInfo, from_json
 from .transport import AsyncTransport
 
@@ -32,16 +32,16 @@ class AsyncSchemas:
         self._transport = transport
 
     async def set(
-        self, keyspace: str, schema: dict[str, Any] | type, **options: Unpack[CallOptions]
+        self, keyspace: str, schema: dict[str, Any] | type, **options: Unpack[DefinitionOptions]
     ) -> SchemaInfo:
         """Sets a JSON Schema, or that of a pydantic model. Raises `HF_SCHEMA_INVALID` if it cannot.
 
         From then on, a write that violates it raises `HF_SCHEMA_VIOLATION`. Up to 10,000 existing rows are
         checked at once, and the others in the background.
         """
-        path, checked = resource_path(keyspace, "schema"), given(options, CallOptions)
+        path, checked = resource_path(keyspace, "schema"), given(options, DefinitionOptions)
         request = Request("PUT", path, "repeatable", checked, body=_to_schema(schema), recognizes_copies=True)
-        return _schema_info((await self._transport.send(request, shapes.SCHEMA)).json)
+        return _schema_info((await self._transport.send(with_fence(request), shapes.SCHEMA)).json)
 
     async def describe(self, keyspace: str, **options: Unpack[CallOptions]) -> SchemaInfo | None:
         """Returns None if the keyspace has no schema."""
@@ -79,9 +79,9 @@ class AsyncSchemas:
             if (after := page.get("next")) is None:
                 return
 
-    async def delete(self, keyspace: str, **options: Unpack[CallOptions]) -> None:
+    async def delete(self, keyspace: str, **options: Unpack[DefinitionOptions]) -> None:
         """Removes the schema, if there is one."""
-        path, checked = resource_path(keyspace, "schema"), given(options, CallOptions)
+        path, checked = resource_path(keyspace, "schema"), given(options, DefinitionOptions)
         request = Request(
             "DELETE",
             path,
@@ -91,4 +91,4 @@ class AsyncSchemas:
             recognizes_copies=True,
             expects_no_content=True,
         )
-        await self._transport.send(request, shapes.EMPTY)
+        await self._transport.send(with_fence(request), shapes.EMPTY)

@@ -6,8 +6,8 @@ from typing import Any, Unpack
 
 from .. import _shapes as shapes
 from .._errors import HoldfastError
-from .._options import CallOptions, KeyspaceSettings, given
-from .._protocol import Request, present, resource_path
+from .._options import CallOptions, DefinitionOptions, KeyspaceSettings, given
+from .._protocol import Request, present, resource_path, with_fence
 from .._results import IndexInfo, KeyspaceInfo, Repaired, Replica, VerifiedIndex, from_json
 from .._retries import now_ms
 from .pagination import list_all
@@ -16,6 +16,10 @@ from .transport import Transport
 _INDEX_POLL_MS = 100
 # A gateway reads the record of a keyspace, and then has up to seven replicas compare their keys.
 _REPAIR_STEPS = 9
+
+
+def _settings(options: Mapping[str, Any]) -> dict[str, Any]:
+    return {name: value for name, value in options.items() if name not in ("deadline_ms", "fence")}
 
 
 class Keyspaces:
@@ -27,11 +31,9 @@ class Keyspaces:
     def create(self, name: str, **settings: Unpack[KeyspaceSettings]) -> KeyspaceInfo:
         """Creates a keyspace, or returns it if it has these settings. Otherwise: `HF_KEYSPACE_EXISTS`."""
         options = given(settings, KeyspaceSettings)
-        body = {"name": name} | {
-            option: value for option, value in options.items() if option != "deadline_ms"
-        }
+        body = {"name": name} | _settings(options)
         request = Request("POST", "/v1/keyspaces", "repeatable", options, body=body, recognizes_copies=True)
-        return from_json(KeyspaceInfo, (self._transport.send(request, shapes.KEYSPACE)).json)
+        return from_json(KeyspaceInfo, (self._transport.send(with_fence(request), shapes.KEYSPACE)).json)
 
     def describe(
         self, name: str, *, sizes: bool = False, **options: Unpack[CallOptions]
@@ -56,10 +58,10 @@ class Keyspaces:
     def update(self, name: str, **settings: Unpack[KeyspaceSettings]) -> KeyspaceInfo:
         """Changes the given settings, and keeps the others."""
         options = given(settings, KeyspaceSettings)
-        body = {option: value for option, value in options.items() if option != "deadline_ms"}
+        body = _settings(options)
         request = Request("PATCH", resource_path(name), "unrepeatable", options, body=body, steps=2)
         request.recognizes_copies = True
-        return from_json(KeyspaceInfo, (self._transport.send(request, shapes.KEYSPACE)).json)
+        return from_json(KeyspaceInfo, (self._transport.send(with_fence(request), shapes.KEYSPACE)).json)
 
     def replicas(self, name: str, **options: Unpack[CallOptions]) -> Sequence[Replica]:
         """The state of each replica of a leaderless keyspace."""
@@ -75,20 +77,11 @@ class Keyspaces:
         request = Request("POST", path, "repeatable", checked, steps=_REPAIR_STEPS)
         return from_json(Repaired, (self._transport.send(request, shapes.REPAIRED)).json)
 
-    def delete(self, name: str, **options: Unpack[CallOptions]) -> None:
+    def delete(self, name: str, **options: Unpack[DefinitionOptions]) -> None:
         """Deletes a keyspace with its keys, indexes, locks and queues."""
-        checked = given(options, CallOptions)
-        self._transport.send(
-            Request(
-                "DELETE",
-                resource_path(name),
-                "unrepeatable",
-                checked,
-                {"confirm": name},
-                recognizes_copies=True,
-            ),
-            shapes.KEYSPACE,
-        )
+        path, checked = resource_path(name), given(options, DefinitionOptions)
+        request = Request("DELETE", path, "unrepeatable", checked, {"confirm": name}, recognizes_copies=True)
+        self._transport.send(with_fence(request), shapes.KEYSPACE)
 
 
 def _definition(index: IndexInfo) -> object:

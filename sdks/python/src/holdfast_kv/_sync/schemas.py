@@ -7,8 +7,8 @@ from typing import Any, Unpack
 from .. import _shapes as shapes
 from .._errors import HoldfastError, bad_request
 from .._models import is_pydantic, to_json_schema
-from .._options import CallOptions, given
-from .._protocol import Request, present, resource_path
+from .._options import CallOptions, DefinitionOptions, given
+from .._protocol import Request, present, resource_path, with_fence
 from .._results import RowViolation, SchemaInfo, from_json
 from .transport import Transport
 
@@ -32,15 +32,17 @@ class Schemas:
     def __init__(self, transport: Transport) -> None:
         self._transport = transport
 
-    def set(self, keyspace: str, schema: dict[str, Any] | type, **options: Unpack[CallOptions]) -> SchemaInfo:
+    def set(
+        self, keyspace: str, schema: dict[str, Any] | type, **options: Unpack[DefinitionOptions]
+    ) -> SchemaInfo:
         """Sets a JSON Schema, or that of a pydantic model. Raises `HF_SCHEMA_INVALID` if it cannot.
 
         From then on, a write that violates it raises `HF_SCHEMA_VIOLATION`. Up to 10,000 existing rows are
         checked at once, and the others in the background.
         """
-        path, checked = resource_path(keyspace, "schema"), given(options, CallOptions)
+        path, checked = resource_path(keyspace, "schema"), given(options, DefinitionOptions)
         request = Request("PUT", path, "repeatable", checked, body=_to_schema(schema), recognizes_copies=True)
-        return _schema_info((self._transport.send(request, shapes.SCHEMA)).json)
+        return _schema_info((self._transport.send(with_fence(request), shapes.SCHEMA)).json)
 
     def describe(self, keyspace: str, **options: Unpack[CallOptions]) -> SchemaInfo | None:
         """Returns None if the keyspace has no schema."""
@@ -78,9 +80,9 @@ class Schemas:
             if (after := page.get("next")) is None:
                 return
 
-    def delete(self, keyspace: str, **options: Unpack[CallOptions]) -> None:
+    def delete(self, keyspace: str, **options: Unpack[DefinitionOptions]) -> None:
         """Removes the schema, if there is one."""
-        path, checked = resource_path(keyspace, "schema"), given(options, CallOptions)
+        path, checked = resource_path(keyspace, "schema"), given(options, DefinitionOptions)
         request = Request(
             "DELETE",
             path,
@@ -90,4 +92,4 @@ class Schemas:
             recognizes_copies=True,
             expects_no_content=True,
         )
-        self._transport.send(request, shapes.EMPTY)
+        self._transport.send(with_fence(request), shapes.EMPTY)

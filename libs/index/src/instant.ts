@@ -16,7 +16,12 @@ const OFFSET_MS_MAX = 16 * 3_600_000;
 /** Longest string that is read as a date or a time, in characters. */
 export const TIME_CHARS_MAX = 64;
 const TIME =
-  /^(\d{4})-(\d\d)-(\d\d)(?:[Tt ](\d\d):(\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?(?:([Zz]|UTC)|([+-])(\d\d)(?::?([0-5]\d)(?::([0-5]\d))?)?)?(?:\[[\w/+:-]+\])?)?$/;
+  /^(\d{4})-(\d\d)-(\d\d)(?:[Tt ](\d\d):(\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?(?:([Zz]|UTC)|([+-])(\d\d)(?::?([0-5]\d)(?::([0-5]\d))?)?)?(?:\[([\w/+:-]+)\])?)?$/;
+/** The names of zones, by the areas of the IANA database. Other text in brackets makes a string more than a time. */
+const ZONE_NAME =
+  /^(?:UTC|GMT|[+-]\d\d:\d\d|(?:Africa|America|Antarctica|Arctic|Asia|Atlantic|Australia|Brazil|Canada|Chile|Etc|Europe|Indian|Mexico|Pacific|US)\/[\w/+-]+)$/;
+/** From one time of day to another. Programs that print a negative offset after a space also print seconds, but none of the offset. */
+const TIME_SLOT = /^.{10}(?: \d\d:\d\d ?-\d\d:\d\d|.*-\d\d:\d\d:00)$/;
 
 /**
  * Parses a date or a time of RFC 3339, and the variants that PostgreSQL, Python, Java and Ruby print: a space for the `T`, no
@@ -29,7 +34,8 @@ const TIME =
  */
 export function parseInstant(text: string): Instant | undefined {
   const found = text.length > TIME_CHARS_MAX ? null : (TIME.exec(text) as (string | undefined)[] | null);
-  if (found === null) return undefined;
+  if (found === null || (found[9] === '-' && TIME_SLOT.test(text))) return undefined;
+  if (found[13] !== undefined && !ZONE_NAME.test(found[13])) return undefined;
   const part = (group: number): number => Number(found[group] ?? 0);
   const [month, hour, minute, second] = [part(2) - 1, part(4), part(5), part(6)];
   const date = new Date(0);
@@ -38,7 +44,7 @@ export function parseInstant(text: string): Instant | undefined {
   const offset = 1000 * (3600 * part(10) + 60 * part(11) + part(12));
   const hasZone = (found[8] ?? found[9]) !== undefined;
   // The rules of a named zone are not the same in all runtimes.
-  if (offset >= OFFSET_MS_MAX || (!hasZone && text.endsWith(']'))) return undefined;
+  if (offset >= OFFSET_MS_MAX || (!hasZone && found[13] !== undefined)) return undefined;
   const offsetMs = found[9] === '-' ? 0 - offset : offset;
   const fraction = (found[7] ?? '').padEnd(9, '0');
   return {

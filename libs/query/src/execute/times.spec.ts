@@ -220,13 +220,25 @@ describe('the spellings of one instant', () => {
     ['SELECT COUNT(*) AS n FROM t GROUP BY due ORDER BY due', [2, 1]],
     ['SELECT MAX(due) AS n FROM t', [TIMES[2]]],
     ["SELECT COUNT(*) AS n FROM t WHERE '2026-12-18' IN value.all", [2]],
+    ['SELECT due AS n FROM t GROUP BY due COLLATE BINARY ORDER BY due DESC LIMIT 1', [TIMES[2]]],
+    ["SELECT COUNT(*) AS n FROM t WHERE TRIM(due COLLATE BINARY) = '2026-12-18'", [0]],
     // Keys are bytes.
+    ["SELECT COUNT(*) AS n FROM t WHERE SPLIT_PART(key, '/', 1) = '2026-12-18'", [0]],
+    ["SELECT COUNT(*) AS n FROM t WHERE SPLIT_PART(key, '/', 1) <= NOW()", [2]],
     ['SELECT MAX(key) AS n FROM t', [TIMES[0]]],
     ['SELECT DISTINCT key AS n FROM t ORDER BY key', TIMES.toSorted()],
     ["SELECT COUNT(*) AS n FROM t WHERE key = '2026-12-18' OR key IN ('2026-12-18', 'a') OR due = 'a'", [0]],
   ])('%s', async (text, expected) => {
     expect(await runQuery(text, [source])).toEqual(expected.map((n) => JSON.stringify({ n })));
   });
+});
+
+it.each([
+  'SELECT DISTINCT due FROM t ORDER BY due COLLATE BINARY',
+  "SELECT due FROM t GROUP BY due HAVING due COLLATE BINARY = '2026-12-18'",
+  'SELECT key FROM t WHERE due IN (SELECT due COLLATE BINARY FROM t)',
+])('refuses a collation that would have no effect: %s', async (text) => {
+  await expect(runQuery(text, [open([])])).rejects.toThrow('COLLATE BINARY');
 });
 
 it('refuses a bound that is only the beginning of a time', async () => {

@@ -134,7 +134,10 @@ export class ExpressionBuilder {
     const isEquality = operator === '=' || operator === '<>';
     // A constant has got the format of `expires_at`.
     const isAligned = sides.some(isExpiry) && sides.some(({ kind }) => kind === 'literal');
-    if (isAligned || findCollation(left, right) === 'binary') return plain;
+    const isBinary = findCollation(left, right) === 'binary';
+    // A part of a key, unlike the key itself, can be compared with `NOW()`.
+    const isComputed = sides.every((side) => !SEARCHABLE.has(side.kind) || findCollation(side) !== 'binary');
+    if (isAligned || (isBinary && !(isComputed && sides.some(isTime)))) return plain;
     const hasTime = sides.some((side) => isTime(side) || (!isEquality && isWrittenTime(side)));
     for (const side of sides) {
       if (side.kind !== 'literal' || isNull(side.value) || toInstant(side.value) !== undefined) continue;

@@ -192,6 +192,13 @@ class StatementParser {
     const [{ scope }, { aggregates }] = [expressions, expressions.build];
     expressions.scope = new Scope(this.#tokens, scope);
     const { items = EVERYTHING } = new StatementParser(this.#tokens, expressions, this.#keyspaces).#select();
+    // Its results become constants, which have no collation.
+    for (const { expression } of items)
+      if (expression.kind === 'path' && expression.isBinary === true)
+        this.#tokens.fail(
+          expression.at,
+          'write COLLATE BINARY after the field that is compared with the subquery',
+        );
     expressions.scope = scope;
     expressions.build.aggregates = aggregates;
     return items.length;

@@ -8,6 +8,9 @@ import { listOperands, mapOperands } from './operands.ts';
 /** Functions whose result is a time. */
 export const TIME_RESULTS: ReadonlySet<string> = new Set(['TIME', 'DATE_TRUNC']);
 
+/** Functions that read their operand as a time. */
+const TIME_FUNCTIONS: ReadonlySet<string> = new Set([...TIME_RESULTS, 'DATE', 'TIME_MS']);
+
 /** Whether an expression is a time whatever the rows contain. */
 export function isTime(expression: Expression): boolean {
   if (expression.kind === 'literal') return expression.isTime === true;
@@ -23,7 +26,7 @@ export function isExpiry(expression: Expression): boolean {
   return keepsType && listOperands(expression).some(isExpiry);
 }
 
-/** The collation in which these expressions are compared, sorted or grouped. Keys are always bytes. */
+/** The collation in which these expressions are compared, sorted or grouped. Keys are always bytes, and a result has the collation of its operands. */
 export function findCollation(...expressions: readonly Expression[]): Collation {
   return expressions.some(isBinary) ? 'binary' : 'default';
 }
@@ -37,6 +40,12 @@ function isBinary(expression: Expression): boolean {
       return expression.name === 'key' || expression.name === KEY_BYTES;
     case 'aggregate':
       return expression.operand !== undefined && isBinary(expression.operand);
+    case 'call':
+      return !TIME_FUNCTIONS.has(expression.name) && expression.operands.some(isBinary);
+    case 'arithmetic':
+    case 'case':
+    case 'member':
+      return listOperands(expression).some(isBinary);
     default:
       return false;
   }

@@ -94,6 +94,7 @@ export function deriveConstraints(
     case 'comparison': {
       const { left, right } = condition;
       const operator = holds ? condition.operator : INVERSE[condition.operator];
+      if (condition.byInstants === true && findCollation(left, right) === 'binary') return ANY;
       const derive = condition.byInstants === true || operator === '=' ? timeComparison : comparison;
       if (right.kind === 'literal') return derive(left, operator, right.value, variables);
       return left.kind === 'literal' ? derive(right, MIRRORED[operator], left.value, variables) : ANY;

@@ -193,7 +193,7 @@ class JoinPlanner {
   #withColumns(expression: Expression): Expression {
     if (expression.kind !== 'path') return mapOperands(expression, (operand) => this.#withColumns(operand));
     const { table, path } = expression;
-    const isName = table === undefined && path.length === 1;
+    const isName = table === undefined && path.length === 1 && expression.isBinary !== true;
     return this.#statement.items.find(({ name }) => isName && name === path[0])?.expression ?? expression;
   }
 

@@ -277,8 +277,12 @@ class SlotMaker {
         return this.#refuse(at, expression.name);
       case 'path': {
         const name = formatPath(expression.path);
+        // Rows with the same bytes are equal in the default collation too, but not the other way round.
+        const ofBytes = this.#groupBy.indexOf(this.#describeShape({ ...expression, isBinary: true }));
+        if (ofBytes !== -1) return toSlot(ofBytes);
         const column = columns?.get(name);
-        return column === undefined ? this.#refuse(at, name || 'value') : this.replace(column);
+        if (column === undefined) return this.#refuse(at, name || 'value');
+        return isBinary ? this.#refuse(at, `${name} COLLATE BINARY`) : this.replace(column);
       }
       default:
         return mapOperands(expression, (operand) => this.replace(operand, columns));

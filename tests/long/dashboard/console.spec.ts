@@ -55,7 +55,7 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
     await tab.page.getByRole('button', { name: button, exact: true }).waitFor();
     // A hidden page does not poll, so the next request is that of the button, and no poll replaces the view.
     await tab.page.evaluate('Object.defineProperty(document, "hidden", { value: true })');
-    const sent = tab.page.waitForRequest('**/gateway/keyspaces?*');
+    const sent = tab.page.waitForRequest(/\/gateway\/keyspaces(?:\?|\/[^/]+\?settings$)/);
     await tab.press(button);
     await (await sent).response();
   }

@@ -178,7 +178,9 @@ describe('the document', () => {
 
   it('describes what happens to a key from its first write to its last', async () => {
     const http = request(cluster.gatewayUrl);
-    const key = '/v1/keyspaces/default/keys/contract';
+    // The random requests can have left a schema on the other keyspaces.
+    await http.post('/v1/keyspaces').send({ name: 'contract' }).expect(201);
+    const key = '/v1/keyspaces/contract/keys/contract';
     const put = await http.put(key).send({ a: 1 }).expect(200).expect('content-type', /json/);
     const etag = put.headers['etag'];
     await http.get(key).expect(200, { a: 1 }).expect('etag', etag);

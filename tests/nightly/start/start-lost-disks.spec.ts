@@ -37,8 +37,13 @@ describe('npm start after the loss of disks', () => {
 
       await stop();
       await npm.start('--replace', '3').says('Holdfast is ready');
-      const { nodes, ranges } = await npm.status();
-      expect(nodes.map(({ id, state }) => [id, state])).toEqual([1, 2, 4].map((id) => [id, 'serving']));
+      // The status can show the new node as down for a moment.
+      await expect
+        .poll(async () => (await npm.status()).nodes.map(({ id, state }) => [id, state]), {
+          timeout: WAIT_MS_MAX,
+        })
+        .toEqual([1, 2, 4].map((id) => [id, 'serving']));
+      const { ranges } = await npm.status();
       expect(ranges.every(({ leader }) => leader !== null)).toBe(true);
       expect(await (await fetch(url, { headers })).text()).toBe('kept');
       // The new one has a vote: without it and one of the others nothing would be acknowledged.

@@ -1,5 +1,6 @@
 import type { Membership } from '@holdfast/catalog';
-import { type NodeId, type Random, randomInteger, randomPick } from '@holdfast/io';
+import { type NodeId, pureKernels, type Random, randomInteger, randomPick } from '@holdfast/io';
+import { parseSegmentNumber, readLastGroup } from '@holdfast/lsm';
 import type { Coverage } from '../checkers/violation.ts';
 import { SECTOR_BYTES } from '../world/disk-inode.ts';
 import { HARD_STATE_DIRECTORY, LOG_DIRECTORY, TREE_DIRECTORY } from './directories.ts';
@@ -59,11 +60,15 @@ export class DiskDamage {
     if (this.#cluster.options.wrapDisk !== undefined) return false;
     const segments = server.machine.disk.files(LOG_DIRECTORY).filter(({ path }) => /\/\d+\.log$/.test(path));
     if (segments.length === 0) return false;
-    const { inode } = randomPick(random, segments);
+    const { inode, path } = randomPick(random, segments);
     const bytes = inode.content();
     const written = bytes.findLastIndex((byte) => byte !== 0) + 1;
     if (written < ROT_BYTES_MIN) return false;
-    inode.flipBit(randomInteger(random, 0, Math.floor(written / 2)), randomInteger(random, 0, 7));
+    const [offset, bit] = [randomInteger(random, 0, Math.floor(written / 2)), randomInteger(random, 0, 7)];
+    // In a short log, the last group can begin in the first half.
+    const segment = parseSegmentNumber(path.slice(path.lastIndexOf('/') + 1)) ?? 0;
+    if (offset >= (readLastGroup(pureKernels, segment, bytes).at(0)?.offset ?? written)) return false;
+    inode.flipBit(offset, bit);
     server.rotten = true;
     return true;
   }

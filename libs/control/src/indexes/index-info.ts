@@ -120,7 +120,9 @@ export function parseDefinition({ fields, where, hasCollations }: RecordedDefini
 
 /** Whether two valid definitions differ at most in their spelling. */
 export function isSameDefinition(a: RecordedDefinition, b: RecordedDefinition): boolean {
-  return JSON.stringify(parseDefinition(a)) === JSON.stringify(parseDefinition(b));
+  const format = ({ fields, where }: IndexDefinition): string =>
+    JSON.stringify([fields.map((field) => [formatIndexField(field), field.descending]), where]);
+  return format(parseDefinition(a)) === format(parseDefinition(b));
 }
 
 /** The recorded fields as ranges need them, with paths from the root of the document. */

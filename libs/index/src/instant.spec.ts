@@ -15,6 +15,10 @@ it.each([
   ['2026-01-02T03:04+01:00[Europe/Zurich]', '2026-01-02T02:04:00.000Z'],
   ['2026-01-02T09:00-10:00', '2026-01-02T19:00:00.000Z'],
   ['2026-01-02T03:04:05Z[UTC]', '2026-01-02T03:04:05.000Z'],
+  ['2026-01-02T03:04+01:00[CET]', '2026-01-02T02:04:00.000Z'],
+  ['2026-01-02T03:04+01:00[GMT+01:00]', '2026-01-02T02:04:00.000Z'],
+  ['2026-01-02T09:04:05+09:00[!Japan][u-ca=japanese]', '2026-01-02T00:04:05.000Z'],
+  ['2026-01-02[u-ca=hebrew]', '2026-01-02T00:00:00.000Z'],
   ['2026-01-02T03:04:05', '2026-01-02T03:04:05.000Z'],
   ['2016-12-31T23:59:60Z', '2017-01-01T00:00:00.000Z'],
   ['1969-12-31T23:59:59.9999Z', '1969-12-31T23:59:59.999Z'],
@@ -42,6 +46,12 @@ it.each([
   '2026-01-02T03:04Z\n',
   '02.01.2026',
 ])('"%s" is not a time', (text) => expect(parseInstant(text)).toBeUndefined());
+
+it('knows every zone of the runtime, even after nanoseconds and before the longest calendar', () => {
+  const parse = (zone: string) =>
+    parseInstant(`1970-01-01T00:00:00.000000001+00:00[!${zone}][!u-ca=islamic-umalqura]`);
+  expect(Intl.supportedValuesOf('timeZone').filter((zone) => parse(zone)?.ns !== 1)).toEqual([]);
+});
 
 it('keeps nanoseconds', () => {
   expect(parseInstant('1970-01-01T00:00:00.1234567899Z')).toMatchObject({ ms: 123, ns: 456_789 });

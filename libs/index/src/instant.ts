@@ -14,18 +14,24 @@ export interface Instant {
 const OFFSET_MS_MAX = 16 * 3_600_000;
 
 /** Longest string that is read as a date or a time, in characters. */
-export const TIME_CHARS_MAX = 64;
+export const TIME_CHARS_MAX = 96;
 const TIME =
-  /^(\d{4})-(\d\d)-(\d\d)(?:[Tt ](\d\d):(\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?(?:([Zz]|UTC)|([+-])(\d\d)(?::?([0-5]\d)(?::([0-5]\d))?)?)?(?:\[([\w/+:-]+)\])?)?$/;
+  /^(\d{4})-(\d\d)-(\d\d)(?:[Tt ](\d\d):(\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?(?:([Zz]|UTC)|([+-])(\d\d)(?::?([0-5]\d)(?::([0-5]\d))?)?)?(?:\[!?([\w/+:-]+)\])?)?(?:\[!?u-ca=[a-z\d-]+\])?$/;
 /** The names of zones, by the areas of the IANA database. Other text in brackets makes a string more than a time. */
 const ZONE_NAME =
-  /^(?:UTC|GMT|[+-]\d\d:\d\d|(?:Africa|America|Antarctica|Arctic|Asia|Atlantic|Australia|Brazil|Canada|Chile|Etc|Europe|Indian|Mexico|Pacific|US)\/[\w/+-]+)$/;
+  /^(?:(?:UTC?|GMT)?[+-]\d\d:\d\d|(?:Africa|America|Antarctica|Arctic|Asia|Atlantic|Australia|Brazil|Canada|Chile|Etc|Europe|Indian|Mexico|Pacific|US)\/[\w/+-]+)$/;
+/** The other names of the IANA database 2025b, which it keeps for compatibility, and Java's `UT`. */
+const ZONES_WITHOUT_AREA: ReadonlySet<string> = new Set(
+  `CET CST6CDT Cuba EET EST EST5EDT Egypt Eire GB GB-Eire GMT GMT+0 GMT-0 GMT0 Greenwich HST Hongkong Iceland Iran Israel
+  Jamaica Japan Kwajalein Libya MET MST MST7MDT NZ NZ-CHAT Navajo PRC PST8PDT Poland Portugal ROC ROK Singapore Turkey UCT UT
+  UTC Universal W-SU WET Zulu`.split(/\s+/),
+);
 /** From one time of day to another. Programs that print a negative offset after a space also print seconds, but none of the offset. */
 const TIME_SLOT = /^.{10}(?: \d\d:\d\d ?-\d\d:\d\d|.*-\d\d:\d\d:00)$/;
 
 /**
  * Parses a date or a time of RFC 3339, and the variants that PostgreSQL, Python, Java and Ruby print: a space for the `T`, no
- * seconds, offsets such as `+02` and `+0200`, and the name of a zone in brackets after the offset (RFC 9557). A date is its
+ * seconds, offsets such as `+02` and `+0200`, and a zone and a calendar in brackets at the end (RFC 9557). A date is its
  * midnight, a time without a zone is in UTC, and a leap second is the first second of the next minute.
  *
  * Indexes store the results, so they must never change (ADR 0137). That rules out `Date.parse`, which differs between runtimes.
@@ -35,7 +41,8 @@ const TIME_SLOT = /^.{10}(?: \d\d:\d\d ?-\d\d:\d\d|.*-\d\d:\d\d:00)$/;
 export function parseInstant(text: string): Instant | undefined {
   const found = text.length > TIME_CHARS_MAX ? null : (TIME.exec(text) as (string | undefined)[] | null);
   if (found === null || (found[9] === '-' && TIME_SLOT.test(text))) return undefined;
-  if (found[13] !== undefined && !ZONE_NAME.test(found[13])) return undefined;
+  if (found[13] !== undefined && !ZONE_NAME.test(found[13]) && !ZONES_WITHOUT_AREA.has(found[13]))
+    return undefined;
   const part = (group: number): number => Number(found[group] ?? 0);
   const [month, hour, minute, second] = [part(2) - 1, part(4), part(5), part(6)];
   const date = new Date(0);

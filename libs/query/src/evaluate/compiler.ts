@@ -225,8 +225,7 @@ export class Compiler {
     };
   }
 
-  ordered(expression: Expression): Order {
-    const collation = this.#collation(expression);
+  ordered(expression: Expression, collation: Collation = this.#collation(expression)): Order {
     if (expression.kind !== 'path') {
       const evaluate = this.operand(expression);
       return (view, writer) => writeOrdered(writer, evaluate(view), collation);
@@ -337,6 +336,7 @@ export class Compiler {
       return this.#isAmong(
         operand,
         items.flatMap((item) => (item.kind === 'literal' ? [item.value] : [])),
+        this.#collation(operand, items[0]),
       );
     }
     const tests = items.map((item) => this.#comparison('=', operand, item));
@@ -345,10 +345,9 @@ export class Compiler {
   }
 
   /** One hash lookup instead of a comparison with each constant. */
-  #isAmong(operand: Expression, constants: readonly Value[]): Test {
-    const collation = this.#collation(operand);
+  #isAmong(operand: Expression, constants: readonly Value[], collation: Collation): Test {
     const known = new Set(constants.map((constant) => keyText(toOrderedBytes(constant, collation))));
-    const write = this.ordered(operand);
+    const write = this.ordered(operand, collation);
     const writer = newWriter();
     return (view) => {
       writer.clear();

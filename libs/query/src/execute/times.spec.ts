@@ -236,14 +236,19 @@ describe('the spellings of one instant', () => {
 it.each([
   'SELECT DISTINCT due FROM t ORDER BY due COLLATE BINARY',
   "SELECT due FROM t GROUP BY due HAVING due COLLATE BINARY = '2026-12-18'",
-  'SELECT key FROM t WHERE due IN (SELECT due COLLATE BINARY FROM t)',
+  'SELECT key FROM t ORDER BY DATE(due) COLLATE BINARY',
 ])('refuses a collation that would have no effect: %s', async (text) => {
   await expect(runQuery(text, [open([])])).rejects.toThrow('COLLATE BINARY');
 });
 
-it('refuses a bound that is only the beginning of a time', async () => {
-  await expect(select(open([]), "WHERE due >= '2026-12-18 03'")).rejects.toThrow('is compared with a time');
-});
+it.each(['2026-12-18 03', '2026-12-18 03:00:00 +0000 UTC', '2026-12-18 03:00 CET', '2026-12-18 21:00-05:00'])(
+  'refuses the bound %s, which only begins like a time',
+  async (due) => {
+    const source = open([{ due }]);
+    await expect(select(source, 'WHERE due >= $1', due)).rejects.toThrow('is compared with a time');
+    expect(await select(source, 'WHERE due COLLATE BINARY >= $1', due)).toBe('k0');
+  },
+);
 
 it('refuses to compare a time with something else', async () => {
   await expect(select(open([]), "WHERE NOW() > 'yesterday'")).rejects.toThrow('is compared with a time');

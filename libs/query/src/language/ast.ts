@@ -25,7 +25,14 @@ export const UNNEST_VARIABLES = 2;
 /** `at` is the position in the statement. Parameters are already replaced by literals. */
 export type Expression =
   /** `isTime`: it is the result of a function such as `NOW()`, and not merely a string that looks like a time. */
-  | { readonly kind: 'literal'; readonly at: number; readonly value: Value; readonly isTime?: true }
+  | {
+      readonly kind: 'literal';
+      readonly at: number;
+      readonly value: Value;
+      readonly isTime?: true;
+      /** It comes from a subquery whose column has the binary collation. */
+      readonly isBinary?: true;
+    }
   /** In a join, `table` is the position in FROM of the keyspace that a column or a field names. */
   | {
       readonly kind: 'column';
@@ -49,8 +56,14 @@ export type Expression =
       readonly operand: Expression;
       readonly steps: readonly Step[];
     }
-  /** An element of an array, which a quantifier or `UNNEST` has named. */
-  | { readonly kind: 'variable'; readonly at: number; readonly variable: number; readonly name: string }
+  /** An element of an array, which a quantifier or `UNNEST` has named. It inherits the collation of the array. */
+  | {
+      readonly kind: 'variable';
+      readonly at: number;
+      readonly variable: number;
+      readonly name: string;
+      readonly isBinary?: true;
+    }
   /** Whether a condition holds for any or for every element of an array. */
   | {
       readonly kind: 'quantifier';

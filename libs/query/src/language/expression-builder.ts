@@ -10,7 +10,7 @@ import {
   countElements,
   elementTypes,
   isNull,
-  type JsonText,
+  JsonText,
   type TypeName,
   typeName,
   type Value,
@@ -24,14 +24,21 @@ import {
   KEY_BYTES,
   LEASE_ID,
 } from './ast.ts';
-import { computedNull } from './subqueries.ts';
-import { findCollation, isExpiry, isTime, isWrittenTime, TIME_RESULTS } from './time-comparisons.ts';
+import { computedNull, type SubqueryResult } from './subqueries.ts';
+import {
+  findCollation,
+  isExpiry,
+  isTime,
+  isWrittenTime,
+  TIME_RESULTS,
+  withCollation,
+} from './time-comparisons.ts';
 import type { TokenStream } from './token-stream.ts';
 
 const NULL_COMPARED = 'nothing compares with NULL: use IS NULL or IS NOT NULL';
 const TIME = /^\d{4}-\d\d-\d\dT/;
-/** As a bound, it would be before all times of its day, because they are ordered as if they had a `T`. */
-const PARTIAL_TIME = /^\d{4}-\d\d-\d\d [\d:.]*$/;
+/** A bound that begins like this and is no time would be before all times of its day, because those are ordered as if they had a `T`. */
+const PARTIAL_TIME = /^\d{4}-\d\d-\d\d (?:\d\d:|[\d:.]*$)/;
 /** Most elements, and characters, of all constant arrays of a statement that are searched in indexes like the list of `IN (…)`. */
 const LISTED_ELEMENTS_MAX = 4096;
 const LISTED_CHARS_MAX = 192 * 1024;
@@ -142,7 +149,10 @@ export class ExpressionBuilder {
     for (const side of sides) {
       if (side.kind !== 'literal' || isNull(side.value) || toInstant(side.value) !== undefined) continue;
       if (hasTime || (!isEquality && typeof side.value === 'string' && PARTIAL_TIME.test(side.value)))
-        this.#tokens.fail(side.at, 'a time is compared with a time such as 2026-12-18T09:30:00Z');
+        this.#tokens.fail(
+          side.at,
+          `a time is compared with a time such as 2026-12-18T09:30:00Z${hasTime ? '' : '; to compare text, write COLLATE BINARY after the field'}`,
+        );
     }
     return hasTime ? { ...plain, byInstants: true } : plain;
   }
@@ -231,23 +241,30 @@ export class ExpressionBuilder {
       SEARCHABLE.has(operand.kind) || (operand.kind === 'call' && isTextFunction(operand.name));
     if (!isSearchable || types.size === 0 || !this.#canList(value)) return element;
     const items = listElements(value, this.#budget).map((item) =>
-      this.#compared(literal(array.at, item), operand),
+      this.#compared(withCollation(literal(array.at, item), findCollation(array)), operand),
     );
     return { kind: 'in', at, operand, items };
   }
 
-  /** `IN (SELECT …)`. Its values are data, so neither NULL nor another type is a mistake. @param values undefined: not known yet */
-  inSubquery(at: number, operand: Expression, values: JsonText | undefined): Expression {
+  /** `IN (SELECT …)`. Its values are data, so neither NULL nor another type is a mistake. */
+  inSubquery(at: number, operand: Expression, { values, collation }: SubqueryResult): Expression {
     const all = values === undefined ? [null] : listElements(values, this.#budget);
-    const items = all.filter((value) => !isNull(value)).map((value) => literal(at, value));
+    const items = all
+      .filter((value) => !isNull(value))
+      .map((value) => withCollation(literal(at, value), collation));
     const search: Expression = { kind: 'in', at, operand, items };
     return items.length === all.length ? search : { kind: 'or', at, operands: [search, literal(at, null)] };
   }
 
-  /** A subquery that stands for its only value. @param values as for {@link inSubquery} */
-  subqueryValue(at: number, values: JsonText | undefined): Expression {
+  /** A subquery that stands for its only value. */
+  subqueryValue(at: number, { values, collation }: SubqueryResult): Expression {
     const value = values && listElements(values, this.#budget).at(0);
-    return isNull(value) ? computedNull(at) : literal(at, value);
+    return isNull(value) ? computedNull(at, collation) : withCollation(literal(at, value), collation);
+  }
+
+  /** A subquery after ANY or ALL. */
+  subqueryArray(at: number, { values = new JsonText('[]'), collation }: SubqueryResult): Expression {
+    return withCollation(literal(at, values), collation);
   }
 
   /** @param word the keyword that takes the array */
@@ -280,7 +297,7 @@ export class ExpressionBuilder {
     }
     if (left.kind === 'literal' && right.kind === 'literal') {
       const value = createCalculator(operator)(left.value, right.value, this.#budget);
-      if (value !== null) return literal(left.at, value);
+      if (value !== null) return withCollation(literal(left.at, value), findCollation(left, right));
     }
     return { kind: 'arithmetic', at, operator, left, right };
   }
@@ -305,8 +322,11 @@ export class ExpressionBuilder {
     }
     const constants = operands.flatMap((operand) => (operand.kind === 'literal' ? [operand.value] : []));
     const value = constants.length === operands.length ? callFunction(called, constants, this.#budget) : null;
-    if (isNull(value)) return { kind: 'call', at, name, operands };
-    return TIME_RESULTS.has(name) ? timeLiteral(at, value) : literal(at, value);
+    const call: Expression = { kind: 'call', at, name, operands };
+    if (isNull(value)) return call;
+    return TIME_RESULTS.has(name)
+      ? timeLiteral(at, value)
+      : withCollation(literal(at, value), findCollation(call));
   }
 
   #canList(array: JsonText): boolean {

@@ -16,7 +16,8 @@ import {
 import { CAST_TYPES, OTHER_FUNCTIONS } from './dialects.ts';
 import { ExpressionBuilder, isConstant, literal, timeLiteral } from './expression-builder.ts';
 import { Scope } from './scope.ts';
-import type { Subqueries } from './subqueries.ts';
+import type { Subqueries, SubqueryResult } from './subqueries.ts';
+import { findCollation, withCollation } from './time-comparisons.ts';
 import type { TokenStream } from './token-stream.ts';
 
 const AGGREGATES: ReadonlySet<string> = new Set<AggregateName>(['COUNT', 'SUM', 'AVG', 'MIN', 'MAX']);
@@ -199,15 +200,17 @@ export class ExpressionParser {
       const search = this.#in(left, at);
       return isEvery ? this.build.not(at, search) : search;
     }
-    const values = hasSubquery ? (this.#subquery('values') ?? new JsonText('[]')) : undefined;
-    const array = values === undefined ? this.build.array(word, this.#unary()) : literal(at, values);
+    const array = hasSubquery
+      ? this.build.subqueryArray(at, this.#subquery('values'))
+      : this.build.array(word, this.#unary());
     // IN ignores null elements, and is NULL for a NULL operand even without elements. Other constant arrays make no difference.
     const isList = array.kind === 'literal' && isArray(array.value) && !/^\[\s*\]/.test(array.value.text);
     if (isList && operator === '=' && !isEvery) return this.build.inArray(at, left, array);
     if (isList && operator === '<>' && isEvery)
       return this.build.not(at, this.build.inArray(at, left, array));
     const element = { at, variable: this.scope.nextVariable, name: 'element' };
-    const condition = this.build.comparison(operator, at, left, { kind: 'variable', ...element });
+    const right = withCollation({ kind: 'variable', ...element }, findCollation(array));
+    const condition = this.build.comparison(operator, at, left, right);
     return { kind: 'quantifier', ...element, isEvery, array, condition };
   }
 
@@ -289,9 +292,7 @@ export class ExpressionParser {
   }
 
   #collated(operand: Expression): Expression {
-    if (!this.#tokens.tookWords('COLLATE', 'BINARY')) return operand;
-    if (operand.kind !== 'path') this.#tokens.fail(operand.at, 'COLLATE BINARY follows a field');
-    return { ...operand, isBinary: true };
+    return this.#tokens.tookWords('COLLATE', 'BINARY') ? this.scope.collate(operand) : operand;
   }
 
   #primary(): Expression {
@@ -348,7 +349,7 @@ export class ExpressionParser {
     return this.#tokens.isSymbol('(') && this.#tokens.isWord('SELECT', 1);
   }
 
-  #subquery(use: Subquery['use']): JsonText | undefined {
+  #subquery(use: Subquery['use']): SubqueryResult {
     if (this.subqueries !== undefined) return this.subqueries.take(use);
     return this.#tokens.fail(this.#tokens.peek().at, 'only a SELECT can have subqueries');
   }

@@ -1,4 +1,4 @@
-import { EVERYTHING, UnnestVariable } from './ast.ts';
+import { EVERYTHING } from './ast.ts';
 import type {
   Expression,
   JoinedTable,
@@ -15,7 +15,7 @@ import { nameColumns, type WrittenColumn } from './column-names.ts';
 import { isBareName } from './dialects.ts';
 import { ExpressionParser, type Bindings } from './expression-parser.ts';
 import { findFrom, FromParser } from './from-parser.ts';
-import { Scope } from './scope.ts';
+import { Scope, toUnnestElement } from './scope.ts';
 import { Subqueries } from './subqueries.ts';
 import type { Token } from './token.ts';
 import { TokenStream } from './token-stream.ts';
@@ -186,22 +186,15 @@ class StatementParser {
     return { tables, end };
   }
 
-  /** Parses what follows SELECT in a subquery. @returns the number of its columns */
-  #subquery(): number {
+  /** Parses what follows SELECT in a subquery. @returns its columns */
+  #subquery(): readonly SelectItem[] {
     const expressions = this.#expressions;
     const [{ scope }, { aggregates }] = [expressions, expressions.build];
     expressions.scope = new Scope(this.#tokens, scope);
     const { items = EVERYTHING } = new StatementParser(this.#tokens, expressions, this.#keyspaces).#select();
-    // Its results become constants, which have no collation.
-    for (const { expression } of items)
-      if (expression.kind === 'path' && expression.isBinary === true)
-        this.#tokens.fail(
-          expression.at,
-          'write COLLATE BINARY after the field that is compared with the subquery',
-        );
     expressions.scope = scope;
     expressions.build.aggregates = aggregates;
-    return items.length;
+    return items;
   }
 
   #distinctOn(): readonly Sortable[] {
@@ -258,9 +251,9 @@ class StatementParser {
     if (only !== undefined) tokens.position += 2;
     if (!tokens.tookSymbol('*')) return undefined;
     if (tables.length === 0) tokens.unexpected('FROM');
-    return tables.flatMap(({ kind, name }, table): readonly Expression[] => {
+    return tables.flatMap((joined, table): readonly Expression[] => {
       if (only !== undefined && table !== only) return [];
-      if (kind === 'unnest') return [{ kind: 'variable', at, variable: UnnestVariable.element, name }];
+      if (joined.kind === 'unnest') return [toUnnestElement(joined, at)];
       return [
         { kind: 'column', at, name: 'key', table },
         { kind: 'path', at, path: [], table },

@@ -1,4 +1,4 @@
-import { formatPath, type JsonPath } from '@holdfast/index';
+import { type Collation, formatPath, type JsonPath } from '@holdfast/index';
 import {
   ALL_ELEMENTS,
   COLUMNS,
@@ -11,6 +11,7 @@ import {
   UnnestVariable,
 } from './ast.ts';
 import { isReserved } from './dialects.ts';
+import { findCollation, withCollation } from './time-comparisons.ts';
 import type { TokenStream } from './token-stream.ts';
 
 /** Maximum number of steps of a path in a statement. An assignment takes time quadratic in them. */
@@ -35,6 +36,8 @@ export class Scope {
   readonly #variables: (string | undefined)[] = Array.from({ length: UNNEST_VARIABLES }, () => undefined);
   /** By the numbers of the variables. An element of a computed array has none. */
   readonly #origins = new Map<number, Origin | undefined>();
+  /** By the numbers of the variables. */
+  readonly #collations = new Map<number, Collation>();
   /** For each path so far, the origin of its elements if it is used as an array. */
   readonly #elementOrigins = new Map<Expression, Origin>();
   /** The first names of the fields that the statement has used so far. */
@@ -96,7 +99,22 @@ export class Scope {
 
   setElement(name: string, array: Expression): void {
     this.#variables[UnnestVariable.element] = name;
-    this.#origins.set(UnnestVariable.element, this.#elementOrigins.get(array));
+    this.#bind(UnnestVariable.element, array);
+  }
+
+  #bind(variable: number, array: Expression): void {
+    this.#origins.set(variable, this.#elementOrigins.get(array));
+    this.#collations.set(variable, findCollation(array));
+  }
+
+  /** Applies `COLLATE BINARY` to a path. */
+  collate(path: Expression): Expression {
+    const collated = withCollation(path, 'binary');
+    if (findCollation(collated) !== 'binary' || path.kind === 'literal')
+      this.#tokens.fail(path.at, 'COLLATE BINARY follows a field');
+    const origin = this.#elementOrigins.get(path);
+    if (origin !== undefined) this.#elementOrigins.set(collated, origin);
+    return collated;
   }
 
   /** From here on, `excluded` is the proposed row of an INSERT. */
@@ -142,7 +160,7 @@ export class Scope {
   }
 
   withVariable<T>(name: string, array: Expression, parse: () => T): T {
-    this.#origins.set(this.nextVariable, this.#elementOrigins.get(array));
+    this.#bind(this.nextVariable, array);
     this.#variables.push(name);
     const result = parse();
     this.#variables.pop();
@@ -170,7 +188,11 @@ export class Scope {
     if (variable >= UNNEST_VARIABLES && variable < this.#outerVariables)
       this.#tokens.fail(at, `an aggregate is computed over rows, and cannot use the element ${first}`);
     if (variable !== -1) {
-      const member = toMember({ kind: 'variable', at, variable, name: first }, rest);
+      const collation = this.#collations.get(variable) ?? 'default';
+      const member = toMember(
+        withCollation({ kind: 'variable', at, variable, name: first }, collation),
+        rest,
+      );
       const isRow = this.#hasExcluded && variable === UnnestVariable.element;
       if (isRow && rest.length === 1 && isColumn(String(rest[0]))) return member;
       return this.#record(
@@ -318,6 +340,17 @@ export class Scope {
     tokens.expectSymbol(']');
     return step;
   }
+}
+
+/** The element of an `UNNEST`, as `*` selects it. */
+export function toUnnestElement(
+  { name, array }: { readonly name: string; readonly array: Expression },
+  at: number,
+): Expression {
+  return withCollation(
+    { kind: 'variable', at, variable: UnnestVariable.element, name },
+    findCollation(array),
+  );
 }
 
 function toMember(operand: Expression, steps: readonly Step[]): Expression {

@@ -31,8 +31,29 @@ export function findCollation(...expressions: readonly Expression[]): Collation 
   return expressions.some(isBinary) ? 'binary' : 'default';
 }
 
+/**
+ * Gives a constant, a variable or a path the collation of what it stands for. Every step that replaces one expression by another
+ * must do so, or different strings become equal. The default collation never overrides the binary one.
+ */
+export function withCollation(expression: Expression, collation: Collation): Expression {
+  if (collation === 'default') return expression;
+  switch (expression.kind) {
+    case 'literal':
+    case 'variable':
+    case 'path':
+    case 'slot':
+      return { ...expression, isBinary: true };
+    case 'member':
+      return { ...expression, operand: withCollation(expression.operand, collation) };
+    default:
+      return expression;
+  }
+}
+
 function isBinary(expression: Expression): boolean {
   switch (expression.kind) {
+    case 'literal':
+    case 'variable':
     case 'path':
     case 'slot':
       return expression.isBinary === true;
@@ -58,8 +79,7 @@ export function isWrittenTime(expression: Expression): boolean {
 
 /** The same condition, in which comparisons with a time also have a result for other strings, and fields have this collation. */
 export function compareAsStrings(expression: Expression, collation: Collation): Expression {
-  if (expression.kind === 'path')
-    return collation === 'binary' ? { ...expression, isBinary: true } : expression;
+  if (expression.kind === 'path') return withCollation(expression, collation);
   const mapped = mapOperands(expression, (operand) => compareAsStrings(operand, collation));
   if (mapped.kind !== 'comparison') return mapped;
   const { byInstants: _, ...plain } = mapped;

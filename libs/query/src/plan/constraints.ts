@@ -54,6 +54,8 @@ export interface Constraints {
   readonly keys: readonly KeyInterval[] | undefined;
 }
 
+type Constant = Expression & { readonly kind: 'literal' };
+
 const NONE: ReadonlyMap<string, readonly KeyInterval[]> = new Map();
 const ANY: Constraints = { fields: NONE, elements: NONE, keys: undefined };
 const NOTHING: Constraints = { ...ANY, keys: [] };
@@ -96,19 +98,14 @@ export function deriveConstraints(
       const operator = holds ? condition.operator : INVERSE[condition.operator];
       if (condition.byInstants === true && findCollation(left, right) === 'binary') return ANY;
       const derive = condition.byInstants === true || operator === '=' ? timeComparison : comparison;
-      if (right.kind === 'literal') return derive(left, operator, right.value, variables);
-      return left.kind === 'literal' ? derive(right, MIRRORED[operator], left.value, variables) : ANY;
+      if (right.kind === 'literal') return derive(left, operator, right, variables);
+      return left.kind === 'literal' ? derive(right, MIRRORED[operator], left, variables) : ANY;
     }
     case 'in': {
       if (condition.items.length === 0) return holds ? NOTHING : ANY;
       if (!condition.items.every((item) => item.kind === 'literal')) return ANY;
       const parts = condition.items.map((item) =>
-        comparison(
-          condition.operand,
-          holds ? '=' : '<>',
-          item.kind === 'literal' ? item.value : null,
-          variables,
-        ),
+        comparison(condition.operand, holds ? '=' : '<>', item, variables),
       );
       return holds ? uniteConstraints(parts) : intersectConstraints(parts);
     }
@@ -184,26 +181,29 @@ function ofField(
 function comparison(
   operand: Expression,
   operator: ComparisonOperator,
-  value: Value,
+  constant: Constant,
   variables: Variables,
 ): Constraints {
+  const { value } = constant;
   if (operand.kind === 'column' && operand.name === 'key') return { ...ANY, keys: keySpans(operator, value) };
-  return ofField(operand, valueSpans(operator, toOrderedBytes(value, findCollation(operand))), variables);
+  // Strings with the same bytes are equal in every collation, so an index on the operand finds them in one span.
+  const collation = operator === '=' ? findCollation(operand) : findCollation(operand, constant);
+  return ofField(operand, valueSpans(operator, toOrderedBytes(value, collation)), variables, collation);
 }
 
 /** A comparison that only a time can satisfy if the value is one. An index on `TIME_MS` of the operand finds such rows too. */
 function timeComparison(
   operand: Expression,
   operator: ComparisonOperator,
-  value: Value,
+  constant: Constant,
   variables: Variables,
 ): Constraints {
-  const own = comparison(operand, operator, value, variables);
-  const ms = toInstant(value)?.ms;
+  const own = comparison(operand, operator, constant, variables);
+  const ms = toInstant(constant.value)?.ms;
   if (ms === undefined || operator === '<>' || operand.kind === 'column') return own;
   const instant: Expression = { kind: 'call', at: 0, name: 'TIME_MS', operands: [operand] };
   const inclusive = operator === '<' ? '<=' : operator === '>' ? '>=' : operator;
-  return both(own, comparison(instant, inclusive, ms, variables));
+  return both(own, comparison(instant, inclusive, { kind: 'literal', at: 0, value: ms }, variables));
 }
 
 function valueSpans(operator: ComparisonOperator, value: Uint8Array): readonly KeyInterval[] {
@@ -319,7 +319,8 @@ function excludeMatches(condition: Expression): Constraints {
   if (condition.kind !== 'comparison' || condition.byInstants === true) return ANY;
   const { left, operator, right } = condition;
   if (right.kind !== 'literal' || isNull(right.value) || operator === '<>') return ANY;
-  const value = toOrderedBytes(right.value, findCollation(left));
+  const collation = findCollation(left, right);
+  const value = toOrderedBytes(right.value, collation);
   // The span of a truncated value also has rows that do not match.
   const span = value.length < ORDERED_BYTES_MAX ? valueSpans(operator, value).at(0) : undefined;
   if (span === undefined) return ANY;
@@ -327,7 +328,7 @@ function excludeMatches(condition: Expression): Constraints {
     { start: EVERYTHING.start, end: span.start },
     { start: span.end, end: EVERYTHING.end },
   ];
-  return ofField(left, others, NO_VARIABLES);
+  return ofField(left, others, NO_VARIABLES, collation);
 }
 
 /** The intervals of the values of a field in its collation; undefined if it can have any. */

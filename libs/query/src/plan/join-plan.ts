@@ -12,7 +12,7 @@ import { isConstant } from '../language/expression-builder.ts';
 import { formatExpression } from '../language/format-expression.ts';
 import { findExpression, listConjuncts, listOperands, mapOperands } from '../language/operands.ts';
 import { QueryError } from '../language/query-error.ts';
-import { findCollation } from '../language/time-comparisons.ts';
+import { findCollation, withCollation } from '../language/time-comparisons.ts';
 import { planSelect, type SelectPlan } from './select-plan.ts';
 import { stepsOfExpressions } from './statement-steps.ts';
 
@@ -180,13 +180,16 @@ class JoinPlanner {
   /** The expression over joined rows. @param implied the table of fields that name none */
   #joined(expression: Expression, implied?: number): Expression {
     const { at } = expression;
-    if (isElement(expression)) return { kind: 'path', at, path: [expression.name] };
+    if (isElement(expression))
+      return withCollation({ kind: 'path', at, path: [expression.name] }, findCollation(expression));
     if (!isField(expression)) return mapAll(expression, (operand) => this.#joined(operand, implied));
     const table = expression.table ?? implied ?? this.#refuse(expression);
     const name = formatFieldName(expression);
     this.#fields[table].set(name, withoutTables(expression));
-    const isBinary = findCollation(expression) === 'binary';
-    return { kind: 'path', at, path: [this.#tables[table].name, name], ...(isBinary && { isBinary }) };
+    return withCollation(
+      { kind: 'path', at, path: [this.#tables[table].name, name] },
+      findCollation(expression),
+    );
   }
 
   /** In HAVING and ORDER BY, a name without a table is that of a column of the result. */

@@ -12,7 +12,8 @@ import {
 } from '../language/ast.ts';
 import { findExpression, listConjuncts, listOperands, mapOperands } from '../language/operands.ts';
 import { QueryError } from '../language/query-error.ts';
-import { findCollation } from '../language/time-comparisons.ts';
+import { toUnnestElement } from '../language/scope.ts';
+import { findCollation, withCollation } from '../language/time-comparisons.ts';
 import { WorkBudget } from '../value/work-budget.ts';
 import { formatCollatedName } from './indexed-expression.ts';
 import { stepsOfExpressions } from './statement-steps.ts';
@@ -153,11 +154,7 @@ const ROW_AND_POSITION: readonly Expression[] = [
 
 export function listEverything({ unnest }: SelectStatement): readonly SelectItem[] {
   if (unnest === undefined) return EVERYTHING;
-  const { name } = unnest;
-  return [
-    ...EVERYTHING,
-    { name, expression: { kind: 'variable', at: 0, variable: UnnestVariable.element, name } },
-  ];
+  return [...EVERYTHING, { name: unnest.name, expression: toUnnestElement(unnest, 0) }];
 }
 
 /** A field that the condition compares with one value does not change the order, but it would hide that an index has it. */
@@ -255,9 +252,13 @@ class SlotMaker {
     const shape = this.#describeShape(expression);
     this.#budget.charge(shape.length);
     const grouped = this.#groupBy.indexOf(shape);
-    const isBinary = findCollation(expression) === 'binary';
-    const toSlot = (slot: number): Expression => ({ kind: 'slot', at, slot, ...(isBinary && { isBinary }) });
+    const collation = findCollation(expression);
+    const toSlot = (slot: number): Expression => withCollation({ kind: 'slot', at, slot }, collation);
     if (grouped !== -1) return toSlot(grouped);
+    // Rows with the same bytes are equal in the default collation too, but not the other way round.
+    const binary = expression.kind === 'literal' ? expression : withCollation(expression, 'binary');
+    const ofBytes = binary === expression ? -1 : this.#groupBy.indexOf(this.#describeShape(binary));
+    if (ofBytes !== -1) return toSlot(ofBytes);
     switch (expression.kind) {
       case 'aggregate': {
         if (expression.operand !== undefined && findAggregate(expression.operand) !== undefined) {
@@ -277,12 +278,9 @@ class SlotMaker {
         return this.#refuse(at, expression.name);
       case 'path': {
         const name = formatPath(expression.path);
-        // Rows with the same bytes are equal in the default collation too, but not the other way round.
-        const ofBytes = this.#groupBy.indexOf(this.#describeShape({ ...expression, isBinary: true }));
-        if (ofBytes !== -1) return toSlot(ofBytes);
         const column = columns?.get(name);
         if (column === undefined) return this.#refuse(at, name || 'value');
-        return isBinary ? this.#refuse(at, `${name} COLLATE BINARY`) : this.replace(column);
+        return collation === 'binary' ? this.#refuse(at, `${name} COLLATE BINARY`) : this.replace(column);
       }
       default:
         return mapOperands(expression, (operand) => this.replace(operand, columns));

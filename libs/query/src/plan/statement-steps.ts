@@ -1,5 +1,6 @@
 import type { Expression } from '../language/ast.ts';
 import { listOperands } from '../language/operands.ts';
+import { findCollation } from '../language/time-comparisons.ts';
 import { PATTERN_CHAR_STEPS } from '../value/like.ts';
 import { valueSteps, stepsOfScan } from '../value/steps.ts';
 import { WorkBudget } from '../value/work-budget.ts';
@@ -11,7 +12,10 @@ const LOOKED_UP_ITEMS_MIN = 8;
 
 /** Whether IN with these items evaluates its operand once, and not once per item. */
 export function isLookedUp(items: readonly Expression[]): boolean {
-  return items.length >= LOOKED_UP_ITEMS_MIN && items.every(({ kind }) => kind === 'literal');
+  return (
+    items.length >= LOOKED_UP_ITEMS_MIN &&
+    items.every((item) => item.kind === 'literal' && findCollation(item) === findCollation(items[0]))
+  );
 }
 
 /** Whether the planner can need the ordered form of an operand, if it is a constant. */

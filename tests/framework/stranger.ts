@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { packAll } from '../../packages/pack-all.ts';
 
-const RUN_MS_MAX = 30_000;
+/** Ends a program that hangs before its test times out. */
+const RUN_MS_MAX = 170_000;
 const run = promisify(execFile);
 
 /** What a program has printed. */

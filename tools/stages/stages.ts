@@ -58,7 +58,7 @@ export function listStages(cores: number = availableParallelism()): readonly Sta
       run: (context) =>
         runVitest(context, ['e2e'], findFiles([CHAOS_TESTS]), { CHAOS_SEED: String(context.seed) }),
     },
-    files('long-integration', PROCESSES, 2 * cores, [inTests('long')], [25, 15], ['long-isolated']),
+    files('long-integration', PROCESSES, cores, [inTests('long')], [25, 15], ['long-isolated']),
     files('nightly', PROCESSES, cores, inFolder('nightly'), [90, 60]),
     {
       ...files('e2e', PROCESSES, 1, inFolder('e2e'), [40, 40]),

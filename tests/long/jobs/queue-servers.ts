@@ -4,8 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePorts, until } from '@holdfast/launcher';
 import { isInstalled } from '../../framework/is-installed.ts';
-
-const START_MS = 30_000;
+import { START_MS } from '../../framework/server-processes.ts';
 
 /** A server that a test has started, or the reason why there is none. */
 export type QueueServer = { readonly url: string; stop(): Promise<void> } | { readonly missing: string };

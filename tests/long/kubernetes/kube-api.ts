@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { freePorts, UnrecoverableError, until } from '@holdfast/launcher';
+import { START_MS } from '../../framework/server-processes.ts';
 
-const START_MS_MAX = 60_000;
 const TOKEN = 'administrator-of-this-test';
 const run = promisify(execFile);
 
@@ -78,7 +78,7 @@ export class KubeApi implements AsyncDisposable {
     );
     const api = new KubeApi(url, directory, () => Promise.all(programs.map((program) => program.stop())));
     try {
-      await until('the Kubernetes API is ready', START_MS_MAX, async () => {
+      await until('the Kubernetes API is ready', START_MS, async () => {
         const ended = programs.find(({ output }) => output.hasEnded);
         if (ended !== undefined) throw new UnrecoverableError(ended.output.text);
         return (await api.kubectl('get', '--raw=/readyz')) === 'ok';

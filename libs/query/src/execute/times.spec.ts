@@ -250,6 +250,42 @@ it.each(['2026-12-18 03', '2026-12-18 03:00:00 +0000 UTC', '2026-12-18 03:00 CET
   },
 );
 
+describe.each([
+  ['ANY', ' OR '],
+  ['ALL', ' AND '],
+])('%s compares as each of its elements does', (word, connective) => {
+  const source = open([...TICKETS, { due: 'never', closed: 'a' }, {}]);
+  it.each([
+    [['NOW()']],
+    [["'2026-12-18 05:00+05'", "'2026-12-17T23:30Z'"]],
+    [["'2026-12-18T00:00Z'", "'a'", '7']],
+    [["'2026-12-18'"]],
+    [['NOW()', 'closed']],
+  ])('%s', async (items) => {
+    for (const left of ['due <', 'due >=', 'due COLLATE BINARY <']) {
+      const each = items.map((item) => `${left} ${item}`).join(connective);
+      for (const where of ['WHERE', 'WHERE NOT'])
+        expect(await select(source, `${where} ${left} ${word}([${items.join()}])`), `${where} ${each}`).toBe(
+          await select(source, `${where} (${each})`),
+        );
+    }
+  });
+
+  it('with thousands of times and a null', async () => {
+    const times = Array.from({ length: 4096 }, (_, i) => write(NOW_MS + 1000 * (i % 60), 2));
+    expect(await select(source, `WHERE due > ${word}($1)`, times)).toBe('k0');
+    expect(await select(source, `WHERE due > ${word}($1)`, [null, ...times])).toBe(
+      word === 'ANY' ? 'k0' : '',
+    );
+  });
+
+  it('and refuses the same bounds', async () => {
+    await expect(select(source, `WHERE due > ${word}($1)`, ['2026-12-18 09:00 CET'])).rejects.toThrow(
+      'is compared with a time',
+    );
+  });
+});
+
 it('refuses to compare a time with something else', async () => {
   await expect(select(open([]), "WHERE NOW() > 'yesterday'")).rejects.toThrow('is compared with a time');
 });

@@ -4,7 +4,7 @@ import { isArray, listElements } from '../value/elements.ts';
 import { FUNCTIONS } from '../value/functions.ts';
 import { PATTERN_CHARS_MAX } from '../value/like.ts';
 import { callFunction } from '../value/scalar-function.ts';
-import { stepsOfScan } from '../value/steps.ts';
+import { stepsOfScan, TIME_STEPS } from '../value/steps.ts';
 import { formatTime, toInstant } from '../value/time-functions.ts';
 import {
   countElements,
@@ -36,6 +36,7 @@ import {
 import type { TokenStream } from './token-stream.ts';
 
 const NULL_COMPARED = 'nothing compares with NULL: use IS NULL or IS NOT NULL';
+const HAS_DATE = /"\d{4}-\d\d-/;
 const TIME = /^\d{4}-\d\d-\d\dT/;
 /** A bound that begins like this and is no time would be before all times of its day, because those are ordered as if they had a `T`. */
 const PARTIAL_TIME = /^\d{4}-\d\d-\d\d (?:\d\d:|[\d:.]*$)/;
@@ -135,7 +136,12 @@ export class ExpressionBuilder {
   }
 
   /** A value that is no time is neither before nor after a time, and cannot be compared with `NOW()` at all. */
-  comparison(operator: ComparisonOperator, at: number, left: Expression, right: Expression): Expression {
+  comparison(
+    operator: ComparisonOperator,
+    at: number,
+    left: Expression,
+    right: Expression,
+  ): Expression & { readonly kind: 'comparison' } {
     const plain = this.#plainComparison(operator, at, left, right);
     const sides = [left, right];
     const isEquality = operator === '=' || operator === '<>';
@@ -155,6 +161,42 @@ export class ExpressionBuilder {
         );
     }
     return hasTime ? { ...plain, byInstants: true } : plain;
+  }
+
+  /** `x > ALL(array)` or `x > ANY(array)`. The elements that the statement names follow the rules of {@link comparison} for times. */
+  quantifiedComparison(
+    operator: ComparisonOperator,
+    left: Expression,
+    array: Expression,
+    { at, isEvery, variable }: { readonly at: number; readonly isEvery: boolean; readonly variable: number },
+  ): Expression {
+    const element = { at, variable, name: 'element' };
+    const right = withCollation({ kind: 'variable', ...element }, findCollation(array));
+    const condition = this.comparison(operator, at, left, right);
+    const whole = { kind: 'quantifier', ...element, isEvery, array, condition } as const;
+    if (condition.byInstants === true) return whole;
+    const [times, others]: Expression[][] = [[], []];
+    for (const item of this.#listPossibleTimes(array)) {
+      const isText = (literalType(item) ?? 'string') === 'string';
+      (isText && this.comparison(operator, at, left, item).byInstants === true ? times : others).push(item);
+    }
+    if (times.length === 0) return whole;
+    const ofTimes = { ...whole, condition: { ...condition, byInstants: true } } as const;
+    if (others.length === 0) return ofTimes;
+    const operands = [
+      { ...ofTimes, array: this.#fold('JSON_ARRAY', at, times) },
+      { ...whole, array: this.#fold('JSON_ARRAY', at, others) },
+    ];
+    return { kind: isEvery ? 'and' : 'or', at, operands };
+  }
+
+  /** All elements of a constant or a constructed array, or none if it cannot contain a time. */
+  #listPossibleTimes(array: Expression): readonly Expression[] {
+    if (array.kind === 'call' && array.name === 'JSON_ARRAY') return array.operands;
+    if (array.kind !== 'literal' || !isArray(array.value) || !HAS_DATE.test(array.value.text)) return [];
+    const values = listElements(array.value, this.#budget);
+    this.#budget.charge(TIME_STEPS * values.length);
+    return values.map((value) => withCollation(literal(array.at, value), findCollation(array)));
   }
 
   #plainComparison(
@@ -320,8 +362,14 @@ export class ExpressionBuilder {
       const problem = check(operand.value, this.#budget);
       if (problem !== undefined) this.#tokens.fail(operand.at, problem);
     }
+    return this.#fold(name, at, operands);
+  }
+
+  /** A valid call, or its result if all operands are constants. */
+  #fold(name: string, at: number, operands: readonly Expression[]): Expression {
     const constants = operands.flatMap((operand) => (operand.kind === 'literal' ? [operand.value] : []));
-    const value = constants.length === operands.length ? callFunction(called, constants, this.#budget) : null;
+    const value =
+      constants.length === operands.length ? callFunction(FUNCTIONS[name], constants, this.#budget) : null;
     const call: Expression = { kind: 'call', at, name, operands };
     if (isNull(value)) return call;
     return TIME_RESULTS.has(name)

@@ -17,7 +17,6 @@ import { CAST_TYPES, OTHER_FUNCTIONS } from './dialects.ts';
 import { ExpressionBuilder, isConstant, literal, timeLiteral } from './expression-builder.ts';
 import { Scope } from './scope.ts';
 import type { Subqueries, SubqueryResult } from './subqueries.ts';
-import { findCollation, withCollation } from './time-comparisons.ts';
 import type { TokenStream } from './token-stream.ts';
 
 const AGGREGATES: ReadonlySet<string> = new Set<AggregateName>(['COUNT', 'SUM', 'AVG', 'MIN', 'MAX']);
@@ -208,10 +207,11 @@ export class ExpressionParser {
     if (isList && operator === '=' && !isEvery) return this.build.inArray(at, left, array);
     if (isList && operator === '<>' && isEvery)
       return this.build.not(at, this.build.inArray(at, left, array));
-    const element = { at, variable: this.scope.nextVariable, name: 'element' };
-    const right = withCollation({ kind: 'variable', ...element }, findCollation(array));
-    const condition = this.build.comparison(operator, at, left, right);
-    return { kind: 'quantifier', ...element, isEvery, array, condition };
+    return this.build.quantifiedComparison(operator, left, array, {
+      at,
+      isEvery,
+      variable: this.scope.nextVariable,
+    });
   }
 
   /** `ANY item IN items SATISFIES … END`, as in SQL++. */

@@ -261,13 +261,21 @@ describe.each([
     [["'2026-12-18T00:00Z'", "'a'", '7']],
     [["'2026-12-18'"]],
     [['NOW()', 'closed']],
+    [['NOW()', "'never'"]],
+    [['TIME(TIME_MS(due))']],
   ])('%s', async (items) => {
-    for (const left of ['due <', 'due >=', 'due COLLATE BINARY <']) {
-      const each = items.map((item) => `${left} ${item}`).join(connective);
-      for (const where of ['WHERE', 'WHERE NOT'])
-        expect(await select(source, `${where} ${left} ${word}([${items.join()}])`), `${where} ${each}`).toBe(
-          await select(source, `${where} (${each})`),
-        );
+    for (const left of ['due', 'due COLLATE BINARY', 'TRIM(due COLLATE BINARY)']) {
+      for (const operator of ['<', '>=', '=', '<>']) {
+        const list = items.join();
+        const forms = [`${operator} ${word}([${list}])`];
+        if (word === 'ANY' && operator === '=') forms.push(`IN (${list})`, `IN [${list}]`);
+        const each = items.map((item) => `${left} ${operator} ${item}`).join(connective);
+        for (const where of ['WHERE', 'WHERE NOT']) {
+          const expected = await select(source, `${where} (${each})`);
+          for (const text of forms.map((form) => `${where} ${left} ${form}`))
+            expect(await select(source, text), text).toBe(expected);
+        }
+      }
     }
   });
 

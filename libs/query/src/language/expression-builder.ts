@@ -77,6 +77,8 @@ export interface Mark {
 export class ExpressionBuilder {
   /** The number of aggregates that have been parsed. */
   aggregates = 0;
+  /** The operands of constant arrays such as `[NOW()]`, whose values do not tell times from strings. */
+  readonly #arraysWithTimes = new Map<Expression, readonly Expression[]>();
   readonly #tokens: Pick<TokenStream, 'fail'>;
   readonly #budget = new WorkBudget('parsing the statement');
   /** Of the arrays after IN, because a parameter can be used many times. */
@@ -192,7 +194,8 @@ export class ExpressionBuilder {
 
   /** All elements of a constant or a constructed array, or none if it cannot contain a time. */
   #listPossibleTimes(array: Expression): readonly Expression[] {
-    if (array.kind === 'call' && array.name === 'JSON_ARRAY') return array.operands;
+    const written = this.#listWrittenElements(array);
+    if (written !== undefined) return written;
     if (array.kind !== 'literal' || !isArray(array.value) || !HAS_DATE.test(array.value.text)) return [];
     const values = listElements(array.value, this.#budget);
     this.#budget.charge(TIME_STEPS * values.length);
@@ -261,14 +264,33 @@ export class ExpressionBuilder {
       (first.kind === 'path' || first.kind === 'member' || literalType(first) === 'array')
     )
       this.#tokens.fail(first.at, 'an array is searched without parentheses: x IN tags, x IN $1');
-    return { kind: 'in', at, operand, items: items.map((item) => this.#compared(item, operand)) };
+    return this.#search(at, operand, items);
+  }
+
+  /** The same as an OR of equalities. Only those that follow the rules for times are separate, so that the others are looked up together. */
+  #search(at: number, operand: Expression, items: readonly Expression[]): Expression {
+    const hasTime = (item: Expression): boolean =>
+      isTime(item) || (isTime(operand) && item.kind !== 'literal');
+    const times = items.filter(hasTime).map((item) => this.comparison('=', at, operand, item));
+    const others = items.filter((item) => !hasTime(item)).map((item) => this.#compared(item, operand));
+    const search: Expression = { kind: 'in', at, operand, items: others };
+    return times.length === 0
+      ? search
+      : { kind: 'or', at, operands: others.length === 0 ? times : [...times, search] };
+  }
+
+  /** The elements of `[a, b]`; undefined for other expressions, and if they are all plain constants. */
+  #listWrittenElements(array: Expression): readonly Expression[] | undefined {
+    return array.kind === 'call' && array.name === 'JSON_ARRAY'
+      ? array.operands
+      : this.#arraysWithTimes.get(array);
   }
 
   /** IN without parentheses. The elements of a constant array follow the rules of a list. */
   inArray(at: number, operand: Expression, array: Expression): Expression {
     // A missing field would become a null element, which NOT IN ignores.
-    if (array.kind === 'call' && array.name === 'JSON_ARRAY')
-      return { kind: 'in', at, operand, items: array.operands.map((item) => this.#compared(item, operand)) };
+    const written = this.#listWrittenElements(array);
+    if (written !== undefined) return this.#search(at, operand, written);
     const element: Expression = { kind: 'element', at, operand, array: this.array('IN', array) };
     if (array.kind !== 'literal' || !isArray(array.value)) return element;
     const { value } = array;
@@ -362,7 +384,9 @@ export class ExpressionBuilder {
       const problem = check(operand.value, this.#budget);
       if (problem !== undefined) this.#tokens.fail(operand.at, problem);
     }
-    return this.#fold(name, at, operands);
+    const result = this.#fold(name, at, operands);
+    if (name === 'JSON_ARRAY' && operands.some(isTime)) this.#arraysWithTimes.set(result, operands);
+    return result;
   }
 
   /** A valid call, or its result if all operands are constants. */

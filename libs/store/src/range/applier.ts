@@ -373,7 +373,11 @@ export class Applier {
     // An earlier one would lead to the same exception.
     if (this.#failure !== undefined) return index >= this.#failure.index;
     const isDamaged = this.#held || this.#stuck;
-    if (isDamaged && index === this.#applied.index) return true;
+    return (isDamaged && index === this.#applied.index) || this.lacks(index);
+  }
+
+  /** Whether the state here is older than a snapshot at `index`. */
+  lacks(index: number): boolean {
     // The right half of a split has a state before its first entry.
     const hasNothing = this.#descriptor.generation === 0;
     return hasNothing || index > this.#applied.index;

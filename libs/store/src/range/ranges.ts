@@ -180,6 +180,8 @@ export class Ranges implements Service {
   /** Passes a message to the Raft group of the replica. */
   step(replica: Replica, message: Message): void {
     if (this.#context.life.isOver) return;
+    // Raft discards its log for a snapshot and acknowledges it, so it must never learn of one whose state the replica lacks.
+    if (message.snapshot !== undefined && replica.applier.lacks(message.snapshot.index)) return;
     // A follower grants the pre-vote of another one only if it has lost its leader too.
     if (this.#wakeUps.size > 0 && this.#wakeUps.has(replica)) this.#wakeUp(replica);
     try {

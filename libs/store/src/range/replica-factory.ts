@@ -37,7 +37,7 @@ interface EarlyMessages {
  */
 export class ReplicaFactory implements Service {
   readonly #parts: ReplicaParts;
-  readonly #log: Pick<NodeLog, 'blankGroup'>;
+  readonly #log: Pick<NodeLog, 'blankGroup' | 'takes'>;
   readonly #ranges: Ranges;
   readonly #observer: NodeObserver;
   /** Logs of ranges whose creation was applied here before a restart, and will be applied again. */
@@ -49,7 +49,7 @@ export class ReplicaFactory implements Service {
 
   constructor(
     parts: ReplicaParts,
-    log: Pick<NodeLog, 'blankGroup'>,
+    log: Pick<NodeLog, 'blankGroup' | 'takes'>,
     ranges: Ranges,
     logs: ReadonlyMap<RangeId, RecoveredGroup>,
   ) {
@@ -82,7 +82,7 @@ export class ReplicaFactory implements Service {
     this.#unflushedTicks ??= 0;
     const early = this.#early.get(id);
     this.#early.delete(id);
-    for (const message of early?.messages.values() ?? []) this.#ranges.step(right, message);
+    this.#deliver(right, early?.messages.values() ?? []);
     if (left.isLeader) {
       // The others apply the split as soon as they know that it is committed.
       left.raft.announceCommit();
@@ -129,11 +129,17 @@ export class ReplicaFactory implements Service {
       const log = this.#logs.get(range) ?? this.#log.blankGroup(range);
       // A candidate may need its vote, which a later replica does not grant.
       if (!isLed && !log.isFirstReplica) continue;
-      const replica = this.#openBlank(range, log);
-      for (const message of messages) this.#ranges.step(replica, message);
+      this.#deliver(this.#openBlank(range, log), messages);
     }
     // Without a replica, the log of a range that has moved to other nodes would never be removed.
     for (const [range, log] of this.#logs) if (!willCreate(range)) this.#openBlank(range, log);
+  }
+
+  /** Like messages that arrive now, kept ones must not use the space that the log has reserved for terms and votes. */
+  #deliver(replica: Replica, messages: Iterable<Message>): void {
+    for (const message of messages)
+      if (message.entries.length === 0 || this.#log.takes(message.entries))
+        this.#ranges.step(replica, message);
   }
 
   #openBlank(range: RangeId, log: RecoveredGroup): Replica {

@@ -1,5 +1,6 @@
 #!/usr/bin/env node
 import { enableCompileCache } from 'node:module';
+import { constants, getPriority, setPriority } from 'node:os';
 import { EXIT } from './cluster-error.ts';
 import { standardOutput } from './output.ts';
 import { runCommand } from './run-command.ts';
@@ -10,6 +11,10 @@ enableCompileCache();
 /** Commands that only print what they read, so that a reader can stop them, as in `holdfast scan | head`. */
 const LISTINGS = new Set(['get', 'scan', 'watch']);
 const args = process.argv.slice(2);
+
+// A backup yields to the other processes of the machine. The priority may be lower already, and only root could raise it.
+if (args[0] === 'backup' && args[1] === 'create')
+  setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
 
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code === 'EPIPE' && LISTINGS.has(args[0])) process.exit(EXIT.done);

@@ -1,4 +1,3 @@
-import { constants, setPriority } from 'node:os';
 import { appendEntries, type AuditEvent } from '@holdfast/audit';
 import {
   type BackupInfo,
@@ -76,8 +75,6 @@ export function addBackupCommands(program: Command, output: Output): void {
     .description('copy the state of one moment, while writes continue')
     .action(({ to, ...flags }: CreateFlags) => {
       createPlace(to);
-      // Other processes of the machine have priority.
-      setPriority(constants.priority.PRIORITY_BELOW_NORMAL);
       return runTask('backup', to, flags, output, async (options, world) => {
         const backup = await createBackup(world, { ...options, incremental: flags.incremental });
         if (flags.json === true) output.json(backup);

@@ -79,7 +79,7 @@ export default defineConfig({
       // Two projects, so that no test computes for a minute in a worker that has a shared cluster.
       project('long-unit', [inPackages('long'), ...FUZZERS], [], {
         env: { FUZZ_ROUNDS: '1000000', RAFT_FUZZ_RUNS: '100' },
-        // They get only the processor time that tests with real processes leave.
+        // Some of them compute for minutes.
         testTimeout: 5 * HANGS_MS,
         hookTimeout: 5 * HANGS_MS,
       }),

@@ -89,8 +89,9 @@ export function listStages(cores: number = availableParallelism()): readonly Sta
       ...script('site', COMPUTE, 'tools/site/main.ts'),
       listInputs: () => ['tools/site/main.ts', 'docs', 'sdks/python/src'],
     },
-    files('long-unit', COMPUTE, cores, [inPackages('long'), ...FUZZERS], [12, 12]),
 
+    // Its tests have timeouts, which they can miss at a low priority. It keeps all cores busy by itself.
+    files('long-unit', { ...ALONE, needs: [] }, cores, [inPackages('long'), ...FUZZERS], [12, 12]),
     script('cost', ALONE, 'tests/cost/cost.ts', (seed) => `--minutes 0.5 --seed ${seed} --block-ms 150`),
     script('cold-reads', ALONE, 'tools/bench/cold/main.ts', () => '--rows 30000 --rounds 1 --seconds 2'),
     script('gate', ALONE, 'tools/bench/gate/main.ts'),

@@ -56,7 +56,7 @@ const NOT_GENERATED: Readonly<Record<string, RegExp>> = {
 const isGenerated = (name: string): boolean =>
   !Object.values(NOT_GENERATED).some((pattern) => pattern.test(name));
 /** Until the rarest option has been drawn, also on a busy machine. */
-const RUN_MS_MAX = 300_000;
+const RUN_MS_MAX = 600_000;
 
 it('lists no exception that the OpenAPI document does not have', () => {
   const unused = Object.entries(NOT_GENERATED).filter(

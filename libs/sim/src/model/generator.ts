@@ -305,7 +305,8 @@ export class Generator {
   #transaction(step: (key: RowKey) => Step): { checks: KeyCheck[]; success: Step[]; failure: Step[] } {
     const keyspace = this.#maybe(0.3, () => this.#keyspace());
     const keys = this.#some(2, 4, () => this.#key(keyspace));
-    if (this.#chance(0.3)) {
+    // An even mix keeps these two probabilities, or the options of steps after a failed check would be the rarest of all.
+    if (randomChance(this.#random, 0.3)) {
       // The everyday form: write the key that was checked, or else read the current state.
       const failure = keys.map((key): Step => ({ ...key, op: 'get' }));
       return { checks: [this.#check(keys[0])], success: [step(keys[0])], failure };
@@ -313,7 +314,11 @@ export class Generator {
     const checks = this.#some(this.#chance(0.8) ? 1 : 0, 2, () => this.#check(this.#pick(keys)));
     const branch = (): Step[] =>
       [...keys, this.#pick(keys)].filter((_, i) => i === 0 || this.#chance(0.7)).map(step);
-    return { checks, success: branch(), failure: checks.length > 0 && this.#chance(0.8) ? branch() : [] };
+    return {
+      checks,
+      success: branch(),
+      failure: checks.length > 0 && randomChance(this.#random, 0.8) ? branch() : [],
+    };
   }
 
   #check(key: RowKey): KeyCheck {

@@ -8,7 +8,7 @@ import { FUZZERS, inFolder, inPackages, inTests, STAGE_FOLDERS } from './tools/s
 const isolated = [
   // `vi.mock` has no effect on a module that the worker has loaded already.
   'tests/long/client/versions.spec.ts',
-  // It computes for minutes, so it needs a longer timeout and a worker without a shared cluster.
+  // It computes for minutes, so it needs a worker without a shared cluster.
   'tests/long/webhooks/simulated.spec.ts',
 ];
 const never = ['**/node_modules/**', '**/dist/**'];
@@ -20,6 +20,9 @@ const timeouts = {
   hookTimeout: HANGS_MS,
   expect: { poll: { timeout: HANGS_MS / 2 } },
 };
+
+/** Tests of the slow stages can take minutes. They set their own timeout only if they need a longer one. */
+const slow = { testTimeout: 5 * HANGS_MS, hookTimeout: 5 * HANGS_MS };
 
 /** Files of tests share the modules of their worker: loading them anew took more time than most tests. */
 const shared = { isolate: false };
@@ -79,14 +82,12 @@ export default defineConfig({
       // Two projects, so that no test computes for a minute in a worker that has a shared cluster.
       project('long-unit', [inPackages('long'), ...FUZZERS], [], {
         env: { FUZZ_ROUNDS: '1000000', RAFT_FUZZ_RUNS: '100' },
-        // Some of them compute for minutes.
-        testTimeout: 5 * HANGS_MS,
-        hookTimeout: 5 * HANGS_MS,
+        ...slow,
       }),
-      project('long-integration', [inTests('long')], isolated),
-      project('long-isolated', isolated, [], { isolate: true, testTimeout: 5 * HANGS_MS }),
-      project('e2e', inFolder('e2e'), [], oneByOne),
-      project('nightly', inFolder('nightly')),
+      project('long-integration', [inTests('long')], isolated, slow),
+      project('long-isolated', isolated, [], { isolate: true, ...slow }),
+      project('e2e', inFolder('e2e'), [], { ...oneByOne, ...slow }),
+      project('nightly', inFolder('nightly'), [], slow),
     ],
   },
 });

@@ -10,7 +10,7 @@ import { ROOT } from './cluster.ts';
 
 const PACKAGE = join(ROOT, 'packages', 'server');
 const END = '-- end of a block';
-export const PAGE_MS_MAX = 200_000;
+const PAGE_MS_MAX = 400_000;
 export const run = promisify(execFile);
 
 /** A page for operators as one session of a shell: each block continues after the one before. */
@@ -73,7 +73,7 @@ export class PageSession {
       if (printed.length > ended + 1) void goOn(examples[ended], printed[ended++]);
     });
     shell.stderr.on('data', (chunk: Buffer) => (errors += chunk.toString()));
-    const timer = setTimeout(() => process.kill(-(shell.pid ?? 0), 'SIGKILL'), PAGE_MS_MAX - 10_000);
+    const timer = setTimeout(() => process.kill(-(shell.pid ?? 0), 'SIGKILL'), PAGE_MS_MAX);
     await new Promise((resolve) => shell.once('close', resolve));
     clearTimeout(timer);
     if (failure !== undefined) throw failure;

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import type { Shareable } from '@holdfast/io';
 import { startWorker } from '../src/threads/start-worker.ts';
 
-/** Limit for tests with their own threads and processes, on a busy machine. */
+/** The longest time that a thread waits for the others, on a busy machine. */
 export const STRESS_MS_MAX = 60_000;
 
 /** The work of one thread in a stress test. */

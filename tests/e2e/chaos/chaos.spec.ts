@@ -23,22 +23,18 @@ beforeAll(() => {
     BUILD_MS_MAX,
   );
   expect(status, output).toBe(0);
-}, BUILD_MS_MAX);
+});
 
 /** CI derives the seed from the commit, so that each one sees other faults, one of two sizes of storage, and encryption or none. */
-it(
-  'three nodes hold under faults',
-  () => {
-    const seed = Number(process.env['CHAOS_SEED'] ?? 1);
-    const { status, output } = node(
-      ['--conditions=holdfast-source', join('tests', 'chaos', 'chaos.ts')].concat(
-        ['--minutes', '0.5', '--seed', String(seed)],
-        ['--faults', 'all', '--storage', seed % 2 === 0 ? 'app' : 'small'],
-      ),
-      RUN_MS_MAX,
-    );
-    console.log(output);
-    expect(status, output).toBe(0);
-  },
-  RUN_MS_MAX,
-);
+it('three nodes hold under faults', () => {
+  const seed = Number(process.env['CHAOS_SEED'] ?? 1);
+  const { status, output } = node(
+    ['--conditions=holdfast-source', join('tests', 'chaos', 'chaos.ts')].concat(
+      ['--minutes', '0.5', '--seed', String(seed)],
+      ['--faults', 'all', '--storage', seed % 2 === 0 ? 'app' : 'small'],
+    ),
+    RUN_MS_MAX,
+  );
+  console.log(output);
+  expect(status, output).toBe(0);
+});

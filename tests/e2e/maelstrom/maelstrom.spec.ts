@@ -30,7 +30,7 @@ it('is linearizable over messages that are delayed, lost and cut', async () => {
   expect(verdict, `key ${key} at ${JSON.stringify(stuckAt)}`).toBe('ok');
   expect(history.count('ok')).toBeGreaterThan(20);
   expect(network.carried).toBeGreaterThan(20);
-}, 90_000);
+});
 
 /** Whole and calm, then slow and lossy, then a node is cut off, again and again. */
 async function cutAndHeal({ faults }: Router, endMs: number): Promise<void> {

@@ -65,32 +65,28 @@ it('lists no exception that the OpenAPI document does not have', () => {
   expect(unused).toEqual([]);
 });
 
-it(
-  'the model test sends every operation and option of the OpenAPI document, and the cluster agrees with the model',
-  async () => {
-    await using processes = await TestCluster.start();
-    await using proxy = await RecordingProxy.start(processes.gatewayUrl);
-    await using cluster = new ProcessCluster(processes.nodesUrl);
-    const http = new Http(proxy.url, processes.rootKey);
-    onTestFinished(() => http.close());
-    const model = createModelOverHttp(cluster, {
-      random: new Prng(1),
-      gatewayUrl: proxy.url,
-      token: processes.rootKey,
-      http,
-      backupDirectory: join(processes.directory, 'model-backups'),
-      thinkMs: 10,
-      deadlineMs: WAIT_MS_MAX,
-      isMixEven: true,
-    });
-    const missing = (): readonly string[] =>
-      API_SURFACE.filter((name) => isGenerated(name) && !proxy.used.has(name));
-    const run = new TestRun({ cluster, workloads: [model] });
-    await run.start();
-    await cluster.pass(RUN_MS_MAX, () => missing().length === 0);
-    await run.stop();
-    expect(missing()).toEqual([]);
-    await run.check();
-  },
-  RUN_MS_MAX + 4 * WAIT_MS_MAX,
-);
+it('the model test sends every operation and option of the OpenAPI document, and the cluster agrees with the model', async () => {
+  await using processes = await TestCluster.start();
+  await using proxy = await RecordingProxy.start(processes.gatewayUrl);
+  await using cluster = new ProcessCluster(processes.nodesUrl);
+  const http = new Http(proxy.url, processes.rootKey);
+  onTestFinished(() => http.close());
+  const model = createModelOverHttp(cluster, {
+    random: new Prng(1),
+    gatewayUrl: proxy.url,
+    token: processes.rootKey,
+    http,
+    backupDirectory: join(processes.directory, 'model-backups'),
+    thinkMs: 10,
+    deadlineMs: WAIT_MS_MAX,
+    isMixEven: true,
+  });
+  const missing = (): readonly string[] =>
+    API_SURFACE.filter((name) => isGenerated(name) && !proxy.used.has(name));
+  const run = new TestRun({ cluster, workloads: [model] });
+  await run.start();
+  await cluster.pass(RUN_MS_MAX, () => missing().length === 0);
+  await run.stop();
+  expect(missing()).toEqual([]);
+  await run.check();
+});

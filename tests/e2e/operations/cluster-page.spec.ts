@@ -2,14 +2,14 @@ import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { PAGE_MS_MAX, PageSession, run } from '../../framework/page-session.ts';
+import { PageSession, run } from '../../framework/page-session.ts';
 import { skipIf } from '../../framework/skip-if.ts';
 
 const session = new PageSession('cluster.md');
-beforeAll(() => session.prepare(), PAGE_MS_MAX);
+beforeAll(() => session.prepare());
 afterAll(() => session.remove());
 
-it('prints the output of the page', { timeout: PAGE_MS_MAX }, () => session.check());
+it('prints the output of the page', () => session.check());
 
 const hasSystemd = spawnSync('systemd-analyze', ['--version']).status === 0;
 it('has a unit that systemd understands', skipIf(!hasSystemd, 'needs systemd-analyze'), async () => {

@@ -43,103 +43,97 @@ function digest(directory: string): string {
   return hash.digest('hex');
 }
 
-it(
-  'turns encryption on and rotates both keys as the page says, and no request fails',
-  { timeout: 10 * WAIT_MS_MAX },
-  async () => {
-    await using cluster = await TestCluster.start();
-    const examples = [...findExamples(PAGE, 'bash')];
-    expect(examples.length).toBe(iterateBlocks(PAGE, 'bash'));
-    const runNextExample = async (): Promise<void> => {
-      const example = examples.shift()!;
-      expectOutput([FILE], example, await shell(cluster, example.code));
-    };
-    const [masterKey, backupKey] = ['master.key', 'backup.key'].map((name) => join(cluster.directory, name));
-    const restartNodes = async (): Promise<void> => {
-      for (const name of cluster.nodes)
-        await cluster.replace(name, BUNDLES, { HOLDFAST_ENCRYPTION_KEY_FILE: masterKey });
-    };
-    const restartAdmin = () => cluster.replace('admin', BUNDLES, { HOLDFAST_BACKUP_KEY_FILE: backupKey });
+it('turns encryption on and rotates both keys as the page says, and no request fails', async () => {
+  await using cluster = await TestCluster.start();
+  const examples = [...findExamples(PAGE, 'bash')];
+  expect(examples.length).toBe(iterateBlocks(PAGE, 'bash'));
+  const runNextExample = async (): Promise<void> => {
+    const example = examples.shift()!;
+    expectOutput([FILE], example, await shell(cluster, example.code));
+  };
+  const [masterKey, backupKey] = ['master.key', 'backup.key'].map((name) => join(cluster.directory, name));
+  const restartNodes = async (): Promise<void> => {
+    for (const name of cluster.nodes)
+      await cluster.replace(name, BUNDLES, { HOLDFAST_ENCRYPTION_KEY_FILE: masterKey });
+  };
+  const restartAdmin = () => cluster.replace('admin', BUNDLES, { HOLDFAST_BACKUP_KEY_FILE: backupKey });
 
-    await using db = await connectToNodes(cluster.nodesUrl);
-    const rows = db.keyspace<string>('default');
-    await rows.setMany(Array.from({ length: 500 }, (_, i) => [`old/${i}`, `${MARKER} ${i}`] as const));
-    for (const { id } of await db.cluster.members())
-      await until('a compaction ends', WAIT_MS_MAX, () =>
-        db.replicas.compact(keyspaceId(DEFAULT_KEYSPACE.id), id, 'before'),
-      );
-    expect(findMarkers(cluster.directory, [MARKER]).join()).toMatch(/node-1\/tree\/\d+\.sst/);
-    writeFileSync(backupKey, `${randomBytes(32).toString('hex')}\n`);
+  await using db = await connectToNodes(cluster.nodesUrl);
+  const rows = db.keyspace<string>('default');
+  await rows.setMany(Array.from({ length: 500 }, (_, i) => [`old/${i}`, `${MARKER} ${i}`] as const));
+  for (const { id } of await db.cluster.members())
+    await until('a compaction ends', WAIT_MS_MAX, () =>
+      db.replicas.compact(keyspaceId(DEFAULT_KEYSPACE.id), id, 'before'),
+    );
+  expect(findMarkers(cluster.directory, [MARKER]).join()).toMatch(/node-1\/tree\/\d+\.sst/);
+  writeFileSync(backupKey, `${randomBytes(32).toString('hex')}\n`);
+  await restartAdmin();
+  await shell(cluster, 'holdfast job start backup');
+
+  await using overHttp = await connect(cluster.gatewayUrl, { token: cluster.rootKey });
+  await using load = await Load.start(cluster.nodesUrl, { client: overHttp });
+  let oldKey: string;
+  try {
+    await runNextExample();
+    await restartNodes();
+    await runNextExample();
+    expect(findMarkers(cluster.directory, [MARKER])).toEqual([]);
+
+    oldKey = readFileSync(masterKey, 'utf8').trim();
+    await runNextExample();
+    await restartNodes();
+    await runNextExample();
+    expect(readFileSync(masterKey, 'utf8')).not.toContain(oldKey);
+
+    await runNextExample();
     await restartAdmin();
-    await shell(cluster, 'holdfast job start backup');
+    await runNextExample();
+  } finally {
+    await load.stop();
+  }
+  await load.check();
+  expect([examples, load.errors]).toEqual([[], []]);
+  expect(load.writes).toBeGreaterThan(100);
+  for (const target of cluster.metricsTargets.node) {
+    expect(await readMetric(target, 'holdfast_encryption_enabled')).toBe(1);
+    expect(await readMetric(target, 'holdfast_encryption_pending_files')).toBe(0);
+  }
 
-    await using overHttp = await connect(cluster.gatewayUrl, { token: cluster.rootKey });
-    await using load = await Load.start(cluster.nodesUrl, { client: overHttp });
-    let oldKey: string;
-    try {
-      await runNextExample();
-      await restartNodes();
-      await runNextExample();
-      expect(findMarkers(cluster.directory, [MARKER])).toEqual([]);
+  const backupKeys = await shell(cluster, `holdfast backup list backups | awk 'NR > 1 { print $NF }'`);
+  expect(new Set(backupKeys.trim().split('\n')).size).toBe(2);
+  const oldest = `$(holdfast backup list backups | awk 'NR == 2 { print $1 }')`;
+  await shell(
+    cluster,
+    `holdfast backup restore backups --key-file backup.key --backup ${oldest} --keyspace default --to old`,
+  );
+  expect((await db.keyspace('old').get('old/7'))?.value).toBe(`${MARKER} 7`);
 
-      oldKey = readFileSync(masterKey, 'utf8').trim();
-      await runNextExample();
-      await restartNodes();
-      await runNextExample();
-      expect(readFileSync(masterKey, 'utf8')).not.toContain(oldKey);
-
-      await runNextExample();
-      await restartAdmin();
-      await runNextExample();
-    } finally {
-      await load.stop();
-    }
-    await load.check();
-    expect([examples, load.errors]).toEqual([[], []]);
-    expect(load.writes).toBeGreaterThan(100);
-    for (const target of cluster.metricsTargets.node) {
-      expect(await readMetric(target, 'holdfast_encryption_enabled')).toBe(1);
-      expect(await readMetric(target, 'holdfast_encryption_pending_files')).toBe(0);
-    }
-
-    const backupKeys = await shell(cluster, `holdfast backup list backups | awk 'NR > 1 { print $NF }'`);
-    expect(new Set(backupKeys.trim().split('\n')).size).toBe(2);
-    const oldest = `$(holdfast backup list backups | awk 'NR == 2 { print $1 }')`;
-    await shell(
-      cluster,
-      `holdfast backup restore backups --key-file backup.key --backup ${oldest} --keyspace default --to old`,
+  // After a kill, the node refuses the old key and a missing one without changing a file, and starts with the new key alone.
+  await cluster.end('node-1', 'SIGKILL');
+  const directory = join(cluster.directory, 'node-1');
+  const before = digest(directory);
+  await using others = new ServerProcesses();
+  for (const [keys, problem] of [
+    [{ HOLDFAST_ENCRYPTION_KEY_COMMAND: `echo ${oldKey}` }, 'cannot be opened with the configured keys'],
+    [{}, 'no key is configured'],
+  ] as const) {
+    const { child } = await others.startNode(1, {
+      HOLDFAST_JOIN: 'true',
+      HOLDFAST_DATA_DIRECTORY: directory,
+      ...keys,
+    });
+    expect(await child.ended).toMatchObject({ code: 1 });
+    await until('the node has named the problem', WAIT_MS_MAX, () =>
+      others.log.some((line) => line.includes(problem)),
     );
-    expect((await db.keyspace('old').get('old/7'))?.value).toBe(`${MARKER} 7`);
-
-    // After a kill, the node refuses the old key and a missing one without changing a file, and starts with the new key alone.
-    await cluster.end('node-1', 'SIGKILL');
-    const directory = join(cluster.directory, 'node-1');
-    const before = digest(directory);
-    await using others = new ServerProcesses();
-    for (const [keys, problem] of [
-      [{ HOLDFAST_ENCRYPTION_KEY_COMMAND: `echo ${oldKey}` }, 'cannot be opened with the configured keys'],
-      [{}, 'no key is configured'],
-    ] as const) {
-      const { child } = await others.startNode(1, {
-        HOLDFAST_JOIN: 'true',
-        HOLDFAST_DATA_DIRECTORY: directory,
-        ...keys,
-      });
-      expect(await child.ended).toMatchObject({ code: 1 });
-      await until('the node has named the problem', WAIT_MS_MAX, () =>
-        others.log.some((line) => line.includes(problem)),
-      );
-    }
-    expect(digest(directory)).toBe(before);
-    const withKey = 'export HOLDFAST_ENCRYPTION_KEY_FILE=master.key';
-    await shell(
-      cluster,
-      `${withKey}; node --no-warnings '${join(ROOT, 'apps/lsm-tool/bin/holdfast-lsm.js')}' verify node-1/tree`,
-    );
-    expect(await shell(cluster, `${withKey}; holdfast cluster recover --report node-1`)).toContain(
-      '"node":1',
-    );
-    await cluster.restart('node-1');
-    expect(cluster.log + others.log.join()).not.toContain(oldKey);
-  },
-);
+  }
+  expect(digest(directory)).toBe(before);
+  const withKey = 'export HOLDFAST_ENCRYPTION_KEY_FILE=master.key';
+  await shell(
+    cluster,
+    `${withKey}; node --no-warnings '${join(ROOT, 'apps/lsm-tool/bin/holdfast-lsm.js')}' verify node-1/tree`,
+  );
+  expect(await shell(cluster, `${withKey}; holdfast cluster recover --report node-1`)).toContain('"node":1');
+  await cluster.restart('node-1');
+  expect(cluster.log + others.log.join()).not.toContain(oldKey);
+});

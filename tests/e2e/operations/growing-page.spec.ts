@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, it } from 'vitest';
-import { PAGE_MS_MAX, PageSession } from '../../framework/page-session.ts';
+import { PageSession } from '../../framework/page-session.ts';
 
 const session = new PageSession('growing.md');
-beforeAll(() => session.prepare(), PAGE_MS_MAX);
+beforeAll(() => session.prepare());
 afterAll(() => session.remove());
 
-it('prints the output of the page', { timeout: PAGE_MS_MAX }, () => session.check());
+it('prints the output of the page', () => session.check());

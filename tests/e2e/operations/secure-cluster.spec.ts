@@ -6,7 +6,7 @@ import { Client } from 'undici';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { command } from '../../framework/command.ts';
 import { RawPeer } from '../../framework/raw-peer.ts';
-import { PAGE_MS_MAX, PageSession } from '../../framework/page-session.ts';
+import { PageSession } from '../../framework/page-session.ts';
 import { type LoadTarget, RotationLoad } from './rotation-load.ts';
 
 const HOSTS = ['127.0.0.1', '127.0.0.2', '127.0.0.3'];
@@ -21,7 +21,7 @@ const TARGETS: readonly LoadTarget[] = [
 ];
 
 const session = new PageSession('tls.md', 'rotation.md');
-beforeAll(() => session.prepare(), PAGE_MS_MAX);
+beforeAll(() => session.prepare());
 afterAll(() => session.remove());
 
 /** The directory of `holdfast init` now, and its copy from before the rotations. */
@@ -29,36 +29,32 @@ type Age = 'cluster' | 'old';
 const read = (...path: string[]): string => readFileSync(join(session.directory, ...path), 'utf8').trim();
 const credential = (age: Age, name: string): string => read(age, 'node-1', 'credentials', name);
 
-it(
-  'sets a cluster up, and rotates every credential without a failed request',
-  { timeout: PAGE_MS_MAX },
-  async () => {
-    let load: RotationLoad | undefined;
-    let isChecked = false;
-    onTestFinished(() => load?.stop());
-    await session.check(async (title) => {
-      if (title === 'Client certificates') {
-        cpSync(join(session.directory, 'cluster'), join(session.directory, 'old'), { recursive: true });
-        load = new RotationLoad(join(session.directory, 'cluster'), TARGETS);
-      }
-      if (load === undefined || isChecked) return;
-      const { counts, failures } = load;
-      const before = [...counts];
-      const hasAdvanced = (): boolean => counts.every((count, i) => count > before[i]);
-      await vi.waitUntil(() => failures.length > 0 || hasAdvanced(), { timeout: 60_000 });
-      expect(failures, title).toEqual([]);
-      if (title === 'The authority of client certificates') await expectOldCredentialsRefused();
-      if (title !== 'After a leak') return;
-      await load.stop();
-      expect(failures).toEqual([]);
-      await expectOwnProcessesAccepted();
-      await expectGatewaysOnDashboard();
-      await expect.poll(findChecklistFailures).toEqual(['backups', 'restore drill']);
-      isChecked = true;
-    });
-    expect(isChecked).toBe(true);
-  },
-);
+it('sets a cluster up, and rotates every credential without a failed request', async () => {
+  let load: RotationLoad | undefined;
+  let isChecked = false;
+  onTestFinished(() => load?.stop());
+  await session.check(async (title) => {
+    if (title === 'Client certificates') {
+      cpSync(join(session.directory, 'cluster'), join(session.directory, 'old'), { recursive: true });
+      load = new RotationLoad(join(session.directory, 'cluster'), TARGETS);
+    }
+    if (load === undefined || isChecked) return;
+    const { counts, failures } = load;
+    const before = [...counts];
+    const hasAdvanced = (): boolean => counts.every((count, i) => count > before[i]);
+    await vi.waitUntil(() => failures.length > 0 || hasAdvanced(), { timeout: 60_000 });
+    expect(failures, title).toEqual([]);
+    if (title === 'The authority of client certificates') await expectOldCredentialsRefused();
+    if (title !== 'After a leak') return;
+    await load.stop();
+    expect(failures).toEqual([]);
+    await expectOwnProcessesAccepted();
+    await expectGatewaysOnDashboard();
+    await expect.poll(findChecklistFailures).toEqual(['backups', 'restore drill']);
+    isChecked = true;
+  });
+  expect(isChecked).toBe(true);
+});
 
 /** The names of the items that `holdfast doctor` rejects. `holdfast init` sets no backups up. */
 async function findChecklistFailures(): Promise<readonly string[]> {

@@ -22,7 +22,6 @@ const PACKAGES = [
   '@holdfast/cli',
   'holdfast',
 ];
-const INSTALL_MS_MAX = 180_000;
 const run = promisify(execFile);
 
 interface Manifest {
@@ -47,7 +46,7 @@ let stranger: Stranger;
 beforeAll(async () => {
   cluster = await sharedCluster();
   stranger = await Stranger.create();
-}, INSTALL_MS_MAX);
+});
 afterAll(async () => {
   await stranger[Symbol.asyncDispose]();
 });

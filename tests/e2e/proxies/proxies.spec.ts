@@ -84,7 +84,7 @@ let running: ChildProcess | undefined;
 beforeAll(async () => {
   cluster = await sharedCluster();
   directory = mkdtempSync(join(tmpdir(), 'holdfast-proxies-'));
-}, 2 * WAIT_MS_MAX);
+});
 afterAll(async () => {
   rmSync(directory, { recursive: true, force: true });
 });

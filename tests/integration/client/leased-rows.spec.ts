@@ -1,7 +1,7 @@
 import { type Client, OpKind, type OpResult } from '@holdfast/client';
 import { utf8 } from '@holdfast/io';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { sharedCluster, type TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 import { command } from '../../framework/command.ts';
 import { connect } from '../../framework/patient-client.ts';
 
@@ -22,7 +22,7 @@ beforeAll(async () => {
   const transaction = { checks: [], success, failure: [] };
   await nodes.execute({ kind: OpKind.transaction, keyspace, key, transaction });
   await nodes.keyspace(keyspace).set('plain', {});
-}, 2 * WAIT_MS_MAX);
+});
 afterAll(async () => {
   await nodes.coordination.revokeLease(lease);
   await nodes.close();

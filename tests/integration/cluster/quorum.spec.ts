@@ -5,7 +5,7 @@ import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cl
 let cluster: TestCluster;
 beforeAll(async () => {
   cluster = await sharedCluster();
-}, 2 * WAIT_MS_MAX);
+});
 
 /** The range of the keys that begin with `a`. */
 const RANGE = 2;

@@ -10,7 +10,7 @@ import type { AuditPage, AuditRecord } from '@holdfast/audit';
 import { writeSnapshotRead } from '@holdfast/deno-kv';
 import { freePorts } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { START_MS, TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
 import { command, startCommand } from '../../framework/command.ts';
 
 /** Is part of every key, value and literal that the tests send. */
@@ -29,7 +29,7 @@ beforeAll(async () => {
   cluster = await TestCluster.start();
   ({ url: adminUrl } = await cluster.addAdmin({ HOLDFAST_BACKUP_TO: folder }));
   secrets.push(cluster.rootKey);
-}, 2 * START_MS);
+});
 
 afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
@@ -386,27 +386,23 @@ describe('denials', () => {
     expect((await send('PATCH /v1/audit/settings', {}, { token })).status).toBe(403);
   });
 
-  it(
-    'summarizes a flood, and writes the summary and the uses of keys when the gateway stops',
-    async () => {
-      const { id, key: token } = (await send('POST /v1/api-keys', { tenant: 'acme', grants: [] })).body;
-      expect((await send(`GET /v1/api-keys/${id}`)).body).not.toHaveProperty('last_used_at');
-      const [port] = await freePorts(1);
-      const { child: gateway } = await cluster.addGateway({ HOLDFAST_LEAVE_MS: '0' }, port);
-      onTestFinished(() => gateway.signal('SIGKILL'));
-      for (let i = 0; i < 200; i++)
-        await send('GET /v1/cluster', undefined, { token, url: `http://127.0.0.1:${port}` });
-      gateway.signal('SIGTERM');
-      await expect
-        .poll(async () => (await find(`actor=${id}`)).reduce((sum, { count = 1 }) => sum + count, 0), POLL)
-        .toBe(200);
-      expect((await find(`actor=${id}`)).length).toBeLessThan(100);
-      await expect
-        .poll(async () => (await send(`GET /v1/api-keys/${id}`)).body, POLL)
-        .toMatchObject({ created_by: 'root', last_used_at: expect.any(String) as string });
-    },
-    2 * START_MS,
-  );
+  it('summarizes a flood, and writes the summary and the uses of keys when the gateway stops', async () => {
+    const { id, key: token } = (await send('POST /v1/api-keys', { tenant: 'acme', grants: [] })).body;
+    expect((await send(`GET /v1/api-keys/${id}`)).body).not.toHaveProperty('last_used_at');
+    const [port] = await freePorts(1);
+    const { child: gateway } = await cluster.addGateway({ HOLDFAST_LEAVE_MS: '0' }, port);
+    onTestFinished(() => gateway.signal('SIGKILL'));
+    for (let i = 0; i < 200; i++)
+      await send('GET /v1/cluster', undefined, { token, url: `http://127.0.0.1:${port}` });
+    gateway.signal('SIGTERM');
+    await expect
+      .poll(async () => (await find(`actor=${id}`)).reduce((sum, { count = 1 }) => sum + count, 0), POLL)
+      .toBe(200);
+    expect((await find(`actor=${id}`)).length).toBeLessThan(100);
+    await expect
+      .poll(async () => (await send(`GET /v1/api-keys/${id}`)).body, POLL)
+      .toMatchObject({ created_by: 'root', last_used_at: expect.any(String) as string });
+  });
 });
 
 it('records the accesses to the data of a keyspace at the level that is set', async () => {

@@ -29,7 +29,7 @@ beforeAll(async () => {
     .keyspace('default')
     .setMany(Array.from({ length: ROWS }, (_, i) => [`order/${i}`, { item: `tea ${i}` }] as const));
   await db.close();
-}, 2 * WAIT_MS_MAX);
+});
 afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
 });

@@ -36,52 +36,48 @@ async function rowsAt(db: Client, revision?: number): Promise<readonly unknown[]
   return rows;
 }
 
-it(
-  'a backup survives its own death and that of a node, and comes back in a new cluster',
-  async () => {
-    await using source = await TestCluster.start();
-    await using db = await connectToNodes(source.nodesUrl, { deadlineMs: WAIT_MS_MAX, exactlyOnce: true });
-    const rows = db.keyspace('default');
-    await rows.setMany(Array.from({ length: ROWS }, (_, i) => [`${'aeiou'[i % 5]}${i}`, { i }] as const));
-    let isOver = false;
-    const writing = (async () => {
-      for (let i = 0; !isOver; i++) await rows.set(`moving-${i % 100}`, i);
-    })();
+it('a backup survives its own death and that of a node, and comes back in a new cluster', async () => {
+  await using source = await TestCluster.start();
+  await using db = await connectToNodes(source.nodesUrl, { deadlineMs: WAIT_MS_MAX, exactlyOnce: true });
+  const rows = db.keyspace('default');
+  await rows.setMany(Array.from({ length: ROWS }, (_, i) => [`${'aeiou'[i % 5]}${i}`, { i }] as const));
+  let isOver = false;
+  const writing = (async () => {
+    for (let i = 0; !isOver; i++) await rows.set(`moving-${i % 100}`, i);
+  })();
 
-    const unfinished = join(directory, 'checkpoints', `backup-${db.topology?.cluster ?? ''}`);
-    const complete = (): number => {
-      const manifests = join(directory, 'manifests');
-      return existsSync(manifests) ? readdirSync(manifests).length : 0;
-    };
-    // Killed as soon as it has begun; one that was faster than that is left as it is.
-    for (let before = -1; before !== complete() || !existsSync(unfinished);) {
-      before = complete();
-      const killed = holdfast(source, 'backup', 'create', '--to', directory);
-      const ended = once(killed, 'exit');
-      await until(
-        'the backup has begun',
-        WAIT_MS_MAX,
-        () => existsSync(unfinished) || killed.exitCode !== null,
-      );
-      killed.kill('SIGKILL');
-      await ended;
-    }
-    const resumed = json(source, 'backup', 'create', '--to', directory, '--resume');
-    await source.end(await source.leader(), 'SIGKILL');
-    const backup = (await resumed) as BackupInfo;
-    expect(existsSync(unfinished)).toBe(false);
-    isOver = true;
-    await writing;
-    const expected = await rowsAt(db, backup.revision);
-    expect(expected.length).toBeGreaterThanOrEqual(ROWS);
+  const unfinished = join(directory, 'checkpoints', `backup-${db.topology?.cluster ?? ''}`);
+  const complete = (): number => {
+    const manifests = join(directory, 'manifests');
+    return existsSync(manifests) ? readdirSync(manifests).length : 0;
+  };
+  // Killed as soon as it has begun; one that was faster than that is left as it is.
+  for (let before = -1; before !== complete() || !existsSync(unfinished);) {
+    before = complete();
+    const killed = holdfast(source, 'backup', 'create', '--to', directory);
+    const ended = once(killed, 'exit');
+    await until(
+      'the backup has begun',
+      WAIT_MS_MAX,
+      () => existsSync(unfinished) || killed.exitCode !== null,
+    );
+    killed.kill('SIGKILL');
+    await ended;
+  }
+  const resumed = json(source, 'backup', 'create', '--to', directory, '--resume');
+  await source.end(await source.leader(), 'SIGKILL');
+  const backup = (await resumed) as BackupInfo;
+  expect(existsSync(unfinished)).toBe(false);
+  isOver = true;
+  await writing;
+  const expected = await rowsAt(db, backup.revision);
+  expect(expected.length).toBeGreaterThanOrEqual(ROWS);
 
-    await using target = await TestCluster.start();
-    const from = [directory, '--from-cluster', backup.identity];
-    expect(await json(target, 'backup', 'verify', ...from)).toMatchObject({ problems: [], backup });
-    expect(await json(target, 'backup', 'restore', ...from)).toMatchObject({ backup: { id: backup.id } });
-    await using copy = await connectToNodes(target.nodesUrl);
-    expect(await rowsAt(copy)).toEqual(expected);
-    expect((await copy.keyspace('default').set('a0', 'new')).revision).toBeGreaterThan(backup.revision);
-  },
-  6 * WAIT_MS_MAX,
-);
+  await using target = await TestCluster.start();
+  const from = [directory, '--from-cluster', backup.identity];
+  expect(await json(target, 'backup', 'verify', ...from)).toMatchObject({ problems: [], backup });
+  expect(await json(target, 'backup', 'restore', ...from)).toMatchObject({ backup: { id: backup.id } });
+  await using copy = await connectToNodes(target.nodesUrl);
+  expect(await rowsAt(copy)).toEqual(expected);
+  expect((await copy.keyspace('default').set('a0', 'new')).revision).toBeGreaterThan(backup.revision);
+});

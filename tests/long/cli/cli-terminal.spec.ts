@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { WAIT_MS_MAX, ROOT, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { ROOT, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 import { command } from '../../framework/command.ts';
 import { skipIf } from '../../framework/skip-if.ts';
 
@@ -63,7 +63,7 @@ describe('in a terminal', skipIf(!hasScript, 'needs script of util-linux'), () =
       join(folder, 'in.ndjson'),
       '{"key":"a","value":1}\n{"key":"b","value":1,"content_type":"\u00e4"}\n',
     );
-  }, 2 * WAIT_MS_MAX);
+  });
 
   it.each([
     ['import in.ndjson -k terminal', [/^line 2: /, /^1 rows/]],

@@ -16,7 +16,7 @@ const file = (name: string): string => join(folder, name);
 let cluster: TestCluster;
 beforeAll(async () => {
   cluster = await sharedCluster();
-}, 2 * WAIT_MS_MAX);
+});
 afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { tmpdir } from 'node:os';
 import type { Client } from '@holdfast/client';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 import { command, type Ended, startCommand } from '../../framework/command.ts';
 import { connect } from '../../framework/patient-client.ts';
 
@@ -11,7 +11,7 @@ let db: Client;
 beforeAll(async () => {
   cluster = await sharedCluster();
   db = await connect(cluster.nodesUrl);
-}, 2 * WAIT_MS_MAX);
+});
 afterAll(() => db.close());
 
 const overHttp = (): Record<string, string> => ({

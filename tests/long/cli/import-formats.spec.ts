@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
-import { sharedCluster, type TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 import { command, type Ended } from '../../framework/command.ts';
 
 /** From etcdctl 3.4.23. The last key has a lease. */
@@ -25,7 +25,7 @@ const holdfast = (...args: readonly string[]): Promise<Ended> =>
 
 beforeAll(async () => {
   cluster = await sharedCluster();
-}, 2 * WAIT_MS_MAX);
+});
 beforeEach(async () => {
   keyspace = `formats_${count++}`;
   await holdfast('keyspace', 'create', keyspace);

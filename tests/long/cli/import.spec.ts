@@ -13,7 +13,7 @@ const folder = mkdtempSync(join(tmpdir(), 'holdfast-import-'));
 let cluster: TestCluster;
 beforeAll(async () => {
   cluster = await sharedCluster();
-}, 2 * WAIT_MS_MAX);
+});
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 const overHttp = () => ({ HOLDFAST_URL: cluster.gatewayUrl, HOLDFAST_TOKEN: cluster.rootKey });

@@ -1,6 +1,6 @@
 import { tmpdir } from 'node:os';
 import { beforeAll, expect, it } from 'vitest';
-import { WAIT_MS_MAX, sharedCluster } from '../../framework/cluster.ts';
+import { sharedCluster } from '../../framework/cluster.ts';
 import { command, type Ended, startCommand } from '../../framework/command.ts';
 
 let environment: Record<string, string>;
@@ -10,7 +10,7 @@ beforeAll(async () => {
   const cluster = await sharedCluster();
   environment = { HOLDFAST_URL: cluster.gatewayUrl, HOLDFAST_TOKEN: cluster.rootKey };
   await holdfast('keyspace', 'create', 'unprinted');
-}, 2 * WAIT_MS_MAX);
+});
 
 function runWithClosedOutput(...args: readonly string[]): Promise<Ended> {
   const { process, ended } = startCommand(tmpdir(), args, environment);

@@ -92,7 +92,7 @@ async function writeMarkers(isEncrypted: boolean): Promise<readonly string[]> {
   return [...found];
 }
 
-it('finds the markers in every kind of file without encryption', { timeout: 2 * START_MS }, async () => {
+it('finds the markers in every kind of file without encryption', async () => {
   const found = (await writeMarkers(false)).join('\n');
   const { key, value, index, leaderless, hinted } = MARKERS;
   const expected = {
@@ -106,6 +106,6 @@ it('finds the markers in every kind of file without encryption', { timeout: 2 * 
     for (const marker of markers) expect(found).toMatch(new RegExp(`^${place}\\S+: ${marker}$`, 'm'));
 });
 
-it('finds no marker in any file with encryption', { timeout: 2 * START_MS }, async () => {
+it('finds no marker in any file with encryption', async () => {
   expect(await writeMarkers(true)).toEqual([]);
 });

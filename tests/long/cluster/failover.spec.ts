@@ -6,7 +6,7 @@ import { Load } from '../../framework/load.ts';
 let cluster: TestCluster;
 beforeAll(async () => {
   cluster = await sharedCluster();
-}, 2 * WAIT_MS_MAX);
+});
 
 /** Enough writes that a fault falls among many in flight, and that service is seen to be back. */
 const WRITES = 200;

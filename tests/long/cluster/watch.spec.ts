@@ -1,14 +1,14 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { beforeAll, describe, expect, it, onTestFailed } from 'vitest';
-import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 import { EventReader } from './event-reader.ts';
 import { parseBody } from '../../framework/http.ts';
 
 let cluster: TestCluster;
 beforeAll(async () => {
   cluster = await sharedCluster();
-}, 2 * WAIT_MS_MAX);
+});
 
 const WATCH = '/v1/keyspaces/default/watch';
 

@@ -19,7 +19,7 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
     cluster = await TestCluster.start(undefined, { HOLDFAST_SLOW_REQUEST_MS: '1' });
     browser = await openBrowser();
     tab = await ConsolePage.signIn(browser, cluster.adminUrl, cluster.rootKey);
-  }, 3 * WAIT_MS_MAX);
+  });
 
   afterAll(async () => {
     await browser?.close();
@@ -763,19 +763,15 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
   it.each([
     ['light', 1280],
     ['dark', 390],
-  ] as const)(
-    'passes axe-core in every view, %s and %i pixels wide',
-    { timeout: 4 * WAIT_MS_MAX },
-    async (colorScheme, width) => {
-      await tab.page.emulateMedia({ colorScheme });
-      await tab.page.setViewportSize({ width, height: 900 });
+  ] as const)('passes axe-core in every view, %s and %i pixels wide', async (colorScheme, width) => {
+    await tab.page.emulateMedia({ colorScheme });
+    await tab.page.setViewportSize({ width, height: 900 });
+    await tab.expectAccessible();
+    for (const view of VIEWS.split(' ')) {
+      await tab.page.getByRole('navigation').locator(`[href="?view=${view}"]`).click();
       await tab.expectAccessible();
-      for (const view of VIEWS.split(' ')) {
-        await tab.page.getByRole('navigation').locator(`[href="?view=${view}"]`).click();
-        await tab.expectAccessible();
-      }
-    },
-  );
+    }
+  });
 
   it('shows no figures of a node that is down', async () => {
     await tab.open('?view=node&node=3');

@@ -24,7 +24,7 @@ describe('the dashboard, in a browser', skipIf(CHROMIUM === undefined, 'needs Ch
     page.on('console', (message) => {
       if (/policy|trusted/i.test(message.text())) complaints.push(message.text());
     });
-  }, 2 * WAIT_MS_MAX);
+  });
 
   afterAll(async () => {
     await browser?.close();

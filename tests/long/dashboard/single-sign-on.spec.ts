@@ -30,7 +30,7 @@ describe('single sign-on, in a browser', skipIf(CHROMIUM === undefined, 'needs C
     await using db = await connect(cluster.nodesUrl, { deadlineMs: WAIT_MS_MAX });
     await db.cluster.split('default', KEY);
     browser = await openBrowser();
-  }, 4 * WAIT_MS_MAX);
+  });
 
   afterAll(async () => {
     await browser?.close();

@@ -34,7 +34,7 @@ describe('the table of the console, in a browser', skipIf(CHROMIUM === undefined
     browser = await openBrowser();
     tab = await ConsolePage.signIn(browser, cluster.adminUrl, cluster.rootKey);
     await api('POST', 'keyspaces', '{"name":"items"}');
-  }, 3 * WAIT_MS_MAX);
+  });
 
   afterAll(async () => {
     await browser?.close();

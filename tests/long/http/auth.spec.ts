@@ -19,7 +19,7 @@ beforeAll(async () => {
     HOLDFAST_JWT_KEYS: keys,
     HOLDFAST_JWT_AUDIENCE: 'holdfast',
   });
-}, 2 * WAIT_MS_MAX);
+});
 afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
   rmSync(folder, { recursive: true });

@@ -57,7 +57,7 @@ beforeAll(async () => {
   });
   listener.listen(0, '127.0.0.1');
   await once(listener, 'listening');
-}, 2 * WAIT_MS_MAX);
+});
 
 afterAll(async () => {
   for (const child of processes) {

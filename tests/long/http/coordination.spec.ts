@@ -18,7 +18,7 @@ beforeAll(async () => {
   cluster = await sharedCluster();
   db = await connect(cluster.gatewayUrl, { token: cluster.rootKey });
   root = sender(cluster.http);
-}, 2 * WAIT_MS_MAX);
+});
 afterAll(() => db.close());
 
 /** The members of a response, with its status. */

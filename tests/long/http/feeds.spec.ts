@@ -15,7 +15,7 @@ beforeAll(async () => {
   cluster = await sharedCluster();
   db = await connect(cluster.gatewayUrl, { token: cluster.rootKey });
   await db.keyspaces.create(KEYSPACE);
-}, 2 * WAIT_MS_MAX);
+});
 afterAll(() => db.close());
 
 async function send(method: 'PUT' | 'POST', path: string, body: unknown) {

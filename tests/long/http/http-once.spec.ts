@@ -5,7 +5,7 @@ import { type Answer, Http, parseBody, keyPath } from '../../framework/http.ts';
 let cluster: TestCluster;
 beforeAll(async () => {
   cluster = await sharedCluster();
-}, 2 * WAIT_MS_MAX);
+});
 
 /** Range 2 is the first one of the default keyspace, and holds these keys. */
 const RANGE = 2;
@@ -29,33 +29,29 @@ describe('a write with an Idempotency-Key', () => {
     expect(answers.filter(({ headers }) => headers['idempotent-replayed'] !== 'true')).toHaveLength(1);
   });
 
-  it(
-    'gets its first answer after a change of leaders, and after a restart of every process',
-    { timeout: 4 * WAIT_MS_MAX },
-    async () => {
-      onTestFailed(() => console.log(cluster.log));
-      const first = await counted(cluster.http, 'kept');
-      const { value } = parseBody(first) as { readonly value: number };
-      const again = async (): Promise<void> => {
-        const repeated = await answered('kept');
-        expect(repeated.body.toString()).toBe(first.body.toString());
-        expect(repeated.headers['idempotent-replayed']).toBe('true');
-        const known = await cluster.http.request('GET', '/v1/operations/kept');
-        expect(parseBody(known)).toMatchObject({ operation: 'increment', outcome: 'applied', value });
-      };
+  it('gets its first answer after a change of leaders, and after a restart of every process', async () => {
+    onTestFailed(() => console.log(cluster.log));
+    const first = await counted(cluster.http, 'kept');
+    const { value } = parseBody(first) as { readonly value: number };
+    const again = async (): Promise<void> => {
+      const repeated = await answered('kept');
+      expect(repeated.body.toString()).toBe(first.body.toString());
+      expect(repeated.headers['idempotent-replayed']).toBe('true');
+      const known = await cluster.http.request('GET', '/v1/operations/kept');
+      expect(parseBody(known)).toMatchObject({ operation: 'increment', outcome: 'applied', value });
+    };
 
-      const leader = await cluster.findLeader(RANGE);
-      await cluster.end(leader, 'SIGKILL');
-      await again();
-      await cluster.restart(leader);
+    const leader = await cluster.findLeader(RANGE);
+    await cluster.end(leader, 'SIGKILL');
+    await again();
+    await cluster.restart(leader);
 
-      const all = ['node-1', 'node-2', 'node-3', 'gateway'] as const;
-      await Promise.all(all.map((name) => cluster.end(name, 'SIGKILL')));
-      await cluster.restart(...all);
-      await again();
-      expect((await cluster.http.get('a-once')).body.toString()).toBe(String(value));
-    },
-  );
+    const all = ['node-1', 'node-2', 'node-3', 'gateway'] as const;
+    await Promise.all(all.map((name) => cluster.end(name, 'SIGKILL')));
+    await cluster.restart(...all);
+    await again();
+    expect((await cluster.http.get('a-once')).body.toString()).toBe(String(value));
+  });
 
   it('does not meet that of another tenant', async () => {
     const made = await cluster.http.request('POST', '/v1/api-keys', {

@@ -8,7 +8,7 @@ import { keyPath } from '../../framework/http.ts';
 let cluster: TestCluster;
 beforeAll(async () => {
   cluster = await sharedCluster();
-}, 2 * WAIT_MS_MAX);
+});
 
 const KEYS = '/v1/keyspaces/default/keys';
 

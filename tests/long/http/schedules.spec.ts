@@ -1,5 +1,5 @@
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
-import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { sharedCluster, type TestCluster } from '../../framework/cluster.ts';
 import { command } from '../../framework/command.ts';
 import { Http, parseBody } from '../../framework/http.ts';
 
@@ -8,7 +8,7 @@ const YEARLY = { cron: '@yearly', queue: 'team/jobs' };
 let cluster: TestCluster;
 beforeAll(async () => {
   cluster = await sharedCluster();
-}, 2 * WAIT_MS_MAX);
+});
 
 /** @param line the method and the path, which is relative to the default keyspace unless it begins with a slash */
 async function send(http: Http, line: string, body?: unknown): Promise<Record<string, unknown>> {

@@ -19,7 +19,7 @@ interface Job {
 let cluster: TestCluster;
 beforeAll(async () => {
   cluster = await TestCluster.start();
-}, 2 * WAIT_MS_MAX);
+});
 afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
 });

@@ -12,7 +12,7 @@ import { ROOT, TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
 import { connect } from '../../framework/patient-client.ts';
 
 const ROWS = 10_000;
-const TEST_MS = 4 * WAIT_MS_MAX;
+const JOB_MS_MAX = 4 * WAIT_MS_MAX;
 
 interface Job {
   readonly id: string;
@@ -25,7 +25,7 @@ let db: Client;
 beforeAll(async () => {
   cluster = await TestCluster.start();
   db = await connect(cluster.nodesUrl);
-}, 2 * WAIT_MS_MAX);
+});
 afterAll(async () => {
   await db.close();
   await cluster[Symbol.asyncDispose]();
@@ -62,39 +62,35 @@ function startCli(args: readonly string[], token = cluster.rootKey) {
   return { child, ended };
 }
 
-it(
-  'holdfast migrate changes each row once after it was killed, beside writers of one row',
-  { timeout: TEST_MS },
-  async () => {
-    await fill('m');
-    const directory = join(cluster.directory, 'migrations');
-    mkdirSync(directory);
-    writeFileSync(join(directory, '1_add.sql'), 'UPDATE m SET n = n + 1 WHERE TRUE');
-    const killed = startCli(['migrate', directory]);
-    await untilBegun('m');
-    killed.child.kill('SIGKILL');
-    await killed.ended;
-    expect(await countByN('m')).toHaveLength(2);
-    let [isDone, hits] = [false, 0];
-    const write = async (): Promise<void> => {
-      while (!isDone) {
-        await db.query("UPDATE m SET hits = hits + 1 WHERE key = 'k9000'");
-        hits++;
-      }
-    };
-    const migrating = startCli(['migrate', directory]).ended.finally(() => (isDone = true));
-    const [result] = await Promise.all([migrating, write(), write()]);
-    expect(result).toEqual({
-      code: 0,
-      out: expect.stringContaining(`1_add.sql applied, ${ROWS} rows changed`) as string,
-    });
-    expect(await countByN('m')).toEqual([{ n: 1, c: ROWS }]);
-    expect(await db.query('SELECT SUM(hits) AS hits FROM m')).toEqual([{ hits }]);
-    expect(await startCli(['migrate', directory]).ended).toEqual({ code: 0, out: 'nothing to apply\n' });
-  },
-);
+it('holdfast migrate changes each row once after it was killed, beside writers of one row', async () => {
+  await fill('m');
+  const directory = join(cluster.directory, 'migrations');
+  mkdirSync(directory);
+  writeFileSync(join(directory, '1_add.sql'), 'UPDATE m SET n = n + 1 WHERE TRUE');
+  const killed = startCli(['migrate', directory]);
+  await untilBegun('m');
+  killed.child.kill('SIGKILL');
+  await killed.ended;
+  expect(await countByN('m')).toHaveLength(2);
+  let [isDone, hits] = [false, 0];
+  const write = async (): Promise<void> => {
+    while (!isDone) {
+      await db.query("UPDATE m SET hits = hits + 1 WHERE key = 'k9000'");
+      hits++;
+    }
+  };
+  const migrating = startCli(['migrate', directory]).ended.finally(() => (isDone = true));
+  const [result] = await Promise.all([migrating, write(), write()]);
+  expect(result).toEqual({
+    code: 0,
+    out: expect.stringContaining(`1_add.sql applied, ${ROWS} rows changed`) as string,
+  });
+  expect(await countByN('m')).toEqual([{ n: 1, c: ROWS }]);
+  expect(await db.query('SELECT SUM(hits) AS hits FROM m')).toEqual([{ hits }]);
+  expect(await startCli(['migrate', directory]).ended).toEqual({ code: 0, out: 'nothing to apply\n' });
+});
 
-it('a job changes each row once after its process was killed', { timeout: TEST_MS }, async () => {
+it('a job changes each row once after its process was killed', async () => {
   await fill('j');
   const first = await cluster.addAdmin();
   const parameters = { query: 'UPDATE j SET n = n + 1 WHERE TRUE', batch_size: 100 };
@@ -103,7 +99,7 @@ it('a job changes each row once after its process was killed', { timeout: TEST_M
   first.child.signal('SIGKILL');
   expect(await countByN('j')).toHaveLength(2);
   const second = await cluster.addAdmin();
-  const done = await until('the job ends', TEST_MS, async () => {
+  const done = await until('the job ends', JOB_MS_MAX, async () => {
     const job = await cluster.call<Job>(second.url, 'GET', `/v1/jobs/${id}`);
     return job.state !== 'running' && job;
   });
@@ -160,39 +156,35 @@ it('an evaluated step works only for the row that it was returned for', async ()
   expect((await db.keyspace('m').get('k0'))?.value).toMatchObject({ n: 7 });
 });
 
-it(
-  'a token for a prefix changes its own rows in batches, and learns which row fails',
-  { timeout: TEST_MS },
-  async () => {
-    await fill('p');
-    await db.keyspaces.create('p_records');
-    await db.keyspaces.create('p_copy');
-    await db.query('CREATE UNIQUE INDEX u ON p (u)');
-    const grants = ['write:p:k2', 'write:p:k7', 'write:p_records', 'write:p_copy'].flatMap((grant) => [
-      '--grant',
-      grant,
-    ]);
-    const created = startCli(['api-key', 'create', '--tenant', 'prefixed', ...grants]);
-    const [token] = (await once(created.child.stdout, 'data')).map((line) => String(line).trim());
-    await created.ended;
-    const directory = join(cluster.directory, 'prefixed');
-    mkdirSync(directory);
-    const run = (file: string, text: string, ...flags: string[]) => {
-      writeFileSync(join(directory, file), text);
-      return startCli(['migrate', directory, '--keyspace', 'p_records', ...flags], token).ended;
-    };
-    const both = 'UPDATE p SET n = n + 1 WHERE TRUE; INSERT INTO p_copy (key, n) SELECT UPPER(key), n FROM p';
-    expect((await run('1.sql', both)).out).toContain('applied, 4444 rows changed');
-    expect(await countByN('p')).toEqual([
-      { n: 0, c: ROWS - 2222 },
-      { n: 1, c: 2222 },
-    ]);
-    const repeated = "UPDATE p SET u = REPLACE(key, 'k7500', 'k2') WHERE TRUE";
-    expect((await run('2.sql', repeated)).out).toContain('2.sql:1: the row k7500: index u');
-    await db.query("DELETE FROM p WHERE key = 'k7500'");
-    expect(await run('2.sql', repeated, '--if-replaced', 'restart')).toMatchObject({ code: 0 });
-  },
-);
+it('a token for a prefix changes its own rows in batches, and learns which row fails', async () => {
+  await fill('p');
+  await db.keyspaces.create('p_records');
+  await db.keyspaces.create('p_copy');
+  await db.query('CREATE UNIQUE INDEX u ON p (u)');
+  const grants = ['write:p:k2', 'write:p:k7', 'write:p_records', 'write:p_copy'].flatMap((grant) => [
+    '--grant',
+    grant,
+  ]);
+  const created = startCli(['api-key', 'create', '--tenant', 'prefixed', ...grants]);
+  const [token] = (await once(created.child.stdout, 'data')).map((line) => String(line).trim());
+  await created.ended;
+  const directory = join(cluster.directory, 'prefixed');
+  mkdirSync(directory);
+  const run = (file: string, text: string, ...flags: string[]) => {
+    writeFileSync(join(directory, file), text);
+    return startCli(['migrate', directory, '--keyspace', 'p_records', ...flags], token).ended;
+  };
+  const both = 'UPDATE p SET n = n + 1 WHERE TRUE; INSERT INTO p_copy (key, n) SELECT UPPER(key), n FROM p';
+  expect((await run('1.sql', both)).out).toContain('applied, 4444 rows changed');
+  expect(await countByN('p')).toEqual([
+    { n: 0, c: ROWS - 2222 },
+    { n: 1, c: 2222 },
+  ]);
+  const repeated = "UPDATE p SET u = REPLACE(key, 'k7500', 'k2') WHERE TRUE";
+  expect((await run('2.sql', repeated)).out).toContain('2.sql:1: the row k7500: index u');
+  await db.query("DELETE FROM p WHERE key = 'k7500'");
+  expect(await run('2.sql', repeated, '--if-replaced', 'restart')).toMatchObject({ code: 0 });
+});
 
 it('a gateway refuses the definitions of a run that has lost its lock', async () => {
   await using overHttp = await connect(cluster.gatewayUrl, { token: cluster.rootKey });

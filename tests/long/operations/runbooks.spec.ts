@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { until } from '@holdfast/launcher';
 import { expect, it } from 'vitest';
-import { WAIT_MS_MAX, ROOT, START_MS, TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, ROOT, TestCluster } from '../../framework/cluster.ts';
 import { command, type Ended } from '../../framework/command.ts';
 import { run } from '../../framework/page-session.ts';
 
@@ -47,7 +47,7 @@ it('every command of the pages for a cluster is in the list', () => {
   expect(new Set(written)).toEqual(new Set(Object.keys(COMMANDS)));
 });
 
-it('the commands show and do what the pages say', { timeout: START_MS }, async () => {
+it('the commands show and do what the pages say', async () => {
   await using cluster = await TestCluster.start();
   const holdfast = (...args: readonly string[]): Promise<Ended> =>
     command(args, {

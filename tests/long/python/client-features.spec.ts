@@ -41,7 +41,7 @@ describe('the table of features', skipIf(skipReason !== undefined, skipReason ??
     const withoutCounterpart = rows.filter(({ python }) => python.names.length === 0);
     const closed = new Set(withoutCounterpart.flatMap(({ typeScript }) => typeScript.names));
     surfaces = { typeScript: readTypeScriptSurface(closed), python: await readPythonSurface() };
-  }, 170_000);
+  });
 
   it.for(['typeScript', 'python'] as const)('has exactly the members of the client in %s', (language) => {
     const surface = surfaces[language];

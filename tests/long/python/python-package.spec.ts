@@ -10,7 +10,6 @@ import { ROOT, sharedCluster } from '../../framework/cluster.ts';
 import { PYTHON, PYTHON_VARIABLES, pythonSkipReason } from '../../framework/python.ts';
 import { skipIf } from '../../framework/skip-if.ts';
 
-const INSTALL_MS_MAX = 300_000;
 const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as { version: string };
 const skipReason = pythonSkipReason('pip');
 
@@ -36,7 +35,7 @@ describe('the Python package', skipIf(skipReason !== undefined, skipReason ?? ''
     archives = packPython(directory);
     await promisify(execFile)(PYTHON, ['-m', 'venv', '--without-pip', join(directory, 'venv')]);
     await install(archives[0]);
-  }, INSTALL_MS_MAX);
+  });
   afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
   it('is a wheel, built from a source archive, with its types, page and licence', async () => {
@@ -64,7 +63,7 @@ describe('the Python package', skipIf(skipReason !== undefined, skipReason ?? ''
     expect(await run(['-c', program], { HOLDFAST_TOKEN: rootKey })).toBe(output);
   });
 
-  it('gives pytest the fixtures for the test in the guide', { timeout: INSTALL_MS_MAX }, async () => {
+  it('gives pytest the fixtures for the test in the guide', async () => {
     await install('pytest', 'fastapi');
     const guide = readFileSync(join(ROOT, 'docs', 'guide', 'python.md'), 'utf8');
     for (const [, code, name] of guide.matchAll(/^```python\n(# (\w+\.py)\n[^]*?)^```/gm))

@@ -86,18 +86,18 @@ beforeAll(async () => {
     lines.push(line),
   );
   await vi.waitFor(() => expect(lines.join('\n')).toContain('Holdfast is ready'), WAIT);
-}, 70_000);
+});
 
 afterAll(async () => {
   const ending = await single.stop(60_000);
   rmSync(folder, { recursive: true });
   expect(ending.code).toBe(0);
-}, 70_000);
+});
 
 describe.each([
   ['HTTP/1.1', false],
   ['HTTP/2', true],
-])('over %s', { timeout: 70_000 }, (_version, allowH2) => {
+])('over %s', (_version, allowH2) => {
   /** Sends all its requests over one connection. */
   function connect(origin: string, identity?: Identity) {
     const client = new Client(origin, { allowH2, connect: { ca, ...identity } });
@@ -282,7 +282,7 @@ async function handshake(origin: string, ALPNProtocols: string[] = []) {
   return found;
 }
 
-describe('both servers', { timeout: 70_000 }, () => {
+describe('both servers', () => {
   it('prefer HTTP/2, and answer nothing in clear text', async () => {
     for (const origin of [gateway, admin]) {
       expect((await handshake(origin, ['http/1.1', 'h2'])).protocol).toBe('h2');
@@ -345,7 +345,7 @@ describe('both servers', { timeout: 70_000 }, () => {
   });
 });
 
-describe('clients', { timeout: 70_000 }, () => {
+describe('clients', () => {
   it('the library takes an authority and a certificate', async () => {
     await using db = open(gateway, { tls: { ca, ...billing }, deadlineMs: 30_000 });
     await db.keyspace('default').set('bills/library', 7);

@@ -11,7 +11,7 @@ import { skipIf } from '../../framework/skip-if.ts';
 let npm: NpmStart;
 beforeAll(async () => {
   npm = await NpmStart.ready();
-}, 2 * WAIT_MS_MAX);
+});
 afterAll(() => npm[Symbol.asyncDispose]());
 
 describe('npm start', () => {

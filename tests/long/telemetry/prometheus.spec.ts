@@ -85,7 +85,7 @@ describe('a real Prometheus that scrapes a live cluster', skipIf(!hasPrometheus,
       return scraped !== undefined;
     };
     await until('every process was scraped several times', WAIT_MS_MAX, work);
-  }, 4 * WAIT_MS_MAX);
+  });
 
   afterAll(async () => {
     prometheus?.kill();

@@ -19,7 +19,7 @@ beforeAll(async () => {
     OTEL_TRACES_SAMPLER: 'parentbased_always_off',
   });
   cluster = await TestCluster.start(undefined, { HOLDFAST_SLOW_REQUEST_MS: String(SLOW_MS) });
-}, 2 * WAIT_MS_MAX);
+});
 afterAll(async () => {
   for (const name of Object.keys(process.env)) if (name.startsWith('OTEL_')) delete process.env[name];
   await cluster?.[Symbol.asyncDispose]();

@@ -7,7 +7,7 @@ import { MESSAGE_BYTES_MAX } from '@holdfast/coordination';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '@holdfast/wire';
 import { Webhook } from 'standardwebhooks';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { ROOT, START_MS, TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { ROOT, TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
 import { command } from '../../framework/command.ts';
 import { connectToGateway } from '../../framework/patient-client.ts';
 import { pythonSkipReason, runPython } from '../../framework/python.ts';
@@ -27,7 +27,7 @@ beforeAll(async () => {
     NODE_EXTRA_CA_CERTS: join(setups, 'trusted', 'ca.pem'),
   });
   db = await cluster.connect('http://');
-}, 2 * START_MS);
+});
 afterAll(async () => {
   await db.close();
   await cluster[Symbol.asyncDispose]();

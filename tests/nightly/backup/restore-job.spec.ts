@@ -23,48 +23,44 @@ async function rowsOf(db: Client): Promise<readonly string[]> {
   return rows;
 }
 
-it(
-  'everything comes back into an empty cluster by a job, while an admin process and a node are killed',
-  async () => {
-    const directory = mkdtempSync(join(tmpdir(), 'holdfast-restore-'));
-    const place = { HOLDFAST_BACKUP_TO: directory };
-    const call = async (cluster: TestCluster, url: string, kind: string, parameters = {}): Promise<Job> =>
-      cluster.call<Job>(url, 'POST', '/v1/jobs', { kind, parameters });
-    const watch = (cluster: TestCluster, url: string, { id }: Job, states: readonly string[]): Promise<Job> =>
-      until(`the job is ${states.join(' or ')}`, 4 * WAIT_MS_MAX, async () => {
-        const job = await cluster.call<Job>(url, 'GET', `/v1/jobs/${id}`);
-        return states.includes(job.state) && job;
-      });
-    const ends = ['done', 'failed'];
-    try {
-      let expected: readonly string[];
-      let backup: Job;
-      {
-        await using source = await TestCluster.start();
-        await using db = await connect(source.nodesUrl);
-        for (let i = 0; i < ROWS; i += 1000) {
-          const rows = Array.from({ length: 1000 }, (_, j) => [`row-${i + j}`, TEXT + (i + j)] as const);
-          await db.keyspace('default').setMany(rows);
-        }
-        expected = await rowsOf(db);
-        const { url } = await source.addAdmin(place);
-        backup = await watch(source, url, await call(source, url, 'backup'), ends);
-        expect(backup.state).toBe('done');
+it('everything comes back into an empty cluster by a job, while an admin process and a node are killed', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'holdfast-restore-'));
+  const place = { HOLDFAST_BACKUP_TO: directory };
+  const call = async (cluster: TestCluster, url: string, kind: string, parameters = {}): Promise<Job> =>
+    cluster.call<Job>(url, 'POST', '/v1/jobs', { kind, parameters });
+  const watch = (cluster: TestCluster, url: string, { id }: Job, states: readonly string[]): Promise<Job> =>
+    until(`the job is ${states.join(' or ')}`, 4 * WAIT_MS_MAX, async () => {
+      const job = await cluster.call<Job>(url, 'GET', `/v1/jobs/${id}`);
+      return states.includes(job.state) && job;
+    });
+  const ends = ['done', 'failed'];
+  try {
+    let expected: readonly string[];
+    let backup: Job;
+    {
+      await using source = await TestCluster.start();
+      await using db = await connect(source.nodesUrl);
+      for (let i = 0; i < ROWS; i += 1000) {
+        const rows = Array.from({ length: 1000 }, (_, j) => [`row-${i + j}`, TEXT + (i + j)] as const);
+        await db.keyspace('default').setMany(rows);
       }
-      await using target = await TestCluster.start();
-      const first = await target.addAdmin(place);
-      const job = await call(target, first.url, 'restore', { backup: backup.result?.id });
-      await watch(target, first.url, job, ['running', ...ends]);
-      first.child.signal('SIGKILL');
-      const second = await target.addAdmin(place);
-      await target.end(await target.leader(), 'SIGKILL');
-      expect(await watch(target, second.url, job, ends)).toMatchObject({ state: 'done' });
-      await using db = await connect(target.nodesUrl, { deadlineMs: WAIT_MS_MAX });
-      expect(await rowsOf(db)).toEqual(expected);
-      await db.keyspace('default').set('row-0', 'writes go on');
-    } finally {
-      rmSync(directory, { recursive: true, force: true });
+      expected = await rowsOf(db);
+      const { url } = await source.addAdmin(place);
+      backup = await watch(source, url, await call(source, url, 'backup'), ends);
+      expect(backup.state).toBe('done');
     }
-  },
-  10 * WAIT_MS_MAX,
-);
+    await using target = await TestCluster.start();
+    const first = await target.addAdmin(place);
+    const job = await call(target, first.url, 'restore', { backup: backup.result?.id });
+    await watch(target, first.url, job, ['running', ...ends]);
+    first.child.signal('SIGKILL');
+    const second = await target.addAdmin(place);
+    await target.end(await target.leader(), 'SIGKILL');
+    expect(await watch(target, second.url, job, ends)).toMatchObject({ state: 'done' });
+    await using db = await connect(target.nodesUrl, { deadlineMs: WAIT_MS_MAX });
+    expect(await rowsOf(db)).toEqual(expected);
+    await db.keyspace('default').set('row-0', 'writes go on');
+  } finally {
+    rmSync(directory, { recursive: true, force: true });
+  }
+});

@@ -10,7 +10,7 @@ import { connect } from '../../framework/patient-client.ts';
 let cluster: TestCluster;
 beforeAll(async () => {
   cluster = await sharedCluster();
-}, 2 * WAIT_MS_MAX);
+});
 
 const JSON_TYPE = { 'content-type': 'application/json' };
 const KEYS = '/v1/keyspaces/carts/keys';

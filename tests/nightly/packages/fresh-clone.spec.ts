@@ -13,7 +13,7 @@ import { nodeBinary } from '../../framework/node-versions.ts';
 const STEP_MS_MAX = 300_000;
 const PORTS = ['GATEWAY', 'ADMIN', ...[1, 2, 3].flatMap((id) => [`NODE_${id}`, `NODE_${id}_HTTP`])];
 
-it('starts a cluster, packs the client, and runs the example', { timeout: 3 * STEP_MS_MAX }, async () => {
+it('starts a cluster, packs the client, and runs the example', async () => {
   const readme = readFileSync(join(ROOT, 'README.md'), 'utf8');
   const [, version] = /You need Node\.js (\d+\.\d+)/.exec(readme) ?? [];
   const [, example, output] = /^```js\n([^]*?)^```\n\n```text\n([^]*?)^```/m.exec(readme) ?? [];

@@ -28,7 +28,7 @@ beforeAll(async () => {
   cluster = await sharedCluster();
   gateway = await cluster.addGateway(WITHOUT_AUTH);
   stranger = await Stranger.create(RUNNERS);
-}, 300_000);
+});
 afterAll(async () => {
   await stranger[Symbol.asyncDispose]();
 });
@@ -78,7 +78,7 @@ describe.each(VERSIONS)('Node %s', (version) => {
   let node: string;
   beforeAll(async () => {
     node = await nodeBinary(version);
-  }, 180_000);
+  });
 
   it('runs the client, over TCP and over HTTP', async () => {
     const overTcp = await stranger.run('tcp.js', clientProgram(cluster.nodesUrl, ''), node);

@@ -5,59 +5,52 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WAIT_MS_MAX } from '../../framework/cluster.ts';
 import { CLUSTER, NpmStart, START } from '../../framework/npm-start.ts';
 
-/** Several starts of a cluster of five processes. */
-const SLOWLY = { timeout: 6 * WAIT_MS_MAX };
-
 let npm: NpmStart;
 beforeAll(async () => {
   npm = await NpmStart.ready();
-}, 2 * WAIT_MS_MAX);
+});
 afterAll(() => npm[Symbol.asyncDispose]());
 
 describe('npm start after the loss of disks', () => {
-  it(
-    'works without a node that has lost its disk, says so, and puts a new one in its place',
-    SLOWLY,
-    async () => {
-      const stop = async (): Promise<void> => {
-        expect(await npm.interrupt()).toEqual({ code: 0, signal: null });
-      };
-      await stop();
-      rmSync(join(npm.directory, 'node-3'), { recursive: true });
-      await npm.start().says('Holdfast is ready');
-      await npm.script.says('npm start -- --replace 3');
-      expect(npm.script.output).toContain('Holdfast is ready without node-3');
-      expect(npm.script.output).toContain('known with another data directory');
-      expect(npm.script.output).not.toContain('stopping the rest');
-      const url = `${npm.gatewayUrl}/v1/keyspaces/default/keys/two-of-three`;
-      const headers = { authorization: `Bearer ${npm.rootKey}` };
-      expect((await fetch(url, { method: 'PUT', body: 'kept', headers })).status).toBe(200);
-      const back = await npm.run(CLUSTER, 'start', '3');
-      expect(back).toEqual({ ending: 'exit code 1', output: 'node-3 has ended again; npm start says why\n' });
+  it('works without a node that has lost its disk, says so, and puts a new one in its place', async () => {
+    const stop = async (): Promise<void> => {
+      expect(await npm.interrupt()).toEqual({ code: 0, signal: null });
+    };
+    await stop();
+    rmSync(join(npm.directory, 'node-3'), { recursive: true });
+    await npm.start().says('Holdfast is ready');
+    await npm.script.says('npm start -- --replace 3');
+    expect(npm.script.output).toContain('Holdfast is ready without node-3');
+    expect(npm.script.output).toContain('known with another data directory');
+    expect(npm.script.output).not.toContain('stopping the rest');
+    const url = `${npm.gatewayUrl}/v1/keyspaces/default/keys/two-of-three`;
+    const headers = { authorization: `Bearer ${npm.rootKey}` };
+    expect((await fetch(url, { method: 'PUT', body: 'kept', headers })).status).toBe(200);
+    const back = await npm.run(CLUSTER, 'start', '3');
+    expect(back).toEqual({ ending: 'exit code 1', output: 'node-3 has ended again; npm start says why\n' });
 
-      await stop();
-      await npm.start('--replace', '3').says('Holdfast is ready');
-      // The status can show the new node as down for a moment.
-      await expect
-        .poll(async () => (await npm.status()).nodes.map(({ id, state }) => [id, state]), {
-          timeout: WAIT_MS_MAX,
-        })
-        .toEqual([1, 2, 4].map((id) => [id, 'serving']));
-      const { ranges } = await npm.status();
-      expect(ranges.every(({ leader }) => leader !== null)).toBe(true);
-      expect(await (await fetch(url, { headers })).text()).toBe('kept');
-      // The new one has a vote: without it and one of the others nothing would be acknowledged.
-      await npm.run(CLUSTER, 'kill', '1');
-      await npm.script.says('node-1 ended: signal SIGKILL');
-      await until(
-        'a write is acknowledged',
-        WAIT_MS_MAX,
-        async () => (await fetch(url, { method: 'PUT', body: 'again', headers })).ok,
-      );
-    },
-  );
+    await stop();
+    await npm.start('--replace', '3').says('Holdfast is ready');
+    // The status can show the new node as down for a moment.
+    await expect
+      .poll(async () => (await npm.status()).nodes.map(({ id, state }) => [id, state]), {
+        timeout: WAIT_MS_MAX,
+      })
+      .toEqual([1, 2, 4].map((id) => [id, 'serving']));
+    const { ranges } = await npm.status();
+    expect(ranges.every(({ leader }) => leader !== null)).toBe(true);
+    expect(await (await fetch(url, { headers })).text()).toBe('kept');
+    // The new one has a vote: without it and one of the others nothing would be acknowledged.
+    await npm.run(CLUSTER, 'kill', '1');
+    await npm.script.says('node-1 ended: signal SIGKILL');
+    await until(
+      'a write is acknowledged',
+      WAIT_MS_MAX,
+      async () => (await fetch(url, { method: 'PUT', body: 'again', headers })).ok,
+    );
+  });
 
-  it('stops with an explanation when a majority of the nodes has lost its disk', SLOWLY, async () => {
+  it('stops with an explanation when a majority of the nodes has lost its disk', async () => {
     await npm.interrupt();
     for (const id of [1, 4]) rmSync(join(npm.directory, `node-${id}`), { recursive: true });
     expect(await npm.start().ended).toEqual({ code: 1, signal: null });

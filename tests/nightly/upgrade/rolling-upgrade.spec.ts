@@ -57,7 +57,7 @@ describe(
       const balanced = { request: (...request: Parameters<Http['request']>) => http.request(...request) };
       requests = await Load.start(cluster.nodesUrl, { http: balanced, deadlineMs: DEADLINE_MS });
       writes = new VariousWrites(db);
-    }, 3 * START_MS);
+    });
     afterAll(async () => {
       await Promise.all([requests?.[Symbol.asyncDispose](), writes?.stop()]);
       await db?.close();
@@ -161,7 +161,7 @@ describe(
       },
     );
 
-    it('and a node of the earlier build refuses to start', { timeout: 3 * START_MS }, async () => {
+    it('and a node of the earlier build refuses to start', async () => {
       await expect(cluster.replace('node-1', earlier)).rejects.toThrow(/format/);
       await cluster.replace('node-1', next, WITH_WAY_BACK);
       await goOn();

@@ -3,10 +3,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { STRESS_MS_MAX } from '../../testing/stress-parts.ts';
 import { LogWriter } from './log-writer.ts';
 
-describe('LogWriter', { timeout: STRESS_MS_MAX }, () => {
+describe('LogWriter', () => {
   let directory: string;
   let writer: LogWriter;
   let path: string;

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { countedKey, runPart, STRESS_MS_MAX } from '../../testing/stress-parts.ts';
+import { countedKey, runPart } from '../../testing/stress-parts.ts';
 import { allocateCountMap, SharedCountMap } from './shared-count-map.ts';
 
 describe('SharedCountMap', () => {
@@ -30,19 +30,15 @@ describe('SharedCountMap', () => {
     expect(() => map.add(1, 2 ** 31)).toThrow(/grows/);
   });
 
-  it(
-    'gives every key one slot and loses nothing while threads add new keys',
-    async () => {
-      const [threads, keys, rounds] = [3, 3_000, 60_000];
-      const memory = allocateCountMap(keys);
-      await Promise.all(
-        Array.from({ length: threads }, () => runPart({ kind: 'count-map', memory, rounds, keys })),
-      );
-      const counts = new Map(new SharedCountMap(memory));
-      expect(counts.size).toBe(keys);
-      const each = (threads * rounds * 2 ** 30) / keys;
-      for (let i = 0; i < keys; i++) expect(counts.get(countedKey(i))).toBe(each);
-    },
-    STRESS_MS_MAX,
-  );
+  it('gives every key one slot and loses nothing while threads add new keys', async () => {
+    const [threads, keys, rounds] = [3, 3_000, 60_000];
+    const memory = allocateCountMap(keys);
+    await Promise.all(
+      Array.from({ length: threads }, () => runPart({ kind: 'count-map', memory, rounds, keys })),
+    );
+    const counts = new Map(new SharedCountMap(memory));
+    expect(counts.size).toBe(keys);
+    const each = (threads * rounds * 2 ** 30) / keys;
+    for (let i = 0; i < keys; i++) expect(counts.get(countedKey(i))).toBe(each);
+  });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { runPart, STRESS_MS_MAX } from '../../testing/stress-parts.ts';
+import { runPart } from '../../testing/stress-parts.ts';
 import { allocateCounters, SharedCounters } from './shared-counters.ts';
 
 const THREADS = [0, 1, 2];
@@ -13,15 +13,11 @@ describe('SharedCounters', () => {
     expect(() => counters.add(0, -1)).toThrow(/grows/);
   });
 
-  it(
-    'loses nothing between threads',
-    async () => {
-      const memory = allocateCounters(4);
-      const amount = 123_456_789;
-      await Promise.all(THREADS.map(() => runPart({ kind: 'counters', memory, rounds: 20_000, amount })));
-      const counters = new SharedCounters(memory);
-      for (let i = 0; i < 4; i++) expect(counters.read(i)).toBe(THREADS.length * 5_000 * amount);
-    },
-    STRESS_MS_MAX,
-  );
+  it('loses nothing between threads', async () => {
+    const memory = allocateCounters(4);
+    const amount = 123_456_789;
+    await Promise.all(THREADS.map(() => runPart({ kind: 'counters', memory, rounds: 20_000, amount })));
+    const counters = new SharedCounters(memory);
+    for (let i = 0; i < 4; i++) expect(counters.read(i)).toBe(THREADS.length * 5_000 * amount);
+  });
 });

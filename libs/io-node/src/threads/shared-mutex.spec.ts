@@ -1,19 +1,15 @@
 import { shareable } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
-import { runPart, STRESS_MS_MAX } from '../../testing/stress-parts.ts';
+import { runPart } from '../../testing/stress-parts.ts';
 import { SharedMutex } from './shared-mutex.ts';
 
 describe('SharedMutex', () => {
-  it(
-    'lets one thread at a time change what is no atomic step',
-    async () => {
-      const memory = shareable(new SharedArrayBuffer(16));
-      const rounds = 100_000;
-      await Promise.all([1, 2, 3].map(() => runPart({ kind: 'mutex', memory, rounds })));
-      expect(new Float64Array(memory, 8, 1)[0]).toBe(3 * rounds);
-    },
-    STRESS_MS_MAX,
-  );
+  it('lets one thread at a time change what is no atomic step', async () => {
+    const memory = shareable(new SharedArrayBuffer(16));
+    const rounds = 100_000;
+    await Promise.all([1, 2, 3].map(() => runPart({ kind: 'mutex', memory, rounds })));
+    expect(new Float64Array(memory, 8, 1)[0]).toBe(3 * rounds);
+  });
 
   it('is free again after an exception', () => {
     const mutex = new SharedMutex(shareable(new SharedArrayBuffer(4)));

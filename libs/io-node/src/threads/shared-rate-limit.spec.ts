@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { ROUND_COST_MS, runPart, STRESS_MS_MAX } from '../../testing/stress-parts.ts';
+import { ROUND_COST_MS, runPart } from '../../testing/stress-parts.ts';
 import { allocateRateLimit, SharedRateLimit } from './shared-rate-limit.ts';
 
-it('adds up what all threads spend', { timeout: STRESS_MS_MAX }, async () => {
+it('adds up what all threads spend', async () => {
   const memory = allocateRateLimit();
   const rounds = 10_000;
   await Promise.all([1, 2, 3].map(() => runPart({ kind: 'rate-limit', memory, rounds })));

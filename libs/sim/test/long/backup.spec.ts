@@ -105,7 +105,6 @@ describe('a backup', () => {
       await target.within(target.client.close());
       await checkFinalState(target.cluster);
     },
-    120_000,
   );
 
   it('shows what a leader with a later clock has acknowledged before', async () => {

@@ -93,6 +93,5 @@ describe('a deleted keyspace', () => {
       for (const one of purgers) one.close();
       for (const other of others) await other.client.close();
     },
-    60_000,
   );
 });

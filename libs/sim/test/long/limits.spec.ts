@@ -14,7 +14,6 @@ describe('requests at their limits, all in one range', () => {
     }),
   );
 
-  it('survive a restart, splits, merges, a move, a backup and a restore', { timeout: 600_000 }, () =>
-    world.expectToSurvive(['row', 'transaction', 'definitions', 'entries', 'unique', 'lease']),
-  );
+  it('survive a restart, splits, merges, a move, a backup and a restore', () =>
+    world.expectToSurvive(['row', 'transaction', 'definitions', 'entries', 'unique', 'lease']));
 });

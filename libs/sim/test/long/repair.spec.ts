@@ -38,6 +38,5 @@ describe('a table that rots', () => {
       expect(seen.get('damaged table found') ?? 0).toBeGreaterThan(0);
       expect(seen.get('damaged table repaired') ?? 0).toBeGreaterThan(0);
     },
-    60_000,
   );
 });

@@ -204,5 +204,4 @@ it.each(Array.from({ length: SEEDS }, (_, i) => i + 1))(
     };
     await source.within(again(), WAIT_MS_MAX);
   },
-  120_000,
 );

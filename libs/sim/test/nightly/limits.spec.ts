@@ -86,7 +86,7 @@ it('a range whose indexes do not fit into a log entry is not merged', async () =
       detail: expect.stringContaining('than a merge can combine') as string,
     });
   });
-}, 600_000);
+});
 
 it('a cluster with the most keyspaces of the longest names refuses another one, and still serves its map', async () => {
   const world = new LimitsCluster();
@@ -119,4 +119,4 @@ it('a cluster with the most keyspaces of the longest names refuses another one, 
     await refused(() => db.keyspaces.create('more'));
     await world.connect(2).keyspace(nameOf(count)).set('a', 1);
   });
-}, 600_000);
+});

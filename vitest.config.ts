@@ -1,7 +1,7 @@
 import { relative } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
-import { applyCanary, CANARY_VARIABLE, readCanary } from './libs/sim/src/bin/canaries.ts';
+import { applyCanary, CANARY_VARIABLE, readCanary } from './libs/testing/sim/src/bin/canaries.ts';
 import { COMMITTED, readDurations } from './tools/stages/durations.ts';
 import { FUZZERS, inFolder, inPackages, inTests, STAGE_FOLDERS } from './tools/stages/test-folders.ts';
 

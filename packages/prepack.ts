@@ -20,48 +20,48 @@ interface Bundle {
 const BUNDLES: Readonly<Record<string, Bundle>> = {
   '@holdfast/client': {
     entry: {
-      index: 'libs/client/src/index.ts',
-      node: 'libs/client/src/platform/connect.ts',
-      http: 'libs/client/src/platform/connect-http.ts',
-      direct: 'libs/client/src/direct/direct-client.ts',
-      sync: 'libs/client/src/platform/connect-sync.ts',
-      'sync-worker': 'libs/client/src/platform/sync/sync-worker.ts',
+      index: 'libs/clients/client/src/index.ts',
+      node: 'libs/clients/client/src/platform/connect.ts',
+      http: 'libs/clients/client/src/platform/connect-http.ts',
+      direct: 'libs/clients/client/src/direct/direct-client.ts',
+      sync: 'libs/clients/client/src/platform/connect-sync.ts',
+      'sync-worker': 'libs/clients/client/src/platform/sync/sync-worker.ts',
     },
-    page: 'libs/client/README.md',
+    page: 'libs/clients/client/README.md',
     types: true,
   },
   '@holdfast/level': {
     entry: {
-      index: 'libs/level/src/index.ts',
-      'compaction-worker': 'libs/lsm-node/src/compaction-worker.ts',
-      'log-writer-worker': 'libs/io-node/src/threads/log-writer-worker.ts',
+      index: 'libs/storage/level/src/index.ts',
+      'compaction-worker': 'libs/storage/lsm-node/src/compaction-worker.ts',
+      'log-writer-worker': 'libs/base/io-node/src/threads/log-writer-worker.ts',
     },
-    page: 'libs/level/README.md',
+    page: 'libs/storage/level/README.md',
     types: true,
   },
   '@holdfast/keyv': {
-    entry: { index: 'libs/adapters/src/keyv/holdfast-store.ts' },
-    page: 'libs/adapters/src/keyv/README.md',
+    entry: { index: 'libs/clients/adapters/src/keyv/holdfast-store.ts' },
+    page: 'libs/clients/adapters/src/keyv/README.md',
     types: true,
   },
   '@holdfast/nest': {
-    entry: { index: 'libs/nest/src/index.ts' },
-    page: 'libs/nest/README.md',
+    entry: { index: 'libs/clients/nest/src/index.ts' },
+    page: 'libs/clients/nest/README.md',
     types: true,
   },
   '@holdfast/session': {
-    entry: { index: 'libs/adapters/src/session/session-store.ts' },
-    page: 'libs/adapters/src/session/README.md',
+    entry: { index: 'libs/clients/adapters/src/session/session-store.ts' },
+    page: 'libs/clients/adapters/src/session/README.md',
     types: true,
   },
   '@holdfast/testing': {
-    entry: { index: 'libs/testing/src/index.ts' },
-    page: 'libs/testing/README.md',
+    entry: { index: 'libs/testing/testing/src/index.ts' },
+    page: 'libs/testing/testing/README.md',
     types: true,
   },
   '@holdfast/unstorage': {
-    entry: { index: 'libs/adapters/src/unstorage/holdfast-driver.ts' },
-    page: 'libs/adapters/src/unstorage/README.md',
+    entry: { index: 'libs/clients/adapters/src/unstorage/holdfast-driver.ts' },
+    page: 'libs/clients/adapters/src/unstorage/README.md',
     types: true,
   },
   '@holdfast/sdk': {
@@ -71,9 +71,9 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
   },
   holdfast: {
     entry: {
-      holdfast: 'libs/launcher/src/bin/holdfast.ts',
-      start: 'libs/launcher/src/bin/start.ts',
-      run: 'libs/launcher/src/bin/run.ts',
+      holdfast: 'libs/server/launcher/src/bin/holdfast.ts',
+      start: 'libs/server/launcher/src/bin/start.ts',
+      run: 'libs/server/launcher/src/bin/run.ts',
       'data-node': 'apps/data-node/src/main.ts',
       pod: 'apps/data-node/src/pod/main.ts',
       recover: 'apps/data-node/src/recover/main.ts',
@@ -82,14 +82,14 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
       admin: 'apps/admin/src/main.ts',
       single: 'apps/single/src/main.ts',
       cli: 'apps/cli/src/main.ts',
-      'compaction-worker': 'libs/lsm-node/src/compaction-worker.ts',
-      'log-writer-worker': 'libs/io-node/src/threads/log-writer-worker.ts',
+      'compaction-worker': 'libs/storage/lsm-node/src/compaction-worker.ts',
+      'log-writer-worker': 'libs/base/io-node/src/threads/log-writer-worker.ts',
     },
-    page: 'libs/launcher/src/bin/README.md',
+    page: 'libs/server/launcher/src/bin/README.md',
     types: false,
   },
   '@holdfast/cli': {
-    entry: { main: 'libs/launcher/src/bin/cli.ts', commands: 'apps/cli/src/main.ts' },
+    entry: { main: 'libs/server/launcher/src/bin/cli.ts', commands: 'apps/cli/src/main.ts' },
     page: 'apps/cli/README.md',
     types: false,
   },
@@ -122,7 +122,7 @@ const isPublished = (id: string): boolean => {
   return BUNDLES[`${scope}/${library}`]?.entry[entry] !== undefined;
 };
 /** Modules that only define things, so that unused ones can be left out. */
-const DEFINITIONS = /\/libs\/[^/]+\/src\/|\/node_modules\/zod\//;
+const DEFINITIONS = /\/libs\/([^/]+\/){1,2}src\/|\/node_modules\/zod\//;
 const NODE_20 = join(ROOT, 'packages', 'node-20.ts');
 const FOR_NODE_20: Record<string, [string, string]> = {
   'Promise.withResolvers': [NODE_20, 'withResolvers'],

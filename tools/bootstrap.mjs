@@ -20,11 +20,11 @@ const SERVERS = [
   'apps/data-node',
   'apps/gateway',
   'apps/single',
-  'libs/launcher',
+  'libs/server/launcher',
   'tools/bundle',
 ];
 /** Those that `npm run package -- client` needs. */
-const CLIENT = ['libs/client', 'tools/pack'];
+const CLIENT = ['libs/clients/client', 'tools/pack'];
 /** Only compilers, editors and the bundler of declarations read these. */
 const UNUSED = ['@typescript/old'];
 const root = dirname(dirname(fileURLToPath(import.meta.url)));

@@ -113,13 +113,13 @@ const BENCH: Cases = {
   },
   'engine-memory': {
     about: 'loads 2 GiB into a tree with a memory budget of 64 MiB',
-    file: 'libs/lsm-node/testing/memory-load.ts',
+    file: 'libs/storage/lsm-node/testing/memory-load.ts',
     args: ['--budget', '64', '--load', '2048'],
   },
   // This measures parts that their library does not export.
   threads: {
     about: 'shared rings and maps beside postMessage and a lock',
-    file: 'libs/io-node/bench/threads.bench.ts',
+    file: 'libs/base/io-node/bench/threads.bench.ts',
   },
 };
 
@@ -139,11 +139,11 @@ const FUZZ: Cases = {
 const GEN: Cases = {
   wire: {
     about: 'the wire code, from its schema (the default)',
-    file: 'libs/wire/scripts/gen.ts',
+    file: 'libs/base/wire/scripts/gen.ts',
   },
   dynamodb: {
     about: 'the parser of the expressions of DynamoDB, from its grammar',
-    file: 'libs/dynamodb/scripts/generate-parser.ts',
+    file: 'libs/features/dynamodb/scripts/generate-parser.ts',
   },
   sdk: {
     about: 'the TypeScript SDK, from docs/openapi.json',

@@ -20,7 +20,7 @@ export const INNER_LAYERS: Readonly<Record<string, InnerLayers>> = {
       'range/state/': ['base/time/', 'base/peers/', 'base/service', 'base/node-', 'base/settings.ts'],
     },
   },
-  'libs/client': {
+  'libs/clients/client': {
     order: ['base/', 'tcp/', 'http/', 'api/', 'direct/', 'platform/', 'index.ts'],
     // An application that connects over HTTP has nothing of `tcp` and `direct` in its bundle.
     forbidden: { 'http/': ['tcp/'], 'api/': ['tcp/'] },

@@ -1,5 +1,5 @@
 import { existsSync, globSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { isTestCode, LAYERS, type PackageFacts, read, findViolations } from './layers.ts';
 
@@ -11,9 +11,7 @@ interface Manifest {
   readonly dependencies?: Readonly<Record<string, string>>;
 }
 
-const folders = globSync(['libs/*/package.json', 'apps/*/package.json'], { cwd: root })
-  .map(dirname)
-  .toSorted();
+const folders = globSync('{apps/*,libs/*,libs/*/*}/package.json', { cwd: root }).map(dirname).toSorted();
 const manifestOf = (folder: string): Manifest => JSON.parse(text(`${folder}/package.json`)) as Manifest;
 const factsOf = (folder: string): PackageFacts => ({
   folder,
@@ -30,14 +28,14 @@ describe.each(folders)('%s', (folder) => {
   });
 
   it('is named after its folder', () => {
-    expect(manifestOf(folder).name).toBe(`@holdfast/${folder.split('/')[1]}`);
+    expect(manifestOf(folder).name).toBe(`@holdfast/${basename(folder)}`);
   });
 
   it('declares the same workspace packages to npm and to TypeScript', () => {
     const { references = [] } = JSON.parse(text(`${folder}/tsconfig.json`)) as {
       references?: readonly { readonly path: string }[];
     };
-    // A package can have more than one project: `libs/client` has one that knows Node.
+    // A package can have more than one project: `libs/clients/client` has one that knows Node.
     const packages = new Set(references.map(({ path }) => join(folder, path.replace(/\/[^/]*\.json$/, ''))));
     const referenced = [...packages].map((path) => manifestOf(path).name);
     const depended = facts.dependencies.filter((name) => name.startsWith('@holdfast/'));
@@ -49,7 +47,7 @@ it('has a row in the documentation for every library, folder of a node, and deci
   const rows = (page: string): string[] =>
     Array.from(text(page).matchAll(/^\| (.+?) \|/gm), ([, first = '']) => first);
   const overview = rows('docs/ARCHITECTURE.md').join();
-  const libraries = folders.filter((folder) => folder.startsWith('libs/')).map((folder) => folder.slice(5));
+  const libraries = folders.filter((folder) => folder.startsWith('libs/')).map((folder) => basename(folder));
   const parts = globSync('**/*/', { cwd: join(root, 'libs/store/src') });
   expect([...libraries, ...parts].filter((name) => !overview.includes(`\`${name}\``))).toEqual([]);
   const decisions = globSync('docs/adr/0*.md', { cwd: root }).map((path) => path.slice('docs/adr/'.length));
@@ -58,7 +56,7 @@ it('has a row in the documentation for every library, folder of a node, and deci
 });
 
 it('joins the client to Node in one file at most', () => {
-  const joints = filesOf('libs/client').filter(
+  const joints = filesOf('libs/clients/client').filter(
     (path) =>
       !isTestCode(path) &&
       read({ path, text: text(path) }).imports.some(({ specifier }) => specifier === '@holdfast/io-node'),
@@ -70,19 +68,19 @@ it('has a core for every folder of the table that exists', () => {
   for (const [folder, { core }] of Object.entries(LAYERS)) {
     if (core !== true || !existsSync(join(root, folder))) continue;
     expect(JSON.parse(text(`${folder}/tsconfig.json`))).toMatchObject({
-      extends: '../../tsconfig.core.json',
+      extends: relative(folder, 'tsconfig.core.json'),
     });
   }
 });
 
 describe('the test itself', () => {
-  const raft: PackageFacts = { folder: 'libs/raft', dependencies: ['@holdfast/io'] };
+  const raft: PackageFacts = { folder: 'libs/replication/raft', dependencies: ['@holdfast/io'] };
   const wire: PackageFacts = {
-    folder: 'libs/wire',
+    folder: 'libs/base/wire',
     dependencies: ['@holdfast/io', '@holdfast/raft', 'flatbuffers'],
   };
-  const client: PackageFacts = { folder: 'libs/client', dependencies: ['@holdfast/io-node'] };
-  const sim: PackageFacts = { folder: 'libs/sim', dependencies: ['@holdfast/io'] };
+  const client: PackageFacts = { folder: 'libs/clients/client', dependencies: ['@holdfast/io-node'] };
+  const sim: PackageFacts = { folder: 'libs/testing/sim', dependencies: ['@holdfast/io'] };
   const gateway: PackageFacts = { folder: 'apps/gateway', dependencies: ['rxjs'] };
   const check = (owner: PackageFacts, inside: string, source: string): string[] =>
     findViolations({ path: `${owner.folder}/${inside}`, text: source }, owner);

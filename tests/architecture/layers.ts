@@ -61,27 +61,31 @@ const EVERY_LIB = libs(
 );
 
 export const LAYERS: Readonly<Record<string, Layer>> = {
-  'libs/io': { core: true, imports: ['@noble/hashes'] },
-  'libs/json': { core: true, imports: libs('io') },
-  'libs/schema': { core: true, imports: libs('io', 'json') },
-  'libs/raft': { core: true, imports: libs('io') },
-  'libs/lsm': { core: true, imports: libs('io') },
-  'libs/gossip': { core: true, imports: libs('io') },
-  'libs/leaderless': { core: true, imports: libs('io') },
-  'libs/index': { core: true, imports: libs('io', 'json') },
-  'libs/query': { core: true, imports: libs('io', 'json', 'index', 'wire', 'transport') },
-  'libs/wire': { core: true, imports: [...libs('io'), 'flatbuffers'], typeImports: libs('raft', 'gossip') },
-  'libs/catalog': { core: true, imports: libs('io', 'wire'), typeImports: libs('schema') },
-  'libs/transport': { core: true, imports: libs('io', 'wire') },
-  'libs/control': {
+  'libs/base/io': { core: true, imports: ['@noble/hashes'] },
+  'libs/base/json': { core: true, imports: libs('io') },
+  'libs/documents/schema': { core: true, imports: libs('io', 'json') },
+  'libs/replication/raft': { core: true, imports: libs('io') },
+  'libs/storage/lsm': { core: true, imports: libs('io') },
+  'libs/replication/gossip': { core: true, imports: libs('io') },
+  'libs/replication/leaderless': { core: true, imports: libs('io') },
+  'libs/documents/index': { core: true, imports: libs('io', 'json') },
+  'libs/documents/query': { core: true, imports: libs('io', 'json', 'index', 'wire', 'transport') },
+  'libs/base/wire': {
+    core: true,
+    imports: [...libs('io'), 'flatbuffers'],
+    typeImports: libs('raft', 'gossip'),
+  },
+  'libs/base/catalog': { core: true, imports: libs('io', 'wire'), typeImports: libs('schema') },
+  'libs/base/transport': { core: true, imports: libs('io', 'wire') },
+  'libs/services/control': {
     core: true,
     imports: libs('io', 'json', 'schema', 'wire', 'catalog', 'index', 'query', 'transport'),
   },
-  'libs/coordination': {
+  'libs/services/coordination': {
     core: true,
     imports: [...libs('io', 'json', 'wire', 'catalog', 'query', 'transport'), 'cron-parser'],
   },
-  'libs/audit': { core: true, imports: libs('io', 'wire', 'catalog', 'transport') },
+  'libs/services/audit': { core: true, imports: libs('io', 'wire', 'catalog', 'transport') },
   'libs/store': {
     core: true,
     imports: libs(
@@ -99,7 +103,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     ),
   },
   // Its `src/platform/` joins the client to Node.
-  'libs/client': {
+  'libs/clients/client': {
     core: true,
     imports: [
       ...libs('io', 'json', 'wire', 'catalog', 'query', 'transport', 'control', 'coordination', 'audit'),
@@ -107,17 +111,17 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     ],
     nodeUnder: 'src/platform/',
   },
-  'libs/adapters': {
+  'libs/clients/adapters': {
     imports: [...libs('client'), 'express-session', 'keyv', 'unstorage'],
     nodeUnder: 'src/',
   },
   // Stands above the gateway, which it puts in front of a simulated cluster.
-  'libs/testing': { imports: libs('io', 'wire', 'client', 'sim', 'gateway'), nodeUnder: 'src/' },
-  'libs/deno-kv': {
+  'libs/testing/testing': { imports: libs('io', 'wire', 'client', 'sim', 'gateway'), nodeUnder: 'src/' },
+  'libs/features/deno-kv': {
     imports: [...libs('io', 'json', 'wire', 'client'), '@bufbuild/protobuf'],
     nodeUnder: 'src/',
   },
-  'libs/dynamodb': {
+  'libs/features/dynamodb': {
     imports: [
       ...libs('io', 'json', 'wire', 'catalog', 'index', 'schema', 'transport', 'coordination', 'client'),
       'big.js',
@@ -125,37 +129,37 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     ],
     nodeUnder: 'src/',
   },
-  'libs/nest': { imports: [...libs('client'), '@nestjs/common'], nodeUnder: 'src/' },
-  'libs/backup': {
+  'libs/clients/nest': { imports: [...libs('client'), '@nestjs/common'], nodeUnder: 'src/' },
+  'libs/features/backup': {
     core: true,
     imports: libs('io', 'wire', 'catalog', 'client'),
     nodeUnder: 'src/platform/',
     platformImports: ['@aws-sdk/*'],
   },
-  'libs/migrate': { core: true, imports: libs('io', 'wire', 'query', 'client') },
+  'libs/features/migrate': { core: true, imports: libs('io', 'wire', 'query', 'client') },
   // Runs in browsers too.
-  'libs/import': { imports: [...libs('io', 'json', 'schema'), 'csv-parse'] },
-  'libs/launcher': { imports: libs('io', 'client', 'service'), nodeUnder: 'src/' },
-  'libs/io-node': { imports: libs('io'), nodeUnder: 'src/' },
-  'libs/encryption': { imports: libs('io', 'io-node'), nodeUnder: 'src/' },
-  'libs/lsm-node': {
+  'libs/features/import': { imports: [...libs('io', 'json', 'schema'), 'csv-parse'] },
+  'libs/server/launcher': { imports: libs('io', 'client', 'service'), nodeUnder: 'src/' },
+  'libs/base/io-node': { imports: libs('io'), nodeUnder: 'src/' },
+  'libs/storage/encryption': { imports: libs('io', 'io-node'), nodeUnder: 'src/' },
+  'libs/storage/lsm-node': {
     imports: [...libs('io', 'lsm', 'io-node', 'encryption'), '@node-rs/crc32', 'lz4-napi'],
     nodeUnder: 'src/',
   },
-  'libs/level': {
+  'libs/storage/level': {
     imports: [...libs('io', 'lsm', 'io-node', 'lsm-node'), 'abstract-level'],
     nodeUnder: 'src/',
   },
-  'libs/telemetry': {
+  'libs/server/telemetry': {
     imports: [...libs('io'), '@opentelemetry/*', 'pino'],
     nodeUnder: 'src/',
   },
-  'libs/service': { imports: [...libs('telemetry'), 'zod'], nodeUnder: 'src/' },
-  'libs/http': {
+  'libs/server/service': { imports: [...libs('telemetry'), 'zod'], nodeUnder: 'src/' },
+  'libs/server/http': {
     imports: [...libs('io', 'json', 'telemetry', 'wire', 'service'), '@nestjs/*', 'fastify', 'zod'],
     nodeUnder: 'src/',
   },
-  'libs/access': {
+  'libs/server/access': {
     imports: [
       ...libs('io', 'io-node', 'wire', 'catalog', 'audit', 'client', 'telemetry', 'service', 'http'),
       '@nestjs/common',
@@ -171,7 +175,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     nodeUnder: 'src/',
   },
   // What a run takes from its host: V8's queue of microtasks is emptied between two events; native checksums.
-  'libs/sim': {
+  'libs/testing/sim': {
     imports: libs(...CORES, 'dynamodb'),
     nodeUnder: 'src/bin/',
     nodeFiles: ['src/world/drain-microtasks.ts', 'src/world/host-kernels.ts'],
@@ -204,7 +208,7 @@ interface SourceFile {
 }
 
 export interface PackageFacts {
-  /** `libs/raft`, `apps/gateway`. */
+  /** `libs/replication/raft`, `apps/gateway`. */
   readonly folder: string;
   readonly dependencies: readonly string[];
 }
@@ -225,7 +229,7 @@ interface Reading {
 
 /** Specs, benchmarks, and whatever stands beside `src`: they compose freely, and no build contains them. */
 export function isTestCode(path: string): boolean {
-  return /\.(spec|bench)\.ts$/.test(path) || path.split('/')[2] !== 'src';
+  return /\.(spec|bench)\.ts$/.test(path) || !/^(apps|libs|libs\/[^/]+)\/[^/]+\/src\//.test(path);
 }
 
 function isGenerated(path: string): boolean {

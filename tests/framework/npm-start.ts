@@ -6,7 +6,7 @@ import { describeEnding, type Ending, freeClusterPorts, freePorts, until } from 
 import { type ClusterView, viewCluster } from '@holdfast/service';
 import { WAIT_MS_MAX, ROOT } from './cluster.ts';
 
-export const CLUSTER = 'libs/launcher/src/bin/cluster.ts';
+export const CLUSTER = 'libs/server/launcher/src/bin/cluster.ts';
 export const START = '.holdfast/servers/dist/start.js';
 
 /** A script of the project, as npm runs it. */

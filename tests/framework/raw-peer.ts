@@ -12,7 +12,7 @@ import {
   type HelloAck,
   readHelloAck,
 } from '@holdfast/wire';
-import { clientHello } from '../../libs/sim/testing/raw-client.ts';
+import { clientHello } from '../../libs/testing/sim/testing/raw-client.ts';
 
 /** A socket to a node that sends whatever a test wants and reads frames. */
 export class RawPeer {

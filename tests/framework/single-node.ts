@@ -12,9 +12,9 @@ import {
   type RecoveryPlan,
 } from '@holdfast/store';
 import { expect } from 'vitest';
-import { Machine } from '../../libs/sim/src/world/machine.ts';
-import { Scheduler } from '../../libs/sim/src/world/scheduler.ts';
-import { SimNetwork } from '../../libs/sim/src/world/sim-network.ts';
+import { Machine } from '../../libs/testing/sim/src/world/machine.ts';
+import { Scheduler } from '../../libs/testing/sim/src/world/scheduler.ts';
+import { SimNetwork } from '../../libs/testing/sim/src/world/sim-network.ts';
 import { CLUSTER_ID } from './store-nodes.ts';
 
 /** The content of a data directory, as base64 by path. */

@@ -5,7 +5,7 @@ import { afterAll, expect } from 'vitest';
 import { useHermetic, useMachine } from './hermetic.ts';
 
 /** The tests of adapters to the real clock. */
-const ON_THE_MACHINE = ['libs/io-node/src/system-clock.spec.ts'];
+const ON_THE_MACHINE = ['libs/base/io-node/src/system-clock.spec.ts'];
 
 const file = relative(join(import.meta.dirname, '..', '..'), expect.getState().testPath!);
 // The worker runs many files, which must not create the same ids.

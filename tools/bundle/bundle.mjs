@@ -8,6 +8,7 @@ import { execFileSync } from 'node:child_process';
 import {
   cpSync,
   existsSync,
+  globSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -36,22 +37,20 @@ const SERVERS = {
   admin: 'apps/admin/src/main.ts',
   single: 'apps/single/src/main.ts',
   cli: 'apps/cli/src/main.ts',
-  'compaction-worker': 'libs/lsm-node/src/compaction-worker.ts',
-  'log-writer-worker': 'libs/io-node/src/threads/log-writer-worker.ts',
+  'compaction-worker': 'libs/storage/lsm-node/src/compaction-worker.ts',
+  'log-writer-worker': 'libs/base/io-node/src/threads/log-writer-worker.ts',
 };
 /** Packages with files of their own that they read at run time. */
 const EXTERNAL = [/^@node-rs\/crc32/, /^lz4-napi/, /^swagger-ui-dist/];
 /** Their modules only define things, so that unused ones can be left out. */
-const DEFINITIONS = /\/libs\/[^/]+\/src\/|\/node_modules\/zod\//;
+const DEFINITIONS = /\/libs\/([^/]+\/){1,2}src\/|\/node_modules\/zod\//;
 /** Files of earlier builds are kept as long, in milliseconds, for a cluster that still runs and loads parts later. */
 const KEPT_MS = 24 * 3600 * 1000;
 
 function isFresh() {
   if (!existsSync(stamp)) return false;
   const builtMs = statSync(stamp).mtimeMs;
-  const folders = ['apps', 'libs'].flatMap((name) =>
-    readdirSync(join(root, name)).map((part) => join(root, name, part, 'src')),
-  );
+  const folders = globSync('{apps/*,libs/*,libs/*/*}/src', { cwd: root }).map((path) => join(root, path));
   folders.push(join(page, 'web'), import.meta.dirname);
   const files = folders
     .filter(existsSync)
@@ -106,7 +105,7 @@ if (!isFresh()) {
   writeFileSync(begun, '');
   await bundle(SERVERS);
   // Alone, since it would otherwise load what it shares with the servers.
-  await bundle({ start: 'libs/launcher/src/bin/start.ts' });
+  await bundle({ start: 'libs/server/launcher/src/bin/start.ts' });
   execFileSync(process.execPath, [join(page, 'web', 'build.mjs')], { cwd: root, stdio: 'inherit' });
   // Copied anew, so that it counts as one of this build.
   rmSync(join(directory, 'web'), { recursive: true, force: true, maxRetries: 5 });

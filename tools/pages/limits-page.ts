@@ -11,25 +11,25 @@ A request beyond a limit fails with a status of 4xx and changes nothing, and its
 
 /** Each limit belongs to the first section whose pattern matches its file. */
 const SECTIONS: readonly (readonly [title: string, files: RegExp])[] = [
-  ['Deno KV', /^(apps\/gateway\/src\/kv-connect|libs\/deno-kv)\//],
-  ['DynamoDB', /^libs\/dynamodb\//],
+  ['Deno KV', /^(apps\/gateway\/src\/kv-connect|libs\/features\/deno-kv)\//],
+  ['DynamoDB', /^libs\/features\/dynamodb\//],
   [
     'Keys, values, batches and transactions',
-    /^libs\/(wire\/src\/(limits|seen-rows|seen-matches|number-types)|json\/)/,
+    /^libs\/base\/(wire\/src\/(limits|seen-rows|seen-matches|number-types)|json\/)/,
   ],
-  ['Queries', /^(libs\/(query|client\/src\/query)|apps\/gateway\/src\/statements)\//],
-  ['Keyspaces and indexes', /^libs\/(catalog|index|store\/src\/(indexes|unique))\//],
-  ['Schemas', /^libs\/(schema|control\/src\/schemas)\//],
-  ['Leases, locks, queues and rate limits', /^libs\/coordination\//],
+  ['Queries', /^(libs\/(documents\/query|clients\/client\/src\/query)|apps\/gateway\/src\/statements)\//],
+  ['Keyspaces and indexes', /^libs\/(base\/catalog|documents\/index|store\/src\/(indexes|unique))\//],
+  ['Schemas', /^libs\/(documents\/schema|services\/control\/src\/schemas)\//],
+  ['Leases, locks, queues and rate limits', /^libs\/services\/coordination\//],
   ['Webhooks', /^apps\/gateway\/src\/core\/webhooks\//],
-  ['Leaderless keyspaces', /^libs\/(leaderless|store\/src\/serve\/leaderless)\//],
-  ['HTTP', /^(apps\/gateway|libs\/(http|service))\//],
-  ['Tokens', /^libs\/access\//],
-  ['Audit log', /^libs\/audit\//],
-  ['Jobs and backups', /^(apps\/admin|libs\/backup)\//],
-  ['Client library, adapters and command line', /^(libs\/(client|adapters|nest|import)|apps\/cli)\//],
-  ['Inside the cluster', /^(libs\/(store|wire|gossip|raft|io-node)|apps\/data-node)\//],
-  ['Storage engine', /^libs\/(lsm|lsm-node|level|encryption)\//],
+  ['Leaderless keyspaces', /^libs\/(replication\/leaderless|store\/src\/serve\/leaderless)\//],
+  ['HTTP', /^(apps\/gateway|libs\/server\/(http|service))\//],
+  ['Tokens', /^libs\/server\/access\//],
+  ['Audit log', /^libs\/services\/audit\//],
+  ['Jobs and backups', /^(apps\/admin|libs\/features\/backup)\//],
+  ['Client library, adapters and command line', /^(libs\/(clients|features\/import)|apps\/cli)\//],
+  ['Inside the cluster', /^(libs\/(store|replication|base\/(wire|io-node))|apps\/data-node)\//],
+  ['Storage engine', /^libs\/storage\//],
 ];
 /** The order on the page, where it differs from the order of matching. */
 const DENO_KV_POSITION = 7;
@@ -47,7 +47,7 @@ interface Constant {
 }
 
 function readConstants(root: string): readonly Constant[] {
-  const files = globSync('{libs,apps}/*/src/**/*.ts', { cwd: root }).filter(
+  const files = globSync('{apps/*,libs/*,libs/*/*}/src/**/*.ts', { cwd: root }).filter(
     (file) => !file.endsWith('.spec.ts'),
   );
   return files.sort().flatMap((file) => {

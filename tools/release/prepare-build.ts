@@ -68,7 +68,7 @@ function bundled(commit: string, isNextVersion: boolean): string {
   git('archive', '--output', archive, revision);
   execFileSync('tar', ['-xf', archive, '-C', tree]);
   rmSync(archive);
-  if (isNextVersion) raiseVersion(join(tree, 'libs', 'wire', 'src', 'version.ts'));
+  if (isNextVersion) raiseVersion(join(tree, 'libs', 'base', 'wire', 'src', 'version.ts'));
   linkDependencies(tree);
   execFileSync(process.execPath, [join('..', 'prepack.ts')], { cwd: servers, stdio: 'inherit' });
   return servers;

@@ -7,7 +7,7 @@ const ROOT = join(import.meta.dirname, '..', '..');
 const GENERATED = join(ROOT, 'sdks', 'typescript', 'src', 'generated');
 
 /** The SDK has no dependencies, so it has a copy. */
-const EXACT_JSON = join(ROOT, 'libs', 'json', 'src', 'exact-json.ts');
+const EXACT_JSON = join(ROOT, 'libs', 'base', 'json', 'src', 'exact-json.ts');
 
 interface Document {
   readonly paths: Readonly<

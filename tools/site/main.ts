@@ -39,7 +39,7 @@ async function install(): Promise<void> {
 }
 
 function buildTypeScriptReference(output: string): Promise<void> {
-  const sources = `${repository}/blob/${GITHUB_SHA}/libs/client/src/{path}#L{line}`;
+  const sources = `${repository}/blob/${GITHUB_SHA}/libs/clients/client/src/{path}#L{line}`;
   const overrides = {
     out: output,
     name: 'Holdfast TypeScript API',

@@ -44,7 +44,7 @@ export function openCheckout(): Checkout {
       ? readFileSync(join(ROOT, path), 'utf8')
       : undefined;
   const packages = new Map(
-    globSync('{libs,apps}/*/package.json', { cwd: ROOT }).map((path) => [
+    globSync('{apps/*,libs/*,libs/*/*}/package.json', { cwd: ROOT }).map((path) => [
       (JSON.parse(read(path)!) as { readonly name: string }).name,
       dirname(path),
     ]),

@@ -10,7 +10,10 @@ export interface LongFile {
 
 /** Sources of libraries and apps that are longer than 500 lines, longest first: is each of them still one concept? */
 export function longFiles(root: string): readonly LongFile[] {
-  return globSync('{libs,apps}/*/src/**/*.ts', { cwd: root, exclude: (path) => path.endsWith('generated') })
+  return globSync('{apps/*,libs/*,libs/*/*}/src/**/*.ts', {
+    cwd: root,
+    exclude: (path) => path.endsWith('generated'),
+  })
     .map((path) => ({ path, lines: readFileSync(join(root, path), 'utf8').split('\n').length - 1 }))
     .filter(({ lines }) => lines > LINES)
     .toSorted((a, b) => b.lines - a.lines);

@@ -41,8 +41,8 @@ export interface StageResult {
 }
 
 export const REPORTS: string = join(ROOT, '.holdfast', 'test');
-export const SIMULATOR = ['node', '--conditions=holdfast-source', 'libs/sim/src/bin/sim.ts'] as const;
-export const CANARIES = 'libs/sim/canaries';
+export const SIMULATOR = ['node', '--conditions=holdfast-source', 'libs/testing/sim/src/bin/sim.ts'] as const;
+export const CANARIES = 'libs/testing/sim/canaries';
 
 /** Longer than any program takes on a slow machine. One that hangs then fails, and the next ones run. */
 const PROGRAM_MS_MAX = 90 * 60_000;

@@ -12,7 +12,7 @@ function isFresh() {
   const page = join(outDir, 'index.html');
   if (!existsSync(page)) return false;
   const builtMs = statSync(page).mtimeMs;
-  const libraries = ['import', 'io', 'json', 'schema'].map((name) =>
+  const libraries = ['features/import', 'base/io', 'base/json', 'documents/schema'].map((name) =>
     join(root, '../../../libs', name, 'src'),
   );
   const sources = [root, ...libraries].flatMap((folder) =>

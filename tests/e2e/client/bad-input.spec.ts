@@ -27,10 +27,10 @@ import {
   type ProtocolViolation,
 } from '@holdfast/wire';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { mutate } from '../../../libs/wire/testdata/mutate.ts';
-import { SAMPLE_FRAMES } from '../../../libs/wire/testdata/sample-frames.ts';
+import { mutate } from '../../../libs/base/wire/testdata/mutate.ts';
+import { SAMPLE_FRAMES } from '../../../libs/base/wire/testdata/sample-frames.ts';
 import { CLUSTER_ID, StoreNodes } from '../../framework/store-nodes.ts';
-import { clientHello } from '../../../libs/sim/testing/raw-client.ts';
+import { clientHello } from '../../../libs/testing/sim/testing/raw-client.ts';
 import { RawPeer } from '../../framework/raw-peer.ts';
 
 const kernels = pureKernels;

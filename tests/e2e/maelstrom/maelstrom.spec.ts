@@ -1,7 +1,11 @@
 import { Prng, randomInteger, randomPick } from '@holdfast/io';
 import { afterEach, expect, it } from 'vitest';
-import { History, type RegisterCall, type RegisterResult } from '../../../libs/sim/src/checkers/history.ts';
-import { checkRegisters } from '../../../libs/sim/src/checkers/linearizable.ts';
+import {
+  History,
+  type RegisterCall,
+  type RegisterResult,
+} from '../../../libs/testing/sim/src/checkers/history.ts';
+import { checkRegisters } from '../../../libs/testing/sim/src/checkers/linearizable.ts';
 import { Router } from '../../maelstrom/harness/router.ts';
 import { LinKvError } from '../../maelstrom/node/lin-kv.ts';
 

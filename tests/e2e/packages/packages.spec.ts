@@ -37,8 +37,8 @@ const findExamples = async (page: string): Promise<readonly string[]> =>
     ([, code]) => code,
   );
 /** The examples of the client's page that go on from each other, as one program. */
-const clientProgram = (await findExamples('libs/client/README.md')).slice(0, 2).join('\n');
-const [levelProgram] = await findExamples('libs/level/README.md');
+const clientProgram = (await findExamples('libs/clients/client/README.md')).slice(0, 2).join('\n');
+const [levelProgram] = await findExamples('libs/storage/level/README.md');
 
 let cluster: TestCluster;
 let stranger: Stranger;
@@ -123,7 +123,7 @@ it.each([
   ['keyv', "{ name: 'Ada' }\n"],
   ['unstorage', "{ name: 'Ada' }\n"],
 ])('runs the example of the adapter for %s', async (name, printed) => {
-  const [program] = await findExamples(`libs/adapters/src/${name}/README.md`);
+  const [program] = await findExamples(`libs/clients/adapters/src/${name}/README.md`);
   expect((await stranger.run(`${name}.ts`, atThisRun(program), process.execPath)).stdout).toBe(printed);
 });
 

@@ -5,13 +5,13 @@ import { expect, it } from 'vitest';
 const ROOT = join(import.meta.dirname, '../../..');
 /** The SQL coordinator, the control plane, the lock service, the audit writer and the TCP engine. */
 const SERVER_SIDE = [
-  'libs/query/src/coordinator/query-coordinator.ts',
-  'libs/control/src/cluster/cluster-admin.ts',
-  'libs/control/src/indexes/index-admin.ts',
-  'libs/control/src/keyspaces/keyspace-admin.ts',
-  'libs/coordination/src/coordinator.ts',
-  'libs/audit/src/auditing-transport.ts',
-  'libs/client/src/tcp/engine/engine.ts',
+  'libs/documents/query/src/coordinator/query-coordinator.ts',
+  'libs/services/control/src/cluster/cluster-admin.ts',
+  'libs/services/control/src/indexes/index-admin.ts',
+  'libs/services/control/src/keyspaces/keyspace-admin.ts',
+  'libs/services/coordination/src/coordinator.ts',
+  'libs/services/audit/src/auditing-transport.ts',
+  'libs/clients/client/src/tcp/engine/engine.ts',
 ];
 
 /** The modules that are loaded with these entries. Libraries only define things, as `packages/prepack.ts` declares too. */
@@ -29,7 +29,7 @@ async function listLoadedModules(...entry: string[]): Promise<readonly string[]>
     deps: { alwaysBundle: [/^@holdfast\//] },
     inputOptions: {
       resolve: { conditionNames: ['holdfast-source', 'node', 'import', 'default'] },
-      treeshake: { moduleSideEffects: (id: string) => !/\/libs\/[^/]+\/src\//.test(id) },
+      treeshake: { moduleSideEffects: (id: string) => !/\/libs\/([^/]+\/){1,2}src\//.test(id) },
     },
     plugins: {
       name: 'modules',
@@ -48,12 +48,12 @@ async function listLoadedModules(...entry: string[]): Promise<readonly string[]>
 
 it('an application that connects over HTTP loads nothing of what a gateway runs', async () => {
   const overHttp = await listLoadedModules(
-    'libs/client/src/index.ts',
-    'libs/client/src/platform/connect-http.ts',
+    'libs/clients/client/src/index.ts',
+    'libs/clients/client/src/platform/connect-http.ts',
   );
-  expect(overHttp).toContain('libs/client/src/http/rest-transport.ts');
+  expect(overHttp).toContain('libs/clients/client/src/http/rest-transport.ts');
   expect(overHttp.filter((module) => SERVER_SIDE.includes(module) || module.includes('/tcp/'))).toEqual([]);
-  expect(await listLoadedModules('libs/client/src/platform/connect.ts')).toEqual(
+  expect(await listLoadedModules('libs/clients/client/src/platform/connect.ts')).toEqual(
     expect.arrayContaining(SERVER_SIDE),
   );
 });

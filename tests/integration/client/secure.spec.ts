@@ -3,7 +3,7 @@ import type { Client } from '@holdfast/client';
 import type { ConnectOptions } from '@holdfast/client/node';
 import { connectSync } from '@holdfast/client/sync';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { TestAuthority } from '../../../libs/io-node/testing/certificates.ts';
+import { TestAuthority } from '../../../libs/base/io-node/testing/certificates.ts';
 import { StoreNodes } from '../../framework/store-nodes.ts';
 import { connect, LONG_DEADLINE_MS } from '../../framework/patient-client.ts';
 import { RawPeer } from '../../framework/raw-peer.ts';

@@ -3,9 +3,12 @@ import { connect as connectSocket, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import Fastify from 'fastify';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
-import { addHttps, HTTPS_HANDSHAKE_MS_MAX } from '../../../libs/http/src/https/https-edge.ts';
-import { ConnectionLimits, limitConnections } from '../../../libs/http/src/server/connection-limits.ts';
-import { TestAuthority } from '../../../libs/io-node/testing/certificates.ts';
+import { addHttps, HTTPS_HANDSHAKE_MS_MAX } from '../../../libs/server/http/src/https/https-edge.ts';
+import {
+  ConnectionLimits,
+  limitConnections,
+} from '../../../libs/server/http/src/server/connection-limits.ts';
+import { TestAuthority } from '../../../libs/base/io-node/testing/certificates.ts';
 
 const { cert, key, ca } = new TestAuthority().issue('server');
 

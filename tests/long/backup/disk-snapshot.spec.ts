@@ -3,8 +3,8 @@ import type { Json, RestoreBackupOptions } from '@holdfast/backup';
 import type { DirectClient } from '@holdfast/client/direct';
 import type { Node } from '@holdfast/store';
 import { expect, it } from 'vitest';
-import { uncompressedCodec } from '../../../libs/sim/src/world/backup-codec.ts';
-import { BackupProcess, type Bucket } from '../../../libs/sim/testing/backup-processes.ts';
+import { uncompressedCodec } from '../../../libs/testing/sim/src/world/backup-codec.ts';
+import { BackupProcess, type Bucket } from '../../../libs/testing/sim/testing/backup-processes.ts';
 import { type Files, SingleNode } from '../../framework/single-node.ts';
 
 const SETTINGS = { retentionMs: 5000 };

@@ -1,8 +1,8 @@
 import { CreateMultipartUploadCommand, S3Client, UploadPartCommand } from '@aws-sdk/client-s3';
 import { objectStoreConformance } from '@holdfast/backup/conformance';
 import { afterAll, afterEach, describe, expect, it } from 'vitest';
-import { parseS3Place } from '../../../libs/backup/src/platform/s3-place.ts';
-import { S3Store } from '../../../libs/backup/src/platform/s3-store.ts';
+import { parseS3Place } from '../../../libs/features/backup/src/platform/s3-place.ts';
+import { S3Store } from '../../../libs/features/backup/src/platform/s3-store.ts';
 import { S3Server } from '../../framework/s3-server.ts';
 
 const MIB = 1024 * 1024;

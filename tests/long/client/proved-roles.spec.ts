@@ -1,7 +1,7 @@
 import { nodeId } from '@holdfast/io';
 import { type Hello, PeerRole } from '@holdfast/wire';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { TestAuthority } from '../../../libs/io-node/testing/certificates.ts';
+import { TestAuthority } from '../../../libs/base/io-node/testing/certificates.ts';
 import { CLUSTER_ID, StoreNodes } from '../../framework/store-nodes.ts';
 import { RawPeer } from '../../framework/raw-peer.ts';
 import { connect } from '../../framework/patient-client.ts';

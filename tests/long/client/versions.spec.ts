@@ -14,12 +14,16 @@ import {
   readHelloAck,
 } from '@holdfast/wire';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { Machine } from '../../../libs/sim/src/world/machine.ts';
-import { Scheduler } from '../../../libs/sim/src/world/scheduler.ts';
-import { SimNetwork } from '../../../libs/sim/src/world/sim-network.ts';
-import { helloWithZone, requestWithPriority, VERSION_TWO } from '../../../libs/wire/testdata/version-two.ts';
+import { Machine } from '../../../libs/testing/sim/src/world/machine.ts';
+import { Scheduler } from '../../../libs/testing/sim/src/world/scheduler.ts';
+import { SimNetwork } from '../../../libs/testing/sim/src/world/sim-network.ts';
+import {
+  helloWithZone,
+  requestWithPriority,
+  VERSION_TWO,
+} from '../../../libs/base/wire/testdata/version-two.ts';
 import { CLUSTER_ID, StoreNodes } from '../../framework/store-nodes.ts';
-import { clientHello } from '../../../libs/sim/testing/raw-client.ts';
+import { clientHello } from '../../../libs/testing/sim/testing/raw-client.ts';
 import { RawPeer } from '../../framework/raw-peer.ts';
 import { connect } from '../../framework/patient-client.ts';
 

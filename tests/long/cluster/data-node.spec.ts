@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { findEntryPoint, freeClusterPorts, freePorts, until } from '@holdfast/launcher';
 import { afterAll, expect, it } from 'vitest';
-import { TestAuthority } from '../../../libs/io-node/testing/certificates.ts';
+import { TestAuthority } from '../../../libs/base/io-node/testing/certificates.ts';
 import { BUNDLES, WAIT_MS_MAX } from '../../framework/cluster.ts';
 import { ServerProcesses } from '../../framework/server-processes.ts';
 import { connect } from '../../framework/patient-client.ts';

@@ -5,7 +5,7 @@ import { runPython } from '../../framework/python.ts';
 
 export type Surface = ReadonlyMap<string, readonly string[]>;
 
-const ENTRY = join(import.meta.dirname, '..', '..', '..', 'libs', 'client', 'src', 'index.ts');
+const ENTRY = join(import.meta.dirname, '..', '..', '..', 'libs', 'clients', 'client', 'src', 'index.ts');
 
 export async function readPythonSurface(): Promise<Surface> {
   const classes = JSON.parse(await runPython(['tests/surface.py'])) as Record<

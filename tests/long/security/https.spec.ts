@@ -8,7 +8,7 @@ import { open } from '@holdfast/client/node';
 import { Child, findEntryPoint, freePorts } from '@holdfast/launcher';
 import { Client, type Dispatcher } from 'undici';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { TestAuthority } from '../../../libs/io-node/testing/certificates.ts';
+import { TestAuthority } from '../../../libs/base/io-node/testing/certificates.ts';
 import { BUNDLES } from '../../framework/cluster.ts';
 import { command } from '../../framework/command.ts';
 

@@ -18,7 +18,10 @@ import {
 import type { WebhookRequest } from '../../../apps/gateway/src/core/webhooks/webhook-request.ts';
 import type { SendResult } from '../../../apps/gateway/src/core/webhooks/webhook-sender.ts';
 import { WebhookStore } from '../../../apps/gateway/src/core/webhooks/webhook-store.ts';
-import { type CoordinationCluster, inCluster } from '../../../libs/sim/testing/coordination-cluster.ts';
+import {
+  type CoordinationCluster,
+  inCluster,
+} from '../../../libs/testing/sim/testing/coordination-cluster.ts';
 
 const SETTINGS: WebhookSettings = {
   url: '',

@@ -15,7 +15,7 @@ const RUNNERS = ['vitest@5.1.1', 'jest@30.5.2'];
 
 /** The test that the page of `@holdfast/testing` shows for Vitest. */
 const page = await readFile(
-  join(import.meta.dirname, '..', '..', '..', 'libs', 'testing', 'README.md'),
+  join(import.meta.dirname, '..', '..', '..', 'libs', 'testing', 'testing', 'README.md'),
   'utf8',
 );
 const [, RECIPE = ''] = /^## Test runners\s+```ts\n([\s\S]*?)^```/m.exec(page) ?? [];

@@ -8,7 +8,7 @@ import { findClientCaProblem, httpsSettings } from '@holdfast/http';
 import { TcpNetwork, type TlsIdentity } from '@holdfast/io-node';
 import { TlsFiles, tlsSettings } from '@holdfast/service';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { TestAuthority } from '../../../libs/io-node/testing/certificates.ts';
+import { TestAuthority } from '../../../libs/base/io-node/testing/certificates.ts';
 
 const HOUR_MS = 3_600_000;
 const [authority, next] = [new TestAuthority('cluster'), new TestAuthority('next')];

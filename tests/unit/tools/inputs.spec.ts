@@ -10,15 +10,15 @@ const FILES: Readonly<Record<string, string>> = {
 };
 const checkout = {
   read: (path: string) => FILES[path],
-  findPackage: (name: string) => (name === '@holdfast/raft' ? 'libs/raft' : undefined),
+  findPackage: (name: string) => (name === '@holdfast/raft' ? 'libs/replication/raft' : undefined),
 };
 const inputs = new Map([
   ...['far', 'near', 'page'].map((name): [string, string[]] => [name, [`tests/long/${name}.spec.ts`]]),
-  ['canary', ['libs/sim/canaries/vote.patch', 'libs/raft/src/vote.ts']],
+  ['canary', ['libs/testing/sim/canaries/vote.patch', 'libs/replication/raft/src/vote.ts']],
 ]);
 
 it.each([
-  ['a source, the closest job first', ['libs/raft/src/vote.ts'], ['canary', 'near', 'far']],
+  ['a source, the closest job first', ['libs/replication/raft/src/vote.ts'], ['canary', 'near', 'far']],
   ['a server that a test starts', ['apps/gateway/src/main.ts'], ['far']],
   ['a fixture', ['tests/framework/cluster.ts'], ['far']],
   ['a page that a test names', ['docs/operations/growing.md'], ['page']],
@@ -28,7 +28,7 @@ it.each([
     ['tests/long/page.spec.ts', 'tests/long/far.spec.ts'],
     ['page', 'far'],
   ],
-  ['a unit test, which no job has', ['libs/raft/src/quorum.spec.ts'], []],
+  ['a unit test, which no job has', ['libs/replication/raft/src/quorum.spec.ts'], []],
   ['an unrelated page', ['docs/guide/http.md'], []],
 ])('finds the jobs for a change of %s', (_, paths, jobs) => {
   expect(findChangedJobs(inputs, new Map(paths.map((path, age) => [path, age])), checkout)).toEqual(jobs);

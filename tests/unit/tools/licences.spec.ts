@@ -9,7 +9,7 @@ it('names each package of a bundle once, with the text of its licence', () => {
     join(MODULES, 'rxjs', 'dist', 'a.js'),
     join(MODULES, 'rxjs', 'dist', 'b.js'),
     join(MODULES, '@nestjs', 'core', 'index.js'),
-    join(MODULES, '..', 'libs', 'io', 'src', 'index.ts'),
+    join(MODULES, '..', 'libs', 'base', 'io', 'src', 'index.ts'),
   ]);
   const [core, rxjs, ...others] = text.split(/^-{80}$/m);
   expect(others).toEqual([]);

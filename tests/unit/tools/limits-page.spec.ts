@@ -15,7 +15,7 @@ it('docs/limits.md matches the constants', () => {
 it('gives every limit a value, and a description that can be read without its neighbours', () => {
   const rows = page.split('\n').filter((line) => line.startsWith('| [`'));
   expect(
-    rows.filter((row) => row.includes('[`VALUE_BYTES_MAX`](../libs/wire/src/limits.ts) | 1 MiB |')),
+    rows.filter((row) => row.includes('[`VALUE_BYTES_MAX`](../libs/base/wire/src/limits.ts) | 1 MiB |')),
   ).toHaveLength(1);
   expect(rows.filter((row) => /\| NaN|\| {2}\|$|\| (Likewise|The same)/.test(row))).toEqual([]);
 });

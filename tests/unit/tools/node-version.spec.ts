@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { nodeProblem } from '../../../libs/launcher/src/bin/node-version.ts';
+import { nodeProblem } from '../../../libs/server/launcher/src/bin/node-version.ts';
 
 it('names the oldest Node.js, as the package does', () => {
   const manifest = join(import.meta.dirname, '..', '..', '..', 'packages', 'server', 'package.json');

@@ -7,7 +7,7 @@ import { Credentials } from './credentials.ts';
 import { DynamoDbController } from './dynamodb-controller.ts';
 import { SignatureGate } from './signature-gate.ts';
 
-/** The API of DynamoDB. Its semantics are in `libs/dynamodb`. */
+/** The API of DynamoDB. Its semantics are in `libs/features/dynamodb`. */
 @Module({
   controllers: [DynamoDbController],
   providers: [

@@ -15,7 +15,7 @@ import {
  * 02 | keyspace id (u32 BE) | user key                      data; the bounds of ranges are also in this family
  * 03 | range id (u32 BE) | 01 | key                         idempotency records of a range
  * 03 | range id (u32 BE) | 02 | due | tree key              expiry of data keys, idempotency records and sessions
- * 03 | range id (u32 BE) | 03 | index id (u32 BE) | entry   entries of an index, see `libs/index`, `entries.ts`
+ * 03 | range id (u32 BE) | 03 | index id (u32 BE) | entry   entries of an index, see `libs/documents/index`, `entries.ts`
  * 03 | range id (u32 BE) | 04 | transaction id              locks of a transaction, see `transactions/records.ts`
  * 03 | range id (u32 BE) | 05 | transaction id              a decision for other ranges
  * 03 | range id (u32 BE) | 06 | session id                  a client session, see `writes/client-session.ts`

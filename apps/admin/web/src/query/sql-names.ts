@@ -1,4 +1,4 @@
-/** The reserved words of `libs/query`, whose parser is too large for the page. */
+/** The reserved words of `libs/documents/query`, whose parser is too large for the page. */
 const RESERVED = new Set(
   (
     'ALL AND AS ASC BETWEEN BY CASE CURRENT_DATE CURRENT_TIME CURRENT_TIMESTAMP DELETE DESC DISTINCT ESCAPE EXPLAIN FALSE FROM GROUP ' +

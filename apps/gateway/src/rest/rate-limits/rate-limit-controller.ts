@@ -28,7 +28,7 @@ const takenSchema = z.object({
   reset_after_ms: z.int().describe('Until the whole burst is available again.'),
 });
 
-/** Rate limits of applications. Those of tokens are in `libs/access`. */
+/** Rate limits of applications. Those of tokens are in `libs/server/access`. */
 @Controller('v1/keyspaces/:keyspace/rate-limits/*')
 @Resource({ tag: 'Rate limits' })
 export class RateLimitController {

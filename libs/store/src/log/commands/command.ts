@@ -44,7 +44,7 @@ import type { CommandVersion } from '../../base/format-version.ts';
  * From version 4, a stored value can have a lease. In steps of transactions, the value of a `delete` or an `increment` can end with
  * the u64 id of a lease: the deletion applies only to a key with that lease, and the increment attaches the counter to it.
  *
- * A fingerprint has 16 bytes. From version 2, a write of a client session has none (`sequenced-key.ts` of `libs/wire`).
+ * A fingerprint has 16 bytes. From version 2, a write of a client session has none (`sequenced-key.ts` of `libs/base/wire`).
  * From version 3, that can be a transaction of one step.
  *
  * The leader determines the end of a deletion so that each replica reads a bounded number of

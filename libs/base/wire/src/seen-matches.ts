@@ -1,0 +1,75 @@
+import { concatBytes, type KeyInterval, loadU32, storeU32 } from '@holdfast/io';
+import { ProtocolError } from './holdfast-error.ts';
+import { KEY_BYTES_MAX } from './limits.ts';
+
+/**
+ * Rows and index entries that the statements of one transaction can read together, because its commit reads them again. Each 2 KiB
+ * of a row count as one more, and so does an expensive condition.
+ */
+export const TRANSACTION_READS_MAX = 250_000;
+
+/** An interval of the keys of rows, or of the entries of an index. */
+export interface ReadSpan extends KeyInterval {
+  /** The id of the index; undefined for rows. */
+  readonly index: number | undefined;
+}
+
+/**
+ * What one page of a statement has seen in one range: the value of a check with `Condition.sameMatches`. The key of the check is
+ * the first one that the statement can find there, and its revision is the one that was read.
+ *
+ * The check holds if the spans lead to `count` rows that match the filter, and none of them is newer than that revision. Those
+ * rows have matched then, too, so they are the same ones. This needs no old versions (ADR 0129).
+ *
+ * ```
+ * u32 count | u32 reads | end key | filter | span | span | …
+ * span: u32 index + 1, or 0 for rows | start | end              each byte string follows its length, a u32
+ * ```
+ */
+export interface SeenMatches {
+  /** A row counts once for each of its entries in the spans. */
+  readonly count: number;
+  /** The work of counting them, in the unit of {@link TRANSACTION_READS_MAX}. */
+  readonly reads: number;
+  /** After the last key that the statement can find in the range; empty = the end of the keyspace. */
+  readonly endKey: Uint8Array;
+  /** The statement whose condition the rows match, as `libs/documents/query` encodes it; empty = all rows match. */
+  readonly filter: Uint8Array;
+  readonly spans: readonly ReadSpan[];
+}
+
+export function encodeSeenMatches({ count, reads, endKey, filter, spans }: SeenMatches): Uint8Array {
+  const number = (value: number): Uint8Array => {
+    const bytes = new Uint8Array(4);
+    storeU32(bytes, 0, value);
+    return bytes;
+  };
+  const sized = (bytes: Uint8Array): Uint8Array[] => [number(bytes.length), bytes];
+  return concatBytes([
+    number(count),
+    number(reads),
+    ...sized(endKey),
+    ...sized(filter),
+    ...spans.flatMap(({ index = -1, start, end }) => [number(index + 1), ...sized(start), ...sized(end)]),
+  ]);
+}
+
+/** Its byte fields are views. @throws ProtocolError */
+export function readSeenMatches(bytes: Uint8Array): SeenMatches {
+  let at = 0;
+  const take = (length: number): number => {
+    if (length > bytes.length - at) throw new ProtocolError('malformed', 'the matches of a check');
+    at += length;
+    return at - length;
+  };
+  const number = (): number => loadU32(bytes, take(4));
+  const sized = (): Uint8Array => bytes.subarray(take(number()), at);
+  const [count, reads, endKey, filter] = [number(), number(), sized(), sized()];
+  if (endKey.length > KEY_BYTES_MAX + 1) throw new ProtocolError('malformed', 'the end of a check');
+  const spans: ReadSpan[] = [];
+  while (at < bytes.length) {
+    const index = number();
+    spans.push({ index: index === 0 ? undefined : index - 1, start: sized(), end: sized() });
+  }
+  return { count, reads, endKey, filter, spans };
+}

@@ -1,0 +1,45 @@
+import { readFileSync } from 'node:fs';
+
+/** A row of docs/limits.md. */
+export interface DocumentedLimit {
+  /** The source file, from the root of the repository. */
+  readonly path: string;
+  readonly name: string;
+  /** In bytes or milliseconds if it has a unit. */
+  readonly value: number;
+}
+
+const UNITS: Readonly<Record<string, number>> = {
+  KiB: 2 ** 10,
+  MiB: 2 ** 20,
+  GiB: 2 ** 30,
+  s: 1000,
+  min: 60_000,
+  days: 86_400_000,
+};
+
+const page = readFileSync(new URL('../../../../docs/limits.md', import.meta.url), 'utf8');
+
+export const DOCUMENTED_LIMITS: readonly DocumentedLimit[] = Array.from(
+  page.matchAll(/^\| \[`(\w+)`\]\(\.\.\/([^)]+)\) \| ([\d,]+) ?(\w*) \|/gm),
+  ([, name, path, digits, unit]) => ({
+    path,
+    name,
+    value: Number(digits.replaceAll(',', '')) * (UNITS[unit] ?? 1),
+  }),
+);
+
+/** @param id a part of the path, and the name of a limit or `*` for all: `wire/ KEY_BYTES_MAX` */
+export function findLimits(id: string): readonly DocumentedLimit[] {
+  const [part, wanted] = id.split(' ');
+  return DOCUMENTED_LIMITS.filter(
+    ({ path, name }) => path.includes(part) && (wanted === '*' || wanted === name),
+  );
+}
+
+/** The documented value of one limit. @param id see {@link findLimits} */
+export function limitOf(id: string): number {
+  const found = findLimits(id);
+  if (found.length !== 1) throw new Error(`docs/limits.md has ${found.length} rows for ${id}`);
+  return found[0].value;
+}

@@ -11,7 +11,7 @@ const PACKED = join(ROOT, '.holdfast', 'packages');
 
 /** The directories of the published packages. */
 export const PUBLISHED: readonly string[] = [
-  ...['client', 'cli', 'keyv', 'level', 'nest', 'server', 'session', 'testing', 'unstorage'].map((name) =>
+  ...['client', 'cli', 'keyv', 'nest', 'server', 'session', 'testing', 'unstorage'].map((name) =>
     join(ROOT, 'packages', name),
   ),
   join(ROOT, 'sdks', 'typescript'),

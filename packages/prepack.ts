@@ -30,15 +30,6 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
     page: 'libs/clients/client/README.md',
     types: true,
   },
-  '@holdfast/level': {
-    entry: {
-      index: 'libs/storage/level/src/index.ts',
-      'compaction-worker': 'libs/storage/lsm-node/src/compaction-worker.ts',
-      'log-writer-worker': 'libs/base/io-node/src/threads/log-writer-worker.ts',
-    },
-    page: 'libs/storage/level/README.md',
-    types: true,
-  },
   '@holdfast/keyv': {
     entry: { index: 'libs/clients/adapters/src/keyv/holdfast-store.ts' },
     page: 'libs/clients/adapters/src/keyv/README.md',

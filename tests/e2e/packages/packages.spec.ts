@@ -13,7 +13,6 @@ const BIN = join(ROOT, 'node_modules', '.bin');
 const PACKAGES = [
   '@holdfast/client',
   '@holdfast/sdk',
-  '@holdfast/level',
   '@holdfast/keyv',
   '@holdfast/nest',
   '@holdfast/session',
@@ -38,7 +37,6 @@ const findExamples = async (page: string): Promise<readonly string[]> =>
   );
 /** The examples of the client's page that go on from each other, as one program. */
 const clientProgram = (await findExamples('libs/clients/client/README.md')).slice(0, 2).join('\n');
-const [levelProgram] = await findExamples('libs/storage/level/README.md');
 
 let cluster: TestCluster;
 let stranger: Stranger;
@@ -114,11 +112,6 @@ it('runs the examples of the client, by plain Node', async () => {
   expect(stderr).toBe('');
 });
 
-it('runs the example of the embedded engine', async () => {
-  const { stdout } = await stranger.run('level.ts', levelProgram, process.execPath);
-  expect(stdout).toBe('user!1 Ada\nuser!2 Grace\n');
-});
-
 it.each([
   ['keyv', "{ name: 'Ada' }\n"],
   ['unstorage', "{ name: 'Ada' }\n"],
@@ -177,7 +170,6 @@ describe.each([
 
   it('accept the examples', async () => {
     expect(await check('client', clientProgram)).toBe('');
-    expect(await check('level', levelProgram)).toBe('');
   });
 
   it('accept settings of the environment that may be missing', async () => {

@@ -67,7 +67,6 @@ it.each([
   ['@holdfast/session', '>=20.19'],
   ['@holdfast/testing', '>=20.19'],
   ['@holdfast/unstorage', '>=20.19'],
-  ['@holdfast/level', '>=22.19'],
   ['@holdfast/cli', '>=22.19'],
   ['holdfast', '>=22.19'],
 ])('%s names the oldest Node of this page: %s', async (name, range) => {
@@ -220,15 +219,7 @@ describe.each(VERSIONS)('Node %s', (version) => {
   }
 
   if (!version.startsWith('20.')) {
-    it('runs the embedded engine and the command line', async () => {
-      const code = `
-      import { HoldfastLevel } from '@holdfast/level';
-      const db = new HoldfastLevel('./data-${version}', { valueEncoding: 'json' });
-      await db.put('user!1', { name: 'Ada' }, { sync: true });
-      console.log((await db.get('user!1')).name);
-      await db.close();
-    `;
-      expect((await stranger.run('level.js', code, node)).stdout).toBe('Ada\n');
+    it('runs the command line', async () => {
       const cli = await readFile(join(stranger.installed('@holdfast/cli'), 'dist', 'main.js'), 'utf8');
       expect(cli.startsWith('#!/usr/bin/env node\n')).toBe(true);
       const command = `

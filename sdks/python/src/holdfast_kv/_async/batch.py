@@ -6,11 +6,11 @@ import secrets
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Self, TypeVar, Unpack
+from typing import Any, Protocol, Self, TypeVar, Unpack
 
 from .. import _shapes as shapes
 from .._callbacks import Builder
-from .._codecs import encode_json, snapshot
+from .._codecs import Codec, encode_json, snapshot
 from .._errors import HoldfastError, bad_request, parse_problem, protocol_error
 from .._options import (
     CallOptions,
@@ -44,9 +44,6 @@ from .._results import Counted, Patched, Swapped, batch_error
 from .._retries import backoff_ms, final_outcome, now_ms
 from .transport import AsyncTransport
 
-if TYPE_CHECKING:
-    from .keyspace import AsyncKeyspace
-
 T = TypeVar("T")
 
 _OPERATIONS_MAX = 65_536
@@ -62,6 +59,14 @@ _OF_THE_REQUEST = {
     "HF_VALUE_TOO_LARGE",
 }
 _CONDITIONS = ("if_revision", "if_absent", "if_exists", "where", "parameters", "return_existed")
+
+
+class KeyspaceLike(Protocol[T]):
+    """The part of a keyspace that a batch uses. Pass the result of `Client.keyspace`."""
+
+    _transport: AsyncTransport
+    name: str
+    codec: Codec[T]
 
 
 @dataclass
@@ -92,20 +97,20 @@ class AsyncBatch(Builder):
     def __len__(self) -> int:
         return len(self._entries)
 
-    def get(self, keyspace: AsyncKeyspace[Any], key: Key, **options: Unpack[ReadOptions]) -> Self:
+    def get(self, keyspace: KeyspaceLike[Any], key: Key, **options: Unpack[ReadOptions]) -> Self:
         checked, name, codec = given(options, ReadOptions), to_bytes(key), keyspace.codec
         text = encode_json(step("get", keyspace.name, key))
         entry = _Entry((keyspace.name, name), text, False, checked, lambda row: parse_item(name, row, codec))
         entry.expected = ("HF_KEY_NOT_FOUND", lambda _: None)
         return self._add(keyspace, entry)
 
-    def set(self, keyspace: AsyncKeyspace[T], key: Key, value: T, **options: Unpack[SetOptions]) -> Self:
+    def set(self, keyspace: KeyspaceLike[T], key: Key, value: T, **options: Unpack[SetOptions]) -> Self:
         checked = given(options, SetOptions)
         put = put_step(keyspace.name, key, keyspace.codec, value, checked)
         return self._write(keyspace, key, put, checked, parse_written)
 
     def compare_and_set(
-        self, keyspace: AsyncKeyspace[T], key: Key, value: T, **options: Unpack[SwapOptions]
+        self, keyspace: KeyspaceLike[T], key: Key, value: T, **options: Unpack[SwapOptions]
     ) -> Self:
         """A condition that does not hold is a result, and does not fail the batch."""
         checked = require_condition(given(options, SwapOptions))
@@ -114,12 +119,12 @@ class AsyncBatch(Builder):
         self._entries[-1].expected = ("HF_PRECONDITION_FAILED", lambda e: Swapped(False, e.revision or 0))
         return self
 
-    def delete(self, keyspace: AsyncKeyspace[Any], key: Key, **options: Unpack[DeleteOptions]) -> Self:
+    def delete(self, keyspace: KeyspaceLike[Any], key: Key, **options: Unpack[DeleteOptions]) -> Self:
         checked = {"return_existed": True} | given(options, DeleteOptions)
         return self._write(keyspace, key, step("delete", keyspace.name, key), checked, parse_written)
 
     def increment(
-        self, keyspace: AsyncKeyspace[Any], key: Key, delta: int = 1, **options: Unpack[IncrementOptions]
+        self, keyspace: KeyspaceLike[Any], key: Key, delta: int = 1, **options: Unpack[IncrementOptions]
     ) -> Self:
         def parse(row: dict[str, Any]) -> Counted:
             return Counted(row["revision"], row.get("replayed", False), row["value"])
@@ -129,13 +134,13 @@ class AsyncBatch(Builder):
         return self._write(keyspace, key, members, checked, parse)
 
     def update(
-        self, keyspace: AsyncKeyspace[Any], key: Key, members: dict[str, Any], **options: Unpack[PatchOptions]
+        self, keyspace: KeyspaceLike[Any], key: Key, members: dict[str, Any], **options: Unpack[PatchOptions]
     ) -> Self:
         return self._patch("merge", keyspace, key, encode_merge_patch(members), given(options, PatchOptions))
 
     def patch(
         self,
-        keyspace: AsyncKeyspace[Any],
+        keyspace: KeyspaceLike[Any],
         key: Key,
         operations: Sequence[Mapping[str, Any]],
         **options: Unpack[PatchOptions],
@@ -218,7 +223,7 @@ class AsyncBatch(Builder):
             await self._transport.closed.wait(delay_ms)
 
     def _patch(
-        self, op: str, keyspace: AsyncKeyspace[Any], key: Key, patch: bytes, options: dict[str, Any]
+        self, op: str, keyspace: KeyspaceLike[Any], key: Key, patch: bytes, options: dict[str, Any]
     ) -> Self:
         def parse(row: dict[str, Any]) -> Patched[Any]:
             item = parse_item(name, row, keyspace.codec, outcome="unknown") if "base64" in row else None
@@ -233,7 +238,7 @@ class AsyncBatch(Builder):
 
     def _write(
         self,
-        keyspace: AsyncKeyspace[Any],
+        keyspace: KeyspaceLike[Any],
         key: Key,
         members: dict[str, Any],
         options: dict[str, Any],
@@ -254,7 +259,7 @@ class AsyncBatch(Builder):
             keyspace, _Entry((keyspace.name, to_bytes(key)), encode_json(members), True, shared, parse)
         )
 
-    def _add(self, keyspace: AsyncKeyspace[Any], entry: _Entry) -> Self:
+    def _add(self, keyspace: KeyspaceLike[Any], entry: _Entry) -> Self:
         self._check_open()
         if keyspace._transport is not self._transport:
             raise bad_request("the keyspace belongs to another client")

@@ -39,7 +39,7 @@ async function findSchemathesis(): Promise<string | undefined> {
   if (found !== undefined) return found;
   const python = find('python3');
   if (python === undefined) {
-    console.log('skipped: there is no schemathesis on PATH, and no Python to install it with');
+    console.error('there is no schemathesis on PATH, and no Python to install it with');
     return undefined;
   }
   console.log(`schemathesis is not on PATH: installing ${SCHEMATHESIS} with Python, once`);
@@ -53,7 +53,7 @@ async function findSchemathesis(): Promise<string | undefined> {
     ]));
   if (installed) return find('schemathesis', join(venv, 'bin'));
   rmSync(venv, { recursive: true, force: true });
-  console.log('skipped: schemathesis cannot be installed here; is there a package index?');
+  console.error('schemathesis cannot be installed here; is there a package index?');
   return undefined;
 }
 
@@ -72,7 +72,7 @@ function fuzz(
 async function main(options: readonly string[]): Promise<number> {
   mkdirSync(WORK, { recursive: true });
   const schemathesis = await findSchemathesis();
-  if (schemathesis === undefined) return 0;
+  if (schemathesis === undefined) return 1;
   const { HOLDFAST_URL: url, HOLDFAST_TOKEN: token = '' } = process.env;
   if (url !== undefined) return (await fuzz(schemathesis, url, token, options)) ? 0 : 1;
   const data = mkdtempSync(join(WORK, 'cluster-'));

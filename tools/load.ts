@@ -1,6 +1,6 @@
 /**
  * `npm run load -- smoke`: runs a load test of `loadtests/` with a real k6, against `HOLDFAST_URL` (with
- * `HOLDFAST_TOKEN`) or a cluster of its own. k6 is taken from PATH, or built once with Go; without either this says so.
+ * `HOLDFAST_TOKEN`) or a cluster of its own. It fails unless k6 is on the PATH.
  */
 import { spawn } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
@@ -11,13 +11,12 @@ import { freeClusterPorts, LocalCluster } from '@holdfast/launcher';
 const ROOT = dirname(import.meta.dirname);
 const TESTS = join(ROOT, 'loadtests');
 const WORK = join(ROOT, '.holdfast');
-const K6 = 'go.k6.io/k6@v1.3.0';
 const START_MS_MAX = 60_000;
 /** When the leader dies, and for how long. */
 const FAILOVER = { afterMs: 15_000, downMs: 10_000 };
 
 function find(program: string): string | undefined {
-  return [join(WORK, 'bin'), ...(process.env['PATH'] ?? '').split(delimiter)]
+  return (process.env['PATH'] ?? '').split(delimiter)
     .map((directory) => join(directory, program))
     .find((file) => existsSync(file));
 }
@@ -29,16 +28,6 @@ function run(program: string, args: readonly string[], env: NodeJS.ProcessEnv): 
       .on('error', reject)
       .on('close', (code) => resolve(code ?? 1));
   });
-}
-
-async function findK6(): Promise<string | undefined> {
-  const found = find('k6');
-  if (found !== undefined) return found;
-  const go = find('go');
-  if (go === undefined) return undefined;
-  console.log(`k6 is not on PATH: building ${K6} with Go, once`);
-  await run(go, ['install', K6], { ...process.env, GOBIN: join(WORK, 'bin') });
-  return find('k6');
 }
 
 /** Kills the leader and starts it again. */
@@ -78,10 +67,10 @@ async function main([test = '', ...rest]: readonly string[]): Promise<number> {
     return 2;
   }
   mkdirSync(WORK, { recursive: true });
-  const k6 = await findK6();
+  const k6 = find('k6');
   if (k6 === undefined) {
-    console.error('skipped: there is no k6 on PATH, and no Go to build it with');
-    return 0;
+    console.error('k6 is not on the PATH. Install it: https://grafana.com/docs/k6/latest/set-up/install-k6/');
+    return 1;
   }
   if (process.env['HOLDFAST_URL'] !== undefined) {
     return run(k6, ['run', join(TESTS, `${test}.ts`)], process.env);

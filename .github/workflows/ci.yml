@@ -89,10 +89,7 @@ jobs:
       - uses: actions/setup-python@v5
         with:
           python-version: '3.12'
-      - uses: actions/setup-go@v5
-        with:
-          go-version: stable
-          cache: false
+      - uses: grafana/setup-k6-action@v1
       - run: npm ci --ignore-scripts
       - run: npm run fuzz -- api
       - run: npm run load -- smoke

@@ -46,8 +46,8 @@ async function main(): Promise<number> {
   for (const { baseline, system, points } of COMPARISONS) {
     const obstacle = obstacleTo(baseline);
     if (obstacle !== undefined) {
-      console.log(`the gate is skipped: ${obstacle}`);
-      return 0;
+      console.error(`the gate cannot run: ${obstacle}`);
+      return 1;
     }
     const pairs = await measureInTurns(ROOT, buildOther(baseline).root, {
       system,

@@ -1,7 +1,7 @@
 /**
  * `npm run fuzz -- api`: Schemathesis sends what the API document allows, and what it does not, to a cluster of its own
  * (or to `HOLDFAST_URL`, with `HOLDFAST_TOKEN`), and takes no answer that the document does not describe.
- * Schemathesis is taken from PATH, or installed once into `.holdfast/fuzz` with Python; without either this says so.
+ * Schemathesis is taken from PATH, or installed once into `.holdfast/fuzz` with Python; without either this fails.
  * Its options may follow: `npm run fuzz -- api --max-examples 200 --seed 1`.
  * Stateful scenarios follow links that Schemathesis infers; the document has none. What it gets wrong there is answered in
  * `tools/schemathesis.toml`; "errors" of scenarios are its own, a wrong answer is a failure.

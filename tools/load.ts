@@ -16,7 +16,8 @@ const START_MS_MAX = 60_000;
 const FAILOVER = { afterMs: 15_000, downMs: 10_000 };
 
 function find(program: string): string | undefined {
-  return (process.env['PATH'] ?? '').split(delimiter)
+  return (process.env['PATH'] ?? '')
+    .split(delimiter)
     .map((directory) => join(directory, program))
     .find((file) => existsSync(file));
 }

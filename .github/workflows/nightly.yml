@@ -81,7 +81,7 @@ jobs:
           node-version-file: .nvmrc
           cache: npm
       - run: npm ci --ignore-scripts
-      - run: npx vitest run libs/testing/sim/test/long/restore.fuzz.spec.ts
+      - run: npx vitest run libs/features/backup/test/long/restore.fuzz.spec.ts
         env:
           HOLDFAST_TEST_RESTORE_SEEDS: 300
       - run: npx vitest run random-disasters.spec.ts select-plans.spec.ts
@@ -100,6 +100,6 @@ jobs:
           cache: npm
       - run: npm ci --ignore-scripts
       - run: npm run fuzz -- cost --minutes 30 --seed "$GITHUB_RUN_NUMBER"
-      - run: npx vitest run libs/testing/sim/test/long/backup-repository.fuzz.spec.ts
+      - run: npx vitest run libs/features/backup/test/long/backup-repository.fuzz.spec.ts
         env:
           HOLDFAST_TEST_BACKUP_SEEDS: '500'

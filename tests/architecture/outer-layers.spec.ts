@@ -31,7 +31,7 @@ it('the project has at most 15 npm scripts, and every case of them has a program
 });
 
 it.each([
-  ['a tool that imports a test', 'tools/a.ts', '../tests/framework/cluster.ts'],
+  ['a tool that imports a test', 'tools/a.ts', '../tests/framework/launched-cluster.ts'],
   ['a tool that looks inside of a library', 'tools/a.ts', '../libs/replication/raft/src/raft.ts'],
   ['the framework importing from a stage', 'tests/framework/a.ts', '../long/jobs/b.ts'],
   ['one stage importing from another', 'tests/e2e/jobs/a.spec.ts', '../../long/jobs/b.ts'],

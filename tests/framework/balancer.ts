@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { answersOk, freePorts, httpUrl, until } from '@holdfast/launcher';
 import { onTestFinished } from 'vitest';
-import { WAIT_MS_MAX, ROOT } from './cluster.ts';
+import { WAIT_MS_MAX, ROOT } from './launched-cluster.ts';
 
 export const hasBalancer: boolean = spawnSync('haproxy', ['-v']).status === 0;
 

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { runCommand } from '../../apps/cli/src/run-command.ts';
-import { ROOT } from './cluster.ts';
+import { ROOT } from './launched-cluster.ts';
 
 export interface Ended {
   readonly code: number | null;

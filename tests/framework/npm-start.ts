@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describeEnding, type Ending, freeClusterPorts, freePorts, until } from '@holdfast/launcher';
 import { type ClusterView, viewCluster } from '@holdfast/service';
-import { WAIT_MS_MAX, ROOT } from './cluster.ts';
+import { WAIT_MS_MAX, ROOT } from './launched-cluster.ts';
 
 export const CLUSTER = 'libs/server/launcher/src/bin/cluster.ts';
 export const START = '.holdfast/servers/dist/start.js';

@@ -3,10 +3,9 @@ import { freePorts, httpUrl, until } from '@holdfast/launcher';
 import { addWorkers, LatestWorker, leaderlessProblems, LeaderlessWorkload, TestRun } from '@holdfast/sim';
 import { expect, onTestFinished } from 'vitest';
 import { Balancer, hasBalancer } from './balancer.ts';
-import { WAIT_MS_MAX, type TestCluster } from './cluster.ts';
+import { WAIT_MS_MAX, type LaunchedCluster } from './launched-cluster.ts';
 import { Http, parseBody } from './http.ts';
 import { LONG_DEADLINE_MS } from './patient-client.ts';
-import { ProcessCluster } from './process-cluster.ts';
 
 const WORKERS = 4;
 
@@ -18,7 +17,7 @@ const WORKERS = 4;
  * @param during called when both gateways serve, with a client of the newer one
  */
 export async function outage(
-  cluster: TestCluster,
+  cluster: LaunchedCluster,
   keyspace: string,
   token: string,
   during: (late: Http) => Promise<void>,
@@ -26,19 +25,18 @@ export async function outage(
   const [port = 0] = await freePorts(1);
   const older = Number(new URL(cluster.gatewayUrl).port);
   const balancer = hasBalancer ? await Balancer.start([older, port]) : undefined;
-  await using processes = new ProcessCluster(cluster.nodesUrl);
   let retries = 0;
   const observer = { retried: () => retries++ };
-  const client = processes.newGatewayClient(balancer?.url ?? cluster.gatewayUrl, token, { observer });
+  const client = cluster.newGatewayClient(balancer?.url ?? cluster.gatewayUrl, token, { observer });
   const target = { keyspace, countRepeats: () => retries, levels: ['one'] } as const;
-  const workload = new LeaderlessWorkload('leaderless', processes.clock, LatestWorker, target);
+  const workload = new LeaderlessWorkload('leaderless', cluster.clock, LatestWorker, target);
   const pace = { thinkMs: 40, deadlineMs: LONG_DEADLINE_MS };
-  addWorkers([workload], WORKERS, [client], { cluster: processes, random: new Prng(1), pace });
-  const run = new TestRun({ cluster: processes, workloads: [workload] });
+  addWorkers([workload], WORKERS, [client], { cluster, random: new Prng(1), pace });
+  const run = new TestRun({ cluster, workloads: [workload] });
   const awaitProgress = async (): Promise<void> => {
     const { isMade } = workload.expectProgress();
-    await processes.pass(WAIT_MS_MAX, isMade);
-    expect(isMade(), processes.errors.join('\n')).toBe(true);
+    await cluster.pass(WAIT_MS_MAX, isMade);
+    expect(isMade(), cluster.errors.join('\n')).toBe(true);
   };
   await run.start();
   onTestFinished(() => run.stop());
@@ -60,7 +58,7 @@ export async function outage(
     const { differences, unreachable } = parseBody(repair) as Readonly<Record<string, unknown>>;
     return differences === 0 && Array.isArray(unreachable) && unreachable.length === 0;
   });
-  expect([processes.errors.slice(0, 10), retries], cluster.log.slice(-10_000)).toEqual([[], 0]);
+  expect([cluster.errors.slice(0, 10), retries], cluster.log.slice(-10_000)).toEqual([[], 0]);
   const { operations } = workload.history;
   const last = new Map<string, number>();
   for (const key of new Set(operations.map((operation) => operation.key))) {

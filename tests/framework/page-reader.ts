@@ -5,7 +5,7 @@ import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync }
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { type CodeBlock, type Example, parseExamples } from '../../tools/site/examples.ts';
-import { ROOT, TestCluster, WAIT_MS_MAX } from './cluster.ts';
+import { ROOT, LaunchedCluster, WAIT_MS_MAX } from './launched-cluster.ts';
 import { expectOutput, lacksJq } from './page-output.ts';
 import { PYTHON, PYTHON_VARIABLES } from './python.ts';
 
@@ -61,7 +61,7 @@ export function testPages(language: Language, skipReason?: string): void {
   it.for(pages)('%s', { timeout: PAGE_MS_MAX }, async ([path, steps], { skip }) => {
     skip(skipReason !== undefined, skipReason);
     skip(lacksJq(steps), 'needs jq');
-    await using cluster = await TestCluster.start();
+    await using cluster = await LaunchedCluster.start();
     using reader = new Reader(cluster);
     await reader.follow(join(ROOT, path), steps);
   });
@@ -82,11 +82,11 @@ const beginsProgram = ({ language, code }: Step): boolean =>
   language !== 'bash' && (FILE_NAME.test(code) || CONNECTS.test(code));
 
 class Reader {
-  readonly #cluster: TestCluster;
+  readonly #cluster: LaunchedCluster;
   readonly #directory: string;
   readonly #programs = new Map<string, Program>();
 
-  constructor(cluster: TestCluster) {
+  constructor(cluster: LaunchedCluster) {
     this.#cluster = cluster;
     // Within the repository, so that the programs find the client.
     mkdirSync(join(ROOT, '.holdfast'), { recursive: true });

@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { expect } from 'vitest';
 import { iterateBlocks, findExamples, type PageExample } from './page-examples.ts';
 import { expectOutput } from './page-output.ts';
-import { ROOT } from './cluster.ts';
+import { ROOT } from './launched-cluster.ts';
 
 const PACKAGE = join(ROOT, 'packages', 'server');
 const END = '-- end of a block';

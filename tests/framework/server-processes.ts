@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { answersOk, Child, findEntryPoint, freePorts, httpUrl, until } from '@holdfast/launcher';
-import type { RunningGateway, Settings } from './cluster-under-test.ts';
+import type { RunningGateway, Settings } from './gateway-cluster.ts';
 
 export const ROOT = dirname(dirname(import.meta.dirname));
 /** The programs that tests start: the bundles of `npm start`, which start in half the time of the compiled modules. */

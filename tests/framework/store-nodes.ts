@@ -14,7 +14,7 @@ import { freePorts, until } from '@holdfast/launcher';
 import { type Member, Node, type NodeObserver, type NodeSettings } from '@holdfast/store';
 import type { HoldfastError } from '@holdfast/wire';
 import { serveClient } from '../../apps/gateway/src/serve-client.ts';
-import type { RunningGateway } from './cluster-under-test.ts';
+import type { RunningGateway } from './gateway-cluster.ts';
 import { connectToNodes } from './patient-client.ts';
 
 export const CLUSTER_ID = 'c11e27c11e27c11e27c11e27c11e27c1';
@@ -44,7 +44,7 @@ export interface StoreNodesOptions {
 
 /**
  * Real store nodes in this process, over TCP on this machine, with real files. For tests that reach into a `Node`, or give it
- * settings that a process does not have. All others use a `ClusterUnderTest`.
+ * settings that a process does not have. All others use a `GatewayCluster`.
  */
 export class StoreNodes {
   readonly nodes: readonly Node[];

@@ -14,7 +14,7 @@ import { connect } from '@holdfast/client/node';
 import { FEED_BACKLOG_MAX } from '@holdfast/coordination';
 import { hostAndPort } from './harness/load/address.ts';
 import { HttpConnection, httpRequest } from './harness/load/http-connection.ts';
-import { inLoops, LoadedCluster } from './harness/loaded-cluster.ts';
+import { inLoops, BenchmarkCluster } from './harness/benchmark-cluster.ts';
 import { median } from './harness/statistics.ts';
 import { ROOT_KEY } from './harness/systems/cluster-id.ts';
 import { holdfast } from './harness/systems/holdfast.ts';
@@ -123,7 +123,7 @@ async function overHttp(): Promise<void> {
 }
 
 await overHttp();
-await using cluster = await LoadedCluster.start(holdfast);
+await using cluster = await BenchmarkCluster.start(holdfast);
 const keyspaces = new Map(['fed', 'plain'].map((name) => [name, cluster.db.keyspace(name)]));
 const put: Put = async (keyspace, key) => keyspaces.get(keyspace)?.set(String(key), documents[key]);
 await compare('puts with the client library', cluster.db, put);

@@ -17,7 +17,13 @@ import { etcd } from './harness/systems/etcd.ts';
 import { holdfast } from './harness/systems/holdfast.ts';
 import type { System } from './harness/systems/system.ts';
 import { VALUE_BYTES } from './harness/workloads.ts';
-import { inLoops, numberedKey, LoadedCluster, withRetries, randomValue } from './harness/loaded-cluster.ts';
+import {
+  inLoops,
+  numberedKey,
+  BenchmarkCluster,
+  withRetries,
+  randomValue,
+} from './harness/benchmark-cluster.ts';
 
 const VALUES = 1_000_000;
 const OVERWRITES = { keys: 1000, bytes: 1024, count: 400_000, clients: 256 };
@@ -51,7 +57,7 @@ async function builds(): Promise<readonly (readonly [name: string, system: Syste
 }
 
 async function measureValues(name: string, system: System): Promise<void> {
-  await using cluster = await LoadedCluster.start(system);
+  await using cluster = await BenchmarkCluster.start(system);
   await cluster.fill(VALUES, VALUE_BYTES);
   console.log(`values, ${name}: ${describeMemory(cluster.pids)}`);
 }
@@ -65,7 +71,7 @@ async function measureValuesOfEtcd(): Promise<void> {
 }
 
 async function measureOverwrites(name: string, system: System): Promise<void> {
-  await using cluster = await LoadedCluster.start(system);
+  await using cluster = await BenchmarkCluster.start(system);
   const { keys, bytes, count, clients } = OVERWRITES;
   await inLoops(clients, count, (i) =>
     withRetries(() => cluster.rows.set(numberedKey(i % keys), randomValue(bytes))),

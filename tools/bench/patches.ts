@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { hostAndPort } from './harness/load/address.ts';
 import { HttpConnection, httpRequest } from './harness/load/http-connection.ts';
-import { LoadedCluster } from './harness/loaded-cluster.ts';
+import { BenchmarkCluster } from './harness/benchmark-cluster.ts';
 import { median } from './harness/statistics.ts';
 import { ROOT_KEY } from './harness/systems/cluster-id.ts';
 import { holdfast } from './harness/systems/holdfast.ts';
@@ -135,7 +135,7 @@ async function overHttp(): Promise<void> {
 }
 
 async function withLibrary(): Promise<void> {
-  await using cluster = await LoadedCluster.start(holdfast, true);
+  await using cluster = await BenchmarkCluster.start(holdfast, true);
   const rows = cluster.db.keyspace<Counted>('default');
   await compare('library', {
     put: (_, key) => rows.set(String(key), documents[key]).then(() => true),

@@ -10,7 +10,7 @@ import { parseArgs } from 'node:util';
 import { z } from 'zod';
 import { hostAndPort } from './harness/load/address.ts';
 import { HttpConnection, httpRequest } from './harness/load/http-connection.ts';
-import { LoadedCluster } from './harness/loaded-cluster.ts';
+import { BenchmarkCluster } from './harness/benchmark-cluster.ts';
 import { median } from './harness/statistics.ts';
 import { ROOT_KEY } from './harness/systems/cluster-id.ts';
 import { holdfast } from './harness/systems/holdfast.ts';
@@ -116,7 +116,7 @@ async function overHttp(): Promise<void> {
 }
 
 async function withLibrary(): Promise<void> {
-  await using cluster = await LoadedCluster.start(holdfast, true);
+  await using cluster = await BenchmarkCluster.start(holdfast, true);
   const { db } = cluster;
   for (const name of KEYSPACES) await db.keyspaces.create(name);
   await db.schemas.set('typed', SCHEMA);

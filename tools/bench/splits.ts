@@ -9,7 +9,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { holdfast } from './harness/systems/holdfast.ts';
-import { LoadedCluster } from './harness/loaded-cluster.ts';
+import { BenchmarkCluster } from './harness/benchmark-cluster.ts';
 
 const { values } = parseArgs({
   options: {
@@ -24,7 +24,7 @@ const WRITERS = 256;
 const WARM_UP_MS = 20_000;
 
 const numberedKey = (i: number): string => `m${String(i).padStart(8, '0')}`;
-await using cluster = await LoadedCluster.start(holdfast, values['exactly-once']);
+await using cluster = await BenchmarkCluster.start(holdfast, values['exactly-once']);
 const client = cluster.db;
 const texts = client.keyspace<string>('default');
 

@@ -2,7 +2,7 @@ import { type Child, freePorts, until } from '@holdfast/launcher';
 import { expect, it, onTestFinished } from 'vitest';
 import { Pool } from 'undici';
 import { Balancer, hasBalancer } from '../../framework/balancer.ts';
-import { WAIT_MS_MAX, sharedCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, sharedCluster } from '../../framework/launched-cluster.ts';
 import { skipIf } from '../../framework/skip-if.ts';
 
 const CALLERS = 8;

@@ -4,8 +4,8 @@ import request from 'supertest';
 import { type Dispatcher, Pool } from 'undici';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { apiDocument } from '../../../apps/gateway/src/rest/openapi/api-document.ts';
-import { WITHOUT_AUTH } from '../../framework/cluster-under-test.ts';
-import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
+import { WITHOUT_AUTH } from '../../framework/gateway-cluster.ts';
+import { InProcessCluster } from '../../framework/in-process-cluster.ts';
 import {
   arbitraryNearMiss,
   naughtyText,
@@ -58,10 +58,10 @@ const ajv = new Ajv2020({
 });
 ajv.addSchema(document, 'api');
 
-let cluster: SimulatedCluster;
+let cluster: InProcessCluster;
 let pool: Pool;
 beforeAll(async () => {
-  cluster = await SimulatedCluster.start(WITHOUT_AUTH);
+  cluster = await InProcessCluster.start(WITHOUT_AUTH);
   pool = new Pool(cluster.gatewayUrl, { connections: 8 });
   const made = await request(cluster.gatewayUrl).post('/v1/keyspaces').send({ name: 'fuzzed' });
   expect(made.status).toBe(201);

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { Prng } from '@holdfast/io';
 import { TestRun } from '@holdfast/sim';
 import { expect, it, onTestFinished } from 'vitest';
-import { TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { LaunchedCluster, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 import { Http } from '../../framework/http.ts';
 import { createModelOverHttp } from '../../framework/model-over-http.ts';
 import { ProcessCluster } from '../../framework/process-cluster.ts';
@@ -66,7 +66,7 @@ it('lists no exception that the OpenAPI document does not have', () => {
 });
 
 it('the model test sends every operation and option of the OpenAPI document, and the cluster agrees with the model', async () => {
-  await using processes = await TestCluster.start();
+  await using processes = await LaunchedCluster.start();
   await using proxy = await RecordingProxy.start(processes.gatewayUrl);
   await using cluster = new ProcessCluster(processes.nodesUrl);
   const http = new Http(proxy.url, processes.rootKey);

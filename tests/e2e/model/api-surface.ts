@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
-import { ROOT } from '../../framework/cluster.ts';
+import { ROOT } from '../../framework/launched-cluster.ts';
 
 interface Schema {
   readonly $ref?: string;

@@ -5,7 +5,7 @@ import { keyspaceId } from '@holdfast/io';
 import { until } from '@holdfast/launcher';
 import { DEFAULT_KEYSPACE } from '@holdfast/store';
 import { expect, it } from 'vitest';
-import { BUNDLES, ROOT, TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { BUNDLES, ROOT, LaunchedCluster, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 import { findMarkers } from '../../framework/find-markers.ts';
 import { Load } from '../../framework/load.ts';
 import { ServerProcesses } from '../../framework/server-processes.ts';
@@ -20,7 +20,7 @@ const PAGE = readFileSync(FILE, 'utf8');
 const MARKER = 'written-before-encryption';
 
 /** Runs a script with the command `holdfast` in the directory of the cluster, and returns its output. */
-async function shell(cluster: TestCluster, script: string): Promise<string> {
+async function shell(cluster: LaunchedCluster, script: string): Promise<string> {
   const holdfast = `holdfast() { node --no-warnings '${join(ROOT, 'apps/cli/bin/holdfast.js')}' "$@"; }`;
   const env = {
     PATH: `${dirname(process.execPath)}:${process.env['PATH']}`,
@@ -44,7 +44,7 @@ function digest(directory: string): string {
 }
 
 it('turns encryption on and rotates both keys as the page says, and no request fails', async () => {
-  await using cluster = await TestCluster.start();
+  await using cluster = await LaunchedCluster.start();
   const examples = [...findExamples(PAGE, 'bash')];
   expect(examples.length).toBe(iterateBlocks(PAGE, 'bash'));
   const runNextExample = async (): Promise<void> => {

@@ -4,7 +4,7 @@ import { builtinModules } from 'node:module';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { sharedCluster, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { Stranger } from '../../framework/stranger.ts';
 
 /** The published packages as a stranger has them, run by plain Node and checked by TypeScript. */
@@ -38,7 +38,7 @@ const findExamples = async (page: string): Promise<readonly string[]> =>
 /** The examples of the client's page that go on from each other, as one program. */
 const clientProgram = (await findExamples('libs/clients/client/README.md')).slice(0, 2).join('\n');
 
-let cluster: TestCluster;
+let cluster: LaunchedCluster;
 let stranger: Stranger;
 
 beforeAll(async () => {

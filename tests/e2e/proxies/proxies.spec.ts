@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { answersOk, freePorts, until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { WAIT_MS_MAX, ROOT, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, ROOT, sharedCluster, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { skipIf } from '../../framework/skip-if.ts';
 
 interface Proxy {
@@ -78,7 +78,7 @@ const blockOf = (language: string): string =>
   new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\``, 'm').exec(guide)?.[1] ?? '';
 const isInstalled = (program: string): boolean => spawnSync('which', [program]).status === 0;
 
-let cluster: TestCluster;
+let cluster: LaunchedCluster;
 let directory: string;
 let running: ChildProcess | undefined;
 beforeAll(async () => {

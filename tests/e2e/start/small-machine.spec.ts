@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { freePorts, until } from '@holdfast/launcher';
 import { afterAll, expect, it } from 'vitest';
 import { nodeBinary } from '../../framework/node-versions.ts';
-import { ROOT } from '../../framework/cluster.ts';
+import { ROOT } from '../../framework/launched-cluster.ts';
 import { skipIf } from '../../framework/skip-if.ts';
 
 /** Installs, builds and starts. */

@@ -3,10 +3,10 @@ import type { Client } from '@holdfast/client';
 import { HoldfastStore } from '@holdfast/adapters/keyv';
 import { Keyv } from 'keyv';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { sharedCluster, type TestCluster } from '../../framework/cluster.ts';
-import { type Way, WAYS, WITHOUT_AUTH } from '../../framework/cluster-under-test.ts';
+import { sharedCluster, type LaunchedCluster } from '../../framework/launched-cluster.ts';
+import { type Way, WAYS, WITHOUT_AUTH } from '../../framework/gateway-cluster.ts';
 
-let cluster: TestCluster;
+let cluster: LaunchedCluster;
 let client: Client;
 let urls: Readonly<Record<Way, string>>;
 beforeAll(async () => {

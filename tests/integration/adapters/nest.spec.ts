@@ -7,7 +7,7 @@ import { FastifyAdapter } from '@nestjs/platform-fastify';
 import { HealthCheckService, TerminusModule } from '@nestjs/terminus';
 import { ThrottlerGuard, ThrottlerModule } from '@nestjs/throttler';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { sharedCluster, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 
 const LIMIT = 3;
 
@@ -30,7 +30,7 @@ class PagesController {
   }
 }
 
-let cluster: TestCluster;
+let cluster: LaunchedCluster;
 let apps: INestApplication[];
 let urls: string[];
 beforeAll(async () => {

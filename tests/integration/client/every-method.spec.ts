@@ -2,8 +2,8 @@
 import { type ChangeRecord, type Client, OpKind, sql } from '@holdfast/client';
 import { EMPTY_BYTES, nodeId, rangeId, utf8 } from '@holdfast/io';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { WAYS } from '../../framework/cluster-under-test.ts';
-import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
+import { WAYS } from '../../framework/gateway-cluster.ts';
+import { InProcessCluster } from '../../framework/in-process-cluster.ts';
 
 interface User {
   name: string;
@@ -44,7 +44,7 @@ const surface = new Map<string, readonly string[]>();
 // HTTP comes first: a client that is connected to the nodes has further methods for gateways and tools.
 describe.each(WAYS.toSorted((a, b) => b.localeCompare(a)))('over %s', (way) => {
   const called = new Set(INTERNAL);
-  let cluster: SimulatedCluster;
+  let cluster: InProcessCluster;
   let db: Client;
 
   /** A view of an object that records the calls of its methods. */
@@ -65,7 +65,7 @@ describe.each(WAYS.toSorted((a, b) => b.localeCompare(a)))('over %s', (way) => {
   }
 
   beforeAll(async () => {
-    cluster = await SimulatedCluster.start();
+    cluster = await InProcessCluster.start();
     db = track('Client', await cluster.connect(way));
     await db.ready();
   });

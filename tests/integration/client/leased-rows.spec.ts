@@ -1,13 +1,13 @@
 import { type Client, OpKind, type OpResult } from '@holdfast/client';
 import { utf8 } from '@holdfast/io';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { sharedCluster, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { command } from '../../framework/command.ts';
 import { connect } from '../../framework/patient-client.ts';
 
 const keyspace = 'leased-rows';
 let lease: number;
-let cluster: TestCluster;
+let cluster: LaunchedCluster;
 let nodes: Client;
 
 beforeAll(async () => {

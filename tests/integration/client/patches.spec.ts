@@ -1,8 +1,8 @@
 import { bytes, type Client, type Keyspace, sql, text } from '@holdfast/client';
 import { utf8 } from '@holdfast/io';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { WAYS } from '../../framework/cluster-under-test.ts';
-import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
+import { WAYS } from '../../framework/gateway-cluster.ts';
+import { InProcessCluster } from '../../framework/in-process-cluster.ts';
 import { connect } from '../../framework/patient-client.ts';
 
 interface Item {
@@ -11,9 +11,9 @@ interface Item {
   readonly tags?: readonly string[];
 }
 
-let cluster: SimulatedCluster;
+let cluster: InProcessCluster;
 beforeAll(async () => {
-  cluster = await SimulatedCluster.start();
+  cluster = await InProcessCluster.start();
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 

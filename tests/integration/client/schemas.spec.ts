@@ -1,8 +1,8 @@
 import { type Client, type Keyspace, text } from '@holdfast/client';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { WAYS } from '../../framework/cluster-under-test.ts';
-import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
+import { WAYS } from '../../framework/gateway-cluster.ts';
+import { InProcessCluster } from '../../framework/in-process-cluster.ts';
 
 const TICKET = z.toJSONSchema(
   z.object({
@@ -13,9 +13,9 @@ const TICKET = z.toJSONSchema(
 );
 const OPEN = { status: 'open' };
 
-let cluster: SimulatedCluster;
+let cluster: InProcessCluster;
 beforeAll(async () => {
-  cluster = await SimulatedCluster.start();
+  cluster = await InProcessCluster.start();
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 

@@ -1,8 +1,8 @@
 import { until } from '@holdfast/launcher';
 import { beforeAll, expect, it, onTestFailed } from 'vitest';
-import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, sharedCluster, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 
-let cluster: TestCluster;
+let cluster: LaunchedCluster;
 beforeAll(async () => {
   cluster = await sharedCluster();
 });

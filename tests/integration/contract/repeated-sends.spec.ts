@@ -5,8 +5,8 @@ import { buffer } from 'node:stream/consumers';
 import type { Client } from '@holdfast/client';
 import { request } from 'undici';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { WITHOUT_AUTH } from '../../framework/cluster-under-test.ts';
-import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
+import { WITHOUT_AUTH } from '../../framework/gateway-cluster.ts';
+import { InProcessCluster } from '../../framework/in-process-cluster.ts';
 import { connect } from '../../framework/patient-client.ts';
 
 /**
@@ -53,11 +53,11 @@ class RepeatingProxy implements AsyncDisposable {
   }
 }
 
-let cluster: SimulatedCluster;
+let cluster: InProcessCluster;
 let proxy: RepeatingProxy;
 let db: Client;
 beforeAll(async () => {
-  cluster = await SimulatedCluster.start(WITHOUT_AUTH);
+  cluster = await InProcessCluster.start(WITHOUT_AUTH);
   proxy = await RepeatingProxy.before(cluster.gatewayUrl);
   db = await connect(proxy.url);
 });

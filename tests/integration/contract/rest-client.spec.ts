@@ -4,14 +4,14 @@ import type { AddressInfo } from 'node:net';
 import { connect, open } from '@holdfast/client/node';
 import { freePorts } from '@holdfast/launcher';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { WITHOUT_AUTH } from '../../framework/cluster-under-test.ts';
-import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
+import { WITHOUT_AUTH } from '../../framework/gateway-cluster.ts';
+import { InProcessCluster } from '../../framework/in-process-cluster.ts';
 import { connectToGateway } from '../../framework/patient-client.ts';
 
 /** What the client does over HTTP only. The cases for both transports are in `tests/long/client/conformance.spec.ts`. */
-let cluster: SimulatedCluster;
+let cluster: InProcessCluster;
 beforeAll(async () => {
-  cluster = await SimulatedCluster.start(WITHOUT_AUTH);
+  cluster = await InProcessCluster.start(WITHOUT_AUTH);
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 

@@ -1,12 +1,12 @@
 import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { sharedCluster } from '../../framework/cluster.ts';
+import { sharedCluster } from '../../framework/launched-cluster.ts';
 import { keyPath } from '../../framework/http.ts';
-import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
+import { InProcessCluster } from '../../framework/in-process-cluster.ts';
 
-let cluster: SimulatedCluster;
+let cluster: InProcessCluster;
 beforeAll(async () => {
-  cluster = await SimulatedCluster.start();
+  cluster = await InProcessCluster.start();
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 

@@ -1,11 +1,11 @@
 import { TRANSACTION_STEPS_MAX } from '@holdfast/wire';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
+import { InProcessCluster } from '../../framework/in-process-cluster.ts';
 import { keyPath } from '../../framework/http.ts';
 
-let cluster: SimulatedCluster;
+let cluster: InProcessCluster;
 beforeAll(async () => {
-  cluster = await SimulatedCluster.start();
+  cluster = await InProcessCluster.start();
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 

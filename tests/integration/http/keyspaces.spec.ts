@@ -1,12 +1,12 @@
 import { until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { WAIT_MS_MAX, sharedCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, sharedCluster } from '../../framework/launched-cluster.ts';
 import { type Answer, Http, parseBody } from '../../framework/http.ts';
-import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
+import { InProcessCluster } from '../../framework/in-process-cluster.ts';
 
-let cluster: SimulatedCluster;
+let cluster: InProcessCluster;
 beforeAll(async () => {
-  cluster = await SimulatedCluster.start();
+  cluster = await InProcessCluster.start();
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 

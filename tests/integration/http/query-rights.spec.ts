@@ -1,17 +1,17 @@
 import { until } from '@holdfast/launcher';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { WAIT_MS_MAX } from '../../framework/cluster.ts';
-import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
+import { WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
+import { InProcessCluster } from '../../framework/in-process-cluster.ts';
 import { Http, parseBody } from '../../framework/http.ts';
 
 const HEADERS = { 'content-type': 'application/json' };
 
-let cluster: SimulatedCluster;
+let cluster: InProcessCluster;
 /** With a token that may write `acme/` and nothing else. */
 let acme: Http;
 
 beforeAll(async () => {
-  cluster = await SimulatedCluster.start();
+  cluster = await InProcessCluster.start();
   await writeRows('acme/', 30);
   await writeRows('beta/', 30);
   await createIndex('by-pay', ['pay']);

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { HoldfastStore } from '@holdfast/adapters/keyv';
 import { Keyv } from 'keyv';
 import * as vitest from 'vitest';
-import { sharedCluster } from '../../framework/cluster.ts';
+import { sharedCluster } from '../../framework/launched-cluster.ts';
 
 /**
  * The suite that Keyv has for its adapters. It is installed here, since it brings a native SQLite and a Vitest of its own,

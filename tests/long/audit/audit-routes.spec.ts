@@ -10,14 +10,14 @@ import type { AuditPage, AuditRecord } from '@holdfast/audit';
 import { writeSnapshotRead } from '@holdfast/deno-kv';
 import { freePorts } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { LaunchedCluster, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 import { command, startCommand } from '../../framework/command.ts';
 
 /** Is part of every key, value and literal that the tests send. */
 const MARKER = 'c0nfidential';
 const POLL = { timeout: WAIT_MS_MAX };
 
-let cluster: TestCluster;
+let cluster: LaunchedCluster;
 let adminUrl: string;
 let folder: string;
 /** Every token that the tests have seen. */
@@ -26,7 +26,7 @@ let requests = 0;
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'holdfast-audit-'));
-  cluster = await TestCluster.start();
+  cluster = await LaunchedCluster.start();
   ({ url: adminUrl } = await cluster.addAdmin({ HOLDFAST_BACKUP_TO: folder }));
   secrets.push(cluster.rootKey);
 });

@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { SystemRecords } from '@holdfast/access';
 import { until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { WAIT_MS_MAX, ROOT, TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, ROOT, LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { mayMount, mountSmallDisks } from '../../framework/small-disks.ts';
 import { S3Server } from '../../framework/s3-server.ts';
 import { connect } from '../../framework/patient-client.ts';
@@ -21,9 +21,9 @@ interface Job {
   readonly result?: object;
 }
 
-let cluster: TestCluster;
+let cluster: LaunchedCluster;
 beforeAll(async () => {
-  cluster = await TestCluster.start();
+  cluster = await LaunchedCluster.start();
   const db = await connect(cluster.nodesUrl);
   await db
     .keyspace('default')

@@ -8,7 +8,7 @@ import type { BackupInfo } from '@holdfast/backup';
 import type { Client } from '@holdfast/client';
 import { until } from '@holdfast/launcher';
 import { afterAll, expect, it } from 'vitest';
-import { WAIT_MS_MAX, ROOT, TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, ROOT, LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { connectToNodes } from '../../framework/patient-client.ts';
 
 const run = promisify(execFile);
@@ -19,11 +19,11 @@ const directory = mkdtempSync(join(tmpdir(), 'holdfast-backups-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 /** The `holdfast` command with the address of the nodes. */
-function holdfast(cluster: TestCluster, ...args: readonly string[]): ChildProcess {
+function holdfast(cluster: LaunchedCluster, ...args: readonly string[]): ChildProcess {
   return spawn(process.execPath, [...COMMAND, ...args, '--url', cluster.nodesUrl], { stdio: 'ignore' });
 }
 
-async function json(cluster: TestCluster, ...args: readonly string[]): Promise<unknown> {
+async function json(cluster: LaunchedCluster, ...args: readonly string[]): Promise<unknown> {
   const command = [...COMMAND, ...args, '--url', cluster.nodesUrl, '--json'];
   const { stdout } = await run(process.execPath, command, { timeout: 2 * WAIT_MS_MAX });
   return JSON.parse(stdout);
@@ -37,7 +37,7 @@ async function rowsAt(db: Client, revision?: number): Promise<readonly unknown[]
 }
 
 it('a backup survives its own death and that of a node, and comes back in a new cluster', async () => {
-  await using source = await TestCluster.start();
+  await using source = await LaunchedCluster.start();
   await using db = await connectToNodes(source.nodesUrl, { deadlineMs: WAIT_MS_MAX, exactlyOnce: true });
   const rows = db.keyspace('default');
   await rows.setMany(Array.from({ length: ROWS }, (_, i) => [`${'aeiou'[i % 5]}${i}`, { i }] as const));
@@ -73,7 +73,7 @@ it('a backup survives its own death and that of a node, and comes back in a new 
   const expected = await rowsAt(db, backup.revision);
   expect(expected.length).toBeGreaterThanOrEqual(ROWS);
 
-  await using target = await TestCluster.start();
+  await using target = await LaunchedCluster.start();
   const from = [directory, '--from-cluster', backup.identity];
   expect(await json(target, 'backup', 'verify', ...from)).toMatchObject({ problems: [], backup });
   expect(await json(target, 'backup', 'restore', ...from)).toMatchObject({ backup: { id: backup.id } });

@@ -4,13 +4,13 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ROOT, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { ROOT, sharedCluster, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { command } from '../../framework/command.ts';
 import { skipIf } from '../../framework/skip-if.ts';
 
 const hasScript = spawnSync('script', ['--version']).stdout?.toString().includes('util-linux') ?? false;
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-terminal-'));
-let cluster: TestCluster;
+let cluster: LaunchedCluster;
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 /** The lines that a terminal shows after this output. It knows the control sequences of a progress bar. */

@@ -8,12 +8,12 @@ import { until } from '@holdfast/launcher';
 import { wallMsOfRevision } from '@holdfast/wire';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { PROMPT_HELP } from '../../../apps/cli/src/query/prompt-help.ts';
-import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, sharedCluster, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { command, type Ended, type Running, startCommand } from '../../framework/command.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-cli-'));
 const file = (name: string): string => join(folder, name);
-let cluster: TestCluster;
+let cluster: LaunchedCluster;
 beforeAll(async () => {
   cluster = await sharedCluster();
 });

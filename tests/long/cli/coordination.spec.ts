@@ -2,11 +2,11 @@ import { once } from 'node:events';
 import { tmpdir } from 'node:os';
 import type { Client } from '@holdfast/client';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { sharedCluster, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { command, type Ended, startCommand } from '../../framework/command.ts';
 import { connect } from '../../framework/patient-client.ts';
 
-let cluster: TestCluster;
+let cluster: LaunchedCluster;
 let db: Client;
 beforeAll(async () => {
   cluster = await sharedCluster();

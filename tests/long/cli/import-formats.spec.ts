@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
-import { sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { sharedCluster, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { command, type Ended } from '../../framework/command.ts';
 
 /** From etcdctl 3.4.23. The last key has a lease. */
@@ -18,7 +18,7 @@ const ETCD_DUMP =
 const FLIGHTS = 'flight,day,seats\nLX1,mon,1\nLX2,mon,2\nLX1,tue,3\nLX1,wed,4\n';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-formats-'));
-let cluster: TestCluster;
+let cluster: LaunchedCluster;
 let [keyspace, count] = ['', 0];
 const holdfast = (...args: readonly string[]): Promise<Ended> =>
   command(args, { HOLDFAST_URL: cluster.gatewayUrl, HOLDFAST_TOKEN: cluster.rootKey });

@@ -14,7 +14,7 @@ import { readSetup } from '../../../apps/cli/src/setup/setup-directory.ts';
 import { settingsSchema as nodeSchema } from '../../../apps/data-node/src/settings.ts';
 import { settingsSchema as gatewaySchema } from '../../../apps/gateway/src/settings.ts';
 import { GRANTS_MAX } from '../../../libs/server/access/src/grants/principal.ts';
-import { ROOT } from '../../framework/cluster.ts';
+import { ROOT } from '../../framework/launched-cluster.ts';
 import { command } from '../../framework/command.ts';
 import { skipIf } from '../../framework/skip-if.ts';
 

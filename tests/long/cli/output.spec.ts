@@ -1,6 +1,6 @@
 import { tmpdir } from 'node:os';
 import { beforeAll, expect, it } from 'vitest';
-import { sharedCluster } from '../../framework/cluster.ts';
+import { sharedCluster } from '../../framework/launched-cluster.ts';
 import { command, type Ended, startCommand } from '../../framework/command.ts';
 
 let environment: Record<string, string>;

@@ -11,7 +11,7 @@ import { nodeId, utf8 } from '@holdfast/io';
 import { PROTOCOL_VERSION_MAX, wallMsOfRevision } from '@holdfast/wire';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { StoreNodes } from '../../framework/store-nodes.ts';
-import { type RunningGateway, WAYS } from '../../framework/cluster-under-test.ts';
+import { type RunningGateway, WAYS } from '../../framework/gateway-cluster.ts';
 import { connect, connectToNodes } from '../../framework/patient-client.ts';
 
 /** The default deadline is too short for thousands of writes on a machine with other work. */

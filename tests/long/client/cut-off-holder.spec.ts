@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { sharedCluster } from '../../framework/cluster.ts';
+import { sharedCluster } from '../../framework/launched-cluster.ts';
 import { FragilePath } from '../../framework/fragile-path.ts';
 import { connect } from '../../framework/patient-client.ts';
 

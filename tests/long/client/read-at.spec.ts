@@ -1,7 +1,7 @@
 import { connectSync } from '@holdfast/client/sync';
 import { wallMsOfRevision } from '@holdfast/wire';
 import { expect, it } from 'vitest';
-import { sharedCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { sharedCluster, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 
 it('the blocking client and every read route return the state at a time', async () => {
   const { nodesUrl, gatewayUrl, rootKey } = await sharedCluster();

@@ -1,14 +1,14 @@
 import { bytes, type Client, type Row, text } from '@holdfast/client';
 import { Prng, randomInteger, randomPick } from '@holdfast/io';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
+import { InProcessCluster } from '../../framework/in-process-cluster.ts';
 
-let cluster: SimulatedCluster;
+let cluster: InProcessCluster;
 let direct: Client;
 let rest: Client;
 
 beforeAll(async () => {
-  cluster = await SimulatedCluster.start();
+  cluster = await InProcessCluster.start();
   direct = await cluster.connect();
   rest = await cluster.connect('http://');
 });

@@ -3,7 +3,7 @@ import type { Client, HoldfastError, WatchCallOptions, WatchEvent } from '@holdf
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { FragilePath } from '../../framework/fragile-path.ts';
 import { StoreNodes } from '../../framework/store-nodes.ts';
-import { type RunningGateway, WAYS } from '../../framework/cluster-under-test.ts';
+import { type RunningGateway, WAYS } from '../../framework/gateway-cluster.ts';
 import { connect } from '../../framework/patient-client.ts';
 
 /** Far above what anything here needs on a machine with other work. */

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { findEntryPoint, freeClusterPorts, freePorts, until } from '@holdfast/launcher';
 import { afterAll, expect, it } from 'vitest';
 import { TestAuthority } from '../../../libs/base/io-node/testing/certificates.ts';
-import { BUNDLES, WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { BUNDLES, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 import { ServerProcesses } from '../../framework/server-processes.ts';
 import { connect } from '../../framework/patient-client.ts';
 

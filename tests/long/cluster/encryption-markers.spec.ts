@@ -8,7 +8,7 @@ import { keyspaceId } from '@holdfast/io';
 import { answersOk, until } from '@holdfast/launcher';
 import { DEFAULT_KEYSPACE } from '@holdfast/store';
 import { expect, it, onTestFinished } from 'vitest';
-import { START_MS, WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { START_MS, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 import { findMarkers } from '../../framework/find-markers.ts';
 import { ServerProcesses, type RunningNode } from '../../framework/server-processes.ts';
 import { readMetric } from '../../framework/node-metric.ts';

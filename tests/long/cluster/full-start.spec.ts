@@ -3,12 +3,12 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { FOUNDERS, nodeName, until } from '@holdfast/launcher';
 import { it, expect } from 'vitest';
-import { BUNDLES, TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { BUNDLES, LaunchedCluster, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 import { mayMount, mountSmallDisks } from '../../framework/small-disks.ts';
 
 it('nodes start on completely full disks, and serve reads and deletions', async ({ skip }) => {
   skip(!mayMount(), 'needs the right to mount: run it as root, or under `unshare -rm`');
-  await using cluster = await TestCluster.start((directory) =>
+  await using cluster = await LaunchedCluster.start((directory) =>
     mountSmallDisks(directory, FOUNDERS.map(nodeName), 96),
   );
   const { http, nodes, directory } = cluster;

@@ -1,6 +1,6 @@
 import { answersOk, until } from '@holdfast/launcher';
 import { expect, it } from 'vitest';
-import { START_MS } from '../../framework/cluster.ts';
+import { START_MS } from '../../framework/launched-cluster.ts';
 import { ServerProcesses } from '../../framework/server-processes.ts';
 
 it('a node that joins a cluster logs no error', async () => {

@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { beforeAll, describe, expect, it, onTestFailed } from 'vitest';
-import { sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { sharedCluster, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { EventReader } from './event-reader.ts';
 import { parseBody } from '../../framework/http.ts';
 
-let cluster: TestCluster;
+let cluster: LaunchedCluster;
 beforeAll(async () => {
   cluster = await sharedCluster();
 });

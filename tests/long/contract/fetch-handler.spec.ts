@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createHandler, type Handler } from '../../../apps/gateway/src/create-handler.ts';
-import { sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { sharedCluster, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 
 const KEYS = 'http://function.example/v1/keyspaces/default/keys';
 const ROOT_KEY = 'root-key-of-this-test-0123456789abcdef';
 const headers = { authorization: `Bearer ${ROOT_KEY}` };
 
-let cluster: TestCluster;
+let cluster: LaunchedCluster;
 let handle: Handler;
 beforeAll(async () => {
   cluster = await sharedCluster();

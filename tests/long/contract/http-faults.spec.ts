@@ -2,18 +2,18 @@ import { connect } from 'node:net';
 import fc from 'fast-check';
 import { Pool } from 'undici';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { WITHOUT_AUTH } from '../../framework/cluster-under-test.ts';
-import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
+import { WITHOUT_AUTH } from '../../framework/gateway-cluster.ts';
+import { InProcessCluster } from '../../framework/in-process-cluster.ts';
 import { naughtyText } from '../../framework/schema-arbitrary.ts';
 
 /** What clients do wrong, by accident and by intent: each is answered or cut off, and the gateway goes on. */
 const KEYS = '/v1/keyspaces/default/keys';
 const HEAD = 'HTTP/1.1\r\nHost: x\r\n';
 
-let cluster: SimulatedCluster;
+let cluster: InProcessCluster;
 let pool: Pool;
 beforeAll(async () => {
-  cluster = await SimulatedCluster.start(WITHOUT_AUTH);
+  cluster = await InProcessCluster.start(WITHOUT_AUTH);
   pool = new Pool(cluster.gatewayUrl, { connections: 8 });
 });
 afterAll(async () => {

@@ -3,8 +3,8 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { Prng, randomChance } from '@holdfast/io';
 import { Agent, request } from 'undici';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { WITHOUT_AUTH } from '../../framework/cluster-under-test.ts';
-import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
+import { WITHOUT_AUTH } from '../../framework/gateway-cluster.ts';
+import { InProcessCluster } from '../../framework/in-process-cluster.ts';
 
 /**
  * Between a caller and the gateway, answers get lost: the write happened, or did not, and the caller cannot tell. With
@@ -15,9 +15,9 @@ const CALLERS = 8;
 const LOST = 0.25;
 const COUNTERS = ['lost/a', 'lost/b', 'lost/z'];
 
-let cluster: SimulatedCluster;
+let cluster: InProcessCluster;
 beforeAll(async () => {
-  cluster = await SimulatedCluster.start(WITHOUT_AUTH);
+  cluster = await InProcessCluster.start(WITHOUT_AUTH);
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 

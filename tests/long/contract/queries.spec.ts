@@ -2,8 +2,8 @@ import { type Client, OpKind, sql } from '@holdfast/client';
 import { decodeUtf8, utf8 } from '@holdfast/io';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { HeldBytes, MemoryRefusal } from '../../../apps/gateway/src/core/exchange/held-bytes.ts';
-import { WAYS, WITHOUT_AUTH } from '../../framework/cluster-under-test.ts';
-import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
+import { WAYS, WITHOUT_AUTH } from '../../framework/gateway-cluster.ts';
+import { InProcessCluster } from '../../framework/in-process-cluster.ts';
 
 interface Person {
   readonly city?: string | null;
@@ -11,7 +11,7 @@ interface Person {
   readonly tags?: readonly string[];
 }
 
-let cluster: SimulatedCluster;
+let cluster: InProcessCluster;
 let db: Client;
 const PEOPLE = 400;
 const CITIES = ['Bern', 'Basel', 'Zug', 'Chur'];
@@ -23,7 +23,7 @@ const personOf = (i: number): Person => ({
 });
 
 beforeAll(async () => {
-  cluster = await SimulatedCluster.start(WITHOUT_AUTH);
+  cluster = await InProcessCluster.start(WITHOUT_AUTH);
   db = await cluster.connect();
   await db.ready();
   await db

@@ -5,8 +5,8 @@ import { promisify } from 'node:util';
 import { beforeAll, expect, it } from 'vitest';
 import { findGaps } from '../../../tools/sdk/completeness.ts';
 import { generateTypeScript } from '../../../tools/sdk/typescript.ts';
-import { WITHOUT_AUTH } from '../../framework/cluster-under-test.ts';
-import { SimulatedCluster } from '../../framework/simulated-cluster.ts';
+import { WITHOUT_AUTH } from '../../framework/gateway-cluster.ts';
+import { InProcessCluster } from '../../framework/in-process-cluster.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..', '..');
 /** A copy, because packing the SDK rewrites its folder. It is inside of the checkout, where it finds the types of Node.js. */
@@ -31,7 +31,7 @@ it('the SDK compiles, and works against a cluster', async () => {
   const tsc = join(ROOT, 'node_modules', '.bin', 'tsc');
   await run(tsc, ['-p', PACKAGE]);
   await run(tsc, ['-p', join(PACKAGE, 'smoke')]);
-  await using cluster = await SimulatedCluster.start(WITHOUT_AUTH);
+  await using cluster = await InProcessCluster.start(WITHOUT_AUTH);
   const { stdout } = await run(process.execPath, [join(PACKAGE, 'smoke', 'smoke.ts'), cluster.gatewayUrl]);
   expect(stdout).toBe('every call did what it says\n');
 });

@@ -1,7 +1,7 @@
 import axe from 'axe-core';
 import type { Browser, Locator, Page } from 'playwright-core';
 import { expect } from 'vitest';
-import { WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 
 /** A browser tab with the console, operated by the names that a user sees. */
 export class ConsolePage {

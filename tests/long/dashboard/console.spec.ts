@@ -3,7 +3,7 @@ import { until } from '@holdfast/launcher';
 import type { Browser, Route } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CHROMIUM, openBrowser } from '../../../tools/dashboard/open-browser.ts';
-import { TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { LaunchedCluster, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 import { skipIf } from '../../framework/skip-if.ts';
 import { ConsolePage, replaceText } from './console-page.ts';
 
@@ -11,12 +11,12 @@ const LARGE = '9007199254740993';
 const ADA = `{"name":"Ada","city":"Bern","id":${LARGE},"note":"=1+1"}`;
 
 describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chromium'), () => {
-  let cluster: TestCluster;
+  let cluster: LaunchedCluster;
   let browser: Browser;
   let tab: ConsolePage;
 
   beforeAll(async () => {
-    cluster = await TestCluster.start(undefined, { HOLDFAST_SLOW_REQUEST_MS: '1' });
+    cluster = await LaunchedCluster.start(undefined, { HOLDFAST_SLOW_REQUEST_MS: '1' });
     browser = await openBrowser();
     tab = await ConsolePage.signIn(browser, cluster.adminUrl, cluster.rootKey);
   });

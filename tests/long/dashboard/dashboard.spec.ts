@@ -2,21 +2,21 @@ import { until } from '@holdfast/launcher';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CHROMIUM, openBrowser } from '../../../tools/dashboard/open-browser.ts';
-import { WAIT_MS_MAX, TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { skipIf } from '../../framework/skip-if.ts';
 import { replaceText } from './console-page.ts';
 
 const VALUE = '<img src=x onerror="document.title = 1">';
 
 describe('the dashboard, in a browser', skipIf(CHROMIUM === undefined, 'needs Chromium'), () => {
-  let cluster: TestCluster;
+  let cluster: LaunchedCluster;
   let browser: Browser;
   let page: Page;
   /** What the browser has complained about: broken scripts, and what the policy of the page forbids. */
   const complaints: string[] = [];
 
   beforeAll(async () => {
-    cluster = await TestCluster.start();
+    cluster = await LaunchedCluster.start();
     browser = await openBrowser();
     page = await browser.newPage();
     page.setDefaultTimeout(WAIT_MS_MAX);

@@ -2,7 +2,7 @@ import { connect } from '@holdfast/client/node';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CHROMIUM, openBrowser } from '../../../tools/dashboard/open-browser.ts';
-import { BUNDLES, TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { BUNDLES, LaunchedCluster, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 import { type IdentityProvider, startIdentityProvider } from '../../framework/identity-provider.ts';
 import { skipIf } from '../../framework/skip-if.ts';
 
@@ -15,13 +15,13 @@ const METRICS_TOKEN = 'a-token-for-prometheus';
 const KEY = 'confidential-key';
 
 describe('single sign-on, in a browser', skipIf(CHROMIUM === undefined, 'needs Chromium'), () => {
-  let cluster: TestCluster;
+  let cluster: LaunchedCluster;
   let provider: IdentityProvider;
   let browser: Browser;
 
   beforeAll(async () => {
     const metrics = { HOLDFAST_METRICS_TOKEN: METRICS_TOKEN };
-    cluster = await TestCluster.start(undefined, metrics);
+    cluster = await LaunchedCluster.start(undefined, metrics);
     provider = await startIdentityProvider(`${cluster.adminUrl}/`, GROUPS);
     const grants = { HOLDFAST_OIDC_GROUP_GRANTS: JSON.stringify(GRANTS) };
     await cluster.replace('admin', BUNDLES, { ...provider.settings, ...grants, ...metrics });

@@ -3,7 +3,7 @@ import { gzipSync } from 'node:zlib';
 import type { Browser, Locator, Route } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CHROMIUM, openBrowser } from '../../../tools/dashboard/open-browser.ts';
-import { TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { LaunchedCluster, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 import { skipIf } from '../../framework/skip-if.ts';
 import { connectSdk } from '../dynamodb/sdk.ts';
 import { ConsolePage, replaceText } from './console-page.ts';
@@ -25,12 +25,12 @@ const CSV = [
 ].join('\r\n');
 
 describe('the table of the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chromium'), () => {
-  let cluster: TestCluster;
+  let cluster: LaunchedCluster;
   let browser: Browser;
   let tab: ConsolePage;
 
   beforeAll(async () => {
-    cluster = await TestCluster.start();
+    cluster = await LaunchedCluster.start();
     browser = await openBrowser();
     tab = await ConsolePage.signIn(browser, cluster.adminUrl, cluster.rootKey);
     await api('POST', 'keyspaces', '{"name":"items"}');

@@ -3,7 +3,7 @@ import { startTestCluster } from '@holdfast/testing';
 import { OpKind } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { FragilePath } from '../../framework/fragile-path.ts';
-import { sharedCluster } from '../../framework/cluster.ts';
+import { sharedCluster } from '../../framework/launched-cluster.ts';
 import { skipIf } from '../../framework/skip-if.ts';
 import { type DenoClient, denoPrograms } from '../../../tools/deno/deno-programs.ts';
 

@@ -2,10 +2,10 @@ import type { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { until } from '@holdfast/launcher';
 import { NodeHttp2Handler } from '@smithy/node-http-handler';
 import { beforeAll, expect, it } from 'vitest';
-import { sharedCluster, type TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { sharedCluster, type LaunchedCluster, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 import { connectSdk, defineTable } from './sdk.ts';
 
-let cluster: TestCluster;
+let cluster: LaunchedCluster;
 beforeAll(async () => {
   cluster = await sharedCluster();
 });

@@ -1,10 +1,10 @@
 import { until } from '@holdfast/launcher';
 import { expect, it } from 'vitest';
-import { TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { LaunchedCluster, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 import { connectSdk, defineTable } from './sdk.ts';
 
 it('counts exactly, and shows 64 callers no error, while each node is killed in turn', async () => {
-  await using cluster = await TestCluster.start();
+  await using cluster = await LaunchedCluster.start();
   const gateways = [cluster.gatewayUrl, (await cluster.addGateway()).url];
   const sdks = await Promise.all(gateways.map((url) => connectSdk(url, cluster.rootKey)));
   await sdks[0].createTable(defineTable('counters'));

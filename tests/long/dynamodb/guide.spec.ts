@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
-import { ROOT, sharedCluster } from '../../framework/cluster.ts';
+import { ROOT, sharedCluster } from '../../framework/launched-cluster.ts';
 import { command } from '../../framework/command.ts';
 import { findExamples } from '../../framework/page-examples.ts';
 

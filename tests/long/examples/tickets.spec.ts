@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Client } from '@holdfast/client';
 import { expect, it, onTestFinished } from 'vitest';
-import { ROOT, sharedCluster } from '../../framework/cluster.ts';
+import { ROOT, sharedCluster } from '../../framework/launched-cluster.ts';
 import { connectToNodes } from '../../framework/patient-client.ts';
 import { PYTHON, PYTHON_VARIABLES, pythonSkipReason } from '../../framework/python.ts';
 

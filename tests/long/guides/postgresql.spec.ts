@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
-import { ROOT, sharedCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { ROOT, sharedCluster, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 import { isInstalled } from '../../framework/is-installed.ts';
 import { findExamples, iterateBlocks } from '../../framework/page-examples.ts';
 import { expectOutput } from '../../framework/page-output.ts';

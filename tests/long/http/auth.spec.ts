@@ -4,18 +4,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { WAIT_MS_MAX, TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { Http, parseBody, keyPath } from '../../framework/http.ts';
 import { connect } from '../../framework/patient-client.ts';
 
-let cluster: TestCluster;
+let cluster: LaunchedCluster;
 const issuer = generateKeyPairSync('ed25519');
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-jwks-'));
 beforeAll(async () => {
   const keys = join(folder, 'jwks.json');
   const jwk = { ...issuer.publicKey.export({ format: 'jwk' }), alg: 'EdDSA' };
   writeFileSync(keys, JSON.stringify({ keys: [jwk] }));
-  cluster = await TestCluster.start(undefined, {
+  cluster = await LaunchedCluster.start(undefined, {
     HOLDFAST_JWT_KEYS: keys,
     HOLDFAST_JWT_AUDIENCE: 'holdfast',
   });

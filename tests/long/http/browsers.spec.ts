@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePorts, until } from '@holdfast/launcher';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { WAIT_MS_MAX, ROOT, TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, ROOT, LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { skipIf } from '../../framework/skip-if.ts';
 
 const CHROMIUM = ['chromium', 'chromium-browser', 'google-chrome'].find(
@@ -18,7 +18,7 @@ const exampleIn = (language: string): string =>
   new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\``, 'm').exec(guide)?.[1] ?? '';
 
 let directory: string;
-let cluster: TestCluster;
+let cluster: LaunchedCluster;
 let pagePort: number;
 const processes: ChildProcess[] = [];
 /** What the page shows, as it says itself. */
@@ -51,7 +51,7 @@ function start(
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'holdfast-browser-'));
   [pagePort] = await freePorts(1);
-  cluster = await TestCluster.start(undefined, {
+  cluster = await LaunchedCluster.start(undefined, {
     HOLDFAST_CORS_ORIGINS: `http://127.0.0.1:${pagePort}`,
     HOLDFAST_LOG_LEVEL: 'trace',
   });

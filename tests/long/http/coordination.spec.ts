@@ -2,16 +2,16 @@ import type { Client } from '@holdfast/client';
 import { utf8 } from '@holdfast/io';
 import { OpKind } from '@holdfast/wire';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, sharedCluster, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { Http, keyPath, parseBody } from '../../framework/http.ts';
-import { WITHOUT_AUTH } from '../../framework/cluster-under-test.ts';
+import { WITHOUT_AUTH } from '../../framework/gateway-cluster.ts';
 import { connect } from '../../framework/patient-client.ts';
 
 const DEFAULT = '/v1/keyspaces/default';
 const LONG_MS = 120_000;
 const POLL = { timeout: WAIT_MS_MAX };
 
-let cluster: TestCluster;
+let cluster: LaunchedCluster;
 let db: Client;
 let root: Send;
 beforeAll(async () => {

@@ -1,7 +1,7 @@
 import { bytes, type Client, type FeedEvent } from '@holdfast/client';
 import { VALUE_BYTES_MAX } from '@holdfast/wire';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, sharedCluster, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { command } from '../../framework/command.ts';
 import { parseBody } from '../../framework/http.ts';
 import { connect } from '../../framework/patient-client.ts';
@@ -9,7 +9,7 @@ import { connect } from '../../framework/patient-client.ts';
 const KEYSPACE = 'fed';
 const FORBIDDEN = { code: 'HF_FORBIDDEN' };
 
-let cluster: TestCluster;
+let cluster: LaunchedCluster;
 let db: Client;
 beforeAll(async () => {
   cluster = await sharedCluster();

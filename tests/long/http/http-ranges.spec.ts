@@ -2,10 +2,10 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { connect as connectClient } from '@holdfast/client/node';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { WAIT_MS_MAX, sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, sharedCluster, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { keyPath } from '../../framework/http.ts';
 
-let cluster: TestCluster;
+let cluster: LaunchedCluster;
 beforeAll(async () => {
   cluster = await sharedCluster();
 });

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { WAIT_MS_MAX, ROOT, TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, ROOT, LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { connect } from '../../framework/patient-client.ts';
 
 const ROWS = 30_000;
@@ -16,9 +16,9 @@ interface Job {
   readonly result?: unknown;
 }
 
-let cluster: TestCluster;
+let cluster: LaunchedCluster;
 beforeAll(async () => {
-  cluster = await TestCluster.start();
+  cluster = await LaunchedCluster.start();
 });
 afterAll(async () => {
   await cluster[Symbol.asyncDispose]();

@@ -8,7 +8,7 @@ import type { Client } from '@holdfast/client';
 import { until } from '@holdfast/launcher';
 import { OpKind } from '@holdfast/wire';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { ROOT, TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { ROOT, LaunchedCluster, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 import { connect } from '../../framework/patient-client.ts';
 
 const ROWS = 10_000;
@@ -20,10 +20,10 @@ interface Job {
   readonly progress?: { readonly done: number };
 }
 
-let cluster: TestCluster;
+let cluster: LaunchedCluster;
 let db: Client;
 beforeAll(async () => {
-  cluster = await TestCluster.start();
+  cluster = await LaunchedCluster.start();
   db = await connect(cluster.nodesUrl);
 });
 afterAll(async () => {

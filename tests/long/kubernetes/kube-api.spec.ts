@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { WantedReplicas } from '../../../apps/data-node/src/pod/wanted-replicas.ts';
-import { ROOT } from '../../framework/cluster.ts';
+import { ROOT } from '../../framework/launched-cluster.ts';
 import { skipIf } from '../../framework/skip-if.ts';
 import { KubeApi, MISSING_PROGRAMS } from './kube-api.ts';
 

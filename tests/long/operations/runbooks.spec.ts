@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { until } from '@holdfast/launcher';
 import { expect, it } from 'vitest';
-import { WAIT_MS_MAX, ROOT, TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, ROOT, LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { command, type Ended } from '../../framework/command.ts';
 import { run } from '../../framework/page-session.ts';
 
@@ -48,7 +48,7 @@ it('every command of the pages for a cluster is in the list', () => {
 });
 
 it('the commands show and do what the pages say', async () => {
-  await using cluster = await TestCluster.start();
+  await using cluster = await LaunchedCluster.start();
   const holdfast = (...args: readonly string[]): Promise<Ended> =>
     command(args, {
       HOLDFAST_URL: cluster.gatewayUrl,

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { ROOT, START_MS } from '../../framework/cluster.ts';
+import { ROOT, START_MS } from '../../framework/launched-cluster.ts';
 import { run } from '../../framework/page-session.ts';
 import { skipIf } from '../../framework/skip-if.ts';
 

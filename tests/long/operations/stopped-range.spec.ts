@@ -2,7 +2,7 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync }
 import { join } from 'node:path';
 import { until } from '@holdfast/launcher';
 import { expect, it, onTestFinished } from 'vitest';
-import { BUNDLES, ROOT, TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { BUNDLES, ROOT, LaunchedCluster, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 import { command, type Ended } from '../../framework/command.ts';
 
 const RUNBOOK = readFileSync(join(ROOT, 'docs/operations/runbooks/replica-stopped.md'), 'utf8');
@@ -29,7 +29,7 @@ function plantException(): string {
 }
 
 it('a cluster serves its other ranges while one has stopped, and the runbook restores that one', async () => {
-  await using cluster = await TestCluster.start(undefined, {}, plantException());
+  await using cluster = await LaunchedCluster.start(undefined, {}, plantException());
   const { http, nodes } = cluster;
   const holdfast = (line: string): Promise<Ended> =>
     command(line.split(' '), {

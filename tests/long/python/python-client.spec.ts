@@ -7,7 +7,7 @@ import { pipeline } from 'node:stream';
 import { createServer as createTlsServer } from 'node:tls';
 import { type Child, freePorts, httpUrl } from '@holdfast/launcher';
 import { expect, it, onTestFinished } from 'vitest';
-import { sharedCluster, type TestCluster } from '../../framework/cluster.ts';
+import { sharedCluster, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { command } from '../../framework/command.ts';
 import { connect, connectToNodes } from '../../framework/patient-client.ts';
 import { PYTHON_SDK, pythonSkipReason, runPython } from '../../framework/python.ts';
@@ -55,7 +55,7 @@ it.for(readdirSync(join(PYTHON_SDK, 'tests')).filter((file) => /^test_.*\.py$/.t
 );
 
 /** Lets the scenarios disturb the cluster: `POST /<action>?<keyspace>`. */
-function createControl(cluster: TestCluster): Server {
+function createControl(cluster: LaunchedCluster): Server {
   let gateway: Child | undefined;
   const killed: string[] = [];
   onTestFinished(() => gateway?.signal('SIGKILL'));

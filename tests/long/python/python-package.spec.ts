@@ -6,7 +6,7 @@ import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { packPython } from '../../../tools/release/pack-python.ts';
-import { ROOT, sharedCluster } from '../../framework/cluster.ts';
+import { ROOT, sharedCluster } from '../../framework/launched-cluster.ts';
 import { PYTHON, PYTHON_VARIABLES, pythonSkipReason } from '../../framework/python.ts';
 import { skipIf } from '../../framework/skip-if.ts';
 

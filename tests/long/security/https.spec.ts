@@ -9,7 +9,7 @@ import { Child, findEntryPoint, freePorts } from '@holdfast/launcher';
 import { Client, type Dispatcher } from 'undici';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { TestAuthority } from '../../../libs/base/io-node/testing/certificates.ts';
-import { BUNDLES } from '../../framework/cluster.ts';
+import { BUNDLES } from '../../framework/launched-cluster.ts';
 import { command } from '../../framework/command.ts';
 
 const WAIT = { timeout: 60_000 };

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isAlive, readRunFile, until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { WAIT_MS_MAX, ROOT } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, ROOT } from '../../framework/launched-cluster.ts';
 import { CLUSTER, NpmStart, START } from '../../framework/npm-start.ts';
 import { skipIf } from '../../framework/skip-if.ts';
 

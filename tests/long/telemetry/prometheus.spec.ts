@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { answersOk, freePorts, until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { DASHBOARDS } from '../../../infra/grafana/source/dashboards.ts';
-import { WAIT_MS_MAX, TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { connect } from '../../framework/patient-client.ts';
 import { skipIf } from '../../framework/skip-if.ts';
 
@@ -17,7 +17,7 @@ const WITHOUT_SAMPLES =
   /holdfast_(client_retries|client_disconnects|node_connections_refused|node_operations_refused|webhook_requests)_total|holdfast_leaderless_hint_age_seconds|holdfast_raft_replica_stopped_entry|holdfast_backup_|holdfast_(tls|https)_|nodejs_gc_/;
 
 /** The configuration of the operators' page, for the ports of this cluster, and in a hurry. */
-function exampleFor({ metricsTargets: { node, gateway, admin } }: TestCluster): string {
+function exampleFor({ metricsTargets: { node, gateway, admin } }: LaunchedCluster): string {
   const example = readFileSync(join(PROMETHEUS, 'prometheus.yaml'), 'utf8').replaceAll('15s', '1s');
   const targets = [...node, ...gateway, ...admin];
   expect(example.match(/127\.0\.0\.1:\d+/g)).toHaveLength(targets.length);
@@ -33,7 +33,7 @@ interface Rule {
 }
 
 describe('a real Prometheus that scrapes a live cluster', skipIf(!hasPrometheus, 'needs prometheus'), () => {
-  let cluster: TestCluster;
+  let cluster: LaunchedCluster;
   let prometheus: ChildProcess;
   let directory: string;
   let url: string;
@@ -53,7 +53,7 @@ describe('a real Prometheus that scrapes a live cluster', skipIf(!hasPrometheus,
   };
 
   beforeAll(async () => {
-    cluster = await TestCluster.start();
+    cluster = await LaunchedCluster.start();
     const [port = 0] = await freePorts(1);
     url = `http://127.0.0.1:${port}`;
     directory = mkdtempSync(join(tmpdir(), 'holdfast-prometheus-'));

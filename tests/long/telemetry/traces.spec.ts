@@ -1,6 +1,6 @@
 import { until } from '@holdfast/launcher';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { WAIT_MS_MAX, TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { OtlpReceiver, type ReceivedSpan } from './otlp-receiver.ts';
 import { connect } from '../../framework/patient-client.ts';
 
@@ -8,7 +8,7 @@ import { connect } from '../../framework/patient-client.ts';
 const SLOW_MS = 1000;
 
 let receiver: OtlpReceiver;
-let cluster: TestCluster;
+let cluster: LaunchedCluster;
 
 beforeAll(async () => {
   receiver = await OtlpReceiver.open();
@@ -18,7 +18,7 @@ beforeAll(async () => {
     OTEL_BSP_SCHEDULE_DELAY: '20',
     OTEL_TRACES_SAMPLER: 'parentbased_always_off',
   });
-  cluster = await TestCluster.start(undefined, { HOLDFAST_SLOW_REQUEST_MS: String(SLOW_MS) });
+  cluster = await LaunchedCluster.start(undefined, { HOLDFAST_SLOW_REQUEST_MS: String(SLOW_MS) });
 });
 afterAll(async () => {
   for (const name of Object.keys(process.env)) if (name.startsWith('OTEL_')) delete process.env[name];

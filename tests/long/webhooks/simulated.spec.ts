@@ -3,6 +3,7 @@
 import type { DirectClient } from '@holdfast/client/direct';
 import { MESSAGE_BYTES_MAX, wait } from '@holdfast/coordination';
 import { Prng, randomChance, randomInteger, randomPick } from '@holdfast/io';
+import { type CoordinationCluster, inCluster } from '@holdfast/sim/testing/coordination-cluster';
 import { expect, it } from 'vitest';
 import { WEBHOOK_HELD_BYTES_MAX } from '../../../apps/gateway/src/core/webhooks/queue-pusher.ts';
 import {
@@ -18,10 +19,6 @@ import {
 import type { WebhookRequest } from '../../../apps/gateway/src/core/webhooks/webhook-request.ts';
 import type { SendResult } from '../../../apps/gateway/src/core/webhooks/webhook-sender.ts';
 import { WebhookStore } from '../../../apps/gateway/src/core/webhooks/webhook-store.ts';
-import {
-  type CoordinationCluster,
-  inCluster,
-} from '../../../libs/testing/sim/testing/coordination-cluster.ts';
 
 const SETTINGS: WebhookSettings = {
   url: '',
@@ -36,7 +33,7 @@ const HANGS = { afterMs: Number.POSITIVE_INFINITY };
 type Respond = (request: WebhookRequest) => { afterMs?: number; status?: number; retryAfter?: string };
 
 const storeOf = (db: DirectClient, world: CoordinationCluster): WebhookStore =>
-  new WebhookStore(db, world.cluster.client(0).clock);
+  new WebhookStore(db, world.addClientMachine(0).clock);
 
 /** The URL of the webhook is the name of its queue. */
 const set = (
@@ -48,7 +45,7 @@ const set = (
 
 function startGateway(world: CoordinationCluster, respond: Respond) {
   const { db, host } = world.open();
-  const { clock, random } = world.cluster.client(0);
+  const { clock, random } = world.addClientMachine(0);
   const bodies: string[] = [];
   const send = async (request: WebhookRequest, signal: AbortSignal): Promise<SendResult> => {
     bodies.push(String(request.body));
@@ -64,7 +61,7 @@ function startGateway(world: CoordinationCluster, respond: Respond) {
 it.each([1, 2])('delivers each group in order while gateways, nodes and the receiver fail: seed %i', (seed) =>
   inCluster(
     async (db, world) => {
-      const [random, store, { cluster }] = [new Prng(seed), storeOf(db, world), world];
+      const [random, store, cluster] = [new Prng(seed), storeOf(db, world), world];
       const queue = db.queue<[group: number, sequence: number]>('events');
       const [groups, length] = [5, 40];
       await set(store, 'events');
@@ -163,10 +160,10 @@ it('does not send a message again after an outage that is shorter than its deliv
     const { host, bodies } = startGateway(world, () => ({ afterMs: 3000 }));
     await db.queue('jobs').enqueue(1);
     while (bodies.length === 0) await world.sleep(100);
-    for (const server of world.cluster.servers) world.cluster.kill(server, 'kill');
-    world.cluster.network.breakConnections((from) => from === host);
+    for (const server of world.servers) world.kill(server, 'kill');
+    world.network.breakConnections((from) => from === host);
     await world.sleep(12_000);
-    world.cluster.startAll();
+    world.startAll();
     await world.sleep(60_000);
     expect(bodies).toEqual(['1']);
     expect(await db.queue('jobs').stats()).toMatchObject(EMPTY);
@@ -194,10 +191,10 @@ it('a gateway that cannot check for changes drops its webhooks, and finds them a
     await set(storeOf(db, world), 'jobs');
     const { dispatcher, host, bodies } = startGateway(world, () => ({}));
     await world.sleep(2000);
-    world.cluster.network.partition([host], world.cluster.serverHosts);
+    world.network.partition([host], world.serverHosts);
     await world.sleep(WEBHOOK_STALE_MS + 10_000);
     expect(dispatcher.webhooks).toEqual([]);
-    world.cluster.network.healAll();
+    world.network.healAll();
     await db.queue('jobs').enqueue(1);
     await world.sleep(20_000);
     expect(bodies).toEqual(['1']);

@@ -7,7 +7,7 @@ import { MESSAGE_BYTES_MAX } from '@holdfast/coordination';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '@holdfast/wire';
 import { Webhook } from 'standardwebhooks';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { ROOT, TestCluster, WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { ROOT, LaunchedCluster, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 import { command } from '../../framework/command.ts';
 import { connectToGateway } from '../../framework/patient-client.ts';
 import { pythonSkipReason, runPython } from '../../framework/python.ts';
@@ -15,14 +15,14 @@ import { type Received, startReceiver } from './receiver.ts';
 
 const POLL = { timeout: WAIT_MS_MAX };
 
-let cluster: TestCluster;
+let cluster: LaunchedCluster;
 let db: GatewayClient;
 /** Has two authorities with a certificate each. The gateway trusts the first. */
 let setups: string;
 beforeAll(async () => {
   setups = mkdtempSync(join(tmpdir(), 'holdfast-webhooks-'));
   for (const name of ['trusted', 'unknown']) await command(['init', join(setups, name), '127.0.0.1'], {});
-  cluster = await TestCluster.start(undefined, {
+  cluster = await LaunchedCluster.start(undefined, {
     HOLDFAST_WEBHOOK_ALLOW: '127.0.0.1',
     NODE_EXTRA_CA_CERTS: join(setups, 'trusted', 'ca.pem'),
   });

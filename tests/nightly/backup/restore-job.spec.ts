@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Client } from '@holdfast/client';
 import { until } from '@holdfast/launcher';
 import { expect, it } from 'vitest';
-import { WAIT_MS_MAX, TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { connect } from '../../framework/patient-client.ts';
 
 const ROWS = 40_000;
@@ -26,9 +26,14 @@ async function rowsOf(db: Client): Promise<readonly string[]> {
 it('everything comes back into an empty cluster by a job, while an admin process and a node are killed', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-restore-'));
   const place = { HOLDFAST_BACKUP_TO: directory };
-  const call = async (cluster: TestCluster, url: string, kind: string, parameters = {}): Promise<Job> =>
+  const call = async (cluster: LaunchedCluster, url: string, kind: string, parameters = {}): Promise<Job> =>
     cluster.call<Job>(url, 'POST', '/v1/jobs', { kind, parameters });
-  const watch = (cluster: TestCluster, url: string, { id }: Job, states: readonly string[]): Promise<Job> =>
+  const watch = (
+    cluster: LaunchedCluster,
+    url: string,
+    { id }: Job,
+    states: readonly string[],
+  ): Promise<Job> =>
     until(`the job is ${states.join(' or ')}`, 4 * WAIT_MS_MAX, async () => {
       const job = await cluster.call<Job>(url, 'GET', `/v1/jobs/${id}`);
       return states.includes(job.state) && job;
@@ -38,7 +43,7 @@ it('everything comes back into an empty cluster by a job, while an admin process
     let expected: readonly string[];
     let backup: Job;
     {
-      await using source = await TestCluster.start();
+      await using source = await LaunchedCluster.start();
       await using db = await connect(source.nodesUrl);
       for (let i = 0; i < ROWS; i += 1000) {
         const rows = Array.from({ length: 1000 }, (_, j) => [`row-${i + j}`, TEXT + (i + j)] as const);
@@ -49,7 +54,7 @@ it('everything comes back into an empty cluster by a job, while an admin process
       backup = await watch(source, url, await call(source, url, 'backup'), ends);
       expect(backup.state).toBe('done');
     }
-    await using target = await TestCluster.start();
+    await using target = await LaunchedCluster.start();
     const first = await target.addAdmin(place);
     const job = await call(target, first.url, 'restore', { backup: backup.result?.id });
     await watch(target, first.url, job, ['running', ...ends]);

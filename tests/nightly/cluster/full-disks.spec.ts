@@ -6,7 +6,7 @@ import { backupWorld, openDirectory } from '@holdfast/backup/node';
 import { connectToNodes } from '@holdfast/client/node';
 import { FOUNDERS, nodeName, until } from '@holdfast/launcher';
 import { expect, it } from 'vitest';
-import { TestCluster } from '../../framework/cluster.ts';
+import { LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { mayMount, mountSmallDisks } from '../../framework/small-disks.ts';
 
 const DISK_MEBIBYTES = 96;
@@ -19,7 +19,7 @@ it('answers every strong read and makes a backup while all disks are full, and d
   skip,
 }) => {
   skip(!mayMount(), 'needs the right to mount: run it as root, or under `unshare -rm`');
-  await using cluster = await TestCluster.start((directory) =>
+  await using cluster = await LaunchedCluster.start((directory) =>
     mountSmallDisks(directory, FOUNDERS.map(nodeName), DISK_MEBIBYTES),
   );
   const { http } = cluster;

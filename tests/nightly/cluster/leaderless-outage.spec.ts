@@ -1,6 +1,6 @@
 import { pause } from '@holdfast/launcher';
 import { expect, it, onTestFailed } from 'vitest';
-import { WAIT_MS_MAX, sharedCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, sharedCluster } from '../../framework/launched-cluster.ts';
 import { outage } from '../../framework/outage.ts';
 
 /** How long two of three nodes are dead. The nightly workflow sets 10. */

@@ -1,13 +1,13 @@
 import { REPLICA_PLACES } from '@holdfast/catalog';
 import { until } from '@holdfast/launcher';
 import { beforeAll, expect, it, onTestFailed } from 'vitest';
-import { WAIT_MS_MAX, sharedCluster, TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, sharedCluster, LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { command } from '../../framework/command.ts';
 import { type Answer, parseBody } from '../../framework/http.ts';
 import { outage } from '../../framework/outage.ts';
 import { connect } from '../../framework/patient-client.ts';
 
-let cluster: TestCluster;
+let cluster: LaunchedCluster;
 beforeAll(async () => {
   cluster = await sharedCluster();
 });
@@ -145,7 +145,7 @@ it.each(['gatewayUrl', 'nodesUrl'] as const)(
 );
 
 it('`cluster remove` keeps the only copy of a keyspace, and refuses while that is unreachable', async () => {
-  await using own = await TestCluster.start();
+  await using own = await LaunchedCluster.start();
   await using db = await connect(own.gatewayUrl, { token: own.rootKey, deadlineMs: WAIT_MS_MAX });
   await db.keyspaces.create('single', { replication: { mode: 'leaderless', factor: 1 } });
   const rows = db.keyspace<number>('single');

@@ -1,6 +1,6 @@
 import { answersOk, until } from '@holdfast/launcher';
 import { expect, it } from 'vitest';
-import { WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 import { Load } from '../../framework/load.ts';
 import { clusterCommand as cluster, ServerProcesses } from '../../framework/server-processes.ts';
 

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { answersOk, Child, type Ending, until } from '@holdfast/launcher';
 import { nodeReportSchema, type NodeReport } from '@holdfast/service';
-import { WAIT_MS_MAX, ROOT } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, ROOT } from '../../framework/launched-cluster.ts';
 
 const CLUSTER_ID = '5ca1ab1e5ca1ab1e5ca1ab1e5ca1ab1e';
 const PORT = 7711;

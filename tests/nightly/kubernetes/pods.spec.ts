@@ -1,7 +1,7 @@
 import { connect } from '@holdfast/client/node';
 import { until } from '@holdfast/launcher';
 import { expect, it } from 'vitest';
-import { WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 import { Load } from '../../framework/load.ts';
 import { LocalStatefulSet } from './local-stateful-set.ts';
 

@@ -7,7 +7,7 @@ import { delimiter, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { freePorts, until } from '@holdfast/launcher';
 import { expect, it, onTestFinished } from 'vitest';
-import { ROOT } from '../../framework/cluster.ts';
+import { ROOT } from '../../framework/launched-cluster.ts';
 import { nodeBinary } from '../../framework/node-versions.ts';
 
 const STEP_MS_MAX = 300_000;

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { freeClusterPorts } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { sharedCluster, type TestCluster } from '../../framework/cluster.ts';
-import { type RunningGateway, WITHOUT_AUTH } from '../../framework/cluster-under-test.ts';
+import { sharedCluster, type LaunchedCluster } from '../../framework/launched-cluster.ts';
+import { type RunningGateway, WITHOUT_AUTH } from '../../framework/gateway-cluster.ts';
 import { nodeBinary } from '../../framework/node-versions.ts';
 import { Stranger } from '../../framework/stranger.ts';
 
@@ -20,7 +20,7 @@ const page = await readFile(
 );
 const [, RECIPE = ''] = /^## Test runners\s+```ts\n([\s\S]*?)^```/m.exec(page) ?? [];
 
-let cluster: TestCluster;
+let cluster: LaunchedCluster;
 let gateway: RunningGateway;
 let stranger: Stranger;
 

@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { WAIT_MS_MAX } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 import { CLUSTER, NpmStart, START } from '../../framework/npm-start.ts';
 
 let npm: NpmStart;

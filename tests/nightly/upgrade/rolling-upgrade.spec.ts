@@ -9,7 +9,7 @@ import { PROTOCOL_VERSION_MAX } from '@holdfast/wire';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { prepareBuild, obstacleTo, buildNextVersion } from '../../../tools/release/prepare-build.ts';
 import { command } from '../../framework/command.ts';
-import { WAIT_MS_MAX, START_MS, TestCluster } from '../../framework/cluster.ts';
+import { WAIT_MS_MAX, START_MS, LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { Http } from '../../framework/http.ts';
 import { Load } from '../../framework/load.ts';
 import { skipIf } from '../../framework/skip-if.ts';
@@ -37,7 +37,7 @@ describe(
   () => {
     let earlier: string;
     let next: string;
-    let cluster: TestCluster;
+    let cluster: LaunchedCluster;
     let spare: Child;
     let sparePort: number;
     let http: Http;
@@ -48,7 +48,7 @@ describe(
     beforeAll(async () => {
       earlier = prepareBuild(EARLIER);
       next = buildNextVersion();
-      cluster = await TestCluster.start(undefined, {}, earlier, true);
+      cluster = await LaunchedCluster.start(undefined, {}, earlier, true);
       [sparePort] = await freePorts(1);
       ({ child: spare } = await cluster.addGateway({}, sparePort, earlier));
       http = new Http(cluster.gatewayUrl, cluster.rootKey);

@@ -5,7 +5,7 @@ const FILES: Readonly<Record<string, string>> = {
   'tests/long/near.spec.ts': "import { a } from '@holdfast/raft';",
   'tests/long/far.spec.ts': "import { start } from '../framework/cluster.ts';",
   'tests/long/page.spec.ts': "new PageSession('growing.md'); read(join(ROOT, 'infra', 'helm'));",
-  'tests/framework/cluster.ts': "const BUNDLES = join(ROOT, '.holdfast', 'servers');",
+  'tests/framework/launched-cluster.ts': "const BUNDLES = join(ROOT, '.holdfast', 'servers');",
   'apps/data-node/package.json': '{ "dependencies": { "@holdfast/raft": "0.1.0" } }',
 };
 const checkout = {
@@ -20,7 +20,7 @@ const inputs = new Map([
 it.each([
   ['a source, the closest job first', ['libs/replication/raft/src/vote.ts'], ['canary', 'near', 'far']],
   ['a server that a test starts', ['apps/gateway/src/main.ts'], ['far']],
-  ['a fixture', ['tests/framework/cluster.ts'], ['far']],
+  ['a fixture', ['tests/framework/launched-cluster.ts'], ['far']],
   ['a page that a test names', ['docs/operations/growing.md'], ['page']],
   ['a file in a folder that a test reads', ['infra/helm/values.yaml'], ['page']],
   [

@@ -2,7 +2,7 @@ import { createHistogram } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
 import { hostAndPort } from '../harness/load/address.ts';
 import { HttpConnection, httpRequest } from '../harness/load/http-connection.ts';
-import { numberedKey, randomValue } from '../harness/loaded-cluster.ts';
+import { numberedKey, randomValue } from '../harness/benchmark-cluster.ts';
 import { ROOT_KEY } from '../harness/systems/cluster-id.ts';
 
 const CLIENTS = 64;

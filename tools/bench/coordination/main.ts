@@ -15,7 +15,7 @@ import { connect } from '@holdfast/client/node';
 import type * as BullMQ from 'bullmq';
 import { ROOT } from '../../root.ts';
 import { hostAndPort } from '../harness/load/address.ts';
-import { inLoops } from '../harness/loaded-cluster.ts';
+import { inLoops } from '../harness/benchmark-cluster.ts';
 import { cpuSeconds } from '../harness/process-usage.ts';
 import { median } from '../harness/statistics.ts';
 import { etcd } from '../harness/systems/etcd.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '@holdfast/launcher';
 import type { Figures } from '../harness/figures.ts';
-import { inLoops, numberedKey } from '../harness/loaded-cluster.ts';
+import { inLoops, numberedKey } from '../harness/benchmark-cluster.ts';
 import { type GrowingCluster, measureSeconds, WAIT_MS_MAX } from './growing-cluster.ts';
 
 /** Figures by the size at which they were measured. */

@@ -8,7 +8,7 @@ import { nodeId } from '@holdfast/io';
 import { freeClusterPorts, freePorts, LocalCluster, nodesUrl, until } from '@holdfast/launcher';
 import { hostAndPort } from '../harness/load/address.ts';
 import { HttpConnection, httpRequest } from '../harness/load/http-connection.ts';
-import { inLoops } from '../harness/loaded-cluster.ts';
+import { inLoops } from '../harness/benchmark-cluster.ts';
 import { cpuSeconds } from '../harness/process-usage.ts';
 
 export const WAIT_MS_MAX = 600_000;

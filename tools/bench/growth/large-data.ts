@@ -4,7 +4,7 @@ import { bytes } from '@holdfast/client';
 import { connect } from '@holdfast/client/node';
 import { nodesUrl, until } from '@holdfast/launcher';
 import { directoryBytes } from '../harness/process-usage.ts';
-import { inLoops, numberedKey, randomValue, withRetries } from '../harness/loaded-cluster.ts';
+import { inLoops, numberedKey, randomValue, withRetries } from '../harness/benchmark-cluster.ts';
 import type { Curve } from './axes.ts';
 import { type GrowingCluster, measureSeconds, WAIT_MS_MAX } from './growing-cluster.ts';
 

@@ -13,7 +13,7 @@ import { Prng } from '@holdfast/io';
 import { trailingCpuSeconds } from '../against/trailing-work.ts';
 import { environment } from '../harness/environment.ts';
 import { Keys } from '../harness/load/keys.ts';
-import { inLoops, withRetries } from '../harness/loaded-cluster.ts';
+import { inLoops, withRetries } from '../harness/benchmark-cluster.ts';
 import { median } from '../harness/statistics.ts';
 import { ROOT_KEY } from '../harness/systems/cluster-id.ts';
 import { holdfastHttp } from '../harness/systems/holdfast-http.ts';

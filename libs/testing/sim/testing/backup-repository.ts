@@ -6,7 +6,7 @@ import type { NodeSettings } from '@holdfast/store';
 import { expect } from 'vitest';
 import { uncompressedCodec } from '../src/world/backup-codec.ts';
 import { BackupProcess, type Bucket } from './backup-processes.ts';
-import { CalmCluster } from './calm-cluster.ts';
+import { SimulatedCluster } from '../src/cluster/simulated-cluster.ts';
 
 const WAIT_MS_MAX = 1_000_000;
 
@@ -18,7 +18,7 @@ export interface StoredManifest {
 }
 
 /** A cluster of one node whose processes share a bucket, and a record of what was written to it. */
-export class RepositoryCluster extends CalmCluster {
+export class RepositoryCluster extends SimulatedCluster {
   readonly client: DirectClient;
   readonly bucket: Bucket;
   readonly #writes: { readonly revision: number; readonly key: string; readonly value?: number }[] = [];
@@ -26,14 +26,14 @@ export class RepositoryCluster extends CalmCluster {
 
   constructor(seed: number, bucket: Bucket = new Map(), settings: Partial<NodeSettings> = {}) {
     super({ seed, nodes: 1, settings });
-    this.start();
+    this.startAll();
     this.client = this.connect(0);
     this.bucket = bucket;
     this.#names = seed * 100_000;
   }
 
   process(): BackupProcess {
-    const shared = { client: this.client, clock: this.cluster.client(1).clock, codec: uncompressedCodec };
+    const shared = { client: this.client, clock: this.addClientMachine(1).clock, codec: uncompressedCodec };
     return new BackupProcess(shared, this.bucket, this.#names++);
   }
 
@@ -43,7 +43,7 @@ export class RepositoryCluster extends CalmCluster {
   }
 
   run<T>(work: Promise<T>): Promise<T> {
-    return this.within(work, WAIT_MS_MAX);
+    return this.settle(work, WAIT_MS_MAX);
   }
 
   /** Without a value, deletes the key. @returns the revision */

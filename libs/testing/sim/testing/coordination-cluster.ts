@@ -1,18 +1,18 @@
 import { DirectClient } from '@holdfast/client/direct';
 import { sleep } from '@holdfast/io';
 import { CLUSTER_ID, type StoreClusterOptions } from '../src/cluster/store-cluster.ts';
-import { CalmCluster } from './calm-cluster.ts';
+import { SimulatedCluster } from '../src/cluster/simulated-cluster.ts';
 
-/** A calm cluster for tests of leases, locks and queues, which run as one function in virtual time. */
-export class CoordinationCluster extends CalmCluster {
-  readonly #clock = this.cluster.client(0).clock;
+/** A cluster for tests of leases, locks and queues, which run as one function in virtual time. */
+export class CoordinationCluster extends SimulatedCluster {
+  readonly #clock = this.addClientMachine(0).clock;
 
   /** A client as `connect` returns it, on a machine of its own. */
   open(): { readonly db: DirectClient; readonly host: string } {
-    const environment = this.cluster.client(this.cluster.clientHosts.length);
+    const environment = this.addClientMachine(this.clientHosts.length);
     const db = new DirectClient({
       ...environment,
-      seeds: this.cluster.addresses,
+      seeds: this.addresses,
       clusterId: CLUSTER_ID,
       exactlyOnce: true,
     });
@@ -31,15 +31,15 @@ export class CoordinationCluster extends CalmCluster {
 /**
  * Runs `test` with a client of a new cluster, for at most an hour of virtual time.
  *
- * @param different options that differ from a calm cluster
+ * @param different options that differ from the defaults
  */
 export async function inCluster(
   test: (db: DirectClient, world: CoordinationCluster) => Promise<void>,
   different: Partial<StoreClusterOptions> = {},
 ): Promise<void> {
-  const world = new CoordinationCluster(different).start();
+  const world = new CoordinationCluster(different).startAll();
   const { db } = world.open();
-  await world.within(
+  await world.settle(
     db.ready().then(() => test(db, world)),
     3_600_000,
   );

@@ -21,7 +21,7 @@ export class CountingCluster extends CoordinationCluster {
 
   constructor(different: Partial<StoreClusterOptions> = {}) {
     super(different);
-    const { invariants } = this.cluster;
+    const { invariants } = this;
     const counts = this.#counts;
     invariants.of = (node: NodeId) => {
       const observer = RaftInvariants.prototype.of.call(invariants, node);
@@ -45,7 +45,7 @@ export class CountingCluster extends CoordinationCluster {
 
   /** The work of the cluster during `action`, including what it does in the background. */
   async count(action: () => Promise<unknown>): Promise<Work> {
-    const { counters } = this.cluster.network;
+    const { counters } = this.network;
     const before = { ...this.#counts, bytes: counters.bytes };
     await action();
     const { messages, entries, snapshots } = this.#counts;
@@ -59,7 +59,7 @@ export class CountingCluster extends CoordinationCluster {
 
   /** Runs a test for at most an hour of virtual time. */
   run(test: () => Promise<void>): Promise<void> {
-    return this.start().within(test(), 3_600_000);
+    return this.startAll().settle(test(), 3_600_000);
   }
 
   /** Polls in virtual time. @returns the milliseconds that have passed */

@@ -24,7 +24,7 @@ export class LimitsCluster extends BackupCluster {
   }
 
   run<T>(work: (db: DirectClient) => Promise<T>): Promise<T> {
-    return this.within(
+    return this.settle(
       this.client.ready(WAIT_MS_MAX).then(() => work(this.client)),
       WAIT_MS_MAX,
     );
@@ -48,12 +48,11 @@ export class LimitsCluster extends BackupCluster {
    * @param keyspaces each is split at a key of the greatest length, which is then merged again
    */
   async expectToSurvive(keyspaces: readonly string[]): Promise<void> {
-    const { cluster } = this;
     const before = await this.#describe();
     const check = async (step: string): Promise<void> => expect(await this.#describe(), step).toEqual(before);
 
-    for (const server of cluster.servers) cluster.kill(server, 'power');
-    for (const server of cluster.servers) cluster.start(server);
+    for (const server of this.servers) this.kill(server, 'power');
+    for (const server of this.servers) this.start(server);
     await this.pass(10_000);
     await check('restart');
 
@@ -63,7 +62,7 @@ export class LimitsCluster extends BackupCluster {
     for (const name of keyspaces) await this.#retry((db) => db.cluster.merge(name, middle));
     await check('merge');
 
-    const added = cluster.addServer();
+    const added = this.addServer();
     await this.run(async (db) => {
       await db.cluster.addNode(added.id, added.address);
       await db.cluster.settled(WAIT_MS_MAX);
@@ -85,7 +84,7 @@ export class LimitsCluster extends BackupCluster {
     await target.run(() => restoreBackup(target.backups, { backup }));
     expect(await target.#describe(false), 'restore').toEqual(await this.#describe(false));
     await this.pass(10_000);
-    await checkFinalState(cluster);
+    await checkFinalState(this);
   }
 
   /** Ranges refuse a change while they complete the previous one. */

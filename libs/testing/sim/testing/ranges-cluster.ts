@@ -3,7 +3,7 @@ import { DirectClient } from '@holdfast/client/direct';
 import { expect } from 'vitest';
 import { CLUSTER_ID } from '../src/cluster/store-cluster.ts';
 import type { Server } from '../src/cluster/server.ts';
-import { CalmCluster } from './calm-cluster.ts';
+import { SimulatedCluster } from '../src/cluster/simulated-cluster.ts';
 
 /** Nodes that were away get a snapshot, because the others drop their log soon. */
 export const SHORT_LOG = {
@@ -24,18 +24,18 @@ export async function collect<T>(rows: AsyncIterable<T>): Promise<readonly T[]> 
 }
 
 /** A running cluster for tests that change its ranges while their keys are in use. */
-export class RangesCluster extends CalmCluster {
+export class RangesCluster extends SimulatedCluster {
   readonly client: DirectClient;
 
   constructor() {
     super();
-    this.start();
+    this.startAll();
     this.client = this.connect(0);
   }
 
   /** Number of ranges on each node. */
   get ranges(): readonly number[] {
-    return this.cluster.servers.map(({ node }) => node?.status().ranges.length ?? 0);
+    return this.servers.map(({ node }) => node?.status().ranges.length ?? 0);
   }
 
   /**
@@ -43,7 +43,7 @@ export class RangesCluster extends CalmCluster {
    * @returns that node, and a client that knows the others only
    */
   async replaceLeaderUnnoticed(): Promise<{ readonly old: Server; readonly other: DirectClient }> {
-    const { servers, network } = this.cluster;
+    const { servers, network } = this;
     const led = (server: Server): number =>
       [...server.node!.ranges.values()].filter(({ isLeader }) => isLeader).length;
     const [old, ...others] = servers.toSorted((a, b) => led(b) - led(a));
@@ -54,7 +54,7 @@ export class RangesCluster extends CalmCluster {
     }
     await this.pass(1000);
     const seeds = others.map(({ address }) => address);
-    return { old, other: new DirectClient({ ...this.cluster.client(1), seeds, clusterId: CLUSTER_ID }) };
+    return { old, other: new DirectClient({ ...this.addClientMachine(1), seeds, clusterId: CLUSTER_ID }) };
   }
 
   /** Keys with a time to live are watched while their range changes: each expires, and no event is lost or repeated. */
@@ -67,14 +67,14 @@ export class RangesCluster extends CalmCluster {
       for await (const event of numbers.watch({ prefix, signal: stop.signal })) events.push(event);
     })();
     await this.pass(200);
-    for (const key of keys) await this.within(numbers.set(key, 1, { ttlMs: 3_000 }));
-    await this.within(change());
-    await this.within(numbers.set(keys[39], 2));
+    for (const key of keys) await this.settle(numbers.set(key, 1, { ttlMs: 3_000 }));
+    await this.settle(change());
+    await this.settle(numbers.set(keys[39], 2));
     await this.pass(8_000);
-    expect(await this.within(numbers.get(keys[39]))).toMatchObject({ value: 2 });
-    expect(await this.within(numbers.get(keys[38]))).toBeUndefined();
+    expect(await this.settle(numbers.get(keys[39]))).toMatchObject({ value: 2 });
+    expect(await this.settle(numbers.get(keys[38]))).toBeUndefined();
     stop.abort();
-    await this.within(watching);
+    await this.settle(watching);
     const count = (type: string): number => events.filter((event) => event.type === type).length;
     expect([count('put'), count('expire') + count('delete')]).toEqual([keys.length + 1, keys.length - 1]);
   }

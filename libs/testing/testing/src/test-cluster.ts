@@ -88,7 +88,7 @@ export class TestCluster implements AsyncDisposable {
       new Coverage(),
       report,
     );
-    this.#clock = this.#cluster.client(0).clock;
+    this.#clock = this.#cluster.addClientMachine(0).clock;
     this.#faults = new SeededFaultInjector(this.#cluster, new Prng(seed), faults);
     this.#time = new VirtualTime(scheduler, () => this.#clients.some(({ pendingOps }) => pendingOps > 0));
     this.#travel = new TimeTravel({
@@ -98,7 +98,7 @@ export class TestCluster implements AsyncDisposable {
         () => this.#client({ exactlyOnce: true, deadlineMs: OWN_DEADLINE_MS, trace: () => undefined }),
         this.#clock,
       ),
-      sleep: (ms) => this.#cluster.sleep(ms),
+      sleep: (ms) => this.#cluster.suspend(ms),
       hasFault: () => this.#faults.isActive,
       report,
     });
@@ -172,7 +172,7 @@ export class TestCluster implements AsyncDisposable {
   }
 
   #client(options: Partial<ClientOptions>): DirectClient {
-    const environment = this.#cluster.client(this.#cluster.clientHosts.length);
+    const environment = this.#cluster.addClientMachine(this.#cluster.clientHosts.length);
     const { host } = environment.process;
     const client = new DirectClient({
       ...environment,

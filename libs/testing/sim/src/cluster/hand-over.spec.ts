@@ -3,7 +3,7 @@ import { type NodeId, pureKernels, rangeId } from '@holdfast/io';
 import type { Node } from '@holdfast/store';
 import { encodeHello } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
-import { CalmCluster } from '../../testing/calm-cluster.ts';
+import { SimulatedCluster } from './simulated-cluster.ts';
 import { clientHello, RawClient } from '../../testing/raw-client.ts';
 import type { Server } from './server.ts';
 
@@ -13,14 +13,14 @@ type Replica = NonNullable<ReturnType<Node['ranges']['get']>>;
 const RANGE = rangeId(4);
 
 class World {
-  readonly calm = new CalmCluster();
+  readonly cluster = new SimulatedCluster();
   /** The leaders that the client assumed, in order. */
   readonly heard: string[] = [];
   readonly #values: Keyspace<unknown>;
 
   constructor() {
-    this.calm.start();
-    this.#values = this.calm
+    this.cluster.startAll();
+    this.#values = this.cluster
       .connect(0, {
         leaderFound: (range, node) => void (range === RANGE && this.heard.push(`found ${node}`)),
         leaderLost: (range, node) => void (range === RANGE && this.heard.push(`lost ${node}`)),
@@ -30,18 +30,18 @@ class World {
 
   /** Writes and returns the duration in milliseconds. */
   async write(value: number): Promise<number> {
-    const { scheduler } = this.calm;
+    const { scheduler } = this.cluster;
     const beganMs = scheduler.nowMs;
-    await this.calm.within(this.#values.set('k', value));
+    await this.cluster.settle(this.#values.set('k', value));
     return scheduler.nowMs - beganMs;
   }
 
   async read(): Promise<unknown> {
-    return (await this.calm.within(this.#values.get('k')))?.value;
+    return (await this.cluster.settle(this.#values.get('k')))?.value;
   }
 
   get leader(): { readonly server: Server; readonly replica: Replica } {
-    for (const server of this.calm.cluster.servers) {
+    for (const server of this.cluster.servers) {
       const replica = server.node?.ranges.get(RANGE);
       if (replica?.isLeader === true) return { server, replica };
     }
@@ -51,7 +51,7 @@ class World {
   /** Another node. */
   get transferee(): Server {
     const { server: leader } = this.leader;
-    return this.calm.cluster.servers.find((server) => server !== leader)!;
+    return this.cluster.servers.find((server) => server !== leader)!;
   }
 
   /** The leader transfers the range: its writes wait from now on. */
@@ -65,7 +65,7 @@ class World {
 describe('a write while the leadership is handed over', () => {
   it('is reported at its end, with the new leader', async () => {
     const world = new World();
-    await world.calm.pass(3_000);
+    await world.cluster.pass(3_000);
     const usualMs = await world.write(1);
     await world.write(2);
     const { server } = world.leader;
@@ -81,11 +81,11 @@ describe('a write while the leadership is handed over', () => {
 
   it('waits for the end of one that comes to nothing, and the leader stays known', async () => {
     const world = new World();
-    await world.calm.pass(3_000);
+    await world.cluster.pass(3_000);
     await world.write(1);
     const { server } = world.leader;
     const { transferee } = world;
-    const { network } = world.calm.cluster;
+    const { network } = world.cluster;
     network.link(server.machine.host, transferee.machine.host).sever();
     world.heard.length = 0;
     world.give(transferee.id);
@@ -101,34 +101,34 @@ describe('a write while the leadership is handed over', () => {
 describe('a node that stops', () => {
   it('responds to a write that was on its way, so that its outcome is known', async () => {
     const world = new World();
-    await world.calm.pass(3_000);
+    await world.cluster.pass(3_000);
     await world.write(1);
     const { server } = world.leader;
-    const { network, clientHosts } = world.calm.cluster;
+    const { network, clientHosts } = world.cluster;
     // The other nodes have taken over long before the write arrives.
     network.link(clientHosts[0], server.machine.host).clogMs = 100;
-    const beganMs = world.calm.scheduler.nowMs;
-    const stopping = server.node!.stop().then(() => world.calm.scheduler.nowMs - beganMs);
+    const beganMs = world.cluster.scheduler.nowMs;
+    const stopping = server.node!.stop().then(() => world.cluster.scheduler.nowMs - beganMs);
     await world.write(2);
     // The client has closed the connection; the longest wait would be 3 s.
-    expect(await world.calm.within(stopping)).toBeLessThan(1000);
+    expect(await world.cluster.settle(stopping)).toBeLessThan(1000);
     expect(await world.read()).toBe(2);
   });
 
   it('rejects the hello of a client that was connected before and has missed the goAway', async () => {
-    const { calm } = new World();
-    await calm.pass(3_000);
-    const [server] = calm.cluster.servers;
-    const { network } = calm.cluster.client(1);
+    const { cluster } = new World();
+    await cluster.pass(3_000);
+    const [server] = cluster.servers;
+    const { network } = cluster.addClientMachine(1);
     // The node waits for the first client to close its connection.
     const [known, late] = [
       new RawClient(network, server.address),
       new RawClient(network, server.address, 'none'),
     ];
-    await calm.pass(100);
+    await cluster.pass(100);
     const stopping = server.node!.stop();
     late.send(encodeHello(pureKernels, 1, clientHello()));
-    await calm.within(stopping);
+    await cluster.settle(stopping);
     expect([known.ack?.refusal, late.ack?.refusal]).toEqual([undefined, 'HF_UNAVAILABLE']);
   });
 });

@@ -8,7 +8,7 @@ import {
   PROTOCOL_VERSION_MAX,
 } from '@holdfast/wire';
 import { expect, it } from 'vitest';
-import { CalmCluster } from '../../testing/calm-cluster.ts';
+import { SimulatedCluster } from './simulated-cluster.ts';
 import { RawClient } from '../../testing/raw-client.ts';
 
 const HEAD = { deadlineMs: 5000, consistency: Consistency.strong, maxStalenessMs: 0, minRevision: 0 };
@@ -17,13 +17,14 @@ const RANGE = 6 as RangeId;
 const ELSEWHERE = new Set(['HF_NOT_LEADER', 'HF_WRONG_RANGE']);
 
 it('a node holds writes against the limits of their keyspace, whatever the client does, and knows them when they are raised', async () => {
-  const calm = new CalmCluster().start();
-  const { cluster } = calm;
-  const { keyspaces } = calm.connect(0);
-  const { id } = await calm.within(keyspaces.create('small', { keyBytesMax: 4, valueBytesMax: 8 }));
+  const cluster = new SimulatedCluster().startAll();
+  const { keyspaces } = cluster.connect(0);
+  const { id } = await cluster.settle(keyspaces.create('small', { keyBytesMax: 4, valueBytesMax: 8 }));
   const keyspace = id as KeyspaceId;
-  const clients = cluster.addresses.map((address) => new RawClient(cluster.client(1).network, address));
-  await calm.pass(1000);
+  const clients = cluster.addresses.map(
+    (address) => new RawClient(cluster.addClientMachine(1).network, address),
+  );
+  await cluster.pass(1000);
 
   /** What the leader answers to a client that looks at nothing. */
   const write = async (fill: (batch: DataRequestBuilder) => void): Promise<string> => {
@@ -32,7 +33,7 @@ it('a node holds writes against the limits of their keyspace, whatever the clien
       fill(batch);
       const known = client.frames.length;
       client.send(batch.toFrame(pureKernels, known + 2, PROTOCOL_VERSION_MAX, HEAD));
-      while (client.frames.length === known) await calm.pass(1);
+      while (client.frames.length === known) await cluster.pass(1);
       const answer = DataResponseReader.read(client.frames[known]!.payload, 1);
       const code = answer.ok(0) ? 'applied' : answer.error(0).code;
       if (!ELSEWHERE.has(code)) return code;
@@ -58,7 +59,7 @@ it('a node holds writes against the limits of their keyspace, whatever the clien
   );
   expect(await write((batch) => batch.delete(RANGE, keyspace, utf8('12345'), {}))).toBe('applied');
   for (let valueBytesMax = 9; valueBytesMax < 30; valueBytesMax++) {
-    await calm.within(keyspaces.update('small', { valueBytesMax }));
+    await cluster.settle(keyspaces.update('small', { valueBytesMax }));
     expect(await put('1234', 'x'.repeat(valueBytesMax))).toBe('applied');
   }
 });

@@ -2,7 +2,7 @@ import type { OpSink } from '@holdfast/client';
 import { utf8 } from '@holdfast/io';
 import { OpKind } from '@holdfast/wire';
 import { expect, it } from 'vitest';
-import { CalmCluster } from '../../testing/calm-cluster.ts';
+import { SimulatedCluster } from './simulated-cluster.ts';
 
 const CALLERS = 64;
 const WARM_UP_MS = 10;
@@ -10,9 +10,9 @@ const MEASURED_MS = 30;
 
 /** Reads that many callers complete, each with one at a time. @param tenant 0: a client without tenants */
 async function readsOf(tenant: number): Promise<number> {
-  const calm = new CalmCluster().start();
-  const client = calm.connect(0);
-  await calm.within(client.keyspace('default').set('a', 1));
+  const cluster = new SimulatedCluster().startAll();
+  const client = cluster.connect(0);
+  await cluster.settle(client.keyspace('default').set('a', 1));
   let reads = 0;
   const read = (caller: number): void => {
     client.submit({ kind: OpKind.get, keyspace: 'default', key: utf8('a'), tenant }, sink, caller);
@@ -27,9 +27,9 @@ async function readsOf(tenant: number): Promise<number> {
     },
   };
   for (let caller = 0; caller < CALLERS; caller++) read(caller);
-  await calm.pass(WARM_UP_MS);
+  await cluster.pass(WARM_UP_MS);
   reads = 0;
-  await calm.pass(MEASURED_MS);
+  await cluster.pass(MEASURED_MS);
   return reads;
 }
 

@@ -3,7 +3,7 @@ import { DirectClient } from '@holdfast/client/direct';
 import { rangeId } from '@holdfast/io';
 import { bootstrapRanges } from '@holdfast/store';
 import { Coverage, Violation } from '../checkers/violation.ts';
-import type { Cluster, TestClientOptions, TestClock } from '../rig/cluster.ts';
+import { type Cluster, SETTLE_MS_DEFAULT, type TestClientOptions, type TestClock } from '../rig/cluster.ts';
 import { Scheduler } from '../world/scheduler.ts';
 import { trueClock } from '../world/true-clock.ts';
 import { checkFinalState, settled } from './final-state.ts';
@@ -12,13 +12,25 @@ import { CLUSTER_ID, StoreCluster, type StoreClusterOptions } from './store-clus
 /** The limits of liveness allow for links with this latency, and are multiplied for slower ones. */
 const LATENCY_MS_ALLOWED = 40;
 
-/** The {@link Cluster} of simulated machines, with a scheduler of its own. */
+const DEFAULTS: StoreClusterOptions = {
+  seed: 1,
+  nodes: 3,
+  latency: { minMs: 0.1, meanMs: 0.5, spikes: 0, bandwidth: 100_000 },
+  turnUs: 50,
+  driftMax: 0,
+  skewMsMax: 0,
+  settings: {},
+};
+
+/** The {@link Cluster} of simulated machines, with a scheduler of its own. It has no faults except those that a test causes. */
 export class SimulatedCluster extends StoreCluster implements Cluster {
   readonly clock: TestClock;
   readonly coverage: Coverage;
   readonly slowdown: number;
 
-  constructor(options: StoreClusterOptions, coverage = new Coverage()) {
+  /** @param different the options that differ from three nodes with a fast network and exact clocks */
+  constructor(different: Partial<StoreClusterOptions> = {}, coverage = new Coverage()) {
+    const options = { ...DEFAULTS, ...different };
     const scheduler = new Scheduler();
     super(scheduler, options, coverage, (violation) => scheduler.fail(violation));
     this.clock = trueClock(scheduler);
@@ -26,12 +38,13 @@ export class SimulatedCluster extends StoreCluster implements Cluster {
     this.slowdown = Math.max(1, Math.ceil(options.latency.minMs / LATENCY_MS_ALLOWED));
   }
 
-  startAll(): void {
+  startAll(): this {
     for (const server of this.servers) this.start(server);
+    return this;
   }
 
   newClient(options: TestClientOptions = {}): DirectClient {
-    const environment = this.client(this.clientHosts.length);
+    const environment = this.addClientMachine(this.clientHosts.length);
     // By the end of a run, all founders can be lost or removed.
     const seeds = this.members.map(({ address }) => address);
     return new DirectClient({ ...environment, seeds, clusterId: CLUSTER_ID, ...options });
@@ -50,7 +63,7 @@ export class SimulatedCluster extends StoreCluster implements Cluster {
     return this.scheduler.runUntil(this.scheduler.nowUs + ms * 1000, isDone);
   }
 
-  settle<T>(work: Promise<T>, what: string, timeoutMs: number): Promise<T> {
+  settle<T>(work: Promise<T>, timeoutMs = SETTLE_MS_DEFAULT, what = 'what the test waits for'): Promise<T> {
     return settled(this.scheduler, work, what, timeoutMs);
   }
 

@@ -10,31 +10,30 @@ import {
   readWatchEnd,
 } from '@holdfast/wire';
 import { expect, it } from 'vitest';
-import { CalmCluster } from '../../testing/calm-cluster.ts';
+import { SimulatedCluster } from './simulated-cluster.ts';
 import { RawClient } from '../../testing/raw-client.ts';
 
 const VERSION = PROTOCOL_VERSION_MAX;
 const KEYSPACE = 1 as KeyspaceId;
 
 /** One node that leads all ranges, and a client after its handshake. */
-async function alone(different: ConstructorParameters<typeof CalmCluster>[0] = {}): Promise<{
-  readonly calm: CalmCluster;
+async function alone(different: ConstructorParameters<typeof SimulatedCluster>[0] = {}): Promise<{
+  readonly cluster: SimulatedCluster;
   readonly client: RawClient;
 }> {
-  const calm = new CalmCluster({ nodes: 1, ...different }).start();
-  await calm.within(calm.connect(0).keyspace('default').set('a', 1));
-  const { cluster } = calm;
-  const client = new RawClient(cluster.client(1).network, cluster.addresses[0]!);
-  await calm.pass(100);
-  return { calm, client };
+  const cluster = new SimulatedCluster({ nodes: 1, ...different }).startAll();
+  await cluster.settle(cluster.connect(0).keyspace('default').set('a', 1));
+  const client = new RawClient(cluster.addClientMachine(1).network, cluster.addresses[0]!);
+  await cluster.pass(100);
+  return { cluster, client };
 }
 
 it('a client that asks for the map all the time gets it as often as it takes it', async () => {
   const latency = { minMs: 0.1, meanMs: 0.1, spikes: 0, bandwidth: 1_000 };
-  const { calm, client } = await alone({ latency });
+  const { cluster, client } = await alone({ latency });
   for (let id = 1; id <= 10_000; id++)
     client.send(encodeRangeMapRequest(pureKernels, VERSION, id, { generation: 0 }));
-  await calm.pass(20_000);
+  await cluster.pass(20_000);
   const refused = client.frames.filter(({ type }) => type === FrameType.error);
   expect(client.frames.length).toBeGreaterThan(1000);
   expect(refused.length).toBeGreaterThan(0);
@@ -42,7 +41,7 @@ it('a client that asks for the map all the time gets it as often as it takes it'
 });
 
 it('different intervals are watched up to a number of bytes, which long keys use up sooner', async () => {
-  const { calm, client } = await alone({ settings: { watch: { boundBytesMax: 3 * KEY_BYTES_MAX } } });
+  const { cluster, client } = await alone({ settings: { watch: { boundBytesMax: 3 * KEY_BYTES_MAX } } });
   const range = 4 as RangeId;
   const watch = (id: number, start: string): void => {
     const interval = {
@@ -65,10 +64,10 @@ it('different intervals are watched up to a number of bytes, which long keys use
       .filter(({ type }) => type === FrameType.watchEnd)
       .map(({ requestId, payload }) => `${requestId} ${readWatchEnd(payload).reason}`);
   for (const [i, start] of ['k1', 'k2', 'k3'].entries()) watch(i + 2, start);
-  await calm.pass(100);
+  await cluster.pass(100);
   expect(refused()).toEqual(['4 HF_OVERLOADED']);
   client.send(encodeWatchCancel(pureKernels, VERSION, 2));
   watch(5, 'k3');
-  await calm.pass(100);
+  await cluster.pass(100);
   expect(refused()).toHaveLength(1);
 });

@@ -1,17 +1,17 @@
 import { json } from '@holdfast/client';
 import { describe, expect, it } from 'vitest';
-import { CalmCluster } from '../../testing/calm-cluster.ts';
+import { SimulatedCluster } from './simulated-cluster.ts';
 
 const SCANS = 300;
 
 describe('a scan of one moment', () => {
   it('sees all of a transaction or nothing, while the log of the leader is slow', async () => {
     const latency = { minMs: 0.1, meanMs: 0.1, spikes: 0, bandwidth: 100_000 };
-    const world = new CalmCluster({ latency, turnUs: 10 }).start();
-    const { cluster, scheduler } = world;
+    const world = new SimulatedCluster({ latency, turnUs: 10 }).startAll();
+    const { scheduler } = world;
     const [writer, reader] = [0, 1].map((index) => world.connect(index).keyspace('default', json<number>()));
     await scheduler.runUntil(3_000_000);
-    const leader = cluster.servers.find(
+    const leader = world.servers.find(
       ({ node }) => node!.status().ranges.at(1)!.leader === node!.self.nodeId,
     )!;
     leader.machine.faults.slowdown = 100;

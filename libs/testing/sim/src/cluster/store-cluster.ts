@@ -202,7 +202,7 @@ export class StoreCluster implements DamagedCluster {
   }
 
   /** A machine for a client, whose process never ends. */
-  client(index: number): Environment {
+  addClientMachine(index: number): Environment {
     const host = `10.0.1.${index}`;
     this.#clientHosts.push(host);
     const machine = this.machine(CLIENT_MACHINES + index, host);
@@ -214,7 +214,7 @@ export class StoreCluster implements DamagedCluster {
    * Every machine sleeps for this time. Monotonic clocks exclude it, so it causes no elections, but values expire. Only between
    * two runs of the scheduler.
    */
-  sleep(ms: number): void {
+  suspend(ms: number): void {
     for (const { clock } of [...this.#servers.map(({ machine }) => machine), ...this.#clientMachines]) {
       clock.sleptMs = (clock.sleptMs ?? 0) + ms;
     }
@@ -224,7 +224,7 @@ export class StoreCluster implements DamagedCluster {
   /** A client of the library on such a machine. */
   connect(index: number, observer: ClientObserver = {}): DirectClient {
     return new DirectClient({
-      ...this.client(index),
+      ...this.addClientMachine(index),
       seeds: this.addresses,
       clusterId: CLUSTER_ID,
       observer,

@@ -1,7 +1,7 @@
 import type { DirectClient } from '@holdfast/client/direct';
 import { HoldfastError } from '@holdfast/wire';
 import { expect, it } from 'vitest';
-import { CalmCluster } from '../../testing/calm-cluster.ts';
+import { SimulatedCluster } from './simulated-cluster.ts';
 
 const RETENTION_MS = 30_000;
 
@@ -17,19 +17,19 @@ async function begin(client: DirectClient, from: number): Promise<number> {
 }
 
 it('a watch that is too old can begin at the revision of its error, in every range', async () => {
-  const world = new CalmCluster({
+  const world = new SimulatedCluster({
     settings: { retentionMs: RETENTION_MS, watch: { ringBytesMax: 1 } },
-  }).start();
+  }).startAll();
   await world.pass(3_000);
   const client = world.connect(0);
   const values = client.keyspace('default');
-  const { revision } = await world.within(values.set('a', 1));
-  await world.within(values.set('a', 2));
+  const { revision } = await world.settle(values.set('a', 1));
+  await world.settle(values.set('a', 2));
   await world.pass(2 * RETENTION_MS);
-  for (const key of ['m', 'z']) for (const n of [1, 2, 3]) await world.within(values.set(key, n));
+  for (const key of ['m', 'z']) for (const n of [1, 2, 3]) await world.settle(values.set(key, n));
   await world.pass(RETENTION_MS + 5_000);
-  for (const key of ['m', 'z']) await world.within(values.set(key, 4));
-  const told = await world.within(begin(client, revision - 1));
+  for (const key of ['m', 'z']) await world.settle(values.set(key, 4));
+  const told = await world.settle(begin(client, revision - 1));
   expect(told).toBeGreaterThan(revision);
-  expect(await world.within(begin(client, told))).toBe(0);
+  expect(await world.settle(begin(client, told))).toBe(0);
 });

@@ -121,8 +121,8 @@ async function readValues(
   for (const key of KEYS) {
     const { values } = await cluster.settle(
       carts.getConcurrent(key, { deadlineMs: READ_MS }),
-      'a read',
       READ_MS,
+      'a read',
     );
     remaining.set(
       key,
@@ -137,7 +137,7 @@ async function readElements(
   client: Client,
 ): Promise<ReadonlyMap<string, readonly string[]>> {
   const sets = client.keyspace(KEYSPACE, json<readonly string[]>());
-  const items = await cluster.settle(sets.getMany(SET_KEYS, { deadlineMs: READ_MS }), 'the sets', READ_MS);
+  const items = await cluster.settle(sets.getMany(SET_KEYS, { deadlineMs: READ_MS }), READ_MS, 'the sets');
   return new Map(SET_KEYS.map((key, i) => [key, items[i]?.value ?? []]));
 }
 
@@ -150,7 +150,7 @@ async function awaitEqualReplicas(
   for (;;) {
     const contents = [];
     for (const server of cluster.servers.filter(({ out }) => !out))
-      contents.push(await cluster.settle(replicaContents(server, keyspace), 'a replica', READ_MS));
+      contents.push(await cluster.settle(replicaContents(server, keyspace), READ_MS, 'a replica'));
     const texts = contents.map((versions) => JSON.stringify(versions));
     const [first] = contents;
     if (first !== undefined && texts.every((text) => text === texts[0]))

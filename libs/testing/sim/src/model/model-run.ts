@@ -52,7 +52,7 @@ export function runModelSeed(seed: number, options: RunOptions = {}): Promise<Ru
   const backups: BackupWorld = {
     client: cluster.newClient({ exactlyOnce: true }),
     objects: new DirectoryStore(new SimDisk({ seed }), '/backups'),
-    clock: cluster.client(cluster.clientHosts.length).clock,
+    clock: cluster.addClientMachine(cluster.clientHosts.length).clock,
     random: random.fork(),
     codec: uncompressedCodec,
   };

@@ -338,7 +338,7 @@ export class ModelTest implements Workload {
 
   /** Reads the final state and the change log from the healed cluster, and compares the history with the model. */
   check(cluster: Cluster): Promise<void> {
-    return cluster.settle(this.#check(), 'the final check', CHECK_MS_MAX);
+    return cluster.settle(this.#check(), CHECK_MS_MAX, 'the final check');
   }
 
   async #check(): Promise<void> {

@@ -9,11 +9,13 @@ export interface TestClock {
   sleep(ms: number): Promise<void>;
 }
 
+export const SETTLE_MS_DEFAULT = 30_000;
+
 export type TestClientOptions = Pick<ClientOptions, 'exactlyOnce' | 'observer' | 'zone'>;
 
 /**
- * What workloads and the run loop need from a cluster. `SimulatedCluster` implements it with simulated machines, and
- * `ProcessCluster` (`tests/framework`) with real processes. The models are FoundationDB's workloads and etcd's `tests/common`.
+ * What tests, workloads and the run loop need from a cluster. `SimulatedCluster` implements it with simulated machines, and the
+ * fixtures of `tests/framework` in real time. The models are FoundationDB's workloads and etcd's `tests/common`.
  *
  * Simulated time passes only in the methods that return a promise, and only one of them may run at a time. So workers use
  * {@link clock} and their clients, and the run loop uses the rest.
@@ -31,8 +33,8 @@ export interface Cluster {
   fail(error: unknown): void;
   /** Waits for this time, or until `isDone` returns true. */
   pass(ms: number, isDone?: () => boolean): Promise<void>;
-  /** Waits for the result of some work. @throws Violation when it has none in time */
-  settle<T>(work: Promise<T>, what: string, timeoutMs: number): Promise<T>;
+  /** Waits for the result of some work, by default for {@link SETTLE_MS_DEFAULT}. @throws Violation when it has none in time */
+  settle<T>(work: Promise<T>, timeoutMs?: number, what?: string): Promise<T>;
   /** Starts the processes that are down, and waits until every range has a leader. @throws when that takes too long */
   recover(timeoutMs: number): Promise<void>;
   /** Requires that the replicas of a healthy cluster without writes become equal. It may end the processes. */

@@ -1,7 +1,7 @@
 import { HoldfastError } from '@holdfast/client';
 import { Prng } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
-import { CalmCluster } from '../../testing/calm-cluster.ts';
+import { SimulatedCluster } from '../cluster/simulated-cluster.ts';
 import { addWorkers } from '../workloads/mix.ts';
 import { accessByKey, type RegisterAccess } from '../workloads/register-access.ts';
 import { RegisterWorkload } from '../workloads/register-workload.ts';
@@ -9,7 +9,7 @@ import { TestRun } from './test-run.ts';
 
 /** Runs registers on one node, behind an access that behaves otherwise from the heal on. */
 async function runWith(afterHeal: (access: RegisterAccess) => Partial<RegisterAccess>): Promise<void> {
-  const { cluster } = new CalmCluster({ nodes: 1 }).start();
+  const cluster = new SimulatedCluster({ nodes: 1 }).startAll();
   const accesses: RegisterAccess[] = [];
   const workload = new RegisterWorkload(cluster.clock, ['key'], (client) => {
     accesses.push(accessByKey(client));

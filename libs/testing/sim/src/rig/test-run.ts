@@ -56,7 +56,7 @@ export class TestRun {
     for (const workload of workloads) {
       if (workload.setUp === undefined) continue;
       client ??= cluster.newClient();
-      await cluster.settle(workload.setUp(client), `the setup of ${workload.name}`, limitMs);
+      await cluster.settle(workload.setUp(client), limitMs, `the setup of ${workload.name}`);
     }
     for (const { workers } of workloads) for (const worker of workers) worker.start();
   }

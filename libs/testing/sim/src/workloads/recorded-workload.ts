@@ -42,7 +42,7 @@ export abstract class RecordedWorkload<Call = RegisterCall, Result = RegisterRes
   }
 
   check(cluster: Cluster, client: Client): Promise<void> {
-    return cluster.settle(this.judge(client), `the check of ${this.name}`, JUDGE_MS * cluster.slowdown);
+    return cluster.settle(this.judge(client), JUDGE_MS * cluster.slowdown, `the check of ${this.name}`);
   }
 
   count(outcome: 'ok' | 'fail' | 'info'): number {

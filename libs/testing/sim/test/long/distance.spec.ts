@@ -16,21 +16,21 @@ class Zones extends CountingCluster {
 
   constructor() {
     super({ latency: { minMs: 0.1, meanMs: 0.05, spikes: 0, bandwidth: 100_000 } });
-    for (const { id, machine } of this.cluster.servers) this.place(machine.host, findZone(id));
+    for (const { id, machine } of this.servers) this.place(machine.host, findZone(id));
   }
 
   place(host: string, zone: string): void {
     for (const [other, its] of this.#zones) {
       if (its === zone) continue;
-      for (const link of [this.cluster.network.link(host, other), this.cluster.network.link(other, host)])
+      for (const link of [this.network.link(host, other), this.network.link(other, host)])
         Object.assign(link, { clogMs: ONE_WAY_MS, windowBytes: WINDOW_BYTES });
     }
     this.#zones.set(host, zone);
   }
 
   async connectIn(zone: string): Promise<DirectClient> {
-    const db = this.cluster.newClient({ zone, exactlyOnce: true });
-    this.place(this.cluster.clientHosts.at(-1)!, zone);
+    const db = this.newClient({ zone, exactlyOnce: true });
+    this.place(this.clientHosts.at(-1)!, zone);
     await db.ready(PATIENT.deadlineMs);
     return db;
   }
@@ -44,7 +44,7 @@ class Zones extends CountingCluster {
     );
     const leaders = own
       .slice(own[1]?.start.key.length === 0 ? 1 : 0)
-      .map((range) => this.cluster.findLeader(range.id));
+      .map((range) => this.findLeader(range.id));
     return new Set(leaders.map((leader) => leader && findZone(leader.id)));
   }
 
@@ -65,7 +65,7 @@ it('counts the round trips of a client beside the leaders', () => {
   const world = new Zones();
   return world.run(async () => {
     await world.sleep(5000);
-    const zone = findZone(world.cluster.findLeader(rangeId(1))!.id);
+    const zone = findZone(world.findLeader(rangeId(1))!.id);
     const db = await world.connectIn(zone);
     const rows = db.keyspace<number>('default');
     for (const key of ['h', 'p']) await db.cluster.split('default', key, PATIENT);
@@ -115,7 +115,7 @@ it('commits conflicting transactions over 15 ranges in a few round trips each', 
   const world = new Zones();
   return world.run(async () => {
     await world.sleep(5000);
-    const db = await world.connectIn(findZone(world.cluster.findLeader(rangeId(1))!.id));
+    const db = await world.connectIn(findZone(world.findLeader(rangeId(1))!.id));
     const keys = listRangeKeys(15);
     for (const key of keys) await db.cluster.split('default', key, PATIENT);
     const writeAll = (): Promise<unknown> =>
@@ -129,7 +129,7 @@ it('commits conflicting transactions over 15 ranges in a few round trips each', 
 it('serves weak reads and leaderless requests in the zone of the client', () => {
   const world = new Zones();
   return world.run(async () => {
-    for (const { id } of world.cluster.servers) {
+    for (const { id } of world.servers) {
       const db = await world.connectIn(findZone(id));
       await db.keyspaces.create(
         `carts-${id}`,
@@ -152,7 +152,7 @@ it('serves weak reads and leaderless requests in the zone of the client', () => 
 it('moves the leaders of a keyspace to its zone, and elsewhere while that is down', () => {
   const world = new Zones();
   return world.run(async () => {
-    const { servers } = world.cluster;
+    const { servers } = world;
     const db = await world.connectIn(findZone(servers[0].id));
     for (const { id } of servers)
       await db.keyspaces.create(`in-${id}`, { leaderZone: findZone(id) }, PATIENT);
@@ -160,9 +160,9 @@ it('moves the leaders of a keyspace to its zone, and elsewhere while that is dow
       [...(await world.listLeaderZones(db, `in-${id}`))].join() === findZone(id);
     for (const { id } of servers) expect(await world.until(() => isHome(id))).toBeLessThan(60_000);
     const [, second] = servers;
-    world.cluster.kill(second, 'power');
+    world.kill(second, 'power');
     await db.keyspace(`in-${second.id}`).set('a', 1, PATIENT);
-    world.cluster.start(second);
+    world.start(second);
     expect(await world.until(() => isHome(second.id))).toBeLessThan(120_000);
     await db.keyspaces.update(`in-${second.id}`, { leaderZone: findZone(servers[0].id) }, PATIENT);
     await world.until(async () => !(await isHome(second.id)));
@@ -172,7 +172,7 @@ it('moves the leaders of a keyspace to its zone, and elsewhere while that is dow
 it('leads the entries of unique and global indexes in the zone of their keyspace', () => {
   const world = new Zones();
   return world.run(async () => {
-    const [first, second] = world.cluster.servers.map(({ id }) => findZone(id));
+    const [first, second] = world.servers.map(({ id }) => findZone(id));
     const db = await world.connectIn(first);
     await db.keyspaces.create('users', { leaderZone: first }, PATIENT);
     const { id } = await db.keyspaces.create('other', { leaderZone: second }, PATIENT);
@@ -180,7 +180,7 @@ it('leads the entries of unique and global indexes in the zone of their keyspace
     // The entries are in the keyspace with the next id.
     const findIndexZone = async (): Promise<string | undefined> => {
       const range = (await db.cluster.fetchRanges()).findLast(({ start }) => start.keyspace <= id + 1)!;
-      const leader = world.cluster.findLeader(range.id);
+      const leader = world.findLeader(range.id);
       return range.start.keyspace === id + 1 && leader !== undefined ? findZone(leader.id) : undefined;
     };
     for (const leaderZone of [first, second, first]) {
@@ -204,7 +204,7 @@ it('copies a replica of 20 MB within ten round trips of its first chunk', () => 
         PATIENT,
       );
     }
-    const added = world.cluster.addServer();
+    const added = world.addServer();
     world.place(added.machine.host, 'zone 4');
     await db.cluster.addNode(added.id, added.address);
     await db.cluster.settled(600_000);
@@ -214,7 +214,7 @@ it('copies a replica of 20 MB within ten round trips of its first chunk', () => 
     )!;
     const kept = range.nodes.filter((node) => node !== added.id);
     expect(kept).toHaveLength(3);
-    const { counters } = world.cluster.network;
+    const { counters } = world.network;
     const before = counters.bytes;
     await db.cluster.move(range.id, [added.id, ...kept.slice(1)]);
     await world.until(() => counters.bytes > before + 200_000);

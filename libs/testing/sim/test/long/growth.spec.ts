@@ -89,11 +89,11 @@ describe('many ranges', () => {
       const { db } = world.open();
       await db.ready(PATIENT.deadlineMs);
       for (const key of listRangeKeys(300)) await db.cluster.split('default', key, PATIENT);
-      const [, , server] = world.cluster.servers;
+      const [, , server] = world.servers;
       await world.sleep(100);
       const work = await world.count(async () => {
-        world.cluster.kill(server, 'kill');
-        world.cluster.start(server);
+        world.kill(server, 'kill');
+        world.start(server);
         const readyMs = await world.until(() => server.node?.status().ready === true);
         expect(readyMs).toBeLessThan(3000);
         await world.sleep(10_000);
@@ -118,7 +118,7 @@ describe('many ranges', () => {
           await world.sleep(400);
         }
       })();
-      const added = world.cluster.addServer();
+      const added = world.addServer();
       await db.cluster.addNode(added.id, added.address);
       const readyMs = await world.until(() => added.node?.status().ready === true);
       const filledMs = await world.until(() => (added.node?.status().ranges.length ?? 0) >= 80);
@@ -156,7 +156,7 @@ describe('many keyspaces', () => {
       }
       await world.sleep(5000);
       const counts = Array.from(
-        world.cluster.servers[0].node!.ranges.values(),
+        world.servers[0].node!.ranges.values(),
         ({ descriptor }) => descriptor.indexes.length,
       );
       expect(Math.max(...counts)).toBeLessThanOrEqual(256);

@@ -5,16 +5,16 @@ import { LeaseWorkload } from '../../src/workloads/lease-workload.ts';
 import { WideTransactionWorkload } from '../../src/workloads/wide-transaction-workload.ts';
 import type { Workload } from '../../src/workloads/workload.ts';
 import type { Cluster } from '../../src/rig/cluster.ts';
-import { CalmCluster } from '../../testing/calm-cluster.ts';
+import { SimulatedCluster } from '../../src/cluster/simulated-cluster.ts';
 import { CoordinationCluster, inCluster } from '../../testing/coordination-cluster.ts';
 
 const PATIENT = { deadlineMs: 60_000 };
 
 /** Runs only the setup and the final check of a workload, without any fault. @param minMs the latency in each direction */
 async function check(minMs: number, create: (cluster: Cluster) => Workload): Promise<void> {
-  const { cluster } = new CalmCluster({
+  const cluster = new SimulatedCluster({
     latency: { minMs, meanMs: 0.5, spikes: 0, bandwidth: 100_000 },
-  }).start();
+  }).startAll();
   const run = new TestRun({ cluster, workloads: [create(cluster)], operationsMin: 0 });
   await run.start();
   await run.check();
@@ -42,7 +42,7 @@ it('a transaction over 40 ranges that competes with others does not take a round
       for (const key of keys) await db.cluster.split('default', key, PATIENT);
       // The leaders spread over the nodes.
       await world.sleep(60_000);
-      const { clock } = world.cluster;
+      const { clock } = world;
       const random = new Prng(1);
       const durationsMs: number[] = [];
       const write = async (): Promise<void> => {
@@ -68,7 +68,7 @@ it('each of 12 writers that compete for 5 to 40 of the same ranges commits', () 
       const keys = Array.from({ length: 40 }, (_, i) => `key-${100 + i}`);
       for (const key of keys) await db.cluster.split('default', key, PATIENT);
       await world.sleep(10_000);
-      const { clock } = world.cluster;
+      const { clock } = world;
       const endMs = clock.nowMs() + 40_000;
       const random = new Prng(1);
       const write = async (): Promise<number> => {
@@ -103,12 +103,11 @@ it('a lease that is renewed lasts with a latency of 80 ms', () =>
   ));
 
 it('a client gets its map although every response takes 400 ms', async () => {
-  const world = new CoordinationCluster().start();
+  const world = new CoordinationCluster().startAll();
   const { db, host } = world.open();
-  for (const { address } of world.cluster.servers)
-    world.cluster.network.link(address.split(':')[0], host).clogMs = 400;
-  await world.within(db.ready(20_000));
-  expect(await world.within(db.keyspace('default').get('a', PATIENT))).toBeUndefined();
+  for (const { address } of world.servers) world.network.link(address.split(':')[0], host).clogMs = 400;
+  await world.settle(db.ready(20_000));
+  expect(await world.settle(db.keyspace('default').get('a', PATIENT))).toBeUndefined();
 });
 
 it('transactions keep committing while the queue for a lock is longer than their deadline', () =>

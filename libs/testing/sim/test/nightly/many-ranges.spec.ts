@@ -6,7 +6,6 @@ const PATIENT = { deadlineMs: 120_000 };
 
 it('a cluster with 10,000 ranges loses a node and a link, and recovers', () => {
   const world = new CountingCluster({ settings: { splits: listRangeKeys(RANGES) } });
-  const { cluster } = world;
   return world.run(async () => {
     const { db } = world.open();
     await db.ready(PATIENT.deadlineMs);
@@ -29,26 +28,26 @@ it('a cluster with 10,000 ranges loses a node and a link, and recovers', () => {
     await untilQuiet();
 
     const work = await world.count(async () => {
-      const leader = cluster.findLeader(db.cluster.ranges()[RANGES / 2].id)!;
-      cluster.kill(leader, 'power');
+      const leader = world.findLeader(db.cluster.ranges()[RANGES / 2].id)!;
+      world.kill(leader, 'power');
       expect(await use('without a node')).toBeLessThan(10_000);
       await untilQuiet();
-      cluster.start(leader);
+      world.start(leader);
       await world.until(() => leader.node?.status().ready === true);
       await untilQuiet();
 
-      const next = cluster.findLeader(db.cluster.ranges()[RANGES / 2].id)!;
-      const other = cluster.servers.find((server) => server !== next)!;
-      cluster.network.partition([next.machine.host], [other.machine.host]);
+      const next = world.findLeader(db.cluster.ranges()[RANGES / 2].id)!;
+      const other = world.servers.find((server) => server !== next)!;
+      world.network.partition([next.machine.host], [other.machine.host]);
       await world.sleep(3000);
       expect(await use('without a link')).toBeLessThan(10_000);
       await world.sleep(5000);
-      cluster.network.healAll();
+      world.network.healAll();
       expect(await use('healed')).toBeLessThan(10_000);
       await untilQuiet();
     });
     expect(work.snapshots).toBe(0);
-    const [first, ...others] = cluster.servers.map(({ node }) =>
+    const [first, ...others] = world.servers.map(({ node }) =>
       node
         ?.status()
         .ranges.map(({ id, applied }) => `${id}: ${applied}`)

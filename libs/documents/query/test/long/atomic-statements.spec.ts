@@ -1,0 +1,400 @@
+import { bytes, type QueryOptions } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
+import { type Clock, decodeUtf8, utf8 } from '@holdfast/io';
+import { QueryCoordinator, type StatementPage, type StatementRequest } from '@holdfast/query';
+import { SimulatedCluster } from '@holdfast/sim';
+import type { Operation, OpSink, Transport } from '@holdfast/transport';
+import { HoldfastError } from '@holdfast/wire';
+import { beforeAll, describe, expect, it } from 'vitest';
+
+const cluster = new SimulatedCluster({ skewMsMax: 50 });
+let client: DirectClient;
+let clock: Clock;
+
+beforeAll(() => {
+  client = cluster.startAll().connect(0);
+  ({ clock } = cluster.addClientMachine(0));
+});
+
+const within = <T>(work: Promise<T>): Promise<T> => cluster.settle(work);
+const failure = (work: Promise<unknown>): Promise<unknown> => within(work.catch((error: unknown) => error));
+const all = (text: string, parameters: readonly unknown[] = [], options: QueryOptions = {}) =>
+  within(client.query(text, parameters, options).all());
+const change = (text: string, parameters: readonly unknown[] = [], options: QueryOptions = {}) =>
+  within(client.query(text, parameters, options).changes());
+
+/** Creates a keyspace with two ranges, which meet at the key `m`. */
+async function create(name: string, rows: Readonly<Record<string, unknown>> = {}): Promise<void> {
+  await within(client.keyspaces.create(name));
+  await within(client.cluster.split(name, 'm'));
+  await within(client.keyspace(name).setMany(Object.entries(rows)));
+}
+
+async function contents(name: string): Promise<Record<string, unknown>> {
+  return Object.fromEntries((await all(`SELECT * FROM ${name}`)).map(({ key, value }) => [key, value]));
+}
+
+const numbered = (count: number, value: (i: number) => unknown): Record<string, unknown> =>
+  Object.fromEntries(Array.from({ length: count }, (_, i) => [`${'az'[i % 2]}${1000 + i}`, value(i)]));
+
+describe('INSERT', () => {
+  it('writes documents and fields at one revision', async () => {
+    await create('inserted');
+    await change("INSERT INTO inserted (key, value) VALUES ('b', $1), ('c' || 'd', 5)", [{ n: [1] }]);
+    const query = client.query(
+      "INSERT INTO inserted (n, key, address.city) VALUES (1 + 1, 'z', $1), (NULL, 'a', 'Chur') RETURNING key, n, revision",
+      ['Bern'],
+    );
+    const { revision, ...changes } = await within(query.changes());
+    expect(changes).toEqual({ changed: 2, failed: 0, unknown: 0, failures: [], atomic: true });
+    expect(await within(query.all())).toEqual([
+      { key: 'z', n: 2, revision },
+      { key: 'a', n: null, revision },
+    ]);
+    expect(await all('SELECT key FROM inserted WHERE revision = $1', [revision])).toHaveLength(2);
+    expect(await contents('inserted')).toEqual({
+      a: { n: null, address: { city: 'Chur' } },
+      b: { n: [1] },
+      cd: 5,
+      z: { n: 2, address: { city: 'Bern' } },
+    });
+  });
+
+  it('inserts nothing if a key has a value, unless ON CONFLICT skips it', async () => {
+    await create('taken', { a: { n: 1 } });
+    const text = "INSERT INTO taken (key, n) VALUES ('z', 2), ('a', 2)";
+    const failures = [{ key: 'a', code: 'HF_PRECONDITION_FAILED' }];
+    expect(await change(text)).toMatchObject({ changed: 0, failed: 1, failures, atomic: true });
+    expect(await all(`${text} ON CONFLICT DO NOTHING RETURNING key`)).toEqual([{ key: 'z' }]);
+    expect(await contents('taken')).toEqual({ a: { n: 1 }, z: { n: 2 } });
+  });
+
+  it('updates existing rows with the proposed ones, if they meet the condition', async () => {
+    await create('merged', { a: { n: 1, old: true }, b: { n: 50 } });
+    const rows = await all(
+      `INSERT INTO merged AS m (key, n) VALUES ('a', 2), ('b', 3), ('z', 4) ON CONFLICT (key)
+       DO UPDATE SET n = m.n + excluded.n, id = excluded.key REMOVE old WHERE n < 10 * excluded.value.n RETURNING *`,
+    );
+    expect(rows).toEqual([
+      { key: 'a', value: { n: 3, id: 'a' } },
+      { key: 'z', value: { n: 4 } },
+    ]);
+    await change(
+      "INSERT INTO merged (key, x) VALUES ('a', 1) ON CONFLICT DO UPDATE SET value = excluded.value",
+    );
+    expect(await contents('merged')).toEqual({ a: { x: 1 }, b: { n: 50 }, z: { n: 4 } });
+  });
+
+  it('replaces a value that is not JSON by a whole document, but sets no field in it', async () => {
+    await create('typed');
+    const rows = client.keyspace('typed');
+    const upsert = (key: string, assignment: string): string =>
+      `INSERT INTO typed (key, n) VALUES ('${key}', 1) ON CONFLICT DO UPDATE SET ${assignment}`;
+    const plain = { contentType: 'text/plain' };
+    await within(rows.set('a', 'text', plain));
+    await expect(all(upsert('a', 'n = 1'))).rejects.toThrow('the value is not JSON');
+    await all(upsert('a', 'value = excluded.value'));
+    await within(
+      client.transaction(async (tx) => {
+        tx.in(rows).set('b', 'text', plain);
+        await tx.query(upsert('b', 'value = excluded.value'));
+      }),
+    );
+    const replaced = { value: { n: 1 }, contentType: 'application/json' };
+    expect(await within(rows.getMany(['a', 'b']))).toMatchObject([replaced, replaced]);
+  });
+
+  it('counts every one of many concurrent upserts', async () => {
+    await create('counted');
+    const text = "INSERT INTO counted (key, n) VALUES ('a', 1), ('z', 1) ON CONFLICT DO UPDATE SET n = n + 1";
+    await within(Promise.all(Array.from({ length: 12 }, () => client.query(text).all())));
+    expect(await contents('counted')).toEqual({ a: { n: 12 }, z: { n: 12 } });
+  });
+
+  it('gives new rows the default time to live, and keeps that of an updated one', async () => {
+    await within(client.keyspaces.create('expiring', { defaultTtlMs: 600_000 }));
+    const upsert = "INSERT INTO expiring (key, n) VALUES ('a', 1) ON CONFLICT DO UPDATE SET n = n + 1";
+    await change(upsert);
+    const [{ expires_at }] = await all('SELECT expires_at FROM expiring');
+    expect(expires_at).toBeTypeOf('string');
+    await cluster.pass(1_000);
+    await change(upsert);
+    expect(await all('SELECT n, expires_at FROM expiring')).toEqual([{ n: 2, expires_at }]);
+  });
+
+  it('answers the same for every key that the caller cannot write', async () => {
+    await create('granted', { a: 1, b: 1 });
+    const text =
+      "INSERT INTO granted (key, value) VALUES ('a', 2), ('b', 2), ('c', 2), ('z', 2) ON CONFLICT DO NOTHING";
+    const [keys, writable] = ['b', 'm'].map((start) => [{ start: utf8(start), end: utf8('zz') }]);
+    for (const granted of [{ keys: writable }, { keys, writable }]) {
+      const permit = () => ({ keyspace: 'granted', ...granted });
+      expect((await within(client.statements.page({ text, parameters: [], permit }))).changes).toMatchObject({
+        changed: 0,
+        failures: ['a', 'b', 'c'].map((key) => ({ key, code: 'HF_FORBIDDEN' })),
+      });
+    }
+    expect(await contents('granted')).toEqual({ a: 1, b: 1 });
+  });
+});
+
+it.each([
+  ['INSERT INTO t (n) VALUES (1)', 'key exactly once'],
+  ["INSERT INTO t VALUES ('a', 1)", 'expected the columns'],
+  ["INSERT INTO t (key, n) VALUES ('a')", '1 values for 2 columns'],
+  ["INSERT INTO t (key, value, n) VALUES ('a', {}, 1)", 'both value and n'],
+  ['INSERT INTO t (key, n) VALUES (1, 1)', 'a key is a string'],
+  ["INSERT INTO t (key, n) VALUES ('', 1)", 'a key has 1 to'],
+  ["INSERT INTO t (key, n) VALUES ('a', 1), ('a', 2)", 'this key twice'],
+  ['INSERT INTO t (key, n) VALUES (\'a\', "text")', 'VALUES cannot read fields'],
+  ["INSERT INTO t (key, n) VALUES ('a', COUNT(*))", 'no aggregates'],
+  ["INSERT INTO t (key, n) VALUES ('a', 1) ON CONFLICT (n) DO NOTHING", 'of the key only'],
+  ["INSERT INTO t (key) VALUES ('a') ON CONFLICT DO UPDATE SET n = excluded.revision", 'excluded has no'],
+  ["INSERT INTO t (key) VALUES ('a') ON CONFLICT DO UPDATE SET n = 1 RETURNING excluded.n", 'use excluded'],
+  ["INSERT INTO t (key) VALUES ('a') RETURNING expires_at", 'cannot return expires_at'],
+  ['DELETE FROM t WHERE TRUE RETURNING COUNT(*)', 'no aggregates'],
+  ['DELETE FROM t WHERE TRUE ORDER BY n', 'expected LIMIT'],
+  ['DELETE FROM t WHERE TRUE LIMIT 501', 'at most 500 rows'],
+])('rejects %s', async (text, reason) => {
+  expect(await failure(client.query(text).all())).toMatchObject({
+    code: 'HF_QUERY_INVALID',
+    detail: expect.stringContaining(reason) as unknown,
+  });
+});
+
+describe('UPDATE and DELETE', () => {
+  it('change no row if one fails', async () => {
+    const rows = { a: { n: 1 }, b: { n: 'two' }, z: { n: 3 } };
+    await create('failing', rows);
+    const text = 'UPDATE failing SET n = n + 1 WHERE TRUE';
+    expect(await change(text)).toMatchObject({ changed: 0, failed: 1, atomic: true });
+    await within(client.indexes.create('failing', 'by_u', ['u'], { unique: true }));
+    while ((await within(client.indexes.describe('failing', 'by_u'))).state !== 'ready')
+      await cluster.pass(100);
+    const { failures, ...counts } = await change('UPDATE failing SET u = 1 WHERE TRUE');
+    expect([counts, failures[0]]).toMatchObject([{ changed: 0, atomic: true }, { code: 'HF_NOT_UNIQUE' }]);
+    expect(await contents('failing')).toEqual(rows);
+    expect(await change(text, [], { pageSize: 2 })).toMatchObject({ changed: 2, failed: 1, atomic: false });
+  });
+
+  it('are atomic up to 500 rows, and beyond that only refuse RETURNING', async () => {
+    await create(
+      'many',
+      numbered(501, (n) => ({ n })),
+    );
+    expect(await change('UPDATE many SET x = 1 WHERE n > 0')).toMatchObject({ changed: 500, atomic: true });
+    expect(await all('SELECT DISTINCT revision FROM many WHERE x = 1')).toHaveLength(1);
+    const refused = client.query('DELETE FROM many WHERE TRUE RETURNING key').all();
+    expect(await failure(refused)).toMatchObject({ code: 'HF_QUERY_TOO_LARGE', outcome: 'not_applied' });
+    expect(await change('UPDATE many SET x = 2 WHERE TRUE')).toMatchObject({ changed: 501, atomic: false });
+    await within(client.indexes.create('many', 'by_u', ['u'], { unique: true }));
+    while ((await within(client.indexes.describe('many', 'by_u'))).state !== 'ready') await cluster.pass(100);
+    // More new unique values than a transaction can have.
+    const unique = await change('UPDATE many SET u = n WHERE n < 300', [], { idempotencyKey: 'unique' });
+    expect(unique).toMatchObject({ changed: 300, atomic: false });
+  });
+
+  it('take the first rows of an order, and return the new or the deleted ones', async () => {
+    await create(
+      'ordered',
+      numbered(6, (n) => ({ n })),
+    );
+    const raised = await all(
+      'UPDATE ordered SET n = n * 10 WHERE n < 5 ORDER BY n DESC LIMIT $1 RETURNING n',
+      [2],
+    );
+    expect(raised).toEqual([{ n: 40 }, { n: 30 }]);
+    expect(await change('DELETE FROM ordered WHERE TRUE LIMIT 0')).toMatchObject({ changed: 0 });
+    const deleted = await all('DELETE FROM ordered WHERE TRUE RETURNING n ORDER BY n LIMIT 3', [], {
+      pageSize: 1,
+    });
+    expect(deleted).toEqual([{ n: 0 }, { n: 1 }, { n: 2 }]);
+    expect(await all('SELECT n FROM ordered ORDER BY n')).toEqual([{ n: 5 }, { n: 30 }, { n: 40 }]);
+  });
+
+  it('give each of many concurrent claimers another row, as long as one is free', async () => {
+    await create(
+      'jobs',
+      numbered(20, (n) => ({ n })),
+    );
+    const text = 'UPDATE jobs SET owner = $1 WHERE owner IS NULL ORDER BY n LIMIT 1 RETURNING key, owner';
+    const claimers = Array.from({ length: 24 }, (_, i) =>
+      client.query(text, [i], { idempotencyKey: i % 2 === 0 ? `claim ${i}` : undefined }).all(),
+    );
+    const claimed = (await within(Promise.all(claimers))).flat();
+    expect(claimed).toHaveLength(20);
+    expect(await all('SELECT key, owner FROM jobs')).toEqual(expect.arrayContaining(claimed));
+  });
+
+  it('keep the digits, strings and white space that they do not change', async () => {
+    await create('exact');
+    const raw = client.keyspace('exact', bytes);
+    const members = String.raw`"p": 1.10, "t":"ok \ud83d","n":999999999999999999999`;
+    await within(raw.set('a', utf8(`{${members}}`), { contentType: 'application/json' }));
+    const text =
+      'UPDATE exact SET p = p, u = t, t = TRIM(t), m = n + 1, a = $1, b = $2, c = -2.50, d = -$1 WHERE TRUE';
+    await within(client.statements.page({ text, parameters: ['1.10', '-0'] }));
+    expect(decodeUtf8((await within(raw.get('a')))?.value ?? utf8(''))).toBe(
+      String.raw`{${members},"u":"ok \ud83d","m":1000000000000000000000,"a":1.10,"b":-0,"c":-2.50,"d":-1.10}`,
+    );
+  });
+});
+
+describe('a repetition with the same idempotency key', () => {
+  const CLAIM = (name: string, limit: number): string =>
+    `UPDATE ${name} SET at = NOW_MS() WHERE at IS NULL ORDER BY n LIMIT ${limit} RETURNING key, at, revision, pad`;
+  const request = (text: string) => ({ text, parameters: [], idempotencyKey: utf8(text) });
+  const visible = ({ rows, changes, revision }: StatementPage) => ({ rows, changes, revision });
+
+  /** Runs a statement in a process that ends after it has sent some writes. */
+  async function interrupt(text: string, writes: number, options: Partial<StatementRequest> = {}) {
+    let sent = 0;
+    const submit = (operation: Operation, sink: OpSink, tag: number): undefined => {
+      if (sent >= writes) queueMicrotask(() => sink.failed(new HoldfastError('HF_CANCELLED'), tag));
+      else client.submit(operation, sink, tag);
+      if (operation.idempotencyKey !== undefined) sent++;
+    };
+    const transport = { submit, deadlineMs: 5_000, parts: () => undefined } as unknown as Transport;
+    await failure(new QueryCoordinator(transport, clock).page({ ...request(text), ...options }));
+  }
+
+  it.each([1, 2, 3, 4, 5].flatMap((writes) => [1, 2].map((limit) => [writes, limit])))(
+    'claims no further rows after an interruption at write %i, with LIMIT %i',
+    async (writes, limit) => {
+      const name = `interrupted_${writes}_${limit}`;
+      await create(
+        name,
+        numbered(6, (n) => ({ n })),
+      );
+      await interrupt(CLAIM(name, limit), writes);
+      await cluster.pass(100);
+      const page = await within(client.statements.page(request(CLAIM(name, limit))));
+      const claimed = await all(`SELECT key, at, revision FROM ${name} WHERE at IS NOT NULL ORDER BY n`);
+      expect(claimed).toHaveLength(limit);
+      expect(page.rows.map((row) => JSON.parse(row) as unknown)).toEqual(claimed);
+    },
+  );
+
+  it.each([1, 2])(
+    'goes on when others have taken the rows of an interrupted attempt: LIMIT %i',
+    async (limit) => {
+      const name = `overtaken_${limit}`;
+      await create(
+        name,
+        numbered(6, (n) => ({ n })),
+      );
+      await interrupt(CLAIM(name, limit), 2);
+      await change(`UPDATE ${name} SET at = 0 WHERE n = 0`);
+      await interrupt(CLAIM(name, limit), 4);
+      const page = await within(client.statements.page(request(CLAIM(name, limit))));
+      const claimed = await all(`SELECT key, at, revision FROM ${name} WHERE at > 0 ORDER BY n`);
+      expect(claimed).toHaveLength(limit);
+      expect(page.rows.map((row) => JSON.parse(row) as unknown)).toEqual(claimed);
+    },
+  );
+
+  it.each([
+    { writes: 2, size: 6, options: { atomic: false } },
+    { writes: 5, size: 6, options: { atomic: false } },
+    { writes: 8, size: 6, options: { atomic: false } },
+    { writes: 9, size: 10, options: { rowsMax: 4 } },
+    { writes: 400, size: 600, options: {} },
+  ] as const)(
+    'counts rows that no longer match: $writes writes, $size rows',
+    async ({ writes, size, options }) => {
+      const name = `recounted_${writes}`;
+      await create(
+        name,
+        numbered(size, () => ({ n: 0 })),
+      );
+      const text = `UPDATE ${name} SET n = n + 1 WHERE n = 0`;
+      await interrupt(text, writes, options);
+      const pageSize = 'rowsMax' in options ? options.rowsMax : undefined;
+      const atomic = 'atomic' in options ? options.atomic : undefined;
+      const changes = await change(text, [], { idempotencyKey: text, pageSize, atomic });
+      expect(changes).toMatchObject({ changed: size, unknown: 0, failed: 0 });
+      expect(changes.undercounted).toBeUndefined();
+      expect(await all(`SELECT key FROM ${name} WHERE n = 1`)).toHaveLength(size);
+    },
+  );
+
+  it('counts a row that an interrupted request has changed after a conflict', async () => {
+    await create('contended', { a: { n: 0 } });
+    const text = 'UPDATE contended SET done = TRUE WHERE done IS NULL';
+    await interrupt(text, 2, { atomic: false });
+    await change('UPDATE contended SET n = 1 WHERE TRUE');
+    await interrupt(text, 3, { atomic: false });
+    expect(await contents('contended')).toEqual({ a: { n: 1, done: true } });
+    expect(await change(text, [], { idempotencyKey: text, atomic: false })).toMatchObject({ changed: 1 });
+  });
+
+  it('says that it counts too few rows after the revision of an interrupted request has gone', async () => {
+    await within(client.keyspaces.create('forgotten', { retentionMs: 1_000 }));
+    const rows = client.keyspace('forgotten');
+    // Each request is interrupted after two of its six rows.
+    const cases = [
+      { action: 'SET n = 1', where: 'n = 0', pageSize: 6, changed: 4 },
+      { action: 'SET n = 1', where: 'n = 0', pageSize: 3, changed: 4 },
+      { action: 'SET n = n + 1', where: 'TRUE', pageSize: 6, changed: 6 },
+      { action: 'SET m = n REMOVE n', where: 'TRUE', pageSize: 6, changed: 6 },
+    ].map((one, part) => ({
+      ...one,
+      text: `UPDATE forgotten ${one.action} WHERE part = ${part} AND ${one.where}`,
+    }));
+    for (const [part, { text, pageSize }] of cases.entries()) {
+      await within(
+        rows.setMany(Array.from({ length: 6 }, (_, i) => [`${part}/${i}`, { part, n: 0 }] as const)),
+      );
+      await interrupt(text, 4, { atomic: false, rowsMax: pageSize });
+    }
+    for (let i = 0; i < 12; i++) {
+      await cluster.pass(60_000);
+      await within(rows.set('other', {}));
+    }
+    for (const { text, pageSize, changed } of cases) {
+      const changes = await change(text, [], { idempotencyKey: text, atomic: false, pageSize });
+      expect(changes, text).toMatchObject({ changed, unknown: 0, failed: 0, undercounted: true });
+    }
+  });
+
+  it('returns one result to concurrent requests, also with rows that are too large for the record', async () => {
+    await create(
+      'twice',
+      numbered(8, (n) => ({ n, pad: 'x'.repeat(20_000) })),
+    );
+    const send = async (delayMs: number): Promise<StatementPage> => {
+      await new Promise<void>((resolve) => clock.schedule(delayMs, resolve));
+      return client.statements.page(request(CLAIM('twice', 1)));
+    };
+    const pages = await within(Promise.all([0, 1, 3, 6, 10, 20, 40, 1_000].map(send)));
+    expect(pages[0].rows).toHaveLength(1);
+    for (const page of pages) expect(visible(page)).toEqual(visible(pages[0]));
+    expect(await all('SELECT key FROM twice WHERE at IS NOT NULL')).toHaveLength(1);
+  });
+
+  it('returns small rows after their revision has gone, and for large ones says that it was applied', async () => {
+    await within(client.keyspaces.create('brief', { retentionMs: 1_000 }));
+    const rows = client.keyspace('brief');
+    await within(
+      rows.setMany([
+        ['a', { n: 1, pad: 'x'.repeat(20_000) }],
+        ['b', { n: 2 }],
+        ['c', { n: 3 }],
+        ['d', { n: 4 }],
+      ]),
+    );
+    const [large, small] = [1, 2].map((limit) => request(CLAIM('brief', limit)));
+    await within(client.statements.page(large));
+    const first = await within(client.statements.page(small));
+    for (let i = 0; i < 12; i++) {
+      await cluster.pass(60_000);
+      await within(rows.set('d', { n: 4 }));
+    }
+    expect(visible(await within(client.statements.page(small)))).toEqual(visible(first));
+    expect(await failure(client.statements.page(large))).toMatchObject({
+      code: 'HF_COMPACTED',
+      outcome: 'applied',
+    });
+    expect(await all('SELECT key FROM brief WHERE at IS NULL')).toEqual([{ key: 'd' }]);
+  });
+});

@@ -1,0 +1,135 @@
+import type { DirectClient } from '@holdfast/client/direct';
+import { utf8 } from '@holdfast/io';
+import { SimulatedCluster } from '@holdfast/sim';
+import { HoldfastError } from '@holdfast/wire';
+import { expect, it } from 'vitest';
+
+const WAIT_MS_MAX = 600_000;
+
+function withUsers(count: number, test: (client: DirectClient) => Promise<void>): Promise<void> {
+  const world = new SimulatedCluster({ nodes: 1 }).startAll();
+  const client = world.connect(0);
+  const run = async (): Promise<void> => {
+    await client.ready(WAIT_MS_MAX);
+    for (const name of ['users', 'copy']) await client.keyspaces.create(name);
+    const user = (i: number): object => ({ mail: `u${i}@d${i % 2}.org`, ...(i > 0 && { n: i }) });
+    await client.keyspace('users').setMany(Array.from({ length: count }, (_, i) => [`u${i}`, user(i)]));
+    await client.cluster.split('users', 'u2');
+    await test(client);
+  };
+  return world.settle(run(), WAIT_MS_MAX);
+}
+
+it('inserts the rows of a query, with their exact text and without missing fields', () =>
+  withUsers(3, async (client) => {
+    await client.query("UPDATE users SET price = 1.10 WHERE key = 'u1'");
+    const text =
+      "INSERT INTO copy (key, a.n, price) SELECT SPLIT_PART(mail, '@', 1), n, price FROM users WHERE key < $1 RETURNING key, value";
+    const { rows } = await client.statements.page({ text, parameters: ['"u2"'] });
+    expect(rows).toEqual(['{"key":"u0","value":{}}', '{"key":"u1","value":{"a":{"n":1},"price":1.10}}']);
+    expect(await client.query('INSERT INTO copy SELECT * FROM users').changes()).toMatchObject({
+      changed: 0,
+      failed: 2,
+    });
+    expect(
+      await client.query('INSERT INTO copy SELECT * FROM users ON CONFLICT DO NOTHING').changes(),
+    ).toMatchObject({ changed: 1 });
+    expect(await client.query('INSERT INTO copy SELECT * FROM users WHERE FALSE').changes()).toMatchObject({
+      changed: 0,
+      failed: 0,
+    });
+    expect(
+      JSON.stringify(await client.query('EXPLAIN INSERT INTO copy SELECT * FROM users').plan()),
+    ).toContain('full scan');
+  }));
+
+it('takes groups, joins and subqueries, and updates the rows that exist', () =>
+  withUsers(5, async (client) => {
+    const totals = `INSERT INTO copy (key, total) SELECT SPLIT_PART(mail, '@', 2), SUM(n) FROM users GROUP BY 1
+      ON CONFLICT (key) DO UPDATE SET total = total + excluded.total`;
+    await Promise.all([client.query(totals), client.query(totals), client.query(totals)]);
+    const joined = `INSERT INTO users (key, total) SELECT 'x' || u.key, c.total FROM users u
+      JOIN copy c ON c.key = SPLIT_PART(u.mail, '@', 2) WHERE u.n = (SELECT MAX(n) FROM users) RETURNING key, total`;
+    expect(await client.query(joined)).toEqual([{ key: 'xu4', total: 18 }]);
+  }));
+
+it('changes nothing if the query is invalid or has unusable rows', () =>
+  withUsers(501, async (client) => {
+    for (const [rest, code, detail] of [
+      ['SELECT * FROM users', 'HF_QUERY_TOO_LARGE', 'in a migration or as a job'],
+      ["(key) SELECT 'same' FROM users LIMIT 2", 'HF_QUERY_INVALID', 'the key "same" twice'],
+      ['(key) SELECT n FROM users LIMIT 2', 'HF_QUERY_INVALID', 'a key is a string'],
+      ['(key, a) SELECT key FROM users', 'HF_QUERY_INVALID', '1 values for 2 columns'],
+      ['(key) SELECT key FORM users', 'HF_QUERY_INVALID', 'column 35'],
+      ['SELECT key, absent FROM users LIMIT 1', 'HF_QUERY_INVALID', 'value cannot be set'],
+    ])
+      await expect(client.query(`INSERT INTO copy ${rest}`).all(), rest).rejects.toMatchObject({
+        code,
+        outcome: 'not_applied',
+        detail: expect.stringContaining(detail) as string,
+      });
+    expect(await client.keyspace('copy').count()).toBe(0);
+  }));
+
+it('a retry has the first result, although the query now has too many rows', () =>
+  withUsers(300, async (client) => {
+    const copy = () =>
+      client
+        .query("INSERT INTO users SELECT 'v' || key, value FROM users", [], { idempotencyKey: 'once' })
+        .changes();
+    const first = await copy();
+    expect(first.changed).toBe(300);
+    expect(await copy()).toEqual(first);
+    expect(await client.keyspace('users').count()).toBe(600);
+  }));
+
+it('sees the writes of its transaction, and runs again if its source changes', () =>
+  withUsers(2, async (client) => {
+    const users = client.keyspace('users');
+    let attempts = 0;
+    await client.transaction(async (tx) => {
+      tx.in(users).set('own', {});
+      await tx.query('INSERT INTO copy SELECT * FROM users');
+      if (attempts++ === 0) await users.set('late', {});
+    });
+    expect((await client.query('SELECT key FROM copy')).map(({ key }) => key)).toEqual([
+      'late',
+      'own',
+      'u0',
+      'u1',
+    ]);
+  }));
+
+it('reads only what the caller may read, and writes only what it may write', () =>
+  withUsers(3, async (client) => {
+    const only = (key: string) => [{ start: utf8(key), end: utf8(`${key}~`) }];
+    const insert = (source: string | undefined, writable: string) =>
+      client.statements.page({
+        text: 'INSERT INTO copy SELECT * FROM users',
+        parameters: [],
+        permit: (keyspace) => {
+          if (keyspace === 'copy') return { keyspace, keys: undefined, writable: only(writable) };
+          if (source === undefined) throw new HoldfastError('HF_FORBIDDEN');
+          return { keyspace, keys: only(source) };
+        },
+      });
+    await expect(insert(undefined, 'u')).rejects.toMatchObject({ code: 'HF_FORBIDDEN' });
+    expect((await insert('u1', 'u2')).changes).toMatchObject({
+      changed: 0,
+      failures: [{ code: 'HF_FORBIDDEN' }],
+    });
+    expect((await insert('u1', 'u')).changes).toMatchObject({ changed: 1 });
+  }));
+
+it('obeys the schemas of its source and of its target', () =>
+  withUsers(2, async (client) => {
+    await client.schemas.set('users', { properties: { mail: {}, n: {} }, additionalProperties: false });
+    await client.schemas.set('copy', { required: ['n'] });
+    await expect(client.query('INSERT INTO copy (key, n) SELECT key, m FROM users').all()).rejects.toThrow(
+      'allows no field m',
+    );
+    await expect(client.query('INSERT INTO copy SELECT * FROM users').all()).rejects.toMatchObject({
+      code: 'HF_SCHEMA_VIOLATION',
+    });
+    expect(await client.keyspace('copy').count()).toBe(0);
+  }));

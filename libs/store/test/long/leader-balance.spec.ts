@@ -1,0 +1,73 @@
+import { rangeId } from '@holdfast/io';
+import { type Server, SimulatedCluster } from '@holdfast/sim';
+import { expect, it } from 'vitest';
+
+/** One key in each of the four ranges of the default keyspace. */
+const KEYS = ['ant', 'fox', 'owl', 'yak'];
+const RANGES = new Set([2, 3, 4, 5]);
+/** Three looks of a node at its load. */
+const POLLING_SECONDS = 62;
+
+const leadsOf = ({ node }: Server): number =>
+  [...(node?.ranges.values() ?? [])].filter(({ id, isLeader }) => isLeader && RANGES.has(id)).length;
+
+it.each([
+  ['stay together on a node that is not busy', 0.1, 0.8, [0, 0, 4]],
+  ['stay together on a machine without idle processors', 0.25, 0, [0, 0, 4]],
+  ['leave a busy node until it is busy no more', 0.25, 0.8, [0, 2, 2]],
+])('leaders %s', async (_, busyPerRange, idle, expected) => {
+  const cluster = new SimulatedCluster({
+    getLoad: (server) => ({ busy: busyPerRange * leadsOf(server), idle }),
+  }).startAll();
+  const leads = (): readonly number[] => cluster.servers.map(leadsOf).toSorted((a, b) => a - b);
+  const numbers = cluster.connect(0).keyspace<number>('default');
+  const write = (value: number): Promise<unknown> =>
+    cluster.settle(Promise.all(KEYS.map((key) => numbers.set(key, value))));
+  await write(0);
+  expect(leads()).toEqual([0, 0, 4]);
+  for (let second = 0; second < POLLING_SECONDS; second += 5) {
+    await cluster.pass(5_000);
+    await write(second);
+  }
+  expect(leads()).toEqual(expected);
+});
+
+it.each([
+  [
+    'of one machine gather their leaders under load, but not at once after a transfer',
+    () => 'shared',
+    [0, 0, 4],
+  ],
+  ['of different machines keep their leaders', ({ address }: Server) => address, [0, 2, 2]],
+])('nodes %s', async (_, machineOf, expected) => {
+  const cluster = new SimulatedCluster({
+    getLoad: (server) => ({ machine: machineOf(server), busy: 0.5, idle: 0.1 }),
+  }).startAll();
+  const { servers } = cluster;
+  const leads = (): readonly number[] => servers.map(leadsOf).toSorted((a, b) => a - b);
+  const numbers = cluster.connect(0).keyspace<number>('default');
+  const entries = KEYS.flatMap((key) => Array.from({ length: 40 }, (_, i) => [`${key}${i}`, i] as const));
+  const write = (): Promise<unknown> => cluster.settle(numbers.setMany(entries));
+  await write();
+  const leader = servers.find((server) => leadsOf(server) === 4)!;
+  const other = servers.find((server) => server !== leader)!;
+  // Each node has seen the leader.
+  await cluster.pass(1_500);
+  for (const range of [2, 3]) {
+    const replica = leader.node!.ranges.get(rangeId(range))!;
+    replica.raft.transferLeadership(other.id);
+    leader.node!.ranges.wake(replica);
+  }
+  const load = async (): Promise<void> => {
+    for (let i = 0; i < 20; i++) {
+      await write();
+      await cluster.pass(200);
+    }
+  };
+  await load();
+  // The first node may have had a reason.
+  expect(leads()).toEqual([0, 2, 2]);
+  await cluster.pass(60_000);
+  await load();
+  expect(leads()).toEqual(expected);
+});

@@ -8,8 +8,8 @@ import { RepeatedEvents } from './repeated-events.ts';
 import type { Settings } from './settings.ts';
 
 /**
- * Ends expired leases and runs producers while this node leads `meta`. It does so as a client, because their keys can be in any range
- * (ADR 0107, ADR 0124).
+ * Ends expired leases and retention holds, and runs producers, while this node leads `meta`. It does so as a client, because their keys
+ * can be in any range (ADR 0107, ADR 0124, ADR 0138).
  */
 export class MetaDuties implements MetricSource {
   readonly #settings: Settings;
@@ -17,6 +17,7 @@ export class MetaDuties implements MetricSource {
   readonly #log: Logger;
   readonly #failures = new RepeatedEvents();
   #leases: Duty<unknown> | undefined;
+  #holds: Duty<unknown> | undefined;
   #producers: Duty<ProducerRunner> | undefined;
 
   constructor(settings: Settings, clock: Clock, log: Logger) {
@@ -25,13 +26,19 @@ export class MetaDuties implements MetricSource {
     this.#log = log;
   }
 
-  start(node: Pick<Node, 'address' | 'reapsLeases' | 'runsProducers'>): void {
+  start(node: Pick<Node, 'address' | 'reapsLeases' | 'reapsHolds' | 'runsProducers'>): void {
     const connect = () => connectAsNode(this.#settings, [node.address], this.#log);
     this.#leases = runWhile(
       this.#clock,
       () => node.reapsLeases,
       connect,
       ({ client }) => client.reapLeases(this.#warn('cannot end expired leases at the moment')),
+    );
+    this.#holds = runWhile(
+      this.#clock,
+      () => node.reapsHolds,
+      connect,
+      ({ client }) => client.reapHolds(this.#warn('cannot end expired retention holds at the moment')),
     );
     this.#producers = runWhile(
       this.#clock,
@@ -47,6 +54,7 @@ export class MetaDuties implements MetricSource {
 
   close(): void {
     this.#leases?.close();
+    this.#holds?.close();
     this.#producers?.close();
   }
 

@@ -86,7 +86,10 @@ export {
 export {
   decodeRetentionHold,
   encodeRetentionHold,
+  RETENTION_HOLD_PREFIX,
   RETENTION_HOLDS,
+  type RetentionHold,
+  type RetentionHoldRecord,
   retentionHoldKey,
 } from './retention-hold.ts';
 export {

@@ -2,7 +2,7 @@ import { decodeJsonObject, utf8 } from '@holdfast/io';
 
 /**
  * A record of the system keyspace that keeps all versions above a revision until a backup or a change feed has read
- * them. It expires by itself, in case its reader ends early.
+ * them. It is in force for as long as it exists.
  */
 export interface RetentionHold {
   readonly revision: number;
@@ -10,14 +10,22 @@ export interface RetentionHold {
   readonly keyspace?: number | undefined;
 }
 
-const PREFIX = 'retention-hold/';
-export const RETENTION_HOLDS = { start: utf8(PREFIX), end: utf8('retention-hold0') } as const;
-
-export function retentionHoldKey(name: string): Uint8Array {
-  return utf8(PREFIX + name);
+export interface RetentionHoldRecord extends RetentionHold {
+  /**
+   * The leader of `meta` deletes the record when the cluster has run for so many milliseconds since it was written, in case its reader
+   * has ended early. The row itself has no expiry, which would pass while the cluster is stopped (ADR 0138).
+   */
+  readonly ttlMs: number;
 }
 
-export function encodeRetentionHold(hold: RetentionHold): Uint8Array {
+export const RETENTION_HOLD_PREFIX = 'retention-hold/';
+export const RETENTION_HOLDS = { start: utf8(RETENTION_HOLD_PREFIX), end: utf8('retention-hold0') } as const;
+
+export function retentionHoldKey(name: string): Uint8Array {
+  return utf8(RETENTION_HOLD_PREFIX + name);
+}
+
+export function encodeRetentionHold(hold: RetentionHoldRecord): Uint8Array {
   return utf8(JSON.stringify(hold));
 }
 

@@ -47,6 +47,7 @@ const BOOKKEEPING: readonly string[] = [
   'schema-progress/',
   'secret/cursors',
   'time',
+  'uptime',
   'usage/',
   'webhook-changes',
 ];

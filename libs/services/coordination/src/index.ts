@@ -51,6 +51,7 @@ export {
   type FeedRequest,
 } from './feeds/feed-types.ts';
 export { fromJsonForm, type FromJsonForm, JSON_TEXT_MEMBERS, toJsonForm } from './json-form.ts';
+export { type HoldReaper, startHoldReaper } from './holds/hold-reaper.ts';
 export { type LeaseReaper, startLeaseReaper } from './leases/lease-reaper.ts';
 export { type Duty, runWhile } from './duty.ts';
 export {

@@ -211,10 +211,17 @@ export class Node {
     const diskSpace = new DiskSpaceMonitor(context, log, peers, ranges, (keyspace): boolean =>
       isInternalKeyspace(catalog.keyspaceName(keyspace as KeyspaceId) ?? ''),
     );
-    const retention = new Retention(context, { diskSpace, memberList }, () => {
-      const leader = ranges.get(META_RANGE)?.leader ?? 0;
-      return leader === context.self.nodeId || (leader !== 0 && peers.connected(leader));
-    });
+    const retention = new Retention(
+      context,
+      { diskSpace, memberList },
+      {
+        isConnected() {
+          const leader = ranges.get(META_RANGE)?.leader ?? 0;
+          return leader === context.self.nodeId || (leader !== 0 && peers.connected(leader));
+        },
+        catchUp: (): Promise<boolean> => catalog.current(),
+      },
+    );
     const records = new PlacementRecords(context.tree);
     const catalog = new Catalog(context, ranges, memberList, retention, records, (node) =>
       liveness.isDead(node),
@@ -463,6 +470,11 @@ export class Node {
   /** Whether the process of this node has to end expired leases: it leads `meta`, and the cluster has had a lease. */
   get reapsLeases(): boolean {
     return this.ranges.get(META_RANGE)?.isLeader === true && this.#catalog.hasKeyspace(LEASES_KEYSPACE);
+  }
+
+  /** As {@link reapsLeases}, for retention holds. */
+  get reapsHolds(): boolean {
+    return this.ranges.get(META_RANGE)?.isLeader === true && this.#catalog.hasHolds;
   }
 
   /** As {@link reapsLeases}, for running producers such as schedules. */

@@ -20,9 +20,11 @@ import {
 import {
   type ChangeLogs,
   type Coordinator,
+  type HoldReaper,
   type LeaseReaper,
   type ProducerId,
   type ProducerRunner,
+  startHoldReaper,
   startLeaseReaper,
 } from '@holdfast/coordination';
 import { EMPTY_BYTES, type KeyInterval, type KeyspaceId, pureKernels } from '@holdfast/io';
@@ -140,6 +142,11 @@ export class DirectClient extends Client {
   /** For the process that ends expired leases, which is the leader of `meta`. Close the result before this client. @internal */
   reapLeases(failed?: (error: Error) => void): LeaseReaper {
     return startLeaseReaper(this.#transport, failed);
+  }
+
+  /** As {@link reapLeases}, for retention holds. @internal */
+  reapHolds(failed?: (error: Error) => void): HoldReaper {
+    return startHoldReaper(this.#transport, failed);
   }
 
   /** As {@link reapLeases}, for schedules and the other producers. @internal */

@@ -79,15 +79,8 @@ export class RetentionHold {
   }
 
   async #write(signal: AbortSignalLike | undefined): Promise<void> {
-    const value = encodeRetentionHold({ revision: this.#revision });
-    const put = {
-      kind: OpKind.put,
-      keyspace,
-      key: this.#key,
-      value,
-      contentType: TYPE,
-      ttlMs: this.#leaseMs,
-    };
+    const value = encodeRetentionHold({ revision: this.#revision, ttlMs: this.#leaseMs });
+    const put = { kind: OpKind.put, keyspace, key: this.#key, value, contentType: TYPE };
     await execute(this.#world, put, signal);
   }
 

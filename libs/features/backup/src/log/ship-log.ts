@@ -20,7 +20,7 @@ import { continuation, findSegmentManifest, listSegments, pickMerge, withoutCove
 
 /** The pause between two segments. All durations are in milliseconds. */
 const INTERVAL_MS = 5000;
-/** The nodes keep the changes that are not shipped for this long, like the GC safepoint of TiKV's log backup. */
+/** The nodes keep the changes that are not shipped for this much uptime, like the GC safepoint of TiKV's log backup. */
 const OUTAGE_MS_MAX = 6 * 60 * 60_000;
 /** After so many segments, the repository is checked again for a backup from which the log leads to the present, and segments are merged. */
 const SEGMENTS_PER_CHECK = 12;
@@ -149,8 +149,7 @@ class LogRun {
     const world = this.#world;
     const { signal, onWarning } = this.#options;
     for (const start of starts) {
-      const isRecent = revisionToMs(now) - revisionToMs(start.revision) < OUTAGE_MS_MAX;
-      if (!isRecent || !(await canContinue(world, start, now, signal))) continue;
+      if (!(await canContinue(world, start, now, signal))) continue;
       // Someone has made a backup without our keys. The log continues past it, but a restore must be able to read the newest one.
       if (!canRead(world, newest?.keyId)) await createBackup(world, { signal, onWarning });
       return start;

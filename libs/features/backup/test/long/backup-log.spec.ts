@@ -104,6 +104,20 @@ it('restores any moment since the oldest backup, across merges, a killed process
   expect((await rebuilt.run(rebuilt.client.keyspace('default').get('last')))?.value).toBe(1);
 });
 
+it('continues without a gap after the whole cluster was stopped for a week', async () => {
+  const cluster = forgetful();
+  const first = startLog(cluster);
+  await first.caughtUp();
+  first.process.kill();
+  const unshipped = await work(cluster, 3, 1000);
+  cluster.stopFor(7 * 24 * 3_600_000);
+  await cluster.pass(20_000);
+  const second = startLog(cluster);
+  await second.caughtUp();
+  expect(second.warnings).toEqual([]);
+  for (const atMs of unshipped) await cluster.run(cluster.expectRestores({ atMs }));
+});
+
 it('continues across a rotation of the key, and needs the old key only for the backups that are listed with it', async () => {
   const cluster = new RepositoryCluster(1);
   const [oldKey, newKey] = [1, 2].map((byte) => new Uint8Array(32).fill(byte));

@@ -2,6 +2,7 @@ import { CLUSTER_RESTORE_KEY, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import { compareBytes, copyBytes, fromHex, type KeyspaceId, type Random, toHex } from '@holdfast/io';
 import type { ChangeRecord } from '@holdfast/transport';
 import { hasCode, OpKind, wallMsOfRevision } from '@holdfast/wire';
+import { HEARTBEAT_GAP_MS, HEARTBEAT_MS, readUptime, type Uptime, uptimeSince } from '../holds/uptime.ts';
 import { MESSAGE_BYTES_MAX } from '../limits.ts';
 import type { ProducerRun, ProducerSource } from '../producers/producer-run.ts';
 import type { Call } from '../rows/call.ts';
@@ -27,7 +28,7 @@ const IDLE_COMMIT_MS = 10_000;
 const POLL_MS = 500;
 /** The room of a destination is measured at least so often, because others can write to it too. */
 const MEASURE_MS = 1000;
-/** A node that has just started rejects reads until it knows the holds. So history counts as lost only after so many attempts. */
+/** A node rejects reads until it has applied a new hold. So history counts as lost only after so many attempts. */
 const HISTORY_ATTEMPTS = 5;
 const HISTORY_RETRY_MS = 1000;
 /** The old values that are kept for one batch, in bytes. The others are read again for a later one. */
@@ -65,14 +66,16 @@ class FeedRun {
   readonly #keyspace: KeyspaceId;
   readonly #where: Uint8Array | undefined;
   /** The time of the cluster minus the monotonic clock. */
-  readonly #offsetMs: number;
+  #offsetMs: number;
   /** That of the last commit, which may still be running. */
   #checkpoint: FeedCheckpoint;
   #committing: Promise<unknown> = Promise.resolve();
   #committedMs: number;
-  /** The first commit writes the hold, because the definition may have changed. */
+  /** The first commit writes the hold, because its age is unknown. */
   #heldMs = Number.NEGATIVE_INFINITY;
   #measuredMs = Number.NEGATIVE_INFINITY;
+  #uptime: Uptime = [];
+  #uptimeReadMs = Number.NEGATIVE_INFINITY;
   /** The changes that the next batch reads old values for. It follows what has fitted, so few large values are read in vain. */
   #window = WINDOW_FIRST;
 
@@ -166,7 +169,7 @@ class FeedRun {
         } else if (buffer.closed > this.#checkpoint.revision && this.#isCommitDue) {
           await this.#commit({ revision: buffer.closed, lastKey: undefined }, 0, new Draft());
         } else {
-          this.#checkLag(buffer.closed);
+          await this.#checkLag(buffer.closed);
           await buffer.wait(POLL_MS, signal);
           // Only this reports a failed commit while no change follows.
           if (buffer.length === 0) await this.#committing;
@@ -244,7 +247,7 @@ class FeedRun {
   async #waitForRoom(oldest = this.#checkpoint.revision): Promise<number> {
     const destination = this.#destination;
     for (;;) {
-      this.#checkLag(oldest);
+      await this.#checkLag(oldest);
       if (destination.room === 0 || this.#nowMs - this.#measuredMs >= MEASURE_MS) {
         await this.#committing;
         await destination.measure(this.#run.call());
@@ -256,8 +259,17 @@ class FeedRun {
     }
   }
 
-  #checkLag(revision: number): void {
-    this.#run.lagMs = Math.max(0, this.#nowMs - wallMsOfRevision(revision));
+  async #checkLag(revision: number): Promise<void> {
+    const revisionMs = wallMsOfRevision(revision);
+    // The monotonic clock stands still while a machine is suspended.
+    this.#offsetMs += Math.max(0, revisionMs - this.#nowMs);
+    const ageMs = this.#nowMs - revisionMs;
+    const mayIncludeStop = ageMs > HEARTBEAT_GAP_MS;
+    if (mayIncludeStop && this.#nowMs - this.#uptimeReadMs >= HEARTBEAT_MS) {
+      this.#uptime = await readUptime(this.#run.call());
+      this.#uptimeReadMs = this.#nowMs;
+    }
+    this.#run.lagMs = mayIncludeStop ? uptimeSince(this.#uptime, revisionMs, this.#nowMs) : ageMs;
     if (this.#run.lagMs > this.#run.record.definition.maxLagMs) throw new LagExceeded();
   }
 

@@ -44,7 +44,7 @@ export interface FeedInfo extends FeedDefinition {
   readonly startRevision: number;
   /** All changes up to this revision have been enqueued. */
   readonly revision: number;
-  /** The age of that revision, in milliseconds. Without changes, it rises to 15 seconds. */
+  /** The age of that revision in milliseconds, without stops of the cluster. Without changes, it rises to 15 seconds. */
   readonly lagMs: number;
   /** The number of events that it has enqueued. */
   readonly events: number;

@@ -1,8 +1,8 @@
 /** A change feed is a producer that turns the changes of a keyspace into messages (ADR 0125). */
-import { retentionHoldKey, encodeRetentionHold, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
+import { RETENTION_HOLD_PREFIX, type RetentionHoldRecord, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import { encodeUtf8, type KeyspaceId } from '@holdfast/io';
 import { encodeFieldCondition, readsExpiryOrLease } from '@holdfast/query';
-import { badRequest, OpKind } from '@holdfast/wire';
+import { badRequest } from '@holdfast/wire';
 import {
   ATTEMPTS_MAX,
   BACKOFF_MS_MAX,
@@ -19,6 +19,7 @@ import {
 } from '../limits.ts';
 import type { ProducerId, ProducerKind } from '../producers/producer-rows.ts';
 import type { Draft } from '../rows/draft.ts';
+import type { Place } from '../rows/keys.ts';
 import type { FeedDefinition, FeedInfo, FeedRequest, FeedSelection } from './feed-types.ts';
 
 export const FEED_KIND: ProducerKind = {
@@ -74,22 +75,18 @@ export function isSameSelection(a: FeedSelection, b: FeedSelection): boolean {
 
 /** Makes the nodes keep the changes after the checkpoint. The hold expires, so it ends even if nothing runs the feed. */
 export function putHold(draft: Draft, id: ProducerId, checkpoint: FeedCheckpoint, maxLagMs: number): Draft {
-  const value = encodeRetentionHold({ revision: checkpoint.revision, keyspace: checkpoint.keyspaceId });
-  draft.success.push({ kind: OpKind.put, ...toHold(id), value, ttlMs: maxLagMs + 2 * HOLD_MOVE_MS });
-  return draft;
+  const { revision, keyspaceId: keyspace } = checkpoint;
+  const hold: RetentionHoldRecord = { revision, keyspace, ttlMs: maxLagMs + 2 * HOLD_MOVE_MS };
+  return draft.put(toHold(id), hold);
 }
 
 export function deleteHold(draft: Draft, id: ProducerId): Draft {
-  draft.success.push({ kind: OpKind.delete, ...toHold(id) });
-  return draft;
+  return draft.delete(toHold(id));
 }
 
-function toHold({ companion, kind, name }: ProducerId): {
-  readonly keyspace: KeyspaceId;
-  readonly key: Uint8Array;
-} {
+function toHold({ companion, kind, name }: ProducerId): Place<KeyspaceId> {
   return {
     keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId,
-    key: retentionHoldKey(`${kind}/${companion}/${name}`),
+    key: `${RETENTION_HOLD_PREFIX}${kind}/${companion}/${name}`,
   };
 }

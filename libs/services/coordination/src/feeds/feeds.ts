@@ -2,6 +2,7 @@ import { type KeyspaceId, toHex, utf8 } from '@holdfast/io';
 import type { Named } from '@holdfast/transport';
 import { HoldfastError, OpKind, wallMsOfRevision } from '@holdfast/wire';
 import type { ListQueuesRequest } from '../coordination.ts';
+import { readUptime, type Uptime, uptimeSince } from '../holds/uptime.ts';
 import { checkName } from '../limits.ts';
 import type { ProducerRecord } from '../producers/producer-rows.ts';
 import { Producers } from '../producers/producers.ts';
@@ -32,7 +33,7 @@ export class Feeds {
   async put(request: FeedRequest, call: Call): Promise<FeedInfo> {
     const { keyspace, name } = request;
     const definition = toDefinition(request, await this.#directory.name(keyspace, call));
-    const existing = await this.#producers.get(request, call);
+    const [existing, uptime] = await Promise.all([this.#producers.get(request, call), readUptime(call)]);
     const id = { companion: await this.#directory.companion(keyspace, call), kind: FEED_KIND.name, name };
     const start =
       existing.record === undefined ? await this.#findStart(keyspace, definition, call) : undefined;
@@ -54,16 +55,22 @@ export class Feeds {
         // A deployment that repeats its request must not hide the gap.
         if (old.failure !== undefined)
           throw conflict(`the feed ${name} has failed (${old.failure}): delete it first`);
-        return JSON.stringify(old.definition) === JSON.stringify(definition) ? undefined : { definition };
+        if (JSON.stringify(old.definition) === JSON.stringify(definition)) return undefined;
+        // A blocked feed commits nothing, so it would not apply a new limit of lag to its hold.
+        putHold(draft, id, old.checkpoint, definition.maxLagMs);
+        return { definition };
       },
       call,
     );
-    return toInfo(record, nowMs);
+    return toInfo(record, uptime, nowMs);
   }
 
   async get(named: Named, call: Call): Promise<FeedInfo | undefined> {
-    const { record, nowMs } = await this.#producers.get(named, call);
-    return record && toInfo(record, nowMs);
+    const [{ record, nowMs }, uptime] = await Promise.all([
+      this.#producers.get(named, call),
+      readUptime(call),
+    ]);
+    return record && toInfo(record, uptime, nowMs);
   }
 
   async delete(named: Named, call: Call): Promise<boolean> {
@@ -77,8 +84,11 @@ export class Feeds {
   }
 
   async list(request: ListQueuesRequest, call: Call): Promise<FeedPage> {
-    const { records, next, nowMs } = await this.#producers.list(request, call);
-    return { feeds: records.map((record) => toInfo(record, nowMs)), next };
+    const [{ records, next, nowMs }, uptime] = await Promise.all([
+      this.#producers.list(request, call),
+      readUptime(call),
+    ]);
+    return { feeds: records.map((record) => toInfo(record, uptime, nowMs)), next };
   }
 
   async #findStart(
@@ -119,9 +129,14 @@ function conflict(detail: string): HoldfastError {
   return new HoldfastError('HF_CONFLICT', { detail });
 }
 
-function toInfo(record: ProducerRecord<FeedDefinition, FeedCheckpoint>, nowMs: number): FeedInfo {
+function toInfo(
+  record: ProducerRecord<FeedDefinition, FeedCheckpoint>,
+  uptime: Uptime,
+  nowMs: number,
+): FeedInfo {
   const { startRevision, revision, events, copyFrom, isBlocked } = record.checkpoint;
   const failure = record.failure as FeedFailure | undefined;
+  const revisionMs = wallMsOfRevision(revision);
   const activity = copyFrom === undefined ? 'running' : 'copying';
   return {
     name: record.name,
@@ -130,7 +145,8 @@ function toInfo(record: ProducerRecord<FeedDefinition, FeedCheckpoint>, nowMs: n
     failure,
     startRevision,
     revision,
-    lagMs: Math.max(0, nowMs - wallMsOfRevision(revision)),
+    // A failed feed has no hold, so the uptime since its revision is not recorded.
+    lagMs: failure === undefined ? uptimeSince(uptime, revisionMs, nowMs) : Math.max(0, nowMs - revisionMs),
     events,
   };
 }

@@ -10,15 +10,15 @@ import {
 import { HoldfastError, OpKind, type TransactionAnswer, wallMsOfRevision } from '@holdfast/wire';
 import type { RequestOptions, WriteOptions } from '../coordination.ts';
 import type { Draft } from './draft.ts';
-import { endOfPrefix, type Place } from './keys.ts';
+import { endOfPrefix, type NameOrId, type Place } from './keys.ts';
 
-export interface Row<T> extends Place {
+export interface Row<T, K extends NameOrId = string> extends Place<K> {
   readonly value: T;
   readonly revision: number;
 }
 
-export interface Rows<T> {
-  readonly rows: readonly Row<T>[];
+export interface Rows<T, K extends NameOrId = string> {
+  readonly rows: readonly Row<T, K>[];
   /** Of the snapshot. */
   readonly revision: number;
   /** The time of that revision in milliseconds since 1970, which is the clock of queues and rate limits. */
@@ -77,7 +77,10 @@ export class Call {
   }
 
   /** @param at a revision; default: the current one */
-  async read<T>({ keyspace, key }: Place, at?: number): Promise<Row<T> | undefined> {
+  async read<T, K extends NameOrId = string>(
+    { keyspace, key }: Place<K>,
+    at?: number,
+  ): Promise<Row<T, K> | undefined> {
     const { found, value, revision } = await this.execute({
       kind: OpKind.get,
       keyspace,
@@ -88,7 +91,10 @@ export class Call {
   }
 
   /** The rows whose keys begin with `key`, at one revision. */
-  async scan<T>({ keyspace, key: prefix }: Place, limits: ScanLimits = {}): Promise<Rows<T>> {
+  async scan<T, K extends NameOrId = string>(
+    { keyspace, key: prefix }: Place<K>,
+    limits: ScanLimits = {},
+  ): Promise<Rows<T, K>> {
     const {
       after,
       keysOnly,
@@ -96,7 +102,7 @@ export class Call {
       bytesMax = Number.POSITIVE_INFINITY,
     } = limits;
     const endKey = utf8(limits.before ?? endOfPrefix(prefix));
-    const rows: Row<T>[] = [];
+    const rows: Row<T, K>[] = [];
     let key = utf8(after === undefined ? prefix : `${after}\0`);
     let bytes = 0;
     let first: OpResult | undefined;

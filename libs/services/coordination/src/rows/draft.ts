@@ -8,7 +8,7 @@ import {
   PatchFlag,
   StepKind,
 } from '@holdfast/wire';
-import type { Place } from './keys.ts';
+import type { NameOrId, Place } from './keys.ts';
 
 const JSON_TYPE = utf8('application/json');
 
@@ -23,22 +23,22 @@ export class Draft {
   /** For each check, the error that its failure means; undefined for a conflict, after which the caller reads again. */
   readonly refusals: ((() => HoldfastError) | undefined)[] = [];
 
-  check({ keyspace, key }: Place, expected: Expectation, refusal?: () => HoldfastError): this {
+  check({ keyspace, key }: Place<NameOrId>, expected: Expectation, refusal?: () => HoldfastError): this {
     this.checks.push({ keyspace, key: utf8(key), ...toCondition(expected) });
     this.refusals.push(refusal);
     return this;
   }
 
-  put(place: Place, value: unknown, ttlMs?: number): this {
+  put(place: Place<NameOrId>, value: unknown, ttlMs?: number): this {
     return this.#add(OpKind.put, place, { ...toValue(value), ttlMs });
   }
 
-  putBytes(place: Place, value: Uint8Array, ttlMs?: number): this {
+  putBytes(place: Place<NameOrId>, value: Uint8Array, ttlMs?: number): this {
     return this.#add(OpKind.put, place, { value, ttlMs });
   }
 
   /** Writes the key `atRevision(place.key, revision of the transaction)`. A transaction can do that once for each prefix. */
-  append({ keyspace, key }: Place, value: unknown): this {
+  append({ keyspace, key }: Place<NameOrId>, value: unknown): this {
     this.success.push({
       kind: StepKind.putAtRevision,
       keyspace,
@@ -49,30 +49,34 @@ export class Draft {
   }
 
   /** Applies an array as a JSON Patch, and an object as a merge patch. @param flags further `PatchFlag`s */
-  patch(place: Place, patch: object, flags = 0): this {
+  patch(place: Place<NameOrId>, patch: object, flags = 0): this {
     const patchFlags = flags | PatchFlag.keepsExpiry | (Array.isArray(patch) ? PatchFlag.jsonPatch : 0);
     return this.#add(OpKind.put, place, { ...toValue(patch), patchFlags });
   }
 
-  increment(place: Place, delta: number): this {
+  increment(place: Place<NameOrId>, delta: number): this {
     return this.#add(OpKind.increment, place, { value: encodeInt64(delta) });
   }
 
-  delete(place: Place): this {
+  delete(place: Place<NameOrId>): this {
     return this.#add(OpKind.delete, place, {});
   }
 
-  get(place: Place): this {
+  get(place: Place<NameOrId>): this {
     return this.#add(OpKind.get, place, {});
   }
 
   /** Reads a row if a check fails. */
-  otherwiseGet({ keyspace, key }: Place): this {
+  otherwiseGet({ keyspace, key }: Place<NameOrId>): this {
     this.failure.push({ kind: OpKind.get, keyspace, key: utf8(key) });
     return this;
   }
 
-  #add(kind: RequestedStep['kind'], { keyspace, key }: Place, fields: Partial<RequestedStep>): this {
+  #add(
+    kind: RequestedStep['kind'],
+    { keyspace, key }: Place<NameOrId>,
+    fields: Partial<RequestedStep>,
+  ): this {
     this.success.push({ kind, keyspace, key: utf8(key), ...fields });
     return this;
   }

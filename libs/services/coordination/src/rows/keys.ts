@@ -2,12 +2,15 @@
  * The keys in the internal keyspaces are text (docs/formats/coordination.md). A name ends with U+0000, which it cannot contain, so no
  * name is a prefix of another one. Everything after it is ASCII.
  */
-import { decodeUtf8, EMPTY_BYTES, pureKernels, toHex, utf8 } from '@holdfast/io';
+import { decodeUtf8, EMPTY_BYTES, type KeyspaceId, pureKernels, toHex, utf8 } from '@holdfast/io';
 import { keyWithRevision, REVISION_SUFFIX_BYTES } from '@holdfast/wire';
 
-/** A key in an internal keyspace. */
-export interface Place {
-  readonly keyspace: string;
+/** The name of an internal keyspace, or the id of the system keyspace, which has no name. */
+export type NameOrId = string | KeyspaceId;
+
+/** A key in such a keyspace. */
+export interface Place<K extends NameOrId = string> {
+  readonly keyspace: K;
   readonly key: string;
 }
 

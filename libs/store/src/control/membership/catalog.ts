@@ -12,8 +12,9 @@ import {
   keyspaceRecordKey,
   type LeaderlessReplication,
   RETENTION_HOLDS,
+  type RetentionHold,
 } from '@holdfast/catalog';
-import { type KeyInterval, type KeyspaceId, type NodeId, utf8 } from '@holdfast/io';
+import { isWithin, type KeyInterval, type KeyspaceId, type NodeId, utf8 } from '@holdfast/io';
 import { isStorageError } from '@holdfast/lsm';
 import {
   encodeError,
@@ -24,6 +25,7 @@ import {
   type Keyspace,
   type RangeMapRequest,
   readRangeMapRequest,
+  wallMsOfRevision,
 } from '@holdfast/wire';
 import { encodeStoredValue, readStoredValue } from '../../base/stored-value.ts';
 import { dataKey } from '../../base/tree-keys.ts';
@@ -37,12 +39,16 @@ import { type NodeObserver, reportException } from '../../base/observer.ts';
 import type { Service } from '../../base/service.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import { hasNext } from '../../base/cursor.ts';
-import type { HeldVersions, Retention } from './retention.ts';
+import type { Retention } from './retention.ts';
 import type { Session } from '../../base/peers/session.ts';
 import { KeyspaceTable, type StoredKeyspace } from './keyspace-table.ts';
 
 const JSON_TYPE = utf8('application/json');
 const CHANGES = dataKey(SYSTEM_KEYSPACE, KEYSPACE_CHANGES_KEY);
+const HOLDS = {
+  start: dataKey(SYSTEM_KEYSPACE, RETENTION_HOLDS.start),
+  end: dataKey(SYSTEM_KEYSPACE, RETENTION_HOLDS.end),
+};
 /** Queued bytes of a connection above which its map requests are rejected. */
 const MAP_QUEUE_BYTES_MAX = 4 * 1024 * 1024;
 
@@ -78,6 +84,7 @@ export class Catalog implements Service {
   /** Applied index of `meta` that `#leaderZones` was read at. */
   #zonesAt = -1;
   #zonesDueTicks = 0;
+  #hasHolds = false;
 
   constructor(
     context: CatalogContext,
@@ -131,6 +138,11 @@ export class Catalog implements Service {
     return [...this.leaderless.values()].some(({ replicas }) =>
       replicas.some((replica) => replica.node === node && replica.role !== 'standby'),
     );
+  }
+
+  /** Some retention hold exists. */
+  get hasHolds(): boolean {
+    return this.#hasHolds;
   }
 
   /** Some keyspace has limits of its own. */
@@ -221,15 +233,21 @@ export class Catalog implements Service {
     return this.#clusterMap.payload(this.#keyspaces, known, takesKeyspaceChanges);
   }
 
-  async #readHolds(): Promise<readonly HeldVersions[]> {
-    const held: HeldVersions[] = [];
-    await this.#visitRecords(RETENTION_HOLDS, ({ value, expiresAtMs: untilMs }) => {
+  /** The time of the oldest unresolved transaction that writes a hold; infinite without one. It may have committed already. */
+  #findLockedHolds(): number {
+    const locks = this.#ranges.get(META_RANGE)?.locks.held.values() ?? [];
+    return locks
+      .filter(({ writes }) => writes.some((key) => isWithin(HOLDS, key)))
+      .reduce((oldestMs, { offer }) => Math.min(oldestMs, wallMsOfRevision(offer)), Infinity);
+  }
+
+  async #readHolds(): Promise<readonly RetentionHold[]> {
+    const holds: RetentionHold[] = [];
+    await this.#visitRecords(RETENTION_HOLDS, ({ value }) => {
       const hold = decodeRetentionHold(value);
-      // The space of a deleted keyspace must not wait for the expiry of its holds.
-      const isOver = hold?.keyspace !== undefined && this.#keyspaces.findById(hold.keyspace) === undefined;
-      if (hold !== undefined && !isOver) held.push({ ...hold, untilMs });
+      if (hold !== undefined) holds.push(hold);
     });
-    return held;
+    return holds;
   }
 
   /** Reads an interval of the system keyspace. The bytes of a record are valid only during its visit. */
@@ -276,9 +294,16 @@ export class Catalog implements Service {
         changed.set(name, record?.state === 'active' ? await this.#addNameFreed(record) : undefined);
       this.#keyspaces.update(changed, revision);
     }
-    const held = await this.#readHolds();
+    // Locks first: a transaction that is resolved in between is then seen twice, instead of not at all.
+    const lockedMs = this.#findLockedHolds();
+    const holds = await this.#readHolds();
+    this.#hasHolds = holds.length > 0;
+    // The space of a deleted keyspace must not wait for the expiry of its holds.
+    const held = holds.filter(
+      ({ keyspace }) => keyspace === undefined || this.#keyspaces.findById(keyspace) !== undefined,
+    );
     this.#keyspacesAt = at;
-    this.#retention.learn(this.#keyspaces.retentions, held);
+    this.#retention.learn(this.#keyspaces.retentions, held, lockedMs);
   }
 
   /** From the versions of {@link KEYSPACE_CHANGES_KEY} since the last read. Undefined if they do not tell. */

@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { keyspaceId } from '@holdfast/io';
 import { beforeEach, expect, it } from 'vitest';
 import { revisionOfWallMs } from '@holdfast/wire';
@@ -15,15 +16,23 @@ let dropped = 0;
 let held: (readonly number[])[] = [];
 let rowsDropped = 0;
 let isShort = false;
-let isCurrent = true;
+let isConnected = true;
+let canCatchUp = true;
 let retention: Retention;
-beforeEach(() => {
+beforeEach(async () => {
   nowMs = Date.UTC(2026, 5, 1);
   rowsDropped = 0;
   isShort = false;
-  isCurrent = true;
+  isConnected = true;
+  canCatchUp = true;
   retention = retentionOf(DEFAULT_MS);
+  await tryToCatchUp();
 });
+
+async function tryToCatchUp(): Promise<void> {
+  retention.tick();
+  await setImmediate();
+}
 
 function retentionOf(retentionMs: number): Retention {
   const tree = {
@@ -42,7 +51,7 @@ function retentionOf(retentionMs: number): Retention {
   return new Retention(
     { time: { nowMs: () => nowMs }, tree, settings: { retentionMs } },
     { diskSpace, memberList: { recoveredAt: 0 } },
-    () => isCurrent,
+    { isConnected: () => isConnected, catchUp: () => Promise.resolve(canCatchUp) },
   );
 }
 
@@ -74,15 +83,32 @@ it('never drops earlier than by itself: a keyspace with less only refuses to rea
   expect(dropHorizon()).toBe(at(-DEFAULT_MS));
 });
 
-it('drops nothing while the records of the cluster may be outdated: a backup may need versions', () => {
+it('drops nothing further while it is cut off from the leader of meta, which may have a new hold', async () => {
   retention.learn(new Map([]));
-  isCurrent = false;
-  expect(dropHorizon()).toBe(at(-DEFAULT_MS));
-  for (let tick = 0; tick < 600; tick++) retention.tick();
-  expect(dropHorizon()).toBe(0);
-  isCurrent = true;
+  const before = dropHorizon();
+  isConnected = false;
+  for (let second = 0; second < 60; second++, nowMs += 1000) expect(dropHorizon()).toBe(before);
+  isConnected = true;
+  expect(dropHorizon()).toBe(before);
+  await tryToCatchUp();
   expect(dropHorizon()).toBe(at(-DEFAULT_MS));
 });
+
+it.each(['start', 'pause'])(
+  'keeps and serves old rows after a %s, until it has caught up with meta',
+  async (event) => {
+    const before = event === 'start' ? 0 : at(-DEFAULT_MS);
+    if (event === 'start') retention = retentionOf(DEFAULT_MS);
+    retention.learn(new Map([]));
+    nowMs += 10 * DEFAULT_MS;
+    canCatchUp = false;
+    await tryToCatchUp();
+    canCatchUp = true;
+    expect([dropHorizon(), retention.rowHorizon(plain)]).toEqual([before, before]);
+    await tryToCatchUp();
+    expect([dropHorizon(), retention.rowHorizon(plain)]).toEqual([at(-DEFAULT_MS), at(-DEFAULT_MS)]);
+  },
+);
 
 it('drops within seconds on a disk that is nearly full, and never keeps longer for that', () => {
   isShort = true;
@@ -101,14 +127,10 @@ it('keeps versions longer only as long as the keyspace that needs them exists', 
   expect(retention.horizon(long)).toBe(at(-DEFAULT_MS));
 });
 
-it('keeps the rows of one keyspace for its holds, until they expire or the disk is nearly full', () => {
-  const hold = (keyspace: number, agoMs: number, leftMs = 1000) => ({
-    keyspace,
-    revision: at(-agoMs),
-    untilMs: nowMs + leftMs,
-  });
+it('keeps the rows of one keyspace for its holds, until the disk is nearly full', () => {
+  const hold = (keyspace: number, agoMs: number) => ({ keyspace, revision: at(-agoMs) });
   const [older, old] = [3 * DEFAULT_MS, 2 * DEFAULT_MS];
-  retention.learn(new Map(), [hold(long, old), hold(plain, older), hold(plain, old), hold(brief, old, 0)]);
+  retention.learn(new Map(), [hold(long, old), hold(plain, older), hold(plain, old)]);
   expect(dropHorizon()).toBe(at(-DEFAULT_MS));
   expect(held).toEqual([
     [plain, at(-older)],

@@ -1,3 +1,4 @@
+import type { RetentionHold } from '@holdfast/catalog';
 import { EMPTY_BYTES, type KeyspaceId } from '@holdfast/io';
 import type { HorizonHold } from '@holdfast/lsm';
 import { type DiskSpaceMonitor, SHORT_RETENTION_MS } from '../space/disk-space-monitor.ts';
@@ -7,8 +8,8 @@ import { revisionOfWallMs } from '@holdfast/wire';
 import type { MemberList } from '../../base/member-list.ts';
 import { dataKey } from '../../base/tree-keys.ts';
 
-/** Ticks without the leader of `meta` after which nothing is dropped: a backup may need versions by now. */
-const SILENT_TICKS_MAX = 600;
+/** After so many milliseconds without a tick or without the leader of `meta`, the local copy of `meta` counts as stale. */
+const STALE_MS = 5000;
 
 /** How long old versions of one keyspace stay readable. */
 export interface KeyspaceRetention {
@@ -18,14 +19,12 @@ export interface KeyspaceRetention {
   readonly replacedAt?: number | undefined;
 }
 
-/** Versions that a backup or a change feed has yet to read: see `RetentionHold`. */
-export interface HeldVersions {
-  /** Versions above this revision are kept. */
-  readonly revision: number;
-  /** Milliseconds since 1970. */
-  readonly untilMs: number;
-  /** Only the rows of this keyspace. Default: everything in the tree. */
-  readonly keyspace?: number | undefined;
+/** The local copy of `meta`, which has the holds. */
+interface MetaCopy {
+  /** Whether this node is connected to the leader of `meta`. */
+  isConnected(): boolean;
+  /** Resolves with true when every change that was complete before the call has been passed to `learn`. */
+  catchUp(): Promise<boolean>;
 }
 
 interface RetentionContext {
@@ -43,36 +42,42 @@ interface RetentionParts {
  * Determines which old versions are readable and which can be dropped. All keyspaces share a tree with one horizon, so
  * it is that of the keyspace with the longest retention. Only a hold can keep more of one keyspace. While the keyspaces are unknown, nothing is dropped.
  *
+ * The horizon cannot be lowered again, so it stands still while this node may lack a hold: after a start, a pause or a partition, until
+ * the node has caught up with `meta`.
+ *
  * Uses the time of the node, which never decreases. Revisions ahead of it are kept longer, never shorter.
  */
 export class Retention implements Service {
   readonly #context: RetentionContext;
   readonly #parts: RetentionParts;
-  /** Whether this node is connected to the leader of `meta`, and so has its newest records. */
-  readonly #isCurrent: () => boolean;
-  #silentTicks = 0;
+  readonly #meta: MetaCopy;
+  /** The last time at which the copy of `meta` was current, apart from the usual delay of replication. */
+  #currentMs = 0;
+  #lockedMs = Infinity;
+  #isCatchingUp = false;
   /** For keyspaces without their own setting. */
   readonly #defaultMs: number;
   #own: ReadonlyMap<KeyspaceId, KeyspaceRetention> = new Map();
-  #held: readonly HeldVersions[] = [];
+  /** The lowest revision of the holds on all keyspaces. */
+  #heldTree = Infinity;
   /** The lowest revision of the holds on single keyspaces, in the order of their ids. */
-  #heldRows: ReadonlyMap<number, number> = new Map();
+  readonly #heldRows = new Map<number, number>();
   /** Undefined: not known yet. */
   #longestMs: number | undefined;
 
-  constructor(context: RetentionContext, parts: RetentionParts, isCurrent: () => boolean) {
-    this.#isCurrent = isCurrent;
+  constructor(context: RetentionContext, parts: RetentionParts, meta: MetaCopy) {
+    this.#meta = meta;
     this.#context = context;
     this.#parts = parts;
     this.#defaultMs = context.settings.retentionMs;
   }
 
   tick(): void {
-    this.#silentTicks = this.#isCurrent() ? 0 : this.#silentTicks + 1;
-    this.#heldRows = this.#findHeldRows();
+    this.#followMeta();
     const horizon = this.#dropHorizon();
     const holds: HorizonHold[] = [];
-    for (const [keyspace, revision] of this.#heldRows) {
+    // A disk that is nearly full overrides the holds. A feed that loses its changes then fails.
+    for (const [keyspace, revision] of this.#parts.diskSpace.isShort ? [] : this.#heldRows) {
       if (revision < horizon)
         holds.push({
           start: dataKey(keyspace, EMPTY_BYTES),
@@ -83,9 +88,22 @@ export class Retention implements Service {
     this.#context.tree.setHorizon(horizon, holds);
   }
 
-  /** Sets the keyspaces with their own retention, and the versions that are held. */
-  learn(own: ReadonlyMap<KeyspaceId, KeyspaceRetention>, held: readonly HeldVersions[] = []): void {
-    this.#held = held.toSorted((a, b) => (a.keyspace ?? 0) - (b.keyspace ?? 0));
+  /**
+   * Sets the keyspaces with their own retention, and the versions that are held.
+   * @param lockedMs holds from this time on can be missing, because their transactions are not resolved
+   */
+  learn(
+    own: ReadonlyMap<KeyspaceId, KeyspaceRetention>,
+    held: readonly RetentionHold[] = [],
+    lockedMs = Infinity,
+  ): void {
+    this.#lockedMs = lockedMs;
+    this.#heldTree = Infinity;
+    this.#heldRows.clear();
+    for (const { keyspace, revision } of held.toSorted((a, b) => (a.keyspace ?? 0) - (b.keyspace ?? 0))) {
+      if (keyspace === undefined) this.#heldTree = Math.min(revision, this.#heldTree);
+      else this.#heldRows.set(keyspace, Math.min(revision, this.#heldRows.get(keyspace) ?? revision));
+    }
     if (own === this.#own) return;
     this.#own = own;
     this.#longestMs = [...own.values()].reduce(
@@ -101,39 +119,45 @@ export class Retention implements Service {
 
   /** Versions at or below this revision may be missing, so reads below it are rejected. */
   horizon(keyspace: KeyspaceId): number {
+    const { tree, time } = this.#context;
     // A longer retention does not restore versions that the tree has dropped.
-    const own = this.#own.get(keyspace);
-    const retentionMs = own === undefined || own.retentionMs === 0 ? this.#defaultMs : own.retentionMs;
-    return Math.max(
-      this.#context.tree.horizon,
-      this.#before(retentionMs),
-      own?.replacedAt ?? 0,
-      this.recoveredAt,
-    );
+    return Math.max(tree.horizon, this.#retainedAt(keyspace, time.nowMs()), this.#historyStart(keyspace));
   }
 
   /** Like {@link horizon}, but with the holds on this keyspace. They keep only its rows, so no index can be read there. */
   rowHorizon(keyspace: KeyspaceId): number {
-    const held = this.#heldRows.get(keyspace);
-    if (held === undefined) return this.horizon(keyspace);
+    const held = this.#parts.diskSpace.isShort ? undefined : this.#heldRows.get(keyspace);
+    const isStale = this.#context.time.nowMs() - this.#knownMs > STALE_MS;
+    if (held === undefined && !isStale) return this.horizon(keyspace);
+    // A stale node may lack the hold of this reader, so it serves whatever it has kept.
     return Math.max(
       this.#context.tree.horizonOf(dataKey(keyspace, EMPTY_BYTES)),
-      Math.min(held, this.horizon(keyspace)),
-      this.#own.get(keyspace)?.replacedAt ?? 0,
-      this.recoveredAt,
+      Math.min(held ?? Infinity, this.#retainedAt(keyspace, this.#knownMs)),
+      this.#historyStart(keyspace),
     );
   }
 
-  /** None while the disk is nearly full. A feed that loses its changes then fails. */
-  #findHeldRows(): ReadonlyMap<number, number> {
-    const lowest = new Map<number, number>();
-    if (this.#held.length === 0 || this.#parts.diskSpace.isShort) return lowest;
+  /** The holds that were written before this time are known. */
+  get #knownMs(): number {
+    return Math.min(this.#currentMs, this.#lockedMs);
+  }
+
+  #followMeta(): void {
+    if (this.#isCatchingUp || !this.#meta.isConnected()) return;
     const nowMs = this.#context.time.nowMs();
-    for (const { keyspace, revision, untilMs } of this.#held) {
-      if (keyspace !== undefined && untilMs > nowMs)
-        lowest.set(keyspace, Math.min(revision, lowest.get(keyspace) ?? revision));
+    if (nowMs - this.#currentMs <= STALE_MS) {
+      this.#currentMs = nowMs;
+      return;
     }
-    return lowest;
+    this.#isCatchingUp = true;
+    // After a damaged block, a later tick tries again. Old versions are kept until then.
+    void this.#meta
+      .catchUp()
+      .catch(() => false)
+      .then((isCurrent) => {
+        this.#isCatchingUp = false;
+        if (isCurrent) this.#currentMs = nowMs;
+      });
   }
 
   /**
@@ -142,16 +166,18 @@ export class Retention implements Service {
    */
   #dropHorizon(): number {
     if (this.#longestMs === undefined) return 0;
-    if (this.#parts.diskSpace.isShort) return this.#before(Math.min(SHORT_RETENTION_MS, this.#longestMs));
-    if (this.#silentTicks > SILENT_TICKS_MAX) return 0;
-    const nowMs = this.#context.time.nowMs();
-    const held = this.#held
-      .filter(({ keyspace, untilMs }) => keyspace === undefined && untilMs > nowMs)
-      .map(({ revision }) => revision);
-    return Math.min(this.#before(this.#longestMs), ...held);
+    if (this.#parts.diskSpace.isShort)
+      return revisionOfWallMs(this.#context.time.nowMs() - Math.min(SHORT_RETENTION_MS, this.#longestMs));
+    return Math.min(revisionOfWallMs(this.#knownMs - this.#longestMs), this.#heldTree);
   }
 
-  #before(retentionMs: number): number {
-    return revisionOfWallMs(this.#context.time.nowMs() - retentionMs);
+  /** The oldest revision that is within the retention of a keyspace at a time. */
+  #retainedAt(keyspace: KeyspaceId, atMs: number): number {
+    return revisionOfWallMs(atMs - (this.#own.get(keyspace)?.retentionMs || this.#defaultMs));
+  }
+
+  /** The revision of the last restore or recovery, before which the keyspace had another history. */
+  #historyStart(keyspace: KeyspaceId): number {
+    return Math.max(this.#own.get(keyspace)?.replacedAt ?? 0, this.recoveredAt);
   }
 }

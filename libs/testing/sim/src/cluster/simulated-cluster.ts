@@ -4,6 +4,7 @@ import { rangeId } from '@holdfast/io';
 import { bootstrapRanges } from '@holdfast/store';
 import { Coverage, Violation } from '../checkers/violation.ts';
 import { type Cluster, SETTLE_MS_DEFAULT, type TestClientOptions, type TestClock } from '../rig/cluster.ts';
+import type { Death } from '../world/machine.ts';
 import { Scheduler } from '../world/scheduler.ts';
 import { trueClock } from '../world/true-clock.ts';
 import { checkFinalState, settled } from './final-state.ts';
@@ -41,6 +42,13 @@ export class SimulatedCluster extends StoreCluster implements Cluster {
   startAll(): this {
     for (const server of this.servers) this.start(server);
     return this;
+  }
+
+  /** Ends all nodes, and starts them again after this time, which costs nothing to simulate. Not while time passes. */
+  stopFor(ms: number, death: Death = 'kill'): void {
+    for (const server of this.servers) this.kill(server, death);
+    this.suspend(ms);
+    this.startAll();
   }
 
   newClient(options: TestClientOptions = {}): DirectClient {

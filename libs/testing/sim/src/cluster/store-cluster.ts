@@ -462,6 +462,12 @@ function startDuties(node: Node, environment: Environment): void {
   );
   runWhile(
     environment.clock,
+    () => node.reapsHolds,
+    connect,
+    (client) => client.reapHolds(),
+  );
+  runWhile(
+    environment.clock,
     () => node.runsProducers,
     connect,
     (client) => client.runProducers(),

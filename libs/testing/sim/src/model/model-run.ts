@@ -15,6 +15,7 @@ import { scenario } from '../workloads/workload.ts';
 import { uncompressedCodec } from '../world/backup-codec.ts';
 import { SimDisk } from '../world/sim-disk.ts';
 import { briefDelay, leadershipTransfer, rangeChangeUnderLock } from './disturbances.ts';
+import { longStop } from './long-stop.ts';
 import { ModelTest } from './model-test.ts';
 import type { Recorder } from './recorder.ts';
 
@@ -118,7 +119,7 @@ export function runModelSeed(seed: number, options: RunOptions = {}): Promise<Ru
   });
   const simulation = {
     cluster,
-    workloads: [membershipEvents, membership, test],
+    workloads: [membershipEvents, membership, test, longStop(cluster, random.fork())],
     faults: [disturbances, nemesis, buggify],
     warmUpMs: 0,
     faultsMs: FAULTS_MS,

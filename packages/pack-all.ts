@@ -7,7 +7,7 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
 
 const ROOT = join(import.meta.dirname, '..');
-const PACKED = join(ROOT, '.holdfast', 'packages');
+export const PACKED: string = join(ROOT, '.holdfast', 'packages');
 
 /** The directories of the published packages. */
 export const PUBLISHED: readonly string[] = [

@@ -15,9 +15,9 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 30
+    timeout-minutes: 90
     steps:
-      # With the history, which selects the slow tests. The rolling upgrade also begins with an earlier build.
+      # With the history, because the rolling upgrade begins with an earlier build.
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0
@@ -35,9 +35,7 @@ jobs:
           version: v4.2.0
       - run: sudo bash .ci/programs apt
       # Some tests mount file systems and create namespaces, and CI skips no test.
-      - run: sudo --preserve-env env "PATH=$PATH" bash .ci/run --since "$BASE"
-        env:
-          BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
+      - run: sudo --preserve-env env "PATH=$PATH" bash .ci/run
 
   # Known vulnerabilities of what Holdfast runs on; no failure when the registry does not answer.
   audit:

@@ -1,6 +1,6 @@
 name: nightly
 
-# Everything that CI runs in rotation, and far more seeds than it has time for.
+# CI with fresh seeds, the release check, and far more seeds than CI has time for.
 on:
   schedule:
     - cron: '17 2 * * *'
@@ -24,9 +24,13 @@ jobs:
       - run: npm run sim -- --world model --seeds 2000 --once --from $((GITHUB_RUN_NUMBER * 10000)) --jobs 4
       - run: npm run sim -- --world cluster --seeds 2500 --from $((GITHUB_RUN_NUMBER * 10000)) --jobs 4
 
-  all:
+  stages:
     runs-on: ubuntu-latest
-    timeout-minutes: 150
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [ci, canaries-1, canaries-2, canaries-3, canaries-4, release-tests, measurements]
     steps:
       - uses: actions/checkout@v4
         with:
@@ -40,8 +44,9 @@ jobs:
           python-version: '3.12'
       - uses: mamba-org/setup-micromamba@v2
       # Some tests mount file systems and create namespaces, and CI skips no test.
-      - run: sudo --preserve-env env "PATH=$PATH" npm test -- programs all --seed "$GITHUB_RUN_NUMBER"000
+      - run: sudo --preserve-env env "PATH=$PATH" npm test -- programs "$PART" --seed $((1000000 + GITHUB_RUN_NUMBER * 1001))
         env:
+          PART: ${{ matrix.part }}
           OUTAGE_MINUTES: '10'
 
   properties:
@@ -54,7 +59,7 @@ jobs:
           node-version-file: .nvmrc
           cache: npm
       - run: npm ci --ignore-scripts
-      - run: npm test -- unit long-unit
+      - run: npm test -- unit full-scale long-unit
         env:
           HOLDFAST_TEST_PROPERTY_SEED: ${{ github.run_number }}
 

@@ -72,7 +72,8 @@ jobs:
       - run: pip install -r .ci/requirements.txt
       - run: npm ci --ignore-scripts
       - run: npm run build
-      - run: npx vitest run tests/e2e/packages tests/nightly/packages
+      - run: npm run package
+      - run: npx vitest run tests/e2e/packages
       - run: npx vitest run tests/long/python/python-package.spec.ts
       - run: npm run release -- packages
       - run: node tools/release/publish.ts .holdfast/release

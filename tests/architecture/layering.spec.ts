@@ -55,6 +55,26 @@ it('has a row in the documentation for every library, folder of a node, and deci
   expect(listed).toEqual(decisions.toSorted());
 });
 
+it('has every library in the map of groups, and imports from no later group', () => {
+  const groups = Array.from(
+    text('libs/README.md').matchAll(/^\| \[`(\w+)`.*?\| (.+?) \|/gm),
+    ([, group, names]) =>
+      names
+        .replaceAll('`', '')
+        .split(', ')
+        .map((name) => (name === 'store' ? 'libs/store' : `libs/${group}/${name}`)),
+  );
+  expect(groups.flat().toSorted()).toEqual(folders.filter((folder) => folder.startsWith('libs/')));
+  const upward = groups.flatMap((group, i) => {
+    const later = groups
+      .slice(i + 1)
+      .flat()
+      .map((folder) => manifestOf(folder).name);
+    return group.filter((folder) => LAYERS[folder].imports.some((name) => later.includes(name)));
+  });
+  expect(upward).toEqual([]);
+});
+
 it('joins the client to Node in one file at most', () => {
   const joints = filesOf('libs/clients/client').filter(
     (path) =>

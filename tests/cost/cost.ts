@@ -7,7 +7,7 @@ import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { ROOT } from '../framework/launched-cluster.ts';
+import { ROOT } from '../framework/server-processes.ts';
 import { type CaseKind, CASES } from './cases.ts';
 import { BLOCK_MS_MAX, type Case, CostFuzzer, describeTrial } from './fuzzer.ts';
 

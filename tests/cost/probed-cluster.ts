@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { freeClusterPorts, LocalCluster } from '@holdfast/launcher';
 import { request as send } from 'undici';
-import { START_MS } from '../framework/launched-cluster.ts';
+import { START_MS } from '../framework/server-processes.ts';
 import { KEYSPACE, type Request } from './cases.ts';
 import type { Reading } from './probe.ts';
 import { DynamoDbSigner } from '../../tools/dynamodb-signer.ts';

@@ -1,11 +1,12 @@
 import type { GatewayClient } from '@holdfast/client';
 import type { DirectClient } from '@holdfast/client/direct';
+import { IS_FULL_SCALE } from '@holdfast/io/test-scale';
 import type { Cluster } from '@holdfast/sim';
 import type { Http } from './http.ts';
 
-/** The two transports of a client, which are to behave alike. */
-export const WAYS = ['holdfast://', 'http://'] as const;
-export type Way = (typeof WAYS)[number];
+export type Way = 'holdfast://' | 'http://';
+/** The two transports of a client, which are to behave alike. The small scale has only HTTP, whose gateway uses the other one. */
+export const WAYS: readonly Way[] = IS_FULL_SCALE ? ['holdfast://', 'http://'] : ['http://'];
 export type ClientOver<W extends Way> = W extends 'http://' ? GatewayClient : DirectClient;
 
 /** Settings of a server by the names of their variables, such as `HOLDFAST_AUTH`. */

@@ -2,7 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { OpResult } from '@holdfast/client';
+import { IS_FULL_SCALE } from '@holdfast/io/test-scale';
 import {
+  answersOk,
   describeEnding,
   type Ending,
   freeClusterPorts,
@@ -12,6 +14,7 @@ import {
   until,
 } from '@holdfast/launcher';
 import { DELETE_RANGE_KEYS_MAX, isInternalKeyspace, OpKind } from '@holdfast/wire';
+import { afterAll } from 'vitest';
 import type { ClientOver, GatewayCluster, Settings, Way } from './gateway-cluster.ts';
 import { Http } from './http.ts';
 import { connectToGateway, connectToNodes } from './patient-client.ts';
@@ -27,6 +30,18 @@ import {
 
 export { BUNDLES, ROOT, START_MS, WAIT_MS_MAX } from './server-processes.ts';
 
+export interface LaunchOptions {
+  /** One process instead of five, as with `start --single`, for a test that ends no process. */
+  readonly isSingle?: boolean;
+  /** Gets the directory in which the nodes create theirs, `node-1` and so on. Its result is called when the processes have ended. */
+  readonly prepare?: (directory: string) => () => void;
+  readonly gatewaySettings?: Settings;
+  /** The build that the processes run. */
+  readonly build?: string;
+  /** That build is one of an earlier version. */
+  readonly isEarlier?: boolean;
+}
+
 /** A real cluster of real processes on free ports and in a directory of its own, both gone at the end. */
 export class LaunchedCluster extends ProcessCluster implements GatewayCluster {
   readonly http: Http;
@@ -36,26 +51,17 @@ export class LaunchedCluster extends ProcessCluster implements GatewayCluster {
   readonly #added = new ServerProcesses();
   readonly #unprepare: (() => void) | undefined;
 
-  /**
-   * @param prepare called with the directory in which each node makes one of its own, `node-1` and so on; gives what takes
-   * that back when the processes have ended
-   * @param gatewaySettings by the names of their variables
-   * @param build that the processes run
-   * @param isEarlier the build is that of an earlier version
-   */
-  static async start(
-    prepare?: (directory: string) => () => void,
-    gatewaySettings: Settings = {},
-    build: string = BUNDLES,
-    isEarlier = false,
-  ): Promise<LaunchedCluster> {
+  static async start(options: LaunchOptions = {}): Promise<LaunchedCluster> {
+    const { prepare, gatewaySettings, build = BUNDLES, isEarlier = false, isSingle = false } = options;
+    const ports = await freeClusterPorts();
     const directory = mkdtempSync(join(tmpdir(), 'holdfast-test-'));
     const unprepare = prepare?.(directory);
     const lines: string[] = [];
     const cluster = new LocalCluster({
       root: build,
       dataDirectory: directory,
-      ports: await freeClusterPorts(),
+      ports: isSingle ? { ...ports, nodes: ports.nodes.slice(0, 1) } : ports,
+      isSingle,
       gatewaySettings,
       // Earlier builds do not know the setting, and have these ranges by default.
       nodeSettings: isEarlier ? {} : SEVERAL_RANGES,
@@ -65,6 +71,7 @@ export class LaunchedCluster extends ProcessCluster implements GatewayCluster {
     const test = new LaunchedCluster(cluster, directory, lines, unprepare);
     try {
       await cluster.start(START_MS);
+      await until('the gateway is ready', START_MS, () => answersOk(`${cluster.gatewayUrl}/readyz`));
     } catch (error) {
       await test[Symbol.asyncDispose]();
       throw new Error(`the cluster did not start:\n${lines.join('\n')}`, { cause: error });
@@ -254,13 +261,31 @@ export class LaunchedCluster extends ProcessCluster implements GatewayCluster {
   }
 }
 
+/**
+ * Five processes for the tests of one file, which calls this at its top level. The result starts them at its first call, and returns
+ * them running and without data. They end with the file, because an idle cluster takes a tenth of a core.
+ */
+export function clusterOfFile(): () => Promise<LaunchedCluster> {
+  let cluster: LaunchedCluster | undefined;
+  afterAll(() => cluster?.[Symbol.asyncDispose]());
+  return async () => {
+    await cluster?.clear();
+    return (cluster ??= await LaunchedCluster.start());
+  };
+}
+
+/** {@link clusterOfFile} at the full scale, and otherwise the shared process. Tests that need several nodes are `FULL_SCALE_ONLY`. */
+export function scaledCluster(): () => Promise<LaunchedCluster> {
+  return IS_FULL_SCALE ? clusterOfFile() : sharedProcess;
+}
+
 let shared: Promise<LaunchedCluster> | undefined;
 
 /**
- * The cluster that test files use one after the other, without data. Starting five processes takes longer than most
- * files, and a worker of Vitest runs one file at a time. A file may kill processes, and starts them again.
+ * The single process that test files use one after the other, without data. Its start takes longer than most files, and a worker of
+ * Vitest runs one file at a time.
  */
-export async function sharedCluster(): Promise<LaunchedCluster> {
+export async function sharedProcess(): Promise<LaunchedCluster> {
   shared ??= startShared();
   const cluster = await shared;
   await cluster.clear();
@@ -268,7 +293,10 @@ export async function sharedCluster(): Promise<LaunchedCluster> {
 }
 
 async function startShared(): Promise<LaunchedCluster> {
-  const cluster = await LaunchedCluster.start();
+  const cluster = await LaunchedCluster.start({
+    isSingle: true,
+    gatewaySettings: { HOLDFAST_WEBHOOK_ALLOW: '127.0.0.1' },
+  });
   // Vitest ends its workers by this signal.
   process.once('SIGTERM', () => {
     cluster.kill();

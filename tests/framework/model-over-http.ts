@@ -16,8 +16,8 @@ export interface ModelOverHttpOptions {
   /** The longest pause between two requests of a session, in milliseconds. */
   readonly thinkMs: number;
   readonly deadlineMs: number;
-  /** Draw every operation and option equally often. */
-  readonly isMixEven?: boolean;
+  /** Without the sessions for coordination and schemas. */
+  readonly hasOnlyKeys?: boolean;
 }
 
 /** More than four changes a second succeed, although many conflict or wait for a node that is down. */
@@ -35,7 +35,7 @@ export function createModelOverHttp(cluster: ProcessCluster, options: ModelOverH
     backupDirectory,
     thinkMs,
     deadlineMs,
-    isMixEven = false,
+    hasOnlyKeys = false,
   } = options;
   return new ModelTest({
     cluster,
@@ -46,10 +46,9 @@ export function createModelOverHttp(cluster: ProcessCluster, options: ModelOverH
     sessions: SESSIONS,
     thinkMs,
     deadlineMs,
-    isMixEven,
-    // An even mix is for finding every option of keys soon.
-    hasCoordination: !isMixEven,
-    rangeChangeMs: isMixEven ? 10 * RANGE_CHANGE_MS : RANGE_CHANGE_MS,
+    hasCoordination: !hasOnlyKeys,
+    hasSchemas: !hasOnlyKeys,
+    rangeChangeMs: RANGE_CHANGE_MS,
     rangeOperators: RANGE_OPERATORS,
   });
 }

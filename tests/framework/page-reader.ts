@@ -22,6 +22,8 @@ const PAGES = [
 const END = '-- end of a block, status ';
 const PAGE_MS_MAX = 400_000;
 const FILE_NAME = /^(?:\/\/|#) ([\w-]+\.(?:ts|py))\n/;
+/** An example that shows several nodes. One process serves the pages without any. */
+const NEEDS_NODES = /:771[23]|leaderless|holdfast (cluster|status)|\/v1\/(cluster|ranges)|\.cluster\./;
 const CONNECTS = /\b(?:connect(?:Sync)?|(?:Async)?Client)\(/;
 
 /** How to run several blocks as one program, which reports the end of each and then waits for a line. */
@@ -61,7 +63,9 @@ export function testPages(language: Language, skipReason?: string): void {
   it.for(pages)('%s', { timeout: PAGE_MS_MAX }, async ([path, steps], { skip }) => {
     skip(skipReason !== undefined, skipReason);
     skip(lacksJq(steps), 'needs jq');
-    await using cluster = await LaunchedCluster.start();
+    await using cluster = await LaunchedCluster.start({
+      isSingle: !steps.some(({ code }) => NEEDS_NODES.test(code)),
+    });
     using reader = new Reader(cluster);
     await reader.follow(join(ROOT, path), steps);
   });
@@ -134,6 +138,7 @@ class Reader {
       ...PYTHON_VARIABLES,
       PATH: `${this.#directory}:${process.env['PATH']}`,
       HOME: this.#directory,
+      NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
       HOLDFAST_URL: this.#cluster.gatewayUrl,
       HOLDFAST_ADMIN: this.#cluster.adminUrl,
       HOLDFAST_TOKEN: this.#cluster.rootKey,

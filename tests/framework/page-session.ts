@@ -25,9 +25,8 @@ export class PageSession {
     this.page = this.#files.map((file) => readFileSync(file, 'utf8')).join('\n');
   }
 
-  /** Makes the command `holdfast` for the examples. */
-  async prepare(): Promise<void> {
-    await run(process.execPath, [join(ROOT, 'packages', 'prepack.ts')], { cwd: PACKAGE });
+  /** Makes the command `holdfast` for the examples, from the build of `npm run package`. */
+  prepare(): void {
     const command = join(this.directory, 'holdfast');
     const program = join(PACKAGE, 'dist', 'holdfast.js');
     writeFileSync(command, `#!/bin/sh\nexec '${process.execPath}' '${program}' "$@"\n`);

@@ -1,9 +1,9 @@
 import { execFile } from 'node:child_process';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { packAll } from '../../packages/pack-all.ts';
+import { PACKED } from '../../packages/pack-all.ts';
 
 /** Ends a program that hangs before its test times out. */
 const RUN_MS_MAX = 170_000;
@@ -16,8 +16,8 @@ export interface Printed {
 }
 
 /**
- * A project outside of this repository in which the published packages are installed, from what `npm publish` would
- * send. Nothing of the repository is in its reach; what the packages depend on comes from npm's cache or registry.
+ * A project outside of this repository in which the published packages are installed, from the archives of
+ * `npm run package`. Nothing of the repository is in its reach; what the packages depend on comes from npm's cache or registry.
  */
 export class Stranger implements AsyncDisposable {
   readonly directory: string;
@@ -29,7 +29,7 @@ export class Stranger implements AsyncDisposable {
   /** @param others packages from the registry, as `name@version` */
   static async create(others: readonly string[] = []): Promise<Stranger> {
     const directory = await mkdtemp(join(tmpdir(), 'holdfast-stranger-'));
-    const packed = packAll(join(directory, 'packed'));
+    const packed = (await readdir(PACKED)).map((name) => join(PACKED, name));
     await writeFile(join(directory, 'package.json'), JSON.stringify({ name: 'stranger', type: 'module' }));
     const flags = ['--prefer-offline', '--no-audit', '--no-fund', '--ignore-scripts'];
     await run('npm', ['install', ...flags, ...packed, ...others], { cwd: directory });

@@ -22,7 +22,7 @@ function main([earlier]: readonly string[]): number {
       env: { ...process.env, ...(earlier !== undefined && { HOLDFAST_UPGRADE_FROM: earlier }) },
     }).status;
   const vitest = join('node_modules', 'vitest', 'vitest.mjs');
-  return run(vitest, 'run', '--project', 'nightly', 'tests/nightly/upgrade') ?? 1;
+  return run(vitest, 'run', '--project', 'e2e', 'tests/e2e/upgrade') ?? 1;
 }
 
 process.exitCode = main(process.argv.slice(2));

@@ -48,6 +48,7 @@ function buildTypeScriptReference(output: string): Promise<void> {
     favicon: MARK,
     titleLink: base,
     logLevel: 'Warn',
+    treatWarningsAsErrors: 'true',
     ...(repository === undefined ? { disableSources: 'true' } : { sourceLinkTemplate: sources }),
   };
   const args = Object.entries(overrides).flatMap(([name, value]) => [`--${name}`, value]);

@@ -2,29 +2,26 @@
  * `npm test`. Every stage runs to its end, even when another one has failed. It prints one line, its skipped tests and its
  * failures, and leaves its whole output in `.holdfast/test/STAGE.log`. docs/TESTING.md describes the stages.
  */
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ROOT } from '../root.ts';
-import { readSeed, readTurn } from './commit.ts';
-import { COMMITTED, MEASURED, readDurations, writeDurations } from './durations.ts';
 import { longFiles } from './long-files.ts';
-import { listJobs, planCi } from './plan.ts';
-import { type Duration, estimateSeconds, type Job } from './selection.ts';
-import { REPORTS, type Stage, type StageResult } from './stage.ts';
-import { GROUPS, listStages } from './stages.ts';
+import { REPORTS, type Stage } from './stage.ts';
+import { GROUPS, STAGES } from './stages.ts';
+import type { StageResult } from './vitest-report.ts';
 
-const STAGES = listStages();
+const SEED_FILE = 'tools/stages/first-seed.txt';
+/** More than the seeds of any stage. It is odd, so that chaos alternates between its two sizes of storage. */
+const SEED_STEP = 1001;
 const NAMES = STAGES.map(({ name }) => name);
 const USAGE = `Usage: npm test -- [stage or group ...] [options]
 
-  --dry-run       print the jobs and their recorded durations, and run nothing
-  --seed N        the first seed of simulations, and that of chaos (default: from the hash of the commit)
-  --turn N        with ci: the turn of the rotation (default: the number of commits)
-  --since COMMIT  with ci: changes after this commit count (default: those of the last twelve hours of commits)
-  --record        copy the durations that earlier runs have measured into tools/stages/durations.json
+  --dry-run       print the stages, and run nothing
+  --seed N        the first seed of simulations, and that of chaos (default: the one in ${SEED_FILE})
+  --fresh-seeds   run the group seeds with the next seeds, and store them in that file if they pass
 
-Groups: ${Object.keys(GROUPS).join(', ')}, ci (default: quick)
+Groups: ${Object.keys(GROUPS).join(', ')} (default: quick)
 Stages: ${NAMES.join(', ')}`;
 /** Of the slowest files of tests, and of the longest sources. */
 const FILES_SHOWN = 5;
@@ -37,27 +34,26 @@ function readArguments(args: string[]) {
   const { values, positionals } = parseArgs({
     args,
     allowPositionals: true,
-    options: {
-      'dry-run': { type: 'boolean' },
-      seed: { type: 'string' },
-      turn: { type: 'string' },
-      since: { type: 'string' },
-      record: { type: 'boolean' },
-    },
+    options: { 'dry-run': { type: 'boolean' }, seed: { type: 'string' }, 'fresh-seeds': { type: 'boolean' } },
   });
-  const groups = positionals.length > 0 ? positionals : ['quick'];
-  const isCi = groups.join() === 'ci';
-  const names = isCi ? [] : groups.flatMap((name) => (Object.hasOwn(GROUPS, name) ? GROUPS[name] : [name]));
+  const isFresh = values['fresh-seeds'] === true;
+  if (isFresh && values.seed !== undefined) throw new Error('--fresh-seeds chooses the seed by itself.');
+  const given = isFresh ? [...positionals, 'seeds'] : positionals;
+  const groups = given.length > 0 ? given : ['quick'];
+  const names = groups.flatMap((name) => (Object.hasOwn(GROUPS, name) ? GROUPS[name] : [name]));
   const unknown = names.filter((name) => !NAMES.includes(name));
   if (unknown.length > 0) throw new Error(`There is no stage ${unknown.join(', ')}.`);
-  if (values.record === true && args.length > 1) throw new Error('--record takes no other arguments.');
-  const [seed, turn] = (['seed', 'turn'] as const).map((name) => {
-    const text = values[name];
-    if (text !== undefined && !/^\d{1,9}$/.test(text))
-      throw new Error(`--${name} takes a whole number, not ${text}.`);
-    return text === undefined ? undefined : Number(text);
-  });
-  return { ...values, groups, isCi, names, seed, turn };
+  const seed = values.seed ?? readFileSync(join(ROOT, SEED_FILE), 'utf8').trim();
+  if (!/^\d{1,9}$/.test(seed))
+    throw new Error(`The seed must be a whole number of at most nine digits, not ${seed}.`);
+  const needed = STAGES.flatMap(({ name, needs = [] }) => (names.includes(name) ? [name, ...needs] : []));
+  return {
+    groups,
+    stages: STAGES.filter(({ name }) => needed.includes(name)),
+    seed: Number(seed) + (isFresh ? SEED_STEP : 0),
+    isFresh,
+    isDryRun: values['dry-run'] === true,
+  };
 }
 
 async function main(argv: string[]): Promise<number> {
@@ -68,48 +64,41 @@ async function main(argv: string[]): Promise<number> {
     console.error(`${(error as Error).message}\n\n${USAGE}`);
     return 2;
   }
-  if (args.record === true) return record();
-  const seed = args.seed ?? readSeed();
-  const { jobs, lines } = args.isCi
-    ? planCi(args.turn ?? readTurn(), args.since)
-    : { jobs: listJobs(args.names), lines: [] };
-  if (jobs.some(({ stage }) => stage.phase > 1))
-    console.log(`about ${(estimateSeconds(jobs) / 60).toFixed(0)} minutes on two cores, with --seed ${seed}`);
-  for (const line of lines) console.log(line);
-  if (args['dry-run'] === true) {
-    console.log(`${'stage'.padEnd(17)} seconds     cpu  job`);
-    for (const { id, stage, duration } of jobs)
-      console.log(
-        `${stage.name.padEnd(17)}${duration.map((one) => String(one).padStart(8)).join('')}  ${id}`,
-      );
+  const { groups, stages, seed, isFresh, isDryRun } = args;
+  if (stages.some(({ phase }) => phase > 1)) console.log(`with --seed ${seed}`);
+  if (isDryRun) {
+    for (const { name } of stages) console.log(name);
     return 0;
   }
   const startedMs = performance.now();
-  const rows = await runPhases(jobs, seed);
-  if (args.groups.includes('check')) printLongFiles();
+  const rows = await runPhases(stages, seed);
+  if (groups.includes('check')) printLongFiles();
   else printSlowest(rows);
   const failed = rows.filter(({ failures }) => failures.length > 0);
   for (const { stage, failures } of failed) console.log(`\nfailed: ${stage}\n${failures.join('\n')}`);
+  if (isFresh && failed.length === 0) {
+    writeFileSync(join(ROOT, SEED_FILE), `${seed}\n`);
+    console.log(`\nThe seeds of CI now start at ${seed}. Commit ${SEED_FILE}.`);
+  }
   console.log(`\n${formatRow('total', startedMs)}\n${formatCounts(rows)}`);
   return failed.length > 0 ? 1 : 0;
 }
 
-async function runPhases(jobs: readonly Job[], seed: number): Promise<Row[]> {
+async function runPhases(stages: readonly Stage[], seed: number): Promise<Row[]> {
   mkdirSync(REPORTS, { recursive: true });
   // Where `.ci/programs` installs.
   const installed = ['programs', 'python'].map((name) => join(ROOT, '.holdfast', name, 'bin'));
   process.env['PATH'] = [process.env['PATH'], ...installed].join(delimiter);
+  // Many processes load the same sources, whose types are then stripped only once.
+  process.env['NODE_COMPILE_CACHE'] ??= join(ROOT, '.holdfast', 'compile-cache');
   const rows: Row[] = [];
-  const byStage = Map.groupBy(jobs, ({ stage }) => stage.name);
-  const stages = STAGES.filter(({ name }) => byStage.has(name));
   for (const phase of Map.groupBy(stages, (stage) => stage.phase).values()) {
     const lanes = [...Map.groupBy(phase, ({ lane }) => lane).values()];
     await Promise.all(
       lanes.map(async (lane) => {
         for (const stage of lane) {
           // A low priority helps only the other lanes, and would let any other program of the machine starve this one.
-          const placed = lanes.length > 1 ? stage : { ...stage, isBackground: false };
-          rows.push(await runStage(placed, byStage.get(stage.name)!, seed));
+          rows.push(await runStage(lanes.length > 1 ? stage : { ...stage, isBackground: false }, seed));
         }
       }),
     );
@@ -117,35 +106,13 @@ async function runPhases(jobs: readonly Job[], seed: number): Promise<Row[]> {
   return rows;
 }
 
-async function runStage(stage: Stage, jobs: readonly Job[], seed: number): Promise<Row> {
+async function runStage(stage: Stage, seed: number): Promise<Row> {
   const startedMs = performance.now();
-  let cpuSeconds = 0;
-  const result = await stage.run({
-    stage,
-    jobs: jobs.toSorted((a, b) => b.duration[0] - a.duration[0]).map(({ id }) => id),
-    seed,
-    onCpu: (seconds) => (cpuSeconds += seconds),
-  });
+  const result = await stage.run({ stage, seed });
   console.log(`${formatRow(stage.name, startedMs)}  ${formatCounts([result])}`);
   for (const skip of result.skips) console.log(`  skipped: ${skip}`);
   for (const failure of result.failures) console.log(`  failed: ${failure.split('\n', 1)[0]}`);
-
-  const whole =
-    result.failures.length === 0 ? [[stage.name, (performance.now() - startedMs) / 1000] as const] : [];
-  const times = stage.listJobs === undefined ? whole : [...result.seconds];
-  // The processor time is known only for the whole stage, so each job gets a share by its elapsed time.
-  const load = cpuSeconds / times.reduce((total, [, seconds]) => total + seconds, 0);
-  const measured = times.map(([id, seconds]): [string, Duration] => [id, [seconds, seconds * load]]);
-  writeDurations(MEASURED, [...readDurations(MEASURED), ...measured]);
   return { stage: stage.name, ...result };
-}
-
-function record(): number {
-  const ids = new Set(listJobs(NAMES).map(({ id }) => id));
-  const measured = [...readDurations(MEASURED)].filter(([id]) => ids.has(id));
-  writeDurations(COMMITTED, [...[...readDurations(COMMITTED)].filter(([id]) => ids.has(id)), ...measured]);
-  console.log(`recorded the durations of ${measured.length} of ${ids.size} jobs`);
-  return 0;
 }
 
 function formatRow(name: string, startedMs: number): string {

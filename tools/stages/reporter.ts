@@ -57,7 +57,7 @@ export default class StageReporter implements Reporter {
     this.#running.delete(pathOf(module));
     this.#progressed();
     const { duration, collectDuration } = module.diagnostic();
-    const tests = [...module.children.allTests()];
+    const tests = [...module.children.allTests()].filter((test) => !isBeyondScale(test));
     const inState = (state: string): TestCase[] => tests.filter((test) => test.result().state === state);
     const failures = [
       { test: '(outside of the tests)', errors: module.errors() },
@@ -107,6 +107,11 @@ function format(errors: readonly ReportedError[]): string {
   return stripVTControlCharacters(
     errors.map(({ message, stack = message, diff = '' }) => `${stack}\n${diff}`.trim()).join('\n'),
   );
+}
+
+/** Such a test is left to the stage `full-scale`, and does not count as skipped. */
+function isBeyondScale(test: TestCase): boolean {
+  return (test.meta() as { readonly isBeyondScale?: boolean }).isBeyondScale === true;
 }
 
 /** The note of `context.skip`, or the reason of `skipIf` in `tests/framework` on the test or one of its suites. */

@@ -1,48 +1,32 @@
 /** What a stage is, and the three kinds of stages: a program, projects of Vitest, and planted bugs. */
 import { spawn } from 'node:child_process';
-import { closeSync, existsSync, openSync, readFileSync, rmSync } from 'node:fs';
+import { closeSync, existsSync, globSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { constants, setPriority } from 'node:os';
 import { join, relative } from 'node:path';
 import { ROOT } from '../root.ts';
 import { REPORT_FILE, TEST_SILENCE_MS } from './reporter.ts';
-import type { Duration, Placement } from './selection.ts';
-import { type ReportEvent, summarize } from './vitest-report.ts';
+import { type ReportEvent, type StageResult, summarize } from './vitest-report.ts';
 
-export interface Stage extends Placement {
+export interface Stage {
+  readonly name: string;
+  readonly phase: number;
+  readonly lane: string;
+  /** It runs at a low priority. */
+  readonly isBackground?: boolean;
   /** Stages of earlier phases that must run whenever this one does. */
   readonly needs?: readonly string[];
-  /** The files or planted bugs of which CI selects some. Without it, the stage is one job, which has its name. */
-  readonly listJobs?: () => readonly string[];
-  /** The paths whose changes concern a job directly. Default: the job is a path itself. */
-  readonly listInputs?: (job: string) => readonly string[];
-  /** Assumed for a job that `durations.json` does not have. */
-  readonly byDefault: Duration;
   readonly run: (context: StageContext) => Promise<StageResult>;
 }
 
 export interface StageContext {
   readonly stage: Stage;
-  readonly jobs: readonly string[];
   /** The first seed of simulations, and the seed of chaos and fuzzers. */
   readonly seed: number;
-  /** Receives the processor time of each program that has ended, in seconds. */
-  readonly onCpu: (seconds: number) => void;
-}
-
-export interface StageResult {
-  readonly passed: number;
-  readonly skipped: number;
-  /** One text for each failure, with the command that repeats it. */
-  readonly failures: readonly string[];
-  /** Skipped tests with their reasons. */
-  readonly skips: readonly string[];
-  /** The time of each job that has passed, in a stage of several jobs. */
-  readonly seconds: ReadonlyMap<string, number>;
 }
 
 export const REPORTS: string = join(ROOT, '.holdfast', 'test');
 export const SIMULATOR = ['node', '--conditions=holdfast-source', 'libs/testing/sim/src/bin/sim.ts'] as const;
-export const CANARIES = 'libs/testing/sim/canaries';
+const CANARIES = 'libs/testing/sim/canaries';
 
 /** Longer than any program takes on a slow machine. One that hangs then fails, and the next ones run. */
 const PROGRAM_MS_MAX = 90 * 60_000;
@@ -65,10 +49,11 @@ export async function runCommand(context: StageContext, command: readonly string
 export async function runVitest(
   context: StageContext,
   projects: readonly string[],
+  workers: number,
   options: readonly string[] = [],
   variables: Variables = {},
 ): Promise<StageResult> {
-  const { name, workers } = context.stage;
+  const { name } = context.stage;
   const selected = projects.map((project) => `--project=${project}`);
   const args = [...selected, `--maxWorkers=${workers}`, ...options];
   const { command, log, hasPassed, events } = await executeVitest(context, name, args, variables);
@@ -83,10 +68,17 @@ export async function runVitest(
 }
 
 /** A stage that plants bugs. Every world and every file of tests in the `Found-By` line of a bug must find it. */
-export async function runCanaries(context: StageContext): Promise<StageResult> {
+export async function runCanaries(
+  context: StageContext,
+  workers: number,
+  isIncluded: (index: number) => boolean,
+): Promise<StageResult> {
   const failures: string[] = [];
   const seconds = new Map<string, number>();
-  const queue = context.jobs.values();
+  const queue = globSync(`${CANARIES}/*.patch`, { cwd: ROOT })
+    .toSorted()
+    .filter((_, index) => isIncluded(index))
+    .values();
   const work = async (): Promise<void> => {
     for (const patch of queue) {
       const startedMs = performance.now();
@@ -98,7 +90,7 @@ export async function runCanaries(context: StageContext): Promise<StageResult> {
       if (misses.length === 0) seconds.set(patch, (performance.now() - startedMs) / 1000);
     }
   };
-  await Promise.all(Array.from({ length: context.stage.workers }, work));
+  await Promise.all(Array.from({ length: workers }, work));
   return { ...NOTHING, passed: seconds.size, failures, seconds };
 }
 
@@ -140,13 +132,12 @@ async function executeVitest(
 
 /** Runs a program with its output in the file `log`, and returns whether it has exited with 0. */
 function execute(
-  { stage, onCpu }: StageContext,
+  { stage }: StageContext,
   [program, ...args]: readonly string[],
   log: string,
   variables: Variables = {},
 ): Promise<boolean> {
   const output = openSync(log, 'w');
-  const startedMs = performance.now();
   const child = spawn(program, args, {
     cwd: ROOT,
     env: { ...process.env, ...variables },
@@ -158,10 +149,7 @@ function execute(
   if (stage.isBackground === true && child.pid !== undefined) lowerPriority(child.pid);
   return new Promise((resolve, reject) => {
     child.on('error', reject);
-    child.on('exit', (code) => {
-      onCpu(takeChildCpuSeconds() ?? (performance.now() - startedMs) / 1000);
-      resolve(code === 0);
-    });
+    child.on('exit', (code) => resolve(code === 0));
   });
 }
 
@@ -171,20 +159,6 @@ function lowerPriority(pid: number): void {
   } catch {
     // The whole run has an even lower priority, which only root could raise.
   }
-}
-
-let childCpuSeconds = 0;
-
-/** The processor time of the child processes that have ended since the last call, with their own ones. Linux only. */
-function takeChildCpuSeconds(): number | undefined {
-  if (process.platform !== 'linux') return undefined;
-  // proc_pid_stat(5): cutime and cstime are fields 16 and 17, in hundredths of a second. Field 2 ends with `)`.
-  const fields = readFileSync('/proc/self/stat', 'utf8')
-    .replace(/^.*\) /s, '')
-    .split(' ');
-  const before = childCpuSeconds;
-  childCpuSeconds = (Number(fields[13]) + Number(fields[14])) / 100;
-  return childCpuSeconds - before;
 }
 
 function describeFailure(command: readonly string[], log: string, repeat: string): string {

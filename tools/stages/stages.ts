@@ -3,180 +3,130 @@ import { globSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { ROOT } from '../root.ts';
-import type { Placement } from './selection.ts';
-import { CANARIES, runCanaries, runCommand, runVitest, SIMULATOR, type Stage } from './stage.ts';
-import { FUZZERS, inFolder, inPackages, inTests } from './test-folders.ts';
+import { runCanaries, runCommand, runVitest, SIMULATOR, type Stage } from './stage.ts';
+import { ALL_TESTS, NOT_SOURCES } from './test-folders.ts';
 
 const SOURCE = ['node', '--conditions=holdfast-source', '--disable-warning=ExperimentalWarning'];
-const CHAOS_TESTS = 'tests/e2e/chaos/**/*.spec.ts';
+const CORES = availableParallelism();
+/** The share of their cases that tests run in `npm test`. */
+const QUICK_SCALE = '0.05';
+const CANARY_PARTS = ['canaries-1', 'canaries-2', 'canaries-3', 'canaries-4'];
 
-type Lane = Pick<Stage, 'phase' | 'lane' | 'isBackground' | 'needs'>;
+type Lane = Omit<Stage, 'name' | 'run'>;
 
+const SERVERS = ['page', 'bundles'];
+const INSTALL: Lane = { phase: 0, lane: 'install' };
 const BUILD: Lane = { phase: 0, lane: 'build' };
-const INSTALL: Lane = { phase: 1, lane: 'install' };
-const QUICK_COMPUTE: Lane = { phase: 1, lane: 'compute' };
-const QUICK_PROCESSES: Lane = { phase: 1, lane: 'processes' };
-/** Tests with real processes mostly wait. */
-const PROCESSES: Lane = { phase: 2, lane: 'processes', needs: ['page', 'bundles', 'types'] };
+const STATIC: Lane = { phase: 0, lane: 'static' };
+const QUICK_COMPUTE: Lane = { phase: 1, lane: 'compute', needs: SERVERS };
+const QUICK_PROCESSES: Lane = { phase: 1, lane: 'processes', needs: SERVERS };
+/** Tests with real processes often wait. */
+const PROCESSES: Lane = { phase: 2, lane: 'processes', needs: ['types', ...SERVERS] };
 /** What only computes takes the processor time that they leave. */
 const COMPUTE: Lane = { phase: 2, lane: 'compute', isBackground: true };
 /** Measurements need an idle machine. */
-const ALONE: Lane = { phase: 3, lane: 'alone', needs: ['page', 'bundles', 'types'] };
+const ALONE: Lane = { ...PROCESSES, phase: 3, lane: 'alone' };
 
-/** @param cores of the machine */
-export function listStages(cores: number = availableParallelism()): readonly Stage[] {
-  const simulate = (name: string, lane: Lane, world: string, seeds: number, ...more: string[]): Stage =>
-    command(name, lane, (seed) => [
-      ...SIMULATOR,
-      ...`--world ${world} --seeds ${seeds} --from ${seed} --jobs ${cores}`.split(' '),
-      ...more,
-    ]);
-  const needsBundles = { needs: ['page', 'bundles'] };
-  return [
-    command('page', BUILD, () => ['node', 'apps/admin/web/build.mjs']),
-    command('bundles', BUILD, () => ['node', 'tools/bundle/bundle.mjs']),
+export const STAGES: readonly Stage[] = [
+  command('programs', INSTALL, () => ['bash', '.ci/programs']),
+  // Before the bundles, because the command line runs the newer of both builds, and a bundle starts faster.
+  command('types', BUILD, () => ['tsc', '-b']),
+  command('page', BUILD, () => ['node', 'apps/admin/web/build.mjs']),
+  command('bundles', BUILD, () => ['node', 'tools/bundle/bundle.mjs']),
+  command('packages', BUILD, () => ['node', 'packages/pack-all.ts']),
+  command('format', STATIC, () => ['oxfmt', '--check', '.']),
+  command('lint', STATIC, () => ['oxlint', '--type-aware', '--deny-warnings', '.']),
+  vitest('layering', STATIC, 1),
 
-    command('programs', INSTALL, () => ['bash', '.ci/programs']),
-    command('format', QUICK_COMPUTE, () => ['oxfmt', '--check', '.']),
-    command('lint', QUICK_COMPUTE, () => ['oxlint', '--type-aware', '--deny-warnings', '.']),
-    command('types', QUICK_COMPUTE, () => ['tsc', '-b']),
-    project('layering', QUICK_COMPUTE, cores),
-    {
-      ...project('unit-changed', QUICK_COMPUTE, cores),
-      run: (context) => runVitest(context, ['unit'], ['--changed', '--passWithNoTests']),
-    },
-    project('unit', { ...QUICK_COMPUTE, ...needsBundles }, cores),
-    project('integration', { ...QUICK_PROCESSES, ...needsBundles }, Math.ceil(cores / 2)),
-    // The seeds are fixed, so that `npm test` gives the same verdict on every commit with the same code.
-    command('sim', QUICK_PROCESSES, () => [
-      ...SIMULATOR,
-      ...'--world model --seeds 2 --from 3 --once'.split(' '),
-    ]),
+  quick('unit-changed', { ...QUICK_COMPUTE, needs: [] }, 'unit', '--changed', '--passWithNoTests'),
+  quick('unit', QUICK_COMPUTE, 'unit'),
+  quick('integration', QUICK_PROCESSES, 'integration'),
 
-    {
-      ...project('chaos', PROCESSES, 1),
-      run: (context) =>
-        runVitest(context, ['e2e'], findFiles([CHAOS_TESTS]), { CHAOS_SEED: String(context.seed) }),
-    },
-    files('long-integration', PROCESSES, cores, [inTests('long')], [25, 15], ['long-isolated']),
-    files('nightly', PROCESSES, cores, inFolder('nightly'), [90, 60]),
-    {
-      ...files('e2e', PROCESSES, 1, inFolder('e2e'), [40, 40]),
-      listJobs: () => findFiles(inFolder('e2e'), [CHAOS_TESTS]),
-    },
+  // The seed also chooses one of two sizes of storage, and encryption or none.
+  script(
+    'chaos',
+    PROCESSES,
+    'tests/chaos/chaos.ts',
+    (seed) => `--minutes 0.5 --seed ${seed} --faults all --storage ${seed % 2 === 0 ? 'app' : 'small'}`,
+  ),
+  vitest('e2e', { ...PROCESSES, needs: ['types', ...SERVERS, 'packages'] }, 1),
+  {
+    name: 'full-scale',
+    ...PROCESSES,
+    run: (context) =>
+      runVitest(context, ['unit', 'integration'], CORES, ['/integration/', ...listScaledFiles()]),
+  },
+  vitest('long-integration', PROCESSES, CORES + 1),
 
-    // A batch of 200 seeds fails if a workload or a kind of fault has never run.
-    simulate('sim-cluster', COMPUTE, 'cluster', 200, '--once'),
-    simulate('sim-repeatable', COMPUTE, 'cluster', 4),
-    simulate('sim-large', COMPUTE, 'large', 3, '--once'),
-    simulate('sim-model', COMPUTE, 'model', 4),
-    simulate('sim-leaderless', COMPUTE, 'leaderless', 40),
-    simulate('sim-dynamodb', COMPUTE, 'dynamodb', 20, '--once'),
-    simulate('sim-raft', COMPUTE, 'raft', 400),
-    {
-      name: 'canaries',
-      ...COMPUTE,
-      workers: cores,
-      listJobs: () => findFiles([`${CANARIES}/*.patch`]),
-      listInputs: (patch) => [
-        patch,
-        ...(readFileSync(join(ROOT, patch), 'utf8').match(/(?<=^--- ).+/gm) ?? []),
-      ],
-      byDefault: [60, 60],
-      run: runCanaries,
-    },
-    {
-      ...script('site', COMPUTE, 'tools/site/main.ts'),
-      listInputs: () => ['tools/site/main.ts', 'docs', 'sdks/python/src'],
-    },
+  // First, because its tests have timeouts, and the first stages of the other lane leave a core free.
+  vitest('long-unit', COMPUTE, CORES),
+  // A batch of 200 seeds fails if a workload or a kind of fault has never run.
+  simulate('sim-cluster', 'cluster', 200, '--once'),
+  simulate('sim-repeatable', 'cluster', 4),
+  simulate('sim-large', 'large', 3, '--once'),
+  simulate('sim-model', 'model', 6),
+  simulate('sim-leaderless', 'leaderless', 40),
+  simulate('sim-dynamodb', 'dynamodb', 20, '--once'),
+  simulate('sim-raft', 'raft', 400),
+  script('site', COMPUTE, 'tools/site/main.ts'),
 
-    // Its tests have timeouts, which they can miss at a low priority. It keeps all cores busy by itself.
-    files('long-unit', { ...ALONE, needs: [] }, cores, [inPackages('long'), ...FUZZERS], [12, 12]),
-    script('cost', ALONE, 'tests/cost/cost.ts', (seed) => `--minutes 0.5 --seed ${seed} --block-ms 150`),
-    script('cold-reads', ALONE, 'tools/bench/cold/main.ts', () => '--rows 30000 --rounds 1 --seconds 2'),
-    script('gate', ALONE, 'tools/bench/gate/main.ts'),
-  ];
-}
-
-const STATIC = ['format', 'lint', 'types', 'layering'];
-const QUICK = ['unit', 'integration', 'sim'];
-const SEEDS = [
-  'sim-cluster',
-  'sim-repeatable',
-  'sim-large',
-  'sim-model',
-  'sim-leaderless',
-  'sim-dynamodb',
-  'sim-raft',
-];
-const LONG = ['long-integration', 'long-unit'];
-
-/** What every run of CI has. */
-export const FIXED: readonly string[] = [
-  'programs',
-  'page',
-  'bundles',
-  ...STATIC,
-  ...QUICK,
-  'chaos',
-  ...SEEDS,
-];
-/** The stages of which CI selects jobs. */
-export const SLOW: readonly string[] = [
-  ...LONG,
-  'nightly',
-  'e2e',
-  'canaries',
-  'site',
-  'cost',
-  'cold-reads',
-  'gate',
+  ...CANARY_PARTS.map((name, part): Stage => ({
+    name,
+    ...ALONE,
+    run: (context) => runCanaries(context, CORES, (index) => index % CANARY_PARTS.length === part),
+  })),
+  vitest('release-tests', ALONE, CORES),
+  script('cost', ALONE, 'tests/cost/cost.ts', (seed) => `--minutes 0.5 --seed ${seed} --block-ms 150`),
+  script('cold-reads', ALONE, 'tools/bench/cold/main.ts', () => '--rows 30000 --rounds 1 --seconds 2'),
+  script('gate', ALONE, 'tools/bench/gate/main.ts'),
 ];
 
-/** Names for several stages. */
+const NAMES = STAGES.map(({ name }) => name);
+const MEASUREMENTS = ['cost', 'cold-reads', 'gate'];
+const RELEASE = [...CANARY_PARTS, 'release-tests', ...MEASUREMENTS];
+
+/** Names for several stages. A new stage is a part of CI unless it is listed in the release check. */
 export const GROUPS: Readonly<Record<string, readonly string[]>> = {
-  check: [...STATIC, 'unit-changed'],
-  quick: QUICK,
-  seeds: SEEDS,
-  long: LONG,
-  all: [...STATIC, ...QUICK, 'chaos', ...SEEDS, ...SLOW],
+  check: ['format', 'lint', 'types', 'layering', 'unit-changed'],
+  quick: ['unit', 'integration'],
+  seeds: ['chaos', ...NAMES.filter((name) => name.startsWith('sim-'))],
+  ci: NAMES.filter((name) => name !== 'unit-changed' && !RELEASE.includes(name)),
+  measurements: MEASUREMENTS,
+  release: RELEASE,
 };
 
-function findFiles(patterns: readonly string[], exclude: readonly string[] = []): string[] {
-  return globSync(patterns, { cwd: ROOT, exclude }).toSorted();
+/** The files that can do more at the full scale than in `npm test`. */
+function listScaledFiles(): string[] {
+  return globSync(ALL_TESTS, { cwd: ROOT, exclude: NOT_SOURCES }).filter((path) =>
+    readFileSync(join(ROOT, path), 'utf8').includes("from '@holdfast/io/test-scale'"),
+  );
 }
 
 function command(name: string, lane: Lane, words: (seed: number) => readonly string[]): Stage {
-  const run: Stage['run'] = (context) => runCommand(context, words(context.seed));
-  return { name, ...lane, workers: 1, byDefault: [60, 60], run };
+  return { name, ...lane, run: (context) => runCommand(context, words(context.seed)) };
 }
 
-/** A program in TypeScript, whose imports are its inputs. */
+/** A program in TypeScript. */
 function script(name: string, lane: Lane, file: string, args?: (seed: number) => string): Stage {
-  const words = (seed: number): string[] => [...SOURCE, file, ...(args?.(seed).split(' ') ?? [])];
-  return { ...command(name, lane, words), listInputs: () => [file] };
+  return command(name, lane, (seed) => [...SOURCE, file, ...(args?.(seed).split(' ') ?? [])]);
 }
 
-/** A project of Vitest that always runs as a whole. */
-function project(name: string, lane: Lane, workers: Placement['workers']): Stage {
-  return { name, ...lane, workers, byDefault: [60, 60], run: (context) => runVitest(context, [name]) };
+function simulate(name: string, world: string, seeds: number, ...options: string[]): Stage {
+  return command(name, COMPUTE, (seed) => [
+    ...SIMULATOR,
+    ...`--world ${world} --seeds ${seeds} --from ${seed} --jobs ${CORES}`.split(' '),
+    ...options,
+  ]);
 }
 
-/** A project of Vitest in which each file is a job. */
-function files(
-  name: string,
-  lane: Lane,
-  workers: Placement['workers'],
-  patterns: readonly string[],
-  byDefault: Stage['byDefault'],
-  furtherProjects: readonly string[] = [],
-): Stage {
-  return {
-    name,
-    ...lane,
-    workers,
-    listJobs: () => findFiles(patterns),
-    byDefault,
-    run: (context) => runVitest(context, [name, ...furtherProjects], context.jobs),
-  };
+/** The project of Vitest that has the name of the stage. */
+function vitest(name: string, lane: Lane, workers: number): Stage {
+  return { name, ...lane, run: (context) => runVitest(context, [name], workers) };
+}
+
+/** A project of Vitest at the small scale. It gets half of the cores, because each worker has to load and compile the product. */
+function quick(name: string, lane: Lane, project: string, ...options: string[]): Stage {
+  const variables = { HOLDFAST_TEST_SCALE: QUICK_SCALE };
+  const workers = Math.ceil(CORES / 2);
+  return { name, ...lane, run: (context) => runVitest(context, [project], workers, options, variables) };
 }

@@ -1,4 +1,13 @@
-import type { StageResult } from './stage.ts';
+export interface StageResult {
+  readonly passed: number;
+  readonly skipped: number;
+  /** One text for each failure, with the command that repeats it. */
+  readonly failures: readonly string[];
+  /** Skipped tests with their reasons. */
+  readonly skips: readonly string[];
+  /** The time of each file or planted bug that has passed. */
+  readonly seconds: ReadonlyMap<string, number>;
+}
 
 interface Failure {
   readonly test: string;

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { expect, it, onTestFinished } from 'vitest';
 import { HttpConnection } from './http-connection.ts';
 
@@ -37,6 +38,7 @@ it.each([
   ['aborted', 'write', 60_000, 500],
 ] as const)(
   'delivers the events of a stream before its error: %s',
+  FULL_SCALE_ONLY,
   async (message, send, silenceMs, abortMs) => {
     await using http = await connectTo((_, response) => void response[send]('data: 1\n\ndata: 2\n\n'));
     const seen: string[] = [];

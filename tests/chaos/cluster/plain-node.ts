@@ -73,6 +73,12 @@ try {
   );
   runWhile(
     clock,
+    () => node.reapsHolds,
+    connect,
+    (client) => client.reapHolds(),
+  );
+  runWhile(
+    clock,
     () => node.runsProducers,
     connect,
     (client) => client.runProducers(),

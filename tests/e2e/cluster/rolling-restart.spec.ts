@@ -2,8 +2,10 @@ import { type Child, freePorts, until } from '@holdfast/launcher';
 import { expect, it, onTestFinished } from 'vitest';
 import { Pool } from 'undici';
 import { Balancer, hasBalancer } from '../../framework/balancer.ts';
-import { WAIT_MS_MAX, sharedCluster } from '../../framework/launched-cluster.ts';
+import { WAIT_MS_MAX, clusterOfFile } from '../../framework/launched-cluster.ts';
 import { skipIf } from '../../framework/skip-if.ts';
+
+const openCluster = clusterOfFile();
 
 const CALLERS = 8;
 const DEADLINE_MS = 5000;
@@ -16,7 +18,7 @@ it(
   'two gateways behind a balancer and three data nodes are restarted in turn, and no request fails',
   { ...skipIf(!hasBalancer, 'needs haproxy'), timeout: ROUNDS * 8 * WAIT_MS_MAX },
   async () => {
-    const cluster = await sharedCluster();
+    const cluster = await openCluster();
     const [first = 0, second = 0] = await freePorts(2);
     const ports = [first, second];
     const start = async (port: number): Promise<Child> =>

@@ -4,8 +4,10 @@ import { builtinModules } from 'node:module';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { sharedCluster, type LaunchedCluster } from '../../framework/launched-cluster.ts';
+import { clusterOfFile, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { Stranger } from '../../framework/stranger.ts';
+
+const openCluster = clusterOfFile();
 
 /** The published packages as a stranger has them, run by plain Node and checked by TypeScript. */
 const ROOT = join(import.meta.dirname, '..', '..', '..');
@@ -42,7 +44,7 @@ let cluster: LaunchedCluster;
 let stranger: Stranger;
 
 beforeAll(async () => {
-  cluster = await sharedCluster();
+  cluster = await openCluster();
   stranger = await Stranger.create();
 });
 afterAll(async () => {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { answersOk, freePorts, until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { WAIT_MS_MAX, ROOT, sharedCluster, type LaunchedCluster } from '../../framework/launched-cluster.ts';
+import { WAIT_MS_MAX, ROOT, sharedProcess, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { skipIf } from '../../framework/skip-if.ts';
 
 interface Proxy {
@@ -82,7 +82,7 @@ let cluster: LaunchedCluster;
 let directory: string;
 let running: ChildProcess | undefined;
 beforeAll(async () => {
-  cluster = await sharedCluster();
+  cluster = await sharedProcess();
   directory = mkdtempSync(join(tmpdir(), 'holdfast-proxies-'));
 });
 afterAll(async () => {

@@ -3,14 +3,14 @@ import type { Client } from '@holdfast/client';
 import { HoldfastStore } from '@holdfast/adapters/keyv';
 import { Keyv } from 'keyv';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { sharedCluster, type LaunchedCluster } from '../../framework/launched-cluster.ts';
+import { sharedProcess, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { type Way, WAYS, WITHOUT_AUTH } from '../../framework/gateway-cluster.ts';
 
 let cluster: LaunchedCluster;
 let client: Client;
 let urls: Readonly<Record<Way, string>>;
 beforeAll(async () => {
-  cluster = await sharedCluster();
+  cluster = await sharedProcess();
   client = await cluster.connect();
   urls = { 'holdfast://': cluster.nodesUrl, 'http://': (await cluster.addGateway(WITHOUT_AUTH)).url };
 });

@@ -7,7 +7,7 @@ import { FastifyAdapter } from '@nestjs/platform-fastify';
 import { HealthCheckService, TerminusModule } from '@nestjs/terminus';
 import { ThrottlerGuard, ThrottlerModule } from '@nestjs/throttler';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { sharedCluster, type LaunchedCluster } from '../../framework/launched-cluster.ts';
+import { sharedProcess, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 
 const LIMIT = 3;
 
@@ -34,7 +34,7 @@ let cluster: LaunchedCluster;
 let apps: INestApplication[];
 let urls: string[];
 beforeAll(async () => {
-  cluster = await sharedCluster();
+  cluster = await sharedProcess();
 
   @Module({
     imports: [

@@ -1,7 +1,7 @@
 import { type Client, OpKind, type OpResult } from '@holdfast/client';
 import { utf8 } from '@holdfast/io';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { sharedCluster, type LaunchedCluster } from '../../framework/launched-cluster.ts';
+import { sharedProcess, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { command } from '../../framework/command.ts';
 import { connect } from '../../framework/patient-client.ts';
 
@@ -11,7 +11,7 @@ let cluster: LaunchedCluster;
 let nodes: Client;
 
 beforeAll(async () => {
-  cluster = await sharedCluster();
+  cluster = await sharedProcess();
   nodes = await connect(cluster.nodesUrl);
   await nodes.keyspaces.create(keyspace);
   ({ id: lease } = await nodes.coordination.grantLease(3_600_000));

@@ -1,5 +1,6 @@
 import { bytes, type Client, type Keyspace, sql, text } from '@holdfast/client';
 import { utf8 } from '@holdfast/io';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WAYS } from '../../framework/gateway-cluster.ts';
 import { InProcessCluster } from '../../framework/in-process-cluster.ts';
@@ -223,11 +224,15 @@ describe.each(WAYS)('patches through %s', (way) => {
     await expect(undecided).rejects.toMatchObject({ code: 'HF_BAD_REQUEST' });
   });
 
-  it('of large documents are all applied, although one command takes only a few', async () => {
-    await items.set('large', { stock: 0, name: 'x'.repeat(500_000) });
-    await Promise.all(Array.from({ length: 16 }, () => items.patch('large', DECREMENT)));
-    expect((await items.get('large'))?.value.stock).toBe(-16);
-  });
+  it(
+    'of large documents are all applied, although one command takes only a few',
+    FULL_SCALE_ONLY,
+    async () => {
+      await items.set('large', { stock: 0, name: 'x'.repeat(500_000) });
+      await Promise.all(Array.from({ length: 16 }, () => items.patch('large', DECREMENT)));
+      expect((await items.get('large'))?.value.stock).toBe(-16);
+    },
+  );
 });
 
 it('a transaction that has begun scans a keyspace that its client does not know yet', async () => {

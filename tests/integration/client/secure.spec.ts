@@ -2,6 +2,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import type { Client } from '@holdfast/client';
 import type { ConnectOptions } from '@holdfast/client/node';
 import { connectSync } from '@holdfast/client/sync';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { TestAuthority } from '../../../libs/base/io-node/testing/certificates.ts';
 import { StoreNodes } from '../../framework/store-nodes.ts';
@@ -51,7 +52,7 @@ describe('a cluster that speaks TLS and asks for a token', () => {
     await expect.poll(() => cluster.nodes.map((node) => node.status().connected.length)).toEqual([2, 2, 2]);
   });
 
-  it('carries large values and long scans', async () => {
+  it('carries large values and long scans', FULL_SCALE_ONLY, async () => {
     const texts = db.keyspace<string>('default');
     const large = 'x'.repeat(900_000);
     await texts.setMany(Array.from({ length: 8 }, (_, i) => [`large/${i}`, large] as const));
@@ -126,7 +127,7 @@ describe('a cluster that speaks TLS and asks for a token', () => {
     while (cluster.nodes.some((node) => node.status().connected.length < 2)) await turn();
   });
 
-  it('refuses certificate and key of two owners before anything is sent', async () => {
+  it('refuses certificate and key of two owners before anything is sent', FULL_SCALE_ONLY, async () => {
     const { key } = authority.issue('another');
     await expect(connect(cluster.target, { tls: { ...identity, key }, token: NEW })).rejects.toThrow(/key/);
     // Its deadline includes the start of a thread, which loads the sources.

@@ -2,13 +2,14 @@ import { once } from 'node:events';
 import { createServer, request as httpRequest } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { connect, open } from '@holdfast/client/node';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { freePorts } from '@holdfast/launcher';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { WITHOUT_AUTH } from '../../framework/gateway-cluster.ts';
 import { InProcessCluster } from '../../framework/in-process-cluster.ts';
 import { connectToGateway } from '../../framework/patient-client.ts';
 
-/** What the client does over HTTP only. The cases for both transports are in `tests/long/client/conformance.spec.ts`. */
+/** What the client does over HTTP only. The cases for both transports are in `tests/integration/client/conformance.spec.ts`. */
 let cluster: InProcessCluster;
 beforeAll(async () => {
   cluster = await InProcessCluster.start(WITHOUT_AUTH);
@@ -34,7 +35,7 @@ async function front() {
   });
 }
 
-it('needs one request for a thousand keys', async () => {
+it('needs one request for a thousand keys', FULL_SCALE_ONLY, async () => {
   using only = await front();
   await using db = await connect(`http://${only.address}`, { deadlineMs: 30_000 });
   const numbers = db.keyspace<number>('default');

@@ -1,8 +1,11 @@
 import { connect } from 'node:net';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { sharedCluster } from '../../framework/launched-cluster.ts';
+import { clusterOfFile } from '../../framework/launched-cluster.ts';
 import { keyPath } from '../../framework/http.ts';
 import { InProcessCluster } from '../../framework/in-process-cluster.ts';
+
+const openCluster = clusterOfFile();
 
 let cluster: InProcessCluster;
 beforeAll(async () => {
@@ -180,8 +183,8 @@ describe('what is refused', () => {
 });
 
 describe('the edges', () => {
-  it('return health, metrics, the API and the state of the cluster', async () => {
-    const { http, adminUrl, rootKey } = await sharedCluster();
+  it('return health, metrics, the API and the state of the cluster', FULL_SCALE_ONLY, async () => {
+    const { http, adminUrl, rootKey } = await openCluster();
     expect((await http.request('GET', '/healthz')).status).toBe(200);
     expect((await http.request('GET', '/readyz')).status).toBe(200);
     expect((await http.request('GET', '/metrics')).body.toString()).toContain(

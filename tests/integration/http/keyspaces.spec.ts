@@ -1,8 +1,11 @@
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { WAIT_MS_MAX, sharedCluster } from '../../framework/launched-cluster.ts';
+import { WAIT_MS_MAX, clusterOfFile } from '../../framework/launched-cluster.ts';
 import { type Answer, Http, parseBody } from '../../framework/http.ts';
 import { InProcessCluster } from '../../framework/in-process-cluster.ts';
+
+const openCluster = clusterOfFile();
 
 let cluster: InProcessCluster;
 beforeAll(async () => {
@@ -126,32 +129,36 @@ describe('keyspaces over HTTP', () => {
     expect(parseBody(listed)).toMatchObject({ count: 0 });
   });
 
-  it('leave nothing behind although the gateway that took the request is killed', async () => {
-    const processes = await sharedCluster();
-    const { http } = processes;
-    expect((await send('POST', PATH, { name: 'orphaned' }, http)).status).toBe(201);
-    for (let round = 0; round < 4; round++) {
-      const operations = Array.from({ length: 1000 }, (_, i) => ({
-        op: 'put',
-        keyspace: 'orphaned',
-        key: `${round}-${i}`,
-        value: i,
-      }));
-      const { results } = parseBody(await send('POST', '/v1/batch', { operations }, http)) as {
-        results: { status: number }[];
-      };
-      expect(results.find(({ status }) => status !== 200)).toBeUndefined();
-    }
-    expect((await http.request('DELETE', `${PATH}/orphaned?confirm=orphaned`)).status).toBe(202);
-    await processes.end('gateway', 'SIGKILL');
-    await processes.restart('gateway');
-    await using db = await processes.connect();
-    await until(
-      'its values to be gone',
-      WAIT_MS_MAX,
-      async () => (await db.keyspaces.deleted()).length === 0,
-    );
-  });
+  it(
+    'leave nothing behind although the gateway that took the request is killed',
+    FULL_SCALE_ONLY,
+    async () => {
+      const processes = await openCluster();
+      const { http } = processes;
+      expect((await send('POST', PATH, { name: 'orphaned' }, http)).status).toBe(201);
+      for (let round = 0; round < 4; round++) {
+        const operations = Array.from({ length: 1000 }, (_, i) => ({
+          op: 'put',
+          keyspace: 'orphaned',
+          key: `${round}-${i}`,
+          value: i,
+        }));
+        const { results } = parseBody(await send('POST', '/v1/batch', { operations }, http)) as {
+          results: { status: number }[];
+        };
+        expect(results.find(({ status }) => status !== 200)).toBeUndefined();
+      }
+      expect((await http.request('DELETE', `${PATH}/orphaned?confirm=orphaned`)).status).toBe(202);
+      await processes.end('gateway', 'SIGKILL');
+      await processes.restart('gateway');
+      await using db = await processes.connect();
+      await until(
+        'its values to be gone',
+        WAIT_MS_MAX,
+        async () => (await db.keyspaces.deleted()).length === 0,
+      );
+    },
+  );
 
   it.each<[string, Method, string, object, number, string]>([
     ['a name of other letters', 'POST', PATH, { name: 'a/b' }, 400, 'HF_KEYSPACE_INVALID'],

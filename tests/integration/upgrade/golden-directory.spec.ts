@@ -1,5 +1,6 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { gunzipSync, gzipSync } from 'node:zlib';
+import { FULL_SCALE_ONLY, scaled } from '@holdfast/io/test-scale';
 import { PROTOCOL_VERSION_MAX } from '@holdfast/wire';
 import { expect, it } from 'vitest';
 import { DIRECTORY, type Files, MEMBER, SingleNode } from '../../framework/single-node.ts';
@@ -32,29 +33,33 @@ if (process.env['UPDATE'] === '1' && !existsSync(goldenFile(PROTOCOL_VERSION_MAX
   });
 }
 
-it.each(VERSIONS)('a node starts with a data directory of version %i, and has its data', async (version) => {
-  const cluster = new SingleNode();
-  await cluster.run(async () => {
-    await cluster.write(readGolden(version));
-    await cluster.open();
-    await using db = cluster.connect();
-    expect(await db.keyspace('users').getMany(['ada', 'grace'])).toMatchObject([
-      { value: { city: 'London' } },
-      { value: { city: 'New York' } },
-    ]);
-    expect(await db.keyspace('default').getMany(['a', 'z'])).toMatchObject([{ value: 1 }, { value: 2 }]);
-    expect(await db.indexes.verify('users', 'by-city')).toMatchObject({
-      entries: 2,
-      missing: [],
-      foreign: [],
+it.each(VERSIONS.slice(-scaled(VERSIONS.length)))(
+  'a node starts with a data directory of version %i, and has its data',
+  async (version) => {
+    const cluster = new SingleNode();
+    await cluster.run(async () => {
+      await cluster.write(readGolden(version));
+      await cluster.open();
+      await using db = cluster.connect();
+      expect(await db.keyspace('users').getMany(['ada', 'grace'])).toMatchObject([
+        { value: { city: 'London' } },
+        { value: { city: 'New York' } },
+      ]);
+      expect(await db.keyspace('default').getMany(['a', 'z'])).toMatchObject([{ value: 1 }, { value: 2 }]);
+      expect(await db.indexes.verify('users', 'by-city')).toMatchObject({
+        entries: 2,
+        missing: [],
+        foreign: [],
+      });
+      const repeated = db.keyspace('users').set('ada', { city: 'London' }, { idempotencyKey: 'first' });
+      expect(await repeated).toMatchObject({ replayed: true });
     });
-    const repeated = db.keyspace('users').set('ada', { city: 'London' }, { idempotencyKey: 'first' });
-    expect(await repeated).toMatchObject({ replayed: true });
-  });
-});
+  },
+);
 
 it.each([1, 5])(
   'a directory of a development build with format %i is refused, and not changed',
+  FULL_SCALE_ONLY,
   async (format) => {
     const identity = JSON.stringify({ format, clusterId: CLUSTER_ID, nodeId: MEMBER.id, storage: 7 });
     const files = { ...readGolden(1), [IDENTITY]: Buffer.from(identity).toString('base64') };

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { HoldfastStore } from '@holdfast/adapters/keyv';
 import { Keyv } from 'keyv';
 import * as vitest from 'vitest';
-import { sharedCluster } from '../../framework/launched-cluster.ts';
+import { sharedProcess } from '../../framework/launched-cluster.ts';
 
 /**
  * The suite that Keyv has for its adapters. It is installed here, since it brings a native SQLite and a Vitest of its own,
@@ -35,7 +35,7 @@ execFileSync('npm', ['install', ...flags, `${SUITE}@2.1.2`, 'keyv@6.1.0'], {
   cwd: folder,
   timeout: INSTALL_MS_MAX,
 });
-const cluster = await sharedCluster();
+const cluster = await sharedProcess();
 const stores: HoldfastStore[] = [];
 vitest.afterAll(async () => {
   await Promise.all(stores.map((store) => store.disconnect()));

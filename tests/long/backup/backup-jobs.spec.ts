@@ -23,7 +23,7 @@ interface Job {
 
 let cluster: LaunchedCluster;
 beforeAll(async () => {
-  cluster = await LaunchedCluster.start();
+  cluster = await LaunchedCluster.start({ isSingle: true });
   const db = await connect(cluster.nodesUrl);
   await db
     .keyspace('default')

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ROOT, sharedCluster, type LaunchedCluster } from '../../framework/launched-cluster.ts';
+import { ROOT, sharedProcess, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { command } from '../../framework/command.ts';
 import { skipIf } from '../../framework/skip-if.ts';
 
@@ -57,7 +57,7 @@ async function inTerminal(
 describe('in a terminal', skipIf(!hasScript, 'needs script of util-linux'), () => {
   const holdfast = (...args: string[]) => command(args, { HOLDFAST_URL: cluster.nodesUrl });
   beforeAll(async () => {
-    cluster = await sharedCluster();
+    cluster = await sharedProcess();
     await holdfast('keyspace', 'create', 'terminal');
     writeFileSync(
       join(folder, 'in.ndjson'),

@@ -5,14 +5,16 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ClientStore } from '../../../apps/cli/src/store/client-store.ts';
-import { WAIT_MS_MAX, sharedCluster, type LaunchedCluster } from '../../framework/launched-cluster.ts';
+import { WAIT_MS_MAX, clusterOfFile, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { command, type Ended, startCommand } from '../../framework/command.ts';
+
+const openCluster = clusterOfFile();
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-import-'));
 let cluster: LaunchedCluster;
 beforeAll(async () => {
-  cluster = await sharedCluster();
+  cluster = await openCluster();
 });
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 

@@ -1,13 +1,13 @@
 import { tmpdir } from 'node:os';
 import { beforeAll, expect, it } from 'vitest';
-import { sharedCluster } from '../../framework/launched-cluster.ts';
+import { sharedProcess } from '../../framework/launched-cluster.ts';
 import { command, type Ended, startCommand } from '../../framework/command.ts';
 
 let environment: Record<string, string>;
 const holdfast = (...args: readonly string[]): Promise<Ended> => command(args, environment);
 
 beforeAll(async () => {
-  const cluster = await sharedCluster();
+  const cluster = await sharedProcess();
   environment = { HOLDFAST_URL: cluster.gatewayUrl, HOLDFAST_TOKEN: cluster.rootKey };
   await holdfast('keyspace', 'create', 'unprinted');
 });

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import { sharedCluster } from '../../framework/launched-cluster.ts';
+import { sharedProcess } from '../../framework/launched-cluster.ts';
 import { FragilePath } from '../../framework/fragile-path.ts';
 import { connect } from '../../framework/patient-client.ts';
 
 const TRIALS = 100;
 
 it('aborts the signal of a holder that is cut off before its successor is granted the lock, 100 times out of 100', async () => {
-  const cluster = await sharedCluster();
+  const cluster = await sharedProcess();
   await using successors = await connect(cluster.nodesUrl);
   const trial = async (_: unknown, i: number): Promise<readonly unknown[]> => {
     const path = await FragilePath.to(cluster.gatewayUrl);

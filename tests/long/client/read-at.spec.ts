@@ -1,10 +1,10 @@
 import { connectSync } from '@holdfast/client/sync';
 import { wallMsOfRevision } from '@holdfast/wire';
 import { expect, it } from 'vitest';
-import { sharedCluster, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
+import { sharedProcess, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 
 it('the blocking client and every read route return the state at a time', async () => {
-  const { nodesUrl, gatewayUrl, rootKey } = await sharedCluster();
+  const { nodesUrl, gatewayUrl, rootKey } = await sharedProcess();
   using db = connectSync(nodesUrl, { deadlineMs: WAIT_MS_MAX });
   const texts = db.keyspace<string>('default');
   texts.set('a', 'old');

@@ -1,11 +1,13 @@
 import { until } from '@holdfast/launcher';
 import { beforeAll, describe, expect, it, onTestFailed } from 'vitest';
-import { WAIT_MS_MAX, sharedCluster, type LaunchedCluster } from '../../framework/launched-cluster.ts';
+import { WAIT_MS_MAX, clusterOfFile, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { Load } from '../../framework/load.ts';
+
+const openCluster = clusterOfFile();
 
 let cluster: LaunchedCluster;
 beforeAll(async () => {
-  cluster = await sharedCluster();
+  cluster = await openCluster();
 });
 
 /** Enough writes that a fault falls among many in flight, and that service is seen to be back. */

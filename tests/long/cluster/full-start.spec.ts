@@ -8,9 +8,9 @@ import { mayMount, mountSmallDisks } from '../../framework/small-disks.ts';
 
 it('nodes start on completely full disks, and serve reads and deletions', async ({ skip }) => {
   skip(!mayMount(), 'needs the right to mount: run it as root, or under `unshare -rm`');
-  await using cluster = await LaunchedCluster.start((directory) =>
-    mountSmallDisks(directory, FOUNDERS.map(nodeName), 96),
-  );
+  await using cluster = await LaunchedCluster.start({
+    prepare: (directory) => mountSmallDisks(directory, FOUNDERS.map(nodeName), 96),
+  });
   const { http, nodes, directory } = cluster;
   expect((await http.put('key', 'value')).status).toBe(200);
   await cluster.replace(nodes[0], BUNDLES, { HOLDFAST_ENCRYPTION_KEY: 'ab'.repeat(32) });

@@ -1,13 +1,15 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { beforeAll, describe, expect, it, onTestFailed } from 'vitest';
-import { sharedCluster, type LaunchedCluster } from '../../framework/launched-cluster.ts';
+import { clusterOfFile, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { EventReader } from './event-reader.ts';
 import { parseBody } from '../../framework/http.ts';
 
+const openCluster = clusterOfFile();
+
 let cluster: LaunchedCluster;
 beforeAll(async () => {
-  cluster = await sharedCluster();
+  cluster = await openCluster();
 });
 
 const WATCH = '/v1/keyspaces/default/watch';

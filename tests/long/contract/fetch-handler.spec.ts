@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createHandler, type Handler } from '../../../apps/gateway/src/create-handler.ts';
-import { sharedCluster, type LaunchedCluster } from '../../framework/launched-cluster.ts';
+import { sharedProcess, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 
 const KEYS = 'http://function.example/v1/keyspaces/default/keys';
 const ROOT_KEY = 'root-key-of-this-test-0123456789abcdef';
@@ -9,7 +9,7 @@ const headers = { authorization: `Bearer ${ROOT_KEY}` };
 let cluster: LaunchedCluster;
 let handle: Handler;
 beforeAll(async () => {
-  cluster = await sharedCluster();
+  cluster = await sharedProcess();
   handle = await createHandler({
     HOLDFAST_SEEDS: cluster.addresses.join(','),
     HOLDFAST_ROOT_KEY: ROOT_KEY,

@@ -16,7 +16,7 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
   let tab: ConsolePage;
 
   beforeAll(async () => {
-    cluster = await LaunchedCluster.start(undefined, { HOLDFAST_SLOW_REQUEST_MS: '1' });
+    cluster = await LaunchedCluster.start({ gatewaySettings: { HOLDFAST_SLOW_REQUEST_MS: '1' } });
     browser = await openBrowser();
     tab = await ConsolePage.signIn(browser, cluster.adminUrl, cluster.rootKey);
   });

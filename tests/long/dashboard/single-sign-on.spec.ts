@@ -21,7 +21,7 @@ describe('single sign-on, in a browser', skipIf(CHROMIUM === undefined, 'needs C
 
   beforeAll(async () => {
     const metrics = { HOLDFAST_METRICS_TOKEN: METRICS_TOKEN };
-    cluster = await LaunchedCluster.start(undefined, metrics);
+    cluster = await LaunchedCluster.start({ gatewaySettings: metrics });
     provider = await startIdentityProvider(`${cluster.adminUrl}/`, GROUPS);
     const grants = { HOLDFAST_OIDC_GROUP_GRANTS: JSON.stringify(GRANTS) };
     await cluster.replace('admin', BUNDLES, { ...provider.settings, ...grants, ...metrics });

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CHROMIUM, openBrowser } from '../../../tools/dashboard/open-browser.ts';
 import { LaunchedCluster, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 import { skipIf } from '../../framework/skip-if.ts';
-import { connectSdk } from '../dynamodb/sdk.ts';
+import { connectSdk } from '../../framework/dynamodb-sdk.ts';
 import { ConsolePage, replaceText } from './console-page.ts';
 
 const LARGE = '9007199254740993';

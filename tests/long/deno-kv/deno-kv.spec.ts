@@ -3,9 +3,11 @@ import { startTestCluster } from '@holdfast/testing';
 import { OpKind } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { FragilePath } from '../../framework/fragile-path.ts';
-import { sharedCluster } from '../../framework/launched-cluster.ts';
+import { clusterOfFile } from '../../framework/launched-cluster.ts';
 import { skipIf } from '../../framework/skip-if.ts';
 import { type DenoClient, denoPrograms } from '../../../tools/deno/deno-programs.ts';
+
+const openCluster = clusterOfFile();
 
 const run = await denoPrograms();
 const ADDITIONS = 600;
@@ -65,7 +67,7 @@ describe('the client of Deno KV', skipIf(run === undefined, 'Deno cannot be inst
   });
 
   it('counts each one once when the process of a leader is killed', async () => {
-    const cluster = await sharedCluster();
+    const cluster = await openCluster();
     const target = [`${cluster.gatewayUrl}/kv/default`, String(ADDITIONS)];
     const lines: string[] = [];
     for await (const line of run?.('deno', 'increments.js', target, cluster.rootKey) ?? []) {

@@ -1,7 +1,7 @@
 import { until } from '@holdfast/launcher';
 import { expect, it } from 'vitest';
 import { LaunchedCluster, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
-import { connectSdk, defineTable } from './sdk.ts';
+import { connectSdk, defineTable } from '../../framework/dynamodb-sdk.ts';
 
 it('counts exactly, and shows 64 callers no error, while each node is killed in turn', async () => {
   await using cluster = await LaunchedCluster.start();

@@ -3,12 +3,12 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
-import { ROOT, sharedCluster } from '../../framework/launched-cluster.ts';
+import { ROOT, sharedProcess } from '../../framework/launched-cluster.ts';
 import { command } from '../../framework/command.ts';
 import { findExamples } from '../../framework/page-examples.ts';
 
 it('runs the example of the guide with the variables of `holdfast dynamodb env`, and finds its item with SQL', async () => {
-  const cluster = await sharedCluster();
+  const cluster = await sharedProcess();
   const page = readFileSync(join(ROOT, 'docs/coming-from/dynamodb.md'), 'utf8');
   const [{ code, output }] = findExamples(page, 'ts');
   const environment = { HOLDFAST_URL: cluster.gatewayUrl, HOLDFAST_TOKEN: cluster.rootKey };

@@ -3,9 +3,11 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Client } from '@holdfast/client';
 import { expect, it, onTestFinished } from 'vitest';
-import { ROOT, sharedCluster } from '../../framework/launched-cluster.ts';
+import { ROOT, clusterOfFile } from '../../framework/launched-cluster.ts';
 import { connectToNodes } from '../../framework/patient-client.ts';
 import { PYTHON, PYTHON_VARIABLES, pythonSkipReason } from '../../framework/python.ts';
+
+const openCluster = clusterOfFile();
 
 const CALLERS = 64;
 const AGENTS = 4;
@@ -45,7 +47,7 @@ it.for([
   async ([language, program, args], { skip }) => {
     const skipReason = language === 'Python' ? pythonSkipReason() : undefined;
     skip(skipReason !== undefined, skipReason);
-    const cluster = await sharedCluster();
+    const cluster = await openCluster();
     await using db = await connectToNodes(cluster.nodesUrl);
     if ((await db.keyspaces.describe('tickets')) !== undefined) await db.keyspaces.delete('tickets');
     const serve = async (): Promise<string> => {

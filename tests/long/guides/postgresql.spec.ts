@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
-import { ROOT, sharedCluster, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
+import { ROOT, sharedProcess, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 import { isInstalled } from '../../framework/is-installed.ts';
 import { findExamples, iterateBlocks } from '../../framework/page-examples.ts';
 import { expectOutput } from '../../framework/page-output.ts';
@@ -25,7 +25,7 @@ it('the commands of the page move the tables of a real PostgreSQL', async ({ ski
   });
   const program = `#!/bin/sh\nexec '${process.execPath}' '${join(ROOT, 'apps/cli/bin/holdfast.js')}' "$@"\n`;
   writeFileSync(join(cwd, 'holdfast'), program, { mode: 0o755 });
-  const cluster = await sharedCluster();
+  const cluster = await sharedProcess();
   const { hostname, port, username, password, pathname } = new URL(server.url);
   const env = {
     PATH: `${cwd}:${process.env['PATH']}`,

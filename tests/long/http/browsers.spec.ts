@@ -51,9 +51,12 @@ function start(
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'holdfast-browser-'));
   [pagePort] = await freePorts(1);
-  cluster = await LaunchedCluster.start(undefined, {
-    HOLDFAST_CORS_ORIGINS: `http://127.0.0.1:${pagePort}`,
-    HOLDFAST_LOG_LEVEL: 'trace',
+  cluster = await LaunchedCluster.start({
+    isSingle: true,
+    gatewaySettings: {
+      HOLDFAST_CORS_ORIGINS: `http://127.0.0.1:${pagePort}`,
+      HOLDFAST_LOG_LEVEL: 'trace',
+    },
   });
   listener.listen(0, '127.0.0.1');
   await once(listener, 'listening');

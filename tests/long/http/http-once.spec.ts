@@ -1,10 +1,12 @@
 import { beforeAll, describe, expect, it, onTestFailed } from 'vitest';
-import { WAIT_MS_MAX, sharedCluster, type LaunchedCluster } from '../../framework/launched-cluster.ts';
+import { WAIT_MS_MAX, clusterOfFile, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { type Answer, Http, parseBody, keyPath } from '../../framework/http.ts';
+
+const openCluster = clusterOfFile();
 
 let cluster: LaunchedCluster;
 beforeAll(async () => {
-  cluster = await sharedCluster();
+  cluster = await openCluster();
 });
 
 /** Range 2 is the first one of the default keyspace, and holds these keys. */

@@ -23,7 +23,7 @@ interface Job {
 let cluster: LaunchedCluster;
 let db: Client;
 beforeAll(async () => {
-  cluster = await LaunchedCluster.start();
+  cluster = await LaunchedCluster.start({ isSingle: true });
   db = await connect(cluster.nodesUrl);
 });
 afterAll(async () => {

@@ -29,7 +29,7 @@ function plantException(): string {
 }
 
 it('a cluster serves its other ranges while one has stopped, and the runbook restores that one', async () => {
-  await using cluster = await LaunchedCluster.start(undefined, {}, plantException());
+  await using cluster = await LaunchedCluster.start({ build: plantException() });
   const { http, nodes } = cluster;
   const holdfast = (line: string): Promise<Ended> =>
     command(line.split(' '), {

@@ -7,10 +7,12 @@ import { pipeline } from 'node:stream';
 import { createServer as createTlsServer } from 'node:tls';
 import { type Child, freePorts, httpUrl } from '@holdfast/launcher';
 import { expect, it, onTestFinished } from 'vitest';
-import { sharedCluster, type LaunchedCluster } from '../../framework/launched-cluster.ts';
+import { clusterOfFile, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { command } from '../../framework/command.ts';
 import { connect, connectToNodes } from '../../framework/patient-client.ts';
 import { PYTHON_SDK, pythonSkipReason, runPython } from '../../framework/python.ts';
+
+const openCluster = clusterOfFile();
 
 const skipReason = pythonSkipReason('mypy', 'pydantic', 'pytest', 'ruff', 'unasync');
 
@@ -28,7 +30,7 @@ it.for(readdirSync(join(PYTHON_SDK, 'tests')).filter((file) => /^test_.*\.py$/.t
   'the Python client passes %s',
   async (file, { skip }) => {
     skip(skipReason !== undefined, skipReason);
-    const cluster = await sharedCluster();
+    const cluster = await openCluster();
     // Certificates as users have them. Python 3.13 and later reject those that lack the extensions of RFC 5280.
     const setup = join(cluster.directory, `setup-${file}`);
     expect(await command(['init', setup, '127.0.0.1'], {})).toMatchObject({ code: 0 });

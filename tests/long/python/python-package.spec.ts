@@ -6,7 +6,7 @@ import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { packPython } from '../../../tools/release/pack-python.ts';
-import { ROOT, sharedCluster } from '../../framework/launched-cluster.ts';
+import { ROOT, sharedProcess } from '../../framework/launched-cluster.ts';
 import { PYTHON, PYTHON_VARIABLES, pythonSkipReason } from '../../framework/python.ts';
 import { skipIf } from '../../framework/skip-if.ts';
 
@@ -58,7 +58,7 @@ describe('the Python package', skipIf(skipReason !== undefined, skipReason ?? ''
   it('runs the example of its page with only its declared dependencies', async () => {
     const page = readFileSync(join(ROOT, 'sdks', 'python', 'README.md'), 'utf8');
     const [, code, output] = /^```python\n([^]*?)^```\n\n```text\n([^]*?)^```/m.exec(page) ?? [];
-    const { gatewayUrl, rootKey } = await sharedCluster();
+    const { gatewayUrl, rootKey } = await sharedProcess();
     const program = code.replace('"http://127.0.0.1:7700"', `"${gatewayUrl}", deadline_ms=60_000`);
     expect(await run(['-c', program], { HOLDFAST_TOKEN: rootKey })).toBe(output);
   });

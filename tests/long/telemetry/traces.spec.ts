@@ -18,7 +18,7 @@ beforeAll(async () => {
     OTEL_BSP_SCHEDULE_DELAY: '20',
     OTEL_TRACES_SAMPLER: 'parentbased_always_off',
   });
-  cluster = await LaunchedCluster.start(undefined, { HOLDFAST_SLOW_REQUEST_MS: String(SLOW_MS) });
+  cluster = await LaunchedCluster.start({ gatewaySettings: { HOLDFAST_SLOW_REQUEST_MS: String(SLOW_MS) } });
 });
 afterAll(async () => {
   for (const name of Object.keys(process.env)) if (name.startsWith('OTEL_')) delete process.env[name];

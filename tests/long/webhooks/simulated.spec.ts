@@ -1,4 +1,3 @@
-/// <reference lib="esnext.array" />
 /** The dispatchers of gateways on a simulated cluster, with receivers in virtual time. */
 import type { DirectClient } from '@holdfast/client/direct';
 import { MESSAGE_BYTES_MAX, wait } from '@holdfast/coordination';

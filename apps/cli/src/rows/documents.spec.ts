@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream';
 import { chooseColumns, type Format, FORMATS, readCsvRecords, readJsonRecords } from '@holdfast/import';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { expect, it } from 'vitest';
 import type { Row } from '../store/store.ts';
 import { DocumentWriter } from './document-writer.ts';
@@ -105,18 +106,22 @@ it('writes no empty line for a null or missing value in the only column of CSV',
   expect(await write('csv', ['{"a":1}', '{"a":null}', '{}'])).toBe('a\n1\n""\n""\n');
 });
 
-it.each(FORMATS)('reads what it has written as %s, also more than waits in memory', async (format) => {
-  const documents = [
-    ...Array.from({ length: 5 }, (_, id) => `{"id":"${id}","s":"${'x'.repeat(900_000)}"}`),
-    String.raw`{"id":"a","s":"1,\"2\"\r\n3","n":12345678901234567890.10}`,
-    '{"id":"b","s":"true","10":false}',
-    '{"id":"c","s":""}',
-    '{"id":"d","letter":"t","nested":{"a":[1]}}',
-  ];
-  const records = await read(format, await write(format, documents));
-  expect(records.map((record) => record.slice(record.indexOf('{')))).toEqual(documents);
-  expect(await read(format, await write(format, []))).toEqual([]);
-});
+it.each(FORMATS)(
+  'reads what it has written as %s, also more than waits in memory',
+  FULL_SCALE_ONLY,
+  async (format) => {
+    const documents = [
+      ...Array.from({ length: 5 }, (_, id) => `{"id":"${id}","s":"${'x'.repeat(900_000)}"}`),
+      String.raw`{"id":"a","s":"1,\"2\"\r\n3","n":12345678901234567890.10}`,
+      '{"id":"b","s":"true","10":false}',
+      '{"id":"c","s":""}',
+      '{"id":"d","letter":"t","nested":{"a":[1]}}',
+    ];
+    const records = await read(format, await write(format, documents));
+    expect(records.map((record) => record.slice(record.indexOf('{')))).toEqual(documents);
+    expect(await read(format, await write(format, []))).toEqual([]);
+  },
+);
 
 it('exports a document only if its field can have the key', () => {
   const exported = (text: string, contentType = 'application/json'): string =>
@@ -182,7 +187,7 @@ const LONG = 'x'.repeat(9_000_000);
 it.each([
   ['ndjson', `{"id":1}\n{"id":"${LONG}"}\n{"id":3}\n{"id":"${LONG}"}`],
   ['json', `[{"id":1},\n{"id":"${LONG}],"},\n{"id":3},\n{"id":"${LONG}"}]`],
-] as const)('skips a record of %s that is too long', async (format, text) => {
+] as const)('skips a record of %s that is too long', FULL_SCALE_ONLY, async (format, text) => {
   expect(await read(format, text)).toEqual([
     '1 1 {"id":1}',
     '2 it has more than 8,388,608 characters',
@@ -191,7 +196,7 @@ it.each([
   ]);
 });
 
-it('names the first line of a record of CSV that is too long', async () => {
+it('names the first line of a record of CSV that is too long', FULL_SCALE_ONLY, async () => {
   const text = `id,a\n\n1,"x\r\ny"\n\n2,"\n\n${LONG}"\n3,z\n`;
   await expect(read('csv', text)).rejects.toThrow('line 6: the record has more than 4,194,304 bytes');
 });

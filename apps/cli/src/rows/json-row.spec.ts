@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream';
 import type { Format } from '@holdfast/import';
+import { scaled } from '@holdfast/io/test-scale';
 import { parseVerbatimJson } from '@holdfast/json';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -73,7 +74,7 @@ describe('a row', () => {
           ).toBe(true);
         }
       }),
-      { numRuns: 200 },
+      { numRuns: scaled(200) },
     );
   });
 

@@ -4,6 +4,7 @@ import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DiskError } from '@holdfast/io';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { LOCK_FILE_NAME, lockDirectory } from './directory-lock.ts';
 import { loadLibc } from './libc.ts';
@@ -52,7 +53,7 @@ describe.each(['kernel', 'file'] as const)('the lock of a directory, by %s', (wa
     expect((await readdir(directory)).filter((name) => name !== LOCK_FILE_NAME)).toEqual([]);
   });
 
-  it('excludes a process that locks the other way', async () => {
+  it('excludes a process that locks the other way', FULL_SCALE_ONLY, async () => {
     const { child, report } = await holder(directory, way === 'kernel' ? 'file' : 'kernel');
     expect(report).toBe('locked');
     expect(() => lock(directory)).toThrow(/ELOCKED/);

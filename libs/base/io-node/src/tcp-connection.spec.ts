@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 import { RecordedEnd } from '@holdfast/io/conformance';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { afterEach, describe, expect, it } from 'vitest';
 import { formatAddress, parseAddress } from './tcp-address.ts';
 import { TcpNetwork } from './tcp-network.ts';
@@ -56,21 +57,26 @@ describe('TcpConnection', () => {
     expect(Buffer.concat((await peer.toArray()) as Buffer[])).toEqual(Buffer.of(1, 2, 3));
   });
 
-  it('frees large buffers after their last use, when a slow peer has all of their bytes', async () => {
-    const { end, peer } = await open();
-    const [kept, ...freed] = [1, 2, 3].map((byte) => new Uint8Array(2 * 1024 * 1024).fill(byte));
-    end.connection.write(kept);
-    for (const bytes of freed) end.connection.write(bytes, true);
-    await new Promise((resolve) => setImmediate(resolve));
-    expect(freed.map(({ length }) => length)).toEqual([kept.length, kept.length]);
-    const counts = [0, 0, 0, 0];
-    while (counts[3] < kept.length) {
-      for (const byte of (peer.read() as Buffer | null) ?? (await once(peer, 'readable'), [])) counts[byte]++;
-    }
-    expect(counts).toEqual([0, kept.length, kept.length, kept.length]);
-    while (end.connection.bytesQueued > 0) await new Promise((resolve) => setImmediate(resolve));
-    expect([kept, ...freed].map(({ length }) => length)).toEqual([kept.length, 0, 0]);
-  });
+  it(
+    'frees large buffers after their last use, when a slow peer has all of their bytes',
+    FULL_SCALE_ONLY,
+    async () => {
+      const { end, peer } = await open();
+      const [kept, ...freed] = [1, 2, 3].map((byte) => new Uint8Array(2 * 1024 * 1024).fill(byte));
+      end.connection.write(kept);
+      for (const bytes of freed) end.connection.write(bytes, true);
+      await new Promise((resolve) => setImmediate(resolve));
+      expect(freed.map(({ length }) => length)).toEqual([kept.length, kept.length]);
+      const counts = [0, 0, 0, 0];
+      while (counts[3] < kept.length) {
+        for (const byte of (peer.read() as Buffer | null) ?? (await once(peer, 'readable'), []))
+          counts[byte]++;
+      }
+      expect(counts).toEqual([0, kept.length, kept.length, kept.length]);
+      while (end.connection.bytesQueued > 0) await new Promise((resolve) => setImmediate(resolve));
+      expect([kept, ...freed].map(({ length }) => length)).toEqual([kept.length, 0, 0]);
+    },
+  );
 
   it('ends an attempt to connect that gets no response', async () => {
     // TEST-NET-1 (RFC 5737): no route or no response, depending on the machine.

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { setImmediate as turn } from 'node:timers/promises';
 import { networkConformance, realTime, RecordedEnd } from '@holdfast/io/conformance';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { describe, expect, it } from 'vitest';
 import { TestAuthority } from '../testing/certificates.ts';
 import { TcpNetwork, TLS_HANDSHAKES_MAX } from './tcp-network.ts';
@@ -121,34 +122,40 @@ describe('mutual TLS', () => {
     await listener.close();
   });
 
-  it('holds a bounded number of strangers in the middle of their handshake, and drops the oldest for a new one', async () => {
-    const refused: string[] = [];
-    const onTlsRefused = (_: string, { message }: Error): number => refused.push(message);
-    // A long limit, so that no handshake times out while the others are opened.
-    const server = new TcpNetwork({ tls: node, connectMs: 60_000, onTlsRefused });
-    const listener = await server.listen(ANY, () => expect.unreachable());
-    const port = Number(listener.address.split(':')[1]);
-    const open = async (): Promise<Socket> => {
-      const socket = connect(port, '127.0.0.1').resume();
-      socket.on('error', () => undefined);
-      await once(socket, 'connect');
-      return socket;
-    };
-    const strangers: Socket[] = [];
-    while (strangers.length < TLS_HANDSHAKES_MAX) {
-      strangers.push(...(await Promise.all(Array.from({ length: 100 }, open))));
-    }
-    expect(strangers.filter(({ destroyed }) => destroyed)).toEqual([]);
-    const another = await open();
-    another.end(new Uint8Array(64).fill(1));
-    await once(another, 'close');
-    // It replaced an idle handshake.
-    expect(refused.some((message) => message.includes('SSL'))).toBe(true);
-    expect(strangers.filter(({ destroyed }) => destroyed)).toHaveLength(1);
-    server.destroyAll();
-    await Promise.all(strangers.filter(({ destroyed }) => !destroyed).map((socket) => once(socket, 'close')));
-    await listener.close();
-  });
+  it(
+    'holds a bounded number of strangers in the middle of their handshake, and drops the oldest for a new one',
+    FULL_SCALE_ONLY,
+    async () => {
+      const refused: string[] = [];
+      const onTlsRefused = (_: string, { message }: Error): number => refused.push(message);
+      // A long limit, so that no handshake times out while the others are opened.
+      const server = new TcpNetwork({ tls: node, connectMs: 60_000, onTlsRefused });
+      const listener = await server.listen(ANY, () => expect.unreachable());
+      const port = Number(listener.address.split(':')[1]);
+      const open = async (): Promise<Socket> => {
+        const socket = connect(port, '127.0.0.1').resume();
+        socket.on('error', () => undefined);
+        await once(socket, 'connect');
+        return socket;
+      };
+      const strangers: Socket[] = [];
+      while (strangers.length < TLS_HANDSHAKES_MAX) {
+        strangers.push(...(await Promise.all(Array.from({ length: 100 }, open))));
+      }
+      expect(strangers.filter(({ destroyed }) => destroyed)).toEqual([]);
+      const another = await open();
+      another.end(new Uint8Array(64).fill(1));
+      await once(another, 'close');
+      // It replaced an idle handshake.
+      expect(refused.some((message) => message.includes('SSL'))).toBe(true);
+      expect(strangers.filter(({ destroyed }) => destroyed)).toHaveLength(1);
+      server.destroyAll();
+      await Promise.all(
+        strangers.filter(({ destroyed }) => !destroyed).map((socket) => once(socket, 'close')),
+      );
+      await listener.close();
+    },
+  );
 
   it('renews its certificate while it listens', async () => {
     const next = new TestAuthority();

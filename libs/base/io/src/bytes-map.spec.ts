@@ -1,3 +1,4 @@
+import { scaled } from '@holdfast/io/test-scale';
 import { expect, it } from 'vitest';
 import { storeU32 } from './bytes.ts';
 import { BytesMap } from './bytes-map.ts';
@@ -28,7 +29,7 @@ it.each([
   const keys = [...Array.from({ length: count }, (__, i) => utf8('k'.repeat(i))), ...collidingKeys(pairs)];
   const random = new Prng(1);
   const [map, model] = [new BytesMap<number>(), new Map<string, number>()];
-  for (let step = 0; step < 3000; step++) {
+  for (let step = 0; step < scaled(3000); step++) {
     const key = randomPick(random, keys).slice();
     const text = keyText(key);
     const choice = randomInteger(random, 0, 499);

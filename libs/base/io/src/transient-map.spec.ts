@@ -1,3 +1,4 @@
+import { scaled } from '@holdfast/io/test-scale';
 import { expect, it } from 'vitest';
 import { Prng, randomInteger } from './random.ts';
 import { TransientMap } from './transient-map.ts';
@@ -6,7 +7,7 @@ import { TransientSet } from './transient-set.ts';
 it('has the entries of a Map in the same order, over many renewals', () => {
   const random = new Prng(1);
   const [map, model] = [new TransientMap<number, number>(), new Map<number, number>()];
-  for (let step = 0; step < 3000; step++) {
+  for (let step = 0; step < scaled(3000); step++) {
     const key = randomInteger(random, 0, 20);
     if (randomInteger(random, 0, 1) === 0) expect(map.delete(key)).toBe(model.delete(key));
     else for (const one of [map, model]) one.set(key, step);

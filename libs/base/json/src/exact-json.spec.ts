@@ -1,3 +1,4 @@
+import { scaled } from '@holdfast/io/test-scale';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseExactJson, stringifyExactJson } from './exact-json.ts';
@@ -15,7 +16,7 @@ it.each([false, true])(
         const text = JSON.stringify(value, null, 1);
         expect(JSON.stringify(parseExactJson(text, bigint), null, 1)).toBe(text);
       }),
-      { numRuns: 500 },
+      { numRuns: scaled(500) },
     );
   },
 );

@@ -1,4 +1,5 @@
 import { utf8 } from '@holdfast/io';
+import { scaled } from '@holdfast/io/test-scale';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { findJsonProblem, JSON_DEPTH_MAX } from './scanner.ts';
@@ -64,7 +65,7 @@ it('takes what JSON.parse takes, and nothing else', () => {
       fc.pre(text.isWellFormed() && !/e[+-]?\d{15}/i.test(text));
       expect(accepts(text)).toBe(isJson(text));
     }),
-    { numRuns: 5000 },
+    { numRuns: scaled(5000) },
   );
 });
 

@@ -7,6 +7,7 @@ import {
   randomInteger,
   utf8,
 } from '@holdfast/io';
+import { scaled } from '@holdfast/io/test-scale';
 import { ByteBuffer } from 'flatbuffers';
 import { describe, expect, it } from 'vitest';
 import { Condition, Consistency, OpKind } from './data-ops.ts';
@@ -50,7 +51,7 @@ describe('a batch of operations', () => {
       Uint8Array.from({ length: randomInteger(random, 0, most) }, () => random.nextU32() & 255);
     const u53 = (): number => randomInteger(random, 0, 2 ** 21 - 1) * 2 ** 32 + random.nextU32();
     const batch = new DataRequestBuilder();
-    for (let round = 0; round < 300; round++) {
+    for (let round = 0; round < scaled(300); round++) {
       const count = randomInteger(random, 1, 40);
       const ops = Array.from({ length: count }, () => ({
         kind: randomInteger(random, 1, 6) as OpKind,

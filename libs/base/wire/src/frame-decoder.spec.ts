@@ -1,4 +1,5 @@
 import { concatBytes, copyBytes, pureKernels, utf8, toDataView } from '@holdfast/io';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { describe, expect, it } from 'vitest';
 import { SAMPLE_FRAMES } from '../testdata/sample-frames.ts';
 import { encodeFrame, FRAME_HEADER_BYTES, type Frame, FrameType, TRACE_CONTEXT_BYTES } from './frame.ts';
@@ -48,7 +49,7 @@ describe('FrameDecoder', () => {
     expect(whole).toHaveLength(samples.length);
   });
 
-  it('gives the same frames split at every offset', () => {
+  it('gives the same frames split at every offset', FULL_SCALE_ONLY, () => {
     for (let split = 0; split <= stream.length; split++) {
       expect(decode([stream.subarray(0, split), stream.subarray(split)])).toEqual(whole);
     }
@@ -62,7 +63,7 @@ describe('FrameDecoder', () => {
     }
   });
 
-  it('gives the same frames when three frames are split at every pair of offsets', () => {
+  it('gives the same frames when three frames are split at every pair of offsets', FULL_SCALE_ONLY, () => {
     const three = concatBytes([samples[2], SAMPLE_FRAMES.get('gossip')!, samples[2]]);
     const expected = decode([three]);
     for (let first = 0; first <= three.length; first++) {

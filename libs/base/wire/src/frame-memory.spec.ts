@@ -1,10 +1,11 @@
+import { scaled } from '@holdfast/io/test-scale';
 import { describe, expect, it } from 'vitest';
 import { frameMemory } from './frame-memory.ts';
 
 describe('frameMemory', () => {
   it('returns zeroed memory that has no other user, for any sizes', () => {
     const taken: { readonly content: Uint8Array; readonly mark: number }[] = [];
-    for (let i = 0; i < 2_000; i++) {
+    for (let i = 0; i < scaled(2_000); i++) {
       const length = (i * 37) % 3_000;
       const { bytes, view, start } = frameMemory(length);
       const content = bytes.subarray(start, start + length);

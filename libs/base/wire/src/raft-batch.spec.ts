@@ -1,4 +1,5 @@
 import { type NodeId, Prng, pureKernels, type RangeId, randomInteger } from '@holdfast/io';
+import { scaled } from '@holdfast/io/test-scale';
 import type { Entry, Message, MessageKind } from '@holdfast/raft';
 import { ByteBuffer } from 'flatbuffers';
 import { describe, expect, it } from 'vitest';
@@ -77,7 +78,7 @@ describe('a batch of Raft messages', () => {
   it('comes back as it went in: random messages of many groups', () => {
     const random = new Prng(5);
     const batch = new RaftBatchBuilder(from, to);
-    for (let round = 0; round < 200; round++) {
+    for (let round = 0; round < scaled(200); round++) {
       const messages = Array.from({ length: randomInteger(random, 1, 30) }, () => randomMessage(random));
       let bound = 200;
       for (const one of messages) {

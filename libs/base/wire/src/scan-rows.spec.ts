@@ -1,4 +1,5 @@
 import { EMPTY_BYTES, Prng, randomInteger, toDataView } from '@holdfast/io';
+import { scaled } from '@holdfast/io/test-scale';
 import { expect, it } from 'vitest';
 import { KEY_BYTES_MAX } from './limits.ts';
 import { ScanRowsBuilder, ScanRowsReader, verifyScanRows } from './scan-rows.ts';
@@ -8,7 +9,7 @@ const noise = (length: number): Uint8Array =>
   Uint8Array.from({ length }, () => randomInteger(random, 0, 255));
 
 it('adds a row from where it lies exactly as from its parts', () => {
-  for (let round = 0; round < 500; round++) {
+  for (let round = 0; round < scaled(500); round++) {
     const [whole, spans] = [new ScanRowsBuilder(), new ScanRowsBuilder()];
     for (let left = randomInteger(random, 1, 5); left > 0; left--) {
       const [keySkip, valueSkip] = [randomInteger(random, 0, 9), randomInteger(random, 0, 9)];

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { describe, expect, it } from 'vitest';
 import { GENERATED, generate, SCHEMAS } from '../scripts/gen.ts';
 import { FrameFlag, FrameType } from './frame.ts';
@@ -38,7 +39,7 @@ describe('the schema', () => {
     expect(schemaHash()).toBe(HASH_OF_VERSION[PROTOCOL_VERSION_MAX]);
   });
 
-  it('is what the generated code was made from', async () => {
+  it('is what the generated code was made from', FULL_SCALE_ONLY, async () => {
     const wanted = await generate();
     expect(readdirSync(GENERATED).sort()).toEqual([...wanted.keys()]);
     for (const [name, source] of wanted) expect(readFileSync(join(GENERATED, name), 'utf8')).toBe(source);

@@ -1,4 +1,5 @@
 import { compareBytes, Prng, randomChance, randomInteger, utf8 } from '@holdfast/io';
+import { scaled } from '@holdfast/io/test-scale';
 import { describe, expect, it } from 'vitest';
 import { ProtocolError } from './holdfast-error.ts';
 import {
@@ -65,7 +66,7 @@ describe('stored rows', () => {
   it('are read to the end or refused, whatever the bytes are', () => {
     const random = new Prng(2);
     let refused = 0;
-    for (let i = 0; i < 3000; i++) {
+    for (let i = 0; i < scaled(3000); i++) {
       const bytes = encoded(rowsOf(random));
       if (bytes.length === 0) continue;
       const damaged = bytes.slice(0, randomInteger(random, 1, bytes.length));
@@ -81,7 +82,7 @@ describe('stored rows', () => {
         refused++;
       }
     }
-    expect(refused).toBeGreaterThan(1000);
+    expect(refused).toBeGreaterThan(scaled(1000));
   });
 });
 

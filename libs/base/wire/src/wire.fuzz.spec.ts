@@ -1,4 +1,5 @@
 import { concatBytes, Prng, pureKernels, randomInteger, randomPick, toDataView } from '@holdfast/io';
+import { scaled } from '@holdfast/io/test-scale';
 import { describe, expect, it } from 'vitest';
 import { describePayload } from '../testdata/describe-frame.ts';
 import { mutate } from '../testdata/mutate.ts';
@@ -10,9 +11,9 @@ import { FRAME_BYTES_MAX } from './limits.ts';
 
 /**
  * Bytes of a hostile peer: a reader must return data or throw ProtocolError. Seeded, so a failure includes the seed to
- * reproduce it. The stage `long-unit` runs more rounds, by `FUZZ_ROUNDS`.
+ * reproduce it.
  */
-const ROUNDS = Number(process.env['FUZZ_ROUNDS'] ?? 50_000);
+const ROUNDS = scaled(1_000_000);
 const kernels = pureKernels;
 const frames = [...SAMPLE_FRAMES.values()];
 const received: Frame[] = [];

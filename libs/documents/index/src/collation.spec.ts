@@ -1,4 +1,5 @@
 import { keyText, utf8 } from '@holdfast/io';
+import { scaled } from '@holdfast/io/test-scale';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { computeKey, FIRST_DAY, LAST_DAY, toCollationKey } from './collation.ts';
@@ -55,7 +56,7 @@ it('has shortcuts that agree with the parser, also for texts that are nearly tim
         expect(toKey(text)).toBe(keyText(computeKey(text) ?? utf8(text)));
       },
     ),
-    { numRuns: 10_000 },
+    { numRuns: scaled(10_000) },
   );
 });
 
@@ -66,7 +67,7 @@ it('has the calendar of Date', () => {
       const midnight = new Date(day * 86_400_000).toISOString();
       expect(toKey(midnight.slice(0, 10))).toBe(midnight);
     }),
-    { numRuns: 5000, examples: [[FIRST_DAY], [LAST_DAY], [11_016], [FIRST_DAY + 59]] },
+    { numRuns: scaled(5000), examples: [[FIRST_DAY], [LAST_DAY], [11_016], [FIRST_DAY + 59]] },
   );
 });
 

@@ -1,4 +1,5 @@
 import { compareBytes, decodeUtf8, utf8 } from '@holdfast/io';
+import { scaled } from '@holdfast/io/test-scale';
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import type { IndexFields } from './definition.ts';
@@ -132,7 +133,7 @@ it('puts rows in the order of their values, and then of their keys', () => {
         compare(one.b, other.b) || compare(other.a, one.a) || compareBytes(utf8(other.key), utf8(one.key));
       expect(Math.sign(compareBytes(v, w))).toBe(Math.sign(backwards));
     }),
-    { numRuns: 3000 },
+    { numRuns: scaled(3000) },
   );
 });
 
@@ -149,7 +150,7 @@ it('reads numbers and strings out of the index as JavaScript writes them', () =>
       if (a !== 0 && key.length < 500) expect(JSON.parse(read ?? '')).toEqual(a);
       expect(key.subarray(reader.position)).toEqual(utf8('k'));
     }),
-    { numRuns: 3000 },
+    { numRuns: scaled(3000) },
   );
 });
 

@@ -1,4 +1,5 @@
 import { decodeUtf8, utf8 } from '@holdfast/io';
+import { scaled } from '@holdfast/io/test-scale';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { FieldReader } from './field-reader.ts';
@@ -75,7 +76,7 @@ it('agrees with JSON.parse about what is JSON', () => {
       const isComparable = text.isWellFormed() && !/e[+-]?\d{15}/i.test(text);
       if (isComparable) expect(fieldsOf(text, 'a') !== undefined).toBe(isJson);
     }),
-    { numRuns: 5000 },
+    { numRuns: scaled(5000) },
   );
 });
 
@@ -103,7 +104,7 @@ it('reads a document inside of larger memory as if it were alone', () => {
         start += bytes.length + utf8(behind).length;
       }
     }),
-    { numRuns: 2000 },
+    { numRuns: scaled(2000) },
   );
 });
 
@@ -142,7 +143,7 @@ it('finds what JSON.parse finds, with many paths and repeated members', () => {
         expect(found).toEqual(sought.map((path) => path.reduce(follow, JSON.parse(document))));
       }
     }),
-    { numRuns: 500 },
+    { numRuns: scaled(500) },
   );
 });
 

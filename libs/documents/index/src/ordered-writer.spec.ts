@@ -1,4 +1,5 @@
 import { compareBytes, utf8 } from '@holdfast/io';
+import { FULL_SCALE_ONLY, scaled } from '@holdfast/io/test-scale';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ORDERED_BYTES_MAX, OrderedWriter } from './ordered-writer.ts';
@@ -92,7 +93,7 @@ describe('values as ordered bytes', () => {
         const shorter = Math.min(left.length, right.length);
         if (a !== b) expect(left.subarray(0, shorter)).not.toEqual(right.subarray(0, shorter));
       }),
-      { numRuns: 2000 },
+      { numRuns: scaled(2000) },
     );
   });
 
@@ -103,7 +104,7 @@ describe('values as ordered bytes', () => {
         const isCut = Math.max(left.length, right.length) === ORDERED_BYTES_MAX;
         if (!isCut) expect(compareBytes(left, right) === 0).toBe(sorted(a) === sorted(b));
       }),
-      { numRuns: 2000 },
+      { numRuns: scaled(2000) },
     );
   });
 
@@ -117,7 +118,7 @@ describe('values as ordered bytes', () => {
     expect([writer.length, writer.isCut]).toEqual([ORDERED_BYTES_MAX + 5, true]);
   });
 
-  it('take time for their length, not for their length on each level', () => {
+  it('take time for their length, not for their length on each level', FULL_SCALE_ONLY, () => {
     const json = utf8(`${'{"a":'.repeat(200)}[${'1,'.repeat(10_000)}1]${'}'.repeat(200)}`);
     let reads = 0;
     const counted = new Proxy(json, {
@@ -151,6 +152,6 @@ it('truncates a large object to the beginning of its complete form', () => {
       cut.value(json, 0);
       expect(cut.view()).toEqual(whole.view().subarray(0, bytesMax));
     }),
-    { numRuns: 500 },
+    { numRuns: scaled(500) },
   );
 });

@@ -1,3 +1,4 @@
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { expect, it } from 'vitest';
 import { TEXT_FUNCTIONS } from './text-functions.ts';
 
@@ -15,7 +16,7 @@ it.each([
   expect(LOWER(`${text} `.repeat(3000))).toBe(`${lower} `.repeat(3000));
 });
 
-it('agrees with JavaScript for every character', ({ skip }) => {
+it('agrees with JavaScript for every character', FULL_SCALE_ONLY, ({ skip }) => {
   skip(process.versions['unicode'] !== '17.0', 'needs a Node.js with Unicode 17.0');
   const wrong: number[] = [];
   for (let code = 0; code < 0x110000; code++) {

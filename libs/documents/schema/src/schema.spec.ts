@@ -1,4 +1,5 @@
 import { utf8 } from '@holdfast/io';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { describe, expect, it } from 'vitest';
 import { createDefinition, SCHEMA_BYTES_MAX } from './definition.ts';
 import { JsonType } from './schema-node.ts';
@@ -86,7 +87,7 @@ it.each<[object | string, string]>([
 });
 
 describe('the work for a document', () => {
-  it('is limited when references multiply it', () => {
+  it('is limited when references multiply it', FULL_SCALE_ONLY, () => {
     const twice = (i: number): object => ({ allOf: times(2, () => ({ $ref: `#/$defs/${i + 1}` })) });
     const $defs = { ...Object.fromEntries(times(30, (i) => [i, twice(i)])), 30: {} };
     expect(judge({ $ref: '#/$defs/0', $defs }, '1')).toBe(' limit');

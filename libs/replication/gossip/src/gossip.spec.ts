@@ -1,4 +1,5 @@
 import { nodeId, Prng, randomInteger, utf8 } from '@holdfast/io';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { describe, expect, it } from 'vitest';
 import { GossipGroup } from '../testing/gossip-group.ts';
 import type { Claim } from './claim.ts';
@@ -27,11 +28,15 @@ describe('gossip', () => {
     expect([...added.members()]).toHaveLength(10);
   });
 
-  it('finds 150 members that start at once, whose claims are more than the news can carry', () => {
-    const group = new GossipGroup(1, 150);
-    group.pass(3_000);
-    expect(group.isWhole).toBe(true);
-  });
+  it(
+    'finds 150 members that start at once, whose claims are more than the news can carry',
+    FULL_SCALE_ONLY,
+    () => {
+      const group = new GossipGroup(1, 150);
+      group.pass(3_000);
+      expect(group.isWhole).toBe(true);
+    },
+  );
 
   it('spreads changed facts', () => {
     const group = settledGroup(2);

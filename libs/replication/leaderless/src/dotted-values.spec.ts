@@ -1,4 +1,5 @@
 import { Prng, randomInteger, randomPick, utf8 } from '@holdfast/io';
+import { scaled } from '@holdfast/io/test-scale';
 import { expect, it } from 'vitest';
 import { isWithinLimits, withoutRepeated, writeConcurrent } from './concurrent-values.ts';
 import {
@@ -26,7 +27,7 @@ const remaining = ({ written, replaced }: Omit<Twin, 'state'>): readonly number[
   [...written].filter((revision) => !replaced.has(revision)).sort((a, b) => a - b);
 
 it('a write replaces exactly what its client has seen, at all replicas and in any order', () => {
-  for (let seed = 1; seed <= 200; seed++) {
+  for (let seed = 1; seed <= scaled(200); seed++) {
     const random = new Prng(seed);
     const twins: Twin[] = [0, 1, 2].map(() => ({
       state: NO_VALUES,

@@ -1,4 +1,5 @@
 import { decodeUtf8, Prng, randomInteger, randomPick, utf8 } from '@holdfast/io';
+import { scaled } from '@holdfast/io/test-scale';
 import { expect, it } from 'vitest';
 import { type DottedValues, encodeDotted, mergeDotted, NO_VALUES } from './dotted-values.ts';
 import { changeSet, listElements, isSetWithinLimits, SET_BYTES_MAX, SET_ELEMENTS_MAX } from './set-values.ts';
@@ -16,7 +17,7 @@ interface Twin {
 const shown = (state: DottedValues): readonly (string | undefined)[] => listElements(state).map(decodeUtf8);
 
 it('a removal removes exactly the additions that its replica has, in any order of merges', () => {
-  for (let seed = 1; seed <= 50; seed++) {
+  for (let seed = 1; seed <= scaled(50); seed++) {
     const random = new Prng(seed);
     const twins: Twin[] = [0, 1, 2].map(() => ({ state: NO_VALUES, added: new Map(), removed: new Set() }));
     for (let step = 1; step <= 80; step++) {

@@ -1,3 +1,4 @@
+import { scaled } from '@holdfast/io/test-scale';
 import fc from 'fast-check';
 import { describe, test } from 'vitest';
 import { CALM, Chaos, type ChaosOptions } from '../testing/chaos.ts';
@@ -54,7 +55,7 @@ const worlds: Record<string, ChaosOptions> = {
 describe('safety under random schedules, then progress', () => {
   for (const [name, options] of Object.entries(worlds)) {
     test(name, () => {
-      const runs = Number(process.env['RAFT_FUZZ_RUNS'] ?? 12);
+      const runs = scaled(100);
       fc.assert(
         fc.property(fc.nat(0x7fffffff), (seed) => {
           new Chaos(seed, options).run().heal();

@@ -170,6 +170,32 @@ export function listProcesses({
   ];
 }
 
+/** The process of `start --single`, on the ports of the gateway, the admin app and the first node. It chooses its own cluster id. */
+export function describeSingleProcess(options: LayoutOptions): ProcessSpec {
+  const { root, dataDirectory, ports } = options;
+  const [node] = ports.nodes;
+  return {
+    name: 'single',
+    entry: findEntryPoint(root, 'single'),
+    settings: {
+      HOLDFAST_DATA_DIR: join(dataDirectory, nodeName(node.id)),
+      HOLDFAST_BACKUP_TO: join(dataDirectory, 'backups'),
+      HOLDFAST_ROOT_KEY: options.rootKey,
+      HOLDFAST_LOG_LEVEL: options.logLevel,
+      HOLDFAST_GATEWAY_PORT: String(ports.gateway),
+      HOLDFAST_ADMIN_PORT: String(ports.admin),
+      HOLDFAST_NODE_1_PORT: String(node.tcp),
+      HOLDFAST_NODE_1_HTTP_PORT: String(node.http),
+      ...options.sharedSettings,
+      ...options.nodeSettings,
+      ...options.gatewaySettings,
+    },
+    // The admin app starts last.
+    url: httpUrl(ports.admin),
+    ports: [ports.gateway, ports.admin, node.tcp, node.http],
+  };
+}
+
 /** The app that a process of {@link listProcesses} runs. */
 export function findApp(name: string): App {
   return name === 'gateway' || name === 'admin' ? name : 'data-node';

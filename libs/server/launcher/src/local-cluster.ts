@@ -4,6 +4,7 @@ import { answersOk, until } from './deadline.ts';
 import { readClusterId, readDevelopmentKey } from './data-directory.ts';
 import { findEntryPoint } from './installation.ts';
 import {
+  describeSingleProcess,
   findApp,
   FOUNDERS,
   httpUrl,
@@ -19,6 +20,8 @@ const REPORT_MS = 1000;
 
 export interface LocalClusterOptions extends Omit<LayoutOptions, 'clusterId' | 'rootKey' | 'logLevel'> {
   readonly logLevel?: string;
+  /** One process has a data node, the gateway and the admin app. */
+  readonly isSingle?: boolean;
   /** Default: the development key of the data directory. */
   readonly rootKey?: string | undefined;
   /** Every line that a process writes. */
@@ -57,7 +60,8 @@ export class LocalCluster {
     const clusterId = readClusterId(dataDirectory);
     this.#clusterId = clusterId;
     this.rootKey = options.rootKey ?? readDevelopmentKey(dataDirectory);
-    this.#specs = listProcesses({ ...options, clusterId, rootKey: this.rootKey, logLevel });
+    const layout = { ...options, clusterId, rootKey: this.rootKey, logLevel };
+    this.#specs = options.isSingle === true ? [describeSingleProcess(layout)] : listProcesses(layout);
   }
 
   /** Each process has a directory with its name in it. */

@@ -1,4 +1,5 @@
 import { type Disk, readWholeFile, replaceFile, utf8 } from '@holdfast/io';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { type DiskOperation, exploreCrashes, noDiskFaults, SimDisk } from '@holdfast/sim';
 import { describe, expect, it } from 'vitest';
 import { lockEncrypted, masterKeys, newKey } from '../testing/encrypted-disks.ts';
@@ -55,7 +56,7 @@ describe('turning encryption on', () => {
     await expectContent(files);
   });
 
-  it('loses nothing, and continues, after a power loss at any operation', async () => {
+  it('loses nothing, and continues, after a power loss at any operation', FULL_SCALE_ONLY, async () => {
     const points = await exploreCrashes<'filled' | 'encrypted'>({
       seed: 1,
       script: async (files, acknowledge) => {
@@ -172,25 +173,29 @@ describe('a rotation of the master key', () => {
     );
   });
 
-  it('continues after a power loss at any operation, and has made the new key durable when it reports the end', async () => {
-    const points = await exploreCrashes<true>({
-      seed: 1,
-      script: async (files, acknowledge) => {
-        await fill(new EncryptedDisk(files, masterKeys(OLD)));
-        acknowledge(true);
-        await Promise.race([(await lockEncrypted(files, masterKeys(NEW, OLD))).convert(), crashed(files)]);
-      },
-      verify: async (files, isFilled) => {
-        if (isFilled === undefined) return;
-        const disk = await lockEncrypted(files, masterKeys(NEW, OLD));
-        await expectContent(disk);
-        await disk.convert();
-        expect(disk.status).toMatchObject(DONE);
-        await expectContent(await lockEncrypted(files.crash({ keep: 'none' }), masterKeys(NEW)));
-      },
-    });
-    expect(points).toBeGreaterThan(30);
-  });
+  it(
+    'continues after a power loss at any operation, and has made the new key durable when it reports the end',
+    FULL_SCALE_ONLY,
+    async () => {
+      const points = await exploreCrashes<true>({
+        seed: 1,
+        script: async (files, acknowledge) => {
+          await fill(new EncryptedDisk(files, masterKeys(OLD)));
+          acknowledge(true);
+          await Promise.race([(await lockEncrypted(files, masterKeys(NEW, OLD))).convert(), crashed(files)]);
+        },
+        verify: async (files, isFilled) => {
+          if (isFilled === undefined) return;
+          const disk = await lockEncrypted(files, masterKeys(NEW, OLD));
+          await expectContent(disk);
+          await disk.convert();
+          expect(disk.status).toMatchObject(DONE);
+          await expectContent(await lockEncrypted(files.crash({ keep: 'none' }), masterKeys(NEW)));
+        },
+      });
+      expect(points).toBeGreaterThan(30);
+    },
+  );
 
   it('does not take a file with a damaged header for plaintext when its key is missing', async () => {
     const files = new SimDisk({ seed: 1 });

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { type Disk, Prng, randomInteger, readWholeFile, replaceFile, utf8 } from '@holdfast/io';
 import { diskConformance } from '@holdfast/io/conformance';
 import { FileDisk } from '@holdfast/io-node';
+import { scaled } from '@holdfast/io/test-scale';
 import { noDiskFaults, SimDisk } from '@holdfast/sim';
 import { describe, expect, it } from 'vitest';
 import { masterKeys, newKey } from '../testing/encrypted-disks.ts';
@@ -33,7 +34,7 @@ async function readText(disk: Disk, path: string): Promise<string> {
 
 describe('an encrypted file', () => {
   it('has the content of a plain one after any sequence of changes', async () => {
-    for (let seed = 1; seed <= 30; seed++) {
+    for (let seed = 1; seed <= scaled(30); seed++) {
       const random = new Prng(seed);
       const plain = await new SimDisk({ seed }).open('/f', 'exclusive');
       const disk = new EncryptedDisk(new SimDisk({ seed }), KEYS);

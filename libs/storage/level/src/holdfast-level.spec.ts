@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { utf8 } from '@holdfast/io';
+import { FULL_SCALE_ONLY, scaled } from '@holdfast/io/test-scale';
 import { SimDisk } from '@holdfast/sim';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { HoldfastLevel } from './holdfast-level.ts';
@@ -44,7 +45,7 @@ describe('HoldfastLevel', () => {
   });
 
   it('has every synced write, and a prefix of the others, after a power loss', async () => {
-    for (let seed = 1; seed <= 20; seed++) {
+    for (let seed = 1; seed <= scaled(20); seed++) {
       const disk = new SimDisk({ seed });
       const db = levelOn(disk);
       await db.open();
@@ -191,7 +192,7 @@ describe('HoldfastLevel', () => {
     await db.close();
   });
 
-  it('works with threads on the disk of the machine', async () => {
+  it('works with threads on the disk of the machine', FULL_SCALE_ONLY, async () => {
     const root = mkdtempSync(join(tmpdir(), 'holdfast-level-'));
     const db = new HoldfastLevel(join(root, 'db'), { tree });
     await fill(db, 3_000);

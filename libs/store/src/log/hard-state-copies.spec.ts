@@ -9,6 +9,7 @@ import {
   rangeId,
   readWholeFile,
 } from '@holdfast/io';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { exploreCrashes, SimDisk } from '@holdfast/sim';
 import { describe, expect, it } from 'vitest';
 import { HardStateCopies, laterPromise } from './hard-state-copies.ts';
@@ -74,7 +75,7 @@ describe('the copies of the hard states', () => {
     expect(decodeHardStates(pureKernels, 2, new Uint8Array(0))).toBeUndefined();
   });
 
-  it('have a limit of groups', () => {
+  it('have a limit of groups', FULL_SCALE_ONLY, () => {
     const groups = new Map<RangeId, Promised>();
     for (let i = 1; i <= HARD_STATE_GROUPS_MAX; i++) groups.set(rangeId(i), { term: 1, vote: 0 });
     expect(encodeHardStates(pureKernels, 1, { sequence: 1, groups }).length).toBeGreaterThan(2 ** 24);

@@ -1,5 +1,6 @@
 import { DISK_KINDS } from '@holdfast/encryption/testing';
 import { type Disk, nodeId, Prng, pureKernels, randomInteger, type RangeId, rangeId } from '@holdfast/io';
+import { scaled } from '@holdfast/io/test-scale';
 import { type Entry, EntryKind, type HardState, type Ready } from '@holdfast/raft';
 import { runLengthCodec, SimDisk } from '@holdfast/sim';
 import { describe, expect, it } from 'vitest';
@@ -144,7 +145,7 @@ describe('NodeLog', () => {
   it.each(DISK_KINDS)(
     'recovers every group as acknowledged, after a power loss at any moment, with segments dropped, on a disk that is $kind',
     async ({ mount }) => {
-      for (let seed = 1; seed <= 210; seed++) {
+      for (let seed = 1; seed <= scaled(210); seed++) {
         const random = new Prng(seed);
         const disk = new SimDisk({ seed, crashAfter: randomInteger(random, 1, 150) });
         const groups: RangeId[] = [rangeId(1), rangeId(2), rangeId(3)];

@@ -524,7 +524,7 @@ export const LIMIT_CASES: Readonly<Record<string, LimitCase>> = {
 
 /** Limits whose cases need more than a keyspace, by the test that has them. */
 export const OTHER_CASES: Readonly<Record<string, readonly string[]>> = {
-  'libs/testing/sim/test/nightly/limits.spec.ts': [
+  'libs/testing/sim/test/release/limits.spec.ts': [
     'store/ RANGE_INDEXES_MAX',
     'store/ RANGE_INDEX_BYTES_MAX',
     'store/ MERGED_INDEX_BYTES_MAX',

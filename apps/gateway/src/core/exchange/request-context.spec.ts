@@ -19,6 +19,7 @@ import type {
   WatchSink,
 } from '@holdfast/client';
 import { EMPTY_BYTES, type NodeId, type RangeId, revision, utf8 } from '@holdfast/io';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { Consistency, OpKind, ScanRowsBuilder, ScanRowsReader } from '@holdfast/wire';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -291,28 +292,32 @@ describe('bytes count when they move', () => {
     expect(counts().bytes_out).toBeGreaterThan(500_000);
   });
 
-  it('of many watches, which get a large value only while their token has memory', async () => {
-    await start();
-    const sinks: WatchSink[] = [];
-    const readers: Asked[] = [];
-    for (let i = 0; i < 40; i++) {
-      readers.push(ask(WATCH));
-      await expect.poll(readers[i].text, { interval: 1 }).toContain('event: progress');
-      sinks.push(store.sink!);
-    }
-    const record = {
-      kind: 1,
-      revision: 6,
-      key: utf8('k'),
-      contentType: utf8('text/plain'),
-      value: VALUE,
-    } as const;
-    for (const sink of sinks) sink.change({ record, resume: 6 });
-    await expect.poll(readers[0].text).toContain('id: 6');
-    await expect.poll(readers[39].text).toContain('HF_WATCH_OVERRUN');
-  });
+  it(
+    'of many watches, which get a large value only while their token has memory',
+    FULL_SCALE_ONLY,
+    async () => {
+      await start();
+      const sinks: WatchSink[] = [];
+      const readers: Asked[] = [];
+      for (let i = 0; i < 40; i++) {
+        readers.push(ask(WATCH));
+        await expect.poll(readers[i].text, { interval: 1 }).toContain('event: progress');
+        sinks.push(store.sink!);
+      }
+      const record = {
+        kind: 1,
+        revision: 6,
+        key: utf8('k'),
+        contentType: utf8('text/plain'),
+        value: VALUE,
+      } as const;
+      for (const sink of sinks) sink.change({ record, resume: 6 });
+      await expect.poll(readers[0].text).toContain('id: 6');
+      await expect.poll(readers[39].text).toContain('HF_WATCH_OVERRUN');
+    },
+  );
 
-  it('of a watch, which gets no more than it may', async () => {
+  it('of a watch, which gets no more than it may', FULL_SCALE_ONLY, async () => {
     limits = { bytesPerSecond: 1000 };
     await start();
     const { text } = ask(WATCH);
@@ -426,7 +431,7 @@ describe('operations cost what they are', () => {
 });
 
 describe('memory', () => {
-  it('is lent to readers up to a bound, and comes back', async () => {
+  it('is lent to readers up to a bound, and comes back', FULL_SCALE_ONLY, async () => {
     await start();
     const slow = Array.from({ length: 60 }, () => ask(`GET ${KEYS}/k`, { reads: false }));
     const batches = Array.from({ length: 20 }, () => ask(BATCH, { body: batchOf(10), reads: false }));

@@ -17,3 +17,13 @@ it.each(['0', ''])('does not take from=%s for "from now on"', (from) => {
     'must be a revision',
   );
 });
+
+it.each([
+  ['?from=5', undefined, 5],
+  ['?from=5', '', 5],
+  ['?from=5', '9', 9],
+  ['', '9', 9],
+  ['', undefined, 0],
+])('begins "%s" with the Last-Event-ID %j after revision %i', (query, lastEventId, after) => {
+  expect(readWatchRequest(`/v1/keyspaces/default/watch${query}`, lastEventId).after).toBe(after);
+});

@@ -2,6 +2,7 @@ import { closeSync, openSync, readFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { LogWriter } from './log-writer.ts';
 
@@ -37,7 +38,7 @@ describe('LogWriter', () => {
     expect(syncs).toBe(batches);
   });
 
-  it('cuts what is larger than its ring, in the right order', async () => {
+  it('cuts what is larger than its ring, in the right order', FULL_SCALE_ONLY, async () => {
     const large = Uint8Array.from({ length: 9_000_001 }, (_, i) => (i * 31) % 253);
     const chunks = [large.subarray(0, 5), large.subarray(5, 8_000_000), large.subarray(8_000_000)];
     await Promise.all([writer.write(fd, chunks, 3), writer.write(fd, [Uint8Array.of(1, 2, 3)], 0)]);

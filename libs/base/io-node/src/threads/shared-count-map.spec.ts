@@ -1,3 +1,4 @@
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { countedKey, runPart } from '../../testing/stress-parts.ts';
@@ -30,7 +31,7 @@ describe('SharedCountMap', () => {
     expect(() => map.add(1, 2 ** 31)).toThrow(/grows/);
   });
 
-  it('gives every key one slot and loses nothing while threads add new keys', async () => {
+  it('gives every key one slot and loses nothing while threads add new keys', FULL_SCALE_ONLY, async () => {
     const [threads, keys, rounds] = [3, 3_000, 60_000];
     const memory = allocateCountMap(keys);
     await Promise.all(

@@ -1,3 +1,4 @@
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { recordByte, recordLength, runPart } from '../../testing/stress-parts.ts';
@@ -137,7 +138,7 @@ describe('the shared ring', () => {
     expect(await worker).toBe('done');
   });
 
-  it('hands 200,000 records from one thread to another, both blocking', async () => {
+  it('hands 200,000 records from one thread to another, both blocking', FULL_SCALE_ONLY, async () => {
     const ring = allocateRing(1024);
     const [, taken] = await Promise.all([
       runPart({ kind: 'ring-producer', ring, records: 200_000, seed: 2 }),

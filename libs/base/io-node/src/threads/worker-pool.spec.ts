@@ -1,4 +1,5 @@
 import { transferable } from '@holdfast/io';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { TestJob, TestResult } from '../../testing/job-worker.ts';
 import { JobError, WorkerPool } from './worker-pool.ts';
@@ -18,7 +19,7 @@ describe('WorkerPool', () => {
     expect(await Promise.all(results)).toEqual(Array.from({ length: 50 }, (_, value) => value * 2));
   });
 
-  it('keeps the young generation of a thread small', async () => {
+  it('keeps the young generation of a thread small', FULL_SCALE_ONLY, async () => {
     expect(await make(1).run({ kind: 'allocate' })).toBeLessThanOrEqual(12 * 2 ** 20);
   });
 

@@ -1,3 +1,4 @@
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import type { Operation, OpResult, OpSink, Ticket, Transport } from '@holdfast/transport';
 import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
 import { beforeEach, expect, it } from 'vitest';
@@ -75,21 +76,25 @@ it('goes on behind a refusal, and sends no write behind one that may still happe
   ]);
 });
 
-it('gives each what is left of its time, and ends those that have none, however many', async () => {
-  submit(
-    put('a'),
-    put('a', { deadlineMs: 400 }),
-    ...Array.from({ length: 50_000 }, () => put('a', { deadlineMs: 100 })),
-  );
-  await transport.clock.run(300);
-  transport.end(0);
-  expect(transport.sent[1].operation.deadlineMs).toBe(100);
-  transport.end(1);
-  expect(told.slice(2)).toHaveLength(50_000);
-  expect(new Set(told.slice(2).map((text) => text.replace(/^\d+ /, '')))).toEqual(
-    new Set(['HF_DEADLINE_EXCEEDED not_applied']),
-  );
-});
+it(
+  'gives each what is left of its time, and ends those that have none, however many',
+  FULL_SCALE_ONLY,
+  async () => {
+    submit(
+      put('a'),
+      put('a', { deadlineMs: 400 }),
+      ...Array.from({ length: 50_000 }, () => put('a', { deadlineMs: 100 })),
+    );
+    await transport.clock.run(300);
+    transport.end(0);
+    expect(transport.sent[1].operation.deadlineMs).toBe(100);
+    transport.end(1);
+    expect(told.slice(2)).toHaveLength(50_000);
+    expect(new Set(told.slice(2).map((text) => text.replace(/^\d+ /, '')))).toEqual(
+      new Set(['HF_DEADLINE_EXCEEDED not_applied']),
+    );
+  },
+);
 
 it('has weaker reads see what those before them did', () => {
   const weak = { consistency: Consistency.eventual, minRevision: 3 };

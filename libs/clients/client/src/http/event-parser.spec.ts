@@ -1,4 +1,5 @@
 import { utf8 } from '@holdfast/io';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { describe, expect, it } from 'vitest';
 import { EVENT_CHARS_MAX, EventParser, type ServerEvent } from './event-parser.ts';
 
@@ -25,7 +26,7 @@ describe('EventParser', () => {
     expect([...bytes].flatMap((byte) => parser.push(Uint8Array.of(byte)))).toEqual(EVENTS);
   });
 
-  it('rejects invalid UTF-8, and an event that never ends', () => {
+  it('rejects invalid UTF-8, and an event that never ends', FULL_SCALE_ONLY, () => {
     expect(() => new EventParser().push(Uint8Array.of(0x64, 0xff, 0x0a))).toThrow('not UTF-8');
     const piece = new Uint8Array(1024 * 1024).fill(0x61);
     const flood = (parser: EventParser, unit: Uint8Array): number => {

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type IncomingHttpHeaders } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { FakeCluster } from '../../testing/fake-cluster.ts';
 import { TcpNodes } from '../../testing/tcp-nodes.ts';
@@ -33,7 +34,7 @@ describe('connect', () => {
     expect(keys).toEqual(['a', 'h', 'q']);
   });
 
-  it('carries large values in both directions', async () => {
+  it('carries large values in both directions', FULL_SCALE_ONLY, async () => {
     await using db = await connect(`holdfast://${cluster.node(3).address}`, PATIENT);
     const users = db.keyspace<string>('users');
     const large = 'x'.repeat(1024 * 1024 - 2);

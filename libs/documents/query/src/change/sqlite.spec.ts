@@ -1,6 +1,7 @@
 import { DatabaseSync } from 'node:sqlite';
 import { Prng, randomChance, randomInteger, randomPick } from '@holdfast/io';
 import { parsePath } from '@holdfast/index';
+import { scaled } from '@holdfast/io/test-scale';
 import { expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
 import { makeRow, runChange, runQuery } from '../../testing/run-query.ts';
@@ -104,7 +105,7 @@ function randomDocument(random: Prng): string {
 
 it('changes the same rows in the same way as SQLite, and leaves a row alone where its new value is undefined', async () => {
   const totals = { changed: 0, failed: 0 };
-  for (let seed = 0; seed < 12; seed++) {
+  for (let seed = 0; seed < scaled(12); seed++) {
     const random = new Prng(seed);
     const documents = new Map(Array.from({ length: 30 }, (_, i) => [`k${10 + i}`, randomDocument(random)]));
     using sqlite = new DatabaseSync(':memory:');
@@ -152,5 +153,5 @@ it('changes the same rows in the same way as SQLite, and leaves a row alone wher
       ).toEqual(first.all().map((row) => JSON.stringify(row)));
     }
   }
-  expect(Math.min(totals.changed, totals.failed)).toBeGreaterThan(100);
+  expect(Math.min(totals.changed, totals.failed)).toBeGreaterThan(scaled(100));
 });

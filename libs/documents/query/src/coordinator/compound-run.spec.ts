@@ -1,4 +1,5 @@
 import { utf8 } from '@holdfast/io';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { HoldfastError } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { MemoryCluster } from '../../testing/memory-cluster.ts';
@@ -174,14 +175,18 @@ describe('large keyspaces', () => {
     expect((await page).rows).toHaveLength(1000);
   });
 
-  it('an aggregate advances although the matches of a whole batch take longer than the deadline', async () => {
-    const slow = new MemoryCluster();
-    slow.keyspaces.set('t', { rows: numbered(2000, (i) => ({ h: i % 100 })), indexes: [indexOn('h')] });
-    slow.readsMax = 50;
-    slow.pageMs = 10;
-    const text = `SELECT COUNT(*) FROM t a JOIN t b ON b.h = a.h WHERE a.key < '${keyOf(100)}'`;
-    expect(await slow.all(text, { deadlineMs: 150 })).toEqual([{ count: 2000 }]);
-  });
+  it(
+    'an aggregate advances although the matches of a whole batch take longer than the deadline',
+    FULL_SCALE_ONLY,
+    async () => {
+      const slow = new MemoryCluster();
+      slow.keyspaces.set('t', { rows: numbered(2000, (i) => ({ h: i % 100 })), indexes: [indexOn('h')] });
+      slow.readsMax = 50;
+      slow.pageMs = 10;
+      const text = `SELECT COUNT(*) FROM t a JOIN t b ON b.h = a.h WHERE a.key < '${keyOf(100)}'`;
+      expect(await slow.all(text, { deadlineMs: 150 })).toEqual([{ count: 2000 }]);
+    },
+  );
 
   it('limits the values of subqueries', async () => {
     await expect(cluster.page('SELECT 1 IN (SELECT n FROM big)')).rejects.toThrow(
@@ -211,18 +216,22 @@ describe('large keyspaces', () => {
   });
 });
 
-it('looks up fewer rows at a time when their matches are large, and limits those of one row', async () => {
-  const cluster = new MemoryCluster();
-  const text = 'x'.repeat(450_000);
-  const rows = numbered(40, (i) => ({ n: i % 4, all: 0, text }));
-  cluster.keyspaces.set('wide', { rows, indexes: [indexOn('n'), indexOn('all')] });
-  const join = (field: string): Promise<unknown> =>
-    cluster.all(
-      `SELECT COUNT(b.text) FROM wide a JOIN wide b ON b."${field}" = a.n WHERE a.key < '${keyOf(4)}'`,
-    );
-  expect(await join('n')).toEqual([{ count: 40 }]);
-  await expect(join('all')).rejects.toThrow('put wide first in FROM');
-});
+it(
+  'looks up fewer rows at a time when their matches are large, and limits those of one row',
+  FULL_SCALE_ONLY,
+  async () => {
+    const cluster = new MemoryCluster();
+    const text = 'x'.repeat(450_000);
+    const rows = numbered(40, (i) => ({ n: i % 4, all: 0, text }));
+    cluster.keyspaces.set('wide', { rows, indexes: [indexOn('n'), indexOn('all')] });
+    const join = (field: string): Promise<unknown> =>
+      cluster.all(
+        `SELECT COUNT(b.text) FROM wide a JOIN wide b ON b."${field}" = a.n WHERE a.key < '${keyOf(4)}'`,
+      );
+    expect(await join('n')).toEqual([{ count: 40 }]);
+    await expect(join('all')).rejects.toThrow('put wide first in FROM');
+  },
+);
 
 it('reads all keyspaces at the latest revision that any of them has reached', async () => {
   const cluster = new MemoryCluster();

@@ -1,3 +1,4 @@
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
 import { NOW_MS, makeRow } from '../../testing/run-query.ts';
@@ -47,6 +48,7 @@ const inOrder = Array.from({ length: ROWS }, (_, i) => i);
 
 it.each(['SELECT n, text FROM k ORDER BY n', 'SELECT n, text, COUNT(*) AS c FROM k GROUP BY n, text'])(
   'large rows come in answers that fit into a frame: %s',
+  FULL_SCALE_ONLY,
   async (text) => {
     const { all, largest } = await run(text);
     expect(all).toEqual(inOrder);

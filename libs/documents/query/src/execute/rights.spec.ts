@@ -8,6 +8,7 @@ import {
   utf8,
 } from '@holdfast/io';
 import { parsePath } from '@holdfast/index';
+import { FULL_SCALE_ONLY, IS_FULL_SCALE, scaled } from '@holdfast/io/test-scale';
 import { expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
 import { randomCondition, randomDocument, randomOrder } from '../../testing/random-query.ts';
@@ -56,7 +57,7 @@ async function seen(text: string, source: MemorySource, keys: readonly KeyInterv
 
 it('a caller with some of the keys notices nothing of other rows', async () => {
   const steps = new Set<string>();
-  for (let seed = 0; seed < 300; seed++) {
+  for (let seed = 0; seed < scaled(300); seed++) {
     const random = new Prng(seed);
     const keys = randomGrants(random);
     const rows = Array.from({ length: 50 }, (_, i) => makeRow(`k${10 + i}`, randomDocument(random)));
@@ -69,9 +70,10 @@ it('a caller with some of the keys notices nothing of other rows', async () => {
     for (const [, step] of alone.matchAll(/"step":"([a-z ]+)"/g)) steps.add(step);
   }
   // Indexes are still used.
-  expect([...steps]).toEqual(
-    expect.arrayContaining(['index', 'covering index', 'key range', 'intersection']),
-  );
+  if (IS_FULL_SCALE)
+    expect([...steps]).toEqual(
+      expect.arrayContaining(['index', 'covering index', 'key range', 'intersection']),
+    );
 });
 
 it.each([
@@ -79,6 +81,7 @@ it.each([
   { own: 10, others: 20_000, readsMax: 400 },
 ])(
   'a caller with $own keys beside $others others reads little for an interval of values',
+  FULL_SCALE_ONLY,
   async ({ own, others, readsMax }) => {
     const rows = [
       ...Array.from({ length: own }, (_, i) => makeRow(`a/${10_000 + i}`, { a: i })),

@@ -1,5 +1,6 @@
 import { parseIndexField } from '@holdfast/index';
 import { Prng, randomInteger, randomPick } from '@holdfast/io';
+import { FULL_SCALE_ONLY, scaled } from '@holdfast/io/test-scale';
 import { describe, expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
 import { makeRow, NOW_MS, runQuery } from '../../testing/run-query.ts';
@@ -185,7 +186,7 @@ describe('random strings, most of them times', () => {
         Object.assign(source.environment, { rows: { count: 1e6, sample: [], perValue: [] } });
         return source;
       });
-      for (let i = 0; i < 60; i++) {
+      for (let i = 0; i < scaled(60); i++) {
         const [bound, by, sortedBy] = [draw(), randomPick(random, [0, 1]), randomPick(random, [0, 1])];
         const [tested, sorted] = [by, sortedBy].map((one) => (one === 0 ? 'due COLLATE BINARY' : 'due'));
         const prefix = bound[0].slice(0, randomInteger(random, 1, 14));
@@ -279,7 +280,7 @@ describe.each([
     }
   });
 
-  it('with thousands of times and a null', async () => {
+  it('with thousands of times and a null', FULL_SCALE_ONLY, async () => {
     const times = Array.from({ length: 4096 }, (_, i) => write(NOW_MS + 1000 * (i % 60), 2));
     expect(await select(source, `WHERE due > ${word}($1)`, times)).toBe('k0');
     expect(await select(source, `WHERE due > ${word}($1)`, [null, ...times])).toBe(

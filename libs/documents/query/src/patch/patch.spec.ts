@@ -1,5 +1,6 @@
 import { DatabaseSync } from 'node:sqlite';
 import { decodeUtf8, utf8 } from '@holdfast/io';
+import { FULL_SCALE_ONLY, scaled } from '@holdfast/io/test-scale';
 import { findJsonProblem, parseExactJson } from '@holdfast/json';
 import { PatchFlag, VALUE_BYTES_MAX } from '@holdfast/wire';
 import * as fc from 'fast-check';
@@ -80,7 +81,7 @@ describe('a merge patch', () => {
         const [document, given] = values.map((value) => JSON.stringify(value));
         expect(merge(document, given)).toBe(oracle.get(document, given)?.['result']);
       }),
-      { numRuns: 200 },
+      { numRuns: scaled(200) },
     );
   });
 
@@ -173,7 +174,7 @@ describe('a JSON Patch', () => {
     expect(patch('{}', `add_to_set ${'/a'.repeat(256)} 1`)).toMatch(/deeper/);
   });
 
-  it('has limits for its operations, its tokens and its work', () => {
+  it('has limits for its operations, its tokens and its work', FULL_SCALE_ONLY, () => {
     const repeated = (count: number, operation: string): string[] =>
       Array.from({ length: count }, () => operation);
     expect(patch('[0]', ...repeated(JSON_PATCH_OPERATIONS_MAX, 'increment /0 1'))).toBe('[1000]');
@@ -240,7 +241,7 @@ describe('a JSON Patch', () => {
           expect(findJsonProblem(utf8(document))).toBeUndefined();
         }
       }),
-      { numRuns: 200 },
+      { numRuns: scaled(200) },
     );
   });
 });
@@ -260,7 +261,7 @@ describe('an increment', () => {
           expect(() => parseExactJson(document)).not.toThrow();
         }
       }),
-      { numRuns: 50 },
+      { numRuns: scaled(50) },
     );
   });
 

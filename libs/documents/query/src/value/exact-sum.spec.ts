@@ -1,4 +1,5 @@
 import { Prng, utf8 } from '@holdfast/io';
+import { scaled } from '@holdfast/io/test-scale';
 import { expect, it } from 'vitest';
 import { add, type Numeric, numericText, parseNumeric } from './decimal.ts';
 import { ExactSum } from './exact-sum.ts';
@@ -14,7 +15,7 @@ function drawNumber(random: Prng): string {
 
 it('reads and adds short decimals like the general arithmetic does', () => {
   const random = new Prng(1);
-  for (let round = 0; round < 200; round++) {
+  for (let round = 0; round < scaled(200); round++) {
     const sum = new ExactSum(false, new WorkBudget('a test'));
     let expected: Numeric = 0;
     for (let i = 0; i < 50; i++) {

@@ -1,3 +1,4 @@
+import { scaled } from '@holdfast/io/test-scale';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { createCalculator } from './arithmetic.ts';
@@ -52,7 +53,7 @@ it('keeps the numbers that JavaScript keeps', () => {
     fc.property(fc.double({ noNaN: true, noDefaultInfinity: true }), (value) => {
       expect(numericText(parseNumeric(JSON.stringify(value)))).toBe(JSON.stringify(value));
     }),
-    { numRuns: 2000 },
+    { numRuns: scaled(2000) },
   );
 });
 
@@ -67,7 +68,7 @@ it('matches patterns as a regular expression does', () => {
         new RegExp(`^${expression}$`, 'u').test(subject),
       );
     }),
-    { numRuns: 5000 },
+    { numRuns: scaled(5000) },
   );
   expect(new LikePattern('100\\%', '\\').matches('100%', new WorkBudget('one row'))).toBe(true);
   // Many wildcards cost at most the product of both lengths.

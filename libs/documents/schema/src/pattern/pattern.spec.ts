@@ -1,4 +1,5 @@
 import { utf8 } from '@holdfast/io';
+import { FULL_SCALE_ONLY, scaled } from '@holdfast/io/test-scale';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Meter } from '../meter.ts';
@@ -57,7 +58,7 @@ it('agrees with the engine of the runtime, and charges the same steps with and w
         expect(warm.steps).toBe(cold.steps);
       }
     }),
-    { numRuns: 500 },
+    { numRuns: scaled(500) },
   );
 });
 
@@ -70,7 +71,7 @@ it.each(['^(a+)+$', '^(a|a)*$', '(?=(a*)*b)', 'a*a*a*b', '^(?!.*b)(a|aa)+$'])(
   },
 );
 
-it('gives the same answers while its cache overflows and is emptied', () => {
+it('gives the same answers while its cache overflows and is emptied', FULL_SCALE_ONLY, () => {
   const pattern = compile('a[ab]{16}$');
   const bits = (i: number): string =>
     (Math.imul(i, 0x9e3779b1) >>> 0).toString(2).replaceAll('0', 'a').replaceAll('1', 'b');
@@ -78,7 +79,7 @@ it('gives the same answers while its cache overflows and is emptied', () => {
   expect(texts.filter((text) => search(pattern, text))).toEqual(texts.filter((text) => text.at(-17) === 'a'));
 });
 
-it('knows Unicode properties beyond the first plane', () => {
+it('knows Unicode properties beyond the first plane', FULL_SCALE_ONLY, () => {
   const pattern = compile(String.raw`^\p{Lu}\P{Lu}$`);
   expect(['Éa', '𝐀😀', 'aa', 'A𝐀'].map((text) => search(pattern, text))).toEqual([true, true, false, false]);
 });

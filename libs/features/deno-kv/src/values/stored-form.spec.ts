@@ -1,5 +1,6 @@
 import { deserialize, serialize } from 'node:v8';
 import { utf8 } from '@holdfast/io';
+import { FULL_SCALE_ONLY, scaled } from '@holdfast/io/test-scale';
 import fc from 'fast-check';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { type KvValue, ValueEncoding } from '../messages.ts';
@@ -60,14 +61,18 @@ it('gives the values of other clients as what they are', () => {
   }
 });
 
-it('returns JSON with as many members and elements as Deno KV may write, and rejects more before parsing them', () => {
-  const read = (value: unknown) =>
-    toKvValue({ contentType: utf8('application/json'), value: utf8(JSON.stringify(value, undefined, 1)) });
-  const largest = Array.from({ length: 32_768 }, () => ({ ',[{': [] }));
-  expect(toStoredForm(v8(largest)).contentType).toEqual(utf8('application/json'));
-  expect(read(largest).encoding).toBe(ValueEncoding.v8);
-  expect(() => read([...largest, 1])).toThrow('at most 65536 members and elements');
-});
+it(
+  'returns JSON with as many members and elements as Deno KV may write, and rejects more before parsing them',
+  FULL_SCALE_ONLY,
+  () => {
+    const read = (value: unknown) =>
+      toKvValue({ contentType: utf8('application/json'), value: utf8(JSON.stringify(value, undefined, 1)) });
+    const largest = Array.from({ length: 32_768 }, () => ({ ',[{': [] }));
+    expect(toStoredForm(v8(largest)).contentType).toEqual(utf8('application/json'));
+    expect(read(largest).encoding).toBe(ValueEncoding.v8);
+    expect(() => read([...largest, 1])).toThrow('at most 65536 members and elements');
+  },
+);
 
 it('returns text in another character set than UTF-8 as bytes', () => {
   const value = utf8('abc');
@@ -116,6 +121,6 @@ it.each([
       fc.pre(!/(?<![.\d])\d{16}/.test(text));
       check(text);
     }),
-    { numRuns: 300 },
+    { numRuns: scaled(300) },
   );
 });

@@ -42,6 +42,8 @@ describe('conditions', () => {
     ['n = :five OR n = :one AND n = :one', true],
     ['NOT n = :five AND n = :one', false],
     ['n between :one and :max', true],
+    ['n BETWEEN :five AND :five AND n <= :five AND n >= :five', true],
+    ['n BETWEEN :tiny AND :one OR n < :five OR n > :five OR n <> :five', false],
     ['n IN (:one, l[1], :five)', true],
     ['tags = :set', true],
     ['b > :byte', true],

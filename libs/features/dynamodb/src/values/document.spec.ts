@@ -1,4 +1,5 @@
 import { Prng, randomInteger, utf8 } from '@holdfast/io';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { VALUE_BYTES_MAX } from '@holdfast/wire';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
@@ -46,7 +47,7 @@ it.each([
     { S: Array.from({ length: 409_000 }, () => String.fromCharCode(randomInteger(random, 0, 31))).join('') },
   ],
   ['empty binary values', { L: Array.from({ length: 100_000 }, () => ({ B: '' })) }],
-])('packs an item of %s into a row, and keeps the other attributes plain', (_, large) => {
+])('packs an item of %s into a row, and keeps the other attributes plain', FULL_SCALE_ONLY, (_, large) => {
   const item = readItem({ id: { S: '\0' }, other: { S: 'plain' }, large });
   expect(sizeOfItem(item)).toBeLessThan(ITEM_BYTES_MAX);
   const bytes = encodeItem(item);

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2';
 import { connect as connectSocket, Socket } from 'node:net';
 import { Readable } from 'node:stream';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { HoldfastError } from '@holdfast/wire';
 import Fastify from 'fastify';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -106,7 +107,7 @@ it('passes on large fields of a response', async () => {
   await app.close();
 });
 
-it('sends all of a response to a slow reader at the end of its connection', async () => {
+it('sends all of a response to a slow reader at the end of its connection', FULL_SCALE_ONLY, async () => {
   const app = Fastify();
   // More than sockets keep.
   const body = Buffer.alloc(8 * 1024 * 1024);
@@ -233,7 +234,7 @@ describe('a server that checks tokens', () => {
     await expect(ended).resolves.toBe(constants.NGHTTP2_INTERNAL_ERROR);
   });
 
-  it('resets a stream whose body arrives in thousands of tiny frames', async () => {
+  it('resets a stream whose body arrives in thousands of tiny frames', FULL_SCALE_ONLY, async () => {
     const [stream] = endless((await start()).open(), 1, VALID);
     const ended = closed(stream);
     // Writes that do not wait for each other are sent as one frame.

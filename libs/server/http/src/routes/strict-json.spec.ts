@@ -1,3 +1,4 @@
+import { FULL_SCALE_ONLY, scaled } from '@holdfast/io/test-scale';
 import { JSON_DEPTH_MAX, RawJson } from '@holdfast/json';
 import { HoldfastError } from '@holdfast/wire';
 import fc from 'fast-check';
@@ -45,7 +46,7 @@ describe('parseStrictJson', () => {
           if (!valid) expect(refusal(text)).toMatch(/^HF_BAD_REQUEST/);
         },
       ),
-      { numRuns: 2000 },
+      { numRuns: scaled(2000) },
     );
   });
 
@@ -80,7 +81,7 @@ describe('parseStrictJson', () => {
     expect(refusal(`[${deepest}]`)).toContain('nested deeper');
   });
 
-  it('reads strings of megabytes', () => {
+  it('reads strings of megabytes', FULL_SCALE_ONLY, () => {
     const text = JSON.stringify({ a: 'x\n'.repeat(3_000_000) });
     expect(JSON.stringify(parse(text))).toBe(text);
   });
@@ -98,7 +99,7 @@ describe('parseStrictJson', () => {
     expect(JSON.stringify(step.value)).toBe(text);
   });
 
-  it('checks one large raw member in steps', () => {
+  it('checks one large raw member in steps', FULL_SCALE_ONLY, () => {
     const value = JSON.stringify([
       { a: Array.from({ length: 200_000 }, (_, i) => (i % 2 === 0 ? [] : { i })) },
     ]);

@@ -1,5 +1,6 @@
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { createLogger } from '../log/logger.ts';
 import { openSpanExport } from './open-span-export.ts';
@@ -70,7 +71,7 @@ it('sends what waits when it is closed', async () => {
   expect(spans.counts).toEqual({ exported: 1, failed: 0, dropped: 0 });
 });
 
-it('closes soon although the collector does not respond', async () => {
+it('closes soon although the collector does not respond', FULL_SCALE_ONLY, async () => {
   const asked = new Promise<void>((resolve) => (onRequest = () => resolve()));
   const spans = await open(serverUrl());
   spans.add(span());

@@ -1,4 +1,5 @@
 import { type Clock, Prng, randomInteger, utf8 } from '@holdfast/io';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { SimDisk } from '@holdfast/sim';
 import { describe, expect, it } from 'vitest';
 import { REVISION_MAX } from '../limits.ts';
@@ -36,22 +37,26 @@ function bytesOf(tree: Tree): number {
 }
 
 describe('amplification', () => {
-  it('of space stays under 1.3 while all keys are written over and over, and under 1.01 after compactRange', async () => {
-    const disk = new SimDisk({ seed: 1 });
-    const tree = await Tree.open({ disk, directory: '/t', options });
-    tree.setHorizon(REVISION_MAX);
-    await overwrite(tree, 10 * KEYS);
-    const compacted = bytesOf(tree);
-    await tree.compactRange();
-    const whole = bytesOf(tree);
-    expect(compacted / whole).toBeLessThan(1.3);
-    await tree.compactRange();
-    expect(bytesOf(tree) / whole).toBeLessThan(1.01);
-    expect(tree.stats().spaceAmplification).toBe(1);
-    // Only the tables and the manifest are left; obsolete files are gone.
-    await tree.close();
-    expect(disk.usedBytes / whole).toBeLessThan(1.05);
-  });
+  it(
+    'of space stays under 1.3 while all keys are written over and over, and under 1.01 after compactRange',
+    FULL_SCALE_ONLY,
+    async () => {
+      const disk = new SimDisk({ seed: 1 });
+      const tree = await Tree.open({ disk, directory: '/t', options });
+      tree.setHorizon(REVISION_MAX);
+      await overwrite(tree, 10 * KEYS);
+      const compacted = bytesOf(tree);
+      await tree.compactRange();
+      const whole = bytesOf(tree);
+      expect(compacted / whole).toBeLessThan(1.3);
+      await tree.compactRange();
+      expect(bytesOf(tree) / whole).toBeLessThan(1.01);
+      expect(tree.stats().spaceAmplification).toBe(1);
+      // Only the tables and the manifest are left; obsolete files are gone.
+      await tree.close();
+      expect(disk.usedBytes / whole).toBeLessThan(1.05);
+    },
+  );
 
   it('of writes is what was written to tables for each byte flushed', async () => {
     const disk = new SimDisk({ seed: 2 });

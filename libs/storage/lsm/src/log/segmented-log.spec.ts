@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { DISK_KINDS } from '@holdfast/encryption/testing';
 import { type Disk, equalBytes, pureKernels, utf8 } from '@holdfast/io';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { noDiskFaults, SimDisk } from '@holdfast/sim';
 import { describe, expect, it } from 'vitest';
 import { CorruptionError } from '../errors.ts';
@@ -209,6 +210,7 @@ describe('SegmentedLog', () => {
 
   it.each(DISK_KINDS)(
     'keeps every acknowledged record through a power loss after any operation of a disk that is $kind',
+    FULL_SCALE_ONLY,
     async ({ kind, mount }) => {
       // A few groups fit into a segment.
       const segmentBytes = kind === 'plain' ? 512 : 2048;

@@ -1,4 +1,5 @@
 import { Prng, randomChance, randomInteger, utf8 } from '@holdfast/io';
+import { scaled } from '@holdfast/io/test-scale';
 import { noDiskFaults, SimDisk } from '@holdfast/sim';
 import { describe, expect, it } from 'vitest';
 import { CorruptionError } from '../errors.ts';
@@ -74,7 +75,7 @@ describe('WriteThroughLog', () => {
   });
 
   it('has a prefix with everything synced after a power loss, and never takes that for damage', async () => {
-    for (let seed = 1; seed <= 300; seed++) {
+    for (let seed = 1; seed <= scaled(300); seed++) {
       const random = new Prng(seed);
       const control = hesitantDisk(seed);
       const log = await open(control.disk, [], 16_384);

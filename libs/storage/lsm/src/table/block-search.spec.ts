@@ -1,3 +1,4 @@
+import { scaled } from '@holdfast/io/test-scale';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Found } from '../memtable/memtable.ts';
@@ -85,7 +86,7 @@ describe('a block', () => {
         const before = sorted.findLast((version) => order(version, wanted) < 0);
         expect(cursor.seekBefore(wanted.key, wanted.revision) ? standing() : undefined).toEqual(before);
       }),
-      { numRuns: 2_000 },
+      { numRuns: scaled(2_000) },
     );
   });
 });

@@ -1,4 +1,5 @@
 import { pureKernels, utf8 } from '@holdfast/io';
+import { scaled } from '@holdfast/io/test-scale';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
@@ -12,7 +13,7 @@ import { TableIndex } from './table-index.ts';
 import { addToBloom, bloomMayHold, isBloomLength, newBloom } from './bloom.ts';
 import { VarintReader } from './varint.ts';
 
-const RUNS = { numRuns: 3_000 };
+const RUNS = { numRuns: scaled(3_000) };
 const someBytes = fc.oneof(
   fc.uint8Array({ maxLength: 300 }),
   // Valid lengths of a filter.

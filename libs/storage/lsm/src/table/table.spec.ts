@@ -1,5 +1,6 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { equalBytes, Prng, pureKernels, randomInteger, utf8 } from '@holdfast/io';
+import { scaled } from '@holdfast/io/test-scale';
 import { SimDisk } from '@holdfast/sim';
 import { describe, expect, it } from 'vitest';
 import { BlockCache } from '../cache/block-cache.ts';
@@ -185,7 +186,7 @@ describe('decoders of a table', () => {
   it('refuse random bytes without throwing', () => {
     const random = new Prng(5);
     const batch = new WriteBatch();
-    for (let i = 0; i < 20_000; i++) {
+    for (let i = 0; i < scaled(20_000); i++) {
       const bytes = Uint8Array.from({ length: randomInteger(random, 0, 80) }, () =>
         randomInteger(random, 0, 3) === 0 ? randomInteger(random, 0, 255) : randomInteger(random, 0, 3),
       );

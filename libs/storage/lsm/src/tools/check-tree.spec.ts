@@ -1,4 +1,5 @@
 import { Prng, pureKernels, randomInteger, readWholeFile, replaceFile, utf8 } from '@holdfast/io';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { SimDisk } from '@holdfast/sim';
 import { describe, expect, it } from 'vitest';
 import { WriteBatch } from '../memtable/write-batch.ts';
@@ -56,7 +57,7 @@ describe('checkTree', () => {
     expect(torn).toBeGreaterThan(0);
   });
 
-  it('finds every flipped bit of every table and of the manifest', async () => {
+  it('finds every flipped bit of every table and of the manifest', FULL_SCALE_ONLY, async () => {
     const disk = new SimDisk({ seed: 2 });
     await treeOn(disk);
     const random = new Prng(3);

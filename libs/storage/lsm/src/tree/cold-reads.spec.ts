@@ -1,4 +1,5 @@
 import { decodeUtf8, type Disk, utf8 } from '@holdfast/io';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { SimDisk } from '@holdfast/sim';
 import { describe, expect, it } from 'vitest';
 import { WriteBatch } from '../memtable/write-batch.ts';
@@ -66,6 +67,7 @@ describe('a mapped table that is not in the page cache', () => {
 
   it.each([false, true])(
     'is scanned with a read-ahead that grows to its limit, reverse: %s',
+    FULL_SCALE_ONLY,
     async (reverse) => {
       const { tree, reads } = await openEvicted();
       const cursor = tree.iterator({ reverse });

@@ -1,4 +1,5 @@
 import { utf8 } from '@holdfast/io';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { exploreCrashes, SimDisk } from '@holdfast/sim';
 import { describe, expect, it } from 'vitest';
 import { WriteBatch } from '../memtable/write-batch.ts';
@@ -102,7 +103,7 @@ describe('the horizon of a tree', () => {
     }
   });
 
-  it('is there whenever versions are not, wherever the power fails', async () => {
+  it('is there whenever versions are not, wherever the power fails', FULL_SCALE_ONLY, async () => {
     let holes = 0;
     const points = await exploreCrashes({
       seed: 3,

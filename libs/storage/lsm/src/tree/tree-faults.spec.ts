@@ -1,4 +1,5 @@
 import { DiskError, Prng, randomInteger, utf8 } from '@holdfast/io';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { noDiskFaults, SimDisk } from '@holdfast/sim';
 import { describe, expect, it } from 'vitest';
 import { keyName } from '../../testing/tree-model.ts';
@@ -77,7 +78,7 @@ async function write(tree: Tree, random: Prng, batches: number, from: number): P
 describe('a disk that lies', () => {
   const kinds = ['readErrors', 'readFlips', 'writeFlips', 'lostWrites', 'writeErrors'] as const;
   for (const kind of kinds) {
-    it(`${kind}: a read is right or fails with a typed error`, async () => {
+    it(`${kind}: a read is right or fails with a typed error`, FULL_SCALE_ONLY, async () => {
       let failures = 0;
       for (let seed = 1; seed <= 6; seed++) {
         const faults = noDiskFaults();
@@ -128,7 +129,7 @@ describe('a disk that lies', () => {
     await again.close();
   });
 
-  it('keeps every table that a manifest may name when a sync fails', async () => {
+  it('keeps every table that a manifest may name when a sync fails', FULL_SCALE_ONLY, async () => {
     let failures = 0;
     for (let seed = 1; seed <= 25; seed++) {
       const faults = noDiskFaults();

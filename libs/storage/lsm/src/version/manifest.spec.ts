@@ -1,5 +1,6 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { equalBytes, loadU32, Prng, pureKernels, randomInteger, storeU32, utf8 } from '@holdfast/io';
+import { scaled } from '@holdfast/io/test-scale';
 import { describe, expect, it } from 'vitest';
 import { LEVEL_COUNT } from '../limits.ts';
 import { decodeManifest, encodeManifest, type ManifestState } from './manifest.ts';
@@ -73,7 +74,7 @@ describe('the manifest', () => {
 
   it('does not throw on any payload, even under a right checksum', () => {
     const random = new Prng(8);
-    for (let i = 0; i < 20_000; i++) {
+    for (let i = 0; i < scaled(20_000); i++) {
       const wrong = bytes.slice();
       for (let j = randomInteger(random, 1, 4); j > 0; j--) {
         wrong[randomInteger(random, 16, wrong.length - 1)] = random.nextU32();

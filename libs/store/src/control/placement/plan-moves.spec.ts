@@ -1,4 +1,5 @@
 import { type NodeId, nodeId, Prng, randomInteger, randomPick, type RangeId, rangeId } from '@holdfast/io';
+import { scaled } from '@holdfast/io/test-scale';
 import { describe, expect, it } from 'vitest';
 import type { Move, NodeView, RangeView } from './cluster-view.ts';
 import { planMoves } from './plan-moves.ts';
@@ -140,7 +141,7 @@ describe('the planner', () => {
   });
 
   it('reaches spread and balanced replicas, from any beginning and after failures, and then stops', () => {
-    for (let seed = 1; seed <= 60; seed++) {
+    for (let seed = 1; seed <= scaled(60); seed++) {
       const random = new Prng(seed);
       const zones = Array.from({ length: randomInteger(random, 4, 12) }, () =>
         randomPick(random, ['a', 'b', 'c']),

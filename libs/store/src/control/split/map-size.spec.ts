@@ -1,5 +1,6 @@
 import { KEYSPACES_MAX } from '@holdfast/catalog';
 import { keyspaceId, nodeId, rangeId } from '@holdfast/io';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import {
   ADDRESS_BYTES_MAX,
   FRAME_BYTES_MAX,
@@ -17,6 +18,7 @@ const times = <T>(count: number, make: (i: number) => T): T[] =>
 
 it.each([8, KEY_BYTES_MAX + 5])(
   'the largest map with bounds of %i bytes fits into a frame, with room for concurrent changes',
+  FULL_SCALE_ONLY,
   (length) => {
     const key = new Uint8Array(length);
     const bounds = times(Math.floor(MAP_RANGE_BYTES_MAX / (128 + 2 * length)), () => ({

@@ -1,4 +1,5 @@
 import { EMPTY_BYTES, utf8 } from '@holdfast/io';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { Tree, WriteBatch } from '@holdfast/lsm';
 import { Pacer } from '@holdfast/query';
 import { SimDisk } from '@holdfast/sim';
@@ -44,38 +45,42 @@ it('does not report a claim as removed while a transaction has it, or another ra
   expect([answerTo('locked'), answerTo('moved')]).toEqual(['HF_CONFLICT', 'HF_CONFLICT']);
 });
 
-it('examines one large row per turn when many of its claims are asked about at once', async () => {
-  const type = utf8('application/json');
-  const row = dataKey(7, utf8('row'));
-  const tree = await Tree.open({ disk: new SimDisk({ seed: 1 }), directory: '/tree' });
-  const batch = new WriteBatch();
-  batch.put(row, 1, encodeStoredValue(type, utf8(JSON.stringify({ tags: Array(20_000).fill(1) })), 0));
-  tree.apply(batch);
-  let turns = 0;
-  const index = { keyspace: 7, name: 'x', fields: decodeFields(['+tags']), claims: 8, state: 'ready' };
-  const replica = {
-    isLeader: true,
-    read: ({ readable }: { readable: () => void }) => readable(),
-    locks: { held: { findWriter: () => undefined } },
-    unique: UniqueRows.of([index as RangeIndex], new Pacer(async () => void turns++)),
-    descriptor: { closed: new Set() },
-    applied: { revision: 1 },
-  };
-  const calls = new UniqueCalls(
-    ...([
-      { tree },
-      { wake: () => undefined },
-      { locate: () => ({ replica }) },
-    ] as unknown as ConstructorParameters<typeof UniqueCalls>),
-  );
-  const request = {
-    ...EMPTY_TRANSACTION_MESSAGE,
-    kind: TransactionMessageKind.holds,
-    key: row,
-    content: dataKey(8, utf8('claim')),
-  };
-  const ask = (): Promise<unknown> =>
-    new Promise((resolve) => calls.holds(request, ({ refusal }) => resolve(refusal)));
-  expect(await Promise.all(Array.from({ length: 10 }, ask))).toEqual(Array(10).fill(undefined));
-  expect(turns).toBe(9);
-});
+it(
+  'examines one large row per turn when many of its claims are asked about at once',
+  FULL_SCALE_ONLY,
+  async () => {
+    const type = utf8('application/json');
+    const row = dataKey(7, utf8('row'));
+    const tree = await Tree.open({ disk: new SimDisk({ seed: 1 }), directory: '/tree' });
+    const batch = new WriteBatch();
+    batch.put(row, 1, encodeStoredValue(type, utf8(JSON.stringify({ tags: Array(20_000).fill(1) })), 0));
+    tree.apply(batch);
+    let turns = 0;
+    const index = { keyspace: 7, name: 'x', fields: decodeFields(['+tags']), claims: 8, state: 'ready' };
+    const replica = {
+      isLeader: true,
+      read: ({ readable }: { readable: () => void }) => readable(),
+      locks: { held: { findWriter: () => undefined } },
+      unique: UniqueRows.of([index as RangeIndex], new Pacer(async () => void turns++)),
+      descriptor: { closed: new Set() },
+      applied: { revision: 1 },
+    };
+    const calls = new UniqueCalls(
+      ...([
+        { tree },
+        { wake: () => undefined },
+        { locate: () => ({ replica }) },
+      ] as unknown as ConstructorParameters<typeof UniqueCalls>),
+    );
+    const request = {
+      ...EMPTY_TRANSACTION_MESSAGE,
+      kind: TransactionMessageKind.holds,
+      key: row,
+      content: dataKey(8, utf8('claim')),
+    };
+    const ask = (): Promise<unknown> =>
+      new Promise((resolve) => calls.holds(request, ({ refusal }) => resolve(refusal)));
+    expect(await Promise.all(Array.from({ length: 10 }, ask))).toEqual(Array(10).fill(undefined));
+    expect(turns).toBe(9);
+  },
+);

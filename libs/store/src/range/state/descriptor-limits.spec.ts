@@ -1,4 +1,5 @@
 import { EMPTY_BYTES, nodeId, rangeId } from '@holdfast/io';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { MARK_BYTES_MAX, Tree } from '@holdfast/lsm';
 import { createConfState } from '@holdfast/raft';
 import { SimDisk } from '@holdfast/sim';
@@ -55,18 +56,22 @@ describe('the marks of a descriptor', () => {
     expect(readDescriptor(tree, AppliedRange.id)).toEqual(range.descriptor);
   });
 
-  it('keep the form of earlier releases for older commands, as long as that has room', async () => {
-    const tree = await openTree();
-    const range = new AppliedRange(tree, {}, INDEX_MARKS_VERSION - 1);
-    await define(range, 1, MARK_BYTES_MAX / 2);
-    expect(decodeDescriptor(tree.mark(descriptorMarkId(AppliedRange.id))!)?.indexes).toHaveLength(1);
-    expect(tree.mark(indexMarkId(AppliedRange.id, 0))).toBeUndefined();
-    await define(range, 2, MARK_BYTES_MAX / 2);
-    expect(readDescriptor(tree, AppliedRange.id).indexes.map(({ id }) => id)).toEqual([1, 2]);
-    await change(range, { kind: 'drop', id: 1 });
-    await change(range, { kind: 'clear', id: 1, end: EMPTY_BYTES });
-    expect(readDescriptor(tree, AppliedRange.id).indexes.map(({ id }) => id)).toEqual([2]);
-  });
+  it(
+    'keep the form of earlier releases for older commands, as long as that has room',
+    FULL_SCALE_ONLY,
+    async () => {
+      const tree = await openTree();
+      const range = new AppliedRange(tree, {}, INDEX_MARKS_VERSION - 1);
+      await define(range, 1, MARK_BYTES_MAX / 2);
+      expect(decodeDescriptor(tree.mark(descriptorMarkId(AppliedRange.id))!)?.indexes).toHaveLength(1);
+      expect(tree.mark(indexMarkId(AppliedRange.id, 0))).toBeUndefined();
+      await define(range, 2, MARK_BYTES_MAX / 2);
+      expect(readDescriptor(tree, AppliedRange.id).indexes.map(({ id }) => id)).toEqual([1, 2]);
+      await change(range, { kind: 'drop', id: 1 });
+      await change(range, { kind: 'clear', id: 1, end: EMPTY_BYTES });
+      expect(readDescriptor(tree, AppliedRange.id).indexes.map(({ id }) => id)).toEqual([2]);
+    },
+  );
 });
 
 describe('a command that would exceed a limit of the descriptor', () => {
@@ -90,7 +95,7 @@ describe('a command that would exceed a limit of the descriptor', () => {
   });
 });
 
-it('the largest descriptor fits into its mark and into the head of a snapshot', () => {
+it('the largest descriptor fits into its mark and into the head of a snapshot', FULL_SCALE_ONLY, () => {
   const key = new Uint8Array(KEY_BYTES_MAX + 5);
   // An index entry: eight values, each escaped to twice its length, and a key.
   const localKey = new Uint8Array(8 * 1100 + key.length);

@@ -1,5 +1,6 @@
 import { type KeyspaceValues, REPLICA_PLACES } from '@holdfast/catalog';
 import { EMPTY_BYTES, type KeyspaceId, utf8 } from '@holdfast/io';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { addToCounter, sumCounter, NO_VALUES } from '@holdfast/leaderless';
 import { CorruptionError, Tree, type WriteBatch } from '@holdfast/lsm';
 import { Pacer, TURN_STEPS } from '@holdfast/query';
@@ -68,7 +69,7 @@ it('nothing is settled when an early write arrives together with a later one of 
   await tree.close();
 });
 
-it('changes of many large states are written one batch after the other', async () => {
+it('changes of many large states are written one batch after the other', FULL_SCALE_ONLY, async () => {
   const { tree, versions } = await getReplica('concurrent');
   const value = new Uint8Array(2 ** 20);
   const changes = Array.from({ length: 6 }, (_, i) => {
@@ -98,7 +99,7 @@ it('other work gets turns while a large set is changed many times, which is writ
   await tree.close();
 });
 
-it('other work gets turns while large states are summed up and compared', async () => {
+it('other work gets turns while large states are summed up and compared', FULL_SCALE_ONLY, async () => {
   const { tree, versions, steps } = await getReplica('concurrent');
   const state = {
     dots: [{ revision: REPLICA_PLACES, value: new Uint8Array(TURN_STEPS) }],

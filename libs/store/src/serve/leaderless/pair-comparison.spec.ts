@@ -1,5 +1,6 @@
 import { REPLICA_PLACES } from '@holdfast/catalog';
 import { copyBytes, EMPTY_BYTES, type KeyspaceId, utf8 } from '@holdfast/io';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { Tree, type WriteBatch } from '@holdfast/lsm';
 import { Pacer } from '@holdfast/query';
 import { SimDisk } from '@holdfast/sim';
@@ -31,7 +32,7 @@ async function replica(seed: number): Promise<LeaderlessKeyspace> {
   return { id, versions, replication: { placesGiven: 2 } as LeaderlessKeyspace['replication'] };
 }
 
-it('replicas compare large states in several messages', async () => {
+it('replicas compare large states in several messages', FULL_SCALE_ONLY, async () => {
   const [a, b] = [await replica(1), await replica(2)];
   for (const [place, { versions }] of [a, b].entries()) {
     for (let i = 0; i < KEYS; i++) {

@@ -1,4 +1,5 @@
 import { EMPTY_BYTES, utf8 } from '@holdfast/io';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { Tree, WriteBatch } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
 import { expect, it } from 'vitest';
@@ -66,25 +67,29 @@ it('counts few rows exactly, without deleted and expired ones and those of other
   expect(await rows.size()).toMatchObject({ rows: 9900 });
 });
 
-it('stays near the truth in memtables and tables, after overwrites, with a hot key, and after deletions', async () => {
-  const rows = await openRows();
-  rows.write(ROWS);
-  expectNear(await rows.size(), ROWS);
-  await rows.flush();
-  rows.write(ROWS / 2);
-  expectNear(await rows.size(), ROWS);
-  rows.write(ROWS / 2, () => 30_000);
-  expectNear(await rows.size(), ROWS);
-  rows.write(ROWS / 2, (i) => 2 * i, { deletes: true });
-  await rows.reopen();
-  expectNear(await rows.size(), ROWS / 2);
-  rows.write(0.9 * ROWS, undefined, { deletes: true });
-  expectNear(await rows.size(), ROWS / 20);
-  rows.write(0.1 * ROWS, (i) => 0.9 * ROWS + i, { deletes: true });
-  expect(await rows.size()).toEqual({ rows: 0, bytes: 0 });
-});
+it(
+  'stays near the truth in memtables and tables, after overwrites, with a hot key, and after deletions',
+  FULL_SCALE_ONLY,
+  async () => {
+    const rows = await openRows();
+    rows.write(ROWS);
+    expectNear(await rows.size(), ROWS);
+    await rows.flush();
+    rows.write(ROWS / 2);
+    expectNear(await rows.size(), ROWS);
+    rows.write(ROWS / 2, () => 30_000);
+    expectNear(await rows.size(), ROWS);
+    rows.write(ROWS / 2, (i) => 2 * i, { deletes: true });
+    await rows.reopen();
+    expectNear(await rows.size(), ROWS / 2);
+    rows.write(0.9 * ROWS, undefined, { deletes: true });
+    expectNear(await rows.size(), ROWS / 20);
+    rows.write(0.1 * ROWS, (i) => 0.9 * ROWS + i, { deletes: true });
+    expect(await rows.size()).toEqual({ rows: 0, bytes: 0 });
+  },
+);
 
-it('is not misled by rows of very different sizes in one table', async () => {
+it('is not misled by rows of very different sizes in one table', FULL_SCALE_ONLY, async () => {
   const rows = await openRows();
   rows.write(ROWS);
   rows.write(500, (i) => ROWS + i, { text: 'x'.repeat(3993) });

@@ -1,4 +1,5 @@
 import { compareBytes, type KeyInterval } from '@holdfast/io';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { IntervalIndex } from './interval-index.ts';
@@ -38,30 +39,34 @@ describe('IntervalIndex', () => {
     );
   });
 
-  it('compares few of the bytes that many intervals share, whenever one comes or goes', () => {
-    const index = new IntervalIndex<KeyInterval>();
-    let looked = 0;
-    /** A key with a long beginning that all have, which counts how often it is compared. */
-    const counted = (number: number): Uint8Array => {
-      const bytes = new Uint8Array(4);
-      new DataView(bytes.buffer).setUint32(0, number);
-      return new Proxy(bytes, {
-        get: (target, name) => {
-          if (name === '0') looked++;
-          const value: unknown = Reflect.get(target, name, target);
-          return value;
-        },
-      });
-    };
-    const many = Array.from({ length: 4096 }, (_, i) => ({ start: counted(i), end: counted(i + 1) }));
-    for (const one of many) index.add(one);
-    looked = 0;
-    for (const one of many.slice(0, 100)) {
-      index.delete(one);
-      index.add(one);
-      index.stab(one.start, () => undefined);
-    }
-    // Sorting them anew for each would take a hundred thousand comparisons each time.
-    expect(looked / 100).toBeLessThan(500);
-  });
+  it(
+    'compares few of the bytes that many intervals share, whenever one comes or goes',
+    FULL_SCALE_ONLY,
+    () => {
+      const index = new IntervalIndex<KeyInterval>();
+      let looked = 0;
+      /** A key with a long beginning that all have, which counts how often it is compared. */
+      const counted = (number: number): Uint8Array => {
+        const bytes = new Uint8Array(4);
+        new DataView(bytes.buffer).setUint32(0, number);
+        return new Proxy(bytes, {
+          get: (target, name) => {
+            if (name === '0') looked++;
+            const value: unknown = Reflect.get(target, name, target);
+            return value;
+          },
+        });
+      };
+      const many = Array.from({ length: 4096 }, (_, i) => ({ start: counted(i), end: counted(i + 1) }));
+      for (const one of many) index.add(one);
+      looked = 0;
+      for (const one of many.slice(0, 100)) {
+        index.delete(one);
+        index.add(one);
+        index.stab(one.start, () => undefined);
+      }
+      // Sorting them anew for each would take a hundred thousand comparisons each time.
+      expect(looked / 100).toBeLessThan(500);
+    },
+  );
 });

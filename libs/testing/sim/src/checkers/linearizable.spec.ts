@@ -1,3 +1,4 @@
+import { scaled } from '@holdfast/io/test-scale';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { History, type Operation, type RegisterCall, type RegisterResult } from './history.ts';
@@ -218,7 +219,7 @@ describe('checkRegisters on generated histories', () => {
   it('accepts what a real register did', () => {
     fc.assert(
       fc.property(linearizable, (operations) => checkRegisters(operations).verdict === 'ok'),
-      { numRuns: 500 },
+      { numRuns: scaled(500) },
     );
   });
 
@@ -236,9 +237,9 @@ describe('checkRegisters on generated histories', () => {
         expect(checkRegisters(few).verdict).toBe(expected);
         expect(checkObject(few, registerModel).verdict).toBe(expected);
       }),
-      { numRuns: 500 },
+      { numRuns: scaled(500) },
     );
-    expect(violations).toBeGreaterThan(30);
+    expect(violations).toBeGreaterThan(scaled(30));
   });
 });
 

@@ -29,6 +29,7 @@ import {
   CoordinationModel,
 } from './coordination/coordination-model.ts';
 import { FeedModel, REPLACED_KEYSPACE } from './coordination/feed-model.ts';
+import { enumerateOptions } from './every-option.ts';
 import { drawFocus, Generator, OPERATION_NAMES, WEIGHTS } from './generator.ts';
 import type { Change, ChangeLog } from './history.ts';
 import { Knowledge } from './knowledge.ts';
@@ -55,8 +56,6 @@ export interface ModelTestOptions {
   readonly rangeChangeMs: number;
   /** Number of operators that change ranges concurrently. Default: 4. */
   readonly rangeOperators?: number | undefined;
-  /** Draw every operation and option equally often, so that the rare ones are sent soon. By default, the seed chooses the mix. */
-  readonly isMixEven?: boolean | undefined;
   /** Further sessions use leases, locks, queues and rate limits. Default: true. */
   readonly hasCoordination?: boolean | undefined;
   /** With `hasCoordination`: further sessions consume change feeds. Default: true. */
@@ -114,6 +113,8 @@ const CHECK_MS_MAX = 300_000;
 const BURSTS = { burstMs: 100, burstSpreads: [0.01, 0.04, 0.15, 0.4] };
 /** How long the sessions keep to the same few keys. */
 const FOCUS_MS = 700;
+/** In `sendEveryOption`, the steps of the operator and for each leaderless keyspace, which have few variants. */
+const VARIANT_STEPS = 24;
 
 /**
  * The model-based test of the whole public API: sessions send generated requests while an operator changes ranges and
@@ -198,12 +199,25 @@ export class ModelTest implements Workload {
     this.#startWatchers();
   }
 
+  /** Instead of the workers, after {@link setUp}: sends every operation with each of its options, one request after the other. */
+  async sendEveryOption(): Promise<void> {
+    const { random, hasGlobalIndexes = true } = this.#options;
+    const session = this.#operator;
+    for (const request of enumerateOptions(random.fork(), session.knowledge))
+      await this.#send(session, request);
+    for (let step = 0; step < VARIANT_STEPS; step++) {
+      await changeIndex(session, random.fork(), hasGlobalIndexes);
+      await changeKeyspace(session, random.fork());
+    }
+    await this.#leaderless[0].sendEveryOption(random.fork(), VARIANT_STEPS);
+  }
+
   /** The sessions and the operators. */
   #addWorkers(): void {
     const { clock } = this.#context;
-    const { clients, backups, sessions, thinkMs, rangeChangeMs, random, isMixEven = false } = this.#options;
+    const { clients, backups, sessions, thinkMs, rangeChangeMs, random } = this.#options;
     const client = (i: number): Client => clients[i % clients.length];
-    const operations = isMixEven ? OPERATION_NAMES : drawMix(random);
+    const operations = drawMix(random);
     const focusSeed = random.nextU32();
     const focus = (): readonly RowKey[] =>
       drawFocus(new Prng(focusSeed + Math.floor(clock.nowMs() / FOCUS_MS)));
@@ -211,7 +225,7 @@ export class ModelTest implements Workload {
       this.#addWorker(client(i), thinkMs, (session) => (own) => {
         return this.#send(
           session,
-          new Generator(own, session.knowledge, focus(), isMixEven).request(randomPick(own, operations)),
+          new Generator(own, session.knowledge, focus()).request(randomPick(own, operations)),
         );
       });
     }
@@ -231,17 +245,12 @@ export class ModelTest implements Workload {
         (session) => (own) => changeRange(session, own, focus()),
       );
     }
-    const pauseMsMax = (meanMs: number): number => (isMixEven ? thinkMs : 2 * meanMs);
     this.#addWorker(
       client(0),
-      pauseMsMax(INDEX_CHANGE_MS),
+      2 * INDEX_CHANGE_MS,
       (session) => (own) => changeIndex(session, own, this.#options.hasGlobalIndexes ?? true),
     );
-    this.#addWorker(
-      client(1),
-      pauseMsMax(KEYSPACE_CHANGE_MS),
-      (session) => (own) => changeKeyspace(session, own),
-    );
+    this.#addWorker(client(1), 2 * KEYSPACE_CHANGE_MS, (session) => (own) => changeKeyspace(session, own));
     this.#addWorker(backups.client, 2 * BACKUP_MS, (session) => async (own) => {
       await backUpAndRestore(session, backups, own);
       await this.#coordination?.rollBack(session, backups);

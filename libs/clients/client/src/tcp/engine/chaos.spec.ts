@@ -1,4 +1,5 @@
 import { Prng, randomChance, randomInteger, utf8 } from '@holdfast/io';
+import { scaled } from '@holdfast/io/test-scale';
 import { DataResponseBuilder, HoldfastError } from '@holdfast/wire';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -85,7 +86,7 @@ describe('under treacherous nodes', () => {
           if (outcome === 'not_applied') expect(applied, `${key} was said not to be applied`).toBe(0);
         }
       }),
-      { numRuns: 40 },
+      { numRuns: scaled(40) },
     );
   });
 

@@ -1,4 +1,5 @@
 import { Prng, randomChance, randomInteger, utf8 } from '@holdfast/io';
+import { scaled } from '@holdfast/io/test-scale';
 import { Consistency, HoldfastError } from '@holdfast/wire';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -58,7 +59,7 @@ describe('while nodes die, fall silent and come back', () => {
         expect(clock.monotonicMs() - startedMs).toBeLessThan(RECOVERY_MS);
         await client.close();
       }),
-      { numRuns: 40 },
+      { numRuns: scaled(40) },
     );
   });
 

@@ -1,4 +1,5 @@
 import { EMPTY_BYTES, equalBytes, utf8 } from '@holdfast/io';
+import { scaled } from '@holdfast/io/test-scale';
 import { readTransactionAnswer, TRANSACTION_STEPS_MAX, VALUE_BYTES_MAX } from '@holdfast/wire';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -115,7 +116,7 @@ it('changes the state in the same way with and without a waiting caller', () => 
       }
       seen.add(leader.outcome.verdict);
     }),
-    { numRuns: 300, examples: examples.map((list) => [list]) },
+    { numRuns: scaled(300), examples: examples.map((list) => [list]) },
   );
   expect([...seen].sort()).toEqual(['answer-too-large', 'applied', 'not-integer']);
 });

@@ -63,6 +63,18 @@ export class LeaderlessClient {
     if (isAnswered) this.#session.recorder.answered(`${name} ${isRead ? 'read' : 'write'}`, period);
   }
 
+  /** Writes and reads a key of every kind of keyspace with all options. @param rounds of drawing a kind of write */
+  async sendEveryOption(random: Random, rounds: number): Promise<void> {
+    const { call, knowledge } = this.#session;
+    const options = { ...call, consistency: 'all' } as const;
+    for (const name of NAMES) {
+      for (let round = 0; round < rounds; round++) {
+        await this.#write(name, this.#key(1), { ...options, minRevision: knowledge.highestRevision }, random);
+        await this.#read(name, this.#key(1), options);
+      }
+    }
+  }
+
   /** Reads all keys of the session. Returns false if a read failed. */
   async readAll(): Promise<boolean> {
     for (const name of NAMES) {

@@ -1,0 +1,163 @@
+import { createBackup, DirectoryStore, restoreBackup } from '@holdfast/backup';
+import { HoldfastError } from '@holdfast/client';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
+import { SimDisk } from '@holdfast/sim';
+import { BackupCluster } from '@holdfast/sim/testing/backup-cluster';
+import { describe, expect, it } from 'vitest';
+
+const WAIT_MS_MAX = 600_000;
+const SCHEMA = { type: 'object', properties: { n: { type: 'integer' } }, required: ['n'] };
+const VIOLATION = { code: 'HF_SCHEMA_VIOLATION' };
+
+const createStore = (): DirectoryStore => new DirectoryStore(new SimDisk({ seed: 1 }), '/backups');
+
+function run<T>(world: BackupCluster, work: () => Promise<T>): Promise<T> {
+  return world.settle(world.client.ready(WAIT_MS_MAX).then(work), WAIT_MS_MAX);
+}
+
+/** Two ranges, with one row each. */
+async function createRows({ client }: BackupCluster, second: unknown = { n: 2 }): Promise<void> {
+  await client.keyspaces.create('rows');
+  await client.keyspace('rows').setMany([
+    ['a', { n: 1 }],
+    ['z', second],
+  ]);
+  await client.cluster.split('rows', 'm');
+}
+
+it('validates a large keyspace in steps, which any client continues', FULL_SCALE_ONLY, async () => {
+  const world = new BackupCluster(1, createStore());
+  const { client } = world;
+  await run(world, async () => {
+    await createRows(world, 'last');
+    await client.keyspace('rows').setMany(Array.from({ length: 20_500 }, (_, n) => [`k${n}`, { n }]));
+    expect(await client.schemas.set('rows', SCHEMA)).toMatchObject({
+      state: 'validating',
+      enforced: true,
+      complete: false,
+      rows: 10_000,
+    });
+    expect([await client.schemas.settle(), await client.schemas.settle()]).toEqual([true, false]);
+    expect(await client.schemas.describe('rows')).toMatchObject({
+      complete: true,
+      rows: 20_502,
+      violations: [{ key: 'z', rule: 'type' }],
+    });
+    await client.keyspace('rows').delete('z');
+    expect(await client.schemas.validate('rows')).toMatchObject({
+      complete: false,
+      rows: 10_000,
+      invalidRows: 0,
+    });
+    while (await client.schemas.settle());
+    expect(await client.schemas.describe('rows')).toMatchObject({ state: 'valid', rows: 20_501 });
+  });
+});
+
+it(
+  'puts the previous schema back into all ranges when one has no room for the new one',
+  FULL_SCALE_ONLY,
+  async () => {
+    // Every flush writes all schemas of the range.
+    const world = new BackupCluster(1, createStore(), { memtableBytes: 64 * 1024 * 1024 });
+    const { client } = world;
+    // Each is stored in nearly 256 KiB.
+    const large = { title: '\\'.repeat(65_000), type: 'string' };
+    await run(world, async () => {
+      await createRows(world);
+      await client.schemas.set('rows', SCHEMA);
+      // They share the second range of `rows`.
+      for (let i = 0; i < 64; i++) {
+        await client.keyspaces.create(`other${i}`);
+        await client.schemas.set(`other${i}`, large);
+      }
+      await expect(client.schemas.set('rows', large)).rejects.toMatchObject({
+        code: 'HF_SCHEMA_INVALID',
+        outcome: 'not_applied',
+      });
+      expect(await client.schemas.describe('rows')).toMatchObject({ schema: SCHEMA, enforced: true });
+      for (const key of ['b', 'y']) {
+        await client.keyspace('rows').set(key, { n: 1 });
+        await expect(client.keyspace('rows').set(key, 'text')).rejects.toMatchObject(VIOLATION);
+      }
+    });
+  },
+);
+
+describe('a restore', () => {
+  it(
+    'of a whole cluster accepts no violation at any moment, and validates the rows again',
+    FULL_SCALE_ONLY,
+    async () => {
+      const objects = createStore();
+      const source = new BackupCluster(1, objects);
+      const { id: backup } = await run(source, async () => {
+        await createRows(source, 'old');
+        await source.client.schemas.set('rows', SCHEMA);
+        return createBackup(source.backups);
+      });
+      const target = new BackupCluster(2, objects);
+      await run(target, async () => {
+        const restoring = restoreBackup(target.backups, { backup });
+        for (let code; code !== VIOLATION.code;) {
+          await new Promise<void>((resolve) => void target.backups.clock.schedule(2, resolve));
+          const result: unknown = await target.client
+            .keyspace('rows')
+            .set('y', 1)
+            .catch((error: unknown) => error);
+          expect(result).toBeInstanceOf(HoldfastError);
+          ({ code } = result as HoldfastError);
+        }
+        await restoring;
+        expect(await target.client.schemas.describe('rows')).toMatchObject({
+          schema: SCHEMA,
+          enforced: true,
+          violations: [{ key: 'z' }],
+        });
+      });
+    },
+  );
+
+  it('into a new keyspace, or back in time, brings the schema of the backup', async () => {
+    const world = new BackupCluster(1, createStore());
+    const { client, backups } = world;
+    await run(world, async () => {
+      await createRows(world);
+      await client.schemas.set('rows', SCHEMA);
+      const { id: backup } = await createBackup(backups);
+      await client.schemas.set('rows', false);
+      await restoreBackup(backups, { backup, part: { keyspace: 'rows', to: 'copy' } });
+      await restoreBackup(backups, { backup, part: { keyspace: 'rows' }, rollback: true });
+      for (const name of ['copy', 'rows']) {
+        expect(await client.schemas.describe(name)).toMatchObject({ schema: SCHEMA, state: 'valid' });
+        await expect(client.keyspace(name).set('b', {})).rejects.toMatchObject(VIOLATION);
+      }
+    });
+  });
+
+  it.each([{}, { overwrite: true }, { rollback: true }])(
+    'with %j keeps the schema of its target, and obeys it',
+    async (mode) => {
+      const world = new BackupCluster(1, createStore());
+      const { client, backups } = world;
+      await run(world, async () => {
+        await createRows(world, 'old');
+        const { id: backup } = await createBackup(backups);
+        await client.keyspaces.create('target');
+        const target = client.keyspace('target');
+        await target.set('kept', 'older than the schema');
+        await client.schemas.set('target', SCHEMA);
+        const restore = (prefix: string): Promise<unknown> =>
+          restoreBackup(backups, { backup, part: { keyspace: 'rows', to: 'target', prefix }, ...mode });
+        await expect(restore('z')).rejects.toMatchObject({ ...VIOLATION, outcome: 'not_applied' });
+        await restore('a');
+        expect(await client.query('SELECT key FROM target')).toEqual([{ key: 'a' }, { key: 'kept' }]);
+        await expect(target.set('b', {})).rejects.toMatchObject(VIOLATION);
+        expect(await client.schemas.describe('target')).toMatchObject({
+          schema: SCHEMA,
+          violations: [{ key: 'kept' }],
+        });
+      });
+    },
+  );
+});

@@ -1,0 +1,355 @@
+import type { DirectClient } from '@holdfast/client/direct';
+import { Prng, sleep } from '@holdfast/io';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
+import { listMigrations, migrate, type MigrateOptions, readMigrations } from '@holdfast/migrate';
+import { SimulatedCluster } from '@holdfast/sim';
+import { HoldfastError } from '@holdfast/wire';
+import { expect, it } from 'vitest';
+
+const WAIT_MS_MAX = 3_600_000;
+const ROWS = 1500;
+
+type Files = Readonly<Record<string, string>>;
+
+const parse = (files: Files) => readMigrations({ names: Object.keys(files), read: (path) => files[path] });
+
+class World {
+  readonly cluster = new SimulatedCluster({ nodes: 1 }).startAll();
+  readonly client = this.cluster.connect(0);
+  readonly #clock = this.cluster.addClientMachine(9).clock;
+
+  run(test: () => Promise<void>): Promise<void> {
+    return this.cluster.settle(this.client.ready(WAIT_MS_MAX).then(test), WAIT_MS_MAX);
+  }
+
+  migrate(
+    files: Files,
+    options: Partial<MigrateOptions> = {},
+    client: DirectClient = this.client,
+  ): Promise<number> {
+    return migrate(client, parse(files), {
+      sleep: (delayMs) => sleep(this.#clock, delayMs),
+      wallMs: () => this.#clock.wallMs(),
+      random: new Prng(1),
+      keyspace: 'migrations',
+      ...options,
+    });
+  }
+
+  async states(files: Files): Promise<readonly string[]> {
+    return (await listMigrations(this.client, parse(files), { keyspace: 'migrations' })).map(
+      ({ state }) => state,
+    );
+  }
+
+  /** Rows with n = 0 in two ranges. The last key is not UTF-8. */
+  async fill(): Promise<void> {
+    await this.client.keyspaces.create('t');
+    const key = (i: number) => (i === ROWS - 1 ? Uint8Array.of(0xff) : `k${1000 + i}`);
+    await this.client.keyspace('t').setMany(Array.from({ length: ROWS }, (_, i) => [key(i), { n: 0, i }]));
+    await this.client.cluster.split('t', 'k1700');
+  }
+
+  countByN(): Promise<unknown> {
+    return this.client.query('SELECT n, COUNT(*) AS c FROM t GROUP BY n ORDER BY n').all();
+  }
+}
+
+const INCREMENT = { '1_add.sql': 'UPDATE t SET n = n + 1 WHERE TRUE' };
+
+it.each([
+  ['its first statement', 'CREATE KEYSPACE c; CREATE KEYSPACE b'],
+  ['its last statement', 'CREATE KEYSPACE a; CREATE KEYSPACE c'],
+  ['one statement fewer', 'CREATE KEYSPACE a'],
+  ['one statement more', 'CREATE KEYSPACE a; CREATE KEYSPACE b; CREATE KEYSPACE c'],
+])('refuses an applied file that differs by %s', async (_, edited) => {
+  const world = new World();
+  await world.run(async () => {
+    await world.migrate({ '1_create.sql': 'CREATE KEYSPACE a; CREATE KEYSPACE b' });
+    await expect(world.migrate({ '1_create.sql': edited })).rejects.toThrow(
+      'has changed since it was applied',
+    );
+  });
+});
+
+it('applies keyspaces, indexes, schemas and statements once, in the order of their numbers', async () => {
+  const world = new World();
+  const { client } = world;
+  const files = {
+    '10_schema.sql': "ALTER KEYSPACE users SET SCHEMA FROM 'user.json'; DROP KEYSPACE old",
+    '2_fill.sql':
+      "INSERT INTO users (key, mail) VALUES ('a', 'a;@x'); -- ;\nUPDATE users SET n = COALESCE(n, 0) + 1 WHERE TRUE;",
+    '1_create.sql':
+      'CREATE KEYSPACE users WITH (retention_ms = 3600000); CREATE KEYSPACE old; CREATE UNIQUE INDEX mail ON users (mail)',
+    'user.json': '{"required": ["n"]}',
+  };
+  await world.run(async () => {
+    expect(await world.states(files)).toEqual(['pending', 'pending', 'pending']);
+    expect(await client.keyspaces.describe('migrations')).toBeUndefined();
+    expect(await world.migrate(files, { to: 1 })).toBe(1);
+    const others = [1, 2, 3].map((i) => world.cluster.connect(i));
+    const counts = await Promise.all(others.map((other) => world.migrate(files, {}, other)));
+    expect(counts.toSorted((a, b) => a - b)).toEqual([0, 0, 2]);
+    expect(await client.query('SELECT mail, n FROM users')).toEqual([{ mail: 'a;@x', n: 1 }]);
+    expect(await client.keyspaces.describe('users')).toMatchObject({ retentionMs: 3_600_000 });
+    expect(await client.keyspaces.describe('old')).toBeUndefined();
+    expect(await client.indexes.describe('users', 'mail')).toMatchObject({ state: 'ready' });
+    expect(await client.schemas.describe('users')).toMatchObject({ state: 'valid' });
+  });
+});
+
+it('continues after a crash', async () => {
+  const world = new World();
+  await world.run(async () => {
+    await world.fill();
+    const crashing = world.cluster.connect(1);
+    await expect(
+      world.migrate(INCREMENT, { onEvent: () => void crashing.close() }, crashing),
+    ).rejects.toThrow();
+    expect(await world.countByN()).toEqual([
+      { n: 0, c: ROWS - 250 },
+      { n: 1, c: 250 },
+    ]);
+    expect(await world.states(INCREMENT)).toEqual(['partial']);
+    expect(await world.migrate(INCREMENT)).toBe(1);
+    expect(await world.countByN()).toEqual([{ n: 1, c: ROWS }]);
+  });
+});
+
+it('stops at a row that fails, and continues with a repaired row or an accepted edit', async () => {
+  const world = new World();
+  const t = world.client.keyspace('t');
+  await world.run(async () => {
+    await world.fill();
+    await t.setMany([
+      ['k1400', {}],
+      ['k2400', {}],
+    ]);
+    await expect(world.migrate(INCREMENT)).rejects.toThrow(
+      /1_add.sql:1: the row k1400: .* changed 250 rows so far/,
+    );
+    await t.set('k1400', { n: 0 });
+    await expect(world.migrate(INCREMENT)).rejects.toThrow('the row k2400');
+    const edited = { '1_add.sql': 'UPDATE t SET n = COALESCE(n, 0) + 1 WHERE TRUE' };
+    await expect(world.migrate(edited)).rejects.toThrow('--accept-edit');
+    await world.migrate(edited, { acceptsEdit: true });
+    expect(await world.countByN()).toEqual([{ n: 1, c: ROWS }]);
+  });
+});
+
+it('copies and deletes any number of rows, beside writers', FULL_SCALE_ONLY, async () => {
+  const world = new World();
+  const { client } = world;
+  await world.run(async () => {
+    await world.fill();
+    let [isDone, patches] = [false, 0];
+    const write = async (): Promise<void> => {
+      while (!isDone) {
+        await client.query("UPDATE t SET n = n + 1 WHERE key = 'k1003'");
+        patches++;
+      }
+    };
+    const files = {
+      ...INCREMENT,
+      '2_copy.sql':
+        'CREATE KEYSPACE c; INSERT INTO c (key, i) SELECT CAST(-i AS TEXT), i FROM t; DELETE FROM c WHERE i >= 100',
+    };
+    await Promise.all([write(), write(), write(), world.migrate(files).finally(() => (isDone = true))]);
+    expect(await world.countByN()).toEqual([
+      { n: 1, c: ROWS - 1 },
+      { n: 1 + patches, c: 1 },
+    ]);
+    expect(await client.query('SELECT COUNT(*) AS c, SUM(i) AS s FROM c')).toEqual([{ c: 100, s: 4950 }]);
+  });
+});
+
+it('does not divide a statement whose batches would depend on each other', async () => {
+  const world = new World();
+  await world.run(async () => {
+    await world.fill();
+    const files = { '1.sql': "INSERT INTO t (key, n) SELECT 'z' || CAST(i AS TEXT), n FROM t" };
+    await expect(world.migrate(files)).rejects.toMatchObject({ code: 'HF_QUERY_TOO_LARGE' });
+    expect(await world.client.keyspace('t').count()).toBe(ROWS);
+  });
+});
+
+it('a statement that has failed without an effect fails again, and can be corrected', async () => {
+  const world = new World();
+  const { client } = world;
+  await world.run(async () => {
+    await world.fill();
+    for (let i = 0; i < 2; i++)
+      await expect(world.migrate({ '1.sql': 'DROP INDEX typo ON t' })).rejects.toMatchObject({
+        code: 'HF_INDEX_NOT_FOUND',
+      });
+    const schema = `ALTER KEYSPACE t SET SCHEMA '{"properties": {"i": {"minimum": 1}}}'`;
+    await expect(world.migrate({ '1.sql': schema })).rejects.toThrow('k1000 at "/i"');
+    expect(await client.schemas.describe('t')).toBeUndefined();
+    await world.migrate({ '1.sql': `${schema} NOT VALID` });
+    expect(await client.schemas.describe('t')).toMatchObject({ state: 'validating' });
+  });
+});
+
+const copy = (rest: string): Files => ({ '1.sql': `INSERT INTO c (key, i) SELECT ${rest}` });
+
+it('refuses a key that two batches would insert, before it writes anything', FULL_SCALE_ONLY, async () => {
+  const world = new World();
+  const { client } = world;
+  await world.run(async () => {
+    await world.fill();
+    await client.keyspaces.create('c');
+    await client.keyspace('t').setMany([
+      ['k1000', { i: 0, tags: ['x'] }],
+      ['k2400', { i: 1400, tags: ['x'] }],
+    ]);
+    for (const rest of [
+      'CAST(i % 1400 AS TEXT), i FROM t ORDER BY i DESC ON CONFLICT DO NOTHING',
+      'CAST(i % 1400 AS TEXT) AS k, i FROM t ON CONFLICT DO UPDATE SET i = excluded.i',
+      'CAST(i % 1400 AS TEXT), i FROM t',
+      'e, i FROM t, UNNEST(COALESCE(tags, [CAST(i AS TEXT)])) AS e ON CONFLICT DO NOTHING',
+      'b.key, a.i FROM t a JOIN d b ON b.key = CAST(a.i % 1400 AS TEXT) ON CONFLICT DO NOTHING',
+    ]) {
+      if (rest.includes('JOIN'))
+        await world.migrate(
+          {
+            '1.sql':
+              'CREATE KEYSPACE d; INSERT INTO d (key, i) SELECT CAST(i AS TEXT), i FROM t ORDER BY i DESC',
+          },
+          { keyspace: 'other' },
+        );
+      await expect(world.migrate(copy(rest))).rejects.toThrow(/SELECT returns the key "[0x]" twice/);
+      expect(await client.keyspace('c').count()).toBe(0);
+    }
+  });
+});
+
+it(
+  'does not continue in a keyspace that has replaced the one of its checkpoint',
+  FULL_SCALE_ONLY,
+  async () => {
+    for (const [ifReplaced, counts] of [
+      ['restart', [{ n: 1, c: ROWS }]],
+      [
+        'continue',
+        [
+          { n: 0, c: 250 },
+          { n: 1, c: ROWS - 250 },
+        ],
+      ],
+    ] as const) {
+      const world = new World();
+      const { client } = world;
+      await world.run(async () => {
+        await world.fill();
+        await client.keyspace('t').set('k1400', {});
+        await expect(world.migrate(INCREMENT)).rejects.toThrow('the row k1400');
+        await world.migrate({ '1.sql': 'DROP KEYSPACE t' }, { keyspace: 'other' });
+        await world.fill();
+        await expect(world.migrate(INCREMENT)).rejects.toThrow(/"t" is not the keyspace .* --if-replaced/);
+        expect(await world.countByN()).toEqual([{ n: 0, c: ROWS }]);
+        await world.migrate(INCREMENT, { ifReplaced });
+        expect(await world.countByN()).toEqual(counts);
+      });
+    }
+  },
+);
+
+it('names only the row that violates a schema or a unique index', async () => {
+  const world = new World();
+  const { client } = world;
+  await world.run(async () => {
+    await world.fill();
+    const rules = `CREATE UNIQUE INDEX u ON t (u); ALTER KEYSPACE t SET SCHEMA '{"properties": {"z": {"minimum": 1}}}' NOT VALID`;
+    await world.migrate({ '1.sql': rules }, { keyspace: 'other' });
+    await client.query("UPDATE t SET u = 703 WHERE key = 'k1000'");
+    // The rows are in two ranges.
+    for (const [change, key] of [
+      ['z = ABS(i - 697)', 'k1697'],
+      ['z = ABS(i - 702)', 'k1702'],
+      ['u = i', 'k1703'],
+    ]) {
+      const text = `UPDATE t SET ${change} WHERE i >= 695 AND i < 705`;
+      const { changes } = await client.statements.page({ text, parameters: [] });
+      expect(changes).toMatchObject({
+        failed: 1,
+        failures: [{ key, detail: expect.not.stringContaining('step') as string }],
+      });
+      await expect(world.migrate({ '1.sql': text })).rejects.toThrow(
+        new RegExp(`1.sql:1: the row ${key}: (the value|index u)`),
+      );
+    }
+  });
+});
+
+it('says why a statement that is too large cannot be divided', FULL_SCALE_ONLY, async () => {
+  const world = new World();
+  const { client } = world;
+  await world.run(async () => {
+    await world.fill();
+    await client.keyspaces.create('c');
+    await client.keyspace('t').set('k1003', { tags: Array.from({ length: 501 }, (_, i) => `e${i}`) });
+    for (const [rest, reason] of [
+      [
+        'key, i FROM t WHERE key IS NOT NULL ORDER BY key OFFSET 100',
+        'cannot run in batches, because it has OFFSET',
+      ],
+      ['DISTINCT CAST(i AS TEXT), i FROM t WHERE i > 5', 'cannot run in batches, because it has DISTINCT'],
+      ['e, 1 FROM t, UNNEST(tags) AS e', 'the row k1003 of "t" is too much for a batch'],
+    ]) {
+      const message = await world.migrate(copy(rest)).catch(String);
+      expect(message).toContain(reason);
+      expect(message).not.toContain('in a migration');
+      expect(await client.keyspace('c').count()).toBe(0);
+    }
+  });
+});
+
+it.each([
+  ['DROP KEYSPACE t', 'CREATE KEYSPACE t'],
+  ['CREATE KEYSPACE u', 'DROP KEYSPACE u'],
+  ['ALTER KEYSPACE t SET (default_ttl_ms = 60000)', 'ALTER KEYSPACE t SET (default_ttl_ms = 0)'],
+  [`ALTER KEYSPACE t SET SCHEMA '{"required": ["a"]}'`, `ALTER KEYSPACE t SET SCHEMA '{"required": ["b"]}'`],
+  ['ALTER KEYSPACE t DROP SCHEMA', `ALTER KEYSPACE t SET SCHEMA '{"required": ["b"]}'`],
+  ['DROP INDEX e ON t', 'CREATE UNIQUE INDEX e ON t (e)'],
+  ['CREATE INDEX f ON t (f)', 'DROP INDEX f ON t'],
+])('a delayed request does not undo the work of the next run: %s', FULL_SCALE_ONLY, async (first, second) => {
+  const world = new World();
+  const { client } = world;
+  const files = {
+    '1_create.sql': 'CREATE KEYSPACE t; CREATE INDEX e ON t (e)',
+    '2_change.sql': `${first}; ${second}`,
+  };
+  const describeAll = async (): Promise<unknown> => [
+    await client.keyspaces.list(),
+    await client.indexes.list('t'),
+    await client.schemas.describe('t'),
+  ];
+  await world.run(async () => {
+    await world.migrate(files, { to: 1 });
+    // A network that holds the first change of a definition, and lets its caller time out.
+    const held: (() => Promise<unknown>)[] = [];
+    const slow = world.cluster.connect(1);
+    const hold = <T extends object>(api: T, ...methods: readonly string[]): T =>
+      new Proxy(api, {
+        get:
+          (target, name) =>
+          (...given: unknown[]) => {
+            const send = (): Promise<unknown> =>
+              (Reflect.get(target, name) as (...all: unknown[]) => Promise<unknown>).apply(target, given);
+            if (!methods.includes(String(name))) return send();
+            held.push(send);
+            return Promise.reject(new HoldfastError('HF_TIMEOUT', { outcome: 'unknown' }));
+          },
+      });
+    Object.assign(slow, {
+      keyspaces: hold(slow.keyspaces, 'create', 'update', 'delete'),
+      schemas: hold(slow.schemas, 'set', 'delete'),
+      statements: hold(slow.statements, 'page'),
+    });
+    await expect(world.migrate(files, {}, slow)).rejects.toMatchObject({ code: 'HF_TIMEOUT' });
+    expect(await world.migrate(files)).toBe(1);
+    const before = await describeAll();
+    await expect(held[0]()).rejects.toMatchObject({ code: 'HF_LOCK_NOT_HELD', outcome: 'not_applied' });
+    expect(await describeAll()).toEqual(before);
+  });
+});

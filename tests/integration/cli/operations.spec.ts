@@ -1,0 +1,169 @@
+/** What an operator does with the command line and the admin app, once for each feature. `tests/long` has the faults. */
+import { mkdtempSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { AuditPage } from '@holdfast/audit';
+import { type GatewayClient, text } from '@holdfast/client';
+import { until } from '@holdfast/launcher';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { createApiKey } from '../../framework/api-keys.ts';
+import { command, type Ended } from '../../framework/command.ts';
+import { type LaunchedCluster, sharedProcess, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
+
+interface Job {
+  readonly id: string;
+  readonly state: string;
+}
+
+let cluster: LaunchedCluster;
+let db: GatewayClient;
+beforeAll(async () => {
+  cluster = await sharedProcess();
+  db = await cluster.connect('http://');
+});
+afterAll(() => db.close());
+
+function holdfast(line: string, token = cluster.rootKey): Promise<Ended> {
+  return command(line.split(' '), {
+    HOLDFAST_URL: cluster.gatewayUrl,
+    HOLDFAST_ADMIN: cluster.adminUrl,
+    HOLDFAST_TOKEN: token,
+  });
+}
+
+async function succeed(line: string): Promise<string> {
+  const { code, out, err } = await holdfast(line);
+  expect(code, err).toBe(0);
+  return out;
+}
+
+async function create(name: string): Promise<void> {
+  await db.keyspaces.create(name);
+  await db.keyspace(name).setMany(Object.entries({ a: { n: 1 }, b: { n: 2 } }));
+}
+
+function readNumbers(name: string): Promise<number[]> {
+  return Array.fromAsync(db.keyspace<{ n: number }>(name).scan(), ({ value }) => value.n);
+}
+
+async function runJob(kind: string, parameters: object): Promise<Job> {
+  const { id } = await cluster.call<Job>(cluster.adminUrl, 'POST', '/v1/jobs', { kind, parameters });
+  return until('the job ends', WAIT_MS_MAX, async () => {
+    const job = await cluster.call<Job>(cluster.adminUrl, 'GET', `/v1/jobs/${id}`);
+    return !['waiting', 'running'].includes(job.state) && job;
+  });
+}
+
+function send(token: string, method: string, url: string, body?: object): Promise<Response> {
+  const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' };
+  return fetch(url, { method, headers, ...(body && { body: JSON.stringify(body) }) });
+}
+
+describe('the command line', () => {
+  it('writes, reads and deletes keys, with conditions and a time to live', async () => {
+    const beforeMs = Date.now();
+    await succeed('put word one --ttl 2h');
+    const { revision = 0, expiresAtMs = 0 } = (await db.keyspace('default', text).get('word')) ?? {};
+    expect((expiresAtMs - beforeMs) / 3_600_000).toBeCloseTo(2, 1);
+    for (const line of [
+      'put word two --if-absent',
+      `put word two --if-revision ${revision - 1}`,
+      `del word --if-revision ${revision - 1}`,
+    ])
+      expect((await holdfast(line)).code, line).toBe(1);
+    expect(await succeed('get word')).toBe('one');
+    await succeed('del word');
+    expect((await holdfast('get word')).code).toBe(3);
+  });
+
+  it('creates an API key with all the grants that are given', async () => {
+    const key = (
+      await succeed('api-key create --tenant acme --grant write:default:a --grant write:default:b')
+    ).trim();
+    const codes = [];
+    for (const name of ['a', 'b', 'c']) codes.push((await holdfast(`put ${name} 1`, key)).code);
+    expect(codes).toEqual([0, 0, 4]);
+  });
+
+  it('imports what it has exported', async () => {
+    await create('exported');
+    await succeed('keyspace create imported');
+    const file = join(cluster.directory, 'exported.ndjson');
+    await succeed(`export ${file} -k exported`);
+    await succeed(`import ${file} -k imported`);
+    expect(await readNumbers('imported')).toEqual([1, 2]);
+  });
+
+  it('applies a migration once, and only with the right to write', async () => {
+    await create('migrated');
+    const folder = mkdtempSync(join(cluster.directory, 'migrations-'));
+    writeFileSync(join(folder, '0001_add.sql'), 'UPDATE migrated SET n = n + 10 WHERE TRUE;');
+    const { key } = await createApiKey(cluster, { role: 'read', keyspace: '*' });
+    expect((await holdfast(`migrate ${folder}`, key)).code).toBe(4);
+    await succeed(`migrate ${folder} --dry-run`);
+    expect(await readNumbers('migrated')).toEqual([1, 2]);
+    for (let run = 0; run < 2; run++) await succeed(`migrate ${folder}`);
+    expect(await readNumbers('migrated')).toEqual([11, 12]);
+  });
+});
+
+describe('jobs', () => {
+  beforeAll(() => create('worked'));
+
+  it('make a backup, run a statement, and roll it back', async () => {
+    expect(await runJob('backup', {})).toMatchObject({ state: 'done' });
+    const query = 'UPDATE worked SET n = 0 WHERE n > 1';
+    expect(await runJob('statement', { query })).toMatchObject({ result: { changed: 1 } });
+    expect(await readNumbers('worked')).toEqual([1, 0]);
+    expect(await runJob('restore', { keyspace: 'worked', rollback: true })).toMatchObject({ state: 'done' });
+    expect(await readNumbers('worked')).toEqual([1, 2]);
+  });
+
+  it.each([
+    ['backup', {}, 'write'],
+    ['backup-drill', {}, 'write'],
+    ['compaction', {}, 'write'],
+    ['integrity-scan', {}, 'write'],
+    ['restore', { keyspace: 'default', to: 'worked' }, 'write'],
+    ['restore', { keyspace: 'worked', rollback: true }, 'write'],
+    ['index-rebuild', { keyspace: 'worked', index: 'any' }, 'write'],
+    ['schema-validate', { keyspace: 'worked' }, 'write'],
+    ['statement', { query: 'DELETE FROM worked WHERE TRUE' }, 'read'],
+  ])('refuse %s with %j to the role %s', async (kind, parameters, role) => {
+    const { key } = await createApiKey(cluster, { role, keyspace: '*' });
+    const response = await send(key, 'POST', `${cluster.adminUrl}/v1/jobs`, { kind, parameters });
+    expect(await response.json()).toMatchObject({ code: 'HF_FORBIDDEN' });
+  });
+
+  it('are hidden from a caller without rights for their target', async () => {
+    const { id } = await runJob('statement', { query: 'DELETE FROM worked WHERE n < 0' });
+    const { key } = await createApiKey(cluster, { role: 'admin', keyspace: 'default' });
+    const url = `${cluster.adminUrl}/v1/jobs`;
+    expect((await send(key, 'GET', `${url}/${id}`)).status).toBe(404);
+    expect(await (await send(key, 'GET', url)).text()).not.toContain(id);
+  });
+
+  it('are not cancelled or retried by a caller who may only see them', async () => {
+    const { id } = await runJob('statement', { query: 'DELETE FROM worked WHERE n < 0' });
+    const { key } = await createApiKey(cluster, { role: 'read', keyspace: '*' });
+    for (const verb of ['cancel', 'retry']) expect((await holdfast(`job ${verb} ${id}`, key)).code).toBe(4);
+  });
+});
+
+it('the audit log has changes, denials and accesses at the level that is set, for administrators of the cluster', async () => {
+  await create('audited');
+  const { id, key } = await createApiKey(cluster, { role: 'admin', keyspace: 'audited' });
+  expect((await send(key, 'GET', `${cluster.gatewayUrl}/v1/audit`)).status).toBe(403);
+  const url = `${cluster.gatewayUrl}/v1/keyspaces/audited`;
+  await send(key, 'PATCH', url, { value_bytes_max: 1000 });
+  for (const level of ['writes', 'all', 'off']) {
+    await succeed(`audit settings --data-access audited=${level}`);
+    await send(key, 'PUT', `${url}/keys/a`, {});
+    await send(key, 'GET', `${url}/keys/a`);
+  }
+  const read = async (): Promise<string[]> => {
+    const { records } = await cluster.call<AuditPage>(cluster.gatewayUrl, 'GET', `/v1/audit?actor=${id}`);
+    return records.map(({ action, outcome }) => (outcome === 'denied' ? outcome : action)).toSorted();
+  };
+  await expect.poll(read).toEqual(['data.read', 'data.write', 'data.write', 'denied', 'keyspace.update']);
+  await succeed('audit verify');
+});

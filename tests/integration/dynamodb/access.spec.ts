@@ -1,0 +1,213 @@
+import type { DynamoDB } from '@aws-sdk/client-dynamodb';
+import { DynamoDBStreams } from '@aws-sdk/client-dynamodb-streams';
+import { until } from '@holdfast/launcher';
+import { NodeHttp2Handler } from '@smithy/node-http-handler';
+import { beforeAll, expect, it, onTestFinished } from 'vitest';
+import { sharedProcess, type LaunchedCluster, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
+import { connectSdk, defineTable } from '../../framework/dynamodb-sdk.ts';
+
+let cluster: LaunchedCluster;
+beforeAll(async () => {
+  cluster = await sharedProcess();
+});
+
+const connectRoot = (config = {}): Promise<DynamoDB> =>
+  connectSdk(cluster.gatewayUrl, cluster.rootKey, config);
+const findError = (request: Promise<unknown>): Promise<string> =>
+  request.then(
+    () => 'none',
+    ({ name }: Error) => name,
+  );
+
+async function createKey(grants: readonly object[], limits = {}): Promise<{ id: string; sdk: DynamoDB }> {
+  const { id, key } = await cluster.call<{ id: string; key: string }>(
+    cluster.gatewayUrl,
+    'POST',
+    '/v1/api-keys',
+    { tenant: 'acme', grants, limits },
+  );
+  return { id, sdk: await connectSdk(cluster.gatewayUrl, key, { maxAttempts: 1 }) };
+}
+
+it('lets the administrator of a prefix of names create its tables, and hides all others', async () => {
+  await (await connectRoot()).createTable(defineTable('secrets'));
+  const { sdk } = await createKey([{ role: 'admin', keyspace: 'acme-*' }]);
+  await sdk.createTable(defineTable('acme-orders'));
+  expect(await findError(sdk.createTable(defineTable('other')))).toBe('AccessDeniedException');
+  expect(await findError(sdk.scan({ TableName: 'secrets' }))).toBe('ResourceNotFoundException');
+  expect((await sdk.listTables()).TableNames).toEqual(['acme-orders']);
+  await sdk.deleteTable({ TableName: 'acme-orders' });
+});
+
+it('applies grants for prefixes to partition keys, and changes nothing when one item of a request is denied', async () => {
+  const TableName = 'notes';
+  const root = await connectRoot();
+  await root.createTable(defineTable(TableName));
+  const { sdk } = await createKey([{ role: 'write', keyspace: TableName, prefix: 'ada#' }]);
+  const [own, foreign] = ['ada#1', 'bob#1'].map((S) => ({ id: { S } }));
+  const denied = [
+    sdk.getItem({ TableName, Key: foreign }),
+    sdk.scan({ TableName }),
+    sdk.batchWriteItem({
+      RequestItems: { [TableName]: [own, foreign].map((Item) => ({ PutRequest: { Item } })) },
+    }),
+    sdk.transactWriteItems({
+      TransactItems: [
+        { Put: { TableName, Item: own } },
+        { ConditionCheck: { TableName, Key: foreign, ConditionExpression: 'attribute_not_exists(id)' } },
+      ],
+    }),
+    sdk.updateTimeToLive({ TableName, TimeToLiveSpecification: { Enabled: true, AttributeName: 'ends' } }),
+    sdk.deleteTable({ TableName }),
+  ];
+  expect(new Set(await Promise.all(denied.map(findError)))).toEqual(new Set(['AccessDeniedException']));
+  expect((await root.scan({ TableName })).Count).toBe(0);
+  await sdk.putItem({ TableName, Item: own });
+  expect(
+    (
+      await sdk.query({
+        TableName,
+        KeyConditionExpression: 'id = :id',
+        ExpressionAttributeValues: { ':id': own.id },
+      })
+    ).Count,
+  ).toBe(1);
+});
+
+it('lets a reader read, and refuses each of its writes', async () => {
+  const [TableName, Key] = ['readable', { id: { S: 'a' } }];
+  const Item = { ...Key, n: { N: '1' } };
+  const root = await connectRoot();
+  await root.createTable(defineTable(TableName));
+  await root.putItem({ TableName, Item });
+  const { sdk } = await createKey([{ role: 'read', keyspace: TableName }]);
+  const denied = [
+    sdk.putItem({ TableName, Item: Key }),
+    sdk.updateItem({ TableName, Key, UpdateExpression: 'REMOVE n' }),
+    sdk.deleteItem({ TableName, Key }),
+    sdk.batchWriteItem({ RequestItems: { [TableName]: [{ DeleteRequest: { Key } }] } }),
+    sdk.transactWriteItems({ TransactItems: [{ Delete: { TableName, Key } }] }),
+    sdk.updateTable({ TableName, DeletionProtectionEnabled: true }),
+  ];
+  expect(new Set(await Promise.all(denied.map(findError)))).toEqual(new Set(['AccessDeniedException']));
+  expect((await sdk.getItem({ TableName, Key })).Item).toEqual(Item);
+});
+
+it('refuses every change of a table to a writer of its items', async () => {
+  const TableName = 'writable';
+  const ResourceArn = (await (await connectRoot()).createTable(defineTable(TableName))).TableDescription
+    ?.TableArn;
+  const { sdk } = await createKey([{ role: 'write', keyspace: '*' }]);
+  const denied = [
+    sdk.createTable(defineTable('further')),
+    sdk.updateTable({ TableName, DeletionProtectionEnabled: true }),
+    sdk.updateTimeToLive({ TableName, TimeToLiveSpecification: { Enabled: true, AttributeName: 'ends' } }),
+    sdk.tagResource({ ResourceArn, Tags: [{ Key: 'a', Value: 'b' }] }),
+    sdk.untagResource({ ResourceArn, TagKeys: ['a'] }),
+    sdk.deleteTable({ TableName }),
+  ];
+  expect(new Set(await Promise.all(denied.map(findError)))).toEqual(new Set(['AccessDeniedException']));
+});
+
+it('shows the records of a stream only to callers who may read the whole table', async () => {
+  const TableName = 'followed';
+  const root = await connectRoot();
+  const { TableDescription } = await root.createTable({
+    ...defineTable(TableName),
+    StreamSpecification: { StreamEnabled: true, StreamViewType: 'NEW_IMAGE' },
+  });
+  const StreamArn = TableDescription?.LatestStreamArn;
+  const read = async (prefix: string): Promise<unknown> => {
+    const { region, credentials } = (await createKey([{ role: 'read', keyspace: TableName, prefix }])).sdk
+      .config;
+    const streams = new DynamoDBStreams({ endpoint: `${cluster.gatewayUrl}/dynamodb`, region, credentials });
+    onTestFinished(() => streams.destroy());
+    const ShardId = (await streams.describeStream({ StreamArn })).StreamDescription?.Shards?.[0].ShardId;
+    const { ShardIterator } = await streams.getShardIterator({
+      StreamArn,
+      ShardId,
+      ShardIteratorType: 'TRIM_HORIZON',
+    });
+    return streams.getRecords({ ShardIterator });
+  };
+  expect([await findError(read('')), await findError(read('ada#'))]).toEqual([
+    'none',
+    'AccessDeniedException',
+  ]);
+});
+
+it('ends with the API key, and counts against its limits', async () => {
+  const { id, sdk } = await createKey([{ role: 'read', keyspace: '*' }], { requestsPerSecond: 1 });
+  const errors = await Promise.all(Array.from({ length: 30 }, () => findError(sdk.listTables())));
+  expect(errors).toContain('ThrottlingException');
+  await cluster.call(cluster.gatewayUrl, 'DELETE', `/v1/api-keys/${id}`);
+  expect(await findError(sdk.listTables())).toBe('UnrecognizedClientException');
+});
+
+it('refuses a wrong secret, a foreign id, a changed body and a bearer token', async () => {
+  const credentials = await (await connectRoot()).config.credentials();
+  const listWith = async (changes: object): Promise<string> =>
+    findError((await connectRoot({ credentials: { ...credentials, ...changes } })).listTables());
+  expect(await listWith({ secretAccessKey: 'wrong' })).toBe('InvalidSignatureException');
+  expect(await listWith({ accessKeyId: 'HFother' })).toBe('UnrecognizedClientException');
+  const changing = await connectRoot();
+  changing.middlewareStack.add(
+    (next) => (args) => {
+      Object.assign(args.request as object, { body: '{"Limit":2}' });
+      return next(args);
+    },
+    { step: 'deserialize' },
+  );
+  expect(await findError(changing.listTables({ Limit: 1 }))).toBe('InvalidSignatureException');
+  const headers = {
+    authorization: `Bearer ${cluster.rootKey}`,
+    'x-amz-target': 'DynamoDB_20120810.ListTables',
+  };
+  const response = await fetch(`${cluster.gatewayUrl}/dynamodb`, { method: 'POST', headers, body: '{}' });
+  expect(await response.json()).toMatchObject({
+    __type: expect.stringContaining('IncompleteSignatureException') as string,
+  });
+});
+
+it('verifies signatures over HTTP/2', async () => {
+  const connect = (config = {}): Promise<DynamoDB> =>
+    connectRoot({ requestHandler: new NodeHttp2Handler(), ...config });
+  const sdk = await connect();
+  await sdk.createTable(defineTable('streams'));
+  await sdk.putItem({ TableName: 'streams', Item: { id: { S: 'a' }, text: { S: 'x'.repeat(300_000) } } });
+  const credentials = await sdk.config.credentials();
+  for (const [changes, error] of [
+    [{ secretAccessKey: 'wrong' }, 'InvalidSignatureException'],
+    [{ accessKeyId: 'other' }, 'UnrecognizedClientException'],
+  ] as const)
+    expect(
+      await findError((await connect({ credentials: { ...credentials, ...changes } })).listTables()),
+    ).toBe(error);
+});
+
+it('lets an SDK with a wrong clock correct it', async () => {
+  expect(await findError((await connectRoot({ systemClockOffset: -3_600_000 })).listTables())).toBe('none');
+});
+
+it('answers PartiQL with the error for an unknown operation', async () => {
+  expect(await findError((await connectRoot()).executeStatement({ Statement: 'SELECT * FROM t' }))).toBe(
+    'UnknownOperationException',
+  );
+});
+
+it('records the creation of a table and a denial in the audit log', async () => {
+  const { id, sdk } = await createKey([{ role: 'admin', keyspace: 'audited-*' }]);
+  await sdk.createTable(defineTable('audited-table'));
+  await findError(sdk.createTable(defineTable('forbidden')));
+  await until('both are recorded', WAIT_MS_MAX, async () => {
+    const { records } = await cluster.call<{ records: { action: string; outcome: string }[] }>(
+      cluster.gatewayUrl,
+      'GET',
+      `/v1/audit?actor=${id}`,
+    );
+    return (
+      records.some(({ action }) => action === 'keyspace.create') &&
+      records.some(({ outcome }) => outcome === 'denied')
+    );
+  });
+});

@@ -20,7 +20,6 @@ const PAGES = [
   'docs/reference/*.md',
 ];
 const END = '-- end of a block, status ';
-const PAGE_MS_MAX = 400_000;
 const FILE_NAME = /^(?:\/\/|#) ([\w-]+\.(?:ts|py))\n/;
 /** An example that shows several nodes. One process serves the pages without any. */
 const NEEDS_NODES = /:771[23]|leaderless|holdfast (cluster|status)|\/v1\/(cluster|ranges)|\.cluster\./;
@@ -60,7 +59,7 @@ export function testPages(language: Language, skipReason?: string): void {
       (path) => [path, selectSteps(parseExamples(readFileSync(join(ROOT, path), 'utf8')), language)] as const,
     )
     .filter(([, steps]) => steps.length > 0);
-  it.for(pages)('%s', { timeout: PAGE_MS_MAX }, async ([path, steps], { skip }) => {
+  it.for(pages)('%s', async ([path, steps], { skip }) => {
     skip(skipReason !== undefined, skipReason);
     skip(lacksJq(steps), 'needs jq');
     await using cluster = await LaunchedCluster.start({

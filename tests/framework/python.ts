@@ -20,7 +20,8 @@ export const PYTHON_VARIABLES = {
   // For the fixtures of the pytest plugin.
   HOLDFAST_TEST_COMMAND: `'${process.execPath}' '${join(ROOT, 'apps', 'cli', 'bin', 'holdfast.js')}'`,
 };
-const RUN_MS_MAX = 170_000;
+/** Ends a program that hangs before its test times out. */
+const RUN_MS_MAX = 600_000;
 
 /** The reason to skip a test that needs the Python client and these further modules, or undefined if all are installed. */
 export function pythonSkipReason(...modules: readonly string[]): string | undefined {

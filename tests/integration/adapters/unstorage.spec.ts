@@ -104,6 +104,15 @@ describe.each(WAYS)('unstorage over %s', (way) => {
     expect(await storage.getItem('long')).toBe(1);
   });
 
+  it('prefers the time to live of a call to that of the driver', async ({ onTestFinished }) => {
+    const timed = createStorage({ driver: holdfastDriver({ url: urls[way], prefix: 'timed/', ttl: 7200 }) });
+    onTestFinished(() => timed.dispose());
+    await timed.setItem('usual', 1);
+    await timed.setItem('own', 1, { ttl: 36_000 });
+    expect((await timed.getMeta('usual')).ttl).toBeCloseTo(7200, -3);
+    expect((await timed.getMeta('own')).ttl).toBeCloseTo(36_000, -3);
+  });
+
   it('reports the changes of other clients', async () => {
     const events: string[] = [];
     const unwatch = await storage.watch((event, key) => {

@@ -160,10 +160,17 @@ it('the audit log has changes, denials and accesses at the level that is set, fo
     await send(key, 'PUT', `${url}/keys/a`, {});
     await send(key, 'GET', `${url}/keys/a`);
   }
-  const read = async (): Promise<string[]> => {
-    const { records } = await cluster.call<AuditPage>(cluster.gatewayUrl, 'GET', `/v1/audit?actor=${id}`);
+  const read = async (filter = ''): Promise<string[]> => {
+    const { records } = await cluster.call<AuditPage>(
+      cluster.gatewayUrl,
+      'GET',
+      `/v1/audit?actor=${id}${filter}`,
+    );
     return records.map(({ action, outcome }) => (outcome === 'denied' ? outcome : action)).toSorted();
   };
-  await expect.poll(read).toEqual(['data.read', 'data.write', 'data.write', 'denied', 'keyspace.update']);
+  await expect
+    .poll(() => read())
+    .toEqual(['data.read', 'data.write', 'data.write', 'denied', 'keyspace.update']);
+  expect(await read('&action=keyspace')).toEqual(['keyspace.update']);
   await succeed('audit verify');
 });

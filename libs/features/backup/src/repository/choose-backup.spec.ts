@@ -21,6 +21,7 @@ async function at({ world }: Place, chooser: Chooser, daysAgo: number): Promise<
 describe('in a place with backups of several clusters', () => {
   it('a cluster in use gets its own latest one, and an empty one must choose', async () => {
     const place = new Place();
+    await place.backup(4);
     const own = await place.backup(3);
     const theirs = await place.backup(2, THEIRS);
     expect(await latest(place, IN_USE)).toBe(own);

@@ -1,6 +1,7 @@
 import { DatabaseSync } from 'node:sqlite';
 import { Prng, randomChance, randomInteger, randomPick } from '@holdfast/io';
 import { parsePath } from '@holdfast/index';
+import { scaled } from '@holdfast/io/test-scale';
 import { expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
 import { makeRow, runQuery } from '../../testing/run-query.ts';
@@ -85,7 +86,7 @@ function randomStatement(random: Prng): string {
 }
 
 it('answers as SQLite does', async () => {
-  for (let seed = 0; seed < 30; seed++) {
+  for (let seed = 0; seed < scaled(30); seed++) {
     const random = new Prng(seed);
     const documents = Array.from(
       { length: 50 },

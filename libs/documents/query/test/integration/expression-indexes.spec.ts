@@ -1,5 +1,6 @@
 import { DefinitionError, type IndexDefinition, parseIndexExpression } from '@holdfast/index';
 import { Prng, randomChance, randomInteger, randomPick } from '@holdfast/io';
+import { FULL_SCALE_ONLY, scaled } from '@holdfast/io/test-scale';
 import { expect, it } from 'vitest';
 import { parseIndexCondition } from '../../src/plan/index-condition.ts';
 import { MemorySource } from '../../testing/memory-source.ts';
@@ -38,7 +39,7 @@ function preferringIndexes(rows: readonly Row[], indexes: readonly IndexDefiniti
 }
 
 it('a partial index has exactly the rows that its condition selects in a statement', async () => {
-  for (let seed = 0; seed < 300; seed++) {
+  for (let seed = 0; seed < scaled(300); seed++) {
     const random = new Prng(seed);
     const [rows, where] = [randomRows(random), randomWhere(random)];
     const index = { fields: [{ path: ['id'], descending: false }], where: parseIndexCondition(where) };
@@ -50,6 +51,7 @@ it('a partial index has exactly the rows that its condition selects in a stateme
 
 it.each([0, 1])(
   'indexes with expressions and conditions give the rows of a full scan, part %i',
+  FULL_SCALE_ONLY,
   async (part) => {
     for (let seed = 100 * part; seed < 100 * (part + 1); seed++) {
       const random = new Prng(seed);

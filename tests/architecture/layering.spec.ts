@@ -57,7 +57,7 @@ it('has a row in the documentation for every library, folder of a node, and deci
 
 it('has every library in the map of groups, and imports from no later group', () => {
   const groups = Array.from(
-    text('libs/README.md').matchAll(/^\| \[`(\w+)`.*?\| (.+?) \|/gm),
+    text('libs/README.md').matchAll(/^\| `(\w+)` \| (.+?) \|/gm),
     ([, group, names]) =>
       names
         .replaceAll('`', '')

@@ -1,6 +1,5 @@
 import { DatabaseSync } from 'node:sqlite';
 import { Prng, randomChance, randomInteger, randomPick } from '@holdfast/io';
-import { scaled } from '@holdfast/io/test-scale';
 import { expect, it } from 'vitest';
 import { MemoryCluster } from '../../testing/memory-cluster.ts';
 import { makeRow } from '../../testing/run-query.ts';
@@ -78,7 +77,7 @@ function randomSelect(random: Prng): string {
 
 it('joins and subqueries have the results of SQLite, in pages of any size', async () => {
   let rowsFound = 0;
-  for (let seed = 0; seed < scaled(60); seed++) {
+  for (let seed = 0; seed < 60; seed++) {
     const random = new Prng(seed);
     const cluster = new MemoryCluster();
     using sqlite = new DatabaseSync(':memory:');

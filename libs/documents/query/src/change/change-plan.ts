@@ -25,13 +25,13 @@ export interface ChangePlan extends FieldChanges {
   readonly mustBeAtomic?: boolean;
 }
 
-const KEY: SelectItem = { name: 'key', expression: { kind: 'column', at: 0, name: KEY_BYTES } };
+const KEY: SelectItem = { name: '_key', expression: { kind: 'column', at: 0, name: KEY_BYTES } };
 const LEASE: SelectItem = { name: 'lease', expression: { kind: 'column', at: 0, name: LEASE_ID } };
-const column = (name: 'revision' | 'content_type' | 'expires_at'): SelectItem => ({
+const column = (name: '_revision' | '_content_type' | '_expires_at'): SelectItem => ({
   name,
   expression: { kind: 'column', at: 0, name },
 });
-const DOCUMENT: SelectItem = { name: 'value', expression: { kind: 'path', at: 0, path: [] } };
+const DOCUMENT: SelectItem = { name: '_value', expression: { kind: 'path', at: 0, path: [] } };
 
 /** @throws QueryError for an aggregate, and for the errors of {@link Insertion} and {@link Returning}; CostError */
 export function planChange(text: string, statement: ChangeStatement): ChangePlan {
@@ -55,8 +55,8 @@ export function planChange(text: string, statement: ChangeStatement): ChangePlan
       : kind === 'update' || returning?.readsDocument;
   const items = [
     KEY,
-    column('revision'),
-    ...(kind === 'delete' && returning === undefined ? [] : [column('content_type'), column('expires_at')]),
+    column('_revision'),
+    ...(kind === 'delete' && returning === undefined ? [] : [column('_content_type'), column('_expires_at')]),
     ...(kind !== 'delete' && readsDocument === true ? [LEASE] : []),
     ...(readsDocument === true ? [DOCUMENT] : []),
     ...values,
@@ -86,5 +86,5 @@ export function planChange(text: string, statement: ChangeStatement): ChangePlan
 
 function hasKeyAmong(keys: readonly string[] = []): Expression {
   const items = keys.map((value): Expression => ({ kind: 'literal', at: 0, value }));
-  return { kind: 'in', at: 0, operand: { kind: 'column', at: 0, name: 'key' }, items };
+  return { kind: 'in', at: 0, operand: { kind: 'column', at: 0, name: '_key' }, items };
 }

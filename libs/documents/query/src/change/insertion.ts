@@ -129,7 +129,7 @@ function evaluateKeys(text: string, rows: InsertStatement['rows'], hasSource: bo
   return [...keys];
 }
 
-/** The variable is the proposed document, but `excluded` is a row, whose columns are `key` and `value`. */
+/** The variable is the proposed document, but `excluded` is a row, whose columns are `_key` and `_value`. */
 function resolveExcluded(text: string, expression: Expression): Expression {
   const isExcluded = (part: Expression): boolean =>
     part.kind === 'variable' && part.variable === UnnestVariable.element;
@@ -138,16 +138,16 @@ function resolveExcluded(text: string, expression: Expression): Expression {
   const { at, operand, steps } = expression;
   const [first, ...rest] = steps;
   const column = String(first).toLowerCase();
-  if (first !== column && ['value', ...COLUMNS].includes(column)) {
-    const reason = `names are case-sensitive: write excluded.${column}, or excluded.value.${String(first)} for the field of that name`;
+  if (first !== column && ['_value', ...COLUMNS].includes(column)) {
+    const reason = `names are case-sensitive: write excluded.${column}, or excluded._value.${String(first)} for the field of that name`;
     throw new QueryError(text, at, reason);
   }
-  if (first === 'value') return rest.length === 0 ? operand : { ...expression, steps: rest };
+  if (first === '_value') return rest.length === 0 ? operand : { ...expression, steps: rest };
   if (rest.length > 0 || !COLUMNS.some((name) => name === first)) return expression;
-  if (first === 'key') return { kind: 'column', at, name: 'key' };
+  if (first === '_key') return { kind: 'column', at, name: '_key' };
   throw new QueryError(
     text,
     at,
-    `excluded has no ${first}; a member of that name is excluded.value.${first}`,
+    `excluded has no ${first}; a member of that name is excluded._value.${first}`,
   );
 }

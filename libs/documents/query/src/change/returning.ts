@@ -36,11 +36,11 @@ export class Returning {
     );
     if (kind === 'insert')
       refuse(
-        find((part) => part.kind === 'column' && part.name === 'expires_at'),
-        'an INSERT cannot return expires_at: read it with a SELECT',
+        find((part) => part.kind === 'column' && part.name === '_expires_at'),
+        'an INSERT cannot return _expires_at: read it with a SELECT',
       );
     this.readsDocument = find((part) => part.kind === 'path') !== undefined;
-    this.readsRevision = find((part) => part.kind === 'column' && part.name === 'revision') !== undefined;
+    this.readsRevision = find((part) => part.kind === 'column' && part.name === '_revision') !== undefined;
   }
 
   /** @returns a JSON object @throws CostError */

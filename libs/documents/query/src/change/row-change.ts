@@ -32,7 +32,7 @@ const ENVELOPE_LEVELS = 2;
 const SEARCH_STEPS = 1000;
 /** An assignment searches the document and copies it. */
 const BYTE_STEPS = 2;
-const HEAD = ['key', 'revision', 'content_type', 'expires_at', 'lease'];
+const HEAD = ['_key', '_revision', '_content_type', '_expires_at', 'lease'];
 
 /**
  * Reads a row of the query for a change.
@@ -42,7 +42,7 @@ const HEAD = ['key', 'revision', 'content_type', 'expires_at', 'lease'];
  */
 export function readFoundRow(text: string, assignments: number): FoundRow {
   const bytes = utf8(text);
-  const names = [...HEAD, 'value', ...Array.from({ length: assignments }, (_, i) => `$${i}`)];
+  const names = [...HEAD, '_value', ...Array.from({ length: assignments }, (_, i) => `$${i}`)];
   const reader = new FieldReader(names.map((name) => [name]));
   reader.read(bytes, 0, bytes.length, ENVELOPE_LEVELS);
   const members = names.map((_, i) =>
@@ -74,7 +74,7 @@ export async function buildNewDocument(
   const texts = values.map((value, i) => {
     if (value.startsWith('[')) return value.slice(1, -1);
     throw new FieldError(
-      `${formatPath(assignments[i]) || 'value'} cannot be set: ${JSON.parse(value) as string}`,
+      `${formatPath(assignments[i]) || '_value'} cannot be set: ${JSON.parse(value) as string}`,
     );
   });
   let changed = document;

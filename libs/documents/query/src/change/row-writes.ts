@@ -105,7 +105,7 @@ function listInserted(
       throw new HoldfastError('HF_PRECONDITION_FAILED', { detail });
     }
     const document = await insertion.buildUpdated(onConflict, row, proposed, pacing, checkDeadline);
-    // `SET value = …` can replace a value of any type.
+    // `SET _value = …` can replace a value of any type.
     const contentType = isJsonType(row.contentType) ? row.contentType : JSON_TYPE;
     return document && { ...row, kind: 'update', contentType, document };
   };

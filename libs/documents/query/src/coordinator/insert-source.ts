@@ -151,13 +151,13 @@ function toRows(
     const texts = names.map((_, i) =>
       reader.start(i) === -1 ? undefined : decodeUtf8(json.subarray(reader.start(i), reader.end(i))),
     );
-    const key = texts[columns.indexOf('key')];
+    const key = texts[columns.indexOf('_key')];
     return {
       key: literal(at, key === undefined ? undefined : valueOfJson(key)),
       assignments: columns.flatMap((path, i) => {
         const text = texts[i];
         // Without a whole document, the row fails.
-        if (path === 'key' || (text === undefined && path.length > 0)) return [];
+        if (path === '_key' || (text === undefined && path.length > 0)) return [];
         return [{ path, value: literal(at, text === undefined ? undefined : new JsonText(text)) }];
       }),
     };

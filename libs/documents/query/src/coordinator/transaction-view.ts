@@ -146,7 +146,7 @@ export class TransactionView {
     this.#scopes.add(JSON.stringify([check.keyspace, keyText(check.key), keyText(endKey)]));
     this.#reads += reads;
     if (this.#reads <= TRANSACTION_READS_MAX && this.#checks.length <= TRANSACTION_STEPS_MAX) return;
-    const detail = `the statements of a transaction read at most ${TRANSACTION_READS_MAX} rows and entries, in ${TRANSACTION_STEPS_MAX} requests to ranges: use an index, or a condition on key`;
+    const detail = `the statements of a transaction read at most ${TRANSACTION_READS_MAX} rows and entries, in ${TRANSACTION_STEPS_MAX} requests to ranges: use an index, or a condition on _key`;
     throw new HoldfastError('HF_QUERY_TOO_LARGE', { detail });
   }
 
@@ -159,12 +159,12 @@ export class TransactionView {
     const place = { bytes, start: 0, end: bytes.length, epoch: 0 };
     const row = { key, revision: 0, contentType: keyText(contentType), expiresAtMs: 0, ...place };
     if (ttlMs === 'never' || ttlMs === 0 || lease !== undefined) return row;
-    this.#needsExpiry ??= usesColumn(this.#request.text, this.#request.parameters, 'expires_at');
+    this.#needsExpiry ??= usesColumn(this.#request.text, this.#request.parameters, '_expires_at');
     if (!this.#needsExpiry) return row;
     const stored = patchFlags === KEEP_TTL ? await readStored(key) : undefined;
     if (stored === undefined)
       throw badRequest(
-        'the statement uses expires_at, but reads a row whose time to live begins at the commit of the transaction',
+        'the statement uses _expires_at, but reads a row whose time to live begins at the commit of the transaction',
       );
     this.#add({ keyspace, key, condition: Condition.revisionEquals, revision: stored.revision }, key, 1);
     return { ...row, expiresAtMs: stored.expiresAtMs };

@@ -141,7 +141,7 @@ export class Compiler {
     }
     const evaluate = this.value(expression);
     const isCopy =
-      COPIES.has(expression.kind) || (expression.kind === 'column' && expression.name === 'expires_at');
+      COPIES.has(expression.kind) || (expression.kind === 'column' && expression.name === '_expires_at');
     return isCopy ? evaluate : (view) => evaluate(view) ?? undefined;
   }
 

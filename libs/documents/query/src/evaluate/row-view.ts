@@ -116,7 +116,7 @@ export class RowView {
     const found = this.#fields.memberOfArray;
     if (found === undefined) return undefined;
     const path = this.#paths[found.field];
-    const array = found.steps === 0 ? ['value'] : path.slice(0, found.steps);
+    const array = found.steps === 0 ? ['_value'] : path.slice(0, found.steps);
     const elements = formatPath([...array, ALL_ELEMENTS, ...path.slice(found.steps)]);
     return `${formatPath(path)} is missing in rows in which ${formatPath(array)} is an array; to search its elements, write 'x' IN ${elements}`;
   }
@@ -132,20 +132,20 @@ export class RowView {
 
   column(name: ColumnName | typeof KEY_BYTES | typeof LEASE_ID): Value {
     const { key, revision, contentType, expiresAtMs } = this.row;
-    this.budget.charge(name === 'expires_at' ? DATE_STEPS : key.length);
+    this.budget.charge(name === '_expires_at' ? DATE_STEPS : key.length);
     switch (name) {
-      case 'key':
+      case '_key':
         // Keys are bytes. A key that is not valid UTF-8 is NULL.
         return decodeUtf8(key) ?? null;
       case KEY_BYTES:
         return keyText(key);
       case LEASE_ID:
         return this.row.lease ?? null;
-      case 'revision':
+      case '_revision':
         return revision;
-      case 'content_type':
+      case '_content_type':
         return contentType;
-      case 'expires_at':
+      case '_expires_at':
         return expiresAtMs === 0 ? null : new Date(expiresAtMs).toISOString();
     }
   }

@@ -44,7 +44,7 @@ interface Part {
  * The position of rows in ORDER BY as bytes: the items, then the key of the row in the direction of the last item. If
  * the items are longer than {@link ORDER_BYTES_MAX}, their end is replaced by its digest: see {@link compareOrders}.
  *
- * The item `key` stands for all bytes of the key, not for the column, which is NULL unless they are UTF-8. Keys are unique,
+ * The item `_key` stands for all bytes of the key, not for the column, which is NULL unless they are UTF-8. Keys are unique,
  * so it is the last item that has an effect.
  */
 export class OrderKeys {
@@ -54,7 +54,7 @@ export class OrderKeys {
 
   constructor(compiler: Compiler, orderBy: readonly OrderItem[]) {
     const keyAt = orderBy.findIndex(
-      ({ expression }) => expression.kind === 'column' && expression.name === 'key',
+      ({ expression }) => expression.kind === 'column' && expression.name === '_key',
     );
     const values = keyAt === -1 ? orderBy : orderBy.slice(0, keyAt);
     this.#parts = values.map(({ expression, descending, nullsFirst }) => ({

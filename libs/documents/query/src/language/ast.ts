@@ -1,8 +1,8 @@
 import type { JsonPath } from '@holdfast/index';
 import type { Value } from '../value/value.ts';
 
-/** The columns of a row besides its document. A member of the document with the same name is `value.key`. */
-export const COLUMNS = ['key', 'revision', 'content_type', 'expires_at'] as const;
+/** The columns of a row besides its document. A member of the document with the same name is `_value._key`. */
+export const COLUMNS = ['_key', '_revision', '_content_type', '_expires_at'] as const;
 export type ColumnName = (typeof COLUMNS)[number];
 /** The key with one character per byte, for UPDATE and DELETE: a key can be invalid UTF-8. Not available in statements. */
 export const KEY_BYTES = 'key bytes';
@@ -144,8 +144,8 @@ export interface SelectItem {
 
 /** `SELECT *`. */
 export const EVERYTHING: readonly SelectItem[] = [
-  { name: 'key', expression: { kind: 'column', at: 0, name: 'key' } },
-  { name: 'value', expression: { kind: 'path', at: 0, path: [] } },
+  { name: '_key', expression: { kind: 'column', at: 0, name: '_key' } },
+  { name: '_value', expression: { kind: 'path', at: 0, path: [] } },
 ];
 
 export interface OrderItem {
@@ -252,7 +252,7 @@ export interface ConflictUpdate extends Pick<UpdateStatement, 'assignments' | 'r
 /** The query of `INSERT … SELECT`. The coordinator runs it as a statement of its own. */
 export interface InsertSource extends Pick<Subquery, 'at' | 'end'> {
   /** What each of its columns becomes. */
-  readonly columns: readonly (JsonPath | 'key')[];
+  readonly columns: readonly (JsonPath | '_key')[];
 }
 
 export interface InsertStatement {

@@ -101,7 +101,7 @@ export class ChangeParser {
     const tokens = this.#tokens;
     tokens.expectWord('INTO');
     const keyspace = this.#shared.keyspace();
-    const columns = tokens.isWord('SELECT') ? (['key', []] as const) : this.#insertedColumns();
+    const columns = tokens.isWord('SELECT') ? (['_key', []] as const) : this.#insertedColumns();
     const given = tokens.isWord('SELECT') ? this.#source(columns) : this.#values(columns);
     const onConflict = tokens.tookWords('ON') ? this.#onConflict() : 'fail';
     return { kind: 'insert', keyspace, ...given, onConflict, returning: this.#returning(true) };
@@ -135,18 +135,19 @@ export class ChangeParser {
     return { rows, source: { at, end: tokens.peek().at, columns } };
   }
 
-  #insertedColumns(): readonly (JsonPath | 'key')[] {
+  #insertedColumns(): readonly (JsonPath | '_key')[] {
     const tokens = this.#tokens;
     const { at } = tokens.peek();
-    if (!tokens.tookSymbol('(')) tokens.unexpected('the columns, such as (key, value) or (key, name, age)');
+    if (!tokens.tookSymbol('('))
+      tokens.unexpected('the columns, such as (_key, _value) or (_key, name, age)');
     const fields: JsonPath[] = [];
     const columns = tokens.list(() => {
-      if (tokens.peek().text !== 'key' || !this.#endsColumn(1)) return this.#target('INSERT', fields, true);
+      if (tokens.peek().text !== '_key' || !this.#endsColumn(1)) return this.#target('INSERT', fields, true);
       tokens.take();
-      return 'key' as const;
+      return '_key' as const;
     });
     tokens.expectSymbol(')');
-    if (columns.length - fields.length !== 1) tokens.fail(at, 'the columns of INSERT have key exactly once');
+    if (columns.length - fields.length !== 1) tokens.fail(at, 'the columns of INSERT have _key exactly once');
     return columns;
   }
 
@@ -154,7 +155,7 @@ export class ChangeParser {
     return this.#tokens.isSymbol(',', ahead) || this.#tokens.isSymbol(')', ahead);
   }
 
-  #insertedRow(columns: readonly (JsonPath | 'key')[]): InsertedRow {
+  #insertedRow(columns: readonly (JsonPath | '_key')[]): InsertedRow {
     const tokens = this.#tokens;
     const { at } = tokens.peek();
     tokens.expectSymbol('(');
@@ -163,8 +164,8 @@ export class ChangeParser {
     if (values.length !== columns.length)
       tokens.fail(at, `a row has ${values.length} values for ${columns.length} columns`);
     return {
-      key: values[columns.indexOf('key')],
-      assignments: columns.flatMap((path, i) => (path === 'key' ? [] : [{ path, value: values[i] }])),
+      key: values[columns.indexOf('_key')],
+      assignments: columns.flatMap((path, i) => (path === '_key' ? [] : [{ path, value: values[i] }])),
     };
   }
 
@@ -173,8 +174,8 @@ export class ChangeParser {
     tokens.expectWord('CONFLICT');
     if (tokens.tookSymbol('(')) {
       const { text, at } = tokens.take();
-      if (text !== 'key' || !tokens.tookSymbol(')'))
-        tokens.fail(at, 'ON CONFLICT handles conflicts of the key only: write ON CONFLICT (key)');
+      if (text !== '_key' || !tokens.tookSymbol(')'))
+        tokens.fail(at, 'ON CONFLICT handles conflicts of the key only: write ON CONFLICT (_key)');
     }
     tokens.expectWord('DO');
     if (tokens.tookWords('NOTHING')) return 'skip';
@@ -184,7 +185,7 @@ export class ChangeParser {
     return { ...changes, where: tokens.tookWords('WHERE') ? this.#expressions.condition() : undefined };
   }
 
-  /** @param mayReplace whether `SET value = …` is allowed */
+  /** @param mayReplace whether `SET _value = …` is allowed */
   #fieldChanges(mayReplace: boolean): Pick<UpdateStatement, 'assignments' | 'removals'> {
     const tokens = this.#tokens;
     const changed: JsonPath[] = [];
@@ -198,16 +199,16 @@ export class ChangeParser {
     return { assignments, removals };
   }
 
-  /** Parses a field that the statement writes, and adds it to `changed`. @param mayBeWhole whether it can be `value` */
+  /** Parses a field that the statement writes, and adds it to `changed`. @param mayBeWhole whether it can be `_value` */
   #target(clause: 'INSERT' | 'SET' | 'REMOVE', changed: JsonPath[], mayBeWhole: boolean): JsonPath {
     const tokens = this.#tokens;
     const { at, text } = tokens.peek();
-    const isWhole = mayBeWhole && text === 'value' && (this.#endsColumn(1) || tokens.isSymbol('=', 1));
+    const isWhole = mayBeWhole && text === '_value' && (this.#endsColumn(1) || tokens.isSymbol('=', 1));
     if (isWhole) tokens.take();
     const path = isWhole ? [] : this.#expressions.scope.target(clause);
     const earlier = changed.find((other) => overlap(other, path));
     if (earlier !== undefined) {
-      const [first, second] = [formatPath(earlier) || 'value', formatPath(path) || 'value'];
+      const [first, second] = [formatPath(earlier) || '_value', formatPath(path) || '_value'];
       const both = `both ${first} and ${second}, and one contains the other`;
       const subject = clause === 'REMOVE' ? 'the statement' : clause;
       tokens.fail(at, `${subject} has ${first === second ? `${first} twice` : both}`);

@@ -31,7 +31,7 @@ function defaultName(expression: Expression): string {
     case 'aggregate':
       return expression.name.toLowerCase();
     case 'path':
-      return String(expression.path.findLast((step) => typeof step === 'string') ?? 'value');
+      return String(expression.path.findLast((step) => typeof step === 'string') ?? '_value');
     case 'member':
       return expression.steps.findLast((step) => typeof step === 'string') ?? defaultName(expression.operand);
     case 'variable':

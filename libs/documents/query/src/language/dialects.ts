@@ -37,7 +37,7 @@ export const OTHER_FUNCTIONS: ReadonlyMap<string, string> = new Map([
 
 export const OTHER_WORDS: ReadonlyMap<string, string> = new Map([
   ...words('JOIN INNER LEFT RIGHT FULL CROSS NATURAL', JOINS),
-  ...words('USING', 'there is no USING; a join has a condition such as ON b.key = a.key'),
+  ...words('USING', 'there is no USING; a join has a condition such as ON b._key = a._key'),
   ...words('UNION INTERSECT EXCEPT WITH', NO_SET),
   ...words('ALTER SHOW DESCRIBE BEGIN COMMIT', OWN_REQUEST),
   ...words(

@@ -44,10 +44,10 @@ const PARTIAL_TIME = /^\d{4}-\d\d-\d\d (?:\d\d:|[\d:.]*$)/;
 const LISTED_ELEMENTS_MAX = 4096;
 const LISTED_CHARS_MAX = 192 * 1024;
 const COLUMN_TYPES: Readonly<Record<ColumnName, TypeName>> = {
-  key: 'string',
-  revision: 'number',
-  content_type: 'string',
-  expires_at: 'string',
+  _key: 'string',
+  _revision: 'number',
+  _content_type: 'string',
+  _expires_at: 'string',
 };
 /** Expressions that an index, or the order of the keys, can find. */
 const SEARCHABLE: ReadonlySet<Expression['kind']> = new Set(['path', 'column', 'member', 'variable']);
@@ -147,7 +147,7 @@ export class ExpressionBuilder {
     const plain = this.#plainComparison(operator, at, left, right);
     const sides = [left, right];
     const isEquality = operator === '=' || operator === '<>';
-    // A constant has got the format of `expires_at`.
+    // A constant has got the format of `_expires_at`.
     const isAligned = sides.some(isExpiry) && sides.some(({ kind }) => kind === 'literal');
     const isBinary = findCollation(left, right) === 'binary';
     // A part of a key, unlike the key itself, can be compared with `NOW()`.
@@ -415,7 +415,7 @@ export class ExpressionBuilder {
     return constant;
   }
 
-  /** Checks one side of a comparison. `expires_at` is compared as text, so a constant on the other side gets the same format and zone. */
+  /** Checks one side of a comparison. `_expires_at` is compared as text, so a constant on the other side gets the same format and zone. */
   #compared(side: Expression, other: Expression): Expression {
     if (side.kind !== 'literal') return side;
     // In SQL, a comparison with NULL is never true, and NULL in the list of NOT IN excludes every row.
@@ -427,7 +427,7 @@ export class ExpressionBuilder {
       instant?.hasClock === true && instant.offsetMs === undefined ? null : formatTime(instant?.ms);
     // After the year 9999, the text begins with a sign.
     if (time === null || !TIME.test(time))
-      this.#tokens.fail(side.at, 'expires_at is compared with a time such as 2026-12-18T09:30:00Z');
+      this.#tokens.fail(side.at, '_expires_at is compared with a time such as 2026-12-18T09:30:00Z');
     return { ...side, value: time };
   }
 

@@ -505,7 +505,7 @@ export class ExpressionParser {
       const string = `'${text.replaceAll("'", "''")}'`;
       tokens.fail(
         at,
-        `a string has single quotes: ${string}; for the field of that name: value.${quoteName(text)}`,
+        `a string has single quotes: ${string}; for the field of that name: _value.${quoteName(text)}`,
       );
     }
     return this.#sum();

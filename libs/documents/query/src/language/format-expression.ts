@@ -12,7 +12,7 @@ export function formatExpression(expression: Expression): string {
     case 'slot':
       return `#${expression.slot + 1}`;
     case 'path':
-      return expression.path.length === 0 ? 'value' : formatPath(expression.path);
+      return expression.path.length === 0 ? '_value' : formatPath(expression.path);
     case 'variable':
       return expression.name;
     case 'member':

@@ -95,11 +95,11 @@ function parseField(
   if (order === 'asc') tokens.tookWords('ASC');
   const [first] = field.path;
   const isAmbiguous =
-    typeof first !== 'string' || first === keyspace || ['value', ...COLUMNS].includes(first.toLowerCase());
+    typeof first !== 'string' || first === keyspace || ['_value', ...COLUMNS].includes(first.toLowerCase());
   return {
     path: formatIndexField({
       ...field,
-      path: isAmbiguous ? ['value', ...field.path] : field.path,
+      path: isAmbiguous ? ['_value', ...field.path] : field.path,
       collation: findCollation(expression),
     }),
     order,

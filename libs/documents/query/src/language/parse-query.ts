@@ -26,7 +26,7 @@ const CLAUSES = ['WHERE', 'GROUP BY', 'HAVING', 'ORDER BY', 'LIMIT', 'OFFSET'] a
 /** Most rows that `OFFSET` skips. Sums with page sizes stay safe integers. */
 const OFFSET_MAX = 2 ** 40;
 
-const STAR_ALONE = '* stands alone: with other columns, name them, as in key, value, revision';
+const STAR_ALONE = '* stands alone: with other columns, name them, as in _key, _value, _revision';
 
 /** Maximum number of columns of a result, or fields of GROUP BY or ORDER BY. */
 const LIST_MAX = 64;
@@ -255,7 +255,7 @@ class StatementParser {
       if (only !== undefined && table !== only) return [];
       if (joined.kind === 'unnest') return [toUnnestElement(joined, at)];
       return [
-        { kind: 'column', at, name: 'key', table },
+        { kind: 'column', at, name: '_key', table },
         { kind: 'path', at, path: [], table },
       ];
     });
@@ -272,7 +272,7 @@ class StatementParser {
 
   /**
    * A number is the position of a column of the result, from 1. The name of a column takes precedence over a field, and in ORDER BY
-   * also over `key` and `value`. Other constants, such as quoted names, are rejected.
+   * also over `_key` and `_value`. Other constants, such as quoted names, are rejected.
    */
   #resolve({ expression, token }: Sortable, columns: readonly SelectItem[], isGrouping: boolean): Expression {
     if (token?.kind === 'number') {

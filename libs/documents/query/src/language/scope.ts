@@ -134,7 +134,9 @@ export class Scope {
 
   /** From here on, paths can begin with these names of columns, unless the statement has used them for fields. */
   setColumns(columns: readonly SelectItem[]): void {
-    const free = columns.filter(({ name }) => !this.#fields.has(name) && name !== 'value' && !isColumn(name));
+    const free = columns.filter(
+      ({ name }) => !this.#fields.has(name) && name !== '_value' && !isColumn(name),
+    );
     this.#columns = new Map(free.map(({ name, expression }) => [name, expression]));
   }
 
@@ -154,7 +156,7 @@ export class Scope {
   newName(expected: string): string {
     const { at } = this.#tokens.peek();
     const name = this.#tokens.name(expected, isReserved);
-    if (isColumn(name.toLowerCase()) || name.toLowerCase() === 'value' || this.#isTable(name))
+    if (isColumn(name.toLowerCase()) || name.toLowerCase() === '_value' || this.#isTable(name))
       this.#tokens.fail(at, `${name} has a meaning already: choose another name`);
     return name;
   }
@@ -175,7 +177,7 @@ export class Scope {
     return result;
   }
 
-  /** `city`, `u.address.zip`, `items[-1].price`, `items[*].sku`, `"first name"`, `key`. */
+  /** `city`, `u.address.zip`, `items[-1].price`, `items[*].sku`, `"first name"`, `_key`. */
   field(isAssigned = false): Expression {
     const { at, kind, text } = this.#tokens.peek();
     const isQualified = this.#tookQualifier();
@@ -185,6 +187,12 @@ export class Scope {
     const isExcluded = this.#hasExcluded && kind === 'word' && first.toLowerCase() === EXCLUDED;
     const name = isExcluded && !this.#variables.includes(first) ? EXCLUDED : first;
     const variable = isQualified ? -1 : this.#variables.lastIndexOf(name);
+    // The former names of the columns are refused, so that no statement changes its meaning silently.
+    const bare = isExcluded
+      ? rest[0]
+      : variable === -1 && (isQualified || !this.#columns.has(first)) && first;
+    if (/^(?:key|value|revision|expires_at|content_type)$/.test(String(bare)))
+      this.#tokens.fail(at, `the column is now _${String(bare)}, and the field is _value.${String(bare)}`);
     if (variable >= UNNEST_VARIABLES && variable < this.#outerVariables)
       this.#tokens.fail(at, `an aggregate is computed over rows, and cannot use the element ${first}`);
     if (variable !== -1) {
@@ -198,7 +206,7 @@ export class Scope {
       return this.#record(
         member,
         this.#origins.get(variable),
-        isRow && rest[0] === 'value' ? rest.slice(1) : rest,
+        isRow && rest[0] === '_value' ? rest.slice(1) : rest,
       );
     }
     const column = isQualified ? undefined : this.#columns.get(first);
@@ -206,14 +214,14 @@ export class Scope {
     if (!isQualified) this.#refuseCorrelation(first, rest, at);
     if (!isQualified) this.#refuseKeyspace(first, rest, at);
     if (!isQualified && typeof rest[0] === 'string') {
-      if (kind === 'word' && first !== 'value') this.#refuseRowName(first, at);
+      if (kind === 'word' && first !== '_value') this.#refuseRowName(first, at);
       this.#prefixes.add(first);
     }
     if (rest.length === 0 && isColumn(first)) {
       this.rowColumns.add(first);
       return { kind: 'column', at, name: first, ...table };
     }
-    const steps = first === 'value' ? rest : [first, ...rest];
+    const steps = first === '_value' ? rest : [first, ...rest];
     if (typeof steps[0] === 'string' && !('table' in table)) this.#fields.add(steps[0]);
     const keyspace = this.#joined.get(table.table) ?? this.#keyspace;
     const found = steps.findIndex((step) => step === ALL_ELEMENTS || (typeof step === 'number' && step < 0));
@@ -244,7 +252,7 @@ export class Scope {
     if (field.kind === 'column')
       this.#tokens.fail(
         at,
-        `${field.name} is no part of the document; a member of that name is value.${field.name}`,
+        `${field.name} is no part of the document; a member of that name is _value.${field.name}`,
       );
     if (field.kind === 'member' && field.operand.kind === 'variable')
       this.#tokens.fail(
@@ -259,7 +267,7 @@ export class Scope {
   #tookQualifier(): boolean {
     const tokens = this.#tokens;
     const { text } = tokens.peek();
-    const isQualifier = this.#isTable(text) && text !== 'value' && !this.#variables.includes(text);
+    const isQualifier = this.#isTable(text) && text !== '_value' && !this.#variables.includes(text);
     if (!isQualifier || !tokens.isSymbol('.', 1)) return false;
     tokens.position += 2;
     return true;
@@ -269,10 +277,10 @@ export class Scope {
     const { at, kind, text } = this.#tokens.peek();
     const column = text.toLowerCase();
     // In standard SQL this is the column. As a missing field, it would make `KEY IS NULL` match every row.
-    if (kind === 'word' && text !== column && (column === 'value' || isColumn(column)))
+    if (kind === 'word' && text !== column && (column === '_value' || isColumn(column)))
       this.#tokens.fail(
         at,
-        `names are case-sensitive: write ${column}, or value.${text} for the field of that name`,
+        `names are case-sensitive: write ${column}, or _value.${text} for the field of that name`,
       );
     return this.#tokens.name('the name of a field', isQualified ? undefined : isReserved);
   }
@@ -281,9 +289,9 @@ export class Scope {
   #refuseKeyspace(first: string, rest: readonly Step[], at: number): void {
     const isMeant = (name: string | undefined): boolean => first.toLowerCase() === name?.toLowerCase();
     const qualifies =
-      typeof rest[0] === 'string' && first !== 'value' && (isMeant(this.#keyspace) || isMeant(this.#alias));
+      typeof rest[0] === 'string' && first !== '_value' && (isMeant(this.#keyspace) || isMeant(this.#alias));
     if (!qualifies && first !== this.#alias) return;
-    const [example, member] = [formatPath([this.qualifier ?? '', 'name']), formatPath(['value', first])];
+    const [example, member] = [formatPath([this.qualifier ?? '', 'name']), formatPath(['_value', first])];
     this.#tokens.fail(
       at,
       `a field of the keyspace is written as ${example}; for a member named ${first}: ${member}`,
@@ -299,17 +307,17 @@ export class Scope {
       variable === undefined
         ? `RETURNING shows the row that was written or deleted, and cannot use ${first}`
         : `names are case-sensitive: write ${variable}`;
-    this.#tokens.fail(at, `${reason}; for a member named ${first}: ${formatPath(['value', first])}`);
+    this.#tokens.fail(at, `${reason}; for a member named ${first}: ${formatPath(['_value', first])}`);
   }
 
   /** In a subquery, a name of the statement around it would be taken for a field too. */
   #refuseCorrelation(first: string, rest: readonly Step[], at: number): void {
     const isMeant = (name: string | undefined): boolean => first.toLowerCase() === name?.toLowerCase();
-    for (let outer = this.#outer; outer !== undefined && first !== 'value'; outer = outer.#outer) {
+    for (let outer = this.#outer; outer !== undefined && first !== '_value'; outer = outer.#outer) {
       const tables = [outer.#keyspace, outer.#alias, ...outer.#tables.keys()];
       if (!outer.#variables.includes(first) && !(typeof rest[0] === 'string' && tables.some(isMeant)))
         continue;
-      const member = formatPath(['value', first]);
+      const member = formatPath(['_value', first]);
       const reason = `a subquery cannot use ${first} of the statement around it: write a JOIN or IN (SELECT …); for a member of that name: ${member}`;
       this.#tokens.fail(at, reason);
     }

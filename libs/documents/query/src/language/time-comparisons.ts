@@ -19,7 +19,7 @@ export function isTime(expression: Expression): boolean {
 }
 
 export function isExpiry(expression: Expression): boolean {
-  if (expression.kind === 'column') return expression.name === 'expires_at';
+  if (expression.kind === 'column') return expression.name === '_expires_at';
   const keepsType =
     (expression.kind === 'call' || expression.kind === 'aggregate') &&
     ['MIN', 'MAX', 'COALESCE'].includes(expression.name);
@@ -58,7 +58,7 @@ function isBinary(expression: Expression): boolean {
     case 'slot':
       return expression.isBinary === true;
     case 'column':
-      return expression.name === 'key' || expression.name === KEY_BYTES;
+      return expression.name === '_key' || expression.name === KEY_BYTES;
     case 'aggregate':
       return expression.operand !== undefined && isBinary(expression.operand);
     case 'call':

@@ -57,13 +57,13 @@ function refuseQualifier(tokens: TokenStream, keyspace: string): void {
     const isFirst = (kind === 'word' || kind === 'name') && (ahead === 0 || !tokens.isSymbol('.', ahead - 1));
     if (
       isFirst &&
-      text !== 'value' &&
+      text !== '_value' &&
       text.toLowerCase() === keyspace.toLowerCase() &&
       tokens.isSymbol('.', ahead + 1)
     )
       tokens.fail(
         at,
-        `write a field without its keyspace; for a member named ${text}: ${formatPath(['value', text])}`,
+        `write a field without its keyspace; for a member named ${text}: ${formatPath(['_value', text])}`,
       );
   }
 }
@@ -115,7 +115,7 @@ export function matchesCondition(
 
 /** Whether a valid condition reads the expiry or the lease of its row. */
 export function readsExpiryOrLease(encoded: Uint8Array): boolean {
-  const names: readonly string[] = ['expires_at', LEASE_ID];
+  const names: readonly string[] = ['_expires_at', LEASE_ID];
   return (
     findExpression(parse(encoded, 0), (part) => part.kind === 'column' && names.includes(part.name)) !==
     undefined

@@ -70,7 +70,7 @@ export function outlineChange(text: string, parameters: readonly string[]): Chan
   if (sources.includes(target)) return indivisible('it reads the keyspace that it writes', sources);
   const obstacle = findObstacle(source);
   if (obstacle !== undefined) return indivisible(obstacle, sources);
-  const position = statement.source.columns.indexOf('key');
+  const position = statement.source.columns.indexOf('_key');
   if (hasDistinctValues(source, position)) return { target, sources, divisibleBy: sources[0] };
   const insertedKeys = { text: withoutOrder(source.text), column: source.names[position] };
   return { target, sources, divisibleBy: sources[0], insertedKeys };
@@ -124,7 +124,7 @@ function hasDistinctValues({ parsed: { statement } }: ParsedSource, position: nu
 }
 
 function isKeyWithAffixes(expression: Expression): boolean {
-  if (expression.kind === 'column') return expression.name === 'key';
+  if (expression.kind === 'column') return expression.name === '_key';
   if (expression.kind !== 'arithmetic' || expression.operator !== '||') return false;
   const { left, right } = expression;
   return left.kind === 'literal'

@@ -185,7 +185,8 @@ function comparison(
   variables: Variables,
 ): Constraints {
   const { value } = constant;
-  if (operand.kind === 'column' && operand.name === 'key') return { ...ANY, keys: keySpans(operator, value) };
+  if (operand.kind === 'column' && operand.name === '_key')
+    return { ...ANY, keys: keySpans(operator, value) };
   // Strings with the same bytes are equal in every collation, so an index on the operand finds them in one span.
   const collation = operator === '=' ? findCollation(operand) : findCollation(operand, constant);
   return ofField(operand, valueSpans(operator, toOrderedBytes(value, collation)), variables, collation);
@@ -246,7 +247,7 @@ function like(
   holds: boolean,
   variables: Variables,
 ): Constraints {
-  const isKey = operand.kind === 'column' && operand.name === 'key';
+  const isKey = operand.kind === 'column' && operand.name === '_key';
   if (!holds || pattern.kind !== 'literal' || typeof pattern.value !== 'string') {
     return isKey ? ANY : ofField(operand, [spanOfType('string')], variables);
   }

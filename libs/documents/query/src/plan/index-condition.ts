@@ -59,7 +59,7 @@ export function parseIndexCondition(
     formatExpression(parseCondition(text, keyspace)) !== formatExpression(condition)
   )
     throw new DefinitionError(
-      `fields stand without the keyspace; a member of that name is ${formatPath(['value', keyspace])}`,
+      `fields stand without the keyspace; a member of that name is ${formatPath(['_value', keyspace])}`,
     );
   for (const conjunct of listConjuncts(condition)) {
     if (new Set(listTestedPaths(conjunct)).size !== 1) throw refusal(conjunct);

@@ -17,7 +17,7 @@ import { planSelect, type SelectPlan } from './select-plan.ts';
 import { stepsOfExpressions } from './statement-steps.ts';
 
 // A join is an index nested-loop join in the order of FROM. The ranges return the fields that the statement uses of each keyspace,
-// and the coordinator combines them into one document per joined row: `{"o": {"key": …, "total": …}, "c": {"name": …}}`.
+// and the coordinator combines them into one document per joined row: `{"o": {"_key": …, "total": …}, "c": {"name": …}}`.
 
 /** `inner = outer`, by which the rows of a keyspace are found. */
 interface JoinEquality {
@@ -148,7 +148,7 @@ class JoinPlanner {
     // FALSE has replaced the conditions beside it, and nothing is read then.
     const isEmpty = [...own, ...this.#required].some((condition) => isConstant(condition, false));
     if (i > 0 && equalities.length === 0 && !isEmpty) {
-      const key = formatPath([table.name, 'key']);
+      const key = formatPath([table.name, '_key']);
       const reason = `this join would read all of ${table.keyspace} for each row: it needs a condition such as ${key} = …, which compares the key or an indexed field with the rows before it`;
       this.#fail(table.at, reason);
     }
@@ -231,8 +231,8 @@ function isAggregate({ kind }: Expression): boolean {
 /** A field as a statement writes it. Different fields have different names. */
 function formatFieldName(field: Field): string {
   const name = formatExpression(field).toWellFormed();
-  const isAmbiguous = field.kind === 'path' && ['value', ...COLUMNS].includes(String(field.path[0]));
-  return isAmbiguous ? `value.${name}` : name;
+  const isAmbiguous = field.kind === 'path' && ['_value', ...COLUMNS].includes(String(field.path[0]));
+  return isAmbiguous ? `_value.${name}` : name;
 }
 
 function withoutTables(expression: Expression): Expression {

@@ -20,5 +20,5 @@ export function deriveRowKeys(
 }
 
 function hasKey(expression: Expression): boolean {
-  return findExpression(expression, (part) => part.kind === 'column' && part.name === 'key') !== undefined;
+  return findExpression(expression, (part) => part.kind === 'column' && part.name === '_key') !== undefined;
 }

@@ -178,13 +178,15 @@ function withoutFixedItems(
   const { descending } = last;
   return [
     ...items,
-    { expression: { kind: 'column', at: 0, name: 'key' }, descending, nullsFirst: !descending },
+    { expression: { kind: 'column', at: 0, name: '_key' }, descending, nullsFirst: !descending },
   ];
 }
 
 /** Rows with equal values are sorted by key in the direction of the last item anyway, and so are the entries of an index. */
 function withoutImpliedKey(orderBy: readonly OrderItem[]): readonly OrderItem[] {
-  const at = orderBy.findIndex(({ expression }) => expression.kind === 'column' && expression.name === 'key');
+  const at = orderBy.findIndex(
+    ({ expression }) => expression.kind === 'column' && expression.name === '_key',
+  );
   return at > 0 && orderBy[at].descending === orderBy[at - 1].descending ? orderBy.slice(0, at) : orderBy;
 }
 
@@ -279,7 +281,7 @@ class SlotMaker {
       case 'path': {
         const name = formatPath(expression.path);
         const column = columns?.get(name);
-        if (column === undefined) return this.#refuse(at, name || 'value');
+        if (column === undefined) return this.#refuse(at, name || '_value');
         return collation === 'binary' ? this.#refuse(at, `${name} COLLATE BINARY`) : this.replace(column);
       }
       default:
@@ -314,7 +316,7 @@ export function fieldsUsed(expressions: readonly Expression[]): ReadonlySet<stri
       if (expression.path.length === 0) return false;
       fields.add(formatPath(expression.path satisfies JsonPath));
     }
-    if (expression.kind === 'column' && expression.name !== 'key') return false;
+    if (expression.kind === 'column' && expression.name !== '_key') return false;
     return listOperands(expression).every(visit);
   };
   return expressions.every(visit) ? fields : undefined;

@@ -85,7 +85,7 @@ function keyPath(wanted: Wanted, constraints: Constraints, statistics: KeyStatis
   const spans = isEmpty(constraints) ? [] : (constraints.keys ?? [ALL_KEYS]);
   const rows = estimateKeys(statistics, spans);
   const [first] = wanted.orderBy;
-  const byKey = first?.expression.kind === 'column' && first.expression.name === 'key';
+  const byKey = first?.expression.kind === 'column' && first.expression.name === '_key';
   // Keys are unique, so further items of ORDER BY have no effect.
   const order: ReadOrder = {
     reverse: byKey && first.descending,
@@ -346,7 +346,7 @@ function deriveOrder(
 ): ReadOrder {
   const rest = fields.slice(equalFields);
   const first = orderBy.at(0);
-  if (rest.length === 0 && first?.expression.kind === 'column' && first.expression.name === 'key') {
+  if (rest.length === 0 && first?.expression.kind === 'column' && first.expression.name === '_key') {
     const reverse = first.descending !== fields[fields.length - 1].descending;
     return { reverse, sortedItems: wantedItems, isWhole: true };
   }

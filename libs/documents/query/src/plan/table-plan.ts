@@ -82,7 +82,7 @@ export function planTable(text: string, { steps }: JoinPlan, { table, values }: 
 
 /** Whether a keyspace is joined by something else than its key. */
 export function needsIndex({ equalities }: KeyspaceStep): boolean {
-  const isKey = (searched: Expression): boolean => searched.kind === 'column' && searched.name === 'key';
+  const isKey = (searched: Expression): boolean => searched.kind === 'column' && searched.name === '_key';
   return equalities.length > 0 && !equalities.some(({ searched }) => isKey(searched));
 }
 
@@ -172,6 +172,6 @@ function isValidIndex(fields: readonly IndexExpression[]): boolean {
 /** As `CREATE INDEX` takes it, where some names mean something else than a member. */
 function formatField(field: IndexExpression, keyspace: string): string {
   const [first] = field.path;
-  const isAmbiguous = first === keyspace || ['value', ...COLUMNS].includes(String(first).toLowerCase());
-  return formatIndexExpression(isAmbiguous ? { ...field, path: ['value', ...field.path] } : field);
+  const isAmbiguous = first === keyspace || ['_value', ...COLUMNS].includes(String(first).toLowerCase());
+  return formatIndexExpression(isAmbiguous ? { ...field, path: ['_value', ...field.path] } : field);
 }

@@ -28,7 +28,7 @@ function parseTime(text: Value): number | null {
   return toInstant(text)?.ms ?? null;
 }
 
-/** The format of `expires_at`; null unless the value is a number of milliseconds since 1970. */
+/** The format of `_expires_at`; null unless the value is a number of milliseconds since 1970. */
 export function formatTime(ms: Value): string | null {
   return typeof ms === 'number' && Math.abs(ms) <= TIME_MS_MAX ? new Date(ms).toISOString() : null;
 }

@@ -48,7 +48,7 @@ app.put<{ Params: { id: string }; Querystring: { agent: string } }>(
 );
 
 app.post<{ Params: { id: string } }>('/tickets/:id/close', async ({ params: { id } }, reply) => {
-  const closed = await db.query(sql`UPDATE tickets SET status = 'closed' WHERE key = ${id} RETURNING key`);
+  const closed = await db.query(sql`UPDATE tickets SET status = 'closed' WHERE _key = ${id} RETURNING _key`);
   return reply.code(closed.length === 0 ? 404 : 204).send();
 });
 

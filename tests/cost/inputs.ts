@@ -91,7 +91,7 @@ interface Vocabulary {
 }
 
 const TEXTS: Vocabulary = {
-  operands: ['key', 'key', 'a', '$1', '$1'],
+  operands: ['_key', '_key', 'a', '$1', '$1'],
   functions: [
     '#',
     '#',
@@ -128,7 +128,7 @@ const ARRAYS: Vocabulary = {
 };
 /** Most of these combinations are NULL at once, because their types do not fit. */
 const MIXED: Vocabulary = {
-  operands: ['a', 'a', 'b', 'n', 'key', 'value', '$1', '$1', '1e1999', 'a.a', 'b[0]'],
+  operands: ['a', 'a', 'b', 'n', '_key', '_value', '$1', '$1', '1e1999', 'a.a', 'b[0]'],
   functions: [...TEXTS.functions, 'LENGTH(#)', 'ROUND(#)'],
   operators: ['+', '||', '=', '=', '<', 'IN', 'IN', 'LIKE'],
 };
@@ -172,47 +172,47 @@ function statementText(
     return list(() => `${isComparison ? `(${text})` : text} ${test}`, separator, 490);
   };
   const columns = (text: string): string => list((i) => `${text} AS c${i}`, ', ', 63);
-  const where = (): string => `WHERE ${genes.pick('sql.row', ['', "key >= '0' AND "])}${condition(term)}`;
+  const where = (): string => `WHERE ${genes.pick('sql.row', ['', "_key >= '0' AND "])}${condition(term)}`;
   const limit = (): string => genes.pick('sql.limit', ['', ' LIMIT 1']);
   const from = `FROM ${keyspace}`;
   return genes.pick('sql.form', [
-    () => `SELECT key ${from} ${where()}`,
+    () => `SELECT _key ${from} ${where()}`,
     () => `SELECT ${columns(term)} ${from}${limit()}`,
     () => `SELECT DISTINCT ${columns(term)} ${from}${limit()}`,
     () => `SELECT ${columns(aggregate())} ${from}`,
-    () => `SELECT ${columns(`key || ${operand('right')}`)} ${from} GROUP BY key${limit()}`,
-    () => `SELECT ${columns(term)} ${from} GROUP BY key, n${limit()}`,
+    () => `SELECT ${columns(`_key || ${operand('right')}`)} ${from} GROUP BY _key${limit()}`,
+    () => `SELECT ${columns(term)} ${from} GROUP BY _key, n${limit()}`,
     () => `SELECT COUNT(*) ${from} GROUP BY ${list(() => term, ', ', 16)}${limit()}`,
-    () => `SELECT COUNT(*) ${from} GROUP BY key HAVING ${condition(aggregate())}`,
-    () => `SELECT COUNT(*) ${from} GROUP BY key, n HAVING ${condition(term)}`,
+    () => `SELECT COUNT(*) ${from} GROUP BY _key HAVING ${condition(aggregate())}`,
+    () => `SELECT COUNT(*) ${from} GROUP BY _key, n HAVING ${condition(term)}`,
     () => `SELECT * ${from} ORDER BY ${list(() => term, ', ', 16)}${limit()}`,
     () => `SELECT * ${from} ORDER BY ${operand('left')}${limit()}`,
-    () => `SELECT key ${from} WHERE ${list((i) => `a IN $1 AND b IN $1 AND n > ${i}`, ' OR ', 490)}`,
+    () => `SELECT _key ${from} WHERE ${list((i) => `a IN $1 AND b IN $1 AND n > ${i}`, ' OR ', 490)}`,
     () =>
-      `SELECT key ${from} WHERE ${list(() => `${genes.pick('sql.field', ['a', 'key'])} IN $1`, ' AND ', 490)}`,
+      `SELECT _key ${from} WHERE ${list(() => `${genes.pick('sql.field', ['a', '_key'])} IN $1`, ' AND ', 490)}`,
     () => `UPDATE ${keyspace} SET ${list((i) => `c${i} = ${term}`, ', ', 64)} WHERE n >= 0`,
     () => {
       const steps = '.d'.repeat(genes.size('sql.pathSteps', 8000));
       return `UPDATE ${keyspace} SET ${list((i) => `c${i}${steps} = 1`, ', ', 64)} WHERE n >= 0`;
     },
-    () => `SELECT ${columns('e')}, key ${from}, UNNEST(a) AS e${limit()}`,
+    () => `SELECT ${columns('e')}, _key ${from}, UNNEST(a) AS e${limit()}`,
     () => `SELECT e, ${columns(aggregate())} ${from}, UNNEST(b) AS e GROUP BY e${limit()}`,
     () =>
-      `SELECT DISTINCT ON (key) ${columns(operand('left'))} ${from} ORDER BY ${operand('right')}${limit()}`,
-    () => `SELECT DISTINCT ${columns(aggregate())} ${from} GROUP BY key${limit()}`,
+      `SELECT DISTINCT ON (_key) ${columns(operand('left'))} ${from} ORDER BY ${operand('right')}${limit()}`,
+    () => `SELECT DISTINCT ${columns(aggregate())} ${from} GROUP BY _key${limit()}`,
     () => `UPDATE ${keyspace} REMOVE ${list((i) => `a."${i}"`, ', ', 64)} WHERE n >= 0`,
     () => `DELETE ${from} ${where()}`,
     () =>
-      `UPDATE ${keyspace} SET c = 1 WHERE n >= 0 ORDER BY ${term} LIMIT 500 RETURNING revision, ${columns(term)}`,
+      `UPDATE ${keyspace} SET c = 1 WHERE n >= 0 ORDER BY ${term} LIMIT 500 RETURNING _revision, ${columns(term)}`,
     () => `DELETE ${from} WHERE n >= 0 RETURNING ${columns(term)}`,
     () => {
       const rows = list((i) => `('${i}', $1)`, ', ', 500);
       const assignments = list((i) => `c${i} = [${term}, excluded.a]`, ', ', 64);
-      return `INSERT INTO ${keyspace} (key, a) VALUES ${rows} ON CONFLICT DO UPDATE SET ${assignments}`;
+      return `INSERT INTO ${keyspace} (_key, a) VALUES ${rows} ON CONFLICT DO UPDATE SET ${assignments}`;
     },
-    () => `SELECT key ${from} WHERE ${list(() => `n IN (SELECT ${term} ${from})`, ' OR ', 64)}`,
+    () => `SELECT _key ${from} WHERE ${list(() => `n IN (SELECT ${term} ${from})`, ' OR ', 64)}`,
     () => {
-      const joins = list((i) => `LEFT JOIN ${keyspace} t${i} ON t${i}.key = t.key`, ' ', 7);
+      const joins = list((i) => `LEFT JOIN ${keyspace} t${i} ON t${i}._key = t._key`, ' ', 7);
       return `SELECT ${columns('LENGTH(t0.a)')} ${from} t ${joins}, UNNEST(t.a) AS e${limit()}`;
     },
   ])();

@@ -26,7 +26,7 @@ const AWAY_MS = 6000;
 const SETTLE_MS = 1200;
 const JOB_MS_MAX = 60_000;
 const QUERY =
-  "SELECT city, COUNT(*) AS orders, ROUND(SUM(total)) AS sales FROM shop WHERE key LIKE 'orders/%' GROUP BY city ORDER BY sales DESC";
+  "SELECT city, COUNT(*) AS orders, ROUND(SUM(total)) AS sales FROM shop WHERE _key LIKE 'orders/%' GROUP BY city ORDER BY sales DESC";
 
 const ROWS_QUERY = "SELECT * FROM shop\nWHERE city = 'Bern' AND total > 50\nORDER BY total DESC LIMIT 100";
 

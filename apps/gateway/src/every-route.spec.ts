@@ -115,7 +115,7 @@ const schemas = {
   check: async () => CHECKED,
 } as unknown as StoreClient['schemas'];
 const statements: StoreClient['statements'] = {
-  page: async () => ({ rows: ['{"key":"k"}'], revision: revision(7) }),
+  page: async () => ({ rows: ['{"_key":"k"}'], revision: revision(7) }),
 };
 
 /** The query that a path needs for a successful response. */
@@ -136,7 +136,7 @@ const BODIES: Readonly<Record<string, object>> = {
   '/v1/keyspaces/{keyspace}/indexes/{name}': { fields: ['city'] },
   '/v1/keyspaces/{keyspace}/schema': {},
   '/v1/keyspaces/{keyspace}/keys/{key}:change': { add: ['pen'] },
-  '/v1/query': { query: 'SELECT key FROM x' },
+  '/v1/query': { query: 'SELECT _key FROM x' },
 };
 const operations = Object.entries(PATHS).flatMap(([path, item]) =>
   Object.entries(item).map(([method, operation]) => ({ method, path, operation })),

@@ -195,7 +195,7 @@ async def test_reads_the_state_at_a_time(db: AsyncClient, keys: Keys) -> None:
         timezone(timedelta(hours=2))
     )
     assert (await read(keys, "k", at=at), await keys.count(at=at), await keys.count()) == (1, 1, 0)
-    assert await db.query(f"SELECT key FROM {keys.name}", at=at).all() == [{"key": "k"}]
+    assert await db.query(f"SELECT _key FROM {keys.name}", at=at).all() == [{"_key": "k"}]
     assert await keys.get("k", at=at - timedelta(milliseconds=1)) is None
     with fails("HF_BAD_REQUEST"):
         await keys.get("k", at=at.replace(tzinfo=None))
@@ -272,13 +272,13 @@ async def test_queries_and_statements(db: AsyncClient, keys: Keys) -> None:
     assert await db.query(f"EXPLAIN SELECT n FROM {keys.name}").plan() is not None
     with fails("HF_BAD_REQUEST"):
         await db.query(f"EXPLAIN SELECT n FROM {keys.name}").all()
-    update = f"/* a */ -- b\n update {keys.name} SET n = $1 WHERE key = '0001' RETURNING n"
+    update = f"/* a */ -- b\n update {keys.name} SET n = $1 WHERE _key = '0001' RETURNING n"
     with fails("HF_BAD_REQUEST"):
         db.query(update, [1])
     changes = await db.execute(update, [2**70 + 1])
     assert (changes.changed, changes.atomic, changes.rows) == (1, True, [{"n": 2**70 + 1}])
     with pytest.raises(StatementError) as caught:
-        await db.execute(f"INSERT INTO {keys.name} (key, n) VALUES ('0001', 1)")
+        await db.execute(f"INSERT INTO {keys.name} (_key, n) VALUES ('0001', 1)")
     assert (caught.value.outcome, caught.value.changes.failures[0].key) == ("not_applied", "0001")
     await db.execute(f"CREATE INDEX by_n ON {keys.name} (n)")
     assert (await db.indexes.describe(keys.name, "by_n")).fields == [{"path": "n", "order": "asc"}]
@@ -359,7 +359,7 @@ async def test_numbers_that_are_not_changed_keep_their_digits(db: AsyncClient, k
         tx.enqueue(queue, item.value["n"])
 
     await db.transaction(pay)
-    [row] = await db.query(f'SELECT n FROM "{keys.name}" WHERE key = $1', ["k"]).all()
+    [row] = await db.query(f'SELECT n FROM "{keys.name}" WHERE _key = $1', ["k"]).all()
     [message] = await queue.receive(wait_ms=PATIENCE_MS)
     await keys.set("row", row["n"])
     await keys.set("message", message.body)
@@ -838,7 +838,7 @@ async def test_counts_exactly_once_however_many_responses_are_lost(keys: Keys, p
         assert [(await same.increment("n")).value for _ in range(3)] == [1, 2, 3]
         assert await same.compare_and_set("k", {"n": 0}, if_absent=True)
         assert await far.atomic().check(same, "t", exists=False).increment(same, "t").commit()
-        assert (await far.execute(f"UPDATE {keys.name} SET n = n + 1 WHERE key = 'k'")).changed == 1
+        assert (await far.execute(f"UPDATE {keys.name} SET n = n + 1 WHERE _key = 'k'")).changed == 1
         queue = far.queue("q", keyspace=keys.name)
         await queue.enqueue(1)
         assert (await queue.stats()).waiting == 1
@@ -944,7 +944,7 @@ async def test_rejects_a_success_that_is_not_from_a_gateway(body: str) -> None:
                 keys.page,
                 keys.count,
                 partial(anext, keys.watch()),
-                db.query("SELECT key FROM k").all,
+                db.query("SELECT _key FROM k").all,
                 queue.stats,
                 partial(anext, queue.messages("dead")),
                 db.keyspaces.list,
@@ -1036,7 +1036,7 @@ async def test_an_iterator_continues_after_an_error(
     await (await queue.receive(wait_ms=PATIENCE_MS))[0].retry(dead=True)
     scan = aiter(keys.scan(page_size=1))
     assert (await anext(scan)).key == "a"
-    query, letters = aiter(db.query(f"SELECT key FROM {keys.name}")), queue.messages("dead")
+    query, letters = aiter(db.query(f"SELECT _key FROM {keys.name}")), queue.messages("dead")
     async with keys.watch(from_revision=before.revision) as watch:
         with monkeypatch.context() as patch:
             patch.setattr(httpx.AsyncClient, "send", refuse)
@@ -1232,7 +1232,7 @@ async def test_cancels_defers_and_purges_messages(db: AsyncClient) -> None:
 
 
 async def test_runs_statements_inside_a_transaction(db: AsyncClient, keys: Keys) -> None:
-    await db.execute(f"INSERT INTO {keys.name} (key, n) VALUES ('a', 1), ('b', 2), ('c', 3)")
+    await db.execute(f"INSERT INTO {keys.name} (_key, n) VALUES ('a', 1), ('b', 2), ('c', 3)")
     await db.execute(f"CREATE INDEX by_n ON {keys.name} (n)")
     results: list[list[str]] = []
 
@@ -1240,11 +1240,11 @@ async def test_runs_statements_inside_a_transaction(db: AsyncClient, keys: Keys)
         assert await tx.query("SELECT 1 AS one").first() == {"one": 1}
         tx.set(keys, "d", {"n": 0})
         tx.delete(keys, "b")
-        changes = await tx.execute(f"UPDATE {keys.name} SET n = n + 10 WHERE n < 2 RETURNING key")
-        assert (changes.changed, changes.rows) == (2, [{"key": "a"}, {"key": "d"}])
+        changes = await tx.execute(f"UPDATE {keys.name} SET n = n + 10 WHERE n < 2 RETURNING _key")
+        assert (changes.changed, changes.rows) == (2, [{"_key": "a"}, {"_key": "d"}])
         with pytest.raises(StatementError):
-            await tx.execute(f"INSERT INTO {keys.name} (key, n) VALUES ('z', 0), ('d', 0)")
-        results.append([row["key"] async for row in tx.query(f"SELECT key FROM {keys.name} ORDER BY n")])
+            await tx.execute(f"INSERT INTO {keys.name} (_key, n) VALUES ('z', 0), ('d', 0)")
+        results.append([row["_key"] async for row in tx.query(f"SELECT _key FROM {keys.name} ORDER BY n")])
         if len(results) == 1:
             await keys.set("phantom", {"n": 5})
         item = await tx.get(keys, "a")

@@ -222,7 +222,7 @@ async def test_sql_compares_times_and_decimals_by_their_values(db: AsyncClient, 
     assert await select("WHERE at = $1", NOON.astimezone(zone)) == ids[:1]
     assert await select("WHERE at > $1 ORDER BY at", NOON) == ids[1:]
     assert await select("WHERE price > $1 ORDER BY price", Decimal("9.90")) == ids[1:3]
-    assert await select("WHERE key = $1 AND id = $1", ids[2]) == ids[2:3]
+    assert await select("WHERE _key = $1 AND id = $1", ids[2]) == ids[2:3]
     await keys.update(ids[0], {"at": times[3]}, where="at = $1", parameters=[NOON])
     for invalid in (datetime(2026, 1, 1), Decimal("NaN"), Decimal("sNaN"), Decimal("1e400")):
         with fails("HF_BAD_REQUEST"):

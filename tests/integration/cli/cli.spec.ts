@@ -93,7 +93,7 @@ describe.each(WAYS)('over %s', (scheme) => {
 
   it('shows the rows of an applied statement that CSV cannot represent', async () => {
     await done('patch', `csv-${prefix}`, '{"s":"\\ud83d"}', '--create');
-    const statement = `DELETE FROM "default" WHERE key = 'csv-${prefix}' RETURNING s`;
+    const statement = `DELETE FROM "default" WHERE _key = 'csv-${prefix}' RETURNING s`;
     const { code, err } = await holdfast('query', statement, '--format', 'csv');
     expect([code, err]).toEqual([1, expect.stringMatching(/^\{"s":"\\ud83d"\}\n.*outcome: applied/)]);
   });
@@ -140,7 +140,7 @@ describe.each(WAYS)('over %s', (scheme) => {
     const at = ['--at', new Date(wallMsOfRevision(revision)).toISOString()];
     expect(await done('get', key, ...at)).toBe('old');
     expect(await done('scan', key, ...at)).toBe(`${key}\told\n`);
-    expect(await done('query', 'SELECT key FROM default WHERE key = $1', key, ...at)).toContain(key);
+    expect(await done('query', 'SELECT _key FROM default WHERE _key = $1', key, ...at)).toContain(key);
     expect((await holdfast('get', key, '--at', '30d ago')).err).toContain('HF_COMPACTED');
     expect((await holdfast('get', key, ...at, '--revision', '1')).code).toBe(2);
   });
@@ -287,8 +287,8 @@ describe.each(WAYS)('over %s', (scheme) => {
     const query = (text: string, format: string): Promise<string> => done('query', text, '--format', format);
     expect(await query(`SELECT p, s FROM ${keyspace}`, 'csv')).toBe('p,s\n1.10,\n,"7"\n');
     expect(await query(`SELECT s, x, p FROM ${keyspace}`, 'csv')).toBe('s,x,p\n,,1.10\n"7",,\n');
-    expect(await query(`SELECT s AS t, key FROM ${keyspace} WHERE FALSE`, 'csv')).toBe('t,key\n');
-    expect(await query(`SELECT * FROM ${keyspace} WHERE FALSE`, 'csv')).toBe('key,value\n');
+    expect(await query(`SELECT s AS t, _key FROM ${keyspace} WHERE FALSE`, 'csv')).toBe('t,_key\n');
+    expect(await query(`SELECT * FROM ${keyspace} WHERE FALSE`, 'csv')).toBe('_key,_value\n');
     expect(
       await holdfast('query', `DELETE FROM ${keyspace} WHERE FALSE RETURNING s`, '--format', 'csv'),
     ).toMatchObject({ out: 's\n' });
@@ -345,10 +345,10 @@ describe.each(WAYS)('over %s', (scheme) => {
     });
     expect(await done('index', 'rebuild', keyspace, 'by-city')).toContain('ready');
     expect(await done('index', 'verify', keyspace, 'by-city')).toBe('3 rows and 3 entries compared\n');
-    const text = `SELECT key, age, id FROM "${keyspace}" WHERE city = $1 AND age > $2`;
-    expect(await done('query', text, 'Bern', '40')).toBe('key  age  id\nu/3  52   12345678901234567890\n');
+    const text = `SELECT _key, age, id FROM "${keyspace}" WHERE city = $1 AND age > $2`;
+    expect(await done('query', text, 'Bern', '40')).toBe('_key  age  id\nu/3   52   12345678901234567890\n');
     expect(await done('query', text, 'Bern', '40', '--json')).toBe(
-      '{"key":"u/3","age":52,"id":12345678901234567890}\n',
+      '{"_key":"u/3","age":52,"id":12345678901234567890}\n',
     );
     expect(await done('query', `EXPLAIN ${text}`, 'Bern', '40')).toMatch(/^merge\n {2}range 1\n/);
     expect(await done('query', `UPDATE "${keyspace}" SET age = 18 WHERE age = 17`)).toBe('1 row changed\n');

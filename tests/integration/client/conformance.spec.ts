@@ -324,11 +324,11 @@ describe.each(WAYS)('over %s', (way) => {
       expect((await db.batch().get(numbers, 'timed', { at }).send())[0]?.value).toBe(1);
       expect(await numbers.count({ start: 'timed', end: 'timed-', at })).toBe(1);
       expect((await numbers.scan({ prefix: 'timed', at }).next()).value).toMatchObject({ key: 'timed' });
-      expect(await db.query("SELECT key FROM default WHERE key = 'timed'", [], { at })).toHaveLength(1);
+      expect(await db.query("SELECT _key FROM default WHERE _key = 'timed'", [], { at })).toHaveLength(1);
       await expect(numbers.get('timed', { at: new Date(0) })).rejects.toThrow('HF_COMPACTED');
       for (const options of [{ at, revision: 1 }, { at: new Date(Number.NaN) }, { at: new Date('2200') }])
         await expect(numbers.get('timed', options)).rejects.toThrow('HF_BAD_REQUEST');
-      const change = db.query("DELETE FROM default WHERE key = 'timed-clock'", [], { at });
+      const change = db.query("DELETE FROM default WHERE _key = 'timed-clock'", [], { at });
       await expect(change.changes()).rejects.toThrow(/HF_BAD_REQUEST|HF_QUERY_INVALID/);
     });
 

@@ -198,7 +198,7 @@ describe.each(WAYS.toSorted((a, b) => b.localeCompare(a)))('over %s', (way) => {
       tx.fence(lock);
       tx.enqueue(queue, 4);
       tx.acknowledge(second);
-      return tx.query(sql`SELECT name FROM "default" WHERE key IN (${'t'}, ${'u'})`).all();
+      return tx.query(sql`SELECT name FROM "default" WHERE _key IN (${'t'}, ${'u'})`).all();
     });
     expect(rows).toEqual([{ name: 'T2' }]);
     expect((await queue.receive({ maxMessages: 9 })).map(({ body }) => body)).toEqual([3, 4]);
@@ -218,8 +218,9 @@ describe.each(WAYS.toSorted((a, b) => b.localeCompare(a)))('over %s', (way) => {
     await indexes.create('users', 'by_name', ['name']);
     await untilReady();
     expect(await indexes.verify('users', 'by_name')).toMatchObject({ missing: [], foreign: [] });
-    const query = () => track('Query', db.query<{ key: string }>(`SELECT key FROM users WHERE name = 'Bob'`));
-    const bob = [{ key: 'bob' }];
+    const query = () =>
+      track('Query', db.query<{ _key: string }>(`SELECT _key FROM users WHERE name = 'Bob'`));
+    const bob = [{ _key: 'bob' }];
     expect([await query(), await query().all(), await query().catch(), await query().finally()]).toEqual([
       bob,
       bob,
@@ -229,7 +230,7 @@ describe.each(WAYS.toSorted((a, b) => b.localeCompare(a)))('over %s', (way) => {
     expect([await query().first(), await query().page()]).toMatchObject([bob[0], { rows: bob }]);
     expect(
       JSON.stringify(
-        await track('Query', db.query(`EXPLAIN SELECT key FROM users WHERE name = 'Bob'`)).plan(),
+        await track('Query', db.query(`EXPLAIN SELECT _key FROM users WHERE name = 'Bob'`)).plan(),
       ),
     ).toContain('by_name');
     expect(await track('Query', db.query('UPDATE users SET age = 1 WHERE TRUE')).changes()).toMatchObject({

@@ -33,7 +33,7 @@ describe.each(['nodesUrl', 'gatewayUrl'] as const)('the lease of a key through %
     await using db = await connect(cluster[way], { token: cluster.rootKey });
     const rows = db.keyspace(keyspace);
     await db.transaction(async (tx) => {
-      await tx.query(`UPDATE "${keyspace}" SET n = 1 WHERE key = 'leased'`);
+      await tx.query(`UPDATE "${keyspace}" SET n = 1 WHERE _key = 'leased'`);
     });
     const key = utf8('leased');
     const transaction = { checks: [], success: [{ kind: OpKind.get, key }], failure: [] };

@@ -211,9 +211,9 @@ describe.each(WAYS)('patches through %s', (way) => {
 
   it('of a statement leave the expiry visible to the next one in the transaction', async () => {
     await items.set('expiring', { stock: 1 }, { ttlMs: 3_600_000 });
-    const purge = `DELETE FROM "${name}" WHERE key = 'expiring' AND expires_at IS NULL`;
+    const purge = `DELETE FROM "${name}" WHERE _key = 'expiring' AND _expires_at IS NULL`;
     await db.transaction(async (tx) => {
-      await tx.query(`UPDATE "${name}" SET stock = 2 WHERE key = 'expiring'`);
+      await tx.query(`UPDATE "${name}" SET stock = 2 WHERE _key = 'expiring'`);
       await tx.query(purge);
     });
     expect((await items.get('expiring'))?.value).toEqual({ stock: 2 });
@@ -244,7 +244,7 @@ it('a transaction that has begun scans a keyspace that its client does not know 
     early.transaction(async (tx) => {
       await tx.in(early.keyspace('default')).get('any');
       const rows = await tx.query(`SELECT n FROM "${keyspace}"`);
-      await tx.query(`INSERT INTO "${keyspace}" (key, n) VALUES ('b', ${rows.length + 1})`);
+      await tx.query(`INSERT INTO "${keyspace}" (_key, n) VALUES ('b', ${rows.length + 1})`);
     });
   await select('patches-late');
   expect((await other.keyspace('patches-late').get('b'))?.value).toEqual({ n: 2 });
@@ -280,7 +280,7 @@ it('a transaction that reads a key without a grant fails with the reason', async
   const { key: token } = await root.access.createKey({ tenant: 'shop', grants });
   await using db = await connect(cluster.gatewayUrl, { token });
   const read = (keys: readonly string[]): Promise<unknown> =>
-    db.transaction((tx) => tx.query('SELECT * FROM default WHERE key IN $1', [keys]).all());
+    db.transaction((tx) => tx.query('SELECT * FROM default WHERE _key IN $1', [keys]).all());
   // As outside of a transaction, a statement omits such a row.
   expect(await read(['mine/a', 'other'])).toEqual([]);
   const get = (keys: readonly string[]): Promise<unknown> =>

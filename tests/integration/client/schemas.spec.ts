@@ -62,10 +62,10 @@ describe.each(WAYS)('schemas through %s', (way) => {
       );
     await expect(db.query(`UPDATE ${name} SET status = 'clsoed' WHERE TRUE`)).rejects.toMatchObject(status);
     await expect(
-      db.query(`INSERT INTO ${name} (key, status) VALUES ('b', 'open'), ('z', 'x')`),
+      db.query(`INSERT INTO ${name} (_key, status) VALUES ('b', 'open'), ('z', 'x')`),
     ).rejects.toMatchObject(status);
-    expect(await db.query(`SELECT key, status, votes FROM ${name}`)).toEqual([
-      { key: 'a', ...OPEN, votes: 3 },
+    expect(await db.query(`SELECT _key, status, votes FROM ${name}`)).toEqual([
+      { _key: 'a', ...OPEN, votes: 3 },
     ]);
   });
 
@@ -85,15 +85,15 @@ describe.each(WAYS)('schemas through %s', (way) => {
     await db.query(`UPDATE ${name} REMOVE old WHERE old = 1`);
     await db.schemas.validate(name);
     const rejected = [
-      `SELECT key FROM ${name} WHERE staus = 'open'`,
+      `SELECT _key FROM ${name} WHERE staus = 'open'`,
       `SELECT staus FROM ${name} ORDER BY staus`,
-      `SELECT key FROM ${name} ORDER BY status.code`,
-      `SELECT key FROM "default" WHERE key IN (SELECT staus FROM ${name})`,
-      `SELECT t.staus FROM "default" d JOIN ${name} t ON t.key = d.anything`,
+      `SELECT _key FROM ${name} ORDER BY status.code`,
+      `SELECT _key FROM "default" WHERE _key IN (SELECT staus FROM ${name})`,
+      `SELECT t.staus FROM "default" d JOIN ${name} t ON t._key = d.anything`,
       `DELETE FROM ${name} WHERE staus IS NULL`,
-      `SELECT key FROM ${name} WHERE ANY e IN status SATISFIES e.v = 1 END`,
+      `SELECT _key FROM ${name} WHERE ANY e IN status SATISFIES e.v = 1 END`,
       `SELECT e.v FROM ${name}, UNNEST(status) AS e`,
-      `INSERT INTO ${name} (key, status) VALUES ('a', 'open') ON CONFLICT (key) DO UPDATE SET status = excluded.staus`,
+      `INSERT INTO ${name} (_key, status) VALUES ('a', 'open') ON CONFLICT (_key) DO UPDATE SET status = excluded.staus`,
     ];
     for (const statement of rejected)
       await expect(db.query(statement), statement).rejects.toMatchObject({
@@ -165,9 +165,9 @@ describe.each(WAYS)('schemas through %s', (way) => {
     const { name } = await create();
     const source = '{"maximum":9007199254740993}';
     expect(await db.schemas.set(name, source)).toMatchObject({ source, state: 'valid' });
-    await db.query(`INSERT INTO ${name} (key, value) VALUES ('a', 9007199254740993)`);
+    await db.query(`INSERT INTO ${name} (_key, _value) VALUES ('a', 9007199254740993)`);
     await expect(
-      db.query(`INSERT INTO ${name} (key, value) VALUES ('b', 9007199254740994)`),
+      db.query(`INSERT INTO ${name} (_key, _value) VALUES ('b', 9007199254740994)`),
     ).rejects.toMatchObject(violates('', 'maximum'));
   });
 

@@ -73,14 +73,14 @@ describe('the client library', () => {
     const key = `q-${way.replace('://', '')}`;
     await over.keyspace<Person>('default').set(key, { city: 'Genf', age: 7 });
     const found = over.query<{ age: number }>(
-      sql`SELECT age FROM default WHERE city = ${'Genf'} AND key = ${key}`,
+      sql`SELECT age FROM default WHERE city = ${'Genf'} AND _key = ${key}`,
     );
     expect(await found.all()).toEqual([{ age: 7 }]);
     expect(await found.first()).toEqual({ age: 7 });
-    const all = await over.query('SELECT key FROM default ORDER BY key', [], { pageSize: 50 }).all();
+    const all = await over.query('SELECT _key FROM default ORDER BY _key', [], { pageSize: 50 }).all();
     expect(all.length).toBeGreaterThanOrEqual(PEOPLE);
-    expect(all).toEqual(all.toSorted((a, b) => (String(a['key']) < String(b['key']) ? -1 : 1)));
-    const changed = await over.query(sql`UPDATE default SET age = age * 2 WHERE key = ${key}`).changes();
+    expect(all).toEqual(all.toSorted((a, b) => (String(a['_key']) < String(b['_key']) ? -1 : 1)));
+    const changed = await over.query(sql`UPDATE default SET age = age * 2 WHERE _key = ${key}`).changes();
     expect(changed).toMatchObject({ changed: 1, failed: 0 });
     expect((await over.keyspace<Person>('default').get(key))?.value).toEqual({ city: 'Genf', age: 14 });
     expect(JSON.stringify(await over.query('EXPLAIN SELECT * FROM default').plan())).toContain('full scan');
@@ -91,7 +91,7 @@ describe('the client library', () => {
 
   it.each(WAYS)('gives up atomicity on request, over %s', async (way) => {
     await using over = await cluster.connect(way);
-    const statement = sql`UPDATE default SET age = age WHERE key = ${keyOf(0)}`;
+    const statement = sql`UPDATE default SET age = age WHERE _key = ${keyOf(0)}`;
     expect(await over.query(statement, [], { atomic: false }).changes()).toMatchObject({
       changed: 1,
       atomic: false,
@@ -104,7 +104,7 @@ describe('the client library', () => {
     take.mockImplementation((_, bytes) => {
       if (bytes > 100_000) throw new MemoryRefusal('full');
     });
-    const refused = await query("DELETE FROM default WHERE key = 'padded' RETURNING pad");
+    const refused = await query("DELETE FROM default WHERE _key = 'padded' RETURNING pad");
     expect(refused).toMatchObject({ code: 'HF_OVERLOADED', outcome: 'applied' });
     expect(await db.keyspace('default').get('padded')).toBeUndefined();
   });
@@ -149,12 +149,13 @@ describe('the client library', () => {
 
 describe('a query', () => {
   it('finds rows of all ranges, in order', async () => {
-    const text = 'SELECT key, age FROM default WHERE city = $1 AND age >= 80 ORDER BY age DESC, key LIMIT 7';
+    const text =
+      'SELECT _key, age FROM default WHERE city = $1 AND age >= 80 ORDER BY age DESC, _key LIMIT 7';
     const wanted = Array.from({ length: PEOPLE }, (_, i) => ({ key: keyOf(i), ...personOf(i) }))
       .filter(({ city, age = 0 }) => city === 'Bern' && age >= 80)
       .sort((a, b) => (b.age ?? 0) - (a.age ?? 0) || (a.key < b.key ? -1 : 1))
       .slice(0, 7)
-      .map(({ key, age }) => ({ key, age }));
+      .map(({ key, age }) => ({ _key: key, age }));
     expect((await query(text, ['Bern'])).rows).toEqual(wanted);
     await createIndex('by-city', ['city', { path: 'age', order: 'desc' }]);
     expect((await query(text, ['Bern'])).rows).toEqual(wanted);
@@ -163,9 +164,9 @@ describe('a query', () => {
   });
 
   it.each([
-    'SELECT key FROM default',
-    'SELECT key FROM default ORDER BY age, key DESC',
-    "SELECT key FROM default WHERE city = 'Zug' ORDER BY age DESC",
+    'SELECT _key FROM default',
+    'SELECT _key FROM default ORDER BY age, _key DESC',
+    "SELECT _key FROM default WHERE city = 'Zug' ORDER BY age DESC",
     'SELECT age, COUNT(*) AS n FROM default GROUP BY age ORDER BY n DESC, age',
   ])('comes in pages of one snapshot: %s', async (text) => {
     const whole = await query(text);
@@ -205,11 +206,11 @@ describe('a query', () => {
   });
 
   it('returns the position of a syntax error', async () => {
-    expect(await query('SELECT key FORM people')).toMatchObject({
+    expect(await query('SELECT _key FORM people')).toMatchObject({
       code: 'HF_QUERY_INVALID',
       detail: expect.stringContaining('line 1, column 12') as string,
     });
-    expect(await query('SELECT key FROM nowhere')).toMatchObject({ code: 'HF_KEYSPACE_NOT_FOUND' });
+    expect(await query('SELECT _key FROM nowhere')).toMatchObject({ code: 'HF_KEYSPACE_NOT_FOUND' });
   });
 });
 
@@ -241,8 +242,8 @@ describe('statements and values through a gateway', () => {
       outcome: 'applied',
     });
     expect(await over.operation('raise')).toMatchObject({ kind: OpKind.query, succeeded: true });
-    const row = { value: { n: 2 }, expires_at: null };
-    expect(await over.query('SELECT value, expires_at FROM once').all()).toEqual([row, row, row]);
+    const row = { _value: { n: 2 }, _expires_at: null };
+    expect(await over.query('SELECT _value, _expires_at FROM once').all()).toEqual([row, row, row]);
   });
 
   it('checks JSON values in the same way in every request', async () => {
@@ -263,7 +264,7 @@ describe('statements and values through a gateway', () => {
         };
         found.push(results?.[0].status ?? batch.status);
       }
-      const statement = `{"query":"SELECT key FROM deep WHERE value = $1","parameters":[${value}]}`;
+      const statement = `{"query":"SELECT _key FROM deep WHERE _value = $1","parameters":[${value}]}`;
       return [...found, (await send('POST', 'query', statement)).status];
     };
     expect(new Set(await statuses(nested(256)))).toEqual(new Set([200]));
@@ -271,8 +272,8 @@ describe('statements and values through a gateway', () => {
     expect(new Set(await statuses('{"a":1,}'))).toEqual(new Set([400]));
     await using over = await cluster.connect('http://');
     const deepest: unknown = JSON.parse(nested(256));
-    expect(await over.query('SELECT * FROM deep WHERE value = $1', [deepest]).all()).toEqual([
-      { key: 'k', value: deepest },
+    expect(await over.query('SELECT * FROM deep WHERE _value = $1', [deepest]).all()).toEqual([
+      { _key: 'k', _value: deepest },
     ]);
     expect(await over.keyspace('deep').getMany(['k'])).toMatchObject([{ value: deepest }]);
   });
@@ -294,7 +295,7 @@ describe.each(['tcp', 'http'])('over %s', (transport) => {
     };
     const hint =
       "items.sku is missing in rows in which items is an array; to search its elements, write 'x' IN items[*].sku";
-    for (const verb of ['SELECT key', 'SELECT COUNT(*)', 'DELETE'])
+    for (const verb of ['SELECT _key', 'SELECT COUNT(*)', 'DELETE'])
       expect(await warningsOf(`${verb} FROM ${name} WHERE items.sku = 'A'`), verb).toEqual([hint]);
     expect(
       await warningsOf(`SELECT owner.name, items[0].sku FROM ${name} WHERE 'A' IN items[*].sku`),

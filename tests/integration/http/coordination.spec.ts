@@ -301,7 +301,7 @@ describe('rights', () => {
     ['PUT /v1/keyspaces/_leases/indexes/i', { fields: ['a'] }],
     ['POST /v1/keyspaces/_leases/locks/a:acquire'],
     ['POST /v1/transactions', { then: [{ op: 'get', keyspace: '_leases', key: 'a' }] }],
-    ['POST /v1/query', { query: 'SELECT key FROM "_leases"' }],
+    ['POST /v1/query', { query: 'SELECT _key FROM "_leases"' }],
     ['POST /v1/cluster/ranges/splits', { keyspace: '_leases', key: 'a' }],
     ['POST /v1/api-keys', { tenant: 'a', grants: [grant('read', '', '_leases')] }],
   ])('do not let even the root key reach an internal keyspace: %s', async (...request) => {
@@ -323,7 +323,7 @@ it(
     const batch = db.batch();
     for (let i = 0; i < 3000; i++) batch.set(db.keyspace('default'), `quota/${i}`, i);
     await batch.send();
-    await send('POST /v1/query', { query: 'SELECT SUM(value) AS n FROM default' });
+    await send('POST /v1/query', { query: 'SELECT SUM(_value) AS n FROM default' });
     const read = (): Promise<Shown> => send('GET keys/quota/1');
     const answers = [
       await read(),

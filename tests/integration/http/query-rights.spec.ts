@@ -58,19 +58,19 @@ async function query(http: Http, text: string, more: object = {}): Promise<Recor
 }
 
 const STATEMENTS = [
-  'SELECT key, owner, pay FROM default ORDER BY key',
-  'SELECT owner, pay FROM default WHERE pay = 1003 ORDER BY key',
-  'SELECT key FROM default ORDER BY pay DESC, key LIMIT 5',
-  'SELECT key, pay FROM default ORDER BY pay LIMIT 3 OFFSET 2',
-  "SELECT key FROM default WHERE key >= 'b'",
+  'SELECT _key, owner, pay FROM default ORDER BY _key',
+  'SELECT owner, pay FROM default WHERE pay = 1003 ORDER BY _key',
+  'SELECT _key FROM default ORDER BY pay DESC, _key LIMIT 5',
+  'SELECT _key, pay FROM default ORDER BY pay LIMIT 3 OFFSET 2',
+  "SELECT _key FROM default WHERE _key >= 'b'",
   'SELECT COUNT(*) AS n, MAX(pay) AS most, COUNT(DISTINCT owner) AS owners FROM default',
   "SELECT COUNT(*) AS n FROM default WHERE team = 't1' OR pay > 1007",
   'SELECT owner, COUNT(*) AS n, SUM(pay) AS pay FROM default GROUP BY owner HAVING COUNT(*) > 0',
   'SELECT DISTINCT owner FROM default',
-  "SELECT key FROM default WHERE 'g1' IN tags ORDER BY key",
-  'SELECT key FROM default WHERE pay = (SELECT MAX(pay) FROM default)',
-  'SELECT a.key, b.owner FROM default a JOIN default b ON b.pay = a.pay',
-  "SELECT b.owner FROM default a LEFT JOIN default b ON b.key = 'a' || CAST(a.pay - 1000 AS TEXT)",
+  "SELECT _key FROM default WHERE 'g1' IN tags ORDER BY _key",
+  'SELECT _key FROM default WHERE pay = (SELECT MAX(pay) FROM default)',
+  'SELECT a._key, b.owner FROM default a JOIN default b ON b.pay = a.pay',
+  "SELECT b.owner FROM default a LEFT JOIN default b ON b._key = 'a' || CAST(a.pay - 1000 AS TEXT)",
 ];
 const EXPLAINED = STATEMENTS.flatMap((text) => [`EXPLAIN ${text}`, `EXPLAIN ANALYZE ${text}`]);
 
@@ -100,7 +100,7 @@ it('a cursor names no row of others', async () => {
   let cursor: string | undefined;
   let rows = 0;
   do {
-    const page = await query(acme, 'SELECT key FROM default WHERE pay > 0 ORDER BY pay', {
+    const page = await query(acme, 'SELECT _key FROM default WHERE pay > 0 ORDER BY pay', {
       limit: 7,
       cursor,
     });
@@ -115,7 +115,7 @@ it('a cursor names no row of others', async () => {
 it('a token for a prefix changes nothing else', async () => {
   const count = async (condition: string): Promise<unknown> =>
     (await query(cluster.http, `SELECT COUNT(*) AS n FROM default WHERE ${condition}`))['rows'];
-  const others = await count("key NOT LIKE 'acme/%'");
+  const others = await count("_key NOT LIKE 'acme/%'");
   const plan = await query(acme, 'EXPLAIN DELETE FROM default WHERE TRUE');
   expect(JSON.stringify(plan)).not.toContain('estimatedRows');
   expect(await query(acme, 'UPDATE default SET seen = TRUE WHERE pay > 0')).toMatchObject({
@@ -135,15 +135,15 @@ it('a token that may only read changes nothing', async () => {
   const made = await cluster.http.request('POST', '/v1/api-keys', { headers: HEADERS, body });
   const reader = new Http(cluster.gatewayUrl, (parseBody(made) as { readonly key: string }).key);
   try {
-    const all = "SELECT COUNT(*) AS n FROM default WHERE key LIKE 'beta/%'";
+    const all = "SELECT COUNT(*) AS n FROM default WHERE _key LIKE 'beta/%'";
     const { rows } = await query(cluster.http, all);
     expect(await query(reader, 'SELECT COUNT(*) AS n FROM default')).toMatchObject({ rows });
     expect(await query(reader, 'DELETE FROM default WHERE TRUE')).toMatchObject({ code: 'HF_FORBIDDEN' });
-    expect(await query(reader, 'SELECT key FROM other')).toMatchObject({ code: 'HF_KEYSPACE_NOT_FOUND' });
+    expect(await query(reader, 'SELECT _key FROM other')).toMatchObject({ code: 'HF_KEYSPACE_NOT_FOUND' });
     await cluster.http.request('POST', '/v1/keyspaces', { headers: HEADERS, body: '{"name": "hidden"}' });
     for (const text of [
       'SELECT (SELECT COUNT(*) FROM hidden)',
-      'SELECT h.key FROM default d JOIN hidden h ON h.key = d.key',
+      'SELECT h._key FROM default d JOIN hidden h ON h._key = d._key',
     ]) {
       expect(await query(cluster.http, text)).toHaveProperty('rows');
       expect(await query(reader, text)).toMatchObject({ code: 'HF_KEYSPACE_NOT_FOUND' });
@@ -184,8 +184,8 @@ it('validates the reads of a transaction among the rows of its token only', asyn
     return parseBody(await http.request('POST', '/v1/transactions', { headers: HEADERS, body }));
   };
   const put = (key: string): Promise<unknown> => cluster.http.put(key, '{"pay":7}', HEADERS);
-  const other = await read('SELECT key FROM default WHERE pay = 8');
-  const reads = await read('SELECT key FROM default WHERE pay = 7');
+  const other = await read('SELECT _key FROM default WHERE pay = 8');
+  const reads = await read('SELECT _key FROM default WHERE pay = 7');
   await put('beta/phantom');
   expect(await commit(acme, { reads: other }, { reads })).toMatchObject({ succeeded: true });
   await put('acme/phantom');
@@ -201,8 +201,8 @@ it('validates the reads of a transaction among the rows of its token only', asyn
     expect(await commit(http, check)).toMatchObject({ code: 'HF_BAD_REQUEST' });
   const writes = ['acme/own', 'beta/own'].map((key) => ({ op: 'put', key, value: { pay: 8 } }));
   expect(
-    await query(acme, 'SELECT key FROM default WHERE pay = 8', { transaction: { writes } }),
+    await query(acme, 'SELECT _key FROM default WHERE pay = 8', { transaction: { writes } }),
   ).toMatchObject({
-    rows: [{ key: 'acme/own' }],
+    rows: [{ _key: 'acme/own' }],
   });
 });

@@ -64,7 +64,7 @@ const REQUESTS: Readonly<Record<Caller, Readonly<Record<string, object | null>>>
     'DELETE ~/keys?prefix=x': null,
     'POST /v1/batch': { operations: steps('delete') },
     'POST /v1/transactions': { then: steps('delete') },
-    'POST /v1/query': { query: "INSERT INTO roles (key, n) VALUES ('x', 1)" },
+    'POST /v1/query': { query: "INSERT INTO roles (_key, n) VALUES ('x', 1)" },
     'POST /v1/tokens': { grants: [{ role: 'write', keyspace: 'roles' }] },
     'POST /v1/leases': { ttl_ms: 60_000 },
     'POST /v1/leases/1:renew': null,

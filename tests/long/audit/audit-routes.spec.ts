@@ -317,8 +317,8 @@ describe('denials', () => {
     ]);
     const denial = { action: 'auth.authorize', outcome: 'denied', code: 'HF_FORBIDDEN', keyspace: 'shared' };
     for (const [body, records] of [
-      [{ query: "INSERT INTO shared (key, n) VALUES ('own/a', 1)" }, []],
-      [{ query: "INSERT INTO shared (key, n) VALUES ('c', 1)" }, [denial]],
+      [{ query: "INSERT INTO shared (_key, n) VALUES ('own/a', 1)" }, []],
+      [{ query: "INSERT INTO shared (_key, n) VALUES ('c', 1)" }, [denial]],
       [{ query: 'UPDATE shared SET n = 2 WHERE TRUE' }, [denial]],
       [{ query: 'DELETE FROM shared WHERE TRUE', atomic: false }, [denial]],
     ] as const) {

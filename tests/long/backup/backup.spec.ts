@@ -111,7 +111,7 @@ describe('a backup of a cluster', () => {
     // The same request again, as a client sends it that had no answer from the old cluster.
     expect(await copy.set('order', 1, once)).toMatchObject({ revision: first.revision });
     expect((await copy.set('order', 2)).revision).toBeGreaterThan(backup.revision);
-    const inBern = await target.db.query("SELECT key FROM users WHERE city = 'Bern'").all();
+    const inBern = await target.db.query("SELECT _key FROM users WHERE city = 'Bern'").all();
     expect(inBern).toHaveLength(100);
     expect((await target.db.keyspaces.describe('users'))?.valueBytesMax).toBe(4096);
     // It is no new cluster any more, and goes on taking writes while it refuses.

@@ -456,7 +456,7 @@ const SURFACES: Readonly<Record<string, Surface>> = {
       ...coordinatedParts(db),
       in: [space(db)],
       query: [
-        ofType('DELETE FROM "default" WHERE key = \'a\''),
+        ofType('DELETE FROM "default" WHERE _key = \'a\''),
         optional(list([], [undefined])),
         options({ bigint: flag }),
       ],
@@ -761,12 +761,12 @@ describe.each(['holdfast://', 'http://'])('over %s', (way) => {
   });
 
   it('inserts and returns rows, also inside a transaction', async () => {
-    const upsert = `INSERT INTO "default" (key, n) VALUES ('up/1', 1), ('up/2', 1)
+    const upsert = `INSERT INTO "default" (_key, n) VALUES ('up/1', 1), ('up/2', 1)
       ON CONFLICT DO UPDATE SET n = n + excluded.n RETURNING n`;
     expect(await db.query(upsert)).toEqual([{ n: 1 }, { n: 1 }]);
     const twice = await db.transaction(async (tx) => [await tx.query(upsert), await tx.query(upsert)]);
     expect(twice.flat()).toEqual([{ n: 2 }, { n: 2 }, { n: 3 }, { n: 3 }]);
-    const deleted = db.query(`DELETE FROM "default" WHERE key LIKE 'up/%' RETURNING n`);
+    const deleted = db.query(`DELETE FROM "default" WHERE _key LIKE 'up/%' RETURNING n`);
     expect([await deleted, await deleted.changes()]).toMatchObject([
       [{ n: 3 }, { n: 3 }],
       { changed: 2, atomic: true },

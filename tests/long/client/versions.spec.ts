@@ -228,7 +228,7 @@ describe('version 2 among version 1, in the simulator', () => {
         { ttlMs: 600_000 },
       ),
     );
-    const update = client.query(`UPDATE "default" SET n = 1 WHERE key IN ('e1', 'e2')`);
+    const update = client.query(`UPDATE "default" SET n = 1 WHERE _key IN ('e1', 'e2')`);
     expect(await settled(update.changes())).toMatchObject({ value: { changed: 2, atomic: false } });
     expect(await settled(client.cluster.status())).toMatchObject({
       value: { formats: PROTOCOL_VERSION_MAX },

@@ -102,7 +102,7 @@ it('a leaderless keyspace serves its clients while two of three nodes are dead',
     await http.request('POST', `${KEYS}/42:change`, { body: '{"add": ["pen"]}', headers: JSON_TYPE }),
     await http.request('GET', '/v1/keyspaces/carts/watch'),
     await http.request('POST', '/v1/query', {
-      body: JSON.stringify({ query: 'SELECT key FROM carts' }),
+      body: JSON.stringify({ query: 'SELECT _key FROM carts' }),
       headers: JSON_TYPE,
     }),
     await http.request('POST', '/v1/transactions', {

@@ -204,7 +204,7 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
     await tab.press('Run');
     await tab.row('users/ada', LARGE).waitFor();
     expect(await tab.page.getByRole('columnheader').allTextContents()).toEqual([
-      'key',
+      '_key',
       'name',
       'city',
       'id',
@@ -212,7 +212,7 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
     ]);
     await tab.expectAccessible();
     expect(await exported('Export CSV')).toBe(
-      `"key","name","city","id","note"\r\n"users/ada","Ada","Bern",${LARGE},"'=1+1"\r\n"users/bob","Bob","Bern",,\r\n`,
+      `"_key","name","city","id","note"\r\n"users/ada","Ada","Bern",${LARGE},"'=1+1"\r\n"users/bob","Bob","Bern",,\r\n`,
     );
     expect(await exported('Export JSON')).toContain(ADA);
 
@@ -229,9 +229,9 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
   it('exports the rows beyond the first page, and asks before it drops an index', async () => {
     for (const first of [0, 100, 200]) {
       const rows = Array.from({ length: 100 }, (_, i) => `('n/${first + i}', ${first + i})`);
-      await api('POST', 'query', { query: `INSERT INTO default (key, value) VALUES ${rows.join()}` });
+      await api('POST', 'query', { query: `INSERT INTO default (_key, _value) VALUES ${rows.join()}` });
     }
-    await replaceText(editor(), 'SELECT value FROM default');
+    await replaceText(editor(), 'SELECT _value FROM default');
     await tab.press('Run');
     await tab.seen('rows so far');
     expect(new Set((await exported('Export CSV')).trim().split('\r\n')).size).toBe(301);
@@ -445,7 +445,7 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
   });
 
   it('shows a slow query with its plan', async () => {
-    const query = 'SELECT COUNT(*) AS n FROM default WHERE value > $1';
+    const query = 'SELECT COUNT(*) AS n FROM default WHERE _value > $1';
     await until('the gateway has planned a slow query', WAIT_MS_MAX, async () => {
       await api('POST', 'query', { query, parameters: [7] });
       const { queries } = await api<{ queries: { query: string; plan?: object }[] }>('GET', 'slow-queries');
@@ -684,7 +684,7 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
     await api('POST', 'keyspaces', { name: 'many' });
     for (let first = 0; first < 1100; first += 100) {
       const rows = Array.from({ length: 100 }, (_, i) => `('${first + i}', {n: 0})`);
-      await api('POST', 'query', { query: `INSERT INTO many (key, value) VALUES ${rows.join()}` });
+      await api('POST', 'query', { query: `INSERT INTO many (_key, _value) VALUES ${rows.join()}` });
     }
     const lostPages = new Set<boolean>();
     await tab.page.route('**/gateway/query', async (route) => {

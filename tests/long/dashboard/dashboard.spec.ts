@@ -103,12 +103,12 @@ describe('the dashboard, in a browser', skipIf(CHROMIUM === undefined, 'needs Ch
   it('runs a statement, draws its plan, and asks before it changes rows', async () => {
     const json = { 'content-type': 'application/json' };
     for (const n of [1, 2]) await cluster.http.put(`rows/${n}`, JSON.stringify({ n }), json);
-    await open(`?view=query&q=${encodeURIComponent("SELECT n FROM default WHERE key LIKE 'rows/%'")}`);
+    await open(`?view=query&q=${encodeURIComponent("SELECT n FROM default WHERE _key LIKE 'rows/%'")}`);
     await press('Run');
     await seen('2 rows');
     await press('Plan');
     await page.getByRole('list', { name: /^Plan/ }).getByText('range', { exact: false }).first().waitFor();
-    await replaceText(page.getByLabel('Statement'), "DELETE FROM default WHERE key = 'rows/1'");
+    await replaceText(page.getByLabel('Statement'), "DELETE FROM default WHERE _key = 'rows/1'");
     await press('Run');
     await page.getByRole('dialog').getByRole('button', { name: 'Run' }).click();
     await seen('1 changed');

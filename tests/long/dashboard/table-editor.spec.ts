@@ -237,7 +237,7 @@ describe('the table of the console, in a browser', skipIf(CHROMIUM === undefined
     await tab.seen('Done: 2 rows written, 0 refused.');
     await tab.press('Close', tab.dialog);
     await cell('a', LARGE).waitFor();
-    await tab.press('Sort by key');
+    await tab.press('Sort by _key');
     await beginsWith('b', 'a');
   });
 

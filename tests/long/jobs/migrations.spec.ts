@@ -75,7 +75,7 @@ it('holdfast migrate changes each row once after it was killed, beside writers o
   let [isDone, hits] = [false, 0];
   const write = async (): Promise<void> => {
     while (!isDone) {
-      await db.query("UPDATE m SET hits = hits + 1 WHERE key = 'k9000'");
+      await db.query("UPDATE m SET hits = hits + 1 WHERE _key = 'k9000'");
       hits++;
     }
   };
@@ -128,7 +128,7 @@ it('a job needs the rights for all keys that it reads and writes', async () => {
   await created.ended;
   const start = async (query: string): Promise<number | null> =>
     (await startCli(['job', 'start', 'statement', `query=${query}`, '--admin', admin.url], token).ended).code;
-  expect(await start("DELETE FROM j WHERE key = 'k1'")).toBe(0);
+  expect(await start("DELETE FROM j WHERE _key = 'k1'")).toBe(0);
   expect(await start('DELETE FROM m WHERE TRUE')).toBe(4);
   expect(await start('INSERT INTO j SELECT * FROM m')).toBe(4);
   expect(await start('DELETE FROM j')).toBe(1);
@@ -137,7 +137,7 @@ it('a job needs the rights for all keys that it reads and writes', async () => {
 
 it('an evaluated step works only for the row that it was returned for', async () => {
   await using http = await connect(cluster.gatewayUrl, { token: cluster.rootKey });
-  const text = "UPDATE m SET n = 7 WHERE key < 'k1'";
+  const text = "UPDATE m SET n = 7 WHERE _key < 'k1'";
   const page = await http.statements.page({
     text,
     parameters: [],
@@ -174,15 +174,15 @@ it('a token for a prefix changes its own rows in batches, and learns which row f
     writeFileSync(join(directory, file), text);
     return startCli(['migrate', directory, '--keyspace', 'p_records', ...flags], token).ended;
   };
-  const both = 'UPDATE p SET n = n + 1 WHERE TRUE; INSERT INTO p_copy (key, n) SELECT UPPER(key), n FROM p';
+  const both = 'UPDATE p SET n = n + 1 WHERE TRUE; INSERT INTO p_copy (_key, n) SELECT UPPER(_key), n FROM p';
   expect((await run('1.sql', both)).out).toContain('applied, 4444 rows changed');
   expect(await countByN('p')).toEqual([
     { n: 0, c: ROWS - 2222 },
     { n: 1, c: 2222 },
   ]);
-  const repeated = "UPDATE p SET u = REPLACE(key, 'k7500', 'k2') WHERE TRUE";
+  const repeated = "UPDATE p SET u = REPLACE(_key, 'k7500', 'k2') WHERE TRUE";
   expect((await run('2.sql', repeated)).out).toContain('2.sql:1: the row k7500: index u');
-  await db.query("DELETE FROM p WHERE key = 'k7500'");
+  await db.query("DELETE FROM p WHERE _key = 'k7500'");
   expect(await run('2.sql', repeated, '--if-replaced', 'restart')).toMatchObject({ code: 0 });
 });
 

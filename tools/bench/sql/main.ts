@@ -44,7 +44,7 @@ const STATEMENTS: Readonly<Record<string, readonly [ours: string, theirs: string
     "SELECT doc->>'shop', SUM((doc->'total')::numeric) FROM orders GROUP BY 1",
   ],
   'join by key': [
-    'SELECT o.id, o.total, s.name FROM orders o JOIN shops s ON s.key = o.shop WHERE o.day = 7',
+    'SELECT o.id, o.total, s.name FROM orders o JOIN shops s ON s._key = o.shop WHERE o.day = 7',
     "SELECT o.doc->'id', o.doc->'total', s.doc->'name' FROM orders o JOIN shops s ON s.key = o.doc->>'shop' WHERE o.doc->'day' = '7'",
   ],
   'all pages of a sort': [

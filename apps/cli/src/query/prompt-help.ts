@@ -1,11 +1,11 @@
 /** What `help` prints at the prompt. */
 export const PROMPT_HELP = `A statement ends with ";", and can have several lines. Examples:
 
-  SELECT key, name FROM users WHERE age >= 18 ORDER BY name LIMIT 10;
+  SELECT _key, name FROM users WHERE age >= 18 ORDER BY name LIMIT 10;
   SELECT city, COUNT(*) FROM users GROUP BY city;
-  INSERT INTO users (key, name, age) VALUES ('ada', 'Ada', 36);
-  UPDATE users SET age = age + 1 WHERE key = 'ada';
-  DELETE FROM users WHERE key = 'ada';
+  INSERT INTO users (_key, name, age) VALUES ('ada', 'Ada', 36);
+  UPDATE users SET age = age + 1 WHERE _key = 'ada';
+  DELETE FROM users WHERE _key = 'ada';
   CREATE UNIQUE INDEX by_email ON users (email);
   EXPLAIN SELECT * FROM users WHERE email = 'ada@example.com';
 

@@ -107,7 +107,7 @@ export function randomCondition(random: Prng, depth = 0, fields: readonly string
     case 4:
       return `${literal(random)} ${randomPick(random, ['IN tags', '= ANY(tags)', '<> ALL(tags)'])}`;
     case 5:
-      return `key ${randomPick(random, ['<', '>=', '<>'])} 'k${randomInteger(random, 0, 40)}'`;
+      return `_key ${randomPick(random, ['<', '>=', '<>'])} 'k${randomInteger(random, 0, 40)}'`;
     case 6:
       return `${field} ${randomPick(random, ['=', '<', '>='])} ${randomPick(random, FIELDS)}`;
     case 7:
@@ -146,7 +146,7 @@ export function randomExpressionCondition(random: Prng): string {
 export function randomOrder(random: Prng): string {
   const items = Array.from({ length: randomInteger(random, 1, 2) }, () => {
     const nulls = randomChance(random, 0.2) ? ` NULLS ${randomPick(random, ['FIRST', 'LAST'])}` : '';
-    return `${randomPick(random, ['a', 'b', 'd.x', 'key'])}${randomPick(random, ['', ' DESC'])}${nulls}`;
+    return `${randomPick(random, ['a', 'b', 'd.x', '_key'])}${randomPick(random, ['', ' DESC'])}${nulls}`;
   });
   return ` ORDER BY ${items.join(', ')}`;
 }

@@ -61,12 +61,12 @@ export class BatchFinder {
 
   async #query(keyspace: string, start: Uint8Array, limit: number): Promise<readonly Uint8Array[]> {
     const request = {
-      text: `SELECT key FROM "${keyspace}" WHERE key IS NOT NULL ORDER BY key LIMIT ${limit}`,
+      text: `SELECT _key FROM "${keyspace}" WHERE _key IS NOT NULL ORDER BY _key LIMIT ${limit}`,
       parameters: [],
       transaction: { writes: [], readCommitted: true, interval: { start, end: EMPTY_BYTES } },
     };
     const found: Uint8Array[] = [];
-    for await (const key of readColumn(this.#run, request, 'key')) found.push(utf8(String(key)));
+    for await (const key of readColumn(this.#run, request, '_key')) found.push(utf8(String(key)));
     return found;
   }
 }

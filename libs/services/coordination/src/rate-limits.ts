@@ -122,7 +122,7 @@ export class RateLimits {
 
   async #takeAt(nowUs: number, rate: Rate, place: Place, call: Call): Promise<Attempt> {
     // The check is for a denial, because a condition never holds for a key without a value.
-    const isDenied = { text: 'value > $1', parameters: [String(nowUs + rate.capacityUs - rate.costUs)] };
+    const isDenied = { text: '_value > $1', parameters: [String(nowUs + rate.capacityUs - rate.costUs)] };
     const draft = new Draft().check(place, encodeFieldCondition(isDenied, place.keyspace)).get(place);
     const row = { keyspace: place.keyspace, key: utf8(place.key) };
     const ttlMs = Math.ceil(rate.capacityUs / 1000) + SAMPLE_AGE_MS_MAX;

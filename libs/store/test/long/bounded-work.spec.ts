@@ -161,15 +161,15 @@ it('shows a large row to the next query, although its entries take several turns
   const found = await cluster.settle(
     rows
       .set('a', { city: 'x'.repeat(300_000), tags: TAGS })
-      .then(() => client.query(sql`SELECT key FROM default WHERE 7 IN tags`).all()),
+      .then(() => client.query(sql`SELECT _key FROM default WHERE 7 IN tags`).all()),
   );
-  expect(found).toEqual([{ key: 'a' }]);
+  expect(found).toEqual([{ _key: 'a' }]);
 });
 
 it('ends a statement that needs too much work for one row', async () => {
   const { cluster, client, rows } = await start([]);
   await cluster.settle(rows.set('a', { text: 'a'.repeat(100_000) }));
-  const query = client.query(sql`SELECT key FROM default WHERE text LIKE ${`%${'a'.repeat(4000)}_b`}`);
+  const query = client.query(sql`SELECT _key FROM default WHERE text LIKE ${`%${'a'.repeat(4000)}_b`}`);
   await expect(cluster.settle(query.all())).rejects.toMatchObject({
     code: 'HF_QUERY_TOO_LARGE',
     detail: expect.stringContaining('4194304 steps') as string,

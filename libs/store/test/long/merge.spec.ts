@@ -71,7 +71,7 @@ it('an index is complete at once, and pages of a query continue where they were'
   await cluster.settle(client.indexes.create('default', 'by_n', ['n']));
   await cluster.pass(2_000);
   await cluster.settle(client.cluster.split('default', keys[22]));
-  const query = client.query(sql`SELECT key FROM "default" WHERE n = ${3}`, [], { pageSize: 2 });
+  const query = client.query(sql`SELECT _key FROM "default" WHERE n = ${3}`, [], { pageSize: 2 });
   const pages = query[Symbol.asyncIterator]();
   const found = [await cluster.settle(pages.next()), await cluster.settle(pages.next())];
   const { revision } = await cluster.settle(rows.set(keys[0], { n: 0 }));
@@ -90,7 +90,7 @@ it('an index is complete at once, and pages of a query continue where they were'
   const verified = await cluster.settle(client.indexes.verify('default', 'by_n'));
   expect(verified).toMatchObject({ missing: [], foreign: [], entries: verified.rows });
   expect(
-    await cluster.settle(client.query(sql`SELECT key FROM "default" WHERE n = ${3}`).all()),
+    await cluster.settle(client.query(sql`SELECT _key FROM "default" WHERE n = ${3}`).all()),
   ).toHaveLength(9);
 });
 

@@ -133,12 +133,12 @@ it('indexes of both halves are complete at once', async () => {
   await cluster.settle(client.indexes.create('default', 'by_n', ['n']));
   await cluster.pass(2_000);
   await cluster.settle(client.cluster.split('default', keys[22]));
-  const found = await cluster.settle(client.query(sql`SELECT key FROM "default" WHERE n = ${3}`).all());
+  const found = await cluster.settle(client.query(sql`SELECT _key FROM "default" WHERE n = ${3}`).all());
   expect(found).toHaveLength(10);
   await cluster.settle(rows.set(keys[39], { n: 7 }));
   await cluster.settle(rows.set(keys[0], { n: 7 }));
   expect(
-    await cluster.settle(client.query(sql`SELECT key FROM "default" WHERE n = ${7}`).all()),
+    await cluster.settle(client.query(sql`SELECT _key FROM "default" WHERE n = ${7}`).all()),
   ).toHaveLength(2);
   const verified = await cluster.settle(client.indexes.verify('default', 'by_n'));
   // Each row has one entry, also without the field.

@@ -66,9 +66,9 @@ it.each([
         const scan = bank.accounts.scan({ ...level, reverse });
         const values = (await collect(scan)).map(({ value }) => value);
         seen.push([scan.revision, reverse ? values.toReversed() : values]);
-        const query = bank.client.query<{ value: number }>('SELECT value FROM "default"', [], level);
+        const query = bank.client.query<{ _value: number }>('SELECT _value FROM "default"', [], level);
         const rows = await query.all();
-        seen.push([query.revision, rows.map(({ value }) => value)]);
+        seen.push([query._revision, rows.map(({ _value }) => _value)]);
         if (isOver) return;
       }
     };
@@ -126,7 +126,7 @@ it('eventual reads work without a majority, although one range has had no writes
     expect(await bank.settle(bank.accounts.count(EVENTUAL))).toBe(3);
     const query = bank
       .connect(waitMs === 500 ? 1 : 2)
-      .query('SELECT SUM(value) AS total FROM "default"', [], EVENTUAL);
+      .query('SELECT SUM(_value) AS total FROM "default"', [], EVENTUAL);
     expect(await bank.settle(query.all())).toEqual([{ total: 100 }]);
   }
 });

@@ -239,12 +239,14 @@ def _load_members(kind: Any, value: dict[str, Any], path: str) -> Any:
 
 
 def load_row(kind: Any, row: dict[str, Any]) -> Any:
-    """`SELECT *` returns `key` and `value`, which stand for the document unless the model has only those."""
+    """`SELECT *` returns `_key` and `_value`, which stand for the document unless the model has `_value`."""
     origin = get_origin(kind) or kind
-    if isinstance(row.get("value"), dict) and row.keys() <= {"key", "value"} and origin is not dict:
+    if isinstance(row.get("_value"), dict) and row.keys() <= {"_key", "_value"} and origin is not dict:
         names = origin.model_fields if is_pydantic(origin) else _members(kind)
-        if "value" not in names or names.keys() - {"key", "value"}:
-            row = ({"key": row["key"]} if "key" in names and "key" in row else {}) | row["value"]
+        if "_value" not in names:
+            # Pydantic allows no field that begins with an underscore.
+            keys = {name: row["_key"] for name in ("key", "_key") if name in names and "_key" in row}
+            row = keys | row["_value"]
     return load(kind, row, "the row")
 
 

@@ -53,8 +53,8 @@ interface FilterFormProps {
 export function FilterForm({ fields, filters, onDone }: FilterFormProps) {
   const types = new Map<string, Field['type']>([
     ...fields.map(({ name, type }) => [toColumnId(name), type] as const),
-    ['key', 'string'],
-    ['value', undefined],
+    ['_key', 'string'],
+    ['_value', undefined],
   ]);
   const column = useSignal([...types.keys()][0]);
   const chosen = useSignal<Operator>('=');

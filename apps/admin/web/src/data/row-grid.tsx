@@ -38,9 +38,9 @@ const MOVES: Readonly<Record<string, readonly [rows: number, columns: number]>> 
 };
 
 function formatCell({ key, members, preview, expiresAtMs, hasLease }: Row, column: ColumnId): string {
-  if (column === 'key') return key === undefined ? '(bytes)' : shownKey(key);
-  if (column === 'value') return preview;
-  if (column !== 'expires_at')
+  if (column === '_key') return key === undefined ? '(bytes)' : shownKey(key);
+  if (column === '_value') return preview;
+  if (column !== '_expires_at')
     return displayText(members?.get(nameColumn(column)) ?? '').slice(0, CELL_CHARS);
   if (expiresAtMs === undefined) return hasLease ? 'with a lease' : '';
   return `in ${duration((expiresAtMs - Date.now()) / 1000)}`;
@@ -62,22 +62,22 @@ export function useGrid({ selection, rows, fields, sortsFields, selectsRows }: G
     const showsAll = ({ members }: Row): boolean =>
       members !== undefined && [...members.keys()].every((name) => names.has(name));
     const ids = [
-      'key',
+      '_key',
       ...fields.map(({ name }) => toColumnId(name)),
-      ...(fields.length > 0 && rows.every(showsAll) ? [] : ['value']),
-      ...(rows.some((row) => row.expiresAtMs !== undefined || row.hasLease) ? ['expires_at'] : []),
+      ...(fields.length > 0 && rows.every(showsAll) ? [] : ['_value']),
+      ...(rows.some((row) => row.expiresAtMs !== undefined || row.hasLease) ? ['_expires_at'] : []),
     ];
     return ids.map((id): ColumnDef<typeof FEATURES, Row> => {
       const chars = Math.max(id.length + 2, ...rows.map((row) => formatCell(row, id).length));
       const widthMax =
-        id === 'key' ? Math.min(WIDTH.max, innerWidth / 3) : id === 'value' ? 2 * WIDTH.max : WIDTH.max;
+        id === '_key' ? Math.min(WIDTH.max, innerWidth / 3) : id === '_value' ? 2 * WIDTH.max : WIDTH.max;
       return {
         id,
         accessorFn: (row) => formatCell(row, id),
         size: Math.min(widthMax, Math.ceil(WIDTH.padding + WIDTH.char * chars)),
         minSize: WIDTH.min,
-        enableHiding: id !== 'key',
-        enableSorting: id === 'key' || sortsFields,
+        enableHiding: id !== '_key',
+        enableSorting: id === '_key' || sortsFields,
       };
     });
   }, [rows, fields, sortsFields]);
@@ -98,7 +98,7 @@ export function useGrid({ selection, rows, fields, sortsFields, selectsRows }: G
     onSortingChange(update) {
       const next = functionalUpdate(update, sorting).at(0);
       navigate({
-        sort: next?.id === 'key' ? undefined : next?.id,
+        sort: next?.id === '_key' ? undefined : next?.id,
         desc: next?.desc === true ? '' : undefined,
       });
     },
@@ -189,7 +189,7 @@ export function RowGrid({ grid, fields, chosen, selectsRows, onEdit }: RowGridPr
               <th
                 key={column.id}
                 scope="col"
-                class={column.id === 'key' ? 'row-key' : field?.type}
+                class={column.id === '_key' ? 'row-key' : field?.type}
                 // The last column takes the width that is left.
                 style={x === headers.length - 1 ? undefined : { width: `${header.getSize()}px` }}
                 aria-sort={order === false ? undefined : order === 'asc' ? 'ascending' : 'descending'}
@@ -230,7 +230,7 @@ export function RowGrid({ grid, fields, chosen, selectsRows, onEdit }: RowGridPr
                   <input
                     type="checkbox"
                     tabIndex={-1}
-                    aria-label={`Select ${formatCell(row.original, 'key')}`}
+                    aria-label={`Select ${formatCell(row.original, '_key')}`}
                     disabled={!row.getCanSelect()}
                     checked={row.getIsSelected()}
                     onChange={() => row.toggleSelected()}
@@ -241,21 +241,21 @@ export function RowGrid({ grid, fields, chosen, selectsRows, onEdit }: RowGridPr
                 const { id } = cell.column;
                 const json = byColumn.has(id) ? members?.get(nameColumn(id)) : undefined;
                 const text = cell.getValue<string>();
-                const Cell = id === 'key' ? 'th' : 'td';
+                const Cell = id === '_key' ? 'th' : 'td';
                 const absent = byColumn.has(id) && members !== undefined ? 'missing' : 'other';
                 return (
                   <Cell
                     key={id}
-                    scope={id === 'key' ? 'row' : undefined}
+                    scope={id === '_key' ? 'row' : undefined}
                     class={
-                      id === 'key' ? 'row-key' : json === undefined ? absent : (findType(json) ?? 'null')
+                      id === '_key' ? 'row-key' : json === undefined ? absent : (findType(json) ?? 'null')
                     }
                     tabIndex={y === atRow && x === atColumn ? 0 : -1}
                     onFocus={() => (focused.value = [y, x])}
                     onClick={(event) => {
                       // A double tap would zoom.
                       const isTap = event instanceof PointerEvent && event.pointerType === 'touch';
-                      if (id !== 'key' && (isTap || event.detail === 2))
+                      if (id !== '_key' && (isTap || event.detail === 2))
                         activate(row.original, id, event.currentTarget);
                     }}
                     onKeyDown={(event) => {
@@ -271,7 +271,7 @@ export function RowGrid({ grid, fields, chosen, selectsRows, onEdit }: RowGridPr
                       event.preventDefault();
                     }}
                   >
-                    {id === 'key' && key !== undefined ? (
+                    {id === '_key' && key !== undefined ? (
                       <button type="button" tabIndex={-1} title={text} onClick={() => openRow(key)}>
                         {text}
                       </button>

@@ -154,15 +154,15 @@ async function queryPage(
   cursor: string | undefined,
   signal: AbortSignal,
 ): Promise<Page> {
-  const query = toStatement(selection, 'key, value, revision, expires_at');
+  const query = toStatement(selection, '_key, _value, _revision, _expires_at');
   const page = await fetchPage(query, { cursor, limit: PAGE_ROWS, signal });
   const rows = page.rows.map((text): Row => {
     const columns = splitMembers(text);
     const read = (name: string) => JSON.parse(columns?.get(name) ?? 'null') as string | null;
-    const [key, expiresAt, value] = [read('key'), read('expires_at'), columns?.get('value')];
+    const [key, expiresAt, value] = [read('_key'), read('_expires_at'), columns?.get('_value')];
     return {
       key: key === null ? undefined : keyOfText(key),
-      revision: columns?.get('revision') ?? '',
+      revision: columns?.get('_revision') ?? '',
       members: splitMembers(value ?? ''),
       preview: value?.slice(0, PREVIEW_BYTES) ?? '(not JSON)',
       expiresAtMs: expiresAt === null ? undefined : Date.parse(expiresAt),

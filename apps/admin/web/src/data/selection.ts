@@ -3,7 +3,7 @@ import type { PlanStep } from '@holdfast/client';
 import { sqlName, sqlPath } from '../query/sql-names.ts';
 import { type FieldType, findType } from './fields.ts';
 
-/** The id of a column: `key`, `value`, `expires_at`, or a dot and the name of a field. */
+/** The id of a column: `_key`, `_value`, `_expires_at`, or a dot and the name of a field. */
 export type ColumnId = string;
 
 export function toColumnId(field: string): ColumnId {
@@ -86,7 +86,7 @@ export function parseFilters(text: string | null): readonly Filter[] {
 
 /** A listing shows more than a statement, and works in every keyspace, so it is used wherever it can be. */
 export function needsStatement({ filters, sort }: Selection): boolean {
-  return filters.length > 0 || sort !== 'key';
+  return filters.length > 0 || sort !== '_key';
 }
 
 export function toStatement(
@@ -94,13 +94,13 @@ export function toStatement(
   columns = '*',
 ): string {
   const toPath = (id: ColumnId): string =>
-    ['key', 'value', 'expires_at'].includes(id) ? id : sqlPath(nameColumn(id), keyspace);
+    ['_key', '_value', '_expires_at'].includes(id) ? id : sqlPath(nameColumn(id), keyspace);
   const all: readonly Filter[] =
-    prefix === '' ? filters : [['key', 'starts with', JSON.stringify(prefix)], ...filters];
+    prefix === '' ? filters : [['_key', 'starts with', JSON.stringify(prefix)], ...filters];
   const conditions = all.map(([column, operator, operand]) => toCondition(toPath(column), operator, operand));
   const where = conditions.length === 0 ? '' : ` WHERE ${conditions.join(' AND ')}`;
   const order =
-    sort === 'key' && !isDescending ? '' : ` ORDER BY ${toPath(sort)}${isDescending ? ' DESC' : ''}`;
+    sort === '_key' && !isDescending ? '' : ` ORDER BY ${toPath(sort)}${isDescending ? ' DESC' : ''}`;
   return `SELECT ${columns} FROM ${sqlName(keyspace)}${where}${order}`;
 }
 
@@ -140,6 +140,6 @@ export function describeCost(
     return { text, lacksIndex: has('sort') };
   }
   if (has('sort')) return { text: `No index is used, so sorting reads ${scope}.`, lacksIndex: true };
-  if (filters.every(([column]) => column === 'key') && !has('full scan')) return undefined;
+  if (filters.every(([column]) => column === '_key') && !has('full scan')) return undefined;
   return { text: `No index is used, so filling a page can read ${scope}.`, lacksIndex: true };
 }

@@ -39,7 +39,7 @@ function readSelection(keyspace: string): Selection {
     keyspace,
     prefix: address.get('prefix') ?? '',
     filters: parseFilters(address.get('where')),
-    sort: address.get('sort') ?? 'key',
+    sort: address.get('sort') ?? '_key',
     isDescending: address.has('desc'),
   };
 }
@@ -164,7 +164,7 @@ export function TableEditor({ keyspace, choices }: TableEditorProps) {
         )}
         {tool.value === 'Columns' && <ColumnChoice grid={grid} />}
         <FilterList filters={selection.filters} />
-        {[selection.sort, ...selection.filters.map(([column]) => column)].includes('value') && (
+        {[selection.sort, ...selection.filters.map(([column]) => column)].includes('_value') && (
           <p class="quiet-text">
             This compares whole JSON values, and does not search inside of objects. A value that is not JSON
             counts as null.

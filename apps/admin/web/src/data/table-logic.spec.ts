@@ -10,7 +10,7 @@ import {
   toStatement,
 } from './selection.ts';
 
-const ALL: Selection = { keyspace: 'shop', prefix: '', filters: [], sort: 'key', isDescending: false };
+const ALL: Selection = { keyspace: 'shop', prefix: '', filters: [], sort: '_key', isDescending: false };
 
 it('finds the fields of a schema behind references and alternatives, also with a cycle', () => {
   const schema = JSON.stringify({
@@ -74,14 +74,14 @@ it('writes filters as SQL, with quoted names, escaped patterns and all digits', 
       ['.id', '=', toOperand('9007199254740993', '=', 'number')],
       ['.zip', '<>', toOperand('8001', '<>', 'string')],
       ['.first name', 'contains', toOperand("o'_", 'contains', undefined)],
-      ['.key', 'is null', '""'],
+      ['._key', 'is null', '""'],
       ['.shop', 'has element', toOperand('"7"', 'has element', 'json')],
       ['.a', '=', '1 OR TRUE'],
       ['.a', 'OR', '1'],
     ]),
   );
   expect(toStatement({ ...ALL, prefix: '5%', filters, sort: '.order', isDescending: true })).toBe(
-    String.raw`SELECT * FROM shop WHERE key LIKE '5\%%' AND id = 9007199254740993 AND zip <> '8001' AND "first name" ILIKE '%o''\_%' AND value.key IS NULL AND '7' IN value.shop ORDER BY "order" DESC`,
+    String.raw`SELECT * FROM shop WHERE _key LIKE '5\%%' AND id = 9007199254740993 AND zip <> '8001' AND "first name" ILIKE '%o''\_%' AND _value._key IS NULL AND '7' IN _value.shop ORDER BY "order" DESC`,
   );
   expect(parseFilters('{')).toEqual([]);
 });

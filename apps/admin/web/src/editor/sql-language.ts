@@ -10,7 +10,7 @@ const KEYWORDS =
 const FUNCTIONS =
   'ABS AVG CASEFOLD CAST CEIL COALESCE COUNT FLOOR LENGTH LOWER MAX MIN NOW REPLACE ROUND SPLIT_PART SUBSTRING SUM TIME_MS TRIM TYPE UPPER';
 /** Every row has these, besides the fields of its value. */
-const COLUMNS = ['key', 'value', 'revision', 'expires_at', 'content_type'];
+const COLUMNS = ['_key', '_value', '_revision', '_expires_at', '_content_type'];
 
 const DIALECT = SQLDialect.define({
   // Most names of functions are also plausible names of fields, so only keywords are highlighted.

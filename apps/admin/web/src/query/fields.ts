@@ -21,10 +21,10 @@ effect(() => {
 export function sampleFields(keyspace: string): Promise<readonly string[]> {
   const known = samples.get(keyspace);
   if (known !== undefined && Date.now() - known.atMs < FRESH_MS) return known.paths;
-  const paths = fetchPage(`SELECT value FROM ${sqlName(keyspace)} LIMIT ${SAMPLE_ROWS}`).then(
+  const paths = fetchPage(`SELECT _value FROM ${sqlName(keyspace)} LIMIT ${SAMPLE_ROWS}`).then(
     ({ rows }) => {
       const found = new Set<string>();
-      for (const row of rows) addPaths(found, splitMembers(row)?.get('value') ?? '', []);
+      for (const row of rows) addPaths(found, splitMembers(row)?.get('_value') ?? '', []);
       return [...found];
     },
     () => [],

@@ -1,13 +1,21 @@
 import { expect, it } from 'vitest';
 import { toCsv, toGrid, toJson } from './result-grid.ts';
 
-it('gives each field of SELECT * a column, and keeps fields named key and value apart', () => {
+it('gives each field of SELECT * a column, and keeps fields named _key and _value apart', () => {
   const grid = toGrid([
-    '{"key":"a","value":{"n":1, "key":"inner", "2":null}}',
-    '{"key":"b","value":{"value":2,"value.key":3}}',
-    '{"key":"c","value":[4]}',
+    '{"_key":"a","_value":{"n":1, "_key":"inner", "2":null}}',
+    '{"_key":"b","_value":{"_value":2,"_value._key":3}}',
+    '{"_key":"c","_value":[4]}',
   ]);
-  expect(grid.columns).toEqual(['key', 'n', 'value.key', '2', 'value.value', 'value.value.key', 'value']);
+  expect(grid.columns).toEqual([
+    '_key',
+    'n',
+    '_value._key',
+    '2',
+    '_value._value',
+    '_value._value._key',
+    '_value',
+  ]);
   expect(grid.rows.map((row) => row.join('|'))).toEqual([
     '"a"|1|"inner"|null|||',
     '"b"||||2|3|',

@@ -1,6 +1,6 @@
 import { displayText, splitMembers } from '../parts/json-text.ts';
 
-/** With more distinct fields, such as in documents that are maps, `value` stays one column. */
+/** With more distinct fields, such as in documents that are maps, `_value` stays one column. */
 const FIELDS_MAX = 100;
 
 /** Rows as a table. A cell is a JSON text, or undefined for a missing field. */
@@ -10,7 +10,7 @@ export interface Grid {
 }
 
 /**
- * Arranges rows in columns. If they have only `key` and `value`, as those of `SELECT *` do, each field of the values
+ * Arranges rows in columns. If they have only `_key` and `_value`, as those of `SELECT *` do, each field of the values
  * becomes a column.
  *
  * @param texts a JSON object for each row
@@ -18,7 +18,7 @@ export interface Grid {
 export function toGrid(texts: readonly string[]): Grid {
   const rows = texts.map((text) => splitMembers(text) ?? new Map<string, string>());
   const plain = tabulate(rows);
-  if (plain.columns.join() !== 'key,value') return plain;
+  if (plain.columns.join() !== '_key,_value') return plain;
   const spread = rows.map(spreadValue);
   return listColumnNames(spread).length > FIELDS_MAX ? plain : tabulate(spread);
 }
@@ -35,14 +35,14 @@ function tabulate(rows: readonly Row[]): Grid {
 }
 
 function spreadValue(row: Row): Row {
-  const fields = splitMembers(row.get('value') ?? '');
+  const fields = splitMembers(row.get('_value') ?? '');
   if (fields === undefined || fields.size === 0) return row;
   // The prefix keeps a field apart from the two columns, and from another field that has got the prefix.
   const named = Array.from(
     fields,
-    ([name, json]) => [/^(?:key$|value(?:$|\.))/.test(name) ? `value.${name}` : name, json] as const,
+    ([name, json]) => [/^(?:_key$|_value(?:$|\.))/.test(name) ? `_value.${name}` : name, json] as const,
   );
-  return new Map([['key', row.get('key') ?? 'null'], ...named]);
+  return new Map([['_key', row.get('_key') ?? 'null'], ...named]);
 }
 
 /** An array with the rows exactly as the server has sent them. */

@@ -12,12 +12,12 @@ export function sqlName(name: string): string {
   return isPlain ? name : `"${name.replaceAll('"', '""')}"`;
 }
 
-/** A field with the name of a column of every row is only reached through `value`. */
-const COLUMNS = /^(?:key|value|revision|expires_at|content_type)$/i;
+/** A field with the name of a column of every row is only reached through `_value`. */
+const COLUMNS = /^(?:_key|_value|_revision|_expires_at|_content_type)$/i;
 
 /** The path of a member of the documents. One with the name of the keyspace would be taken for that. */
 export function sqlPath(name: string, keyspace?: string): string {
-  return `${COLUMNS.test(name) || name === keyspace ? 'value.' : ''}${sqlName(name)}`;
+  return `${COLUMNS.test(name) || name === keyspace ? '_value.' : ''}${sqlName(name)}`;
 }
 
 /** The keyspaces that an unfinished statement appears to name. This is a guess for completion, not a parser. */

@@ -154,8 +154,8 @@ export class Client {
    * The statement runs when the result is awaited or iterated, or one of its methods is called.
    *
    * ```ts
-   * await db.query(sql`UPDATE users SET age = ${37} WHERE key = ${'ada'}`);
-   * for await (const { key } of db.query<{ key: string }>('SELECT key FROM users WHERE city = $1', ['Bern'])) …
+   * await db.query(sql`UPDATE users SET age = ${37} WHERE _key = ${'ada'}`);
+   * for await (const { _key } of db.query<{ _key: string }>('SELECT _key FROM users WHERE city = $1', ['Bern'])) …
    * const { changed } = await db.query(sql`DELETE FROM users WHERE age < ${18}`).changes();
    * ```
    */

@@ -40,10 +40,10 @@ describe('ORDER BY key', () => {
       });
       return (await cluster.settle(query.all())).map(({ i }) => i).join('');
     };
-    expect(await sorted('key')).toBe('012345');
-    expect(await sorted('key DESC')).toBe('543210');
-    expect(await sorted('key NULLS LAST, i DESC')).toBe('012345');
-    expect(await sorted('odd, key DESC, i')).toBe('420531');
+    expect(await sorted('_key')).toBe('012345');
+    expect(await sorted('_key DESC')).toBe('543210');
+    expect(await sorted('_key NULLS LAST, i DESC')).toBe('012345');
+    expect(await sorted('odd, _key DESC, i')).toBe('420531');
   });
 });
 

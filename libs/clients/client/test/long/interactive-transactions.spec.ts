@@ -298,7 +298,7 @@ describe('an interactive transaction whose snapshot comes from a leader with a s
       'the error of a statement',
       async (tx) => {
         await tx.in(numbers).get('yak');
-        await tx.query('INSERT INTO default (key, value) VALUES ($1, 0)', ['bee']);
+        await tx.query('INSERT INTO default (_key, _value) VALUES ($1, 0)', ['bee']);
       },
     ],
     [

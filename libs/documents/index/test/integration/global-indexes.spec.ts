@@ -41,11 +41,11 @@ async function start(): Promise<LimitsCluster> {
 async function findIndex(db: DirectClient, rest: string, keyspace = 'people'): Promise<string | undefined> {
   const plan = JSON.stringify(await db.query(`EXPLAIN SELECT * FROM ${keyspace} WHERE ${rest}`).plan());
   for (const columns of rest.includes('ORDER BY')
-    ? ['key, age']
+    ? ['_key, age']
     : ['*', 'COUNT(*) AS n, SUM(age) AS total']) {
     const read = (name: string) =>
       db
-        .query(`SELECT ${columns === '*' ? 'key, value' : columns} FROM ${name} WHERE ${rest}`, [], {
+        .query(`SELECT ${columns === '*' ? '_key, _value' : columns} FROM ${name} WHERE ${rest}`, [], {
           pageSize: 7,
         })
         .all();
@@ -57,11 +57,11 @@ async function findIndex(db: DirectClient, rest: string, keyspace = 'people'): P
 const CASES: Readonly<Record<string, string | undefined>> = {
   "team = 't7'": 'by_team',
   "team = 'nobody'": 'by_team',
-  "team IN ('t7', 't8') AND age > 30 ORDER BY age DESC, key LIMIT 9 OFFSET 1": 'by_team',
+  "team IN ('t7', 't8') AND age > 30 ORDER BY age DESC, _key LIMIT 9 OFFSET 1": 'by_team',
   "team LIKE 't1%'": 'by_team',
   [`team = '${LONG}2'`]: 'by_team',
   "'g77' IN tags": 'by_tag',
-  "'g7' IN tags AND key > 'k050'": 'by_tag',
+  "'g7' IN tags AND _key > 'k050'": 'by_tag',
   'age BETWEEN 3 AND 5': 'young',
   "mail = 'm7'": 'by_mail',
   "mail IN ('m7', 'm9', 'm301', 'none')": 'by_mail',
@@ -101,9 +101,9 @@ it('does not use an index for a revision before its build', FULL_SCALE_ONLY, asy
   await world.run(async (db) => {
     const { revision } = await db.keyspace('people').set(key(400), { city: 'Oslo' });
     await world.createIndex('people', 'by_city', ['city'], { global: true });
-    const text = "SELECT key FROM people WHERE city = 'Oslo'";
+    const text = "SELECT _key FROM people WHERE city = 'Oslo'";
     await db.query(`EXPLAIN ${text}`).plan();
-    expect(await db.query(text, [], { revision }).all()).toEqual([{ key: key(400) }]);
+    expect(await db.query(text, [], { revision }).all()).toEqual([{ _key: key(400) }]);
   });
 });
 
@@ -174,7 +174,7 @@ it('removes the entries of deleted rows', FULL_SCALE_ONLY, async () => {
       await world.sleep(5);
     }
     await world.sleep(10_000);
-    const plan = await db.query("EXPLAIN ANALYZE SELECT key FROM people WHERE team = 'gone'").plan();
+    const plan = await db.query("EXPLAIN ANALYZE SELECT _key FROM people WHERE team = 'gone'").plan();
     expect(plan?.from?.[0]).toMatchObject({ step: 'global index', actual: { entries: 0 } });
   });
 });
@@ -186,7 +186,7 @@ it('has a plan for a caller with some keys that does not depend on other rows', 
     const keys = [{ start: utf8('k'), end: utf8('l') }];
     const explain = async (note: string): Promise<unknown> => {
       const request = {
-        text: 'EXPLAIN SELECT key FROM people WHERE note = $1',
+        text: 'EXPLAIN SELECT _key FROM people WHERE note = $1',
         parameters: [JSON.stringify(note)],
       };
       return (await db.statements.page({ ...request, permit: (keyspace) => ({ keyspace, keys }) })).plan;

@@ -19,7 +19,7 @@ function send(request: IndexRequest): Promise<unknown> {
 
 async function findRows(): Promise<readonly string[]> {
   await world.pass(5_000);
-  const page = client.statements.page({ text: 'SELECT key FROM default WHERE n = 1', parameters: [] });
+  const page = client.statements.page({ text: 'SELECT _key FROM default WHERE n = 1', parameters: [] });
   return (await world.settle(page)).rows;
 }
 

@@ -70,8 +70,8 @@ async function expectIndexesInForce(client: DirectClient, keyspace = 'users'): P
     ["LOWER(mail) = 'ü11@x'", ['u10', 'u11'], 'full scan'],
     ['ANY i IN items SATISFIES i.sku = -77 END', ['u77'], 'sku (items[*].sku DESC)'],
   ] as const) {
-    const text = `SELECT key FROM ${keyspace} WHERE ${where}`;
-    expect(await client.query(text)).toEqual(keys.map((key) => ({ key })));
+    const text = `SELECT _key FROM ${keyspace} WHERE ${where}`;
+    expect(await client.query(text)).toEqual(keys.map((key) => ({ _key: key })));
     expect(JSON.stringify(await client.query(`EXPLAIN ANALYZE ${text}`).plan())).toContain(index);
   }
 }
@@ -106,9 +106,9 @@ it('frees a value when its row leaves a partial index, and checks it when a row 
   run(new BackupCluster(1, newObjects()), async (client) => {
     await createUsers(client);
     const revive = (key: string): Promise<string> =>
-      outcome(client.query(`UPDATE users REMOVE deleted WHERE key = '${key}'`));
+      outcome(client.query(`UPDATE users REMOVE deleted WHERE _key = '${key}'`));
     expect(await revive('u10')).not.toBe('ok');
-    await client.query("UPDATE users SET deleted = TRUE WHERE key = 'u11'");
+    await client.query("UPDATE users SET deleted = TRUE WHERE _key = 'u11'");
     expect(await revive('u10')).toBe('ok');
     expect(await revive('u11')).not.toBe('ok');
     expect(await client.indexes.verify('users', 'mail')).toMatchObject({ missing: [], foreign: [] });
@@ -118,12 +118,12 @@ it('creates and drops indexes by statements', () =>
   run(new BackupCluster(1, newObjects()), async (client) => {
     await createUsers(client);
     for (const [text, expected] of [
-      ['create unique index mail on users (lower(users.mail) asc) where value.deleted is null;', 'ok'],
+      ['create unique index mail on users (lower(users.mail) asc) where _value.deleted is null;', 'ok'],
       ['CREATE UNIQUE INDEX mail ON users (LOWER(mail)) WHERE deleted IS MISSING', 'HF_INDEX_EXISTS'],
       ['CREATE INDEX IF NOT EXISTS mail ON users (other)', 'ok'],
       ['CREATE UNIQUE INDEX twice ON users (mail)', 'HF_NOT_UNIQUE'],
       ['CREATE INDEX x ON users (a-b)', 'HF_QUERY_INVALID'],
-      ['CREATE INDEX x ON users (key)', 'HF_QUERY_INVALID'],
+      ['CREATE INDEX x ON users (_key)', 'HF_QUERY_INVALID'],
       ['CREATE INDEX x ON users (a) WHERE a > NOW()', 'HF_INDEX_INVALID'],
       ['CREATE INDEX x ON absent (a)', 'HF_KEYSPACE_NOT_FOUND'],
       ['CREATE TABLE x (a)', 'HF_QUERY_INVALID'],
@@ -132,12 +132,12 @@ it('creates and drops indexes by statements', () =>
       ['DROP INDEX sku ON users', 'ok'],
       ['DROP INDEX sku ON users', 'HF_INDEX_NOT_FOUND'],
       ['DROP INDEX IF EXISTS sku ON users', 'ok'],
-      ['CREATE INDEX "by-key" ON users (value.key, "first name")', 'ok'],
+      ['CREATE INDEX "by-key" ON users (_value._key, "first name")', 'ok'],
     ]) {
       expect(await outcome(client.query(text)), text).toBe(expected);
     }
     expect(await client.indexes.list('users')).toMatchObject([
-      { name: 'by-key', fields: [{ path: 'value.key' }, { path: '"first name"' }] },
+      { name: 'by-key', fields: [{ path: '_value._key' }, { path: '"first name"' }] },
       { name: 'mail', unique: true },
     ]);
   }));

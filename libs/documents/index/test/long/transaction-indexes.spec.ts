@@ -39,7 +39,7 @@ async function countRuns(text: string, meanwhile: string | (() => Promise<unknow
 }
 
 const insert = (key: string, members: object): string =>
-  `INSERT INTO tickets (key, value) VALUES ('${key}', {${Object.entries(members)
+  `INSERT INTO tickets (_key, _value) VALUES ('${key}', {${Object.entries(members)
     .map(([name, value]) => `'${name}': ${value}`)
     .join()}})`;
 const openOf = (agent: number): string => `SELECT COUNT(*) AS n FROM tickets WHERE agent = ${agent} AND open`;
@@ -60,11 +60,11 @@ it.each([
   ['a row that replaces another', openOf(8), 'UPDATE tickets SET open = NOT open WHERE n IN (8, 308)'],
   [
     'a row before its limit',
-    'SELECT key FROM tickets WHERE n > 20 ORDER BY n LIMIT 2',
+    'SELECT _key FROM tickets WHERE n > 20 ORDER BY n LIMIT 2',
     insert('z4', { n: 20.5 }),
   ],
   ['a new maximum', 'SELECT MAX(n) FROM tickets', insert('a5', { n: 5000 })],
-  ['a row without an index', 'SELECT key FROM tickets WHERE rare', insert('z6', { rare: true })],
+  ['a row without an index', 'SELECT _key FROM tickets WHERE rare', insert('z6', { rare: true })],
   [
     'a row of a subquery',
     'SELECT 1 AS one WHERE EXISTS (SELECT 1 FROM tickets WHERE agent = -2)',
@@ -72,12 +72,12 @@ it.each([
   ],
   [
     'a joined row',
-    'SELECT b.key FROM tickets a JOIN tickets b ON b.agent = a.n WHERE a.n = 9',
+    'SELECT b._key FROM tickets a JOIN tickets b ON b.agent = a.n WHERE a.n = 9',
     insert('z8', { agent: 9 }),
   ],
   [
     'a row for a condition that replicas do not evaluate',
-    "SELECT key FROM tickets WHERE agent = 10 AND UPPER(key) = 'A9'",
+    "SELECT _key FROM tickets WHERE agent = 10 AND UPPER(_key) = 'A9'",
     insert('a9', { agent: 10 }),
   ],
 ])('runs again after %s', async (_, text, change) => {
@@ -89,17 +89,17 @@ it.each([
   ['a row inside it that does not match', openOf(13), 'UPDATE tickets SET note = 1 WHERE n = 1413'],
   [
     'a row behind its limit',
-    'SELECT key FROM tickets WHERE n > 30 ORDER BY n LIMIT 2',
+    'SELECT _key FROM tickets WHERE n > 30 ORDER BY n LIMIT 2',
     insert('b2', { n: 40.5 }),
   ],
   [
     'a row before a descending limit',
-    'SELECT key FROM tickets WHERE n < 60 ORDER BY n DESC LIMIT 2',
+    'SELECT _key FROM tickets WHERE n < 60 ORDER BY n DESC LIMIT 2',
     insert('b3', { n: 50.5 }),
   ],
   [
     'a row that does not match, without an index',
-    'SELECT key FROM tickets WHERE odd',
+    'SELECT _key FROM tickets WHERE odd',
     insert('b4', { odd: false }),
   ],
 ])('commits in spite of %s', async (_, text, change) => {
@@ -116,13 +116,13 @@ it('runs again after a row has expired', async () => {
 it('runs again after a split of what it has read, and after the loss of its index', async () => {
   expect(await countRuns(openOf(15), () => client.cluster.split('tickets', keyOf(100)))).toBe(2);
   await run('CREATE INDEX by_note ON tickets (note)');
-  expect(await countRuns('SELECT key FROM tickets WHERE note = 2', 'DROP INDEX by_note ON tickets')).toBe(2);
+  expect(await countRuns('SELECT _key FROM tickets WHERE note = 2', 'DROP INDEX by_note ON tickets')).toBe(2);
 });
 
 it('finds its own writes in place of the entries of the index, also over several pages', async () => {
   const list = async (db: DirectClient | Transaction): Promise<unknown[]> => [
-    await db.query('SELECT key, n FROM tickets WHERE n >= 0 ORDER BY n DESC'),
-    await db.query('SELECT key FROM tickets'),
+    await db.query('SELECT _key, n FROM tickets WHERE n >= 0 ORDER BY n DESC'),
+    await db.query('SELECT _key FROM tickets'),
     await db.query('SELECT agent, COUNT(*) AS n FROM tickets WHERE agent BETWEEN 20 AND 22 GROUP BY agent'),
   ];
   const inside = await within(
@@ -156,7 +156,7 @@ it('starves neither transactions nor a put while 32 callers lock all of six rang
   const call = async (caller: number): Promise<void> => {
     for (let round = 0; round < 2; round++) {
       await client.transaction(async (tx) => {
-        await tx.query('SELECT key FROM spread WHERE caller = $1', [caller]);
+        await tx.query('SELECT _key FROM spread WHERE caller = $1', [caller]);
         tx.in(rows).set(`${(caller + round) % 6}-${caller}`, { caller });
       });
       progress.commits++;

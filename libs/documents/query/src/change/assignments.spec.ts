@@ -76,7 +76,7 @@ it('deletes no row for NOT IN without an array', async () => {
   await expect(deletion('n NOT IN $1', '10,11')).rejects.toThrow('IN takes an array');
   await expect(deletion('n NOT IN $1', { 0: 10 })).rejects.toThrow('IN takes an array');
   await expect(deletion('n NOT IN $1', [1, null])).rejects.toThrow('nothing compares with NULL');
-  await expect(deletion('key NOT IN $1', [1, 2])).rejects.toThrow('key is a string');
+  await expect(deletion('_key NOT IN $1', [1, 2])).rejects.toThrow('_key is a string');
   expect((await deletion("'5' NOT IN text")).size).toBe(0);
   expect((await deletion('n NOT IN $1', [1, 2])).size).toBe(1);
 });

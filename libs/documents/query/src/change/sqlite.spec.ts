@@ -109,7 +109,7 @@ it('changes the same rows in the same way as SQLite, and leaves a row alone wher
     const random = new Prng(seed);
     const documents = new Map(Array.from({ length: 30 }, (_, i) => [`k${10 + i}`, randomDocument(random)]));
     using sqlite = new DatabaseSync(':memory:');
-    sqlite.exec('CREATE TABLE t (key TEXT PRIMARY KEY, d TEXT)');
+    sqlite.exec('CREATE TABLE t (_key TEXT PRIMARY KEY, d TEXT)');
     for (const row of documents) sqlite.prepare('INSERT INTO t VALUES (?, ?)').run(...row);
     const sources = (): readonly MemorySource[] => {
       const rows = Array.from(documents, ([key, document]) => makeRow(key, document));
@@ -126,9 +126,9 @@ it('changes the same rows in the same way as SQLite, and leaves a row alone wher
             `UPDATE t SET d = json_set(d, '$.${target}', json(${value[1]})) WHERE ${where[1]} AND (${value[1]}) IS NOT NULL`,
           ];
       const context = `seed ${seed}: ${ours.replaceAll(LONG, '…')}`;
-      const matching = sqlite.prepare(`SELECT key FROM t WHERE ${where[1]} ORDER BY key`).all();
+      const matching = sqlite.prepare(`SELECT _key FROM t WHERE ${where[1]} ORDER BY _key`).all();
       const changes = await runChange(ours, sources(), PARAMETERS);
-      expect([...changes.keys()], context).toEqual(matching.map(({ key }) => key));
+      expect([...changes.keys()], context).toEqual(matching.map(({ _key }) => _key));
       const applied = [...changes].flatMap(([key, change]) =>
         typeof change === 'string' ? [[key, change]] : [],
       );
@@ -139,16 +139,16 @@ it('changes the same rows in the same way as SQLite, and leaves a row alone wher
       expect(applied.length, context).toBe(sqlite.prepare(theirs).run().changes);
       totals.changed += applied.length;
       totals.failed += changes.size - applied.length;
-      for (const { key, d } of sqlite.prepare('SELECT key, d FROM t').all()) {
+      for (const { _key: key, d } of sqlite.prepare('SELECT _key, d FROM t').all()) {
         const document = documents.get(String(key)) ?? '';
         if (document !== d) expect(parsed(document), context).toEqual(parsed(String(d)));
       }
       const limit = `LIMIT ${randomInteger(random, 1, 6)}`;
       const first = sqlite.prepare(
-        `SELECT key FROM t WHERE ${stringIn('a')} >= '' ORDER BY ${stringIn('a')} DESC, key DESC ${limit}`,
+        `SELECT _key FROM t WHERE ${stringIn('a')} >= '' ORDER BY ${stringIn('a')} DESC, _key DESC ${limit}`,
       );
       expect(
-        await runQuery(`SELECT key FROM t WHERE a >= '' ORDER BY a DESC ${limit}`, sources()),
+        await runQuery(`SELECT _key FROM t WHERE a >= '' ORDER BY a DESC ${limit}`, sources()),
         context,
       ).toEqual(first.all().map((row) => JSON.stringify(row)));
     }

@@ -23,7 +23,7 @@ function shop(): MemoryCluster {
     }),
   });
   cluster.keyspaces.set('customers', {
-    rows: rows({ ada: { 'first name': 'Ada', key: 1 }, bob: '{"n": 1.50}', cyd: {} }),
+    rows: rows({ ada: { 'first name': 'Ada', _key: 1 }, bob: '{"n": 1.50}', cyd: {} }),
   });
   cluster.keyspaces.set('products', { rows: rows({ pen: { price: 2 }, ink: { price: 6 } }) });
   return cluster;
@@ -50,26 +50,26 @@ describe('SELECT without FROM', () => {
 });
 
 it.each([
-  ['SELECT key FROM customers WHERE key IN (SELECT customer FROM orders)', '{"key":"ada"} {"key":"bob"}'],
-  ['SELECT key FROM orders WHERE total > ALL (SELECT price FROM products)', '{"key":"o1"} {"key":"o3"}'],
-  ['SELECT key FROM orders WHERE total = ANY (SELECT price FROM products)', '{"key":"o2"}'],
-  ['SELECT key FROM orders WHERE total <> ALL (SELECT lacking FROM products)', ''],
+  ['SELECT _key FROM customers WHERE _key IN (SELECT customer FROM orders)', '{"_key":"ada"} {"_key":"bob"}'],
+  ['SELECT _key FROM orders WHERE total > ALL (SELECT price FROM products)', '{"_key":"o1"} {"_key":"o3"}'],
+  ['SELECT _key FROM orders WHERE total = ANY (SELECT price FROM products)', '{"_key":"o2"}'],
+  ['SELECT _key FROM orders WHERE total <> ALL (SELECT lacking FROM products)', ''],
   ['SELECT (SELECT price FROM products WHERE FALSE) a, (SELECT (SELECT 2)) b', '{"a":null,"b":2}'],
   [
-    'SELECT c."first name", c.key, c.value.key, c.n FROM orders o JOIN customers c ON c.key = o.customer',
-    '{"first name":"Ada","key":"ada","key_2":1} {"key":"bob","n":1.50}',
+    'SELECT c."first name", c._key, c._value._key, c.n FROM orders o JOIN customers c ON c._key = o.customer',
+    '{"first name":"Ada","_key":"ada","_key_2":1} {"_key":"bob","n":1.50}',
   ],
   [
-    'SELECT o.key, c.* FROM orders o LEFT JOIN customers c ON c.key = o.customer WHERE o.total <> 14',
-    '{"key":"o2","key_2":"bob","value":{"n": 1.50}} {"key":"o3"}',
+    'SELECT o._key, c.* FROM orders o LEFT JOIN customers c ON c._key = o.customer WHERE o.total <> 14',
+    '{"_key":"o2","_key_2":"bob","_value":{"n": 1.50}} {"_key":"o3"}',
   ],
   [
-    "SELECT o.key, i.sku, p.price FROM orders o, UNNEST(items) i LEFT JOIN products p ON p.key = i.sku WHERE i.sku > 'a'",
-    '{"key":"o1","sku":"pen","price":2} {"key":"o1","sku":"ink","price":6} {"key":"o2","sku":"gone"}',
+    "SELECT o._key, i.sku, p.price FROM orders o, UNNEST(items) i LEFT JOIN products p ON p._key = i.sku WHERE i.sku > 'a'",
+    '{"_key":"o1","sku":"pen","price":2} {"_key":"o1","sku":"ink","price":6} {"_key":"o2","sku":"gone"}',
   ],
   [
-    'SELECT DISTINCT ON (o.key) o.key, p.price FROM orders o, UNNEST(o.items) i, products p WHERE p.key = i.sku ORDER BY p.price DESC',
-    '{"key":"o1","price":6}',
+    'SELECT DISTINCT ON (o._key) o._key, p.price FROM orders o, UNNEST(o.items) i, products p WHERE p._key = i.sku ORDER BY p.price DESC',
+    '{"_key":"o1","price":6}',
   ],
 ])('%s', async (text, rows) => expect(await rowsOf(text)).toBe(rows));
 
@@ -84,50 +84,53 @@ it.each([
   ['SELECT 1,\n (SELECT a, COUNT(*) FROM products) IS NULL', 'line 2, column 3'],
   ['SELECT 1,\n (SELECT a + COUNT(*) FROM products)', 'line 2, column 10: a differs inside of a group'],
   [
-    'SELECT key FROM customers c WHERE EXISTS (SELECT 1 FROM orders WHERE customer = c.key)',
+    'SELECT _key FROM customers c WHERE EXISTS (SELECT 1 FROM orders WHERE customer = c._key)',
     'a subquery cannot use c',
   ],
   [
-    'SELECT key FROM orders, UNNEST(items) i WHERE 1 IN (SELECT (SELECT i FROM products))',
+    'SELECT _key FROM orders, UNNEST(items) i WHERE 1 IN (SELECT (SELECT i FROM products))',
     'a subquery cannot use i',
   ],
   [`SELECT ${Array.from({ length: 33 }, () => '(SELECT (SELECT 1))').join(' + ')}`, 'at most 64 subqueries'],
-  ['DELETE FROM orders WHERE customer IN (SELECT key FROM customers)', 'only a SELECT can have subqueries'],
+  ['DELETE FROM orders WHERE customer IN (SELECT _key FROM customers)', 'only a SELECT can have subqueries'],
   [
-    'SELECT total FROM orders o JOIN customers c ON c.key = o.customer',
+    'SELECT total FROM orders o JOIN customers c ON c._key = o.customer',
     'a field begins with its keyspace, as in o.total',
   ],
-  ['SELECT 1 FROM orders o, UNNEST(c.tags) t JOIN customers c ON c.key = t', 'FROM uses c before it joins'],
+  ['SELECT 1 FROM orders o, UNNEST(c.tags) t JOIN customers c ON c._key = t', 'FROM uses c before it joins'],
   ['SELECT 1 FROM orders JOIN orders ON TRUE', 'FROM has the name orders twice'],
   ['SELECT 1 FROM orders o, customers c', 'this join would read all of customers for each row'],
-  ['SELECT 1 FROM orders o JOIN customers c ON c.key > o.customer', 'it needs a condition such as c.key = …'],
   [
-    'SELECT 1 FROM orders o LEFT JOIN customers c ON TRUE WHERE c.key = o.customer',
+    'SELECT 1 FROM orders o JOIN customers c ON c._key > o.customer',
+    'it needs a condition such as c._key = …',
+  ],
+  [
+    'SELECT 1 FROM orders o LEFT JOIN customers c ON TRUE WHERE c._key = o.customer',
     'would read all of customers',
   ],
   [
-    'SELECT 1 FROM customers c JOIN orders o ON o.customer = c.key WHERE FALSE',
+    'SELECT 1 FROM customers c JOIN orders o ON o.customer = c._key WHERE FALSE',
     'it needs a ready index on orders (customer)',
   ],
   ...[
     'UPPER(o.a)',
     'CAST(o.a AS TEXT)',
-    'LOWER(o.key)',
-    'o.revision',
-    'o.value',
+    'LOWER(o._key)',
+    'o._revision',
+    'o._value',
     'TRIM(LOWER(TRIM(o.a)))',
   ].map((searched) => [
-    `SELECT 1 FROM customers c JOIN orders o ON ${searched} = c.key`,
+    `SELECT 1 FROM customers c JOIN orders o ON ${searched} = c._key`,
     'no index can have',
   ]),
   [
-    'SELECT 1 FROM customers c JOIN orders o ON UPPER(o.a) = c.a AND o.value.key = c.key AND o.value.key = c.b',
-    'it needs a ready index on orders (value.key)',
+    'SELECT 1 FROM customers c JOIN orders o ON UPPER(o.a) = c.a AND o._value._key = c._key AND o._value._key = c.b',
+    'it needs a ready index on orders (_value._key)',
   ],
-  ['SELECT 1 FROM orders o JOIN customers c USING (key)', 'there is no USING'],
-  ['SELECT 1 FROM orders o RIGHT JOIN customers c ON c.key = o.customer', 'there are no other joins'],
+  ['SELECT 1 FROM orders o JOIN customers c USING (_key)', 'there is no USING'],
+  ['SELECT 1 FROM orders o RIGHT JOIN customers c ON c._key = o.customer', 'there are no other joins'],
   [
-    'SELECT o.total, COUNT(*) FROM orders o JOIN customers c ON c.key = o.customer',
+    'SELECT o.total, COUNT(*) FROM orders o JOIN customers c ON c._key = o.customer',
     'o.total differs inside of a group',
   ],
 ])('rejects %s', async (text, detail) => {
@@ -145,11 +148,11 @@ describe('large keyspaces', () => {
   });
 
   it.each([
-    'SELECT b.n FROM big a JOIN big b ON b.key = a.next LIMIT 10',
-    'SELECT b.key FROM big a JOIN big b ON b.n = a.n - 1 ORDER BY a.n DESC LIMIT 10',
-    'SELECT b.key FROM big a JOIN big b ON b.tenth = a.n AND b.half = 1 WHERE a.n = 7',
-    'SELECT n FROM big WHERE key IN (SELECT next FROM big WHERE n < 10)',
-    'SELECT key FROM big WHERE n > (SELECT MAX(n) FROM big) - 10',
+    'SELECT b.n FROM big a JOIN big b ON b._key = a.next LIMIT 10',
+    'SELECT b._key FROM big a JOIN big b ON b.n = a.n - 1 ORDER BY a.n DESC LIMIT 10',
+    'SELECT b._key FROM big a JOIN big b ON b.tenth = a.n AND b.half = 1 WHERE a.n = 7',
+    'SELECT n FROM big WHERE _key IN (SELECT next FROM big WHERE n < 10)',
+    'SELECT _key FROM big WHERE n > (SELECT MAX(n) FROM big) - 10',
   ])('reads about as many rows as it returns: %s', async (text) => {
     cluster.reads = 0;
     expect(await cluster.all(text)).toHaveLength(10);
@@ -183,7 +186,7 @@ describe('large keyspaces', () => {
       slow.keyspaces.set('t', { rows: numbered(2000, (i) => ({ h: i % 100 })), indexes: [indexOn('h')] });
       slow.readsMax = 50;
       slow.pageMs = 10;
-      const text = `SELECT COUNT(*) FROM t a JOIN t b ON b.h = a.h WHERE a.key < '${keyOf(100)}'`;
+      const text = `SELECT COUNT(*) FROM t a JOIN t b ON b.h = a.h WHERE a._key < '${keyOf(100)}'`;
       expect(await slow.all(text, { deadlineMs: 150 })).toEqual([{ count: 2000 }]);
     },
   );
@@ -192,7 +195,7 @@ describe('large keyspaces', () => {
     await expect(cluster.page('SELECT 1 IN (SELECT n FROM big)')).rejects.toThrow(
       'more than 4096 distinct values',
     );
-    const long = `SELECT 1 IN (SELECT key || '${'x'.repeat(100)}' FROM big WHERE n < 2000)`;
+    const long = `SELECT 1 IN (SELECT _key || '${'x'.repeat(100)}' FROM big WHERE n < 2000)`;
     await expect(cluster.page(long)).rejects.toMatchObject({ code: 'HF_QUERY_TOO_LARGE' });
     const most = 'SELECT COUNT(*) FROM big WHERE tenth IN (SELECT n FROM big WHERE n < 4096)';
     expect(await cluster.all(most)).toEqual([{ count: 5000 }]);
@@ -200,7 +203,7 @@ describe('large keyspaces', () => {
 
   it('EXPLAIN ANALYZE has the cost of each keyspace', async () => {
     const { plan } = await cluster.page(
-      'EXPLAIN ANALYZE SELECT 1 FROM big a JOIN big b ON b.key = a.next WHERE a.n < (SELECT 3)',
+      'EXPLAIN ANALYZE SELECT 1 FROM big a JOIN big b ON b._key = a.next WHERE a.n < (SELECT 3)',
     );
     expect(plan).toMatchObject({
       step: 'result',
@@ -208,7 +211,7 @@ describe('large keyspaces', () => {
         { step: 'subquery 1', from: [{ step: 'one row' }] },
         {
           step: 'join',
-          detail: 'b.key = a.next',
+          detail: 'b._key = a.next',
           from: [{ step: 'read' }, { step: 'lookup', actual: { given: 3 } }],
         },
       ],
@@ -226,7 +229,7 @@ it(
     cluster.keyspaces.set('wide', { rows, indexes: [indexOn('n'), indexOn('all')] });
     const join = (field: string): Promise<unknown> =>
       cluster.all(
-        `SELECT COUNT(b.text) FROM wide a JOIN wide b ON b."${field}" = a.n WHERE a.key < '${keyOf(4)}'`,
+        `SELECT COUNT(b.text) FROM wide a JOIN wide b ON b."${field}" = a.n WHERE a._key < '${keyOf(4)}'`,
       );
     expect(await join('n')).toEqual([{ count: 40 }]);
     await expect(join('all')).rejects.toThrow('put wide first in FROM');
@@ -237,7 +240,7 @@ it('reads all keyspaces at the latest revision that any of them has reached', as
   const cluster = new MemoryCluster();
   for (const [name, latest] of Object.entries({ a: 5, b: 9, c: 7 }))
     cluster.keyspaces.set(name, { rows: numbered(3, () => ({})), latest });
-  const text = 'SELECT a.key FROM a JOIN b ON b.key = a.key WHERE a.key IN (SELECT key FROM c)';
+  const text = 'SELECT a._key FROM a JOIN b ON b._key = a._key WHERE a._key IN (SELECT _key FROM c)';
   expect(await cluster.all(text, { rowsMax: 1 })).toHaveLength(3);
   expect([...cluster.revisions]).toEqual([9]);
 });
@@ -251,15 +254,15 @@ describe('rights', () => {
 
   it.each([
     'SELECT (SELECT MAX(price) FROM products)',
-    'SELECT key FROM orders WHERE TRUE OR EXISTS (SELECT 1 FROM orders WHERE 1 IN (SELECT price FROM products))',
-    'EXPLAIN SELECT 1 FROM orders o JOIN products p ON p.key = o.customer LIMIT 0',
+    'SELECT _key FROM orders WHERE TRUE OR EXISTS (SELECT 1 FROM orders WHERE 1 IN (SELECT price FROM products))',
+    'EXPLAIN SELECT 1 FROM orders o JOIN products p ON p._key = o.customer LIMIT 0',
   ])('are needed for every keyspace: %s', async (text) => {
     await expect(shop().page(text, { permit })).rejects.toMatchObject({ code: 'HF_FORBIDDEN' });
   });
 
   it('hide rows from joins and subqueries', async () => {
-    const joined = 'SELECT c.key FROM orders o JOIN customers c ON c.key = o.customer';
-    expect(await shop().all(joined, { permit })).toEqual([{ key: 'bob' }]);
+    const joined = 'SELECT c._key FROM orders o JOIN customers c ON c._key = o.customer';
+    expect(await shop().all(joined, { permit })).toEqual([{ _key: 'bob' }]);
     expect(await shop().all('SELECT (SELECT COUNT(*) FROM customers) n', { permit })).toEqual([{ n: 1 }]);
   });
 });

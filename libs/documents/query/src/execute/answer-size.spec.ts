@@ -65,6 +65,6 @@ it('rows that come as they are found end an answer as well', async () => {
 });
 
 it('a row that no frame holds is refused', async () => {
-  const columns = Array.from({ length: 20 }, (_, i) => `value AS v${i}`).join(', ');
+  const columns = Array.from({ length: 20 }, (_, i) => `_value AS v${i}`).join(', ');
   await expect(run(`SELECT n, ${columns} FROM k ORDER BY n`)).rejects.toThrow('select less of it');
 });

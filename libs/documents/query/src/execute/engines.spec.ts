@@ -12,7 +12,7 @@ const documents = VALUES.map((value) => (value === 'missing' ? '{}' : `{"a":${va
 
 const source = new MemorySource(documents.map((document, i) => makeRow(String(i), document)));
 const database = new DatabaseSync(':memory:');
-database.exec('CREATE TABLE k (key TEXT, d TEXT)');
+database.exec('CREATE TABLE k (_key TEXT, d TEXT)');
 for (const [i, document] of documents.entries()) {
   database.prepare('INSERT INTO k VALUES (?, ?)').run(String(i), document);
 }
@@ -35,8 +35,8 @@ async function cellOf(code: string, answer: Answer): Promise<string> {
   const plain = code.replaceAll(/'[^']*'/g, '');
   try {
     if (/^(?:ORDER BY )?a\b/.test(plain)) {
-      const rest = plain.startsWith('ORDER BY') ? `${code}, key` : `WHERE ${code} ORDER BY key`;
-      const keys = await answer(`SELECT key FROM k ${rest}`);
+      const rest = plain.startsWith('ORDER BY') ? `${code}, _key` : `WHERE ${code} ORDER BY _key`;
+      const keys = await answer(`SELECT _key FROM k ${rest}`);
       return keys.length === 0 ? 'none' : keys.map((key) => `\`${VALUES[Number(key)]}\``).join(' ');
     }
     if (plain.startsWith('GROUP BY'))

@@ -86,12 +86,12 @@ it.each([
 
 it('does not make a value that is deeper than a document can be', async () => {
   const deep = new MemorySource([makeRow('k', '['.repeat(256) + ']'.repeat(256))]);
-  await expect(runQuery('SELECT [value] FROM k', [deep])).rejects.toThrow('nested at most 256 levels');
+  await expect(runQuery('SELECT [_value] FROM k', [deep])).rejects.toThrow('nested at most 256 levels');
 });
 
 it('nested quantifiers end with the budget of their row', async () => {
   const long = new MemorySource([makeRow('k', { a: Array.from({ length: 1000 }, () => 0) })]);
-  const text = 'SELECT key FROM k WHERE ANY x IN a SATISFIES ANY y IN a SATISFIES x > y END END';
+  const text = 'SELECT _key FROM k WHERE ANY x IN a SATISFIES ANY y IN a SATISFIES x > y END END';
   await expect(runQuery(text, [long])).rejects.toThrow('one row needs more than the limit');
 });
 

@@ -25,7 +25,7 @@ describe.each(['', '+g', '-g', '+g +n', '-n +g', '+g -n', '+t', '-t'])('with the
   it('finds rows whatever bytes their keys have', async () => {
     for (const where of ['g = 1', 'g IN (0, 1)', 'g = 1 AND n = -1', '1 IN t']) {
       expect(await found(where), where).toBe('01234567');
-      expect(await found(`${where} ORDER BY key DESC`), where).toBe('76543210');
+      expect(await found(`${where} ORDER BY _key DESC`), where).toBe('76543210');
     }
   });
 
@@ -42,6 +42,6 @@ describe.each(['', '+g', '-g', '+g +n', '-n +g', '+g -n', '+t', '-t'])('with the
 
 it('sorts groups by their complete values', async () => {
   const source = new MemorySource(['a', 'b', 'c'].map((last, i) => makeRow('L'.repeat(600) + last, { i })));
-  const rows = await runQuery('SELECT MIN(i) AS i FROM k GROUP BY key ORDER BY key DESC', [source]);
+  const rows = await runQuery('SELECT MIN(i) AS i FROM k GROUP BY _key ORDER BY _key DESC', [source]);
   expect(rows).toEqual(['{"i":2}', '{"i":1}', '{"i":0}']);
 });

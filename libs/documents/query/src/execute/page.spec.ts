@@ -25,7 +25,7 @@ async function pageOf(text: string, source: MemorySource, from: Partial<PageRequ
 }
 
 it('returns rows without ORDER BY in key order, so that another path can continue a page', async () => {
-  const text = 'SELECT key FROM u WHERE a IN (3, 1)';
+  const text = 'SELECT _key FROM u WHERE a IN (3, 1)';
   const first = await pageOf(text, indexed(false), {});
   expect(first).toMatchObject({ keys: ['k11', 'k13'], work: { access: { kind: 'index' } } });
   for (const source of [scanned, indexed(false), indexed(true)])
@@ -38,7 +38,7 @@ it.each([
 ])(
   'continues ORDER BY a %s in an index at the last row, without reading those before it',
   async (order, keys) => {
-    const text = `SELECT key FROM u ORDER BY a ${order}`;
+    const text = `SELECT _key FROM u ORDER BY a ${order}`;
     const after = (await pageOf(text, scanned, { rowsMax: 19 })).rows.at(-1)?.order;
     for (const descending of [false, true])
       expect(await pageOf(text, indexed(descending), { after })).toMatchObject({

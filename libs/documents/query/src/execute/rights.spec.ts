@@ -26,7 +26,7 @@ const INDEXES = [['+a'], ['-a'], ['+a', '-b'], ['+tags'], ['+b', '-tags']].map((
 function randomStatement(random: Prng): string {
   const where = ` FROM u WHERE ${randomCondition(random)}`;
   if (randomChance(random, 0.2)) return `SELECT a, COUNT(*) AS n${where} GROUP BY a`;
-  const columns = randomPick(random, ['key', 'key, a', 'a', '*']);
+  const columns = randomPick(random, ['_key', '_key, a', 'a', '*']);
   const order = randomChance(random, 0.5) ? randomOrder(random) : '';
   return `SELECT ${columns}${where}${order}${randomChance(random, 0.5) ? ' LIMIT 4' : ''}`;
 }
@@ -92,7 +92,7 @@ it.each([
     ];
     const keys = [{ start: utf8('a/'), end: utf8('a0') }];
     for (const order of ['', ' ORDER BY a', ' ORDER BY a DESC']) {
-      const text = `SELECT key, a FROM u WHERE a BETWEEN 3 AND 23${order}`;
+      const text = `SELECT _key, a FROM u WHERE a BETWEEN 3 AND 23${order}`;
       const source = new MemorySource(rows, INDEXES);
       const counted = countReads(source);
       const alone = await seen(text, new MemorySource(rows.slice(0, own), INDEXES), keys);

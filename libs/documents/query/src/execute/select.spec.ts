@@ -47,7 +47,7 @@ describe.each(INDEXES.map((indexes, i) => [i, indexes] as const))('with the inde
       'Eve',
     ]);
     expect(await anyOrder("SELECT name FROM u WHERE 'b' IN tags")).toEqual(['Ada', 'Cyd']);
-    expect(await names("SELECT name FROM u WHERE key BETWEEN 'u/2' AND 'u/3'")).toEqual(['Bob', 'Cyd']);
+    expect(await names("SELECT name FROM u WHERE _key BETWEEN 'u/2' AND 'u/3'")).toEqual(['Bob', 'Cyd']);
   });
 
   it('distinguishes null from missing only on request', async () => {
@@ -73,7 +73,7 @@ describe.each(INDEXES.map((indexes, i) => [i, indexes] as const))('with the inde
       'Dan',
       'Eve',
     ]);
-    expect(await names('SELECT name FROM u ORDER BY key DESC LIMIT 3')).toEqual([undefined, 'Fay', 'Eve']);
+    expect(await names('SELECT name FROM u ORDER BY _key DESC LIMIT 3')).toEqual([undefined, 'Fay', 'Eve']);
   });
 
   it('counts and groups over all places', async () => {
@@ -128,9 +128,9 @@ describe.each(INDEXES.map((indexes, i) => [i, indexes] as const))('with the inde
 
   it('gives fields as they were written', async () => {
     const [row] = await runQuery(
-      "SELECT key, age, tags, age * 2 AS twice FROM u WHERE name = 'Fay'",
+      "SELECT _key, age, tags, age * 2 AS twice FROM u WHERE name = 'Fay'",
       sources,
     );
-    expect(row).toBe('{"key":"u/6","age":36.5,"tags":[],"twice":73}');
+    expect(row).toBe('{"_key":"u/6","age":36.5,"tags":[],"twice":73}');
   });
 });

@@ -54,12 +54,14 @@ describe('values that an index truncates', () => {
         for (let offset = 0; offset < values.length; offset++) {
           for (const readsMax of [1, 3, 100]) {
             const found = await runQuery(
-              `SELECT key FROM t ORDER BY ${order} LIMIT 2 OFFSET ${offset}`,
+              `SELECT _key FROM t ORDER BY ${order} LIMIT 2 OFFSET ${offset}`,
               sources,
               [],
               readsMax,
             );
-            expect(found).toEqual(sorted.slice(offset, offset + 2).map(({ key }) => JSON.stringify({ key })));
+            expect(found).toEqual(
+              sorted.slice(offset, offset + 2).map(({ key }) => JSON.stringify({ _key: key })),
+            );
           }
         }
       }
@@ -69,8 +71,11 @@ describe('values that an index truncates', () => {
 
 it('sorts very long values, and fails where it cannot tell two of them apart', async () => {
   const long = 'm'.repeat(2 * ORDER_BYTES_MAX);
-  const text = 'SELECT key FROM t ORDER BY a LIMIT 2';
-  expect(await over([`"z${long}"`, `"${long}"`, `"${long}"`], text)).toEqual(['{"key":"1"}', '{"key":"2"}']);
+  const text = 'SELECT _key FROM t ORDER BY a LIMIT 2';
+  expect(await over([`"z${long}"`, `"${long}"`, `"${long}"`], text)).toEqual([
+    '{"_key":"1"}',
+    '{"_key":"2"}',
+  ]);
   await expect(over([`"${long}b"`, '"a"', `"${long}a"`], text)).rejects.toThrow(
     'first 102400 bytes are equal',
   );
@@ -80,9 +85,10 @@ it('compares, groups and sorts values at any depth', async () => {
   const deep = (leaf: string, space = ''): string =>
     `${`{"x":${space}[`.repeat(127)}${leaf}${']}'.repeat(127)}`;
   const values = [deep('2'), deep('1'), deep('1.0', ' ')];
-  const keys = (...numbers: readonly number[]): readonly string[] => numbers.map((key) => `{"key":"${key}"}`);
-  expect(await over(values, 'SELECT key FROM t WHERE a = $1', JSON.parse(deep('1')))).toEqual(keys(1, 2));
-  expect(await over(values, 'SELECT key FROM t ORDER BY a')).toEqual(keys(1, 2, 0));
+  const keys = (...numbers: readonly number[]): readonly string[] =>
+    numbers.map((key) => `{"_key":"${key}"}`);
+  expect(await over(values, 'SELECT _key FROM t WHERE a = $1', JSON.parse(deep('1')))).toEqual(keys(1, 2));
+  expect(await over(values, 'SELECT _key FROM t ORDER BY a')).toEqual(keys(1, 2, 0));
   expect(await over(values, 'SELECT COUNT(*) AS n FROM t GROUP BY a')).toEqual(['{"n":2}', '{"n":1}']);
   expect(await over(values, 'SELECT COUNT(DISTINCT a) AS n, MIN(a) = MAX(a) AS same FROM t')).toEqual([
     '{"n":2,"same":false}',
@@ -92,10 +98,10 @@ it('compares, groups and sorts values at any depth', async () => {
 it('treats a lone surrogate as a character of its own', async () => {
   const values = [String.raw`"x\ud83d"`, '"x\ufffd"', '"x\u{1F600}"', '""', String.raw`{"\ud83d":1}`];
   for (const where of ['a = $1', 'LOWER(a) = $1', "a LIKE $1 || '%'"]) {
-    expect(await over(values, `SELECT key FROM t WHERE ${where}`, 'x\ud83d')).toEqual(['{"key":"0"}']);
+    expect(await over(values, `SELECT _key FROM t WHERE ${where}`, 'x\ud83d')).toEqual(['{"_key":"0"}']);
   }
-  expect(await over(values, "SELECT key FROM t WHERE a || '' LIKE $1", '%\ude00')).toEqual([]);
-  expect(await over(values, 'SELECT key FROM t WHERE a."\ud83d" = 1')).toEqual(['{"key":"4"}']);
+  expect(await over(values, "SELECT _key FROM t WHERE a || '' LIKE $1", '%\ude00')).toEqual([]);
+  expect(await over(values, 'SELECT _key FROM t WHERE a."\ud83d" = 1')).toEqual(['{"_key":"4"}']);
   expect(await over(values, 'SELECT COUNT(DISTINCT a) AS n FROM t')).toEqual(['{"n":5}']);
 });
 
@@ -116,13 +122,13 @@ it.each([
 });
 
 it('sorts by a result column that is named value or key', async () => {
-  expect(await over(['1', '2'], 'SELECT -a AS value FROM t ORDER BY value')).toEqual([
-    '{"value":-2}',
-    '{"value":-1}',
+  expect(await over(['1', '2'], 'SELECT -a AS _value FROM t ORDER BY _value')).toEqual([
+    '{"_value":-2}',
+    '{"_value":-1}',
   ]);
-  expect(await over(['1', '2'], 'SELECT -a AS key FROM t ORDER BY key')).toEqual([
-    '{"key":-2}',
-    '{"key":-1}',
+  expect(await over(['1', '2'], 'SELECT -a AS _key FROM t ORDER BY _key')).toEqual([
+    '{"_key":-2}',
+    '{"_key":-1}',
   ]);
-  expect(await over(['1', '2'], 'SELECT -a AS a FROM t ORDER BY value.a')).toEqual(['{"a":-1}', '{"a":-2}']);
+  expect(await over(['1', '2'], 'SELECT -a AS a FROM t ORDER BY _value.a')).toEqual(['{"a":-1}', '{"a":-2}']);
 });

@@ -21,16 +21,19 @@ describe('work that cannot be split', () => {
   it.each([
     [
       'decimal arithmetic',
-      `SELECT key FROM q WHERE COALESCE(n + 1e1999, n - 1e1999) IN (${times(1000, 'n', ',')})`,
+      `SELECT _key FROM q WHERE COALESCE(n + 1e1999, n - 1e1999) IN (${times(1000, 'n', ',')})`,
     ],
-    ['functions of a parameter', `SELECT ${'LOWER('.repeat(60)}key || $1${')'.repeat(60)} FROM q`],
+    ['functions of a parameter', `SELECT ${'LOWER('.repeat(60)}_key || $1${')'.repeat(60)} FROM q`],
     ['functions of a constant', `SELECT ${'LOWER('.repeat(60)}$1${')'.repeat(60)} FROM q`],
-    ['functions of a field', `SELECT key FROM q WHERE ${times(100, 'LOWER(text) IS NULL', ' OR ')}`],
-    ['LIKE with a long part', `SELECT key FROM q WHERE text LIKE '%${'a'.repeat(4000)}_b'`],
-    ['many long patterns', `SELECT key FROM q WHERE ${times(500, `key LIKE $2`, ' OR ')}`],
-    ['HAVING', `SELECT key || $1 AS a FROM q GROUP BY key HAVING ${times(100, 'LOWER(a) IS NULL', ' OR ')}`],
-    ['nested BETWEEN', `SELECT key FROM q WHERE ${'('.repeat(50)}n${' BETWEEN n AND n)'.repeat(50)}`],
-    ['nested IN', `SELECT key FROM q WHERE ${'('.repeat(50)}n${' IN (n, n, n))'.repeat(50)}`],
+    ['functions of a field', `SELECT _key FROM q WHERE ${times(100, 'LOWER(text) IS NULL', ' OR ')}`],
+    ['LIKE with a long part', `SELECT _key FROM q WHERE text LIKE '%${'a'.repeat(4000)}_b'`],
+    ['many long patterns', `SELECT _key FROM q WHERE ${times(500, `_key LIKE $2`, ' OR ')}`],
+    [
+      'HAVING',
+      `SELECT _key || $1 AS a FROM q GROUP BY _key HAVING ${times(100, 'LOWER(a) IS NULL', ' OR ')}`,
+    ],
+    ['nested BETWEEN', `SELECT _key FROM q WHERE ${'('.repeat(50)}n${' BETWEEN n AND n)'.repeat(50)}`],
+    ['nested IN', `SELECT _key FROM q WHERE ${'('.repeat(50)}n${' IN (n, n, n))'.repeat(50)}`],
   ])('ends with an error that names the limit: %s', async (_, text) => {
     await expect(runQuery(text, [source], [long, 'x'.repeat(4000)])).rejects.toThrow(LIMIT);
   });
@@ -40,21 +43,21 @@ describe('work that cannot be split', () => {
   });
 
   it.each([
-    "SELECT COUNT(*) FROM q GROUP BY $1 || key, $1 || key || 'a', $1 || key || 'b'",
+    "SELECT COUNT(*) FROM q GROUP BY $1 || _key, $1 || _key || 'a', $1 || _key || 'b'",
     "SELECT COUNT(DISTINCT $1), COUNT(DISTINCT $1 || 'a'), COUNT(DISTINCT $1 || 'b') FROM q",
   ])('includes the bytes of group keys, which are more than their characters: %s', async (text) => {
     await expect(runQuery(text, [source], ['語'.repeat(300_000)])).rejects.toThrow(LIMIT);
   });
 
   it('includes the escapes that control characters of a group key need in a response', async () => {
-    const text = 'SELECT COUNT(*) FROM q GROUP BY $1 || key, key || $1, $1 || text';
+    const text = 'SELECT COUNT(*) FROM q GROUP BY $1 || _key, _key || $1, $1 || text';
     expect(await runQuery(text, [source], ['x'.repeat(150_000)])).toHaveLength(1);
     await expect(runQuery(text, [source], ['\u0002'.repeat(150_000)])).rejects.toThrow(LIMIT);
   });
 
   it('is limited for each row, and not for their sum', async () => {
     const rows = Array.from({ length: 20 }, (_, i) => makeRow(`k${i}`, {}));
-    const text = 'SELECT COUNT(*) AS n FROM q WHERE LOWER(key || $1) IS NOT NULL';
+    const text = 'SELECT COUNT(*) AS n FROM q WHERE LOWER(_key || $1) IS NOT NULL';
     expect(await runQuery(text, [new MemorySource(rows)], [long], 100)).toEqual(['{"n":20}']);
   });
 });
@@ -88,7 +91,7 @@ it.each([
   ['TRUE', '[false, true]', true],
 ])('finds %s in %s, however it is spelled: %s', async (value, array, isFound) => {
   const source = new MemorySource([makeRow('a', `{"a":${array}}`)]);
-  expect(await runQuery(`SELECT key FROM q WHERE ${value} IN a`, [source])).toHaveLength(isFound ? 1 : 0);
+  expect(await runQuery(`SELECT _key FROM q WHERE ${value} IN a`, [source])).toHaveLength(isFound ? 1 : 0);
 });
 
 describe('groups', () => {
@@ -119,7 +122,7 @@ describe('groups', () => {
 
   it('get their columns only if they are returned', async () => {
     const { rows, stepsOfTurns } = await run(
-      'SELECT key || $1 AS a FROM q GROUP BY key ORDER BY key LIMIT 1 OFFSET 150',
+      'SELECT _key || $1 AS a FROM q GROUP BY _key ORDER BY _key LIMIT 1 OFFSET 150',
     );
     expect(rows.map((row) => row.slice(0, 11))).toEqual(['{"a":"k250x']);
     expect(stepsOfTurns).toHaveLength(1);
@@ -127,7 +130,7 @@ describe('groups', () => {
 
   it('are computed in many turns when they take long', async () => {
     const { rows, stepsOfTurns } = await run(
-      'SELECT key FROM q GROUP BY key HAVING LOWER(key || $1) IS NOT NULL',
+      'SELECT _key FROM q GROUP BY _key HAVING LOWER(_key || $1) IS NOT NULL',
     );
     expect(rows).toHaveLength(200);
     expect(stepsOfTurns.length).toBeGreaterThan(5);

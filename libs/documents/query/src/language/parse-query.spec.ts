@@ -19,30 +19,30 @@ it.each([
   ['a NOT BETWEEN 1 AND $3', 'NOT ((a >= 1) AND (a <= 3))'],
   ["a IS NOT NULL OR 'x' IN tags", "(NOT (a IS NULL)) OR ('x' IN tags)"],
   ['items[0].price != 1e3 -- a comment', 'items[0].price <> 1000'],
-  ['value.key = key AND "odd name" = "a""b".c', '(key = key) AND ("odd name" = "a""b".c)'],
-  ["expires_at < '2027-01-01T01:00+01:00'", "expires_at < '2027-01-01T00:00:00.000Z'"],
-  ["'2027-01-01' = expires_at", "'2027-01-01T00:00:00.000Z' = expires_at"],
+  ['_value._key = _key AND "odd name" = "a""b".c', '(_key = _key) AND ("odd name" = "a""b".c)'],
+  ["_expires_at < '2027-01-01T01:00+01:00'", "_expires_at < '2027-01-01T00:00:00.000Z'"],
+  ["'2027-01-01' = _expires_at", "'2027-01-01T00:00:00.000Z' = _expires_at"],
   ["a IN (1, 'it''s')", "a IN (1, 'it''s')"],
   ['a > 2 * 3 - 1 AND b < LENGTH($1)', '(a > 5) AND (b < 4)'],
   [
     'at > TIME(NOW_MS() + 86400000) OR at <= CURRENT_TIMESTAMP',
     "(at > '1970-01-02T00:00:00.000Z') OR (at <= '1970-01-01T00:00:00.000Z')",
   ],
-  ['($2 IS NULL OR a = $2 OR key LIKE $2 OR a IN $2) AND ($3 IS NULL OR k.b = $3)', 'b = 3'],
+  ['($2 IS NULL OR a = $2 OR _key LIKE $2 OR a IN $2) AND ($3 IS NULL OR k.b = $3)', 'b = 3'],
   ['CASE WHEN $2 IS NULL THEN TRUE ELSE a = $2 END', 'CASE WHEN TRUE THEN TRUE END'],
   ['(any) IN (1) AND end = filter', '(any IN (1)) AND (end = filter)'],
-  ['a = value."first name"', 'a = "first name"'],
+  ['a = _value."first name"', 'a = "first name"'],
 ])('reads %s', (condition, expected) => {
   expect(whereOf(condition)).toBe(expected);
 });
 
 it('names columns, and finds them again in ORDER BY', () => {
   const text =
-    'select key, address.city, COUNT(*), count(*) as n, 1 + 1 from "my-app.users" group by key, address.city order by n desc limit 5;';
+    'select _key, address.city, COUNT(*), count(*) as n, 1 + 1 from "my-app.users" group by _key, address.city order by n desc limit 5;';
   const { statement } = parseQuery(text, GIVENS);
   if (statement.kind !== 'select') throw new Error('a SELECT');
   expect(statement.keyspace).toBe('my-app.users');
-  expect(statement.items?.map(({ name }) => name)).toEqual(['key', 'city', 'count', 'n', 'column']);
+  expect(statement.items?.map(({ name }) => name)).toEqual(['_key', 'city', 'count', 'n', 'column']);
   expect(statement.orderBy[0]).toMatchObject({
     expression: { kind: 'aggregate' },
     descending: true,
@@ -58,14 +58,14 @@ describe('an error has a position and the expected tokens', () => {
       'SELECT * FROM k WHERE a = NULL',
       'line 1, column 27: nothing compares with NULL: use IS NULL or IS NOT NULL',
     ],
-    ['DELETE FROM k WHERE KEY IS NULL', 'names are case-sensitive: write key, or value.KEY'],
-    ['DELETE FROM k WHERE Value.a IS NULL', 'names are case-sensitive: write value'],
-    ["DELETE FROM k WHERE expires_at > '9999-12-31T23:59:59-05:00'", 'expires_at is compared with a time'],
-    ["DELETE FROM k WHERE COALESCE(expires_at, 'z') < 'tomorrow'", 'expires_at is compared with a time'],
-    ["DELETE FROM k WHERE expires_at < 'tomorrow'", 'expires_at is compared with a time'],
+    ['DELETE FROM k WHERE _KEY IS NULL', 'names are case-sensitive: write _key, or _value._KEY'],
+    ['DELETE FROM k WHERE _Value.a IS NULL', 'names are case-sensitive: write _value'],
+    ["DELETE FROM k WHERE _expires_at > '9999-12-31T23:59:59-05:00'", '_expires_at is compared with a time'],
+    ["DELETE FROM k WHERE COALESCE(_expires_at, 'z') < 'tomorrow'", '_expires_at is compared with a time'],
+    ["DELETE FROM k WHERE _expires_at < 'tomorrow'", '_expires_at is compared with a time'],
     [
-      "DELETE FROM k WHERE expires_at BETWEEN '2027-01-01' AND '2027-02-30'",
-      'expires_at is compared with a time',
+      "DELETE FROM k WHERE _expires_at BETWEEN '2027-01-01' AND '2027-02-30'",
+      '_expires_at is compared with a time',
     ],
     ['SELECT * FROM k WHERE a NOT IN (1, $2)', 'nothing compares with NULL'],
     ["SELECT * FROM k WHERE a BETWEEN 0 AND 'z'", 'BETWEEN has bounds of two types, number and string'],
@@ -88,11 +88,11 @@ describe('an error has a position and the expected tokens', () => {
     ],
     [
       'SELECT k.name FROM k AS u',
-      'a field of the keyspace is written as u.name; for a member named k: value.k',
+      'a field of the keyspace is written as u.name; for a member named k: _value.k',
     ],
     ['DELETE FROM users u WHERE U.a IS NULL', 'a field of the keyspace is written as u.name'],
     ['SELECT u FROM k u', 'a field of the keyspace is written as u.name'],
-    ['SELECT a FROM k AS key', 'key has a meaning already'],
+    ['SELECT a FROM k AS _key', '_key has a meaning already'],
     ['SELECT * FROM k WHERE $3 IS NULL OR a = $2', 'nothing compares with NULL'],
     ['SELECT (a, b) FROM k', 'can only be compared with another row'],
     ['SELECT * FROM k WHERE (a, b) < (1, 2, 3)', 'a row of 2 values is compared with a row of 3'],
@@ -107,7 +107,7 @@ describe('an error has a position and the expected tokens', () => {
     ['SELECT a::int FROM k', 'types are converted by CAST'],
     [
       'SELECT * FROM k WHERE a = "Bern"',
-      `a string has single quotes: 'Bern'; for the field of that name: value."Bern"`,
+      `a string has single quotes: 'Bern'; for the field of that name: _value."Bern"`,
     ],
     ['SELECT * FROM k WHERE a IN (1, "b")', "a string has single quotes: 'b'"],
     ["SELECT * FROM k WHERE a = 'O\\'Hara'", 'a quote inside of one is written twice'],
@@ -121,12 +121,12 @@ describe('an error has a position and the expected tokens', () => {
     ["SELECT * FROM k WHERE 'a' IN (tags)", 'an array is searched without parentheses: x IN tags, x IN $1'],
     ['SELECT * FROM k WHERE a LIKE 5', 'LIKE takes a string'],
     ['SELECT * FROM k WHERE at > NOW() - 1', '- takes a number, and this is a string'],
-    ['SELECT * FROM k WHERE key = 42', 'key is a string, and never equal to a number'],
-    ["SELECT * FROM k WHERE '5' < revision", 'revision is a number, and never equal to a string'],
+    ['SELECT * FROM k WHERE _key = 42', '_key is a string, and never equal to a number'],
+    ["SELECT * FROM k WHERE '5' < _revision", '_revision is a number, and never equal to a string'],
     ['SELECT * FROM k ORDER BY $1', 'a constant is the same for every row: name a field or a column'],
     [
-      "UPDATE k SET key = 'x' WHERE TRUE",
-      'key is no part of the document; a member of that name is value.key',
+      "UPDATE k SET _key = 'x' WHERE TRUE",
+      '_key is no part of the document; a member of that name is _value._key',
     ],
     [
       'DELETE FROM k WHERE a NOT IN $1',
@@ -134,17 +134,17 @@ describe('an error has a position and the expected tokens', () => {
     ],
     ['DELETE FROM k WHERE a NOT IN $2', 'IN takes an array'],
     ['UPDATE k SET a.y = 2, a = 3 WHERE TRUE', 'SET has both a.y and a, and one contains the other'],
-    ['UPDATE k SET a = 3, value.a[0] = 2 WHERE TRUE', 'SET has both a and a[0]'],
-    ['UPDATE k SET a = 3, value.a = 2 WHERE TRUE', 'SET has a twice'],
+    ['UPDATE k SET a = 3, _value.a[0] = 2 WHERE TRUE', 'SET has both a and a[0]'],
+    ['UPDATE k SET a = 3, _value.a = 2 WHERE TRUE', 'SET has a twice'],
     ['DELETE FROM k WHERE day < CURRENT_DATE', 'today is DATE(NOW())'],
     ['SELECT a, all FROM k', 'needs double quotes'],
-    ['INSERT INTO k VALUES (1)', 'expected the columns, such as (key, value)'],
+    ['INSERT INTO k VALUES (1)', 'expected the columns, such as (_key, _value)'],
     // Syntax of other dialects.
     ['SELECT * FROM k FULL JOIN l ON k.a = l.a', 'there are no other joins'],
     ['SELECT * FROM k JOIN l WHERE k.a = l.a', 'expected ON, found "WHERE"'],
     ['SELECT * FROM k WHERE a = SELECT a FROM l', 'a subquery needs parentheses'],
-    ['SELECT *, revision FROM k', '* stands alone'],
-    ['SELECT key, * FROM k', '* stands alone'],
+    ['SELECT *, _revision FROM k', '* stands alone'],
+    ['SELECT _key, * FROM k', '* stands alone'],
     ['SELECT * FROM k ORDER BY a LIMIT 10, 20', 'LIMIT 10, 20 is LIMIT 20 OFFSET 10'],
     ['SELECT * FROM k WHERE a == 1', 'equality is written with one ='],
     ['SELECT * FROM k WHERE at > NOW() - 86400000', 'a day ago is TIME(NOW_MS() - 86400000)'],
@@ -182,24 +182,24 @@ it('ORDER BY of a change cannot use a column of RETURNING', () => {
     parseQuery(`DELETE FROM k WHERE TRUE ${clauses}`, { parameters: [], nowMs: 0 });
   expect(() => parse('ORDER BY total LIMIT 1 RETURNING a * b AS total')).toThrow('column total of RETURNING');
   expect(() => parse('RETURNING b AS a ORDER BY -a LIMIT 1')).toThrow('column a of RETURNING');
-  expect(() => parse('ORDER BY a, b.c, key LIMIT 1 RETURNING key, a, b, b.c, a + 1 AS d')).not.toThrow();
+  expect(() => parse('ORDER BY a, b.c, _key LIMIT 1 RETURNING _key, a, b, b.c, a + 1 AS d')).not.toThrow();
 });
 
 it.each([
-  ['SELECT key FROM k WHERE ANY e IN it SATISFIES e.v = 1 END', 'k.it k.it.*.v'],
+  ['SELECT _key FROM k WHERE ANY e IN it SATISFIES e.v = 1 END', 'k.it k.it.*.v'],
   [
-    'SELECT key FROM k WHERE EVERY e IN it SATISFIES ANY e IN e.t SATISFIES e.v END END',
+    'SELECT _key FROM k WHERE EVERY e IN it SATISFIES ANY e IN e.t SATISFIES e.v END END',
     'k.it k.it.*.t k.it.*.t.*.v',
   ],
-  ['SELECT key FROM k WHERE ANY e IN it[*].t[*] SATISFIES e.v END', 'k.it.*.t.* k.it.*.t.*.v'],
-  ['SELECT key FROM k WHERE ANY e IN it[*].t SATISFIES e[0] END', 'k.it.*.t k.it.*.t.0'],
-  ['SELECT key FROM k WHERE ANY e IN value SATISFIES e.v END', 'k.*.v'],
-  ['SELECT key FROM k WHERE ANY e IN COALESCE(a, b) SATISFIES e.v END', 'k.a k.b'],
-  ['SELECT key FROM k WHERE ANY e IN a SATISFIES e END AND ANY e IN [b] SATISFIES e.v END', 'k.a k.b'],
+  ['SELECT _key FROM k WHERE ANY e IN it[*].t[*] SATISFIES e.v END', 'k.it.*.t.* k.it.*.t.*.v'],
+  ['SELECT _key FROM k WHERE ANY e IN it[*].t SATISFIES e[0] END', 'k.it.*.t k.it.*.t.0'],
+  ['SELECT _key FROM k WHERE ANY e IN _value SATISFIES e.v END', 'k.*.v'],
+  ['SELECT _key FROM k WHERE ANY e IN COALESCE(a, b) SATISFIES e.v END', 'k.a k.b'],
+  ['SELECT _key FROM k WHERE ANY e IN a SATISFIES e END AND ANY e IN [b] SATISFIES e.v END', 'k.a k.b'],
   ['SELECT i.v FROM k, UNNEST(it) AS i', 'k.it k.it.*.v'],
-  ['SELECT i.v FROM k JOIN j ON j.key = k.key, UNNEST(j.it) AS i', 'j.it j.it.*.v'],
+  ['SELECT i.v FROM k JOIN j ON j._key = k._key, UNNEST(j.it) AS i', 'j.it j.it.*.v'],
   [
-    "INSERT INTO k (key, a) VALUES ('a', 1) ON CONFLICT (key) DO UPDATE SET a = [EXCLUDED.b, excluded.value.c, excluded.key, excluded.value]",
+    "INSERT INTO k (_key, a) VALUES ('a', 1) ON CONFLICT (_key) DO UPDATE SET a = [EXCLUDED.b, excluded._value.c, excluded._key, excluded._value]",
     'k.b k.c',
   ],
 ])('lists the fields that a schema must allow: %s', (text, expected) => {

@@ -15,7 +15,7 @@ it('conditions have the same results and steps in every release', () => {
   const results = [
     'n >= 1 AND other IS NULL',
     'other > 1',
-    "name ILIKE 'ä%' AND key = 'k'",
+    "name ILIKE 'ä%' AND _key = 'k'",
     "'a' IN tags",
     "ANY item IN items SATISFIES item.sku = 'A' AND item.count > n END",
     'NOW_MS() = 7 AND n / 3 < 1',

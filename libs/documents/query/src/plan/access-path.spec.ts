@@ -43,7 +43,7 @@ describe('a limit', () => {
 });
 
 it('one key is one row, whatever else is compared', () => {
-  expect(accessOf("WHERE key = 'a/4' AND email = 'u4@x'")).toBe('key range');
+  expect(accessOf("WHERE _key = 'a/4' AND email = 'u4@x'")).toBe('key range');
 });
 
 describe('for a caller with some of the keys', () => {
@@ -55,7 +55,7 @@ describe('for a caller with some of the keys', () => {
     ["WHERE city = 'c3'", 'index index-1 (city, age)'],
     ['WHERE age BETWEEN 3 AND 5', 'index index-2 (age)'],
     ['ORDER BY age LIMIT 1', 'index index-2 (age)'],
-    ["WHERE key = 'a/4' AND age > 3", 'key range'],
+    ["WHERE _key = 'a/4' AND age > 3", 'key range'],
   ])('%s: %s', (condition, step) => {
     expect(accessOf(condition, keys)).toBe(step);
   });

@@ -11,8 +11,8 @@ it.each([
   ["a LIKE 'x%'", /not such a test/],
   ["'x' IN tags", /not such a test/],
   ['a = [1]', /not such a test/],
-  ["key > 'a'", /not such a test/],
-  ['expires_at IS NULL', /not such a test/],
+  ["_key > 'a'", /not such a test/],
+  ['_expires_at IS NULL', /not such a test/],
   ['TRUE', /not such a test/],
   ['a = 1 AND a = 2', /no row/],
   ['a = NULL', /IS NULL/],
@@ -27,7 +27,7 @@ it.each([
 });
 
 it('gives equivalent conditions the same form', () => {
-  expect(parseIndexCondition('value.b and (a = 2 OR 1.0 = a)')).toEqual(
+  expect(parseIndexCondition('_value.b and (a = 2 OR 1.0 = a)')).toEqual(
     parseIndexCondition('a IN (1, 2) AND b = TRUE'),
   );
 });

@@ -9,7 +9,7 @@ const KEYSPACES = ['x', 'y', 'z'];
 /** Fills both engines with the same rows: `n` and `m` are small numbers, and `ref` is often a key. */
 function fill(random: Prng, cluster: MemoryCluster, sqlite: DatabaseSync): void {
   for (const name of KEYSPACES) {
-    sqlite.exec(`CREATE TABLE ${name} (key, n, m, ref)`);
+    sqlite.exec(`CREATE TABLE ${name} (_key, n, m, ref)`);
     const orNull = <T>(value: T): T | null => (randomChance(random, 0.2) ? null : value);
     const rows = Array.from({ length: randomInteger(random, 0, 14) }, (_, i) => {
       const [n, m] = [orNull(randomInteger(random, 0, 5)), orNull(randomInteger(random, 0, 3))];
@@ -34,9 +34,9 @@ function randomSelect(random: Prng): string {
   const condition = (depth = 0): string =>
     pick(
       () => `${number()} ${pick('<', '=', '<>')} ${pick('2', number())}`,
-      () => `${pick(number(), `${pick(...names)}.key`)} IS ${pick('', 'NOT ')}NULL`,
+      () => `${pick(number(), `${pick(...names)}._key`)} IS ${pick('', 'NOT ')}NULL`,
       () => `${number()} ${pick('IN', 'NOT IN')} ${subquery(pick('n', 'm'), 0)}`,
-      () => `${pick(...names)}.key ${pick('IN', 'NOT IN')} ${subquery('ref', 0)}`,
+      () => `${pick(...names)}._key ${pick('IN', 'NOT IN')} ${subquery('ref', 0)}`,
       () => `${number()} >= ${subquery(pick('MIN(n)', 'COUNT(*)'), 0)}`,
       () => `${pick('', 'NOT ')}EXISTS ${subquery('*', 0)}`,
       () => (depth > 1 ? 'TRUE' : `(${condition(depth + 1)} ${pick('AND', 'OR')} ${condition(depth + 1)})`),
@@ -47,8 +47,8 @@ function randomSelect(random: Prng): string {
   for (const name of ['b', 'c'].slice(0, randomInteger(random, 0, 2))) {
     const other = pick(...names);
     const equality = pick(
-      `${name}.key = ${other}.ref`,
-      `${other}.key = ${name}.ref`,
+      `${name}._key = ${other}.ref`,
+      `${other}._key = ${name}.ref`,
       `${name}.n = ${number(other)} + 1`,
       `${name}.m = ${other}.m AND ${other}.n = ${name}.n`,
     );
@@ -60,7 +60,7 @@ function randomSelect(random: Prng): string {
   }
   if (randomChance(random, 0.6)) wheres.push(condition());
   const source = `FROM ${from}${wheres.length > 0 ? ` WHERE ${wheres.join(' AND ')}` : ''}`;
-  const keys = names.map((name) => `${name}.key`);
+  const keys = names.map((name) => `${name}._key`);
   const columns = (...all: string[]): string => all.map((column, i) => `${column} AS c${i + 1}`).join(', ');
   const limit = pick('', ' LIMIT 4', ' LIMIT 5 OFFSET 2');
   // SQLite needs all items. Holdfast adds the keys by itself, and can then read the first keyspace in order.

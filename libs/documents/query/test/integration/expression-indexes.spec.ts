@@ -44,7 +44,7 @@ it('a partial index has exactly the rows that its condition selects in a stateme
     const [rows, where] = [randomRows(random), randomWhere(random)];
     const index = { fields: [{ path: ['id'], descending: false }], where: parseIndexCondition(where) };
     const { count } = new MemorySource(rows, [index]).environment.indexes[0].statistics;
-    const selected = await runQuery(`SELECT key FROM k WHERE ${where}`, [new MemorySource(rows)]);
+    const selected = await runQuery(`SELECT _key FROM k WHERE ${where}`, [new MemorySource(rows)]);
     expect(count, `seed ${seed}: ${where}`).toBe(selected.length);
   }
 });
@@ -79,9 +79,9 @@ it.each([0, 1])(
         const condition = randomExpressionCondition(random) + more;
         const order = `${randomPick(random, EXPRESSIONS)} ${randomPick(random, ['ASC', 'DESC', 'NULLS LAST'])}`;
         for (const text of [
-          `SELECT key, a FROM k WHERE ${condition}`,
+          `SELECT _key, a FROM k WHERE ${condition}`,
           `SELECT COUNT(*) FROM k WHERE ${condition}`,
-          `SELECT key, a FROM k WHERE ${randomPick(random, [condition, where, 'TRUE'])} ORDER BY ${order} LIMIT 9`,
+          `SELECT _key, a FROM k WHERE ${randomPick(random, [condition, where, 'TRUE'])} ORDER BY ${order} LIMIT 9`,
           `SELECT COUNT(*) FROM k, UNNEST(items) AS e WHERE ${randomCondition(random, 2, ['e.x'])}${more}`,
         ]) {
           expect(

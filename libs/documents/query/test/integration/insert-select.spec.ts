@@ -22,11 +22,11 @@ function withUsers(count: number, test: (client: DirectClient) => Promise<void>)
 
 it('inserts the rows of a query, with their exact text and without missing fields', () =>
   withUsers(3, async (client) => {
-    await client.query("UPDATE users SET price = 1.10 WHERE key = 'u1'");
+    await client.query("UPDATE users SET price = 1.10 WHERE _key = 'u1'");
     const text =
-      "INSERT INTO copy (key, a.n, price) SELECT SPLIT_PART(mail, '@', 1), n, price FROM users WHERE key < $1 RETURNING key, value";
+      "INSERT INTO copy (_key, a.n, price) SELECT SPLIT_PART(mail, '@', 1), n, price FROM users WHERE _key < $1 RETURNING _key, _value";
     const { rows } = await client.statements.page({ text, parameters: ['"u2"'] });
-    expect(rows).toEqual(['{"key":"u0","value":{}}', '{"key":"u1","value":{"a":{"n":1},"price":1.10}}']);
+    expect(rows).toEqual(['{"_key":"u0","_value":{}}', '{"_key":"u1","_value":{"a":{"n":1},"price":1.10}}']);
     expect(await client.query('INSERT INTO copy SELECT * FROM users').changes()).toMatchObject({
       changed: 0,
       failed: 2,
@@ -45,23 +45,23 @@ it('inserts the rows of a query, with their exact text and without missing field
 
 it('takes groups, joins and subqueries, and updates the rows that exist', () =>
   withUsers(5, async (client) => {
-    const totals = `INSERT INTO copy (key, total) SELECT SPLIT_PART(mail, '@', 2), SUM(n) FROM users GROUP BY 1
-      ON CONFLICT (key) DO UPDATE SET total = total + excluded.total`;
+    const totals = `INSERT INTO copy (_key, total) SELECT SPLIT_PART(mail, '@', 2), SUM(n) FROM users GROUP BY 1
+      ON CONFLICT (_key) DO UPDATE SET total = total + excluded.total`;
     await Promise.all([client.query(totals), client.query(totals), client.query(totals)]);
-    const joined = `INSERT INTO users (key, total) SELECT 'x' || u.key, c.total FROM users u
-      JOIN copy c ON c.key = SPLIT_PART(u.mail, '@', 2) WHERE u.n = (SELECT MAX(n) FROM users) RETURNING key, total`;
-    expect(await client.query(joined)).toEqual([{ key: 'xu4', total: 18 }]);
+    const joined = `INSERT INTO users (_key, total) SELECT 'x' || u._key, c.total FROM users u
+      JOIN copy c ON c._key = SPLIT_PART(u.mail, '@', 2) WHERE u.n = (SELECT MAX(n) FROM users) RETURNING _key, total`;
+    expect(await client.query(joined)).toEqual([{ _key: 'xu4', total: 18 }]);
   }));
 
 it('changes nothing if the query is invalid or has unusable rows', () =>
   withUsers(501, async (client) => {
     for (const [rest, code, detail] of [
       ['SELECT * FROM users', 'HF_QUERY_TOO_LARGE', 'in a migration or as a job'],
-      ["(key) SELECT 'same' FROM users LIMIT 2", 'HF_QUERY_INVALID', 'the key "same" twice'],
-      ['(key) SELECT n FROM users LIMIT 2', 'HF_QUERY_INVALID', 'a key is a string'],
-      ['(key, a) SELECT key FROM users', 'HF_QUERY_INVALID', '1 values for 2 columns'],
-      ['(key) SELECT key FORM users', 'HF_QUERY_INVALID', 'column 35'],
-      ['SELECT key, absent FROM users LIMIT 1', 'HF_QUERY_INVALID', 'value cannot be set'],
+      ["(_key) SELECT 'same' FROM users LIMIT 2", 'HF_QUERY_INVALID', 'the key "same" twice'],
+      ['(_key) SELECT n FROM users LIMIT 2', 'HF_QUERY_INVALID', 'a key is a string'],
+      ['(_key, a) SELECT _key FROM users', 'HF_QUERY_INVALID', '1 values for 2 columns'],
+      ['(_key) SELECT _key FORM users', 'HF_QUERY_INVALID', 'column 35'],
+      ['SELECT _key, absent FROM users LIMIT 1', 'HF_QUERY_INVALID', '_value cannot be set'],
     ])
       await expect(client.query(`INSERT INTO copy ${rest}`).all(), rest).rejects.toMatchObject({
         code,
@@ -75,7 +75,7 @@ it('a retry has the first result, although the query now has too many rows', () 
   withUsers(300, async (client) => {
     const copy = () =>
       client
-        .query("INSERT INTO users SELECT 'v' || key, value FROM users", [], { idempotencyKey: 'once' })
+        .query("INSERT INTO users SELECT 'v' || _key, _value FROM users", [], { idempotencyKey: 'once' })
         .changes();
     const first = await copy();
     expect(first.changed).toBe(300);
@@ -92,7 +92,7 @@ it('sees the writes of its transaction, and runs again if its source changes', (
       await tx.query('INSERT INTO copy SELECT * FROM users');
       if (attempts++ === 0) await users.set('late', {});
     });
-    expect((await client.query('SELECT key FROM copy')).map(({ key }) => key)).toEqual([
+    expect((await client.query('SELECT _key FROM copy')).map(({ _key }) => _key)).toEqual([
       'late',
       'own',
       'u0',
@@ -125,7 +125,7 @@ it('obeys the schemas of its source and of its target', () =>
   withUsers(2, async (client) => {
     await client.schemas.set('users', { properties: { mail: {}, n: {} }, additionalProperties: false });
     await client.schemas.set('copy', { required: ['n'] });
-    await expect(client.query('INSERT INTO copy (key, n) SELECT key, m FROM users').all()).rejects.toThrow(
+    await expect(client.query('INSERT INTO copy (_key, n) SELECT _key, m FROM users').all()).rejects.toThrow(
       'allows no field m',
     );
     await expect(client.query('INSERT INTO copy SELECT * FROM users').all()).rejects.toMatchObject({

@@ -78,11 +78,11 @@ function randomStatement(random: Prng): string {
     const aggregates = 'COUNT(*) AS rows, COUNT(@n) AS some, SUM(@n) AS sum, MIN(@s) AS low, MAX(@m) AS high';
     return `SELECT @${field} AS field, ${aggregates}${where} GROUP BY @${field}${having} ORDER BY rows DESC, field`;
   }
-  const order = ` ORDER BY @${randomField(random)}${randomPick(random, ['', ' DESC'])}, key`;
+  const order = ` ORDER BY @${randomField(random)}${randomPick(random, ['', ' DESC'])}, _key`;
   const limit = randomChance(random, 0.5)
     ? ` LIMIT ${randomInteger(random, 1, 9)} OFFSET ${randomInteger(random, 0, 3)}`
     : '';
-  return `SELECT key, @n AS n, @s AS s${where}${order}${limit}`;
+  return `SELECT _key, @n AS n, @s AS s${where}${order}${limit}`;
 }
 
 it('answers as SQLite does', async () => {
@@ -93,7 +93,7 @@ it('answers as SQLite does', async () => {
       (_, i) => [`k${10 + i}`, randomDocument(random, seed % 2 === 0)] as const,
     );
     const sqlite = new DatabaseSync(':memory:');
-    sqlite.exec('CREATE TABLE k (key TEXT PRIMARY KEY, document TEXT); PRAGMA case_sensitive_like = true');
+    sqlite.exec('CREATE TABLE k (_key TEXT PRIMARY KEY, document TEXT); PRAGMA case_sensitive_like = true');
     const insert = sqlite.prepare('INSERT INTO k VALUES (?, ?)');
     for (const [key, document] of documents) insert.run(key, JSON.stringify(document));
     const indexes = (['n', 's'] as const).map((field) => [{ path: parsePath(field), descending: false }]);

@@ -79,7 +79,7 @@ it('an idempotency key belongs to one statement, whose outcome can be looked up'
 
 it('every write has the same depth limit, and the deepest documents are in queries and unique indexes', async () => {
   await within(client.keyspaces.create('deep'));
-  await createIndex('deep', 'by_mail', 'value.mail', true);
+  await createIndex('deep', 'by_mail', '_value.mail', true);
   const rows = client.keyspace('deep', json<unknown>());
   const document = (levels: number): string =>
     `{"mail":"a","x":${'['.repeat(levels - 1)}${']'.repeat(levels - 1)}}`;
@@ -96,7 +96,7 @@ it('every write has the same depth limit, and the deepest documents are in queri
     .keyspace('deep', bytes)
     .set('b', utf8(document(257)), { contentType: 'model/gltf+json' });
   expect(await failure(raw)).toMatchObject(refused);
-  expect(await failure(client.query('SELECT key FROM deep WHERE x = $1', [tooDeep]).all())).toMatchObject(
+  expect(await failure(client.query('SELECT _key FROM deep WHERE x = $1', [tooDeep]).all())).toMatchObject(
     refused,
   );
   expect(await within(change("UPDATE deep SET y = x WHERE mail = 'a'"))).toMatchObject({ changed: 1 });
@@ -109,7 +109,7 @@ it('every write has the same depth limit, and the deepest documents are in queri
 
 it.each([
   'UPPER(email)',
-  'LOWER(key)',
+  'LOWER(_key)',
   'LOWER(tags[*])',
   'LOWER(TRIM(LOWER(email)))',
   'a[*][*][*]',
@@ -117,8 +117,8 @@ it.each([
   'email,name',
   'tags.*',
   'items.0',
-  'value',
-  'key',
+  '_value',
+  '_key',
   'KEY',
   'Value.email',
   'default.email',
@@ -204,7 +204,7 @@ it.each([
   expect(first).toMatchObject({ changed: 2 });
   await write('a', 'b', 'c', 'd');
   expect(await run()).toEqual(first);
-  expect(await within(client.query(`SELECT key FROM ${name} WHERE z = 8`).all())).toHaveLength(4);
+  expect(await within(client.query(`SELECT _key FROM ${name} WHERE z = 8`).all())).toHaveLength(4);
   expect(await within(client.operation(name))).toMatchObject({
     succeeded: true,
     keys: [{ key: new Uint8Array(0) }],

@@ -31,7 +31,7 @@ async function create(name: string, rows: Readonly<Record<string, unknown>> = {}
 }
 
 async function contents(name: string): Promise<Record<string, unknown>> {
-  return Object.fromEntries((await all(`SELECT * FROM ${name}`)).map(({ key, value }) => [key, value]));
+  return Object.fromEntries((await all(`SELECT * FROM ${name}`)).map(({ _key, _value }) => [_key, _value]));
 }
 
 const numbered = (count: number, value: (i: number) => unknown): Record<string, unknown> =>
@@ -40,18 +40,18 @@ const numbered = (count: number, value: (i: number) => unknown): Record<string, 
 describe('INSERT', () => {
   it('writes documents and fields at one revision', async () => {
     await create('inserted');
-    await change("INSERT INTO inserted (key, value) VALUES ('b', $1), ('c' || 'd', 5)", [{ n: [1] }]);
+    await change("INSERT INTO inserted (_key, _value) VALUES ('b', $1), ('c' || 'd', 5)", [{ n: [1] }]);
     const query = client.query(
-      "INSERT INTO inserted (n, key, address.city) VALUES (1 + 1, 'z', $1), (NULL, 'a', 'Chur') RETURNING key, n, revision",
+      "INSERT INTO inserted (n, _key, address.city) VALUES (1 + 1, 'z', $1), (NULL, 'a', 'Chur') RETURNING _key, n, _revision",
       ['Bern'],
     );
     const { revision, ...changes } = await within(query.changes());
     expect(changes).toEqual({ changed: 2, failed: 0, unknown: 0, failures: [], atomic: true });
     expect(await within(query.all())).toEqual([
-      { key: 'z', n: 2, revision },
-      { key: 'a', n: null, revision },
+      { _key: 'z', n: 2, _revision: revision },
+      { _key: 'a', n: null, _revision: revision },
     ]);
-    expect(await all('SELECT key FROM inserted WHERE revision = $1', [revision])).toHaveLength(2);
+    expect(await all('SELECT _key FROM inserted WHERE _revision = $1', [revision])).toHaveLength(2);
     expect(await contents('inserted')).toEqual({
       a: { n: null, address: { city: 'Chur' } },
       b: { n: [1] },
@@ -62,25 +62,25 @@ describe('INSERT', () => {
 
   it('inserts nothing if a key has a value, unless ON CONFLICT skips it', async () => {
     await create('taken', { a: { n: 1 } });
-    const text = "INSERT INTO taken (key, n) VALUES ('z', 2), ('a', 2)";
+    const text = "INSERT INTO taken (_key, n) VALUES ('z', 2), ('a', 2)";
     const failures = [{ key: 'a', code: 'HF_PRECONDITION_FAILED' }];
     expect(await change(text)).toMatchObject({ changed: 0, failed: 1, failures, atomic: true });
-    expect(await all(`${text} ON CONFLICT DO NOTHING RETURNING key`)).toEqual([{ key: 'z' }]);
+    expect(await all(`${text} ON CONFLICT DO NOTHING RETURNING _key`)).toEqual([{ _key: 'z' }]);
     expect(await contents('taken')).toEqual({ a: { n: 1 }, z: { n: 2 } });
   });
 
   it('updates existing rows with the proposed ones, if they meet the condition', async () => {
     await create('merged', { a: { n: 1, old: true }, b: { n: 50 } });
     const rows = await all(
-      `INSERT INTO merged AS m (key, n) VALUES ('a', 2), ('b', 3), ('z', 4) ON CONFLICT (key)
-       DO UPDATE SET n = m.n + excluded.n, id = excluded.key REMOVE old WHERE n < 10 * excluded.value.n RETURNING *`,
+      `INSERT INTO merged AS m (_key, n) VALUES ('a', 2), ('b', 3), ('z', 4) ON CONFLICT (_key)
+       DO UPDATE SET n = m.n + excluded.n, id = excluded._key REMOVE old WHERE n < 10 * excluded._value.n RETURNING *`,
     );
     expect(rows).toEqual([
-      { key: 'a', value: { n: 3, id: 'a' } },
-      { key: 'z', value: { n: 4 } },
+      { _key: 'a', _value: { n: 3, id: 'a' } },
+      { _key: 'z', _value: { n: 4 } },
     ]);
     await change(
-      "INSERT INTO merged (key, x) VALUES ('a', 1) ON CONFLICT DO UPDATE SET value = excluded.value",
+      "INSERT INTO merged (_key, x) VALUES ('a', 1) ON CONFLICT DO UPDATE SET _value = excluded._value",
     );
     expect(await contents('merged')).toEqual({ a: { x: 1 }, b: { n: 50 }, z: { n: 4 } });
   });
@@ -89,15 +89,15 @@ describe('INSERT', () => {
     await create('typed');
     const rows = client.keyspace('typed');
     const upsert = (key: string, assignment: string): string =>
-      `INSERT INTO typed (key, n) VALUES ('${key}', 1) ON CONFLICT DO UPDATE SET ${assignment}`;
+      `INSERT INTO typed (_key, n) VALUES ('${key}', 1) ON CONFLICT DO UPDATE SET ${assignment}`;
     const plain = { contentType: 'text/plain' };
     await within(rows.set('a', 'text', plain));
     await expect(all(upsert('a', 'n = 1'))).rejects.toThrow('the value is not JSON');
-    await all(upsert('a', 'value = excluded.value'));
+    await all(upsert('a', '_value = excluded._value'));
     await within(
       client.transaction(async (tx) => {
         tx.in(rows).set('b', 'text', plain);
-        await tx.query(upsert('b', 'value = excluded.value'));
+        await tx.query(upsert('b', '_value = excluded._value'));
       }),
     );
     const replaced = { value: { n: 1 }, contentType: 'application/json' };
@@ -106,26 +106,27 @@ describe('INSERT', () => {
 
   it('counts every one of many concurrent upserts', async () => {
     await create('counted');
-    const text = "INSERT INTO counted (key, n) VALUES ('a', 1), ('z', 1) ON CONFLICT DO UPDATE SET n = n + 1";
+    const text =
+      "INSERT INTO counted (_key, n) VALUES ('a', 1), ('z', 1) ON CONFLICT DO UPDATE SET n = n + 1";
     await within(Promise.all(Array.from({ length: 12 }, () => client.query(text).all())));
     expect(await contents('counted')).toEqual({ a: { n: 12 }, z: { n: 12 } });
   });
 
   it('gives new rows the default time to live, and keeps that of an updated one', async () => {
     await within(client.keyspaces.create('expiring', { defaultTtlMs: 600_000 }));
-    const upsert = "INSERT INTO expiring (key, n) VALUES ('a', 1) ON CONFLICT DO UPDATE SET n = n + 1";
+    const upsert = "INSERT INTO expiring (_key, n) VALUES ('a', 1) ON CONFLICT DO UPDATE SET n = n + 1";
     await change(upsert);
-    const [{ expires_at }] = await all('SELECT expires_at FROM expiring');
+    const [{ expires_at }] = await all('SELECT _expires_at FROM expiring');
     expect(expires_at).toBeTypeOf('string');
     await cluster.pass(1_000);
     await change(upsert);
-    expect(await all('SELECT n, expires_at FROM expiring')).toEqual([{ n: 2, expires_at }]);
+    expect(await all('SELECT n, _expires_at FROM expiring')).toEqual([{ n: 2, expires_at }]);
   });
 
   it('answers the same for every key that the caller cannot write', async () => {
     await create('granted', { a: 1, b: 1 });
     const text =
-      "INSERT INTO granted (key, value) VALUES ('a', 2), ('b', 2), ('c', 2), ('z', 2) ON CONFLICT DO NOTHING";
+      "INSERT INTO granted (_key, _value) VALUES ('a', 2), ('b', 2), ('c', 2), ('z', 2) ON CONFLICT DO NOTHING";
     const [keys, writable] = ['b', 'm'].map((start) => [{ start: utf8(start), end: utf8('zz') }]);
     for (const granted of [{ keys: writable }, { keys, writable }]) {
       const permit = () => ({ keyspace: 'granted', ...granted });
@@ -139,19 +140,19 @@ describe('INSERT', () => {
 });
 
 it.each([
-  ['INSERT INTO t (n) VALUES (1)', 'key exactly once'],
+  ['INSERT INTO t (n) VALUES (1)', '_key exactly once'],
   ["INSERT INTO t VALUES ('a', 1)", 'expected the columns'],
-  ["INSERT INTO t (key, n) VALUES ('a')", '1 values for 2 columns'],
-  ["INSERT INTO t (key, value, n) VALUES ('a', {}, 1)", 'both value and n'],
-  ['INSERT INTO t (key, n) VALUES (1, 1)', 'a key is a string'],
-  ["INSERT INTO t (key, n) VALUES ('', 1)", 'a key has 1 to'],
-  ["INSERT INTO t (key, n) VALUES ('a', 1), ('a', 2)", 'this key twice'],
-  ['INSERT INTO t (key, n) VALUES (\'a\', "text")', 'VALUES cannot read fields'],
-  ["INSERT INTO t (key, n) VALUES ('a', COUNT(*))", 'no aggregates'],
-  ["INSERT INTO t (key, n) VALUES ('a', 1) ON CONFLICT (n) DO NOTHING", 'of the key only'],
-  ["INSERT INTO t (key) VALUES ('a') ON CONFLICT DO UPDATE SET n = excluded.revision", 'excluded has no'],
-  ["INSERT INTO t (key) VALUES ('a') ON CONFLICT DO UPDATE SET n = 1 RETURNING excluded.n", 'use excluded'],
-  ["INSERT INTO t (key) VALUES ('a') RETURNING expires_at", 'cannot return expires_at'],
+  ["INSERT INTO t (_key, n) VALUES ('a')", '1 values for 2 columns'],
+  ["INSERT INTO t (_key, _value, n) VALUES ('a', {}, 1)", 'both _value and n'],
+  ['INSERT INTO t (_key, n) VALUES (1, 1)', 'a key is a string'],
+  ["INSERT INTO t (_key, n) VALUES ('', 1)", 'a key has 1 to'],
+  ["INSERT INTO t (_key, n) VALUES ('a', 1), ('a', 2)", 'this key twice'],
+  ['INSERT INTO t (_key, n) VALUES (\'a\', "text")', 'VALUES cannot read fields'],
+  ["INSERT INTO t (_key, n) VALUES ('a', COUNT(*))", 'no aggregates'],
+  ["INSERT INTO t (_key, n) VALUES ('a', 1) ON CONFLICT (n) DO NOTHING", 'of the key only'],
+  ["INSERT INTO t (_key) VALUES ('a') ON CONFLICT DO UPDATE SET n = excluded._revision", 'excluded has no'],
+  ["INSERT INTO t (_key) VALUES ('a') ON CONFLICT DO UPDATE SET n = 1 RETURNING excluded.n", 'use excluded'],
+  ["INSERT INTO t (_key) VALUES ('a') RETURNING _expires_at", 'cannot return _expires_at'],
   ['DELETE FROM t WHERE TRUE RETURNING COUNT(*)', 'no aggregates'],
   ['DELETE FROM t WHERE TRUE ORDER BY n', 'expected LIMIT'],
   ['DELETE FROM t WHERE TRUE LIMIT 501', 'at most 500 rows'],
@@ -183,8 +184,8 @@ describe('UPDATE and DELETE', () => {
       numbered(501, (n) => ({ n })),
     );
     expect(await change('UPDATE many SET x = 1 WHERE n > 0')).toMatchObject({ changed: 500, atomic: true });
-    expect(await all('SELECT DISTINCT revision FROM many WHERE x = 1')).toHaveLength(1);
-    const refused = client.query('DELETE FROM many WHERE TRUE RETURNING key').all();
+    expect(await all('SELECT DISTINCT _revision FROM many WHERE x = 1')).toHaveLength(1);
+    const refused = client.query('DELETE FROM many WHERE TRUE RETURNING _key').all();
     expect(await failure(refused)).toMatchObject({ code: 'HF_QUERY_TOO_LARGE', outcome: 'not_applied' });
     expect(await change('UPDATE many SET x = 2 WHERE TRUE')).toMatchObject({ changed: 501, atomic: false });
     await within(client.indexes.create('many', 'by_u', ['u'], { unique: true }));
@@ -217,13 +218,13 @@ describe('UPDATE and DELETE', () => {
       'jobs',
       numbered(20, (n) => ({ n })),
     );
-    const text = 'UPDATE jobs SET owner = $1 WHERE owner IS NULL ORDER BY n LIMIT 1 RETURNING key, owner';
+    const text = 'UPDATE jobs SET owner = $1 WHERE owner IS NULL ORDER BY n LIMIT 1 RETURNING _key, owner';
     const claimers = Array.from({ length: 24 }, (_, i) =>
       client.query(text, [i], { idempotencyKey: i % 2 === 0 ? `claim ${i}` : undefined }).all(),
     );
     const claimed = (await within(Promise.all(claimers))).flat();
     expect(claimed).toHaveLength(20);
-    expect(await all('SELECT key, owner FROM jobs')).toEqual(expect.arrayContaining(claimed));
+    expect(await all('SELECT _key, owner FROM jobs')).toEqual(expect.arrayContaining(claimed));
   });
 
   it('keep the digits, strings and white space that they do not change', async () => {
@@ -242,7 +243,7 @@ describe('UPDATE and DELETE', () => {
 
 describe('a repetition with the same idempotency key', () => {
   const CLAIM = (name: string, limit: number): string =>
-    `UPDATE ${name} SET at = NOW_MS() WHERE at IS NULL ORDER BY n LIMIT ${limit} RETURNING key, at, revision, pad`;
+    `UPDATE ${name} SET at = NOW_MS() WHERE at IS NULL ORDER BY n LIMIT ${limit} RETURNING _key, at, _revision, pad`;
   const request = (text: string) => ({ text, parameters: [], idempotencyKey: utf8(text) });
   const visible = ({ rows, changes, revision }: StatementPage) => ({ rows, changes, revision });
 
@@ -269,7 +270,7 @@ describe('a repetition with the same idempotency key', () => {
       await interrupt(CLAIM(name, limit), writes);
       await cluster.pass(100);
       const page = await within(client.statements.page(request(CLAIM(name, limit))));
-      const claimed = await all(`SELECT key, at, revision FROM ${name} WHERE at IS NOT NULL ORDER BY n`);
+      const claimed = await all(`SELECT _key, at, _revision FROM ${name} WHERE at IS NOT NULL ORDER BY n`);
       expect(claimed).toHaveLength(limit);
       expect(page.rows.map((row) => JSON.parse(row) as unknown)).toEqual(claimed);
     },
@@ -287,7 +288,7 @@ describe('a repetition with the same idempotency key', () => {
       await change(`UPDATE ${name} SET at = 0 WHERE n = 0`);
       await interrupt(CLAIM(name, limit), 4);
       const page = await within(client.statements.page(request(CLAIM(name, limit))));
-      const claimed = await all(`SELECT key, at, revision FROM ${name} WHERE at > 0 ORDER BY n`);
+      const claimed = await all(`SELECT _key, at, _revision FROM ${name} WHERE at > 0 ORDER BY n`);
       expect(claimed).toHaveLength(limit);
       expect(page.rows.map((row) => JSON.parse(row) as unknown)).toEqual(claimed);
     },
@@ -314,7 +315,7 @@ describe('a repetition with the same idempotency key', () => {
       const changes = await change(text, [], { idempotencyKey: text, pageSize, atomic });
       expect(changes).toMatchObject({ changed: size, unknown: 0, failed: 0 });
       expect(changes.undercounted).toBeUndefined();
-      expect(await all(`SELECT key FROM ${name} WHERE n = 1`)).toHaveLength(size);
+      expect(await all(`SELECT _key FROM ${name} WHERE n = 1`)).toHaveLength(size);
     },
   );
 
@@ -369,7 +370,7 @@ describe('a repetition with the same idempotency key', () => {
     const pages = await within(Promise.all([0, 1, 3, 6, 10, 20, 40, 1_000].map(send)));
     expect(pages[0].rows).toHaveLength(1);
     for (const page of pages) expect(visible(page)).toEqual(visible(pages[0]));
-    expect(await all('SELECT key FROM twice WHERE at IS NOT NULL')).toHaveLength(1);
+    expect(await all('SELECT _key FROM twice WHERE at IS NOT NULL')).toHaveLength(1);
   });
 
   it('returns small rows after their revision has gone, and for large ones says that it was applied', async () => {
@@ -395,6 +396,6 @@ describe('a repetition with the same idempotency key', () => {
       code: 'HF_COMPACTED',
       outcome: 'applied',
     });
-    expect(await all('SELECT key FROM brief WHERE at IS NULL')).toEqual([{ key: 'd' }]);
+    expect(await all('SELECT _key FROM brief WHERE at IS NULL')).toEqual([{ _key: 'd' }]);
   });
 });

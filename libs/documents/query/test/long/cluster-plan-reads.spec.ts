@@ -59,7 +59,7 @@ it('reads little more than the rows of a page', () =>
       for (const [rest, results, readsMax] of [
         ["AND 'zebra' IN words ORDER BY created DESC LIMIT 21", 10, 10],
         ["AND 'the' IN words ORDER BY created DESC LIMIT 21", 21, 22],
-        ["AND (tie, key) > (7, 'r12000') ORDER BY tie, key LIMIT 10", 10, 11],
+        ["AND (tie, _key) > (7, 'r12000') ORDER BY tie, _key LIMIT 10", 10, 11],
         ["AND created < '2020-01-01T00:20:00.000Z' ORDER BY created DESC LIMIT 10", 10, 11],
         // The matching rows are the last ones of the order, which no statistics show.
         ["AND state = 'old' ORDER BY created DESC LIMIT 5", 5, 800],
@@ -77,8 +77,8 @@ it.each(['due', 'TIME_MS(due)'])('finds and sorts times with offsets by an index
     expect([found, reads]).toEqual([10, 10]);
     expect(await measure(client, `WHERE due < NOW() ORDER BY ${field} DESC LIMIT 3`)).toEqual([3, 3]);
     for (const order of [field, 'due'])
-      expect(await client.query(`SELECT key FROM t WHERE due < NOW() ORDER BY ${order} LIMIT 3`)).toEqual(
-        ['r10000', 'r10001', 'r10002'].map((key) => ({ key })),
+      expect(await client.query(`SELECT _key FROM t WHERE due < NOW() ORDER BY ${order} LIMIT 3`)).toEqual(
+        ['r10000', 'r10001', 'r10002'].map((key) => ({ _key: key })),
       );
     expect(await client.indexes.verify('t', 'i0')).toMatchObject({ entries: ROWS, missing: [], foreign: [] });
   }),

@@ -55,7 +55,7 @@ describe.each([
 ])('a statement %s', (_, named) => {
   it('upserts one key for 64 callers, and returns each count once', async () => {
     const name = await create(0);
-    const text = `INSERT INTO ${name} (key, n) VALUES ('hot', 1) ON CONFLICT DO UPDATE SET n = n + excluded.n RETURNING n`;
+    const text = `INSERT INTO ${name} (_key, n) VALUES ('hot', 1) ON CONFLICT DO UPDATE SET n = n + excluded.n RETURNING n`;
     const call = async (caller: number): Promise<number[]> => {
       const counts: number[] = [];
       for (let i = 0; i < 3; i++) {
@@ -83,13 +83,13 @@ describe.each([
 
   it('returns the same rows for a repetition of an update with a limit', async () => {
     const name = await create(10);
-    const text = `UPDATE ${name} SET a = a + 1 WHERE a = 0 ORDER BY n LIMIT 7 RETURNING key, a, b, revision`;
+    const text = `UPDATE ${name} SET a = a + 1 WHERE a = 0 ORDER BY n LIMIT 7 RETURNING _key, a, b, _revision`;
     const options = named('limit');
     const [rows] = await besidePatches(name, () => client.query(text, [], options));
-    expect(rows).toMatchObject(times(7, (n) => ({ key: keyOf(n), a: 1 })));
+    expect(rows).toMatchObject(times(7, (n) => ({ _key: keyOf(n), a: 1 })));
     const repeated = await within(client.query(text, [], options));
-    expect(repeated.map(({ key }) => key)).toEqual(
-      'idempotencyKey' in options ? rows.map(({ key }) => key) : [7, 8, 9].map(keyOf),
+    expect(repeated.map(({ _key }) => _key)).toEqual(
+      'idempotencyKey' in options ? rows.map(({ _key }) => _key) : [7, 8, 9].map(keyOf),
     );
     expect(repeated[1]).toMatchObject('idempotencyKey' in options ? rows[1] : { b: 0 });
   });

@@ -26,8 +26,8 @@ function slowCluster(pageMs = 120): MemoryCluster {
 const STATEMENTS = [
   'SELECT COUNT(*) FROM t WHERE g <> 3',
   'SELECT SUM(n) FROM t WHERE n BETWEEN 600 AND 900',
-  'SELECT g, SUM(x), AVG(n), MIN(key), MAX([n]), COUNT(DISTINCT n % 50) FROM t GROUP BY g ORDER BY 2 DESC',
-  'SELECT DISTINCT ON (g) key FROM t ORDER BY n % 100',
+  'SELECT g, SUM(x), AVG(n), MIN(_key), MAX([n]), COUNT(DISTINCT n % 50) FROM t GROUP BY g ORDER BY 2 DESC',
+  'SELECT DISTINCT ON (g) _key FROM t ORDER BY n % 100',
   'SELECT COUNT(*) FROM t WHERE g IN (SELECT g FROM t WHERE n < 2)',
 ];
 
@@ -47,9 +47,9 @@ it.each(STATEMENTS)('continues after its deadline, while ranges are split and me
 });
 
 it.each([
-  'SELECT b.g, COUNT(*), SUM(a.n) FROM t a JOIN t b ON b.key = a.next GROUP BY b.g',
-  'SELECT a.key, b.key FROM t a JOIN t b ON b.key = a.next WHERE a.n + b.n IN (1, 2001, 3997)',
-  'SELECT a.key, b.key FROM t a JOIN t b ON b.key = a.next WHERE a.x IN (100, 200)',
+  'SELECT b.g, COUNT(*), SUM(a.n) FROM t a JOIN t b ON b._key = a.next GROUP BY b.g',
+  'SELECT a._key, b._key FROM t a JOIN t b ON b._key = a.next WHERE a.n + b.n IN (1, 2001, 3997)',
+  'SELECT a._key, b._key FROM t a JOIN t b ON b._key = a.next WHERE a.x IN (100, 200)',
 ])('a join continues after its deadline: %s', async (text) => {
   const cluster = slowCluster(60);
   expect((await cluster.page(text)).cursor).toBeDefined();
@@ -74,7 +74,7 @@ it('does not pass on the groups of a caller with other rights', async () => {
 
 it('fails at its deadline when it has read nothing, or its groups do not fit into a cursor', async () => {
   await expect(slowCluster(2000).page(STATEMENTS[0])).rejects.toMatchObject({ code: 'HF_TIMEOUT' });
-  const large = `SELECT DISTINCT key || '${'x'.repeat(2000)}' FROM t`;
+  const large = `SELECT DISTINCT _key || '${'x'.repeat(2000)}' FROM t`;
   await expect(slowCluster().page(large)).rejects.toThrow(/HF_TIMEOUT|HF_DEADLINE_EXCEEDED|deadline|time/i);
 });
 

@@ -27,7 +27,7 @@ beforeAll(async () => {
 });
 
 it('a join is refused until its index exists, and then reads about as many rows as it returns', async () => {
-  const text = 'SELECT o.n FROM users u JOIN orders o ON o.user = u.key';
+  const text = 'SELECT o.n FROM users u JOIN orders o ON o.user = u._key';
   await expect(all(text)).rejects.toThrow('it needs a ready index on orders (user)');
   await cluster.settle(client.indexes.create('orders', 'by_user', ['user']));
   await cluster.pass(3_000);
@@ -51,7 +51,7 @@ it('the pages of a filter and of its join read the filtered keyspace about once'
     return reads / 6000;
   };
   expect(await countReads('SELECT note FROM visits WHERE day = 7')).toBeLessThan(1.15);
-  const join = 'SELECT u.name FROM visits v JOIN users u ON u.key = v.user WHERE v.day = 7';
+  const join = 'SELECT u.name FROM visits v JOIN users u ON u._key = v.user WHERE v.day = 7';
   expect(await countReads(join)).toBeLessThan(1.5);
 });
 
@@ -61,7 +61,7 @@ it('a join can be retried while its index is being built, unless it reads an ear
   await world.pass(2_000);
   const rows = Array.from({ length: 2000 }, (_, n) => [keyOf(n), { n }] as const);
   await world.settle(db.keyspace('default', json<object>()).setMany(rows));
-  const text = `SELECT b.n FROM default a JOIN default b ON b.n = a.n WHERE a.key = '${keyOf(7)}'`;
+  const text = `SELECT b.n FROM default a JOIN default b ON b.n = a.n WHERE a._key = '${keyOf(7)}'`;
   const { revision } = await world.settle(
     db.statements.page({ text: 'SELECT 1 FROM default', parameters: [] }),
   );
@@ -100,9 +100,9 @@ it('an index on an expression serves a join', async () => {
 });
 
 it.each([
-  'SELECT o.n, u.name FROM orders o JOIN users u ON u.key = o.user',
-  'SELECT o.n, u.name FROM orders o JOIN users u ON u.key = o.user ORDER BY u.name, o.n',
-  "SELECT n FROM orders WHERE user IN (SELECT key FROM users WHERE name LIKE 'user%')",
+  'SELECT o.n, u.name FROM orders o JOIN users u ON u._key = o.user',
+  'SELECT o.n, u.name FROM orders o JOIN users u ON u._key = o.user ORDER BY u.name, o.n',
+  "SELECT n FROM orders WHERE user IN (SELECT _key FROM users WHERE name LIKE 'user%')",
 ])('another client continues after a page, at the same revision: %s', async (text) => {
   const expected = await all(text);
   const first = await cluster.settle(client.query(text, [], { pageSize: 7 }).page());

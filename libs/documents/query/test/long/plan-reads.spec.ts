@@ -72,12 +72,12 @@ function randomQuery(random: Prng, documents: readonly Document[]): string {
       () => randomSearch(random, documents, name),
       () => randomSearch(random, documents, 'tags'),
       () => `${name} ${operator} ${documents[row][name]}`,
-      () => `(${name}, key) ${operator} (${documents[row][name]}, '${toKey(row)}')`,
+      () => `(${name}, _key) ${operator} (${documents[row][name]}, '${toKey(row)}')`,
       () => `(${randomSearch(random, documents, name)} OR ${randomSearch(random, documents, field())})`,
     ])();
   };
   const where = Array.from({ length: randomInteger(random, 1, 3) }, condition).join(' AND ');
-  const item = (): string => `${randomPick(random, [...FIELDS, 'key'])}${randomPick(random, ['', ' DESC'])}`;
+  const item = (): string => `${randomPick(random, [...FIELDS, '_key'])}${randomPick(random, ['', ' DESC'])}`;
   const order = randomPick(random, [
     '',
     `ORDER BY ${item()}`,
@@ -185,9 +185,11 @@ it.each(seeds)('a page in the order of an index reads little more than its rows,
     const directions = [...fields.slice(searched), ...fields.slice(-1)].map(
       ({ descending }) => descending !== isBackwards,
     );
-    const sorted = [...names.slice(searched), 'key'];
+    const sorted = [...names.slice(searched), '_key'];
     const row = randomInteger(random, 0, ROWS - 1);
-    const position = sorted.map((name) => (name === 'key' ? `'${toKey(row)}'` : documents[row][name as 'a']));
+    const position = sorted.map((name) =>
+      name === '_key' ? `'${toKey(row)}'` : documents[row][name as 'a'],
+    );
     const beyond = (k: number): string => `${sorted[k]} ${directions[k] ? '<' : '>'} ${position[k]}`;
     const after = (k: number): string =>
       k === sorted.length - 1

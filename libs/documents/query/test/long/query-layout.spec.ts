@@ -64,7 +64,7 @@ const CHANGES: readonly (readonly [string, Change])[] = [
 
 describe.each(CHANGES)('a cursor survives %s', (_, change) => {
   const keysOf = (pages: readonly StatementPage[]): readonly string[] =>
-    pages.flatMap(({ rows }) => rows.map((row) => (JSON.parse(row) as { key: string }).key));
+    pages.flatMap(({ rows }) => rows.map((row) => (JSON.parse(row) as { _key: string })._key));
 
   it('in an UPDATE, which changes each row once', async () => {
     const cluster = await new IndexedCluster().load('k300');
@@ -77,13 +77,13 @@ describe.each(CHANGES)('a cursor survives %s', (_, change) => {
 
   it('in a SELECT without an order', async () => {
     const cluster = await new IndexedCluster().load('k300');
-    const pages = await cluster.pages('SELECT key FROM "default" WHERE a < 40 LIMIT 35', change);
+    const pages = await cluster.pages('SELECT _key FROM "default" WHERE a < 40 LIMIT 35', change);
     expect(keysOf(pages)).toEqual(MATCHING.slice(0, 35).map(keyOf));
   });
 
   it('in a SELECT in the order of the index', async () => {
     const cluster = await new IndexedCluster().load('k300');
-    const pages = await cluster.pages('SELECT key FROM "default" WHERE a < 40 ORDER BY a DESC', change);
+    const pages = await cluster.pages('SELECT _key FROM "default" WHERE a < 40 ORDER BY a DESC', change);
     expect(keysOf(pages)).toEqual(MATCHING.toSorted((x, y) => valueOf(y) - valueOf(x)).map(keyOf));
   });
 });

@@ -35,29 +35,29 @@ beforeAll(async () => {
 });
 
 const find = (n: number): Promise<readonly unknown[]> =>
-  cluster.settle(client.query(sql`SELECT key FROM "default" WHERE n = ${n}`).all());
+  cluster.settle(client.query(sql`SELECT _key FROM "default" WHERE n = ${n}`).all());
 
 it('a query by index asks all ranges at the same time, and one request goes to each node', async () => {
   const msOf = async (text: string): Promise<number> => {
     const sinceMs = cluster.scheduler.nowMs;
     for (let n = 0; n < 10; n++) {
       const rows = await cluster.settle(client.query({ text, parameters: [n] }).all());
-      expect(rows).toEqual([{ key: keyOf(n) }]);
+      expect(rows).toEqual([{ _key: keyOf(n) }]);
     }
     return cluster.scheduler.nowMs - sinceMs;
   };
-  const all = `SELECT key FROM "default" WHERE n = $1`;
+  const all = `SELECT _key FROM "default" WHERE n = $1`;
   await msOf(all);
-  const inOne = await msOf(`${all} AND key < '${keyOf(10)}'`);
+  const inOne = await msOf(`${all} AND _key < '${keyOf(10)}'`);
   expect(await msOf(all)).toBeLessThan(1.5 * inOne);
 });
 
 it('pages that begin inside a range repeat no row, whichever index the range chooses next', async () => {
-  const text = 'SELECT key FROM "default" WHERE part IN (3, 9)';
+  const text = 'SELECT _key FROM "default" WHERE part IN (3, 9)';
   const keys = Array.from({ length: 120 }, (_, i) => i).filter((i) => [3, 9].includes(partOf(i)));
   for (const pageSize of [3, 7]) {
-    const found = await cluster.settle(client.query<{ readonly key: string }>(text, [], { pageSize }).all());
-    expect(found.map(({ key }) => key).toSorted()).toEqual(keys.map(keyOf));
+    const found = await cluster.settle(client.query<{ readonly _key: string }>(text, [], { pageSize }).all());
+    expect(found.map(({ _key }) => _key).toSorted()).toEqual(keys.map(keyOf));
   }
 });
 
@@ -65,7 +65,7 @@ it('finds every row that was written before, whichever clock is ahead', async ()
   const rows = client.keyspace('default', json<Row>());
   for (let i = 0; i < 120; i += 7) {
     await cluster.settle(rows.set(keyOf(i), { n: 1_000 + i }));
-    expect(await find(1_000 + i)).toEqual([{ key: keyOf(i) }]);
+    expect(await find(1_000 + i)).toEqual([{ _key: keyOf(i) }]);
     await cluster.settle(rows.set(keyOf(i), { n: i }));
     expect(await find(1_000 + i)).toEqual([]);
   }
@@ -75,15 +75,15 @@ it('pages, orders and groups are those of a single range', async () => {
   const over = (text: string): Promise<readonly unknown[]> =>
     cluster.settle(client.query(text, [], { pageSize: 7 }).all());
   const keys = (from: number, to: number): readonly unknown[] =>
-    Array.from({ length: to - from }, (_, i) => ({ key: keyOf(from + i) }));
-  expect(await over('SELECT key FROM "default" WHERE n >= 35 AND n < 95')).toEqual(keys(35, 95));
-  expect(await over('SELECT key FROM "default" WHERE n >= 35 ORDER BY n DESC LIMIT 50')).toEqual(
+    Array.from({ length: to - from }, (_, i) => ({ _key: keyOf(from + i) }));
+  expect(await over('SELECT _key FROM "default" WHERE n >= 35 AND n < 95')).toEqual(keys(35, 95));
+  expect(await over('SELECT _key FROM "default" WHERE n >= 35 ORDER BY n DESC LIMIT 50')).toEqual(
     keys(70, 120).toReversed(),
   );
   expect(await over('SELECT count(*) AS c FROM "default" WHERE n < 70')).toEqual([{ c: 70 }]);
-  expect(await over('SELECT key FROM "default" WHERE text IS NULL ORDER BY key LIMIT 30 OFFSET 85')).toEqual(
-    keys(85, 115),
-  );
+  expect(
+    await over('SELECT _key FROM "default" WHERE text IS NULL ORDER BY _key LIMIT 30 OFFSET 85'),
+  ).toEqual(keys(85, 115));
 });
 
 it('rows that expire disappear in all ranges at once', async () => {

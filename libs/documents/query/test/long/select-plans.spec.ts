@@ -48,7 +48,7 @@ it.each(Array.from({ length: Number(process.env['HOLDFAST_TEST_PLAN_PARTS'] ?? 2
         const order = randomChance(random, 0.5) ? randomOrder(random) : '';
         const limit =
           order !== '' && randomChance(random, 0.5) ? ` LIMIT ${randomInteger(random, 1, 8)}` : '';
-        const columns = randomPick(random, ['key', 'key, a, b', 'key, d.x', '*']);
+        const columns = randomPick(random, ['_key', '_key, a, b', '_key, d.x', '*']);
         const query = `SELECT ${columns} FROM k WHERE ${where}${order}${limit}`;
         const expected = await runQuery(query, plain, [], 1000);
         const found = await runQuery(query, places, [], randomInteger(random, 1, 50));
@@ -59,7 +59,7 @@ it.each(Array.from({ length: Number(process.env['HOLDFAST_TEST_PLAN_PARTS'] ?? 2
           `SELECT b, COUNT(*) AS n, SUM(a) AS total FROM k WHERE ${where} GROUP BY b ORDER BY b`,
           `SELECT ${randomPick(random, ['MIN', 'MAX'])}(${randomPick(random, ['a', 'b', 'd.x'])}) FROM k WHERE ${where}`,
           `SELECT DISTINCT ON (c) ${columns} FROM k WHERE ${where}${order}`,
-          `SELECT key, t FROM k, UNNEST(tags) AS t WHERE ${where} AND t <> 1`,
+          `SELECT _key, t FROM k, UNNEST(tags) AS t WHERE ${where} AND t <> 1`,
         ];
         for (const text of grouped) {
           expect(

@@ -95,7 +95,7 @@ describe('atomicity', () => {
 describe('an error after the write', () => {
   const LARGE = '{"id":12345678901234567891}';
   const insertLarge = (name: string) =>
-    all(`INSERT INTO ${name} (key, id) VALUES ('a', 12345678901234567891)`);
+    all(`INSERT INTO ${name} (_key, id) VALUES ('a', 12345678901234567891)`);
 
   it('has the rows that the client cannot read', async () => {
     await create('unreadable');
@@ -107,7 +107,7 @@ describe('an error after the write', () => {
         rows: [LARGE],
       },
     );
-    expect(await all('SELECT key FROM unreadable')).toEqual([]);
+    expect(await all('SELECT _key FROM unreadable')).toEqual([]);
   });
 
   it('keeps a transaction from committing, even if it is caught', async () => {
@@ -117,7 +117,7 @@ describe('an error after the write', () => {
       tx.query('DELETE FROM pending WHERE TRUE RETURNING id').catch(String),
     );
     expect(await failure(caught)).toMatchObject({ code: 'HF_BAD_REQUEST', outcome: 'not_applied' });
-    expect(await all('SELECT key FROM pending')).toEqual([{ key: 'a' }]);
+    expect(await all('SELECT _key FROM pending')).toEqual([{ _key: 'a' }]);
   });
 
   it('says applied when a repetition cannot read the rows again', async () => {
@@ -139,27 +139,27 @@ describe('an error after the write', () => {
 describe('names', () => {
   it('accepts excluded in any case', async () => {
     await create('cased', { a: { n: 1 } });
-    const rows = await all(`INSERT INTO cased (key, n) VALUES ('a', 40) ON CONFLICT
-      DO UPDATE SET n = COALESCE(EXCLUDED.n, 0), id = Excluded.key WHERE EXCLUDED.n > n RETURNING n, id`);
+    const rows = await all(`INSERT INTO cased (_key, n) VALUES ('a', 40) ON CONFLICT
+      DO UPDATE SET n = COALESCE(EXCLUDED.n, 0), id = Excluded._key WHERE EXCLUDED.n > n RETURNING n, id`);
     expect(rows).toEqual([{ n: 40, id: 'a' }]);
   });
 
   it('reads members named old and new outside of RETURNING, and after value', async () => {
     await create('aged', { a: { old: { n: 1 } } });
     expect(
-      await all('DELETE FROM aged WHERE old.n = 1 RETURNING value.old.n, old ORDER BY old.n LIMIT 1'),
+      await all('DELETE FROM aged WHERE old.n = 1 RETURNING _value.old.n, old ORDER BY old.n LIMIT 1'),
     ).toEqual([{ n: 1, old: { n: 1 } }]);
   });
 
-  const UPSERT = "INSERT INTO t AS a (key) VALUES ('a') ON CONFLICT DO UPDATE SET n =";
+  const UPSERT = "INSERT INTO t AS a (_key) VALUES ('a') ON CONFLICT DO UPDATE SET n =";
   it.each([
-    [`${UPSERT} EXCLUDED.KEY`, 'write excluded.key'],
-    [`${UPSERT} excluded.Value.n`, 'write excluded.value'],
+    [`${UPSERT} EXCLUDED._KEY`, 'write excluded._key'],
+    [`${UPSERT} excluded._Value.n`, 'write excluded._value'],
     [`${UPSERT} A.n`, 'is written as a.name'],
     [`${UPSERT} T.n`, 'is written as a.name'],
     [`${UPSERT} 1 RETURNING A.n`, 'is written as a.name'],
     [`${UPSERT} 1 RETURNING EXCLUDED.n`, 'use excluded'],
-    ["INSERT INTO t (key) VALUES ('a') RETURNING excluded.n", 'cannot use excluded'],
+    ["INSERT INTO t (_key) VALUES ('a') RETURNING excluded.n", 'cannot use excluded'],
     ['DELETE FROM t WHERE TRUE RETURNING T.n', 'is written as t.name'],
     ['DELETE FROM t WHERE TRUE RETURNING OLD.n', 'cannot use OLD'],
     ['UPDATE t SET n = 1 WHERE TRUE RETURNING new.n', 'cannot use new'],
@@ -179,11 +179,11 @@ it('fails a transaction that has not run one of its writing statements', async (
       tx.in(client.keyspace('forgotten')).set('debit', 1);
       void tx.query(text);
     });
-  expect(await failure(run("INSERT INTO forgotten (key, n) VALUES ('credit', 1)"))).toMatchObject({
+  expect(await failure(run("INSERT INTO forgotten (_key, n) VALUES ('credit', 1)"))).toMatchObject({
     outcome: 'not_applied',
     detail: containing('await them'),
   });
-  expect(await all('SELECT key FROM forgotten')).toEqual([]);
+  expect(await all('SELECT _key FROM forgotten')).toEqual([]);
   await within(run('SELECT * FROM forgotten'));
 });
 
@@ -195,7 +195,7 @@ describe('the failure of a statement', () => {
     const rows = Array.from({ length: 15 }, (_, i) => `('k${10 + i}', ${i})`);
     const conflict = { index: 'u', keyspace: 'blamed', key: 'owner' };
     for (const values of [rows, rows.slice(-1)]) {
-      const text = `INSERT INTO blamed (key, e) VALUES ${values.join()}`;
+      const text = `INSERT INTO blamed (_key, e) VALUES ${values.join()}`;
       expect(await failure(client.query(text).all())).toMatchObject({
         conflict: { ...conflict, key: utf8('owner') },
         changes: { failed: 1, failures: [{ key: 'k24', code: 'HF_NOT_UNIQUE', conflict }] },
@@ -214,7 +214,7 @@ describe('the failure of a statement', () => {
       ['bbbbbb', 'x', 'the key has 6 bytes, the limit of its keyspace is 5'],
     ]) {
       const detail = containing(reason);
-      const insert = `INSERT INTO ${name} (key, value) VALUES ('a', 1), ('${key}', '${text}'), ('c', 1)`;
+      const insert = `INSERT INTO ${name} (_key, _value) VALUES ('a', 1), ('${key}', '${text}'), ('c', 1)`;
       const changes = await change(insert, { idempotencyKey: once && `insert ${key}` });
       expect(changes).toMatchObject({ failed: 1, failures: [{ key, detail }] });
       const put = client.keyspace(name).set(key, text, { idempotencyKey: once && `put ${key}` });

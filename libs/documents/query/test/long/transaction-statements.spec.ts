@@ -23,7 +23,7 @@ async function create(name: string, rows: Readonly<Record<string, unknown>> = {}
 
 async function contents(name: string): Promise<Record<string, unknown>> {
   const rows = await within(client.query(`SELECT * FROM ${name}`).all());
-  return Object.fromEntries(rows.map(({ key, value }) => [key, value]));
+  return Object.fromEntries(rows.map(({ _key, _value }) => [_key, _value]));
 }
 
 it('gives the results and the state that the same statements give one after the other', async () => {
@@ -39,24 +39,24 @@ it('gives the results and the state that the same statements give one after the 
     randomPick(random, [
       'TRUE',
       'n % 2 = 0',
-      `key = ${key()}`,
-      `key > ${key()}`,
-      `key IN (${key()}, ${key()})`,
+      `_key = ${key()}`,
+      `_key > ${key()}`,
+      `_key IN (${key()}, ${key()})`,
     ]);
   const draw = (): string =>
     randomPick(random, [
-      `INSERT INTO @ (key, n) VALUES (${key()}, 1) ON CONFLICT DO UPDATE SET n = n + 1 RETURNING *`,
-      `INSERT INTO @ (key, n) VALUES (${key()}, 2) ON CONFLICT DO NOTHING RETURNING *`,
-      `UPDATE @ SET n = n + 3 WHERE ${where()} RETURNING key, n`,
+      `INSERT INTO @ (_key, n) VALUES (${key()}, 1) ON CONFLICT DO UPDATE SET n = n + 1 RETURNING *`,
+      `INSERT INTO @ (_key, n) VALUES (${key()}, 2) ON CONFLICT DO NOTHING RETURNING *`,
+      `UPDATE @ SET n = n + 3 WHERE ${where()} RETURNING _key, n`,
       `DELETE FROM @ WHERE ${where()} ORDER BY n DESC LIMIT 1 RETURNING *`,
       `SELECT * FROM @ WHERE ${where()} LIMIT 3`,
-      `SELECT * FROM @ WHERE ${where()} ORDER BY key DESC`,
-      `SELECT key, n FROM @ WHERE ${where()} ORDER BY n LIMIT 2 OFFSET 1`,
+      `SELECT * FROM @ WHERE ${where()} ORDER BY _key DESC`,
+      `SELECT _key, n FROM @ WHERE ${where()} ORDER BY n LIMIT 2 OFFSET 1`,
       `SELECT MAX(n) FROM @ WHERE ${where()}`,
-      `SELECT l.key AS l, r.key AS r FROM @ l JOIN @ r ON r.n = l.n`,
+      `SELECT l._key AS l, r._key AS r FROM @ l JOIN @ r ON r.n = l.n`,
       `SELECT COUNT(*), SUM(n) FROM @ WHERE ${where()}`,
-      `SELECT key FROM @ WHERE n IN (SELECT n FROM @ WHERE ${where()})`,
-      `SELECT l.key, r.n FROM @ l LEFT JOIN @ r ON r.key = CASE WHEN l.n > 2 THEN ${key()} ELSE ${key()} END`,
+      `SELECT _key FROM @ WHERE n IN (SELECT n FROM @ WHERE ${where()})`,
+      `SELECT l._key, r.n FROM @ l LEFT JOIN @ r ON r._key = CASE WHEN l.n > 2 THEN ${key()} ELSE ${key()} END`,
     ]);
   const run = async (
     db: DirectClient | Transaction,
@@ -92,14 +92,14 @@ it('shares its writes with get and set, and with nobody else before the commit',
 
 it.each([
   ['phantom', 'SELECT COUNT(*) AS n FROM phantom WHERE taken'],
-  ['first_free', 'SELECT key AS n FROM first_free WHERE taken LIMIT 1'],
-  ['by_keys', "SELECT COUNT(*) AS n FROM by_keys WHERE key IN ('a0', 'z1', 'a2', 'z3')"],
+  ['first_free', 'SELECT _key AS n FROM first_free WHERE taken LIMIT 1'],
+  ['by_keys', "SELECT COUNT(*) AS n FROM by_keys WHERE _key IN ('a0', 'z1', 'a2', 'z3')"],
 ])('lets only one of several transactions act on the absence of rows: %s', async (name, text) => {
   await create(name, { other: { taken: false } });
   const take = (i: number): Promise<void> =>
     client.transaction(async (tx) => {
       if (((await tx.query(text).first())?.['n'] ?? 0) !== 0) return;
-      await tx.query(`INSERT INTO ${name} (key, taken) VALUES ($1, TRUE)`, [`${'az'[i % 2]}${i}`]);
+      await tx.query(`INSERT INTO ${name} (_key, taken) VALUES ($1, TRUE)`, [`${'az'[i % 2]}${i}`]);
     });
   await within(Promise.all([0, 1, 2, 3].map(take)));
   expect(Object.keys(await contents(name))).toHaveLength(2);
@@ -126,7 +126,7 @@ it('keeps the expiry of stored rows and the time to live of pending ones', async
 
 it('reports a failed statement at once, and keeps nothing of it', async () => {
   await create('failing', { a: { n: 1 } });
-  const insert = "INSERT INTO failing (key, n) VALUES ('z', 2), ('a', 2)";
+  const insert = "INSERT INTO failing (_key, n) VALUES ('z', 2), ('a', 2)";
   let runs = 0;
   const failed = client.transaction((tx) => (runs++, tx.query(insert).all()));
   expect([await failure(failed), runs]).toMatchObject([{ code: 'HF_PRECONDITION_FAILED' }, 1]);
@@ -142,11 +142,11 @@ it('reports a failed statement at once, and keeps nothing of it', async () => {
 it('refuses what it could not isolate', async () => {
   await create('large', Object.fromEntries(Array.from({ length: 1001 }, (_, n) => [`k${1000 + n}`, { n }])));
   const rows = client.keyspace('large');
-  const update = "UPDATE large SET n = -1 WHERE key = 'k1000'";
+  const update = "UPDATE large SET n = -1 WHERE _key = 'k1000'";
   const refusals: readonly (readonly [string, (tx: Transaction) => unknown])[] = [
     ['cannot be part of a transaction', (tx) => tx.query('CREATE INDEX by_n ON large (n)')],
-    ['must fit into one transaction', (tx) => tx.query("DELETE FROM large WHERE key < 'k1501'")],
-    ['needs a ready index', (tx) => tx.query('SELECT a.key FROM large a JOIN large b ON b.n = a.n')],
+    ['must fit into one transaction', (tx) => tx.query("DELETE FROM large WHERE _key < 'k1501'")],
+    ['needs a ready index', (tx) => tx.query('SELECT a._key FROM large a JOIN large b ON b.n = a.n')],
     ['await them', (tx) => void tx.query(update).catch(() => undefined)],
     [
       'await the statement first',
@@ -163,7 +163,7 @@ it('refuses what it could not isolate', async () => {
     expect(await failure(client.transaction(perform))).toMatchObject({
       detail: expect.stringContaining(reason) as unknown,
     });
-  const late = await within(client.transaction((tx) => [tx.query('SELECT key FROM large')]));
+  const late = await within(client.transaction((tx) => [tx.query('SELECT _key FROM large')]));
   expect(await failure(late[0].all())).toMatchObject({ code: 'HF_BAD_REQUEST' });
   const count = 'SELECT COUNT(*) AS n FROM large WHERE n >= 0';
   expect(await within(client.transaction((tx) => tx.query(count).all()))).toEqual([{ n: 1001 }]);
@@ -171,6 +171,6 @@ it('refuses what it could not isolate', async () => {
 
 it('reports the revision 0 for changes, which get theirs at the commit', async () => {
   await create('pending', { a: { n: 1 } });
-  const changes = client.transaction((tx) => tx.query("UPDATE pending SET n = 2 WHERE key = 'a'").changes());
+  const changes = client.transaction((tx) => tx.query("UPDATE pending SET n = 2 WHERE _key = 'a'").changes());
   expect(await within(changes)).toMatchObject({ changed: 1, revision: 0 });
 });

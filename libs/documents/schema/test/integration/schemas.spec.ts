@@ -151,7 +151,7 @@ describe('a restore', () => {
           restoreBackup(backups, { backup, part: { keyspace: 'rows', to: 'target', prefix }, ...mode });
         await expect(restore('z')).rejects.toMatchObject({ ...VIOLATION, outcome: 'not_applied' });
         await restore('a');
-        expect(await client.query('SELECT key FROM target')).toEqual([{ key: 'a' }, { key: 'kept' }]);
+        expect(await client.query('SELECT _key FROM target')).toEqual([{ _key: 'a' }, { _key: 'kept' }]);
         await expect(target.set('b', {})).rejects.toMatchObject(VIOLATION);
         expect(await client.schemas.describe('target')).toMatchObject({
           schema: SCHEMA,

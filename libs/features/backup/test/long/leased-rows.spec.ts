@@ -135,9 +135,9 @@ describe('a row with a lease', () => {
       await world.createIndex(name, 'n', unique);
       await world.commit(name, [put('a', { n: 1 }, mine), put('b', { n: 2 }, other)]);
       const update = `UPDATE ${name} SET n = n + 10`;
-      const upsert = `INSERT INTO ${name} (key, n) VALUES ('a', 0) ON CONFLICT DO UPDATE SET n = n + 10`;
+      const upsert = `INSERT INTO ${name} (_key, n) VALUES ('a', 0) ON CONFLICT DO UPDATE SET n = n + 10`;
       for (const text of [
-        `${update} WHERE key = 'a'`,
+        `${update} WHERE _key = 'a'`,
         `${update} WHERE n > 0 ORDER BY n DESC LIMIT 2`,
         upsert,
       ]) {
@@ -172,9 +172,9 @@ describe('a row with a lease', () => {
       );
       expect(keys.filter((_, i) => !results[i].found)).toEqual(['k1', 'k2', 'k9']);
       expect(await rows.getMany(['k1', 'k9'])).toEqual(before);
-      expect(await client.query('SELECT key FROM ended WHERE m = 2')).toMatchObject([
-        { key: 'k1' },
-        { key: 'k9' },
+      expect(await client.query('SELECT _key FROM ended WHERE m = 2')).toMatchObject([
+        { _key: 'k1' },
+        { _key: 'k9' },
       ]);
       await expect(rows.set('new', { n: 1 })).rejects.toMatchObject({ code: 'HF_NOT_UNIQUE' });
       await rows.set('new', { n: 3 });

@@ -113,7 +113,7 @@ function toInterval(partition: Value, { name, values }: KeyTest, { start, end }:
 
 /** The path to the value of a key attribute, as statements and indexes write it. DynamoDB orders all strings by their bytes. */
 export function toField({ name, type }: KeyAttribute): string {
-  const path = ['value', quoteName(name), ...(type === 'B' ? [formatPath([HEX_MEMBER])] : [])];
+  const path = ['_value', quoteName(name), ...(type === 'B' ? [formatPath([HEX_MEMBER])] : [])];
   return `${path.join('.')} COLLATE BINARY`;
 }
 
@@ -136,10 +136,10 @@ async function* readIndex(
   });
   if (condition !== undefined && !index.isGlobal) {
     const text = encodePartition(condition.partition);
-    tests.push(`key >= ${bind({ S: `${text}/` })} AND key < ${bind({ S: `${text}0` })}`);
+    tests.push(`_key >= ${bind({ S: `${text}/` })} AND _key < ${bind({ S: `${text}0` })}`);
   }
   const skipped = condition === undefined ? 0 : 1;
-  const order = [...fields.slice(skipped), 'key'];
+  const order = [...fields.slice(skipped), '_key'];
   if (after !== undefined) {
     const values = [
       ...index.key.slice(skipped).map(({ name }) => after[name]),
@@ -148,7 +148,7 @@ async function* readIndex(
     tests.push(`(${order.join(', ')}) ${isReverse ? '<' : '>'} (${values.map(bind).join(', ')})`);
   }
   const sorting = order.map((field) => (isReverse ? `${field} DESC` : field)).join(', ');
-  const text = `SELECT key, value FROM ${quoteName(table.keyspace.name)} WHERE ${tests.join(' AND ')} ORDER BY ${sorting}`;
+  const text = `SELECT _key, _value FROM ${quoteName(table.keyspace.name)} WHERE ${tests.join(' AND ')} ORDER BY ${sorting}`;
   const permit = () => ({ keyspace: table.keyspace.id, keys: undefined });
   const statement = { parameters, permit, tenant: call.rights.tenant.id };
   // Without a LIMIT, the planner would choose the cheapest way to all rows instead of that to the first ones.
@@ -189,7 +189,7 @@ function findTextAfter(prefix: string): string | undefined {
     : String.fromCodePoint(...points, last === 0xd7ff ? 0xe000 : last + 1);
 }
 
-const ROW_HEAD = /^\{"key":("(?:[^"\\]|\\.)*"),"value":/;
+const ROW_HEAD = /^\{"_key":("(?:[^"\\]|\\.)*"),"_value":/;
 
 /** The document keeps its text, and so all digits of its numbers. */
 function splitRow(row: string): Row {

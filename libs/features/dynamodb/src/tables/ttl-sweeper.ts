@@ -95,21 +95,21 @@ async function sweep(call: Call, listed: Table): Promise<boolean> {
   const field = toField({ name: definition.ttl?.attribute ?? '', type: 'N' });
   const nowSeconds = call.clock.wallMs() / 1000;
   const page = await call.cluster.statements.page({
-    text: `SELECT key, revision, ${field} AS due FROM ${quoteName(keyspace.name)} WHERE ${field} > $1 AND ${field} < $2 ORDER BY ${field} LIMIT ${BATCH_ITEMS}`,
+    text: `SELECT _key, _revision, ${field} AS due FROM ${quoteName(keyspace.name)} WHERE ${field} > $1 AND ${field} < $2 ORDER BY ${field} LIMIT ${BATCH_ITEMS}`,
     parameters: [String(nowSeconds - OLDEST_SECONDS), String(nowSeconds)],
     permit: () => ({ keyspace: keyspace.id, keys: undefined }),
     ...call.remaining,
   });
   // The clock of one gateway must not delete anything early.
   const rows = page.rows
-    .map((row) => JSON.parse(row) as { key: string; revision: number; due: number })
+    .map((row) => JSON.parse(row) as { _key: string; _revision: number; due: number })
     .filter(({ due }) => due * 1000 < wallMsOfRevision(page.revision));
   if (rows.length === 0) return false;
   const table = await call.find(listed.name);
   if (table?.keyspace.id !== keyspace.id || table.definition.ttl?.serial !== definition.ttl?.serial)
     return false;
   const deletions = await Promise.all(
-    rows.map(async ({ key, revision }) => {
+    rows.map(async ({ _key: key, _revision: revision }) => {
       const row = { keyspace: keyspace.id, key: utf8(key), condition: Condition.revisionEquals, revision };
       try {
         // A stream must tell these deletions from those of applications, so the store itself has to make them.

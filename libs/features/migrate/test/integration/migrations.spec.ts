@@ -78,7 +78,7 @@ it('applies keyspaces, indexes, schemas and statements once, in the order of the
   const files = {
     '10_schema.sql': "ALTER KEYSPACE users SET SCHEMA FROM 'user.json'; DROP KEYSPACE old",
     '2_fill.sql':
-      "INSERT INTO users (key, mail) VALUES ('a', 'a;@x'); -- ;\nUPDATE users SET n = COALESCE(n, 0) + 1 WHERE TRUE;",
+      "INSERT INTO users (_key, mail) VALUES ('a', 'a;@x'); -- ;\nUPDATE users SET n = COALESCE(n, 0) + 1 WHERE TRUE;",
     '1_create.sql':
       'CREATE KEYSPACE users WITH (retention_ms = 3600000); CREATE KEYSPACE old; CREATE UNIQUE INDEX mail ON users (mail)',
     'user.json': '{"required": ["n"]}',
@@ -145,14 +145,14 @@ it('copies and deletes any number of rows, beside writers', FULL_SCALE_ONLY, asy
     let [isDone, patches] = [false, 0];
     const write = async (): Promise<void> => {
       while (!isDone) {
-        await client.query("UPDATE t SET n = n + 1 WHERE key = 'k1003'");
+        await client.query("UPDATE t SET n = n + 1 WHERE _key = 'k1003'");
         patches++;
       }
     };
     const files = {
       ...INCREMENT,
       '2_copy.sql':
-        'CREATE KEYSPACE c; INSERT INTO c (key, i) SELECT CAST(-i AS TEXT), i FROM t; DELETE FROM c WHERE i >= 100',
+        'CREATE KEYSPACE c; INSERT INTO c (_key, i) SELECT CAST(-i AS TEXT), i FROM t; DELETE FROM c WHERE i >= 100',
     };
     await Promise.all([write(), write(), write(), world.migrate(files).finally(() => (isDone = true))]);
     expect(await world.countByN()).toEqual([
@@ -167,7 +167,7 @@ it('does not divide a statement whose batches would depend on each other', async
   const world = new World();
   await world.run(async () => {
     await world.fill();
-    const files = { '1.sql': "INSERT INTO t (key, n) SELECT 'z' || CAST(i AS TEXT), n FROM t" };
+    const files = { '1.sql': "INSERT INTO t (_key, n) SELECT 'z' || CAST(i AS TEXT), n FROM t" };
     await expect(world.migrate(files)).rejects.toMatchObject({ code: 'HF_QUERY_TOO_LARGE' });
     expect(await world.client.keyspace('t').count()).toBe(ROWS);
   });
@@ -190,7 +190,7 @@ it('a statement that has failed without an effect fails again, and can be correc
   });
 });
 
-const copy = (rest: string): Files => ({ '1.sql': `INSERT INTO c (key, i) SELECT ${rest}` });
+const copy = (rest: string): Files => ({ '1.sql': `INSERT INTO c (_key, i) SELECT ${rest}` });
 
 it('refuses a key that two batches would insert, before it writes anything', FULL_SCALE_ONLY, async () => {
   const world = new World();
@@ -207,13 +207,13 @@ it('refuses a key that two batches would insert, before it writes anything', FUL
       'CAST(i % 1400 AS TEXT) AS k, i FROM t ON CONFLICT DO UPDATE SET i = excluded.i',
       'CAST(i % 1400 AS TEXT), i FROM t',
       'e, i FROM t, UNNEST(COALESCE(tags, [CAST(i AS TEXT)])) AS e ON CONFLICT DO NOTHING',
-      'b.key, a.i FROM t a JOIN d b ON b.key = CAST(a.i % 1400 AS TEXT) ON CONFLICT DO NOTHING',
+      'b._key, a.i FROM t a JOIN d b ON b._key = CAST(a.i % 1400 AS TEXT) ON CONFLICT DO NOTHING',
     ]) {
       if (rest.includes('JOIN'))
         await world.migrate(
           {
             '1.sql':
-              'CREATE KEYSPACE d; INSERT INTO d (key, i) SELECT CAST(i AS TEXT), i FROM t ORDER BY i DESC',
+              'CREATE KEYSPACE d; INSERT INTO d (_key, i) SELECT CAST(i AS TEXT), i FROM t ORDER BY i DESC',
           },
           { keyspace: 'other' },
         );
@@ -261,7 +261,7 @@ it('names only the row that violates a schema or a unique index', async () => {
     await world.fill();
     const rules = `CREATE UNIQUE INDEX u ON t (u); ALTER KEYSPACE t SET SCHEMA '{"properties": {"z": {"minimum": 1}}}' NOT VALID`;
     await world.migrate({ '1.sql': rules }, { keyspace: 'other' });
-    await client.query("UPDATE t SET u = 703 WHERE key = 'k1000'");
+    await client.query("UPDATE t SET u = 703 WHERE _key = 'k1000'");
     // The rows are in two ranges.
     for (const [change, key] of [
       ['z = ABS(i - 697)', 'k1697'],
@@ -290,7 +290,7 @@ it('says why a statement that is too large cannot be divided', FULL_SCALE_ONLY, 
     await client.keyspace('t').set('k1003', { tags: Array.from({ length: 501 }, (_, i) => `e${i}`) });
     for (const [rest, reason] of [
       [
-        'key, i FROM t WHERE key IS NOT NULL ORDER BY key OFFSET 100',
+        '_key, i FROM t WHERE _key IS NOT NULL ORDER BY _key OFFSET 100',
         'cannot run in batches, because it has OFFSET',
       ],
       ['DISTINCT CAST(i AS TEXT), i FROM t WHERE i > 5', 'cannot run in batches, because it has DISTINCT'],

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { isSameDefinition } from './index-info.ts';
 
 it.each([
-  ['+due', '+value.due', true, true],
+  ['+due', '+_value.due', true, true],
   ['+LOWER(name)', '+lower(name)', true, true],
   ['+due', '-due', false, false],
   ['+due', '+due COLLATE BINARY', false, true],

@@ -132,9 +132,9 @@ export function documentFields(recorded: readonly string[]): readonly string[] {
   );
 }
 
-/** As in statements, `value` is the document itself. */
+/** As in statements, `_value` is the document itself. */
 function isFromValue(path: JsonPath): boolean {
-  return path[0] === 'value';
+  return path[0] === '_value';
 }
 
 function documentField(recorded: string): IndexFields[number] {
@@ -150,11 +150,11 @@ function documentField(recorded: string): IndexFields[number] {
 function checkMeaning(path: JsonPath, keyspace: string): void {
   const [first, second] = path;
   const lowered = String(first).toLowerCase();
-  const member = `a member of that name is ${formatPath(['value', ...path])}`;
+  const member = `a member of that name is ${formatPath(['_value', ...path])}`;
   if (isFromValue(path)) {
     if (typeof second !== 'string')
-      throw new DefinitionError(`value is the whole document, and an index needs its members; ${member}`);
-  } else if (first !== lowered && (lowered === 'value' || COLUMNS.some((column) => column === lowered))) {
+      throw new DefinitionError(`_value is the whole document, and an index needs its members; ${member}`);
+  } else if (first !== lowered && (lowered === '_value' || COLUMNS.some((column) => column === lowered))) {
     throw new DefinitionError(`names are case-sensitive, and ${first} is not ${lowered}; ${member}`);
   } else if (path.length === 1 && COLUMNS.some((column) => column === first)) {
     throw new DefinitionError(`${first} is no part of the document, and cannot be indexed; ${member}`);

@@ -112,7 +112,7 @@ it('concurrent statements about one index end as they would one after the other'
       Promise.all([1, 2, 3].map(async () => (await failureOf(client.query(text)))?.code ?? 'ok')),
     );
   await cluster.settle(client.keyspaces.create('twins'));
-  await cluster.settle(client.query("INSERT INTO twins (key, e) VALUES ('a', 1), ('b', 1)").changes());
+  await cluster.settle(client.query("INSERT INTO twins (_key, e) VALUES ('a', 1), ('b', 1)").changes());
   expect(await thrice('CREATE INDEX e ON twins (e)')).toEqual(['ok', 'ok', 'ok']);
   expect(await thrice('DROP INDEX IF EXISTS e ON twins')).toEqual(['ok', 'ok', 'ok']);
   expect(new Set(await thrice('CREATE UNIQUE INDEX e ON twins (e)'))).toEqual(new Set(['HF_NOT_UNIQUE']));
@@ -123,7 +123,7 @@ it.each([false, true])(
   'a waiting CREATE INDEX does not take a successor for its own index: unique %s',
   async (unique) => {
     await cluster.settle(client.keyspaces.create('succeeded'));
-    await cluster.settle(client.query("INSERT INTO succeeded (key, a) VALUES ('a', 1), ('b', 1)").changes());
+    await cluster.settle(client.query("INSERT INTO succeeded (_key, a) VALUES ('a', 1), ('b', 1)").changes());
     // The statement stays in its first pause until the index has been replaced.
     let paused: (resume: () => void) => void;
     const pausing = new Promise<() => void>((resolve) => (paused = resolve));

@@ -113,7 +113,7 @@ describe('internal keyspaces', () => {
       await expect(keyspaces.update(name, { defaultTtlMs: 1 })).rejects.toMatchObject(NOT_FOUND);
       await expect(keyspaces.delete(name)).rejects.toMatchObject(NOT_FOUND);
       await expect(client.indexes.create(name, 'by-a', ['a'])).rejects.toMatchObject(NOT_FOUND);
-      await expect(client.query(`DELETE FROM "${name}" WHERE key = 'row'`).changes()).rejects.toMatchObject(
+      await expect(client.query(`DELETE FROM "${name}" WHERE _key = 'row'`).changes()).rejects.toMatchObject(
         NOT_FOUND,
       );
       expect(() => client.keyspace(name)).toThrow(expect.objectContaining(NOT_FOUND));

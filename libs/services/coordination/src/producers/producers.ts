@@ -148,7 +148,7 @@ export class Producers<Definition, Checkpoint> {
         if ((count ?? 0) >= limits[where]) throw tooManyProducers(id.kind, where, limits[where]);
         // Unlike a check of its revision, this fails for concurrent requests only at the limit.
         const isBelow = encodeFieldCondition(
-          { text: `value < ${limits[where]}`, parameters: [] },
+          { text: `_value < ${limits[where]}`, parameters: [] },
           'counters',
         );
         draft.check(counters[where], count !== undefined && isBelow);

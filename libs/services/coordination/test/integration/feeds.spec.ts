@@ -195,7 +195,7 @@ describe('a change feed', () => {
       for (const [code, name, options] of [
         ['HF_CONFLICT', 'all', { prefix: 'a' }],
         ['HF_QUERY_INVALID', 'new', { where: 'n >' }],
-        ['HF_BAD_REQUEST', 'new', { where: 'expires_at IS NULL' }],
+        ['HF_BAD_REQUEST', 'new', { where: '_expires_at IS NULL' }],
         ['HF_BAD_REQUEST', 'new', { maxLagMs: 1 }],
         ['HF_BAD_REQUEST', 'new', { prefix: 'é'.repeat(513) }],
       ] as const)

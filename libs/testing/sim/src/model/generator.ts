@@ -380,7 +380,7 @@ export class Generator {
     ] as const);
     if ((projection !== 'documents' && projection !== 'covered') || this.#chance(0.4))
       return { keyspace, where, projection };
-    const order = { by: this.#pick(['key', 'a', 'a', 'id'] as const), descending: this.#chance(0.4) };
+    const order = { by: this.#pick(['_key', 'a', 'a', 'id'] as const), descending: this.#chance(0.4) };
     const [limit, offset] = [
       this.#maybe(0.4, () => this.#integer(1, 30)),
       this.#maybe(0.2, () => this.#integer(1, 5)),

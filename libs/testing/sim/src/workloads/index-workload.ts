@@ -153,15 +153,15 @@ function drawKey(random: Random): string {
 async function compare(client: Client, n: number, deadlineMs: number): Promise<void> {
   const queryRows = (text: string, revision?: number) =>
     client.statements.page({ text, parameters: [String(n)], revision, deadlineMs });
-  const { revision } = await queryRows(`SELECT COUNT(*) AS n FROM ${KEYSPACE} WHERE key = 'x' AND n = $1`);
+  const { revision } = await queryRows(`SELECT COUNT(*) AS n FROM ${KEYSPACE} WHERE _key = 'x' AND n = $1`);
   for (const [served, looked] of [
     ['n = $1', 'n + 0 = $1'],
-    ['$1 IN tags', "$1 IN tags AND (key || '') <> ''"],
+    ['$1 IN tags', "$1 IN tags AND (_key || '') <> ''"],
   ]) {
-    const select = `SELECT key, revision FROM ${KEYSPACE} WHERE`;
+    const select = `SELECT _key, _revision FROM ${KEYSPACE} WHERE`;
     const [byIndex, byRows] = [
-      await queryRows(`${select} ${served} ORDER BY key`, revision),
-      await queryRows(`${select} ${looked} ORDER BY key`, revision),
+      await queryRows(`${select} ${served} ORDER BY _key`, revision),
+      await queryRows(`${select} ${looked} ORDER BY _key`, revision),
     ].map(({ rows }) => rows.join());
     if (byIndex !== byRows) {
       throw new Violation(

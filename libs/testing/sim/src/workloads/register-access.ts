@@ -50,7 +50,7 @@ export function accessByKey(client: Client, reads: Pick<Operation, 'consistency'
 
 /** The field of a document that repeats its key. */
 export const NAME_FIELD = 'register_name';
-const BY_NAME = `SELECT revision, value.content AS value FROM default WHERE ${NAME_FIELD} = $1`;
+const BY_NAME = `SELECT _revision AS revision, content AS value FROM default WHERE ${NAME_FIELD} = $1`;
 
 /** Documents that repeat their key in {@link NAME_FIELD}. @param isQueried they are read by a query for that field */
 export function accessDocuments(client: Client, isQueried: boolean): RegisterAccess {

@@ -67,9 +67,9 @@ async function findTwins(client: Client, deadlineMs: number): Promise<void> {
 async function tryHandle(client: Client, handle: string): Promise<void> {
   const options = { deadlineMs: FINAL_READ_MS };
   const members = client.keyspace(KEYSPACE, json<Member>());
-  const text = `SELECT key FROM ${KEYSPACE} WHERE handle = $1 AND key <> 'newcomer'`;
+  const text = `SELECT _key FROM ${KEYSPACE} WHERE handle = $1 AND _key <> 'newcomer'`;
   const found = await client.statements.page({ text, parameters: [JSON.stringify(handle)], ...options });
-  const [owner] = found.rows.map((row) => (JSON.parse(row) as { key: string }).key);
+  const [owner] = found.rows.map((row) => (JSON.parse(row) as { _key: string })._key);
   try {
     await members.set('newcomer', { handle }, options);
     // It can have expired since the query.

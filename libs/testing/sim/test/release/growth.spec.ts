@@ -40,7 +40,7 @@ describe('many ranges', () => {
       await createIndex(world, db, 'CREATE UNIQUE INDEX by_mail ON "default" (mail)');
       await createIndex(world, db, 'CREATE INDEX by_team ON "default" (team) GLOBAL');
       const find = async (field: string, value: string, count: number): Promise<void> =>
-        expect(await db.query(`SELECT key FROM "default" WHERE ${field} = $1`, [value]).all()).toHaveLength(
+        expect(await db.query(`SELECT _key FROM "default" WHERE ${field} = $1`, [value]).all()).toHaveLength(
           count,
         );
       work['unique'] = await countEach(world, (i) => find('mail', `m${i % 20}`, 1));

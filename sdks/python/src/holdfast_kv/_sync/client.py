@@ -172,7 +172,7 @@ class Client:
         """The rows of a `SELECT`, in which `$1` stands for the first parameter.
 
         Rows are dicts, or instances of a `model` whose fields are named like the columns. With `SELECT *`,
-        the model gets the document of each row, and its key if it has a field `key`.
+        the model gets the document of each row. A field `key` or `_key` that the document lacks gets the key.
         """
         return Query(self._transport, text, parameters, model, given(options, QueryOptions))
 

@@ -6,18 +6,18 @@ import type { QueryOptions } from '../options.ts';
 /** A query whose result has these rows. */
 function resultOf(rows: readonly string[], options: QueryOptions = {}): Query<unknown> {
   const runner = { page: async () => ({ rows, revision: revision(7) }) };
-  return queryOver(runner, { text: 'SELECT key, id FROM default', parameters: [] }, options);
+  return queryOver(runner, { text: 'SELECT _key, id FROM default', parameters: [] }, options);
 }
 
 it('returns no changed number: the error names the row, and the option for such integers', async () => {
-  const rows = ['{"key":"a","id":1}', '{"key":"b","id":106242075399214372653}'];
+  const rows = ['{"_key":"a","id":1}', '{"_key":"b","id":106242075399214372653}'];
   await expect(resultOf(rows).all()).rejects.toMatchObject({
     code: 'HF_BAD_REQUEST',
     detail: expect.stringMatching(/"b".*bigint/) as string,
   });
   expect(await resultOf(rows, { bigint: true }).all()).toEqual([
-    { key: 'a', id: 1 },
-    { key: 'b', id: 106242075399214372653n },
+    { _key: 'a', id: 1 },
+    { _key: 'b', id: 106242075399214372653n },
   ]);
 });
 
@@ -29,7 +29,7 @@ it('sends no changed number', () => {
 });
 
 it.each([
-  ['SELECT key FROM default', 'not_applied'],
+  ['SELECT _key FROM default', 'not_applied'],
   ['DELETE FROM default WHERE TRUE', 'unknown'],
 ])('ends when its signal is aborted: %s', async (text, outcome) => {
   const controller = new AbortController();

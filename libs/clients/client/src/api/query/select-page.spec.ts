@@ -37,7 +37,7 @@ function rangesWith(keys: readonly string[], rowsOf: () => number): Transport {
       const rows = left.slice(0, isInFirst ? rowsMax : Math.min(rowsMax, rowsOf()));
       const last = rows.length < left.length ? utf8(rows.at(-1) ?? '') : undefined;
       const answer = encodePageAnswer({
-        rows: rows.map((one) => ({ order: utf8(one), text: JSON.stringify({ key: one }) })),
+        rows: rows.map((one) => ({ order: utf8(one), text: JSON.stringify({ _key: one }) })),
         groups: [],
         isSorted: true,
         resume: last && { access: undefined, position: { branch: 0, key: last } },
@@ -76,12 +76,12 @@ it('returns each row once, although a busy node reads less when it reads a page 
     rangesWith(keys, () => pages.shift() ?? 3),
     new VirtualClock(),
   );
-  const request = { text: 'SELECT key FROM default', parameters: [], rowsMax: 4 };
+  const request = { text: 'SELECT _key FROM default', parameters: [], rowsMax: 4 };
   const found: string[] = [];
   let cursor: string | undefined;
   do {
     const page = await statements.page({ ...request, cursor });
-    found.push(...page.rows.map((row) => (JSON.parse(row) as { readonly key: string }).key));
+    found.push(...page.rows.map((row) => (JSON.parse(row) as { readonly _key: string })._key));
     ({ cursor } = page);
   } while (cursor !== undefined);
   expect(found).toEqual(keys);

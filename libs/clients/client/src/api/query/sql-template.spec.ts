@@ -18,7 +18,7 @@ it.each([
   ['a statement in a comment', () => sql`a = 1 -- ${sql`AND b = 2`}`],
   ['a comment without an end', () => sql`a = 1 /* note`],
   ['a numbered parameter', () => sql`n = $1 WHERE owner = ${'ada'}`],
-  ['a backslash that JavaScript drops', () => sql`key LIKE 't\_%'`],
+  ['a backslash that JavaScript drops', () => sql`_key LIKE 't\_%'`],
 ])('rejects %s', (_, template) => {
   expect(template).toThrow('HF_BAD_REQUEST');
 });

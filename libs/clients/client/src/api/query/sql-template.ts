@@ -23,7 +23,7 @@ const QUOTED = /'[^']*'|"[^"]*"|--[^\r\n]*[\r\n]|\/\*[^]*?\*\//g;
  *
  * ```ts
  * const filter = sql`city = ${city}`;
- * db.query(sql`SELECT key FROM users WHERE ${filter} AND age >= ${age}`)
+ * db.query(sql`SELECT _key FROM users WHERE ${filter} AND age >= ${age}`)
  * ```
  *
  * @throws HoldfastError `HF_BAD_REQUEST` for a value inside quotes or a comment, for a numbered parameter such as `$1`, and for `\_`

@@ -345,7 +345,7 @@ export function transaction(session: Session, request: RequestFor<'transaction'>
 }
 
 function toInsert({ keyspace, key }: RowKey, value: Value): ReturnType<typeof sql> {
-  return { text: `INSERT INTO ${keyspace} (key, value) VALUES ($1, $2)`, parameters: [key, value] };
+  return { text: `INSERT INTO ${keyspace} (_key, _value) VALUES ($1, $2)`, parameters: [key, value] };
 }
 
 /** An `INSERT` is a put of a key that must have no value. */
@@ -417,7 +417,10 @@ export async function interactiveTransaction(
       };
       if (query?.seesWrites === false) await runQuery(query);
       for (const { keyspace, key } of request.reads) {
-        const select = { text: `SELECT revision, value FROM ${keyspace} WHERE key = $1`, parameters: [key] };
+        const select = {
+          text: `SELECT _revision AS revision, _value AS value FROM ${keyspace} WHERE _key = $1`,
+          parameters: [key],
+        };
         const item = request.usesSql
           ? (await tx.query<Pick<StoredItem<Value>, 'revision' | 'value'>>(select)).at(0)
           : await tx.in(session.keyspace(keyspace)).get(key);
@@ -439,7 +442,7 @@ export async function interactiveTransaction(
       for (const { keyspace, key, document } of request.writes) {
         const value = { ...document, id: session.knowledge.nextId() };
         if (request.usesSql) {
-          await tx.query({ text: `DELETE FROM ${keyspace} WHERE key = $1`, parameters: [key] });
+          await tx.query({ text: `DELETE FROM ${keyspace} WHERE _key = $1`, parameters: [key] });
           await tx.query(toInsert({ keyspace, key }, value));
         } else {
           tx.in(session.keyspace(keyspace)).set(key, value);

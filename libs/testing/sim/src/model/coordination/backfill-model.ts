@@ -15,9 +15,9 @@ class Crash extends Error {}
 function toStatement(number: number): string {
   const append = `SET runs = ARRAY_APPEND(runs, ${number})`;
   const values = Array.from({ length: ROWS }, (_, i) => `('r${i}', [])`);
-  if (number === 0) return `INSERT INTO ${BACKFILLED_KEYSPACE} (key, runs) VALUES ${values.join()}`;
+  if (number === 0) return `INSERT INTO ${BACKFILLED_KEYSPACE} (_key, runs) VALUES ${values.join()}`;
   if (number % 2 === 1) return `UPDATE ${BACKFILLED_KEYSPACE} ${append} WHERE TRUE`;
-  return `INSERT INTO "${OTHER_KEYSPACE}" (key, runs) SELECT '${COPY_PREFIX}' || key, [${number}] FROM ${BACKFILLED_KEYSPACE} ON CONFLICT DO UPDATE ${append}`;
+  return `INSERT INTO "${OTHER_KEYSPACE}" (_key, runs) SELECT '${COPY_PREFIX}' || _key, [${number}] FROM ${BACKFILLED_KEYSPACE} ON CONFLICT DO UPDATE ${append}`;
 }
 
 /** A statement that runs in batches changes each row once, although its workers crash and compete without a lock. */

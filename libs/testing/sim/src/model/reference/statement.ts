@@ -30,7 +30,7 @@ export interface Select {
   readonly where: Predicate | undefined;
   readonly projection: Projection;
   /** For `documents` and `covered`. Without it, the rows are in the order of their keys. */
-  readonly order?: { readonly by: 'key' | 'a' | 'id'; readonly descending: boolean } | undefined;
+  readonly order?: { readonly by: '_key' | 'a' | 'id'; readonly descending: boolean } | undefined;
   /** Only with `order`. */
   readonly limit?: number | undefined;
   readonly offset?: number | undefined;
@@ -54,16 +54,16 @@ export interface Sql {
 export const A_VALUES = 40;
 
 const COLUMNS: Readonly<Record<Projection, string>> = {
-  documents: 'key, revision, value',
-  covered: 'key, a',
+  documents: '_key, _revision, _value',
+  covered: '_key, a',
   count: 'COUNT(*) AS n',
   totals: 'COUNT(*) AS n, SUM(a) AS total, MIN(a) AS least, MAX(updates) AS most',
   groups: 'b, COUNT(*) AS n, SUM(a) AS total',
   distinct: 'DISTINCT a',
   greatest: 'MAX(a) AS most',
   tags: 'tag, COUNT(*) AS n',
-  firsts: 'DISTINCT ON (b) key',
-  joined: 'l.key, l.revision, r.value',
+  firsts: 'DISTINCT ON (b) _key',
+  joined: 'l._key, l._revision, r._value',
 };
 
 export function selectToSql({ keyspace, where, projection, order, limit, offset }: Select): Sql {
@@ -73,7 +73,7 @@ export function selectToSql({ keyspace, where, projection, order, limit, offset 
     projection === 'tags' && 'CROSS JOIN UNNEST(tags) AS tag',
     // The subquery and both sides of the join have to show the same state.
     projection === 'joined' &&
-      `l JOIN ${keyspace} r ON r.key = l.key WHERE l.key IN (SELECT key FROM ${keyspace}`,
+      `l JOIN ${keyspace} r ON r._key = l._key WHERE l._key IN (SELECT _key FROM ${keyspace}`,
     where && `WHERE ${predicateToSql(where, parameters)}`,
     projection === 'joined' && ')',
     projection === 'groups' && 'GROUP BY b',
@@ -89,7 +89,7 @@ export function selectToSql({ keyspace, where, projection, order, limit, offset 
 export function mutationToSql({ keyspace, where, update, limit }: Mutation): Sql {
   const parameters: unknown[] = [];
   const condition = where === undefined ? 'TRUE' : predicateToSql(where, parameters);
-  const rows = `WHERE ${condition}${limit === undefined ? '' : ` ORDER BY a LIMIT ${limit} RETURNING key`}`;
+  const rows = `WHERE ${condition}${limit === undefined ? '' : ` ORDER BY a LIMIT ${limit} RETURNING _key`}`;
   if (update === undefined) return { text: `DELETE FROM ${keyspace} ${rows}`, parameters };
   const assignments = `a = (a + ${update.shift}) % ${A_VALUES}, updates = updates + 1, updatedBy = ${update.id}`;
   return { text: `UPDATE ${keyspace} SET ${assignments} ${rows}`, parameters };
@@ -109,9 +109,9 @@ function predicateToSql(predicate: Predicate, parameters: unknown[]): string {
     case 'has-tag':
       return `${bind(predicate.text)} IN tags`;
     case 'key-from':
-      return `key >= ${bind(predicate.text)}`;
+      return `_key >= ${bind(predicate.text)}`;
     case 'key-below':
-      return `key < ${bind(predicate.text)}`;
+      return `_key < ${bind(predicate.text)}`;
     case 'and':
     case 'or': {
       const sides = [predicate.left, predicate.right].map((side) => predicateToSql(side, parameters));
@@ -164,10 +164,12 @@ export function select(snapshot: Snapshot, statement: Select): readonly object[]
       return sorted(rows, statement.order)
         .slice(offset, offset + limit)
         .map(({ key, revision, value }) =>
-          projection === 'covered' ? { key, a: fields(value).a } : { key, revision, value },
+          projection === 'covered'
+            ? { _key: key, a: fields(value).a }
+            : { _key: key, _revision: revision, _value: value },
         );
     case 'joined':
-      return rows.map(({ key, revision, value }) => ({ key, revision, value }));
+      return rows.map(({ key, revision, value }) => ({ _key: key, _revision: revision, _value: value }));
     case 'count':
       return [{ n: rows.length }];
     case 'totals': {
@@ -188,7 +190,7 @@ export function select(snapshot: Snapshot, statement: Select): readonly object[]
     case 'firsts': {
       const ordered = sorted(rows, { by: 'a', descending: true });
       return Array.from(Map.groupBy(ordered, ({ value }) => fields(value).b).values(), ([{ key }]) => ({
-        key,
+        _key: key,
       }));
     }
     case 'distinct':
@@ -217,7 +219,7 @@ function sorted(rows: readonly KeyedRow[], order: Select['order']): readonly Key
   if (order === undefined) return rows;
   const { by, descending } = order;
   const rank = ({ value }: KeyedRow): number =>
-    by === 'key' ? 0 : (fields(value)[by] ?? Number.MIN_SAFE_INTEGER);
+    by === '_key' ? 0 : (fields(value)[by] ?? Number.MIN_SAFE_INTEGER);
   const ascending = rows.toSorted((x, y) => rank(x) - rank(y));
   return descending ? ascending.reverse() : ascending;
 }

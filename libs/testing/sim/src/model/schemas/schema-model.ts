@@ -56,7 +56,7 @@ export class SchemaModel {
     const [level, otherLevel] = [randomPick(random, LEVELS), randomPick(random, LEVELS)];
     const row = { id, level };
     const assignments = `id = ${id}, level = ${level}`;
-    const upsert = `INSERT INTO ${TYPED_KEYSPACE} (key, id, level) VALUES ('${key}', ${id}, ${level}) ON CONFLICT DO UPDATE SET ${assignments}`;
+    const upsert = `INSERT INTO ${TYPED_KEYSPACE} (_key, id, level) VALUES ('${key}', ${id}, ${level}) ON CONFLICT DO UPDATE SET ${assignments}`;
     const paths: readonly (readonly [levels: readonly number[], write: () => PromiseLike<unknown>])[] = [
       [[level], () => rows.set(key, row, call)],
       [[level], () => rows.update(key, row, { create: true, ...call })],

@@ -52,7 +52,10 @@ it('carries batches through a handler of NestJS, and stops in order', async () =
       new Readiness(transport.node, new Map(), { hasExpired: false }, log),
       [],
       sealWith(undefined, false),
-      () => ({ security: undefined, encryption: undefined }),
+      () => ({
+        security: { isProduction: false, hasClientToken: false, hasMetricsToken: false },
+        encryption: undefined,
+      }),
     ),
     {
       strategy: transport,

@@ -68,21 +68,21 @@ export const CHECKLIST: Readonly<Record<string, Check>> = {
       ({ url, isApiOpen }) => isApiOpen && `${url} serves requests without a token`,
     ),
   'production mode': eachNode(
-    ({ security }) => !security?.isProduction && 'runs without HOLDFAST_ENV=production',
+    ({ security }) => !security.isProduction && 'runs without HOLDFAST_ENV=production',
   ),
   'mutual TLS': eachNode(({ security }, nowMs) => {
-    if (security?.certificateExpiresAtMs === undefined) return 'accepts connections without TLS';
+    if (security.certificateExpiresAtMs === undefined) return 'accepts connections without TLS';
     if (security.certificateExpiresAtMs <= nowMs) return 'has a certificate that has expired';
     const { certificateValidFromMs: validFromMs = 0, certificateExpiresAtMs: expiresAtMs } = security;
     const isEnding = expiresSoon({ validFromMs, expiresAtMs }, nowMs, CERTIFICATE_DAYS_MIN * DAY_MS);
     return isEnding && `has a certificate that expires within ${CERTIFICATE_DAYS_MIN} days`;
   }),
   'node tokens': eachNode(
-    ({ security }) => !security?.hasClientToken && 'has no HOLDFAST_CLIENT_TOKEN of its own',
+    ({ security }) => !security.hasClientToken && 'has no HOLDFAST_CLIENT_TOKEN of its own',
   ),
   'metrics token': async (facts) => [
     ...(await facts.servers()).map(({ url, areMetricsOpen }) => areMetricsOpen && `${url}/metrics is public`),
-    ...(await eachNode(({ security }) => !security?.hasMetricsToken && 'has public metrics')(facts)),
+    ...(await eachNode(({ security }) => !security.hasMetricsToken && 'has public metrics')(facts)),
   ],
   'encryption at rest': eachNode(({ encryption }) => {
     if (encryption === undefined) return 'does not encrypt its data';

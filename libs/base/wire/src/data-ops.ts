@@ -66,7 +66,7 @@ export const StepKind = {
   max: 26,
   /** A put whose key ends in the revision of the transaction: see `revision-key.ts`. */
   putAtRevision: 27,
-  /** Changes a part of a JSON document, or replaces a value and keeps its expiry: see {@link PatchFlag}. From version 3. */
+  /** Changes a part of a JSON document, or replaces a value and keeps its expiry: see {@link PatchFlag}. */
   patch: 28,
 } as const;
 export type StepKind = (typeof StepKind)[keyof typeof StepKind];
@@ -86,7 +86,7 @@ export const PatchFlag = {
   keepsExpiry: 32,
   /**
    * The value is an `UPDATE`, a `DELETE` or an `INSERT … ON CONFLICT DO UPDATE` for this row: see `statement-step.ts`. The result
-   * of the step is `found` if the statement has changed the row. From version 5.
+   * of the step is `found` if the statement has changed the row.
    */
   statement: 64,
 } as const;
@@ -264,9 +264,9 @@ export const Condition = {
   valueEquals: 4,
   /** Checks of transactions: an interval has the same rows, see `seen-rows.ts`. */
   sameRows: 5,
-  /** Checks of transactions: the key has a document for which an expression is true, see `field-condition.ts` of `libs/documents/query`. From version 3. */
+  /** Checks of transactions: the key has a document for which an expression is true, see `field-condition.ts` of `libs/documents/query`. */
   matches: 6,
-  /** Checks of transactions: a statement would find the same rows, see `seen-matches.ts`. From version 5. */
+  /** Checks of transactions: a statement would find the same rows, see `seen-matches.ts`. */
   sameMatches: 7,
 } as const;
 export type Condition = (typeof Condition)[keyof typeof Condition];
@@ -311,6 +311,6 @@ export const AnswerFlag = {
   names: 64,
   /** Scan: the response ended early, because the node had read `SCAN_READS_MAX` versions for it. */
   exhausted: 128,
-  /** Together with `expires`, in the same bit: the id of a lease follows the value in place of the time. From version 4. */
+  /** Together with `expires`, in the same bit: the id of a lease follows the value in place of the time. */
   leased: 128,
 } as const;

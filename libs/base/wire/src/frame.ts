@@ -18,8 +18,6 @@ import { FRAME_BYTES_MAX } from './limits.ts';
  * including the body CRC, so a damaged length is detected before the receiver waits for it. See docs/formats/frame.md.
  */
 const FRAME_MAGIC = 0x31574648;
-/** "HFF1". Development builds numbered their versions from 1 too, so only the magic tells their frames apart. */
-const DEVELOPMENT_MAGIC = 0x31464648;
 const FRAME_HEADER_VERSION = 1;
 export const FRAME_HEADER_BYTES = 24;
 /** W3C trace context: trace id 16, parent span id 8, trace flags 1. */
@@ -160,13 +158,7 @@ export function encodeFrame(
 
 /** @throws ProtocolError `magic` when the 4 bytes at `offset` do not begin a frame. */
 export function checkFrameMagic(bytes: Uint8Array, offset: number): void {
-  const magic = loadU32(bytes, offset);
-  if (magic === FRAME_MAGIC) return;
-  const detail =
-    magic === DEVELOPMENT_MAGIC
-      ? 'the peer is a development build from before protocol version 1'
-      : 'not a Holdfast frame';
-  throw new ProtocolError('magic', detail);
+  if (loadU32(bytes, offset) !== FRAME_MAGIC) throw new ProtocolError('magic', 'not a Holdfast frame');
 }
 
 /**

@@ -10,7 +10,7 @@ export interface UniqueValueConflict {
   readonly keyspace: string;
   /** Undefined when the caller cannot read the row. */
   readonly key: Uint8Array | undefined;
-  /** The row of the request that has needed the value. Gateways and earlier nodes do not report it. */
+  /** The row of the request that has needed the value. Gateways do not report it. */
   readonly rejectedKey?: Uint8Array | undefined;
 }
 

@@ -180,8 +180,6 @@ export {
   allSteps,
   hasSmallOutcome,
   usesDocuments,
-  usesLeases,
-  usesStatements,
   findEndKey,
   countStatementReads,
   type Transaction,
@@ -225,13 +223,7 @@ export {
   SESSION_WRITES_MAX,
   takesSequencedKey,
 } from './sequenced-key.ts';
-export {
-  FINGERPRINTS_VERSION,
-  LEASES_VERSION,
-  STATEMENTS_VERSION,
-  PROTOCOL_VERSION_MAX,
-  PROTOCOL_VERSION_MIN,
-} from './version.ts';
+export { PROTOCOL_VERSION_MAX, PROTOCOL_VERSION_MIN } from './version.ts';
 export {
   encodeWatchCancel,
   encodeWatchCredit,

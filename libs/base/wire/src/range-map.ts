@@ -80,12 +80,8 @@ export interface RangeMap {
 }
 
 export interface RangeMapRequest {
-  /** Of the sender's map, 0 = none. An equal map is returned empty, with the same generation. */
+  /** Of the sender's map, 0 = none. An equal map is returned empty, with the same generation. Another one can have a `base`. */
   readonly generation: number;
-  /** The answer can have a `base`. */
-  readonly takesChanges?: boolean;
-  /** The answer can have `changedKeyspaces`. */
-  readonly takesKeyspaceChanges?: boolean;
   /** The answer has every change of a keyspace that was complete before the request, or is an error. */
   readonly isLinearizable?: boolean;
 }
@@ -94,14 +90,12 @@ export function encodeRangeMapRequest(
   kernels: Kernels,
   version: number,
   requestId: number,
-  { generation, takesChanges = false, takesKeyspaceChanges = false, isLinearizable = false }: RangeMapRequest,
+  { generation, isLinearizable = false }: RangeMapRequest,
 ): Uint8Array {
   const payload = buildTable((builder) => {
     RangeMapRequestTable.startRangeMapRequest(builder);
     RangeMapRequestTable.addGeneration(builder, BigInt(generation));
-    RangeMapRequestTable.addTakesChanges(builder, takesChanges);
     RangeMapRequestTable.addIsLinearizable(builder, isLinearizable);
-    RangeMapRequestTable.addTakesKeyspaceChanges(builder, takesKeyspaceChanges);
     return RangeMapRequestTable.endRangeMapRequest(builder);
   });
   return encodeFrame(kernels, { type: FrameType.rangeMapRequest, requestId, version }, payload);
@@ -112,8 +106,6 @@ export function readRangeMapRequest(payload: Uint8Array): Required<RangeMapReque
   const table = RangeMapRequestTable.getRootAsRangeMapRequest(openTable(payload, RANGE_MAP_REQUEST));
   return {
     generation: toU53(table.generation(), 'generation'),
-    takesChanges: table.takesChanges(),
-    takesKeyspaceChanges: table.takesKeyspaceChanges(),
     isLinearizable: table.isLinearizable(),
   };
 }

@@ -39,7 +39,7 @@ export interface RowSpan {
  * ```
  *
  * Flag 1: the value expires, and the time (u64 < 2^53, milliseconds since 1970) stands between
- * head and key. Flag 2, from version 4: the id of a lease stands there instead. Flag 4: the value is valid JSON on one line.
+ * head and key. Flag 2: the id of a lease stands there instead. Flag 4: the value is valid JSON on one line.
  *
  * Collects the rows of one scan. Reused after `reset`.
  */

@@ -5,7 +5,7 @@ import { OpKind } from './data-ops.ts';
 //
 //   u8 0xff | session id, 16 bytes | u32 sequence number | u16 sequence number minus the watermark      little-endian
 //
-// All attempts of a write have the same key, so version 1 of the protocol treats it like any other. The keys that callers choose
+// All attempts of a write have the same key. The keys that callers choose
 // never have this form: they are UTF-8, or digests of another length.
 
 const MARK = 0xff;

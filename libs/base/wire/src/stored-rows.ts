@@ -20,7 +20,7 @@ import { isU53, putU53 } from './u53.ts';
  * Kind 0: the key was deleted, there is no value. Kind 1: a value. Its format is in `docs/formats/backup.md`.
  */
 const HEAD_BYTES = 16;
-/** The first byte of a stored value with an expiry, and from version 4 of one with a lease. Otherwise it is 0. */
+/** The first byte of a stored value with an expiry or a lease. Otherwise it is 0. */
 const VALUE_EXPIRES = 1;
 const VALUE_LEASED = 4;
 /** Most bytes of a stored value beside the user's own: head, content type and expiry. */

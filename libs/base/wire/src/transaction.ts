@@ -63,27 +63,13 @@ export function allSteps<Step>({
   return failure.length === 0 ? success : success.concat(failure);
 }
 
-/** Whether a transaction needs version 3 of the protocol and of the commands. */
+/** Whether a transaction has a patch, a condition on fields or a required check. */
 export function usesDocuments({ checks, success, failure }: Transaction): boolean {
   const isPatch = ({ kind }: TransactionStep): boolean => kind === StepKind.patch;
   return (
     success.some(isPatch) ||
     failure.some(isPatch) ||
     checks.some(({ condition, isRequired }) => condition === Condition.matches || isRequired === true)
-  );
-}
-
-/** Whether a transaction needs version 4 of the protocol and of the commands. */
-export function usesLeases({ success, failure }: Transaction): boolean {
-  return success.some(hasLease) || failure.some(hasLease);
-}
-
-/** Whether a transaction needs `STATEMENTS_VERSION`. */
-export function usesStatements({ checks, success, failure }: Transaction): boolean {
-  return (
-    checks.some(({ condition }) => condition === Condition.sameMatches) ||
-    success.some(isStatementStep) ||
-    failure.some(isStatementStep)
   );
 }
 
@@ -104,10 +90,6 @@ export function countStatementReads(
   for (const { condition, value } of checks)
     if (condition === Condition.sameMatches && value !== undefined) reads += readSeenMatches(value).reads;
   return reads;
-}
-
-function hasLease({ lease }: TransactionStep): boolean {
-  return lease !== undefined;
 }
 
 /**
@@ -135,7 +117,7 @@ export interface CheckStep {
   readonly value: Uint8Array;
   /**
    * If it fails, the transaction ends with `HF_PRECONDITION_FAILED` and the revision of the key, as a conditional put does. Only in
-   * transactions of one key. From version 3.
+   * transactions of one key.
    */
   readonly isRequired?: boolean | undefined;
 }
@@ -163,7 +145,7 @@ export interface TransactionStep {
   readonly valueBytesMax?: number | undefined;
   /**
    * The id of a lease, in place of `ttlMs`. A write attaches the key to it. A deletion does nothing unless the key is attached to
-   * it, and its result is `found` only if it has deleted the key. From version 4.
+   * it, and its result is `found` only if it has deleted the key.
    */
   readonly lease?: number | undefined;
 }
@@ -197,7 +179,7 @@ const KIND_REQUIRED_CHECK = 0x40;
 const FLAG_FOUND = 1;
 /** Flag of a result: the field of the expiry has the id of a lease. */
 const FLAG_LEASED = 2;
-/** Flag in the kind of a step: {@link TransactionStep.lease}. Older nodes reject it as an unknown kind. */
+/** Flag in the kind of a step: {@link TransactionStep.lease}. */
 const WITH_LEASE = 0x20;
 /** Flag in the kind of a step: {@link TransactionStep.ttlByDefault}. */
 const TTL_BY_DEFAULT = 0x80;

@@ -56,11 +56,6 @@ export function isComputed({ steps, functions }: IndexExpression): boolean {
   return steps !== undefined || functions !== undefined;
 }
 
-/** Whether nodes before version 3 can maintain the index. */
-export function isPlainIndex({ fields, where }: IndexDefinition): boolean {
-  return where === undefined && !fields.some(isComputed);
-}
-
 /** Whether nodes before version 5, which know no other collation, can maintain the index. */
 export function isBinaryIndex({ fields, where = [] }: IndexDefinition): boolean {
   return [...fields, ...where].every(({ collation }) => collation === 'binary');

@@ -12,7 +12,6 @@ export {
   type IndexFields,
   isBinaryIndex,
   isComputed,
-  isPlainIndex,
   parseIndexExpression,
   parseIndexField,
   splitSteps,

@@ -62,7 +62,7 @@ export {
   matchesCondition,
   readsExpiryOrLease,
 } from './patch/field-condition.ts';
-export { applyPatch, checkPatch, createDocumentBudget, UNROUNDED_SUMS } from './patch/patch.ts';
+export { applyPatch, checkPatch, createDocumentBudget } from './patch/patch.ts';
 export { encodeRowFilter, RowFilter } from './patch/row-filter.ts';
 export { StatementPatcher, type StatementEffect } from './patch/statement-patch.ts';
 export { PatchError, type PatchFailure } from './patch/patch-error.ts';

@@ -24,7 +24,8 @@ export interface SectionState {
   isDone: boolean;
 }
 
-const VERSION = 1;
+/** Raised with the format of manifests too, so that no backup has parts of two formats. */
+const VERSION = 2;
 
 interface SectionJson {
   readonly keyspace?: number;

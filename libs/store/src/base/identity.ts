@@ -12,10 +12,8 @@ import {
   utf8,
 } from '@holdfast/io';
 import type { LogPosition } from '@holdfast/lsm';
-import { COMMAND_VERSION_MAX } from './format-version.ts';
+import { COMMAND_VERSION_MAX, COMMAND_VERSION_MIN } from './format-version.ts';
 
-/** Of a new directory. It rises with the version of the commands that the node applies. */
-const FIRST_FORMAT = 1;
 export const IDENTITY_FILE = 'identity.json';
 
 /** The owner of a data directory. It is recorded before anything else. */
@@ -97,7 +95,7 @@ export interface AppliedRecovery extends UnsafeRecovery {
   readonly revision: number;
 }
 
-/** The directory belongs to another node, another cluster or a later version. The node must not start. */
+/** The directory belongs to another node or cluster, or has a format that this release cannot read. The node must not start. */
 export class IdentityError extends Error {
   override readonly name = 'IdentityError';
 }
@@ -179,7 +177,7 @@ export async function claimDirectory(
       ...expected,
       diskId: Math.max(1, diskId),
       removed: false,
-      format: FIRST_FORMAT,
+      format: COMMAND_VERSION_MIN,
       epoch: 1,
       peerEpochs: {},
       isStale: false,
@@ -253,15 +251,15 @@ function decodeIdentity(bytes: Uint8Array, path: string): DirectoryIdentity {
   const fields = parseObject(decodeUtf8(bytes));
   if (fields === undefined) throw new IdentityError(`${path} is not readable as JSON`);
   const { formatVersion: format, clusterId, nodeId: id, storage, removed } = fields;
-  // Development builds numbered their formats from 1 too, in a field with another name.
-  if ('format' in fields) {
+  if (typeof format !== 'number') throw new IdentityError(`${path} lacks formatVersion`);
+  if (format < COMMAND_VERSION_MIN) {
     throw new IdentityError(
-      `${path} was written by a development build from before format version 1, whose data this release cannot read. Nothing was changed. Export the data with that build, and import them into a new cluster with empty directories`,
+      `${path} has format ${format}, and the oldest that this release reads is ${COMMAND_VERSION_MIN}. Nothing was changed. Start with an empty directory. To keep the data, export them with the build that wrote them, and import them into the new cluster`,
     );
   }
-  if (typeof format !== 'number' || format > COMMAND_VERSION_MAX) {
+  if (format > COMMAND_VERSION_MAX) {
     throw new IdentityError(
-      `${path} has format ${String(format)}, this release reads up to ${COMMAND_VERSION_MAX}: the upgrade of the cluster was finalized, start a newer release`,
+      `${path} has format ${format}, this release reads up to ${COMMAND_VERSION_MAX}: the upgrade of the cluster was finalized, start a newer release`,
     );
   }
   if (typeof clusterId !== 'string' || typeof id !== 'number' || typeof storage !== 'number') {

@@ -26,7 +26,7 @@ import { Merges } from '../control/merge/merges.ts';
 import { Catalog } from '../control/membership/catalog.ts';
 import { NodeMembership } from '../control/membership/node-membership.ts';
 import { DiskEpochs } from '../control/membership/disk-epochs.ts';
-import { claimDirectory, ExpelledError, IdentityFile } from '../base/identity.ts';
+import { claimDirectory, ExpelledError, IdentityFile, readIdentity } from '../base/identity.ts';
 import { Retention } from '../control/membership/retention.ts';
 import { MemberList } from '../base/member-list.ts';
 import { handshakeSelf, type NodeSelf } from '../base/peers/handshake-self.ts';
@@ -121,6 +121,8 @@ export class Node {
       'a node that does not join is among the founders',
     );
     await disk.makeDirectory(directory);
+    // Taking the lock writes to the directory, and one of another format must stay as it is.
+    await readIdentity(disk, directory);
     const lock = await lockDirectory(disk, directory);
     try {
       const owner = { clusterId: options.clusterId, nodeId: options.nodeId, firstAddress: options.address };

@@ -14,10 +14,17 @@ import type { RangeLayout } from './range-layout.ts';
 import { Replica } from './replica.ts';
 import { StateMachine } from './state/state-machine.ts';
 import { META_RANGE } from './bootstrap.ts';
+import { COMMAND_VERSION_MIN } from '../base/format-version.ts';
 import type { NodeContext } from '../base/node-context.ts';
 
 /** The state of a range before its first entry, equal on all replicas. */
-export const INITIAL_MARK: AppliedMark = { index: 0, term: 0, revision: 1, commandVersion: 1, timeMs: 0 };
+export const INITIAL_MARK: AppliedMark = {
+  index: 0,
+  term: 0,
+  revision: 1,
+  commandVersion: COMMAND_VERSION_MIN,
+  timeMs: 0,
+};
 
 /** Common parameters of all replicas of a node. */
 export interface ReplicaParts extends Pick<

@@ -1,4 +1,4 @@
-import { COMMAND_VERSION_MAX, type CommandVersion } from '../base/format-version.ts';
+import { COMMAND_VERSION_MAX, COMMAND_VERSION_MIN, type CommandVersion } from '../base/format-version.ts';
 import type { MemberList } from '../base/member-list.ts';
 import type { Replica } from './replica.ts';
 import type { Peers } from '../base/peers/peers.ts';
@@ -40,5 +40,5 @@ export function usableVersion(
   { membership }: Pick<MemberList, 'membership'>,
 ): CommandVersion {
   if (finalize === 'automatic') return COMMAND_VERSION_MAX;
-  return Math.min(membership?.formats ?? 1, COMMAND_VERSION_MAX);
+  return Math.min(membership?.formats ?? COMMAND_VERSION_MIN, COMMAND_VERSION_MAX);
 }

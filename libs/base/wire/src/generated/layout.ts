@@ -504,18 +504,14 @@ export const RANGE_MAP_REQUEST: TableShape = {
   name: 'RangeMapRequest',
   fields: [
     { name: 'generation', kind: 'scalar', bytes: 8, required: false },
-    { name: 'takesChanges', kind: 'scalar', bytes: 1, required: false },
     { name: 'isLinearizable', kind: 'scalar', bytes: 1, required: false },
-    { name: 'takesKeyspaceChanges', kind: 'scalar', bytes: 1, required: false },
   ],
 };
 
 /** Slots of the table `RangeMapRequest`. */
 export const RANGE_MAP_REQUEST_SLOT = {
   generation: 0,
-  takesChanges: 1,
-  isLinearizable: 2,
-  takesKeyspaceChanges: 3,
+  isLinearizable: 1,
 } as const;
 
 /** Byte positions in the struct `WatchEvent`, and its size. */

@@ -24,6 +24,7 @@ static getSizePrefixedRootAsRangeMapRequest(bb:flatbuffers.ByteBuffer, obj?:Rang
 
 /**
  * Generation the asker has; an equal map comes back empty with the same generation. 0 = none.
+ * The answer may have only what has changed since, see `base` and `changed_keyspaces`.
  */
 generation():bigint {
   const offset = this.bb!.__offset(this.bb_pos, 4);
@@ -31,48 +32,23 @@ generation():bigint {
 }
 
 /**
- * The answer may have only the ranges that have changed since, see `base`.
+ * The answer has every change of a keyspace that was complete before the request, or is an error.
  */
-takesChanges():boolean {
+isLinearizable():boolean {
   const offset = this.bb!.__offset(this.bb_pos, 6);
   return offset ? !!this.bb!.readInt8(this.bb_pos + offset) : false;
 }
 
-/**
- * The answer has every change of a keyspace that was complete before the request, or is an error. A node of an
- * earlier release ignores this, and answers from its own state.
- */
-isLinearizable():boolean {
-  const offset = this.bb!.__offset(this.bb_pos, 8);
-  return offset ? !!this.bb!.readInt8(this.bb_pos + offset) : false;
-}
-
-/**
- * The answer may have only the keyspaces that have changed since, see `changed_keyspaces`.
- */
-takesKeyspaceChanges():boolean {
-  const offset = this.bb!.__offset(this.bb_pos, 10);
-  return offset ? !!this.bb!.readInt8(this.bb_pos + offset) : false;
-}
-
 static startRangeMapRequest(builder:flatbuffers.Builder) {
-  builder.startObject(4);
+  builder.startObject(2);
 }
 
 static addGeneration(builder:flatbuffers.Builder, generation:bigint) {
   builder.addFieldInt64(0, generation, BigInt('0'));
 }
 
-static addTakesChanges(builder:flatbuffers.Builder, takesChanges:boolean) {
-  builder.addFieldInt8(1, +takesChanges, +false);
-}
-
 static addIsLinearizable(builder:flatbuffers.Builder, isLinearizable:boolean) {
-  builder.addFieldInt8(2, +isLinearizable, +false);
-}
-
-static addTakesKeyspaceChanges(builder:flatbuffers.Builder, takesKeyspaceChanges:boolean) {
-  builder.addFieldInt8(3, +takesKeyspaceChanges, +false);
+  builder.addFieldInt8(1, +isLinearizable, +false);
 }
 
 static endRangeMapRequest(builder:flatbuffers.Builder):flatbuffers.Offset {
@@ -80,12 +56,10 @@ static endRangeMapRequest(builder:flatbuffers.Builder):flatbuffers.Offset {
   return offset;
 }
 
-static createRangeMapRequest(builder:flatbuffers.Builder, generation:bigint, takesChanges:boolean, isLinearizable:boolean, takesKeyspaceChanges:boolean):flatbuffers.Offset {
+static createRangeMapRequest(builder:flatbuffers.Builder, generation:bigint, isLinearizable:boolean):flatbuffers.Offset {
   RangeMapRequest.startRangeMapRequest(builder);
   RangeMapRequest.addGeneration(builder, generation);
-  RangeMapRequest.addTakesChanges(builder, takesChanges);
   RangeMapRequest.addIsLinearizable(builder, isLinearizable);
-  RangeMapRequest.addTakesKeyspaceChanges(builder, takesKeyspaceChanges);
   return RangeMapRequest.endRangeMapRequest(builder);
 }
 }

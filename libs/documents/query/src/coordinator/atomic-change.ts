@@ -12,7 +12,6 @@ import {
 import { asIs, execute, type OpResult } from '@holdfast/transport';
 import {
   type ErrorCode,
-  hasCode,
   HoldfastError,
   type OperationRecord,
   OpKind,
@@ -183,11 +182,8 @@ export class AtomicChange {
     const evaluated = isEvaluated(attempt)
       ? toEvaluatedOperation(request, selection, listGuardedKeys(selection, writes))
       : undefined;
-    let result = await this.#send(evaluated ?? toOperation(writes), attempt);
-    // During an upgrade. The same key is used again, so that only one of the two can ever be applied.
-    const isUnsupported = evaluated !== undefined && hasCode(result, 'HF_UNSUPPORTED');
-    if (isUnsupported) result = await this.#send(toOperation(writes), attempt);
-    const wasEvaluated = evaluated !== undefined && !isUnsupported;
+    const result = await this.#send(evaluated ?? toOperation(writes), attempt);
+    const wasEvaluated = evaluated !== undefined;
     if (result instanceof HoldfastError) {
       if (wasEvaluated && (await this.#isRefusedForGood(result, attempt))) return 'conflict';
       return this.#toFailure(result, selection, writes);
@@ -241,8 +237,6 @@ export class AtomicChange {
     if (error.code === 'HF_PRECONDITION_FAILED') return 'conflict';
     const excess = error.detail ?? error.message;
     if (error.code === 'HF_BATCH_TOO_LARGE') return { excess };
-    // During an upgrade to version 3, only single writes can keep their expiry.
-    if (error.code === 'HF_UNSUPPORTED' && writes.length > 1 && !this.#mustBeAtomic) return { excess };
     return unchanged(
       selection,
       describeFailures(blame(writes, error), this.#statement.readable),

@@ -9,7 +9,7 @@ import {
   utf8,
 } from '@holdfast/io';
 import { type ConflictQueues, execute, type Operation, type Transport } from '@holdfast/transport';
-import { Condition, hasCode, HoldfastError, OpKind, type UniqueValueConflict } from '@holdfast/wire';
+import { Condition, HoldfastError, OpKind, type UniqueValueConflict } from '@holdfast/wire';
 import { isAmong, type PermitWrite, ROW_STEPS, type RowFailure, toRowError } from '../change/row-writes.ts';
 import { type FoundRow, buildNewDocument, readFoundRow } from '../change/row-change.ts';
 import type { Pacing } from '../execute/pacer.ts';
@@ -150,15 +150,10 @@ class RowChange {
   /** Undefined when the row has changed. */
   async #write(row: FoundRow, tries: number): Promise<Fate | undefined> {
     const { transport } = this.#statement;
-    const send = async (isEvaluated: boolean): Promise<unknown> =>
-      execute(transport, await this.#operation(row, idempotencyKey, isEvaluated), () => undefined, undefined);
     const idempotencyKey = this.#statement.record?.rowKey(row.key, tries);
     try {
-      await send(tries % 2 === 1).catch((error: unknown) => {
-        // During an upgrade.
-        if (tries % 2 === 0 || !hasCode(error, 'HF_UNSUPPORTED')) throw error;
-        return send(false);
-      });
+      const operation = await this.#operation(row, idempotencyKey, tries % 2 === 1);
+      await execute(transport, operation, () => undefined, undefined);
       return 'changed';
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;

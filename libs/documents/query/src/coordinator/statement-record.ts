@@ -147,9 +147,7 @@ export class StatementRecord {
     if (earlierIntent === undefined) return {};
     const record = await this.#find(this.#pageKey('result', keyspaceId), this.#leftMs());
     if (record === undefined) return { intent: earlierIntent };
-    const { changes, ...rest } = JSON.parse(this.#jsonIn(record)) as PageResult;
-    // Earlier releases have recorded no `atomic`.
-    const result = { ...rest, changes: { ...changes, atomic: Object.is(changes.atomic, true) } };
+    const result = JSON.parse(this.#jsonIn(record)) as PageResult;
     await this.#endAfter(result);
     return { intent: earlierIntent, result };
   }

@@ -56,7 +56,7 @@ function toPlainWrite({ kind, key, document, contentType }: RowWrite) {
 export function toStep(write: RowWrite): RequestedStep {
   const step = toPlainWrite(write);
   if (write.kind !== 'update') return step;
-  // Clusters before version 3 cannot keep an expiry in a transaction, so that is requested only where there is one.
+  // Keeping an expiry turns the put into a patch, so that is requested only where there is one.
   return write.expiresAtMs === 0 && write.lease === undefined
     ? { ...step, ttlMs: 'never' }
     : { ...step, patchFlags: KEEP_TTL };

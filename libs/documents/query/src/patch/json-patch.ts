@@ -3,7 +3,6 @@ import { OrderedWriter } from '@holdfast/index';
 import { Char, isDigit, JSON_DEPTH_MAX, skipPlain, skipValue } from '@holdfast/json';
 import {
   add as addNumbers,
-  Decimal,
   DIGITS_MAX,
   isInteger,
   numericText,
@@ -38,15 +37,9 @@ const TOKEN_STEPS = 50;
 /**
  * Applies one operation of a JSON Patch (RFC 6902, section 4) to a valid document. All other bytes stay as they are.
  *
- * @param isUnrounded see `UNROUNDED_SUMS`
  * @throws PatchError, CostError
  */
-export function applyOperation(
-  json: Uint8Array,
-  operation: PatchOperation,
-  budget: WorkBudget,
-  isUnrounded: boolean,
-): Uint8Array {
+export function applyOperation(json: Uint8Array, operation: PatchOperation, budget: WorkBudget): Uint8Array {
   const { op, path, from, value } = operation;
   budget.charge(value.length);
   switch (op) {
@@ -72,10 +65,10 @@ export function applyOperation(
     }
     case 'increment': {
       const found = search(json, path, budget);
-      if (found.depth < path.length) return create(json, path, found, sum(ZERO, value, budget, isUnrounded));
+      if (found.depth < path.length) return create(json, path, found, sum(ZERO, value, budget));
       if (!isNumber(json, found.start))
         throw inapplicable(`the value is ${describe(json, found)}, not a number`);
-      return replace(json, found, sum(json.subarray(found.start, found.end), value, budget, isUnrounded));
+      return replace(json, found, sum(json.subarray(found.start, found.end), value, budget));
     }
     case 'add_to_set':
     case 'remove_from_set':
@@ -212,7 +205,7 @@ function isCanonical(json: Uint8Array, start: number, end: number): boolean {
 }
 
 /** The sum of two numbers, as in SQL: exact for integers, and otherwise the nearest double. */
-function sum(first: Uint8Array, second: Uint8Array, budget: WorkBudget, isUnrounded: boolean): Uint8Array {
+function sum(first: Uint8Array, second: Uint8Array, budget: WorkBudget): Uint8Array {
   const tooLong = (): PatchError =>
     inapplicable(`an increment takes and makes numbers of at most ${DIGITS_MAX} digits`);
   const [a, b] = [first, second].map((text) => {
@@ -221,18 +214,11 @@ function sum(first: Uint8Array, second: Uint8Array, budget: WorkBudget, isUnroun
   });
   budget.charge(stepsOfArithmetic(a, b));
   const exact = addNumbers(a, b);
-  if (!isUnrounded && exact !== undefined) {
-    const areIntegers = isInteger(a) && isInteger(b);
-    const result = toResult(exact, areIntegers);
-    if (result !== undefined) return utf8(numericText(result));
-    throw areIntegers ? tooLong() : inapplicable('the sum is beyond the range of doubles');
-  }
-  if (exact === undefined || (exact instanceof Decimal && Math.abs(exact.exponent) > DIGITS_MAX))
-    throw tooLong();
-  const isLargeInteger = exact instanceof Decimal && exact.exponent >= 0;
-  const text = numericText(isLargeInteger ? new Decimal(exact.coefficient, exact.exponent, true) : exact);
-  if (text.length - Number(text.startsWith('-')) > DIGITS_MAX) throw tooLong();
-  return utf8(text);
+  if (exact === undefined) throw tooLong();
+  const areIntegers = isInteger(a) && isInteger(b);
+  const result = toResult(exact, areIntegers);
+  if (result !== undefined) return utf8(numericText(result));
+  throw areIntegers ? tooLong() : inapplicable('the sum is beyond the range of doubles');
 }
 
 function countElements(json: Uint8Array, { start, end }: Found, budget: WorkBudget): number {

@@ -20,12 +20,6 @@ export const STORED_BYTE_STEPS = 12;
 /** Steps to check and parse one byte of a patch. */
 const PATCH_BYTE_STEPS = 4;
 
-/**
- * Beside the `PatchFlag`s, which have eight bits: increments keep all digits of a sum, even if no double has them. Commands before
- * version 5 have this meaning.
- */
-export const UNROUNDED_SUMS = 256;
-
 /** The budget for the patches of a transaction, or for its conditions on fields. */
 export function createDocumentBudget(subject: string): WorkBudget {
   return new WorkBudget(subject, DOCUMENT_STEPS_MAX);
@@ -35,7 +29,7 @@ export function createDocumentBudget(subject: string): WorkBudget {
  * Applies a patch completely or not at all. It yields where its caller can pause.
  *
  * @param json the document; undefined: there is none, and the patch begins with an empty object
- * @param flags `PatchFlag`s, of which `jsonPatch` and `replaces` matter here, and {@link UNROUNDED_SUMS}
+ * @param flags `PatchFlag`s, of which `jsonPatch` and `replaces` matter here
  * @param bytesMax the limit of the document, which holds after every operation that makes it longer
  * @returns the new document, which can be a view of an argument
  * @throws PatchError, CostError. Nothing else is thrown for any bytes
@@ -66,7 +60,7 @@ export function* applyPatch(
       yield;
       try {
         const before = document.length;
-        document = applyOperation(document, operation, budget, (flags & UNROUNDED_SUMS) !== 0);
+        document = applyOperation(document, operation, budget);
         if (document.length > before) checkSize(document);
       } catch (error) {
         if (!(error instanceof PatchError)) throw error;

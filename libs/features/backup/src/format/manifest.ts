@@ -6,9 +6,8 @@ import { isObjectName } from '../objects/object-store.ts';
 import { DamagedObjectError } from '../objects/damaged-object-error.ts';
 import { isSegment, LOG, parseSegment } from './segment-id.ts';
 
-const FORMAT_VERSION = 1;
-/** Development builds numbered their formats from 1 too, in a first field with another name. */
-const DEVELOPMENT_START = '{\n "format":';
+/** It also covers the system records in the parts, such as the definitions of indexes and feeds. */
+const FORMAT_VERSION = 2;
 /** Manifests are read into memory. One with a million parts has about 200 MB. */
 export const MANIFEST_BYTES_MAX = 256 * 1024 * 1024;
 
@@ -86,7 +85,7 @@ export function encodeManifest(manifest: Manifest, { codec, cipher }: ManifestCo
  * changes are detected.
  *
  * @throws DamagedObjectError; HoldfastError `HF_BAD_REQUEST` when the backup was made with another key, or without one;
- * `HF_UNSUPPORTED` when a development build has made it
+ * `HF_UNSUPPORTED` when its format is older than this release reads
  */
 export function decodeManifest(name: string, bytes: Uint8Array, { codec, cipher }: ManifestCodec): Manifest {
   const text = decodeUtf8(bytes) ?? '';
@@ -97,11 +96,6 @@ export function decodeManifest(name: string, bytes: Uint8Array, { codec, cipher 
   }
   const jsonEnd = content.lastIndexOf('}') + 1;
   const json = content.slice(0, jsonEnd);
-  // Not reported as damage, because damaged backups can be deleted.
-  if (json.startsWith(DEVELOPMENT_START)) {
-    const detail = `${name} was written by a development build from before format version 1. Restore it with that build, and use another location for new backups`;
-    throw new HoldfastError('HF_UNSUPPORTED', { detail });
-  }
   const manifest = parseManifest(name, json);
   if (cipher === undefined) return manifest;
   const key = findKey({ cipher }, manifest.keyId);
@@ -122,12 +116,18 @@ function parseManifest(name: string, json: string): Manifest {
   let problem: string | undefined;
   try {
     const { formatVersion, ...manifest } = JSON.parse(json) as Manifest & { readonly formatVersion: number };
+    // Not reported as damage, because damaged backups can be deleted.
+    if (formatVersion < FORMAT_VERSION) {
+      const detail = `${name} has format ${formatVersion}, and the oldest that this release reads is ${FORMAT_VERSION}. Restore it with the build that wrote it, and use another location for new backups`;
+      throw new HoldfastError('HF_UNSUPPORTED', { detail });
+    }
     problem =
       formatVersion === FORMAT_VERSION
         ? findInconsistency(name, manifest)
         : `format ${formatVersion} needs a newer release`;
     if (problem === undefined) return { ...manifest, base: manifest.base };
-  } catch {
+  } catch (error) {
+    if (error instanceof HoldfastError) throw error;
     problem = 'it does not have the fields of a manifest';
   }
   throw new DamagedObjectError(name, problem);

@@ -85,8 +85,9 @@ async function choose(world: BackupWorld, wanted: Wanted): Promise<readonly stri
   const { backup, fromCluster, revision, isNew = false, signal } = wanted;
   const { objects } = world;
   if (backup !== undefined) {
-    if (revision === undefined) return [backup];
+    // Read before the lock is written, so that a repository of an older format stays as it is.
     const named = await readManifest(world, backup, signal);
+    if (revision === undefined) return [backup];
     const log = named.revision < revision ? await listSegments(objects, named.identity, signal) : [];
     return [backup, ...continuation(log, named.revision, revision).map(({ id }) => id)];
   }

@@ -35,7 +35,7 @@ export const apiKeyRecordSchema = z.object({
   /** SHA-256 of the whole key, hexadecimal. */
   digest: z.string().length(64),
   createdAtMs: z.number(),
-  /** The id of the principal. Keys of earlier releases have none. */
+  /** The id of the principal, if one has created the key. */
   createdBy: z.string().optional(),
   /** By the wall clocks of the gateways. */
   expiresAtMs: z.number().optional(),

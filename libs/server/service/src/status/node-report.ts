@@ -36,18 +36,16 @@ export const nodeReportSchema = z.object({
     /** False while the node leads no ranges because its time differs from that of the majority. */
     isAgreed: z.boolean(),
   }),
-  /** Which protections are configured, for `holdfast doctor`. Absent in the reports of older nodes. */
-  security: z
-    .object({
-      isProduction: z.boolean(),
-      /** Clients need a token, and none of those for nodes. */
-      hasClientToken: z.boolean(),
-      hasMetricsToken: z.boolean(),
-      /** In milliseconds since 1970. Absent without TLS. */
-      certificateExpiresAtMs: z.number().optional(),
-      certificateValidFromMs: z.number().optional(),
-    })
-    .optional(),
+  /** Which protections are configured, for `holdfast doctor`. */
+  security: z.object({
+    isProduction: z.boolean(),
+    /** Clients need a token, and none of those for nodes. */
+    hasClientToken: z.boolean(),
+    hasMetricsToken: z.boolean(),
+    /** In milliseconds since 1970. Absent without TLS. */
+    certificateExpiresAtMs: z.number().optional(),
+    certificateValidFromMs: z.number().optional(),
+  }),
   /** Encryption at rest. Absent when it is off. */
   encryption: z
     .object({

@@ -13,7 +13,6 @@ import {
   KEYSPACE_COUNTER_KEY,
   KEYSPACE_INDEXES_MAX,
 } from '@holdfast/catalog';
-import { isPlainIndex } from '@holdfast/index';
 import {
   copyBytes,
   decodeUtf8,
@@ -50,8 +49,6 @@ import { estimateInRanges } from '../keyspaces/sizes.ts';
 import type { KeyspaceAdmin } from '../keyspaces/keyspace-admin.ts';
 import { checkNotRestoring, ClusterRecords } from '../cluster-records.ts';
 import {
-  checkAllowed,
-  isAllowed,
   endOfClaims,
   isUnfinished,
   mayLackClaims,
@@ -70,7 +67,6 @@ import {
   type NewIndexOptions,
   documentFields,
   isSameDefinition,
-  parseDefinition,
   recordDefinition,
   type VerifiedIndex,
 } from './index-info.ts';
@@ -117,8 +113,7 @@ export class IndexAdmin implements DirectIndexes {
     const wanted = recordDefinition(fields, where, keyspaceName);
     const isWanted = (record: IndexRecord): boolean =>
       record.keyspace === id &&
-      // An application finds the index that it has created before an upgrade.
-      isSameDefinition(record, { ...wanted, hasCollations: record.hasCollations }) &&
+      isSameDefinition(record, { ...wanted, hasCollations: true }) &&
       (unique || global) === (record.claims !== undefined) &&
       global === (record.isGlobal === true);
     let seenId: number | undefined;
@@ -136,18 +131,14 @@ export class IndexAdmin implements DirectIndexes {
       if (existing.record.state === 'defining') await this.#define(existing, options);
       return { info: await describe(options), isNew: false, describe };
     }
-    if (global) await checkAllowed(this.#transport, 'a global index', options);
-    else if (!isPlainIndex(parseDefinition(wanted)))
-      await checkAllowed(this.#transport, 'an index with functions, [*] or a condition', options);
     if (existing !== undefined) await this.#drop(existing, options);
     const others = await this.#records.list(indexRecordInterval(id), options);
     if (others.length >= KEYSPACE_INDEXES_MAX) {
       const detail = `a keyspace has at most ${KEYSPACE_INDEXES_MAX} indexes`;
       throw new HoldfastError('HF_INDEX_INVALID', { detail });
     }
-    const hasCollations = (await isAllowed(this.#transport, 'a collation', options)) || undefined;
     const refused = await this.#begin(
-      { keyspace: id, name, ...wanted, hasCollations, isGlobal: global || undefined },
+      { keyspace: id, name, ...wanted, hasCollations: true, isGlobal: global || undefined },
       unique || global,
       undefined,
       options,
@@ -198,19 +189,13 @@ export class IndexAdmin implements DirectIndexes {
       await this.#change(stored, { ...record, isBuilt: true }, options).catch(() => undefined);
     }
     if (info.state !== 'ready') return info;
-    try {
-      const { rows } = await estimateInRanges(
-        this.#transport,
-        record.keyspace as KeyspaceId,
-        record.id,
-        options,
-      );
-      return { ...info, rows };
-    } catch (error) {
-      // During an upgrade, a node of the previous release does not know the request.
-      if (error instanceof HoldfastError && error.code === 'HF_BAD_REQUEST') return info;
-      throw error;
-    }
+    const { rows } = await estimateInRanges(
+      this.#transport,
+      record.keyspace as KeyspaceId,
+      record.id,
+      options,
+    );
+    return { ...info, rows };
   }
 
   async delete(keyspace: string | KeyspaceId, name: string, options: CallOptions = {}): Promise<void> {

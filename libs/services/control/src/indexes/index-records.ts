@@ -6,39 +6,10 @@ import {
   MEMBERSHIP_KEY,
 } from '@holdfast/catalog';
 import type { CallOptions, RequestedStep, Transport } from '@holdfast/transport';
-import { HoldfastError, OpKind } from '@holdfast/wire';
+import { OpKind } from '@holdfast/wire';
 import { ClusterRecords, type StoredRecord } from '../cluster-records.ts';
 
 export type Stored = StoredRecord<IndexRecord>;
-
-/** The versions of the cluster from which these features exist. */
-const VERSIONS = {
-  'an index with functions, [*] or a condition': 3,
-  'a global index': 5,
-  'a schema': 5,
-  'a collation': 5,
-} as const;
-
-type Feature = keyof typeof VERSIONS;
-
-/** A cluster that has just been started has no record yet. Each range checks its own version too. */
-async function readVersion(transport: Transport, options: CallOptions): Promise<number> {
-  const members = await new ClusterRecords(transport, decodeMembership).read(MEMBERSHIP_KEY, options);
-  return members?.record.formats ?? Number.POSITIVE_INFINITY;
-}
-
-/** False while a node can be of a release that lacks the feature. */
-export async function isAllowed(transport: Transport, kind: Feature, options: CallOptions): Promise<boolean> {
-  return (await readVersion(transport, options)) >= VERSIONS[kind];
-}
-
-/** @throws HoldfastError `HF_UNSUPPORTED` while a node can be of a release that lacks the feature */
-export async function checkAllowed(transport: Transport, kind: Feature, options: CallOptions): Promise<void> {
-  const version = await readVersion(transport, options);
-  if (version >= VERSIONS[kind]) return;
-  const detail = `${kind} needs version ${VERSIONS[kind]} of the cluster, which has version ${version}: upgrade all nodes and finalize the upgrade`;
-  throw new HoldfastError('HF_UNSUPPORTED', { detail });
-}
 
 /** See `Membership.recoveredAt`; 0: the cluster has never been recovered. */
 export async function readRecoveredAt(transport: Transport, options: CallOptions): Promise<number> {

@@ -16,8 +16,7 @@ export interface Indexes<Keyspace = string> {
    * The build of a unique index fails when rows have equal values. Writes that would add such a row fail with
    * `HF_NOT_UNIQUE` from then on.
    *
-   * @throws HoldfastError `HF_INDEX_INVALID`, `HF_INDEX_EXISTS`, `HF_CONFLICT`; `HF_UNSUPPORTED` for functions, `[*]` or
-   * `where` until the cluster has version 3
+   * @throws HoldfastError `HF_INDEX_INVALID`, `HF_INDEX_EXISTS`, `HF_CONFLICT`
    */
   create(
     keyspace: Keyspace,

@@ -34,7 +34,7 @@ import {
   OpKind,
 } from '@holdfast/wire';
 import { checkNotRestoring, ClusterRecords, type StoredRecord } from '../cluster-records.ts';
-import { checkAllowed, readRecoveredAt } from '../indexes/index-records.ts';
+import { readRecoveredAt } from '../indexes/index-records.ts';
 import type { KeyspaceAdmin } from '../keyspaces/keyspace-admin.ts';
 import { checkRows, LISTED_VIOLATIONS_MAX } from './check-rows.ts';
 import { SchemaFields } from './schema-fields.ts';
@@ -89,7 +89,6 @@ export class SchemaAdmin implements DirectSchemas {
   ): Promise<SchemaInfo> {
     const definition = define(schema);
     const id = await this.#findId(keyspace, options, true);
-    await checkAllowed(this.#transport, 'a schema', options);
     await this.#change(id, definition, options);
     return afterChange('the schema is set', async () => {
       await this.#advance(id, true, options);

@@ -30,8 +30,6 @@ import type { Horizon, HorizonHold } from './horizon.ts';
 export const MANIFEST_NAME = 'MANIFEST';
 const MANIFEST_FORMAT_VERSION = 1;
 const MAGIC = 0x4e4d_4648; // "HFMN", little-endian
-/** "HFMF". Development builds numbered their formats from 1 too, so only the magic tells their trees apart. */
-const DEVELOPMENT_MAGIC = 0x464d_4648;
 const HEAD_BYTES = 16;
 
 const TAG_TREE_ID = 1;
@@ -138,7 +136,6 @@ export function encodeManifest(state: ManifestState, kernels: Kernels): Uint8Arr
 /** The state, or the fault of the bytes as text. */
 export function decodeManifest(bytes: Uint8Array, kernels: Kernels): ManifestState | string {
   const magic = bytes.length < HEAD_BYTES ? 0 : loadU32(bytes, 0);
-  if (magic === DEVELOPMENT_MAGIC) return 'written by a development build from before format version 1';
   if (magic !== MAGIC) return 'not a manifest';
   const version = bytes[4]! | (bytes[5]! << 8);
   if (version !== MANIFEST_FORMAT_VERSION) return `format version ${version} is not known`;

@@ -220,17 +220,11 @@ export class Catalog implements Service {
     session.reply(answer);
   }
 
-  async #map({
-    generation,
-    takesChanges,
-    takesKeyspaceChanges,
-    isLinearizable,
-  }: RangeMapRequest): Promise<Uint8Array> {
+  async #map({ generation, isLinearizable }: RangeMapRequest): Promise<Uint8Array> {
     mayBreak(this.#context.buggify, 'map-breaks');
     if (isLinearizable === true && !(await this.current())) throw new HoldfastError('HF_NO_QUORUM');
     await this.#readKeyspaces();
-    const known = takesChanges === true ? generation : 0;
-    return this.#clusterMap.payload(this.#keyspaces, known, takesKeyspaceChanges);
+    return this.#clusterMap.payload(this.#keyspaces, generation);
   }
 
   /** The time of the oldest unresolved transaction that writes a hold; infinite without one. It may have committed already. */

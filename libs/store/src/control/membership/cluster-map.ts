@@ -47,8 +47,8 @@ export class ClusterMap {
   readonly #parts: ClusterMapParts;
   /** The latest first. */
   #states: readonly MapState[] = [];
-  /** Encoded responses with the latest state, by what the client has and takes. */
-  readonly #payloads = new Map<string, Uint8Array>();
+  /** Encoded responses with the latest state, by the generation that the client has. */
+  readonly #payloads = new Map<number | undefined, Uint8Array>();
   #stamp = '';
   #polledMs = 0;
 
@@ -60,18 +60,16 @@ export class ClusterMap {
   /**
    * The response to a client.
    * @param known generation of its map; 0: it has none, or needs a whole one
-   * @param takesKeyspaceChanges false for clients of earlier builds
    * @throws HoldfastError when this node does not know all ranges yet
    */
-  payload(keyspaces: MapKeyspaces, known: number, takesKeyspaceChanges = false): Uint8Array {
+  payload(keyspaces: MapKeyspaces, known: number): Uint8Array {
     const state = this.#current(keyspaces.revision);
     // Several states can have one generation, with other leaders. The client may have the first of them.
     const before = known === 0 ? undefined : this.#states.findLast(({ generation }) => generation === known);
-    const name = `${before?.generation} ${takesKeyspaceChanges}`;
-    let payload = this.#payloads.get(name);
+    let payload = this.#payloads.get(before?.generation);
     if (payload === undefined) {
-      payload = rangeMapPayload(buildRangeMap(state, before, keyspaces, takesKeyspaceChanges));
-      this.#payloads.set(name, payload);
+      payload = rangeMapPayload(buildRangeMap(state, before, keyspaces));
+      this.#payloads.set(before?.generation, payload);
     }
     return payload;
   }
@@ -110,18 +108,12 @@ export class ClusterMap {
   }
 }
 
-function buildRangeMap(
-  state: MapState,
-  before: MapState | undefined,
-  keyspaces: MapKeyspaces,
-  takesKeyspaceChanges: boolean,
-): RangeMap {
+function buildRangeMap(state: MapState, before: MapState | undefined, keyspaces: MapKeyspaces): RangeMap {
   const { generation } = state;
   // The client has it already.
   if (before === state) return { generation, nodes: [], ranges: [], keyspaces: [] };
   const ranges = before === undefined ? state.ranges : changedSince(before.ranges, state.ranges);
-  const changes =
-    before && takesKeyspaceChanges ? keyspaces.listChanges(before.keyspacesRevision) : undefined;
+  const changes = before && keyspaces.listChanges(before.keyspacesRevision);
   return {
     generation,
     ...(before !== undefined && { base: before.generation }),

@@ -18,7 +18,7 @@ export interface MapRange {
   readonly leader: NodeId | 0;
 }
 
-/** More are not listed: in `meta`, every node is a learner. Earlier clients accept no more. */
+/** More are not listed: in `meta`, every node is a learner. */
 const REPLICAS_LISTED_MAX = 32;
 
 /** All known ranges: from the replicas of this node, and for others from the records of the cluster. */

@@ -1,5 +1,4 @@
 import type { TreeEvent } from '@holdfast/lsm';
-import { INDEX_MARKS_VERSION } from '../../base/format-version.ts';
 import { SHORT_LOG_LIMITS } from '../../base/settings.ts';
 import type { DiskSpaceMonitor } from './disk-space-monitor.ts';
 import type { IdleReclaimer } from './idle-reclaimer.ts';
@@ -80,14 +79,12 @@ export class LogCompaction implements Service {
   }
 
   /** @param keepBytes the size of the node log up to which old segments may stay */
-  #rewrite({ id, log: own, raft, applied }: Replica, keepBytes: number): void {
+  #rewrite({ id, log: own, raft }: Replica, keepBytes: number): void {
     const log = this.#log;
     // The log must shrink by more than the copy adds, or it would be copied again and again.
     const isWorthwhile = log.uncompressedBytes > keepBytes + 2 * (own.bytes + log.segmentBytes);
     const isSynced = !raft.hasReady() && raft.stable === raft.last && raft.last === own.lastIndex();
-    // Until an upgrade is finalized, the previous release must be able to read the log.
-    if (this.#isRewriting || !isWorthwhile || !isSynced || applied.commandVersion < INDEX_MARKS_VERSION)
-      return;
+    if (this.#isRewriting || !isWorthwhile || !isSynced) return;
     const entries = own.entries(own.firstIndex(), own.lastIndex() + 1, Number.POSITIVE_INFINITY) ?? [];
     if (entries.length === 0 || !log.takes(entries)) return;
     this.#isRewriting = true;

@@ -3,11 +3,6 @@ import {
   EMPTY_TRANSACTION_MESSAGE,
   readTransaction,
   allSteps,
-  usesDocuments,
-  usesLeases,
-  usesStatements,
-  STATEMENTS_VERSION,
-  LEASES_VERSION,
   type Transaction,
   type TransactionMessage,
   TransactionMessageKind,
@@ -17,7 +12,6 @@ import { MutationKind, Resolution } from '../../log/commands/command.ts';
 import { type MutationOutcome, VERDICT_CODE } from '../../range/state/writes/outcome.ts';
 import { TRANSACTION_INDEX_STEPS_MAX } from '../../range/index-costs.ts';
 import type { DiskSpaceMonitor } from '../space/disk-space-monitor.ts';
-import { DOCUMENTS_VERSION } from '../../base/format-version.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import { type WriteWaiter, WRITE_FAILURE } from '../../range/proposals.ts';
 import type { Ranges } from '../../range/ranges.ts';
@@ -190,12 +184,6 @@ export class Participant {
     if (replica?.isLeader !== true) return reply(refusal('HF_NOT_LEADER'));
     if (!this.#diskSpace.admits(replica, transaction, true)) return reply(refusal('HF_DISK_FULL'));
     if (this.#context.tree.writable() !== undefined) return reply(refusal('HF_OVERLOADED'));
-    if (usesDocuments(transaction) && replica.proposals.version < DOCUMENTS_VERSION)
-      return reply(refusal('HF_UNSUPPORTED'));
-    if (usesLeases(transaction) && replica.proposals.version < LEASES_VERSION)
-      return reply(refusal('HF_UNSUPPORTED'));
-    if (usesStatements(transaction) && replica.proposals.version < STATEMENTS_VERSION)
-      return reply(refusal('HF_UNSUPPORTED'));
     const { unique } = replica;
     if (unique !== undefined && allSteps(transaction).some((step) => unique.forbids(step)))
       return reply(refusal('HF_UNSUPPORTED'));

@@ -34,7 +34,7 @@ export interface ForeseenClaims {
  */
 export async function foreseeClaims(
   { tree, pacing }: Pick<NodeContext, 'tree' | 'pacing'>,
-  { unique, descriptor, proposals: { version } }: Replica,
+  { unique, descriptor }: Replica,
   nowMs: number,
   addUnit: (command: CommandBuilder) => void,
 ): Promise<ForeseenClaims> {
@@ -46,7 +46,7 @@ export async function foreseeClaims(
   const state = { tree, revision: undefined, nowMs, descriptor, pacing };
   const unit = comparesRows(read) ? await withRowsCompared(state, read) : read;
   const overlay = new CommandOverlay(tree);
-  const documents = new DocumentWork(pacing).begin(nowMs, version);
+  const documents = new DocumentWork(pacing).begin(nowMs);
   const { outcome, writes } = await decide(unit, (key) => overlay.live(key, nowMs), false, documents);
   const succeeded = hasSucceeded(unit, outcome);
   const refusal = outcome.verdict === 'applied' ? undefined : VERDICT_CODE[outcome.verdict];

@@ -17,7 +17,7 @@ import {
   STEP_COUNTS_BYTES,
   writeHead,
 } from './command.ts';
-import { COMMAND_VERSION_MAX, type CommandVersion, PLAIN_JSON_VERSION } from '../../base/format-version.ts';
+import { COMMAND_VERSION_MAX, type CommandVersion } from '../../base/format-version.ts';
 import {
   markPlainJson,
   type StoredValue,
@@ -105,7 +105,7 @@ export class CommandBuilder {
       returnExisted,
     );
     this.#length = writeStoredValue(this.#bytes, at, contentType, value, expiresAtMs);
-    if (this.#version >= PLAIN_JSON_VERSION) markPlainJson(this.#bytes, at, this.#length);
+    markPlainJson(this.#bytes, at, this.#length);
   }
 
   delete(

@@ -41,11 +41,11 @@ import type { CommandVersion } from '../../base/format-version.ts';
  * `generation` is that of the descriptor with which the leader has checked the keys, modulo 2^32. If
  * the range has another one when the command is applied, it may have been split, and every key is checked again.
  *
- * From version 4, a stored value can have a lease. In steps of transactions, the value of a `delete` or an `increment` can end with
+ * A stored value can have a lease. In steps of transactions, the value of a `delete` or an `increment` can end with
  * the u64 id of a lease: the deletion applies only to a key with that lease, and the increment attaches the counter to it.
  *
- * A fingerprint has 16 bytes. From version 2, a write of a client session has none (`sequenced-key.ts` of `libs/base/wire`).
- * From version 3, that can be a transaction of one step.
+ * A fingerprint has 16 bytes. A write of a client session has none (`sequenced-key.ts` of `libs/base/wire`).
+ * That can be a transaction of one step.
  *
  * The leader determines the end of a deletion so that each replica reads a bounded number of
  * versions; the highest bit of the limit then means that the request continues after that end.
@@ -117,9 +117,9 @@ export const MutationKind = {
   max: 30,
   /** Step of a transaction: a put whose key ends in the revision of the transaction. */
   putAtRevision: 31,
-  /** Step of a transaction: a change of the value that the key has at this position of the log. From version 3. */
+  /** Step of a transaction: a change of the value that the key has at this position of the log. */
   patch: 32,
-  /** Sets or removes the schema of a keyspace in the range. From version 5. */
+  /** Sets or removes the schema of a keyspace in the range. */
   schema: 33,
 } as const;
 export type MutationKind = (typeof MutationKind)[keyof typeof MutationKind];
@@ -133,9 +133,9 @@ export const ConditionKind = {
   valueEquals: 4,
   /** Of an interval. Only in a command with one mutation. */
   sameRows: 5,
-  /** An expression is true for the document of the key. From version 3. */
+  /** An expression is true for the document of the key. */
   matches: 6,
-  /** Of an interval, like `sameRows`. From version 5. */
+  /** Of an interval, like `sameRows`. */
   sameMatches: 7,
 } as const;
 export type ConditionKind = (typeof ConditionKind)[keyof typeof ConditionKind];

@@ -23,7 +23,7 @@ export class SendWindow {
     this.#chunks = Math.max(1, Math.min(this.#chunksMax, this.#chunks + step));
   }
 
-  /** A chunk got no response. The previous release drops all chunks that arrive while it writes one. */
+  /** A chunk got no response. The window starts again, and stays below the size at which that happened. */
   timedOut(): void {
     if (this.#chunks > 1) this.#chunksMax = this.#chunks >> 1;
     this.#chunks = 1;

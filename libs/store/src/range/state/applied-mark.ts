@@ -7,7 +7,6 @@ import { type CommandVersion, toCommandVersion } from '../../base/format-version
  *
  * ```
  * u64 index | u64 term | u64 revision | u64 command version | u64 time       40 bytes, little-endian
- * u64 time of the upgrade                                                    from version 2, if there is one
  * ```
  */
 export interface AppliedMark {
@@ -19,20 +18,12 @@ export interface AppliedMark {
   readonly commandVersion: CommandVersion;
   /** The time of the range, in milliseconds since 1970: it determines what has expired. */
   readonly timeMs: number;
-  /**
-   * The latest time at which the range may have got records of an older version: by its own upgrade, or by a merge with a range
-   * that was not upgraded yet. Absent when there was neither.
-   */
-  readonly upgradedAtMs?: number;
 }
 
 /** What a mark depends on. */
-type MarkedCommand = Pick<CommandReader, 'version' | 'lastRevision' | 'timeMs'> & {
-  readonly isMergeStep?: boolean;
-};
+type MarkedCommand = Pick<CommandReader, 'version' | 'lastRevision' | 'timeMs'>;
 
 const MARK_BYTES = 40;
-const UPGRADE_BYTES = 8;
 /** Range ids are lower than this. The id of a mark is the id of its range plus a multiple of it. */
 const RANGE_ID_LIMIT = 2 ** 31;
 const INDEX_POSITION_LIMIT = 2 ** 20;
@@ -51,12 +42,7 @@ export function markAt(
   const commandVersion = Math.max(before.commandVersion, command?.version ?? 0);
   const timeMs = Math.max(before.timeMs, command?.timeMs ?? 0);
   const revision = Math.max(before.revision, command?.lastRevision ?? 0);
-  const isUpgraded =
-    commandVersion > before.commandVersion || (command?.isMergeStep === true && commandVersion > 1);
-  const upgradedAtMs = isUpgraded ? timeMs : before.upgradedAtMs;
-  return upgradedAtMs === undefined
-    ? { index, term, revision, commandVersion, timeMs }
-    : { index, term, revision, commandVersion, timeMs, upgradedAtMs };
+  return { index, term, revision, commandVersion, timeMs };
 }
 
 /** The mark of the tree with the {@link AppliedMark} of the range. */
@@ -103,13 +89,12 @@ export function rangeOfDescriptorMark(mark: number): RangeId | undefined {
 }
 
 export function encodeAppliedMark(mark: AppliedMark): Uint8Array {
-  const bytes = new Uint8Array(MARK_BYTES + (mark.upgradedAtMs === undefined ? 0 : UPGRADE_BYTES));
+  const bytes = new Uint8Array(MARK_BYTES);
   storeU53(bytes, 0, mark.index);
   storeU53(bytes, 8, mark.term);
   storeU53(bytes, 16, mark.revision);
   storeU53(bytes, 24, mark.commandVersion);
   storeU53(bytes, 32, mark.timeMs);
-  if (mark.upgradedAtMs !== undefined) storeU53(bytes, MARK_BYTES, mark.upgradedAtMs);
   return bytes;
 }
 
@@ -121,6 +106,5 @@ export function decodeAppliedMark(bytes: Uint8Array): AppliedMark {
     revision: loadU53(bytes, 16),
     commandVersion: toCommandVersion(loadU53(bytes, 24)),
     timeMs: loadU53(bytes, 32),
-    ...(bytes.length > MARK_BYTES && { upgradedAtMs: loadU53(bytes, MARK_BYTES) }),
   };
 }

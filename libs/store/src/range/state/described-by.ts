@@ -18,7 +18,6 @@ import { decodeSplitStep } from '../../log/commands/splitting.ts';
 import { ClosedKeyspaces } from './closed-keyspaces.ts';
 import { type EntryId, rangeCovers, type RangeDescriptor } from './descriptor.ts';
 import { findExcess } from './descriptor-limits.ts';
-import { DROPPED_INDEXES_VERSION, INDEX_MARKS_VERSION } from '../../base/format-version.ts';
 import { type MutationOutcome, refused } from './writes/outcome.ts';
 import { isFenced, undecidedFences, withoutFence } from './write-fence.ts';
 
@@ -58,17 +57,15 @@ export function effectOf(
   const after = describedBy(command, before, isOutdated(command, before), isLocked);
   if (after === undefined) return NO_EFFECT;
   const created = createdBy(command, before);
-  if (command.version < INDEX_MARKS_VERSION) return { descriptor: after, created };
   const refusal = isDelayedDefinition(command, before, after)
     ? refused('index-dropped', 0)
     : findExcess(before, after);
   if (refusal !== undefined) return { refusal };
-  const marked: RangeDescriptor = after.indexes.length === 0 ? after : { ...after, hasIndexMarks: true };
-  if (created === undefined || entry === undefined) return { descriptor: marked, created };
+  if (created === undefined || entry === undefined) return { descriptor: after, created };
   const { index, term } = entry;
   const earlier = (before.splitEntries ?? []).filter((split) => split.term < term);
   const splitEntries = [...earlier, { index, term }].slice(-SPLIT_TERMS_MAX);
-  return { descriptor: { ...marked, splitEntries }, created };
+  return { descriptor: { ...after, splitEntries }, created };
 }
 
 /**
@@ -101,7 +98,7 @@ function describedBy(
     if (change.kind === 'define' && closed.has(keyspace)) return undefined;
     const indexes = changeIndexes(descriptor.indexes, keyspace, change, revision);
     // A restore defines the indexes of its backup in any order.
-    const isRemembered = command.version >= DROPPED_INDEXES_VERSION && descriptor.restoring === undefined;
+    const isRemembered = descriptor.restoring === undefined;
     if (isRemembered && change.kind === 'drop' && change.id > (descriptor.droppedIndexId ?? 0))
       return { ...descriptor, indexes, droppedIndexId: change.id };
     return indexes === descriptor.indexes ? undefined : { ...descriptor, indexes };

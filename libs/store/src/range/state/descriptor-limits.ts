@@ -39,7 +39,7 @@ export function measureDefinitions(indexes: readonly RangeIndex[]): number {
 
 /**
  * The refusal of a change of a descriptor that exceeds a limit; undefined: it is allowed. Only lists that grow are checked, so a
- * range that an earlier release has filled beyond a limit can still shrink.
+ * range that is beyond a limit can still shrink.
  */
 export function findExcess(before: RangeDescriptor, after: RangeDescriptor): MutationOutcome | undefined {
   const ofIndexes = findIndexExcess(before.indexes, after.indexes);

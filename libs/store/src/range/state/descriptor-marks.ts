@@ -3,7 +3,7 @@
  * its position, and one for everything else. A change of an index therefore writes that index and not the others.
  */
 import { assert, decodeUtf8, EMPTY_BYTES, type RangeId, utf8 } from '@holdfast/io';
-import { MARK_BYTES_MAX, type Tree, type WriteBatch } from '@holdfast/lsm';
+import type { Tree, WriteBatch } from '@holdfast/lsm';
 import { descriptorMarkId, indexMarkId, schemaMarkId } from './applied-mark.ts';
 import { decodeDescriptor, encodeDescriptor, type RangeDescriptor } from './descriptor.ts';
 import {
@@ -26,14 +26,10 @@ export function descriptorMarks(
   descriptor: RangeDescriptor,
   before?: RangeDescriptor,
 ): Marks {
-  const { id, indexes, schemas = [], hasIndexMarks } = descriptor;
-  // Earlier releases read only this form. What does not fit into it, they could not have stored either.
-  const whole = hasIndexMarks || schemas.length > 0 ? undefined : encodeDescriptor(descriptor);
-  if (whole !== undefined && whole.length <= MARK_BYTES_MAX) return replaceDescriptorMark(tree, id, whole);
-  const stored = tree.mark(indexMarkId(id, 0)) === undefined ? undefined : before?.indexes;
+  const { id, indexes, schemas = [] } = descriptor;
   const changed: [number, Uint8Array][] = [];
   for (const [position, index] of indexes.entries()) {
-    if (index === stored?.[position]) continue;
+    if (index === before?.indexes[position]) continue;
     changed.push([indexMarkId(id, position), utf8(JSON.stringify(encodeRangeIndex(index)))]);
   }
   for (const [position, schema] of schemas.entries()) {

@@ -40,8 +40,6 @@ export interface RangeDescriptor {
   readonly closed: ClosedKeyspaces;
   /** The indexes that writes maintain, and which of them queries can use. */
   readonly indexes: readonly RangeIndex[];
-  /** Each index is stored in a mark of its own. Absent until the range has applied a change of version 5. */
-  readonly hasIndexMarks?: true | undefined;
   /** The highest id of an index that the range was asked to drop. It accepts no new index up to this id. Absent: none. */
   readonly droppedIndexId?: number | undefined;
   /** The range accepts only rows of a backup, with their original revisions. Absent in normal operation. */
@@ -102,7 +100,6 @@ interface DescriptorJson {
   readonly closed?: string;
   /** Absent if empty. */
   readonly indexes?: readonly RangeIndexJson[];
-  readonly hasIndexMarks?: true;
   readonly droppedIndexId?: number;
   /** Absent in normal operation. */
   readonly restoring?: RangeDescriptor['restoring'];
@@ -148,7 +145,6 @@ export function encodeDescriptor(descriptor: RangeDescriptor): Uint8Array {
     ...(descriptor.confRevision > 0 && { confRevision: descriptor.confRevision }),
     ...(descriptor.closed.runs > 0 && { closed: descriptor.closed.toString() }),
     ...(descriptor.indexes.length > 0 && { indexes: descriptor.indexes.map(encodeRangeIndex) }),
-    ...(descriptor.hasIndexMarks && { hasIndexMarks: true }),
     ...(descriptor.droppedIndexId !== undefined && { droppedIndexId: descriptor.droppedIndexId }),
     ...(descriptor.restoring !== undefined && { restoring: descriptor.restoring }),
     ...(descriptor.restoreEpoch !== undefined && { restoreEpoch: descriptor.restoreEpoch }),
@@ -202,7 +198,6 @@ export function decodeDescriptor(bytes: Uint8Array): RangeDescriptor | undefined
     confRevision: json.confRevision ?? 0,
     closed: ClosedKeyspaces.parse(json.closed ?? ''),
     indexes: (json.indexes ?? []).map(decodeRangeIndex),
-    ...(json.hasIndexMarks && { hasIndexMarks: true }),
     ...(json.droppedIndexId !== undefined && { droppedIndexId: json.droppedIndexId }),
     ...(json.restoring !== undefined && { restoring: json.restoring }),
     ...(json.restoreEpoch !== undefined && { restoreEpoch: json.restoreEpoch }),

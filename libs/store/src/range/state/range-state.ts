@@ -85,7 +85,7 @@ export class RangeState {
   /** A command begins. */
   begin(mark: AppliedMark): void {
     this.timeMs = mark.timeMs;
-    this.documents.begin(mark.timeMs, mark.commandVersion);
+    this.documents.begin(mark.timeMs);
     this.term = mark.term;
     this.#mark = mark;
   }
@@ -93,7 +93,12 @@ export class RangeState {
   /** The stored outcomes as the current command sees them. @param overlay that of the command */
   getOutcomes(overlay: CommandOverlay): RecordedOutcomes {
     assert(this.#mark !== undefined, 'a command has begun');
-    return (this.#outcomes ??= new RecordedOutcomes(this.range, this.#mark, this.rules.closed, overlay));
+    return (this.#outcomes ??= new RecordedOutcomes(
+      this.range,
+      this.#mark.timeMs,
+      this.rules.closed,
+      overlay,
+    ));
   }
 
   /** Adds the client sessions that the current command has changed to the batch. */

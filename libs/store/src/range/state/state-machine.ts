@@ -1,4 +1,3 @@
-import { LEASES_VERSION } from '@holdfast/wire';
 import { assert, compareBytes, EMPTY_BYTES, type KeyInterval, type RangeId } from '@holdfast/io';
 import { CorruptionError, type Tree } from '@holdfast/lsm';
 import { CommandOverlay } from './writes/command-overlay.ts';
@@ -130,7 +129,6 @@ export class StateMachine {
       return undefined;
     }
     state.begin(mark);
-    state.transactions.locks.held.locksAppends = command.version >= LEASES_VERSION;
     rules.isOutdated = state.descriptor !== undefined && isOutdated(command, state.descriptor);
     if (created !== undefined) {
       addMarks(batch, descriptorMarks(state.tree, created));

@@ -19,7 +19,6 @@ import type { PendingWrite, WriteProposer } from './write-proposer.ts';
 import { dataKey } from '../../base/tree-keys.ts';
 import { StoredPuts } from './stored-puts.ts';
 import { markPlainJson } from '../../base/stored-value.ts';
-import { PLAIN_JSON_VERSION } from '../../base/format-version.ts';
 
 /**
  * Revisions of a backup may be ahead of this cluster's time by so much, in milliseconds: a year. All later revisions are
@@ -72,17 +71,12 @@ export function proposeRestoredRows(writes: WriteProposer, write: PendingWrite):
     call.refuse(op, 'HF_BAD_REQUEST', { detail: checked });
     return;
   }
-  if (checked.hasLeases && !writes.takesLeases(replica)) {
-    const detail = 'rows with a lease need an upgrade of all nodes, which has to be finalized';
-    call.refuse(op, 'HF_UNSUPPORTED', { detail });
-    return;
-  }
   if ((value[0] & RestoreFlag.keepRevisions) === 0 && replica.unique?.has(keyspace) === true) {
     const detail = 'rows of a keyspace with a unique or global index are written one by one';
     call.refuse(op, 'HF_UNSUPPORTED', { detail });
     return;
   }
-  const marked = replica.proposals.version >= PLAIN_JSON_VERSION ? markRows(value) : value;
+  const marked = markRows(value);
   const propose = (content: Uint8Array): void => {
     const command = writes.command(write, 1, true);
     command.write(MutationKind.restoreRows, keyspace, EMPTY_BYTES, content);
@@ -108,7 +102,7 @@ function checkRows(
   replica: Replica,
   keyspace: number,
   value: Uint8Array,
-): string | { readonly expires: boolean; readonly hasLeases: boolean } {
+): string | { readonly expires: boolean } {
   const flags = value[0];
   const keeps = (flags & RestoreFlag.keepRevisions) !== 0;
   const areRecords = (flags & RestoreFlag.records) !== 0;
@@ -123,12 +117,10 @@ function checkRows(
   const rows = new StoredRowsReader(value.subarray(RESTORED_ROWS_HEADER_BYTES));
   let first: Uint8Array | undefined;
   let expires = false;
-  let hasLeases = false;
   while (rows.next()) {
     if (!rows.isValue || rows.isSameKey) return 'one value of each key is restored';
     if (keeps && rows.revision > revisionMax) return 'a revision above that of the first step';
     if (rows.expires) expires = true;
-    if (rows.isLeased) hasLeases = true;
     first ??= rows.key;
   }
   if (first === undefined) return 'no rows';
@@ -136,7 +128,7 @@ function checkRows(
     areRecords ||
     (rangeContains(replica.descriptor, keyspace, first) &&
       rangeContains(replica.descriptor, keyspace, rows.key));
-  return isInside ? { expires, hasLeases } : 'divided';
+  return isInside ? { expires } : 'divided';
 }
 
 /** A copy of checked rows with their header, in which plain JSON is marked. */

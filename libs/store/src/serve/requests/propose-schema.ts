@@ -1,6 +1,5 @@
 import { decodeSchemaChange, encodeSchemaJson } from '@holdfast/catalog';
 import { Schema, SchemaError } from '@holdfast/schema';
-import { SCHEMAS_VERSION } from '../../base/format-version.ts';
 import { MutationKind } from '../../log/commands/command.ts';
 import { SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
 import type { PendingWrite, WriteProposer } from './write-proposer.ts';
@@ -14,10 +13,6 @@ export function proposeSchemaChange(
   const change = decodeSchemaChange(reader.value(op));
   if (change === undefined || reader.keyspaceId(op) === SYSTEM_KEYSPACE)
     return call.refuse(op, 'HF_BAD_REQUEST', { detail: 'not a change of a schema' });
-  if (replica.proposals.version < SCHEMAS_VERSION) {
-    const detail = 'schemas need an upgrade of all nodes, which has to be finalized';
-    return call.refuse(op, 'HF_UNSUPPORTED', { detail });
-  }
   try {
     if (change.definition !== undefined) Schema.compile(change.definition);
   } catch (error) {

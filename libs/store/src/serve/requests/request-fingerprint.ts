@@ -4,7 +4,6 @@ import {
   clearDefaults,
   type DataRequestReader,
   FINGERPRINT_BYTES,
-  FINGERPRINTS_VERSION,
   OpKind,
   type Transaction,
 } from '@holdfast/wire';
@@ -30,9 +29,9 @@ export class RequestFingerprints {
     this.#kernels = kernels;
   }
 
-  /** The fingerprint of a write. @param version that of the commands of its range, so that all its leaders agree */
-  of(reader: DataRequestReader, op: number, version: number): Uint8Array {
-    const supplied = version >= FINGERPRINTS_VERSION ? reader.fingerprint(op) : undefined;
+  /** The fingerprint of a write. */
+  of(reader: DataRequestReader, op: number): Uint8Array {
+    const supplied = reader.fingerprint(op);
     const transaction = supplied && toTransaction(reader, op);
     return supplied && transaction ? this.#bind(supplied, transaction) : this.#hash(reader, op);
   }

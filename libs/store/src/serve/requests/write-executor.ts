@@ -10,7 +10,6 @@ import {
   IDEMPOTENCY_WINDOW_MS,
   hasSmallOutcome,
   isSequencedKey,
-  LEASES_VERSION,
   OpKind,
   allSteps,
   takesSequencedKey,
@@ -18,11 +17,9 @@ import {
   type UniqueValueConflict,
 } from '@holdfast/wire';
 import type { CommandBuilder } from '../../log/commands/command-builder.ts';
-import { META_RANGE } from '../../range/bootstrap.ts';
 import { endOfDeletion } from '../../range/state/writes/delete-range.ts';
 import { CommandOverlay } from '../../range/state/writes/command-overlay.ts';
 import { RecordedOutcomes } from '../../range/state/writes/recorded-outcomes.ts';
-import { SESSIONS_VERSION } from '../../base/format-version.ts';
 import { type IndexedWrite, UNAPPLIED_INDEX_STEPS_MAX } from '../../range/index-admission.ts';
 import { toRowWrite, TRANSACTION_INDEX_RULE, TRANSACTION_INDEX_STEPS_MAX } from '../../range/index-costs.ts';
 import type { Catalog } from '../../control/membership/catalog.ts';
@@ -267,16 +264,15 @@ export class WriteExecutor implements WriteProposer {
     const answer = async (): Promise<void> => {
       if (!call.waitsFor(op)) return;
       const { tree, time } = this.#context;
-      const mark = { ...replica.applied, timeMs: time.nowMs() };
       const outcomes = new RecordedOutcomes(
         replica.id,
-        mark,
+        time.nowMs(),
         replica.descriptor.closed,
         new CommandOverlay(tree),
       );
       const key = reader.idempotencyKey(op);
       const sequenced = takesSession(reader, op) ? decodeSequencedKey(key) : undefined;
-      const fingerprint = this.#fingerprints.of(reader, op, replica.proposals.version);
+      const fingerprint = this.#fingerprints.of(reader, op);
       const outcome = await outcomes.find({ key, fingerprint, sequenced });
       if (!call.waitsFor(op)) return;
       // A split may have given the record to another range.
@@ -294,12 +290,6 @@ export class WriteExecutor implements WriteProposer {
 
   wake(replica: Replica): void {
     this.#ranges.wake(replica);
-  }
-
-  takesLeases(replica: Replica): boolean {
-    // Every node has a replica of `meta`.
-    const meta = this.#ranges.get(META_RANGE) ?? replica;
-    return Math.min(replica.proposals.version, meta.proposals.version) >= LEASES_VERSION;
   }
 
   computeExpiry(ttlMs: number): number {
@@ -359,13 +349,8 @@ export class WriteExecutor implements WriteProposer {
     const windowMs = reader.briefRecord(op) ? IDEMPOTENCY_BRIEF_WINDOW_MS : IDEMPOTENCY_WINDOW_MS;
     const expiresAtMs = this.#context.time.computeExpiry(windowMs);
     const key = reader.idempotencyKey(op);
-    const isInSession =
-      command.version >= SESSIONS_VERSION && isSequencedKey(key) && takesSession(reader, op);
-    command.idempotencyKey(
-      key,
-      isInSession ? EMPTY_BYTES : this.#fingerprints.of(reader, op, command.version),
-      expiresAtMs,
-    );
+    const isInSession = isSequencedKey(key) && takesSession(reader, op);
+    command.idempotencyKey(key, isInSession ? EMPTY_BYTES : this.#fingerprints.of(reader, op), expiresAtMs);
     return command;
   }
 

@@ -11,18 +11,13 @@ import {
   type Transaction,
   TTL_MS_MAX,
   usesDocuments,
-  usesLeases,
-  usesStatements,
-  STATEMENTS_VERSION,
 } from '@holdfast/wire';
-import { INDEX_MARKS_VERSION, DOCUMENTS_VERSION } from '../../base/format-version.ts';
 import { hasLimits, withLimits } from './keyspace-limits.ts';
 import type { CommandBuilder } from '../../log/commands/command-builder.ts';
 import type { MutationOutcome } from '../../range/state/writes/outcome.ts';
 import { conditionInLog } from '../../log/commands/protocol-numbers.ts';
 import { proposeIndexChange } from './propose-change.ts';
 import { SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
-import { CLOSED_RUNS_MAX } from '../../range/state/closed-keyspaces.ts';
 import { rangeContains } from '../../range/state/descriptor.ts';
 import { proposeRestoredRows, proposeRestoreStep } from './propose-restore.ts';
 import { proposeSchemaChange } from './propose-schema.ts';
@@ -196,23 +191,11 @@ function counted(
 }
 
 function proposeTransaction(writes: WriteProposer, write: PendingWrite): void {
-  const { call, op, replica } = write;
+  const { call, op } = write;
   const transaction = toTransaction(call.reader, op);
   if (transaction === undefined) return call.refuse(op, 'HF_BAD_REQUEST', { detail: 'not a transaction' });
   const propose = (valid: Transaction): void => proposeSteps(writes, write, valid);
-  if (usesLeases(transaction) && !writes.takesLeases(replica)) {
-    const detail = 'leases need an upgrade of all nodes, which has to be finalized';
-    return call.refuse(op, 'HF_UNSUPPORTED', { detail });
-  }
-  if (usesStatements(transaction) && replica.proposals.version < STATEMENTS_VERSION) {
-    const detail = 'statements in transactions need an upgrade of all nodes, which has to be finalized';
-    return call.refuse(op, 'HF_UNSUPPORTED', { detail });
-  }
   if (!usesDocuments(transaction)) return propose(transaction);
-  if (replica.proposals.version < DOCUMENTS_VERSION) {
-    const detail = 'patches and conditions on fields need an upgrade of all nodes, which has to be finalized';
-    return call.refuse(op, 'HF_UNSUPPORTED', { detail });
-  }
   const { keyspaces } = writes;
   if (hasLimits(transaction, keyspaces.getLimits)) return propose(transaction);
   // Either the client or this node has outdated limits.
@@ -285,13 +268,6 @@ function proposeDrop(writes: WriteProposer, write: PendingWrite): void {
   const keyspace = reader.keyspaceId(op);
   if (keyspace === SYSTEM_KEYSPACE) {
     call.refuse(op, 'HF_UNSUPPORTED', { detail: 'the system keyspace cannot be deleted' });
-    return;
-  }
-  // Replicas check the limits of later commands themselves.
-  const isUnchecked = replica.proposals.version < INDEX_MARKS_VERSION;
-  if (isUnchecked && descriptor.closed.runs >= CLOSED_RUNS_MAX && !descriptor.closed.has(keyspace)) {
-    const detail = `a range keeps at most ${CLOSED_RUNS_MAX} runs of deleted keyspace ids`;
-    call.refuse(op, 'HF_UNSUPPORTED', { detail });
     return;
   }
   const last = minKey(endOfKeyspace(keyspace), descriptor.end);

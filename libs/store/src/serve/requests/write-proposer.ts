@@ -45,8 +45,6 @@ export interface WriteProposer {
    */
   refuseByLimit(write: PendingWrite, details: { readonly code: ErrorCode; readonly detail: string }): void;
   wake(replica: Replica): void;
-  /** Whether rows of the range may get leases. All nodes must know them, because any of them can pass on the result of a read. */
-  takesLeases(replica: Replica): boolean;
   /** The time of expiry; 0 = never. At or after the requested one, because the log entry has this time or a later one. */
   computeExpiry(ttlMs: number): number;
   /** As {@link computeExpiry}, unless the put names its time of expiry. */

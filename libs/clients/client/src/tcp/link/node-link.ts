@@ -189,7 +189,7 @@ export class NodeLink implements Initiator, WatchedLink {
     if (this.#state !== 'ready' || this.#mapRequestId !== 0) return false;
     this.#mapRequestId = this.nextRequestId();
     const { kernels } = this.#owner;
-    const request = { generation, takesChanges: true, takesKeyspaceChanges: true, isLinearizable };
+    const request = { generation, isLinearizable };
     this.#write(encodeRangeMapRequest(kernels, this.#version, this.#mapRequestId, request));
     return true;
   }

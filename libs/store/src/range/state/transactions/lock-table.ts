@@ -30,13 +30,11 @@ export class LockTable<L extends Lock = Lock> {
   readonly #readers = new BytesMap<readonly L[]>();
   /** Locks with intervals. */
   #guards: readonly L[] = [];
-  /** Locks that will write a key with the revision of their transaction, each with the interval in which that key will be. */
-  #appends: readonly { readonly lock: L; readonly keys: KeyInterval }[] = [];
   /**
-   * Whether these intervals are locked. A client learns such a key from the range that decides, and can ask for it before it is
-   * written here. Commands before version 4 ignore that, and must keep their effect.
+   * Locks that will write a key with the revision of their transaction, each with the interval in which that key will be.
+   * The interval is locked, because a client learns the key from the range that decides, and can ask for it before it is written here.
    */
-  locksAppends = true;
+  #appends: readonly { readonly lock: L; readonly keys: KeyInterval }[] = [];
 
   get size(): number {
     return this.#locks.size;
@@ -146,6 +144,6 @@ export class LockTable<L extends Lock = Lock> {
   }
 
   #findAppend(matches: (append: { readonly lock: L; readonly keys: KeyInterval }) => boolean): L | undefined {
-    return this.locksAppends ? this.#appends.find(matches)?.lock : undefined;
+    return this.#appends.find(matches)?.lock;
   }
 }

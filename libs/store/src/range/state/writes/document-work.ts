@@ -9,15 +9,9 @@ import {
   QueryError,
   type Row,
   StatementPatcher,
-  UNROUNDED_SUMS,
   type WorkBudget,
 } from '@holdfast/query';
 import { describeViolation, isJsonType, PatchFlag } from '@holdfast/wire';
-import {
-  COLLATIONS_VERSION,
-  PLAIN_JSON_VERSION,
-  ROUNDED_SUMS_VERSION,
-} from '../../../base/format-version.ts';
 import {
   markPlainJson,
   readStoredValue,
@@ -67,10 +61,6 @@ export class DocumentWork {
   validator: RowValidator = new RowValidator(undefined);
   readonly #pacing: Pacing;
   #nowMs = 0;
-  /** What the version of the current command adds to the flags of its patches. */
-  #versionFlags = 0;
-  #marksPlainJson = false;
-  #comparesInstants = false;
   /** Of the current command. Equal on all replicas. */
   #steps = 0;
 
@@ -78,11 +68,8 @@ export class DocumentWork {
     this.#pacing = pacing;
   }
 
-  /** A command begins. @param nowMs its time @param version of the commands of its range. */
-  begin(nowMs: number, version = ROUNDED_SUMS_VERSION): this {
-    this.#marksPlainJson = version >= PLAIN_JSON_VERSION;
-    this.#comparesInstants = version >= COLLATIONS_VERSION;
-    this.#versionFlags = version < ROUNDED_SUMS_VERSION ? UNROUNDED_SUMS : 0;
+  /** A command begins. @param nowMs its time */
+  begin(nowMs: number): this {
     this.#nowMs = nowMs;
     this.#steps = 0;
     return this;
@@ -109,13 +96,7 @@ export class DocumentWork {
     const before = budget.steps;
     let result: boolean | MutationOutcome;
     try {
-      result = matchesCondition(
-        value,
-        row,
-        this.#nowMs,
-        budget,
-        this.#comparesInstants ? 'default' : 'binary',
-      );
+      result = matchesCondition(value, row, this.#nowMs, budget, 'default');
     } catch (error) {
       if (!(error instanceof QueryError || error instanceof CostError)) throw error;
       // Work that ends at a limit has not been charged.
@@ -233,7 +214,7 @@ export class DocumentWork {
   ): Uint8Array {
     const stored = briefBytes(storedValueBytes(contentType.length, document.length, expiresAtMs, lease));
     writeStoredValue(stored, 0, contentType, document, expiresAtMs, lease);
-    if (this.#marksPlainJson) markPlainJson(stored);
+    markPlainJson(stored);
     return stored;
   }
 
@@ -252,7 +233,7 @@ export class DocumentWork {
     const document = yield* patchDocument(
       current?.value,
       given.value,
-      value[0] | this.#versionFlags,
+      value[0],
       loadU32(value, 1),
       budget,
       this.#pacing,

@@ -170,12 +170,8 @@ export function joinRecords(
   );
 }
 
-/**
- * The first outcome, or undefined when the key was used for another request.
- *
- * @param fingerprint undefined: the key itself identifies the request
- */
-export function replay(stored: Uint8Array, fingerprint: Uint8Array | undefined): MutationOutcome | undefined {
+/** The first outcome, or undefined when the key was used for another request. */
+export function replay(stored: Uint8Array, fingerprint: Uint8Array): MutationOutcome | undefined {
   for (const one of splitValues(stored)) {
     const outcome = replayOne(one, fingerprint);
     if (outcome !== undefined) return outcome;
@@ -183,9 +179,9 @@ export function replay(stored: Uint8Array, fingerprint: Uint8Array | undefined):
   return undefined;
 }
 
-function replayOne(stored: Uint8Array, repeated: Uint8Array | undefined): MutationOutcome | undefined {
+function replayOne(stored: Uint8Array, repeated: Uint8Array): MutationOutcome | undefined {
   const { fingerprint, record: bytes } = split(stored);
-  if (repeated !== undefined && !equalBytes(fingerprint, repeated)) return undefined;
+  if (!equalBytes(fingerprint, repeated)) return undefined;
   const record = readOperationRecord(bytes);
   const lacksAnswer = record.kind === OpKind.transaction && record.payload.length === 0;
   return {

@@ -1,9 +1,7 @@
 import { assert, BytesMap, type RangeId } from '@holdfast/io';
-import { IDEMPOTENCY_BRIEF_WINDOW_MS, readTransactionAnswer, type SequencedKey } from '@holdfast/wire';
-import { SESSIONS_VERSION } from '../../../base/format-version.ts';
+import { readTransactionAnswer } from '@holdfast/wire';
 import { encodeRecordKey, encodeSessionKey } from '../../../base/tree-keys.ts';
 import { MutationKind } from '../../../log/commands/command.ts';
-import type { AppliedMark } from '../applied-mark.ts';
 import type { ClosedKeyspaces } from '../closed-keyspaces.ts';
 import type { AtomicMutation, IdempotencyKey } from './atomic-mutation.ts';
 import { ClientSession } from './client-session.ts';
@@ -32,33 +30,27 @@ export class RecordedOutcomes {
   readonly #nowMs: number;
   readonly #closed: ClosedKeyspaces;
   readonly #overlay: CommandOverlay;
-  readonly #hasSessions: boolean;
-  /** Version 1 gives the writes of sessions records of their own. Such a write can be repeated after the upgrade. */
-  readonly #mayHaveOldRecords: boolean;
   readonly #open = new BytesMap<OpenSession>();
 
-  /** @param mark that of the command */
-  constructor(range: RangeId, mark: AppliedMark, closed: ClosedKeyspaces, overlay: CommandOverlay) {
+  /** @param nowMs the time of the command */
+  constructor(range: RangeId, nowMs: number, closed: ClosedKeyspaces, overlay: CommandOverlay) {
     this.#range = range;
-    this.#nowMs = mark.timeMs;
+    this.#nowMs = nowMs;
     this.#closed = closed;
     this.#overlay = overlay;
-    this.#hasSessions = mark.commandVersion >= SESSIONS_VERSION;
-    this.#mayHaveOldRecords =
-      mark.upgradedAtMs !== undefined && mark.timeMs < mark.upgradedAtMs + IDEMPOTENCY_BRIEF_WINDOW_MS;
   }
 
   /** Returns a promise only when the disk must be read. */
   find(request: Request): Found | Promise<Found> {
     const { sequenced } = request;
-    if (sequenced === undefined || !this.#hasSessions) return this.#findRecord(request);
+    if (sequenced === undefined) return this.#findRecord(request);
     const open = this.#open.get(sequenced.session);
-    if (open !== undefined) return this.#findInSession(open, request, sequenced);
+    if (open !== undefined) return open.session.find(sequenced);
     const id = sequenced.session;
-    const load = ({ value }: LiveVersion): Found | Promise<Found> => {
+    const load = ({ value }: LiveVersion): Found => {
       const loaded = { id, session: new ClientSession().include(value, this.#nowMs), revision: 0 };
       this.#open.set(id, loaded);
-      return this.#findInSession(loaded, request, sequenced);
+      return loaded.session.find(sequenced);
     };
     const live = this.#overlay.live(encodeSessionKey(this.#range, id), this.#nowMs);
     return live instanceof Promise ? live.then(load) : load(live);
@@ -67,8 +59,7 @@ export class RecordedOutcomes {
   /** Records the outcome of a request that {@link find} has found to be new. */
   add(unit: AtomicMutation, idempotencyKey: IdempotencyKey, outcome: MutationOutcome, rows: RowWriter): void {
     const { sequenced } = idempotencyKey;
-    if (sequenced === undefined || !this.#hasSessions)
-      return rows.record(unit, idempotencyKey, outcome, this.#overlay);
+    if (sequenced === undefined) return rows.record(unit, idempotencyKey, outcome, this.#overlay);
     const open = this.#open.get(sequenced.session);
     assert(open !== undefined, 'a session is read before it is changed');
     // A transaction of a session has one step. Its response is built again from the revision and this flag.
@@ -90,15 +81,10 @@ export class RecordedOutcomes {
     this.#open.clear();
   }
 
-  #findInSession({ session }: OpenSession, request: Request, key: SequencedKey): Found | Promise<Found> {
-    return session.find(key) ?? (this.#mayHaveOldRecords ? this.#findRecord(request) : undefined);
-  }
-
-  #findRecord({ key, fingerprint, sequenced }: Request): Found | Promise<Found> {
+  #findRecord({ key, fingerprint }: Request): Found | Promise<Found> {
     const read = ({ value }: LiveVersion): Found => {
       if (value === undefined || !isValidRecord(value, this.#nowMs, this.#closed)) return undefined;
-      const isAnyRequest = sequenced !== undefined && this.#hasSessions;
-      return replay(value, isAnyRequest ? undefined : fingerprint) ?? refused('key-reused', 0);
+      return replay(value, fingerprint) ?? refused('key-reused', 0);
     };
     const live = this.#overlay.live(encodeRecordKey(this.#range, key), this.#nowMs);
     return live instanceof Promise ? live.then(read) : read(live);

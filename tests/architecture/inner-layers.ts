@@ -20,6 +20,20 @@ export const INNER_LAYERS: Readonly<Record<string, InnerLayers>> = {
       'range/state/': ['base/time/', 'base/peers/', 'base/service', 'base/node-', 'base/settings.ts'],
     },
   },
+  'libs/documents/expression': { order: ['value/', 'program/', 'evaluate/', 'patch/', 'apply/', 'index.ts'] },
+  'libs/documents/query': {
+    order: [
+      'language/',
+      'bind/',
+      'plan/',
+      'execute/',
+      'message/',
+      'change/',
+      'join/',
+      'coordinator/',
+      'index.ts',
+    ],
+  },
   'libs/clients/client': {
     order: ['base/', 'tcp/', 'http/', 'api/', 'direct/', 'platform/', 'index.ts'],
     // An application that connects over HTTP has nothing of `tcp` and `direct` in its bundle.

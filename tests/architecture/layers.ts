@@ -28,6 +28,7 @@ const CORES = [
   'json',
   'schema',
   'index',
+  'expression',
   'query',
   'wire',
   'catalog',
@@ -69,7 +70,11 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'libs/replication/gossip': { core: true, imports: libs('io') },
   'libs/replication/leaderless': { core: true, imports: libs('io') },
   'libs/documents/index': { core: true, imports: libs('io', 'json') },
-  'libs/documents/query': { core: true, imports: libs('io', 'json', 'index', 'wire', 'transport') },
+  'libs/documents/expression': { core: true, imports: libs('io', 'json', 'index', 'wire') },
+  'libs/documents/query': {
+    core: true,
+    imports: libs('io', 'json', 'index', 'expression', 'wire', 'transport'),
+  },
   'libs/base/wire': {
     core: true,
     imports: [...libs('io'), 'flatbuffers'],
@@ -79,11 +84,11 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'libs/base/transport': { core: true, imports: libs('io', 'wire') },
   'libs/services/control': {
     core: true,
-    imports: libs('io', 'json', 'schema', 'wire', 'catalog', 'index', 'query', 'transport'),
+    imports: libs('io', 'json', 'schema', 'wire', 'catalog', 'index', 'expression', 'query', 'transport'),
   },
   'libs/services/coordination': {
     core: true,
-    imports: [...libs('io', 'json', 'wire', 'catalog', 'query', 'transport'), 'cron-parser'],
+    imports: [...libs('io', 'json', 'wire', 'catalog', 'expression', 'query', 'transport'), 'cron-parser'],
   },
   'libs/services/audit': { core: true, imports: libs('io', 'wire', 'catalog', 'transport') },
   'libs/store': {
@@ -97,6 +102,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'json',
       'schema',
       'index',
+      'expression',
       'query',
       'wire',
       'catalog',
@@ -106,7 +112,18 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'libs/clients/client': {
     core: true,
     imports: [
-      ...libs('io', 'json', 'wire', 'catalog', 'query', 'transport', 'control', 'coordination', 'audit'),
+      ...libs(
+        'io',
+        'json',
+        'wire',
+        'catalog',
+        'expression',
+        'query',
+        'transport',
+        'control',
+        'coordination',
+        'audit',
+      ),
       'eventsource-parser',
     ],
     nodeUnder: 'src/platform/',
@@ -136,7 +153,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     nodeUnder: 'src/platform/',
     platformImports: ['@aws-sdk/*'],
   },
-  'libs/features/migrate': { core: true, imports: libs('io', 'wire', 'query', 'client') },
+  'libs/features/migrate': { core: true, imports: libs('io', 'wire', 'expression', 'query', 'client') },
   // Runs in browsers too.
   'libs/features/import': { imports: [...libs('io', 'json', 'schema'), 'csv-parse'] },
   'libs/server/launcher': { imports: libs('io', 'client', 'service'), nodeUnder: 'src/' },

@@ -1,6 +1,7 @@
 import { EMPTY_BYTES, rangeId, utf8 } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
-import { Pacer } from '@holdfast/query';
+import { Pacer } from '@holdfast/expression';
+import { wallMsOfRevision } from '@holdfast/wire';
 import { CommandBuilder } from '../src/log/commands/command-builder.ts';
 import { CommandReader } from '../src/log/commands/command-reader.ts';
 import type { MutationOutcome } from '../src/range/state/writes/outcome.ts';
@@ -10,7 +11,6 @@ import type { RangeDescriptor } from '../src/range/state/descriptor.ts';
 import { StateMachine } from '../src/range/state/state-machine.ts';
 import type { RangeTransactions } from '../src/range/state/transactions/range-transactions.ts';
 import { dataKey, decodeUserKey } from '../src/base/tree-keys.ts';
-import { wallMsOfRevision } from '@holdfast/wire';
 import { type AppliedMark, markAt } from '../src/range/state/applied-mark.ts';
 import { COMMAND_VERSION_MAX } from '../src/base/format-version.ts';
 

@@ -148,7 +148,7 @@ class StatementPrinter {
         flush();
         return await this.#awaitOutput(undefined, true);
       }
-      if (cursor === undefined) documents?.declare(listResultColumns(text, parameters, Date.now()));
+      if (cursor === undefined) documents?.declare(listResultColumns(text));
       rows += page.rows.length;
       if (documents === undefined) this.#rows(page.rows, table);
       else this.#add(page, documents);

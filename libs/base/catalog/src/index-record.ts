@@ -16,8 +16,8 @@ export interface IndexRecord {
   readonly fields: readonly string[];
   /** The condition of a partial index, in SQL. */
   readonly where?: string | undefined;
-  /** Without it, the fields and the condition have the binary collation, as all had before version 5. */
-  readonly hasCollations?: true | undefined;
+  /** What the fields and the condition meant when the index was created. Their text is kept for people. */
+  readonly compiled: DefinitionJson;
   /**
    * `defining`: some ranges may not have it yet. `active`: all ranges have it and build it. `dropping`: some ranges may
    * still have it. `failed`: a range has rejected it.
@@ -63,20 +63,23 @@ export function isIndexName(name: string): boolean {
 }
 
 export function encodeIndexRecord(record: IndexRecord): Uint8Array {
-  return utf8(JSON.stringify(withAllInFields(record)));
+  return utf8(JSON.stringify(record));
 }
 
 /** Undefined when the bytes are not a record. */
 export function decodeIndexRecord(bytes: Uint8Array): IndexRecord | undefined {
   const json = decodeJsonObject(bytes) as Partial<IndexRecord> | undefined;
-  const { id, keyspace, name, fields, state, reason, claims, isGlobal, isBuilt, replaces } = json ?? {};
+  const { id, keyspace, name, fields, where, compiled, state, reason, claims, isGlobal, isBuilt, replaces } =
+    json ?? {};
   if (!isId(id) || !isId(keyspace) || typeof name !== 'string' || !isTexts(fields)) return undefined;
-  if (state === undefined || !STATES.includes(state)) return undefined;
+  if (compiled === undefined || state === undefined || !STATES.includes(state)) return undefined;
   return {
     id,
     keyspace,
     name,
-    ...splitIndexFields(fields),
+    fields,
+    ...(where !== undefined && { where }),
+    compiled,
     state,
     reason,
     ...(isId(claims) && { claims }),
@@ -92,9 +95,8 @@ export type IndexRequest =
       readonly do: 'define';
       readonly id: number;
       readonly name: string;
-      readonly fields: readonly string[];
-      readonly where?: string | undefined;
-      readonly hasCollations?: true | undefined;
+      /** See {@link IndexRecord.compiled}. The leader verifies it. */
+      readonly compiled: unknown;
       /** See {@link IndexRecord.claims}. */
       readonly claims?: number | undefined;
       readonly isGlobal?: true | undefined;
@@ -102,51 +104,23 @@ export type IndexRequest =
   | { readonly do: 'drop'; readonly id: number };
 
 export function encodeIndexRequest(request: IndexRequest): Uint8Array {
-  return encodeUtf8(JSON.stringify(request.do === 'define' ? withAllInFields(request) : request)) ?? utf8('');
+  return encodeUtf8(JSON.stringify(request)) ?? utf8('');
 }
 
 /** Undefined when the bytes are not a request. */
 export function decodeIndexRequest(bytes: Uint8Array): IndexRequest | undefined {
   const json = decodeJsonObject(bytes) as { readonly [name: string]: unknown } | undefined;
-  const { do: kind, id, name, fields, claims, isGlobal } = json ?? {};
+  const { do: kind, id, name, compiled, claims, isGlobal } = json ?? {};
   if (!isId(id)) return undefined;
   if (kind === 'drop') return { do: kind, id };
-  if (kind !== 'define' || typeof name !== 'string' || !isIndexName(name) || !isTexts(fields))
-    return undefined;
+  if (kind !== 'define' || typeof name !== 'string' || !isIndexName(name)) return undefined;
   return {
     do: kind,
     id,
     name,
-    ...splitIndexFields(fields),
+    compiled,
     ...(isId(claims) && { claims }),
     ...(isGlobal === true && { isGlobal }),
-  };
-}
-
-type Definition = Pick<IndexRecord, 'fields' | 'where' | 'hasCollations'>;
-
-// The condition and `hasCollations` are encoded after the fields. Older releases would ignore members of their own, and so create
-// another index. They keep a field that is not a path, and refuse to create its index.
-const WHERE = '+WHERE ';
-const COLLATIONS = '+WITH COLLATIONS';
-
-function withAllInFields(definition: Definition): Definition {
-  const { where, hasCollations } = definition;
-  const fields = [
-    ...definition.fields,
-    ...(hasCollations === true ? [COLLATIONS] : []),
-    ...(where === undefined ? [] : [WHERE + where]),
-  ];
-  return { ...definition, fields, where: undefined, hasCollations: undefined };
-}
-
-/** Separates the fields of an encoded record from what follows them. */
-export function splitIndexFields(encoded: readonly string[]): Definition {
-  const where = encoded.find((text) => text.startsWith(WHERE));
-  return {
-    fields: encoded.filter((text) => text !== where && text !== COLLATIONS),
-    ...(where !== undefined && { where: where.slice(WHERE.length) }),
-    ...(encoded.includes(COLLATIONS) && { hasCollations: true }),
   };
 }
 

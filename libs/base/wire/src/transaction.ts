@@ -1,24 +1,6 @@
-import {
-  assert,
-  briefBytes,
-  decodeInt64,
-  EMPTY_BYTES,
-  type KeyspaceId,
-  loadU16,
-  loadU32,
-  loadU53,
-  storeU16,
-  storeU32,
-  storeU53,
-  toDataView,
-} from '@holdfast/io';
+import { assert, briefBytes, decodeInt64, EMPTY_BYTES, type KeyspaceId, loadU16, loadU32, loadU53, storeU16, storeU32, storeU53, toDataView } from '@holdfast/io';
 import { Condition, findReturned, OpKind, PatchFlag, StepKind } from './data-ops.ts';
-import {
-  STEP_RESULT as RESULT,
-  TRANSACTION_ANSWER as ANSWER,
-  TRANSACTION_HEAD as HEAD,
-  TRANSACTION_STEP as STEP,
-} from './generated/layout.ts';
+import { STEP_RESULT as RESULT, TRANSACTION_ANSWER as ANSWER, TRANSACTION_HEAD as HEAD, TRANSACTION_STEP as STEP } from './generated/layout.ts';
 import { ProtocolError } from './holdfast-error.ts';
 import { readNumber } from './number-types.ts';
 import { isKeyOfNextRevision } from './revision-key.ts';
@@ -27,6 +9,7 @@ import { isStatementStep } from './statement-step.ts';
 import { readSeenRows, SEEN_ROWS_MAX } from './seen-rows.ts';
 import { KEY_BYTES_MAX, TRANSACTION_STEPS_MAX, VALUE_BYTES_MAX } from './limits.ts';
 import { assertU53, putU53 } from './u53.ts';
+import { FINGERPRINT_BYTES } from './fingerprint.ts';
 
 /**
  * A transaction within one operation: checks, and two lists of steps, one of which is performed completely or not at
@@ -113,7 +96,7 @@ export interface CheckStep {
   readonly condition: Condition;
   /** For `revisionEquals`. For `sameMatches`: the revision that was read. */
   readonly revision: number;
-  /** For `valueEquals`. For `sameRows`: `SeenRows`. For `sameMatches`: `SeenMatches`. For `matches`: the encoded expression. */
+  /** For `valueEquals`. For `sameRows`: `SeenRows`. For `sameMatches`: `SeenMatches`. For `matches`: the fingerprint of its source, and its program. */
   readonly value: Uint8Array;
   /**
    * If it fails, the transaction ends with `HF_PRECONDITION_FAILED` and the revision of the key, as a conditional put does. Only in
@@ -281,17 +264,33 @@ export function readTransaction(bytes: Uint8Array): Transaction {
   return lists as Transaction;
 }
 
-/** Clears, in place, each default and each limit of a keyspace. Only what the caller has requested remains. */
-export function clearDefaults(steps: Uint8Array): void {
+/**
+ * Removes in place from an encoded transaction what its caller has not requested: the defaults and limits of its keyspaces, and the
+ * programs of its conditions, of which the fingerprints of the sources remain. Accepts any bytes.
+ *
+ * @returns the number of the remaining bytes
+ */
+export function keepRequested(steps: Uint8Array): number {
   const view = toDataView(steps);
-  for (let at: number = HEAD.bytes; at + STEP.bytes <= steps.length;) {
+  let [at, removed]: number[] = [HEAD.bytes, 0];
+  while (at + STEP.bytes <= steps.length) {
     const kind = steps[at + STEP.kind];
+    const valueAt =
+      at + STEP.bytes + view.getUint16(at + STEP.keyLength, true) + steps[at + STEP.contentTypeLength];
+    const valueBytes = view.getUint32(at + STEP.valueLength, true);
+    if (valueAt + valueBytes > steps.length) break;
     if ((kind & TTL_BY_DEFAULT) !== 0) putU53(view, at + STEP.ttlMs, 0);
-    if ((kind & ~(TTL_BY_DEFAULT | WITH_LEASE)) === StepKind.patch) putU53(view, at + STEP.revision, 0);
-    const { keyLength, contentTypeLength, valueLength } = STEP;
-    const bytes = view.getUint16(at + keyLength, true) + view.getUint32(at + valueLength, true);
-    at += STEP.bytes + bytes + steps[at + contentTypeLength];
+    const isPatch = (kind & ~(TTL_BY_DEFAULT | WITH_LEASE)) === StepKind.patch;
+    if (isPatch) putU53(view, at + STEP.revision, 0);
+    const hasProgram = kind === StepKind.check && steps[at + STEP.condition] === Condition.matches;
+    const keptBytes = hasProgram ? Math.min(valueBytes, FINGERPRINT_BYTES) : valueBytes;
+    view.setUint32(at + STEP.valueLength, keptBytes, true);
+    if (removed > 0) steps.copyWithin(at - removed, at, valueAt + keptBytes);
+    removed += valueBytes - keptBytes;
+    at = valueAt + valueBytes;
   }
+  steps.copyWithin(at - removed, at);
+  return steps.length - removed;
 }
 
 function readStep(bytes: Uint8Array, at: number): AnyStep {

@@ -1,11 +1,11 @@
 import { keyText, utf8 } from '@holdfast/io';
 import { scaled } from '@holdfast/io/test-scale';
-import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { computeKey, FIRST_DAY, LAST_DAY, toCollationKey } from './collation.ts';
+import { computeKey } from './collation.ts';
 import { parseIndexField } from './definition.ts';
 import { EntryMaker, findSpelling } from './entries.ts';
 import { UniqueValues } from './unique-values.ts';
+import fc from 'fast-check';
 
 function toKey(text: string): string {
   return keyText(toCollationKey(utf8(text), 0, text.length) ?? utf8(text));

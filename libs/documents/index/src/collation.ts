@@ -3,17 +3,16 @@ import { Char, isDigit } from '@holdfast/json';
 import { parseInstant, TIME_CHARS_MAX } from './instant.ts';
 
 /**
- * How strings are ordered, and which of them are equal (ADR 0137). `binary` compares their UTF-8 bytes. `default` does the same,
- * but a date or a time counts as the text of its instant in UTC, as in `2026-01-02T03:04:05.678Z`. Strings inside an array or an
- * object are always compared by their bytes.
+ * How values are ordered, and which of them are equal (ADR 0141). `binary` is the order of JSON values, in which strings compare by
+ * their UTF-8 bytes. `time` orders dates and times by their instants, and any other value counts as NULL.
  */
-export type Collation = 'default' | 'binary';
+export type Collation = 'binary' | 'time';
 
-export const DATE_CHARS = 10;
+const DATE_CHARS = 10;
 const CYCLE_DAYS = 146_097;
 const DAY_MS = 86_400_000;
 /** The days since 1970 of the first and the last date that a text can have. */
-export const [FIRST_DAY, LAST_DAY] = [-719_528, 2_932_896];
+const [FIRST_DAY, LAST_DAY] = [-719_528, 2_932_896];
 const TEMPLATE = utf8('0000-00-00T00:00:00.000Z');
 /** Added to each digit of the nanoseconds. No text has such a byte after a `Z`, so no other string has the same bytes. */
 const CONTINUATION_BYTE = 0x80;
@@ -21,7 +20,7 @@ const LONG_TEMPLATE = Uint8Array.of(...TEMPLATE, ...Array<number>(6).fill(CONTIN
 const UTC_OFFSET = utf8('+00:00');
 
 /** A cheap test of `text[from .. end)` that every date and time passes. */
-export function mayBeTime(text: Uint8Array, from: number, end: number): boolean {
+function mayBeTime(text: Uint8Array, from: number, end: number): boolean {
   const length = end - from;
   return (
     length >= DATE_CHARS &&
@@ -32,16 +31,16 @@ export function mayBeTime(text: Uint8Array, from: number, end: number): boolean 
 }
 
 /**
- * The bytes by which the default collation orders the string `text[from .. end)`. Indexes store them, so they must never change.
+ * The bytes by which the collation `time` orders the string `text[from .. end)`. Indexes store them, so they must never change.
  *
- * @returns undefined if they are those of the string itself
+ * @returns undefined if the string is no time
  */
-export function toCollationKey(text: Uint8Array, from: number, end: number): Uint8Array | undefined {
-  if (!mayBeTime(text, from, end) || isCanonicalTime(text, from, end)) return undefined;
+export function toTimeKey(text: Uint8Array, from: number, end: number): Uint8Array | undefined {
+  if (!mayBeTime(text, from, end)) return undefined;
   return copyUtcTime(text, from, end) ?? computeKey(keyText(text.subarray(from, end)));
 }
 
-/** As {@link toCollationKey}, for any text. Undefined if it is no time. */
+/** As {@link toTimeKey}, for any text. Undefined if it is no time. */
 export function computeKey(text: string): Uint8Array | undefined {
   const instant = parseInstant(text);
   if (instant === undefined) return undefined;
@@ -60,7 +59,7 @@ export function computeKey(text: string): Uint8Array | undefined {
 
 /**
  * The shortcut of {@link computeKey} for a date, and for a time with seconds that ends in `Z` or `+00:00`. Their digits stay as they
- * are. Undefined for all other texts, and for the days after the 28th, which not every month has.
+ * are. Undefined for all other texts, and for 29 February and the 31st of a month, which may not exist.
  */
 function copyUtcTime(text: Uint8Array, from: number, end: number): Uint8Array | undefined {
   const isDate = end - from === DATE_CHARS;
@@ -83,22 +82,13 @@ function copyUtcTime(text: Uint8Array, from: number, end: number): Uint8Array | 
     const number = 10 * (key[at] - Char.zero) + key[at + 1] - Char.zero;
     return number >= least && number <= most;
   };
-  return isIn(5, 1, 12) && isIn(8, 1, 28) && isIn(11, 0, 23) && isIn(14, 0, 59) && isIn(17, 0, 59)
+  return isIn(5, 1, 12) &&
+    isIn(8, 1, isIn(5, 2, 2) ? 28 : 30) &&
+    isIn(11, 0, 23) &&
+    isIn(14, 0, 59) &&
+    isIn(17, 0, 59)
     ? key
     : undefined;
-}
-
-/** Whether a text is its own key if it is a time at all. A leap second is not. */
-function isCanonicalTime(text: Uint8Array, from: number, end: number): boolean {
-  const isLikeTemplate = (at: number): boolean => text[from + at] === TEMPLATE[at];
-  return (
-    end - from === TEMPLATE.length &&
-    isLikeTemplate(10) &&
-    isLikeTemplate(19) &&
-    isLikeTemplate(23) &&
-    text[from + 17] < Char.zero + 6 &&
-    isDigit(text[from + 22])
-  );
 }
 
 /** Adds the digits of a number to the zeros before `end`. */
@@ -110,7 +100,7 @@ function writeDigits(bytes: Uint8Array, end: number, number: number): void {
  * Writes the date of a day since 1970. An offset can move a time to a day outside the years 0 to 9999, and those two are
  * `0000-01-00` and `9999-12-32`. The arithmetic is `civil_from_days` of Hinnant, "chrono-Compatible Low-Level Date Algorithms".
  */
-export function writeDay(bytes: Uint8Array, at: number, day: number): void {
+function writeDay(bytes: Uint8Array, at: number, day: number): void {
   const inside = Math.max(FIRST_DAY, Math.min(LAST_DAY, day));
   // Years begin in March here, so that a leap day is their last one. The count begins one cycle of 400 years before the year 0.
   const days = inside + 719_468 + CYCLE_DAYS;

@@ -6,9 +6,9 @@ import { isTextFunction, type TextFunction } from './text-functions.ts';
 /** Maximum number of fields of one index. */
 export const INDEX_FIELDS_MAX = 8;
 /** Maximum number of functions around one path. */
-const FUNCTIONS_MAX = 2;
+export const FUNCTIONS_MAX = 2;
 /** Maximum number of `[*]` in one path. Each is a further pass over the array. */
-const WILDCARDS_MAX = 2;
+export const WILDCARDS_MAX = 2;
 
 /** What an index takes from a document: the value at a path, or one that is computed from it by either steps or functions. */
 export interface IndexExpression {
@@ -22,7 +22,7 @@ export interface IndexExpression {
 interface IndexField extends IndexExpression {
   /** In descending order. */
   readonly descending: boolean;
-  /** Undefined: the default one. */
+  /** Undefined: `binary`. */
   readonly collation?: Collation | undefined;
 }
 
@@ -36,7 +36,7 @@ export type IndexFields = readonly IndexField[];
 export type IndexCondition = readonly {
   readonly path: JsonPath;
   readonly spans: readonly KeyInterval[];
-  /** Of the spans. Undefined: the default one. */
+  /** Of the spans. Undefined: `binary`. */
   readonly collation?: Collation | undefined;
 }[];
 
@@ -56,33 +56,26 @@ export function isComputed({ steps, functions }: IndexExpression): boolean {
   return steps !== undefined || functions !== undefined;
 }
 
-/** Whether nodes before version 5, which know no other collation, can maintain the index. */
-export function isBinaryIndex({ fields, where = [] }: IndexDefinition): boolean {
-  return [...fields, ...where].every(({ collation }) => collation === 'binary');
-}
+const TIME_CAST = /(?<=\S) *:: *timestamptz$/i;
 
-/** What a definition from before version 5 means. The spans of its condition must be binary already. */
-export function toBinaryIndex({ fields, where }: IndexDefinition): IndexDefinition {
-  const collation = 'binary';
-  return {
-    fields: fields.map((field) => ({ ...field, collation })),
-    ...(where !== undefined && { where: where.map((test) => ({ ...test, collation })) }),
-  };
-}
-
-const COLLATE = /(?<=\S) +COLLATE +BINARY$/i;
-
-/** Parses an expression, which `COLLATE BINARY` can follow. @throws PathError, DefinitionError */
+/** Parses an expression, which `::timestamptz` can follow. @throws PathError, DefinitionError */
 export function parseIndexField(text: string): Omit<IndexField, 'descending'> {
-  const expression = text.replace(COLLATE, '');
-  return { ...parseIndexExpression(expression), ...(expression !== text && { collation: 'binary' }) };
+  const written = text.replace(TIME_CAST, '');
+  const expression = parseIndexExpression(written);
+  if (written === text) return expression;
+  if (expression.functions?.at(-1) === 'TIME_MS')
+    throw new DefinitionError('TIME_MS is a number, and cannot be cast to a time');
+  return { ...expression, collation: 'time' };
 }
 
 /** The canonical text, which {@link parseIndexField} accepts. */
 export function formatIndexField(field: Omit<IndexField, 'descending'>): string {
-  // A number has no collation.
-  const isBinary = field.collation === 'binary' && field.functions?.at(-1) !== 'TIME_MS';
-  return formatIndexExpression(field) + (isBinary ? ' COLLATE BINARY' : '');
+  return formatCollated(formatIndexExpression(field), field.collation);
+}
+
+/** The text of an expression together with its collation. */
+export function formatCollated(text: string, collation: Collation | undefined): string {
+  return collation === 'time' ? `${text}::timestamptz` : text;
 }
 
 const CALL = /^([A-Za-z_]\w*) *\((.*)\)$/s;

@@ -4,7 +4,7 @@ import type { Collation } from './collation.ts';
 import type { IndexDefinition, IndexFields } from './definition.ts';
 import { type IndexedDocument, IndexedPaths } from './indexed-document.ts';
 import { isCanonical } from './ordered-reader.ts';
-import { OrderedWriter } from './ordered-writer.ts';
+import { OrderedWriter, Tag } from './ordered-writer.ts';
 import { compileRowFilter } from './row-filter.ts';
 
 /**
@@ -123,7 +123,7 @@ export class EntryMaker {
     const whole = this.#wholeEntry(userKey, document, expires);
     const entries = [whole];
     let bytesLeft = elementBytesMax(userKey.length + document.bytes.length);
-    for (const [field, { descending, collation = 'default' }] of this.#fields.entries()) {
+    for (const [field, { descending, collation = 'binary' }] of this.#fields.entries()) {
       const json = document.json(this.#numbers[field]);
       const start = document.start(this.#numbers[field]);
       if (start === -1 || json[start] !== Char.openArray) continue;
@@ -155,8 +155,8 @@ export class EntryMaker {
 
   #wholeEntry(userKey: Uint8Array, document: IndexedDocument, expires: boolean): IndexEntry {
     const writer = this.#writer;
-    const large = this.#numbers.map((field) =>
-      document.isLarge(field)
+    const large = this.#numbers.map((field, i) =>
+      document.isLarge(field) && this.#fields[i].collation !== 'time'
         ? document.encodeOnce(field, 'value', () => this.#encodeAlone(document, field))
         : undefined,
     );
@@ -164,7 +164,7 @@ export class EntryMaker {
     writer.byte(VALUE_SPACE);
     let seeRow = expires;
     let value: Uint8Array = COMPLETE;
-    for (const [i, { descending, collation = 'default' }] of this.#fields.entries()) {
+    for (const [i, { descending, collation = 'binary' }] of this.#fields.entries()) {
       this.#offsets[i] = writer.length;
       const encoded = large[i];
       const field = this.#numbers[i];
@@ -184,7 +184,7 @@ export class EntryMaker {
 
   #encodeAlone(document: IndexedDocument, field: number): { bytes: Uint8Array; isExact: boolean } {
     this.#writer.clear();
-    // No time is large.
+
     const isExact = this.#writeField(document, field, 'binary');
     return { bytes: this.#writer.view().slice(), isExact };
   }
@@ -197,7 +197,10 @@ export class EntryMaker {
       return true;
     }
     const json = document.json(field);
+    const at = this.#writer.length;
     this.#writer.value(json, start, false, json.length, collation);
+    // Only a time, or null, is short enough for the value of an entry.
+    if (collation === 'time' && this.#writer.view()[at] === Tag.null) return false;
     return !this.#writer.isCut && isCanonical(json, start, document.end(field));
   }
 

@@ -1,18 +1,6 @@
-import { EMPTY_BYTES } from '@holdfast/io';
-import {
-  Char,
-  isDigit,
-  skipColon,
-  skipComma,
-  skipPlain,
-  skipSpace,
-  skipString,
-  skipValue,
-  unescapeInto,
-  unescapeString,
-  ValueEnds,
-} from '@holdfast/json';
-import { type Collation, toCollationKey } from './collation.ts';
+import { EMPTY_BYTES, equalBytes } from '@holdfast/io';
+import { Char, isDigit, skipColon, skipComma, skipPlain, skipSpace, skipString, skipValue, unescapeInto, unescapeString, ValueEnds } from '@holdfast/json';
+import { type Collation, toTimeKey } from './collation.ts';
 
 /**
  * JSON values as bytes with the same order, so that a comparison corresponds to one interval of keys:
@@ -33,7 +21,8 @@ import { type Collation, toCollationKey } from './collation.ts';
  * complement. There are two digits per byte, plus 1, followed by 00. For a negative number, exponent and digits are
  * complemented.
  *
- * With the default {@link Collation}, a string that is a time is written as its instant.
+ * In the {@link Collation} `time`, a time is written as the string of its instant. Null is written as missing, and any other value as
+ * null: it compares and sorts as NULL, but is outside of the interval of `IS NULL`.
  *
  * The bytes of a value are never a prefix of another value, so bytes after a value do not change the order. Values are
  * truncated at {@link ORDERED_BYTES_MAX}. Those with the same beginning differ only in their documents.
@@ -76,7 +65,7 @@ const GROWTH_MAX = 3;
 
 /** Writes consecutive values into reusable memory. */
 export class OrderedWriter {
-  /** Whether the last value was a time that the collation has written differently. */
+  /** Whether the collation has written the last value differently, so that it cannot be read back. */
   isRespelled = false;
   readonly #valueBytesMax: number;
   #bytes = new Uint8Array(FIRST_CAPACITY);
@@ -174,7 +163,11 @@ export class OrderedWriter {
     if (this.#isInOneDocument && json !== this.#remembered) this.#forget(json);
     const start = this.#length;
     this.isRespelled = false;
-    this.#value(json, at, collation);
+    if (collation === 'binary' || json[at] === Char.quote) this.#value(json, at, collation);
+    else {
+      this.isRespelled = true;
+      this.#push(json[at] === Char.lowerN ? Tag.missing : Tag.null);
+    }
     if (!this.#isInOneDocument) this.#ends.clear();
     if (descending) this.invert(start);
   }
@@ -263,9 +256,10 @@ export class OrderedWriter {
   }
 
   #collated(text: Uint8Array, from: number, end: number, collation: Collation): void {
-    const key = collation === 'binary' ? undefined : toCollationKey(text, from, end);
-    this.isRespelled = key !== undefined;
-    if (key === undefined) this.#string(text, from, end);
+    if (collation === 'binary') return this.#string(text, from, end);
+    const key = toTimeKey(text, from, end);
+    this.isRespelled = key === undefined || !equalBytes(key, text.subarray(from, end));
+    if (key === undefined) this.#push(Tag.null);
     else this.#string(key);
   }
 

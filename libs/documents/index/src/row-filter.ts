@@ -13,12 +13,13 @@ export function compileRowFilter(
   const numbers = paths.numberFields(where);
   const writer = new OrderedWriter();
   return (document) =>
-    where.every(({ spans, collation = 'default' }, i) => {
+    where.every(({ spans, collation = 'binary' }, i) => {
       const json = document.json(numbers[i]);
       const start = document.start(numbers[i]);
       writer.clear();
       // No bound is an array or an object, so their type decides.
       if (start === -1) writer.missing();
+      else if (collation === 'time') writer.value(json, start, false, json.length, collation);
       else if (json[start] === Char.openArray) writer.byte(Tag.array);
       else if (json[start] === Char.openObject) writer.byte(Tag.object);
       else writer.value(json, start, false, json.length, collation);

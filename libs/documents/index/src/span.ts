@@ -1,16 +1,4 @@
-import {
-  compareBytes,
-  concatBytes,
-  EMPTY_BYTES,
-  equalBytes,
-  intersection,
-  isWithin,
-  type KeyInterval,
-  keyText,
-  prefixEnd,
-} from '@holdfast/io';
-import { DATE_CHARS, FIRST_DAY, LAST_DAY, writeDay } from './collation.ts';
-import { parseInstant } from './instant.ts';
+import { compareBytes, concatBytes, EMPTY_BYTES, equalBytes, intersection, isWithin, type KeyInterval, prefixEnd } from '@holdfast/io';
 import { OrderedReader } from './ordered-reader.ts';
 import { ORDERED_BYTES_MAX, OrderedWriter, Tag } from './ordered-writer.ts';
 
@@ -99,56 +87,6 @@ export function isOneValue({ start, end }: KeyInterval): boolean {
   return reader.position === start.length;
 }
 
-/** The strings that begin with a digit, as every time does. */
-const DIGIT_STRINGS: KeyInterval = {
-  start: Uint8Array.of(Tag.string, 0x30),
-  end: Uint8Array.of(Tag.string, 0x3a),
-};
-
-/**
- * Spans in one collation that contain all values which these spans have in the other one. The date in the text of a time and that
- * of its instant differ by at most one day, so the days at both ends of a span and their outer neighbours are added.
- */
-export function toOtherCollation(spans: readonly KeyInterval[]): readonly KeyInterval[] {
-  const added = spans.flatMap((span) => {
-    if (intersectSpans(span, DIGIT_STRINGS) === undefined || isOtherString(span)) return [];
-    const [first, last] = [findDay(span.start.subarray(0, 1 + DATE_CHARS)), findDay(span.end) - 1];
-    const days = first > last ? [] : [first - 1, first, last, last + 1];
-    return days.filter(isCollatedDay).map((day) => spanOfPrefix(toDayPrefix(day).slice()));
-  });
-  return added.length === 0 ? spans : joinSpans([...spans, ...added]);
-}
-
-/** Whether the span has only one string, which is neither a time nor the key of one. */
-function isOtherString(span: KeyInterval): boolean {
-  if (!isOneValue(span)) return false;
-  const text = keyText(span.start.subarray(1, -2));
-  return parseInstant(text) === undefined && !/^.{10}T.{12}Z[\x80-\x89]*$/.test(text);
-}
-
-function isCollatedDay(day: number): boolean {
-  return day >= FIRST_DAY - 1 && day <= LAST_DAY + 1;
-}
-
-const dayPrefix = new Uint8Array(1 + DATE_CHARS).fill(Tag.string);
-
-/** The beginning of all strings with a date. It is valid until the next call. */
-function toDayPrefix(day: number): Uint8Array {
-  writeDay(dayPrefix, 1, day);
-  return dayPrefix;
-}
-
-/** The first day whose prefix is not less than the bound; one after the last day if there is none. */
-function findDay(bound: Uint8Array): number {
-  let [low, high] = [FIRST_DAY - 1, LAST_DAY + 2];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (compareBytes(toDayPrefix(middle), bound) >= 0) high = middle;
-    else low = middle + 1;
-  }
-  return low;
-}
-
 /** All entries that begin with `prefix`, whether a value or the key of a row follows it. */
 export function entriesWithPrefix(prefix: Uint8Array): KeyInterval {
   return { start: prefix, end: prefixEnd(prefix) ?? LAST };
@@ -191,3 +129,6 @@ export function rowsIn(prefix: Uint8Array, { start, end }: KeyInterval, descendi
   };
   return { start: isOpen ? all.start : behind(end), end: behind(start) };
 }
+
+/** In the collation `time`: the values that are neither null nor missing, whether or not they are times. */
+export const PRESENT_TIMES: KeyInterval = { start: Uint8Array.of(Tag.null), end: LAST };

@@ -41,7 +41,7 @@ export class UniqueValues {
   constructor(index: IndexDefinition, paths: IndexedPaths = new IndexedPaths([index])) {
     this.#paths = paths;
     this.#fields = paths.numberFields(index.fields);
-    this.#collations = index.fields.map(({ collation = 'default' }) => collation);
+    this.#collations = index.fields.map(({ collation = 'binary' }) => collation);
     this.#includes = compileRowFilter(index.where, paths);
   }
 
@@ -98,7 +98,10 @@ export class UniqueValues {
     const writer = this.#writer;
     writer.clear();
     writer.value(document, start, false, end, collation);
-    return shorten(writer.view());
+    // Values that are no times are not equal to each other.
+    return collation === 'time' && writer.view()[0] === Tag.null
+      ? this.#value(document, start, end, 'binary')
+      : shorten(writer.view());
   }
 }
 

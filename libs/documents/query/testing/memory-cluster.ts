@@ -1,23 +1,15 @@
+import type { Row } from '@holdfast/expression';
 import type { IndexFields } from '@holdfast/index';
-import {
-  type Clock,
-  compareBytes,
-  EMPTY_BYTES,
-  type KeyspaceId,
-  type RangeId,
-  revision,
-  utf8,
-} from '@holdfast/io';
+import { type Clock, compareBytes, EMPTY_BYTES, type KeyspaceId, type RangeId, revision, utf8 } from '@holdfast/io';
 import type { Operation, OpResult, RangePart, Transport } from '@holdfast/transport';
 import { HoldfastError } from '@holdfast/wire';
+import { planStatement } from '../src/change/plan-statement.ts';
 import { QueryCoordinator } from '../src/coordinator/query-coordinator.ts';
 import type { StatementPage, StatementRequest } from '../src/coordinator/statement.ts';
-import type { Row } from '../src/evaluate/row-view.ts';
 import { AccessGoneError, SelectRunner } from '../src/execute/page.ts';
 import { encodePageAnswer } from '../src/message/page-response.ts';
-import { decodeQueryRequest, parseBindings } from '../src/message/query-request.ts';
+import { decodeQueryRequest } from '../src/message/query-request.ts';
 import { explainPlan } from '../src/plan/explain.ts';
-import { planStatement } from '../src/plan/plan-statement.ts';
 import { checkLookup } from '../src/plan/table-plan.ts';
 import { MemorySource } from './memory-source.ts';
 import { NOW_MS } from './run-query.ts';

@@ -1,6 +1,6 @@
-import { compareBytes } from '@holdfast/io';
+import type { Row } from '@holdfast/expression';
 import { EntryMaker, type IndexDefinition, type IndexFields } from '@holdfast/index';
-import type { Row } from '../src/evaluate/row-view.ts';
+import { compareBytes } from '@holdfast/io';
 import type { EntryCursor, RowCursor, Source } from '../src/execute/source.ts';
 import type { PlanningContext, UsableIndex } from '../src/plan/path-types.ts';
 import type { KeyStatistics } from '../src/plan/statistics.ts';

@@ -1,12 +1,9 @@
+import { buildNewDocument, FieldError, Pacer, type Row, valueOfJson } from '@holdfast/expression';
 import { decodeUtf8, type KeyInterval, utf8 } from '@holdfast/io';
-import { buildNewDocument, readFoundRow } from '../src/change/row-change.ts';
-import { FieldError } from '../src/change/set-field.ts';
-import { type Place, gather } from '../src/execute/gather.ts';
+import { type PlannedStatement, planStatement } from '../src/change/plan-statement.ts';
+import { readFoundRow } from '../src/change/row-change.ts';
+import { gather, type Place } from '../src/execute/gather.ts';
 import { SelectRunner } from '../src/execute/page.ts';
-import type { Row } from '../src/evaluate/row-view.ts';
-import { type PlannedStatement, planStatement } from '../src/plan/plan-statement.ts';
-import { valueOfJson } from '../src/value/value.ts';
-import { Pacer } from '../src/execute/pacer.ts';
 import type { MemorySource } from './memory-source.ts';
 
 export const NOW_MS = Date.UTC(2026, 11, 18);

@@ -13,9 +13,13 @@ export type PathStep = string | number | true;
  * The {@link JsonType}s that the value at a path can have in a valid document; 0: it cannot exist. The answer may have types
  * that other keywords exclude, but never lacks one. The work is bounded.
  *
- * @param otherThan a checked format: strings that must have it are left out
+ * @param otherThan checked formats: strings that must have one of them are left out
  */
-export function findPossibleTypes(root: SchemaNode, path: readonly PathStep[], otherThan?: string): number {
+export function findPossibleTypes(
+  root: SchemaNode,
+  path: readonly PathStep[],
+  otherThan: readonly string[],
+): number {
   const meter = new Meter();
   meter.charge(VALIDATION_STEPS_MAX - PATH_STEPS);
   const known = path.map(() => new Map<SchemaNode, number>()).concat(new Map());
@@ -25,8 +29,7 @@ export function findPossibleTypes(root: SchemaNode, path: readonly PathStep[], o
     if (types !== undefined) return types;
     types = node.values.reduce((all, values) => all & values.types, node.types);
     if (
-      otherThan !== undefined &&
-      node.patterns.some(({ pattern }) => pattern.source === FORMATS.get(otherThan))
+      otherThan.some((format) => node.patterns.some(({ pattern }) => pattern.source === FORMATS.get(format)))
     )
       types &= ~JsonType.string;
     if (depth < path.length) {
@@ -77,4 +80,16 @@ function listElementSchemas(
 ): readonly (SchemaNode | undefined)[] {
   const { prefix = [], items } = array ?? {};
   return index === true || index < 0 ? [...prefix, items] : [prefix.at(index) ?? items];
+}
+
+/** Whether `properties` or `required` names a member of the document, in the schema or in one that applies in its place. */
+export function declaresMember(root: SchemaNode, name: Uint8Array): boolean {
+  const nodes = new Set([root]);
+  for (const { object, applicators } of nodes) {
+    if (object?.properties?.get(name) !== undefined) return true;
+    const { allOf = [], anyOf = [], oneOf = [], whenTrue, whenFalse } = applicators ?? {};
+    for (const node of [...allOf, ...anyOf, ...oneOf, whenTrue, whenFalse])
+      if (node !== undefined) nodes.add(node);
+  }
+  return false;
 }

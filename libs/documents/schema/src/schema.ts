@@ -87,10 +87,23 @@ export class Schema {
    * The `JsonType`s that the value at a path can have in a valid document; 0 if it cannot exist.
    *
    * @param path names of members, indexes of elements, and `true` for any element
-   * @param otherThan a checked format, such as `date-time`: strings that must have it are left out
+   * @param otherThan checked formats, such as `date-time`: strings that must have one of them are left out
    */
-  findTypes(path: readonly PathStep[], otherThan?: string): number {
+  findTypes(path: readonly PathStep[], ...otherThan: readonly string[]): number {
     return findPossibleTypes(this.#root, path, otherThan);
+  }
+
+  /** Whether the value at a path is declared as a `date` or a `date-time`. Null can be an alternative, but no other type or string. */
+  isTime(path: readonly PathStep[]): boolean {
+    const types = this.findTypes(path);
+    // `format` without `type` declares a time too, although it lets other types pass.
+    if (types !== ANY_TYPE && (types & ~JsonType.null) !== JsonType.string) return false;
+    return (this.findTypes(path, 'date', 'date-time') & JsonType.string) === 0;
+  }
+
+  /** Whether it names this member of the document. */
+  declares(member: string): boolean {
+    return declaresMember(this.#root, utf8(member));
   }
 
   #validateKey(json: Uint8Array, rowKey: Uint8Array | undefined, meter: Meter): Violation | undefined {

@@ -1,6 +1,7 @@
 import { type Client, StatementError } from '@holdfast/client';
 import { base64Url, EMPTY_BYTES, fromBase64, fullJitterMs, type KeyspaceId, type Random } from '@holdfast/io';
-import { type ChangeOutline, CostError, outlineChange, QueryError, QueryRequestError } from '@holdfast/query';
+import { type ChangeOutline, outlineChange, QueryError, QueryRequestError } from '@holdfast/query';
+import { CostError } from '@holdfast/expression';
 import { badRequest, type ErrorCode, HoldfastError, keyspaceNotFound } from '@holdfast/wire';
 import { type Batch, BatchFinder } from './batch-finder.ts';
 import { type Checkpoint, type Effects, formatKey } from './checkpoint.ts';

@@ -1,5 +1,6 @@
 import { base64Url, pureKernels, utf8 } from '@holdfast/io';
-import { CostError, parseIndexStatement, QueryError, type Token, tokenize } from '@holdfast/query';
+import { CostError } from '@holdfast/expression';
+import { parseIndexStatement, QueryError, type Token, tokenize } from '@holdfast/query';
 import { badRequest, HoldfastError } from '@holdfast/wire';
 import { checkChange } from './batches.ts';
 import { type KeyspaceStatement, parseKeyspaceStatement } from './keyspace-statement.ts';

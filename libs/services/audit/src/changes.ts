@@ -2,7 +2,6 @@
  * Describes the writes to the system keyspace. A write is recorded unless it is listed as bookkeeping, so a new kind of record is
  * audited without a change here. Only listed members are copied, so a new member with a secret is not.
  */
-import { splitIndexFields } from '@holdfast/catalog';
 import { decodeJsonObject, keyText } from '@holdfast/io';
 import type { RequestedStep } from '@holdfast/transport';
 import { isInternalKeyspace, OpKind } from '@holdfast/wire';
@@ -78,7 +77,7 @@ const KINDS: Readonly<Record<string, Describe>> = {
     const change =
       state === 'dropping' ? 'delete' : state === 'defining' && verb === 'update' ? 'rebuild' : verb;
     // Fields name members of documents. Only the condition of a partial index can contain values.
-    const { fields, where } = splitIndexFields(toArray(json['fields']).map(String));
+    const [fields, where] = [toArray(json['fields']).map(String), json['where']];
     return {
       action: `index.${change}`,
       resource: index,

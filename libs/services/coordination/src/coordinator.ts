@@ -59,6 +59,7 @@ export class Coordinator implements Coordination {
   constructor(
     transport: Transport,
     keyspaces: InternalKeyspaces,
+    schemas: SchemaCatalog,
     random: Random,
     kernels: Kernels = pureKernels,
   ) {
@@ -70,7 +71,7 @@ export class Coordinator implements Coordination {
     this.changeLogs = new ChangeLogs(this.#directory, (keyspace, options, request) =>
       this.#run([{ keyspace }], options, request),
     );
-    this.#feeds = new Feeds(this.#directory);
+    this.#feeds = new Feeds(this.#directory, schemas);
     this.#leases = new Leases(this.#directory);
     this.#locks = new Locks(this.#directory, this.#leases, random);
     this.#queues = new Queues(transport, this.#directory, random);
@@ -188,6 +189,18 @@ export class Coordinator implements Coordination {
     return this.#run([request], options, async (call) => ({
       deleted: await this.#feeds.delete(request, call),
     }));
+  }
+
+  /** For a change of a schema: the name of a feed whose condition would mean something else with these types. */
+  async findRetypedFeed(
+    keyspace: string,
+    types: FieldTypes,
+    { deadlineMs, signal }: CallOptions,
+  ): Promise<string | undefined> {
+    if (!(await this.#keyspaces.hasCompanion(keyspace, { deadlineMs, signal }))) return undefined;
+    return this.#run([{ keyspace }], { deadlineMs, signal }, (call) =>
+      this.#feeds.findRetyped(keyspace, types, call),
+    );
   }
 
   listFeeds(...[request, options]: Parameters<Coordination['listFeeds']>): Result<'listFeeds'> {

@@ -1,6 +1,6 @@
 import type { Buggify, Disk, Kernels, MachineClock, Network, Random } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
-import type { Pacing } from '@holdfast/query';
+import type { Pacing } from '@holdfast/expression';
 import type { NodeSelf } from './peers/handshake-self.ts';
 import type { HybridClock } from './time/hybrid-clock.ts';
 import type { NodeTime } from './time/node-time.ts';

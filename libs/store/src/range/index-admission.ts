@@ -1,5 +1,5 @@
 import type { Tree } from '@holdfast/lsm';
-import type { Pacing } from '@holdfast/query';
+import type { Pacing } from '@holdfast/expression';
 import { IndexCosts } from './index-costs.ts';
 import type { RangeIndex } from './state/indexes/range-index.ts';
 

@@ -1,14 +1,8 @@
 import { briefBytes, BytesMap, EMPTY_BYTES } from '@holdfast/io';
-import {
-  computingSteps,
-  EntryMaker,
-  type IndexDefinition,
-  IndexedPaths,
-  ORDERED_BYTES_MAX,
-} from '@holdfast/index';
+import { computingSteps, EntryMaker, type IndexDefinition, IndexedPaths, ORDERED_BYTES_MAX } from '@holdfast/index';
 import { Char } from '@holdfast/json';
 import type { Tree } from '@holdfast/lsm';
-import { createDocumentBudget, type Pacing } from '@holdfast/query';
+import { createDocumentBudget, type Pacing } from '@holdfast/expression';
 import { OpKind, type Transaction, type TransactionStep, VALUE_BYTES_MAX } from '@holdfast/wire';
 import { patchDocument } from './state/writes/document-work.ts';
 import type { PlannedWrite } from './state/writes/planned-write.ts';

@@ -1,6 +1,6 @@
 import { assert, type RangeId } from '@holdfast/io';
 import { CorruptionError, type Tree } from '@holdfast/lsm';
-import type { Pacing } from '@holdfast/query';
+import type { Pacing } from '@holdfast/expression';
 import { createConfState, type HardState, Raft } from '@holdfast/raft';
 import { GroupLog } from '../log/group-log.ts';
 import { RecoveredGroup } from '../log/recovered-group.ts';

@@ -1,6 +1,7 @@
 import { asError, utf8 } from '@holdfast/io';
 import { stringifyExactJson } from '@holdfast/json';
-import { checkPatch, encodeFieldCondition } from '@holdfast/query';
+import { checkPatch } from '@holdfast/expression';
+import { encodeFieldCondition } from '@holdfast/query';
 import type { RequestedStep } from '@holdfast/transport';
 import { badRequest, toPatchFlags } from '@holdfast/wire';
 import type { FieldCondition, PatchStepOptions } from './options.ts';

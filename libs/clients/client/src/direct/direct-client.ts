@@ -74,6 +74,7 @@ export class DirectClient extends Client {
   readonly replicas: Replicas;
   readonly #world: Pick<ClientOptions, 'clock' | 'random'>;
   readonly #schemaAdmin: SchemaAdmin;
+  readonly #indexAdmin: IndexAdmin;
   readonly #transport: Transport;
   readonly #coordinator: Coordinator;
   readonly #keyspaceAdmin: KeyspaceAdmin;
@@ -82,9 +83,12 @@ export class DirectClient extends Client {
 
   constructor(options: ClientOptions) {
     const { clock, random } = options;
-    const { transport, coordinator, keyspaceAdmin } = createPipeline(options);
+    const { transport, coordinator, keyspaceAdmin, schemas } = createPipeline(options);
     const indexAdmin = new IndexAdmin(transport, keyspaceAdmin);
-    const schemaAdmin = new SchemaAdmin(transport, keyspaceAdmin);
+    const schemaAdmin = new SchemaAdmin(transport, keyspaceAdmin, {
+      cache: schemas,
+      findRetypedFeed: (...request) => coordinator.findRetypedFeed(...request),
+    });
     const recordedCalls = new RecordedCalls(transport, options.kernels ?? pureKernels);
     super({
       transport,
@@ -96,7 +100,7 @@ export class DirectClient extends Client {
       statements: new IndexStatements(
         new QueryCoordinator(transport, clock, {
           indexes: new CachedGlobalIndexes(transport),
-          fields: schemaAdmin.fields,
+          schemas,
         }),
         indexAdmin,
         recordedCalls,
@@ -106,6 +110,7 @@ export class DirectClient extends Client {
     });
     this.replicas = checked(new Replicas(transport), REPLICAS);
     this.#schemaAdmin = schemaAdmin;
+    this.#indexAdmin = indexAdmin;
     this.#world = { clock, random };
     this.#transport = transport;
     this.#coordinator = coordinator;
@@ -122,6 +127,11 @@ export class DirectClient extends Client {
   /** For the tables of DynamoDB. @internal */
   get schemaAdmin(): Pick<SchemaAdmin, 'enforceKey'> {
     return this.#schemaAdmin;
+  }
+
+  /** For restores. @internal */
+  get indexAdmin(): Pick<IndexAdmin, 'createStaged'> {
+    return this.#indexAdmin;
   }
 
   /** For restores and the purger. @internal */

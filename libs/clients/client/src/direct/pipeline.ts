@@ -20,6 +20,7 @@ export interface Pipeline {
   readonly transport: Transport;
   readonly coordinator: Coordinator;
   readonly keyspaceAdmin: KeyspaceAdmin;
+  readonly schemas: SchemaCache;
 }
 
 /**
@@ -28,19 +29,22 @@ export interface Pipeline {
  * 1. {@link CoordinatingTransport} compiles a write with a lease, a fence or messages to a transaction.
  * 2. {@link AuditingTransport} adds an entry of the audit log to a write of system records.
  * 3. {@link IdempotentWrites} gives a write its idempotency key. It must see the transaction that the write has become.
- * 4. {@link Engine} finds the node, sends the operation and retries it.
+ * 4. {@link ConditionCompiler} replaces the text of each condition on fields by its program.
+ * 5. {@link Engine} finds the node, sends the operation and retries it.
  */
 export function createPipeline(options: ClientOptions): Pipeline {
   const { random, kernels, auditOrigin, exactlyOnce = false } = options;
   const engine = createEngine(options);
-  const idempotent = new IdempotentWrites(engine, random, exactlyOnce ? joinsSession : undefined);
-  const sending = exactlyOnce ? idempotent : engine;
+  const schemas = new SchemaCache(engine);
+  const compiling = new ConditionCompiler(engine, schemas, kernels ?? pureKernels);
+  const idempotent = new IdempotentWrites(compiling, random, exactlyOnce ? joinsSession : undefined);
+  const sending = exactlyOnce ? idempotent : compiling;
   const audited = auditOrigin === undefined ? sending : new AuditingTransport(sending, auditOrigin);
   // Its own writes are always applied once, and none of them is a system record.
-  const coordinator = new Coordinator(idempotent, new KeyspaceAdmin(audited), random, kernels);
+  const coordinator = new Coordinator(idempotent, new KeyspaceAdmin(audited), schemas, random, kernels);
   const transport = new CoordinatingTransport(audited, coordinator);
   // Unlike that of the coordinator, this one can check fences.
-  return { transport, coordinator, keyspaceAdmin: new KeyspaceAdmin(transport) };
+  return { transport, coordinator, schemas, keyspaceAdmin: new KeyspaceAdmin(transport) };
 }
 
 function createEngine(options: ClientOptions): Engine {

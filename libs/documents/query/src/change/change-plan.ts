@@ -1,15 +1,9 @@
-import {
-  type ChangeStatement,
-  type Expression,
-  KEY_BYTES,
-  LEASE_ID,
-  type SelectItem,
-} from '../language/ast.ts';
+import { type Change, type Expression, type FieldChanges, KEY_BYTES, LEASE_ID } from '@holdfast/expression';
+import type { ChangeStatement, SelectItem } from '../language/ast.ts';
 import { QueryError } from '../language/query-error.ts';
 import { planSelect, type RowsPlan } from '../plan/select-plan.ts';
 import { Insertion } from './insertion.ts';
 import { Returning } from './returning.ts';
-import type { FieldChanges } from './row-change.ts';
 
 /**
  * A change as a query for its rows. Each result has the revision of the row, so that the write can require it, and for an
@@ -18,6 +12,8 @@ import type { FieldChanges } from './row-change.ts';
 export interface ChangePlan extends FieldChanges {
   readonly plan: RowsPlan;
   readonly insertion?: Insertion | undefined;
+  /** What the ranges evaluate after a conflict. An `INSERT` that updates nothing needs none, because its conflicts do not recur. */
+  readonly change?: Change | undefined;
   /** Why the query of an INSERT has given no rows. It is thrown only after the records of earlier requests have been read. */
   readonly sourceError?: Error;
   readonly returning?: Returning | undefined;
@@ -80,6 +76,8 @@ export function planChange(text: string, statement: ChangeStatement): ChangePlan
     removals,
     insertion,
     returning,
+    change:
+      kind === 'insert' ? insertion?.change : { kind, where, orderBy: select.orderBy, assignments, removals },
     mustBeAtomic: insertion !== undefined || returning !== undefined || limit !== undefined,
   };
 }

@@ -1,10 +1,7 @@
-import { FieldList, RowView } from '../evaluate/row-view.ts';
+import { type Expression, FieldList, findExpression, type Pacing, RowView, stepsOfExpressions } from '@holdfast/expression';
 import { compileColumns, objectText } from '../execute/page.ts';
-import type { Pacing } from '../execute/pacer.ts';
-import { type ChangeStatement, type Expression, type SelectItem, UNNEST_VARIABLES } from '../language/ast.ts';
-import { findExpression } from '../language/operands.ts';
+import type { ChangeStatement, SelectItem } from '../language/ast.ts';
 import { QueryError } from '../language/query-error.ts';
-import { stepsOfExpressions } from '../plan/statement-steps.ts';
 import { type FoundRow, toRow } from './row-change.ts';
 
 /** The columns of RETURNING. They are computed where the new documents are built, not in the ranges. */
@@ -30,10 +27,7 @@ export class Returning {
       find((part) => part.kind === 'aggregate'),
       'RETURNING is computed for each row: no aggregates',
     );
-    refuse(
-      find((part) => part.kind === 'variable' && part.variable < UNNEST_VARIABLES),
-      'RETURNING shows the row that was written, and cannot use excluded',
-    );
+
     if (kind === 'insert')
       refuse(
         find((part) => part.kind === 'column' && part.name === '_expires_at'),

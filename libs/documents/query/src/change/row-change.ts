@@ -1,9 +1,7 @@
+import type { Row } from '@holdfast/expression';
+import { FieldReader } from '@holdfast/index';
 import { decodeUtf8, EMPTY_BYTES, utf8 } from '@holdfast/io';
-import { FieldReader, formatPath, type JsonPath } from '@holdfast/index';
 import { parseBytes } from '../message/query-request.ts';
-import type { Row } from '../evaluate/row-view.ts';
-import type { Pacing } from '../execute/pacer.ts';
-import { FieldError, removeField, setField } from './set-field.ts';
 
 /** One row of a change, as the query returned it. */
 export interface FoundRow {
@@ -20,18 +18,8 @@ export interface FoundRow {
   readonly values: readonly string[];
 }
 
-/** The fields that an UPDATE sets, in the order of {@link FoundRow.values}, and those that it removes. */
-export interface FieldChanges {
-  readonly assignments: readonly JsonPath[];
-  readonly removals: readonly JsonPath[];
-}
-
 /** The row is an object, and a new value is in an array. */
 const ENVELOPE_LEVELS = 2;
-/** The steps to prepare the search of a document, whatever its size, for each step of each prefix of a path. */
-const SEARCH_STEPS = 1000;
-/** An assignment searches the document and copies it. */
-const BYTE_STEPS = 2;
 const HEAD = ['_key', '_revision', '_content_type', '_expires_at', 'lease'];
 
 /**
@@ -63,33 +51,6 @@ export function readFoundRow(text: string, assignments: number): FoundRow {
 }
 
 const decodeText = (bytes: Uint8Array): string => decodeUtf8(bytes) ?? 'null';
-
-/** Applies the changes to the document of a row, with pauses between them. @throws FieldError, and what `checkDeadline` throws */
-export async function buildNewDocument(
-  { document, values }: Pick<FoundRow, 'document' | 'values'>,
-  { assignments, removals }: FieldChanges,
-  pacing: Pacing,
-  checkDeadline?: () => void,
-): Promise<Uint8Array> {
-  const texts = values.map((value, i) => {
-    if (value.startsWith('[')) return value.slice(1, -1);
-    throw new FieldError(
-      `${formatPath(assignments[i]) || '_value'} cannot be set: ${JSON.parse(value) as string}`,
-    );
-  });
-  let changed = document;
-  for (const [i, path] of assignments.entries()) {
-    if (pacing.isOver) await pacing.wait().then(checkDeadline);
-    pacing.charge(SEARCH_STEPS * path.length ** 2 + BYTE_STEPS * changed.length);
-    changed = utf8(setField(changed, path, texts[i]));
-  }
-  for (const path of removals) {
-    if (pacing.isOver) await pacing.wait().then(checkDeadline);
-    pacing.charge(SEARCH_STEPS * path.length + 2 * BYTE_STEPS * changed.length);
-    changed = removeField(changed, path);
-  }
-  return changed;
-}
 
 /** A row as the input of expressions. */
 export function toRow({ document, ...columns }: Omit<FoundRow, 'values'>): Row {

@@ -1,11 +1,9 @@
-import { compareBytes, type KeyInterval, keyText, utf8 } from '@holdfast/io';
+import { buildNewDocument, CostError, FieldError, type Pacing } from '@holdfast/expression';
+import { keyText, utf8 } from '@holdfast/io';
 import { HoldfastError, isJsonType, VALUE_BYTES_MAX } from '@holdfast/wire';
-import type { Pacing } from '../execute/pacer.ts';
-import type { PlannedStatement } from '../plan/plan-statement.ts';
-import { CostError } from '../value/cost-error.ts';
 import type { Insertion } from './insertion.ts';
-import { buildNewDocument, type FoundRow, readFoundRow } from './row-change.ts';
-import { FieldError } from './set-field.ts';
+import type { PlannedStatement } from './plan-statement.ts';
+import { type FoundRow, readFoundRow } from './row-change.ts';
 
 const JSON_TYPE = 'application/json';
 
@@ -117,13 +115,6 @@ function listInserted(
 
 /** Whether the caller may write this row. It reports a denial, so call it only for a row that is to be written. */
 export type PermitWrite = (key: Uint8Array) => boolean;
-
-/** @param intervals undefined = all keys */
-export function isAmong(key: Uint8Array, intervals: readonly KeyInterval[] | undefined): boolean {
-  const contains = ({ start, end }: KeyInterval): boolean =>
-    compareBytes(start, key) <= 0 && (end.length === 0 || compareBytes(key, end) < 0);
-  return intervals?.some(contains) ?? true;
-}
 
 /** The failure of a row in the terms of the API. @throws errors that are not caused by the row */
 export function toRowError(error: unknown): HoldfastError {

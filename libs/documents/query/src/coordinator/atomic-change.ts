@@ -1,41 +1,16 @@
-import {
-  type Cancel,
-  EMPTY_BYTES,
-  equalBytes,
-  fullJitterMs,
-  type KeyInterval,
-  keyText,
-  Prng,
-  type Revision,
-  sleep,
-} from '@holdfast/io';
+import { ATOMIC_ROWS_MAX, CostError, MUST_MATCH, toGuard } from '@holdfast/expression';
+import { type Cancel, EMPTY_BYTES, equalBytes, fullJitterMs, type KeyInterval, keyText, Prng, type Revision, sleep } from '@holdfast/io';
 import { asIs, execute, type OpResult } from '@holdfast/transport';
-import {
-  type ErrorCode,
-  HoldfastError,
-  type OperationRecord,
-  OpKind,
-  readFailedStep,
-  readTransactionAnswer,
-  TRANSACTION_BYTES_MAX,
-  TRANSACTION_KEY_BYTES_MAX,
-} from '@holdfast/wire';
+import { type ErrorCode, HoldfastError, type OperationRecord, OpKind, readFailedStep, readTransactionAnswer, TRANSACTION_BYTES_MAX, TRANSACTION_KEY_BYTES_MAX } from '@holdfast/wire';
+import type { PinnedBindings } from '../bind/bindings.ts';
+import type { PlannedStatement } from '../change/plan-statement.ts';
 import { buildWrites, type RowFailure, type RowWrite, toRowError } from '../change/row-writes.ts';
 import { RESULT_CHARS_ENOUGH, ROW_CHARS_MAX } from '../execute/result-size.ts';
-import { ATOMIC_ROWS_MAX } from '../language/change-parser.ts';
-import type { PlannedStatement } from '../plan/plan-statement.ts';
-import { CostError } from '../value/cost-error.ts';
 import { type ChangingStatement, describeFailures, spanOfKey } from './change-page.ts';
-import {
-  type GuardedKey,
-  isEvaluatedResult,
-  listEvaluatedWrites,
-  toEvaluatedOperation,
-} from './evaluated-write.ts';
-import type { TransactionView } from './transaction-view.ts';
-import { MUST_MATCH, toGuard } from '../patch/statement-patch.ts';
-import type { ChangedRows } from './statement.ts';
+import { type GuardedKey, isEvaluatedResult, listEvaluatedWrites, toEvaluatedOperation } from './evaluated-write.ts';
 import type { Intent, PageResult, SelectedRows } from './statement-record.ts';
+import type { ChangedRows } from './statement.ts';
+import type { TransactionView } from './transaction-view.ts';
 import { toOperation } from './write-operation.ts';
 
 /** Longest delay between two attempts, in milliseconds. */
@@ -55,8 +30,7 @@ const EVALUATION_ERRORS: ReadonlySet<ErrorCode> = new Set([
 /** The results of the query of a change at one revision. */
 export interface Selection {
   readonly planned: PlannedStatement;
-  /** The time with which it was planned. */
-  readonly nowMs: number;
+  readonly pinned: PinnedBindings;
   readonly revision: Revision;
   readonly rows: readonly string[];
   /** The order key of each row. */
@@ -124,8 +98,8 @@ export class AtomicChange {
   }
 
   intentFor(selection: Selection): Intent {
-    const { revision, nowMs } = selection;
-    return { isAtomic: this.#mustBeAtomic || fits(selection), revision, nowMs };
+    const { revision, pinned } = selection;
+    return { isAtomic: this.#mustBeAtomic || fits(selection), revision, pinned };
   }
 
   /**
@@ -160,7 +134,7 @@ export class AtomicChange {
   }
 
   async #attempt(selection: Selection, attempt: number): Promise<AttemptResult> {
-    const { request, planned, readable } = this.#statement;
+    const { planned, readable } = this.#statement;
     const prepared = await this.#prepare(selection);
     if ('excess' in prepared) return prepared;
     const { writes, failures } = prepared;
@@ -171,7 +145,7 @@ export class AtomicChange {
       const isRowByRow = this.#transaction.isReadCommitted && planned.mustBeAtomic !== true;
       const guarded = writes.map(({ key }) => ({ key, guard: MUST_MATCH }));
       const steps = isRowByRow
-        ? toEvaluatedOperation(request, selection, guarded)?.transaction.success
+        ? toEvaluatedOperation(selection.planned, guarded)?.transaction.success
         : undefined;
       this.#transaction.buffer(planned.plan.keyspace, writes, steps);
       return changedAll(writes.length, selection.revision, rows);
@@ -180,7 +154,7 @@ export class AtomicChange {
     if (planned.insertion === undefined && planned.plan.limit === undefined)
       this.#keys = writes.map(({ key }) => spanOfKey(key));
     const evaluated = isEvaluated(attempt)
-      ? toEvaluatedOperation(request, selection, listGuardedKeys(selection, writes))
+      ? toEvaluatedOperation(selection.planned, listGuardedKeys(selection, writes))
       : undefined;
     const result = await this.#send(evaluated ?? toOperation(writes), attempt);
     const wasEvaluated = evaluated !== undefined;

@@ -1,6 +1,6 @@
+import { Pacer } from '@holdfast/expression';
 import { FieldReader } from '@holdfast/index';
 import { expect, it, vi } from 'vitest';
-import { Pacer } from '../execute/pacer.ts';
 import { changePage, type ChangingStatement } from './change-page.ts';
 
 it('scans each row once, also when the response names it as failed', async () => {

@@ -1,23 +1,13 @@
-import {
-  base64Url,
-  type Clock,
-  decodeUtf8,
-  EMPTY_BYTES,
-  type KeyInterval,
-  type KeyspaceId,
-  keySuccessor,
-  utf8,
-} from '@holdfast/io';
+import { buildNewDocument, isAmong, MUST_MATCH, type Pacing } from '@holdfast/expression';
+import { base64Url, type Clock, decodeUtf8, EMPTY_BYTES, type KeyInterval, type KeyspaceId, keySuccessor, utf8 } from '@holdfast/io';
 import { type ConflictQueues, execute, type Operation, type Transport } from '@holdfast/transport';
 import { Condition, HoldfastError, OpKind, type UniqueValueConflict } from '@holdfast/wire';
-import { isAmong, type PermitWrite, ROW_STEPS, type RowFailure, toRowError } from '../change/row-writes.ts';
-import { type FoundRow, buildNewDocument, readFoundRow } from '../change/row-change.ts';
-import type { Pacing } from '../execute/pacer.ts';
-import type { PlannedStatement } from '../plan/plan-statement.ts';
-import { type ChangedRows, FAILED_ROWS_MAX, type FailedRow, type StatementRequest } from './statement.ts';
-import type { StatementRecord } from './statement-record.ts';
+import type { PlannedStatement } from '../change/plan-statement.ts';
+import { type FoundRow, readFoundRow } from '../change/row-change.ts';
+import { type PermitWrite, ROW_STEPS, type RowFailure, toRowError } from '../change/row-writes.ts';
 import { toEvaluatedOperation } from './evaluated-write.ts';
-import { MUST_MATCH } from '../patch/statement-patch.ts';
+import type { StatementRecord } from './statement-record.ts';
+import { type ChangedRows, FAILED_ROWS_MAX, type FailedRow, type StatementRequest } from './statement.ts';
 import { keepLifetime } from './write-operation.ts';
 
 /** Maximum number of attempts to change a row that other clients change at the same time. */
@@ -35,8 +25,7 @@ export interface ChangingStatement {
   /** Undefined without an idempotency key. */
   readonly record: StatementRecord | undefined;
   readonly planned: PlannedStatement;
-  /** The time with which it was planned. */
-  readonly nowMs: number;
+
   readonly keyspace: string | KeyspaceId;
   /** The keyspace in which the rows were found. They are not written to another one with its name. */
   readonly keyspaceId: number;
@@ -193,8 +182,7 @@ class RowChange {
       planned.kind === 'delete' ? undefined : await buildNewDocument(row, planned, pacing, checkDeadline);
     const deadlineMs = Math.max(1, endsAtMs - clock.monotonicMs());
     const call = { keyspace, keyspaceId, idempotencyKey, tenant, deadlineMs };
-    const evaluated =
-      isEvaluated && toEvaluatedOperation(request, this.#statement, [{ key: row.key, guard: MUST_MATCH }]);
+    const evaluated = isEvaluated && toEvaluatedOperation(planned, [{ key: row.key, guard: MUST_MATCH }]);
     if (evaluated) return { ...evaluated, ...call };
     const common = { ...call, key: row.key, condition: Condition.revisionEquals, revision: row.revision };
     if (value === undefined) return { kind: OpKind.delete, ...common };

@@ -1,27 +1,17 @@
+import { CostError, JsonText } from '@holdfast/expression';
 import { assert, type Revision } from '@holdfast/io';
 import { revisionRefusal } from '@holdfast/transport';
-import { HoldfastError, userKeyspace } from '@holdfast/wire';
-import type { ParsedQuery, Subquery } from '../language/ast.ts';
-import type { Bindings } from '../language/expression-parser.ts';
-import { parseQuery } from '../language/parse-query.ts';
+import { HoldfastError } from '@holdfast/wire';
+import { planStatement } from '../change/plan-statement.ts';
+import type { QueryBlock, Subquery } from '../language/ast.ts';
 import { QueryError } from '../language/query-error.ts';
-import { cutOut } from '../language/subqueries.ts';
-import { TEXT_STEPS } from '../language/token-stream.ts';
 import type { PlanStep } from '../plan/explain.ts';
 import { planJoin } from '../plan/join-plan.ts';
-import { planParsed } from '../plan/plan-statement.ts';
 import type { SelectPlan } from '../plan/select-plan.ts';
-import { CostError } from '../value/cost-error.ts';
-import { valueOfJson } from '../value/value.ts';
 import type { Pause } from './group-checkpoint.ts';
 import { JoinRun } from './join-run.ts';
-import {
-  createPause,
-  KeyspaceReader,
-  readResultPage,
-  type RequestScope,
-  toPageResources,
-} from './keyspace-reader.ts';
+import { createPause, KeyspaceReader, readResultPage, type RequestScope, toPageResources } from './keyspace-reader.ts';
+import { bindPaced, type PreparedStatement, toBindings } from './prepared-statement.ts';
 import type { SelectPage } from './result-page.ts';
 import { encodeStatementCursor, type ResultPosition, type StatementCursor } from './statement-cursor.ts';
 import { type StatementPage, STREAMED_ROWS_MAX } from './statement.ts';
@@ -34,10 +24,7 @@ const SUBQUERY_CHARS_MAX = 192 * 1024;
 const VALUE_STEPS = 30;
 
 /** A statement that cannot be planned before its subqueries have run, or that the ranges of one keyspace cannot execute. */
-export interface CompoundStatement {
-  readonly parsed: ParsedQuery;
-  readonly bindings: Bindings;
-}
+type CompoundStatement = Omit<PreparedStatement, 'statement'>;
 
 /** A SELECT whose subqueries have run. */
 interface Prepared {
@@ -62,16 +49,11 @@ export class CompoundRun {
   /** Those of the subqueries: see `StatementPage.reads`. */
   #reads = 0;
 
-  /** @throws HoldfastError unless the caller can read in every keyspace that the statement names */
   constructor(scope: RequestScope, statement: CompoundStatement, cursor: StatementCursor | undefined) {
     this.#scope = scope;
     this.#statement = statement;
     this.#cursor = cursor;
-    for (const [i, keyspace] of statement.parsed.keyspaces.entries()) {
-      const rows = scope.request.permit?.(keyspace, 'select') ?? {
-        keyspace: userKeyspace(keyspace),
-        keys: undefined,
-      };
+    for (const [i, [keyspace, rows]] of [...statement.granted].entries()) {
       const reader = new KeyspaceReader(scope, rows);
       reader.id = cursor?.keyspaceIds?.at(i) ?? 0;
       this.#readers.set(keyspace, reader);
@@ -80,7 +62,7 @@ export class CompoundRun {
 
   async page(): Promise<StatementPage> {
     const { request } = this.#scope;
-    const { parsed, bindings } = this.#statement;
+    const { parsed, pinned } = this.#statement;
     const refusal = revisionRefusal(request);
     if (refusal !== undefined) throw refusal;
     const readers = [...this.#readers.values()];
@@ -88,7 +70,7 @@ export class CompoundRun {
     // The clocks of the leaders differ. Only the latest of their revisions includes all acknowledged writes.
     this.#revision ||= Math.max(0, ...(await Promise.all(readers.map((reader) => reader.latestRevision()))));
     const revision = this.#revision as Revision;
-    const select = await this.#prepare(request.text, parsed);
+    const select = await this.#prepare(parsed);
     if (parsed.explain === 'plan')
       return { rows: [], revision, plan: withSubqueries(await select.explain(), select) };
     const pause =
@@ -100,7 +82,7 @@ export class CompoundRun {
         : undefined;
     const result = {
       plan: select.plan,
-      nowMs: bindings.nowMs,
+      pinned,
       isAnalyzed: parsed.explain === 'analyze',
       read: (from: ResultPosition | undefined, rowsMax: number) => select.page(from, rowsMax, pause),
     };
@@ -110,7 +92,7 @@ export class CompoundRun {
       position &&
       encodeStatementCursor(request, {
         ...position,
-        nowMs: bindings.nowMs,
+        ...pinned,
         keyspaceId: keyspaceIds.at(0) ?? 0,
         keyspaceIds,
       });
@@ -123,32 +105,34 @@ export class CompoundRun {
     };
   }
 
-  async #prepare(text: string, unbound: ParsedQuery): Promise<Prepared> {
-    const results: string[] = [];
+  async #prepare(block: QueryBlock): Promise<Prepared> {
+    const results = new Map<Subquery, JsonText>();
     const subqueries: PlanStep[] = [];
     let charsLeft = SUBQUERY_CHARS_MAX;
-    for (const subquery of unbound.subqueries) {
-      const { values, plan } = await this.#run(text, subquery, charsLeft);
+    for (const subquery of block.subqueries) {
+      const { values, plan } = await this.#run(subquery, charsLeft);
       charsLeft -= values.length;
-      results.push(values);
-      if (plan !== undefined) subqueries.push({ step: `subquery ${results.length}`, from: [plan] });
+      results.set(subquery, new JsonText(values));
+      if (plan !== undefined) subqueries.push({ step: `subquery ${results.size}`, from: [plan] });
     }
-    const parsed = results.length === 0 ? unbound : await this.#parse(text, results);
-    const { pacing, request } = this.#scope;
+    const { pacing } = this.#scope;
+    const { parsed } = this.#statement;
+    const { text } = parsed;
+    await this.#yieldTurn();
+    const { statement: bound } = await bindPaced(
+      parsed,
+      { ...toBindings(this.#statement), results },
+      pacing,
+      block,
+    );
     const revision = this.#revision;
     const isAnalyzed = this.#statement.parsed.explain === 'analyze';
-    const sent = {
-      text,
-      parameters: request.parameters,
-      nowMs: this.#statement.bindings.nowMs,
-      subqueries: results,
-    };
-    if (parsed.statement.kind === 'join') {
-      const plan = planJoin(text, parsed.statement);
+
+    if (bound.kind === 'join') {
+      const plan = planJoin(text, bound);
       pacing.charge(plan.result.steps);
       const run = new JoinRun(
         { ...this.#scope, revision, isAnalyzed, reader: (name) => this.#reader(name) },
-        sent,
         plan,
       );
       // Like any other cursor, that of a join outlives the indexes.
@@ -160,27 +144,26 @@ export class CompoundRun {
         explain: () => run.explain(),
       };
     }
-    const { plan } = planParsed(text, parsed);
+    const { plan } = planStatement(text, bound);
     pacing.charge(plan.steps);
     const reader = this.#reader(plan.keyspace);
-    const statement = { ...sent, keys: reader.rows.keys };
+    const statement = { plan, keys: reader.rows.keys };
     return {
       plan,
       subqueries,
       page: (cursor, rowsMax, pause) =>
-        reader.select(statement, plan, { isAnalyzed, pause }).page(cursor, rowsMax, revision),
-      explain: async () => (await reader.explain(statement, plan, revision)).plan,
+        reader.select(statement, { isAnalyzed, pause }).page(cursor, rowsMax, revision),
+      explain: async () => (await reader.explain(statement, revision)).plan,
     };
   }
 
   /** Runs a subquery. @returns its values as a JSON array, and with EXPLAIN its plan */
   async #run(
-    outer: string,
-    { use, at, end }: Subquery,
+    subquery: Subquery,
     charsMax: number,
   ): Promise<{ readonly values: string; readonly plan: PlanStep | undefined }> {
-    const text = cutOut(outer, { at, end });
-    const select = await this.#prepare(text, await this.#parse(text));
+    const { use, at } = subquery;
+    const select = await this.#prepare(subquery);
     const prefix = `{${JSON.stringify(select.plan.items[0].name)}:`;
     const rowsEnough = { exists: 1, value: 2, values: Number.POSITIVE_INFINITY }[use];
     const values = new Set<string>();
@@ -196,7 +179,7 @@ export class CompoundRun {
       this.#reads += page.reads;
       if (use === 'value' && rows > 1)
         throw new QueryError(
-          outer,
+          this.#statement.parsed.text,
           at,
           'this subquery stands for one value, and has several rows: add LIMIT 1, or use IN',
         );
@@ -213,20 +196,6 @@ export class CompoundRun {
       values: `[${use === 'exists' ? rows > 0 : [...values].join()}]`,
       plan: plan && withSubqueries(plan, select),
     };
-  }
-
-  /** @param results those of the subqueries, if they have run */
-  async #parse(text: string, results?: readonly string[]): Promise<ParsedQuery> {
-    const { pacing, request } = this.#scope;
-    const valueChars = [...request.parameters, ...(results ?? [])].reduce(
-      (sum, { length }) => sum + length,
-      0,
-    );
-    await this.#yieldTurn();
-    pacing.charge(TEXT_STEPS * text.length + valueChars);
-    const parsed = parseQuery(text, { ...this.#statement.bindings, subqueries: results?.map(valueOfJson) });
-    await this.#yieldTurn();
-    return parsed;
   }
 
   async #yieldTurn(): Promise<void> {

@@ -1,11 +1,9 @@
+import { CHANGE_PROGRAM, unlessInvalid } from '@holdfast/expression';
 import { EMPTY_BYTES, keyText } from '@holdfast/io';
 import type { Exact, OperationWithout, RequestedStep, TransactionOperation } from '@holdfast/transport';
 import { encodeStatementStep, OpKind, PatchFlag, type StepResult } from '@holdfast/wire';
+import type { PlannedStatement } from '../change/plan-statement.ts';
 import type { RowWrite } from '../change/row-writes.ts';
-import { encodeLoggedStatement } from '../patch/row-filter.ts';
-import { PATCHING_STATEMENT_BYTES_MAX } from '../patch/statement-patch.ts';
-import type { PlannedStatement } from '../plan/plan-statement.ts';
-import type { StatementRequest } from './statement.ts';
 
 /** A row that the range evaluates a statement for. See `StatementStep` for the guard. */
 export interface GuardedKey {
@@ -15,19 +13,15 @@ export interface GuardedKey {
 
 /**
  * A transaction in which the ranges evaluate a change for these rows, so that it does not depend on their revisions. Undefined if they
- * cannot, and for an `INSERT` that updates nothing, whose conflicts do not recur.
+ * cannot, or need not.
  *
  * @param rows at least one
  */
 export function toEvaluatedOperation(
-  { text, parameters }: StatementRequest,
-  { planned, nowMs }: { readonly planned: PlannedStatement; readonly nowMs: number },
+  { kind, change, returning }: PlannedStatement,
   rows: readonly GuardedKey[],
 ): OperationWithout<'keyspace', Exact<TransactionOperation>> | undefined {
-  const { kind, insertion, returning } = planned;
-  if (typeof insertion?.onConflict === 'string' || insertion?.hasSource === true) return undefined;
-  const sent = { text, parameters, nowMs, keys: undefined };
-  const statement = encodeLoggedStatement(sent, PATCHING_STATEMENT_BYTES_MAX);
+  const statement = change && unlessInvalid(() => CHANGE_PROGRAM.encode(change));
   if (statement === undefined) return undefined;
   const returned = kind === 'delete' ? PatchFlag.returnsOld : PatchFlag.returnsNew;
   const patchFlags = PatchFlag.statement | PatchFlag.keepsExpiry | (returning === undefined ? 0 : returned);

@@ -1,8 +1,8 @@
-import { copyBytes, type KeyInterval, type KeyspaceId, keyText, type Revision } from '@holdfast/io';
+import { isAmong } from '@holdfast/expression';
 import { joinSpans } from '@holdfast/index';
+import { copyBytes, type KeyInterval, type KeyspaceId, keyText, type Revision } from '@holdfast/io';
 import { asIs, type CallOptions, execute, readInterval, type Transport } from '@holdfast/transport';
 import { HoldfastError } from '@holdfast/wire';
-import { isAmong } from '../change/row-writes.ts';
 import { chooseGlobalPath, GLOBAL_ROWS_MAX, type GlobalIndex, type GlobalPath } from '../plan/global-path.ts';
 import type { SelectPlan } from '../plan/select-plan.ts';
 import { spanOfKey } from './change-page.ts';

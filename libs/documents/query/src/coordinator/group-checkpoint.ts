@@ -1,21 +1,11 @@
+import { DIGITS_APART_MAX, DIGITS_MAX, type Pacing, WorkBudget } from '@holdfast/expression';
 import { EMPTY_BYTES, type KeyInterval, utf8 } from '@holdfast/io';
+import { parseValue, QueryRequestError } from '../bind/bindings.ts';
 import type { Place } from '../execute/gather.ts';
 import { Groups, type PartialGroup } from '../execute/groups.ts';
-import type { Pacing } from '../execute/pacer.ts';
 import type { ResumePoint } from '../execute/page.ts';
-import {
-  expectObject,
-  parseList,
-  parseNumber,
-  parseResume,
-  parseSpan,
-  parseText,
-  parseValue,
-  QueryRequestError,
-} from '../message/query-request.ts';
+import { expectObject, parseList, parseNumber, parseResume, parseSpan, parseText } from '../message/query-request.ts';
 import type { Aggregate } from '../plan/select-plan.ts';
-import { DIGITS_APART_MAX, DIGITS_MAX } from '../value/decimal.ts';
-import { WorkBudget } from '../value/work-budget.ts';
 import { stringifyWithBytes } from './statement-cursor.ts';
 
 /** Largest unfinished aggregate that a cursor holds, in bytes. */

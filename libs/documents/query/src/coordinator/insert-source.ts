@@ -1,21 +1,15 @@
+import { ATOMIC_ROWS_MAX, CostError, JsonText, literal, valueOfJson } from '@holdfast/expression';
 import { FieldReader } from '@holdfast/index';
 import { decodeUtf8, utf8 } from '@holdfast/io';
-import { hasCode, userKeyspace } from '@holdfast/wire';
-import type { InsertedRow, InsertSource, InsertStatement, ParsedQuery } from '../language/ast.ts';
-import { ATOMIC_ROWS_MAX } from '../language/change-parser.ts';
-import { literal } from '../language/expression-builder.ts';
-import { parseQuery } from '../language/parse-query.ts';
-import { QueryError } from '../language/query-error.ts';
-import { TEXT_STEPS } from '../language/token-stream.ts';
+import { hasCode } from '@holdfast/wire';
+import { type PlannedStatement, planStatement } from '../change/plan-statement.ts';
 import { RESULT_CHARS_ENOUGH } from '../execute/result-size.ts';
-import { parseBindings } from '../message/query-request.ts';
-import { type ParsedSource, parseSource } from '../plan/change-outline.ts';
-import { type PlannedStatement, planParsed } from '../plan/plan-statement.ts';
-import { CostError } from '../value/cost-error.ts';
-import { JsonText, valueOfJson } from '../value/value.ts';
-import { checkFields } from './check-fields.ts';
+import type { InsertedRow, InsertSource, InsertStatement } from '../language/ast.ts';
+import { listColumnNames } from '../language/column-names.ts';
+import { QueryError } from '../language/query-error.ts';
 import { CompoundRun } from './compound-run.ts';
 import type { RequestScope } from './keyspace-reader.ts';
+import type { PreparedStatement } from './prepared-statement.ts';
 import { decodeStatementCursor } from './statement-cursor.ts';
 import type { GrantedRows, StatementPage, StatementRequest } from './statement.ts';
 
@@ -25,8 +19,7 @@ const KEYS_CHARS_MAX = 192 * 1024;
 /** An INSERT whose query has run. */
 export interface LoadedInsert {
   readonly planned: PlannedStatement;
-  /** What the ranges need to plan it: see `Bindings.subqueries`. */
-  readonly subqueries: readonly string[];
+
   /** That of the query; 0 if it has failed before it had one. */
   readonly revision: number;
   readonly reads: number;
@@ -44,17 +37,16 @@ export class InsertSourceRun {
   }
 
   /** The plan of the query. */
-  explain(nowMs: number): Promise<StatementPage> {
-    const { run } = this.#prepare(nowMs);
+  explain(prepared: PreparedStatement): Promise<StatementPage> {
+    const { run } = this.#prepare(prepared);
     return run(this.#scope.request.revision ?? 0, undefined);
   }
 
   /** @param revision 0 = the latest one, of the keyspaces of the query and of the INSERT */
-  async load(nowMs: number, revision: number): Promise<LoadedInsert> {
+  async load(prepared: PreparedStatement, revision: number): Promise<LoadedInsert> {
     const { text } = this.#scope.request;
-    const { parsed, insert, source, run } = this.#prepare(nowMs);
-    const plan = (rows: readonly InsertedRow[]): PlannedStatement =>
-      planParsed(text, { ...parsed, statement: { ...insert, rows } });
+    const { insert, run } = this.#prepare(prepared);
+    const plan = (rows: readonly InsertedRow[]): PlannedStatement => planStatement(text, { ...insert, rows });
     const rows: InsertedRow[] = [];
     let [at, reads, chars] = [revision, 0, 0];
     try {
@@ -65,13 +57,13 @@ export class InsertSourceRun {
         for (const row of page.rows) chars += row.length;
         if (rows.length + page.rows.length > ATOMIC_ROWS_MAX || chars > RESULT_CHARS_ENOUGH)
           throw this.#tooLarge();
-        rows.push(...toRows(page.rows, insert.source, source));
+        rows.push(...toRows(page.rows, insert.source));
       } while (cursor !== undefined);
       const planned = plan(rows);
       this.#scope.pacing.charge(planned.plan.steps + chars);
       const keys = JSON.stringify(planned.insertion?.keys);
       if (keys.length > KEYS_CHARS_MAX) throw this.#tooLarge();
-      return { planned, subqueries: [keys], revision: at, reads };
+      return { planned, revision: at, reads };
     } catch (error) {
       const isOfRows =
         error instanceof QueryError ||
@@ -81,7 +73,7 @@ export class InsertSourceRun {
       if (!isOfRows) throw error;
       return {
         planned: { ...plan([]), sourceError: error as Error },
-        subqueries: ['[]'],
+
         revision: at,
         reads,
       };
@@ -99,51 +91,31 @@ export class InsertSourceRun {
     );
   }
 
-  /** @throws QueryError, CostError */
-  #prepare(nowMs: number) {
+  #prepare(prepared: PreparedStatement) {
     const scope = this.#scope;
-    const { text, parameters, permit } = scope.request;
-    scope.pacing.charge(parameters.reduce((sum, { length }) => sum + length, 2 * TEXT_STEPS * text.length));
-    const bindings = parseBindings({ parameters, nowMs });
-    const parsed = parseQuery(text, bindings);
-    const insert = parsed.statement as InsertStatement & { readonly source: InsertSource };
-    const source = parseSource(text, insert.source, bindings);
-    const { keyspaces } = source.parsed;
-    const request: StatementRequest = {
-      ...scope.request,
-      text: source.text,
-      rowsMax: ATOMIC_ROWS_MAX + 1,
-      permit: (keyspace, kind) => {
-        const rows = permit?.(keyspace, kind) ?? { keyspace: userKeyspace(keyspace), keys: undefined };
-        return keyspace === keyspaces.at(0) ? (this.#restrict?.(rows) ?? rows) : rows;
-      },
-    };
+    const insert = prepared.statement as InsertStatement & { readonly source: InsertSource };
+    const { query } = insert.source;
+    const request: StatementRequest = { ...scope.request, text: query.text, rowsMax: ATOMIC_ROWS_MAX + 1 };
     // The conflicts are found at the revision of the query, which therefore has to include the writes to the target.
-    const query: ParsedQuery = {
-      ...source.parsed,
-      explain: parsed.explain,
-      keyspaces: [...new Set([...keyspaces, insert.keyspace])],
-    };
+    const granted = new Map(
+      Array.from(prepared.granted, ([keyspace, given]) => {
+        const rows =
+          (keyspace === insert.keyspace ? request.permit?.(keyspace, 'select') : undefined) ?? given;
+        return [keyspace, keyspace === query.keyspaces.at(0) ? (this.#restrict?.(rows) ?? rows) : rows];
+      }),
+    );
+    const select = { ...prepared, granted, parsed: { ...query, explain: prepared.parsed.explain } };
     const run = async (revision: number, cursor: string | undefined): Promise<StatementPage> => {
       const page = { ...request, revision: revision === 0 ? undefined : revision, cursor };
-      const compound = new CompoundRun(
-        { ...scope, request: page },
-        { parsed: query, bindings },
-        decodeStatementCursor(page),
-      );
-      await checkFields(scope.fields, query.fields, page);
-      return compound.page();
+      return new CompoundRun({ ...scope, request: page }, select, decodeStatementCursor(page)).page();
     };
-    return { parsed, insert, source, run };
+    return { insert, run };
   }
 }
 
 /** Values keep their text, and a missing one sets no field. */
-function toRows(
-  results: readonly string[],
-  { at, columns }: InsertSource,
-  { names }: ParsedSource,
-): readonly InsertedRow[] {
+function toRows(results: readonly string[], { at, columns, query }: InsertSource): readonly InsertedRow[] {
+  const names = listColumnNames(query.statement);
   const reader = new FieldReader(names.map((name) => [name]));
   return results.map((result) => {
     const json = utf8(result);

@@ -1,16 +1,15 @@
+import { valueOfJson } from '@holdfast/expression';
 import { assert } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
+import { formatExpression } from '../bind/format-expression.ts';
 import { isInKeyOrder } from '../execute/page.ts';
 import { type FirstRows, JoinSource } from '../join/join-source.ts';
 import { JOIN_BATCH_ROWS_MAX } from '../join/table-join.ts';
-import { formatExpression } from '../language/format-expression.ts';
 import type { SentStatement } from '../message/query-request.ts';
 import type { PlanStep } from '../plan/explain.ts';
 import type { JoinPlan } from '../plan/join-plan.ts';
-import type { SelectPlan } from '../plan/select-plan.ts';
 import { PAGE_ROWS_MAX, SPANS_MAX } from '../plan/single-paths.ts';
 import { needsIndex, planTable } from '../plan/table-plan.ts';
-import { valueOfJson } from '../value/value.ts';
 import type { Pause } from './group-checkpoint.ts';
 import { type KeyspaceReader, remainingMs, type RequestScope, toPageResources } from './keyspace-reader.ts';
 import { addCosts, isLateError, ResultPage, type SelectPage } from './result-page.ts';
@@ -32,21 +31,20 @@ export interface JoinScope extends RequestScope {
 interface TableQuery {
   readonly reader: KeyspaceReader;
   readonly statement: SentStatement;
-  readonly plan: SelectPlan;
 }
 
 /** Reads the pages of a join, or of a SELECT without FROM. */
 export class JoinRun {
   readonly #scope: JoinScope;
-  readonly #statement: Omit<SentStatement, 'keys'>;
+
   readonly #plan: JoinPlan;
   /** With EXPLAIN ANALYZE: the plan of the first query of each table, and the cost of all of them. */
   readonly #measured = new Map<number, Pick<PlanStep, 'actual' | 'from'>>();
   #reads = 0;
 
-  constructor(scope: JoinScope, statement: Omit<SentStatement, 'keys'>, plan: JoinPlan) {
+  constructor(scope: JoinScope, plan: JoinPlan) {
     this.#scope = scope;
-    this.#statement = statement;
+
     this.#plan = plan;
   }
 
@@ -94,13 +92,13 @@ export class JoinRun {
     // What has been read but not joined is read again by the next request. Only a sort is worth that, which reads all rows per page.
     // A cursor points at the last row that was joined, which may have further matches.
     const repeated = after === undefined ? 0 : 1;
-    const rowsMax = isInKeyOrder(query.plan) ? PAGE_ROWS_MAX + repeated : STREAMED_ROWS_MAX;
+    const rowsMax = isInKeyOrder(query.statement.plan) ? PAGE_ROWS_MAX + repeated : STREAMED_ROWS_MAX;
     for (let rows = firstRows + repeated; position !== undefined; rows *= PAGE_GROWTH) {
       const from: ResultPosition = position;
       const read = (endsAtMs?: number): Promise<SelectPage> =>
         this.#read(0, query, from, Math.min(rows, rowsMax), endsAtMs);
       // A scan returns what it has found at its deadline. That must leave time to join these rows.
-      const page: SelectPage = isInKeyOrder(query.plan)
+      const page: SelectPage = isInKeyOrder(query.statement.plan)
         ? await read(this.#scope.endsAtMs - remainingMs(this.#scope) / 2).catch((error: unknown) => {
             if (!isLateError(error)) throw error;
             return read();
@@ -123,15 +121,13 @@ export class JoinRun {
 
   async #read(
     table: number,
-    { reader, statement, plan }: TableQuery,
+    { reader, statement }: TableQuery,
     position: ResultPosition | undefined,
     rowsMax: number,
     endsAtMs: number = this.#scope.endsAtMs,
   ): Promise<SelectPage> {
     const { isAnalyzed, revision } = this.#scope;
-    const page = await reader
-      .select(statement, plan, { isAnalyzed, endsAtMs })
-      .page(position, rowsMax, revision);
+    const page = await reader.select(statement, { isAnalyzed, endsAtMs }).page(position, rowsMax, revision);
     this.#reads += page.reads;
     for (const { actual } of page.plan?.from ?? []) {
       const { actual: before, from = page.plan && [page.plan] } = this.#measured.get(table) ?? {};
@@ -145,12 +141,11 @@ export class JoinRun {
     const { pacing } = this.#scope;
     if (pacing.isOver) await pacing.wait();
     const reader = this.#reader(table);
-    const plan = planTable(this.#statement.text, this.#plan, { table, values: values.map(valueOfJson) });
+    const plan = planTable(this.#scope.request.text, this.#plan, { table, values: values.map(valueOfJson) });
     pacing.charge(plan.steps);
     return {
       reader,
-      plan,
-      statement: { ...this.#statement, keys: reader.rows.keys, join: { table, values } },
+      statement: { plan, keys: reader.rows.keys },
     };
   }
 
@@ -163,9 +158,9 @@ export class JoinRun {
   async #explainTable(table: number, rangesMax?: number): Promise<PlanStep> {
     const step = this.#plan.steps[table];
     const values = step.kind === 'keyspace' ? step.equalities.map(() => UNKNOWN_VALUES) : [];
-    const { reader, statement, plan } = await this.#query(table, values);
+    const { reader, statement } = await this.#query(table, values);
     try {
-      return (await reader.explain(statement, plan, this.#scope.revision, rangesMax)).plan;
+      return (await reader.explain(statement, this.#scope.revision, rangesMax)).plan;
     } catch (error) {
       const { revision = 0 } = this.#scope.request;
       if (!(error instanceof HoldfastError) || error.code !== 'HF_CONFLICT' || revision === 0) throw error;

@@ -1,30 +1,20 @@
-import {
-  base64Url,
-  type Clock,
-  copyBytes,
-  decodeUtf8,
-  EMPTY_BYTES,
-  type KeyInterval,
-  pureKernels,
-  type Revision,
-  utf8,
-} from '@holdfast/io';
+import type { Pacing } from '@holdfast/expression';
+import { base64Url, type Clock, copyBytes, decodeUtf8, EMPTY_BYTES, type KeyInterval, pureKernels, type Revision, utf8 } from '@holdfast/io';
 import { asIs, type ConflictQueues, execute, type OpResult, type Transport } from '@holdfast/transport';
 import { Consistency, hasCode, HoldfastError, KEY_BYTES_MAX, OpKind } from '@holdfast/wire';
+import type { PinnedBindings } from '../bind/bindings.ts';
+import type { SchemaCatalog } from '../bind/schema-catalog.ts';
 import type { GroupMemory } from '../execute/group-memory.ts';
-import type { Pacing } from '../execute/pacer.ts';
 import { encodeQueryRequest, type QueryRequest, type SentStatement } from '../message/query-request.ts';
 import { explainGlobalIndex, explainGlobalPlan, type PlanStep } from '../plan/explain.ts';
-import type { SelectPlan } from '../plan/select-plan.ts';
 import type { Candidates, GlobalLookup } from './global-lookup.ts';
 import type { Pause } from './group-checkpoint.ts';
 import type { PageResources, SelectPage } from './result-page.ts';
 import { type ReadAt, SelectRun, spanOfResult } from './select-page.ts';
+import type { PagedResult, SortedRuns } from './sorted-runs.ts';
 import { type ResultPosition, stringifyWithBytes } from './statement-cursor.ts';
 import { choosePageRows, type GrantedRows, type StatementRequest } from './statement.ts';
-import type { FieldCatalog } from './check-fields.ts';
 import type { ReadStored, TransactionView } from './transaction-view.ts';
-import type { PagedResult, SortedRuns } from './sorted-runs.ts';
 
 /** The request for one page of a statement, and what it runs on. */
 export interface RequestScope {
@@ -33,7 +23,7 @@ export interface RequestScope {
   readonly pacing: Pacing;
   readonly memory: GroupMemory;
   readonly queues: ConflictQueues;
-  readonly fields?: FieldCatalog | undefined;
+  readonly schemas?: SchemaCatalog | undefined;
   readonly lookup?: GlobalLookup | undefined;
   /** Undefined inside a transaction, whose rows can change between two pages. */
   readonly runs?: SortedRuns | undefined;
@@ -93,7 +83,10 @@ export function createPause(scope: RequestScope, granted: readonly GrantedRows[]
  */
 export function readResultPage(
   scope: RequestScope,
-  result: Pick<PagedResult, 'plan' | 'read'> & { readonly nowMs: number; readonly isAnalyzed: boolean },
+  result: Pick<PagedResult, 'plan' | 'read'> & {
+    readonly pinned: PinnedBindings;
+    readonly isAnalyzed: boolean;
+  },
   readers: readonly KeyspaceReader[],
   cursor: ResultPosition | undefined,
 ): Promise<SelectPage> {
@@ -106,7 +99,7 @@ export function readResultPage(
     identify: () => [
       request.text,
       request.parameters,
-      result.nowMs,
+      JSON.stringify(result.pinned),
       stringifyWithBytes(readers.map(({ id, rows }) => [id, rows.keys])),
     ],
     confirm: (revision) => Promise.all(readers.map((reader) => reader.confirm(revision))),
@@ -126,8 +119,9 @@ export class KeyspaceReader {
     this.rows = scope.transaction?.restrict(rows) ?? rows;
   }
 
-  select(statement: SentStatement, plan: SelectPlan, options: SelectOptions): Pick<SelectRun, 'page'> {
+  select(statement: SentStatement, options: SelectOptions): Pick<SelectRun, 'page'> {
     const { transport, request } = this.#scope;
+    const { plan } = statement;
     const {
       consistency = request.consistency,
       isAnalyzed = false,
@@ -140,7 +134,7 @@ export class KeyspaceReader {
       statement,
       keyspace: this.rows.keyspace,
       explain: isAnalyzed,
-      transaction: this.#scope.transaction?.open(statement, plan, this.#readStored),
+      transaction: this.#scope.transaction?.open(statement, this.#readStored),
       firstPages: new Map<number, Uint8Array>(),
       answered: (result: OpResult): void => this.#answered(result),
     };
@@ -150,7 +144,7 @@ export class KeyspaceReader {
       page: async (cursor, rowsMax, revision) => {
         const at = cursor?.revision ?? revision;
         const found =
-          cursor?.progress === undefined && (await this.#lookUp(statement, plan, readAt, at, isAnalyzed));
+          cursor?.progress === undefined && (await this.#lookUp(statement, readAt, at, isAnalyzed));
         if (!found) return whole.page(cursor, rowsMax, revision);
         const { keys, keyspaceId, index } = found;
         const narrow = {
@@ -188,22 +182,14 @@ export class KeyspaceReader {
   /** The plan of a statement that finds its rows by a global or unique index; otherwise undefined. */
   async explainLookup(
     statement: SentStatement,
-    plan: SelectPlan,
     at: number,
   ): Promise<{ readonly plan: PlanStep; readonly revision: Revision } | undefined> {
-    const found = await this.#lookUp(
-      statement,
-      plan,
-      (revision) => this.#readAt(revision, this.#scope),
-      at,
-      true,
-    );
-    return found && { revision: found.revision, plan: explainGlobalPlan(plan, found.index) };
+    const found = await this.#lookUp(statement, (revision) => this.#readAt(revision, this.#scope), at, true);
+    return found && { revision: found.revision, plan: explainGlobalPlan(statement.plan, found.index) };
   }
 
   #lookUp(
-    { keys }: SentStatement,
-    plan: SelectPlan,
+    { plan, keys }: SentStatement,
     readAt: ReadAt,
     at: number,
     isExplained: boolean,
@@ -216,13 +202,12 @@ export class KeyspaceReader {
   /** The plan of each range that can have matching rows. @param at a revision; 0 = the latest one */
   async explain(
     statement: SentStatement,
-    plan: SelectPlan,
     at: number,
     rangesMax: number = Number.POSITIVE_INFINITY,
   ): Promise<{ readonly plan: PlanStep; readonly revision: Revision }> {
     const from: PlanStep[] = [];
     let revision = at as Revision;
-    const { start, end } = spanOfResult(plan, statement.keys);
+    const { start, end } = spanOfResult(statement.plan, statement.keys);
     for (let key: Uint8Array | undefined = start; key !== undefined && from.length < rangesMax;) {
       const result: OpResult = await this.#ask({ kind: 'plan', ...statement }, { start: key, end }, revision);
       ({ revision } = result);

@@ -1,54 +1,27 @@
-import { assert, type Clock, type KeyInterval } from '@holdfast/io';
+import { ATOMIC_ROWS_MAX, CostError, isAmong, Pacer, STEPS_MAX } from '@holdfast/expression';
+import type { Clock, KeyInterval } from '@holdfast/io';
 import { capture, ConflictQueues, revisionRefusal, type Transport } from '@holdfast/transport';
-import { Consistency, hasCode, HoldfastError, userKeyspace } from '@holdfast/wire';
-import { isAmong } from '../change/row-writes.ts';
-import {
-  parseBindings,
-  PARAMETERS_MAX,
-  QueryRequestError,
-  type SentStatement,
-} from '../message/query-request.ts';
-import { CostError } from '../value/cost-error.ts';
+import { Consistency, hasCode, HoldfastError } from '@holdfast/wire';
+import { type PinnedBindings, QueryRequestError } from '../bind/bindings.ts';
+import type { SchemaCatalog } from '../bind/schema-catalog.ts';
+import { isCompound, type PlannedStatement, planStatement } from '../change/plan-statement.ts';
 import { GroupMemory } from '../execute/group-memory.ts';
-import { type Pacing, Pacer } from '../execute/pacer.ts';
-import { isCompound, type PlannedStatement, planParsed } from '../plan/plan-statement.ts';
-import { QUERY_CHARS_MAX, TEXT_STEPS } from '../language/token-stream.ts';
-import type { ParsedQuery } from '../language/ast.ts';
+import { classifyStatement } from '../language/parse-query.ts';
 import { QueryError } from '../language/query-error.ts';
-import { parseQuery } from '../language/parse-query.ts';
-import { STEPS_MAX } from '../value/work-budget.ts';
-import { ATOMIC_ROWS_MAX } from '../language/change-parser.ts';
-import {
-  asApplied,
-  AtomicChange,
-  type AtomicResult,
-  type SelectAgain,
-  type Selection,
-} from './atomic-change.ts';
+import { asApplied, AtomicChange, type AtomicResult, type SelectAgain, type Selection } from './atomic-change.ts';
 import { changePage, type ChangingStatement, spanOfKey } from './change-page.ts';
-import { checkFields, type FieldCatalog } from './check-fields.ts';
-import { CompoundRun, type CompoundStatement } from './compound-run.ts';
+import { CompoundRun } from './compound-run.ts';
 import { type GlobalIndexes, GlobalLookup } from './global-lookup.ts';
 import type { Pause } from './group-checkpoint.ts';
-import { createPause, KeyspaceReader, readResultPage, type RequestScope } from './keyspace-reader.ts';
+import { InsertSourceRun } from './insert-source.ts';
+import { createPause, KeyspaceReader, readResultPage, remainingMs, type RequestScope } from './keyspace-reader.ts';
+import { bindCurrent, bindPaced, bindPinned, parseRequest, type PreparedStatement } from './prepared-statement.ts';
 import { isLateError, type SelectPage } from './result-page.ts';
 import type { SelectRun } from './select-page.ts';
-import {
-  type GrantedRows,
-  choosePageRows,
-  type StatementPage,
-  type StatementRequest,
-  type StatementRunner,
-} from './statement.ts';
-import {
-  decodeStatementCursor,
-  encodeStatementCursor,
-  type ResultPosition,
-  type StatementCursor,
-} from './statement-cursor.ts';
-import { InsertSourceRun } from './insert-source.ts';
-import { type Intent, type SelectedRows, StatementRecord } from './statement-record.ts';
 import { SortedRuns } from './sorted-runs.ts';
+import { decodeStatementCursor, encodeStatementCursor, type ResultPosition, type StatementCursor } from './statement-cursor.ts';
+import { type Intent, type SelectedRows, StatementRecord } from './statement-record.ts';
+import { choosePageRows, type GrantedRows, type StatementPage, type StatementRequest, type StatementRunner } from './statement.ts';
 import { TransactionView } from './transaction-view.ts';
 
 /** Executes statements on the nodes: each range processes its own rows, and the results are merged here. */
@@ -60,7 +33,7 @@ export class QueryCoordinator implements StatementRunner {
   /** Parsing and planning cannot pause, so concurrent statements take turns. They do not wait for running ones. */
   readonly #planningPacer: Pacer;
   readonly #memory = new GroupMemory();
-  readonly #fields: FieldCatalog | undefined;
+  readonly #schemas: SchemaCatalog | undefined;
   readonly #lookup: GlobalLookup | undefined;
   readonly #runs: SortedRuns;
   readonly #queues: ConflictQueues;
@@ -69,9 +42,9 @@ export class QueryCoordinator implements StatementRunner {
   constructor(
     transport: Transport,
     clock: Clock,
-    { indexes, fields }: { readonly indexes?: GlobalIndexes; readonly fields?: FieldCatalog } = {},
+    { indexes, schemas }: { readonly indexes?: GlobalIndexes; readonly schemas?: SchemaCatalog } = {},
   ) {
-    this.#fields = fields;
+    this.#schemas = schemas;
     this.#lookup = indexes && new GlobalLookup(transport, indexes);
     this.#runs = new SortedRuns(clock);
     this.#queues = new ConflictQueues(clock);
@@ -102,19 +75,13 @@ export class QueryCoordinator implements StatementRunner {
   ): Promise<StatementPage> {
     if (transaction !== undefined) checkFitsTransaction(request);
     const cursor = decodeStatementCursor(request);
-    const nowMs = cursor?.nowMs ?? this.#clock.wallMs();
     try {
-      // The caller has just parsed the parameters, so long ones are planned in a turn of their own.
-      this.#planningPacer.charge(
-        request.parameters.reduce((sum, { length }) => sum + PARAMETER_STEPS * length, 0),
-      );
-      const planned = await planRequest(request, nowMs, this.#planningPacer);
       const scope = {
         transport: this.#transport,
         clock: this.#clock,
         pacing: this.#pacer,
         memory: this.#memory,
-        fields: this.#fields,
+        schemas: this.#schemas,
         // Neither has checks for what it reads.
         ...(transaction === undefined && { lookup: this.#lookup, runs: this.#runs }),
         transaction,
@@ -123,20 +90,41 @@ export class QueryCoordinator implements StatementRunner {
         endsAtMs: this.#clock.monotonicMs() + (request.deadlineMs ?? this.#transport.deadlineMs),
         warn,
       };
-      if ('parsed' in planned) {
-        const run = new CompoundRun(scope, planned, cursor);
-        await checkFields(this.#fields, planned.fields, request);
-        return await run.page();
-      }
-      const { keyspace } = planned.plan;
-      const rows = request.permit?.(keyspace, planned.kind) ?? {
-        keyspace: userKeyspace(keyspace),
-        keys: undefined,
-      };
-      await checkFields(this.#fields, planned.fields, request);
-      return await new StatementRun(scope, { planned, nowMs, rows }).page(cursor);
+      const prepared = await this.#prepare(scope, cursor);
+      transaction?.pin(prepared.pinned);
+      if (isCompound(prepared.parsed)) return await new CompoundRun(scope, prepared, cursor).page();
+      const planned = planStatement(request.text, prepared.statement);
+      this.#planningPacer.charge(planned.plan.steps);
+      return await new StatementRun(scope, prepared, planned).page(cursor);
     } catch (error) {
+      // Work that ends at a limit has not been charged.
+      if (error instanceof CostError) this.#planningPacer.charge(STEPS_MAX);
       throw toApiError(error);
+    }
+  }
+
+  async #prepare(scope: RequestScope, cursor: StatementCursor | undefined): Promise<PreparedStatement> {
+    const pacing = this.#planningPacer;
+    const request = await parseRequest(scope.request, pacing);
+    const pinned = cursor ?? scope.request.transaction?.pinned;
+    if (pinned !== undefined) return bindPinned(request, pinned, pacing);
+    try {
+      return await bindCurrent(request, scope, pacing);
+    } catch (error) {
+      // An earlier request may have applied the statement, before a new schema has made it invalid.
+      const [rows] = request.granted.values();
+      const record =
+        error instanceof QueryError && classifyStatement(scope.request.text) === 'write'
+          ? openRecord(scope, rows)
+          : undefined;
+      if (record === undefined) throw error;
+      // A statement that is invalid under any schema needs no lookup.
+      await bindPaced(request.parsed, { parameters: request.parameters, nowMs: 0, types: undefined }, pacing);
+      const reader = new KeyspaceReader(scope, rows);
+      await reader.confirm(0);
+      const intent = await record.findIntent(reader.id, 0);
+      if (intent === undefined || !('pinned' in intent)) throw error;
+      return bindPinned(request, intent.pinned, pacing);
     }
   }
 }
@@ -153,9 +141,6 @@ const SMALL_UPDATE_BYTES = 64 * 1024;
 const ATOMIC_SEARCH_SHARE = 0.9;
 /** The share after which a page of separate writes stops searching, so that the rows that it has found can still be changed. */
 const PAGE_SEARCH_SHARE = 0.5;
-
-/** Steps to parse one character of a parameter. */
-const PARAMETER_STEPS = 2;
 
 /** @throws HoldfastError `HF_BAD_REQUEST` when a change would select its rows from an old state, and so miss some. */
 function checkReadsLatest({ consistency = Consistency.strong, revision = 0 }: StatementRequest): void {
@@ -185,20 +170,12 @@ function toApiError(error: unknown): unknown {
   });
 }
 
-/** A statement on one keyspace, planned and authorized. */
-interface RunnableStatement {
-  readonly planned: PlannedStatement;
-  /** The time with which it was planned, in milliseconds since 1970. */
-  readonly nowMs: number;
-  readonly rows: GrantedRows;
-}
-
 /** One page of one statement. */
 class StatementRun {
   readonly #scope: RequestScope;
-  /** A repeated change takes the time of the first request, and is planned again with it. */
+  /** A repeated change takes the time and the types of the first request, and is planned again with them. */
   #planned: PlannedStatement;
-  #nowMs: number;
+  #prepared: PreparedStatement;
   readonly #rows: GrantedRows;
   readonly #reader: KeyspaceReader;
   readonly #pause: Pause | undefined;
@@ -206,10 +183,11 @@ class StatementRun {
   /** What a change has read after its first selection: see `StatementPage.reads`. */
   #laterReads = 0;
 
-  constructor(scope: RequestScope, { planned, nowMs, rows }: RunnableStatement) {
+  constructor(scope: RequestScope, prepared: PreparedStatement, planned: PlannedStatement) {
+    const [rows] = prepared.granted.values();
     this.#scope = scope;
     this.#planned = planned;
-    this.#nowMs = nowMs;
+    this.#prepared = prepared;
     this.#source = planned.insertion?.hasSource === true ? new InsertSourceRun(scope) : undefined;
     this.#reader = new KeyspaceReader(scope, rows);
     this.#rows = this.#reader.rows;
@@ -221,8 +199,8 @@ class StatementRun {
   }
 
   async #page(cursor: StatementCursor | undefined): Promise<StatementPage> {
-    const { explain, kind } = this.#planned;
-    if (explain === 'plan') return this.#source?.explain(this.#nowMs) ?? this.#explain();
+    const [{ explain }, { kind }] = [this.#prepared.parsed, this.#planned];
+    if (explain === 'plan') return this.#source?.explain(this.#prepared) ?? this.#explain();
     if (explain === 'analyze' && kind !== 'select') {
       const detail = 'EXPLAIN ANALYZE runs a SELECT only; EXPLAIN shows the plan of a change';
       throw new HoldfastError('HF_QUERY_INVALID', { detail });
@@ -235,7 +213,7 @@ class StatementRun {
       return this.#change(cursor, choosePageRows({ rowsMax: this.#scope.request.rowsMax }));
     const result = {
       plan: this.#planned.plan,
-      nowMs: this.#nowMs,
+      pinned: this.#prepared.pinned,
       isAnalyzed: explain === 'analyze',
       read: (from: ResultPosition | undefined, rowsMax: number) => this.#find(from, rowsMax),
     };
@@ -244,7 +222,7 @@ class StatementRun {
 
   #toPage({ position, orders: _orders, isLate: _isLate, ...page }: SelectPage): StatementPage {
     if (position === undefined) return page;
-    const next = { ...position, nowMs: this.#nowMs, keyspaceId: this.#keyspaceId };
+    const next = { ...position, ...this.#prepared.pinned, keyspaceId: this.#keyspaceId };
     return { ...page, cursor: encodeStatementCursor(this.#scope.request, next) };
   }
 
@@ -294,9 +272,9 @@ class StatementRun {
   async #findRepeated(
     cursor: StatementCursor | undefined,
     pageRows: number,
-    { revision, nowMs }: SelectedRows,
+    { revision, pinned }: SelectedRows,
   ): Promise<StatementPage | undefined> {
-    await this.#planAt(nowMs);
+    await this.#planAt(pinned);
     try {
       const page = await this.#findSeparate(cursor && { ...cursor, revision }, pageRows, revision);
       this.#laterReads += page.reads;
@@ -323,7 +301,7 @@ class StatementRun {
   async #change(cursor: StatementCursor | undefined, pageRows: number): Promise<StatementPage> {
     const selected = await this.#findChanged(cursor, pageRows);
     const page = this.#toPage(selected);
-    const record = this.#record();
+    const record = openRecord(this.#scope, this.#rows);
     const statement: ChangingStatement = {
       transport: this.#scope.transport,
       clock: this.#scope.clock,
@@ -332,7 +310,6 @@ class StatementRun {
       request: this.#scope.request,
       record,
       planned: this.#planned,
-      nowMs: this.#nowMs,
       keyspace: this.#rows.keyspace,
       keyspaceId: this.#keyspaceId,
       readable: this.#rows.keys,
@@ -366,7 +343,7 @@ class StatementRun {
       const repeated = recorded && (await this.#findRepeated(cursor, pageRows, recorded));
       const { rows: found, revision, cursor: next } = repeated ?? page;
       const { changes, isComplete } = await changePage(
-        { ...statement, nowMs: this.#nowMs },
+        { ...statement, planned: this.#planned },
         found,
         intent !== undefined,
       );
@@ -386,38 +363,29 @@ class StatementRun {
 
   /** See {@link SelectAgain}. */
   async #selectAgain(...[keys, at]: Parameters<SelectAgain>): Promise<Selection> {
-    if (at !== undefined) await this.#planAt(at.nowMs);
+    if (at !== undefined) await this.#planAt(at.pinned);
     const run = this.#select(keys ?? this.#rows.keys, Consistency.strong);
     const page = await run.page(undefined, ATOMIC_ROWS_MAX + 1, at?.revision ?? 0);
     this.#laterReads += page.reads;
     return this.#toSelection(this.#checkInTime(page), page.position === undefined);
   }
 
-  async #planAt(nowMs: number): Promise<void> {
-    if (nowMs === this.#nowMs) return;
-    const planned = await planRequest(this.#scope.request, nowMs, this.#scope.pacing);
-    assert('plan' in planned, 'a change has neither joins nor subqueries');
-    this.#planned = planned;
-    this.#nowMs = nowMs;
+  async #planAt(pinned: PinnedBindings): Promise<void> {
+    if (JSON.stringify(pinned) === JSON.stringify(this.#prepared.pinned)) return;
+    const { request, pacing } = this.#scope;
+    this.#prepared = await bindPinned(this.#prepared, pinned, pacing);
+    this.#planned = planStatement(request.text, this.#prepared.statement);
+    pacing.charge(this.#planned.plan.steps);
   }
 
   #toSelection({ rows, orders, revision }: SelectPage, isWhole: boolean): Selection {
     this.#reserve(rows);
-    return { planned: this.#planned, nowMs: this.#nowMs, revision, rows, orders, isWhole };
+    return { planned: this.#planned, pinned: this.#prepared.pinned, revision, rows, orders, isWhole };
   }
 
   #reserve(rows: readonly string[]): void {
     const chars = rows.reduce((sum, { length }) => sum + length, 0);
     this.#scope.memory.resize(this, UPDATE_COPIES * chars, SMALL_UPDATE_BYTES);
-  }
-
-  #record(): StatementRecord | undefined {
-    const { idempotencyKey } = this.#scope.request;
-    const leftMs = (): number => Math.max(1, this.#scope.endsAtMs - this.#scope.clock.monotonicMs());
-    return (
-      idempotencyKey &&
-      new StatementRecord(this.#scope.transport, this.#scope.request, idempotencyKey, this.#rows, leftMs)
-    );
   }
 
   /**
@@ -455,39 +423,40 @@ class StatementRun {
     if (source !== undefined) {
       return {
         page: async (cursor, rowsMax, wanted) => {
-          const { planned, subqueries, revision, reads } = await source.load(this.#nowMs, wanted);
+          const { planned, revision, reads } = await source.load(this.#prepared, wanted);
           this.#planned = planned;
           this.#laterReads += reads;
-          const run = this.#reader.select({ ...this.#sent(keys), subqueries }, planned.plan, {
-            consistency,
-            endsAtMs,
-          });
+          const run = this.#reader.select(
+            { plan: planned.plan, keys },
+            {
+              consistency,
+              endsAtMs,
+            },
+          );
           return run.page(cursor, rowsMax, revision);
         },
       };
     }
-    const { plan, explain, kind } = this.#planned;
+    const [{ explain }, { plan, kind }] = [this.#prepared.parsed, this.#planned];
     const pause = kind === 'select' && explain === 'no' ? this.#pause : undefined;
-    return this.#reader.select(this.#sent(keys), plan, {
-      consistency,
-      isAnalyzed: explain === 'analyze',
-      pause,
-      endsAtMs,
-    });
+    return this.#reader.select(
+      { plan, keys },
+      {
+        consistency,
+        isAnalyzed: explain === 'analyze',
+        pause,
+        endsAtMs,
+      },
+    );
   }
 
   async #explain(): Promise<StatementPage> {
     const { revision = 0 } = this.#scope.request;
-    const statement = [this.#sent(this.#rows.keys), this.#planned.plan, revision] as const;
+    const statement = [{ plan: this.#planned.plan, keys: this.#rows.keys }, revision] as const;
     return {
       rows: [],
       ...((await this.#reader.explainLookup(...statement)) ?? (await this.#reader.explain(...statement))),
     };
-  }
-
-  #sent(keys: readonly KeyInterval[] | undefined): SentStatement {
-    const { text, parameters } = this.#scope.request;
-    return { text, parameters, nowMs: this.#nowMs, keys };
   }
 
   /** The id of the keyspace that the statement reads; 0 until the first response. */
@@ -496,36 +465,11 @@ class StatementRun {
   }
 }
 
-/** @throws HoldfastError HF_QUERY_INVALID, QueryError, CostError */
-async function planRequest(
-  { text, parameters }: StatementRequest,
-  nowMs: number,
-  pacing: Pacing,
-): Promise<(PlannedStatement | CompoundStatement) & Pick<ParsedQuery, 'fields'>> {
-  if (text.length > QUERY_CHARS_MAX || parameters.length > PARAMETERS_MAX) {
-    const detail = `a statement has at most ${QUERY_CHARS_MAX} characters and ${PARAMETERS_MAX} parameters`;
-    throw new HoldfastError('HF_QUERY_INVALID', { detail });
-  }
-  if (pacing.isOver) await pacing.wait();
-  const parameterSteps = parameters.reduce((sum, { length }) => sum + length, 0);
-  pacing.charge(parameterSteps);
-  try {
-    const bindings = parseBindings({ parameters, nowMs });
-    // The parser reads an array once more, for the types of its elements.
-    if (pacing.isOver) await pacing.wait();
-    pacing.charge(parameterSteps + TEXT_STEPS * text.length);
-    const parsed = parseQuery(text, bindings);
-    if (pacing.isOver) await pacing.wait();
-    const planned = isCompound(parsed) ? { parsed, bindings } : planParsed(text, parsed);
-    if ('plan' in planned) pacing.charge(planned.plan.steps);
-    const { unusedParameter: unused } = parsed;
-    if (unused !== undefined) {
-      const detail = `the statement does not use the parameter $${unused}; inside quotes or a comment, $${unused} is only text`;
-      throw new HoldfastError('HF_QUERY_INVALID', { detail });
-    }
-    return { ...planned, fields: parsed.fields };
-  } catch (error) {
-    if (error instanceof CostError) pacing.charge(STEPS_MAX);
-    throw error;
-  }
+/** Undefined without an idempotency key. */
+function openRecord(scope: RequestScope, rows: GrantedRows): StatementRecord | undefined {
+  const { transport, request } = scope;
+  return (
+    request.idempotencyKey &&
+    new StatementRecord(transport, request, request.idempotencyKey, rows, () => remainingMs(scope))
+  );
 }

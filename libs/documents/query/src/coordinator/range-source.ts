@@ -1,10 +1,11 @@
 import { copyBytes, type KeyInterval } from '@holdfast/io';
 import { asIs, execute, type Operation, type OpResult, type Transport } from '@holdfast/transport';
 import { HoldfastError, OpKind } from '@holdfast/wire';
-import { decodePageAnswer, type PageAnswer } from '../message/page-response.ts';
-import { encodeQueryRequest, QueryRequestError, type SentStatement } from '../message/query-request.ts';
-import type { TransactionQuery } from './transaction-view.ts';
+import { QueryRequestError } from '../bind/bindings.ts';
 import type { Place, PlacePage, PlaceRequest } from '../execute/gather.ts';
+import { decodePageAnswer, type PageAnswer } from '../message/page-response.ts';
+import { encodeQueryRequest, type SentStatement } from '../message/query-request.ts';
+import type { TransactionQuery } from './transaction-view.ts';
 
 /** Common parameters of all requests of one statement. */
 export interface Asking {

@@ -1,22 +1,16 @@
+import type { Pacing } from '@holdfast/expression';
 import { compareBytes, EMPTY_BYTES, type Revision } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
+import { QueryRequestError } from '../bind/bindings.ts';
 import { gather, type Place, type PlaceRequest } from '../execute/gather.ts';
 import type { GroupMemory } from '../execute/group-memory.ts';
-import type { Pacing } from '../execute/pacer.ts';
 import { isInKeyOrder } from '../execute/page.ts';
 import { RESULT_CHARS_ENOUGH } from '../execute/result-size.ts';
 import { sizeOfRow } from '../execute/top-rows.ts';
 import type { PageAnswer } from '../message/page-response.ts';
-import { QueryRequestError } from '../message/query-request.ts';
 import type { PlanStep } from '../plan/explain.ts';
 import type { SelectPlan } from '../plan/select-plan.ts';
-import {
-  GroupCheckpoint,
-  type GroupProgress,
-  parseProgress,
-  type Pause,
-  PausedError,
-} from './group-checkpoint.ts';
+import { GroupCheckpoint, type GroupProgress, parseProgress, type Pause, PausedError } from './group-checkpoint.ts';
 import type { PlaceLog, RangeSource } from './range-source.ts';
 import type { ResultPosition } from './statement-cursor.ts';
 

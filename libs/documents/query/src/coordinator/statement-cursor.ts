@@ -1,26 +1,19 @@
-import { crc32, decodeUtf8, keyText, utf8, base64Url, fromBase64 } from '@holdfast/io';
+import { base64Url, crc32, decodeUtf8, fromBase64, keyText, utf8 } from '@holdfast/io';
 import { Consistency, HoldfastError } from '@holdfast/wire';
+import { type PinnedBindings, QueryRequestError } from '../bind/bindings.ts';
 import { QUERY_CHARS_MAX } from '../language/token-stream.ts';
-import {
-  parseBytes,
-  parseList,
-  parseNumber,
-  parseObject,
-  QueryRequestError,
-} from '../message/query-request.ts';
+import { parseBytes, parseList, parseNumber, parseObject, parseText } from '../message/query-request.ts';
 import type { StatementRequest } from './statement.ts';
 
 /**
  * The position of a statement in its result, which is the same with any ranges and any indexes. Valid only for the same text and
  * parameters. It is neither signed nor encrypted: it contains only what the caller may read, and grants no rights.
  */
-export interface StatementCursor extends ResultPosition {
+export interface StatementCursor extends ResultPosition, PinnedBindings {
   /** The id of the keyspace that the earlier pages have read. */
   readonly keyspaceId: number;
   /** With joins or subqueries: the ids of all of them, in the order of `ParsedQuery.keyspaces`. */
   readonly keyspaceIds?: readonly number[] | undefined;
-  /** The value of the time functions on every page: milliseconds since 1970. */
-  readonly nowMs: number;
 }
 
 export interface ResultPosition {
@@ -54,7 +47,7 @@ export function decodeStatementCursor(request: StatementRequest): StatementCurso
   if (cursor === undefined) return undefined;
   try {
     const json = parseObject(decodeUtf8(fromBase64(cursor)));
-    const { of, revision, keyspaceId = 0, nowMs, given, after, keyspaceIds, progress } = json;
+    const { of, revision, keyspaceId = 0, nowMs, times, given, after, keyspaceIds, progress } = json;
     if (of !== fingerprint(request)) throw new QueryRequestError('it belongs to another statement');
     if (![revision, keyspaceId, nowMs, given].every(isCount)) throw new QueryRequestError('it is cut off');
     if ((nowMs as number) > TIME_MS_MAX) throw new QueryRequestError('its time is out of range');
@@ -63,6 +56,7 @@ export function decodeStatementCursor(request: StatementRequest): StatementCurso
       revision: revision as number,
       keyspaceId: keyspaceId as number,
       nowMs: nowMs as number,
+      times: parseList(times, QUERY_CHARS_MAX).map(parseText),
       given: given as number,
       after: after === undefined ? undefined : parseBytes(after),
       keyspaceIds:

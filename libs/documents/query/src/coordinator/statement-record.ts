@@ -1,22 +1,7 @@
-import {
-  compareBytes,
-  concatBytes,
-  decodeUtf8,
-  EMPTY_BYTES,
-  equalBytes,
-  type KeyspaceId,
-  pureKernels,
-  utf8,
-  base64Url,
-} from '@holdfast/io';
-import {
-  execute,
-  mayHaveNextAttempt,
-  type Operation,
-  toAttemptKey,
-  type Transport,
-} from '@holdfast/transport';
+import { base64Url, compareBytes, concatBytes, decodeUtf8, EMPTY_BYTES, equalBytes, type KeyspaceId, pureKernels, utf8 } from '@holdfast/io';
+import { execute, mayHaveNextAttempt, type Operation, toAttemptKey, type Transport } from '@holdfast/transport';
 import { Condition, HoldfastError, KEY_BYTES_MAX, type OperationRecord, OpKind } from '@holdfast/wire';
+import type { PinnedBindings } from '../bind/bindings.ts';
 import type { ChangedRows, GrantedRows, StatementPage, StatementRequest } from './statement.ts';
 
 // A change can be many writes, each with an idempotency key that is derived from that of the statement. The statement
@@ -44,8 +29,7 @@ export type PageResult = Pick<StatementPage, 'revision' | 'cursor'> & {
 export interface SelectedRows {
   /** The rows are selected at this revision. */
   readonly revision: number;
-  /** The value of the time functions. */
-  readonly nowMs: number;
+  readonly pinned: PinnedBindings;
 }
 
 /**
@@ -160,11 +144,18 @@ export class StatementRecord {
       return (await this.#write(idempotencyKey, keys)) ? intent : undefined;
     } catch (error) {
       if (!(error instanceof HoldfastError) || error.code !== 'HF_IDEMPOTENCY_MISMATCH') throw error;
-      const record = await this.#find(idempotencyKey, this.#leftMs());
-      if (record === undefined) throw error;
-      const json = this.#jsonIn(record);
-      return json === '' ? { isAtomic: false } : (JSON.parse(json) as Intent);
+      const earlier = await this.findIntent(keyspaceId, attempt);
+      if (earlier === undefined) throw error;
+      return earlier;
     }
+  }
+
+  /** Undefined if no request has begun this attempt. */
+  async findIntent(keyspaceId: number, attempt: number): Promise<Intent | undefined> {
+    const record = await this.#find(this.#pageKey('page', keyspaceId, attempt), this.#leftMs());
+    if (record === undefined) return undefined;
+    const json = this.#jsonIn(record);
+    return json === '' ? { isAtomic: false } : (JSON.parse(json) as Intent);
   }
 
   /** The idempotency key for the transaction of an atomic attempt. */

@@ -1,14 +1,9 @@
 import type { KeyInterval, KeyspaceId, Revision } from '@holdfast/io';
-import type {
-  Fence,
-  AbortSignalLike,
-  IdempotencyScope,
-  RequestedCheck,
-  RequestedStep,
-} from '@holdfast/transport';
-import type { PlanStep } from '../plan/explain.ts';
-import type { StatementKind } from '../plan/plan-statement.ts';
+import type { AbortSignalLike, Fence, IdempotencyScope, RequestedCheck, RequestedStep } from '@holdfast/transport';
 import type { Consistency } from '@holdfast/wire';
+import type { PinnedBindings } from '../bind/bindings.ts';
+import type { StatementKind } from '../change/plan-statement.ts';
+import type { PlanStep } from '../plan/explain.ts';
 
 export interface StatementRequest {
   readonly text: string;
@@ -75,6 +70,8 @@ export interface TransactionState {
    * again for the rows that it has found. So it commits beside frequent writers, with the isolation of a statement that stands alone.
    */
   readonly readCommitted?: boolean | undefined;
+  /** For a statement that runs in several transactions: {@link TransactionEffects.pinned} of the first one. */
+  readonly pinned?: PinnedBindings | undefined;
 }
 
 /** What a page of a statement adds to the commit of its transaction. */
@@ -83,6 +80,8 @@ export interface TransactionEffects {
   readonly checks: readonly RequestedCheck[];
   /** Equal for pages whose checks are about the same keys. */
   readonly scope: string;
+  /** The time and the types with which the statement was bound. */
+  readonly pinned?: PinnedBindings | undefined;
   /** Each replaces the pending write of its key. */
   readonly writes: readonly RequestedStep[];
 }

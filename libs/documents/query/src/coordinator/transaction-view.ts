@@ -1,35 +1,17 @@
-import {
-  base64Url,
-  compareBytes,
-  EMPTY_BYTES,
-  type KeyInterval,
-  keyText,
-  pureKernels,
-  utf8,
-} from '@holdfast/io';
-import { intersectSpans, ALL_KEYS } from '@holdfast/index';
+import { isAmong, type Pacing, type Row } from '@holdfast/expression';
+import { ALL_KEYS, intersectSpans } from '@holdfast/index';
+import { base64Url, compareBytes, EMPTY_BYTES, type KeyInterval, keyText, pureKernels, utf8 } from '@holdfast/io';
 import type { RequestedCheck, RequestedStep } from '@holdfast/transport';
-import {
-  badRequest,
-  Condition,
-  HoldfastError,
-  KEEP_TTL,
-  OpKind,
-  readSeenMatches,
-  TRANSACTION_READS_MAX,
-  TRANSACTION_STEPS_MAX,
-} from '@holdfast/wire';
-import { isAmong, type RowWrite } from '../change/row-writes.ts';
-import type { Row } from '../evaluate/row-view.ts';
+import { badRequest, Condition, HoldfastError, KEEP_TTL, OpKind, readSeenMatches, TRANSACTION_READS_MAX, TRANSACTION_STEPS_MAX } from '@holdfast/wire';
+import type { PinnedBindings } from '../bind/bindings.ts';
+import type { RowWrite } from '../change/row-writes.ts';
 import type { Place } from '../execute/gather.ts';
-import type { Pacing } from '../execute/pacer.ts';
 import { SelectRunner } from '../execute/page.ts';
 import type { RowCursor, Source } from '../execute/source.ts';
+import { parseQuery } from '../language/parse-query.ts';
 import type { ReadCheck } from '../message/page-response.ts';
 import type { SentStatement } from '../message/query-request.ts';
-import { usesColumn } from '../plan/result-columns.ts';
 import { deriveRowKeys } from '../plan/row-keys.ts';
-import type { SelectPlan } from '../plan/select-plan.ts';
 import { UNKNOWN } from '../plan/statistics.ts';
 import type { GrantedRows, StatementRequest, TransactionEffects, TransactionState } from './statement.ts';
 import { toCheck, toStep } from './write-operation.ts';
@@ -68,6 +50,7 @@ export class TransactionView {
   readonly #scopes = new Set<string>();
   #reads = 0;
   #needsExpiry: boolean | undefined;
+  #pinned: PinnedBindings | undefined;
 
   constructor(request: StatementRequest, state: TransactionState, pacing: Pacing) {
     this.isReadCommitted = state.readCommitted === true;
@@ -85,7 +68,16 @@ export class TransactionView {
 
   get effects(): TransactionEffects {
     const scope = pureKernels.sha256(utf8(JSON.stringify([...this.#scopes].sort())));
-    return { checks: [...this.#checks], scope: base64Url(scope.subarray(0, 16)), writes: this.#writes };
+    return {
+      checks: [...this.#checks],
+      scope: base64Url(scope.subarray(0, 16)),
+      writes: this.#writes,
+      pinned: this.#pinned,
+    };
+  }
+
+  pin(pinned: PinnedBindings): void {
+    this.#pinned = pinned;
   }
 
   /** The rows of the caller that exist for the statement. */
@@ -100,15 +92,15 @@ export class TransactionView {
     return (rows) => restrictTo(interval, rows);
   }
 
-  open(statement: SentStatement, plan: SelectPlan, readStored: ReadStored): TransactionQuery {
+  open({ plan, keys }: SentStatement, readStored: ReadStored): TransactionQuery {
     const { keyspace } = plan;
     const pending = [...(this.#pending.get(keyspace)?.values() ?? [])];
-    const possible = pending.length === 0 ? [] : deriveRowKeys(plan, statement.keys);
+    const possible = pending.length === 0 ? [] : deriveRowKeys(plan, keys);
     this.#pacing.charge(pending.length * possible.length);
     const steps = pending.filter(({ key }) => isAmong(key, possible));
     const puts = steps.filter(({ kind }) => kind === OpKind.put).sort((a, b) => compareBytes(a.key, b.key));
     const createPlace = (revision: number): Place => {
-      const runner = new SelectRunner(plan, statement.keys);
+      const runner = new SelectRunner(plan, keys);
       const source = new PendingRows(puts, this.#pacing, (step) =>
         this.#toRow(keyspace, step, (key) => readStored(key, revision)),
       );
@@ -159,7 +151,7 @@ export class TransactionView {
     const place = { bytes, start: 0, end: bytes.length, epoch: 0 };
     const row = { key, revision: 0, contentType: keyText(contentType), expiresAtMs: 0, ...place };
     if (ttlMs === 'never' || ttlMs === 0 || lease !== undefined) return row;
-    this.#needsExpiry ??= usesColumn(this.#request.text, this.#request.parameters, '_expires_at');
+    this.#needsExpiry ??= parseQuery(this.#request.text).rowColumns.has('_expires_at');
     if (!this.#needsExpiry) return row;
     const stored = patchFlags === KEEP_TTL ? await readStored(key) : undefined;
     if (stored === undefined)

@@ -1,11 +1,7 @@
-import type { Collation } from '@holdfast/index';
+import { ExactSum, findCollation, GroupKeyMap, isNull, toGroupKey, toJsonText, toOrderedBytes, type Value, valueOfJson, type WorkBudget } from '@holdfast/expression';
+import { type Collation, Tag } from '@holdfast/index';
 import { compareBytes } from '@holdfast/io';
-import { findCollation } from '../language/time-comparisons.ts';
 import type { Aggregate } from '../plan/select-plan.ts';
-import { ExactSum } from '../value/exact-sum.ts';
-import { GroupKeyMap, toGroupKey } from '../value/group-key.ts';
-import { isNull, toJsonText, toOrderedBytes, type Value, valueOfJson } from '../value/value.ts';
-import type { WorkBudget } from '../value/work-budget.ts';
 
 /** The partial result of an aggregate in one place, as JSON. Parts can be merged in any order. */
 export type PartialAggregate = readonly (string | number)[];
@@ -22,7 +18,7 @@ export interface Accumulator {
 
 /** @param budget for sums and results. The caller charges for the values that it adds */
 export function newAccumulator({ name, distinct, operand }: Aggregate, budget: WorkBudget): Accumulator {
-  const collation = operand === undefined ? 'default' : findCollation(operand);
+  const collation = operand === undefined ? 'binary' : findCollation(operand);
   if (distinct && name !== 'MIN' && name !== 'MAX')
     return new DistinctValues(newAccumulator({ name, distinct: false, operand }, budget), collation, budget);
   switch (name) {
@@ -86,6 +82,8 @@ class Extreme implements Accumulator {
   add(value: Value): void {
     if (isNull(value)) return;
     const ordered = toOrderedBytes(value, this.#collation);
+    // Among times, any other value counts as NULL.
+    if (ordered[0] <= Tag.null) return;
     if (this.#best !== undefined && compareBytes(ordered, this.#best.ordered) * this.#sign <= 0) return;
     this.#best = { ordered, json: toJsonText(value) ?? 'null' };
   }

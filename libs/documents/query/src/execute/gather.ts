@@ -1,11 +1,10 @@
+import { compareOrders, Pacer, type Pacing } from '@holdfast/expression';
 import type { KeyInterval } from '@holdfast/io';
 import type { GroupsPlan, RowsPlan, SelectPlan } from '../plan/select-plan.ts';
 import { GroupMemory } from './group-memory.ts';
 import { GroupResults } from './group-results.ts';
-import { compareOrders } from './order-keys.ts';
 import type { Page, PageRequest, ResumePoint } from './page.ts';
 import { type ResultRow, TopRows } from './top-rows.ts';
-import { type Pacing, Pacer } from './pacer.ts';
 
 /** A part of the keyspace with its own results, such as a range. A page continues at the `resume` of the previous one. */
 export interface Place {

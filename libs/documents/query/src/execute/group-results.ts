@@ -1,15 +1,10 @@
+import { Compiler, type Evaluate, FieldList, findCollation, GroupKeyMap, type Pacing, RowView, type Test, toGroupKey, valueOfJson, type Write } from '@holdfast/expression';
 import { compareBytes, EMPTY_BYTES } from '@holdfast/io';
-import { Compiler, type Evaluate, type Test, type Write } from '../evaluate/compiler.ts';
-import { FieldList, RowView } from '../evaluate/row-view.ts';
-import { findCollation } from '../language/time-comparisons.ts';
 import type { GroupsPlan } from '../plan/select-plan.ts';
-import { GroupKeyMap, toGroupKey } from '../value/group-key.ts';
-import { valueOfJson } from '../value/value.ts';
 import { type Group, Groups, type PartialGroup } from './groups.ts';
 import { OrderKeys } from './order-keys.ts';
 import { compileColumns, objectText } from './page.ts';
 import type { ResultRow } from './top-rows.ts';
-import type { Pacing } from './pacer.ts';
 
 interface SortedGroup {
   readonly order: Uint8Array;

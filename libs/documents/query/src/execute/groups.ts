@@ -1,9 +1,6 @@
+import { CostError, GroupKeyMap, type Value, type WorkBudget } from '@holdfast/expression';
 import type { Aggregate } from '../plan/select-plan.ts';
-import type { Value } from '../value/value.ts';
 import { type Accumulator, newAccumulator, type PartialAggregate } from './accumulator.ts';
-import { GroupKeyMap } from '../value/group-key.ts';
-import { CostError } from '../value/cost-error.ts';
-import type { WorkBudget } from '../value/work-budget.ts';
 
 /** The partial result of a group in one place. */
 export interface PartialGroup {

@@ -1,29 +1,15 @@
+import { compareOrders, compileAssignment, Compiler, CostError, type Expression, FieldList, findCollation, type OrderItem, RowView, type Test, UnnestVariable, withoutTimeCast, type Write } from '@holdfast/expression';
 import { ORDERED_BYTES_MAX } from '@holdfast/index';
 import { compareBytes, type Kernels, type KeyInterval, keyText, pureKernels } from '@holdfast/io';
-import { compileAssignment } from '../evaluate/assignment.ts';
-import { Compiler, type Test, type Write } from '../evaluate/compiler.ts';
-import { RawFilter } from '../evaluate/raw-filter.ts';
-import { FieldList, RowView } from '../evaluate/row-view.ts';
-import { type Expression, type OrderItem, type SelectItem, UnnestVariable } from '../language/ast.ts';
-import {
-  chooseAccess,
-  keyAccess,
-  listAccessPaths,
-  listAlternatives,
-  formatAccessName,
-} from '../plan/access-path.ts';
+import { castToTime } from '../bind/type-rules.ts';
+import type { SelectItem } from '../language/ast.ts';
+import { chooseAccess, formatAccessName, keyAccess, listAccessPaths, listAlternatives } from '../plan/access-path.ts';
 import type { AccessPath, PlanningContext, Wanted } from '../plan/path-types.ts';
-import {
-  fieldsUsed,
-  type GroupsPlan,
-  listRowExpressions,
-  type RowsPlan,
-  type SelectPlan,
-} from '../plan/select-plan.ts';
+import { fieldsUsed, type GroupsPlan, listRowExpressions, type RowsPlan, type SelectPlan } from '../plan/select-plan.ts';
 import { PAGE_ROWS_MAX } from '../plan/single-paths.ts';
-import { CostError } from '../value/cost-error.ts';
 import { Groups, type PartialGroup } from './groups.ts';
-import { compareOrders, OrderKeys } from './order-keys.ts';
+import { OrderKeys } from './order-keys.ts';
+import { RawFilter } from './raw-filter.ts';
 import { RESULT_CHARS_ENOUGH, ROW_CHARS_MAX } from './result-size.ts';
 import { RowGrouper } from './row-grouper.ts';
 import { type Position, ReadBudget, RowReader, type Visit } from './row-reader.ts';
@@ -195,10 +181,10 @@ export class SelectRunner {
     const grouper = this.#grouper as RowGrouper;
     const groups = new Groups(plan.aggregates, view.budget);
     // Only the wanted order of MIN or MAX makes a path of groups sorted.
-    const findsExtremeFirst = access.kind === 'index' && access.order.sortedItems > 0;
+    const extreme = access.kind === 'index' && access.order.sortedItems > 0 ? findExtreme(plan) : undefined;
     const position = await read(() => {
       grouper.add(view, groups);
-      if (findsExtremeFirst && grouper.isOrderedByIndex(view)) return 'end';
+      if (extreme && grouper.isOrderedByIndex(view, findCollation(extreme.expression))) return 'end';
       return groups.bytes < GROUPS_BYTES_ENOUGH ? 'next' : 'pause';
     });
     return { rows: [], groups: groups.parts(), isSorted: false, position };
@@ -311,7 +297,7 @@ function toWanted(plan: SelectPlan, keys: readonly KeyInterval[] | undefined): W
         fields,
         keys,
       };
-    const { expression: operand } = extreme;
+    const operand = extreme.expression.type === 'time' ? castToTime(extreme.expression) : extreme.expression;
     const hasValue: Expression = {
       kind: 'not',
       at: 0,
@@ -352,7 +338,8 @@ function withElementCondition({ where, unnest }: GroupsPlan): Expression | undef
 function findExtreme({ groupBy, aggregates, unnest }: GroupsPlan): OrderItem | undefined {
   if (groupBy.length > 0 || unnest !== undefined || aggregates.length !== 1) return undefined;
   const [{ name, operand }] = aggregates;
-  if ((name !== 'MIN' && name !== 'MAX') || operand?.kind !== 'path') return undefined;
+  if ((name !== 'MIN' && name !== 'MAX') || operand === undefined || withoutTimeCast(operand).kind !== 'path')
+    return undefined;
   return { expression: operand, descending: name === 'MAX', nullsFirst: name === 'MIN' };
 }
 

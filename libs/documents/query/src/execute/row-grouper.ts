@@ -1,12 +1,6 @@
-import { type Collation, ORDERED_BYTES_MAX } from '@holdfast/index';
-import type { Compiler, Evaluate } from '../evaluate/compiler.ts';
-import type { RowView } from '../evaluate/row-view.ts';
-import { UnnestVariable } from '../language/ast.ts';
-import { findCollation } from '../language/time-comparisons.ts';
+import { bytesToGroupKey, type Compiler, type Evaluate, findCollation, isArray, type RowView, toGroupKey, toJsonText, toOrderedBytes, UnnestVariable, type Value, visitElements } from '@holdfast/expression';
+import { type Collation, ORDERED_BYTES_MAX, Tag } from '@holdfast/index';
 import type { GroupsPlan } from '../plan/select-plan.ts';
-import { isArray, visitElements } from '../value/elements.ts';
-import { bytesToGroupKey, toGroupKey } from '../value/group-key.ts';
-import { isNull, toJsonText, toOrderedBytes, type Value } from '../value/value.ts';
 import type { Groups } from './groups.ts';
 import { OrderKeys } from './order-keys.ts';
 
@@ -28,7 +22,7 @@ export class RowGrouper {
   readonly add: Add;
   readonly #compiler: Compiler;
   #operands: readonly Evaluate[] = [];
-  readonly #knownKeys = { default: new Map<string, string>(), binary: new Map<string, string>() };
+  readonly #knownKeys = { time: new Map<string, string>(), binary: new Map<string, string>() };
 
   constructor(plan: GroupsPlan, compiler: Compiler) {
     this.#compiler = compiler;
@@ -38,9 +32,10 @@ export class RowGrouper {
   }
 
   /** Whether an index has the whole operand of the first aggregate. It does not order the values that it truncates. */
-  isOrderedByIndex(view: RowView): boolean {
+  isOrderedByIndex(view: RowView, collation: Collation): boolean {
     const value = this.#operands[0](view);
-    return !isNull(value) && toOrderedBytes(value, 'binary').length < ORDERED_BYTES_MAX;
+    const ordered = toOrderedBytes(value, collation);
+    return ordered[0] > Tag.null && ordered.length < ORDERED_BYTES_MAX;
   }
 
   #toGroup({ groupBy, aggregates }: GroupsPlan): Add {

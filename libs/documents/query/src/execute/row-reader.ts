@@ -1,33 +1,13 @@
-import {
-  compareBytes,
-  concatBytes,
-  EMPTY_BYTES,
-  isWithin,
-  type KeyInterval,
-  keySuccessor,
-  keyText,
-} from '@holdfast/io';
-import {
-  entriesWithPrefix,
-  EntryMaker,
-  EntryValue,
-  findSpelling,
-  formatIndexExpression,
-  type IndexEntry,
-  formatPath,
-  intersectSpans,
-  OrderedReader,
-} from '@holdfast/index';
-import type { Test } from '../evaluate/compiler.ts';
-import type { RawFilter } from '../evaluate/raw-filter.ts';
-import type { FieldList, Row, RowView } from '../evaluate/row-view.ts';
-import type { Expression } from '../language/ast.ts';
+import type { Expression, FieldList, Row, RowView, Test } from '@holdfast/expression';
+import { entriesWithPrefix, EntryMaker, EntryValue, findSpelling, formatIndexExpression, formatPath, type IndexEntry, intersectSpans, OrderedReader } from '@holdfast/index';
+import { compareBytes, concatBytes, EMPTY_BYTES, isWithin, type KeyInterval, keySuccessor, keyText } from '@holdfast/io';
 import { INTERSECTION_KEYS_MAX } from '../plan/access-path.ts';
 import type { AccessPath, IndexPath, KeyPath, UnionPath } from '../plan/path-types.ts';
 import { SORTED_ENTRIES_MAX } from '../plan/single-paths.ts';
 import { MergedEntries } from './merged-entries.ts';
 import { toEntryKey } from './order-keys.ts';
 import { OwnEntries } from './own-entries.ts';
+import type { RawFilter } from './raw-filter.ts';
 import type { EntryCursor, Source } from './source.ts';
 
 /** The end of a page. The next page continues after it. It has the same meaning in every place that uses the same path. */

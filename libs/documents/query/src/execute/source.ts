@@ -1,4 +1,4 @@
-import type { Row } from '../evaluate/row-view.ts';
+import type { Row } from '@holdfast/expression';
 
 /** Iterates over sorted keys: `while (cursor.next() || (await cursor.load())) …`. */
 interface Cursor {

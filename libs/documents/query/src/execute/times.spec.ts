@@ -1,11 +1,11 @@
+import { createDocumentBudget, matchesCondition } from '@holdfast/expression';
 import { parseIndexField } from '@holdfast/index';
 import { Prng, randomInteger, randomPick } from '@holdfast/io';
 import { FULL_SCALE_ONLY, scaled } from '@holdfast/io/test-scale';
 import { describe, expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
 import { makeRow, NOW_MS, runQuery } from '../../testing/run-query.ts';
-import { encodeFieldCondition, matchesCondition } from '../patch/field-condition.ts';
-import { createDocumentBudget } from '../patch/patch.ts';
+import { encodeFieldCondition } from '../bind/field-condition.ts';
 
 const HOUR_MS = 3_600_000;
 

@@ -1,5 +1,4 @@
-import { CostError } from '../value/cost-error.ts';
-import { compareOrders } from './order-keys.ts';
+import { compareOrders, CostError } from '@holdfast/expression';
 import { RESULT_CHARS_ENOUGH, ROW_CHARS_MAX } from './result-size.ts';
 
 /** A row of a result. */

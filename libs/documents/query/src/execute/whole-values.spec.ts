@@ -1,8 +1,8 @@
+import { ORDER_BYTES_MAX } from '@holdfast/expression';
 import { parsePath } from '@holdfast/index';
 import { describe, expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
 import { makeRow, runQuery } from '../../testing/run-query.ts';
-import { ORDER_BYTES_MAX } from './order-keys.ts';
 
 /** The rows of a statement over documents `{"a": …}` with these values, each in a place of its own. */
 function over(

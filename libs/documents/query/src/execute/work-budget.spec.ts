@@ -1,14 +1,12 @@
+import { buildNewDocument, Pacer, type Pacing, STEPS_MAX, TURN_STEPS } from '@holdfast/expression';
 import { parsePath } from '@holdfast/index';
 import { assert, decodeUtf8, utf8 } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
-import { NOW_MS, makeRow, runQuery } from '../../testing/run-query.ts';
-import { buildNewDocument } from '../change/row-change.ts';
-import { planStatement } from '../plan/plan-statement.ts';
-import { STEPS_MAX } from '../value/work-budget.ts';
+import { makeRow, NOW_MS, runQuery } from '../../testing/run-query.ts';
+import { planStatement } from '../change/plan-statement.ts';
 import { gather, type Place } from './gather.ts';
 import { SelectRunner } from './page.ts';
-import { type Pacing, TURN_STEPS, Pacer } from './pacer.ts';
 
 const LIMIT = `needs more than the limit of ${STEPS_MAX} steps of work`;
 const times = (count: number, text: string, separator: string): string =>

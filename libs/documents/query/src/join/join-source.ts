@@ -1,22 +1,14 @@
+import { compareOrders, type Test, type Write } from '@holdfast/expression';
 import { EMPTY_BYTES } from '@holdfast/io';
-import type { Test, Write } from '../evaluate/compiler.ts';
 import type { Place, PlacePage, PlaceRequest } from '../execute/gather.ts';
 import { Groups } from '../execute/groups.ts';
-import { compareOrders, OrderKeys } from '../execute/order-keys.ts';
+import { OrderKeys } from '../execute/order-keys.ts';
 import { compileColumns, isInKeyOrder, objectText } from '../execute/page.ts';
 import { RESULT_CHARS_ENOUGH } from '../execute/result-size.ts';
 import { RowGrouper } from '../execute/row-grouper.ts';
 import { type ResultRow, sizeOfRow } from '../execute/top-rows.ts';
 import type { JoinPlan } from '../plan/join-plan.ts';
-import {
-  decodePosition,
-  encodePosition,
-  extendRow,
-  type JoinedRow,
-  JoinedView,
-  type JoinPosition,
-  type Origin,
-} from './joined-row.ts';
+import { decodePosition, encodePosition, extendRow, type JoinedRow, JoinedView, type JoinPosition, type Origin } from './joined-row.ts';
 import { JOIN_BATCH_ROWS_MAX, type JoinContext, TableJoin } from './table-join.ts';
 
 /** Steps to number a joined row, also if an earlier page has returned it. */

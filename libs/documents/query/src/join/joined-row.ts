@@ -1,8 +1,6 @@
+import { Compiler, FieldList, type Pacing, RowView } from '@holdfast/expression';
 import { concatBytes, EMPTY_BYTES, utf8 } from '@holdfast/io';
-import { Compiler } from '../evaluate/compiler.ts';
-import { FieldList, RowView } from '../evaluate/row-view.ts';
-import type { Pacing } from '../execute/pacer.ts';
-import { QueryRequestError } from '../message/query-request.ts';
+import { QueryRequestError } from '../bind/bindings.ts';
 
 /** A row of the first table of a join. */
 export interface Origin {

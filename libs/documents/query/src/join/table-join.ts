@@ -1,14 +1,7 @@
-import type { Collation } from '@holdfast/index';
+import { CostError, type Evaluate, GroupKeyMap, isArray, isNull, type Pacing, type Test, toGroupKey, toJsonText, visitElements } from '@holdfast/expression';
 import { decodeUtf8 } from '@holdfast/io';
-import type { Evaluate, Test } from '../evaluate/compiler.ts';
 import type { GroupMemory } from '../execute/group-memory.ts';
-import type { Pacing } from '../execute/pacer.ts';
-import { findCollation } from '../language/time-comparisons.ts';
 import type { JoinStep, KeyspaceStep } from '../plan/join-plan.ts';
-import { CostError } from '../value/cost-error.ts';
-import { isArray, visitElements } from '../value/elements.ts';
-import { GroupKeyMap, toGroupKey } from '../value/group-key.ts';
-import { isNull, toJsonText } from '../value/value.ts';
 import { extendRow, type JoinedRow, JoinedView } from './joined-row.ts';
 
 /** Most rows whose matches are looked up together. An index is searched for up to 1,000 values. */
@@ -59,7 +52,7 @@ export class TableJoin {
   /** Halved whenever a lookup is too large. */
   #lookupRows: number;
   /** The matches of earlier probes, by their keys. */
-  readonly #collations: readonly Collation[];
+
   #known = new GroupKeyMap<readonly string[]>();
   #knownChars = 0;
 
@@ -68,7 +61,7 @@ export class TableJoin {
     this.#table = table;
     this.#context = context;
     const isUnnest = step.kind === 'unnest';
-    this.#collations = isUnnest ? [] : step.equalities.map(({ inner, outer }) => findCollation(inner, outer));
+
     this.#lookupRows = isUnnest
       ? JOIN_BATCH_ROWS_MAX
       : Math.min(JOIN_BATCH_ROWS_MAX, context.valuesMax(table));
@@ -206,9 +199,7 @@ export class TableJoin {
     return this.#view.evaluate(row, (view) => {
       const values = sides.map((side) => side(view));
       if (values.some(isNull)) return undefined;
-      const key = values
-        .map((value, i) => toGroupKey(value ?? null, this.#collations[i], view.budget))
-        .join('');
+      const key = values.map((value) => toGroupKey(value ?? null, 'binary', view.budget)).join('');
       return { key, values: values.map((value) => toJsonText(value) ?? 'null') };
     });
   }

@@ -1,179 +1,118 @@
+import type { AggregateName, ArithmeticOperator, Assignment, CastType, ColumnName, ComparisonOperator, Expression, OrderItem, Step, Update, Value } from '@holdfast/expression';
 import type { JsonPath } from '@holdfast/index';
-import type { Value } from '../value/value.ts';
+import type { Token } from './token.ts';
 
-/** The columns of a row besides its document. A member of the document with the same name is `_value._key`. */
-export const COLUMNS = ['_key', '_revision', '_content_type', '_expires_at'] as const;
-export type ColumnName = (typeof COLUMNS)[number];
-/** The key with one character per byte, for UPDATE and DELETE: a key can be invalid UTF-8. Not available in statements. */
-export const KEY_BYTES = 'key bytes';
-/** A column that no statement can name: the id of the lease of a row, or NULL. */
-export const LEASE_ID = 'lease id';
+// The parser produces statements of `Syntax`, which depend on the text alone. The binder turns them into statements of `Expression`.
 
-export type ComparisonOperator = '=' | '<>' | '<' | '<=' | '>' | '>=';
-export type ArithmeticOperator = '+' | '-' | '*' | '/' | '%' | '||';
-export type AggregateName = 'COUNT' | 'SUM' | 'AVG' | 'MIN' | 'MAX';
+/** A type after `::` or in `CAST`. */
+export type WrittenType = CastType | 'TIMESTAMPTZ' | 'DATE' | 'INTERVAL';
 
-/** The step `[*]`. */
-export const ALL_ELEMENTS = null;
-/** A step of a path in a statement: a name, a position (from the end if it is negative), or all elements. */
-export type Step = string | number | typeof ALL_ELEMENTS;
-
-/** The variables of `UNNEST`. Those of quantifiers follow, by their depth. */
-export const UnnestVariable = { element: 0, position: 1 } as const;
-export const UNNEST_VARIABLES = 2;
-
-/** `at` is the position in the statement. Parameters are already replaced by literals. */
-export type Expression =
-  /** `isTime`: it is the result of a function such as `NOW()`, and not merely a string that looks like a time. */
-  | {
-      readonly kind: 'literal';
-      readonly at: number;
-      readonly value: Value;
-      readonly isTime?: true;
-      /** It comes from a subquery whose column has the binary collation. */
-      readonly isBinary?: true;
-    }
-  /** In a join, `table` is the position in FROM of the keyspace that a column or a field names. */
-  | {
-      readonly kind: 'column';
-      readonly at: number;
-      readonly name: ColumnName | typeof KEY_BYTES | typeof LEASE_ID;
-      readonly table?: number;
-    }
-  /** A field of the document; an empty path is the document itself. */
-  | {
-      readonly kind: 'path';
-      readonly at: number;
-      readonly path: JsonPath;
-      readonly table?: number;
-      /** `COLLATE BINARY`: its strings are text, even if they look like times. */
-      readonly isBinary?: true;
-    }
-  /** The end of a path that a {@link JsonPath} cannot express, or a path in the value of a variable. */
-  | {
-      readonly kind: 'member';
-      readonly at: number;
-      readonly operand: Expression;
-      readonly steps: readonly Step[];
-    }
-  /** An element of an array, which a quantifier or `UNNEST` has named. It inherits the collation of the array. */
-  | {
-      readonly kind: 'variable';
-      readonly at: number;
-      readonly variable: number;
-      readonly name: string;
-      readonly isBinary?: true;
-    }
-  /** Whether a condition holds for any or for every element of an array. */
-  | {
-      readonly kind: 'quantifier';
-      readonly at: number;
-      readonly isEvery: boolean;
-      readonly variable: number;
-      readonly name: string;
-      readonly array: Expression;
-      readonly condition: Expression;
-    }
-  /** Pairs of a condition and its result, and after them the result of `ELSE`, if there is one. */
-  | { readonly kind: 'case'; readonly at: number; readonly operands: readonly Expression[] }
-  | { readonly kind: 'negate'; readonly at: number; readonly operand: Expression }
+/** An expression as it is written, with its names resolved. The kinds that an `Expression` has too are described there. */
+export type Syntax = { readonly at: number } & (
+  | { readonly kind: 'literal'; readonly value: Value }
+  | { readonly kind: 'parameter'; readonly number: number }
+  | ({ readonly kind: 'column'; readonly name: ColumnName } & Reference)
+  | ({ readonly kind: 'path'; readonly path: JsonPath } & Reference)
+  | { readonly kind: 'variable'; readonly variable: number; readonly name: string }
+  | { readonly kind: 'member'; readonly operand: Syntax; readonly steps: readonly Step[] }
+  | ({ readonly kind: 'quantifier'; readonly name: string; readonly condition: Syntax } & Quantified)
+  /** `x > ALL(array)`. */
+  | ({
+      readonly kind: 'quantifiedComparison';
+      readonly operator: ComparisonOperator;
+      readonly left: Syntax;
+    } & Quantified)
+  /** A row is `(a, b)`. */
+  | { readonly kind: 'and' | 'or' | 'case' | 'row'; readonly operands: readonly Syntax[] }
+  | { readonly kind: 'negate' | 'not'; readonly operand: Syntax }
   | {
       readonly kind: 'arithmetic';
-      readonly at: number;
       readonly operator: ArithmeticOperator;
-      readonly left: Expression;
-      readonly right: Expression;
+      readonly left: Syntax;
+      readonly right: Syntax;
     }
   | {
       readonly kind: 'comparison';
-      readonly at: number;
       readonly operator: ComparisonOperator;
-      /** Both sides are read as times, and any other value is NULL. */
-      readonly byInstants?: true;
-      readonly left: Expression;
-      readonly right: Expression;
+      readonly left: Syntax;
+      readonly right: Syntax;
     }
-  | { readonly kind: 'and' | 'or'; readonly at: number; readonly operands: readonly Expression[] }
-  | { readonly kind: 'not'; readonly at: number; readonly operand: Expression }
-  /** With `missing`: true only for missing values, not for null. */
-  | { readonly kind: 'isNull'; readonly at: number; readonly operand: Expression; readonly missing: boolean }
-  | {
-      readonly kind: 'in';
-      readonly at: number;
-      readonly operand: Expression;
-      readonly items: readonly Expression[];
-    }
-  /** Whether an array contains the value. */
-  | {
-      readonly kind: 'element';
-      readonly at: number;
-      readonly operand: Expression;
-      readonly array: Expression;
-    }
+  | { readonly kind: 'between'; readonly operand: Syntax; readonly low: Syntax; readonly high: Syntax }
+  | { readonly kind: 'isNull'; readonly operand: Syntax; readonly missing: boolean }
+  | { readonly kind: 'in'; readonly operand: Syntax; readonly items: readonly Syntax[] }
+  | { readonly kind: 'element'; readonly operand: Syntax; readonly array: Syntax }
   | {
       readonly kind: 'like';
-      readonly at: number;
-      readonly operand: Expression;
-      readonly pattern: Expression;
-      readonly escape: string;
+      readonly operand: Syntax;
+      readonly pattern: Syntax;
+      readonly escape: Syntax;
+      readonly ignoresCase: boolean;
     }
-  | {
-      readonly kind: 'call';
-      readonly at: number;
-      readonly name: string;
-      readonly operands: readonly Expression[];
-    }
+  | { readonly kind: 'cast'; readonly operand: Syntax; readonly target: WrittenType }
+  | { readonly kind: 'call'; readonly name: string; readonly operands: readonly Syntax[] }
   | {
       readonly kind: 'aggregate';
-      readonly at: number;
       readonly name: AggregateName;
       readonly distinct: boolean;
-      /** Undefined: `COUNT(*)`. */
-      readonly operand: Expression | undefined;
+      readonly operand: Syntax | undefined;
+      readonly filter: Syntax | undefined;
     }
-  /** A precomputed value of a group. Created by the planner only. */
-  | { readonly kind: 'slot'; readonly at: number; readonly slot: number; readonly isBinary?: true };
+  /** A value that is written into a document, and may be a number whose spelling is kept, such as `1.10`. */
+  | { readonly kind: 'spelled'; readonly operand: Syntax; readonly tokens: readonly Token[] }
+  | Subquery
+);
 
-export interface SelectItem {
-  readonly expression: Expression;
+interface Reference {
+  /** Undefined for the columns of `*`, and without FROM. */
+  readonly keyspace?: string | undefined;
+  readonly table?: number | undefined;
+  /** It begins with the name of its keyspace, so it is a column of the row even if the schema declares such a field. */
+  readonly isQualified?: boolean;
+}
+
+interface Quantified {
+  /** `ANY`, `SOME`, `ALL` or `EVERY`. */
+  readonly word: string;
+  readonly variable: number;
+  readonly array: Syntax;
+}
+
+/** A number of rows, which a parameter can give. */
+type Count<E> = [E] extends [Expression] ? number : E;
+
+/** `SELECT *`. */
+export const EVERYTHING = [
+  { name: '_key', expression: { kind: 'column', at: 0, name: '_key' } },
+  { name: '_value', expression: { kind: 'path', at: 0, path: [] } },
+] as const;
+
+export interface SelectItem<E = Expression> {
+  readonly expression: E;
   /** Name of the member in the result. */
   readonly name: string;
   /** The item is the new value of an assignment, and has the form of `compileAssignment`. Created by the planner only. */
-  readonly isAssigned?: true;
+  readonly isAssigned?: true | undefined;
 }
 
-/** `SELECT *`. */
-export const EVERYTHING: readonly SelectItem[] = [
-  { name: '_key', expression: { kind: 'column', at: 0, name: '_key' } },
-  { name: '_value', expression: { kind: 'path', at: 0, path: [] } },
-];
-
-export interface OrderItem {
-  readonly expression: Expression;
-  readonly descending: boolean;
-  /** Default: nulls first, or last when descending. */
-  readonly nullsFirst: boolean;
-}
-
-export interface SelectStatement {
+export interface SelectStatement<E = Expression> {
   readonly kind: 'select';
   readonly keyspace: string;
   /** Each row is joined with each element of this array. */
-  readonly unnest?: { readonly array: Expression; readonly name: string } | undefined;
+  readonly unnest?: { readonly array: E; readonly name: string } | undefined;
   readonly distinct: boolean;
   /** Of the rows that are equal in these, only the first one is returned. */
-  readonly distinctOn?: readonly Expression[] | undefined;
+  readonly distinctOn?: readonly E[] | undefined;
   /** Undefined: `*`, which is the key and the document. */
-  readonly items: readonly SelectItem[] | undefined;
-  readonly where: Expression | undefined;
-  readonly groupBy: readonly Expression[];
-  readonly having: Expression | undefined;
-  readonly orderBy: readonly OrderItem[];
-  readonly limit: number | undefined;
-  readonly offset: number;
+  readonly items: readonly SelectItem<E>[] | undefined;
+  readonly where: E | undefined;
+  readonly groupBy: readonly E[];
+  readonly having: E | undefined;
+  readonly orderBy: readonly OrderItem<E>[];
+  readonly limit: Count<E> | undefined;
+  readonly offset: Count<E>;
 }
 
-export interface JoinedKeyspace {
+export interface JoinedKeyspace<E = Expression> {
   readonly kind: 'keyspace';
   readonly at: number;
   /** The alias, or else the name of the keyspace. */
@@ -181,114 +120,106 @@ export interface JoinedKeyspace {
   readonly keyspace: string;
   /** `LEFT JOIN`. */
   readonly isOptional: boolean;
-  readonly on: Expression | undefined;
+  readonly on: E | undefined;
 }
 
-export interface JoinedUnnest {
+export interface JoinedUnnest<E = Expression> {
   readonly kind: 'unnest';
   readonly at: number;
   /** The name of the element. */
   readonly name: string;
-  readonly array: Expression;
+  readonly array: E;
 }
 
 /** An item of FROM. */
-export type JoinedTable = JoinedKeyspace | JoinedUnnest;
+export type JoinedTable<E = Expression> = JoinedKeyspace<E> | JoinedUnnest<E>;
 
 /** A SELECT over several keyspaces, or over none. No range has its rows, so the coordinator computes them. */
-export interface JoinStatement extends Omit<SelectStatement, 'kind' | 'keyspace' | 'unnest' | 'items'> {
+export interface JoinStatement<E = Expression> extends Omit<
+  SelectStatement<E>,
+  'kind' | 'keyspace' | 'unnest' | 'items'
+> {
   readonly kind: 'join';
-  readonly tables: readonly JoinedTable[];
-  readonly items: readonly SelectItem[];
-}
-
-/** A SELECT in parentheses. It cannot use the rows of the statement around it. */
-export interface Subquery {
-  /** What is needed of its rows: the only one, the distinct values of all, or whether there is one. */
-  readonly use: 'value' | 'values' | 'exists';
-  /** Its text is `[at, end)` of the statement. */
-  readonly at: number;
-  readonly end: number;
-}
-
-export interface Assignment {
-  readonly path: JsonPath;
-  readonly value: Expression;
+  readonly tables: readonly JoinedTable<E>[];
+  readonly items: readonly SelectItem<E>[];
 }
 
 /** What selects the rows of an UPDATE or DELETE, and what it returns. */
-export interface ChangeClauses {
-  readonly where: Expression;
+export interface ChangeClauses<E = Expression> {
+  readonly where: E;
   /** Empty without a limit. */
-  readonly orderBy: readonly OrderItem[];
-  readonly limit: number | undefined;
-  readonly returning: readonly SelectItem[] | undefined;
+  readonly orderBy: readonly OrderItem<E>[];
+  readonly limit: Count<E> | undefined;
+  readonly returning: readonly SelectItem<E>[] | undefined;
 }
 
-export interface UpdateStatement extends ChangeClauses {
+export interface UpdateStatement<E = Expression> extends ChangeClauses<E> {
   readonly kind: 'update';
   readonly keyspace: string;
-  readonly assignments: readonly Assignment[];
+  readonly assignments: readonly Assignment<E>[];
   /** The members that `REMOVE` names. */
   readonly removals: readonly JsonPath[];
 }
 
-export interface DeleteStatement extends ChangeClauses {
+export interface DeleteStatement<E = Expression> extends ChangeClauses<E> {
   readonly kind: 'delete';
   readonly keyspace: string;
 }
 
 /** A row of `VALUES`. Its document is an empty object after these assignments. */
-export interface InsertedRow {
-  readonly key: Expression;
-  readonly assignments: readonly Assignment[];
+export interface InsertedRow<E = Expression> {
+  readonly key: E;
+  readonly assignments: readonly Assignment<E>[];
 }
 
-/** `ON CONFLICT DO UPDATE`. The variable of `UNNEST` stands for the proposed row. */
-export interface ConflictUpdate extends Pick<UpdateStatement, 'assignments' | 'removals'> {
-  readonly where: Expression | undefined;
+export interface InsertStatement<E = Expression> {
+  readonly kind: 'insert';
+  readonly keyspace: string;
+  /** With a `source`: none before it has run. */
+  readonly rows: readonly InsertedRow<E>[];
+  readonly source?: InsertSource | undefined;
+  /** What happens to a row whose key has a value. */
+  readonly onConflict: 'fail' | 'skip' | Update<E>;
+  readonly returning: readonly SelectItem<E>[] | undefined;
+}
+
+export type ChangeStatement<E = Expression> = InsertStatement<E> | UpdateStatement<E> | DeleteStatement<E>;
+
+export type Statement<E = Expression> = SelectStatement<E> | JoinStatement<E> | ChangeStatement<E>;
+
+/** A statement, and the subqueries that have to run before it can be planned. Those inside of them are their own. */
+export interface QueryBlock {
+  readonly statement: Statement<Syntax>;
+  readonly subqueries: readonly Subquery[];
+}
+
+/** A SELECT in parentheses. It cannot use the rows of the statement around it. */
+export interface Subquery extends QueryBlock {
+  readonly kind: 'subquery';
+  readonly at: number;
+  readonly statement: SelectStatement<Syntax> | JoinStatement<Syntax>;
+  /** What is needed of its rows: the only one, the distinct values of all, or whether there is one. */
+  readonly use: 'value' | 'values' | 'exists';
 }
 
 /** The query of `INSERT … SELECT`. The coordinator runs it as a statement of its own. */
-export interface InsertSource extends Pick<Subquery, 'at' | 'end'> {
+export interface InsertSource {
+  readonly at: number;
+  readonly query: ParsedQuery;
   /** What each of its columns becomes. */
   readonly columns: readonly (JsonPath | '_key')[];
 }
 
-export interface InsertStatement {
-  readonly kind: 'insert';
-  readonly keyspace: string;
-  /** With a `source`: only their keys, and none before it has run. */
-  readonly rows: readonly InsertedRow[];
-  readonly source?: InsertSource | undefined;
-  /** What happens to a row whose key has a value. */
-  readonly onConflict: 'fail' | 'skip' | ConflictUpdate;
-  readonly returning: readonly SelectItem[] | undefined;
-}
-
-export type ChangeStatement = InsertStatement | UpdateStatement | DeleteStatement;
-
-export type Statement = SelectStatement | ChangeStatement;
-
-/** A field that a statement expects in stored rows. */
-export interface NamedField {
-  readonly keyspace: string;
-  readonly steps: readonly Step[];
-  readonly at: number;
-}
-
-export interface ParsedQuery {
-  /** The number of the first given parameter that the statement does not use. */
-  readonly unusedParameter?: number | undefined;
+/** The sets and lists include what its subqueries name. */
+export interface ParsedQuery extends QueryBlock {
+  readonly text: string;
   /** `plan` for `EXPLAIN`; `analyze` also runs the statement. */
   readonly explain: 'no' | 'plan' | 'analyze';
-  readonly statement: Statement | JoinStatement;
-  /** Those that have to run before the statement can be planned. */
-  readonly subqueries: readonly Subquery[];
-  /** The columns of rows that it names, also in its subqueries. */
+  /** The numbers of the parameters that it uses. */
+  readonly parameters: ReadonlySet<number>;
   readonly rowColumns: ReadonlySet<ColumnName>;
-  /** The fields that it reads or removes, also in its subqueries. */
-  readonly fields: readonly NamedField[];
-  /** The keyspaces in FROM of a SELECT and of those subqueries, each once. */
+  /** The fields after `REMOVE`. */
+  readonly removed: readonly Syntax[];
+  /** Each once. The target of a change is the first. */
   readonly keyspaces: readonly string[];
 }

@@ -1,36 +1,20 @@
+import { type Assignment, ATOMIC_ROWS_MAX, FIELDS_MAX, type OrderItem } from '@holdfast/expression';
 import { formatPath, type JsonPath } from '@holdfast/index';
-import type {
-  Assignment,
-  ChangeClauses,
-  ChangeStatement,
-  DeleteStatement,
-  Expression,
-  InsertedRow,
-  InsertSource,
-  InsertStatement,
-  OrderItem,
-  SelectItem,
-  UpdateStatement,
-} from './ast.ts';
+import type { ChangeClauses, ChangeStatement, DeleteStatement, InsertedRow, InsertSource, InsertStatement, ParsedQuery, SelectItem, Syntax, UpdateStatement } from './ast.ts';
+import { listColumnNames } from './column-names.ts';
 import type { ExpressionParser } from './expression-parser.ts';
-import { findExpression } from './operands.ts';
-import type { Token } from './token.ts';
 import type { TokenStream } from './token-stream.ts';
-
-/** Most rows that a statement changes in one transaction. Each of them takes a check and a step. */
-export const ATOMIC_ROWS_MAX = 500;
-
-/** Most fields that a statement sets or removes. */
-const FIELDS_MAX = 64;
+import type { Token } from './token.ts';
 
 /** Parsers of the clauses that changes have in common with SELECT. */
 export interface SharedClauses {
   /** The name of the keyspace, and its alias. */
   keyspace(): string;
   /** `*` or a list of columns. */
-  columns(): readonly SelectItem[];
-  orderBy(): readonly OrderItem[];
-  count(word: string): number;
+  columns(): readonly SelectItem<Syntax>[];
+  orderBy(): readonly OrderItem<Syntax>[];
+  /** Parses `[at, end)` of the text as a statement of its own. */
+  query(at: number, end: number): ParsedQuery;
 }
 
 /** Parses INSERT, UPDATE and DELETE. */
@@ -46,58 +30,41 @@ export class ChangeParser {
   }
 
   /** Undefined when another kind of statement follows. */
-  statement(): ChangeStatement | undefined {
+  statement(): ChangeStatement<Syntax> | undefined {
     if (this.#tokens.tookWords('INSERT')) return this.#insert();
     if (this.#tokens.tookWords('UPDATE')) return this.#update();
     return this.#tokens.tookWords('DELETE') ? this.#delete() : undefined;
   }
 
-  #update(): UpdateStatement {
+  #update(): UpdateStatement<Syntax> {
     const keyspace = this.#shared.keyspace();
     return { kind: 'update', keyspace, ...this.#fieldChanges(false), ...this.#clauses('UPDATE') };
   }
 
-  #delete(): DeleteStatement {
+  #delete(): DeleteStatement<Syntax> {
     this.#tokens.expectWord('FROM');
     return { kind: 'delete', keyspace: this.#shared.keyspace(), ...this.#clauses('DELETE') };
   }
 
-  #clauses(verb: string): ChangeClauses {
+  #clauses(verb: string): ChangeClauses<Syntax> {
     const tokens = this.#tokens;
     // WHERE is required, so that a truncated statement does not change every row.
     if (!tokens.tookWords('WHERE')) tokens.unexpected(`WHERE (${verb} of all rows: WHERE TRUE)`);
-    const where = this.#expressions.condition();
+    const where = this.#expressions.expression();
     // SQLite has RETURNING before ORDER BY, and MariaDB after LIMIT.
     const early = this.#returning();
     const orderBy = tokens.tookWords('ORDER', 'BY') ? this.#shared.orderBy() : [];
     if (orderBy.length > 0 && !tokens.isWord('LIMIT')) tokens.unexpected('LIMIT');
-    const { at } = tokens.peek();
-    const limit = tokens.tookWords('LIMIT') ? this.#shared.count('LIMIT') : undefined;
-    if (limit !== undefined && limit > ATOMIC_ROWS_MAX)
-      tokens.fail(at, `${verb} with LIMIT is one transaction, of at most ${ATOMIC_ROWS_MAX} rows`);
-    const returning = early ?? this.#returning();
-    for (const column of returning ?? []) for (const item of orderBy) this.#refuseAlias(item, column);
-    return { where, orderBy, limit, returning };
+    const limit = tokens.tookWords('LIMIT') ? this.#expressions.operand() : undefined;
+    return { where, orderBy, limit, returning: early ?? this.#returning() };
   }
 
-  /** In a SELECT, the name would be the column. Here it would be a field that the rows lack, and they would stay in key order. */
-  #refuseAlias({ expression }: OrderItem, column: SelectItem): void {
-    const { name, expression: shown } = column;
-    const begins = (part: Expression): boolean => part.kind === 'path' && part.path[0] === name;
-    const found = findExpression(expression, begins);
-    if (found === undefined || (begins(shown) && shown.kind === 'path' && shown.path.length === 1)) return;
-    this.#tokens.fail(
-      found.at,
-      `ORDER BY sorts the rows before the change, and cannot use the column ${name} of RETURNING: repeat its expression, or give the column another name`,
-    );
-  }
-
-  #returning(isInsert = false): readonly SelectItem[] | undefined {
+  #returning(isInsert = false): readonly SelectItem<Syntax>[] | undefined {
     if (!this.#tokens.tookWords('RETURNING')) return undefined;
     return this.#expressions.scope.inReturning(isInsert, () => this.#shared.columns());
   }
 
-  #insert(): InsertStatement {
+  #insert(): InsertStatement<Syntax> {
     const tokens = this.#tokens;
     tokens.expectWord('INTO');
     const keyspace = this.#shared.keyspace();
@@ -107,7 +74,7 @@ export class ChangeParser {
     return { kind: 'insert', keyspace, ...given, onConflict, returning: this.#returning(true) };
   }
 
-  #values(columns: InsertSource['columns']): Pick<InsertStatement, 'rows'> {
+  #values(columns: InsertSource['columns']): Pick<InsertStatement<Syntax>, 'rows'> {
     const tokens = this.#tokens;
     if (!tokens.tookWords('VALUES')) tokens.unexpected('VALUES or SELECT');
     const { at } = tokens.peek();
@@ -117,7 +84,7 @@ export class ChangeParser {
     return { rows };
   }
 
-  #source(columns: InsertSource['columns']): Pick<InsertStatement, 'rows' | 'source'> {
+  #source(columns: InsertSource['columns']): Pick<InsertStatement<Syntax>, 'rows' | 'source'> {
     const tokens = this.#tokens;
     const { at } = tokens.peek();
     const isEnd = (): boolean =>
@@ -125,14 +92,13 @@ export class ChangeParser {
       tokens.isWord('RETURNING') ||
       (tokens.isWord('ON') && tokens.isWord('CONFLICT', 1) && !tokens.isSymbol('.', 2));
     // After a dot or AS, a keyword is a name.
-    for (
-      let isName = false;
-      tokens.peek().kind !== 'end' && (isName || !isEnd());
-      this.#expressions.skipToken()
-    )
+    for (let isName = false; tokens.peek().kind !== 'end' && (isName || !isEnd()); tokens.take())
       isName = tokens.isSymbol('.') || tokens.isWord('AS');
-    const rows = this.#expressions.listInsertedKeys(at).map((key) => ({ key, assignments: [] }));
-    return { rows, source: { at, end: tokens.peek().at, columns } };
+    const query = this.#shared.query(at, tokens.peek().at);
+    const { length } = listColumnNames(query.statement);
+    if (length !== columns.length)
+      tokens.fail(at, `SELECT has ${length} values for ${columns.length} columns`);
+    return { rows: [], source: { at, query, columns } };
   }
 
   #insertedColumns(): readonly (JsonPath | '_key')[] {
@@ -155,7 +121,7 @@ export class ChangeParser {
     return this.#tokens.isSymbol(',', ahead) || this.#tokens.isSymbol(')', ahead);
   }
 
-  #insertedRow(columns: readonly (JsonPath | '_key')[]): InsertedRow {
+  #insertedRow(columns: readonly (JsonPath | '_key')[]): InsertedRow<Syntax> {
     const tokens = this.#tokens;
     const { at } = tokens.peek();
     tokens.expectSymbol('(');
@@ -169,7 +135,7 @@ export class ChangeParser {
     };
   }
 
-  #onConflict(): InsertStatement['onConflict'] {
+  #onConflict(): InsertStatement<Syntax>['onConflict'] {
     const tokens = this.#tokens;
     tokens.expectWord('CONFLICT');
     if (tokens.tookSymbol('(')) {
@@ -182,11 +148,11 @@ export class ChangeParser {
     if (!tokens.tookWords('UPDATE')) tokens.unexpected('NOTHING or UPDATE');
     this.#expressions.scope.setExcluded();
     const changes = this.#fieldChanges(true);
-    return { ...changes, where: tokens.tookWords('WHERE') ? this.#expressions.condition() : undefined };
+    return { ...changes, where: tokens.tookWords('WHERE') ? this.#expressions.expression() : undefined };
   }
 
   /** @param mayReplace whether `SET _value = …` is allowed */
-  #fieldChanges(mayReplace: boolean): Pick<UpdateStatement, 'assignments' | 'removals'> {
+  #fieldChanges(mayReplace: boolean): Pick<UpdateStatement<Syntax>, 'assignments' | 'removals'> {
     const tokens = this.#tokens;
     const changed: JsonPath[] = [];
     if (!tokens.isWord('SET') && !tokens.isWord('REMOVE')) tokens.unexpected('SET or REMOVE');
@@ -219,7 +185,7 @@ export class ChangeParser {
     return path;
   }
 
-  #assignment(path: JsonPath): Assignment {
+  #assignment(path: JsonPath): Assignment<Syntax> {
     const tokens = this.#tokens;
     tokens.expectSymbol('=');
     // `SET a = 1 AND b = 2` is valid SQL, which assigns a truth value to `a`. Nearly always, a comma was meant.

@@ -1,8 +1,8 @@
-import type { Expression, SelectItem } from './ast.ts';
+import { EVERYTHING, type SelectItem, type Statement, type Syntax } from './ast.ts';
 
 /** A column of a result as it is written. */
 export interface WrittenColumn {
-  readonly expression: Expression;
+  readonly expression: Syntax;
   readonly alias: string | undefined;
 }
 
@@ -10,7 +10,7 @@ export interface WrittenColumn {
  * A row is a JSON object, so its columns need different names. The first column with an alias keeps it. Any other column whose
  * name is taken gets the first free one of `name_2`, `name_3` and so on.
  */
-export function nameColumns(columns: readonly WrittenColumn[]): readonly SelectItem[] {
+export function nameColumns(columns: readonly WrittenColumn[]): readonly SelectItem<Syntax>[] {
   const aliases = columns.map(({ alias }) => alias);
   const taken = new Set(aliases);
   return columns.map(({ expression, alias }, i) => {
@@ -24,7 +24,7 @@ export function nameColumns(columns: readonly WrittenColumn[]): readonly SelectI
 }
 
 /** `city` for `address.city`, `count` for `COUNT(*)`. */
-function defaultName(expression: Expression): string {
+function defaultName(expression: Syntax): string {
   switch (expression.kind) {
     case 'column':
     case 'call':
@@ -34,9 +34,22 @@ function defaultName(expression: Expression): string {
       return String(expression.path.findLast((step) => typeof step === 'string') ?? '_value');
     case 'member':
       return expression.steps.findLast((step) => typeof step === 'string') ?? defaultName(expression.operand);
+    case 'cast':
+      return defaultName(expression.operand);
     case 'variable':
       return expression.name;
     default:
       return 'column';
   }
+}
+
+/** The names of the columns of a SELECT or of RETURNING, in their order. */
+export function listColumnNames(statement: Statement<Syntax>): readonly string[] {
+  const columns: readonly { readonly name: string }[] | undefined =
+    statement.kind === 'select'
+      ? (statement.items ?? [...EVERYTHING, ...(statement.unnest ? [statement.unnest] : [])])
+      : statement.kind === 'join'
+        ? statement.items
+        : statement.returning;
+  return columns?.map(({ name }) => name) ?? [];
 }

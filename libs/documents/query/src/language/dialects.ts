@@ -1,4 +1,5 @@
-import type { CastType } from '../value/functions.ts';
+import { FUNCTIONS } from '@holdfast/expression';
+import type { WrittenType } from './ast.ts';
 import type { Token } from './token.ts';
 
 /** Frequent words and functions of other SQL dialects, with the equivalent in Holdfast for the error message. */
@@ -46,8 +47,9 @@ export const OTHER_WORDS: ReadonlyMap<string, string> = new Map([
   ),
   ...words('REGEXP RLIKE GLOB SIMILAR', PATTERN),
   ...words('CONTAINS', ELEMENT),
-  ...words(':', 'parameters are $1, $2 and so on, and types are converted by CAST(x AS INTEGER)'),
+  ...words(':', 'parameters are $1, $2 and so on, and types are converted by x::integer'),
   ...words('COLLATE', 'strings are compared by their bytes: ORDER BY LOWER(name) ignores case'),
+  ...words('TIMESTAMP DATETIME', 'the type of a time is TIMESTAMPTZ'),
   ...words('CURRENT_DATE', 'today is DATE(NOW())'),
   ...words('CURRENT_TIME LOCALTIME LOCALTIMESTAMP', 'the current time is NOW()'),
   ...words('ALL CASE', 'a field with the name of a keyword needs double quotes'),
@@ -75,13 +77,24 @@ export function isBareName({ kind, text }: Token): boolean {
 }
 
 /** The names of types in `CAST`, as PostgreSQL, MySQL and SQLite spell them. */
-export const CAST_TYPES: ReadonlyMap<string, CastType> = new Map([
+export const CAST_TYPES: ReadonlyMap<string, WrittenType> = new Map([
   ...words('INTEGER INT BIGINT SMALLINT SIGNED', 'INTEGER' as const),
   ...words('NUMERIC DECIMAL NUMBER REAL FLOAT DOUBLE', 'NUMERIC' as const),
   ...words('TEXT VARCHAR STRING', 'TEXT' as const),
   ...words('BOOLEAN BOOL', 'BOOLEAN' as const),
+  ['TIMESTAMPTZ', 'TIMESTAMPTZ'],
+  ['DATE', 'DATE'],
+  ['INTERVAL', 'INTERVAL'],
 ]);
 
 function words<T>(names: string, meaning: T): readonly (readonly [string, T])[] {
   return names.split(' ').map((name) => [name, meaning]);
 }
+
+/** The functions that a statement can call by name. */
+export const FUNCTION_NAMES: readonly string[] = [
+  'NOW',
+  'NOW_MS',
+  'NULLIF',
+  ...Object.keys(FUNCTIONS).filter((name) => FUNCTIONS[name].isOperator !== true),
+];

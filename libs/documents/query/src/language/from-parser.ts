@@ -1,4 +1,4 @@
-import type { JoinedKeyspace, JoinedTable, JoinedUnnest } from './ast.ts';
+import type { JoinedKeyspace, JoinedTable, JoinedUnnest, Syntax } from './ast.ts';
 import { isBareName, OTHER_WORDS } from './dialects.ts';
 import type { ExpressionParser } from './expression-parser.ts';
 import type { TokenStream } from './token-stream.ts';
@@ -21,9 +21,9 @@ export class FromParser {
   }
 
   /** What follows FROM in a SELECT. The first table is a keyspace. */
-  tables(): readonly JoinedTable[] {
+  tables(): readonly JoinedTable<Syntax>[] {
     const tokens = this.#tokens;
-    const tables: JoinedTable[] = [this.keyspace()];
+    const tables: JoinedTable<Syntax>[] = [this.keyspace()];
     for (let keyspaces = 1; ;) {
       const { at } = tokens.peek();
       const kind = this.#tookJoin();
@@ -39,13 +39,13 @@ export class FromParser {
         tokens.fail(at, `FROM has at most ${JOINED_KEYSPACES_MAX} keyspaces`);
       const keyspace = this.keyspace(tables.length);
       if (kind !== 'cross') tokens.expectWord('ON');
-      const on = kind === 'cross' ? undefined : this.#expressions.condition();
+      const on = kind === 'cross' ? undefined : this.#expressions.expression();
       tables.push({ ...keyspace, isOptional: kind === 'left', on });
     }
   }
 
   /** The name of a keyspace, and its alias. @param table its position in FROM */
-  keyspace(table = 0): JoinedKeyspace {
+  keyspace(table = 0): JoinedKeyspace<Syntax> {
     const tokens = this.#tokens;
     const { at } = tokens.peek();
     const quotes = 'double quotes, unless it is one word';
@@ -69,16 +69,16 @@ export class FromParser {
     return tokens.tookWords('LEFT', 'JOIN') || tokens.tookWords('LEFT', 'OUTER', 'JOIN') ? 'left' : undefined;
   }
 
-  #unnest(): JoinedUnnest {
+  #unnest(): JoinedUnnest<Syntax> {
     const tokens = this.#tokens;
-    const { scope, build } = this.#expressions;
+    const { scope } = this.#expressions;
     const { at } = tokens.take();
     tokens.take();
-    const array = build.array('UNNEST', this.#expressions.expression());
+    const array = this.#expressions.expression();
     tokens.expectSymbol(')');
     tokens.tookWords('AS');
     const name = scope.newName('a name for the element');
-    scope.setElement(name, array);
+    scope.setElement(name);
     return { kind: 'unnest', at, name, array };
   }
 

@@ -1,8 +1,8 @@
+import { type Expression, valueOfJson } from '@holdfast/expression';
 import { describe, expect, it } from 'vitest';
+import { formatExpression } from '../bind/format-expression.ts';
 import { planSelect } from '../plan/select-plan.ts';
-import { valueOfJson } from '../value/value.ts';
-import type { Expression, SelectStatement } from './ast.ts';
-import { formatExpression } from './format-expression.ts';
+import type { SelectStatement } from './ast.ts';
 import { parseQuery } from './parse-query.ts';
 
 const GIVENS = { parameters: [valueOfJson('"Bern"'), valueOfJson('null'), valueOfJson('3')], nowMs: 0 };

@@ -1,30 +1,18 @@
-import { EVERYTHING } from './ast.ts';
-import type {
-  Expression,
-  JoinedTable,
-  JoinStatement,
-  OrderItem,
-  ParsedQuery,
-  SelectItem,
-  SelectStatement,
-  Statement,
-} from './ast.ts';
-import { QueryError } from './query-error.ts';
+import { type OrderItem, UnnestVariable } from '@holdfast/expression';
+import { EVERYTHING, type JoinedTable, type JoinStatement, type ParsedQuery, type SelectItem, type SelectStatement, type Statement, type Subquery, type Syntax } from './ast.ts';
 import { ChangeParser } from './change-parser.ts';
 import { nameColumns, type WrittenColumn } from './column-names.ts';
 import { isBareName } from './dialects.ts';
-import { ExpressionParser, type Bindings } from './expression-parser.ts';
+import { ExpressionParser } from './expression-parser.ts';
 import { findFrom, FromParser } from './from-parser.ts';
-import { Scope, toUnnestElement } from './scope.ts';
-import { Subqueries } from './subqueries.ts';
-import type { Token } from './token.ts';
+import { QueryError } from './query-error.ts';
+import { cacheByText } from './recent-texts.ts';
+import { Scope } from './scope.ts';
 import { TokenStream } from './token-stream.ts';
+import type { Token } from './token.ts';
 
 /** The clauses of SELECT in their order. */
 const CLAUSES = ['WHERE', 'GROUP BY', 'HAVING', 'ORDER BY', 'LIMIT', 'OFFSET'] as const;
-
-/** Most rows that `OFFSET` skips. Sums with page sizes stay safe integers. */
-const OFFSET_MAX = 2 ** 40;
 
 const STAR_ALONE = '* stands alone: with other columns, name them, as in _key, _value, _revision';
 
@@ -36,13 +24,24 @@ const LIST_MAX = 64;
  *
  * @throws QueryError with line, column, and the expected syntax
  */
-export function parseQuery(text: string, givens: Bindings): ParsedQuery {
+export const parseQuery: (text: string) => ParsedQuery = cacheByText((text) => {
   const tokens = new TokenStream(text);
-  const expressions = new ExpressionParser(tokens, givens);
-  const query = new StatementParser(tokens, expressions).query(givens.subqueries);
-  const { rowColumns, namedFields } = expressions.scope;
-  return { ...query, rowColumns, fields: [...namedFields], unusedParameter: expressions.finish() };
+  return new StatementParser(tokens, new ExpressionParser(tokens)).query();
+});
+
+/** A condition that stands alone: that of a write, a feed or an index. */
+export interface ParsedCondition extends Pick<ParsedQuery, 'text' | 'parameters'> {
+  readonly condition: Syntax;
 }
+
+/** Its fields name no keyspace. @throws QueryError */
+export const parseCondition: (text: string) => ParsedCondition = cacheByText((text) => {
+  const tokens = new TokenStream(text);
+  const parser = new ExpressionParser(tokens);
+  const condition = parser.expression();
+  if (tokens.peek().kind !== 'end') tokens.unexpected('the end of the condition');
+  return { text, condition, parameters: parser.parameters };
+});
 
 /**
  * Classifies a statement by its first word. `write`: `INSERT`, `UPDATE`, `DELETE` or `CREATE`. `invalid`: it cannot be split into
@@ -62,7 +61,7 @@ export function classifyStatement(text: string): 'read' | 'explain' | 'write' | 
 
 /** An item of ORDER BY, GROUP BY or DISTINCT ON. */
 interface Sortable {
-  readonly expression: Expression;
+  readonly expression: Syntax;
   /** Its only token, apart from parentheses. It may name a column of the result. */
   readonly token: Token | undefined;
 }
@@ -73,9 +72,9 @@ class StatementParser {
   /** The clauses that can still follow. */
   #clauses: readonly string[] = [];
   /** The columns of the result that contain an aggregate. */
-  readonly #aggregated = new Set<SelectItem>();
+  readonly #aggregated = new Set<SelectItem<Syntax>>();
   /** Those that have an alias. */
-  readonly #named: SelectItem[] = [];
+  readonly #named: SelectItem<Syntax>[] = [];
   /** Shared with the parsers of subqueries. */
   readonly #keyspaces: Set<string>;
 
@@ -85,7 +84,7 @@ class StatementParser {
     this.#expressions = expressions;
   }
 
-  query(results: Bindings['subqueries']): Omit<ParsedQuery, 'rowColumns' | 'fields'> {
+  query(): ParsedQuery {
     const tokens = this.#tokens;
     const isExplained = tokens.tookWords('EXPLAIN');
     const explain = !isExplained
@@ -93,39 +92,52 @@ class StatementParser {
       : tokens.tookWords('ANALYZE') || tokens.tookWords('ANALYSE')
         ? 'analyze'
         : 'plan';
-    const subqueries = new Subqueries(tokens, results, () => this.#subquery());
-    if (tokens.isWord('SELECT')) this.#expressions.subqueries = subqueries;
+    if (tokens.isWord('SELECT')) this.#expressions.parseSubquery = () => this.#subquery();
     const statement = this.#statement();
     tokens.tookSymbol(';');
     if (tokens.peek().kind !== 'end') {
       const clauses = this.#clauses.join(', ');
       tokens.unexpected(`${clauses === '' ? '' : `${clauses} or `}the end of the statement`);
     }
-    return { explain, statement, subqueries: subqueries.found, keyspaces: [...this.#keyspaces] };
+    const {
+      subqueries,
+      parameters,
+      scope: { rowColumns, removed },
+    } = this.#expressions;
+    return {
+      text: tokens.text,
+      explain,
+      statement,
+      subqueries,
+      parameters,
+      rowColumns,
+      removed,
+      keyspaces: [...this.#keyspaces],
+    };
   }
 
-  #statement(): Statement | JoinStatement {
+  #statement(): Statement<Syntax> {
     const tokens = this.#tokens;
     if (tokens.tookWords('SELECT')) return this.#select();
     const change = new ChangeParser(tokens, this.#expressions, {
       keyspace: () => this.#keyspace(),
       columns: () => (this.#tookStar() ? EVERYTHING : this.#items(undefined)),
       orderBy: () => this.#list(() => this.#orderItem([])),
-      count: (word) => this.#count(word),
+      query: (at, end) => this.#source(at, end),
     }).statement();
     return change ?? tokens.unexpected('SELECT, INSERT, UPDATE, DELETE or EXPLAIN');
   }
 
-  #select(): SelectStatement | JoinStatement {
+  #select(): SelectStatement<Syntax> | JoinStatement<Syntax> {
     const tokens = this.#tokens;
-    const select = tokens.peek().at;
+
     const { tables, end } = this.#lookAheadToFrom();
     const keyspaces = tables.filter((table) => table.kind === 'keyspace');
     const joined = keyspaces.length === 1 ? undefined : tables;
     const hasDistinct = !tokens.tookWords('ALL') && tokens.tookWords('DISTINCT');
     const hasOn = hasDistinct && tokens.isSymbol('(', 1) && tokens.tookWords('ON');
     const writtenOn = hasOn ? this.#distinctOn() : undefined;
-    const start = tokens.peek().at;
+
     const items = joined === undefined && this.#tookStar() ? undefined : this.#items(joined);
     if (items === undefined && tokens.isSymbol(',')) tokens.fail(tokens.peek().at, STAR_ALONE);
     if (end === undefined ? !endsColumn(tokens, 0) : !tokens.isWord('FROM'))
@@ -134,8 +146,8 @@ class StatementParser {
     this.#clauses = CLAUSES;
     const columns = items ?? EVERYTHING;
     const distinctOn = writtenOn?.map((written) => this.#resolve(written, columns, true));
-    const where = this.#took('WHERE') ? this.#expressions.condition() : undefined;
-    const ofRows = { select, start, end: tokens.peek().at };
+    const where = this.#took('WHERE') ? this.#expressions.expression() : undefined;
+
     const { scope } = this.#expressions;
     scope.setColumns(this.#named.filter((column) => !this.#aggregated.has(column)));
     const groupBy = this.#took('GROUP BY')
@@ -143,20 +155,18 @@ class StatementParser {
       : [];
     // In HAVING, an aggregate can have the name of the field that it is computed of. The planner resolves such names.
     scope.setColumns([]);
-    const having = this.#took('HAVING') ? this.#expressions.condition() : undefined;
+    const having = this.#took('HAVING') ? this.#expressions.expression() : undefined;
     scope.setColumns(this.#named.filter((column) => !this.#aggregated.has(column)));
     const orderBy = this.#took('ORDER BY') ? this.#list(() => this.#orderItem(columns)) : [];
-    scope.forgetColumns(columns, ofRows);
-    const limit = this.#took('LIMIT') ? this.#count('LIMIT') : undefined;
+
+    const limit = this.#took('LIMIT') ? this.#expressions.operand() : undefined;
     const offsetAt = tokens.peek().at;
     if (limit !== undefined && tokens.isSymbol(',')) {
       tokens.fail(offsetAt, 'LIMIT takes one number: LIMIT 10, 20 is LIMIT 20 OFFSET 10');
     }
-    const offset = this.#took('OFFSET') ? this.#count('OFFSET') : 0;
-    if (offset > OFFSET_MAX) tokens.fail(offsetAt, `OFFSET is ${offset}, the limit is ${OFFSET_MAX}`);
-    if (offset > 0 && orderBy.length === 0) {
-      tokens.fail(offsetAt, 'OFFSET needs ORDER BY: without one, rows have no order to count in');
-    }
+    const offset: Syntax = this.#took('OFFSET')
+      ? this.#expressions.operand()
+      : { kind: 'literal', at: offsetAt, value: 0 };
     const clauses = {
       distinct: hasDistinct && !hasOn,
       distinctOn,
@@ -173,7 +183,7 @@ class StatementParser {
   }
 
   /** Parses FROM without moving on, because the columns before it use its names. @returns also the position after it */
-  #lookAheadToFrom(): { readonly tables: readonly JoinedTable[]; readonly end?: number } {
+  #lookAheadToFrom(): { readonly tables: readonly JoinedTable<Syntax>[]; readonly end?: number } {
     const tokens = this.#tokens;
     const start = tokens.position;
     const ahead = findFrom(tokens);
@@ -186,15 +196,25 @@ class StatementParser {
     return { tables, end };
   }
 
-  /** Parses what follows SELECT in a subquery. @returns its columns */
-  #subquery(): readonly SelectItem[] {
+  /** Parses what follows SELECT in a subquery. */
+  #subquery(): Pick<Subquery, 'statement' | 'subqueries'> {
     const expressions = this.#expressions;
-    const [{ scope }, { aggregates }] = [expressions, expressions.build];
-    expressions.scope = new Scope(this.#tokens, scope);
-    const { items = EVERYTHING } = new StatementParser(this.#tokens, expressions, this.#keyspaces).#select();
-    expressions.scope = scope;
-    expressions.build.aggregates = aggregates;
-    return items;
+    const { scope, aggregates, subqueries } = expressions;
+    const own: Subquery[] = [];
+    Object.assign(expressions, { scope: new Scope(this.#tokens, scope), subqueries: own });
+    const statement = new StatementParser(this.#tokens, expressions, this.#keyspaces).#select();
+    Object.assign(expressions, { scope, aggregates, subqueries });
+    return { statement, subqueries: own };
+  }
+
+  /** The query of an INSERT. Spaces before it keep the positions of errors. */
+  #source(at: number, end: number): ParsedQuery {
+    const { text } = this.#tokens;
+    const query = parseQuery(text.slice(0, at).replaceAll(/[^\n]/gu, ' ') + text.slice(at, end));
+    for (const keyspace of query.keyspaces) this.#keyspaces.add(keyspace);
+    for (const number of query.parameters) this.#expressions.parameters.add(number);
+    for (const column of query.rowColumns) this.#expressions.scope.rowColumns.add(column);
+    return query;
   }
 
   #distinctOn(): readonly Sortable[] {
@@ -219,19 +239,19 @@ class StatementParser {
   }
 
   /** @param joined the tables of a join, in which `*` and `o.*` can stand beside other columns */
-  #items(joined: readonly JoinedTable[] | undefined): readonly SelectItem[] {
+  #items(joined: readonly JoinedTable<Syntax>[] | undefined): readonly SelectItem<Syntax>[] {
     const tokens = this.#tokens;
-    const { build } = this.#expressions;
+
     const written = this.#list((): readonly (WrittenColumn & { readonly isAggregated?: boolean })[] => {
       const { at: start } = tokens.peek();
       const starred = joined && this.#tookStarOf(joined);
       if (starred !== undefined) return starred.map((expression) => ({ expression, alias: undefined }));
       if (this.#tookStar()) tokens.fail(start, STAR_ALONE);
-      const before = build.aggregates;
+      const before = this.#expressions.aggregates;
       const expression = this.#expressions.expression();
       const hasAlias = tokens.tookWords('AS') || (isBareName(tokens.peek()) && endsColumn(tokens, 1));
       const alias = hasAlias ? tokens.name('a name for the column') : undefined;
-      return [{ expression, alias, isAggregated: build.aggregates > before }];
+      return [{ expression, alias, isAggregated: this.#expressions.aggregates > before }];
     }).flat();
     if (written.length > LIST_MAX) tokens.fail(tokens.peek().at, `a result has at most ${LIST_MAX} columns`);
     const items = nameColumns(written);
@@ -243,7 +263,7 @@ class StatementParser {
   }
 
   /** The columns of `*` or `o.*` in a join: the key and the document of each keyspace, and the element of UNNEST. */
-  #tookStarOf(tables: readonly JoinedTable[]): readonly Expression[] | undefined {
+  #tookStarOf(tables: readonly JoinedTable<Syntax>[]): readonly Syntax[] | undefined {
     const tokens = this.#tokens;
     const { at, text } = tokens.peek();
     const only =
@@ -251,9 +271,10 @@ class StatementParser {
     if (only !== undefined) tokens.position += 2;
     if (!tokens.tookSymbol('*')) return undefined;
     if (tables.length === 0) tokens.unexpected('FROM');
-    return tables.flatMap((joined, table): readonly Expression[] => {
+    return tables.flatMap((joined, table): readonly Syntax[] => {
       if (only !== undefined && table !== only) return [];
-      if (joined.kind === 'unnest') return [toUnnestElement(joined, at)];
+      if (joined.kind === 'unnest')
+        return [{ kind: 'variable', at, variable: UnnestVariable.element, name: joined.name }];
       return [
         { kind: 'column', at, name: '_key', table },
         { kind: 'path', at, path: [], table },
@@ -272,12 +293,16 @@ class StatementParser {
 
   /**
    * A number is the position of a column of the result, from 1. The name of a column takes precedence over a field, and in ORDER BY
-   * also over `_key` and `_value`. Other constants, such as quoted names, are rejected.
+   * also over `_key` and `_value`.
    */
-  #resolve({ expression, token }: Sortable, columns: readonly SelectItem[], isGrouping: boolean): Expression {
+  #resolve(
+    { expression, token }: Sortable,
+    columns: readonly SelectItem<Syntax>[],
+    isGrouping: boolean,
+  ): Syntax {
     if (token?.kind === 'number') {
       const column = /^\d+$/.test(token.text)
-        ? (columns[Number(token.text) - 1] as SelectItem | undefined)
+        ? (columns[Number(token.text) - 1] as SelectItem<Syntax> | undefined)
         : undefined;
       return (
         column?.expression ??
@@ -291,14 +316,13 @@ class StatementParser {
     }
     const isName = token?.kind === 'word' || token?.kind === 'name';
     const column = isName ? columns.find(({ name }) => name === token.text) : undefined;
-    if (expression.kind === 'literal' && column?.expression !== expression)
-      this.#tokens.fail(expression.at, 'a constant is the same for every row: name a field or a column');
+
     const isField = expression.kind === 'path' && expression.path.length > 0;
     const isHidden = isGrouping && column !== undefined && (!isField || this.#aggregated.has(column));
     return column === undefined || isHidden ? expression : column.expression;
   }
 
-  #orderItem(columns: readonly SelectItem[]): OrderItem {
+  #orderItem(columns: readonly SelectItem<Syntax>[]): OrderItem<Syntax> {
     const tokens = this.#tokens;
     const expression = this.#resolve(this.#sortable(), columns, false);
     const descending = tokens.tookWords('DESC');
@@ -312,13 +336,9 @@ class StatementParser {
   }
 
   #keyspace(): string {
-    return new FromParser(this.#tokens, this.#expressions).keyspace().keyspace;
-  }
-
-  #count(word: string): number {
-    const { value, at } = this.#expressions.constant('a whole number');
-    if (typeof value !== 'number' || value < 0) this.#tokens.fail(at, `${word} takes a whole number from 0`);
-    return value;
+    const { keyspace } = new FromParser(this.#tokens, this.#expressions).keyspace();
+    this.#keyspaces.add(keyspace);
+    return keyspace;
   }
 
   #list<T>(item: () => T): readonly T[] {

@@ -1,50 +1,28 @@
-import { type Collation, formatPath, type JsonPath } from '@holdfast/index';
-import {
-  ALL_ELEMENTS,
-  COLUMNS,
-  type ColumnName,
-  type Expression,
-  type NamedField,
-  type SelectItem,
-  type Step,
-  UNNEST_VARIABLES,
-  UnnestVariable,
-} from './ast.ts';
+import { ALL_ELEMENTS, type ColumnName, COLUMNS, FIELD_STEPS_MAX, type Step, UNNEST_VARIABLES, UnnestVariable } from '@holdfast/expression';
+import { formatPath, type JsonPath } from '@holdfast/index';
+import type { SelectItem, Syntax } from './ast.ts';
 import { isReserved } from './dialects.ts';
-import { findCollation, withCollation } from './time-comparisons.ts';
 import type { TokenStream } from './token-stream.ts';
-
-/** Maximum number of steps of a path in a statement. An assignment takes time quadratic in them. */
-const FIELD_STEPS_MAX = 64;
 
 /** The name of the row that an INSERT has proposed, in `ON CONFLICT DO UPDATE`. Like a keyword, it can have any case. */
 const EXCLUDED = 'excluded';
-
-/** Where a value is in the documents of a keyspace. */
-type Origin = Omit<NamedField, 'at'>;
 
 /** Parses paths, and knows what their first names stand for: the keyspace, a variable, a column or a field. */
 export class Scope {
   /** The columns of rows that the statement has named so far, also in its subqueries. */
   readonly rowColumns: Set<ColumnName>;
-  /** The fields that the statement has read or removed so far, also in its subqueries. */
-  readonly namedFields: Set<NamedField>;
+  /** The fields after `REMOVE`. */
+  readonly removed: Syntax[] = [];
   readonly #tokens: TokenStream;
   #keyspace: string | undefined;
   #alias: string | undefined;
   /** The names of the variables, by their numbers. */
   readonly #variables: (string | undefined)[] = Array.from({ length: UNNEST_VARIABLES }, () => undefined);
-  /** By the numbers of the variables. An element of a computed array has none. */
-  readonly #origins = new Map<number, Origin | undefined>();
-  /** By the numbers of the variables. */
-  readonly #collations = new Map<number, Collation>();
-  /** For each path so far, the origin of its elements if it is used as an array. */
-  readonly #elementOrigins = new Map<Expression, Origin>();
   /** The first names of the fields that the statement has used so far. */
   readonly #fields = new Set<string>();
   /** The first names of the unqualified paths so far that continue with a member. */
   readonly #prefixes = new Set<string>();
-  #columns: ReadonlyMap<string, Expression> = new Map();
+  #columns: ReadonlyMap<string, Syntax> = new Map();
   /** Inside an aggregate: the number of variables around it. Those of quantifiers have no value for its rows. */
   #outerVariables = 0;
   /** In a join: the positions of the keyspaces in FROM, by their names. */
@@ -61,7 +39,6 @@ export class Scope {
     this.#tokens = tokens;
     this.#outer = outer;
     this.rowColumns = outer?.rowColumns ?? new Set();
-    this.namedFields = outer?.namedFields ?? new Set();
   }
 
   /** The name that can stand before the fields of a row. */
@@ -97,31 +74,14 @@ export class Scope {
     return name === this.qualifier || this.#tables.has(name);
   }
 
-  setElement(name: string, array: Expression): void {
+  setElement(name: string): void {
     this.#variables[UnnestVariable.element] = name;
-    this.#bind(UnnestVariable.element, array);
-  }
-
-  #bind(variable: number, array: Expression): void {
-    this.#origins.set(variable, this.#elementOrigins.get(array));
-    this.#collations.set(variable, findCollation(array));
-  }
-
-  /** Applies `COLLATE BINARY` to a path. */
-  collate(path: Expression): Expression {
-    const collated = withCollation(path, 'binary');
-    if (findCollation(collated) !== 'binary' || path.kind === 'literal')
-      this.#tokens.fail(path.at, 'COLLATE BINARY follows a field');
-    const origin = this.#elementOrigins.get(path);
-    if (origin !== undefined) this.#elementOrigins.set(collated, origin);
-    return collated;
   }
 
   /** From here on, `excluded` is the proposed row of an INSERT. */
   setExcluded(): void {
-    const keyspace = this.#keyspace;
     this.#variables[UnnestVariable.element] = EXCLUDED;
-    this.#origins.set(UnnestVariable.element, keyspace === undefined ? undefined : { keyspace, steps: [] });
+
     this.#hasExcluded = true;
   }
 
@@ -133,23 +93,11 @@ export class Scope {
   }
 
   /** From here on, paths can begin with these names of columns, unless the statement has used them for fields. */
-  setColumns(columns: readonly SelectItem[]): void {
+  setColumns(columns: readonly SelectItem<Syntax>[]): void {
     const free = columns.filter(
       ({ name }) => !this.#fields.has(name) && name !== '_value' && !isColumn(name),
     );
     this.#columns = new Map(free.map(({ name, expression }) => [name, expression]));
-  }
-
-  /** Outside of `[start, end)` of the text, the name of a column of the result may mean that column, and not a field. */
-  forgetColumns(
-    columns: readonly SelectItem[],
-    { select, start, end }: Readonly<Record<'select' | 'start' | 'end', number>>,
-  ): void {
-    const names = new Set<Step>(columns.map(({ name }) => name));
-    for (const field of this.namedFields) {
-      const { at, steps } = field;
-      if (at >= select && (at < start || at >= end) && names.has(steps[0])) this.namedFields.delete(field);
-    }
   }
 
   /** Parses the name of an alias or a variable. */
@@ -161,8 +109,7 @@ export class Scope {
     return name;
   }
 
-  withVariable<T>(name: string, array: Expression, parse: () => T): T {
-    this.#bind(this.nextVariable, array);
+  withVariable<T>(name: string, parse: () => T): T {
     this.#variables.push(name);
     const result = parse();
     this.#variables.pop();
@@ -178,7 +125,7 @@ export class Scope {
   }
 
   /** `city`, `u.address.zip`, `items[-1].price`, `items[*].sku`, `"first name"`, `_key`. */
-  field(isAssigned = false): Expression {
+  field(): Syntax {
     const { at, kind, text } = this.#tokens.peek();
     const isQualified = this.#tookQualifier();
     const table = isQualified && this.#tables.has(text) ? { table: this.#tables.get(text) } : {};
@@ -196,18 +143,9 @@ export class Scope {
     if (variable >= UNNEST_VARIABLES && variable < this.#outerVariables)
       this.#tokens.fail(at, `an aggregate is computed over rows, and cannot use the element ${first}`);
     if (variable !== -1) {
-      const collation = this.#collations.get(variable) ?? 'default';
-      const member = toMember(
-        withCollation({ kind: 'variable', at, variable, name: first }, collation),
-        rest,
-      );
+      const element: Syntax = { kind: 'variable', at, variable, name: first };
       const isRow = this.#hasExcluded && variable === UnnestVariable.element;
-      if (isRow && rest.length === 1 && isColumn(String(rest[0]))) return member;
-      return this.#record(
-        member,
-        this.#origins.get(variable),
-        isRow && rest[0] === '_value' ? rest.slice(1) : rest,
-      );
+      return isRow ? this.#ofExcluded(element, rest) : toMember(element, rest);
     }
     const column = isQualified ? undefined : this.#columns.get(first);
     if (column !== undefined) return toMember(column, rest);
@@ -217,37 +155,53 @@ export class Scope {
       if (kind === 'word' && first !== '_value') this.#refuseRowName(first, at);
       this.#prefixes.add(first);
     }
-    if (rest.length === 0 && isColumn(first)) {
+    const reference = {
+      at,
+      ...table,
+      keyspace: this.#joined.get(table.table) ?? this.#keyspace,
+      isQualified,
+    };
+    if (isColumn(first)) {
+      if (rest.length > 0)
+        this.#tokens.fail(at, `${first} has no members; the field of that name is _value.${first}`);
       this.rowColumns.add(first);
-      return { kind: 'column', at, name: first, ...table };
+      return { kind: 'column', name: first, ...reference };
     }
     const steps = first === '_value' ? rest : [first, ...rest];
     if (typeof steps[0] === 'string' && !('table' in table)) this.#fields.add(steps[0]);
-    const keyspace = this.#joined.get(table.table) ?? this.#keyspace;
+
     const found = steps.findIndex((step) => step === ALL_ELEMENTS || (typeof step === 'number' && step < 0));
     const plain = found === -1 ? steps.length : found;
-    const path: Expression = { kind: 'path', at, path: steps.slice(0, plain) as JsonPath, ...table };
-    const origin = keyspace === undefined || isAssigned ? undefined : { keyspace, steps: [] };
-    return this.#record(toMember(path, steps.slice(plain)), origin, steps);
+    return toMember(
+      { kind: 'path', path: steps.slice(0, plain) as JsonPath, ...reference },
+      steps.slice(plain),
+    );
   }
 
-  /** Notes that an expression reads what is some steps below an origin, and returns it. */
-  #record(expression: Expression, origin: Origin | undefined, written: readonly Step[]): Expression {
-    if (origin === undefined) return expression;
-    const { keyspace } = origin;
-    const steps = [...origin.steps, ...written];
-    // Nested quantifiers could otherwise make each of many fields very long.
-    if (steps.length > FIELD_STEPS_MAX) return expression;
-    if (written.length > 0) this.namedFields.add({ keyspace, steps, at: expression.at });
-    // A path with `[*]` is the array of the values that it finds.
-    const ofElements: readonly Step[] = written.includes(ALL_ELEMENTS) ? steps : [...steps, ALL_ELEMENTS];
-    this.#elementOrigins.set(expression, { keyspace, steps: ofElements });
-    return expression;
+  /** The variable is the proposed document, but `excluded` is a row, whose columns are `_key` and `_value`. */
+  #ofExcluded(document: Syntax, steps: readonly Step[]): Syntax {
+    const { at } = document;
+    const [first, ...rest] = steps;
+    const column = String(first).toLowerCase();
+    if (this.#foreignRows.length > 0)
+      this.#tokens.fail(at, 'RETURNING shows the row that was written, and cannot use excluded');
+    if (column !== '_value' && !isColumn(column)) return toMember(document, steps);
+    if (first !== column)
+      this.#tokens.fail(
+        at,
+        `names are case-sensitive: write excluded.${column}, or excluded._value.${String(first)} for the field of that name`,
+      );
+    if (first === '_value') return toMember(document, rest);
+    if (first === '_key' && rest.length === 0) return { kind: 'column', at, name: '_key' };
+    return this.#tokens.fail(
+      at,
+      `excluded has no ${column}; a member of that name is excluded._value.${column}`,
+    );
   }
 
   /** A field that a statement changes. @param clause SET or REMOVE */
   target(clause: string): JsonPath {
-    const field = this.field(clause !== 'REMOVE');
+    const field = this.field();
     const { at } = field;
     if (field.kind === 'column')
       this.#tokens.fail(
@@ -261,6 +215,7 @@ export class Scope {
       );
     if (field.kind !== 'path') this.#tokens.fail(at, `${clause} takes positions from 0, and no [*]`);
     if (field.path.length === 0) this.#tokens.fail(at, `${clause} changes fields of a document: name one`);
+    if (clause === 'REMOVE') this.removed.push(field);
     return field.path;
   }
 
@@ -350,18 +305,7 @@ export class Scope {
   }
 }
 
-/** The element of an `UNNEST`, as `*` selects it. */
-export function toUnnestElement(
-  { name, array }: { readonly name: string; readonly array: Expression },
-  at: number,
-): Expression {
-  return withCollation(
-    { kind: 'variable', at, variable: UnnestVariable.element, name },
-    findCollation(array),
-  );
-}
-
-function toMember(operand: Expression, steps: readonly Step[]): Expression {
+function toMember(operand: Syntax, steps: readonly Step[]): Syntax {
   return steps.length === 0 ? operand : { kind: 'member', at: operand.at, operand, steps };
 }
 

@@ -1,5 +1,6 @@
 import { OTHER_WORDS } from './dialects.ts';
 import { QueryError } from './query-error.ts';
+import { cacheByText } from './recent-texts.ts';
 import { type Token, tokenize } from './token.ts';
 
 /** Longest statement, in characters. */
@@ -9,25 +10,11 @@ export const TEXT_STEPS = 64;
 /** Greatest nesting of parentheses, NOT and minus signs. */
 const DEPTH_MAX = 64;
 
-/** Statements with cached tokens, because applications repeat a few statements with other parameters. */
-const RECENT_MAX = 256;
-const RECENT_CHARS_MAX = 1024;
-const recent = new Map<string, readonly Token[]>();
-
-function recentTokens(text: string): readonly Token[] {
-  const known = recent.get(text);
-  if (known !== undefined) return known;
-  const tokens = tokenize(text);
-  if (text.length > RECENT_CHARS_MAX) return tokens;
-  recent.set(text, tokens);
-  const [oldest] = recent.keys();
-  if (recent.size > RECENT_MAX) recent.delete(oldest);
-  return tokens;
-}
+const recentTokens = cacheByText(tokenize);
 
 /** The tokens of a statement. Keywords are case-insensitive. */
 export class TokenStream {
-  readonly #text: string;
+  readonly text: string;
   readonly #tokens: readonly Token[];
   #next = 0;
   #depth = 0;
@@ -38,7 +25,7 @@ export class TokenStream {
       const reason = `a statement has ${text.length} characters, the limit is ${QUERY_CHARS_MAX}`;
       throw new QueryError('', 0, reason);
     }
-    this.#text = text;
+    this.text = text;
     this.#tokens = recentTokens(text);
   }
 
@@ -103,11 +90,11 @@ export class TokenStream {
     const found = kind === 'end' ? 'the end' : kind === 'string' ? 'a string' : JSON.stringify(text);
     const hint = kind === 'word' || kind === 'symbol' ? OTHER_WORDS.get(text.toUpperCase()) : undefined;
     const reason = `expected ${expected}, found ${found}${hint === undefined ? '' : `: ${hint}`}`;
-    throw new QueryError(this.#text, at, reason);
+    throw new QueryError(this.text, at, reason);
   }
 
   fail(at: number, reason: string): never {
-    throw new QueryError(this.#text, at, reason);
+    throw new QueryError(this.text, at, reason);
   }
 
   /** A comma-separated list. */

@@ -17,7 +17,7 @@ const PATTERNS: readonly (readonly [TokenKind, RegExp])[] = [
   ['string', /'(?:[^']|'')*'/y],
   ['name', /"(?:[^"]|"")+"/y],
   ['parameter', /\$[1-9]\d*/y],
-  ['symbol', /<>|!=|<=|>=|\|\||[-+*/%=<>(),.[\]{}:;]/y],
+  ['symbol', /::|<>|!=|<=|>=|\|\||[-+*/%=<>(),.[\]{}:;]/y],
 ];
 
 /** Probable intentions behind characters that begin no token. */

@@ -1,6 +1,6 @@
 import { concatBytes, EMPTY_BYTES, loadU32, storeU32, toDataView } from '@holdfast/io';
+import { QueryRequestError } from '../bind/bindings.ts';
 import { decodePageAnswer, encodePageAnswer, type PageAnswer } from './page-response.ts';
-import { QueryRequestError } from './query-request.ts';
 
 const LENGTH_BYTES = 4;
 /** In place of a page that is complete, has no results and has cost no more than the search for them. */

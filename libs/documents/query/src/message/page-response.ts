@@ -1,16 +1,10 @@
 import { concatBytes, decodeUtf8, keyText, loadU32, storeU32, utf8 } from '@holdfast/io';
+import { QueryRequestError } from '../bind/bindings.ts';
 import type { PartialGroup } from '../execute/groups.ts';
 import type { Page, ResumePoint } from '../execute/page.ts';
 import type { ResultRow } from '../execute/top-rows.ts';
 import type { PlanStep } from '../plan/explain.ts';
-import {
-  expectObject,
-  jsonOfResume,
-  parseBytes,
-  parseObject,
-  QueryRequestError,
-  parseResume,
-} from './query-request.ts';
+import { expectObject, jsonOfResume, parseBytes, parseObject, parseResume } from './query-request.ts';
 
 /** The cost of a page. */
 interface PageCost {

@@ -1,25 +1,14 @@
-import { findJsonProblem } from '@holdfast/json';
-import { QUERY_CHARS_MAX } from '../language/token-stream.ts';
-import { decodeUtf8, encodeUtf8, type KeyInterval, keyText, utf8 } from '@holdfast/io';
+import { decodeUtf8, type KeyInterval, keyText, utf8 } from '@holdfast/io';
+import { QueryRequestError } from '../bind/bindings.ts';
 import type { ResumePoint } from '../execute/page.ts';
-import { type Value, valueOfJson } from '../value/value.ts';
-import type { TableBindings } from '../plan/table-plan.ts';
-import { SUBQUERIES_MAX } from '../language/subqueries.ts';
-import type { Bindings } from '../language/expression-parser.ts';
+import type { SelectPlan } from '../plan/select-plan.ts';
+import { decodePlan, encodePlan } from './plan-codec.ts';
 
 /** A statement as it is sent to the ranges. */
 export interface SentStatement {
-  readonly text: string;
-  /** JSON texts. */
-  readonly parameters: readonly string[];
-  /** The time for all time functions, equal for all ranges: milliseconds since 1970. */
-  readonly nowMs: number;
+  readonly plan: SelectPlan;
   /** Only rows with these keys exist for the statement; undefined = all. */
   readonly keys: readonly KeyInterval[] | undefined;
-  /** JSON texts: see `Bindings.subqueries`. */
-  readonly subqueries?: readonly string[] | undefined;
-  /** For a join: see `TableBindings`. The values are JSON texts. */
-  readonly join?: { readonly table: number; readonly values: readonly string[] } | undefined;
 }
 
 /** A range, and the keys that it has to evaluate. An empty end is that of the keyspace. */
@@ -55,19 +44,19 @@ export type QueryRequest =
   /** Returns the access path of a statement. */
   | (SentStatement & { readonly kind: 'plan' })
   /** Returns nothing. A new client learns the ranges of a keyspace by sending it. */
-  | { readonly kind: 'probe' };
+  | { readonly kind: 'probe' }
+  /** Returns the JSON of the schema that the range enforces; nothing if there is none. */
+  | { readonly kind: 'schema' };
 
-/** Maximum number of parameters of a statement. */
-export const PARAMETERS_MAX = 1024;
 const SPANS_MAX = 4096;
 
-/** Bytes that are not a valid request. */
-export class QueryRequestError extends Error {
-  override readonly name = 'QueryRequestError';
-}
-
 export function encodeQueryRequest(request: QueryRequest): Uint8Array {
-  return utf8(JSON.stringify(requestToJson(request)));
+  return utf8(
+    JSON.stringify({
+      ...requestToJson(request),
+      plan: 'plan' in request ? encodePlan(request.plan) : undefined,
+    }),
+  );
 }
 
 const JOINT_HEAD = utf8('{"kind":"pages"');
@@ -118,12 +107,13 @@ export function jsonOfResume(resume: ResumePoint | undefined): object | undefine
   return { access, position: { ...position, key: keyText(position.key) } };
 }
 
-/** @throws QueryRequestError for invalid bytes; nothing from a connection is trusted */
+/** @throws QueryRequestError for invalid bytes, and CostError; nothing from a connection is trusted */
 export function decodeQueryRequest(bytes: Uint8Array): QueryRequest {
   const json = parseObject(decodeUtf8(bytes));
   switch (json['kind']) {
     case 'probe':
-      return { kind: 'probe' };
+    case 'schema':
+      return { kind: json['kind'] };
     case 'plan':
       return { kind: 'plan', ...parseStatement(json) };
     case 'pages':
@@ -153,51 +143,13 @@ export function decodeQueryRequest(bytes: Uint8Array): QueryRequest {
   }
 }
 
-/** The values that the parser needs besides the text. @throws QueryRequestError for a parameter that could not be stored */
-export function parseBindings({
-  parameters,
-  nowMs,
-  subqueries,
-  join,
-}: Omit<SentStatement, 'text' | 'keys'>): Bindings & { readonly join?: TableBindings | undefined } {
-  return {
-    parameters: parameters.map((json, i) => parseValue(json, `the parameter $${i + 1}`)),
-    parameterTexts: parameters,
-    nowMs,
-    subqueries: subqueries?.map((json) => parseValue(json, 'the result of a subquery')),
-    join: join && {
-      table: join.table,
-      values: join.values.map((json) => parseValue(json, 'a value of a join')),
-    },
-  };
-}
-
-/** @param subject names the value in the error @throws QueryRequestError */
-export function parseValue(json: string, subject: string): Value {
-  const bytes = encodeUtf8(json);
-  const problem = bytes === undefined ? 'it is not UTF-8' : findJsonProblem(bytes);
-  if (problem !== undefined) throw new QueryRequestError(`${subject} is not valid JSON: ${problem}`);
-  return valueOfJson(json);
-}
-
 type Json = Readonly<Record<string, unknown>>;
 
-function parseStatement({ text, parameters, nowMs, keys, subqueries, join }: Json): SentStatement {
-  if (typeof text !== 'string' || text.length > QUERY_CHARS_MAX)
-    throw new QueryRequestError('the statement is too long');
+function parseStatement({ plan, keys }: Json): SentStatement {
   return {
-    text,
-    parameters: parseList(parameters, PARAMETERS_MAX).map(parseText),
-    nowMs: parseNumber(nowMs),
+    plan: decodePlan(plan),
     keys: keys === undefined ? undefined : parseList(keys, SPANS_MAX).map(parseSpan),
-    ...(subqueries !== undefined && { subqueries: parseList(subqueries, SUBQUERIES_MAX).map(parseText) }),
-    ...(join !== undefined && { join: parseJoin(join) }),
   };
-}
-
-function parseJoin(json: unknown): SentStatement['join'] {
-  const { table, values } = expectObject(json);
-  return { table: parseNumber(table), values: parseList(values, QUERY_CHARS_MAX).map(parseText) };
 }
 
 export function parseSpan(json: unknown): KeyInterval {

@@ -1,19 +1,9 @@
-import type { Expression } from '../language/ast.ts';
-import { listConjuncts } from '../language/operands.ts';
+import { type Expression, listConjuncts } from '@holdfast/expression';
+import { assert } from '@holdfast/io';
 import { deriveConstraints } from './constraints.ts';
+import type { AccessPath, Estimated, IndexPath, IntersectionPath, KeyPath, PlanningContext, Trial, UnionPath, Wanted } from './path-types.ts';
 import { ENTRY_COST, keySortCost, ROW_LOOKUP_COST, singlePaths, SORT_COST } from './single-paths.ts';
 import { UNKNOWN, UNKNOWN_ENTRIES } from './statistics.ts';
-import type {
-  PlanningContext,
-  Estimated,
-  KeyPath,
-  IndexPath,
-  IntersectionPath,
-  Trial,
-  UnionPath,
-  AccessPath,
-  Wanted,
-} from './path-types.ts';
 
 /** Maximum number of keys in memory for an intersection of two indexes. */
 export const INTERSECTION_KEYS_MAX = 20_000;
@@ -38,7 +28,7 @@ export function chooseAccess(
 ): AccessPath | undefined {
   const candidates = listAccessPaths(wanted, environment);
   if (name !== undefined) return candidates.find((path) => formatAccessName(path) === name);
-  const byCost = candidates.toSorted((a, b) => (a.cost < b.cost ? -1 : Number(a.cost > b.cost)));
+  const byCost = candidates.toSorted((a, b) => a.cost - b.cost);
   const trial = planTrial(wanted, byCost);
   return trial === undefined ? byCost[0] : { ...byCost[0], trial };
 }
@@ -47,7 +37,12 @@ export function chooseAccess(
 export function listAccessPaths(wanted: Wanted, environment: PlanningContext): readonly AccessPath[] {
   const known = wanted.keys === undefined ? environment : withoutStatistics(environment);
   const single = singlePaths(wanted, deriveConstraints(wanted.where), known);
-  return [...single, ...intersections(wanted, single, known), ...unions(wanted, known)];
+  const paths = [...single, ...intersections(wanted, single, known), ...unions(wanted, known)];
+  assert(
+    paths.every(({ cost, wholeCost = 0, rows }) => Number.isFinite(cost + wholeCost + rows)),
+    'estimates are finite',
+  );
+  return paths;
 }
 
 /** @param byCost all paths, the cheapest one first */

@@ -1,42 +1,7 @@
-import {
-  compareBytes,
-  concatBytes,
-  encodeUtf8,
-  type KeyInterval,
-  keySuccessor,
-  prefixEnd,
-  utf8,
-} from '@holdfast/io';
-import {
-  ALL_KEYS,
-  type Collation,
-  EVERYTHING,
-  formatPath,
-  type IndexCondition,
-  formatIndexExpression,
-  formatIndexField,
-  type IndexExpression,
-  intersectSpans,
-  joinSpans,
-  MISSING,
-  NOT_NULL,
-  ORDERED_BYTES_MAX,
-  spanFrom,
-  spanOfPrefix,
-  spanOfType,
-  typeSpan,
-  spanUpTo,
-  Tag,
-  toOtherCollation,
-} from '@holdfast/index';
-import { MIRRORED } from '../evaluate/compare.ts';
-import type { ComparisonOperator, Expression } from '../language/ast.ts';
-import { listConjuncts } from '../language/operands.ts';
-import { findCollation } from '../language/time-comparisons.ts';
+import { type ComparisonOperator, type Expression, findCollation, findElementCollation, isNull, LikePattern, listConjuncts, MIRRORED, toInstant, toOrderedBytes, type Value, withoutTimeCast } from '@holdfast/expression';
+import { ALL_KEYS, type Collation, EVERYTHING, formatCollated, formatIndexField, formatPath, type IndexCondition, type IndexExpression, intersectSpans, joinSpans, MISSING, NOT_NULL, ORDERED_BYTES_MAX, PRESENT_TIMES, spanFrom, spanOfPrefix, spanOfType, spanUpTo, Tag, typeSpan } from '@holdfast/index';
+import { compareBytes, concatBytes, encodeUtf8, type KeyInterval, keySuccessor, prefixEnd, utf8 } from '@holdfast/io';
 import { toElementPath, toElements, toIndexExpression, type Variables } from './indexed-expression.ts';
-import { LikePattern } from '../value/like.ts';
-import { toInstant } from '../value/time-functions.ts';
-import { isNull, toOrderedBytes, type Value } from '../value/value.ts';
 
 /**
  * Properties of every row that a condition matches. They are necessary but not sufficient, so rows are tested again
@@ -45,7 +10,7 @@ import { isNull, toOrderedBytes, type Value } from '../value/value.ts';
 export interface Constraints {
   /**
    * Intervals of the values of paths and of expressions that an index can have, by their text. Like those of `elements`, they are
-   * in the default collation, unless the text ends in `COLLATE BINARY`. See {@link findSpans}.
+   * in the collation `time` if the text ends in `::timestamptz`. So an index serves a condition only if their types agree.
    */
   readonly fields: ReadonlyMap<string, readonly KeyInterval[]>;
   /** By the text of a path with `[*]`: at least one element is in these intervals. */
@@ -96,10 +61,8 @@ export function deriveConstraints(
     case 'comparison': {
       const { left, right } = condition;
       const operator = holds ? condition.operator : INVERSE[condition.operator];
-      if (condition.byInstants === true && findCollation(left, right) === 'binary') return ANY;
-      const derive = condition.byInstants === true || operator === '=' ? timeComparison : comparison;
-      if (right.kind === 'literal') return derive(left, operator, right, variables);
-      return left.kind === 'literal' ? derive(right, MIRRORED[operator], left, variables) : ANY;
+      if (right.kind === 'literal') return comparison(left, operator, right, variables);
+      return left.kind === 'literal' ? comparison(right, MIRRORED[operator], left, variables) : ANY;
     }
     case 'in': {
       if (condition.items.length === 0) return holds ? NOTHING : ANY;
@@ -109,23 +72,17 @@ export function deriveConstraints(
       );
       return holds ? uniteConstraints(parts) : intersectConstraints(parts);
     }
-    case 'isNull': {
-      const span = condition.missing ? MISSING : spanOfType('null');
-      return ofField(
-        condition.operand,
-        holds ? [span] : [{ start: span.end, end: EVERYTHING.end }],
-        variables,
-      );
-    }
+    case 'isNull':
+      return nullTest(condition, holds, variables);
     case 'like':
       return like(condition, holds, variables);
     case 'element': {
       const { operand, array } = condition;
       const elements = toElements(array, variables);
       if (!holds || operand.kind !== 'literal' || elements === undefined || isNull(operand.value)) return ANY;
-      // Strings with the same bytes are equal in the default collation too.
-      const spans = [spanOfPrefix(toOrderedBytes(operand.value, 'default'))];
-      return { ...ANY, elements: new Map([[formatPath(elements), spans]]) };
+      const collation = findElementCollation(condition);
+      const spans = [spanOfPrefix(toOrderedBytes(operand.value, collation))];
+      return { ...ANY, elements: new Map([[formatCollated(formatPath(elements), collation), spans]]) };
     }
     case 'quantifier':
       // EVERY is false if the condition is false for some element.
@@ -134,7 +91,7 @@ export function deriveConstraints(
       return condition.value === holds ? ANY : NOTHING;
     default:
       // Any value other than a boolean is neither true nor false.
-      return ofField(condition, valueSpans('=', toOrderedBytes(holds, 'default')), variables);
+      return ofField(condition, valueSpans('=', toOrderedBytes(holds, 'binary')), variables);
   }
 }
 
@@ -159,23 +116,40 @@ function ofSomeElement(
 }
 
 function ofField(
-  operand: Expression,
-  given: readonly KeyInterval[],
+  written: Expression,
+  spans: readonly KeyInterval[],
   variables: Variables,
-  collation: Collation = findCollation(operand),
+  collation: Collation = 'binary',
 ): Constraints {
-  const spans = collation === 'binary' ? toOtherCollation(given) : given;
+  const operand = collation === 'time' ? withoutTimeCast(written) : written;
   const inElement = toElementPath(operand, variables);
   if (inElement !== undefined)
-    return { ...ANY, fields: new Map([[ELEMENT_MARK + formatPath(inElement), spans]]) };
+    return {
+      ...ANY,
+      fields: new Map([[ELEMENT_MARK + formatCollated(formatPath(inElement), collation), spans]]),
+    };
   const field = toIndexExpression(operand);
   if (field === undefined) return ANY;
-  const fields = new Map([[formatIndexExpression(field), spans]]);
-  if (collation === 'binary') fields.set(formatIndexField({ ...field, collation }), given);
-  // Functions have a result for strings only. So `LOWER(email) = $1` implies `email IS NOT NULL`.
-  if (field.functions !== undefined && spans.every(({ start }) => compareBytes(start, NOT_NULL.start) >= 0))
+  const fields = new Map([[formatIndexField({ ...field, collation }), spans]]);
+  // Only strings are times, or have a result of a function. So `LOWER(email) = $1` implies `email IS NOT NULL`.
+  const needsString = field.functions !== undefined || collation === 'time';
+  if (needsString && spans.every(({ start }) => compareBytes(start, NOT_NULL.start) >= 0))
     fields.set(OPERAND_MARK + formatPath(field.path), [spanOfType('string')]);
   return { ...ANY, fields };
+}
+
+/** The test does not depend on a collation, so it restricts the field in both. `OrderedWriter` describes the nulls of `time`. */
+function nullTest(
+  { operand, missing }: Expression & { readonly kind: 'isNull' },
+  holds: boolean,
+  variables: Variables,
+): Constraints {
+  const nulls = missing ? MISSING : spanOfType('null');
+  const spans = [holds ? nulls : { start: nulls.end, end: EVERYTHING.end }];
+  if (withoutTimeCast(operand) !== operand) return missing ? ANY : ofField(operand, spans, variables, 'time');
+  const ofTimes =
+    missing && !holds ? ANY : ofField(operand, [holds ? MISSING : PRESENT_TIMES], variables, 'time');
+  return both(ofField(operand, spans, variables), ofTimes);
 }
 
 function comparison(
@@ -185,24 +159,16 @@ function comparison(
   variables: Variables,
 ): Constraints {
   const { value } = constant;
-  if (operand.kind === 'column' && operand.name === '_key')
-    return { ...ANY, keys: keySpans(operator, value) };
-  // Strings with the same bytes are equal in every collation, so an index on the operand finds them in one span.
-  const collation = operator === '=' ? findCollation(operand) : findCollation(operand, constant);
-  return ofField(operand, valueSpans(operator, toOrderedBytes(value, collation)), variables, collation);
-}
-
-/** A comparison that only a time can satisfy if the value is one. An index on `TIME_MS` of the operand finds such rows too. */
-function timeComparison(
-  operand: Expression,
-  operator: ComparisonOperator,
-  constant: Constant,
-  variables: Variables,
-): Constraints {
-  const own = comparison(operand, operator, constant, variables);
-  const ms = toInstant(constant.value)?.ms;
-  if (ms === undefined || operator === '<>' || operand.kind === 'column') return own;
-  const instant: Expression = { kind: 'call', at: 0, name: 'TIME_MS', operands: [operand] };
+  const collation = findCollation(operand, constant);
+  if (operand.kind === 'column')
+    return operand.name === '_key' && collation === 'binary'
+      ? { ...ANY, keys: keySpans(operator, value) }
+      : ANY;
+  const own = ofField(operand, valueSpans(operator, toOrderedBytes(value, collation)), variables, collation);
+  const ms = collation === 'time' && operator !== '<>' ? toInstant(value)?.ms : undefined;
+  if (ms === undefined) return own;
+  // An index on `TIME_MS` of the operand finds the rows too.
+  const instant: Expression = { kind: 'call', at: 0, name: 'TIME_MS', operands: [withoutTimeCast(operand)] };
   const inclusive = operator === '<' ? '<=' : operator === '>' ? '>=' : operator;
   return both(own, comparison(instant, inclusive, { kind: 'literal', at: 0, value: ms }, variables));
 }
@@ -256,12 +222,7 @@ function like(
   if (isKey) return { ...ANY, keys: [{ start: bytes, end: prefixEnd(bytes) ?? ALL_KEYS.end }] };
   // The ordered form of a string is a tag and its bytes, up to the first zero byte.
   const plain = bytes.indexOf(0) === -1 ? bytes : bytes.subarray(0, bytes.indexOf(0));
-  return ofField(
-    operand,
-    [spanOfPrefix(concatBytes([Uint8Array.of(Tag.string), plain]))],
-    variables,
-    'binary',
-  );
+  return ofField(operand, [spanOfPrefix(concatBytes([Uint8Array.of(Tag.string), plain]))], variables);
 }
 
 /** Combines halves, so that no list of spans is copied once for each part. @param parts at least one */
@@ -317,7 +278,7 @@ export function listCases(
 
 /** Constraints of the rows for which a condition is false or NULL. */
 function excludeMatches(condition: Expression): Constraints {
-  if (condition.kind !== 'comparison' || condition.byInstants === true) return ANY;
+  if (condition.kind !== 'comparison') return ANY;
   const { left, operator, right } = condition;
   if (right.kind !== 'literal' || isNull(right.value) || operator === '<>') return ANY;
   const collation = findCollation(left, right);
@@ -338,11 +299,7 @@ export function findSpans(
   field: IndexExpression & { readonly collation?: Collation | undefined },
   mark = '',
 ): readonly KeyInterval[] | undefined {
-  const spans = fields.get(mark + formatIndexExpression(field));
-  if (spans === undefined || field.collation !== 'binary') return spans;
-  // Comparisons of bytes are in both, and exact in the second.
-  const [all, binary] = [toOtherCollation(spans), fields.get(mark + formatIndexField(field))];
-  return binary === undefined ? all : intersectSpanLists(all, binary);
+  return fields.get(mark + formatIndexField(field));
 }
 
 /** Restricts the constraints to rows with these keys. */

@@ -1,6 +1,6 @@
+import type { OrderItem } from '@holdfast/expression';
 import { formatIndexField } from '@holdfast/index';
-import type { OrderItem } from '../language/ast.ts';
-import { formatExpression } from '../language/format-expression.ts';
+import { formatExpression } from '../bind/format-expression.ts';
 import type { GlobalIndex } from './global-path.ts';
 import type { AccessPath, UsableIndex } from './path-types.ts';
 import type { SelectPlan } from './select-plan.ts';

@@ -1,14 +1,6 @@
+import type { Expression } from '@holdfast/expression';
+import { type IndexDefinition, isCutInGlobalIndex, isOneValue, joinSpans, toGlobalSpans, toUniqueKey } from '@holdfast/index';
 import { type KeyInterval, keySuccessor } from '@holdfast/io';
-import {
-  type IndexDefinition,
-  isCutInGlobalIndex,
-  isOneValue,
-  joinSpans,
-  toGlobalSpans,
-  toOtherCollation,
-  toUniqueKey,
-} from '@holdfast/index';
-import type { Expression } from '../language/ast.ts';
 import { type Constraints, deriveConstraints, findSpans, implies, isEmpty } from './constraints.ts';
 import { formatElementsName } from './indexed-expression.ts';
 import { singlePaths } from './single-paths.ts';
@@ -72,10 +64,7 @@ function findUniqueSpans(index: GlobalIndex, constraints: Constraints): readonly
   if (!implies(constraints, index.where)) return undefined;
   let combinations: readonly (readonly Uint8Array[])[] = [[]];
   for (const field of index.fields) {
-    const elements = constraints.elements.get(formatElementsName(field));
-    const values =
-      findSpans(constraints, field) ??
-      (field.collation === 'binary' && elements ? toOtherCollation(elements) : elements);
+    const values = findSpans(constraints, field) ?? constraints.elements.get(formatElementsName(field));
     if (values === undefined || values.length === 0 || combinations.length * values.length > GLOBAL_ROWS_MAX)
       return undefined;
     if (!values.every(isOneValue)) return undefined;

@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest';
-import { parseIndexCondition } from './index-condition.ts';
 
 it.each([
   ['at > NOW()', /no functions/],

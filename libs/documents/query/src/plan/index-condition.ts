@@ -1,110 +1,63 @@
-import {
-  type Collation,
-  DefinitionError,
-  formatIndexField,
-  formatPath,
-  type IndexCondition,
-  joinSpans,
-  parsePath,
-} from '@holdfast/index';
-import type { Expression } from '../language/ast.ts';
-import { ExpressionParser } from '../language/expression-parser.ts';
-import { formatExpression } from '../language/format-expression.ts';
-import { listConjuncts, listOperands } from '../language/operands.ts';
+import { CostError, type Expression, findCollation, JsonText, listConjuncts, listOperands, toOrderedBytes, withoutTimeCast } from '@holdfast/expression';
+import { type Collation, CONDITION_PATHS_MAX, CONDITION_SPANS_MAX, DefinitionError, formatCollated, formatPath, type IndexCondition, joinSpans, parseIndexField } from '@holdfast/index';
+import type { FieldTypes, NamedField } from '../bind/bindings.ts';
+import { bindCondition, type BoundCondition, refuseQualifier } from '../bind/field-condition.ts';
+import { formatExpression } from '../bind/format-expression.ts';
 import { QueryError } from '../language/query-error.ts';
-import { compareAsStrings } from '../language/time-comparisons.ts';
 import { TokenStream } from '../language/token-stream.ts';
-import { CostError } from '../value/cost-error.ts';
-import { JsonText, toOrderedBytes } from '../value/value.ts';
 import { deriveConstraints, isEmpty } from './constraints.ts';
-import { stepsOfExpressions } from './statement-steps.ts';
 
 /** Longest condition of a partial index, in characters. */
 const INDEX_CONDITION_CHARS_MAX = 1024;
-/** Most intervals of values in a condition, such as the items of `IN`. They are part of the descriptor of each range. */
-const SPANS_MAX = 32;
-/** Most fields in a condition. */
-const PATHS_MAX = 8;
 /** Longest constant, in bytes. It is less than what an index keeps of a value, so comparisons with it are exact. */
 const CONSTANT_BYTES_MAX = 256;
 
 const RULE =
   'the condition of an index joins tests of single fields by AND: comparisons with constants, IN (…), BETWEEN, IS NULL and IS MISSING, also with NOT and OR';
-/** Keywords that a parenthesis can follow. Any other word before one is a function, such as `NOW`. */
-const OPERATORS: ReadonlySet<string> = new Set(['AND', 'OR', 'NOT', 'IN', 'BETWEEN']);
 
 /**
  * Converts the condition of a partial index to the values that each of its fields can have. It accepts only conditions for which
  * that is equivalent, and not merely necessary.
  *
  * @param keyspace its name, to reject fields that a statement would read as qualified by it
- * @param collation `binary` for an index from before version 5
+ * @returns also the fields that it names
  * @throws DefinitionError, PathError
  */
-export function parseIndexCondition(
+export function compileIndexCondition(
   text: string,
-  {
-    keyspace,
-    collation = 'default',
-  }: { readonly keyspace?: string | undefined; readonly collation?: Collation } = {},
-): IndexCondition {
+  keyspace: string,
+  types: FieldTypes,
+): { readonly where: IndexCondition; readonly fields: readonly NamedField[] } {
   if (text.length > INDEX_CONDITION_CHARS_MAX) {
     throw new DefinitionError(
       `a condition has ${text.length} characters, the limit is ${INDEX_CONDITION_CHARS_MAX}`,
     );
   }
-  const condition = parseCondition(text, undefined);
-  if (
-    keyspace !== undefined &&
-    formatExpression(parseCondition(text, keyspace)) !== formatExpression(condition)
-  )
-    throw new DefinitionError(
-      `fields stand without the keyspace; a member of that name is ${formatPath(['_value', keyspace])}`,
-    );
-  for (const conjunct of listConjuncts(condition)) {
-    if (new Set(listTestedPaths(conjunct)).size !== 1) throw refusal(conjunct);
-  }
+  const { expression: condition, fields } = bind(text, keyspace, types);
+  const byName = Map.groupBy(listConjuncts(condition), findTestedField);
+  if (isEmpty(deriveConstraints(condition))) throw new DefinitionError('no row can satisfy the condition');
   // The index stores its condition as intervals of values.
-  const constraints = deriveConstraints(compareAsStrings(condition, collation));
-  if (isEmpty(constraints)) throw new DefinitionError('no row can satisfy the condition');
-  const { fields } = constraints;
-  const tests = [...new Set(listTestedPaths(condition))].sort().flatMap((name) => {
-    const path = parsePath(name);
-    const spans = fields.get(formatIndexField({ path, collation }));
-    return spans === undefined ? [] : [{ path, spans: joinSpans(spans) }];
+  const tests = [...byName.keys()].sort().flatMap((name) => {
+    const spans = deriveConstraints({ kind: 'and', at: 0, operands: byName.get(name) ?? [] }).fields.get(
+      name,
+    );
+    return spans === undefined ? [] : [{ ...parseIndexField(name), spans: joinSpans(spans) }];
   });
-  if (tests.length > PATHS_MAX || tests.flatMap(({ spans }) => spans).length > SPANS_MAX) {
+  if (
+    tests.length > CONDITION_PATHS_MAX ||
+    tests.flatMap(({ spans }) => spans).length > CONDITION_SPANS_MAX
+  ) {
     throw new DefinitionError(
-      `a condition tests at most ${PATHS_MAX} fields, for at most ${SPANS_MAX} values or intervals`,
+      `a condition tests at most ${CONDITION_PATHS_MAX} fields, for at most ${CONDITION_SPANS_MAX} values or intervals`,
     );
   }
-  return tests;
+  return { where: tests, fields };
 }
 
-function parseCondition(text: string, keyspace: string | undefined): Expression {
+function bind(text: string, keyspace: string, types: FieldTypes): BoundCondition {
   try {
-    const tokens = new TokenStream(text);
-    // The parser would replace calls such as NOW() by their results.
-    for (let i = 0; tokens.peek(i).kind !== 'end'; i++) {
-      const { kind, text: word } = tokens.peek(i);
-      const isCall = kind === 'word' && tokens.isSymbol('(', i + 1) && !OPERATORS.has(word.toUpperCase());
-      if (
-        isCall ||
-        kind === 'parameter' ||
-        tokens.isWord('CURRENT_TIMESTAMP', i) ||
-        tokens.isWord('SELECT', i) ||
-        (tokens.isWord('COLLATE', i) && tokens.isWord('BINARY', i + 1))
-      )
-        throw new DefinitionError(`${RULE}; it has no functions, parameters or subqueries, and no COLLATE`);
-    }
-    const parser = new ExpressionParser(tokens, { parameters: [], nowMs: 0 });
-    if (keyspace !== undefined) parser.scope.setKeyspace(keyspace, undefined);
-    const condition = parser.condition();
-    if (tokens.peek().kind !== 'end') tokens.unexpected('the end of the condition');
-    parser.finish();
-    // This bounds the walks through the expression.
-    stepsOfExpressions([condition]);
-    return condition;
+    refuseQualifier(new TokenStream(text), keyspace);
+    return bindCondition({ text, parameters: [] }, keyspace, types);
   } catch (error) {
     if (error instanceof QueryError || error instanceof CostError)
       throw new DefinitionError(`where: ${error.message}`);
@@ -112,16 +65,27 @@ function parseCondition(text: string, keyspace: string | undefined): Expression 
   }
 }
 
-/** @throws DefinitionError for anything but tests of fields */
-function listTestedPaths(condition: Expression): readonly string[] {
+/** The only field that a condition tests, with the collation in which its intervals are exact. @throws DefinitionError */
+function findTestedField(condition: Expression): string {
+  const tests = listTests(condition);
+  const paths = new Set(tests.map(({ path }) => path));
+  const collations = new Set(tests.flatMap(({ collation }) => collation ?? []));
+  if (paths.size !== 1 || collations.size > 1) throw refusal(condition);
+  return formatCollated(tests[0].path, [...collations].at(0));
+}
+
+/** `IS NULL` of a field is exact in both collations, and has none. @throws DefinitionError for anything but tests of fields */
+function listTests(
+  condition: Expression,
+): readonly { readonly path: string; readonly collation?: Collation }[] {
   const { kind } = condition;
-  if (kind === 'and' || kind === 'or' || kind === 'not')
-    return listOperands(condition).flatMap(listTestedPaths);
+  if (kind === 'and' || kind === 'or' || kind === 'not') return listOperands(condition).flatMap(listTests);
   if (kind !== 'path' && kind !== 'comparison' && kind !== 'in' && kind !== 'isNull')
     throw refusal(condition);
   const operands = kind === 'path' ? [condition] : listOperands(condition);
-  const [field, ...constants] =
+  const [written, ...constants] =
     kind === 'comparison' && operands[0].kind === 'literal' ? operands.toReversed() : operands;
+  const field = withoutTimeCast(written);
   if (field.kind !== 'path' || typeof field.path[0] !== 'string' || (kind === 'in' && constants.length === 0))
     throw refusal(condition);
   for (const constant of constants) {
@@ -131,7 +95,12 @@ function listTestedPaths(condition: Expression): readonly string[] {
         `a constant in the condition of an index has more than ${CONSTANT_BYTES_MAX} bytes`,
       );
   }
-  return [formatPath(field.path)];
+  const path = formatPath(field.path);
+  if (constants.length > 0) return [{ path, collation: findCollation(written, constants[0]) }];
+  if (kind === 'isNull' && !condition.missing)
+    return [field === written ? { path } : { path, collation: 'time' }];
+  if (field !== written) throw refusal(condition);
+  return [{ path, collation: 'binary' }];
 }
 
 function refusal(condition: Expression): DefinitionError {

@@ -1,13 +1,5 @@
-import {
-  formatIndexExpression,
-  formatIndexField,
-  formatPath,
-  type IndexExpression,
-  isTextFunction,
-  splitSteps,
-} from '@holdfast/index';
-import { ALL_ELEMENTS, type Expression, type Step } from '../language/ast.ts';
-import { findCollation } from '../language/time-comparisons.ts';
+import { ALL_ELEMENTS, type Expression, findCollation, type Step, withoutTimeCast } from '@holdfast/expression';
+import { type Collation, formatCollated, formatIndexExpression, formatIndexField, formatPath, type IndexExpression, type IndexFields, isTextFunction, splitSteps } from '@holdfast/index';
 
 /** By the number of a variable, the path with `[*]` that leads to all values which it takes, if there is one. */
 export type Variables = ReadonlyMap<number, readonly Step[] | undefined>;
@@ -27,16 +19,24 @@ export function toIndexExpression(expression: Expression): IndexExpression | und
 }
 
 /** Equal for expressions that have the same values in the same order; undefined when no index can have the expression. */
-export function formatCollatedName(expression: Expression): string | undefined {
-  const field = toIndexExpression(expression);
-  return field && formatIndexField({ ...field, collation: findCollation(expression) });
+export function formatCollatedName(
+  expression: Expression,
+  collation: Collation = findCollation(expression),
+): string | undefined {
+  const field = toIndexField(expression);
+  return field && formatIndexField({ ...field, collation });
+}
+
+/** As {@link toIndexExpression}, with the collation of the expression. */
+export function toIndexField(expression: Expression): Omit<IndexFields[number], 'descending'> | undefined {
+  const field = toIndexExpression(withoutTimeCast(expression));
+  return field && { ...field, collation: findCollation(expression) };
 }
 
 /** The text by which constraints know the elements of a field of an index: `tags[*]` or `items[*].sku`. */
-export function formatElementsName(field: IndexExpression): string {
-  return field.steps === undefined
-    ? formatIndexExpression(field) + formatPath([ALL_ELEMENTS])
-    : formatIndexExpression(field);
+export function formatElementsName(field: IndexFields[number]): string {
+  const elements = field.steps === undefined ? formatPath([ALL_ELEMENTS]) : '';
+  return formatCollated(formatIndexExpression(field) + elements, field.collation);
 }
 
 /** A path from the root of the document that leads to all elements of an array, and possibly to more values. */

@@ -1,20 +1,11 @@
+import { type Expression, findCollation, findExpression, listConjuncts, listOperands, mapOperands, type OrderItem, stepsOfExpressions, UnnestVariable } from '@holdfast/expression';
 import { formatPath } from '@holdfast/index';
-import {
-  COLUMNS,
-  type Expression,
-  type JoinedKeyspace,
-  type JoinedTable,
-  type JoinStatement,
-  type OrderItem,
-  UnnestVariable,
-} from '../language/ast.ts';
-import { isConstant } from '../language/expression-builder.ts';
-import { formatExpression } from '../language/format-expression.ts';
-import { findExpression, listConjuncts, listOperands, mapOperands } from '../language/operands.ts';
+import { isConstant } from '../bind/expression-builder.ts';
+import { formatExpression } from '../bind/format-expression.ts';
+import { castToTime, withType } from '../bind/type-rules.ts';
+import type { JoinedKeyspace, JoinedTable, JoinStatement } from '../language/ast.ts';
 import { QueryError } from '../language/query-error.ts';
-import { findCollation, withCollation } from '../language/time-comparisons.ts';
 import { planSelect, type SelectPlan } from './select-plan.ts';
-import { stepsOfExpressions } from './statement-steps.ts';
 
 // A join is an index nested-loop join in the order of FROM. The ranges return the fields that the statement uses of each keyspace,
 // and the coordinator combines them into one document per joined row: `{"o": {"_key": …, "total": …}, "c": {"name": …}}`.
@@ -159,7 +150,9 @@ class JoinPlanner {
   #equality(table: number, condition: Expression): JoinEquality | undefined {
     if (condition.kind !== 'comparison' || condition.operator !== '=') return undefined;
     const { left, right } = condition;
-    const [inner, outer] = this.#tablesOf(left).includes(table) ? [left, right] : [right, left];
+    const sides = this.#tablesOf(left).includes(table) ? [left, right] : [right, left];
+    // The cast gives all spellings of an instant the same text.
+    const [inner, outer] = findCollation(left, right) === 'time' ? sides.map(castToTime) : sides;
     const [own, earlier] = [this.#tablesOf(inner), this.#tablesOf(outer)];
     if (own.length !== 1 || own[0] !== table || earlier.length === 0 || earlier.includes(table))
       return undefined;
@@ -181,22 +174,19 @@ class JoinPlanner {
   #joined(expression: Expression, implied?: number): Expression {
     const { at } = expression;
     if (isElement(expression))
-      return withCollation({ kind: 'path', at, path: [expression.name] }, findCollation(expression));
+      return withType({ kind: 'path', at, path: [expression.name] }, expression.type);
     if (!isField(expression)) return mapAll(expression, (operand) => this.#joined(operand, implied));
     const table = expression.table ?? implied ?? this.#refuse(expression);
     const name = formatFieldName(expression);
     this.#fields[table].set(name, withoutTables(expression));
-    return withCollation(
-      { kind: 'path', at, path: [this.#tables[table].name, name] },
-      findCollation(expression),
-    );
+    return withType({ kind: 'path', at, path: [this.#tables[table].name, name] }, expression.type);
   }
 
   /** In HAVING and ORDER BY, a name without a table is that of a column of the result. */
   #withColumns(expression: Expression): Expression {
     if (expression.kind !== 'path') return mapOperands(expression, (operand) => this.#withColumns(operand));
     const { table, path } = expression;
-    const isName = table === undefined && path.length === 1 && expression.isBinary !== true;
+    const isName = table === undefined && path.length === 1;
     return this.#statement.items.find(({ name }) => isName && name === path[0])?.expression ?? expression;
   }
 
@@ -230,9 +220,7 @@ function isAggregate({ kind }: Expression): boolean {
 
 /** A field as a statement writes it. Different fields have different names. */
 function formatFieldName(field: Field): string {
-  const name = formatExpression(field).toWellFormed();
-  const isAmbiguous = field.kind === 'path' && ['_value', ...COLUMNS].includes(String(field.path[0]));
-  return isAmbiguous ? `_value.${name}` : name;
+  return formatExpression(field).toWellFormed();
 }
 
 function withoutTables(expression: Expression): Expression {

@@ -1,6 +1,6 @@
+import type { Expression, OrderItem } from '@holdfast/expression';
 import type { IndexDefinition } from '@holdfast/index';
 import type { KeyInterval } from '@holdfast/io';
-import type { Expression, OrderItem } from '../language/ast.ts';
 import type { KeyStatistics } from './statistics.ts';
 
 /** An index that is complete at the revision of the query. */

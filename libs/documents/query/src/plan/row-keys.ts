@@ -1,8 +1,7 @@
+import { type Expression, findExpression } from '@holdfast/expression';
 import { ALL_KEYS } from '@holdfast/index';
 import type { KeyInterval } from '@holdfast/io';
 import { deriveConstraints, inKeys } from './constraints.ts';
-import type { Expression } from '../language/ast.ts';
-import { findExpression } from '../language/operands.ts';
 import type { SelectPlan } from './select-plan.ts';
 
 /**

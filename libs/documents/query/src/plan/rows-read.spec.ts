@@ -1,11 +1,10 @@
+import { valueOfJson } from '@holdfast/expression';
 import { parseIndexExpression } from '@holdfast/index';
 import { expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
 import { makeRow } from '../../testing/run-query.ts';
+import { planStatement } from '../change/plan-statement.ts';
 import { SelectRunner } from '../execute/page.ts';
-import { valueOfJson } from '../value/value.ts';
-import { parseIndexCondition } from './index-condition.ts';
-import { planStatement } from './plan-statement.ts';
 
 const source = new MemorySource(
   Array.from({ length: 3000 }, (_, i) =>

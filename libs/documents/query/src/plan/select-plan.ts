@@ -1,22 +1,9 @@
+import { type AggregateName, type Expression, findCollation, findExpression, KEY_BYTES, listConjuncts, listOperands, mapOperands, type OrderItem, stepsOfExpressions, UNNEST_VARIABLES, UnnestVariable, WorkBudget } from '@holdfast/expression';
 import { formatPath, type JsonPath } from '@holdfast/index';
-import {
-  type AggregateName,
-  EVERYTHING,
-  type Expression,
-  KEY_BYTES,
-  type OrderItem,
-  type SelectItem,
-  type SelectStatement,
-  UNNEST_VARIABLES,
-  UnnestVariable,
-} from '../language/ast.ts';
-import { findExpression, listConjuncts, listOperands, mapOperands } from '../language/operands.ts';
+import { findElementType, withType } from '../bind/type-rules.ts';
+import { EVERYTHING, type SelectItem, type SelectStatement } from '../language/ast.ts';
 import { QueryError } from '../language/query-error.ts';
-import { toUnnestElement } from '../language/scope.ts';
-import { findCollation, withCollation } from '../language/time-comparisons.ts';
-import { WorkBudget } from '../value/work-budget.ts';
 import { formatCollatedName } from './indexed-expression.ts';
-import { stepsOfExpressions } from './statement-steps.ts';
 
 export interface Aggregate {
   readonly name: AggregateName;
@@ -30,7 +17,8 @@ interface Lookup {
   readonly searched: readonly Expression[];
   /** The rest of the condition. */
   readonly where: Expression | undefined;
-  readonly refusal: () => QueryError;
+  /** The message if no index serves it. */
+  readonly refusal: string;
 }
 
 interface SelectPlanParts {
@@ -42,7 +30,7 @@ interface SelectPlanParts {
   /** The work of compiling the statement, in the steps of a `WorkBudget`. */
   readonly steps: number;
   /** Set for the query that finds the rows of a joined keyspace by an index. */
-  readonly lookup?: Lookup;
+  readonly lookup?: Lookup | undefined;
 }
 
 /** Each matching row is one row of the result. */
@@ -154,7 +142,9 @@ const ROW_AND_POSITION: readonly Expression[] = [
 
 export function listEverything({ unnest }: SelectStatement): readonly SelectItem[] {
   if (unnest === undefined) return EVERYTHING;
-  return [...EVERYTHING, { name: unnest.name, expression: toUnnestElement(unnest, 0) }];
+  const { name, array } = unnest;
+  const element: Expression = { kind: 'variable', at: 0, variable: UnnestVariable.element, name };
+  return [...EVERYTHING, { name, expression: withType(element, findElementType(array)) }];
 }
 
 /** A field that the condition compares with one value does not change the order, but it would hide that an index has it. */
@@ -167,7 +157,9 @@ function withoutFixedItems(
     listConjuncts(where).map((one) => {
       if (one.kind !== 'comparison' || one.operator !== '=') return undefined;
       const [field, constant] = one.left.kind === 'literal' ? [one.right, one.left] : [one.left, one.right];
-      return constant.kind === 'literal' ? formatCollatedName(field) : undefined;
+      return constant.kind === 'literal'
+        ? formatCollatedName(field, findCollation(field, constant))
+        : undefined;
     }),
   );
   fixed.delete(undefined);
@@ -254,13 +246,10 @@ class SlotMaker {
     const shape = this.#describeShape(expression);
     this.#budget.charge(shape.length);
     const grouped = this.#groupBy.indexOf(shape);
-    const collation = findCollation(expression);
-    const toSlot = (slot: number): Expression => withCollation({ kind: 'slot', at, slot }, collation);
+
+    const toSlot = (slot: number): Expression => withType({ kind: 'slot', at, slot }, expression.type);
     if (grouped !== -1) return toSlot(grouped);
-    // Rows with the same bytes are equal in the default collation too, but not the other way round.
-    const binary = expression.kind === 'literal' ? expression : withCollation(expression, 'binary');
-    const ofBytes = binary === expression ? -1 : this.#groupBy.indexOf(this.#describeShape(binary));
-    if (ofBytes !== -1) return toSlot(ofBytes);
+
     switch (expression.kind) {
       case 'aggregate': {
         if (expression.operand !== undefined && findAggregate(expression.operand) !== undefined) {
@@ -282,7 +271,7 @@ class SlotMaker {
         const name = formatPath(expression.path);
         const column = columns?.get(name);
         if (column === undefined) return this.#refuse(at, name || '_value');
-        return collation === 'binary' ? this.#refuse(at, `${name} COLLATE BINARY`) : this.replace(column);
+        return this.replace(column);
       }
       default:
         return mapOperands(expression, (operand) => this.replace(operand, columns));
@@ -300,6 +289,9 @@ class SlotMaker {
   #describeShape(expression: Expression): string {
     return JSON.stringify(expression, (name, value: unknown) => {
       if (name === 'at') return undefined;
+      // The name of a column has the type of that column, even where it turns out to be a grouped field.
+      if ((value as Expression | undefined)?.kind === 'path')
+        return { ...(value as Expression), type: undefined };
       if (typeof value === 'bigint') return `${value}n`;
       if (typeof value !== 'string' || value.length <= SHORT_CHARS_MAX) return value;
       if (!this.#longTexts.has(value)) this.#longTexts.set(value, this.#longTexts.size);

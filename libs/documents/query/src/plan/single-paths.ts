@@ -1,35 +1,9 @@
+import { listConjuncts, type OrderItem } from '@holdfast/expression';
+import { ALL_KEYS, elementSpace, entriesWithPrefix, formatIndexExpression, formatIndexField, furtherElements, type IndexFields, isOneValue, joinSpans, keysIn, NOT_NULL, rowsIn, spanOfType, VALUE_SPACE } from '@holdfast/index';
 import { compareBytes, concatBytes, equalBytes, type KeyInterval } from '@holdfast/io';
-import {
-  ALL_KEYS,
-  elementSpace,
-  entriesWithPrefix,
-  formatIndexExpression,
-  formatIndexField,
-  furtherElements,
-  type IndexFields,
-  isOneValue,
-  joinSpans,
-  keysIn,
-  NOT_NULL,
-  rowsIn,
-  spanOfType,
-  toOtherCollation,
-  VALUE_SPACE,
-} from '@holdfast/index';
-import type { OrderItem } from '../language/ast.ts';
-import { listConjuncts } from '../language/operands.ts';
-import type { IndexPath, KeyPath, ReadOrder, PlanningContext, UsableIndex, Wanted } from './path-types.ts';
-import {
-  type Constraints,
-  deriveConstraints,
-  findSpans,
-  implies,
-  inKeys,
-  intersectSpanLists,
-  isEmpty,
-  listCases,
-} from './constraints.ts';
+import { type Constraints, deriveConstraints, findSpans, implies, inKeys, intersectSpanLists, isEmpty, listCases } from './constraints.ts';
 import { formatCollatedName, formatElementsName } from './indexed-expression.ts';
+import type { IndexPath, KeyPath, PlanningContext, ReadOrder, UsableIndex, Wanted } from './path-types.ts';
 import { estimateKeys, type KeyStatistics, rankIn } from './statistics.ts';
 
 /**
@@ -39,6 +13,8 @@ import { estimateKeys, type KeyStatistics, rankIn } from './statistics.ts';
 export const ROW_LOOKUP_COST = 4;
 export const ENTRY_COST = 0.5;
 export const SORT_COST = 0.3;
+/** Above the cost of any scan, like `disable_cost` of PostgreSQL. Costs are finite, so that no sum or product of them is NaN. */
+const PROHIBITIVE_COST = 2 ** 60;
 /** Most intervals in which one query searches an index: the values of IN on several fields multiply, also with the intervals of keys. */
 export const SPANS_MAX = 1000;
 
@@ -110,7 +86,11 @@ function estimateCost(wanted: Wanted, path: Unpriced<KeyPath | IndexPath>, resul
   const isPartly = path.kind === 'index' && order.sortedItems > 0 && order.sortedItems < orderBy.length;
   const ties = isPartly ? (path.index.statistics.perValue[order.sortedItems - 1] ?? rows) : 0;
   const endsEarly = order.isWhole || order.sortedItems > 0 || orderBy.length === 0;
-  const read = endsEarly ? Math.min(rows, ties + (rowsMax * rows) / Math.max(1, resultRows)) : rows;
+  // Without a limit, all rows are read.
+  const read =
+    endsEarly && wanted.rowsMax !== undefined
+      ? Math.min(rows, ties + (rowsMax * rows) / Math.max(1, resultRows))
+      : rows;
   if (isInKeyOrder && path.kind === 'index' && !path.isSortedByKey)
     return read * each + (rows - read) * ENTRY_COST + keySortCost(wanted, rows, resultRows);
   return read * each + (order.isWhole ? 0 : read * SORT_COST);
@@ -123,7 +103,7 @@ export function keySortCost(
   resultRows: number,
 ): number {
   if (!isInKeyOrder) return 0;
-  if (entries > SORTED_ENTRIES_MAX) return Number.POSITIVE_INFINITY;
+  if (entries > SORTED_ENTRIES_MAX) return PROHIBITIVE_COST;
   return Math.floor(Math.min(rowsMax, resultRows) / PAGE_ROWS_MAX) * entries * ENTRY_COST;
 }
 
@@ -165,7 +145,7 @@ function indexPaths(
       .slice(0, ELEMENT_SEARCHES_MAX)
       .map((spans, number): ElementSearch => ({
         field,
-        spans: expression.collation === 'binary' ? toOtherCollation(spans) : spans,
+        spans,
         number,
       }));
   });

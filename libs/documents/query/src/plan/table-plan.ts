@@ -1,27 +1,16 @@
-import {
-  checkFields,
-  DefinitionError,
-  formatIndexExpression,
-  type IndexExpression,
-  parseIndexExpression,
-  PathError,
-} from '@holdfast/index';
-import { type KeyInterval } from '@holdfast/io';
-import { COLUMNS, type Expression } from '../language/ast.ts';
-import { formatExpression } from '../language/format-expression.ts';
-import { listConjuncts } from '../language/operands.ts';
+import { type Expression, isArray, listConjuncts, listElements, literal, type Value, WorkBudget } from '@holdfast/expression';
+import { checkFields, DefinitionError, formatIndexExpression, formatIndexField, type IndexExpression, parseIndexExpression, PathError } from '@holdfast/index';
+import { assert, type KeyInterval } from '@holdfast/io';
+import { formatExpression, toWrittenPath } from '../bind/format-expression.ts';
 import { QueryError } from '../language/query-error.ts';
-import { isArray, listElements } from '../value/elements.ts';
-import type { Value } from '../value/value.ts';
-import { WorkBudget } from '../value/work-budget.ts';
 import { deriveConstraints, isEmpty } from './constraints.ts';
-import { toIndexExpression } from './indexed-expression.ts';
+import { toIndexField } from './indexed-expression.ts';
 import { allOf, type JoinPlan, type KeyspaceStep } from './join-plan.ts';
 import type { IndexPath, PlanningContext, UsableIndex } from './path-types.ts';
 import { planSelect, type SelectPlan } from './select-plan.ts';
 import { isSameEntries, singlePaths } from './single-paths.ts';
 
-/** The part of a join that a request to the ranges is for. */
+/** The part of a join that a query is for. */
 export interface TableBindings {
   /** The position in FROM. */
   readonly table: number;
@@ -44,8 +33,7 @@ interface LaterIndex extends Omit<UsableIndex, 'statistics'> {
 export function planTable(text: string, { steps }: JoinPlan, { table, values }: TableBindings): SelectPlan {
   const step = steps.at(table);
   const arrays = values.filter(isArray);
-  if (step?.kind !== 'keyspace' || arrays.length !== step.equalities.length)
-    throw new QueryError(text, 0, 'the request does not fit the joins of the statement');
+  assert(step?.kind === 'keyspace' && arrays.length === step.equalities.length, 'each equality has values');
   const { at, keyspace, where, fields, orderBy, equalities } = step;
   const budget = new WorkBudget('planning the statement');
   const searches = equalities.map(({ searched }, i): Expression => {
@@ -74,7 +62,7 @@ export function planTable(text: string, { steps }: JoinPlan, { table, values }: 
         lookup: {
           searched: equalities.map(({ searched }) => searched),
           where,
-          refusal: () => refuse(text, step),
+          refusal: refuse(text, step).message,
         },
       }
     : plan;
@@ -102,10 +90,16 @@ export function checkLookup(
   if (plan.lookup === undefined) return;
   const { searched, where, refusal } = plan.lookup;
   if (isEmpty(deriveConstraints(where))) return;
-  const [first, second] = ['?', '!'].map((value) => {
-    const right: Expression = { kind: 'literal', at: 0, value };
-    return searched.map((left): Expression => ({ kind: 'comparison', at: 0, operator: '=', left, right }));
-  });
+  // These values are valid as text and as times.
+  const [first, second] = ['0001-01-01', '0001-01-02'].map((value) =>
+    searched.map((left): Expression => ({
+      kind: 'comparison',
+      at: 0,
+      operator: '=',
+      left,
+      right: literal(0, value),
+    })),
+  );
   // A condition on a searched field can exclude these arbitrary values.
   const others = listConjuncts(where).filter((other) =>
     [first, second].every((searches) => !isEmpty(deriveConstraints(allOf([...searches, other])))),
@@ -134,7 +128,7 @@ export function checkLookup(
   if (isServedBy(environment.indexes)) return;
   const statistics = { count: 0, sample: [], perValue: [] };
   const awaited = later.find((index) => isServedBy([{ ...index, statistics }]));
-  if (awaited === undefined) throw refusal();
+  if (awaited === undefined) throw new QueryError('', undefined, refusal);
   const state = awaited.isReady ? 'was completed after the revision that it reads' : 'is being built';
   throw new IndexNotReadyError(
     `this join needs the index ${awaited.name} of ${plan.keyspace}, which ${state}`,
@@ -148,11 +142,11 @@ function readSameEntries(a: IndexPath, b: IndexPath): boolean {
 function refuse(text: string, { at, keyspace, equalities }: KeyspaceStep): QueryError {
   const searched = equalities.map((equality) => equality.searched);
   const fields: IndexExpression[] = [];
-  for (const field of searched.map(toIndexExpression))
+  for (const field of searched.map(toIndexField))
     if (field !== undefined && isValidIndex([...fields, field])) fields.push(field);
   const advice =
     fields.length === 0
-      ? `no index can have ${searched.map((one) => formatExpression(one)).join(' or ')}; compare the key, or a field as it is or in LOWER, CASEFOLD, TRIM or TIME_MS`
+      ? `no index can have ${searched.map((one) => formatExpression(one)).join(' or ')}; compare the key, or a field as it is or in LOWER, CASEFOLD, TRIM or TIME_MS; ::text after a time compares its text`
       : `it needs a ready index on ${keyspace} (${fields.map((field) => formatField(field, keyspace)).join(', ')})`;
   return new QueryError(text, at, `this join would read all of ${keyspace} for each row: ${advice}`);
 }
@@ -171,7 +165,5 @@ function isValidIndex(fields: readonly IndexExpression[]): boolean {
 
 /** As `CREATE INDEX` takes it, where some names mean something else than a member. */
 function formatField(field: IndexExpression, keyspace: string): string {
-  const [first] = field.path;
-  const isAmbiguous = first === keyspace || ['_value', ...COLUMNS].includes(String(first).toLowerCase());
-  return formatIndexExpression(isAmbiguous ? { ...field, path: ['_value', ...field.path] } : field);
+  return formatIndexField({ ...field, path: toWrittenPath(field.path, keyspace) });
 }

@@ -1,17 +1,11 @@
+import type { Row } from '@holdfast/expression';
 import { DefinitionError, type IndexDefinition, parseIndexExpression } from '@holdfast/index';
 import { Prng, randomChance, randomInteger, randomPick } from '@holdfast/io';
 import { FULL_SCALE_ONLY, scaled } from '@holdfast/io/test-scale';
 import { expect, it } from 'vitest';
-import { parseIndexCondition } from '../../src/plan/index-condition.ts';
 import { MemorySource } from '../../testing/memory-source.ts';
-import {
-  EXPRESSIONS,
-  randomCondition,
-  randomDocument,
-  randomExpressionCondition,
-} from '../../testing/random-query.ts';
+import { EXPRESSIONS, randomCondition, randomDocument, randomExpressionCondition } from '../../testing/random-query.ts';
 import { makeRow, runQuery } from '../../testing/run-query.ts';
-import type { Row } from '../../src/evaluate/row-view.ts';
 
 const randomRows = (random: Prng): readonly Row[] =>
   Array.from({ length: 40 }, (_, i) => makeRow(`k${i}`, randomDocument(random)));

@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Prng, randomChance, randomPick } from '@holdfast/io';
 import { expect, it } from 'vitest';
-import { parseIndexStatement } from '../../src/language/index-statement.ts';
 import { parseQuery } from '../../src/language/parse-query.ts';
 import { QueryError } from '../../src/language/query-error.ts';
+import { parseIndexStatement } from '../../src/plan/index-statement.ts';
 
 /** The guide page with the grammar. */
 const PAGE = join(import.meta.dirname, '../../../../../docs/reference/sql.md');

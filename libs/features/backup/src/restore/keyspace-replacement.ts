@@ -62,9 +62,10 @@ export class KeyspaceReplacement {
   async copyAndSwitch(): Promise<void> {
     const [world, signal] = [this.#world, this.#options.signal];
     const { name, id } = this.#target;
-    const owner = { id: this.#staging.id, name };
+
     // Only the rows of the backup must satisfy the schema. Kept rows can be older than it, so it is set after the last of them.
     const schema = (await currentSchema(world, id, signal))?.source;
+    const owner = { id: this.#staging.id, name, schema };
     if (schema !== undefined || this.#target.table !== undefined)
       await checkRestoredRows(world, owner.id, schema ?? 'true', signal);
     const { hold } = await RetentionHold.take(world, uniqueName(world), 0, signal);

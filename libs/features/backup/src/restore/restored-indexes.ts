@@ -65,16 +65,16 @@ export async function currentIndexes(
     }));
 }
 
-/** Creates indexes, and waits until they are complete. @throws as {@link awaitIndexes} */
+/** Creates indexes, and waits until they are complete. Their types are those of the schema that the keyspace will get. @throws as {@link awaitIndexes} */
 export async function buildIndexes(
   world: Cluster,
-  owner: Owner,
+  owner: Owner & { readonly schema: string | undefined },
   indexes: readonly IndexDefinition[],
   { signal, onWarning }: Pick<TaskOptions, 'signal' | 'onWarning'>,
 ): Promise<void> {
   for (const { name, fields, where, unique, global } of indexes) {
     try {
-      await world.client.indexes.create(owner.id as KeyspaceId, name, fields, {
+      await world.client.indexAdmin.createStaged(owner.schema, owner.id as KeyspaceId, name, fields, {
         unique,
         global,
         where,

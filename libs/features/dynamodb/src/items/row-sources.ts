@@ -111,10 +111,10 @@ function toInterval(partition: Value, { name, values }: KeyTest, { start, end }:
   return { start: low, end: name === 'begins_with' ? (prefixEnd(low) ?? end) : keySuccessor(high) };
 }
 
-/** The path to the value of a key attribute, as statements and indexes write it. DynamoDB orders all strings by their bytes. */
+/** The path to the value of a key attribute, as statements and indexes write it.  */
 export function toField({ name, type }: KeyAttribute): string {
   const path = ['_value', quoteName(name), ...(type === 'B' ? [formatPath([HEX_MEMBER])] : [])];
-  return `${path.join('.')} COLLATE BINARY`;
+  return path.join('.');
 }
 
 async function* readIndex(

@@ -3,7 +3,6 @@ import type { KeyspaceId } from '@holdfast/io';
 import type { GlobalIndex, GlobalIndexes } from '@holdfast/query';
 import type { CallOptions, Transport } from '@holdfast/transport';
 import { ClusterRecords } from '../cluster-records.ts';
-import { parseDefinition } from './index-info.ts';
 import { mayLackClaims, readRecoveredAt } from './index-records.ts';
 
 /** A list of this age is read again in the background, in milliseconds. */
@@ -81,7 +80,7 @@ export class CachedGlobalIndexes implements GlobalIndexes {
         return [];
       return [
         {
-          ...parseDefinition(one.record),
+          ...decodeDefinition(one.record.compiled),
           id,
           name,
           claims,

@@ -1,75 +1,15 @@
-import {
-  decodeIndexRecord,
-  encodeIndexRecord,
-  encodeIndexRequest,
-  INDEX_COUNTER_KEY,
-  INDEX_NAME_BYTES_MAX,
-  INDEX_RECORDS,
-  type IndexRecord,
-  indexRecordKey,
-  indexRecordInterval,
-  type IndexRequest,
-  isIndexName,
-  KEYSPACE_COUNTER_KEY,
-  KEYSPACE_INDEXES_MAX,
-} from '@holdfast/catalog';
-import {
-  copyBytes,
-  decodeUtf8,
-  EMPTY_BYTES,
-  type KeyInterval,
-  type KeyspaceId,
-  keyText,
-  type Revision,
-  base64Url,
-} from '@holdfast/io';
-import {
-  asIs,
-  type CallOptions,
-  execute,
-  type OperationWithout,
-  type OpResult,
-  type RequestedStep,
-  type Transport,
-} from '@holdfast/transport';
-import {
-  afterChange,
-  type ClaimPage,
-  encodeMaintenanceRequest,
-  HoldfastError,
-  type IndexProgress,
-  type MaintenanceRequest,
-  OpKind,
-  readClaimPage,
-  readIndexStates,
-  readIndexVerification,
-} from '@holdfast/wire';
+import { decodeIndexRecord, encodeIndexRecord, encodeIndexRequest, INDEX_COUNTER_KEY, INDEX_NAME_BYTES_MAX, INDEX_RECORDS, type IndexRecord, indexRecordKey, indexRecordInterval, type IndexRequest, isIndexName, KEYSPACE_COUNTER_KEY, KEYSPACE_INDEXES_MAX } from '@holdfast/catalog';
+import { copyBytes, decodeUtf8, EMPTY_BYTES, type KeyInterval, type KeyspaceId, keyText, type Revision, base64Url } from '@holdfast/io';
+import { asIs, type CallOptions, execute, type OperationWithout, type OpResult, type RequestedStep, type Transport } from '@holdfast/transport';
+import { afterChange, type ClaimPage, encodeMaintenanceRequest, HoldfastError, type IndexProgress, type MaintenanceRequest, OpKind, readClaimPage, readIndexStates, readIndexVerification } from '@holdfast/wire';
 import { dropPages } from '../keyspaces/drop-pages.ts';
 import { estimateInRanges } from '../keyspaces/sizes.ts';
 import type { KeyspaceAdmin } from '../keyspaces/keyspace-admin.ts';
 import { checkNotRestoring, ClusterRecords } from '../cluster-records.ts';
-import {
-  endOfClaims,
-  isUnfinished,
-  mayLackClaims,
-  readRecoveredAt,
-  type Stored,
-  succession,
-} from './index-records.ts';
+import { endOfClaims, isUnfinished, mayLackClaims, readRecoveredAt, type Stored, succession } from './index-records.ts';
 import { ignoreChange, IndexChangedError, retryOnChange } from './index-conflict.ts';
 import type { DirectIndexes } from './indexes.ts';
-import {
-  BUILDING,
-  type EnsuredIndex,
-  type IndexFieldOption,
-  type IndexInfo,
-  toIndexInfo,
-  type NewIndexOptions,
-  documentFields,
-  isSameDefinition,
-  recordDefinition,
-  type VerifiedIndex,
-} from './index-info.ts';
+import { BUILDING, type EnsuredIndex, type IndexFieldOption, type IndexInfo, toIndexInfo, type NewIndexOptions, isSameDefinition, recordDefinition, type VerifiedIndex } from './index-info.ts';
 
 const NAME_RULE = `an index name has at most ${INDEX_NAME_BYTES_MAX} letters, digits, "_" and "-", a letter or digit first`;
 
@@ -100,20 +40,42 @@ export class IndexAdmin implements DirectIndexes {
     return retryOnChange(() => this.#ensure(...wanted));
   }
 
+  /** As {@link create}, for a staging keyspace that gets this schema, or none, only after its indexes. @param schema JSON text */
+  async createStaged(
+    schema: string | undefined,
+    ...[keyspace, name, fields, options]: Parameters<DirectIndexes['create']>
+  ): Promise<void> {
+    const future = toKeyspaceSchema(schema === undefined ? undefined : createDefinition(schema), false);
+    await retryOnChange(() => this.#ensure(keyspace, name, fields, options, future));
+  }
+
   async #ensure(
     keyspace: string | KeyspaceId,
     name: string,
     fields: readonly IndexFieldOption[],
     { unique = false, global = false, where, ...options }: NewIndexOptions = {},
+    futureSchema?: KeyspaceSchema,
   ): Promise<EnsuredIndex> {
     await checkNotRestoring(this.#transport, options);
     if (!isIndexName(name)) throw new HoldfastError('HF_INDEX_INVALID', { detail: NAME_RULE });
     if (unique && global) throw new HoldfastError('HF_INDEX_INVALID', { detail: KIND_RULE });
-    const { id, name: keyspaceName } = await this.#keyspace(keyspace, options, true);
-    const wanted = recordDefinition(fields, where, keyspaceName);
+    const { id, name: keyspaceName, table } = await this.#keyspace(keyspace, options, true);
+    const [existing, schema] = await Promise.all([
+      this.#records.read(indexRecordKey({ keyspace: id, name }), options),
+      // The indexes of a table follow from its description alone.
+      table === undefined ? (futureSchema ?? readRecordedSchema(this.#transport, id, options)) : NO_SCHEMA,
+    ]);
+    // A deployment can repeat the request for an index whose field a later schema has removed.
+    const isNew = existing === undefined || existing.record.state === 'dropping';
+    const wanted = recordDefinition(
+      fields,
+      where,
+      keyspaceName,
+      isNew ? schema : { ...schema, allows: () => true },
+    );
     const isWanted = (record: IndexRecord): boolean =>
       record.keyspace === id &&
-      isSameDefinition(record, { ...wanted, hasCollations: true }) &&
+      isSameDefinition(record, wanted) &&
       (unique || global) === (record.claims !== undefined) &&
       global === (record.isGlobal === true);
     let seenId: number | undefined;
@@ -125,8 +87,7 @@ export class IndexAdmin implements DirectIndexes {
         detail: 'another request has replaced or rebuilt the index',
       });
     };
-    const existing = await this.#records.read(indexRecordKey({ keyspace: id, name }), options);
-    if (existing !== undefined && existing.record.state !== 'dropping') {
+    if (!isNew) {
       if (!isWanted(existing.record)) throw new HoldfastError('HF_INDEX_EXISTS');
       if (existing.record.state === 'defining') await this.#define(existing, options);
       return { info: await describe(options), isNew: false, describe };
@@ -138,7 +99,7 @@ export class IndexAdmin implements DirectIndexes {
       throw new HoldfastError('HF_INDEX_INVALID', { detail });
     }
     const refused = await this.#begin(
-      { keyspace: id, name, ...wanted, hasCollations: true, isGlobal: global || undefined },
+      { keyspace: id, name, ...wanted, isGlobal: global || undefined },
       unique || global,
       undefined,
       options,
@@ -338,9 +299,9 @@ export class IndexAdmin implements DirectIndexes {
       name,
       fields,
       where,
-      hasCollations,
+      compiled,
       isGlobal,
-    }: Pick<IndexRecord, 'keyspace' | 'name' | 'fields' | 'where' | 'hasCollations' | 'isGlobal'>,
+    }: Pick<IndexRecord, 'keyspace' | 'name' | 'fields' | 'where' | 'compiled' | 'isGlobal'>,
     hasClaims: boolean,
     before: Stored | undefined,
     options: CallOptions,
@@ -358,7 +319,7 @@ export class IndexAdmin implements DirectIndexes {
       name,
       fields,
       where,
-      hasCollations,
+      compiled,
       state: 'defining',
       claims,
       isGlobal,
@@ -440,13 +401,9 @@ export class IndexAdmin implements DirectIndexes {
   /** Returns the record of the failure if a range has refused the index. */
   async #define(stored: Stored, options: CallOptions): Promise<Stored | undefined> {
     const { record } = stored;
-    const { id, name, fields, where, hasCollations, claims, isGlobal } = record;
+    const { id, name, compiled, claims, isGlobal } = record;
     try {
-      await this.#sendRequest(
-        record,
-        { do: 'define', id, name, fields: documentFields(fields), where, hasCollations, claims, isGlobal },
-        options,
-      );
+      await this.#sendRequest(record, { do: 'define', id, name, compiled, claims, isGlobal }, options);
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;
       // A range has dropped this id or a later one. If the record is still current, the index begins again with a new id.

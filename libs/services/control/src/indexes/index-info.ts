@@ -1,23 +1,12 @@
 import type { IndexRecord } from '@holdfast/catalog';
-import {
-  checkFields,
-  DefinitionError,
-  formatIndexField,
-  formatPath,
-  type IndexDefinition,
-  type IndexFields,
-  type JsonPath,
-  parseIndexField,
-  PathError,
-  toBinaryIndex,
-} from '@holdfast/index';
-import { COLUMNS, parseIndexCondition } from '@holdfast/query';
+import { checkFields, DefinitionError, formatPath, type IndexFields, type JsonPath, parseIndexField, PathError } from '@holdfast/index';
+import { COLUMNS } from '@holdfast/expression';
 import type { CallOptions } from '@holdfast/transport';
 import { HoldfastError, type IndexProgress } from '@holdfast/wire';
 
 /**
  * A path into the documents as in statements, such as `address.city`, `tags[0]` or `items[*].sku`, or up to two of `LOWER`,
- * `CASEFOLD`, `TRIM` and `TIME_MS` around a path without `[*]`, optionally followed by `COLLATE BINARY`; and the sort order of its values, by default ascending.
+ * `CASEFOLD`, `TRIM` and `TIME_MS` around a path without `[*]`, optionally followed by `::timestamptz`; and the sort order of its values, by default ascending.
  */
 export type IndexFieldOption =
   | string
@@ -85,51 +74,75 @@ export interface VerifiedIndex {
   readonly foreign: readonly string[];
 }
 
-/** A definition as it is stored: the fields with their directions, and the condition, as the caller has written them. */
-export type RecordedDefinition = Pick<IndexRecord, 'fields' | 'where' | 'hasCollations'>;
+/** A definition as it is stored: the fields with their directions, and the condition, as the caller has written them, and their meaning. */
+export type RecordedDefinition = Pick<IndexRecord, 'fields' | 'where' | 'compiled'>;
 
 /** @throws HoldfastError HF_INDEX_INVALID */
 export function recordDefinition(
   fields: readonly IndexFieldOption[],
   where: string | undefined,
   keyspace: string,
+  schema: KeyspaceSchema,
 ): RecordedDefinition {
   const texts = fields.map((field) =>
     typeof field === 'string' ? `+${field}` : `${field.order === 'desc' ? '-' : '+'}${field.path}`,
   );
   try {
     for (const text of texts) checkMeaning(parseIndexField(text.slice(1)).path, keyspace);
-    checkFields(texts.map(documentField));
-    if (where !== undefined) parseIndexCondition(where, { keyspace });
+    return { fields: texts, where, compiled: compileDefinition({ fields: texts, where }, keyspace, schema) };
   } catch (error) {
     if (!(error instanceof PathError || error instanceof DefinitionError)) throw error;
     throw new HoldfastError('HF_INDEX_INVALID', { detail: error.message });
   }
-  return { fields: texts, where };
 }
 
-/** The meaning of a valid definition, in which its spelling is lost. */
-export function parseDefinition({ fields, where, hasCollations }: RecordedDefinition): IndexDefinition {
-  const collation = hasCollations === true ? 'default' : 'binary';
-  const definition = {
-    fields: fields.map(documentField),
-    where: where === undefined ? undefined : parseIndexCondition(where, { collation }),
-  };
-  return hasCollations === true ? definition : toBinaryIndex(definition);
-}
-
-/** Whether two valid definitions differ at most in their spelling. */
-export function isSameDefinition(a: RecordedDefinition, b: RecordedDefinition): boolean {
-  const format = ({ fields, where }: IndexDefinition): string =>
-    JSON.stringify([fields.map((field) => [formatIndexField(field), field.descending]), where]);
-  return format(parseDefinition(a)) === format(parseDefinition(b));
-}
-
-/** The recorded fields as ranges need them, with paths from the root of the document. */
-export function documentFields(recorded: readonly string[]): readonly string[] {
-  return recorded.map((text) =>
-    isFromValue(parseIndexField(text.slice(1)).path) ? text[0] + formatIndexField(documentField(text)) : text,
+/** @throws PathError, DefinitionError */
+function compileDefinition(
+  written: Omit<RecordedDefinition, 'compiled'>,
+  keyspace: string,
+  schema: KeyspaceSchema,
+): DefinitionJson {
+  const named = written.fields.map(documentField);
+  checkFields(named);
+  const condition =
+    written.where === undefined
+      ? undefined
+      : compileIndexCondition(
+          written.where,
+          keyspace,
+          toFieldTypes(() => schema),
+        );
+  const paths = named.map(({ path, steps = [] }) => [...path, ...steps]);
+  const forbidden = [...paths, ...(condition?.fields.map(({ steps }) => steps) ?? [])].find(
+    (steps) => !schema.allows(steps),
   );
+  if (forbidden !== undefined)
+    throw new DefinitionError(`the schema of ${keyspace} allows no field ${formatPath(forbidden)}`);
+  const fields = named.map((field, i): IndexFields[number] => {
+    // An index has the elements of an array too.
+    const isTime =
+      schema.isTime(paths[i]) || (field.steps === undefined && schema.isTime([...paths[i], ALL_ELEMENTS]));
+    return isTime && field.functions === undefined ? { ...field, collation: 'time' } : field;
+  });
+  return encodeDefinition({ fields, where: condition?.where });
+}
+
+/** Whether two definitions differ at most in their spelling. */
+export function isSameDefinition(
+  a: Pick<IndexRecord, 'compiled'>,
+  b: Pick<IndexRecord, 'compiled'>,
+): boolean {
+  return JSON.stringify(a.compiled) === JSON.stringify(b.compiled);
+}
+
+/** Whether the text of a definition would mean something else with this schema, or be invalid. */
+export function isRetypedIndex(recorded: RecordedDefinition, schema: KeyspaceSchema): boolean {
+  try {
+    return !isSameDefinition(recorded, { compiled: compileDefinition(recorded, '', schema) });
+  } catch (error) {
+    if (error instanceof DefinitionError) return true;
+    throw error;
+  }
 }
 
 /** As in statements, `_value` is the document itself. */
@@ -156,7 +169,7 @@ function checkMeaning(path: JsonPath, keyspace: string): void {
       throw new DefinitionError(`_value is the whole document, and an index needs its members; ${member}`);
   } else if (first !== lowered && (lowered === '_value' || COLUMNS.some((column) => column === lowered))) {
     throw new DefinitionError(`names are case-sensitive, and ${first} is not ${lowered}; ${member}`);
-  } else if (path.length === 1 && COLUMNS.some((column) => column === first)) {
+  } else if (COLUMNS.some((column) => column === first)) {
     throw new DefinitionError(`${first} is no part of the document, and cannot be indexed; ${member}`);
   } else if (path.length > 1 && first === keyspace) {
     throw new DefinitionError(`fields stand without the keyspace: ${formatPath(path.slice(1))}; ${member}`);

@@ -123,6 +123,12 @@ export class KeyspaceAdmin implements DirectKeyspaces {
     return (await this.#readInternal(name, options))?.record.state === 'active';
   }
 
+  /** Whether {@link openCompanion} has created one. */
+  async hasCompanion(name: string, options: CallOptions): Promise<boolean> {
+    const { record } = await this.#active(name, options);
+    return record.staging === undefined && this.isActive(companionName(record), options);
+  }
+
   /**
    * Returns the name of the companion of a keyspace, and creates it if needed. The companion is the internal keyspace with its
    * locks, queues and rate limits, and is deleted with it. The deadline applies to each step.
@@ -407,11 +413,20 @@ export class KeyspaceAdmin implements DirectKeyspaces {
     if (record.fenced !== undefined) await this.fences.change('unfence', record.fenced, record.id, options);
     // Leaderless replicas have no log in which they could be closed, and would acknowledge writes that are then lost.
     await this.#records.spread(revision, listReplicaNodes(record), options);
+    await this.#awaitSchemaLeases(record, options);
     if (record.successor !== undefined) return this.#switch({ record, revision }, record.successor, options);
     await this.#closeCompanion(record, options);
     const free = { kind: OpKind.delete, key: keyspaceRecordKey(record.name) };
     const steps = [free, ...ending(record, this.#transport.clock.wallMs())];
     await this.#write(record.name, revision, steps, options);
+  }
+
+  /** Clients cache a schema by the name of its keyspace, and must not apply its types to the next one with that name. */
+  async #awaitSchemaLeases({ id, successor }: KeyspaceRecord, options: CallOptions): Promise<void> {
+    const next = successor === undefined ? undefined : await this.#read(successor, options);
+    const old = await readSchemaRecord(this.#transport, id, options);
+    const current = next && (await readSchemaRecord(this.#transport, next.record.id, options));
+    await awaitSchemaLeases(this.#transport.clock, old?.definition, current?.definition);
   }
 
   /** Deletes the companion of a `deleting` keyspace, which cannot get a new one. Can be repeated, also concurrently. */

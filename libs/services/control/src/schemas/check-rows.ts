@@ -1,6 +1,6 @@
 import type { SchemaFindings } from '@holdfast/catalog';
 import { copyBytes, EMPTY_BYTES, type KeyspaceId, keyText, toHex } from '@holdfast/io';
-import type { Pacing } from '@holdfast/query';
+import type { Pacing } from '@holdfast/expression';
 import type { Schema } from '@holdfast/schema';
 import { asIs, type CallOptions, execute, type OpResult, type Transport } from '@holdfast/transport';
 import { isJsonType, OpKind, shortenViolation } from '@holdfast/wire';

@@ -1,52 +1,16 @@
-import {
-  ANY_ITEM,
-  decodeSchemaProgress,
-  decodeSchemaRecord,
-  encodeSchemaJson,
-  initialProgress,
-  SCHEMA_PROGRESS_RECORDS,
-  SCHEMA_RECORDS,
-  type SchemaFindings,
-  type SchemaProgress,
-  schemaProgressKey,
-  type SchemaRecord,
-  schemaRecordKey,
-} from '@holdfast/catalog';
+import { ANY_ITEM, decodeSchemaProgress, decodeSchemaRecord, encodeSchemaJson, initialProgress, SCHEMA_PROGRESS_RECORDS, SCHEMA_RECORDS, type SchemaFindings, type SchemaProgress, schemaProgressKey, type SchemaRecord, schemaRecordKey } from '@holdfast/catalog';
 import { base64Url, copyBytes, decodeUtf8, EMPTY_BYTES, fromHex, type KeyspaceId, toHex } from '@holdfast/io';
 import { parseJson } from '@holdfast/json';
-import { Pacer } from '@holdfast/query';
+import { Pacer } from '@holdfast/expression';
 import { createDefinition, Schema, type SchemaDefinition, SchemaError } from '@holdfast/schema';
-import {
-  type CallOptions,
-  execute,
-  type OpResult,
-  type RequestedStep,
-  type Transport,
-} from '@holdfast/transport';
-import {
-  afterChange,
-  badRequest,
-  encodeMaintenanceRequest,
-  hasCode,
-  HoldfastError,
-  KEY_BYTES_MAX,
-  keyspaceNotFound,
-  OpKind,
-} from '@holdfast/wire';
+import { type CallOptions, execute, type OpResult, type RequestedStep, type Transport } from '@holdfast/transport';
+import { afterChange, badRequest, encodeMaintenanceRequest, hasCode, HoldfastError, KEY_BYTES_MAX, keyspaceNotFound, OpKind } from '@holdfast/wire';
 import { checkNotRestoring, ClusterRecords, type StoredRecord } from '../cluster-records.ts';
 import { readRecoveredAt } from '../indexes/index-records.ts';
 import type { KeyspaceAdmin } from '../keyspaces/keyspace-admin.ts';
 import { checkRows, LISTED_VIOLATIONS_MAX } from './check-rows.ts';
-import { SchemaFields } from './schema-fields.ts';
 import { toSchemaText } from './schema-text.ts';
-import type {
-  CheckedRows,
-  CheckOptions,
-  DirectSchemas,
-  JsonSchema,
-  SchemaInfo,
-  ViolationPage,
-} from './schemas.ts';
+import type { CheckedRows, CheckOptions, DirectSchemas, JsonSchema, SchemaInfo, ViolationPage } from './schemas.ts';
 
 type Stored = StoredRecord<SchemaRecord>;
 
@@ -55,6 +19,14 @@ const CHANGE_ATTEMPTS = 8;
 /** The hexadecimal keys of the violations in a record. */
 const LISTED_KEY_CHARS = 128 * 1024;
 const APPLYING = 'the change of the schema is being applied';
+
+/** What binds with the schemas, apart from indexes. */
+export interface SchemaUsers {
+  /** That of this client. */
+  readonly cache: Pick<SchemaCache, 'clear'>;
+  /** The name of a feed of the keyspace whose condition would mean something else with these types. */
+  findRetypedFeed(keyspace: string, types: FieldTypes, options: CallOptions): Promise<string | undefined>;
+}
 
 /**
  * Manages schemas on the nodes directly. A change is recorded, then sent to one range after the other, and then the rows are checked.
@@ -68,18 +40,21 @@ export class SchemaAdmin implements DirectSchemas {
   readonly #records: ClusterRecords<SchemaRecord>;
   readonly #progress: ClusterRecords<SchemaProgress>;
   readonly #pacer: Pacer;
-  /** For the statements of this client. */
-  readonly fields: SchemaFields;
+  readonly #users: SchemaUsers;
   /** The recovery from the loss of a majority after which this client has checked all records. */
   #recoveredAt = 0;
 
-  constructor(transport: Transport, keyspaces: Pick<KeyspaceAdmin, 'describe' | 'findById'>) {
+  constructor(
+    transport: Transport,
+    keyspaces: Pick<KeyspaceAdmin, 'describe' | 'findById'>,
+    users: SchemaUsers,
+  ) {
     this.#transport = transport;
     this.#keyspaces = keyspaces;
     this.#records = new ClusterRecords(transport, decodeSchemaRecord);
     this.#progress = new ClusterRecords(transport, decodeSchemaProgress);
     this.#pacer = Pacer.on(transport.clock);
-    this.fields = new SchemaFields(transport);
+    this.#users = users;
   }
 
   async set(
@@ -178,7 +153,8 @@ export class SchemaAdmin implements DirectSchemas {
     options: CallOptions,
   ): Promise<void> {
     await checkNotRestoring(this.#transport, options);
-    const key = (await this.#keyspaces.findById(keyspace, options))?.table?.key;
+    const owner = await this.#keyspaces.findById(keyspace, options);
+    const key = owner?.table?.key;
     for (let attempt = 0; attempt < CHANGE_ATTEMPTS; attempt++) {
       const before = await this.#read(keyspace, options);
       const { definition: current, version, previous } = before?.record ?? {};
@@ -186,6 +162,8 @@ export class SchemaAdmin implements DirectSchemas {
       const definition = key === undefined ? own : { ...(own ?? ANY_ITEM), key };
       const isSame = current?.text === definition?.text && (key === undefined || current?.key !== undefined);
       if (isSame && before === undefined) return;
+      if (!isSame && owner !== undefined && [current, definition].some(affectsBinding))
+        await this.#refuseRetyping(owner, definition, options);
       const record = { keyspace, definition, previous: version === undefined ? previous : current };
       const stored = isSame ? before : await this.#record(record, before, options);
       if (stored === undefined) continue;
@@ -194,6 +172,34 @@ export class SchemaAdmin implements DirectSchemas {
       return;
     }
     throw new HoldfastError('HF_CONFLICT', { detail: 'other requests keep changing the schema' });
+  }
+
+  /**
+   * Indexes and feeds keep the types that they were compiled with. With other types in the schema, such an index would no longer serve
+   * its queries, and such a feed would select other rows than its condition does in a statement.
+   */
+  async #refuseRetyping(
+    { id, name }: Pick<KeyspaceInfo, 'id' | 'name'>,
+    definition: SchemaDefinition | undefined,
+    options: CallOptions,
+  ): Promise<void> {
+    const schema = { ...toKeyspaceSchema(definition, false), declares: () => false };
+    const indexes = await new ClusterRecords(this.#transport, decodeIndexRecord).list(
+      indexRecordInterval(id),
+      options,
+    );
+    const index = indexes.find(({ record }) => record.state !== 'dropping' && isRetypedIndex(record, schema));
+    const feed = index
+      ? undefined
+      : await this.#users.findRetypedFeed(
+          name,
+          toFieldTypes(() => schema),
+          options,
+        );
+    if (index === undefined && feed === undefined) return;
+    const user = index ? `the index ${index.record.name}` : `the feed ${feed}`;
+    const detail = `this would change whether ${user} compares a field as text or as a time: drop it first, or replace it by one with ::timestamptz after that field`;
+    throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
   }
 
   /** Records a new version. Undefined after a concurrent change. */
@@ -232,6 +238,7 @@ export class SchemaAdmin implements DirectSchemas {
       encodeMaintenanceRequest({ kind: 'indexes' }),
       options,
     );
+    await awaitSchemaLeases(this.#transport.clock, previous, definition);
     const steps =
       definition === undefined ? forgetSchema(keyspace) : [putRecord({ keyspace, definition, version })];
     await this.#records.write(schemaRecordKey(keyspace), version, steps, options);
@@ -275,7 +282,7 @@ export class SchemaAdmin implements DirectSchemas {
         : [putProgress({ keyspace, next: toHex(next), ...found })];
     const unchanged = { key: progressKey, revision: progress?.revision ?? 0 };
     const revision = await this.#records.write(key, stored.revision, steps, options, unchanged);
-    if (next === undefined) this.fields.forget(keyspace);
+    if (next === undefined) this.#users.cache.clear();
     return revision !== undefined && next !== undefined;
   }
 

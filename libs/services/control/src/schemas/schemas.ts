@@ -62,12 +62,13 @@ export interface Schemas<Keyspace = string> {
    * `HF_SCHEMA_VIOLATION`. It also checks up to 10,000 existing rows, and gateways check the others in the background. With the
    * schema that the keyspace already has, it is the same as {@link validate}.
    *
-   * @throws HoldfastError `HF_SCHEMA_INVALID`; `HF_UNSUPPORTED` for a leaderless keyspace; `HF_CONFLICT` if another change overtakes it
+   * @throws HoldfastError `HF_SCHEMA_INVALID`; `HF_UNSUPPORTED` for a leaderless keyspace; `HF_CONFLICT` if another change overtakes it, or if it
+   * would change the type of a field of an index or a feed
    */
   set(keyspace: Keyspace, schema: JsonSchema, options?: DefinitionOptions): Promise<SchemaInfo>;
   /** Undefined if the keyspace has no schema. */
   describe(keyspace: Keyspace, options?: CallOptions): Promise<SchemaInfo | undefined>;
-  /** Removes the schema, if there is one. */
+  /** Removes the schema, if there is one. @throws HoldfastError `HF_CONFLICT` if an index or a feed takes the type of a field from it */
   delete(keyspace: Keyspace, options?: DefinitionOptions): Promise<void>;
   /**
    * Checks up to 10,000 more rows, and leaves the others to the gateways. After a validation that has found invalid rows, it begins

@@ -1,7 +1,7 @@
 /** What a change becomes: no, one or two events, each as the JSON text of a message (docs/reference/feeds.md). */
 import { base64, base64Url, copyBytes, decodeUtf8, equalBytes, pureKernels, toHex } from '@holdfast/io';
 import { isPlainJson, JSON_DEPTH_MAX } from '@holdfast/json';
-import { CostError, createDocumentBudget, matchesCondition, QueryError } from '@holdfast/query';
+import { CostError, createDocumentBudget, matchesCondition } from '@holdfast/expression';
 import type { ChangeRecord } from '@holdfast/transport';
 import { ChangeKind, HoldfastError, isJsonType, wallMsOfRevision } from '@holdfast/wire';
 import { checkJson } from '../limits.ts';
@@ -51,7 +51,7 @@ export function toEvents(change: ChangeRecord, old: StoredVersion | undefined): 
   return hasExpired ? [...removal, put] : [put];
 }
 
-/** The events whose old or new value fulfils an encoded condition. */
+/** The events whose old or new value fulfils a compiled condition. */
 export function selectEvents(
   events: readonly FeedEvent[],
   where: Uint8Array | undefined,
@@ -72,7 +72,7 @@ function fulfils(where: Uint8Array, key: Uint8Array, version: Version | undefine
   try {
     return matchesCondition(where, row, wallMsOfRevision(revision), createDocumentBudget('the condition'));
   } catch (error) {
-    if (!(error instanceof QueryError || error instanceof CostError)) throw error;
+    if (!(error instanceof CostError)) throw error;
     // One row must not stop a feed, and an event too many is better than a missing one.
     return true;
   }

@@ -10,15 +10,7 @@ import { Draft } from '../rows/draft.ts';
 import { wait } from '../rows/wait.ts';
 import { ChangeBuffer, toInterval } from './change-buffer.ts';
 import { selectEvents, type StoredVersion, toEvents } from './events.ts';
-import {
-  deleteHold,
-  encodeWhere,
-  FEED_KIND,
-  type FeedCheckpoint,
-  type FollowedChanges,
-  HOLD_MOVE_MS,
-  putHold,
-} from './feed.ts';
+import { deleteHold, FEED_KIND, type FeedCheckpoint, type FollowedChanges, HOLD_MOVE_MS, putHold } from './feed.ts';
 import type { FeedDefinition, FeedFailure } from './feed-types.ts';
 import { type Destination, EVENTS_MAX, QueueDestination } from './queue-destination.ts';
 
@@ -84,7 +76,7 @@ class FeedRun {
     this.#run = run;
     this.#destination = destination;
     this.#keyspace = checkpoint.keyspaceId as KeyspaceId;
-    this.#where = definition.where === undefined ? undefined : encodeWhere(definition.where, keyspace);
+    this.#where = definition.program === undefined ? undefined : utf8(definition.program);
     this.#offsetMs = run.nowMs - run.transport.clock.monotonicMs();
     this.#checkpoint = checkpoint;
     this.#committedMs = Math.min(run.nowMs, wallMsOfRevision(checkpoint.revision));

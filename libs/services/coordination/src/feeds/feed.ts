@@ -1,22 +1,9 @@
 /** A change feed is a producer that turns the changes of a keyspace into messages (ADR 0125). */
 import { RETENTION_HOLD_PREFIX, type RetentionHoldRecord, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import { encodeUtf8, type KeyspaceId } from '@holdfast/io';
-import { encodeFieldCondition, readsExpiryOrLease } from '@holdfast/query';
+import { encodeFieldCondition } from '@holdfast/query';
 import { badRequest } from '@holdfast/wire';
-import {
-  ATTEMPTS_MAX,
-  BACKOFF_MS_MAX,
-  checkInteger,
-  checkName,
-  FEED_BACKLOG_DEFAULT,
-  FEED_BACKLOG_MAX,
-  FEED_LAG_MS_DEFAULT,
-  FEED_LAG_MS_MAX,
-  FEED_LAG_MS_MIN,
-  FEED_PREFIX_BYTES_MAX,
-  FEEDS_PER_CLUSTER_MAX,
-  FEEDS_PER_KEYSPACE_MAX,
-} from '../limits.ts';
+import { ATTEMPTS_MAX, BACKOFF_MS_MAX, checkInteger, checkName, FEED_BACKLOG_DEFAULT, FEED_BACKLOG_MAX, FEED_LAG_MS_DEFAULT, FEED_LAG_MS_MAX, FEED_LAG_MS_MIN, FEED_PREFIX_BYTES_MAX, FEEDS_PER_CLUSTER_MAX, FEEDS_PER_KEYSPACE_MAX } from '../limits.ts';
 import type { ProducerId, ProducerKind } from '../producers/producer-rows.ts';
 import type { Draft } from '../rows/draft.ts';
 import type { Place } from '../rows/keys.ts';
@@ -31,8 +18,13 @@ export const FEED_KIND: ProducerKind = {
 /** A running feed moves its hold so often, in milliseconds. Each time, every node reads all holds. */
 export const HOLD_MOVE_MS = 60_000;
 
+export interface StoredFeed extends FeedDefinition {
+  /** Its condition as it was compiled when the feed was created, so that neither a schema nor a release changes its meaning. */
+  readonly program?: string | undefined;
+}
+
 /** What a run needs to know of a feed or a change log. */
-export interface FollowedChanges extends Pick<FeedDefinition, 'prefix' | 'where' | 'maxLagMs'> {
+export interface FollowedChanges extends Pick<StoredFeed, 'prefix' | 'program' | 'maxLagMs'> {
   /** It ends when it has all changes up to this revision. Default: never. */
   readonly endRevision?: number | undefined;
 }
@@ -47,8 +39,8 @@ export interface FeedCheckpoint extends Pick<FeedInfo, 'startRevision' | 'revisi
   readonly isBlocked?: true | undefined;
 }
 
-/** Fills in the defaults. @throws HoldfastError `HF_BAD_REQUEST`, `HF_QUERY_INVALID`, `HF_QUERY_TOO_LARGE` */
-export function toDefinition(request: FeedRequest, keyspace: string): FeedDefinition {
+/** Fills in the defaults. @throws HoldfastError `HF_BAD_REQUEST` */
+export function toDefinition(request: FeedRequest): FeedDefinition {
   const { queue, prefix = '', where, includeExisting = false, maxAttempts, backoffMs } = request;
   const { maxBacklog = FEED_BACKLOG_DEFAULT, maxLagMs = FEED_LAG_MS_DEFAULT } = request;
   checkName('the queue', queue);
@@ -58,13 +50,25 @@ export function toDefinition(request: FeedRequest, keyspace: string): FeedDefini
   checkInteger('the lag', maxLagMs, FEED_LAG_MS_MIN, FEED_LAG_MS_MAX);
   checkInteger('the number of attempts', maxAttempts ?? 1, 1, ATTEMPTS_MAX);
   checkInteger('the back-off', backoffMs ?? 0, 0, BACKOFF_MS_MAX);
-  if (where !== undefined && readsExpiryOrLease(encodeWhere(where, keyspace)))
-    throw badRequest('the condition of a feed cannot use the expiry or the lease of a key');
+
   return { queue, prefix, where, includeExisting, maxBacklog, maxLagMs, maxAttempts, backoffMs };
 }
 
-export function encodeWhere(text: string, keyspace: string): Uint8Array {
-  return encodeFieldCondition({ text, parameters: [] }, keyspace);
+/** @returns {@link StoredFeed.program} @throws HoldfastError `HF_BAD_REQUEST`, `HF_QUERY_INVALID`, `HF_QUERY_TOO_LARGE` */
+export function compileWhere(text: string, keyspace: string, schema: KeyspaceSchema): string | undefined {
+  const condition = { text, parameters: [] };
+  encodeFieldCondition(condition, keyspace);
+  try {
+    const { expression, program } = compileWithSchema(condition, keyspace, schema);
+    if (
+      findExpression(expression, (part) => part.kind === 'column' && part.name === '_expires_at') !==
+      undefined
+    )
+      throw badRequest('the condition of a feed cannot use the expiry or the lease of a key');
+    return decodeUtf8(program);
+  } catch (error) {
+    throw toConditionError(error);
+  }
 }
 
 export function isSameSelection(a: FeedSelection, b: FeedSelection): boolean {

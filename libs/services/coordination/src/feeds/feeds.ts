@@ -23,17 +23,23 @@ import type { FeedDefinition, FeedFailure, FeedInfo, FeedPage, FeedRequest } fro
 /** The requests for change feeds. */
 export class Feeds {
   readonly #directory: Directory;
-  readonly #producers: Producers<FeedDefinition, FeedCheckpoint>;
+  readonly #producers: Producers<StoredFeed, FeedCheckpoint>;
 
-  constructor(directory: Directory) {
+  readonly #schemas: SchemaCatalog;
+
+  constructor(directory: Directory, schemas: SchemaCatalog) {
+    this.#schemas = schemas;
     this.#directory = directory;
     this.#producers = new Producers(FEED_KIND, directory);
   }
 
   async put(request: FeedRequest, call: Call): Promise<FeedInfo> {
     const { keyspace, name } = request;
-    const definition = toDefinition(request, await this.#directory.name(keyspace, call));
+    const wanted = toDefinition(request);
     const [existing, uptime] = await Promise.all([this.#producers.get(request, call), readUptime(call)]);
+    const known = existing.record?.definition;
+    const program = wanted.where === known?.where ? known?.program : await this.#compile(request, call);
+    const definition = { ...wanted, program };
     const id = { companion: await this.#directory.companion(keyspace, call), kind: FEED_KIND.name, name };
     const start =
       existing.record === undefined ? await this.#findStart(keyspace, definition, call) : undefined;
@@ -58,7 +64,7 @@ export class Feeds {
         if (JSON.stringify(old.definition) === JSON.stringify(definition)) return undefined;
         // A blocked feed commits nothing, so it would not apply a new limit of lag to its hold.
         putHold(draft, id, old.checkpoint, definition.maxLagMs);
-        return { definition };
+        return { definition: { ...definition, program: old.definition.program } };
       },
       call,
     );
@@ -89,6 +95,28 @@ export class Feeds {
       readUptime(call),
     ]);
     return { feeds: records.map((record) => toInfo(record, uptime, nowMs)), next };
+  }
+
+  /** The name of a feed whose condition would mean something else with these types. */
+  async findRetyped(keyspace: string, types: FieldTypes, call: Call): Promise<string | undefined> {
+    const { records } = await this.#producers.list({ keyspace, limit: FEED_KIND.perKeyspaceMax }, call);
+    return records.find(
+      ({ definition: { where: text, program } }) =>
+        text !== undefined &&
+        program !== undefined &&
+        isRetyped(utf8(program), { text, parameters: [] }, keyspace, types),
+    )?.name;
+  }
+
+  async #compile({ keyspace: named, where }: FeedRequest, call: Call): Promise<string | undefined> {
+    if (where === undefined) return undefined;
+    const keyspace = await this.#directory.name(named, call);
+    const request = { keyspace, key: EMPTY_BYTES, consistency: Consistency.strong, isLatest: true };
+    return compileWhere(
+      where,
+      keyspace,
+      await this.#schemas.get({ ...request, deadlineMs: call.remaining.deadlineMs }),
+    );
   }
 
   async #findStart(
@@ -129,18 +157,15 @@ function conflict(detail: string): HoldfastError {
   return new HoldfastError('HF_CONFLICT', { detail });
 }
 
-function toInfo(
-  record: ProducerRecord<FeedDefinition, FeedCheckpoint>,
-  uptime: Uptime,
-  nowMs: number,
-): FeedInfo {
+function toInfo(record: ProducerRecord<StoredFeed, FeedCheckpoint>, uptime: Uptime, nowMs: number): FeedInfo {
   const { startRevision, revision, events, copyFrom, isBlocked } = record.checkpoint;
+  const { program: _, ...definition } = record.definition;
   const failure = record.failure as FeedFailure | undefined;
   const revisionMs = wallMsOfRevision(revision);
   const activity = copyFrom === undefined ? 'running' : 'copying';
   return {
     name: record.name,
-    ...record.definition,
+    ...definition,
     state: failure === undefined ? (isBlocked === true ? 'blocked' : activity) : 'failed',
     failure,
     startRevision,

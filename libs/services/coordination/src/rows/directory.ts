@@ -8,6 +8,7 @@ export interface InternalKeyspaces {
   openLeases(options: CallOptions): Promise<string>;
   openProducers(options: CallOptions): Promise<string>;
   isActive(name: string, options: CallOptions): Promise<boolean>;
+  hasCompanion(name: string, options: CallOptions): Promise<boolean>;
   openCompanion(name: string, grantedId: number | undefined, options: CallOptions): Promise<string>;
   findById(id: KeyspaceId, options: CallOptions): Promise<{ readonly name: string } | undefined>;
 }

@@ -1,6 +1,6 @@
 import { compareBytes, decodeUtf8, EMPTY_BYTES, equalBytes, isWithin, toHex } from '@holdfast/io';
 import { UNIQUE_COMPOUND_BYTES_MAX, UNIQUE_VALUES_MAX } from '@holdfast/index';
-import { TURN_STEPS } from '@holdfast/query';
+import { TURN_STEPS } from '@holdfast/expression';
 import { INDEX_FAILURES, Condition } from '@holdfast/wire';
 import { readExpiry } from '../../base/stored-value.ts';
 import type { IndexChange } from '../../range/state/indexes/index-change.ts';

@@ -1,7 +1,7 @@
 import { EMPTY_BYTES, utf8 } from '@holdfast/io';
 import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { Tree, WriteBatch } from '@holdfast/lsm';
-import { Pacer } from '@holdfast/query';
+import { Pacer } from '@holdfast/expression';
 import { SimDisk } from '@holdfast/sim';
 import { EMPTY_TRANSACTION_MESSAGE, type ErrorCode, TransactionMessageKind } from '@holdfast/wire';
 import { expect, it } from 'vitest';

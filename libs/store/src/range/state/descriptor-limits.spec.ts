@@ -7,7 +7,6 @@ import { KEY_BYTES_MAX, REPLICAS_MAX } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { AppliedRange } from '../../../testing/applied-range.ts';
 import { testMark } from '../../../testing/test-mark.ts';
-import { INDEX_MARKS_VERSION } from '../../base/format-version.ts';
 import { MutationKind } from '../../log/commands/command.ts';
 import { descriptorMarkId, indexMarkId } from './applied-mark.ts';
 import { CLOSED_RUNS_MAX, ClosedKeyspaces } from './closed-keyspaces.ts';

@@ -1,6 +1,6 @@
 import { assert, type KeyInterval, type RangeId } from '@holdfast/io';
 import { type Tree, WriteBatch } from '@holdfast/lsm';
-import type { Pacing } from '@holdfast/query';
+import type { Pacing } from '@holdfast/expression';
 import { UNPACED } from './indexes/paced-work.ts';
 import { RangeTransactions, type TransactionState } from './transactions/range-transactions.ts';
 import { type AppliedMark, appliedMarkId, encodeAppliedMark } from './applied-mark.ts';

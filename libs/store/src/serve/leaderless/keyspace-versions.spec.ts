@@ -3,7 +3,7 @@ import { EMPTY_BYTES, type KeyspaceId, utf8 } from '@holdfast/io';
 import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { addToCounter, sumCounter, NO_VALUES } from '@holdfast/leaderless';
 import { CorruptionError, Tree, type WriteBatch } from '@holdfast/lsm';
-import { Pacer, TURN_STEPS } from '@holdfast/query';
+import { Pacer, TURN_STEPS } from '@holdfast/expression';
 import { SimDisk } from '@holdfast/sim';
 import { StoredRowsBuilder, StoredRowsReader } from '@holdfast/wire';
 import { expect, it } from 'vitest';

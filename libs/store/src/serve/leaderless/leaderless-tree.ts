@@ -1,6 +1,6 @@
 import { asError, copyBytes, isDiskFull, joinPath, type KeyInterval } from '@holdfast/io';
 import { REVISION_MAX, Tree, type TreeEvent, type WriteBatch } from '@holdfast/lsm';
-import { Pacer, type Pacing } from '@holdfast/query';
+import { Pacer, type Pacing } from '@holdfast/expression';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { NodeOptions } from '../../base/node-options.ts';
 import { level0Limits, treeOptions } from '../../base/settings.ts';

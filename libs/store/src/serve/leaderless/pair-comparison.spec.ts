@@ -2,7 +2,7 @@ import { REPLICA_PLACES } from '@holdfast/catalog';
 import { copyBytes, EMPTY_BYTES, type KeyspaceId, utf8 } from '@holdfast/io';
 import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { Tree, type WriteBatch } from '@holdfast/lsm';
-import { Pacer } from '@holdfast/query';
+import { Pacer } from '@holdfast/expression';
 import { SimDisk } from '@holdfast/sim';
 import { LeaderlessKind, StoredRowsBuilder } from '@holdfast/wire';
 import { expect, it } from 'vitest';

@@ -1,6 +1,6 @@
 import { intersection, type KeyInterval } from '@holdfast/io';
 import type { Reads } from '@holdfast/lsm';
-import { TURN_STEPS } from '@holdfast/query';
+import { TURN_STEPS } from '@holdfast/expression';
 import type { ClaimPage } from '@holdfast/wire';
 import { readExpiry } from '../../base/stored-value.ts';
 import { ENTRY_STEPS, UNPACED } from '../../range/state/indexes/paced-work.ts';

@@ -1,6 +1,6 @@
 import { type Clock, compareBytes, type KeyInterval } from '@holdfast/io';
 import type { OutlinePoint, Tree } from '@holdfast/lsm';
-import type { Pacing } from '@holdfast/query';
+import type { Pacing } from '@holdfast/expression';
 import type { DataSize } from '@holdfast/wire';
 import { findValueStart, readExpiry } from '../../base/stored-value.ts';
 import { DATA_KEY_PREFIX_BYTES, ENTRY_PREFIX_BYTES, isDataKey } from '../../base/tree-keys.ts';

@@ -1,6 +1,7 @@
 import { EMPTY_BYTES, pureKernels } from '@holdfast/io';
 import { Tree } from '@holdfast/lsm';
-import { encodeQueryRequest, Pacer, QueryError, TEXT_STEPS, TURN_STEPS } from '@holdfast/query';
+import { encodeQueryRequest, QueryError, TEXT_STEPS } from '@holdfast/query';
+import { Pacer, TURN_STEPS } from '@holdfast/expression';
 import { SimDisk } from '@holdfast/sim';
 import { expect, it } from 'vitest';
 import { QueryExecutor } from './query-executor.ts';

@@ -1,33 +1,7 @@
-import {
-  assert,
-  type Clock,
-  EMPTY_BYTES,
-  equalBytes,
-  type Kernels,
-  type KeyInterval,
-  utf8,
-} from '@holdfast/io';
+import { type Clock, EMPTY_BYTES, equalBytes, type Kernels, type KeyInterval, utf8 } from '@holdfast/io';
 import type { Reads, Tree } from '@holdfast/lsm';
-import {
-  AccessGoneError,
-  checkLookup,
-  decodeQueryRequest,
-  encodeJointAnswer,
-  encodePageAnswer,
-  explainPlan,
-  IndexNotReadyError,
-  parseBindings,
-  CostError,
-  planStatement,
-  QueryError,
-  type QueryRequest,
-  QueryRequestError,
-  RecordingSource,
-  type SelectPlan,
-  SelectRunner,
-  TEXT_STEPS,
-  type Pacer,
-} from '@holdfast/query';
+import { AccessGoneError, checkLookup, decodeQueryRequest, encodeJointAnswer, encodePageAnswer, explainPlan, IndexNotReadyError, QueryError, type QueryRequest, QueryRequestError, RecordingSource, type SelectPlan, SelectRunner } from '@holdfast/query';
+import { CostError, type Pacer } from '@holdfast/expression';
 import type { DataRequestReader, ErrorCode } from '@holdfast/wire';
 import { isMaintained } from '../../range/state/indexes/range-index.ts';
 import { toTreeInterval } from '../../range/state/indexes/row-bounds.ts';
@@ -74,7 +48,7 @@ export class QueryExecutor {
   /** Shared by all statements of the node. */
   readonly #turns: Pacer;
   /** Usually, all ranges of a node get the same request in one frame. */
-  #last: DecodedRequest | undefined;
+  #last: { readonly bytes: Uint8Array; readonly request: QueryRequest } | undefined;
 
   readonly #jointHost: JointHost;
 
@@ -118,54 +92,59 @@ export class QueryExecutor {
     joint: JointReads,
     rows: Reads,
   ): Promise<Uint8Array> {
-    const known = this.#read(reader.value(op));
-    const { request } = known;
     const keyspace = reader.keyspaceId(op);
     // The range contains all of these keys: see `holdsKeysOf`.
     const requested = { start: reader.key(op).slice(), end: reader.endKey(op).slice() };
-    // One frame can have many different statements, such as the repetitions for the rows of a DELETE that have changed.
-    if (known.parsingSteps >= SHARED_STEPS_MIN) {
-      if (this.#turns.isOver) await this.#turns.wait();
-      this.#turns.charge(known.parsingSteps);
-    }
+    const read = this.#read(reader.value(op));
+    const request = read instanceof Promise ? await read : read;
     switch (request.kind) {
       case 'probe':
         return EMPTY_BYTES;
+      case 'schema': {
+        const schema = replica.descriptor.schemas?.find((one) => one.keyspace === keyspace);
+        return schema === undefined ? EMPTY_BYTES : encodeSchemaJson(schema);
+      }
       case 'pages': {
-        const plan = known.plan();
+        const { plan } = request;
         if (plan.steps >= SHARED_STEPS_MIN) await this.#beginCompiling(plan);
         const pages = new MultiRangePages(this.#jointHost, request, plan, keyspace, rows);
         return encodeJointAnswer(await pages.read(joint, view.revision));
       }
       case 'plan':
       case 'page':
-        return this.#statement(request, known.plan(), replica, keyspace, requested, view, rows);
+        return this.#statement(request, replica, keyspace, requested, view, rows);
     }
   }
 
-  /** Each range compiles the statement again. A long one is parsed, compiled and run in different turns. */
+  /** Each range compiles the statement again. A long one is decoded, compiled and run in different turns. */
   async #beginCompiling({ steps }: SelectPlan): Promise<void> {
     this.#turns.charge(steps);
     if (this.#turns.isOver) await this.#turns.wait();
     this.#turns.charge(steps);
   }
 
-  #read(bytes: Uint8Array): DecodedRequest {
-    if (this.#last === undefined || !equalBytes(this.#last.bytes, bytes))
-      this.#last = new DecodedRequest(bytes);
-    return this.#last;
+  #read(view: Uint8Array): QueryRequest | Promise<QueryRequest> {
+    if (this.#last !== undefined && equalBytes(this.#last.bytes, view)) return this.#last.request;
+    const bytes = view.slice();
+    const steps = PROGRAM_BYTE_STEPS * bytes.length;
+    const decode = (): QueryRequest => {
+      if (steps >= SHARED_STEPS_MIN) this.#turns.charge(steps);
+      this.#last = { bytes, request: decodeQueryRequest(bytes) };
+      return this.#last.request;
+    };
+    // One frame can have many long statements.
+    return steps >= SHARED_STEPS_MIN && this.#turns.isOver ? this.#turns.wait().then(decode) : decode();
   }
 
   async #statement(
     request: QueryRequest & { readonly kind: 'plan' | 'page' },
-    plan: SelectPlan,
     replica: Replica,
     keyspace: number,
     requested: KeyInterval,
     view: SourceView,
     rows: Reads,
   ): Promise<Uint8Array> {
-    const { descriptor } = replica;
+    const [{ descriptor }, { plan }] = [replica, request];
     const bounds = toTreeInterval(keyspace, requested.start, requested.end);
     const space = findLocalEntrySpace(this.#ranges, replica, view.revision, bounds);
     const known = await this.#statistics.environment(replica, keyspace, view.revision);
@@ -205,7 +184,7 @@ export class QueryExecutor {
       recording &&
       (await buildReadCheck(
         { tree: rows, revision, nowMs, space, indexes: descriptor.indexes, pacing: this.#turns },
-        { statement: request, plan, keyspace, requested, spans: recording.spans },
+        { statement: request, keyspace, requested, spans: recording.spans },
       ));
     // The last row can have filled the turn, and made the page large.
     if (this.#turns.isOver) await this.#turns.wait();
@@ -218,37 +197,5 @@ export class QueryExecutor {
     this.#turns.charge(response.length >>> 1);
     if (this.#turns.isOver) await this.#turns.wait();
     return response;
-  }
-}
-
-/** A decoded request, and its plan if it is a statement. */
-class DecodedRequest {
-  readonly bytes: Uint8Array;
-  readonly request: QueryRequest;
-  #plan: SelectPlan | undefined;
-
-  /** @throws QueryRequestError */
-  constructor(bytes: Uint8Array) {
-    this.bytes = bytes.slice();
-    this.request = decodeQueryRequest(bytes);
-  }
-
-  /** The work that {@link plan} still has to do. */
-  get parsingSteps(): number {
-    const { request } = this;
-    if (this.#plan !== undefined || !('text' in request)) return 0;
-    const { parameters, subqueries = [], join } = request;
-    return [...parameters, ...subqueries, ...(join?.values ?? [])].reduce(
-      (sum, { length }) => sum + 2 * length,
-      TEXT_STEPS * request.text.length,
-    );
-  }
-
-  /** @throws QueryError */
-  plan(): SelectPlan {
-    const { request } = this;
-    assert('text' in request, 'only statements have a plan');
-    this.#plan ??= planStatement(request.text, parseBindings(request)).plan;
-    return this.#plan;
   }
 }

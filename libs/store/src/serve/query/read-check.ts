@@ -1,19 +1,7 @@
 import { compareBytes, type KeyInterval, overlaps } from '@holdfast/io';
-import {
-  CostError,
-  deriveRowKeys,
-  encodeRowFilter,
-  type ReadCheck,
-  type SelectPlan,
-  type SentStatement,
-} from '@holdfast/query';
-import {
-  encodeSeenMatches,
-  KEY_BYTES_MAX,
-  keyBehind,
-  type ReadSpan,
-  TRANSACTION_READS_MAX,
-} from '@holdfast/wire';
+import { CostError, encodeRowFilter } from '@holdfast/expression';
+import { deriveRowKeys, type ReadCheck, type SentStatement } from '@holdfast/query';
+import { encodeSeenMatches, KEY_BYTES_MAX, keyBehind, type ReadSpan, TRANSACTION_READS_MAX } from '@holdfast/wire';
 import { toTreeInterval } from '../../range/state/indexes/row-bounds.ts';
 import { type CountedRows, countMatches } from '../../range/state/writes/count-matches.ts';
 
@@ -25,7 +13,7 @@ const NO_END = new Uint8Array(KEY_BYTES_MAX + 1).fill(0xff);
 /** A page of a statement inside a transaction, as a range has read it. */
 export interface ReadPage {
   readonly statement: SentStatement;
-  readonly plan: SelectPlan;
+
   readonly keyspace: number;
   /** The user keys of the request. An empty end is that of the keyspace. */
   readonly requested: KeyInterval;
@@ -39,12 +27,12 @@ export interface ReadPage {
  */
 export async function buildReadCheck(
   rows: CountedRows,
-  { statement, plan, keyspace, requested, spans }: ReadPage,
+  { statement: { plan, keys }, keyspace, requested, spans }: ReadPage,
 ): Promise<ReadCheck | undefined> {
-  const interval = narrow(requested, deriveRowKeys(plan, statement.keys));
+  const interval = narrow(requested, deriveRowKeys(plan, keys));
   if (interval === undefined || spans.length === 0) return undefined;
   const { start: key, end: endKey } = interval;
-  const filter = encodeRowFilter(statement);
+  const filter = encodeRowFilter({ where: plan.where, keys });
   const limits = { revisionMax: Number.POSITIVE_INFINITY, readsMax: TRANSACTION_READS_MAX };
   const counted = await countMatches(rows, toTreeInterval(keyspace, key, endKey), { spans, filter }, limits);
   if (counted === undefined)

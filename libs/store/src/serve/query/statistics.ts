@@ -1,7 +1,8 @@
 import { type Clock, type KeyInterval, prefixEnd, type RangeId } from '@holdfast/io';
 import { type IndexFields, OrderedReader, VALUE_SPACE } from '@holdfast/index';
 import type { OutlinePoint, Tree } from '@holdfast/lsm';
-import type { KeyStatistics, Pacing, PlanningContext } from '@holdfast/query';
+import type { KeyStatistics, PlanningContext } from '@holdfast/query';
+import type { Pacing } from '@holdfast/expression';
 import type { RangeIndex } from '../../range/state/indexes/range-index.ts';
 import { keyspaceRowBounds } from '../../range/state/indexes/row-bounds.ts';
 import type { Replica } from '../../range/replica.ts';

@@ -1,6 +1,6 @@
 import { EMPTY_BYTES, type RangeId, utf8 } from '@holdfast/io';
 import { Tree, WriteBatch } from '@holdfast/lsm';
-import { TURN_STEPS, Pacer } from '@holdfast/query';
+import { TURN_STEPS, Pacer } from '@holdfast/expression';
 import { SimDisk } from '@holdfast/sim';
 import { expect, it } from 'vitest';
 import { encodeStoredValue } from '../../base/stored-value.ts';

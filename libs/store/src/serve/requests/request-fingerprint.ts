@@ -1,12 +1,5 @@
 import { type Kernels, storeU16, storeU32, storeU53 } from '@holdfast/io';
-import {
-  allSteps,
-  clearDefaults,
-  type DataRequestReader,
-  FINGERPRINT_BYTES,
-  OpKind,
-  type Transaction,
-} from '@holdfast/wire';
+import { allSteps, type DataRequestReader, FINGERPRINT_BYTES, OpKind, type Transaction } from '@holdfast/wire';
 import { toTransaction } from '../../control/transactions/to-transaction.ts';
 
 const HEAD_BYTES = 41;
@@ -15,7 +8,7 @@ const KEPT_BYTES = 16 * 1024;
 
 /**
  * Distinguishes requests under one idempotency key: SHA-256, cut to FINGERPRINT_BYTES, of everything that the caller
- * has requested. It excludes what the caller did not send (time, transport, deadline, defaults of the keyspace), so the
+ * has requested. It excludes what the caller did not send (time, transport, deadline, defaults of the keyspace, programs), so the
  * same request always has the same fingerprint.
  *
  * Requests with one fingerprint share a response, which may have values that the second caller must not read. It takes
@@ -61,13 +54,16 @@ export class RequestFingerprints {
     storeU32(bytes, 12, reader.limit(op));
     storeU53(bytes, 16, reader.revision(op));
     storeU53(bytes, 24, reader.ttlByDefault(op) ? 0 : (reader.expiresAtMs(op) ?? reader.ttlMs(op)));
-    storeU53(bytes, 32, reader.valueLength(op));
+
     // A write that leaves the expiry to its keyspace is not the same request as one that must never expire.
     bytes[40] = reader.ttlByDefault(op) ? 1 : 0;
     bytes.set(content, HEAD_BYTES);
-    if (reader.kind(op) === OpKind.transaction) {
-      clearDefaults(bytes.subarray(length - reader.valueLength(op)));
-    }
-    return this.#kernels.sha256(bytes).subarray(0, FINGERPRINT_BYTES);
+    const valueAt = length - reader.valueLength(op);
+    const valueBytes =
+      reader.kind(op) === OpKind.transaction
+        ? keepRequested(bytes.subarray(valueAt))
+        : reader.valueLength(op);
+    storeU53(bytes, 32, valueBytes);
+    return this.#kernels.sha256(bytes.subarray(0, valueAt + valueBytes)).subarray(0, FINGERPRINT_BYTES);
   }
 }

@@ -194,6 +194,13 @@ function proposeTransaction(writes: WriteProposer, write: PendingWrite): void {
   const { call, op } = write;
   const transaction = toTransaction(call.reader, op);
   if (transaction === undefined) return call.refuse(op, 'HF_BAD_REQUEST', { detail: 'not a transaction' });
+  try {
+    verifyPrograms(transaction, write.replica.proposals.version);
+  } catch (error) {
+    if (!(error instanceof ProgramError || error instanceof CostError)) throw error;
+    const code = error instanceof CostError ? 'HF_QUERY_TOO_LARGE' : 'HF_QUERY_INVALID';
+    return writes.refuseByLimit(write, { code, detail: error.message });
+  }
   const propose = (valid: Transaction): void => proposeSteps(writes, write, valid);
   if (!usesDocuments(transaction)) return propose(transaction);
   const { keyspaces } = writes;

@@ -1,5 +1,5 @@
 import { type Tree, WriteBatch } from '@holdfast/lsm';
-import type { Pacing } from '@holdfast/query';
+import type { Pacing } from '@holdfast/expression';
 import { ENTRY_STEPS } from './paced-work.ts';
 
 /** The entries are written to the tree when there are this many, or when they have this many bytes. */

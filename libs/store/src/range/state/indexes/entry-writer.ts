@@ -1,7 +1,7 @@
 import { compareBytes, keyText, type RangeId } from '@holdfast/io';
 import { diffEntries, IndexedPaths, type IndexEntry } from '@holdfast/index';
 import type { Tree, WriteBatch } from '@holdfast/lsm';
-import type { Pacing } from '@holdfast/query';
+import type { Pacing } from '@holdfast/expression';
 import { encodeEntryKey, isDataKey, decodeKeyspaceId, decodeUserKey } from '../../../base/tree-keys.ts';
 import { hasRow } from '../split/entry-space.ts';
 import type { Origin } from '../descriptor.ts';

@@ -1,31 +1,7 @@
 import { decodeIndexRequest } from '@holdfast/catalog';
-import {
-  assert,
-  compareBytes,
-  concatBytes,
-  decodeUtf8,
-  EMPTY_BYTES,
-  loadU32,
-  storeU32,
-  utf8,
-} from '@holdfast/io';
-import {
-  checkFields,
-  DefinitionError,
-  type IndexCondition,
-  type IndexFields,
-  PathError,
-  toBinaryIndex,
-} from '@holdfast/index';
-import { parseIndexCondition } from '@holdfast/query';
-import {
-  decodeDefinition,
-  decodeFields,
-  type DefinitionJson,
-  encodeDefinition,
-  newIndex,
-  type RangeIndex,
-} from './range-index.ts';
+import { assert, compareBytes, concatBytes, decodeUtf8, EMPTY_BYTES, loadU32, storeU32, utf8 } from '@holdfast/io';
+import { DefinitionError, type IndexCondition, type IndexFields } from '@holdfast/index';
+import { decodeDefinition, type DefinitionJson, encodeDefinition, newIndex, type RangeIndex } from './range-index.ts';
 
 /**
  * A change of an index by an entry in the log of a range. The value of its op:
@@ -142,18 +118,10 @@ export function requestedChange(
   const { id } = request;
   if (request.do === 'drop') return { kind: 'drop', id };
   try {
-    const fields = decodeFields(request.fields);
-    checkFields(fields);
-    const { name, claims, isGlobal, hasCollations = false } = request;
-    const collation = hasCollations ? 'default' : 'binary';
-    const where = request.where === undefined ? undefined : parseIndexCondition(request.where, { collation });
-    const definition = hasCollations ? { fields, where } : toBinaryIndex({ fields, where });
-    const change = { kind: 'define', id, name, ...definition, claims, isGlobal } as const;
-    // The canonical text of a path can be longer than the given one, and every replica must be able to read it.
-    decodeDefinition(encodeDefinition(change));
-    return change;
+    const { name, compiled, claims, isGlobal } = request;
+    return { kind: 'define', id, name, ...verifyDefinition(compiled), claims, isGlobal };
   } catch (error) {
-    if (error instanceof PathError || error instanceof DefinitionError) return error.message;
+    if (error instanceof DefinitionError) return error.message;
     throw error;
   }
 }

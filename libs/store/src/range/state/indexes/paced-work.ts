@@ -1,4 +1,4 @@
-import type { Pacing } from '@holdfast/query';
+import type { Pacing } from '@holdfast/expression';
 
 /** Work that usually ends at once, and otherwise yields what it has to wait for: the disk, or its next turn. */
 export type Work<T = void> = Generator<Promise<unknown>, T, undefined>;

@@ -1,15 +1,5 @@
 import { EMPTY_BYTES, fromHex, toHex } from '@holdfast/io';
-import {
-  formatIndexExpression,
-  formatIndexField,
-  formatPath,
-  type IndexDefinition,
-  type IndexFields,
-  isBinaryIndex,
-  parseIndexField,
-  parsePath,
-  toBinaryIndex,
-} from '@holdfast/index';
+import type { IndexDefinition } from '@holdfast/index';
 
 /** Most indexes per range, for all its keyspaces. */
 export const RANGE_INDEXES_MAX = 4096;
@@ -51,15 +41,6 @@ export function isMaintained({ state }: RangeIndex): boolean {
   return state !== 'dropping' && state !== 'failed';
 }
 
-export interface DefinitionJson {
-  /** Paths or expressions, with a prefix `-` for descending order. */
-  readonly fields: readonly string[];
-  /** Paths, each with the hexadecimal bounds of its spans. So replicas need not parse SQL. */
-  readonly where?: readonly { readonly path: string; readonly spans: readonly (readonly string[])[] }[];
-  /** Without it, the fields and the condition have the binary collation, as all had before version 5. */
-  readonly hasCollations?: true;
-}
-
 export interface RangeIndexJson extends Omit<RangeIndex, keyof IndexDefinition | 'next'>, DefinitionJson {
   readonly next: string;
 }
@@ -69,39 +50,8 @@ export function encodeRangeIndex({ fields, where, next, ...rest }: RangeIndex): 
 }
 
 export function decodeRangeIndex(json: RangeIndexJson): RangeIndex {
-  const { fields: _, where: __, hasCollations: ___, next, ...rest } = json;
+  const { fields: _, where: __, next, ...rest } = json;
   return { ...rest, ...decodeDefinition(json), next: fromHex(next) };
-}
-
-export function encodeDefinition({ fields, where }: IndexDefinition): DefinitionJson {
-  const tests = where?.map(({ path, spans }) => ({
-    path: formatPath(path),
-    spans: spans.map(({ start, end }) => [toHex(start), toHex(end)]),
-  }));
-  const hasCollations = !isBinaryIndex({ fields, where });
-  const format = hasCollations ? formatIndexField : formatIndexExpression;
-  return {
-    fields: fields.map((field) => `${field.descending ? '-' : '+'}${format(field)}`),
-    ...(tests !== undefined && { where: tests }),
-    ...(hasCollations && { hasCollations }),
-  };
-}
-
-export function decodeDefinition({ fields, where, hasCollations }: DefinitionJson): IndexDefinition {
-  const tests = where?.map(({ path, spans }) => ({
-    path: parsePath(path),
-    spans: spans.map(([start, end]) => ({ start: fromHex(start), end: fromHex(end) })),
-  }));
-  const definition = { fields: decodeFields(fields), ...(tests !== undefined && { where: tests }) };
-  return hasCollations === true ? definition : toBinaryIndex(definition);
-}
-
-/** @throws PathError, DefinitionError */
-export function decodeFields(fields: readonly string[]): IndexFields {
-  return fields.map((field) => ({
-    ...parseIndexField(field.slice(1)),
-    descending: field.startsWith('-'),
-  }));
 }
 
 /** The initial state of an index, before its build. */

@@ -1,15 +1,6 @@
 import { equalBytes, keyText, pureKernels } from '@holdfast/io';
-import {
-  computingSteps,
-  GlobalEntries,
-  type IndexedDocument,
-  IndexedPaths,
-  type IndexFields,
-  UNIQUE_COMPOUND_BYTES_MAX,
-  UNIQUE_VALUES_MAX,
-  UniqueValues,
-} from '@holdfast/index';
-import type { Pacing } from '@holdfast/query';
+import { computingSteps, GlobalEntries, type IndexedDocument, IndexedPaths, type IndexFields, UNIQUE_COMPOUND_BYTES_MAX, UNIQUE_VALUES_MAX, UniqueValues } from '@holdfast/index';
+import type { Pacing } from '@holdfast/expression';
 import { StepKind, type TransactionStep } from '@holdfast/wire';
 import type { LiveVersion } from '../writes/command-overlay.ts';
 import type { Decision, ReadLive } from '../writes/decision.ts';

@@ -1,6 +1,6 @@
 import { compareBytes, intersection, isWithin, type KeyInterval, type RangeId } from '@holdfast/io';
 import type { Lookup, Reads } from '@holdfast/lsm';
-import { type Pacing, RowFilter } from '@holdfast/query';
+import { type Pacing, RowFilter } from '@holdfast/expression';
 import type { ReadSpan, SeenMatches } from '@holdfast/wire';
 import { dataKey, decodeKeyspaceId, encodeEntryKey, ENTRY_PREFIX_BYTES } from '../../../base/tree-keys.ts';
 import { EntryRowKeys } from '../indexes/entry-row-key.ts';

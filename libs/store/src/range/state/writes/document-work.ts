@@ -1,23 +1,7 @@
 import { briefBytes, EMPTY_BYTES, keyText, loadU32, utf8 } from '@holdfast/io';
-import {
-  applyPatch,
-  CostError,
-  DOCUMENT_STEPS_MAX,
-  matchesCondition,
-  type Pacing,
-  PatchError,
-  QueryError,
-  type Row,
-  StatementPatcher,
-  type WorkBudget,
-} from '@holdfast/query';
+import { applyPatch, CostError, DOCUMENT_STEPS_MAX, matchesCondition, type Pacing, PatchError, type Row, StatementPatcher, type WorkBudget } from '@holdfast/expression';
 import { describeViolation, isJsonType, PatchFlag } from '@holdfast/wire';
-import {
-  markPlainJson,
-  readStoredValue,
-  storedValueBytes,
-  writeStoredValue,
-} from '../../../base/stored-value.ts';
+import { markPlainJson, readStoredValue, storedValueBytes, writeStoredValue } from '../../../base/stored-value.ts';
 import { decodeKeyspaceId, decodeUserKey } from '../../../base/tree-keys.ts';
 import { ConditionKind, MutationKind, PATCH_HEAD_BYTES } from '../../../log/commands/command.ts';
 import { finish, type Work } from '../indexes/paced-work.ts';
@@ -96,9 +80,9 @@ export class DocumentWork {
     const before = budget.steps;
     let result: boolean | MutationOutcome;
     try {
-      result = matchesCondition(value, row, this.#nowMs, budget, 'default');
+      result = matchesCondition(value.subarray(FINGERPRINT_BYTES), row, this.#nowMs, budget, 'default');
     } catch (error) {
-      if (!(error instanceof QueryError || error instanceof CostError)) throw error;
+      if (!(error instanceof ProgramError || error instanceof CostError)) throw error;
       // Work that ends at a limit has not been charged.
       this.#steps += COMMAND_DOCUMENT_STEPS / 4;
       result = refusal(

@@ -1,5 +1,5 @@
 import { EMPTY_BYTES, equalBytes, type KeyInterval } from '@holdfast/io';
-import type { Pacing } from '@holdfast/query';
+import type { Pacing } from '@holdfast/expression';
 import { readSeenMatches, readSeenRows, SeenRowsBuilder } from '@holdfast/wire';
 import { dataKey, decodeKeyspaceId, decodeUserKey } from '../../../base/tree-keys.ts';
 import { ConditionKind } from '../../../log/commands/command.ts';

@@ -1,6 +1,6 @@
 import { EMPTY_BYTES, type RangeId, Slab } from '@holdfast/io';
 import type { Tree, WriteBatch } from '@holdfast/lsm';
-import type { Pacing } from '@holdfast/query';
+import type { Pacing } from '@holdfast/expression';
 import { ChangeKind } from '@holdfast/wire';
 import type { CommandOverlay } from './command-overlay.ts';
 import { encodeIdempotencyRecord } from './idempotency-record.ts';

@@ -1,0 +1,123 @@
+import { formatPath, type JsonPath } from '@holdfast/index';
+import { decodeUtf8, EMPTY_BYTES, utf8 } from '@holdfast/io';
+import { compileAssignment } from '../evaluate/assignment.ts';
+import { Compiler, type Test, type Write } from '../evaluate/compiler.ts';
+import { FieldList, type Row, RowView } from '../evaluate/row-view.ts';
+import { EMPTY_OBJECT } from '../patch/json-text.ts';
+import { FieldError, removeField, setField } from '../patch/set-field.ts';
+import { type Assignment, type Expression, UnnestVariable } from '../program/expression.ts';
+import type { Pacing } from '../value/pacer.ts';
+import { valueOfJson } from '../value/value.ts';
+
+/** The fields that an UPDATE sets, in the order of {@link AssignedValues.values}, and those that it removes. */
+export interface FieldChanges {
+  readonly assignments: readonly JsonPath[];
+  readonly removals: readonly JsonPath[];
+}
+
+/** The steps to prepare the search of a document, whatever its size, for each step of each prefix of a path. */
+const SEARCH_STEPS = 1000;
+
+/** An assignment searches the document and copies it. */
+const BYTE_STEPS = 2;
+
+/** Applies the changes to the document of a row, with pauses between them. @throws FieldError, and what `checkDeadline` throws */
+export async function buildNewDocument(
+  { document, values }: AssignedValues,
+  { assignments, removals }: FieldChanges,
+  pacing: Pacing,
+  checkDeadline?: () => void,
+): Promise<Uint8Array> {
+  const texts = values.map((value, i) => {
+    if (value.startsWith('[')) return value.slice(1, -1);
+    throw new FieldError(
+      `${formatPath(assignments[i]) || '_value'} cannot be set: ${JSON.parse(value) as string}`,
+    );
+  });
+  let changed = document;
+  for (const [i, path] of assignments.entries()) {
+    if (pacing.isOver) await pacing.wait().then(checkDeadline);
+    pacing.charge(SEARCH_STEPS * path.length ** 2 + BYTE_STEPS * changed.length);
+    changed = utf8(setField(changed, path, texts[i]));
+  }
+  for (const path of removals) {
+    if (pacing.isOver) await pacing.wait().then(checkDeadline);
+    pacing.charge(SEARCH_STEPS * path.length + 2 * BYTE_STEPS * changed.length);
+    changed = removeField(changed, path);
+  }
+  return changed;
+}
+
+export interface AssignedValues {
+  readonly document: Uint8Array;
+  /** The results of the assignments: see `compileAssignment`. */
+  readonly values: readonly string[];
+}
+
+/** `SET … REMOVE … WHERE …`. After `ON CONFLICT`, the variable of `UNNEST` stands for the proposed document. */
+export interface Update<E = Expression> {
+  readonly assignments: readonly Assignment<E>[];
+  readonly removals: readonly JsonPath[];
+  readonly where: E | undefined;
+}
+
+/** Computes the new documents of rows. */
+export class RowUpdater {
+  readonly #changes: FieldChanges;
+  readonly #where: Test | undefined;
+  readonly #values: readonly Write[];
+  readonly #document: number;
+  readonly #view: RowView;
+
+  constructor({ assignments, removals, where }: Update) {
+    const fields = new FieldList();
+    this.#changes = { assignments: assignments.map(({ path }) => path), removals };
+    this.#where = where && new Compiler(fields).test(where);
+    this.#values = assignments.map(({ value }) => compileAssignment(value, fields));
+    this.#document = fields.readNumber([]);
+    this.#view = new RowView(fields);
+  }
+
+  /** @returns undefined if the condition is not true for the row @throws FieldError, CostError, and what `checkDeadline` throws */
+  async apply(
+    row: Row,
+    proposed: Uint8Array | undefined,
+    pacing: Pacing,
+    checkDeadline?: () => void,
+  ): Promise<Uint8Array | undefined> {
+    const view = this.#view;
+    let values: readonly string[];
+    try {
+      view.load(row);
+      view.variables[UnnestVariable.element] = proposed && valueOfJson(decodeUtf8(proposed) ?? 'null');
+      if (this.#where !== undefined && this.#where(view) !== true) return undefined;
+      values = this.#values.map((write) => write(view) ?? '');
+    } finally {
+      pacing.charge(view.budget.take() + (proposed?.length ?? 0));
+    }
+    const start = view.start(this.#document);
+    const document = start === -1 ? EMPTY_BYTES : view.json.subarray(start, view.end(this.#document));
+    return buildNewDocument({ document, values }, this.#changes, pacing, checkDeadline);
+  }
+}
+
+const EMPTY_ROW: Row = {
+  key: EMPTY_BYTES,
+  revision: 0,
+  contentType: 'application/json',
+  expiresAtMs: 0,
+  bytes: EMPTY_OBJECT,
+  start: 0,
+  end: EMPTY_OBJECT.length,
+  epoch: 0,
+};
+
+/** The document of a row of `VALUES`: an empty object after its assignments. @throws FieldError, CostError */
+export async function buildProposedDocument(
+  assignments: readonly Assignment[],
+  pacing: Pacing,
+  checkDeadline?: () => void,
+): Promise<Uint8Array> {
+  const updater = new RowUpdater({ assignments, removals: [], where: undefined });
+  return (await updater.apply(EMPTY_ROW, undefined, pacing, checkDeadline)) as Uint8Array;
+}

@@ -1,0 +1,183 @@
+import { decodeUtf8, equalBytes, pureKernels } from '@holdfast/io';
+import { isJsonType, readStatementStep } from '@holdfast/wire';
+import { Compiler, type Test } from '../evaluate/compiler.ts';
+import { RowOrder } from '../evaluate/row-order.ts';
+import { FieldList, type Row, RowView } from '../evaluate/row-view.ts';
+import { PatchError } from '../patch/patch-error.ts';
+import { STORED_BYTE_STEPS } from '../patch/patch.ts';
+import { FieldError } from '../patch/set-field.ts';
+import { listOf, optional, recordOf, TEXT, variantOf } from '../program/codec.ts';
+import { stepsOfExpressions } from '../program/expression-steps.ts';
+import type { Assignment, Expression, OrderItem } from '../program/expression.ts';
+import { EXPRESSION, ORDER, PATH } from '../program/instructions.ts';
+import { ReplicatedProgram, unlessInvalid } from '../program/program.ts';
+import type { Pacing } from '../value/pacer.ts';
+import type { WorkBudget } from '../value/work-budget.ts';
+import { buildProposedDocument, RowUpdater, type Update } from './row-update.ts';
+
+/** Most rows that a statement changes in one transaction. Each of them takes a check and a step. */
+export const ATOMIC_ROWS_MAX = 500;
+
+/** Most fields that a statement sets or removes. */
+export const FIELDS_MAX = 64;
+
+/** A compiled statement that the ranges evaluate after a conflict, in bytes. A larger one is only retried. */
+const PATCHING_STATEMENT_BYTES_MAX = 256 * 1024;
+
+interface Selected {
+  readonly where: Expression | undefined;
+  /** For the guards of a statement with `LIMIT`. */
+  readonly orderBy: readonly OrderItem[];
+}
+
+/** What an `UPDATE`, a `DELETE` or an `INSERT … ON CONFLICT DO UPDATE` does to one row. */
+export type Change =
+  | ({ readonly kind: 'delete' } & Selected)
+  | ({ readonly kind: 'update' } & Selected & Update)
+  | ({
+      readonly kind: 'upsert';
+      readonly rows: readonly { readonly key: string; readonly assignments: readonly Assignment[] }[];
+    } & Update);
+
+const ASSIGNMENTS = listOf(recordOf<Assignment>({ path: PATH, value: EXPRESSION }), FIELDS_MAX);
+const UPDATE = { where: optional(EXPRESSION), assignments: ASSIGNMENTS, removals: listOf(PATH, FIELDS_MAX) };
+
+/** The `statement` of a `StatementStep`. */
+export const CHANGE_PROGRAM: ReplicatedProgram<Change> = new ReplicatedProgram(
+  variantOf<Change>({
+    delete: { where: optional(EXPRESSION), orderBy: ORDER },
+    update: { ...UPDATE, orderBy: ORDER },
+    upsert: { ...UPDATE, rows: listOf(recordOf({ key: TEXT, assignments: ASSIGNMENTS }), ATOMIC_ROWS_MAX) },
+  }),
+  PATCHING_STATEMENT_BYTES_MAX,
+);
+
+/** The guard of a step whose row must still match, wherever it is in the order. */
+export const MUST_MATCH = Uint8Array.of(1);
+const GUARD_BYTES = 16;
+
+/** The guard of a step whose row must still match, and have this order key. */
+export function toGuard(order: Uint8Array): Uint8Array {
+  return pureKernels.sha256(order).subarray(0, GUARD_BYTES);
+}
+
+/** What a statement does to a row. With `isReplaced`, the old value was not JSON, or there was none. */
+export type StatementEffect =
+  | { readonly kind: 'skip' | 'delete' }
+  | { readonly kind: 'put'; readonly document: Uint8Array; readonly isReplaced: boolean };
+
+/**
+ * Evaluates the steps of a transaction that are statements, on the versions that their rows have at its position in the log. Such a
+ * step cannot conflict with other writes (ADR 0130).
+ */
+export class StatementPatcher {
+  readonly #pacing: Pacing;
+  #statement: CompiledChange | undefined;
+
+  /** @param budget of all patches of the transaction */
+  constructor(budget: WorkBudget, pacing: Pacing) {
+    this.#pacing = {
+      charge(steps) {
+        pacing.charge(steps);
+        budget.charge(steps);
+      },
+      get isOver() {
+        return pacing.isOver;
+      },
+      wait: () => pacing.wait(),
+    };
+  }
+
+  /**
+   * @param value that of the step: a `StatementStep`
+   * @param row undefined if the key has no value. Its bytes must stay valid
+   * @param bytesMax the limit of the new document
+   * @throws PatchError, CostError. Nothing else is thrown for any bytes
+   */
+  async apply(
+    value: Uint8Array,
+    key: Uint8Array,
+    row: Row | undefined,
+    bytesMax: number,
+  ): Promise<StatementEffect> {
+    const { guard, statement } = readStatementStep(value);
+    if (statement.length > 0) this.#statement = this.#compile(statement);
+    if (this.#statement === undefined) throw new PatchError('malformed', 'the step has no valid statement');
+    if (this.#pacing.isOver) await this.#pacing.wait();
+    const effect = await this.#statement.apply(key, row, guard).catch((error: unknown) => {
+      throw error instanceof FieldError ? new PatchError('inapplicable', error.message) : error;
+    });
+    if (effect.kind === 'skip' && guard.length > 0)
+      throw new PatchError('test-failed', 'another write has changed which rows the statement selects');
+    if (effect.kind !== 'put') return effect;
+    const { length } = effect.document;
+    if (length > bytesMax)
+      throw new PatchError('too-large', `the value would have ${length} bytes, the limit is ${bytesMax}`);
+    this.#pacing.charge(STORED_BYTE_STEPS * length);
+    return effect;
+  }
+
+  #compile(encoded: Uint8Array): CompiledChange | undefined {
+    const decoded = unlessInvalid(() => CHANGE_PROGRAM.decode(encoded));
+    if (decoded === undefined) return undefined;
+    this.#pacing.charge(decoded.steps);
+    return new CompiledChange(decoded.body, this.#pacing);
+  }
+}
+
+const SKIP: StatementEffect = { kind: 'skip' };
+
+class CompiledChange {
+  readonly #pacing: Pacing;
+  readonly #where: Test | undefined;
+  readonly #order: RowOrder;
+  readonly #view: RowView;
+  /** Undefined for a deletion. */
+  readonly #updater: RowUpdater | undefined;
+  /** For an upsert: its rows by their keys. */
+  readonly #proposals: ReadonlyMap<string | undefined, readonly Assignment[]> | undefined;
+
+  constructor(change: Change, pacing: Pacing) {
+    const fields = new FieldList();
+    const compiler = new Compiler(fields);
+    const { where, orderBy = [] }: Partial<Selected> = change.kind === 'upsert' ? {} : change;
+    this.#pacing = pacing;
+    this.#where = where && compiler.test(where);
+    this.#order = new RowOrder(compiler, orderBy);
+    this.#view = new RowView(fields);
+    if (change.kind === 'update') this.#updater = new RowUpdater({ ...change, where: undefined });
+    if (change.kind !== 'upsert') return;
+    this.#updater = new RowUpdater(change);
+    this.#proposals = new Map(change.rows.map(({ key, assignments }) => [key, assignments]));
+  }
+
+  async apply(key: Uint8Array, row: Row | undefined, guard: Uint8Array): Promise<StatementEffect> {
+    const proposed = await this.#propose(key);
+    if (row === undefined) return proposed ? { kind: 'put', document: proposed, isReplaced: true } : SKIP;
+    if (!this.#isSelected(row, guard)) return SKIP;
+    if (this.#updater === undefined) return { kind: 'delete' };
+    const document = await this.#updater.apply(row, proposed, this.#pacing);
+    return document ? { kind: 'put', document, isReplaced: !isJsonType(row.contentType) } : SKIP;
+  }
+
+  #propose(key: Uint8Array): Promise<Uint8Array> | undefined {
+    if (this.#proposals === undefined) return undefined;
+    const assignments = this.#proposals.get(decodeUtf8(key));
+    if (assignments === undefined)
+      throw new PatchError('malformed', 'the statement is no upsert of this key');
+    // Several steps can have the same key, and each compiles the row again.
+    this.#pacing.charge(stepsOfExpressions(assignments.map(({ value }) => value)));
+    return buildProposedDocument(assignments, this.#pacing);
+  }
+
+  #isSelected(row: Row, guard: Uint8Array): boolean {
+    const view = this.#view;
+    try {
+      view.load(row);
+      if (this.#where !== undefined && this.#where(view) !== true) return false;
+      return guard.length !== GUARD_BYTES || equalBytes(guard, toGuard(this.#order.of(view)));
+    } finally {
+      this.#pacing.charge(view.budget.take());
+    }
+  }
+}

@@ -1,0 +1,438 @@
+import { type Collation, OrderedWriter, Tag } from '@holdfast/index';
+import { AssertionError, decodeUtf8, equalBytes, keyText, utf8 } from '@holdfast/io';
+import { isLookedUp } from '../program/expression-steps.ts';
+import { type ComparisonOperator, type Expression, findCollation, findElementCollation, withoutTimeCast } from '../program/expression.ts';
+import { type ArithmeticOperator, createCalculator, opposite } from '../value/arithmetic.ts';
+import { decodeValue, isArray, visitElements } from '../value/elements.ts';
+import { FUNCTIONS } from '../value/functions.ts';
+import { LikePattern, PATTERN_CHAR_STEPS } from '../value/like.ts';
+import { callFunction } from '../value/scalar-function.ts';
+import { collationSteps, stepsOfJson, stepsOfScan, TIME_STEPS, valueSteps } from '../value/steps.ts';
+import { isNull, toJsonText, toOrderedBytes, typeName, type Value, writeOrdered } from '../value/value.ts';
+import { compareOrdered, compareValues, MIRRORED, not, type Truth } from './compare.ts';
+import { fieldAgainstConstant, fieldIsNull } from './field-comparison.ts';
+import { hasElement } from './has-element.ts';
+import { compileMember } from './member.ts';
+import type { FieldList, RowView } from './row-view.ts';
+
+export type Evaluate = (view: RowView) => Value;
+export type Test = (view: RowView) => Truth;
+/** Returns JSON text, or undefined for a missing value. */
+export type Write = (view: RowView) => string | undefined;
+/** Appends the value in its ordered form. */
+export type Order = (view: RowView, writer: OrderedWriter) => void;
+
+/** Expressions that pass on a value as it is. */
+const COPIES: ReadonlySet<Expression['kind']> = new Set(['literal', 'path', 'member', 'variable']);
+/** Steps to evaluate an operator or an operand for one element. Unlike for a row, nothing else hides their constant cost. */
+const REPEATED_EXPRESSION_STEPS = 15;
+
+/** An operator or a function has no result for its operands, although none of them is NULL. */
+export class OperandError extends Error {
+  override readonly name = 'OperandError';
+}
+
+/**
+ * Compiles the expressions of one statement to functions over a {@link RowView} with the same fields. Every
+ * function charges the budget of the view for the operands that it reads, and throws a `CostError` when that is spent.
+ */
+export class Compiler {
+  readonly #fields: FieldList;
+  readonly #isStrict: boolean;
+
+  /** @param isStrict an operator or a function without a result throws an {@link OperandError} instead of returning null */
+  constructor(fields: FieldList, { isStrict = false } = {}) {
+    this.#fields = fields;
+    this.#isStrict = isStrict;
+  }
+
+  value(expression: Expression): Evaluate {
+    this.#fields.expressions++;
+    switch (expression.kind) {
+      case 'literal': {
+        const { value } = expression;
+        return () => value;
+      }
+      case 'now':
+        return (view) => view.nowMs;
+      case 'column': {
+        const { name } = expression;
+        return (view) => view.column(name);
+      }
+      case 'slot': {
+        const { slot } = expression;
+        return (view) => view.slots[slot];
+      }
+      case 'path': {
+        const field = this.#fields.readNumber(expression.path);
+        return (view) => {
+          const start = view.start(field);
+          return start === -1 ? undefined : decodeValue(view.json, start, view.end(field), view.budget);
+        };
+      }
+      case 'variable': {
+        const { variable } = expression;
+        return (view) => view.variables[variable];
+      }
+      case 'member': {
+        const [operand, follow] = [this.value(expression.operand), compileMember(expression.steps)];
+        return (view) => follow(operand(view), view.budget);
+      }
+      case 'case':
+        return this.#case(expression.operands, (result) => this.value(result), null);
+      case 'negate': {
+        const operand = this.value(expression.operand);
+        return (view) => {
+          const value = operand(view);
+          return opposite(value, view.budget) ?? this.#noResult('-', [value]);
+        };
+      }
+      case 'arithmetic':
+        return this.#arithmetic(
+          expression.operator,
+          this.value(expression.left),
+          this.value(expression.right),
+        );
+      case 'call': {
+        const { name } = expression;
+        const called = FUNCTIONS[name];
+        const operands = expression.operands.map((operand) => this.value(operand));
+        if (name === 'COALESCE') return firstValue(operands, null);
+        return (view) => {
+          const values = operands.map((operand) => operand(view));
+          const result = callFunction(called, values, view.budget);
+          // The second operand of CAST is the name of the type.
+          if (name === 'CAST') return result ?? this.#noResult(`CAST to ${values[1] as string}`, [values[0]]);
+          return result ?? this.#noResult(called.isOperator ? called.usage : name, values);
+        };
+      }
+      case 'aggregate':
+        // The planner has replaced aggregates by slots.
+        throw new AssertionError('an aggregate is computed over groups');
+      default:
+        return this.test(expression);
+    }
+  }
+
+  /**
+   * As {@link value}, but null only if a literal or a field is null and has become the result. Any other NULL is the absence of a
+   * result, and is returned as a missing value.
+   */
+  assigned(expression: Expression): Evaluate {
+    if (expression.kind === 'case')
+      return this.#case(expression.operands, (result) => this.assigned(result), undefined);
+    if (expression.kind === 'call' && (expression.name === 'COALESCE' || FUNCTIONS[expression.name].embeds)) {
+      this.#fields.expressions++;
+      const { name } = expression;
+      const operands = expression.operands.map((operand) => this.assigned(operand));
+      if (name === 'COALESCE') return firstValue(operands, undefined);
+      return (view) => {
+        const values = operands.map((operand) => operand(view));
+        if (values.includes(undefined)) return undefined;
+        return (
+          callFunction(FUNCTIONS[name], values, view.budget) ?? this.#noResult(name, values) ?? undefined
+        );
+      };
+    }
+    const evaluate = this.value(expression);
+    const isCopy =
+      COPIES.has(expression.kind) || (expression.kind === 'column' && expression.name === '_expires_at');
+    return isCopy ? evaluate : (view) => evaluate(view) ?? undefined;
+  }
+
+  /** Compiles what runs once for each element of an array. @returns also its steps for each element, besides those for values */
+  repeated<T>(compile: () => T): readonly [compiled: T, steps: number] {
+    const before = this.#fields.expressions;
+    const compiled = compile();
+    return [compiled, REPEATED_EXPRESSION_STEPS * (this.#fields.expressions - before)];
+  }
+
+  /** As {@link value}, for a caller that reads all of the value: to compare, sort or group it. */
+  operand(expression: Expression, collation: Collation = findCollation(expression)): Evaluate {
+    const evaluate = this.value(expression);
+    return (view) => {
+      const value = evaluate(view);
+      view.budget.charge(valueSteps(value) + collationSteps(collation));
+      return value;
+    };
+  }
+
+  test(expression: Expression): Test {
+    this.#fields.expressions++;
+    switch (expression.kind) {
+      case 'and':
+        return conjunction(expression.operands.map((operand) => this.test(operand)));
+      case 'or': {
+        const negations = expression.operands.map((operand) => {
+          const test = this.test(operand);
+          return (view: RowView): Truth => not(test(view));
+        });
+        const none = conjunction(negations);
+        return (view) => not(none(view));
+      }
+      case 'not': {
+        const operand = this.test(expression.operand);
+        return (view) => not(operand(view));
+      }
+      case 'isNull': {
+        const { missing } = expression;
+        if (expression.operand.kind === 'path') {
+          return fieldIsNull(this.#fields.readNumber(expression.operand.path), missing);
+        }
+        const operand = this.value(expression.operand);
+        return (view) => {
+          const value = operand(view);
+          return value === undefined || (value === null && !missing);
+        };
+      }
+      case 'comparison':
+        return this.#comparison(expression.operator, expression.left, expression.right);
+      case 'in':
+        return this.#in(expression.operand, expression.items);
+      case 'element':
+        return findElementCollation(expression) === 'time'
+          ? this.#hasTime(expression.operand, expression.array)
+          : this.#element(expression.operand, expression.array);
+      case 'quantifier':
+        return this.#quantifier(expression);
+      case 'like':
+        return this.#like(expression.operand, expression.pattern, expression.escape);
+      default: {
+        const evaluate = this.value(expression);
+        return (view) => {
+          const value = evaluate(view);
+          // Any other value is unknown, so NOT does not match it either.
+          return typeof value === 'boolean' ? value : this.#noResult('a condition', [value]);
+        };
+      }
+    }
+  }
+
+  /** A field is returned as it was written, with all digits. */
+  json(expression: Expression): Write {
+    if (expression.kind !== 'path') return toWrite(this.value(expression));
+    const field = this.#fields.readNumber(expression.path);
+    return (view) => {
+      const start = view.start(field);
+      if (start === -1) return undefined;
+      view.budget.charge((view.end(field) - start) >>> 1);
+      return decodeUtf8(view.json.subarray(start, view.end(field)));
+    };
+  }
+
+  ordered(given: Expression, collation: Collation = findCollation(given)): Order {
+    const expression = collation === 'time' ? withoutTimeCast(given) : given;
+    if (expression.kind !== 'path') {
+      const evaluate = this.operand(expression, collation);
+      return (view, writer) => writeOrdered(writer, evaluate(view), collation);
+    }
+    const field = this.#fields.readNumber(expression.path);
+    return (view, writer) => {
+      const start = view.start(field);
+      if (start === -1) {
+        writer.missing();
+        return;
+      }
+      view.budget.charge(stepsOfJson(view.json, start, view.end(field)) + collationSteps(collation));
+      writer.value(view.json, start, false, view.end(field), collation);
+    };
+  }
+
+  /** @param otherwise the result when no condition is true, without ELSE */
+  #case(
+    operands: readonly Expression[],
+    compile: (result: Expression) => Evaluate,
+    otherwise: Value,
+  ): Evaluate {
+    const branches: (readonly [Test, Evaluate])[] = [];
+    for (let i = 0; i + 1 < operands.length; i += 2)
+      branches.push([this.test(operands[i]), compile(operands[i + 1])]);
+    const last = operands.length % 2 === 1 ? compile(operands[operands.length - 1]) : () => otherwise;
+    return (view) => {
+      for (const [test, result] of branches) if (test(view) === true) return result(view);
+      return last(view);
+    };
+  }
+
+  /** Like an OR, or an AND, of the condition for all elements. Without an array, the result is unknown. */
+  #quantifier({ isEvery, variable, array, condition }: Expression & { readonly kind: 'quantifier' }): Test {
+    const list = this.value(array);
+    const [test, steps] = this.repeated(() => this.test(condition));
+    return (view) => {
+      const elements = list(view);
+      if (!isArray(elements)) return this.#noResult(isEvery ? 'EVERY' : 'ANY', [elements]);
+      // `x > ALL(…)`, and the names of columns, put one quantifier into another that has the same number.
+      const outer = view.variables[variable];
+      let result: Truth = isEvery;
+      visitElements(elements, view.budget, (element) => {
+        view.budget.charge(steps);
+        view.variables[variable] = element;
+        const truth = test(view);
+        if (truth !== isEvery) result = truth;
+        return truth !== !isEvery;
+      });
+      view.variables[variable] = outer;
+      return result;
+    };
+  }
+
+  #arithmetic(operator: ArithmeticOperator, left: Evaluate, right: Evaluate): Evaluate {
+    const calculate = createCalculator(operator);
+    return (view) => {
+      const [a, b] = [left(view), right(view)];
+      return calculate(a, b, view.budget) ?? this.#noResult(operator, [a, b]);
+    };
+  }
+
+  /** @throws OperandError */
+  #noResult(operation: string, operands: readonly Value[]): null {
+    if (!this.#isStrict || operands.some(isNull)) return null;
+    throw new OperandError(`${operation} has no result for ${operands.map(describe).join(' and ')}`);
+  }
+
+  /** The ordered form of a time, which is valid until the next row. */
+  #time(expression: Expression): (view: RowView) => Uint8Array {
+    if (expression.kind === 'literal') {
+      const constant = toOrderedBytes(expression.value, 'time');
+      return () => constant;
+    }
+    const [write, writer] = [this.ordered(expression, 'time'), newWriter()];
+    return (view) => {
+      writer.clear();
+      write(view, writer);
+      return writer.view();
+    };
+  }
+
+  #hasTime(operand: Expression, array: Expression): Test {
+    const [time, list] = [this.#time(operand), this.value(array)];
+    return (view) => {
+      const [wanted, elements] = [time(view), list(view)];
+      if (wanted[0] <= Tag.null || !isArray(elements)) return null;
+      let isFound = false;
+      visitElements(elements, view.budget, (element) => {
+        view.budget.charge(TIME_STEPS + stepsOfScan(element));
+        isFound = equalBytes(wanted, toOrderedBytes(element, 'time'));
+        return !isFound;
+      });
+      return isFound;
+    };
+  }
+
+  #comparison(operator: ComparisonOperator, left: Expression, right: Expression): Test {
+    if (findCollation(left, right) === 'time') {
+      const [first, second] = [this.#time(left), this.#time(right)];
+      return (view) => compareOrdered(operator, first(view), second(view));
+    }
+    if (right.kind === 'literal' && left.kind === 'path') {
+      return fieldAgainstConstant(this.#fields.readNumber(left.path), operator, right.value);
+    }
+    if (left.kind === 'literal' && right.kind === 'path') {
+      return fieldAgainstConstant(this.#fields.readNumber(right.path), MIRRORED[operator], left.value);
+    }
+    const [valueLeft, valueRight] = [this.operand(left), this.operand(right)];
+    return (view) => compareValues(operator, valueLeft(view), valueRight(view));
+  }
+
+  #in(operand: Expression, items: readonly Expression[]): Test {
+    if (isLookedUp(items)) {
+      return this.#isAmong(
+        operand,
+        items.flatMap((item) => (item.kind === 'literal' ? [item.value] : [])),
+        findCollation(operand, items[0]),
+      );
+    }
+    const tests = items.map((item) => this.#comparison('=', operand, item));
+    const none = conjunction(tests.map((test) => (view: RowView) => not(test(view))));
+    return (view) => not(none(view));
+  }
+
+  /** One hash lookup instead of a comparison with each constant. */
+  #isAmong(operand: Expression, constants: readonly Value[], collation: Collation): Test {
+    const known = new Set(constants.map((constant) => keyText(toOrderedBytes(constant, collation))));
+    const write = this.ordered(operand, collation);
+    const writer = newWriter();
+    return (view) => {
+      writer.clear();
+      write(view, writer);
+      const ordered = writer.view();
+      return ordered[0] <= Tag.null ? null : known.has(keyText(ordered));
+    };
+  }
+
+  #element(operand: Expression, array: Expression): Test {
+    const [evaluate, list] = [this.operand(operand), this.value(array)];
+    const item = newWriter();
+    return (view) => {
+      const [value, elements] = [evaluate(view), list(view)];
+      // Without an array the result is unknown, so NOT IN does not match either.
+      if (isNull(value) || !isArray(elements)) return null;
+      view.budget.charge(stepsOfScan(elements));
+      return hasElement(utf8(elements.text), value, item, view.budget);
+    };
+  }
+
+  #like(operand: Expression, pattern: Expression, escape: string): Test {
+    const evaluate = this.value(operand);
+    const matches = (view: RowView, like: LikePattern): Truth => {
+      const text = evaluate(view);
+      return typeof text === 'string' ? like.matches(text, view.budget) : this.#noResult('LIKE', [text]);
+    };
+    if (pattern.kind === 'literal' && typeof pattern.value === 'string') {
+      const like = new LikePattern(pattern.value, escape);
+      return (view) => matches(view, like);
+    }
+    const evaluatePattern = this.value(pattern);
+    return (view) => {
+      const written = evaluatePattern(view);
+      if (typeof written !== 'string') return this.#noResult('LIKE', [written]);
+      view.budget.charge(PATTERN_CHAR_STEPS * written.length);
+      return matches(view, new LikePattern(written, escape));
+    };
+  }
+}
+
+export function toWrite(evaluate: Evaluate): Write {
+  return (view) => {
+    const value = evaluate(view);
+    view.budget.charge(stepsOfScan(value));
+    return toJsonText(value);
+  };
+}
+
+/** COALESCE does not evaluate the operands after the first value. @param missing the result when all operands are missing */
+function firstValue(operands: readonly Evaluate[], missing: null | undefined): Evaluate {
+  return (view) => {
+    let result = missing;
+    for (const operand of operands) {
+      const value = operand(view);
+      if (!isNull(value)) return value;
+      if (value === null) result = null;
+    }
+    return result;
+  };
+}
+
+/** Names only the type, and zero: a caller who may change a row need not have the right to read it. */
+function describe(value: Value): string {
+  if (value === 0) return 'zero';
+  const type = typeName(value);
+  return `${type === 'array' || type === 'object' ? 'an' : 'a'} ${type}`;
+}
+
+function newWriter(): OrderedWriter {
+  return new OrderedWriter(Number.POSITIVE_INFINITY);
+}
+
+/** False if any test is false, else unknown if any is unknown. */
+function conjunction(tests: readonly Test[]): Test {
+  return (view) => {
+    let result: Truth = true;
+    for (const test of tests) {
+      const truth = test(view);
+      if (truth === false) return false;
+      if (truth === null) result = null;
+    }
+    return result;
+  };
+}

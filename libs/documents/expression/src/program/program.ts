@@ -1,0 +1,99 @@
+import { decodeUtf8, utf8 } from '@holdfast/io';
+import { findSyntaxProblem } from '@holdfast/json';
+import { CostError } from '../value/cost-error.ts';
+import { valueOfJson } from '../value/value.ts';
+import { STEPS_MAX, WorkBudget } from '../value/work-budget.ts';
+import { type Codec, type Decoding, malformed, ProgramError } from './codec.ts';
+import { EXPRESSION_STEPS, stepsOfExpressions } from './expression-steps.ts';
+import type { Expression } from './expression.ts';
+
+/**
+ * The version of the commands that has introduced the current instructions. A program states the lowest version that has all of its
+ * instructions, so that ranges accept it during a rolling upgrade unless it uses a new one.
+ */
+const PROGRAM_VERSION = 6;
+/** Steps to decode one byte of a program, besides those for its instructions. */
+export const PROGRAM_BYTE_STEPS = 4;
+
+export interface Decoded<T> {
+  readonly body: T;
+  /** A range accepts the program from this version of its commands on. */
+  readonly version: number;
+  /** The work of compiling its expressions, in the steps of a `WorkBudget`. */
+  readonly steps: number;
+}
+
+/** The JSON of a program: `[version, constants, body]`. @throws ProgramError, CostError */
+export function toProgramJson<T>(codec: Codec<T>, body: T, isReplicated = false): unknown {
+  const constants = new Map<string, number>();
+  const json = codec.encode(body, { constants, isReplicated, depth: 0 });
+  return [PROGRAM_VERSION, [...constants.keys()], json];
+}
+
+/** Verifies and decodes a program. Evaluating the result throws nothing but a `CostError`, for any row. @throws ProgramError, CostError */
+export function fromProgramJson<T>(codec: Codec<T>, json: unknown, isReplicated = false): Decoded<T> {
+  const [version, texts, encoded]: readonly unknown[] = Array.isArray(json) ? json : [];
+  if (version !== PROGRAM_VERSION || !Array.isArray(texts)) malformed(`version ${PROGRAM_VERSION}`);
+  if (texts.length * EXPRESSION_STEPS > STEPS_MAX) malformed('fewer constants');
+  const roots: Expression[] = [];
+  const budget = new WorkBudget('verifying the program', 2 * STEPS_MAX);
+  const body = codec.decode(encoded, {
+    constants: texts.map(decodeConstant),
+    isReplicated,
+    depth: 0,
+    budget,
+    roots,
+  });
+  return { body, version, steps: stepsOfExpressions(roots) };
+}
+
+function decodeConstant(text: unknown): Decoding['constants'][number] {
+  if (typeof text !== 'string' || !text.isWellFormed() || findSyntaxProblem(utf8(text)) !== undefined)
+    malformed('JSON');
+  return { text, value: valueOfJson(text) };
+}
+
+/** A kind of program that entries of a log contain, as UTF-8. */
+export class ReplicatedProgram<T> {
+  readonly #codec: Codec<T>;
+  readonly #bytesMax: number;
+
+  constructor(codec: Codec<T>, bytesMax: number) {
+    this.#codec = codec;
+    this.#bytesMax = bytesMax;
+  }
+
+  /** @throws ProgramError if replicas could disagree about it; CostError if it is too large */
+  encode(body: T): Uint8Array {
+    return this.#checkSize(utf8(JSON.stringify(toProgramJson(this.#codec, body, true))));
+  }
+
+  /** The steps include those for the bytes. @throws ProgramError, CostError. Nothing else is thrown for any bytes */
+  decode(bytes: Uint8Array): Decoded<T> {
+    const decoded = fromProgramJson(this.#codec, parse(this.#checkSize(bytes)), true);
+    return { ...decoded, steps: decoded.steps + PROGRAM_BYTE_STEPS * bytes.length };
+  }
+
+  #checkSize(bytes: Uint8Array): Uint8Array {
+    if (bytes.length <= this.#bytesMax) return bytes;
+    throw new CostError(`the compiled expression has ${bytes.length} bytes, the limit is ${this.#bytesMax}`);
+  }
+}
+
+function parse(bytes: Uint8Array): unknown {
+  try {
+    return JSON.parse(decodeUtf8(bytes) ?? '');
+  } catch {
+    return malformed('JSON');
+  }
+}
+
+/** Undefined if the function finds a program invalid or too large. */
+export function unlessInvalid<T>(compute: () => T): T | undefined {
+  try {
+    return compute();
+  } catch (error) {
+    if (error instanceof ProgramError || error instanceof CostError) return undefined;
+    throw error;
+  }
+}

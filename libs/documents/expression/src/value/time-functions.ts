@@ -1,0 +1,211 @@
+import { type Instant, parseInstant } from '@holdfast/index';
+import { add, negate, numericText, parseNumeric, toInteger } from './decimal.ts';
+import type { FunctionTable } from './scalar-function.ts';
+import { TIME_STEPS } from './steps.ts';
+import { isNumeric, type Value } from './value.ts';
+import type { WorkBudget } from './work-budget.ts';
+
+/** The largest time of a JavaScript Date. */
+const TIME_MS_MAX = 8.64e15;
+/** Calendar functions take the times from the year 1 to the year 9998, whose results have four digits for the year in any zone. */
+const [CALENDAR_START_MS, CALENDAR_END_MS] = [Date.parse('0001-01-01'), Date.parse('9999-01-01')];
+const DAY_MS = 86_400_000;
+const NS_PER_MS = 1_000_000;
+
+/** Steps to look up the offset of a zone, and to prepare a zone for that. */
+const OFFSET_STEPS = 500;
+const ZONE_STEPS = 50_000;
+const ZONE_CHARS_MAX = 64;
+/** Most prepared zones of a process. */
+const ZONES_MAX = 512;
+const zones = new Map<string, Intl.DateTimeFormat>();
+
+/** Undefined unless the value is the text of a date or a time. */
+export function toInstant(value: Value): Instant | undefined {
+  return typeof value === 'string' ? parseInstant(value) : undefined;
+}
+
+/** Milliseconds since 1970; null unless the value is the text of a date or a time. */
+function parseTime(text: Value): number | null {
+  return toInstant(text)?.ms ?? null;
+}
+
+/** The format of `_expires_at`; null unless the value is a number of milliseconds since 1970. */
+function formatTime(ms: Value): string | null {
+  return typeof ms === 'number' && Math.abs(ms) <= TIME_MS_MAX ? new Date(ms).toISOString() : null;
+}
+
+/** @throws RangeError for a name that the time zone database does not have */
+function getZone(timeZone: string): Intl.DateTimeFormat {
+  let format = zones.get(timeZone);
+  if (format === undefined) {
+    format = new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' });
+    if (zones.size === ZONES_MAX) zones.clear();
+    zones.set(timeZone, format);
+  }
+  return format;
+}
+
+function checkZone(name: Value, budget: WorkBudget): string | undefined {
+  budget.charge(ZONE_STEPS);
+  try {
+    if (typeof name === 'string' && name.length <= ZONE_CHARS_MAX && getZone(name) !== undefined)
+      return undefined;
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error;
+  }
+  return "a time zone is a name of the IANA database, such as 'Europe/Zurich', or an offset such as '+05:30'";
+}
+
+/** What the clocks of a zone are ahead of UTC at a time, in milliseconds. @param zone undefined: UTC */
+function findOffset(zone: Value, ms: number, budget: WorkBudget): number {
+  if (typeof zone !== 'string') return 0;
+  budget.charge(OFFSET_STEPS);
+  const [, sign = '+', hours = '0', minutes = '0', seconds = '0'] =
+    /GMT([+-])(\d\d):(\d\d)(?::(\d\d))?$/.exec(getZone(zone).format(ms)) ?? [];
+  return (sign === '-' ? -1000 : 1000) * (3600 * Number(hours) + 60 * Number(minutes) + Number(seconds));
+}
+
+function readTime(time: Value, budget: WorkBudget): number | undefined {
+  budget.charge(2 * TIME_STEPS);
+  const ms = typeof time === 'number' ? time : parseTime(time);
+  return ms !== null && ms >= CALENDAR_START_MS && ms < CALENDAR_END_MS ? ms : undefined;
+}
+
+const floorTo = (ms: number, unitMs: number): number => Math.floor(ms / unitMs) * unitMs;
+
+function startOfMonths(ms: number, months: number): number {
+  const date = new Date(floorTo(ms, DAY_MS));
+  return date.setUTCMonth(floorTo(date.getUTCMonth(), months), 1);
+}
+
+/** The beginning of the unit that contains a time, in UTC. Weeks begin on Monday (ISO 8601), and 1 January 1970 was a Thursday. */
+const UNITS: ReadonlyMap<string, (ms: number) => number> = new Map([
+  ['second', (ms) => floorTo(ms, 1000)],
+  ['minute', (ms) => floorTo(ms, 60_000)],
+  ['hour', (ms) => floorTo(ms, 3_600_000)],
+  ['day', (ms) => floorTo(ms, DAY_MS)],
+  ['week', (ms) => floorTo(ms + 3 * DAY_MS, 7 * DAY_MS) - 3 * DAY_MS],
+  ['month', (ms) => startOfMonths(ms, 1)],
+  ['quarter', (ms) => startOfMonths(ms, 3)],
+  ['year', (ms) => startOfMonths(ms, 12)],
+]);
+/** The two occurrences of an hour that clocks repeat are different hours, but belong to the same day. */
+const CLOCK_UNITS: ReadonlySet<string> = new Set(['second', 'minute', 'hour']);
+
+const toUnit = (unit: Value): string =>
+  typeof unit === 'string' && unit.length < 10 ? unit.toLowerCase() : '';
+
+/** The first second from `startMs` on at which a zone has the offset that it has at `ms`. Some clocks change within an hour. */
+function findOffsetStart(
+  zone: Value,
+  startMs: number,
+  ms: number,
+  offset: number,
+  budget: WorkBudget,
+): number {
+  if (findOffset(zone, startMs, budget) === offset) return startMs;
+  let [before, after] = [startMs, floorTo(ms, 1000)];
+  while (after - before > 1000) {
+    const middle = floorTo((before + after) / 2, 1000);
+    if (findOffset(zone, middle, budget) === offset) after = middle;
+    else before = middle;
+  }
+  return after;
+}
+
+function truncate([name, time, zone]: readonly Value[], budget: WorkBudget): Value {
+  const ms = readTime(time, budget);
+  const unit = toUnit(name);
+  const findStart = UNITS.get(unit);
+  if (ms === undefined || findStart === undefined) return null;
+  const offset = findOffset(zone, ms, budget);
+  const local = findStart(ms + offset);
+  if (CLOCK_UNITS.has(unit)) return formatTime(findOffsetStart(zone, local - offset, ms, offset, budget));
+  // A day begins at its first midnight, which is in the earlier offset. If clocks skip midnight, it begins at that change.
+  const before = findOffset(zone, local - DAY_MS, budget);
+  const actual = findOffset(zone, local - before, budget);
+  const hasChanged = actual !== before && findOffset(zone, local - actual, budget) === actual;
+  return formatTime(local - (hasChanged ? actual : before));
+}
+
+/** The format of {@link formatTime}, with three or six more decimals if the instant has them. Null outside the years 0 to 9999. */
+function formatInstant({ ms, ns }: Instant): string | null {
+  const text = formatTime(ms);
+  if (text === null || !/^\d/.test(text)) return null;
+  return ns === 0 ? text : `${text.slice(0, -1)}${String(ns).padStart(6, '0').replace(/000$/, '')}Z`;
+}
+
+/** A duration is a number of milliseconds. It is rounded to nanoseconds. */
+function addDuration([time, duration]: readonly Value[], budget: WorkBudget): Value {
+  budget.charge(2 * TIME_STEPS);
+  const instant = toInstant(time);
+  if (instant === undefined || !isNumeric(duration)) return null;
+  const ms = toInteger(duration, 'floor');
+  const fraction = add(duration, negate(ms));
+  if (typeof ms !== 'number' || fraction === undefined) return null;
+  const ns = instant.ns + Math.round(Number(numericText(fraction)) * NS_PER_MS);
+  return formatInstant({ ms: instant.ms + ms + Math.floor(ns / NS_PER_MS), ns: ns % NS_PER_MS });
+}
+
+function subtractTimes(times: readonly Value[], budget: WorkBudget): Value {
+  budget.charge(3 * TIME_STEPS);
+  const [end, start] = times.map(toInstant);
+  if (end === undefined || start === undefined) return null;
+  return end.ns === start.ns
+    ? end.ms - start.ms
+    : (add(end.ms - start.ms, parseNumeric(`${end.ns - start.ns}e-6`)) ?? null);
+}
+
+export const TIME_FUNCTIONS: FunctionTable = {
+  TIMESTAMPTZ: {
+    usage: 'text::timestamptz',
+    operands: [1, 1],
+    isOperator: true,
+    call: ([text], budget) => {
+      budget.charge(2 * TIME_STEPS);
+      const instant = toInstant(text);
+      // An offset can move an instant to a year that has no text in UTC.
+      return instant === undefined ? null : (formatInstant(instant) ?? text);
+    },
+  },
+  TIME_ADD: { usage: 'time + interval', operands: [2, 2], isOperator: true, call: addDuration },
+  TIME_DIFFERENCE: { usage: 'time - time', operands: [2, 2], isOperator: true, call: subtractTimes },
+  TIME: {
+    usage: 'TIME(milliseconds since 1970)',
+    operands: [1, 1],
+    call: ([ms], budget) => {
+      budget.charge(TIME_STEPS);
+      return formatTime(ms);
+    },
+  },
+  TIME_MS: {
+    usage: 'TIME_MS(time such as 2026-12-18T09:30:00Z)',
+    operands: [1, 1],
+    call: ([text], budget) => {
+      budget.charge(TIME_STEPS);
+      return parseTime(text);
+    },
+  },
+  DATE: {
+    usage: 'DATE(time[, zone])',
+    operands: [1, 2],
+    runtimeDependentFrom: 2,
+    constants: { 1: checkZone },
+    call: ([time, zone], budget) => {
+      const ms = readTime(time, budget);
+      return ms === undefined ? null : new Date(ms + findOffset(zone, ms, budget)).toISOString().slice(0, 10);
+    },
+  },
+  DATE_TRUNC: {
+    usage: 'DATE_TRUNC(unit, time[, zone])',
+    operands: [2, 3],
+    runtimeDependentFrom: 3,
+    constants: {
+      0: (unit) =>
+        UNITS.has(toUnit(unit)) ? undefined : `the unit is one of '${[...UNITS.keys()].join("', '")}'`,
+      2: checkZone,
+    },
+    call: truncate,
+  },
+};

@@ -1,0 +1,227 @@
+import { type Assignment, ATOMIC_ROWS_MAX, type Expression, findExpression, type OrderItem, type Step, stepsOfExpressions, UnnestVariable, withoutTimeCast } from '@holdfast/expression';
+import type { ChangeClauses, InsertStatement, JoinStatement, ParsedQuery, QueryBlock, SelectItem, SelectStatement, Statement, Syntax } from '../language/ast.ts';
+import type { Bindings, NamedField, PinnedBindings } from './bindings.ts';
+import { ExpressionBinder } from './expression-binder.ts';
+
+/** Most rows that `OFFSET` skips. Sums with page sizes stay safe integers. */
+const OFFSET_MAX = 2 ** 40;
+
+/** A statement with the types of its schemas and the values of one call. */
+export interface BoundStatement extends Pick<PinnedBindings, 'times'> {
+  readonly statement: Statement;
+  /** The fields that it reads or removes, also in its subqueries. */
+  readonly fields: readonly NamedField[];
+}
+
+/** @param block one of its subqueries, in place of the whole statement @throws QueryError, CostError */
+export function bindStatement(
+  query: ParsedQuery,
+  bindings: Bindings,
+  block: QueryBlock = query,
+): BoundStatement {
+  const expressions = new ExpressionBinder(query.text, bindings);
+  const statement = new StatementBinder(expressions).statement(block.statement);
+  for (const field of query.removed) expressions.bind(field);
+  expressions.build.finish();
+  return { statement, fields: expressions.fields.fields, times: [...expressions.fields.times] };
+}
+
+type Select<E = Expression> = SelectStatement<E> | JoinStatement<E>;
+
+class StatementBinder {
+  readonly #expressions: ExpressionBinder;
+
+  constructor(expressions: ExpressionBinder) {
+    this.#expressions = expressions;
+    expressions.bindSubquery = ({ statement }) => this.#select(statement).items?.[0].expression.type;
+  }
+
+  statement(statement: Statement<Syntax>): Statement {
+    switch (statement.kind) {
+      case 'select':
+      case 'join':
+        return this.#select(statement);
+      case 'insert':
+        return this.#insert(statement);
+      case 'update':
+        return {
+          ...statement,
+          assignments: this.#assignments(statement.assignments),
+          ...this.#changeClauses('UPDATE', statement),
+        };
+      case 'delete':
+        return { ...statement, ...this.#changeClauses('DELETE', statement) };
+    }
+  }
+
+  /** A SELECT has variables, aggregates and columns of its own. */
+  #select(select: Select<Syntax>): Select {
+    const expressions = this.#expressions;
+    const {
+      resultColumns,
+      build: { aggregates },
+    } = expressions;
+    expressions.resultColumns = undefined;
+    expressions.build.aggregates = 0;
+    const bound = expressions.fields.inScope((): Select => {
+      if (select.kind === 'join') {
+        const tables = select.tables.map((table) =>
+          table.kind === 'unnest' ? this.#unnest(table) : { ...table, on: this.#condition(table.on) },
+        );
+        return { kind: 'join', tables, items: this.#items(select.items), ...this.#selectClauses(select) };
+      }
+      const { keyspace, unnest, items } = select;
+      return {
+        kind: 'select',
+        keyspace,
+        unnest: unnest && this.#unnest(unnest),
+        items: items && this.#items(items),
+        ...this.#selectClauses(select),
+      };
+    });
+    expressions.resultColumns = resultColumns;
+    expressions.build.aggregates = aggregates;
+    return bound;
+  }
+
+  #unnest<Unnest extends { readonly array: Syntax }>(
+    unnest: Unnest,
+  ): Omit<Unnest, 'array'> & { readonly array: Expression } {
+    const { build, bind, fields } = this.#expressions;
+    const array = build.array('UNNEST', bind(unnest.array));
+    fields.declareElement(UnnestVariable.element, array);
+    return { ...unnest, array };
+  }
+
+  #selectClauses(select: Select<Syntax>): Omit<JoinStatement, 'kind' | 'tables' | 'items'> {
+    const expressions = this.#expressions;
+    const { distinct, items = [] } = select;
+    const distinctOn = select.distinctOn?.map((one) => this.#sortable(one, items));
+    const where = this.#condition(select.where);
+    const groupBy = select.groupBy.map((one) => this.#sortable(one, items));
+    if (
+      select.kind === 'join' ||
+      distinct ||
+      groupBy.length > 0 ||
+      select.having !== undefined ||
+      expressions.build.aggregates > 0
+    ) {
+      // A grouped field takes precedence over a column of its name.
+      const columns = items.filter(({ name }) => !groupBy.some((one) => isFieldNamed(one, name)));
+      expressions.resultColumns = new Map(
+        columns.map(({ name, expression }) => [name, expressions.bind(expression)]),
+      );
+    }
+    const having = this.#condition(select.having);
+    const orderBy = this.#order(select.orderBy, items);
+    const limit = select.limit && this.#count('LIMIT', select.limit);
+    const offset = this.#count('OFFSET', select.offset);
+    if (offset > OFFSET_MAX)
+      expressions.fail(select.offset.at, `OFFSET is ${offset}, the limit is ${OFFSET_MAX}`);
+    if (offset > 0 && orderBy.length === 0)
+      expressions.fail(
+        select.offset.at,
+        'OFFSET needs ORDER BY: without one, rows have no order to count in',
+      );
+    return { distinct, distinctOn, where, groupBy, having, orderBy, limit, offset };
+  }
+
+  #insert(insert: InsertStatement<Syntax>): InsertStatement {
+    const { keyspace, source, onConflict, returning } = insert;
+    // The query is bound again when it runs. This finds its mistakes and its types.
+    if (source !== undefined) this.statement(source.query.statement);
+    this.#expressions.fields.declareExcluded(keyspace);
+    return {
+      ...insert,
+      rows: insert.rows.map(({ key, assignments }) => ({
+        key: this.#expressions.bind(key),
+        assignments: this.#assignments(assignments),
+      })),
+      onConflict:
+        typeof onConflict === 'string'
+          ? onConflict
+          : {
+              ...onConflict,
+              assignments: this.#assignments(onConflict.assignments),
+              where: this.#condition(onConflict.where),
+            },
+      returning: returning && this.#items(returning),
+    };
+  }
+
+  #changeClauses(verb: string, clauses: ChangeClauses<Syntax>): ChangeClauses {
+    const where = this.#expressions.condition(clauses.where);
+    const orderBy = this.#order(clauses.orderBy, []);
+    const limit = clauses.limit && this.#count('LIMIT', clauses.limit);
+    if (clauses.limit !== undefined && Number(limit) > ATOMIC_ROWS_MAX)
+      this.#expressions.fail(
+        clauses.limit.at,
+        `${verb} with LIMIT is one transaction, of at most ${ATOMIC_ROWS_MAX} rows`,
+      );
+    const returning = clauses.returning && this.#items(clauses.returning);
+    if (returning !== undefined) this.#refuseAliases(orderBy, returning);
+    return { where, orderBy, limit, returning };
+  }
+
+  /** In a SELECT, such a name would be the column. Here it would be a field that the rows lack, and they would stay in key order. */
+  #refuseAliases(orderBy: readonly OrderItem[], returning: readonly SelectItem[]): void {
+    const aliases = new Set<Step>(
+      returning.flatMap(({ name, expression }) =>
+        isFieldNamed(withoutTimeCast(expression), name) ? [] : name,
+      ),
+    );
+    // This bounds the walks through the expressions.
+    stepsOfExpressions(orderBy.map(({ expression }) => expression));
+    for (const { expression } of orderBy) {
+      const found = findExpression(expression, (part) => part.kind === 'path' && aliases.has(part.path[0]));
+      if (found?.kind === 'path')
+        this.#expressions.fail(
+          found.at,
+          `ORDER BY sorts the rows before the change, and cannot use the column ${found.path[0]} of RETURNING: repeat its expression, or give the column another name`,
+        );
+    }
+  }
+
+  #order(
+    orderBy: readonly OrderItem<Syntax>[],
+    columns: readonly SelectItem<Syntax>[],
+  ): readonly OrderItem[] {
+    return orderBy.map((item) => ({ ...item, expression: this.#sortable(item.expression, columns) }));
+  }
+
+  /** A constant, such as a name in single quotes, is a mistake unless it is a column of the result. */
+  #sortable(syntax: Syntax, columns: readonly SelectItem<Syntax>[]): Expression {
+    const bound = this.#expressions.bind(syntax);
+    if (bound.kind === 'literal' && !columns.some(({ expression }) => expression === syntax))
+      this.#expressions.fail(bound.at, 'a constant is the same for every row: name a field or a column');
+    return bound;
+  }
+
+  #items(items: readonly SelectItem<Syntax>[]): readonly SelectItem[] {
+    return items.map(({ name, expression }) => ({ name, expression: this.#expressions.bind(expression) }));
+  }
+
+  #assignments(assignments: readonly Assignment<Syntax>[]): readonly Assignment[] {
+    return assignments.map(({ path, value }) => ({ path, value: this.#expressions.bind(value) }));
+  }
+
+  #condition(syntax: Syntax | undefined): Expression | undefined {
+    return syntax && this.#expressions.condition(syntax);
+  }
+
+  #count(word: string, syntax: Syntax): number {
+    const value = this.#expressions.constant(syntax, 'a whole number');
+    return typeof value === 'number' && value >= 0
+      ? value
+      : this.#expressions.fail(syntax.at, `${word} takes a whole number from 0`);
+  }
+}
+
+function isFieldNamed(expression: Expression, name: string): boolean {
+  return (
+    expression.kind === 'path' &&
+    expression.table === undefined &&
+    expression.path.length === 1 &&
+    expression.path[0] === name
+  );
+}

@@ -1,0 +1,261 @@
+import { type Expression, type ExpressionType, isNumeric, JsonText, literal, type Step, type Value } from '@holdfast/expression';
+import type { Subquery, Syntax } from '../language/ast.ts';
+import { QueryError } from '../language/query-error.ts';
+import type { Bindings } from './bindings.ts';
+import { ExpressionBuilder, isConstant, type SubqueryResult } from './expression-builder.ts';
+import { FieldBinder } from './field-binder.ts';
+import { type Fail, findCommonType, findResultType, negated, withType } from './type-rules.ts';
+
+const JSON_NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d{1,3})?$/;
+
+/** Maximum length of all parameters, in characters. Each use in the statement counts, because it is compiled separately. */
+const INSERTED_CHARS_MAX = 4 * 1024 * 1024;
+
+type Of<Kind> = Syntax & { readonly kind: Kind };
+
+/**
+ * Turns the syntax of the expressions of one statement or condition into typed expressions, for one call. The leaves get their types
+ * first, so no constant is folded before its type is known. Its methods throw `QueryError` and `CostError`.
+ */
+export class ExpressionBinder {
+  readonly fail: Fail;
+  readonly build: ExpressionBuilder;
+  readonly fields: FieldBinder;
+  /** Binds a subquery, and returns the type of its first column. */
+  bindSubquery: ((subquery: Subquery) => ExpressionType | undefined) | undefined;
+  /** In HAVING and ORDER BY of groups and joins: the columns of the result, by their names. The planner substitutes them. */
+  resultColumns: ReadonlyMap<Step, Expression> | undefined;
+  readonly #bindings: Bindings;
+  /** The names of columns, and `CASE x WHEN`, refer to one expression several times. */
+  readonly #bound = new Map<Syntax, Expression>();
+  #insertedChars = 0;
+
+  /** @param keyspace for a condition that stands alone */
+  constructor(text: string, bindings: Bindings, keyspace?: string) {
+    this.fail = (at, reason) => {
+      throw new QueryError(text, at, reason);
+    };
+    this.#bindings = bindings;
+    this.build = new ExpressionBuilder(this.fail, bindings.types !== undefined);
+    this.fields = new FieldBinder(bindings.types, this.fail, keyspace);
+  }
+
+  readonly bind = (syntax: Syntax): Expression => {
+    let expression = this.#bound.get(syntax);
+    if (expression === undefined) this.#bound.set(syntax, (expression = this.#bind(syntax)));
+    return expression;
+  };
+
+  condition(syntax: Syntax): Expression {
+    return this.build.truth(this.bind(syntax));
+  }
+
+  /** The value of a literal or a parameter. */
+  constant(syntax: Syntax, expected: string): Value {
+    const expression = this.bind(syntax);
+    return expression.kind === 'literal'
+      ? expression.value
+      : this.fail(syntax.at, `expected ${expected}: a literal or a parameter`);
+  }
+
+  #bind(syntax: Syntax): Expression {
+    const { at } = syntax;
+    const { build, bind } = this;
+    switch (syntax.kind) {
+      case 'literal':
+        return syntax;
+      case 'parameter':
+        return this.#parameter(syntax);
+      case 'spelled':
+        return this.#spelled(syntax);
+      case 'column':
+        return this.fields.reference(syntax);
+      case 'path':
+        return this.#path(syntax);
+      case 'variable':
+        return this.fields.variable(syntax);
+      case 'member':
+        return this.fields.member(bind(syntax.operand), syntax.steps);
+      case 'and':
+      case 'or': {
+        const mark = build.mark();
+        return build.logical(syntax.kind, at, syntax.operands.map(bind), mark);
+      }
+      case 'not':
+        return build.not(at, bind(syntax.operand));
+      case 'negate':
+        return negated(at, bind(syntax.operand));
+      case 'arithmetic':
+        return build.arithmetic(syntax.operator, at, bind(syntax.left), bind(syntax.right));
+      case 'comparison':
+        return this.#comparison(syntax);
+      case 'row':
+        return this.fail(
+          at,
+          'a row such as (a, b) can only be compared with another row; an array is [a, b]',
+        );
+      case 'between':
+        return build.between(at, [syntax.operand, syntax.low, syntax.high].map(bind));
+      case 'isNull':
+        return build.isNull(at, bind(syntax.operand), syntax.missing);
+      case 'in':
+        return build.inList(at, bind(syntax.operand), syntax.items.map(bind));
+      case 'element':
+        return this.#element(syntax);
+      case 'quantifier':
+        return this.#quantifier(syntax);
+      case 'quantifiedComparison': {
+        const { operator, left, word, array, variable } = syntax;
+        return build.quantifiedComparison(operator, bind(left), build.array(word, bind(array)), {
+          at,
+          isEvery: word === 'ALL',
+          variable,
+        });
+      }
+      case 'like':
+        return this.#like(syntax);
+      case 'case':
+        return this.#case(at, syntax.operands);
+      case 'cast':
+        return build.cast(at, bind(syntax.operand), syntax.target);
+      case 'call':
+        return this.#call(syntax);
+      case 'aggregate':
+        return this.#aggregate(syntax);
+      case 'subquery':
+        return build[syntax.use === 'values' ? 'subqueryArray' : 'subqueryValue'](at, this.#subquery(syntax));
+    }
+  }
+
+  #parameter({ at, number }: Of<'parameter'>): Expression {
+    const { parameters } = this.#bindings;
+    if (number > parameters.length)
+      this.fail(at, `there is no parameter $${number}: parameters given: ${parameters.length}`);
+    const { value } = parameters[number - 1];
+    this.#insertedChars +=
+      typeof value === 'string' ? value.length : value instanceof JsonText ? value.text.length : 0;
+    if (this.#insertedChars > INSERTED_CHARS_MAX)
+      this.fail(
+        at,
+        `parameters have more than ${INSERTED_CHARS_MAX} characters where they stand: use $${number} less often`,
+      );
+    return literal(at, value);
+  }
+
+  #spelled({ operand, tokens }: Of<'spelled'>): Expression {
+    const expression = this.bind(operand);
+    if (expression.kind !== 'literal' || !isNumeric(expression.value)) return expression;
+    const spelling = tokens
+      .map(({ kind, text }) =>
+        kind === 'parameter' ? this.#bindings.parameters[Number(text) - 1].text.trim() : text,
+      )
+      .join('');
+    return JSON_NUMBER.test(spelling) ? literal(expression.at, new JsonText(spelling)) : expression;
+  }
+
+  #path(syntax: Of<'path'>): Expression {
+    const { at, path, table } = syntax;
+    const column = table === undefined && path.length === 1 ? this.resultColumns?.get(path[0]) : undefined;
+    return column === undefined
+      ? this.fields.reference(syntax)
+      : withType({ kind: 'path', path, at }, column.type);
+  }
+
+  #comparison({ at, operator, left, right }: Of<'comparison'>): Expression {
+    const { build, bind } = this;
+    return left.kind === 'row' && right.kind === 'row'
+      ? build.rowComparison(operator, at, left.operands.map(bind), right.operands.map(bind))
+      : build.comparison(operator, at, bind(left), bind(right));
+  }
+
+  #element({ at, operand, array }: Of<'element'>): Expression {
+    return array.kind === 'subquery' && array.use === 'values'
+      ? this.build.inSubquery(at, this.bind(operand), this.#subquery(array))
+      : this.build.inArray(at, this.bind(operand), this.bind(array));
+  }
+
+  #quantifier(syntax: Of<'quantifier'>): Expression {
+    const { at, word, variable, name } = syntax;
+    const array = this.build.array(word, this.bind(syntax.array));
+    const condition = this.fields.inScope(() => {
+      this.fields.declareElement(variable, array);
+      return this.condition(syntax.condition);
+    });
+    return { kind: 'quantifier', at, isEvery: word === 'EVERY', variable, name, array, condition };
+  }
+
+  #like(syntax: Of<'like'>): Expression {
+    const { at, ignoresCase } = syntax;
+    const [operand, pattern] = [syntax.operand, syntax.pattern].map(this.bind);
+    const escape = this.constant(syntax.escape, 'one character');
+    if (typeof escape !== 'string' || escape.length > 2 || Array.from(escape).length !== 1)
+      this.fail(syntax.escape.at, 'ESCAPE takes one character');
+    if (ignoresCase && escape.toLowerCase() !== escape.toUpperCase())
+      this.fail(syntax.escape.at, 'the ESCAPE of ILIKE cannot be a letter');
+    const like = this.build.like(at, operand, pattern, escape);
+    const fold = (text: Expression): Expression => this.build.call('CASEFOLD', text.at, [text]);
+    return ignoresCase ? this.build.like(at, fold(operand), fold(pattern), escape) : like;
+  }
+
+  /** Branches that a constant condition rules out are left out, so that they can have a parameter that is null. Their types still count. */
+  #case(at: number, written: readonly Syntax[]): Expression {
+    const { build } = this;
+    const operands: Expression[] = [];
+    const results: Expression[] = [];
+    let isDecided = false;
+    for (let i = 0; i < written.length; i += 2) {
+      const mark = build.mark();
+      const conditions = i + 1 < written.length ? [this.condition(written[i])] : [];
+      const result = this.bind(written[i + conditions.length]);
+      results.push(result);
+      const isSkipped: boolean = isDecided || conditions.some((one) => isConstant(one, false));
+      if (!isSkipped || !build.discard(mark)) operands.push(...conditions, result);
+      isDecided ||= conditions.some((one) => isConstant(one, true));
+    }
+    return this.fields.inherit(build.case(at, operands, findCommonType(results)), results);
+  }
+
+  #call({ at, name, operands: written }: Of<'call'>): Expression {
+    const { build } = this;
+    const operands = written.map(this.bind);
+    if (name === 'NOW' || name === 'NOW_MS') {
+      if (operands.length > 0) this.fail(at, `${name} takes no value`);
+      const { nowMs } = this.#bindings;
+      const ms: Expression = nowMs === undefined ? { kind: 'now', at } : literal(at, nowMs);
+      return name === 'NOW' ? build.call('TIME', at, [ms]) : ms;
+    }
+    if (name !== 'NULLIF')
+      return this.fields.inherit(build.call(name, at, operands), name === 'COALESCE' ? operands : []);
+    if (operands.length !== 2) this.fail(at, `NULLIF has ${operands.length} operands: NULLIF(value, other)`);
+    const [left, right] = operands;
+    const mark = build.mark();
+    const isEqual = build.comparison('=', at, left, right);
+    // Here, a comparison with NULL is no mistake.
+    build.discard(mark);
+    return build.case(at, [isEqual, literal(at, null), left], left.type);
+  }
+
+  #aggregate({ at, name, distinct, operand: written, filter }: Of<'aggregate'>): Expression {
+    const { resultColumns } = this;
+    this.resultColumns = undefined;
+    this.build.aggregates++;
+    const value = written && this.bind(written);
+    // Aggregates ignore NULL, which is the result for the rows that the filter rejects.
+    const operand = filter
+      ? this.build.case(at, [this.condition(filter), value ?? literal(at, true)], value?.type)
+      : value;
+    this.resultColumns = resultColumns;
+    return withType(
+      { kind: 'aggregate', at, name, distinct, operand },
+      operand && findResultType(name, [operand]),
+    );
+  }
+
+  #subquery(subquery: Subquery): SubqueryResult {
+    const type = this.bindSubquery?.(subquery);
+    return {
+      values: this.#bindings.results?.get(subquery),
+      type: subquery.use === 'exists' ? undefined : type,
+    };
+  }
+}

@@ -1,0 +1,138 @@
+import type { Pacing } from '@holdfast/expression';
+import { EMPTY_BYTES } from '@holdfast/io';
+import { Consistency, KEY_BYTES_MAX, userKeyspace } from '@holdfast/wire';
+import { bindStatement, type BoundStatement } from '../bind/bind-statement.ts';
+import { type Bindings, findUnusedParameter, PARAMETERS_MAX, parseParameters, type PinnedBindings, toPinnedTypes } from '../bind/bindings.ts';
+import { findFieldError, NO_SCHEMA, type SchemaLookup, toFieldTypes } from '../bind/schema-catalog.ts';
+import type { ParsedQuery, QueryBlock, Statement } from '../language/ast.ts';
+import { parseQuery } from '../language/parse-query.ts';
+import { QueryError } from '../language/query-error.ts';
+import { QUERY_CHARS_MAX, TEXT_STEPS } from '../language/token-stream.ts';
+import { remainingMs, type RequestScope } from './keyspace-reader.ts';
+import type { GrantedRows, StatementRequest } from './statement.ts';
+
+/** Steps to parse one character of a parameter. */
+const PARAMETER_STEPS = 2;
+
+/** A statement with the rights, the parameters, the time and the types of one request. */
+export interface PreparedStatement {
+  readonly parsed: ParsedQuery;
+  readonly parameters: Bindings['parameters'];
+  readonly pinned: PinnedBindings;
+  /** Its subqueries have not run. */
+  readonly statement: Statement;
+  /** The rows that exist for the caller, by the names of the keyspaces. */
+  readonly granted: ReadonlyMap<string, GrantedRows>;
+}
+
+type ParsedRequest = Omit<PreparedStatement, 'pinned' | 'statement'>;
+
+export function toBindings({
+  parameters,
+  pinned,
+}: Pick<PreparedStatement, 'parameters' | 'pinned'>): Bindings {
+  return { parameters, nowMs: pinned.nowMs, types: toPinnedTypes(pinned.times) };
+}
+
+/** The rights are checked here, so that no error of the binder reveals a schema to others. @throws HoldfastError, QueryError, QueryRequestError */
+export async function parseRequest(
+  { text, parameters: texts, permit }: StatementRequest,
+  pacing: Pacing,
+): Promise<ParsedRequest> {
+  if (text.length > QUERY_CHARS_MAX || texts.length > PARAMETERS_MAX)
+    throw new QueryError(
+      text,
+      undefined,
+      `a statement has at most ${QUERY_CHARS_MAX} characters and ${PARAMETERS_MAX} parameters`,
+    );
+  const chars = texts.reduce((sum, { length }) => sum + length, 0);
+  // The caller has just parsed the parameters, so long ones are parsed in a turn of their own.
+  pacing.charge(PARAMETER_STEPS * chars);
+  if (pacing.isOver) await pacing.wait();
+  pacing.charge(chars + TEXT_STEPS * text.length);
+  const parameters = parseParameters(texts);
+  const parsed = parseQuery(text);
+  const unused = findUnusedParameter(parsed, texts.length);
+  if (unused !== undefined)
+    throw new QueryError(
+      text,
+      undefined,
+      `the statement does not use the parameter $${unused}; inside quotes or a comment, $${unused} is only text`,
+    );
+  const { kind } = parsed.statement;
+  const granted = parsed.keyspaces.map((keyspace, i): [string, GrantedRows] => [
+    keyspace,
+    permit?.(keyspace, i > 0 || kind === 'join' ? 'select' : kind) ?? {
+      keyspace: userKeyspace(keyspace),
+      keys: undefined,
+    },
+  ]);
+  return { parsed, parameters, granted: new Map(granted) };
+}
+
+/** Binds a statement as an earlier request has. @throws QueryError, CostError */
+export async function bindPinned(
+  request: ParsedRequest,
+  { nowMs, times }: PinnedBindings,
+  pacing: Pacing,
+): Promise<PreparedStatement> {
+  const prepared = { ...request, pinned: { nowMs, times } };
+  return {
+    ...prepared,
+    statement: (await bindPaced(request.parsed, toBindings(prepared), pacing)).statement,
+  };
+}
+
+/** Binds a statement with the current time and schemas. @throws HoldfastError, QueryError, CostError */
+export async function bindCurrent(
+  request: ParsedRequest,
+  scope: RequestScope,
+  pacing: Pacing,
+  isLatest = false,
+): Promise<PreparedStatement> {
+  const { parsed, parameters } = request;
+  const schemaOf = await readSchemas(request, scope, isLatest);
+  const nowMs = scope.clock.wallMs();
+  const { statement, fields, times } = await bindPaced(
+    parsed,
+    { parameters, nowMs, types: toFieldTypes(schemaOf) },
+    pacing,
+  );
+  // An earlier revision can have rows of an earlier schema.
+  const isHistorical = (scope.request.revision ?? 0) !== 0 && scope.transaction === undefined;
+  const error = isHistorical ? undefined : findFieldError(parsed.text, fields, schemaOf);
+  if (error === undefined) return { ...request, statement, pinned: { nowMs, times } };
+  if (isLatest) throw error;
+  return bindCurrent(request, scope, pacing, true);
+}
+
+async function readSchemas(
+  { parsed, granted }: ParsedRequest,
+  scope: RequestScope,
+  isLatest: boolean,
+): Promise<SchemaLookup> {
+  const { kind } = parsed.statement;
+  const consistency = kind === 'select' || kind === 'join' ? scope.request.consistency : Consistency.strong;
+  const schemas = await Promise.all(
+    Array.from(granted.values(), async ({ keyspace, keys }) => {
+      const key = keys?.at(0)?.start.subarray(0, KEY_BYTES_MAX) ?? EMPTY_BYTES;
+      return scope.schemas?.get({ keyspace, key, consistency, isLatest, deadlineMs: remainingMs(scope) });
+    }),
+  );
+  return (keyspace) => schemas[parsed.keyspaces.indexOf(keyspace)] ?? NO_SCHEMA;
+}
+
+/** Binding cannot pause, so it gets a turn of its own after other long work. @throws QueryError, CostError */
+export async function bindPaced(
+  parsed: ParsedQuery,
+  bindings: Bindings,
+  pacing: Pacing,
+  block?: QueryBlock,
+): Promise<BoundStatement> {
+  if (pacing.isOver) await pacing.wait();
+  const values = [...bindings.parameters, ...(bindings.results?.values() ?? [])];
+  pacing.charge(values.reduce((sum, { text }) => sum + text.length, TEXT_STEPS * parsed.text.length));
+  const bound = bindStatement(parsed, bindings, block);
+  if (pacing.isOver) await pacing.wait();
+  return bound;
+}

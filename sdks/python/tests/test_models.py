@@ -59,6 +59,18 @@ def test_aliases_sets_and_a_field_named_value_survive(store: tuple[Client, str])
         db.keyspace(name).set("b", stored | {"rates": ["1.5"]})
 
 
+def test_a_field_named_key_gets_the_key_unless_the_document_has_it(store: tuple[Client, str]) -> None:
+    class Setting(BaseModel):
+        key: str
+        value: int
+
+    db, name = store
+    db.keyspace(name).set("a", {"key": "theme", "value": 1})
+    db.keyspace(name).set("b", {"value": 2})
+    rows = db.query(f"SELECT * FROM {name}", model=Setting).all()
+    assert rows == [Setting(key="theme", value=1), Setting(key="b", value=2)]
+
+
 def test_a_secret_is_not_stored_as_asterisks(store: tuple[Client, str]) -> None:
     db, name = store
     with pytest.raises(HoldfastError, match="give its field a serializer"):

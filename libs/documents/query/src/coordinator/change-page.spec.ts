@@ -11,7 +11,7 @@ it('scans each row once, also when the response names it as failed', async () =>
     planned: { assignments: [] },
     permitWrite: () => false,
   } as unknown as ChangingStatement;
-  const rows = ['a', 'b'].map((key) => JSON.stringify({ key, revision: 1, value: {} }));
+  const rows = ['a', 'b'].map((key) => JSON.stringify({ _key: key, _revision: 1, _value: {} }));
   const { changes } = await changePage(statement, rows);
   expect(changes.failures).toMatchObject([
     { key: 'a', code: 'HF_FORBIDDEN' },

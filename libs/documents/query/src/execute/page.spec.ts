@@ -21,7 +21,7 @@ async function pageOf(text: string, source: MemorySource, from: Partial<PageRequ
     ...from,
   };
   const page = await new SelectRunner(plan).run(source, source.environment, request);
-  return { ...page, keys: page.rows.map((row) => row.text.slice(8, 11)) };
+  return { ...page, keys: page.rows.map((row) => (JSON.parse(row.text) as { _key: string })._key) };
 }
 
 it('returns rows without ORDER BY in key order, so that another path can continue a page', async () => {

@@ -27,7 +27,7 @@ it('conditions have the same results and steps in every release', () => {
     [
       "true 4106",
       "false 1872",
-      "true 5421",
+      "true 5489",
       "true 2027",
       "true 10139",
       "true 5898",

@@ -60,7 +60,7 @@ it('changes nothing if the query is invalid or has unusable rows', () =>
       ["(_key) SELECT 'same' FROM users LIMIT 2", 'HF_QUERY_INVALID', 'the key "same" twice'],
       ['(_key) SELECT n FROM users LIMIT 2', 'HF_QUERY_INVALID', 'a key is a string'],
       ['(_key, a) SELECT _key FROM users', 'HF_QUERY_INVALID', '1 values for 2 columns'],
-      ['(_key) SELECT _key FORM users', 'HF_QUERY_INVALID', 'column 35'],
+      ['(_key) SELECT _key FORM users', 'HF_QUERY_INVALID', 'column 37'],
       ['SELECT _key, absent FROM users LIMIT 1', 'HF_QUERY_INVALID', '_value cannot be set'],
     ])
       await expect(client.query(`INSERT INTO copy ${rest}`).all(), rest).rejects.toMatchObject({

@@ -119,12 +119,27 @@ it.each([
   'items.0',
   '_value',
   '_key',
-  'KEY',
-  'Value.email',
+  '_KEY',
+  '_Value.email',
   'default.email',
 ])('rejects an index on %s, which is not a field', async (field) => {
   const created = client.indexes.create('default', 'wrong', [field], { unique: true });
   expect(await failure(created)).toMatchObject({ code: 'HF_INDEX_INVALID' });
+});
+
+it.each([
+  ['key', 'key'],
+  ['value', 'value'],
+  ['_value._key', '_key'],
+])('a unique index on %s covers the field %s', async (path, field) => {
+  const name = `named_${field}`;
+  await within(client.keyspaces.create(name));
+  await createIndex(name, 'by_field', path, true);
+  const rows = client.keyspace(name, json<unknown>());
+  await within(rows.set('a', { [field]: 'x' }));
+  expect(await failure(rows.set('b', { [field]: 'x' }))).toMatchObject({ code: 'HF_NOT_UNIQUE' });
+  const found = client.query(`SELECT _key FROM ${name} WHERE _value.${field} = 'x'`);
+  expect(await within(found.all())).toEqual([{ _key: 'a' }]);
 });
 
 it('cursors continue between values that an index truncates', async () => {

@@ -43,7 +43,7 @@ def check_numbers(rows: list[dict[str, Any]]) -> None:
 
 
 def _subject(row: dict[str, Any]) -> str:
-    return f"the row {row['key']!r}" if "key" in row else "a row"
+    return f"the row {row['_key']!r}" if "_key" in row else "a row"
 
 
 class Query(Generic[T]):

@@ -278,7 +278,7 @@ function parseRow(text: string, bigint: boolean): unknown {
   try {
     return parseExactJson(text, bigint);
   } catch (cause) {
-    const { key } = JSON.parse(text) as { readonly key?: unknown };
+    const { _key: key } = JSON.parse(text) as { readonly _key?: unknown };
     const place = typeof key === 'string' ? `the row of the key ${JSON.stringify(key)}` : 'a row';
     const detail = `${place} cannot be read: ${asError(cause).message}${bigint ? '' : '; see the option bigint'}`;
     throw new HoldfastError('HF_BAD_REQUEST', { detail, cause });

@@ -48,7 +48,8 @@ def assign(ticket: str, agent: str) -> int:
 
 
 def close(ticket: str) -> int:
-    return 204 if db.execute("UPDATE tickets SET status = 'closed' WHERE _key = $1", [ticket]).changed else 404
+    result = db.execute("UPDATE tickets SET status = 'closed' WHERE _key = $1", [ticket])
+    return 204 if result.changed else 404
 
 
 class Handler(BaseHTTPRequestHandler):

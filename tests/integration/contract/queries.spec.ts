@@ -208,7 +208,7 @@ describe('a query', () => {
   it('returns the position of a syntax error', async () => {
     expect(await query('SELECT _key FORM people')).toMatchObject({
       code: 'HF_QUERY_INVALID',
-      detail: expect.stringContaining('line 1, column 12') as string,
+      detail: expect.stringContaining('line 1, column 13') as string,
     });
     expect(await query('SELECT _key FROM nowhere')).toMatchObject({ code: 'HF_KEYSPACE_NOT_FOUND' });
   });

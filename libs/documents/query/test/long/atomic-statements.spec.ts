@@ -116,11 +116,11 @@ describe('INSERT', () => {
     await within(client.keyspaces.create('expiring', { defaultTtlMs: 600_000 }));
     const upsert = "INSERT INTO expiring (_key, n) VALUES ('a', 1) ON CONFLICT DO UPDATE SET n = n + 1";
     await change(upsert);
-    const [{ expires_at }] = await all('SELECT _expires_at FROM expiring');
-    expect(expires_at).toBeTypeOf('string');
+    const [{ _expires_at }] = await all('SELECT _expires_at FROM expiring');
+    expect(_expires_at).toBeTypeOf('string');
     await cluster.pass(1_000);
     await change(upsert);
-    expect(await all('SELECT n, _expires_at FROM expiring')).toEqual([{ n: 2, expires_at }]);
+    expect(await all('SELECT n, _expires_at FROM expiring')).toEqual([{ n: 2, _expires_at }]);
   });
 
   it('answers the same for every key that the caller cannot write', async () => {

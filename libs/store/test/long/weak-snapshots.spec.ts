@@ -68,7 +68,7 @@ it.each([
         seen.push([scan.revision, reverse ? values.toReversed() : values]);
         const query = bank.client.query<{ _value: number }>('SELECT _value FROM "default"', [], level);
         const rows = await query.all();
-        seen.push([query._revision, rows.map(({ _value }) => _value)]);
+        seen.push([query.revision, rows.map(({ _value }) => _value)]);
         if (isOver) return;
       }
     };

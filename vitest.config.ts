@@ -70,7 +70,11 @@ export default defineConfig({
       project('layering', [inTests('architecture')]),
       project('integration', inFolder('integration')),
       project('long-unit', [inPackages('long')], [], slow),
-      project('long-integration', [inTests('long')], [], slow),
+      project('long-integration', [inTests('long')], [inTests('long/upgrade')], slow),
+      project('next-version', [inTests('long/upgrade')], [], {
+        ...slow,
+        execArgv: ['--import', './tests/framework/load-next-version.ts'],
+      }),
       project('e2e', inFolder('e2e'), [], { ...oneByOne, ...slow }),
       project('release-tests', inFolder('release'), [], slow),
     ],

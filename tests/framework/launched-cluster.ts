@@ -38,8 +38,6 @@ export interface LaunchOptions {
   readonly gatewaySettings?: Settings;
   /** The build that the processes run. */
   readonly build?: string;
-  /** That build is one of an earlier version. */
-  readonly isEarlier?: boolean;
 }
 
 /** A real cluster of real processes on free ports and in a directory of its own, both gone at the end. */
@@ -52,7 +50,7 @@ export class LaunchedCluster extends ProcessCluster implements GatewayCluster {
   readonly #unprepare: (() => void) | undefined;
 
   static async start(options: LaunchOptions = {}): Promise<LaunchedCluster> {
-    const { prepare, gatewaySettings, build = BUNDLES, isEarlier = false, isSingle = false } = options;
+    const { prepare, gatewaySettings, build = BUNDLES, isSingle = false } = options;
     const ports = await freeClusterPorts();
     const directory = mkdtempSync(join(tmpdir(), 'holdfast-test-'));
     const unprepare = prepare?.(directory);
@@ -63,8 +61,7 @@ export class LaunchedCluster extends ProcessCluster implements GatewayCluster {
       ports: isSingle ? { ...ports, nodes: ports.nodes.slice(0, 1) } : ports,
       isSingle,
       gatewaySettings,
-      // Earlier builds do not know the setting, and have these ranges by default.
-      nodeSettings: isEarlier ? {} : SEVERAL_RANGES,
+      nodeSettings: SEVERAL_RANGES,
       onLine: (name, line) => lines.push(`${name} | ${line}`),
       onEnd: (name, ending) => lines.push(`${name} | ended: ${describeEnding(ending)}`),
     });

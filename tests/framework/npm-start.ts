@@ -46,6 +46,22 @@ export interface Status {
   readonly ranges: readonly { readonly id: number; readonly leader: number | null }[];
 }
 
+/** The variables that give `npm start` free ports, also for a fourth node. */
+export async function freePortSettings(): Promise<Record<string, string>> {
+  const { gateway, admin, nodes } = await freeClusterPorts();
+  const [tcp, http] = await freePorts(2);
+  return {
+    HOLDFAST_GATEWAY_PORT: String(gateway),
+    HOLDFAST_ADMIN_PORT: String(admin),
+    ...Object.fromEntries(
+      [...nodes, { id: 4, tcp, http }].flatMap(({ id, tcp, http }) => [
+        [`HOLDFAST_NODE_${id}_PORT`, String(tcp)],
+        [`HOLDFAST_NODE_${id}_HTTP_PORT`, String(http)],
+      ]),
+    ),
+  };
+}
+
 /** What `npm start` runs, on free ports and in a directory of its own. */
 export class NpmStart implements AsyncDisposable {
   readonly directory: string = mkdtempSync(join(tmpdir(), 'holdfast-start-'));
@@ -60,18 +76,7 @@ export class NpmStart implements AsyncDisposable {
 
   /** Starts a cluster and waits until it is ready. */
   static async ready(): Promise<NpmStart> {
-    const { gateway, admin, nodes } = await freeClusterPorts();
-    const [tcp, http] = await freePorts(2);
-    const started = new NpmStart({
-      HOLDFAST_GATEWAY_PORT: String(gateway),
-      HOLDFAST_ADMIN_PORT: String(admin),
-      ...Object.fromEntries(
-        [...nodes, { id: 4, tcp, http }].flatMap(({ id, tcp, http }) => [
-          [`HOLDFAST_NODE_${id}_PORT`, String(tcp)],
-          [`HOLDFAST_NODE_${id}_HTTP_PORT`, String(http)],
-        ]),
-      ),
-    });
+    const started = new NpmStart(await freePortSettings());
     await started.script.says('Holdfast is ready');
     return started;
   }

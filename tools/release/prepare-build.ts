@@ -1,13 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import {
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 
 const ROOT = dirname(dirname(import.meta.dirname));
@@ -33,15 +25,15 @@ export function obstacleTo(source: string): string | undefined {
  * @param source an archive of the package `holdfast` (`npm run release`), or whatever git takes for a commit
  */
 export function prepareBuild(source: string): string {
-  return isArchive(source) ? unpacked(resolve(source)) : bundled(source, false);
+  return isArchive(source) ? unpacked(resolve(source)) : bundled(source);
 }
 
-/**
- * A simulated next release: the last commit with a protocol version that is one higher, and the same formats under that
- * number. An upgrade to it negotiates and finalizes like a real one.
- */
+/** The servers of this checkout as a next release: see `tools/bundle/next-version.ts`. */
 export function buildNextVersion(): string {
-  return bundled('HEAD', true);
+  execFileSync(process.execPath, [join(ROOT, 'tools', 'bundle', 'bundle.mjs'), '--next-version'], {
+    stdio: 'inherit',
+  });
+  return join(ROOT, '.holdfast', 'servers-next');
 }
 
 function isArchive(source: string): boolean {
@@ -56,9 +48,9 @@ function unpacked(archive: string): string {
   return join(directory, 'package');
 }
 
-function bundled(commit: string, isNextVersion: boolean): string {
+function bundled(commit: string): string {
   const revision = git('rev-parse', '--verify', '--end-of-options', `${commit}^{commit}`);
-  const tree = join(BUILDS, revision.slice(0, 12) + (isNextVersion ? '-next' : ''));
+  const tree = join(BUILDS, revision.slice(0, 12));
   const servers = join(tree, SERVERS);
   // The last file that the bundler's script copies.
   if (existsSync(join(servers, 'LICENSE'))) return servers;
@@ -68,19 +60,9 @@ function bundled(commit: string, isNextVersion: boolean): string {
   git('archive', '--output', archive, revision);
   execFileSync('tar', ['-xf', archive, '-C', tree]);
   rmSync(archive);
-  if (isNextVersion) raiseVersion(join(tree, 'libs', 'base', 'wire', 'src', 'version.ts'));
   linkDependencies(tree);
   execFileSync(process.execPath, [join('..', 'prepack.ts')], { cwd: servers, stdio: 'inherit' });
   return servers;
-}
-
-function raiseVersion(file: string): void {
-  const source = readFileSync(file, 'utf8');
-  const raised = source.replace(/(?<=const PROTOCOL_VERSION_MAX\b.* = )\d+/, (max) =>
-    String(Number(max) + 1),
-  );
-  if (raised === source) throw new Error(`${file} does not define PROTOCOL_VERSION_MAX`);
-  writeFileSync(file, raised);
 }
 
 /** The installed packages of this tree, and the libraries of the other one. */

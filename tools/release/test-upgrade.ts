@@ -1,7 +1,7 @@
 /**
  * `npm run release -- test-upgrade <commit, or holdfast-*.tgz of a release>`: a cluster of that build becomes one of
- * the last commit under load, returns, and is upgraded for good. That commit runs with the next protocol version, so that
- * there is always something to finalize. Without an argument: from the build that CI uses.
+ * this checkout under load, returns, and is upgraded for good. The checkout runs with a planted next version, so that
+ * there is always something to finalize. Without an argument: from the checkout as it is.
  */
 import { spawnSync } from 'node:child_process';
 import { dirname, join } from 'node:path';
@@ -21,6 +21,7 @@ function main([earlier]: readonly string[]): number {
       stdio: 'inherit',
       env: { ...process.env, ...(earlier !== undefined && { HOLDFAST_UPGRADE_FROM: earlier }) },
     }).status;
+  if (run(join('tools', 'bundle', 'bundle.mjs')) !== 0) return 1;
   const vitest = join('node_modules', 'vitest', 'vitest.mjs');
   return run(vitest, 'run', '--project', 'e2e', 'tests/e2e/upgrade') ?? 1;
 }

@@ -60,6 +60,7 @@ export const STAGES: readonly Stage[] = [
 
   // First, because its tests have timeouts, and the first stages of the other lane leave a core free.
   vitest('long-unit', COMPUTE, CORES),
+  vitest('next-version', COMPUTE, 1),
   // A batch of 200 seeds fails if a workload or a kind of fault has never run.
   simulate('sim-cluster', 'cluster', 200, '--once'),
   simulate('sim-repeatable', 'cluster', 4),

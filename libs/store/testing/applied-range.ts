@@ -22,8 +22,6 @@ export class AppliedRange {
   readonly #machine: StateMachine;
   #descriptor: RangeDescriptor;
   #mark: AppliedMark;
-  /** Of the next commands. */
-  version: number;
   revision = 10;
   /** How often a command has let other work run. */
   turns = 0;
@@ -31,9 +29,8 @@ export class AppliedRange {
   onTurn = (): Promise<void> => Promise.resolve();
 
   /** @param different what differs from the usual descriptor */
-  constructor(tree: Tree, different: Partial<RangeDescriptor> = {}, version: number = COMMAND_VERSION_MAX) {
-    this.version = version;
-    this.#mark = { index: 0, term: 1, revision: 0, commandVersion: version, timeMs: 0 };
+  constructor(tree: Tree, different: Partial<RangeDescriptor> = {}) {
+    this.#mark = { index: 0, term: 1, revision: 0, commandVersion: COMMAND_VERSION_MAX, timeMs: 0 };
     const conf = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
     this.tree = tree;
     this.#machine = new StateMachine(tree, different.id ?? AppliedRange.id, {
@@ -67,7 +64,7 @@ export class AppliedRange {
   /** The outcome of each mutation, by the position of its op. */
   async apply(add: (command: CommandBuilder) => void): Promise<Map<number, MutationOutcome | 'applied'>> {
     const outcomes = new Map<number, MutationOutcome | 'applied'>();
-    const builder = new CommandBuilder().begin(this.version, this.#descriptor.generation);
+    const builder = new CommandBuilder().begin(COMMAND_VERSION_MAX, this.#descriptor.generation);
     add(builder);
     const command = new CommandReader(
       builder.finish(this.revision, wallMsOfRevision(this.revision + builder.ops - 1)),

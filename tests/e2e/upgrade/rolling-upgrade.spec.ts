@@ -7,20 +7,16 @@ import { connect } from '@holdfast/client/node';
 import { type Child, freePorts, httpUrl, until } from '@holdfast/launcher';
 import { PROTOCOL_VERSION_MAX } from '@holdfast/wire';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { prepareBuild, obstacleTo, buildNextVersion } from '../../../tools/release/prepare-build.ts';
+import { PLANTED_DELTA } from '../../../tools/bundle/next-version.ts';
+import { prepareBuild, buildNextVersion } from '../../../tools/release/prepare-build.ts';
 import { command } from '../../framework/command.ts';
-import { WAIT_MS_MAX, START_MS, LaunchedCluster } from '../../framework/launched-cluster.ts';
+import { BUNDLES, WAIT_MS_MAX, START_MS, LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { Http } from '../../framework/http.ts';
 import { Load } from '../../framework/load.ts';
-import { skipIf } from '../../framework/skip-if.ts';
 import { VariousWrites } from './various-writes.ts';
 
-/**
- * The build that the cluster begins with: the last one with the previous version of the protocol.
- * `npm run release -- test-upgrade` names another one.
- */
-const PREVIOUS = '82058db9';
-const EARLIER = process.env['HOLDFAST_UPGRADE_FROM'] ?? PREVIOUS;
+/** `npm run release -- test-upgrade` names the build that the cluster begins with. Default: this checkout. */
+const EARLIER = process.env['HOLDFAST_UPGRADE_FROM'];
 /** How often the cluster is upgraded and returns. `ROUNDS=10` gives a figure. */
 const ROUNDS = Number(process.env['ROUNDS'] ?? 1);
 const DEADLINE_MS = 5_000;
@@ -29,147 +25,155 @@ const WITH_WAY_BACK = { HOLDFAST_FINALIZE: 'manual' };
 const LOG_CHARACTERS_SHOWN = 30_000;
 const NODES = ['node-1', 'node-2', 'node-3'];
 
-const obstacle = obstacleTo(EARLIER);
+describe(`rolling upgrade from ${EARLIER ?? 'this checkout'} to a planted next version`, () => {
+  let earlier: string;
+  let next: string;
+  let cluster: LaunchedCluster;
+  let spare: Child;
+  let sparePort: number;
+  let http: Http;
+  let db: Client;
+  let requests: Load;
+  let writes: VariousWrites;
 
-describe(
-  `rolling upgrade from ${EARLIER}`,
-  skipIf(obstacle !== undefined, `needs the earlier build: ${obstacle}`),
-  () => {
-    let earlier: string;
-    let next: string;
-    let cluster: LaunchedCluster;
-    let spare: Child;
-    let sparePort: number;
-    let http: Http;
-    let db: Client;
-    let requests: Load;
-    let writes: VariousWrites;
+  beforeAll(async () => {
+    earlier = EARLIER === undefined ? BUNDLES : prepareBuild(EARLIER);
+    next = buildNextVersion();
+    cluster = await LaunchedCluster.start({ build: earlier });
+    [sparePort] = await freePorts(1);
+    ({ child: spare } = await cluster.addGateway({}, sparePort, earlier));
+    http = new Http(cluster.gatewayUrl, cluster.rootKey);
+    db = await connect(cluster.nodesUrl);
+    // Each request is sent once, to the gateway that a balancer would choose.
+    const balanced = { request: (...request: Parameters<Http['request']>) => http.request(...request) };
+    requests = await Load.start(cluster.nodesUrl, { http: balanced, deadlineMs: DEADLINE_MS });
+    writes = new VariousWrites(db);
+  });
+  afterAll(async () => {
+    await Promise.all([requests?.[Symbol.asyncDispose](), writes?.stop()]);
+    await db?.close();
+    await http?.close();
+    spare?.signal('SIGKILL');
+    await cluster?.[Symbol.asyncDispose]();
+  });
 
-    beforeAll(async () => {
-      earlier = prepareBuild(EARLIER);
-      next = buildNextVersion();
-      cluster = await LaunchedCluster.start({ build: earlier, isEarlier: true });
-      [sparePort] = await freePorts(1);
-      ({ child: spare } = await cluster.addGateway({}, sparePort, earlier));
-      http = new Http(cluster.gatewayUrl, cluster.rootKey);
-      db = await connect(cluster.nodesUrl);
-      // Each request is sent once, to the gateway that a balancer would choose.
-      const balanced = { request: (...request: Parameters<Http['request']>) => http.request(...request) };
-      requests = await Load.start(cluster.nodesUrl, { http: balanced, deadlineMs: DEADLINE_MS });
-      writes = new VariousWrites(db);
+  afterEach(async ({ task }) => {
+    if (task.result?.state !== 'fail') return;
+    const states = cluster.metricsTargets.node.map(async (address) => {
+      const response = await fetch(`http://${address}/readyz`);
+      return `${address}: ${await response.text()}`;
     });
-    afterAll(async () => {
-      await Promise.all([requests?.[Symbol.asyncDispose](), writes?.stop()]);
-      await db?.close();
-      await http?.close();
-      spare?.signal('SIGKILL');
-      await cluster?.[Symbol.asyncDispose]();
+    console.log(cluster.log.slice(-LOG_CHARACTERS_SHOWN), await Promise.allSettled(states));
+  });
+
+  const goOn = async (): Promise<void> => {
+    const [acknowledged, done] = [requests.writes, writes.done];
+    await until('requests go on', WAIT_MS_MAX, () => {
+      return requests.writes > acknowledged + 200 && writes.done > done + 40;
     });
+    const failures = { http: requests.errors.splice(0), client: writes.failures.splice(0) };
+    expect(failures).toEqual({ http: [], client: [] });
+  };
 
-    afterEach(async ({ task }) => {
-      if (task.result?.state !== 'fail') return;
-      const states = cluster.metricsTargets.node.map(async (address) => {
-        const response = await fetch(`http://${address}/readyz`);
-        return `${address}: ${await response.text()}`;
-      });
-      console.log(cluster.log.slice(-LOG_CHARACTERS_SHOWN), await Promise.allSettled(states));
-    });
+  let counter = 0;
+  /** Whether an increment has the meaning of the next version. Earlier ones must keep theirs when a log is replayed. */
+  const isNextInEffect = async (): Promise<boolean> => {
+    const { value } = await db.keyspace<number>('default').increment('planted', PLANTED_DELTA);
+    const added = value - counter;
+    counter = value;
+    expect(added).toBeOneOf([PLANTED_DELTA, PLANTED_DELTA + 1]);
+    return added > PLANTED_DELTA;
+  };
 
-    const goOn = async (): Promise<void> => {
-      const [acknowledged, done] = [requests.writes, writes.done];
-      await until('requests go on', WAIT_MS_MAX, () => {
-        return requests.writes > acknowledged + 200 && writes.done > done + 40;
-      });
-      const failures = { http: requests.errors.splice(0), client: writes.failures.splice(0) };
-      expect(failures).toEqual({ http: [], client: [] });
-    };
+  /** Clients use the other gateway while one is replaced. */
+  const sendTo = async (url: string): Promise<void> => {
+    const before = http;
+    http = new Http(url, cluster.rootKey);
+    await before.close();
+  };
 
-    /** Clients use the other gateway while one is replaced. */
-    const sendTo = async (url: string): Promise<void> => {
-      const before = http;
-      http = new Http(url, cluster.rootKey);
-      await before.close();
-    };
-
-    const replaceNodes = async (build: string): Promise<void> => {
-      for (const name of NODES) {
-        const settings = build === next ? WITH_WAY_BACK : {};
-        expect(await cluster.replace(name, build, settings)).toEqual({ code: 0, signal: null });
-        await goOn();
-        await requests.cluster.checkReplicas();
-      }
-    };
-
-    const replaceGateways = async (build: string): Promise<void> => {
-      await sendTo(httpUrl(sparePort));
-      expect(await cluster.replace('gateway', build)).toEqual({ code: 0, signal: null });
-      await sendTo(cluster.gatewayUrl);
-      spare.signal('SIGTERM');
-      expect(await spare.ended).toEqual({ code: 0, signal: null });
-      ({ child: spare } = await cluster.addGateway({}, sparePort, build));
+  const replaceNodes = async (build: string): Promise<void> => {
+    for (const name of NODES) {
+      const settings = build === next ? WITH_WAY_BACK : {};
+      expect(await cluster.replace(name, build, settings)).toEqual({ code: 0, signal: null });
       await goOn();
-    };
+      expect(await isNextInEffect()).toBe(false);
+      await requests.cluster.checkReplicas();
+    }
+  };
 
-    /** A job that has begun before continues in the other build. */
-    const replaceAdmin = async (build: string): Promise<void> => {
-      const environment = { HOLDFAST_ADMIN: cluster.adminUrl, HOLDFAST_TOKEN: cluster.rootKey };
-      const begun = await command(['job', 'start', 'integrity-scan', '--no-wait', '--json'], environment);
-      expect(begun, begun.err).toMatchObject({ code: 0 });
-      const { id } = JSON.parse(begun.out) as { readonly id: string };
-      expect(await cluster.replace('admin', build)).toEqual({ code: 0, signal: null });
-      const ended = await command(['job', 'watch', id, '--json'], environment);
-      expect(ended, ended.err).toMatchObject({ code: 0 });
-    };
+  const replaceGateways = async (build: string): Promise<void> => {
+    await sendTo(httpUrl(sparePort));
+    expect(await cluster.replace('gateway', build)).toEqual({ code: 0, signal: null });
+    await sendTo(cluster.gatewayUrl);
+    spare.signal('SIGTERM');
+    expect(await spare.ended).toEqual({ code: 0, signal: null });
+    ({ child: spare } = await cluster.addGateway({}, sparePort, build));
+    await goOn();
+  };
 
-    const rounds = Array.from({ length: ROUNDS }, (_, i) => i + 1);
-    it.each(rounds)(
-      'nodes, gateways and admin app become those of the next version, and return (%i)',
-      { timeout: 14 * START_MS },
-      async () => {
-        await replaceNodes(next);
-        await replaceGateways(next);
-        await replaceAdmin(next);
-        await replaceAdmin(earlier);
-        await replaceGateways(earlier);
-        await replaceNodes(earlier);
-      },
-    );
+  /** A job that has begun before continues in the other build. */
+  const replaceAdmin = async (build: string): Promise<void> => {
+    const environment = { HOLDFAST_ADMIN: cluster.adminUrl, HOLDFAST_TOKEN: cluster.rootKey };
+    const begun = await command(['job', 'start', 'integrity-scan', '--no-wait', '--json'], environment);
+    expect(begun, begun.err).toMatchObject({ code: 0 });
+    const { id } = JSON.parse(begun.out) as { readonly id: string };
+    expect(await cluster.replace('admin', build)).toEqual({ code: 0, signal: null });
+    const ended = await command(['job', 'watch', id, '--json'], environment);
+    expect(ended, ended.err).toMatchObject({ code: 0 });
+  };
 
-    it(
-      'after the upgrade is finalized, the cluster uses the new formats',
-      { timeout: 8 * START_MS },
-      async () => {
-        await replaceNodes(next);
-        await replaceGateways(next);
-        await replaceAdmin(next);
-        expect((await db.cluster.status()).formats).toBeLessThanOrEqual(PROTOCOL_VERSION_MAX);
-        const environment = { HOLDFAST_URL: cluster.gatewayUrl, HOLDFAST_TOKEN: cluster.rootKey };
-        const members = promisify(execFile)(
-          process.execPath,
-          [join(next, 'dist', 'holdfast.js'), 'cluster', 'members'],
-          { env: environment },
-        );
-        expect((await members).stderr).toContain('not finalized');
-        expect(await command(['cluster', 'finalize'], environment)).toMatchObject({ code: 0, err: '' });
-        expect((await db.cluster.status()).formats).toBe(PROTOCOL_VERSION_MAX + 1);
-        await until('the first node has applied commands of the new format', WAIT_MS_MAX, () => {
-          const identity = readFileSync(join(cluster.directory, 'node-1', 'identity.json'), 'utf8');
-          return identity.includes(`"formatVersion": ${PROTOCOL_VERSION_MAX + 1}`);
-        });
-        await goOn();
-        await requests.cluster.checkReplicas();
-      },
-    );
+  const rounds = Array.from({ length: ROUNDS }, (_, i) => i + 1);
+  it.each(rounds)(
+    'nodes, gateways and admin app become those of the next version, and return (%i)',
+    { timeout: 14 * START_MS },
+    async () => {
+      await replaceNodes(next);
+      await replaceGateways(next);
+      await replaceAdmin(next);
+      await replaceAdmin(earlier);
+      await replaceGateways(earlier);
+      await replaceNodes(earlier);
+    },
+  );
 
-    it('and a node of the earlier build refuses to start', async () => {
-      await expect(cluster.replace('node-1', earlier)).rejects.toThrow(/format/);
-      await cluster.replace('node-1', next, WITH_WAY_BACK);
+  it(
+    'after the upgrade is finalized, the cluster uses the new formats',
+    { timeout: 8 * START_MS },
+    async () => {
+      await replaceNodes(next);
+      await replaceGateways(next);
+      await replaceAdmin(next);
+      expect((await db.cluster.status()).formats).toBeLessThanOrEqual(PROTOCOL_VERSION_MAX);
+      const environment = { HOLDFAST_URL: cluster.gatewayUrl, HOLDFAST_TOKEN: cluster.rootKey };
+      const members = promisify(execFile)(
+        process.execPath,
+        [join(next, 'dist', 'cli.js'), 'cluster', 'members'],
+        { env: environment },
+      );
+      expect((await members).stderr).toContain('not finalized');
+      expect(await command(['cluster', 'finalize'], environment)).toMatchObject({ code: 0, err: '' });
+      expect((await db.cluster.status()).formats).toBe(PROTOCOL_VERSION_MAX + 1);
+      await until('the first node has applied commands of the new format', WAIT_MS_MAX, () => {
+        const identity = readFileSync(join(cluster.directory, 'node-1', 'identity.json'), 'utf8');
+        return identity.includes(`"formatVersion": ${PROTOCOL_VERSION_MAX + 1}`);
+      });
+      await expect.poll(isNextInEffect).toBe(true);
       await goOn();
-    });
+      await requests.cluster.checkReplicas();
+    },
+  );
 
-    it('no acknowledged write is lost', async () => {
-      await Promise.all([requests.stop(), writes.stop()]);
-      await requests.check();
-    });
-  },
-);
+  it('and a node of the earlier build refuses to start', async () => {
+    await expect(cluster.replace('node-1', earlier)).rejects.toThrow(/format/);
+    await cluster.replace('node-1', next, WITH_WAY_BACK);
+    await goOn();
+    expect(await isNextInEffect()).toBe(true);
+    await requests.cluster.checkReplicas();
+  });
+
+  it('no acknowledged write is lost', async () => {
+    await Promise.all([requests.stop(), writes.stop()]);
+    await requests.check();
+  });
+});

@@ -1,13 +1,17 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { FULL_SCALE_ONLY, scaled } from '@holdfast/io/test-scale';
+import { scaled } from '@holdfast/io/test-scale';
 import { PROTOCOL_VERSION_MAX } from '@holdfast/wire';
 import { expect, it } from 'vitest';
+import { COMMAND_VERSION_MIN } from '../../../libs/store/src/base/format-version.ts';
 import { DIRECTORY, type Files, MEMBER, SingleNode } from '../../framework/single-node.ts';
 import { CLUSTER_ID } from '../../framework/store-nodes.ts';
 
 const IDENTITY = `${DIRECTORY}/identity.json`;
-const VERSIONS = Array.from({ length: PROTOCOL_VERSION_MAX }, (_, i) => i + 1);
+const VERSIONS = Array.from(
+  { length: PROTOCOL_VERSION_MAX - COMMAND_VERSION_MIN + 1 },
+  (_, i) => COMMAND_VERSION_MIN + i,
+);
 
 function goldenFile(version: number): URL {
   return new URL(`directory-v${version}.json.gz`, import.meta.url);
@@ -57,16 +61,22 @@ it.each(VERSIONS.slice(-scaled(VERSIONS.length)))(
   },
 );
 
-it.each([1, 5])(
-  'a directory of a development build with format %i is refused, and not changed',
-  FULL_SCALE_ONLY,
-  async (format) => {
-    const identity = JSON.stringify({ format, clusterId: CLUSTER_ID, nodeId: MEMBER.id, storage: 7 });
-    const files = { ...readGolden(1), [IDENTITY]: Buffer.from(identity).toString('base64') };
+it.each([
+  [COMMAND_VERSION_MIN - 1, 'Nothing was changed'],
+  [PROTOCOL_VERSION_MAX + 1, 'start a newer release'],
+])(
+  'a node and a recovery refuse a directory of format %i, and do not change it',
+  async (formatVersion, message) => {
+    const identity = JSON.stringify({ formatVersion, clusterId: CLUSTER_ID, nodeId: MEMBER.id, storage: 7 });
+    const files = {
+      ...readGolden(PROTOCOL_VERSION_MAX),
+      [IDENTITY]: Buffer.from(identity).toString('base64'),
+    };
     const cluster = new SingleNode();
     await cluster.run(async () => {
       await cluster.write(files);
-      await expect(cluster.open()).rejects.toThrow('development build from before format version 1');
+      await expect(cluster.open()).rejects.toThrow(message);
+      await expect(cluster.recover()).rejects.toThrow(message);
       expect(await cluster.read()).toEqual(files);
     });
   },

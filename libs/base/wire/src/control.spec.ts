@@ -86,8 +86,6 @@ describe('the range map', () => {
   it('is asked for by generation', () => {
     const request = {
       generation: 2 ** 50,
-      takesChanges: false,
-      takesKeyspaceChanges: false,
       isLinearizable: true,
     };
     expect(readRangeMapRequest(frameOf(encodeRangeMapRequest(kernels, 1, 1, request)).payload)).toEqual(

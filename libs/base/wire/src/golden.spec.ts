@@ -42,11 +42,6 @@ if (process.env['UPDATE'] === '1') {
   }
 }
 
-it('the hello of a development build, which also offers a version 1, is rejected', () => {
-  const [bytes] = readFileSync(join(testdata, 'development-hello.txt'), 'utf8').split('\n\n');
-  expect(() => decode(parse(bytes))).toThrow('a development build');
-});
-
 for (let version = PROTOCOL_VERSION_MIN; version <= PROTOCOL_VERSION_MAX; version++) {
   const directory = join(testdata, `v${version}`);
   const names = readdirSync(directory).map((file) => file.replace(/\.txt$/, ''));

@@ -16,8 +16,7 @@ import { INDEX_STATE_NAMES } from './maintenance-response.ts';
  * released one add a version and a line (docs/formats/frame.md, "Evolution").
  */
 const HASH_OF_VERSION: Readonly<Record<number, string>> = {
-  4: 'f506b044e83fced3',
-  5: '3eeeb7ed69f2aaf0',
+  6: 'c437081f30363030',
 };
 
 /** The schemas without comments and spaces, and the numbers that are defined in TypeScript. */

@@ -22,7 +22,7 @@ const ENDED_KEPT_MS = 30 * 86_400_000;
 export const openJobSchema = z.object({
   target: z.string(),
   dueAtMs: z.number(),
-  createdBy: z.string().optional(),
+  createdBy: z.string(),
 });
 export const leaseSchema = z.object({ job: z.string(), fence: z.int() });
 

@@ -106,7 +106,7 @@ export class JobFeeder {
     const remaining: OpenJob[] = [];
     for (const listed of open) {
       const { id, createdBy } = listed;
-      if (createdBy !== undefined && (await isRevoked(createdBy))) {
+      if (await isRevoked(createdBy)) {
         // Another caller may have retried the job in the meantime.
         const job = await store.change(id, (now) =>
           now.createdBy === createdBy ? cancelRequested(now, clock.wallMs()) : now,

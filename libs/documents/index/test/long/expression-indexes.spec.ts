@@ -1,7 +1,7 @@
 import { createBackup, DirectoryStore, restoreBackup } from '@holdfast/backup';
 import { HoldfastError } from '@holdfast/client';
 import type { DirectClient } from '@holdfast/client/direct';
-import { SimDisk, SimulatedCluster } from '@holdfast/sim';
+import { SimDisk } from '@holdfast/sim';
 import { BackupCluster } from '@holdfast/sim/testing/backup-cluster';
 import { expect, it } from 'vitest';
 
@@ -141,17 +141,3 @@ it('creates and drops indexes by statements', () =>
       { name: 'mail', unique: true },
     ]);
   }));
-
-it('accepts expressions and conditions only once the cluster has version 3', async () => {
-  const world = new SimulatedCluster({ settings: { commandVersion: 2, finalize: 'manual' } }).startAll();
-  const client = world.connect(0);
-  await world.pass(2_000);
-  const create = (definition: string): Promise<string> =>
-    world.settle(outcome(client.query(`CREATE INDEX x ON default ${definition}`)));
-  for (const definition of ['(LOWER(a))', '(a[*].b)', '(a) WHERE b'])
-    expect(await create(definition)).toBe('HF_UNSUPPORTED');
-  expect(await world.settle(client.indexes.list('default'))).toEqual([]);
-  await world.settle(client.cluster.change({ finalize: true }));
-  await world.pass(2_000);
-  expect(await create('(LOWER(a)) WHERE b')).toBe('ok');
-});

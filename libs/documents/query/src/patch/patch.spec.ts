@@ -10,7 +10,7 @@ import { CostError } from '../value/cost-error.ts';
 import { type Numeric, numericText, parseNumeric } from '../value/decimal.ts';
 import { JSON_PATCH_OPERATIONS_MAX, JSON_PATCH_TOKENS_MAX } from './json-patch-parser.ts';
 import { MERGE_PATCH_MEMBERS_MAX } from './merge-patch.ts';
-import { applyPatch, createDocumentBudget, UNROUNDED_SUMS } from './patch.ts';
+import { applyPatch, createDocumentBudget } from './patch.ts';
 import { PatchError } from './patch-error.ts';
 
 // The results in this file are part of the format of commands, byte for byte. A release must not change them.
@@ -263,15 +263,5 @@ describe('an increment', () => {
       }),
       { numRuns: scaled(50) },
     );
-  });
-
-  it.each([
-    ['1e21', '1', '[1000000000000000000001]'],
-    ['1e21', '1e21', '[2000000000000000000000]'],
-    ['0.12345678901234567890123', '1', '[1.12345678901234567890123]'],
-    ['1e99999999999999', '1e99999999999999', expect.stringContaining('at most 1000 digits')],
-  ])('in a command before version 5 keeps all digits of %s + %s', (stored, delta, expected: unknown) => {
-    const operations = `[{"op":"increment","path":"/0","value":${delta}}]`;
-    expect(run(`[${stored}]`, operations, PatchFlag.jsonPatch | UNROUNDED_SUMS)).toEqual(expected);
   });
 });

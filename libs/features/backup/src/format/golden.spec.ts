@@ -42,13 +42,13 @@ async function* streamed(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
 describe.each([
   ['plain', undefined],
   ['encrypted', new Uint8Array(32).fill(5)],
-])('a %s backup of format version 1', (name, key) => {
+])('a %s backup of format version 2', (name, key) => {
   const codec = backupWorld(undefined as never, undefined as never, key && [key]);
 
   it('has a manifest that is read and written as it was', () => {
     const manifest = { ...MANIFEST, encrypted: key !== undefined, keyId: deriveKeyId(codec) };
     const written = encodeManifest(manifest, codec);
-    const bytes = golden(`manifest-v1-${name}.txt`, written);
+    const bytes = golden(`manifest-v2-${name}.txt`, written);
     expect(decodeManifest(PLACE, bytes, codec)).toEqual(manifest);
     expect(written).toEqual(bytes);
   });
@@ -66,13 +66,10 @@ describe.each([
   });
 });
 
-it('a backup of a development build is neither taken for version 1 nor for a damaged one', () => {
+it('a backup of an older format is refused, and not taken for a damaged one', () => {
   const codec = backupWorld(undefined as never, undefined as never);
-  const json = JSON.stringify({ format: 1, ...MANIFEST }, undefined, 1);
-  const hash = codec.codec.hash();
-  hash.update(utf8(json));
-  const bytes = utf8(`${json}\n${hash.digest()}\n`);
-  const decode = (): Manifest => decodeManifest(PLACE, bytes, codec);
-  expect(decode).toThrow('development build');
-  expect(decode).toThrow(expect.objectContaining({ code: 'HF_UNSUPPORTED' }));
+  const bytes = readFileSync(new URL('manifest-v1-plain.txt', TESTDATA));
+  expect(() => decodeManifest(PLACE, bytes, codec)).toThrow(
+    expect.objectContaining({ code: 'HF_UNSUPPORTED' }),
+  );
 });

@@ -153,7 +153,7 @@ describe('a manifest', () => {
     for (const forged of [
       encodeManifest(changed, open),
       encodeManifest(changed, other),
-      resigned(`${JSON.stringify({ formatVersion: 1, ...changed }, undefined, 1)}\n${oldSignature}`),
+      resigned(`${JSON.stringify({ formatVersion: 2, ...changed }, undefined, 1)}\n${oldSignature}`),
     ]) {
       expect(decodeManifest(PLACE, forged, open).parts).toEqual([]);
       expect(() => decodeManifest(PLACE, forged, sealed)).toThrow(signature);

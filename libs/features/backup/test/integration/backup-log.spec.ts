@@ -401,3 +401,43 @@ it.each(['log', 'increment'])(
     await log.stop();
   },
 );
+
+it('refuses backups and a log of an older format, and writes nothing to their repository', async () => {
+  const cluster = forgetful();
+  const full = await cluster.run(createBackup(cluster.world));
+  const log = startLog(cluster);
+  const [atMs] = await work(cluster, 1, 10);
+  await log.caughtUp();
+  await log.stop();
+  const process = cluster.process();
+  const { world } = process;
+  let changes = 0;
+  process.onChange = () => void changes++;
+  const makeOlder = (name: string): void => {
+    const text = new TextDecoder().decode(cluster.bucket.get(name));
+    const json = text.slice(0, text.lastIndexOf('}') + 1).replace(/(?<="formatVersion": )\d+/, '1');
+    const hash = world.codec.hash();
+    hash.update(utf8(json));
+    cluster.bucket.set(name, utf8(`${json}\n${hash.digest()}\n`));
+  };
+  const expectRefused = (task: Promise<unknown>): Promise<void> =>
+    expect(cluster.run(task)).rejects.toMatchObject({
+      code: 'HF_UNSUPPORTED',
+      detail: expect.stringContaining('has format 1, and the oldest that this release reads') as string,
+    });
+  const part = { keyspace: 'default', to: 'copy' };
+
+  for (const name of segments(cluster)) makeOlder(name);
+  await expectRefused(restoreBackup(world, { part, atMs }));
+  await expectRefused(shipLog(world, { signal: new AbortController().signal }));
+
+  makeOlder(`manifests/${full.id}`);
+  await expectRefused(restoreBackup(world, { part }));
+  await expectRefused(restoreBackup(world, { part, backup: full.id }));
+  await expectRefused(verifyBackup(world, { depth: 'restored' }));
+  await expectRefused(listBackups(world));
+  await expectRefused(createBackup(world));
+  await expectRefused(removeBackups(world, full, { last: 1 }));
+  await expectRefused(deleteBackups(world, [full.id]));
+  expect(changes).toBe(0);
+});

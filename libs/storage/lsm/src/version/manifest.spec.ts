@@ -51,11 +51,6 @@ describe('the manifest', () => {
     expect(decodeManifest(bytes, pureKernels)).toEqual(everything);
   });
 
-  it('of a development build is not taken for version 1', () => {
-    const bytes = readFileSync(new URL('../../testdata/manifest-development.bin', import.meta.url));
-    expect(decodeManifest(bytes, pureKernels)).toContain('development build');
-  });
-
   it('has the bytes of format version 1', () => {
     const golden = new URL('../../testdata/manifest-v1.bin', import.meta.url);
     const plain = encodeManifest(state, pureKernels);

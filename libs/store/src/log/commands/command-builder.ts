@@ -57,10 +57,6 @@ export class CommandBuilder {
     return this;
   }
 
-  get version(): CommandVersion {
-    return this.#version;
-  }
-
   /** Generation of the descriptor with which its keys were checked. */
   get generation(): number {
     return this.#generation;

@@ -7,11 +7,10 @@ import { KEY_BYTES_MAX, REPLICAS_MAX } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { AppliedRange } from '../../../testing/applied-range.ts';
 import { testMark } from '../../../testing/test-mark.ts';
-import { INDEX_MARKS_VERSION } from '../../base/format-version.ts';
 import { MutationKind } from '../../log/commands/command.ts';
-import { descriptorMarkId, indexMarkId } from './applied-mark.ts';
+import { indexMarkId } from './applied-mark.ts';
 import { CLOSED_RUNS_MAX, ClosedKeyspaces } from './closed-keyspaces.ts';
-import { decodeDescriptor, encodeDescriptor, type RangeDescriptor } from './descriptor.ts';
+import { encodeDescriptor, type RangeDescriptor } from './descriptor.ts';
 import { findExcess, RANGE_FENCES_MAX, RANGE_INDEX_BYTES_MAX } from './descriptor-limits.ts';
 import { readDescriptor } from './descriptor-marks.ts';
 import { encodeIndexChange, type IndexChange } from './indexes/index-change.ts';
@@ -55,23 +54,6 @@ describe('the marks of a descriptor', () => {
     expect(marks()[1]).toBe(before[1]);
     expect(readDescriptor(tree, AppliedRange.id)).toEqual(range.descriptor);
   });
-
-  it(
-    'keep the form of earlier releases for older commands, as long as that has room',
-    FULL_SCALE_ONLY,
-    async () => {
-      const tree = await openTree();
-      const range = new AppliedRange(tree, {}, INDEX_MARKS_VERSION - 1);
-      await define(range, 1, MARK_BYTES_MAX / 2);
-      expect(decodeDescriptor(tree.mark(descriptorMarkId(AppliedRange.id))!)?.indexes).toHaveLength(1);
-      expect(tree.mark(indexMarkId(AppliedRange.id, 0))).toBeUndefined();
-      await define(range, 2, MARK_BYTES_MAX / 2);
-      expect(readDescriptor(tree, AppliedRange.id).indexes.map(({ id }) => id)).toEqual([1, 2]);
-      await change(range, { kind: 'drop', id: 1 });
-      await change(range, { kind: 'clear', id: 1, end: EMPTY_BYTES });
-      expect(readDescriptor(tree, AppliedRange.id).indexes.map(({ id }) => id)).toEqual([2]);
-    },
-  );
 });
 
 describe('a command that would exceed a limit of the descriptor', () => {

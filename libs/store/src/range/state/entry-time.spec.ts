@@ -2,6 +2,7 @@ import { EMPTY_BYTES, rangeId, utf8 } from '@holdfast/io';
 import { Tree } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { COMMAND_VERSION_MAX } from '../../base/format-version.ts';
 import { REVISION_EPOCH_MS, revisionOfWallMs } from '@holdfast/wire';
 import { dataKey, encodeExpiryKey } from '../../base/tree-keys.ts';
 import { type AppliedMark, decodeAppliedMark, encodeAppliedMark } from './applied-mark.ts';
@@ -33,7 +34,13 @@ async function applyAt(
   const builder = new CommandBuilder();
   fill(builder);
   const verdicts: string[] = [];
-  const mark: AppliedMark = { index: ++index, term: 1, revision, commandVersion: 1, timeMs };
+  const mark: AppliedMark = {
+    index: ++index,
+    term: 1,
+    revision,
+    commandVersion: COMMAND_VERSION_MAX,
+    timeMs,
+  };
   await machine.apply(new CommandReader(builder.finish(revision, timeMs)), mark, {
     applied: () => verdicts.push('applied'),
     settled: (_, { verdict }) => verdicts.push(verdict),
@@ -86,7 +93,7 @@ it('the time of a range is kept with its mark', () => {
     index: 3,
     term: 2,
     revision: revisionOfWallMs(NOW_MS),
-    commandVersion: 1,
+    commandVersion: COMMAND_VERSION_MAX,
     timeMs: NOW_MS - 5,
   };
   expect(decodeAppliedMark(encodeAppliedMark(mark))).toEqual(mark);

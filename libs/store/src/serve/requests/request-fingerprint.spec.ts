@@ -8,7 +8,6 @@ import {
   FINGERPRINT_BYTES,
   FRAME_HEADER_BYTES,
   OpKind,
-  PROTOCOL_VERSION_MAX,
   type TransactionStep,
 } from '@holdfast/wire';
 import { expect, it } from 'vitest';
@@ -24,9 +23,9 @@ function of(add: (batch: DataRequestBuilder) => void): string {
   const batch = new DataRequestBuilder();
   add(batch);
   const frame = batch.toFrame(pureKernels, 1, 2, HEAD);
-  return Buffer.from(
-    fingerprints.of(DataRequestReader.read(frame.subarray(FRAME_HEADER_BYTES)), 0, PROTOCOL_VERSION_MAX),
-  ).toString('hex');
+  return Buffer.from(fingerprints.of(DataRequestReader.read(frame.subarray(FRAME_HEADER_BYTES)), 0)).toString(
+    'hex',
+  );
 }
 const put = (value: string, options = {}, key = 'k'): string =>
   of((batch) => batch.put(RANGE, SPACE, utf8(key), utf8(value), options));

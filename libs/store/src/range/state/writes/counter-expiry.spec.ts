@@ -2,6 +2,7 @@ import { EMPTY_BYTES, rangeId, utf8, toDataView } from '@holdfast/io';
 import { Tree } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
 import { expect, it } from 'vitest';
+import { COMMAND_VERSION_MAX } from '../../../base/format-version.ts';
 import { REVISION_EPOCH_MS } from '@holdfast/wire';
 import { dataKey } from '../../../base/tree-keys.ts';
 import { CommandBuilder } from '../../../log/commands/command-builder.ts';
@@ -20,7 +21,7 @@ it('the first increment of a counter sets its expiry, later ones keep it', async
     const builder = new CommandBuilder();
     builder.increment(1, KEY, 1, expiresAtMs);
     const revision = ++index * 10;
-    const mark = { index, term: 1, revision, commandVersion: 1, timeMs };
+    const mark = { index, term: 1, revision, commandVersion: COMMAND_VERSION_MAX, timeMs };
     await machine.apply(new CommandReader(builder.finish(revision, timeMs)), mark, undefined);
     const stored = readStoredValue((await tree.get(dataKey(1, KEY)))!.value);
     return `${new TextDecoder().decode(stored.value)} until ${stored.expiresAtMs - NOW_MS}`;

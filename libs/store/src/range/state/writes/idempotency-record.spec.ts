@@ -3,6 +3,7 @@ import { Tree } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
 import { OpKind, readOperationRecord, REVISION_EPOCH_MS } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
+import { COMMAND_VERSION_MAX } from '../../../base/format-version.ts';
 import { dataKey, encodeRecordKey } from '../../../base/tree-keys.ts';
 import { CommandBuilder } from '../../../log/commands/command-builder.ts';
 import { CommandReader } from '../../../log/commands/command-reader.ts';
@@ -36,7 +37,13 @@ describe('the record of a write that happens once', () => {
     add(builder);
     const heard: string[] = [];
     const reader = new CommandReader(builder.finish(++index * 10));
-    const mark = { index, term: 1, revision: reader.lastRevision, commandVersion: 1, timeMs: 0 };
+    const mark = {
+      index,
+      term: 1,
+      revision: reader.lastRevision,
+      commandVersion: COMMAND_VERSION_MAX,
+      timeMs: 0,
+    };
     await machine.apply(reader, mark, {
       applied: () => undefined,
       settled: (_op, { verdict, counter, replayed }) => heard.push(`${verdict} ${counter} ${replayed}`),

@@ -3,7 +3,6 @@ import { Tree } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
 import {
   encodeSequencedKey,
-  FINGERPRINT_BYTES,
   IDEMPOTENCY_BRIEF_WINDOW_MS,
   revisionOfWallMs,
   SESSION_ID_BYTES,
@@ -32,9 +31,8 @@ beforeEach(async () => {
 
 /** Makes the next op a write of the session, as the leader of the range does. */
 function addKey(command: CommandBuilder, sequence: number, watermark = 0): void {
-  const fingerprint = command.version === 1 ? new Uint8Array(FINGERPRINT_BYTES).fill(1) : EMPTY_BYTES;
   const expiresAtMs = wallMsOfRevision(range.revision) + IDEMPOTENCY_BRIEF_WINDOW_MS;
-  command.idempotencyKey(encodeSequencedKey(SESSION, sequence, watermark), fingerprint, expiresAtMs);
+  command.idempotencyKey(encodeSequencedKey(SESSION, sequence, watermark), EMPTY_BYTES, expiresAtMs);
 }
 
 async function increment(sequence: number, watermark = 0, on = range): Promise<MutationOutcome> {
@@ -114,23 +112,8 @@ describe('the expiry of a session', () => {
   });
 });
 
-it('a write from before the upgrade of the range is not applied again after it', async () => {
-  range = new AppliedRange(tree, {}, 1);
-  await increment(1);
-  range.version = 2;
-  expect(await increment(0)).toMatchObject({ replayed: false, counter: -2 });
-  expect(await increment(1)).toMatchObject({ replayed: true, counter: -1 });
-  // From a new leader that has not applied the upgrade yet.
-  range.version = 1;
-  expect(await increment(0)).toMatchObject({ replayed: true, counter: -2 });
-});
-
-it.each([1, 2])('a merge with a range of version %i keeps the outcomes of both', async (version) => {
-  const right = new AppliedRange(
-    tree,
-    { id: rangeId(7), start: AppliedRange.end, end: DATA_KEYS_END },
-    version,
-  );
+it('a merge keeps the outcomes of both ranges', async () => {
+  const right = new AppliedRange(tree, { id: rangeId(7), start: AppliedRange.end, end: DATA_KEYS_END });
   const outcomes = [await increment(0), await increment(1, 0, right), await increment(2)];
   const step = (content: MergeStep): Promise<unknown> =>
     range.apply((command) => command.note(MutationKind.merge, encodeMergeStep(content)));

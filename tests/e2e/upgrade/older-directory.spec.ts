@@ -8,7 +8,7 @@ import { freePortSettings, Script, START } from '../../framework/npm-start.ts';
 import { DIRECTORY, type Files } from '../../framework/single-node.ts';
 import { CLUSTER_ID } from '../../framework/store-nodes.ts';
 
-/** Written by the last build with format 5. */
+/** Written by a build of version 5. Its `identity.json` still has format 1, with which that build began every directory. */
 const FILES = JSON.parse(
   gunzipSync(readFileSync(new URL('directory-v5.json.gz', import.meta.url))).toString(),
 ) as Files;
@@ -59,7 +59,7 @@ it.each([
     onTestFinished(() => void script.process.kill());
     const { code } = await script.ended;
     expect(script.output).toContain(
-      'identity.json has format 5, and the oldest that this release reads is 6',
+      'identity.json has format 1, and the oldest that this release reads is 6',
     );
     expect(code).toBeGreaterThan(0);
     expect(directories.map(readDirectory)).toEqual(before);

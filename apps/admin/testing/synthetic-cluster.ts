@@ -66,6 +66,7 @@ export class SyntheticCluster implements ClusterSource {
       state: 'serving',
       ready: true,
       uptimeSeconds: this.#seconds,
+      security: { isProduction: false, hasClientToken: false, hasMetricsToken: false },
       connected: [],
       peers: [],
       clock: { wallOffsetMs: 0, jumps: 0, isAgreed: true },

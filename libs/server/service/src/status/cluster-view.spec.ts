@@ -47,6 +47,7 @@ it('does not take the node of another cluster for the one that has its id', asyn
     state: 'serving',
     ready: true,
     uptimeSeconds: 0,
+    security: { isProduction: false, hasClientToken: false, hasMetricsToken: false },
     connected: [],
     peers: [],
     requestsInFlight: 0,

@@ -81,7 +81,6 @@ function begin(fill: (batch: DataRequestBuilder) => void, keyspaces = NO_LIMITS)
     descriptor,
     locks,
     admission,
-    proposals: { version: builder.version },
     mutation: () => builder,
   } as unknown as Replica;
   const time = new NodeTime(new SetClock());

@@ -80,7 +80,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     imports: [...libs('io'), 'flatbuffers'],
     typeImports: libs('raft', 'gossip'),
   },
-  'libs/base/catalog': { core: true, imports: libs('io', 'wire'), typeImports: libs('schema') },
+  'libs/base/catalog': { core: true, imports: libs('io', 'wire'), typeImports: libs('index', 'schema') },
   'libs/base/transport': { core: true, imports: libs('io', 'wire') },
   'libs/services/control': {
     core: true,

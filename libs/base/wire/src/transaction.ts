@@ -282,7 +282,7 @@ export function keepRequested(steps: Uint8Array): number {
     if ((kind & TTL_BY_DEFAULT) !== 0) putU53(view, at + STEP.ttlMs, 0);
     const isPatch = (kind & ~(TTL_BY_DEFAULT | WITH_LEASE)) === StepKind.patch;
     if (isPatch) putU53(view, at + STEP.revision, 0);
-    const hasProgram = kind === StepKind.check && steps[at + STEP.condition] === Condition.matches;
+    const hasProgram = (kind === KIND_CHECK || kind === KIND_REQUIRED_CHECK) && steps[at + STEP.condition] === Condition.matches;
     const keptBytes = hasProgram ? Math.min(valueBytes, FINGERPRINT_BYTES) : valueBytes;
     view.setUint32(at + STEP.valueLength, keptBytes, true);
     if (removed > 0) steps.copyWithin(at - removed, at, valueAt + keptBytes);

@@ -65,7 +65,7 @@ export class MemoryCluster {
       monotonicMs: () => this.#nowMs,
       defer: (task: () => void) => void Promise.resolve().then(task),
     };
-    this.#coordinator = new QueryCoordinator(transport as Transport, clock as unknown as Clock);
+    this.#coordinator = new QueryCoordinator(transport as Transport, clock as unknown as Clock, { schemas: { get: ({ keyspace }) => findSchema(keyspace) } });
   }
 
   page(text: string, options: Partial<StatementRequest> = {}): Promise<StatementPage> {
@@ -114,7 +114,7 @@ export class MemoryCluster {
       }) as OpResult;
     const request = decodeQueryRequest(value);
     if (request.kind !== 'page' && request.kind !== 'plan') return answer(EMPTY_BYTES);
-    const { plan } = planStatement(request.text, parseBindings(request));
+    const { plan } = request;
     const source = this.#source(held, parts[0]);
     const runner = new SelectRunner(plan, request.keys);
     if (request.kind === 'plan') {

@@ -23,9 +23,27 @@ export function makeRow(key: string | Uint8Array, document: unknown, revision = 
   };
 }
 
+/** The fields that count as declared times in the keyspace `typed`. */
+const DECLARED = ['at', 'due', 'day', 'days[*]', 'items[*].at', 'items[0].at'];
+export const TYPED_SCHEMA: KeyspaceSchema = { ...NO_SCHEMA, isTime: (steps) => DECLARED.includes(formatPath(steps)) };
+
+export function findSchema(keyspace: unknown): KeyspaceSchema {
+return keyspace === 'typed' ? TYPED_SCHEMA : NO_SCHEMA;
+}
+
+export function bindQuery(text: string, parameters: readonly Value[] = [], nowMs = NOW_MS): BoundStatement {
+const values = parameters.map((value) => ({ value, text: toJsonText(value) ?? '' }));
+return bindStatement(parseQuery(text), { parameters: values, nowMs, types: toFieldTypes(findSchema) });
+}
+
+/** The plan is the one that a range would decode. */
+export function planText(text: string, parameters: readonly Value[] = [], nowMs = NOW_MS): PlannedStatement {
+const planned = planStatement(text, bindQuery(text, parameters, nowMs).statement);
+return { ...planned, plan: decodePlan(JSON.parse(JSON.stringify(encodePlan(planned.plan)))) };
+}
+
 function planQuery(text: string, parameters: readonly unknown[]): PlannedStatement {
-  const values = parameters.map((parameter) => valueOfJson(JSON.stringify(parameter)));
-  return planStatement(text, { parameters: values, nowMs: NOW_MS });
+return planText(text, parameters.map((parameter) => valueOfJson(JSON.stringify(parameter))));
 }
 
 /** What an UPDATE or DELETE would do to each matching row, by its key: the new document, `deleted`, or why it fails. */

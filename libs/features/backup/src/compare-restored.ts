@@ -36,7 +36,7 @@ export async function compareRestored(
 ): Promise<ComparedBackup> {
   const { clock } = world;
   const { revision, id, after, bytes: total } = chain[chain.length - 1];
-  const { keyspaces, indexes } = await systemRowsAt(world, chain, revision, signal);
+  const { keyspaces, indexes, schemas } = await systemRowsAt(world, chain, revision, signal);
   // The size of an increment says nothing about the state that it restores.
   const totalBytes = after === 0 ? total : 0;
   const problems: BackupProblem[] = [];
@@ -63,7 +63,8 @@ export async function compareRestored(
     try {
       await writeRows(world, selection, staging, { signal, onBlock });
       const own = backedUpIndexes(indexes, keyspace.id);
-      await buildIndexes(world, { id: staging.id, name: keyspace.name }, own, { signal, onWarning });
+      const schema = schemas.find((one) => one.keyspace === keyspace.id)?.definition?.text;
+await buildIndexes(world, { id: staging.id, name: keyspace.name, schema }, own, { signal, onWarning });
       restoreMs += clock.monotonicMs() - sinceMs;
       problem = await findDifference(world, selection, staging, signal);
     } finally {

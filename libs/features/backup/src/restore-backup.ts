@@ -419,15 +419,14 @@ class RestoreRun {
       isResumable = false;
       await this.#checkpoint(source.id, EMPTY_BYTES, { into, isWritten: true });
       if (kept === undefined) {
-        if (staging.replication === 'raft')
-          await buildIndexes(world, { id: into, name }, backedUpIndexes(indexes, source.id), this.#options);
+        const schema = schemas.find(({ keyspace }) => keyspace === source.id)?.definition?.text;
+if (staging.replication === 'raft') await buildIndexes(world, { id: into, name, schema }, backedUpIndexes(indexes, source.id), this.#options);
         // Otherwise a read from one replica could miss a row after the switch.
         else await mergeReplicas(world, into as KeyspaceId, signal);
         await restoreSchema(
           world,
           into,
-          schemas.find(({ keyspace }) => keyspace === source.id)?.definition?.text,
-          signal,
+          schema, signal,
         );
         await keyspaces.publish(staging, name, target?.id);
       } else {

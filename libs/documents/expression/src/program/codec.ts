@@ -100,7 +100,7 @@ export function recordOf<T>(members: MemberCodecs<T>): Codec<T> {
 
 /** One of several records, each of which begins with its `kind`. */
 export function variantOf<T extends { readonly kind: string }>(variants: {
-  readonly [Kind in T['kind']]: MemberCodecs<Omit<T & { readonly kind: Kind }, 'kind'>>;
+  readonly [Variant in T as Variant['kind']]: MemberCodecs<Omit<Variant, 'kind'>>;
 }): Codec<T> {
   const records = new Map<unknown, Codec<T>>(
     Object.entries<object>(variants).map(([kind, members]) => [

@@ -14,7 +14,7 @@ const sources = [rows.slice(0, 25), rows.slice(25)].map((some) => new MemorySour
 
 /** Reads a result as a client does, page by page. */
 async function run(text: string): Promise<{ readonly all: readonly number[]; readonly largest: number }> {
-  const { plan } = planStatement(text, { parameters: [], nowMs: NOW_MS });
+  const { plan } = planText(text);
   let largest = 0;
   const places = sources.map((source): Place => {
     const runner = new SelectRunner(plan);
@@ -57,7 +57,7 @@ it.each(['SELECT n, text FROM k ORDER BY n', 'SELECT n, text, COUNT(*) AS c FROM
 );
 
 it('rows that come as they are found end an answer as well', async () => {
-  const { plan } = planStatement('SELECT n, text FROM k', { parameters: [], nowMs: NOW_MS });
+  const { plan } = planText('SELECT n, text FROM k');
   const request = { after: undefined, resume: undefined, rowsMax: 1000, readsMax: 1000, readBytesMax: 1e9 };
   const page = await new SelectRunner(plan).run(sources[0], sources[0].environment, request);
   expect(page.rows).toHaveLength(Math.ceil(RESULT_CHARS_ENOUGH / TEXT.length));

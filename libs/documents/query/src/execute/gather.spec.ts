@@ -42,7 +42,7 @@ class Places {
 }
 
 async function read(places: Places, limit: string): Promise<readonly string[]> {
-  const { plan } = planStatement(`SELECT place FROM x ${limit}`, { parameters: [], nowMs: 0 });
+  const { plan } = planText(`SELECT place FROM x ${limit}`);
   const texts: string[] = [];
   for await (const { text } of gather(plan, places.all)) texts.push(text);
   return texts;
@@ -64,7 +64,7 @@ it('asks no place that a limit makes needless, and few at a time when they have 
 });
 
 it('limits the groups of concurrent statements together, but not those of small ones', async () => {
-  const { plan } = planStatement('SELECT COUNT(*) AS n FROM x GROUP BY a', { parameters: [], nowMs: 0 });
+  const { plan } = planText('SELECT COUNT(*) AS n FROM x GROUP BY a');
   const memory = new GroupMemory(3_000_000);
   const start = (chars: number) => {
     const groups = [{ key: 'k'.repeat(chars), values: ['1'], parts: [[1]] }];

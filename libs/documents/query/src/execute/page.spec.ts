@@ -11,7 +11,7 @@ const indexed = (descending: boolean): MemorySource =>
   new MemorySource(rows, [[{ path: parsePath('a'), descending }]]);
 
 async function pageOf(text: string, source: MemorySource, from: Partial<PageRequest>) {
-  const { plan } = planStatement(text, { parameters: [], nowMs: NOW_MS });
+  const { plan } = planText(text);
   const request = {
     after: undefined,
     resume: undefined,

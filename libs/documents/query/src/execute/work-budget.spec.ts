@@ -96,7 +96,7 @@ describe('groups', () => {
   const source = new MemorySource(Array.from({ length: 200 }, (_, i) => makeRow(`k${100 + i}`, {})));
 
   async function run(text: string): Promise<{ rows: string[]; stepsOfTurns: number[] }> {
-    const { plan } = planStatement(text, { parameters: ['x'.repeat(20_000)], nowMs: NOW_MS });
+    const { plan } = planText(text, ['x'.repeat(20_000)]);
     const limits = { readsMax: 1000, readBytesMax: 1e6 };
     const place: Place = {
       page: (request) => new SelectRunner(plan).run(source, source.environment, { ...request, ...limits }),

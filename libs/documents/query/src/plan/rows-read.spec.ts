@@ -98,7 +98,7 @@ it.each([
   ['SELECT * FROM u WHERE age = $1 ORDER BY _key DESC LIMIT 2', 7, 2],
   ['SELECT * FROM u WHERE state = $1 ORDER BY email LIMIT 3', 'open', 3],
 ])('%s reads no more than it needs', async (text, parameter, reads) => {
-  const { plan } = planStatement(text, { parameters: [valueOfJson(JSON.stringify(parameter))], nowMs: 0 });
+  const { plan } = planText(text, [valueOfJson(JSON.stringify(parameter))]);
   const limits = { rowsMax: plan.limit ?? Infinity, readsMax: Infinity, readBytesMax: Infinity };
   const { work } = await new SelectRunner(plan).run(source, source.environment, {
     after: undefined,

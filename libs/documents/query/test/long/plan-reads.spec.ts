@@ -124,7 +124,7 @@ function openTable(random: Prng, indexes: readonly IndexFields[]) {
 }
 
 function compile(text: string, source: MemorySource) {
-  const { plan } = planStatement(text, { parameters: [], nowMs: 0 });
+  const { plan } = planText(text);
   const runner = new SelectRunner(plan);
   const rowsMax = plan.limit ?? Infinity;
   /** All rows of the statement, and the entries and rows that are read for them. */

@@ -1,4 +1,13 @@
 import { defineConfig } from 'vitest/config';
+import { applyCanary, CANARY_VARIABLE, readCanary } from './libs/testing/sim/src/bin/canaries.ts';
+import {
+  ALL_TESTS,
+  inFolder,
+  inPackages,
+  inTests,
+  NOT_SOURCES,
+  STAGE_FOLDERS,
+} from './tools/stages/test-folders.ts';
 
 /** A limit for what hangs: far above what anything takes, so that a slow or busy machine fails no test. */
 const HANGS_MS = 180_000;

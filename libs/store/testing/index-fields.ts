@@ -1,3 +1,5 @@
+import { type IndexFields, parseIndexField } from '@holdfast/index';
+
 /** Fields from their text, each after `+` or `-`. */
 export function decodeFields(fields: readonly string[]): IndexFields {
   return fields.map((field) => ({

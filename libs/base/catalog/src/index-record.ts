@@ -1,4 +1,5 @@
 import { decodeJsonObject, encodeUtf8, type KeyInterval, utf8 } from '@holdfast/io';
+import type { DefinitionJson } from '@holdfast/index';
 
 /** Bytes of the name of an index, all ASCII. */
 export const INDEX_NAME_BYTES_MAX = 64;

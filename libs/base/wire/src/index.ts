@@ -1,11 +1,66 @@
-export { answerHello, encodeHello, encodeHelloAck, type HandshakeSelf, type Hello, type HelloAck, PeerRole, readHello, readHelloAck, refuseHello } from './handshake.ts';
+export {
+  answerHello,
+  encodeHello,
+  encodeHelloAck,
+  type HandshakeSelf,
+  type Hello,
+  type HelloAck,
+  PeerRole,
+  readHello,
+  readHelloAck,
+  refuseHello,
+} from './handshake.ts';
 export { readRevisionAt, REVISION_EPOCH_MS, revisionOfWallMs, wallMsOfRevision } from './revision-time.ts';
 export { REVISIONS_PER_MS, WRITE_WINDOW_STEP, type WriteWindow } from './write-window.ts';
 export { encodeError, encodeGoAway, encodePing, encodePong, readError, readGoAway } from './control.ts';
-export { AnswerFlag, Condition, Consistency, isLeaderlessLevel, LEADERLESS_RANGE, isEvaluated, isExport, isOfData, isOfInterval, isOfRange, isStepKind, isWrite, mayCreateKey, findReturned, KEEP_TTL, PatchFlag, type PatchSettings, toPatchFlags, OP_KIND_MAX, OpKind, RestoreFlag, StepKind, takesIdempotencyKey, valueBytesLimit, writesValue } from './data-ops.ts';
-export { BIGINT_TYPE, INTEGER_DIGITS_MAX, readNumber, type StoredNumber, U64_MAX, U64_TYPE, writeNumber } from './number-types.ts';
-export { isKeyOfNextRevision, keyOfNextRevision, keyWithRevision, REVISION_SUFFIX_BYTES } from './revision-key.ts';
-export { DataRequestBuilder, type DataRequestHead, type ScanOptions, type WriteOptions } from './data-request-builder.ts';
+export {
+  AnswerFlag,
+  Condition,
+  Consistency,
+  isLeaderlessLevel,
+  LEADERLESS_RANGE,
+  isEvaluated,
+  isExport,
+  isOfData,
+  isOfInterval,
+  isOfRange,
+  isStepKind,
+  isWrite,
+  mayCreateKey,
+  findReturned,
+  KEEP_TTL,
+  PatchFlag,
+  type PatchSettings,
+  toPatchFlags,
+  OP_KIND_MAX,
+  OpKind,
+  RestoreFlag,
+  StepKind,
+  takesIdempotencyKey,
+  valueBytesLimit,
+  writesValue,
+} from './data-ops.ts';
+export {
+  BIGINT_TYPE,
+  INTEGER_DIGITS_MAX,
+  readNumber,
+  type StoredNumber,
+  U64_MAX,
+  U64_TYPE,
+  writeNumber,
+} from './number-types.ts';
+export {
+  isKeyOfNextRevision,
+  keyOfNextRevision,
+  keyWithRevision,
+  REVISION_SUFFIX_BYTES,
+} from './revision-key.ts';
+export {
+  DataRequestBuilder,
+  type DataRequestHead,
+  type ScanOptions,
+  type WriteOptions,
+} from './data-request-builder.ts';
 export { FINGERPRINT_BYTES } from './fingerprint.ts';
 export { DataRequestReader } from './data-request-reader.ts';
 export { DataResponseBuilder, type RefusalOptions } from './data-response-builder.ts';
@@ -16,39 +71,210 @@ export { FrameDecoder } from './frame-decoder.ts';
 export { FramedChannel } from './framed-channel.ts';
 export type { Acceptor, Initiator } from './channel-owner.ts';
 export type { LivenessLimits } from './liveness.ts';
-export { describeMissingKeyspace, keyspaceNotFound, HoldfastError, type UniqueValueConflict, type HoldfastErrorOptions, ProtocolError, type ProtocolViolation, describeExcess, badRequest, hasCode } from './holdfast-error.ts';
+export {
+  describeMissingKeyspace,
+  keyspaceNotFound,
+  HoldfastError,
+  type UniqueValueConflict,
+  type HoldfastErrorOptions,
+  ProtocolError,
+  type ProtocolViolation,
+  describeExcess,
+  badRequest,
+  hasCode,
+} from './holdfast-error.ts';
 export { encodeJoinedRecords, JOINED_RECORDS_TYPE, readJoinedRecords } from './joined-records.ts';
 export { isInternalKeyspace, isStagingKeyspace, userKeyspace } from './internal-keyspace.ts';
 export { keyBehind } from './key-behind.ts';
 export { isJsonType, isMediaType } from './media-type.ts';
 export { decodeSetChange, ELEMENT_CHANGE_RULE, type ElementChange, encodeSetChange } from './set-change.ts';
-export { encodeRangeReports, encodeReplicaDismissal, encodeReplicaStateRequest, type RangeReport, readRangeReports, readReplicaDismissal, readReplicaStateRequest, type ReplicaDismissal } from './placement-messages.ts';
+export {
+  encodeRangeReports,
+  encodeReplicaDismissal,
+  encodeReplicaStateRequest,
+  type RangeReport,
+  readRangeReports,
+  readReplicaDismissal,
+  readReplicaStateRequest,
+  type ReplicaDismissal,
+} from './placement-messages.ts';
 export { encodeNodeState, readNodeState } from './node-state.ts';
-export { decodeComparison, decodeExchange, decodeVerdict, encodeComparison, encodeExchange, encodeVerdict } from './leaderless-comparison.ts';
-export { encodeLeaderlessAnswer, encodeLeaderlessRequest, LeaderlessKind, type LeaderlessRequest, readLeaderlessAnswer, readLeaderlessRequest } from './leaderless-message.ts';
+export {
+  decodeComparison,
+  decodeExchange,
+  decodeVerdict,
+  encodeComparison,
+  encodeExchange,
+  encodeVerdict,
+} from './leaderless-comparison.ts';
+export {
+  encodeLeaderlessAnswer,
+  encodeLeaderlessRequest,
+  LeaderlessKind,
+  type LeaderlessRequest,
+  readLeaderlessAnswer,
+  readLeaderlessRequest,
+} from './leaderless-message.ts';
 export { RaftBatchBuilder, readRaftBatch } from './raft-batch.ts';
-export { encodeRangeMap, encodeRangeMapRequest, type Keyspace, type RangeMap, rangeMapPayload, readRangeMap, readRangeMapRequest, type RangeMapRequest, type RangeDescriptor } from './range-map.ts';
-export { encodeRestoredRowsHeader, encodeRestoreRequest, readRestoreEpoch, RESTORED_ROWS_HEADER_BYTES, isFenceStep, readRestoreRequest, RESTORE_STATES, type RestoreRequest, type RestoreState, type RestoreStep } from './restore-step.ts';
+export {
+  encodeRangeMap,
+  encodeRangeMapRequest,
+  type Keyspace,
+  type RangeMap,
+  rangeMapPayload,
+  readRangeMap,
+  readRangeMapRequest,
+  type RangeMapRequest,
+  type RangeDescriptor,
+} from './range-map.ts';
+export {
+  encodeRestoredRowsHeader,
+  encodeRestoreRequest,
+  readRestoreEpoch,
+  RESTORED_ROWS_HEADER_BYTES,
+  isFenceStep,
+  readRestoreRequest,
+  RESTORE_STATES,
+  type RestoreRequest,
+  type RestoreState,
+  type RestoreStep,
+} from './restore-step.ts';
 export { type RowSpan, ScanRowsBuilder, ScanRowsReader } from './scan-rows.ts';
-export { encodeSnapshotAck, encodeSnapshotChunk, readSnapshotAck, readSnapshotChunk, type SnapshotAck, type SnapshotChunk } from './snapshot-transfer.ts';
-export { encodeOperationRecord, type OperationRecord, operationRecordBytes, readOperationRecord, readTouchedKeys, type TouchedKey, writeOperationRecord } from './operation-record.ts';
-export { encodeExportPage, encodeExportedVersions, type ExportedVersions, readExportedVersions, readExportPage, STORED_ROWS_BYTES_TARGET, StoredRowsBuilder, StoredRowsReader, STORED_ROWS_BYTES_MAX } from './stored-rows.ts';
+export {
+  encodeSnapshotAck,
+  encodeSnapshotChunk,
+  readSnapshotAck,
+  readSnapshotChunk,
+  type SnapshotAck,
+  type SnapshotChunk,
+} from './snapshot-transfer.ts';
+export {
+  encodeOperationRecord,
+  type OperationRecord,
+  operationRecordBytes,
+  readOperationRecord,
+  readTouchedKeys,
+  type TouchedKey,
+  writeOperationRecord,
+} from './operation-record.ts';
+export {
+  encodeExportPage,
+  encodeExportedVersions,
+  type ExportedVersions,
+  readExportedVersions,
+  readExportPage,
+  STORED_ROWS_BYTES_TARGET,
+  StoredRowsBuilder,
+  StoredRowsReader,
+  STORED_ROWS_BYTES_MAX,
+} from './stored-rows.ts';
 export { asksForTime, ClockHealth, encodeTimePing, encodeTimePong, readTimePong } from './time-ping.ts';
-export { type CheckStep, encodeTransaction, encodeTransactionAnswer, readTransaction, readTransactionAnswer, STEP_RESULT_HEAD_BYTES, type StepResult, allSteps, hasSmallOutcome, usesDocuments, findEndKey, countStatementReads, type Transaction, TRANSACTION_ANSWER_HEAD_BYTES, type TransactionAnswer, type TransactionStep } from './transaction.ts';
-export { encodeSeenMatches, readSeenMatches, type ReadSpan, type SeenMatches, TRANSACTION_READS_MAX } from './seen-matches.ts';
+export {
+  type CheckStep,
+  encodeTransaction,
+  encodeTransactionAnswer,
+  readTransaction,
+  readTransactionAnswer,
+  STEP_RESULT_HEAD_BYTES,
+  type StepResult,
+  allSteps,
+  hasSmallOutcome,
+  usesDocuments,
+  findEndKey,
+  countStatementReads,
+  type Transaction,
+  TRANSACTION_ANSWER_HEAD_BYTES,
+  type TransactionAnswer,
+  type TransactionStep,
+  keepRequested,
+} from './transaction.ts';
+export {
+  encodeSeenMatches,
+  readSeenMatches,
+  type ReadSpan,
+  type SeenMatches,
+  TRANSACTION_READS_MAX,
+} from './seen-matches.ts';
 export { encodeStatementStep, isStatementStep, readStatementStep } from './statement-step.ts';
 export { readSeenRows, SEEN_ROWS_MAX, SeenRowsBuilder } from './seen-rows.ts';
-export { EMPTY_TRANSACTION_MESSAGE, encodeTransactionMessage, readTransactionMessage, type TransactionMessage, TransactionMessageKind } from './transaction-message.ts';
+export {
+  EMPTY_TRANSACTION_MESSAGE,
+  encodeTransactionMessage,
+  readTransactionMessage,
+  type TransactionMessage,
+  TransactionMessageKind,
+} from './transaction-message.ts';
 export { encodeRangeIdAnswer, encodeRangeIdRequest, readRangeIdAnswer } from './range-ids.ts';
-export { type ClosedRange, encodeClosedRevision, encodeLeaderAnswer, encodeLeaderRequest, type LedRange, readClosedRevision, readLeaderAnswer, readLeaderRequest } from './leader-messages.ts';
-export { decodeSequencedKey, encodeSequencedKey, isSequencedKey, type SequencedKey, SESSION_ID_BYTES, SESSION_WRITES_MAX, takesSequencedKey } from './sequenced-key.ts';
+export {
+  type ClosedRange,
+  encodeClosedRevision,
+  encodeLeaderAnswer,
+  encodeLeaderRequest,
+  type LedRange,
+  readClosedRevision,
+  readLeaderAnswer,
+  readLeaderRequest,
+} from './leader-messages.ts';
+export {
+  decodeSequencedKey,
+  encodeSequencedKey,
+  isSequencedKey,
+  type SequencedKey,
+  SESSION_ID_BYTES,
+  SESSION_WRITES_MAX,
+  takesSequencedKey,
+} from './sequenced-key.ts';
 export { PROTOCOL_VERSION_MAX, PROTOCOL_VERSION_MIN } from './version.ts';
-export { encodeWatchCancel, encodeWatchCredit, encodeWatchEnd, encodeWatchStart, readWatchCredit, readWatchEnd, readWatchStart, type WatchEnd, type WatchStart } from './watch.ts';
+export {
+  encodeWatchCancel,
+  encodeWatchCredit,
+  encodeWatchEnd,
+  encodeWatchStart,
+  readWatchCredit,
+  readWatchEnd,
+  readWatchStart,
+  type WatchEnd,
+  type WatchStart,
+} from './watch.ts';
 export { ChangeKind, encodeChange, encodeWatchEvents, WatchEventsReader } from './watch-events.ts';
-export { encodeExplainCall, encodeExplainEntry, type EntryPlace, readExplainCall, readExplainEntry } from './explain.ts';
+export {
+  encodeExplainCall,
+  encodeExplainEntry,
+  type EntryPlace,
+  readExplainCall,
+  readExplainEntry,
+} from './explain.ts';
 export { decodeReplicaReport, encodeReplicaReport, type ReplicaReport } from './replica-report.ts';
-export { encodeMaintenanceRequest, type EntryRequest, type MaintenanceRequest, readMaintenanceRequest } from './maintenance-request.ts';
-export { type ClaimPage, type DataSize, encodeClaimPage, encodeCompactionStatus, encodeDataSize, encodeEntryStatus, encodeIndexStates, encodeIndexVerification, encodeRepairResult, encodeRowDigest, type EntryStatus, type IndexProgress, type IndexVerification, readClaimPage, readCompactionStatus, readDataSize, readEntryStatus, readIndexStates, readIndexVerification, readRepairResult, readRowDigest, type RowDigest } from './maintenance-response.ts';
+export {
+  encodeMaintenanceRequest,
+  type EntryRequest,
+  type MaintenanceRequest,
+  readMaintenanceRequest,
+} from './maintenance-request.ts';
+export {
+  type ClaimPage,
+  type DataSize,
+  encodeClaimPage,
+  encodeCompactionStatus,
+  encodeDataSize,
+  encodeEntryStatus,
+  encodeIndexStates,
+  encodeIndexVerification,
+  encodeRepairResult,
+  encodeRowDigest,
+  type EntryStatus,
+  type IndexProgress,
+  type IndexVerification,
+  readClaimPage,
+  readCompactionStatus,
+  readDataSize,
+  readEntryStatus,
+  readIndexStates,
+  readIndexVerification,
+  readRepairResult,
+  readRowDigest,
+  type RowDigest,
+} from './maintenance-response.ts';
 export { V8_TYPE } from './v8-type.ts';
 export { afterChange } from './after-change.ts';
 export { INDEX_FAILURES, indexFailureCode } from './index-failure.ts';

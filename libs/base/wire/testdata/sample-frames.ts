@@ -97,7 +97,7 @@ function dropKeyspace(): Uint8Array {
 
 function indexRequests(): Uint8Array {
   const batch = new DataRequestBuilder();
-  const define = encodeIndexRequest({ do: 'define', id: 3, name: 'by-city', fields: ['+city', '-age'] });
+  const define = encodeIndexRequest({ do: 'define', id: 3, name: 'by-city', compiled: { fields: [{ path: ['city'], descending: false }, { path: ['age'], descending: true }] } });
   batch.index(range(6), 7 as KeyspaceId, utf8(''), define);
   batch.query(range(6), 7 as KeyspaceId, utf8('a'), utf8('b'), utf8('{"kind":"probe"}'), { pinned: true });
   const head = { deadlineMs: 5000, consistency: Consistency.strong, maxStalenessMs: 0, minRevision: 0 };

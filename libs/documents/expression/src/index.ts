@@ -1,7 +1,22 @@
 export { CONDITION_PROGRAM, matchesCondition } from './apply/condition.ts';
 export { encodeRowFilter, isAmong, RowFilter } from './apply/row-filter.ts';
-export { buildNewDocument, buildProposedDocument, type FieldChanges, RowUpdater, type Update } from './apply/row-update.ts';
-export { ATOMIC_ROWS_MAX, type Change, CHANGE_PROGRAM, FIELDS_MAX, MUST_MATCH, StatementPatcher, toGuard } from './apply/statement-patch.ts';
+export {
+  buildNewDocument,
+  buildProposedDocument,
+  type FieldChanges,
+  RowUpdater,
+  type Update,
+} from './apply/row-update.ts';
+export {
+  ATOMIC_ROWS_MAX,
+  type Change,
+  CHANGE_PROGRAM,
+  FIELDS_MAX,
+  MUST_MATCH,
+  StatementPatcher,
+  toGuard,
+} from './apply/statement-patch.ts';
+export { verifyPrograms } from './apply/verify.ts';
 export { compileAssignment } from './evaluate/assignment.ts';
 export { MIRRORED } from './evaluate/compare.ts';
 export { Compiler, type Evaluate, type Test, type Write } from './evaluate/compiler.ts';
@@ -10,15 +25,52 @@ export { FieldList, type Row, RowView } from './evaluate/row-view.ts';
 export { PatchError } from './patch/patch-error.ts';
 export { applyPatch, checkPatch, createDocumentBudget, DOCUMENT_STEPS_MAX } from './patch/patch.ts';
 export { FieldError } from './patch/set-field.ts';
-export { countUpTo, FLAG, listOf, oneOf, optional, ProgramError, recordOf, TEXT, variantOf } from './program/codec.ts';
+export {
+  countUpTo,
+  FLAG,
+  listOf,
+  oneOf,
+  optional,
+  ProgramError,
+  recordOf,
+  TEXT,
+  variantOf,
+} from './program/codec.ts';
 export { stepsOfExpressions } from './program/expression-steps.ts';
-export { type AggregateName, ALL_ELEMENTS, type Assignment, type ColumnName, COLUMNS, type ComparisonOperator, type Expression, type ExpressionType, findCollation, findElementCollation, KEY_BYTES, LEASE_ID, literal, type OrderItem, type Step, UNNEST_VARIABLES, UnnestVariable, withoutTimeCast } from './program/expression.ts';
+export {
+  type AggregateName,
+  ALL_ELEMENTS,
+  type Assignment,
+  type ColumnName,
+  COLUMNS,
+  type ComparisonOperator,
+  type Expression,
+  type ExpressionType,
+  findCollation,
+  findElementCollation,
+  KEY_BYTES,
+  LEASE_ID,
+  literal,
+  type OrderItem,
+  type Step,
+  UNNEST_VARIABLES,
+  UnnestVariable,
+  withoutTimeCast,
+} from './program/expression.ts';
 export { EXPRESSION, EXPRESSIONS, FIELD_STEPS_MAX, findCallProblem, ORDER } from './program/instructions.ts';
 export { findExpression, listConjuncts, listOperands, mapOperands } from './program/operands.ts';
-export { fromProgramJson, toProgramJson, unlessInvalid } from './program/program.ts';
+export { fromProgramJson, PROGRAM_BYTE_STEPS, toProgramJson, unlessInvalid } from './program/program.ts';
 export { type ArithmeticOperator, createCalculator } from './value/arithmetic.ts';
 export { CostError } from './value/cost-error.ts';
-export { add, DIGITS_APART_MAX, DIGITS_MAX, multiply, negate, type Numeric, parseNumeric } from './value/decimal.ts';
+export {
+  add,
+  DIGITS_APART_MAX,
+  DIGITS_MAX,
+  multiply,
+  negate,
+  type Numeric,
+  parseNumeric,
+} from './value/decimal.ts';
 export { isArray, listElements, visitElements } from './value/elements.ts';
 export { ExactSum } from './value/exact-sum.ts';
 export { type CastType, FUNCTIONS } from './value/functions.ts';
@@ -28,6 +80,17 @@ export { Pacer, type Pacing, TURN_STEPS } from './value/pacer.ts';
 export { callFunction } from './value/scalar-function.ts';
 export { stepsOfScan, TIME_STEPS } from './value/steps.ts';
 export { toInstant } from './value/time-functions.ts';
-export { countElements, elementTypes, isNull, isNumeric, JsonText, toJsonText, toOrderedBytes, type TypeName, typeName, type Value, valueOfJson } from './value/value.ts';
+export {
+  countElements,
+  elementTypes,
+  isNull,
+  isNumeric,
+  JsonText,
+  toJsonText,
+  toOrderedBytes,
+  typeName,
+  type TypeName,
+  type Value,
+  valueOfJson,
+} from './value/value.ts';
 export { STEPS_MAX, WorkBudget } from './value/work-budget.ts';
-

@@ -1,14 +1,16 @@
 import { keyText, utf8 } from '@holdfast/io';
 import { scaled } from '@holdfast/io/test-scale';
 import { expect, it } from 'vitest';
-import { computeKey } from './collation.ts';
+import { computeKey, toTimeKey } from './collation.ts';
 import { parseIndexField } from './definition.ts';
 import { EntryMaker, findSpelling } from './entries.ts';
 import { UniqueValues } from './unique-values.ts';
 import fc from 'fast-check';
 
+const [FIRST_DAY, LAST_DAY] = ['0000-01-01', '9999-12-31'].map((date) => Date.parse(date) / 86_400_000);
+
 function toKey(text: string): string {
-  return keyText(toCollationKey(utf8(text), 0, text.length) ?? utf8(text));
+  return keyText(toTimeKey(utf8(text), 0, text.length) ?? utf8('no time'));
 }
 
 // Indexes store these keys, so no row may change.
@@ -21,8 +23,9 @@ it.each([
   ['2026-01-02T03:04:05.678901Z', '2026-01-02T03:04:05.678Z\x89\x80\x81\x80\x80\x80'],
   ['0000-01-01T00:00:00+01:00', '0000-01-00T23:00:00.000Z'],
   ['9999-12-31T23:00:00-05:00', '9999-12-32T04:00:00.000Z'],
-  ['2026-02-30', '2026-02-30'],
-  ['2026-01-02T03:04:05Z#a', '2026-01-02T03:04:05Z#a'],
+  ['2026-02-30', 'no time'],
+  ['2026-02-30T00:00:00.000Z', 'no time'],
+  ['2026-01-02T03:04:05Z#a', 'no time'],
 ])('%s is ordered as %s', (text, key) => {
   expect(toKey(text)).toBe(key);
 });
@@ -44,7 +47,7 @@ it('has shortcuts that agree with the parser, also for texts that are nearly tim
     .map(([second, zone]) => `T23:04:${second}${zone}`);
   fc.assert(
     fc.property(
-      fc.constantFrom('2026-02-28', '2026-10-10'),
+      fc.constantFrom('2026-02-28', '2026-10-10', '2026-04-30'),
       fc.oneof(fc.constant(''), clock),
       fc.nat(45),
       fc.constantFrom(...'0123469 :-.,TtZ'.split('')),
@@ -53,7 +56,7 @@ it('has shortcuts that agree with the parser, also for texts that are nearly tim
           .split('')
           .map((own, i) => (i === at ? char : own))
           .join('');
-        expect(toKey(text)).toBe(keyText(computeKey(text) ?? utf8(text)));
+        expect(toKey(text)).toBe(keyText(computeKey(text) ?? utf8('no time')));
       },
     ),
     { numRuns: scaled(10_000) },
@@ -72,7 +75,11 @@ it('has the calendar of Date', () => {
 });
 
 it('an entry keeps the spelling of its times', () => {
-  const fields = ['a', 'b', 'c', 'd'].map((name) => ({ path: [name], descending: false }));
+  const fields = ['a', 'b', 'c', 'd'].map((name) => ({
+    path: [name],
+    descending: false,
+    collation: 'time' as const,
+  }));
   const document = utf8('{"a":"2026-01-02 03:04+01","c":"2026-01-02T03:04:05.678Z","d":"2026-01-02"}');
   const [{ value }] = new EntryMaker({ fields }).buildEntries(utf8('k'), document, false);
   expect([0, 1, 2, 3].map((i) => findSpelling(value, i))).toEqual([
@@ -84,8 +91,8 @@ it('an entry keeps the spelling of its times', () => {
 });
 
 it.each([
-  ['a', 1],
-  ['a collate binary', 2],
+  ['a::timestamptz', 1],
+  ['a', 2],
 ])('a unique index on %s has %i values for two spellings of an instant', (field, count) => {
   const values = new UniqueValues({ fields: [{ ...parseIndexField(field), descending: false }] });
   expect(values.of(utf8('{"a":["2026-01-02","2026-01-02T01:00:00+01:00"]}'))).toHaveLength(count);

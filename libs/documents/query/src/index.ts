@@ -1,12 +1,44 @@
-export { type NamedField, PARAMETERS_MAX, QueryRequestError } from './bind/bindings.ts';
-export { decodeFieldCondition, encodeFieldCondition, type FieldCondition } from './bind/field-condition.ts';
+export {
+  type FieldTypes,
+  type NamedField,
+  PARAMETERS_MAX,
+  type PinnedBindings,
+  QueryRequestError,
+} from './bind/bindings.ts';
+export {
+  compileWithSchema,
+  decodeFieldCondition,
+  encodeFieldCondition,
+  type FieldCondition,
+  isRetyped,
+  toConditionError,
+} from './bind/field-condition.ts';
+export {
+  type KeyspaceSchema,
+  NO_SCHEMA,
+  type SchemaCatalog,
+  type SchemaRequest,
+  toFieldTypes,
+} from './bind/schema-catalog.ts';
 export { type ChangeOutline, outlineChange } from './change/change-outline.ts';
 export { planStatement } from './change/plan-statement.ts';
+export { ConditionCompiler } from './coordinator/condition-compiler.ts';
 export type { GlobalIndexes } from './coordinator/global-lookup.ts';
 export { QueryCoordinator } from './coordinator/query-coordinator.ts';
 export { encodeStatementCursor } from './coordinator/statement-cursor.ts';
 export { findOperation } from './coordinator/statement-record.ts';
-export { type ChangedRows, type GrantedRows, mayHaveChanged, STATEMENT_ROWS_MAX, type StatementPage, type StatementRequest, type StatementRunner, sumOfChanges, type TransactionEffects, type TransactionState } from './coordinator/statement.ts';
+export {
+  type ChangedRows,
+  type GrantedRows,
+  mayHaveChanged,
+  STATEMENT_ROWS_MAX,
+  type StatementPage,
+  type StatementRequest,
+  type StatementRunner,
+  sumOfChanges,
+  type TransactionEffects,
+  type TransactionState,
+} from './coordinator/statement.ts';
 export { AccessGoneError, type PageWork, SelectRunner } from './execute/page.ts';
 export { RecordingSource } from './execute/read-spans.ts';
 export type { EntryCursor, RowCursor, Source } from './execute/source.ts';
@@ -18,10 +50,21 @@ export { QUERY_CHARS_MAX, TEXT_STEPS, TokenStream } from './language/token-strea
 export { type Token, tokenize } from './language/token.ts';
 export { encodeJointAnswer, type JointAnswer, NO_RESULTS } from './message/multi-range-response.ts';
 export { encodePageAnswer, type PageAnswer, type ReadCheck } from './message/page-response.ts';
-export { decodeQueryRequest, encodeQueryRequest, isMultiRangeRequest, type QueryRequest, type SentStatement } from './message/query-request.ts';
+export {
+  decodeQueryRequest,
+  encodeQueryRequest,
+  isMultiRangeRequest,
+  type QueryRequest,
+  type SentStatement,
+} from './message/query-request.ts';
 export { explainPlan, type PlanStep } from './plan/explain.ts';
 export { GLOBAL_ROWS_MAX, type GlobalIndex } from './plan/global-path.ts';
-export { type CreateIndexStatement, type IndexStatement, parseIndexStatement } from './plan/index-statement.ts';
+export { compileIndexCondition } from './plan/index-condition.ts';
+export {
+  type CreateIndexStatement,
+  type IndexStatement,
+  parseIndexStatement,
+} from './plan/index-statement.ts';
 export type { AccessPath, IndexPath, PlanningContext } from './plan/path-types.ts';
 export { deriveRowKeys } from './plan/row-keys.ts';
 export type { SelectPlan } from './plan/select-plan.ts';

@@ -1,9 +1,16 @@
 import type { Row } from '@holdfast/expression';
 import type { IndexFields } from '@holdfast/index';
-import { type Clock, compareBytes, EMPTY_BYTES, type KeyspaceId, type RangeId, revision, utf8 } from '@holdfast/io';
+import {
+  type Clock,
+  compareBytes,
+  EMPTY_BYTES,
+  type KeyspaceId,
+  type RangeId,
+  revision,
+  utf8,
+} from '@holdfast/io';
 import type { Operation, OpResult, RangePart, Transport } from '@holdfast/transport';
 import { HoldfastError } from '@holdfast/wire';
-import { planStatement } from '../src/change/plan-statement.ts';
 import { QueryCoordinator } from '../src/coordinator/query-coordinator.ts';
 import type { StatementPage, StatementRequest } from '../src/coordinator/statement.ts';
 import { AccessGoneError, SelectRunner } from '../src/execute/page.ts';
@@ -12,7 +19,7 @@ import { decodeQueryRequest } from '../src/message/query-request.ts';
 import { explainPlan } from '../src/plan/explain.ts';
 import { checkLookup } from '../src/plan/table-plan.ts';
 import { MemorySource } from './memory-source.ts';
-import { NOW_MS } from './run-query.ts';
+import { findSchema, NOW_MS } from './run-query.ts';
 
 export interface MemoryKeyspace {
   readonly rows: readonly Row[];
@@ -65,7 +72,9 @@ export class MemoryCluster {
       monotonicMs: () => this.#nowMs,
       defer: (task: () => void) => void Promise.resolve().then(task),
     };
-    this.#coordinator = new QueryCoordinator(transport as Transport, clock as unknown as Clock, { schemas: { get: ({ keyspace }) => findSchema(keyspace) } });
+    this.#coordinator = new QueryCoordinator(transport as Transport, clock as unknown as Clock, {
+      schemas: { get: ({ keyspace }) => findSchema(keyspace) },
+    });
   }
 
   page(text: string, options: Partial<StatementRequest> = {}): Promise<StatementPage> {

@@ -1,9 +1,23 @@
-import { buildNewDocument, FieldError, Pacer, type Row, valueOfJson } from '@holdfast/expression';
+import {
+  buildNewDocument,
+  FieldError,
+  Pacer,
+  type Row,
+  toJsonText,
+  type Value,
+  valueOfJson,
+} from '@holdfast/expression';
+import { formatPath, type IndexCondition } from '@holdfast/index';
 import { decodeUtf8, type KeyInterval, utf8 } from '@holdfast/io';
+import { bindStatement, type BoundStatement } from '../src/bind/bind-statement.ts';
+import { type KeyspaceSchema, NO_SCHEMA, toFieldTypes } from '../src/bind/schema-catalog.ts';
 import { type PlannedStatement, planStatement } from '../src/change/plan-statement.ts';
 import { readFoundRow } from '../src/change/row-change.ts';
 import { gather, type Place } from '../src/execute/gather.ts';
 import { SelectRunner } from '../src/execute/page.ts';
+import { parseQuery } from '../src/language/parse-query.ts';
+import { decodePlan, encodePlan } from '../src/message/plan-codec.ts';
+import { compileIndexCondition } from '../src/plan/index-condition.ts';
 import type { MemorySource } from './memory-source.ts';
 
 export const NOW_MS = Date.UTC(2026, 11, 18);
@@ -25,25 +39,31 @@ export function makeRow(key: string | Uint8Array, document: unknown, revision = 
 
 /** The fields that count as declared times in the keyspace `typed`. */
 const DECLARED = ['at', 'due', 'day', 'days[*]', 'items[*].at', 'items[0].at'];
-export const TYPED_SCHEMA: KeyspaceSchema = { ...NO_SCHEMA, isTime: (steps) => DECLARED.includes(formatPath(steps)) };
+export const TYPED_SCHEMA: KeyspaceSchema = {
+  ...NO_SCHEMA,
+  isTime: (steps) => DECLARED.includes(formatPath(steps)),
+};
 
 export function findSchema(keyspace: unknown): KeyspaceSchema {
-return keyspace === 'typed' ? TYPED_SCHEMA : NO_SCHEMA;
+  return keyspace === 'typed' ? TYPED_SCHEMA : NO_SCHEMA;
 }
 
 export function bindQuery(text: string, parameters: readonly Value[] = [], nowMs = NOW_MS): BoundStatement {
-const values = parameters.map((value) => ({ value, text: toJsonText(value) ?? '' }));
-return bindStatement(parseQuery(text), { parameters: values, nowMs, types: toFieldTypes(findSchema) });
+  const values = parameters.map((value) => ({ value, text: toJsonText(value) ?? '' }));
+  return bindStatement(parseQuery(text), { parameters: values, nowMs, types: toFieldTypes(findSchema) });
 }
 
 /** The plan is the one that a range would decode. */
 export function planText(text: string, parameters: readonly Value[] = [], nowMs = NOW_MS): PlannedStatement {
-const planned = planStatement(text, bindQuery(text, parameters, nowMs).statement);
-return { ...planned, plan: decodePlan(JSON.parse(JSON.stringify(encodePlan(planned.plan)))) };
+  const planned = planStatement(text, bindQuery(text, parameters, nowMs).statement);
+  return { ...planned, plan: decodePlan(JSON.parse(JSON.stringify(encodePlan(planned.plan)))) };
 }
 
 function planQuery(text: string, parameters: readonly unknown[]): PlannedStatement {
-return planText(text, parameters.map((parameter) => valueOfJson(JSON.stringify(parameter))));
+  return planText(
+    text,
+    parameters.map((parameter) => valueOfJson(JSON.stringify(parameter))),
+  );
 }
 
 /** What an UPDATE or DELETE would do to each matching row, by its key: the new document, `deleted`, or why it fails. */
@@ -91,4 +111,8 @@ export async function runQuery(
   const rows: string[] = [];
   for await (const row of gather(plan, places)) rows.push(row.text);
   return rows;
+}
+
+export function toIndexCondition(text: string, keyspace = 'users'): IndexCondition {
+  return compileIndexCondition(text, keyspace, toFieldTypes(findSchema)).where;
 }

@@ -2,11 +2,11 @@ import { equalBytes, utf8 } from '@holdfast/io';
 import { findJsonProblem, isPlainJson, skipSpace } from '@holdfast/json';
 import { compileDefinition, type SchemaDefinition } from './definition.ts';
 import { findName, findPointer, findRepeatedName, toSegment } from './json-text.ts';
-import { LimitError, Meter, VALIDATION_STEPS_MAX } from './meter.ts';
-import { findPossibleTypes, type PathStep } from './possible-types.ts';
-import type { SchemaNode } from './schema-node.ts';
-import { Validation } from './validation.ts';
 import { findRowKey, type KeySchema } from './key-rule.ts';
+import { LimitError, Meter, VALIDATION_STEPS_MAX } from './meter.ts';
+import { declaresMember, findPossibleTypes, type PathStep } from './possible-types.ts';
+import { ANY_TYPE, JsonType, type SchemaNode } from './schema-node.ts';
+import { Validation } from './validation.ts';
 
 /** The first place at which a document breaks its schema. It has no values of the document. */
 export interface Violation {

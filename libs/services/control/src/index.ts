@@ -43,3 +43,4 @@ export type {
   ViolationPage,
 } from './schemas/schemas.ts';
 export type { DefinitionOptions } from './cluster-records.ts';
+export { SchemaCache } from './schemas/schema-cache.ts';

@@ -8,8 +8,10 @@ import {
   type Operation,
   type OpResult,
   type Transport,
+  type CallOptions,
 } from '@holdfast/transport';
 import { HoldfastError } from '@holdfast/wire';
+import type { FieldTypes, SchemaCatalog } from '@holdfast/query';
 import { ChangeLogs, LOG_SOURCE } from './change-logs/change-logs.ts';
 import { executeCoordinated } from './coordinated-write.ts';
 import type {

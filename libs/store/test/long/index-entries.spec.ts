@@ -11,7 +11,7 @@ import { verifyIndex } from '../../src/serve/maintenance/verify-index.ts';
 import { dataKey, entryKeys, encodeExpiryKey } from '../../src/base/tree-keys.ts';
 import { encodeIndexChange, type IndexChange } from '../../src/range/state/indexes/index-change.ts';
 import { nextClear, nextFill } from '../../src/control/indexes/step-bounds.ts';
-import { decodeFields } from '../../src/range/state/indexes/range-index.ts';
+import { decodeFields } from '../../testing/index-fields.ts';
 import { keyspaceRowBounds } from '../../src/range/state/indexes/row-bounds.ts';
 
 const KEYSPACE = 7;

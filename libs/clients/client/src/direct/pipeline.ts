@@ -1,15 +1,15 @@
 import { AuditingTransport } from '@holdfast/audit';
-import { KeyspaceAdmin } from '@holdfast/control';
+import { KeyspaceAdmin, SchemaCache } from '@holdfast/control';
 import { CoordinatingTransport, Coordinator } from '@holdfast/coordination';
 import { assert, EMPTY_BYTES, fromHex, pureKernels } from '@holdfast/io';
 import type { Transport } from '@holdfast/transport';
 import { DEADLINE_MS_DEFAULT } from '@holdfast/wire';
+import { ConditionCompiler } from '@holdfast/query';
 import { callerTrace } from '../base/caller-trace.ts';
 import { Engine } from '../tcp/engine/engine.ts';
 import { SPOKEN_VERSIONS } from '../tcp/link/hello.ts';
 import { joinsSession } from '../tcp/engine/write-session.ts';
 import { IdempotentWrites } from '../base/retry/idempotent-writes.ts';
-
 import type { ClientOptions } from '../base/client-options.ts';
 
 const AGENT = 'holdfast-client/0.1';

@@ -6,7 +6,12 @@ import { SimulatedCluster } from '@holdfast/sim';
 import { beforeEach, expect, it } from 'vitest';
 
 const KEY = 'row';
-const DEFINE_FIRST: IndexRequest = { do: 'define', id: 1, name: 'by-n', fields: ['+n'] };
+const DEFINE_FIRST: IndexRequest = {
+  do: 'define',
+  id: 1,
+  name: 'by-n',
+  compiled: { fields: [{ path: ['n'], descending: false }] },
+};
 
 let world: SimulatedCluster;
 let client: DirectClient;

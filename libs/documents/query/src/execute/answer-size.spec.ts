@@ -1,8 +1,7 @@
 import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
-import { makeRow, NOW_MS } from '../../testing/run-query.ts';
-import { planStatement } from '../change/plan-statement.ts';
+import { makeRow, planText } from '../../testing/run-query.ts';
 import { gather, type Place } from './gather.ts';
 import { type Page, SelectRunner } from './page.ts';
 import { RESULT_CHARS_ENOUGH } from './result-size.ts';

@@ -1,6 +1,6 @@
 import { EMPTY_BYTES } from '@holdfast/io';
 import { expect, it } from 'vitest';
-import { planStatement } from '../change/plan-statement.ts';
+import { planText } from '../../testing/run-query.ts';
 import { gather, type Place, type PlacePage, type PlaceRequest } from './gather.ts';
 import { GroupMemory } from './group-memory.ts';
 

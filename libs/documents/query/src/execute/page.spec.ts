@@ -1,8 +1,7 @@
 import { parsePath } from '@holdfast/index';
 import { expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
-import { makeRow, NOW_MS } from '../../testing/run-query.ts';
-import { planStatement } from '../change/plan-statement.ts';
+import { makeRow, planText } from '../../testing/run-query.ts';
 import { type PageRequest, SelectRunner } from './page.ts';
 
 const rows = Array.from({ length: 40 }, (_, i) => makeRow(`k${10 + i}`, { a: i % 20 }));

@@ -1,13 +1,13 @@
 import type { Row } from '@holdfast/expression';
 import { pureKernels, utf8 } from '@holdfast/io';
 import { expect, it } from 'vitest';
+import { bindQuery } from '../../testing/run-query.ts';
 import type { DeleteStatement } from '../language/ast.ts';
-import { parseQuery } from '../language/parse-query.ts';
 import { RawFilter } from './raw-filter.ts';
 import fc from 'fast-check';
 
 function filterOf(condition: string, ...parameters: readonly string[]): RawFilter | undefined {
-  const { statement } = parseQuery(`DELETE FROM k WHERE ${condition}`, { parameters, nowMs: 0 });
+  const { statement } = bindQuery(`DELETE FROM k WHERE ${condition}`, parameters);
   return RawFilter.of((statement as DeleteStatement).where, pureKernels);
 }
 

@@ -1,3 +1,4 @@
+import { parsePath } from '@holdfast/index';
 import {
   compareBytes,
   type KeyInterval,
@@ -7,13 +8,11 @@ import {
   randomPick,
   utf8,
 } from '@holdfast/io';
-import { parsePath } from '@holdfast/index';
 import { FULL_SCALE_ONLY, IS_FULL_SCALE, scaled } from '@holdfast/io/test-scale';
 import { expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
 import { randomCondition, randomDocument, randomOrder } from '../../testing/random-query.ts';
-import { NOW_MS, makeRow } from '../../testing/run-query.ts';
-import { parseQuery } from '../language/parse-query.ts';
+import { bindQuery, makeRow } from '../../testing/run-query.ts';
 import { explainPlan } from '../plan/explain.ts';
 import { planSelect } from '../plan/select-plan.ts';
 import { SelectRunner } from './page.ts';
@@ -40,7 +39,7 @@ function randomGrants(random: Prng): readonly KeyInterval[] {
 
 /** Everything that a range returns to a caller with these keys: rows, ends of pages, costs, the plan. */
 async function seen(text: string, source: MemorySource, keys: readonly KeyInterval[]): Promise<string> {
-  const { statement } = parseQuery(text, { parameters: [], nowMs: NOW_MS });
+  const { statement } = bindQuery(text);
   if (statement.kind !== 'select') throw new Error('a SELECT');
   const plan = planSelect(text, statement);
   const runner = new SelectRunner(plan, keys);
@@ -119,7 +118,7 @@ function countReads(source: Source): { readonly reads: number } {
 
 it('a forged cursor leads to no other rows', async () => {
   const rows = Array.from({ length: 9 }, (_, i) => makeRow(`k${i}`, { a: i }));
-  const plan = planSelect('', parseQuery('SELECT a FROM u', { parameters: [], nowMs: 0 }).statement as never);
+  const plan = planSelect('', bindQuery('SELECT a FROM u').statement as never);
   const runner = new SelectRunner(plan, [{ start: utf8('k5'), end: utf8('k6') }]);
   const source = new MemorySource(rows);
   const resume = { access: 'keys', position: { branch: 0, key: utf8('k1') } };

@@ -3,8 +3,7 @@ import { parsePath } from '@holdfast/index';
 import { assert, decodeUtf8, utf8 } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
-import { makeRow, NOW_MS, runQuery } from '../../testing/run-query.ts';
-import { planStatement } from '../change/plan-statement.ts';
+import { makeRow, planText, runQuery } from '../../testing/run-query.ts';
 import { gather, type Place } from './gather.ts';
 import { SelectRunner } from './page.ts';
 

@@ -1,14 +1,14 @@
 import { type Expression, valueOfJson } from '@holdfast/expression';
 import { describe, expect, it } from 'vitest';
+import { bindQuery } from '../../testing/run-query.ts';
 import { formatExpression } from '../bind/format-expression.ts';
 import { planSelect } from '../plan/select-plan.ts';
 import type { SelectStatement } from './ast.ts';
-import { parseQuery } from './parse-query.ts';
 
 const GIVENS = { parameters: [valueOfJson('"Bern"'), valueOfJson('null'), valueOfJson('3')], nowMs: 0 };
 
 function whereOf(condition: string): string {
-  const { statement } = parseQuery(`SELECT * FROM k WHERE ${condition}`, GIVENS);
+  const { statement } = bindQuery(`SELECT * FROM k WHERE ${condition}`, GIVENS.parameters, GIVENS.nowMs);
   return formatExpression((statement as SelectStatement).where as Expression);
 }
 
@@ -19,14 +19,14 @@ it.each([
   ['a NOT BETWEEN 1 AND $3', 'NOT ((a >= 1) AND (a <= 3))'],
   ["a IS NOT NULL OR 'x' IN tags", "(NOT (a IS NULL)) OR ('x' IN tags)"],
   ['items[0].price != 1e3 -- a comment', 'items[0].price <> 1000'],
-  ['_value._key = _key AND "odd name" = "a""b".c', '(_key = _key) AND ("odd name" = "a""b".c)'],
-  ["_expires_at < '2027-01-01T01:00+01:00'", "_expires_at < '2027-01-01T00:00:00.000Z'"],
-  ["'2027-01-01' = _expires_at", "'2027-01-01T00:00:00.000Z' = _expires_at"],
+  ['_value._key = _key AND "odd name" = "a""b".c', '(_value._key = _key) AND ("odd name" = "a""b".c)'],
+  ["_expires_at < '2027-01-01T01:00+01:00'", "_expires_at < '2027-01-01T01:00+01:00'::timestamptz"],
+  ["'2027-01-01' = _expires_at", "'2027-01-01'::timestamptz = _expires_at"],
   ["a IN (1, 'it''s')", "a IN (1, 'it''s')"],
   ['a > 2 * 3 - 1 AND b < LENGTH($1)', '(a > 5) AND (b < 4)'],
   [
     'at > TIME(NOW_MS() + 86400000) OR at <= CURRENT_TIMESTAMP',
-    "(at > '1970-01-02T00:00:00.000Z') OR (at <= '1970-01-01T00:00:00.000Z')",
+    "(at > '1970-01-02T00:00:00.000Z'::timestamptz) OR (at <= '1970-01-01T00:00:00.000Z'::timestamptz)",
   ],
   ['($2 IS NULL OR a = $2 OR _key LIKE $2 OR a IN $2) AND ($3 IS NULL OR k.b = $3)', 'b = 3'],
   ['CASE WHEN $2 IS NULL THEN TRUE ELSE a = $2 END', 'CASE WHEN TRUE THEN TRUE END'],
@@ -39,7 +39,7 @@ it.each([
 it('names columns, and finds them again in ORDER BY', () => {
   const text =
     'select _key, address.city, COUNT(*), count(*) as n, 1 + 1 from "my-app.users" group by _key, address.city order by n desc limit 5;';
-  const { statement } = parseQuery(text, GIVENS);
+  const { statement } = bindQuery(text, GIVENS.parameters, GIVENS.nowMs);
   if (statement.kind !== 'select') throw new Error('a SELECT');
   expect(statement.keyspace).toBe('my-app.users');
   expect(statement.items?.map(({ name }) => name)).toEqual(['_key', 'city', 'count', 'n', 'column']);
@@ -60,13 +60,10 @@ describe('an error has a position and the expected tokens', () => {
     ],
     ['DELETE FROM k WHERE _KEY IS NULL', 'names are case-sensitive: write _key, or _value._KEY'],
     ['DELETE FROM k WHERE _Value.a IS NULL', 'names are case-sensitive: write _value'],
-    ["DELETE FROM k WHERE _expires_at > '9999-12-31T23:59:59-05:00'", '_expires_at is compared with a time'],
-    ["DELETE FROM k WHERE COALESCE(_expires_at, 'z') < 'tomorrow'", '_expires_at is compared with a time'],
-    ["DELETE FROM k WHERE _expires_at < 'tomorrow'", '_expires_at is compared with a time'],
-    [
-      "DELETE FROM k WHERE _expires_at BETWEEN '2027-01-01' AND '2027-02-30'",
-      '_expires_at is compared with a time',
-    ],
+
+    ["DELETE FROM k WHERE COALESCE(_expires_at, 'z') < 'tomorrow'", 'this is no time'],
+    ["DELETE FROM k WHERE _expires_at < 'tomorrow'", 'this is no time'],
+    ["DELETE FROM k WHERE _expires_at BETWEEN '2027-01-01' AND '2027-02-30'", 'this is no time'],
     ['SELECT * FROM k WHERE a NOT IN (1, $2)', 'nothing compares with NULL'],
     ["SELECT * FROM k WHERE a BETWEEN 0 AND 'z'", 'BETWEEN has bounds of two types, number and string'],
     ['SELECT * FROM k WHERE a = $4', 'there is no parameter $4: parameters given: 3'],
@@ -104,7 +101,7 @@ describe('an error has a position and the expected tokens', () => {
     ['UPDATE k SET a[-1] = 1 WHERE TRUE', 'SET takes positions from 0'],
     ['UPDATE k SET a.b = 1 REMOVE a WHERE TRUE', 'has both a.b and a'],
     ['UPDATE k REMOVE a[0] WHERE TRUE', 'REMOVE takes members of objects'],
-    ['SELECT a::int FROM k', 'types are converted by CAST'],
+    ['SELECT a::timestamp FROM k', 'the type of a time is TIMESTAMPTZ'],
     [
       'SELECT * FROM k WHERE a = "Bern"',
       `a string has single quotes: 'Bern'; for the field of that name: _value."Bern"`,
@@ -120,7 +117,7 @@ describe('an error has a position and the expected tokens', () => {
     ["DELETE FROM k WHERE a = 1 OR 'b'", 'line 1, column 30: expected a condition'],
     ["SELECT * FROM k WHERE 'a' IN (tags)", 'an array is searched without parentheses: x IN tags, x IN $1'],
     ['SELECT * FROM k WHERE a LIKE 5', 'LIKE takes a string'],
-    ['SELECT * FROM k WHERE at > NOW() - 1', '- takes a number, and this is a string'],
+    ['SELECT * FROM k WHERE at > NOW() + 1', 'a time takes + or - with an interval'],
     ['SELECT * FROM k WHERE _key = 42', '_key is a string, and never equal to a number'],
     ["SELECT * FROM k WHERE '5' < _revision", '_revision is a number, and never equal to a string'],
     ['SELECT * FROM k ORDER BY $1', 'a constant is the same for every row: name a field or a column'],
@@ -147,7 +144,7 @@ describe('an error has a position and the expected tokens', () => {
     ['SELECT _key, * FROM k', '* stands alone'],
     ['SELECT * FROM k ORDER BY a LIMIT 10, 20', 'LIMIT 10, 20 is LIMIT 20 OFFSET 10'],
     ['SELECT * FROM k WHERE a == 1', 'equality is written with one ='],
-    ['SELECT * FROM k WHERE at > NOW() - 86400000', 'a day ago is TIME(NOW_MS() - 86400000)'],
+    ['SELECT * FROM k WHERE at > NOW() - 86400000', "NOW() - INTERVAL '1 day'"],
     ['SELECT YEAR(at) FROM k', 'there is no function YEAR: parts of a time are parts of its text'],
     ["SELECT * FROM k WHERE begins_with(a, 'x')", "when name LIKE 'Ada%'"],
     // Statements beyond the limits.
@@ -155,7 +152,7 @@ describe('an error has a position and the expected tokens', () => {
     [`SELECT a FROM k WHERE a LIKE '${'%a'.repeat(2049)}'`, 'a pattern of LIKE has at most 4096 characters'],
     [`SELECT ${' '.repeat(17_000)}`, 'the limit is 16384'],
   ])('%s', (text, message) => {
-    expect(() => parseQuery(text, GIVENS)).toThrow(message);
+    expect(() => bindQuery(text, GIVENS.parameters, GIVENS.nowMs)).toThrow(message);
   });
 
   it.each([
@@ -172,14 +169,13 @@ describe('an error has a position and the expected tokens', () => {
     ['SELECT t, COUNT(*) FROM k, UNNEST(tags) t', 't differs inside of a group'],
     ['SELECT a FROM k GROUP BY a, SUM(b)', 'rows cannot be grouped by what is computed of their group'],
   ])('%s', (text, message) => {
-    const { statement } = parseQuery(text, GIVENS);
+    const { statement } = bindQuery(text, GIVENS.parameters, GIVENS.nowMs);
     expect(() => statement.kind === 'select' && planSelect(text, statement)).toThrow(message);
   });
 });
 
 it('ORDER BY of a change cannot use a column of RETURNING', () => {
-  const parse = (clauses: string): unknown =>
-    parseQuery(`DELETE FROM k WHERE TRUE ${clauses}`, { parameters: [], nowMs: 0 });
+  const parse = (clauses: string): unknown => bindQuery(`DELETE FROM k WHERE TRUE ${clauses}`);
   expect(() => parse('ORDER BY total LIMIT 1 RETURNING a * b AS total')).toThrow('column total of RETURNING');
   expect(() => parse('RETURNING b AS a ORDER BY -a LIMIT 1')).toThrow('column a of RETURNING');
   expect(() => parse('ORDER BY a, b.c, _key LIMIT 1 RETURNING _key, a, b, b.c, a + 1 AS d')).not.toThrow();
@@ -191,11 +187,14 @@ it.each([
     'SELECT _key FROM k WHERE EVERY e IN it SATISFIES ANY e IN e.t SATISFIES e.v END END',
     'k.it k.it.*.t k.it.*.t.*.v',
   ],
-  ['SELECT _key FROM k WHERE ANY e IN it[*].t[*] SATISFIES e.v END', 'k.it.*.t.* k.it.*.t.*.v'],
-  ['SELECT _key FROM k WHERE ANY e IN it[*].t SATISFIES e[0] END', 'k.it.*.t k.it.*.t.0'],
+  ['SELECT _key FROM k WHERE ANY e IN it[*].t[*] SATISFIES e.v END', 'k.it k.it.*.t.* k.it.*.t.*.v'],
+  ['SELECT _key FROM k WHERE ANY e IN it[*].t SATISFIES e[0] END', 'k.it k.it.*.t k.it.*.t.0'],
   ['SELECT _key FROM k WHERE ANY e IN _value SATISFIES e.v END', 'k.*.v'],
-  ['SELECT _key FROM k WHERE ANY e IN COALESCE(a, b) SATISFIES e.v END', 'k.a k.b'],
-  ['SELECT _key FROM k WHERE ANY e IN a SATISFIES e END AND ANY e IN [b] SATISFIES e.v END', 'k.a k.b'],
+  ['SELECT _key FROM k WHERE ANY e IN COALESCE(a, b) SATISFIES e.v END', 'k.a k.b k.a.*.v'],
+  [
+    'SELECT _key FROM k WHERE ANY e IN a SATISFIES e END AND ANY e IN [b] SATISFIES e.v END',
+    'k.a k.b k.a.*.v',
+  ],
   ['SELECT i.v FROM k, UNNEST(it) AS i', 'k.it k.it.*.v'],
   ['SELECT i.v FROM k JOIN j ON j._key = k._key, UNNEST(j.it) AS i', 'j.it j.it.*.v'],
   [
@@ -203,7 +202,7 @@ it.each([
     'k.b k.c',
   ],
 ])('lists the fields that a schema must allow: %s', (text, expected) => {
-  const { fields } = parseQuery(text, { parameters: [], nowMs: 0 });
+  const { fields } = bindQuery(text);
   const names = fields.map(({ keyspace, steps }) =>
     [keyspace, ...steps.map((step) => step ?? '*')].join('.'),
   );

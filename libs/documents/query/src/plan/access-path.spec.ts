@@ -1,10 +1,9 @@
-import { type KeyInterval, utf8 } from '@holdfast/io';
 import { parsePath } from '@holdfast/index';
+import { type KeyInterval, utf8 } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
-import { makeRow } from '../../testing/run-query.ts';
+import { bindQuery, makeRow } from '../../testing/run-query.ts';
 import { SelectRunner } from '../execute/page.ts';
-import { parseQuery } from '../language/parse-query.ts';
 import { explainPlan, type PlanStep } from './explain.ts';
 import { planSelect } from './select-plan.ts';
 
@@ -21,7 +20,7 @@ const source = new MemorySource(
 /** The innermost step of the plan. */
 function accessOf(condition: string, keys?: readonly KeyInterval[]): string {
   const text = `SELECT * FROM u ${condition}`;
-  const { statement } = parseQuery(text, { parameters: [], nowMs: 0 });
+  const { statement } = bindQuery(text);
   if (statement.kind !== 'select') throw new Error('a SELECT');
   const plan = planSelect(text, statement);
   let step: PlanStep = explainPlan(plan, new SelectRunner(plan, keys).access(source.environment), true);
@@ -63,7 +62,7 @@ describe('for a caller with some of the keys', () => {
 
 it('an index that narrows nothing is no way around a scan, however few entries it is taken to have', () => {
   const text = "SELECT COUNT(*) AS n FROM u WHERE name = 'x'";
-  const { statement } = parseQuery(text, { parameters: [], nowMs: 0 });
+  const { statement } = bindQuery(text);
   if (statement.kind !== 'select') throw new Error('a SELECT');
   const plan = planSelect(text, statement);
   const { rows, indexes } = source.environment;

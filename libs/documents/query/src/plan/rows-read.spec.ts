@@ -2,8 +2,7 @@ import { valueOfJson } from '@holdfast/expression';
 import { parseIndexExpression } from '@holdfast/index';
 import { expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
-import { makeRow } from '../../testing/run-query.ts';
-import { planStatement } from '../change/plan-statement.ts';
+import { makeRow, planText, toIndexCondition } from '../../testing/run-query.ts';
 import { SelectRunner } from '../execute/page.ts';
 
 const source = new MemorySource(
@@ -36,7 +35,7 @@ const source = new MemorySource(
     ['state,on'],
   ].map(([fields, ...where]) => ({
     fields: fields.split(',').map((field) => ({ ...parseIndexExpression(field), descending: false })),
-    where: where.map((text) => parseIndexCondition(text)).at(0),
+    where: where.map((text) => toIndexCondition(text)).at(0),
   })),
 );
 
@@ -67,7 +66,7 @@ it.each([
   ['SELECT * FROM u WHERE email ILIKE $1', 'u77@%', 1],
   ['SELECT * FROM u ORDER BY CASEFOLD(email) LIMIT $1', 5, 5],
   ['SELECT * FROM u WHERE state = $1', 'open', 30],
-  ['SELECT * FROM u WHERE at < $1', '2026-01-01T05:30:00+02:00', 4],
+  ['SELECT * FROM u WHERE at::timestamptz < $1', '2026-01-01T05:30:00+02:00', 4],
   ['SELECT * FROM u ORDER BY TIME_MS(at) DESC LIMIT $1', 5, 5],
   ['SELECT * FROM u WHERE _value.on AND at < $1 ORDER BY at DESC LIMIT 5', '2026-02-01T00:00:00.000Z', 5],
   [

@@ -4,8 +4,13 @@ import { Prng, randomChance, randomInteger, randomPick } from '@holdfast/io';
 import { FULL_SCALE_ONLY, scaled } from '@holdfast/io/test-scale';
 import { expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
-import { EXPRESSIONS, randomCondition, randomDocument, randomExpressionCondition } from '../../testing/random-query.ts';
-import { makeRow, runQuery } from '../../testing/run-query.ts';
+import {
+  EXPRESSIONS,
+  randomCondition,
+  randomDocument,
+  randomExpressionCondition,
+} from '../../testing/random-query.ts';
+import { makeRow, runQuery, toIndexCondition } from '../../testing/run-query.ts';
 
 const randomRows = (random: Prng): readonly Row[] =>
   Array.from({ length: 40 }, (_, i) => makeRow(`k${i}`, randomDocument(random)));
@@ -17,7 +22,7 @@ function randomWhere(random: Prng): string {
       ? randomPick(random, ['a', 'NOT b'])
       : randomCondition(random, 1, ['a', 'a', 'b']);
     try {
-      parseIndexCondition(text);
+      toIndexCondition(text);
       return text;
     } catch (error) {
       if (!(error instanceof DefinitionError)) throw error;
@@ -36,7 +41,7 @@ it('a partial index has exactly the rows that its condition selects in a stateme
   for (let seed = 0; seed < scaled(300); seed++) {
     const random = new Prng(seed);
     const [rows, where] = [randomRows(random), randomWhere(random)];
-    const index = { fields: [{ path: ['id'], descending: false }], where: parseIndexCondition(where) };
+    const index = { fields: [{ path: ['id'], descending: false }], where: toIndexCondition(where) };
     const { count } = new MemorySource(rows, [index]).environment.indexes[0].statistics;
     const selected = await runQuery(`SELECT _key FROM k WHERE ${where}`, [new MemorySource(rows)]);
     expect(count, `seed ${seed}: ${where}`).toBe(selected.length);
@@ -59,7 +64,7 @@ it.each([0, 1])(
           ...parseIndexExpression(field),
           descending: randomChance(random, 0.3),
         })),
-        where: randomChance(random, 0.3) ? parseIndexCondition(where) : undefined,
+        where: randomChance(random, 0.3) ? toIndexCondition(where) : undefined,
       }));
       const [plain, indexed] = [new MemorySource(rows), preferringIndexes(rows, indexes)];
       for (let i = 0; i < 10; i++) {

@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Prng, randomChance, randomPick } from '@holdfast/io';
 import { expect, it } from 'vitest';
-import { parseQuery } from '../../src/language/parse-query.ts';
 import { QueryError } from '../../src/language/query-error.ts';
 import { parseIndexStatement } from '../../src/plan/index-statement.ts';
+import { bindQuery } from '../../testing/run-query.ts';
 
 /** The guide page with the grammar. */
 const PAGE = join(import.meta.dirname, '../../../../../docs/reference/sql.md');
@@ -96,7 +96,7 @@ it('every sentence of the grammar in the guide is understood', () => {
   for (let seed = 0; seed < 5000; seed++) {
     const text = sentence(RULES.get('statement') as Part, new Prng(seed), 0);
     try {
-      if (parseIndexStatement(text) === undefined) parseQuery(text, givens);
+      if (parseIndexStatement(text) === undefined) bindQuery(text, givens.parameters);
       parsed++;
     } catch (error) {
       if (!(error instanceof QueryError)) throw error;

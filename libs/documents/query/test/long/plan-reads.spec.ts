@@ -1,12 +1,11 @@
 import { type IndexFields, OrderedReader, parsePath, VALUE_SPACE } from '@holdfast/index';
 import { keyText, Prng, randomChance, randomInteger, randomPick } from '@holdfast/io';
 import { expect, it } from 'vitest';
-import { planStatement } from '../../src/change/plan-statement.ts';
 import { SelectRunner } from '../../src/execute/page.ts';
 import type { AccessPath, PlanningContext } from '../../src/plan/path-types.ts';
 import type { KeyStatistics } from '../../src/plan/statistics.ts';
 import { MemorySource } from '../../testing/memory-source.ts';
-import { makeRow, runQuery } from '../../testing/run-query.ts';
+import { makeRow, planText, runQuery } from '../../testing/run-query.ts';
 
 const ROWS = 3000;
 const SEEDS = Number(process.env['HOLDFAST_TEST_PLAN_SEEDS'] ?? 6);

@@ -2,6 +2,7 @@ import { decodeIndexRecord, indexRecordInterval } from '@holdfast/catalog';
 import type { KeyspaceId } from '@holdfast/io';
 import type { GlobalIndex, GlobalIndexes } from '@holdfast/query';
 import type { CallOptions, Transport } from '@holdfast/transport';
+import { decodeDefinition } from '@holdfast/index';
 import { ClusterRecords } from '../cluster-records.ts';
 import { mayLackClaims, readRecoveredAt } from './index-records.ts';
 

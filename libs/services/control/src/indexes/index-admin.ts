@@ -1,15 +1,79 @@
-import { decodeIndexRecord, encodeIndexRecord, encodeIndexRequest, INDEX_COUNTER_KEY, INDEX_NAME_BYTES_MAX, INDEX_RECORDS, type IndexRecord, indexRecordKey, indexRecordInterval, type IndexRequest, isIndexName, KEYSPACE_COUNTER_KEY, KEYSPACE_INDEXES_MAX } from '@holdfast/catalog';
-import { copyBytes, decodeUtf8, EMPTY_BYTES, type KeyInterval, type KeyspaceId, keyText, type Revision, base64Url } from '@holdfast/io';
-import { asIs, type CallOptions, execute, type OperationWithout, type OpResult, type RequestedStep, type Transport } from '@holdfast/transport';
-import { afterChange, type ClaimPage, encodeMaintenanceRequest, HoldfastError, type IndexProgress, type MaintenanceRequest, OpKind, readClaimPage, readIndexStates, readIndexVerification } from '@holdfast/wire';
+import {
+  decodeIndexRecord,
+  encodeIndexRecord,
+  encodeIndexRequest,
+  INDEX_COUNTER_KEY,
+  INDEX_NAME_BYTES_MAX,
+  INDEX_RECORDS,
+  type IndexRecord,
+  indexRecordKey,
+  indexRecordInterval,
+  type IndexRequest,
+  isIndexName,
+  KEYSPACE_COUNTER_KEY,
+  KEYSPACE_INDEXES_MAX,
+} from '@holdfast/catalog';
+import {
+  copyBytes,
+  decodeUtf8,
+  EMPTY_BYTES,
+  type KeyInterval,
+  type KeyspaceId,
+  keyText,
+  type Revision,
+  base64Url,
+} from '@holdfast/io';
+import {
+  asIs,
+  type CallOptions,
+  execute,
+  type OperationWithout,
+  type OpResult,
+  type RequestedStep,
+  type Transport,
+} from '@holdfast/transport';
+import {
+  afterChange,
+  type ClaimPage,
+  encodeMaintenanceRequest,
+  HoldfastError,
+  type IndexProgress,
+  type MaintenanceRequest,
+  OpKind,
+  readClaimPage,
+  readIndexStates,
+  readIndexVerification,
+} from '@holdfast/wire';
+import { type KeyspaceSchema, NO_SCHEMA } from '@holdfast/query';
+import { createDefinition } from '@holdfast/schema';
 import { dropPages } from '../keyspaces/drop-pages.ts';
 import { estimateInRanges } from '../keyspaces/sizes.ts';
 import type { KeyspaceAdmin } from '../keyspaces/keyspace-admin.ts';
 import { checkNotRestoring, ClusterRecords } from '../cluster-records.ts';
-import { endOfClaims, isUnfinished, mayLackClaims, readRecoveredAt, type Stored, succession } from './index-records.ts';
+import {
+  endOfClaims,
+  isUnfinished,
+  mayLackClaims,
+  readRecoveredAt,
+  type Stored,
+  succession,
+} from './index-records.ts';
 import { ignoreChange, IndexChangedError, retryOnChange } from './index-conflict.ts';
 import type { DirectIndexes } from './indexes.ts';
-import { BUILDING, type EnsuredIndex, type IndexFieldOption, type IndexInfo, toIndexInfo, type NewIndexOptions, isSameDefinition, recordDefinition, type VerifiedIndex } from './index-info.ts';
+import {
+  BUILDING,
+  type EnsuredIndex,
+  type IndexFieldOption,
+  type IndexInfo,
+  toIndexInfo,
+  type NewIndexOptions,
+  isSameDefinition,
+  recordDefinition,
+  type VerifiedIndex,
+} from './index-info.ts';
+import { readRecordedSchema } from '../schemas/schema-cache.ts';
+import { toKeyspaceSchema } from '../schemas/keyspace-schema.ts';
+import type { KeyspaceInfo } from '../keyspaces/keyspaces.ts';
 
 const NAME_RULE = `an index name has at most ${INDEX_NAME_BYTES_MAX} letters, digits, "_" and "-", a letter or digit first`;
 
@@ -499,7 +563,7 @@ export class IndexAdmin implements DirectIndexes {
     nameOrId: string | KeyspaceId,
     options: CallOptions,
     hasRanges = false,
-  ): Promise<{ readonly id: KeyspaceId; readonly name: string }> {
+  ): Promise<KeyspaceInfo & { readonly id: KeyspaceId }> {
     const info =
       typeof nameOrId === 'string'
         ? await this.#keyspaces.describe(nameOrId, options)
@@ -507,7 +571,7 @@ export class IndexAdmin implements DirectIndexes {
     if (info?.state !== 'active') throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
     if (hasRanges && info.replication !== 'raft')
       throw new HoldfastError('HF_UNSUPPORTED', { detail: 'a leaderless keyspace has no indexes' });
-    return { id: info.id as KeyspaceId, name: info.name };
+    return { ...info, id: info.id as KeyspaceId };
   }
 
   async #known(keyspace: string | KeyspaceId, name: string, options: CallOptions): Promise<Stored> {

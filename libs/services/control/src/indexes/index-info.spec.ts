@@ -1,15 +1,18 @@
 import { expect, it } from 'vitest';
-import { isSameDefinition } from './index-info.ts';
+import { type KeyspaceSchema, NO_SCHEMA } from '@holdfast/query';
+import { isSameDefinition, recordDefinition } from './index-info.ts';
 
 it.each([
-  ['+due', '+_value.due', true, true],
-  ['+LOWER(name)', '+lower(name)', true, true],
-  ['+due', '-due', false, false],
-  ['+due', '+due COLLATE BINARY', false, true],
-  ['+TRIM(due)', '+TRIM(due) collate binary', false, true],
-  ['+TIME_MS(due)', '+TIME_MS(due) COLLATE BINARY', true, true],
-])('%s and %s are the same field: %s, and before version 5: %s', (a, b, now, before) => {
-  const isSame = (hasCollations?: true): boolean =>
-    isSameDefinition({ fields: [a], hasCollations }, { fields: [b], hasCollations });
-  expect([isSame(true), isSame()]).toEqual([now, before]);
+  ['due', '_value.due', true, true],
+  ['LOWER(name)', 'lower(name)', true, true],
+  ['due', { path: 'due', order: 'desc' } as const, false, false],
+  ['due', 'due::timestamptz', false, true],
+  ['TRIM(due)', 'TRIM(due) :: TIMESTAMPTZ', false, false],
+])('%s and %j are the same field: %s, and if the schema declares a time: %s', (a, b, without, declared) => {
+  const isSame = (schema: KeyspaceSchema): boolean =>
+    isSameDefinition(
+      recordDefinition([a], undefined, 'k', schema),
+      recordDefinition([b], undefined, 'k', schema),
+    );
+  expect([isSame(NO_SCHEMA), isSame({ ...NO_SCHEMA, isTime: () => true })]).toEqual([without, declared]);
 });

@@ -1,8 +1,19 @@
 import type { IndexRecord } from '@holdfast/catalog';
-import { checkFields, DefinitionError, formatPath, type IndexFields, type JsonPath, parseIndexField, PathError } from '@holdfast/index';
-import { COLUMNS } from '@holdfast/expression';
+import {
+  checkFields,
+  DefinitionError,
+  formatPath,
+  type IndexFields,
+  type JsonPath,
+  parseIndexField,
+  PathError,
+  type DefinitionJson,
+  encodeDefinition,
+} from '@holdfast/index';
+import { COLUMNS, ALL_ELEMENTS } from '@holdfast/expression';
 import type { CallOptions } from '@holdfast/transport';
 import { HoldfastError, type IndexProgress } from '@holdfast/wire';
+import { type KeyspaceSchema, compileIndexCondition, toFieldTypes } from '@holdfast/query';
 
 /**
  * A path into the documents as in statements, such as `address.city`, `tags[0]` or `items[*].sku`, or up to two of `LOWER`,

@@ -51,6 +51,7 @@ import {
   checkKeyspaceName,
   checkedSettings,
 } from './keyspaces.ts';
+import { awaitSchemaLeases, readSchemaRecord } from '../schemas/schema-cache.ts';
 
 type Stored = StoredRecord<KeyspaceRecord>;
 

@@ -1,4 +1,6 @@
 import { Schema, type SchemaDefinition } from '@holdfast/schema';
+import { COLUMNS, type Step } from '@holdfast/expression';
+import { type KeyspaceSchema, NO_SCHEMA } from '@holdfast/query';
 
 /** Answers that are kept for one schema, and the longest question, in characters. When there are more, all are forgotten. */
 const CACHED_ANSWERS = 1024;

@@ -4,9 +4,30 @@ import {
   decodeSchemaRecord,
   keyspaceRecordKey,
   schemaRecordKey,
+  SYSTEM_KEYSPACE_ID,
+  type SchemaRecord,
 } from '@holdfast/catalog';
 import type { SchemaDefinition } from '@holdfast/schema';
-import { execute, type Transport } from '@holdfast/transport';
+import { execute, type Transport, type CallOptions } from '@holdfast/transport';
+import { type Clock, copyBytes, keySuccessor, sleep } from '@holdfast/io';
+import {
+  Consistency,
+  HoldfastError,
+  KEY_BYTES_MAX,
+  OpKind,
+  hasCode,
+  isInternalKeyspace,
+  keyspaceNotFound,
+} from '@holdfast/wire';
+import {
+  type KeyspaceSchema,
+  NO_SCHEMA,
+  type SchemaCatalog,
+  type SchemaRequest,
+  encodeQueryRequest,
+} from '@holdfast/query';
+import { ClusterRecords } from '../cluster-records.ts';
+import { affectsBinding, toKeyspaceSchema } from './keyspace-schema.ts';
 
 /** A schema serves the requests that begin within this many milliseconds of the beginning of its read. */
 const LEASE_MS = 1000;

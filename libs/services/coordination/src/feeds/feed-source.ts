@@ -1,5 +1,5 @@
 import { CLUSTER_RESTORE_KEY, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
-import { compareBytes, copyBytes, fromHex, type KeyspaceId, type Random, toHex } from '@holdfast/io';
+import { compareBytes, copyBytes, fromHex, type KeyspaceId, type Random, toHex, utf8 } from '@holdfast/io';
 import type { ChangeRecord } from '@holdfast/transport';
 import { hasCode, OpKind, wallMsOfRevision } from '@holdfast/wire';
 import { HEARTBEAT_GAP_MS, HEARTBEAT_MS, readUptime, type Uptime, uptimeSince } from '../holds/uptime.ts';
@@ -10,7 +10,14 @@ import { Draft } from '../rows/draft.ts';
 import { wait } from '../rows/wait.ts';
 import { ChangeBuffer, toInterval } from './change-buffer.ts';
 import { selectEvents, type StoredVersion, toEvents } from './events.ts';
-import { deleteHold, FEED_KIND, type FeedCheckpoint, type FollowedChanges, HOLD_MOVE_MS, putHold } from './feed.ts';
+import {
+  deleteHold,
+  FEED_KIND,
+  type FeedCheckpoint,
+  type FollowedChanges,
+  HOLD_MOVE_MS,
+  putHold,
+} from './feed.ts';
 import type { FeedDefinition, FeedFailure } from './feed-types.ts';
 import { type Destination, EVENTS_MAX, QueueDestination } from './queue-destination.ts';
 
@@ -72,7 +79,7 @@ class FeedRun {
   #window = WINDOW_FIRST;
 
   constructor(run: ProducerRun<FollowedChanges, FeedCheckpoint>, destination: Destination) {
-    const { checkpoint, definition, keyspace } = run.record;
+    const { checkpoint, definition } = run.record;
     this.#run = run;
     this.#destination = destination;
     this.#keyspace = checkpoint.keyspaceId as KeyspaceId;

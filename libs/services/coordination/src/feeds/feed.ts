@@ -1,9 +1,28 @@
 /** A change feed is a producer that turns the changes of a keyspace into messages (ADR 0125). */
 import { RETENTION_HOLD_PREFIX, type RetentionHoldRecord, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
-import { encodeUtf8, type KeyspaceId } from '@holdfast/io';
-import { encodeFieldCondition } from '@holdfast/query';
+import { encodeUtf8, type KeyspaceId, decodeUtf8 } from '@holdfast/io';
+import {
+  encodeFieldCondition,
+  type KeyspaceSchema,
+  compileWithSchema,
+  toConditionError,
+} from '@holdfast/query';
 import { badRequest } from '@holdfast/wire';
-import { ATTEMPTS_MAX, BACKOFF_MS_MAX, checkInteger, checkName, FEED_BACKLOG_DEFAULT, FEED_BACKLOG_MAX, FEED_LAG_MS_DEFAULT, FEED_LAG_MS_MAX, FEED_LAG_MS_MIN, FEED_PREFIX_BYTES_MAX, FEEDS_PER_CLUSTER_MAX, FEEDS_PER_KEYSPACE_MAX } from '../limits.ts';
+import { findExpression } from '@holdfast/expression';
+import {
+  ATTEMPTS_MAX,
+  BACKOFF_MS_MAX,
+  checkInteger,
+  checkName,
+  FEED_BACKLOG_DEFAULT,
+  FEED_BACKLOG_MAX,
+  FEED_LAG_MS_DEFAULT,
+  FEED_LAG_MS_MAX,
+  FEED_LAG_MS_MIN,
+  FEED_PREFIX_BYTES_MAX,
+  FEEDS_PER_CLUSTER_MAX,
+  FEEDS_PER_KEYSPACE_MAX,
+} from '../limits.ts';
 import type { ProducerId, ProducerKind } from '../producers/producer-rows.ts';
 import type { Draft } from '../rows/draft.ts';
 import type { Place } from '../rows/keys.ts';

@@ -1,6 +1,7 @@
-import { type KeyspaceId, toHex, utf8 } from '@holdfast/io';
+import { type KeyspaceId, toHex, utf8, EMPTY_BYTES } from '@holdfast/io';
 import type { Named } from '@holdfast/transport';
-import { HoldfastError, OpKind, wallMsOfRevision } from '@holdfast/wire';
+import { HoldfastError, OpKind, wallMsOfRevision, Consistency } from '@holdfast/wire';
+import { type FieldTypes, type SchemaCatalog, isRetyped } from '@holdfast/query';
 import type { ListQueuesRequest } from '../coordination.ts';
 import { readUptime, type Uptime, uptimeSince } from '../holds/uptime.ts';
 import { checkName } from '../limits.ts';
@@ -17,6 +18,8 @@ import {
   isSameSelection,
   putHold,
   toDefinition,
+  type StoredFeed,
+  compileWhere,
 } from './feed.ts';
 import type { FeedDefinition, FeedFailure, FeedInfo, FeedPage, FeedRequest } from './feed-types.ts';
 

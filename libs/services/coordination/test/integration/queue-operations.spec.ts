@@ -4,6 +4,7 @@ import { Coordinator } from '@holdfast/coordination';
 import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { inCluster } from '@holdfast/sim/testing/coordination-cluster';
 import { describe, expect, it } from 'vitest';
+import { NO_SCHEMA } from '@holdfast/query';
 
 const HOUR_MS = 3_600_000;
 const EMPTY = { waiting: 0, ready: 0, delayed: 0, blocked: 0, inFlight: 0, dead: 0, oldestAgeMs: undefined };
@@ -77,6 +78,7 @@ describe('the state of a queue', () => {
         const observed = new Coordinator(
           { clock, deadlineMs: 5000, submit } as never,
           db.keyspaceAdmin,
+          { get: () => NO_SCHEMA },
           random,
         );
         const stats = await observed.queueStats({ keyspace: 'default', name: 'jobs' });

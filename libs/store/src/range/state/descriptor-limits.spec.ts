@@ -14,7 +14,8 @@ import { encodeDescriptor, type RangeDescriptor } from './descriptor.ts';
 import { findExcess, RANGE_FENCES_MAX, RANGE_INDEX_BYTES_MAX } from './descriptor-limits.ts';
 import { readDescriptor } from './descriptor-marks.ts';
 import { encodeIndexChange, type IndexChange } from './indexes/index-change.ts';
-import { decodeFields, encodeRangeIndex, newIndex, RANGE_INDEXES_MAX } from './indexes/range-index.ts';
+import { decodeFields } from '../../../testing/index-fields.ts';
+import { encodeRangeIndex, newIndex, RANGE_INDEXES_MAX } from './indexes/range-index.ts';
 import { encodeSnapshotHead, SNAPSHOT_HEAD_BYTES_MAX } from './snapshot-head.ts';
 
 const times = <T>(count: number, make: (i: number) => T): T[] =>

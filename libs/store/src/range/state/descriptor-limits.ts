@@ -4,9 +4,10 @@
  */
 import { KEYSPACE_INDEXES_MAX } from '@holdfast/catalog';
 import { utf8 } from '@holdfast/io';
+import { encodeDefinition } from '@holdfast/index';
 import { CLOSED_RUNS_MAX } from './closed-keyspaces.ts';
 import type { RangeDescriptor } from './descriptor.ts';
-import { encodeDefinition, isMaintained, RANGE_INDEXES_MAX, type RangeIndex } from './indexes/range-index.ts';
+import { isMaintained, RANGE_INDEXES_MAX, type RangeIndex } from './indexes/range-index.ts';
 import { measureSchemas } from './schemas/range-schemas.ts';
 import { APPLIED, type MutationOutcome } from './writes/outcome.ts';
 

@@ -1,9 +1,9 @@
-import { EMPTY_BYTES, pureKernels } from '@holdfast/io';
+import { EMPTY_BYTES, pureKernels, utf8 } from '@holdfast/io';
 import { Tree } from '@holdfast/lsm';
-import { encodeQueryRequest, QueryError, TEXT_STEPS } from '@holdfast/query';
-import { Pacer, TURN_STEPS } from '@holdfast/expression';
+import { Pacer, TURN_STEPS, PROGRAM_BYTE_STEPS } from '@holdfast/expression';
 import { SimDisk } from '@holdfast/sim';
 import { expect, it } from 'vitest';
+import { QueryRequestError } from '@holdfast/query';
 import { QueryExecutor } from './query-executor.ts';
 
 it('long statements that arrive together are parsed in different turns', async () => {
@@ -14,10 +14,11 @@ it('long statements that arrive together are parsed in different turns', async (
     steps.push('turn');
   });
   const executor = new QueryExecutor({ tree, kernels: pureKernels } as never, new Map(), pacer);
-  const execute = async (nowMs: number): Promise<void> => {
-    // The error at its end shows when the statement was parsed, without a range that could run it.
-    const text = 'SELECT a FROM b WHERE'.padEnd(TURN_STEPS / TEXT_STEPS);
-    const request = encodeQueryRequest({ kind: 'plan', text, parameters: [], nowMs, keys: undefined });
+  const execute = async (version: number): Promise<void> => {
+    // Its error shows when the request was decoded, without a range that could run it.
+    const request = utf8(
+      JSON.stringify({ kind: 'plan', plan: [version] }).padEnd(TURN_STEPS / PROGRAM_BYTE_STEPS),
+    );
     const reader = {
       value: () => request,
       keyspaceId: () => 2,
@@ -25,7 +26,9 @@ it('long statements that arrive together are parsed in different turns', async (
       endKey: () => EMPTY_BYTES,
     };
     const unused = undefined as never;
-    await expect(executor.execute(unused, reader as never, 0, unused, unused)).rejects.toThrow(QueryError);
+    await expect(executor.execute(unused, reader as never, 0, unused, unused)).rejects.toThrow(
+      QueryRequestError,
+    );
     steps.push('parsed');
   };
   await Promise.all([1, 2, 3].map(execute));

@@ -1,8 +1,23 @@
 import { type Clock, EMPTY_BYTES, equalBytes, type Kernels, type KeyInterval, utf8 } from '@holdfast/io';
 import type { Reads, Tree } from '@holdfast/lsm';
-import { AccessGoneError, checkLookup, decodeQueryRequest, encodeJointAnswer, encodePageAnswer, explainPlan, IndexNotReadyError, QueryError, type QueryRequest, QueryRequestError, RecordingSource, type SelectPlan, SelectRunner } from '@holdfast/query';
-import { CostError, type Pacer } from '@holdfast/expression';
+import {
+  AccessGoneError,
+  checkLookup,
+  decodeQueryRequest,
+  encodeJointAnswer,
+  encodePageAnswer,
+  explainPlan,
+  IndexNotReadyError,
+  QueryError,
+  type QueryRequest,
+  QueryRequestError,
+  RecordingSource,
+  type SelectPlan,
+  SelectRunner,
+} from '@holdfast/query';
+import { CostError, type Pacer, PROGRAM_BYTE_STEPS } from '@holdfast/expression';
 import type { DataRequestReader, ErrorCode } from '@holdfast/wire';
+import { encodeSchemaJson } from '@holdfast/catalog';
 import { isMaintained } from '../../range/state/indexes/range-index.ts';
 import { toTreeInterval } from '../../range/state/indexes/row-bounds.ts';
 import type { Replica } from '../../range/replica.ts';

@@ -1,5 +1,12 @@
 import { type Kernels, storeU16, storeU32, storeU53 } from '@holdfast/io';
-import { allSteps, type DataRequestReader, FINGERPRINT_BYTES, OpKind, type Transaction } from '@holdfast/wire';
+import {
+  allSteps,
+  type DataRequestReader,
+  FINGERPRINT_BYTES,
+  OpKind,
+  type Transaction,
+  keepRequested,
+} from '@holdfast/wire';
 import { toTransaction } from '../../control/transactions/to-transaction.ts';
 
 const HEAD_BYTES = 41;

@@ -12,6 +12,7 @@ import {
   TTL_MS_MAX,
   usesDocuments,
 } from '@holdfast/wire';
+import { CostError, ProgramError, verifyPrograms } from '@holdfast/expression';
 import { hasLimits, withLimits } from './keyspace-limits.ts';
 import type { CommandBuilder } from '../../log/commands/command-builder.ts';
 import type { MutationOutcome } from '../../range/state/writes/outcome.ts';

@@ -63,6 +63,7 @@ it('rejects a cursor with a time that no date has', async () => {
     revision: 7,
     keyspaceId: 1,
     nowMs: 9e15,
+    times: [],
     given: 0,
     after: undefined,
   });

@@ -1,7 +1,24 @@
 import { decodeIndexRequest } from '@holdfast/catalog';
-import { assert, compareBytes, concatBytes, decodeUtf8, EMPTY_BYTES, loadU32, storeU32, utf8 } from '@holdfast/io';
-import { DefinitionError, type IndexCondition, type IndexFields } from '@holdfast/index';
-import { decodeDefinition, type DefinitionJson, encodeDefinition, newIndex, type RangeIndex } from './range-index.ts';
+import {
+  assert,
+  compareBytes,
+  concatBytes,
+  decodeUtf8,
+  EMPTY_BYTES,
+  loadU32,
+  storeU32,
+  utf8,
+} from '@holdfast/io';
+import {
+  DefinitionError,
+  type IndexCondition,
+  type IndexFields,
+  verifyDefinition,
+  decodeDefinition,
+  type DefinitionJson,
+  encodeDefinition,
+} from '@holdfast/index';
+import { newIndex, type RangeIndex } from './range-index.ts';
 
 /**
  * A change of an index by an entry in the log of a range. The value of its op:

@@ -1,5 +1,10 @@
 import { EMPTY_BYTES, fromHex, toHex } from '@holdfast/io';
-import type { IndexDefinition } from '@holdfast/index';
+import {
+  type IndexDefinition,
+  type DefinitionJson,
+  decodeDefinition,
+  encodeDefinition,
+} from '@holdfast/index';
 
 /** Most indexes per range, for all its keyspaces. */
 export const RANGE_INDEXES_MAX = 4096;

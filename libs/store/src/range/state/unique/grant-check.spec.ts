@@ -6,7 +6,7 @@ import { AppliedRange } from '../../../../testing/applied-range.ts';
 import type { CommandBuilder } from '../../../log/commands/command-builder.ts';
 import { MutationKind } from '../../../log/commands/command.ts';
 import { encodeIndexChange } from '../indexes/index-change.ts';
-import { decodeFields } from '../indexes/range-index.ts';
+import { decodeFields } from '../../../../testing/index-fields.ts';
 import { encodeSplitStep } from '../../../log/commands/splitting.ts';
 import { encodeTransactionId } from '../transactions/transaction-id.ts';
 import { encodeVotes, NO_STEPS } from '../transactions/votes.ts';

@@ -1,7 +1,23 @@
 import { briefBytes, EMPTY_BYTES, keyText, loadU32, utf8 } from '@holdfast/io';
-import { applyPatch, CostError, DOCUMENT_STEPS_MAX, matchesCondition, type Pacing, PatchError, type Row, StatementPatcher, type WorkBudget } from '@holdfast/expression';
-import { describeViolation, isJsonType, PatchFlag } from '@holdfast/wire';
-import { markPlainJson, readStoredValue, storedValueBytes, writeStoredValue } from '../../../base/stored-value.ts';
+import {
+  applyPatch,
+  CostError,
+  DOCUMENT_STEPS_MAX,
+  matchesCondition,
+  type Pacing,
+  PatchError,
+  type Row,
+  StatementPatcher,
+  type WorkBudget,
+  ProgramError,
+} from '@holdfast/expression';
+import { describeViolation, isJsonType, PatchFlag, FINGERPRINT_BYTES } from '@holdfast/wire';
+import {
+  markPlainJson,
+  readStoredValue,
+  storedValueBytes,
+  writeStoredValue,
+} from '../../../base/stored-value.ts';
 import { decodeKeyspaceId, decodeUserKey } from '../../../base/tree-keys.ts';
 import { ConditionKind, MutationKind, PATCH_HEAD_BYTES } from '../../../log/commands/command.ts';
 import { finish, type Work } from '../indexes/paced-work.ts';
@@ -80,7 +96,7 @@ export class DocumentWork {
     const before = budget.steps;
     let result: boolean | MutationOutcome;
     try {
-      result = matchesCondition(value.subarray(FINGERPRINT_BYTES), row, this.#nowMs, budget, 'default');
+      result = matchesCondition(value.subarray(FINGERPRINT_BYTES), row, this.#nowMs, budget);
     } catch (error) {
       if (!(error instanceof ProgramError || error instanceof CostError)) throw error;
       // Work that ends at a limit has not been charged.

@@ -134,12 +134,6 @@ export class Scope {
     const isExcluded = this.#hasExcluded && kind === 'word' && first.toLowerCase() === EXCLUDED;
     const name = isExcluded && !this.#variables.includes(first) ? EXCLUDED : first;
     const variable = isQualified ? -1 : this.#variables.lastIndexOf(name);
-    // The former names of the columns are refused, so that no statement changes its meaning silently.
-    const bare = isExcluded
-      ? rest[0]
-      : variable === -1 && (isQualified || !this.#columns.has(first)) && first;
-    if (/^(?:key|value|revision|expires_at|content_type)$/.test(String(bare)))
-      this.#tokens.fail(at, `the column is now _${String(bare)}, and the field is _value.${String(bare)}`);
     if (variable >= UNNEST_VARIABLES && variable < this.#outerVariables)
       this.#tokens.fail(at, `an aggregate is computed over rows, and cannot use the element ${first}`);
     if (variable !== -1) {

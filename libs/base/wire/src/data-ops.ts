@@ -264,7 +264,7 @@ export const Condition = {
   valueEquals: 4,
   /** Checks of transactions: an interval has the same rows, see `seen-rows.ts`. */
   sameRows: 5,
-  /** Checks of transactions: the key has a document for which an expression is true, see `field-condition.ts` of `libs/documents/query`. */
+  /** Checks of transactions: the key has a document for which an expression is true, see `field-condition.ts` of `libs/documents/expression`. */
   matches: 6,
   /** Checks of transactions: a statement would find the same rows, see `seen-matches.ts`. */
   sameMatches: 7,

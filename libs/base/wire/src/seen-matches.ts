@@ -33,7 +33,7 @@ export interface SeenMatches {
   readonly reads: number;
   /** After the last key that the statement can find in the range; empty = the end of the keyspace. */
   readonly endKey: Uint8Array;
-  /** The statement whose condition the rows match, as `libs/documents/query` encodes it; empty = all rows match. */
+  /** The statement whose condition the rows match, as `libs/documents/expression` encodes it; empty = all rows match. */
   readonly filter: Uint8Array;
   readonly spans: readonly ReadSpan[];
 }

@@ -15,7 +15,7 @@ export interface StatementStep {
    * statement with `LIMIT`: the step fails unless the row still matches, at that position.
    */
   readonly guard: Uint8Array;
-  /** As `libs/documents/query` encodes it; empty = that of the step before. */
+  /** As `libs/documents/expression` encodes it; empty = that of the step before. */
   readonly statement: Uint8Array;
 }
 

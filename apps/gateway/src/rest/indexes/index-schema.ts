@@ -13,7 +13,7 @@ export const newIndexSchema = z.strictObject({
     .min(1)
     .max(FIELDS_MAX)
     .describe(
-      'Paths into the documents, such as `address.city`, `tags` or `items[*].sku`, or `LOWER`, `CASEFOLD`, `TRIM` or `TIME_MS` of a path, each optionally with `COLLATE BINARY`; ascending by default.',
+      'Paths into the documents, such as `address.city`, `tags` or `items[*].sku`, or `LOWER`, `CASEFOLD`, `TRIM` or `TIME_MS` of a path, each optionally with `::timestamptz`; ascending by default.',
     ),
   unique: z
     .boolean()

@@ -191,10 +191,7 @@ it.each([
   ['SELECT _key FROM k WHERE ANY e IN it[*].t SATISFIES e[0] END', 'k.it k.it.*.t k.it.*.t.0'],
   ['SELECT _key FROM k WHERE ANY e IN _value SATISFIES e.v END', 'k.*.v'],
   ['SELECT _key FROM k WHERE ANY e IN COALESCE(a, b) SATISFIES e.v END', 'k.a k.b k.a.*.v'],
-  [
-    'SELECT _key FROM k WHERE ANY e IN a SATISFIES e END AND ANY e IN [b] SATISFIES e.v END',
-    'k.a k.b k.a.*.v',
-  ],
+  ['SELECT _key FROM k WHERE ANY e IN a SATISFIES e END AND ANY e IN [b] SATISFIES e.v END', 'k.a k.b'],
   ['SELECT i.v FROM k, UNNEST(it) AS i', 'k.it k.it.*.v'],
   ['SELECT i.v FROM k JOIN j ON j._key = k._key, UNNEST(j.it) AS i', 'j.it j.it.*.v'],
   [

@@ -5,7 +5,7 @@ import { SelectRunner } from '../../src/execute/page.ts';
 import type { AccessPath, PlanningContext } from '../../src/plan/path-types.ts';
 import type { KeyStatistics } from '../../src/plan/statistics.ts';
 import { MemorySource } from '../../testing/memory-source.ts';
-import { makeRow, planText, runQuery } from '../../testing/run-query.ts';
+import { makeRow, planText, runQuery, toIndexCondition } from '../../testing/run-query.ts';
 
 const ROWS = 3000;
 const SEEDS = Number(process.env['HOLDFAST_TEST_PLAN_SEEDS'] ?? 6);
@@ -213,5 +213,25 @@ it.each(seeds)('a page in the order of an index reads little more than its rows,
     expect
       .soft((await measure(runner.access(environment))).reads, text)
       .toBeLessThanOrEqual(FACTOR_MAX * 26 + SLACK_READS);
+  }
+});
+
+it.each(seeds)('an empty or drained partial index saves the scan, seed %i', async (seed) => {
+  const random = new Prng(2000 + seed);
+  const documents = randomDocuments(random);
+  const partial = { fields: randomIndex(random), where: toIndexCondition("state = 'open'") };
+  const open = (isOpen: (row: number) => boolean): MemorySource =>
+    new MemorySource(
+      documents.map((one, i) => makeRow(toKey(i), { ...one, state: isOpen(i) ? 'open' : 'done' })),
+      [partial],
+    );
+  const source = open(() => false);
+  // The statistics of a drained index are from when it had entries.
+  const drained = open((row) => row % 100 === 0).environment;
+  for (let i = 0; i < QUERIES; i++) {
+    const text = randomQuery(random, documents).replace('WHERE', "WHERE state = 'open' AND");
+    const { runner, measure } = compile(text, source);
+    expect((await measure(runner.access(source.environment))).reads, text).toBe(0);
+    expect((await measure(runner.access(drained))).reads, text).toBeLessThanOrEqual(SLACK_READS);
   }
 });

@@ -23,6 +23,19 @@ const slow = { testTimeout: 5 * HANGS_MS, hookTimeout: 5 * HANGS_MS };
 /** Files of tests share the modules of their worker: loading them anew took more time than most tests. */
 const shared = { isolate: false };
 
+/**
+ * By default, V8 collects the whole heap after every 64 MiB of new buffers, which is about one memtable, and the heap of a worker holds
+ * the modules of hundreds of files. Projects with tests that bound the garbage of a server keep the default.
+ */
+const fewCollections = {
+  // With the condition in this form, `startWorker` lets threads inherit these flags. They would reject them as explicit options.
+  execArgv: [
+    '--external-memory-accounted-in-global-limit',
+    '--initial-old-space-size=512',
+    '--conditions=holdfast-source',
+  ],
+};
+
 /** What needs the machine for itself. */
 const oneByOne = { fileParallelism: false };
 
@@ -65,11 +78,12 @@ export default defineConfig({
     maxWorkers: '100%',
     projects: [
       project('unit', [ALL_TESTS], [inTests('architecture'), ...inFolder(STAGE_FOLDERS)], {
+        ...fewCollections,
         setupFiles: ['tests/framework/unit-setup.ts'],
       }),
       project('layering', [inTests('architecture')]),
-      project('integration', inFolder('integration')),
-      project('long-unit', [inPackages('long')], [], slow),
+      project('integration', inFolder('integration'), [], fewCollections),
+      project('long-unit', [inPackages('long')], [], { ...slow, ...fewCollections }),
       project('long-integration', [inTests('long')], [], slow),
       project('e2e', inFolder('e2e'), [], { ...oneByOne, ...slow }),
       project('release-tests', inFolder('release'), [], slow),

@@ -8,6 +8,7 @@ import { checkFinalState } from '../src/cluster/final-state.ts';
 import { SimDisk } from '../src/world/sim-disk.ts';
 import { BackupCluster } from './backup-cluster.ts';
 import { limitOf } from './documented-limits.ts';
+import { LIMIT_CASES } from './limit-cases.ts';
 
 const WAIT_MS_MAX = 3_600_000;
 
@@ -41,6 +42,16 @@ export class LimitsCluster extends BackupCluster {
       ({ state } = await indexes.describe(wanted[0], wanted[1]));
       expect(state).not.toBe('failed');
     }
+  }
+
+  /** Runs one of {@link LIMIT_CASES} in a new keyspace of that name. */
+  expectLimit(name: string): Promise<void> {
+    const limitCase = LIMIT_CASES[name];
+    return this.run(async (db) => {
+      await db.keyspaces.create(name, limitCase.settings);
+      const index = this.createIndex.bind(this, name);
+      await limitCase.run({ db, name, keys: db.keyspace(name), index }, limitCase.limits.map(limitOf));
+    });
   }
 
   /**

@@ -8,8 +8,14 @@ import { encodeInt64, type KeyspaceId } from '@holdfast/io';
 import { OpKind } from '@holdfast/wire';
 import { expect, it } from 'vitest';
 import { limitOf } from '../../testing/documented-limits.ts';
-import { longestDefinition, refused, times } from '../../testing/limit-cases.ts';
+import { LIMIT_CASES, longestDefinition, refused, times } from '../../testing/limit-cases.ts';
 import { LimitsCluster } from '../../testing/limits-cluster.ts';
+
+it('requests at their limits, all in one range, survive a restart, splits, merges, a move, a backup and a restore', async () => {
+  const world = new LimitsCluster();
+  for (const name of Object.keys(LIMIT_CASES)) await world.expectLimit(name);
+  await world.expectToSurvive(['row', 'transaction', 'definitions', 'entries', 'unique', 'lease']);
+});
 
 it('a range takes the most partial indexes, refuses the next one, and survives with them', async () => {
   const world = new LimitsCluster();

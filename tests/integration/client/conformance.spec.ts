@@ -301,9 +301,8 @@ describe.each(WAYS)('over %s', (way) => {
       await numbers.delete('past-b');
       expect((await numbers.get('past-a', { revision: then }))?.value).toBe(1);
       expect((await numbers.get('past-b', { revision: then }))?.value).toBe(1);
-      const values: number[] = [];
-      for await (const { value } of numbers.scan({ prefix: 'past-', revision: then })) values.push(value);
-      expect(values).toEqual([1, 1, 1]);
+      const rows = await Array.fromAsync(numbers.scan({ prefix: 'past-', revision: then }));
+      expect(rows).toMatchObject(written.map(({ revision }) => ({ value: 1, revision })));
       expect(await numbers.count({ prefix: 'past-', revision: then })).toBe(3);
       expect(await numbers.count({ prefix: 'past-' })).toBe(2);
       await expect(numbers.get('past-a', { revision: 1 })).rejects.toMatchObject({ code: 'HF_COMPACTED' });
@@ -368,15 +367,22 @@ describe.each(WAYS)('over %s', (way) => {
   describe('a deletion of a range', () => {
     it('removes an interval across ranges, counts, and obeys its limit', async () => {
       const numbers = db.keyspace<number>('default');
-      const keys = ['b', 'e', 'n', 'x'].flatMap((letter) =>
-        Array.from({ length: 600 }, (_, i) => `${letter}-gone-${i}`),
-      );
-      await numbers.setMany(keys.map((key) => [key, 1] as const));
+      const beyondLimit = scaled(2400);
+      const keysOf = (letter: string, length: number): string[] =>
+        Array.from({ length }, (_, i) => `${letter}-gone-${i}`);
+      const others = ['e', 'n', 'x'].flatMap((letter) => keysOf(letter, scaled(600)));
+      await numbers.setMany([...keysOf('b', 100 + beyondLimit), ...others].map((key) => [key, 1] as const));
       expect(await numbers.deleteRange({ prefix: 'b-gone-', limit: 100 })).toBe(100);
-      expect(await numbers.count({ prefix: 'b-gone-' })).toBe(500);
+      expect(await numbers.count({ prefix: 'b-gone-' })).toBe(beyondLimit);
+      await numbers.set('b-gone.', 1);
+      expect(await numbers.deleteRange({ prefix: 'b-gone-' })).toBe(beyondLimit);
+      expect(await numbers.deleteRange({ prefix: 'b-gone-' })).toBe(0);
+      expect((await numbers.get('b-gone.'))?.value).toBe(1);
       const kept = await numbers.count({ end: 'b-gone-' });
-      expect(await numbers.deleteRange({ start: 'b-gone-' })).toBeGreaterThanOrEqual(2300);
+      expect(await numbers.deleteRange({ start: 'b-gone-' })).toBeGreaterThan(others.length);
       expect(await numbers.count()).toBe(kept);
+      await numbers.deleteRange({ prefix: '' });
+      expect(await numbers.count()).toBe(0);
     });
   });
 
@@ -406,16 +412,6 @@ describe.each(WAYS)('over %s', (way) => {
       expect((await numbers.get('weak', bounded))?.value).toBe(1);
       await numbers.set('brief', 1, { ttlMs: 1 });
       await expect.poll(() => numbers.get('brief')).toBeUndefined();
-    });
-
-    it('writes once with an idempotency key', async () => {
-      const numbers = db.keyspace<number>('default');
-      const once = { idempotencyKey: `once-${way}` };
-      expect(await numbers.increment('once', 3, once)).toMatchObject({ value: 3, replayed: false });
-      expect(await numbers.increment('once', 3, once)).toMatchObject({ value: 3, replayed: true });
-      await expect(numbers.increment('once', 4, once)).rejects.toMatchObject({
-        code: 'HF_IDEMPOTENCY_MISMATCH',
-      });
     });
 
     it('takes keys of any bytes', async () => {

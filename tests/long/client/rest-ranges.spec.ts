@@ -68,14 +68,6 @@ describe('intervals over a gateway', () => {
     }
   });
 
-  it('are read as they were at a revision', async () => {
-    const users = rest.keyspace<number>('default');
-    const { revision } = await users.set('then', 1);
-    await users.set('then', 2);
-    const [row] = await all(users.scan({ prefix: 'then', revision }));
-    expect([row.value, row.revision]).toEqual([1, revision]);
-  });
-
   it('give large pages in parts', async () => {
     const texts = rest.keyspace('default', text);
     const large = '\u0001'.repeat(900_000);
@@ -84,21 +76,6 @@ describe('intervals over a gateway', () => {
     expect(rows.map(({ key, value }) => [key, value === large])).toEqual(
       Array.from({ length: 7 }, (_, i) => [`large/${i}`, true]),
     );
-  });
-
-  it('are removed, step by step, and only they', async () => {
-    const numbers = rest.keyspace<number>('default');
-    await direct
-      .keyspace<number>('default')
-      .setMany(Array.from({ length: 2500 }, (_, i) => [`gone/${String(i).padStart(4, '0')}`, i] as const));
-    await numbers.set('gonf', 1);
-    expect(await numbers.deleteRange({ prefix: 'gone/', limit: 100 })).toBe(100);
-    expect(await numbers.count({ prefix: 'gone/' })).toBe(2400);
-    expect(await numbers.deleteRange({ prefix: 'gone/' })).toBe(2400);
-    expect(await numbers.deleteRange({ prefix: 'gone/' })).toBe(0);
-    expect((await numbers.get('gonf'))?.value).toBe(1);
-    await numbers.deleteRange({ prefix: '' });
-    expect(await direct.keyspace('default').count()).toBe(0);
   });
 
   it('fail as everything does', async () => {

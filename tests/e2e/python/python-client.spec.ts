@@ -6,13 +6,15 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { createServer as createTlsServer } from 'node:tls';
 import { type Child, freePorts, httpUrl } from '@holdfast/launcher';
-import { expect, it, onTestFinished } from 'vitest';
-import { clusterOfFile, type LaunchedCluster } from '../../framework/launched-cluster.ts';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { clusterOfFile, type LaunchedCluster, sharedProcess } from '../../framework/launched-cluster.ts';
 import { command } from '../../framework/command.ts';
 import { connect, connectToNodes } from '../../framework/patient-client.ts';
 import { PYTHON_SDK, pythonSkipReason, runPython } from '../../framework/python.ts';
 
-const openCluster = clusterOfFile();
+const FILES = readdirSync(join(PYTHON_SDK, 'tests')).filter((file) => /^test_.*\.py$/.test(file));
+/** The scenarios of both forms of the client kill nodes and move ranges. */
+const needsNodes = (file: string): boolean => /^test_a?sync/.test(file);
 
 const skipReason = pythonSkipReason('mypy', 'pydantic', 'pytest', 'ruff', 'unasync');
 
@@ -26,35 +28,42 @@ it.for([
   await expect(runPython(args)).resolves.toBeTypeOf('string');
 });
 
-it.for(readdirSync(join(PYTHON_SDK, 'tests')).filter((file) => /^test_.*\.py$/.test(file)))(
-  'the Python client passes %s',
-  async (file, { skip }) => {
-    skip(skipReason !== undefined, skipReason);
-    const cluster = await openCluster();
-    // Certificates as users have them. Python 3.13 and later reject those that lack the extensions of RFC 5280.
-    const setup = join(cluster.directory, `setup-${file}`);
-    expect(await command(['init', setup, '127.0.0.1'], {})).toMatchObject({ code: 0 });
-    const [cert, key] = ['https.pem', 'https.key'].map((name) =>
-      readFileSync(join(setup, 'node-1', 'credentials', name)),
-    );
-    const https = createTlsServer({ cert, key }, (socket) => {
-      const gateway = connectTcp(Number(new URL(cluster.gatewayUrl).port), '127.0.0.1');
-      pipeline(socket, gateway, socket, () => undefined);
-    });
+describe.each([
+  ['a cluster', true],
+  ['a single process', false],
+])('with %s', (_, hasNodes) => {
+  const openCluster = hasNodes ? clusterOfFile() : sharedProcess;
 
-    const output = await runPython(
-      ['-m', 'pytest', '-qx', '--tb=short', '-p', 'no:cacheprovider', `tests/${file}`],
-      {
-        GATEWAY_URL: cluster.gatewayUrl,
-        TOKEN: cluster.rootKey,
-        HTTPS_URL: `https://${await listen(https)}`,
-        CA_FILE: join(setup, 'ca.pem'),
-        CONTROL_URL: `http://${await listen(createControl(cluster))}`,
-      },
-    );
-    expect(output).toMatch(/^\d+ passed in /m);
-  },
-);
+  it.for(FILES.filter((file) => needsNodes(file) === hasNodes))(
+    'the Python client passes %s',
+    async (file, { skip }) => {
+      skip(skipReason !== undefined, skipReason);
+      const cluster = await openCluster();
+      // Certificates as users have them. Python 3.13 and later reject those that lack the extensions of RFC 5280.
+      const setup = join(cluster.directory, `setup-${file}`);
+      expect(await command(['init', setup, '127.0.0.1'], {})).toMatchObject({ code: 0 });
+      const [cert, key] = ['https.pem', 'https.key'].map((name) =>
+        readFileSync(join(setup, 'node-1', 'credentials', name)),
+      );
+      const https = createTlsServer({ cert, key }, (socket) => {
+        const gateway = connectTcp(Number(new URL(cluster.gatewayUrl).port), '127.0.0.1');
+        pipeline(socket, gateway, socket, () => undefined);
+      });
+
+      const output = await runPython(
+        ['-m', 'pytest', '-qx', '--tb=short', '-p', 'no:cacheprovider', `tests/${file}`],
+        {
+          GATEWAY_URL: cluster.gatewayUrl,
+          TOKEN: cluster.rootKey,
+          HTTPS_URL: `https://${await listen(https)}`,
+          CA_FILE: join(setup, 'ca.pem'),
+          CONTROL_URL: `http://${await listen(createControl(cluster))}`,
+        },
+      );
+      expect(output).toMatch(/^\d+ passed in /m);
+    },
+  );
+});
 
 /** Lets the scenarios disturb the cluster: `POST /<action>?<keyspace>`. */
 function createControl(cluster: LaunchedCluster): Server {

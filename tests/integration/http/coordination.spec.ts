@@ -176,7 +176,7 @@ describe('the routes', () => {
     await db.keyspaces.delete('retried');
   });
 
-  it('show the depth of a queue as a metric', async () => {
+  it('show the depth of a queue as a metric', FULL_SCALE_ONLY, async () => {
     await root('POST /v1/transactions', { enqueue: [1, 2].map((body) => ({ name: 'measured', body })) });
     const metrics = async (): Promise<string> => String((await cluster.http.request('GET', '/metrics')).body);
     await expect

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { connect as connectClient } from '@holdfast/client/node';
-import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
+import { FULL_SCALE_ONLY, scaled } from '@holdfast/io/test-scale';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { WAIT_MS_MAX, scaledCluster, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { keyPath } from '../../framework/http.ts';
@@ -121,13 +121,13 @@ describe('a listing as lines', () => {
   const ndjson = { accept: 'application/x-ndjson' };
 
   it('returns every row, and marks the end', async () => {
-    const keys = await fill('lines/', 2500);
+    const keys = await fill('lines/', scaled(2500));
     const answer = await cluster.http.request('GET', `${KEYS}?prefix=lines/`, { headers: ndjson });
     expect(answer.headers['content-type']).toBe('application/x-ndjson');
     expect(answer.headers['x-request-id']).toBeDefined();
     const lines = answer.body.toString().trimEnd().split('\n');
     const { end } = JSON.parse(lines.at(-1) ?? '') as { end: Page };
-    expect([end.count, end.cursor]).toEqual([2500, undefined]);
+    expect([end.count, end.cursor]).toEqual([scaled(2500), undefined]);
     expect(lines.slice(0, -1).map((line) => (JSON.parse(line) as Row).key)).toEqual(keys);
     const limited = await cluster.http.request('GET', `${KEYS}?prefix=lines/&limit=3&keys_only`, {
       headers: ndjson,

@@ -28,6 +28,8 @@ const SETTINGS: WebhookSettings = {
 };
 const EMPTY = { waiting: 0, inFlight: 0, dead: 0 };
 const HANGS = { afterMs: Number.POSITIVE_INFINITY };
+/** For the limits of a gateway, which take many writes to reach and do not depend on replication. */
+const ONE_NODE = { nodes: 1 };
 
 type Respond = (request: WebhookRequest) => { afterMs?: number; status?: number; retryAfter?: string };
 
@@ -126,7 +128,7 @@ it('receivers that hang take only their own slots and a bounded amount of memory
     await world.sleep(3000);
     expect(await db.queue('fast').stats()).toMatchObject(EMPTY);
     expect([count('slow'), count('few')]).toEqual([WEBHOOK_HELD_BYTES_MAX / MESSAGE_BYTES_MAX - 1, 2]);
-  }));
+  }, ONE_NODE));
 
 it('backs off after failures, and uses no attempt for Retry-After', () =>
   inCluster(async (db, world) => {
@@ -240,7 +242,7 @@ it('serves the greatest number of webhooks, and refuses one more', () =>
     await Promise.all(Array.from({ length: WEBHOOKS_MAX }, (_, i) => db.queue(`q${i}`).enqueue(i)));
     await world.sleep(3000);
     expect(new Set(bodies).size).toBe(WEBHOOKS_MAX);
-  }));
+  }, ONE_NODE));
 
 it('concurrent changes of different webhooks through one gateway all succeed', () =>
   inCluster(async (db, world) => {

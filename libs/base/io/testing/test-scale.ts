@@ -1,7 +1,4 @@
-/**
- * The one scale factor of the tests: docs/TESTING.md#scale. A unit test must import this module itself, and not only through a
- * fixture, because CI finds the files that it repeats at the full scale by that import.
- */
+/** The one scale factor of the tests: docs/TESTING.md#scale. */
 const SCALE = Number(process.env['HOLDFAST_TEST_SCALE'] ?? 1);
 if (!(SCALE > 0)) throw new Error('HOLDFAST_TEST_SCALE must be a positive number.');
 
@@ -12,5 +9,8 @@ export function scaled(count: number): number {
 
 export const IS_FULL_SCALE: boolean = SCALE >= 1;
 
-/** The options of an expensive test that has no number of cases. The mark tells the reporter that a later stage runs the test. */
+/** The size of a simulated cluster for tests that do not depend on replication. */
+export const SCALED_NODES: number = IS_FULL_SCALE ? 3 : 1;
+
+/** The options of an expensive test that has no number of cases. The mark tells the reporter that another stage runs the test. */
 export const FULL_SCALE_ONLY: object = IS_FULL_SCALE ? {} : { skip: true, meta: { isBeyondScale: true } };

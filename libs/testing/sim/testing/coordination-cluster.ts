@@ -1,6 +1,6 @@
 import { DirectClient } from '@holdfast/client/direct';
 import { sleep } from '@holdfast/io';
-import { IS_FULL_SCALE } from '@holdfast/io/test-scale';
+import { SCALED_NODES } from '@holdfast/io/test-scale';
 import { CLUSTER_ID, type StoreClusterOptions } from '../src/cluster/store-cluster.ts';
 import { SimulatedCluster } from '../src/cluster/simulated-cluster.ts';
 
@@ -38,7 +38,7 @@ export async function inCluster(
   test: (db: DirectClient, world: CoordinationCluster) => Promise<void>,
   different: Partial<StoreClusterOptions> = {},
 ): Promise<void> {
-  const world = new CoordinationCluster({ nodes: IS_FULL_SCALE ? 3 : 1, ...different }).startAll();
+  const world = new CoordinationCluster({ nodes: SCALED_NODES, ...different }).startAll();
   const { db } = world.open();
   await world.settle(
     db.ready().then(() => test(db, world)),

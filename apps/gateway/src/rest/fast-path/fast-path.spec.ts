@@ -7,7 +7,7 @@ import { EMPTY_BYTES, revision } from '@holdfast/io';
 import { createLogger } from '@holdfast/telemetry';
 import { Consistency, HoldfastError, isWrite, OpKind } from '@holdfast/wire';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { managementOver } from '../../../test/access-management.ts';
 import { FastPath } from './fast-path.ts';
 import { createApp, type KeyStore } from '../../../test/create-app.ts';
@@ -103,7 +103,7 @@ let app: NestFastifyApplication;
 let port: number;
 const sockets: Socket[] = [];
 
-beforeEach(async () => {
+async function start(): Promise<void> {
   store = new KeyedStore();
   const rootKey = new RootKey(ROOT);
   const management = managementOver(store, clock, rootKey);
@@ -119,11 +119,12 @@ beforeEach(async () => {
   });
   await app.listen(0, '127.0.0.1');
   port = (app.getHttpServer().address() as { readonly port: number }).port;
-});
-afterEach(async () => {
+}
+
+async function stop(): Promise<void> {
   for (const socket of sockets.splice(0)) socket.destroy();
   await app.close();
-});
+}
 
 interface Answer {
   readonly status: string;
@@ -271,6 +272,12 @@ async function headOf({ socket }: Connection): Promise<Answer> {
 const EMPTY = Buffer.alloc(0);
 
 describe('a request behind another one on its connection', () => {
+  beforeAll(start);
+  afterAll(stop);
+  beforeEach(() => {
+    store.seen.length = 0;
+  });
+
   it.each(casesOf(SERVED))('$line gets the response of the framework without it', async (asked) => {
     const [framework, fast] = await both(asked);
     expect(comparable(fast)).toEqual(comparable(framework));
@@ -284,6 +291,11 @@ describe('a request behind another one on its connection', () => {
     expect(comparable(second)).toEqual(comparable(framework));
     expect(prefixOf(second)).toBe(prefixOf(framework));
   });
+});
+
+describe('a request on the fast path', () => {
+  beforeEach(start);
+  afterEach(stop);
 
   it('counts as usage, and takes from the budget, like any other', async () => {
     const usage = (): unknown => accounts.getUsage('limited').counts();
@@ -313,6 +325,9 @@ describe('a request behind another one on its connection', () => {
 });
 
 describe('a connection', () => {
+  beforeEach(start);
+  afterEach(stop);
+
   const GET = request(`GET ${KEYS}/k`);
   const PUT = request(`PUT ${KEYS}/k`, { body: 'value' });
 

@@ -1,4 +1,5 @@
 import { compareBytes, type Revision, utf8 } from '@holdfast/io';
+import { scaled } from '@holdfast/io/test-scale';
 import { HoldfastError } from '@holdfast/wire';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -78,9 +79,9 @@ describe('a keyspace', () => {
   it('reads and writes many, in the order given', async () => {
     const { cluster, db } = await open(['k3', 'k6']);
     const texts = db.keyspace('users', text);
-    const keys = Array.from({ length: 20_000 }, (_, i) => `k${i}`);
+    const keys = Array.from({ length: scaled(20_000) }, (_, i) => `k${i}`);
     const written = await cluster.clock.settle(texts.setMany(keys.map((key) => [key, `v${key}`] as const)));
-    expect(written).toHaveLength(20_000);
+    expect(written).toHaveLength(keys.length);
     const items = await cluster.clock.settle(texts.getMany([...keys, 'none']));
     expect(items.slice(0, 3).map((item) => item?.value)).toEqual(['vk0', 'vk1', 'vk2']);
     expect(items.at(-1)).toBeUndefined();
@@ -237,7 +238,7 @@ describe('abort', () => {
     });
     expect(controller.listeners.size).toBe(0);
     const late = users.getMany(
-      Array.from({ length: 30_000 }, (_, i) => `k${i}`),
+      Array.from({ length: scaled(30_000) }, (_, i) => `k${i}`),
       { signal: controller },
     );
     expect(await cluster.clock.failure(late)).toMatchObject({ code: 'HF_CANCELLED' });

@@ -1,4 +1,5 @@
 import { decodeUtf8, Prng, utf8 } from '@holdfast/io';
+import { scaled } from '@holdfast/io/test-scale';
 import type { DataOperation } from '@holdfast/transport';
 import { Consistency, type HoldfastError, OpKind, WRITE_WINDOW_STEP } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
@@ -215,7 +216,7 @@ describe('retries', () => {
     'of writes with an unknown outcome continue until their deadline while the gateway %s',
     async (_, away) => {
       const users = client.keyspace<number>('users');
-      const count = 100;
+      const count = scaled(100);
       http.answers = [...Array.from({ length: count }, () => failure(true)), away];
       const set = (i: number) => users.set('a', i, { idempotencyKey: `write-${i}`, deadlineMs: 20_000 });
       clock.schedule(15_000, () => (http.answers = [problem('HF_UNAVAILABLE', 'not_applied'), written(5)]));

@@ -1,7 +1,7 @@
 import { json, type Keyspace } from '@holdfast/client';
 import type { DirectClient } from '@holdfast/client/direct';
 import type { KeyspaceId } from '@holdfast/io';
-import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
+import { FULL_SCALE_ONLY, SCALED_NODES } from '@holdfast/io/test-scale';
 import { SimulatedCluster } from '@holdfast/sim';
 import { HoldfastError } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
@@ -16,7 +16,7 @@ let cluster: SimulatedCluster;
 let client: DirectClient;
 let users: Keyspace<User>;
 beforeEach(async () => {
-  cluster = new SimulatedCluster().startAll();
+  cluster = new SimulatedCluster({ nodes: SCALED_NODES }).startAll();
   client = cluster.connect(0);
   users = client.keyspace('default', json<User>());
   await cluster.settle(client.ready());

@@ -1,5 +1,6 @@
 import { DatabaseSync } from 'node:sqlite';
 import { Prng, randomChance, randomInteger, randomPick } from '@holdfast/io';
+import { scaled } from '@holdfast/io/test-scale';
 import { expect, it } from 'vitest';
 import { MemoryCluster } from '../../testing/memory-cluster.ts';
 import { makeRow } from '../../testing/run-query.ts';
@@ -76,8 +77,10 @@ function randomSelect(random: Prng): string {
 }
 
 it('joins and subqueries have the results of SQLite, in pages of any size', async () => {
+  // The first dozen seeds are needed to reach a left join whose condition rejects every match.
+  const seeds = 12 + scaled(48);
   let rowsFound = 0;
-  for (let seed = 0; seed < 60; seed++) {
+  for (let seed = 0; seed < seeds; seed++) {
     const random = new Prng(seed);
     const cluster = new MemoryCluster();
     using sqlite = new DatabaseSync(':memory:');
@@ -93,5 +96,5 @@ it('joins and subqueries have the results of SQLite, in pages of any size', asyn
       rowsFound += rows.length;
     }
   }
-  expect(rowsFound).toBeGreaterThan(1000);
+  expect(rowsFound).toBeGreaterThan((1000 * seeds) / 60);
 });

@@ -1,7 +1,7 @@
 import { KEYSPACE_INDEXES_MAX } from '@holdfast/catalog';
 import type { DirectClient } from '@holdfast/client/direct';
 import { Prng } from '@holdfast/io';
-import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
+import { FULL_SCALE_ONLY, SCALED_NODES, scaled } from '@holdfast/io/test-scale';
 import { SimulatedCluster } from '@holdfast/sim';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Tables, toKeySchema } from '../../testing/tables.ts';
@@ -15,7 +15,7 @@ let client: DirectClient;
 let [first, second]: Tables[] = [];
 
 beforeEach(() => {
-  world = new SimulatedCluster().startAll();
+  world = new SimulatedCluster({ nodes: SCALED_NODES }).startAll();
   client = world.connect(0);
   [first, second] = [client, world.connect(1)].map((one) => new Tables(world, one));
 });
@@ -248,7 +248,7 @@ describe('a stream', () => {
   });
 
   it('has the writes of other protocols, omits those without a change, and ends when it is disabled', async () => {
-    const large = 'x'.repeat(900_000);
+    const large = 'x'.repeat(scaled(900_000));
     await first.send('UpdateItem', ADD);
     const latest = await first.openShard(arn, 'LATEST');
     await first.send('PutItem', { Item: { ...Key, n: { N: '1.0' } } });

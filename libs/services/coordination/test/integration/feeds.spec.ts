@@ -2,7 +2,7 @@ import { type BackupWorld, createBackup, DirectoryStore, restoreBackup } from '@
 import { bytes, type FeedEvent, type FeedInfo, type Keyspace, text } from '@holdfast/client';
 import type { DirectClient } from '@holdfast/client/direct';
 import { base64, Prng } from '@holdfast/io';
-import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
+import { FULL_SCALE_ONLY, scaled } from '@holdfast/io/test-scale';
 import { SimDisk, uncompressedCodec } from '@holdfast/sim';
 import { type CoordinationCluster, inCluster } from '@holdfast/sim/testing/coordination-cluster';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '@holdfast/wire';
@@ -117,14 +117,17 @@ describe('a change feed', () => {
   it('begins with the existing rows, and tells when a row no longer fulfils its condition', () =>
     inCluster(async (db) => {
       const shop = await open(db);
-      await shop.setMany(range(2500).map((n) => [`k${n}`, { n }] as const));
+      const matching = scaled(2400);
+      await shop.setMany(range(100 + matching).map((n) => [`k${n}`, { n }] as const));
       await db.cluster.split('shop', 'k2');
       await shop.feeds.put('all', { queue: 'events', includeExisting: true, where: 'n >= 100' });
       await shop.set('k100', { n: 1 });
       await shop.set('k1', { n: 2 });
       const events = await drain(shop);
-      expect(new Set(events.filter(({ type }) => type === 'existing').map(({ key }) => key)).size).toBe(2400);
-      expect(events).toHaveLength(2401);
+      expect(new Set(events.filter(({ type }) => type === 'existing').map(({ key }) => key)).size).toBe(
+        matching,
+      );
+      expect(events).toHaveLength(matching + 1);
       expect(events.filter(({ key }) => key === 'k100')).toMatchObject([
         { type: 'existing', matches: true, old: null, new: { value: { n: 100 } } },
         { type: 'put', matches: false, old: { value: { n: 100 } }, new: { value: { n: 1 } } },

@@ -1,4 +1,5 @@
 import { compareBytes, Prng, randomInteger, utf8 } from '@holdfast/io';
+import { scaled } from '@holdfast/io/test-scale';
 import { describe, expect, it } from 'vitest';
 import { REVISION_MAX } from '../limits.ts';
 import { ENTRY } from '../read/source.ts';
@@ -64,7 +65,7 @@ describe('RecordTree', () => {
       for (let here = cursor.seekLast() === ENTRY; here; here = cursor.previous() === ENTRY)
         backwards.push(read());
       expect(backwards.reverse()).toEqual(forwards);
-      for (let i = 0; i < 500; i++) {
+      for (let i = 0; i < scaled(500); i++) {
         const key = shape(randomInteger(random, 0, 6_000), random);
         const revision = randomInteger(random, 0, 60);
         const wanted = expected.find((row) => {

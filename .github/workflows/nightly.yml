@@ -59,7 +59,7 @@ jobs:
           node-version-file: .nvmrc
           cache: npm
       - run: npm ci --ignore-scripts
-      - run: npm test -- unit full-scale long-unit
+      - run: npm test -- quick full-scale long-unit
         env:
           HOLDFAST_TEST_PROPERTY_SEED: ${{ github.run_number }}
 

@@ -1,10 +1,6 @@
 /** All stages. Phases run one after the other, their lanes concurrently, and the stages of a lane in the order of this file. */
-import { globSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { join } from 'node:path';
-import { ROOT } from '../root.ts';
 import { runCanaries, runCommand, runVitest, SIMULATOR, type Stage } from './stage.ts';
-import { ALL_TESTS, NOT_SOURCES } from './test-folders.ts';
 
 const SOURCE = ['node', '--conditions=holdfast-source', '--disable-warning=ExperimentalWarning'];
 const CORES = availableParallelism();
@@ -53,15 +49,12 @@ export const STAGES: readonly Stage[] = [
   {
     name: 'full-scale',
     ...PROCESSES,
-    run: (context) =>
-      runVitest(context, ['unit', 'integration'], CORES, ['/integration/', ...listScaledFiles()]),
+    run: (context) => runVitest(context, ['unit', 'integration'], CORES),
   },
   vitest('long-integration', PROCESSES, CORES + 1),
 
   // First, because its tests have timeouts, and the first stages of the other lane leave a core free.
   vitest('long-unit', COMPUTE, CORES),
-  // A batch of 200 seeds fails if a workload or a kind of fault has never run.
-  simulate('sim-cluster', 'cluster', 200, '--once'),
   simulate('sim-repeatable', 'cluster', 4),
   simulate('sim-large', 'large', 3, '--once'),
   simulate('sim-model', 'model', 6),
@@ -69,6 +62,9 @@ export const STAGES: readonly Stage[] = [
   simulate('sim-dynamodb', 'dynamodb', 20, '--once'),
   simulate('sim-raft', 'raft', 400),
   script('site', COMPUTE, 'tools/site/main.ts'),
+  // Last, because its many short seeds keep every core busy after the other lane has ended.
+  // A batch of 200 seeds fails if a workload or a kind of fault has never run.
+  simulate('sim-cluster', 'cluster', 200, '--once'),
 
   ...CANARY_PARTS.map((name, part): Stage => ({
     name,
@@ -82,25 +78,20 @@ export const STAGES: readonly Stage[] = [
 ];
 
 const NAMES = STAGES.map(({ name }) => name);
+const QUICK = ['unit', 'integration'];
 const MEASUREMENTS = ['cost', 'cold-reads', 'gate'];
 const RELEASE = [...CANARY_PARTS, 'release-tests', ...MEASUREMENTS];
 
 /** Names for several stages. A new stage is a part of CI unless it is listed in the release check. */
 export const GROUPS: Readonly<Record<string, readonly string[]>> = {
   check: ['format', 'lint', 'types', 'layering', 'unit-changed'],
-  quick: ['unit', 'integration'],
+  quick: QUICK,
   seeds: ['chaos', ...NAMES.filter((name) => name.startsWith('sim-'))],
-  ci: NAMES.filter((name) => name !== 'unit-changed' && !RELEASE.includes(name)),
+  // `full-scale` runs the files of the quick stages.
+  ci: NAMES.filter((name) => !['unit-changed', ...QUICK, ...RELEASE].includes(name)),
   measurements: MEASUREMENTS,
   release: RELEASE,
 };
-
-/** The files that can do more at the full scale than in `npm test`. */
-function listScaledFiles(): string[] {
-  return globSync(ALL_TESTS, { cwd: ROOT, exclude: NOT_SOURCES }).filter((path) =>
-    readFileSync(join(ROOT, path), 'utf8').includes("from '@holdfast/io/test-scale'"),
-  );
-}
 
 function command(name: string, lane: Lane, words: (seed: number) => readonly string[]): Stage {
   return { name, ...lane, run: (context) => runCommand(context, words(context.seed)) };

@@ -61,8 +61,7 @@ export const STAGES: readonly Stage[] = [
   // First, because its tests have timeouts, and the first stages of the other lane leave a core free.
   vitest('long-unit', COMPUTE, CORES),
   vitest('next-version', COMPUTE, 1),
-  // A batch of 200 seeds fails if a workload or a kind of fault has never run.
-  simulate('sim-cluster', 'cluster', 200, '--once'),
+
   simulate('sim-repeatable', 'cluster', 4),
   simulate('sim-large', 'large', 3, '--once'),
   simulate('sim-model', 'model', 6),
@@ -70,6 +69,9 @@ export const STAGES: readonly Stage[] = [
   simulate('sim-dynamodb', 'dynamodb', 20, '--once'),
   simulate('sim-raft', 'raft', 400),
   script('site', COMPUTE, 'tools/site/main.ts'),
+  // Last, because its many short seeds keep every core busy after the other lane has ended.
+  // A batch of 200 seeds fails if a workload or a kind of fault has never run.
+  simulate('sim-cluster', 'cluster', 200, '--once'),
 
   ...CANARY_PARTS.map((name, part): Stage => ({
     name,

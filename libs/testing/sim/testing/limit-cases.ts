@@ -262,12 +262,12 @@ export const LIMIT_CASES: Readonly<Record<string, LimitCase>> = {
   },
   patches: {
     limits: [
-      'query/ JSON_PATCH_OPERATIONS_MAX',
-      'query/ MERGE_PATCH_MEMBERS_MAX',
-      'query/ JSON_PATCH_TOKENS_MAX',
+      'expression/ JSON_PATCH_OPERATIONS_MAX',
+      'expression/ MERGE_PATCH_MEMBERS_MAX',
+      'expression/ JSON_PATCH_TOKENS_MAX',
       'query/ FIELD_CONDITION_BYTES_MAX',
       'wire/ VALUE_BYTES_MAX',
-      'query/ DOCUMENT_STEPS_MAX',
+      'expression/ DOCUMENT_STEPS_MAX',
     ],
     async run({ keys }, [operations, members, tokens, condition, value]) {
       await keys.setMany([

@@ -17,7 +17,10 @@ const SECTIONS: readonly (readonly [title: string, files: RegExp])[] = [
     'Keys, values, batches and transactions',
     /^libs\/base\/(wire\/src\/(limits|seen-rows|seen-matches|number-types)|json\/)/,
   ],
-  ['Queries', /^(libs\/(documents\/query|clients\/client\/src\/query)|apps\/gateway\/src\/statements)\//],
+  [
+    'Queries',
+    /^(libs\/(documents\/(expression|query)|clients\/client\/src\/query)|apps\/gateway\/src\/statements)\//,
+  ],
   ['Keyspaces and indexes', /^libs\/(base\/catalog|documents\/index|store\/src\/(indexes|unique))\//],
   ['Schemas', /^libs\/(documents\/schema|services\/control\/src\/schemas)\//],
   ['Leases, locks, queues and rate limits', /^libs\/services\/coordination\//],

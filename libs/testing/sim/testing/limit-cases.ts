@@ -161,8 +161,8 @@ export const LIMIT_CASES: Readonly<Record<string, LimitCase>> = {
       'index/ PATH_STEPS_MAX',
       'index/ PATH_CHARS_MAX',
       'index-condition INDEX_CONDITION_CHARS_MAX',
-      'index-condition SPANS_MAX',
-      'index-condition PATHS_MAX',
+      'index/ CONDITION_SPANS_MAX',
+      'index/ CONDITION_PATHS_MAX',
       'index-condition CONSTANT_BYTES_MAX',
       'catalog/ KEYSPACE_INDEXES_MAX',
     ],
@@ -563,15 +563,14 @@ export const WITHOUT_CASE: Readonly<Record<string, readonly string[]>> = {
   ],
   'It limits a read or a statement. What a statement writes, it writes with transactions, whose limits have a case.':
     [
-      ...['coordinator', 'execute', 'join', 'language', 'message', 'value'].map(
-        (folder) => `query/src/${folder}/ *`,
-      ),
+      ...['coordinator', 'execute', 'join', 'language', 'message'].map((folder) => `query/src/${folder}/ *`),
       'plan/access-path *',
       'index/ TIME_CHARS_MAX',
       'plan/single-paths *',
       'plan/global-path *',
       ...ids('wire/', 'COUNT_ROWS SCAN_ROWS SCAN_BYTES SCAN_READS SEEN_ROWS TRANSACTION_READS'),
-      'patch/statement-patch *',
+      ...['value', 'program', 'evaluate', 'apply'].map((folder) => `expression/src/${folder}/ *`),
+      ...ids('bind/', 'OFFSET PARAMETERS INSERTED_CHARS TIME_NAMES_CHARS'),
     ],
   'It limits a program that reaches the nodes through the client library, where the limits with a case apply as well.':
     [

@@ -125,7 +125,7 @@ it('every condition refuses a field that the schema forbids', () =>
       () => t.delete('a', { where }),
       () =>
         db.transaction(async (tx) => {
-          await tx.keyspace('t').get('b');
+          await tx.query(ORDERED);
           await tx.query(`DELETE FROM t WHERE ${where}`).changes();
         }),
     ];

@@ -1,8 +1,14 @@
-import { EMPTY_BYTES, utf8 } from '@holdfast/io';
-import { encodeFieldCondition } from '@holdfast/query';
+import { concatBytes, EMPTY_BYTES, utf8 } from '@holdfast/io';
+
 import { Tree } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
-import { encodeSequencedKey, PatchFlag, SESSION_ID_BYTES, VALUE_BYTES_MAX } from '@holdfast/wire';
+import {
+  encodeSequencedKey,
+  FINGERPRINT_BYTES,
+  PatchFlag,
+  SESSION_ID_BYTES,
+  VALUE_BYTES_MAX,
+} from '@holdfast/wire';
 import { expect, it } from 'vitest';
 import { AppliedRange } from '../../../../testing/applied-range.ts';
 import type { CommandBuilder } from '../../../log/commands/command-builder.ts';
@@ -69,10 +75,10 @@ it('invalid patches, documents and conditions in the log refuse only their own t
   const range = new AppliedRange(await openTree());
   const conditions = [
     Uint8Array.of(0xff),
-    utf8('["a ="]'),
-    utf8('["a = $1","{"]'),
-    encodeFieldCondition({ text: 'a = 1', parameters: [] }, 'default'),
-  ];
+    utf8('[6,[],["comparison","="]]'),
+    utf8('[6,["{"],["constant",0]]'),
+    utf8('[6,[],["comparison","=",["path",["a"]],1]]'),
+  ].map((program) => concatBytes([new Uint8Array(FINGERPRINT_BYTES), program]));
   const applied = await verdicts(range, (command) => {
     command.put(KEYSPACE, utf8('broken'), JSON_TYPE, utf8('{"a":['), 0);
     patch(command, 'broken', '{}');

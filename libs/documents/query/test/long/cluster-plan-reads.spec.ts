@@ -71,15 +71,21 @@ it('reads little more than the rows of a page', () =>
     },
   ));
 
-it.each(['due', 'TIME_MS(due)'])('finds and sorts times with offsets by an index on %s', (field) =>
-  withTickets([field], async (client) => {
-    const [found, reads] = await measure(client, "WHERE due < '2020-01-01 02:09:30+02'");
-    expect([found, reads]).toEqual([10, 10]);
-    expect(await measure(client, `WHERE due < NOW() ORDER BY ${field} DESC LIMIT 3`)).toEqual([3, 3]);
-    for (const order of [field, 'due'])
-      expect(await client.query(`SELECT _key FROM t WHERE due < NOW() ORDER BY ${order} LIMIT 3`)).toEqual(
-        ['r10000', 'r10001', 'r10002'].map((key) => ({ _key: key })),
-      );
-    expect(await client.indexes.verify('t', 'i0')).toMatchObject({ entries: ROWS, missing: [], foreign: [] });
-  }),
+it.each(['due::timestamptz', 'TIME_MS(due)'])(
+  'finds and sorts times with offsets by an index on %s',
+  (field) =>
+    withTickets([field], async (client) => {
+      const [found, reads] = await measure(client, "WHERE due::timestamptz < '2020-01-01 02:09:30+02'");
+      expect([found, reads]).toEqual([10, 10]);
+      expect(await measure(client, `WHERE due < NOW() ORDER BY ${field} DESC LIMIT 3`)).toEqual([3, 3]);
+      for (const order of [field, 'due::timestamptz'])
+        expect(await client.query(`SELECT _key FROM t WHERE due < NOW() ORDER BY ${order} LIMIT 3`)).toEqual(
+          ['r10000', 'r10001', 'r10002'].map((key) => ({ _key: key })),
+        );
+      expect(await client.indexes.verify('t', 'i0')).toMatchObject({
+        entries: ROWS,
+        missing: [],
+        foreign: [],
+      });
+    }),
 );

@@ -60,8 +60,10 @@ export class BatchFinder {
   }
 
   async #query(keyspace: string, start: Uint8Array, limit: number): Promise<readonly Uint8Array[]> {
+    // The bare name is refused if the schema declares such a field.
+    const column = `"${keyspace}"._key`;
     const request = {
-      text: `SELECT _key FROM "${keyspace}" WHERE _key IS NOT NULL ORDER BY _key LIMIT ${limit}`,
+      text: `SELECT ${column} FROM "${keyspace}" WHERE ${column} IS NOT NULL ORDER BY ${column} LIMIT ${limit}`,
       parameters: [],
       transaction: { writes: [], readCommitted: true, interval: { start, end: EMPTY_BYTES } },
     };

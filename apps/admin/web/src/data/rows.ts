@@ -154,7 +154,7 @@ async function queryPage(
   cursor: string | undefined,
   signal: AbortSignal,
 ): Promise<Page> {
-  const query = toStatement(selection, '_key, _value, _revision, _expires_at');
+  const query = toStatement(selection, ['_key', '_value', '_revision', '_expires_at']);
   const page = await fetchPage(query, { cursor, limit: PAGE_ROWS, signal });
   const rows = page.rows.map((text): Row => {
     const columns = splitMembers(text);

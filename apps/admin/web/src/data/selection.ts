@@ -1,6 +1,6 @@
 /** Which rows the data view shows, and the statement that finds them. */
 import type { PlanStep } from '@holdfast/client';
-import { sqlName, sqlPath } from '../query/sql-names.ts';
+import { sqlColumn, sqlName, sqlPath } from '../query/sql-names.ts';
 import { type FieldType, findType } from './fields.ts';
 
 /** The id of a column: `_key`, `_value`, `_expires_at`, or a dot and the name of a field. */
@@ -91,17 +91,20 @@ export function needsStatement({ filters, sort }: Selection): boolean {
 
 export function toStatement(
   { keyspace, prefix, filters, sort, isDescending }: Selection,
-  columns = '*',
+  columns?: readonly string[],
 ): string {
   const toPath = (id: ColumnId): string =>
-    ['_key', '_value', '_expires_at'].includes(id) ? id : sqlPath(nameColumn(id), keyspace);
+    ['_key', '_value', '_expires_at'].includes(id)
+      ? sqlColumn(id, keyspace)
+      : sqlPath(nameColumn(id), keyspace);
   const all: readonly Filter[] =
     prefix === '' ? filters : [['_key', 'starts with', JSON.stringify(prefix)], ...filters];
   const conditions = all.map(([column, operator, operand]) => toCondition(toPath(column), operator, operand));
   const where = conditions.length === 0 ? '' : ` WHERE ${conditions.join(' AND ')}`;
   const order =
     sort === '_key' && !isDescending ? '' : ` ORDER BY ${toPath(sort)}${isDescending ? ' DESC' : ''}`;
-  return `SELECT ${columns} FROM ${sqlName(keyspace)}${where}${order}`;
+  const items = columns?.map((column) => sqlColumn(column, keyspace)).join(', ') ?? '*';
+  return `SELECT ${items} FROM ${sqlName(keyspace)}${where}${order}`;
 }
 
 function toCondition(path: string, operator: Operator, operand: string): string {

@@ -81,7 +81,7 @@ it('writes filters as SQL, with quoted names, escaped patterns and all digits', 
     ]),
   );
   expect(toStatement({ ...ALL, prefix: '5%', filters, sort: '.order', isDescending: true })).toBe(
-    String.raw`SELECT * FROM shop WHERE _key LIKE '5\%%' AND id = 9007199254740993 AND zip <> '8001' AND "first name" ILIKE '%o''\_%' AND _value._key IS NULL AND '7' IN _value.shop ORDER BY "order" DESC`,
+    String.raw`SELECT * FROM shop WHERE shop._key LIKE '5\%%' AND id = 9007199254740993 AND zip <> '8001' AND "first name" ILIKE '%o''\_%' AND _value._key IS NULL AND '7' IN _value.shop ORDER BY "order" DESC`,
   );
   expect(parseFilters('{')).toEqual([]);
 });

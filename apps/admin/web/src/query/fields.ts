@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { changes } from '../api/resource.ts';
 import { key } from '../api/session.ts';
 import { splitMembers } from '../parts/json-text.ts';
-import { sqlName, sqlPath } from './sql-names.ts';
+import { sqlColumn, sqlName, sqlPath } from './sql-names.ts';
 import { fetchPage } from './statements.ts';
 
 const SAMPLE_ROWS = 100;
@@ -21,7 +21,9 @@ effect(() => {
 export function sampleFields(keyspace: string): Promise<readonly string[]> {
   const known = samples.get(keyspace);
   if (known !== undefined && Date.now() - known.atMs < FRESH_MS) return known.paths;
-  const paths = fetchPage(`SELECT _value FROM ${sqlName(keyspace)} LIMIT ${SAMPLE_ROWS}`).then(
+  const paths = fetchPage(
+    `SELECT ${sqlColumn('_value', keyspace)} FROM ${sqlName(keyspace)} LIMIT ${SAMPLE_ROWS}`,
+  ).then(
     ({ rows }) => {
       const found = new Set<string>();
       for (const row of rows) addPaths(found, splitMembers(row)?.get('_value') ?? '', []);

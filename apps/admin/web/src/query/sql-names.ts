@@ -20,6 +20,11 @@ export function sqlPath(name: string, keyspace?: string): string {
   return `${COLUMNS.test(name) || name === keyspace ? '_value.' : ''}${sqlName(name)}`;
 }
 
+/** A column of every row, such as `_key`. Its bare name is refused if the schema declares such a field. */
+export function sqlColumn(column: string, keyspace: string): string {
+  return `${sqlName(keyspace)}.${column}`;
+}
+
 /** The keyspaces that an unfinished statement appears to name. This is a guess for completion, not a parser. */
 export function keyspacesIn(
   statement: string,

@@ -126,6 +126,7 @@ async function* readIndex(
   const parameters: string[] = [];
   const bind = (value: Value): string =>
     `$${parameters.push(formatValue(value.B === undefined ? value : { S: toBytes(value).toString('hex') }))}`;
+  const from = quoteName(table.keyspace.name);
   const fields = index.key.map(toField);
   const tests = index.key.flatMap(({ type }, position) => {
     const field = fields[position];
@@ -136,10 +137,10 @@ async function* readIndex(
   });
   if (condition !== undefined && !index.isGlobal) {
     const text = encodePartition(condition.partition);
-    tests.push(`_key >= ${bind({ S: `${text}/` })} AND _key < ${bind({ S: `${text}0` })}`);
+    tests.push(`${from}._key >= ${bind({ S: `${text}/` })} AND ${from}._key < ${bind({ S: `${text}0` })}`);
   }
   const skipped = condition === undefined ? 0 : 1;
-  const order = [...fields.slice(skipped), '_key'];
+  const order = [...fields.slice(skipped), `${from}._key`];
   if (after !== undefined) {
     const values = [
       ...index.key.slice(skipped).map(({ name }) => after[name]),
@@ -148,7 +149,7 @@ async function* readIndex(
     tests.push(`(${order.join(', ')}) ${isReverse ? '<' : '>'} (${values.map(bind).join(', ')})`);
   }
   const sorting = order.map((field) => (isReverse ? `${field} DESC` : field)).join(', ');
-  const text = `SELECT _key, _value FROM ${quoteName(table.keyspace.name)} WHERE ${tests.join(' AND ')} ORDER BY ${sorting}`;
+  const text = `SELECT ${from}._key, ${from}._value FROM ${from} WHERE ${tests.join(' AND ')} ORDER BY ${sorting}`;
   const permit = () => ({ keyspace: table.keyspace.id, keys: undefined });
   const statement = { parameters, permit, tenant: call.rights.tenant.id };
   // Without a LIMIT, the planner would choose the cheapest way to all rows instead of that to the first ones.

@@ -94,8 +94,9 @@ async function sweep(call: Call, listed: Table): Promise<boolean> {
   const { keyspace, definition } = listed;
   const field = toField({ name: definition.ttl?.attribute ?? '', type: 'N' });
   const nowSeconds = call.clock.wallMs() / 1000;
+  const from = quoteName(keyspace.name);
   const page = await call.cluster.statements.page({
-    text: `SELECT _key, _revision, ${field} AS due FROM ${quoteName(keyspace.name)} WHERE ${field} > $1 AND ${field} < $2 ORDER BY ${field} LIMIT ${BATCH_ITEMS}`,
+    text: `SELECT ${from}._key, ${from}._revision, ${field} AS due FROM ${from} WHERE ${field} > $1 AND ${field} < $2 ORDER BY ${field} LIMIT ${BATCH_ITEMS}`,
     parameters: [String(nowSeconds - OLDEST_SECONDS), String(nowSeconds)],
     permit: () => ({ keyspace: keyspace.id, keys: undefined }),
     ...call.remaining,

@@ -45,7 +45,8 @@ const NOT_GENERATED: Readonly<Record<string, RegExp>> = {
     / Holdfast-(After-Revision|Repeated|Repeated-Since)$/,
   'sent only when a page of the result is too small': /^listKeyspaces after$| Holdfast-Keyspace-Id$/,
   'estimates, which the model cannot predict': /^listKeyspaces sizes$/,
-  'the batches of migrations, which have a simulation of their own': /^query transaction\.read_committed$/,
+  'the batches of migrations, which have a simulation of their own':
+    /^query transaction\.(read_committed|pinned)$/,
   'the model allows every statement to change its rows one by one': /^query atomic$/,
   'where the leaders are, which changes no result': /^(create|update)Keyspace leader_zone$/,
   'the model assumes that these settings are constant':

@@ -1,10 +1,4 @@
-export {
-  type FieldTypes,
-  type NamedField,
-  PARAMETERS_MAX,
-  type PinnedBindings,
-  QueryRequestError,
-} from './bind/bindings.ts';
+export { type FieldTypes, type NamedField, PARAMETERS_MAX, QueryRequestError } from './bind/bindings.ts';
 export {
   compileWithSchema,
   decodeFieldCondition,

@@ -1,23 +1,24 @@
 import { type Client, StatementError } from '@holdfast/client';
 import { base64Url, EMPTY_BYTES, fromBase64, fullJitterMs, type KeyspaceId, type Random } from '@holdfast/io';
-import { type ChangeOutline, outlineChange, QueryError, QueryRequestError } from '@holdfast/query';
+import {
+  type ChangeOutline,
+  outlineChange,
+  QueryError,
+  QueryRequestError,
+  type TransactionEffects,
+  type TransactionState,
+} from '@holdfast/query';
 import { CostError } from '@holdfast/expression';
 import { badRequest, type ErrorCode, HoldfastError, keyspaceNotFound } from '@holdfast/wire';
 import { type Batch, BatchFinder } from './batch-finder.ts';
+import { BatchSize } from './batch-size.ts';
 import { type Checkpoint, type Effects, formatKey } from './checkpoint.ts';
 import { findRepeatedKey } from './repeated-key.ts';
 import { bindToIds, readColumn, type StatementAccess } from './statement-rows.ts';
 
-/** The keys of the first batch, and the most of any batch. */
-const KEYS_FIRST = 250;
-export const BATCH_KEYS_MAX = 4000;
-/** A batch grows while it changes at most this many rows, which is half of what one statement can. */
-const GROWING_ROWS_MAX = 250;
 /** Attempts in a row without progress. With the delays, they take about half a minute. */
 const ATTEMPTS_MAX = 100;
 const RETRY_MS = { base: 5, cap: 500 };
-/** Conflicts after which a statement is divided, although it would fit into one transaction. */
-const WHOLE_ATTEMPTS_MAX = 3;
 /** Errors that a smaller batch can avoid. */
 const TOO_LARGE: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'HF_QUERY_TOO_LARGE',
@@ -36,6 +37,8 @@ export interface BatchProgress {
   readonly total: number;
   /** The keyspaces that the batches have read and written, by their names. Absent for a single transaction. */
   readonly ids?: KeyspaceIds | undefined;
+  /** The `NOW()` and the types of the first batch, which all others use. It is valid only for the same text. */
+  readonly pinned?: string | undefined;
 }
 
 type KeyspaceIds = Readonly<Record<string, number>>;
@@ -79,89 +82,127 @@ export function checkChange(text: string, parameters: readonly string[]): Change
  * @throws HoldfastError of the first row that fails. Its batch has changed nothing, and a later run begins with it.
  */
 export async function runInBatches<T>(run: BatchRun<T>): Promise<BatchProgress> {
-  const { checkpoint, random } = run;
-  const outline = checkChange(run.text, run.parameters);
-  const { divisibleBy } = outline;
+  const batches = new Batches(run);
+  let progress = await batches.advance(undefined);
+  while (progress.next !== null) progress = await batches.advance(progress);
+  return progress;
+}
+
+/** Chooses intervals of keys, and commits what the coordinator of the statement returns for them (ADR 0143). */
+class Batches<T> {
+  readonly #run: BatchRun<T>;
+  readonly #outline: ChangeOutline;
+  readonly #finder: BatchFinder;
+  readonly #size: BatchSize;
   /** Those at the first batch of this run, or at its first look at earlier progress. */
-  let ids = run.keyspaceIds;
-  const readProgress = async (): Promise<BatchProgress | undefined> => {
-    const stored = run.readProgress(await checkpoint.read());
+  #ids: KeyspaceIds | undefined;
+  /** See {@link BatchProgress.total}. Undefined until this run divides the statement. */
+  #total: number | undefined;
+
+  constructor(run: BatchRun<T>) {
+    this.#run = run;
+    this.#outline = checkChange(run.text, run.parameters);
+    this.#finder = new BatchFinder(run);
+    this.#size = new BatchSize(run.keysMax);
+    this.#ids = run.keyspaceIds;
+  }
+
+  /** Commits one batch, unless the statement is complete. @param committed the result of the previous call */
+  async advance(committed: BatchProgress | undefined): Promise<BatchProgress> {
+    let progress = committed;
+    for (let attempt = 0; ; attempt++) {
+      this.#run.checkStop();
+      let batch = WHOLE;
+      try {
+        if (attempt > 0 || committed === undefined) progress = await this.#readProgress();
+        if (progress?.next === null) return progress;
+        batch = await this.#findBatch(progress);
+        return await this.#change(progress, batch, attempt % 2 === 1);
+      } catch (error) {
+        if (!(error instanceof HoldfastError) || attempt >= ATTEMPTS_MAX) throw error;
+        if (await this.#prepareRetry(error, attempt)) continue;
+        // Rows can fail because this batch has been committed meanwhile, by another worker or by an attempt without a response.
+        if ((await this.#readProgress())?.next === progress?.next)
+          throw explainExcess(error, this.#outline, batch);
+      }
+    }
+  }
+
+  async #readProgress(): Promise<BatchProgress | undefined> {
+    const run = this.#run;
+    const stored = run.readProgress(await run.checkpoint.read());
     if (stored === undefined || stored.next === null || run.keyspaceIds !== undefined) return stored;
-    ids ??= await readIds(run, outline);
-    const replaced = findReplaced(stored.ids, ids);
+    this.#ids ??= await readIds(run, this.#outline);
+    const replaced = findReplaced(stored.ids, this.#ids);
     if (replaced === undefined || run.ifReplaced === 'continue') return stored;
     if (run.ifReplaced === 'restart') return undefined;
     throw replacedError(replaced);
-  };
-  const finder = new BatchFinder(run);
-  let areKeysChecked = false;
-  let batch: Batch = WHOLE;
-  let progress: BatchProgress | undefined;
-  let isKnown = false;
-  let total: number | undefined;
-  /** Undefined: the whole statement. */
-  let keys = divisibleBy === undefined ? undefined : run.keysMax;
-  for (let attempt = 0; ; attempt++) {
-    run.checkStop();
-    // An attempt whose rows are evaluated at the commit cannot say which of them has failed, so the next one is an ordinary one.
-    const readCommitted = attempt % 2 === 1;
-    let isCommitting = false;
-    try {
-      if (!isKnown) progress = await readProgress();
-      if (progress?.next === null) return progress;
-      isKnown = false;
-      if (progress !== undefined) keys ??= KEYS_FIRST;
-      const start = fromBase64(progress?.next ?? '');
-      batch = WHOLE;
-      if (keys !== undefined && divisibleBy !== undefined) {
-        ids ??= await readIds(run, outline);
-        if (!areKeysChecked) await checkInsertedKeys(run, outline);
-        areKeysChecked = true;
-        total ??= progress?.total ?? (await finder.count(divisibleBy));
-        batch = await finder.find(divisibleBy, start, keys);
-      }
-      const effects = await evaluate(run, start, batch.end, readCommitted);
-      // After the reads, so that they are known to be of these keyspaces.
-      if (ids !== undefined && run.keyspaceIds === undefined) {
-        const replaced = findReplaced(ids, await readIds(run, outline));
-        if (replaced !== undefined) throw replacedError(replaced);
-      }
-      isCommitting = true;
-      const next: BatchProgress = {
-        next: batch.end === undefined ? null : base64Url(batch.end),
-        changed: (progress?.changed ?? 0) + effects.writes.length,
-        scanned: (progress?.scanned ?? 0) + batch.keys,
-        total: total ?? 0,
-        ids,
-      };
-      if (!(await checkpoint.write(run.toRow(next), effects)))
-        throw new HoldfastError('HF_CONFLICT', {
-          detail: 'other writes keep changing the rows of the statement',
-        });
-      if (keys !== undefined && effects.writes.length <= GROWING_ROWS_MAX)
-        keys = Math.min(run.keysMax ?? BATCH_KEYS_MAX, Math.ceil(1.5 * keys));
-      [progress, isKnown, attempt] = [next, true, -1];
-      run.onProgress(next);
-    } catch (error) {
-      if (!(error instanceof HoldfastError) || attempt >= ATTEMPTS_MAX) throw error;
-      const isTooLarge = TOO_LARGE.has(error.code);
-      const canShrink = divisibleBy !== undefined && keys !== 1;
-      const isTemporary =
-        error.retryable ||
-        error.outcome !== 'not_applied' ||
-        error.code === 'HF_COMPACTED' ||
-        (readCommitted && isCommitting);
-      if (!isTemporary && !(isTooLarge && canShrink)) {
-        // Rows can fail because this batch has been committed meanwhile, by another worker or by an attempt without a response.
-        const stored = await readProgress();
-        if (stored?.next === progress?.next) throw isTooLarge ? explainExcess(error, outline, batch) : error;
-        continue;
-      }
-      // The first conflict is no reason for smaller batches, because the next attempt avoids it.
-      const shrinks = canShrink && (isTooLarge || attempt >= (keys === undefined ? WHOLE_ATTEMPTS_MAX : 1));
-      if (shrinks) keys = keys === undefined ? KEYS_FIRST : Math.ceil(keys / 2);
-      if (!isTooLarge) await run.sleep(fullJitterMs(RETRY_MS, attempt, random));
+  }
+
+  async #findBatch(progress: BatchProgress | undefined): Promise<Batch> {
+    if (progress !== undefined) this.#size.divide();
+    const [{ keys }, { divisibleBy }] = [this.#size, this.#outline];
+    if (keys === undefined || divisibleBy === undefined) return WHOLE;
+    if (this.#total === undefined) {
+      this.#ids ??= await readIds(this.#run, this.#outline);
+      await checkInsertedKeys(this.#run, this.#outline, progress?.pinned);
+      this.#total = progress?.total ?? (await this.#finder.count(divisibleBy));
     }
+    return this.#finder.find(divisibleBy, fromBase64(progress?.next ?? ''), keys);
+  }
+
+  async #change(
+    before: BatchProgress | undefined,
+    batch: Batch,
+    readCommitted: boolean,
+  ): Promise<BatchProgress> {
+    const { next, changed = 0, scanned = 0, pinned } = before ?? {};
+    const interval = { start: fromBase64(next ?? ''), end: batch.end ?? EMPTY_BYTES };
+    const effects = await evaluate(this.#run, { writes: [], interval, readCommitted, pinned });
+    // After the reads, so that they are known to be of these keyspaces.
+    await this.#checkIds();
+    const progress: BatchProgress = {
+      next: batch.end === undefined ? null : base64Url(batch.end),
+      changed: changed + effects.writes.length,
+      scanned: scanned + batch.keys,
+      total: this.#total ?? 0,
+      ids: this.#ids,
+      pinned: effects.pinned,
+    };
+    await this.#commit(progress, effects, readCommitted);
+    this.#size.onCommit(effects.writes.length);
+    this.#run.onProgress(progress);
+    return progress;
+  }
+
+  async #checkIds(): Promise<void> {
+    if (this.#ids === undefined || this.#run.keyspaceIds !== undefined) return;
+    const replaced = findReplaced(this.#ids, await readIds(this.#run, this.#outline));
+    if (replaced !== undefined) throw replacedError(replaced);
+  }
+
+  async #commit(progress: BatchProgress, effects: Effects, readCommitted: boolean): Promise<void> {
+    try {
+      if (await this.#run.checkpoint.write(this.#run.toRow(progress), effects)) return;
+    } catch (error) {
+      // A commit that evaluates the rows cannot say which of them has failed. The next attempt is an ordinary one, and can.
+      if (!readCommitted || !(error instanceof HoldfastError)) throw error;
+    }
+    throw new HoldfastError('HF_CONFLICT', {
+      detail: 'other writes keep changing the rows of the statement',
+    });
+  }
+
+  /** @returns false if neither a smaller batch nor a later attempt avoids the error */
+  async #prepareRetry({ code, retryable, outcome }: HoldfastError, attempt: number): Promise<boolean> {
+    if (TOO_LARGE.has(code) && this.#outline.divisibleBy !== undefined && this.#size.keys !== 1) {
+      this.#size.shrink();
+      return true;
+    }
+    if (!retryable && outcome === 'not_applied' && code !== 'HF_COMPACTED') return false;
+    this.#size.onConflict(attempt);
+    await this.#run.sleep(fullJitterMs(RETRY_MS, attempt, this.#run.random));
+    return true;
   }
 }
 
@@ -187,10 +228,17 @@ function replacedError(name: string): HoldfastError {
 }
 
 /** A batch sees only its own keys, so it would take a key that an earlier one has inserted for an existing row. */
-async function checkInsertedKeys<T>(run: BatchRun<T>, { insertedKeys }: ChangeOutline): Promise<void> {
+async function checkInsertedKeys<T>(
+  run: BatchRun<T>,
+  { insertedKeys }: ChangeOutline,
+  pinned: string | undefined,
+): Promise<void> {
   if (insertedKeys === undefined) return;
   const { text, column } = insertedKeys;
-  const key = await findRepeatedKey(() => readColumn(run, { text, parameters: run.parameters }, column));
+  const transaction = pinned === undefined ? undefined : { writes: [], readCommitted: true, pinned };
+  const key = await findRepeatedKey(() =>
+    readColumn(run, { text, parameters: run.parameters, transaction }, column),
+  );
   if (key === undefined) return;
   const detail = `SELECT returns the key ${JSON.stringify(key.slice(0, 100))} twice`;
   throw new HoldfastError('HF_QUERY_INVALID', { detail });
@@ -203,6 +251,7 @@ function explainExcess(
   { first }: Batch,
 ): HoldfastError {
   const { code, outcome, detail: reason = cause.message } = cause;
+  if (!TOO_LARGE.has(code)) return cause;
   if (obstacle === undefined ? first === undefined : code === 'HF_VALUE_TOO_LARGE') return cause;
   const subject =
     first === undefined
@@ -212,19 +261,14 @@ function explainExcess(
 }
 
 /** Runs the statement for an interval of keys, as the only one of a transaction. @throws HoldfastError, also if a row fails */
-async function evaluate<T>(
-  run: BatchRun<T>,
-  start: Uint8Array,
-  end: Uint8Array | undefined,
-  readCommitted: boolean,
-): Promise<Effects> {
+async function evaluate<T>(run: BatchRun<T>, state: TransactionState): Promise<TransactionEffects> {
   const { client, text, parameters, keyspaceIds } = run;
   const toId = (name: string | KeyspaceId | undefined): KeyspaceId =>
     keyspaceIds?.[String(name)] as KeyspaceId;
   const { changes, transaction } = await client.statements.page({
     text,
     parameters,
-    transaction: { writes: [], readCommitted, interval: { start, end: end ?? EMPTY_BYTES } },
+    transaction: state,
     ...bindToIds(run),
   });
   if (changes === undefined || transaction === undefined)
@@ -242,6 +286,7 @@ async function evaluate<T>(
   }
   if (keyspaceIds === undefined) return transaction;
   return {
+    ...transaction,
     checks: transaction.checks.map((check) => ({ ...check, keyspace: toId(check.keyspace) })),
     writes: transaction.writes.map((write) => ({ ...write, keyspace: toId(write.keyspace) })),
   };

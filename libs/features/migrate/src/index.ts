@@ -1,4 +1,5 @@
-export { BATCH_KEYS_MAX, type BatchProgress, checkChange, type IfReplaced, runInBatches } from './batches.ts';
+export { BATCH_KEYS_MAX } from './batch-size.ts';
+export { type BatchProgress, checkChange, type IfReplaced, runInBatches } from './batches.ts';
 export { Checkpoint } from './checkpoint.ts';
 export {
   listMigrations,

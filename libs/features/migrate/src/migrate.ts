@@ -179,7 +179,9 @@ class MigrationRun {
       readProgress: (record) => {
         if ((record?.done.length ?? 0) !== position) throw overtaken();
         this.#record = record ?? this.#record;
-        return record?.begun?.progress;
+        const { digest, progress } = record?.begun ?? {};
+        // An edited statement can have other fields, so it is bound again.
+        return digest === step.digest ? progress : progress && { ...progress, pinned: undefined };
       },
       toRow,
       ifReplaced,

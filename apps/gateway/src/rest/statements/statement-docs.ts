@@ -36,6 +36,10 @@ export const STATEMENT_SCHEMAS: Readonly<Record<string, Json>> = {
             description: 'For a check of the commit. Absent if no write could change the result.',
           },
           scope: { type: 'string', description: 'Equal for pages whose `reads` are about the same keys.' },
+          pinned: {
+            type: 'string',
+            description: 'The time and the types with which the statement was bound. Opaque.',
+          },
           writes: {
             type: 'array',
             items: ref('Step'),

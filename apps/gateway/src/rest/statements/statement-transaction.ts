@@ -23,6 +23,12 @@ export const transactionStateSchema = z
       .describe(
         'For a change without `writes`: the commit does not check what it has merely read, so it succeeds beside frequent writers.',
       ),
+    pinned: z
+      .string()
+      .optional()
+      .describe(
+        'The `pinned` of an earlier response to this statement, whose `NOW()` and types it then keeps.',
+      ),
     start_base64url: z.string().optional().describe('The statement sees only rows from this key on.'),
     end_base64url: z.string().optional().describe('The statement sees only rows before this key.'),
   })
@@ -35,6 +41,7 @@ export const transactionStateSchema = z
 export function* readTransactionState({
   writes,
   read_committed: readCommitted,
+  pinned,
   start_base64url: start,
   end_base64url: end,
 }: z.output<typeof transactionStateSchema>): Generator<undefined, TransactionState, undefined> {
@@ -43,15 +50,20 @@ export function* readTransactionState({
   return {
     writes: yield* readEach(writes, 'transaction.writes', writeSchema, (step) => readStep(step)),
     readCommitted,
+    pinned,
     interval: (start ?? end) === undefined ? undefined : { start: toBound(start), end: toBound(end) },
   };
 }
 
 /** The member `transaction` of a response. */
-export function formatEffects({ checks, scope, writes }: TransactionEffects, reads: SealedReads): object {
+export function formatEffects(
+  { checks, scope, pinned, writes }: TransactionEffects,
+  reads: SealedReads,
+): object {
   return {
     reads: checks.length === 0 ? undefined : reads.seal(checks),
     scope,
+    pinned,
     writes: writes.map((step) => formatWrite(step, reads)),
   };
 }

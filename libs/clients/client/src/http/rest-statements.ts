@@ -116,6 +116,7 @@ interface WriteJson {
 interface EffectsJson {
   readonly reads?: string;
   readonly scope: string;
+  readonly pinned?: string;
   readonly writes: readonly WriteJson[];
 }
 
@@ -124,19 +125,20 @@ type EndJson = Partial<Omit<StatementPage, 'transaction'>> & { readonly transact
 /** A check needs a key, which the gateway does not get. */
 const ANY_KEY = Uint8Array.of(0);
 
-function toStateJson({ writes, interval, readCommitted }: TransactionState): object {
+function toStateJson({ writes, interval, readCommitted, pinned }: TransactionState): object {
   const { start = EMPTY_BYTES, end = EMPTY_BYTES } = interval ?? {};
   return {
     writes: toStepsJson(writes, ''),
     read_committed: readCommitted,
+    pinned,
     start_base64url: base64Url(start) || undefined,
     end_base64url: base64Url(end) || undefined,
   };
 }
 
-function toEffects({ reads: sealed, scope, writes }: EffectsJson): TransactionEffects {
+function toEffects({ reads: sealed, scope, pinned, writes }: EffectsJson): TransactionEffects {
   const checks = sealed === undefined ? [] : [{ key: ANY_KEY, condition: Condition.sameMatches, sealed }];
-  return { checks, scope, writes: writes.map(toStep) };
+  return { checks, scope, pinned, writes: writes.map(toStep) };
 }
 
 function toStep(json: WriteJson): RequestedStep {

@@ -33,25 +33,34 @@ export interface RowContext {
 /** A row, and how its write is computed. That is undefined for a row that ON CONFLICT leaves unchanged. */
 type Candidate = readonly [key: Uint8Array, build: () => Promise<RowWrite | undefined>];
 
+/** Parses the results of the query of a change. */
+export async function readFoundRows(
+  { assignments }: PlannedStatement,
+  results: readonly string[],
+  pacing: Pacing,
+): Promise<readonly FoundRow[]> {
+  const rows: FoundRow[] = [];
+  for (const text of results) {
+    if (pacing.isOver) await pacing.wait();
+    pacing.charge(text.length);
+    rows.push(readFoundRow(text, assignments.length));
+  }
+  return rows;
+}
+
 /**
  * Computes the writes of a statement one by one, in the order of its rows, without sending them.
  *
- * @param found the results of the query of the statement
+ * @param rows those that the query of the statement has found
  * @throws what `checkDeadline` throws
  */
 export async function* buildWrites(
   planned: PlannedStatement,
-  found: readonly string[],
+  rows: readonly FoundRow[],
   context: RowContext,
 ): AsyncGenerator<RowWrite | RowFailure, void, undefined> {
   const { pacing, permitWrite, checkDeadline } = context;
   if (planned.sourceError !== undefined) throw planned.sourceError;
-  const rows: FoundRow[] = [];
-  for (const text of found) {
-    if (pacing.isOver) await pacing.wait().then(checkDeadline);
-    pacing.charge(text.length);
-    rows.push(readFoundRow(text, planned.assignments.length));
-  }
   const candidates =
     planned.insertion === undefined
       ? rows.map((row): Candidate => [row.key, () => change(planned, row, context)])

@@ -1,15 +1,54 @@
 import { ATOMIC_ROWS_MAX, CostError, MUST_MATCH, toGuard } from '@holdfast/expression';
-import { type Cancel, EMPTY_BYTES, equalBytes, fullJitterMs, type KeyInterval, keyText, Prng, type Revision, sleep } from '@holdfast/io';
+import {
+  type Cancel,
+  EMPTY_BYTES,
+  fullJitterMs,
+  type KeyInterval,
+  type KeyspaceId,
+  keySuccessor,
+  keyText,
+  Prng,
+  type Revision,
+  sleep,
+} from '@holdfast/io';
 import { asIs, execute, type OpResult } from '@holdfast/transport';
-import { type ErrorCode, HoldfastError, type OperationRecord, OpKind, readFailedStep, readTransactionAnswer, TRANSACTION_BYTES_MAX, TRANSACTION_KEY_BYTES_MAX } from '@holdfast/wire';
+import {
+  type ErrorCode,
+  HoldfastError,
+  type OperationRecord,
+  OpKind,
+  readTransactionAnswer,
+  TRANSACTION_BYTES_MAX,
+  TRANSACTION_KEY_BYTES_MAX,
+} from '@holdfast/wire';
 import type { PinnedBindings } from '../bind/bindings.ts';
 import type { PlannedStatement } from '../change/plan-statement.ts';
-import { buildWrites, type RowFailure, type RowWrite, toRowError } from '../change/row-writes.ts';
+import type { FoundRow } from '../change/row-change.ts';
+import { buildWrites, type PermitWrite, type RowFailure, type RowWrite } from '../change/row-writes.ts';
 import { RESULT_CHARS_ENOUGH, ROW_CHARS_MAX } from '../execute/result-size.ts';
-import { type ChangingStatement, describeFailures, spanOfKey } from './change-page.ts';
-import { type GuardedKey, isEvaluatedResult, listEvaluatedWrites, toEvaluatedOperation } from './evaluated-write.ts';
-import type { Intent, PageResult, SelectedRows } from './statement-record.ts';
-import type { ChangedRows } from './statement.ts';
+import {
+  asApplied,
+  blame,
+  changedAll,
+  type ChangeResult,
+  countChanged,
+  describeFailures,
+  unchanged,
+} from './change-result.ts';
+import {
+  type GuardedKey,
+  isEvaluatedResult,
+  listEvaluatedWrites,
+  toEvaluatedOperation,
+} from './evaluated-write.ts';
+import type { RequestScope } from './keyspace-reader.ts';
+import {
+  type AttemptRecords,
+  ignoreFailure,
+  type Intent,
+  type SelectedRows,
+  type StatementRecord,
+} from './statement-record.ts';
 import type { TransactionView } from './transaction-view.ts';
 import { toOperation } from './write-operation.ts';
 
@@ -27,12 +66,27 @@ const EVALUATION_ERRORS: ReadonlySet<ErrorCode> = new Set([
   'HF_BAD_REQUEST',
 ]);
 
+/** The parameters for the changes of one page. */
+export interface ChangingStatement extends RequestScope {
+  /** Undefined without an idempotency key. */
+  readonly record: StatementRecord | undefined;
+  /** Its rows are never changed one by one. */
+  readonly mustBeAtomic: boolean;
+  readonly keyspace: string | KeyspaceId;
+  /** The keyspace in which the rows were found. They are not written to another one with its name. */
+  readonly keyspaceId: number;
+  /** See `GrantedRows.keys`. */
+  readonly readable: readonly KeyInterval[] | undefined;
+  readonly permitWrite: PermitWrite;
+  readonly select: SelectAgain;
+}
+
 /** The results of the query of a change at one revision. */
 export interface Selection {
   readonly planned: PlannedStatement;
   readonly pinned: PinnedBindings;
   readonly revision: Revision;
-  readonly rows: readonly string[];
+  readonly rows: readonly FoundRow[];
   /** The order key of each row. */
   readonly orders: readonly Uint8Array[];
   /** False when the statement has further rows. */
@@ -47,12 +101,6 @@ export interface Selection {
  */
 export type SelectAgain = (keys: readonly KeyInterval[] | undefined, at?: SelectedRows) => Promise<Selection>;
 
-export interface AtomicResult extends PageResult {
-  readonly rows: readonly string[];
-  /** False when a repetition of the request could have another result. */
-  readonly isComplete: boolean;
-}
-
 /** The writes for a selection, and the rows of RETURNING for them. */
 interface Prepared {
   readonly writes: readonly RowWrite[];
@@ -65,21 +113,19 @@ interface Excess {
   readonly excess: string;
 }
 
-type AttemptResult = AtomicResult | Excess | 'conflict';
+type AttemptResult = ChangeResult | Excess | 'conflict';
 
 /**
- * Changes all rows of a statement in one transaction, which requires the revisions that were read. After a conflict, the rows
+ * Changes rows in one transaction, which requires the revisions that were read. After a conflict, the rows
  * are selected again, and the ranges evaluate the statement for them when they apply the transaction, so that other writes cannot
  * starve it (ADR 0130). The two kinds of attempts alternate until the deadline.
  *
- * With an idempotency key, each attempt first records its {@link Intent}. A repeated request follows the recorded intents, so it
- * sends the same transactions under the same keys, and at most one of them is ever applied (ADR 0106).
+ * With an idempotency key, all repetitions of a request share their {@link AttemptRecords}. An attempt begins only when the one
+ * before it can no longer be applied, so at most one of them ever is (ADR 0106).
  */
 export class AtomicChange {
   readonly #statement: ChangingStatement;
-  readonly #select: SelectAgain;
-  /** Takes the writes instead of the transport. */
-  readonly #transaction: TransactionView | undefined;
+  readonly #attempts: AttemptRecords | undefined;
   /** The keys of the rows that are selected again; undefined = all. */
   #keys: readonly KeyInterval[] | undefined;
   /** The revision of a recorded attempt is gone, so it is not known which keys the later ones have selected from. */
@@ -87,80 +133,91 @@ export class AtomicChange {
   /** Set once it is the turn of this statement among those that compete for the same first rows. */
   #endTurn: Cancel | undefined;
 
-  constructor(statement: ChangingStatement, select: SelectAgain, transaction: TransactionView | undefined) {
+  constructor(statement: ChangingStatement, attempts: AttemptRecords | undefined) {
     this.#statement = statement;
-    this.#select = select;
-    this.#transaction = transaction;
+    this.#attempts = attempts;
   }
 
-  get #mustBeAtomic(): boolean {
-    return this.#statement.planned.mustBeAtomic === true || this.#transaction !== undefined;
-  }
-
-  intentFor(selection: Selection): Intent {
-    const { revision, pinned } = selection;
-    return { isAtomic: this.#mustBeAtomic || fits(selection), revision, pinned };
+  intentFor({ revision, pinned, isWhole, rows }: Selection): Intent {
+    const fits = isWhole && rows.length <= ATOMIC_ROWS_MAX;
+    return { isAtomic: this.#statement.mustBeAtomic || fits, revision, pinned };
   }
 
   /**
    * @param recorded the intent of an earlier request for the first attempt
-   * @returns undefined when nothing was changed, and the rows have to be changed one by one
-   * @throws HoldfastError `HF_CONFLICT` at the deadline; `HF_QUERY_TOO_LARGE` when they must not be changed one by one
+   * @returns an excess when nothing was changed, because the rows are not one transaction
+   * @throws HoldfastError `HF_CONFLICT` at the deadline
    */
-  run(first: Selection, recorded: Intent | undefined): Promise<AtomicResult | undefined> {
+  run(first: Selection, recorded?: Intent): Promise<ChangeResult | Excess> {
     return this.#run(first, recorded).finally(() => this.#endTurn?.());
   }
 
-  async #run(first: Selection, recorded: Intent | undefined): Promise<AtomicResult | undefined> {
-    const { record, keyspaceId, clock } = this.#statement;
+  async #run(first: Selection, recorded: Intent | undefined): Promise<ChangeResult | Excess> {
+    const { clock, select, mustBeAtomic } = this.#statement;
     let [selection, intent, earlier] = [first, this.intentFor(first), recorded];
+    let excess: Excess = { excess: 'it has too many rows' };
     for (let attempt = 0, beganMs = clock.monotonicMs(); ; attempt++) {
       const agreed = earlier ?? intent;
-      if (!agreed.isAtomic) return undefined;
+      if (!agreed.isAtomic) return excess;
       const outcome =
-        earlier === undefined ? await this.#attempt(selection, attempt) : await this.#repeat(agreed, attempt);
+        earlier === undefined
+          ? await this.#attempt(selection, attempt)
+          : await this.#repeat(agreed, attempt, first.planned);
       if (outcome !== 'conflict') {
-        if (!('excess' in outcome)) return outcome;
-        if (this.#mustBeAtomic) throw this.#tooLarge(outcome);
-        intent = { isAtomic: false };
+        if (!('excess' in outcome) || mustBeAtomic) return outcome;
+        [excess, intent] = [outcome, { isAtomic: false }];
       } else {
         if (earlier === undefined) await this.#backOff(attempt, clock.monotonicMs() - beganMs, selection);
         beganMs = clock.monotonicMs();
-        selection = await this.#select(this.#keys);
+        selection = await select(this.#keys);
         intent = this.intentFor(selection);
       }
-      earlier = await record?.propose(keyspaceId, attempt + 1, intent);
+      earlier = await this.#attempts?.propose?.(attempt + 1, intent);
     }
   }
 
   async #attempt(selection: Selection, attempt: number): Promise<AttemptResult> {
-    const { planned, readable } = this.#statement;
+    const { transaction, readable } = this.#statement;
     const prepared = await this.#prepare(selection);
     if ('excess' in prepared) return prepared;
     const { writes, failures } = prepared;
     if (failures.length > 0 || writes.length === 0)
       return unchanged(selection, describeFailures(failures, readable), true);
-    if (this.#transaction !== undefined) {
-      const rows = await this.#rowsAt(0, selection, prepared);
-      const isRowByRow = this.#transaction.isReadCommitted && planned.mustBeAtomic !== true;
-      const guarded = writes.map(({ key }) => ({ key, guard: MUST_MATCH }));
-      const steps = isRowByRow
-        ? toEvaluatedOperation(selection.planned, guarded)?.transaction.success
+    return transaction === undefined
+      ? this.#commit(selection, prepared, attempt)
+      : this.#buffer(selection, prepared, transaction);
+  }
+
+  /** The owner of the transaction commits the writes, and retries after a conflict. */
+  async #buffer(
+    selection: Selection,
+    prepared: Prepared,
+    transaction: TransactionView,
+  ): Promise<ChangeResult> {
+    const [{ planned, revision }, { writes }] = [selection, prepared];
+    const rows = await this.#rowsAt(0, selection, prepared);
+    const guarded = writes.map(({ key }) => ({ key, guard: MUST_MATCH }));
+    const evaluated =
+      transaction.isReadCommitted && planned.mustBeAtomic !== true
+        ? toEvaluatedOperation(planned, guarded)
         : undefined;
-      this.#transaction.buffer(planned.plan.keyspace, writes, steps);
-      return changedAll(writes.length, selection.revision, rows);
-    }
+    transaction.buffer(planned.plan.keyspace, writes, evaluated?.transaction.success);
+    return changedAll(writes.length, revision, rows);
+  }
+
+  async #commit(selection: Selection, prepared: Prepared, attempt: number): Promise<AttemptResult> {
+    const [{ planned }, { writes }] = [selection, prepared];
     // Only LIMIT lets other rows take the place of these. Otherwise a long search is not repeated, which shortens the next attempt.
     if (planned.insertion === undefined && planned.plan.limit === undefined)
-      this.#keys = writes.map(({ key }) => spanOfKey(key));
+      this.#keys = writes.map(({ key }) => ({ start: key, end: keySuccessor(key) }));
     const evaluated = isEvaluated(attempt)
-      ? toEvaluatedOperation(selection.planned, listGuardedKeys(selection, writes))
+      ? toEvaluatedOperation(planned, listGuardedKeys(selection, writes))
       : undefined;
     const result = await this.#send(evaluated ?? toOperation(writes), attempt);
     const wasEvaluated = evaluated !== undefined;
     if (result instanceof HoldfastError) {
       if (wasEvaluated && (await this.#isRefusedForGood(result, attempt))) return 'conflict';
-      return this.#toFailure(result, selection, writes);
+      return (await this.#findOtherOutcome(result, attempt)) ?? this.#toFailure(result, selection, writes);
     }
     if (!wasEvaluated && writes.length > 1 && !result.succeeded) return 'conflict';
     const { revision } = result;
@@ -176,14 +233,14 @@ export class AtomicChange {
   }
 
   async #send(operation: ReturnType<typeof toOperation>, attempt: number): Promise<OpResult | HoldfastError> {
-    const { keyspace, keyspaceId, transport, request, record } = this.#statement;
+    const { keyspace, keyspaceId, transport, request } = this.#statement;
     const common = {
       keyspace,
       keyspaceId,
       tenant: request.tenant,
       deadlineMs: Math.max(1, this.#leftMs),
-      ...(record && {
-        idempotencyKey: record.attemptKey(keyspaceId, attempt),
+      ...(this.#attempts && {
+        idempotencyKey: this.#attempts.key(attempt),
         idempotencyScope: request.idempotencyScope,
       }),
     };
@@ -200,9 +257,17 @@ export class AtomicChange {
    * repetition of this one can still be applied.
    */
   async #isRefusedForGood({ code, outcome }: HoldfastError, attempt: number): Promise<boolean> {
-    const { record, keyspaceId } = this.#statement;
     if (outcome !== 'not_applied' || !EVALUATION_ERRORS.has(code)) return false;
-    return record === undefined || (await record.findAttempt(keyspaceId, attempt))?.refusal !== undefined;
+    return this.#attempts === undefined || (await this.#attempts.find(attempt))?.refusal !== undefined;
+  }
+
+  /** Without intents, another request can have made this attempt for another version of the row. Its outcome then holds. */
+  async #findOtherOutcome({ code }: HoldfastError, attempt: number): Promise<AttemptResult | undefined> {
+    if (code !== 'HF_IDEMPOTENCY_MISMATCH' || this.#attempts?.propose !== undefined) return undefined;
+    const outcome = await this.#attempts?.find(attempt).catch(ignoreFailure);
+    if (outcome === undefined) return undefined;
+    const changed = countChanged(outcome);
+    return changed === undefined ? 'conflict' : changedAll(changed, outcome.revision, []);
   }
 
   #toFailure(error: HoldfastError, selection: Selection, writes: readonly RowWrite[]): AttemptResult {
@@ -219,22 +284,21 @@ export class AtomicChange {
   }
 
   /** Finishes an attempt that an earlier request has begun, or finds its result. */
-  async #repeat(intent: SelectedRows, attempt: number): Promise<AttemptResult> {
-    const { record, keyspaceId, planned } = this.#statement;
-    const outcome = await record?.findAttempt(keyspaceId, attempt);
-    if (outcome === undefined || !wasApplied(outcome)) {
+  async #repeat(
+    intent: SelectedRows,
+    attempt: number,
+    { returning }: PlannedStatement,
+  ): Promise<AttemptResult> {
+    const outcome = await this.#attempts?.find(attempt);
+    const changed = outcome && countChanged(outcome);
+    if (outcome === undefined || changed === undefined) {
       const selection = await this.#selectAt(intent);
       return selection === undefined ? 'conflict' : this.#attempt(selection, attempt);
     }
     const { kind, payload, revision } = outcome;
-    if (kind === OpKind.transaction && payload.length === 0) {
-      const detail = `the statement was applied at the revision ${revision}, but the rows of RETURNING are no longer available`;
-      throw new HoldfastError('HF_COMPACTED', { detail, outcome: 'applied' });
-    }
+    if (returning === undefined) return changedAll(changed, revision, []);
     const results = kind === OpKind.transaction ? readTransactionAnswer(payload).results : undefined;
     const wasEvaluated = results?.some(isEvaluatedResult) === true;
-    const changed = (wasEvaluated ? results.filter(({ found }) => found) : results)?.length ?? 1;
-    if (planned.returning === undefined) return changedAll(changed, revision, []);
     try {
       const [selection, prepared] = await this.#prepareAgain(intent, outcome, results?.length ?? 1);
       const rows = wasEvaluated
@@ -269,7 +333,7 @@ export class AtomicChange {
   /** Undefined when the nodes no longer have the revision. */
   async #selectAt(intent: SelectedRows): Promise<Selection | undefined> {
     try {
-      return this.#isCompacted ? undefined : await this.#select(this.#keys, intent);
+      return this.#isCompacted ? undefined : await this.#statement.select(this.#keys, intent);
     } catch (error) {
       if (!(error instanceof HoldfastError) || error.code !== 'HF_COMPACTED') throw error;
       this.#isCompacted = true;
@@ -340,8 +404,8 @@ export class AtomicChange {
    *
    * @throws HoldfastError `HF_CONFLICT` when no time is left
    */
-  async #backOff(attempt: number, tookMs: number, { revision }: Selection): Promise<void> {
-    const { clock, endsAtMs, planned, queues, request, keyspaceId } = this.#statement;
+  async #backOff(attempt: number, tookMs: number, { revision, planned }: Selection): Promise<void> {
+    const { clock, endsAtMs, queues, request, keyspaceId } = this.#statement;
     const takesTurns = planned.plan.limit !== undefined;
     const random = new Prng((revision + Math.floor(endsAtMs * 1000)) % 2 ** 32);
     const base = Math.min(Math.max(1, tookMs), RETRY_MS_MAX);
@@ -358,14 +422,6 @@ export class AtomicChange {
       throw new HoldfastError('HF_CONFLICT', { detail });
     }
     await sleep(clock, delayMs);
-  }
-
-  #tooLarge({ excess }: Excess): HoldfastError {
-    const subject = this.#transaction
-      ? 'a statement inside a transaction'
-      : 'an INSERT, or a change with LIMIT or RETURNING,';
-    const detail = `${subject} must fit into one transaction, but ${excess}; change fewer rows at once`;
-    return new HoldfastError('HF_QUERY_TOO_LARGE', { detail });
   }
 
   get #leftMs(): number {
@@ -386,59 +442,4 @@ function isEvaluated(attempt: number): boolean {
 function listGuardedKeys({ planned, orders }: Selection, writes: readonly RowWrite[]): readonly GuardedKey[] {
   const isLimited = planned.plan.limit !== undefined;
   return writes.map(({ key }, i) => ({ key, guard: isLimited ? toGuard(orders[i]) : EMPTY_BYTES }));
-}
-
-function fits({ isWhole, rows }: Selection): boolean {
-  return isWhole && rows.length <= ATOMIC_ROWS_MAX;
-}
-
-function wasApplied({ kind, refusal, succeeded }: OperationRecord): boolean {
-  return refusal === undefined && (kind !== OpKind.transaction || succeeded);
-}
-
-/** An error that has occurred while the result of an applied statement was computed. */
-export function asApplied(error: unknown, changed: number): unknown {
-  if (!(error instanceof HoldfastError || error instanceof CostError)) return error;
-  const { code, outcome, detail, retryable } = toRowError(error);
-  if (outcome === 'applied') return error;
-  return new HoldfastError(code, {
-    detail: `the statement has changed ${changed} rows, but could not return them: ${detail ?? code}`,
-    outcome: 'applied',
-    retryable,
-    cause: error,
-  });
-}
-
-/** The row that has caused the error of a transaction; all of them if the error does not tell. */
-function blame(writes: readonly RowWrite[], cause: HoldfastError): readonly RowFailure[] {
-  const { code, conflict, detail: reason = cause.message } = cause;
-  const step = readFailedStep(cause);
-  const failed = step && writes.at(step.position);
-  if (failed !== undefined)
-    return [
-      { key: failed.key, error: new HoldfastError(code, { detail: step?.reason ?? reason, conflict }) },
-    ];
-  const rejectedKey = writes.length === 1 ? writes[0].key : conflict?.rejectedKey;
-  const rejected = rejectedKey && writes.find(({ key }) => equalBytes(key, rejectedKey));
-  if (rejected !== undefined) return [{ key: rejected.key, error: cause }];
-  if (code === 'HF_KEY_TOO_LARGE' || code === 'HF_VALUE_TOO_LARGE') {
-    // All rows have the same limits, so the longest one exceeds them.
-    const part = code === 'HF_KEY_TOO_LARGE' ? 'key' : 'document';
-    const { key } = writes.reduce((most, write) => (write[part].length > most[part].length ? write : most));
-    const detail = `this row has the longest ${part} of a transaction that has failed: ${reason}`;
-    return [{ key, error: new HoldfastError(code, { detail }) }];
-  }
-  const detail = `the transaction of all ${writes.length} rows has failed: ${reason}`;
-  const error = new HoldfastError(code, { detail, conflict });
-  return writes.map(({ key }) => ({ key, error }));
-}
-
-const NO_CHANGES: ChangedRows = { changed: 0, unknown: 0, failed: 0, failures: [], atomic: true };
-
-function changedAll(changed: number, revision: number, rows: readonly string[]): AtomicResult {
-  return { revision: revision as Revision, changes: { ...NO_CHANGES, changed }, rows, isComplete: true };
-}
-
-function unchanged({ revision }: Selection, counts: Partial<ChangedRows>, isComplete: boolean): AtomicResult {
-  return { revision, changes: { ...NO_CHANGES, ...counts }, rows: [], isComplete };
 }

@@ -1,11 +1,17 @@
 import { isAmong } from '@holdfast/expression';
 import { joinSpans } from '@holdfast/index';
-import { copyBytes, type KeyInterval, type KeyspaceId, keyText, type Revision } from '@holdfast/io';
+import {
+  copyBytes,
+  type KeyInterval,
+  type KeyspaceId,
+  keyText,
+  type Revision,
+  keySuccessor,
+} from '@holdfast/io';
 import { asIs, type CallOptions, execute, readInterval, type Transport } from '@holdfast/transport';
 import { HoldfastError } from '@holdfast/wire';
 import { chooseGlobalPath, GLOBAL_ROWS_MAX, type GlobalIndex, type GlobalPath } from '../plan/global-path.ts';
 import type { SelectPlan } from '../plan/select-plan.ts';
-import { spanOfKey } from './change-page.ts';
 import { type ReadAt, spanOfResult } from './select-page.ts';
 
 /** With fewer ranges, asking all of them takes no more requests than asking an index and then a row. */
@@ -92,7 +98,7 @@ export class GlobalLookup {
         index: path.index,
         keyspaceId,
         revision: found.revision,
-        keys: joinSpans(found.keys.map(spanOfKey)),
+        keys: joinSpans(found.keys.map((key) => ({ start: key, end: keySuccessor(key) }))),
       };
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;

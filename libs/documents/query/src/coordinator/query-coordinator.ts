@@ -5,23 +5,49 @@ import { Consistency, hasCode, HoldfastError } from '@holdfast/wire';
 import { type PinnedBindings, QueryRequestError } from '../bind/bindings.ts';
 import type { SchemaCatalog } from '../bind/schema-catalog.ts';
 import { isCompound, type PlannedStatement, planStatement } from '../change/plan-statement.ts';
+import { readFoundRows } from '../change/row-writes.ts';
 import { GroupMemory } from '../execute/group-memory.ts';
 import { classifyStatement } from '../language/parse-query.ts';
 import { QueryError } from '../language/query-error.ts';
-import { asApplied, AtomicChange, type AtomicResult, type SelectAgain, type Selection } from './atomic-change.ts';
-import { changePage, type ChangingStatement, spanOfKey } from './change-page.ts';
+import { AtomicChange, type ChangingStatement, type SelectAgain, type Selection } from './atomic-change.ts';
+import { changePage, type FoundPage } from './change-page.ts';
+import { asApplied } from './change-result.ts';
 import { CompoundRun } from './compound-run.ts';
 import { type GlobalIndexes, GlobalLookup } from './global-lookup.ts';
 import type { Pause } from './group-checkpoint.ts';
 import { InsertSourceRun } from './insert-source.ts';
-import { createPause, KeyspaceReader, readResultPage, remainingMs, type RequestScope } from './keyspace-reader.ts';
-import { bindCurrent, bindPaced, bindPinned, parseRequest, type PreparedStatement } from './prepared-statement.ts';
+import {
+  createPause,
+  KeyspaceReader,
+  readResultPage,
+  remainingMs,
+  type RequestScope,
+} from './keyspace-reader.ts';
+import {
+  bindCurrent,
+  bindPaced,
+  bindPinned,
+  parseRequest,
+  type PreparedStatement,
+} from './prepared-statement.ts';
 import { isLateError, type SelectPage } from './result-page.ts';
 import type { SelectRun } from './select-page.ts';
 import { SortedRuns } from './sorted-runs.ts';
-import { decodeStatementCursor, encodeStatementCursor, type ResultPosition, type StatementCursor } from './statement-cursor.ts';
-import { type Intent, type SelectedRows, StatementRecord } from './statement-record.ts';
-import { choosePageRows, type GrantedRows, type StatementPage, type StatementRequest, type StatementRunner } from './statement.ts';
+import {
+  decodePinned,
+  decodeStatementCursor,
+  encodeStatementCursor,
+  type ResultPosition,
+  type StatementCursor,
+} from './statement-cursor.ts';
+import { type SelectedRows, StatementRecord } from './statement-record.ts';
+import {
+  choosePageRows,
+  type GrantedRows,
+  type StatementPage,
+  type StatementRequest,
+  type StatementRunner,
+} from './statement.ts';
 import { TransactionView } from './transaction-view.ts';
 
 /** Executes statements on the nodes: each range processes its own rows, and the results are merged here. */
@@ -106,7 +132,7 @@ export class QueryCoordinator implements StatementRunner {
   async #prepare(scope: RequestScope, cursor: StatementCursor | undefined): Promise<PreparedStatement> {
     const pacing = this.#planningPacer;
     const request = await parseRequest(scope.request, pacing);
-    const pinned = cursor ?? scope.request.transaction?.pinned;
+    const pinned = cursor ?? decodePinned(scope.request.transaction?.pinned);
     if (pinned !== undefined) return bindPinned(request, pinned, pacing);
     try {
       return await bindCurrent(request, scope, pacing);
@@ -182,6 +208,8 @@ class StatementRun {
   readonly #source: InsertSourceRun | undefined;
   /** What a change has read after its first selection: see `StatementPage.reads`. */
   #laterReads = 0;
+  /** The size of the largest selection. A page stays in memory while single rows of it are selected again. */
+  #reservedChars = 0;
 
   constructor(scope: RequestScope, prepared: PreparedStatement, planned: PlannedStatement) {
     const [rows] = prepared.granted.values();
@@ -267,23 +295,23 @@ class StatementRun {
 
   /**
    * The page that an earlier request has begun. Rows that it has changed may no longer match, so only its revision has all
-   * that must be counted. Undefined when the nodes no longer have that revision.
+   * that must be counted. When the nodes no longer have that revision, the page has the rows that match now.
    */
   async #findRepeated(
     cursor: StatementCursor | undefined,
     pageRows: number,
     { revision, pinned }: SelectedRows,
-  ): Promise<StatementPage | undefined> {
+  ): Promise<FoundPage> {
     await this.#planAt(pinned);
-    try {
-      const page = await this.#findSeparate(cursor && { ...cursor, revision }, pageRows, revision);
-      this.#laterReads += page.reads;
-      this.#reserve(page.rows);
-      return this.#toPage(page);
-    } catch (error) {
-      if (!hasCode(error, 'HF_COMPACTED')) throw error;
-      return undefined;
-    }
+    const exact = await this.#findSeparate(cursor && { ...cursor, revision }, pageRows, revision).catch(
+      (error: unknown) => {
+        if (!hasCode(error, 'HF_COMPACTED')) throw error;
+        return undefined;
+      },
+    );
+    const page = exact ?? (await this.#findSeparate(cursor, pageRows));
+    this.#laterReads += page.reads;
+    return { ...(await this.#toFoundPage(page)), ...(exact === undefined && { isUndercounted: true }) };
   }
 
   /** Whether a statement is atomic must not depend on time or load. @throws HoldfastError `HF_DEADLINE_EXCEEDED` */
@@ -300,65 +328,51 @@ class StatementRun {
 
   async #change(cursor: StatementCursor | undefined, pageRows: number): Promise<StatementPage> {
     const selected = await this.#findChanged(cursor, pageRows);
-    const page = this.#toPage(selected);
-    const record = openRecord(this.#scope, this.#rows);
-    const statement: ChangingStatement = {
-      transport: this.#scope.transport,
-      clock: this.#scope.clock,
-      pacing: this.#scope.pacing,
-      queues: this.#scope.queues,
-      request: this.#scope.request,
-      record,
-      planned: this.#planned,
-      keyspace: this.#rows.keyspace,
+    const first = await this.#toFoundPage(selected);
+    const statement = this.#toChangingStatement();
+    const { record, keyspaceId } = statement;
+    const atomic = new AtomicChange(statement, record?.ofStatement(keyspaceId));
+    const { intent, result: earlier } = (await record?.begin(keyspaceId, atomic.intentFor(first))) ?? {};
+    const reads = (): number => selected.reads + this.#laterReads;
+    if (earlier?.rows !== undefined) return { ...earlier, rows: earlier.rows, reads: reads() };
+    let outcome = await atomic.run(first, intent).catch((error: unknown) => {
+      throw earlier === undefined ? error : asApplied(error, earlier.changes.changed);
+    });
+    if ('excess' in outcome) {
+      if (this.#mustBeAtomic) throw this.#tooLarge(outcome.excess);
+      const isRepeated = intent !== undefined && 'revision' in intent;
+      const page = isRepeated ? await this.#findRepeated(cursor, pageRows, intent) : first;
+      outcome = await changePage(statement, page, isRepeated);
+    }
+    const { isComplete, ...result } = outcome;
+    if (isComplete && earlier === undefined) await record?.complete(keyspaceId, result);
+    return { ...result, reads: reads() };
+  }
+
+  #toChangingStatement(): ChangingStatement {
+    const { keyspace, keys, writable = keys, onDenied } = this.#rows;
+    return {
+      ...this.#scope,
+      record: openRecord(this.#scope, this.#rows),
+      mustBeAtomic: this.#mustBeAtomic,
+      keyspace,
       keyspaceId: this.#keyspaceId,
-      readable: this.#rows.keys,
+      readable: keys,
       permitWrite: (key) => {
-        const { keys, writable = keys, onDenied } = this.#rows;
         const isGranted = isAmong(key, writable);
         if (!isGranted) onDenied?.();
         return isGranted;
       },
-      endsAtMs: this.#scope.endsAtMs,
-      // A weak read could return the version that has just failed the condition of the write.
-      reread: async (key) =>
-        (await this.#select([spanOfKey(key)], Consistency.strong).page(undefined, 1, 0)).rows[0],
+      select: (...wanted) => this.#selectAgain(...wanted),
     };
-    const atomic = new AtomicChange(
-      statement,
-      (...wanted) => this.#selectAgain(...wanted),
-      this.#scope.transaction,
-    );
-    const first = this.#toSelection(selected, page.cursor === undefined && this.#mayBeAtomic);
-    const earlier = await record?.begin(this.#keyspaceId, atomic.intentFor(first));
-    const reads = (): number => (page.reads ?? 0) + this.#laterReads;
-    const { rows = this.#planned.returning ? undefined : [] } = earlier?.result ?? {};
-    if (earlier?.result !== undefined && rows !== undefined)
-      return { ...earlier.result, rows, reads: reads() };
-    const applied = await atomic.run(first, earlier?.intent).catch((error: unknown) => {
-      throw earlier?.result === undefined ? error : asApplied(error, earlier.result.changes.changed);
-    });
-    const changeSeparately = async (intent: Intent | undefined): Promise<AtomicResult> => {
-      const recorded = intent !== undefined && 'revision' in intent ? intent : undefined;
-      const repeated = recorded && (await this.#findRepeated(cursor, pageRows, recorded));
-      const { rows: found, revision, cursor: next } = repeated ?? page;
-      const { changes, isComplete } = await changePage(
-        { ...statement, planned: this.#planned },
-        found,
-        intent !== undefined,
-      );
-      return {
-        changes:
-          intent !== undefined && repeated === undefined ? { ...changes, undercounted: true } : changes,
-        isComplete,
-        revision,
-        ...(next === undefined ? {} : { cursor: next }),
-        rows: [],
-      };
-    };
-    const { isComplete, ...result } = applied ?? (await changeSeparately(earlier?.intent));
-    if (isComplete && earlier?.result === undefined) await record?.complete(this.#keyspaceId, result);
-    return { ...result, reads: reads() };
+  }
+
+  #tooLarge(excess: string): HoldfastError {
+    const subject = this.#scope.transaction
+      ? 'a statement inside a transaction'
+      : 'an INSERT, or a change with LIMIT or RETURNING,';
+    const detail = `${subject} must fit into one transaction, but ${excess}; change fewer rows at once`;
+    return new HoldfastError('HF_QUERY_TOO_LARGE', { detail });
   }
 
   /** See {@link SelectAgain}. */
@@ -378,14 +392,17 @@ class StatementRun {
     pacing.charge(this.#planned.plan.steps);
   }
 
-  #toSelection({ rows, orders, revision }: SelectPage, isWhole: boolean): Selection {
-    this.#reserve(rows);
-    return { planned: this.#planned, pinned: this.#prepared.pinned, revision, rows, orders, isWhole };
+  async #toFoundPage(page: SelectPage): Promise<FoundPage> {
+    const { cursor } = this.#toPage(page);
+    return { ...(await this.#toSelection(page, cursor === undefined && this.#mayBeAtomic)), cursor };
   }
 
-  #reserve(rows: readonly string[]): void {
-    const chars = rows.reduce((sum, { length }) => sum + length, 0);
-    this.#scope.memory.resize(this, UPDATE_COPIES * chars, SMALL_UPDATE_BYTES);
+  async #toSelection({ rows: results, orders, revision }: SelectPage, isWhole: boolean): Promise<Selection> {
+    const chars = results.reduce((sum, { length }) => sum + length, 0);
+    this.#reservedChars = Math.max(this.#reservedChars, chars);
+    this.#scope.memory.resize(this, UPDATE_COPIES * this.#reservedChars, SMALL_UPDATE_BYTES);
+    const rows = await readFoundRows(this.#planned, results, this.#scope.pacing);
+    return { planned: this.#planned, pinned: this.#prepared.pinned, revision, rows, orders, isWhole };
   }
 
   /**

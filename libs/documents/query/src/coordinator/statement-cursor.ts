@@ -47,16 +47,14 @@ export function decodeStatementCursor(request: StatementRequest): StatementCurso
   if (cursor === undefined) return undefined;
   try {
     const json = parseObject(decodeUtf8(fromBase64(cursor)));
-    const { of, revision, keyspaceId = 0, nowMs, times, given, after, keyspaceIds, progress } = json;
+    const { of, revision, keyspaceId = 0, given, after, keyspaceIds, progress } = json;
     if (of !== fingerprint(request)) throw new QueryRequestError('it belongs to another statement');
-    if (![revision, keyspaceId, nowMs, given].every(isCount)) throw new QueryRequestError('it is cut off');
-    if ((nowMs as number) > TIME_MS_MAX) throw new QueryRequestError('its time is out of range');
+    if (![revision, keyspaceId, given].every(isCount)) throw new QueryRequestError('it is cut off');
     checkRevision(request, revision as number);
     return {
       revision: revision as number,
       keyspaceId: keyspaceId as number,
-      nowMs: nowMs as number,
-      times: parseList(times, QUERY_CHARS_MAX).map(parseText),
+      ...parsePinned(json),
       given: given as number,
       after: after === undefined ? undefined : parseBytes(after),
       keyspaceIds:
@@ -67,6 +65,33 @@ export function decodeStatementCursor(request: StatementRequest): StatementCurso
     if (!(error instanceof QueryRequestError)) throw error;
     throw new HoldfastError('HF_BAD_REQUEST', { detail: `invalid cursor: ${error.message}` });
   }
+}
+
+/** Most characters of the `pinned` of a transaction. */
+const PINNED_CHARS_MAX = 64 * 1024;
+
+/** Like a cursor, the text is not signed: a caller could as well write any time and any cast into the statement. */
+export function encodePinned({ nowMs, times }: PinnedBindings): string {
+  return base64Url(utf8(JSON.stringify({ nowMs, times })));
+}
+
+/** @throws HoldfastError HF_BAD_REQUEST */
+export function decodePinned(text: string | undefined): PinnedBindings | undefined {
+  if (text === undefined) return undefined;
+  try {
+    if (text.length > PINNED_CHARS_MAX)
+      throw new QueryRequestError(`it has more than ${PINNED_CHARS_MAX} characters`);
+    return parsePinned(parseObject(decodeUtf8(fromBase64(text))));
+  } catch (error) {
+    if (!(error instanceof QueryRequestError)) throw error;
+    throw new HoldfastError('HF_BAD_REQUEST', { detail: `invalid transaction.pinned: ${error.message}` });
+  }
+}
+
+function parsePinned({ nowMs, times }: Readonly<Record<string, unknown>>): PinnedBindings {
+  if (!isCount(nowMs) || (nowMs as number) > TIME_MS_MAX)
+    throw new QueryRequestError('its time is out of range');
+  return { nowMs: nowMs as number, times: parseList(times, QUERY_CHARS_MAX).map(parseText) };
 }
 
 /** All pages show the revision of the first one, so a request cannot ask for another. @throws QueryRequestError */

@@ -1,5 +1,21 @@
-import { base64Url, compareBytes, concatBytes, decodeUtf8, EMPTY_BYTES, equalBytes, type KeyspaceId, pureKernels, utf8 } from '@holdfast/io';
-import { execute, mayHaveNextAttempt, type Operation, toAttemptKey, type Transport } from '@holdfast/transport';
+import {
+  base64Url,
+  compareBytes,
+  concatBytes,
+  decodeUtf8,
+  EMPTY_BYTES,
+  equalBytes,
+  type KeyspaceId,
+  pureKernels,
+  utf8,
+} from '@holdfast/io';
+import {
+  execute,
+  mayHaveNextAttempt,
+  type Operation,
+  toAttemptKey,
+  type Transport,
+} from '@holdfast/transport';
 import { Condition, HoldfastError, KEY_BYTES_MAX, type OperationRecord, OpKind } from '@holdfast/wire';
 import type { PinnedBindings } from '../bind/bindings.ts';
 import type { ChangedRows, GrantedRows, StatementPage, StatementRequest } from './statement.ts';
@@ -37,6 +53,19 @@ export interface SelectedRows {
  * Separate writes use the selection of the first attempt, so the intent of a later one has none.
  */
 export type Intent = { readonly isAtomic: false } | (SelectedRows & { readonly isAtomic: boolean });
+
+/** The attempts to commit one transaction, as all repetitions of a request see them. */
+export interface AttemptRecords {
+  /** The idempotency key of an attempt. */
+  key(attempt: number): Uint8Array;
+  /** Its outcome; undefined when it has none so far. */
+  find(attempt: number): Promise<OperationRecord | undefined>;
+  /**
+   * Records its intent, and returns the one that an earlier request has recorded, which then holds instead. A fixed row needs no
+   * intents: all attempts go to its range, which accepts one request for each key.
+   */
+  readonly propose?: (attempt: number, intent: Intent) => Promise<Intent | undefined>;
+}
 
 /** Returns the record of an idempotency key; undefined when there is none. */
 type FindRecord = (idempotencyKey: Uint8Array) => Promise<OperationRecord | undefined>;
@@ -98,10 +127,24 @@ export class StatementRecord {
     this.#statementKey = concatBytes([PREFIX, digest]);
   }
 
-  /** The idempotency key for one attempt to change a row. It is different for every statement. */
-  rowKey(key: Uint8Array, attempt: number): Uint8Array {
+  /** For the transaction of all rows. */
+  ofStatement(keyspaceId: number): AttemptRecords {
+    return {
+      ...this.#toAttempts((attempt) => this.#pageKey('attempt', keyspaceId, attempt)),
+      propose: (attempt, intent) => this.#propose(keyspaceId, attempt, intent),
+    };
+  }
+
+  /** For the transaction of one row. They do not depend on the page, because a repetition can have the row in another one. */
+  ofRow(key: Uint8Array): AttemptRecords {
     const { length } = this.#idempotencyKey;
-    return derivedKey('row', [this.#statementKey, Uint8Array.of(attempt, length), this.#idempotencyKey, key]);
+    return this.#toAttempts((attempt) =>
+      derivedKey('row', [this.#statementKey, utf8(`${attempt}/${length}/`), this.#idempotencyKey, key]),
+    );
+  }
+
+  #toAttempts(key: AttemptRecords['key']): AttemptRecords {
+    return { key, find: (attempt) => this.#find(key(attempt), this.#leftMs()) };
   }
 
   /**
@@ -126,7 +169,7 @@ export class StatementRecord {
       throw new HoldfastError('HF_IDEMPOTENCY_MISMATCH');
     }
     if (this.#isPublic && earlier?.keys[0]?.keyspace !== keyspaceId) await this.#write(this.#idempotencyKey);
-    const earlierIntent = await this.propose(keyspaceId, 0, intent);
+    const earlierIntent = await this.#propose(keyspaceId, 0, intent);
     // A lookup needs all ranges to prove that there is no result, so only a repeated page depends on one.
     if (earlierIntent === undefined) return {};
     const record = await this.#find(this.#pageKey('result', keyspaceId), this.#leftMs());
@@ -136,8 +179,7 @@ export class StatementRecord {
     return { intent: earlierIntent, result };
   }
 
-  /** Records the intent of an attempt. @returns the one that an earlier request has recorded, which then holds instead */
-  async propose(keyspaceId: number, attempt: number, intent: Intent): Promise<Intent | undefined> {
+  async #propose(keyspaceId: number, attempt: number, intent: Intent): Promise<Intent | undefined> {
     const idempotencyKey = this.#pageKey('page', keyspaceId, attempt);
     try {
       const keys = 'revision' in intent ? this.#keysFor(utf8(JSON.stringify(intent))) : undefined;
@@ -156,16 +198,6 @@ export class StatementRecord {
     if (record === undefined) return undefined;
     const json = this.#jsonIn(record);
     return json === '' ? { isAtomic: false } : (JSON.parse(json) as Intent);
-  }
-
-  /** The idempotency key for the transaction of an atomic attempt. */
-  attemptKey(keyspaceId: number, attempt: number): Uint8Array {
-    return this.#pageKey('attempt', keyspaceId, attempt);
-  }
-
-  /** The outcome of that transaction; undefined when it has none so far. */
-  findAttempt(keyspaceId: number, attempt: number): Promise<OperationRecord | undefined> {
-    return this.#find(this.attemptKey(keyspaceId, attempt), this.#leftMs());
   }
 
   /** Call this after the last row of a page. A failure is not reported, because the caller needs the counts. */
@@ -265,7 +297,8 @@ function derivedKey(
   return utf8(`query-${purpose}-${base64Url(pureKernels.sha256(concatBytes(parts)))}`);
 }
 
-function ignoreFailure(error: unknown): undefined {
+/** @throws anything but a HoldfastError */
+export function ignoreFailure(error: unknown): undefined {
   if (!(error instanceof HoldfastError)) throw error;
   return undefined;
 }

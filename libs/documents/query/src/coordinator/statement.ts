@@ -1,7 +1,12 @@
 import type { KeyInterval, KeyspaceId, Revision } from '@holdfast/io';
-import type { AbortSignalLike, Fence, IdempotencyScope, RequestedCheck, RequestedStep } from '@holdfast/transport';
+import type {
+  AbortSignalLike,
+  Fence,
+  IdempotencyScope,
+  RequestedCheck,
+  RequestedStep,
+} from '@holdfast/transport';
 import type { Consistency } from '@holdfast/wire';
-import type { PinnedBindings } from '../bind/bindings.ts';
 import type { StatementKind } from '../change/plan-statement.ts';
 import type { PlanStep } from '../plan/explain.ts';
 
@@ -71,7 +76,7 @@ export interface TransactionState {
    */
   readonly readCommitted?: boolean | undefined;
   /** For a statement that runs in several transactions: {@link TransactionEffects.pinned} of the first one. */
-  readonly pinned?: PinnedBindings | undefined;
+  readonly pinned?: string | undefined;
 }
 
 /** What a page of a statement adds to the commit of its transaction. */
@@ -80,8 +85,8 @@ export interface TransactionEffects {
   readonly checks: readonly RequestedCheck[];
   /** Equal for pages whose checks are about the same keys. */
   readonly scope: string;
-  /** The time and the types with which the statement was bound. */
-  readonly pinned?: PinnedBindings | undefined;
+  /** The time and the types with which the statement was bound, as an opaque text. */
+  readonly pinned?: string | undefined;
   /** Each replaces the pending write of its key. */
   readonly writes: readonly RequestedStep[];
 }

@@ -1,8 +1,25 @@
 import { isAmong, type Pacing, type Row } from '@holdfast/expression';
 import { ALL_KEYS, intersectSpans } from '@holdfast/index';
-import { base64Url, compareBytes, EMPTY_BYTES, type KeyInterval, keyText, pureKernels, utf8 } from '@holdfast/io';
+import {
+  base64Url,
+  compareBytes,
+  EMPTY_BYTES,
+  type KeyInterval,
+  keyText,
+  pureKernels,
+  utf8,
+} from '@holdfast/io';
 import type { RequestedCheck, RequestedStep } from '@holdfast/transport';
-import { badRequest, Condition, HoldfastError, KEEP_TTL, OpKind, readSeenMatches, TRANSACTION_READS_MAX, TRANSACTION_STEPS_MAX } from '@holdfast/wire';
+import {
+  badRequest,
+  Condition,
+  HoldfastError,
+  KEEP_TTL,
+  OpKind,
+  readSeenMatches,
+  TRANSACTION_READS_MAX,
+  TRANSACTION_STEPS_MAX,
+} from '@holdfast/wire';
 import type { PinnedBindings } from '../bind/bindings.ts';
 import type { RowWrite } from '../change/row-writes.ts';
 import type { Place } from '../execute/gather.ts';
@@ -13,6 +30,7 @@ import type { ReadCheck } from '../message/page-response.ts';
 import type { SentStatement } from '../message/query-request.ts';
 import { deriveRowKeys } from '../plan/row-keys.ts';
 import { UNKNOWN } from '../plan/statistics.ts';
+import { encodePinned } from './statement-cursor.ts';
 import type { GrantedRows, StatementRequest, TransactionEffects, TransactionState } from './statement.ts';
 import { toCheck, toStep } from './write-operation.ts';
 
@@ -50,7 +68,7 @@ export class TransactionView {
   readonly #scopes = new Set<string>();
   #reads = 0;
   #needsExpiry: boolean | undefined;
-  #pinned: PinnedBindings | undefined;
+  #pinned: string | undefined;
 
   constructor(request: StatementRequest, state: TransactionState, pacing: Pacing) {
     this.isReadCommitted = state.readCommitted === true;
@@ -77,7 +95,7 @@ export class TransactionView {
   }
 
   pin(pinned: PinnedBindings): void {
-    this.#pinned = pinned;
+    this.#pinned = encodePinned(pinned);
   }
 
   /** The rows of the caller that exist for the statement. */

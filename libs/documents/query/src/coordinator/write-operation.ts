@@ -33,7 +33,7 @@ export function toOperation(
 }
 
 /** The options of a put that keep the expiry or the lease of a row. Its condition must guarantee that the row is unchanged. */
-export function keepLifetime({
+function keepLifetime({
   expiresAtMs,
   lease,
 }: Pick<RowWrite, 'expiresAtMs' | 'lease'>): Pick<PutOperation, 'ttlMs' | 'patchFlags'> {

@@ -353,3 +353,66 @@ it.each([
     expect(await describeAll()).toEqual(before);
   });
 });
+
+const AT_IS_TIME = { properties: { at: { type: 'string', format: 'date-time' } } };
+
+it.each([
+  ['keeps the time and the types of its first batch', '', { dated: 6, times: 1 }],
+  ['is bound again after an edit', ' AND TRUE', { dated: 3, times: 2 }],
+])('a statement that continues under another schema %s', async (_, edit, expected) => {
+  const world = new World();
+  const { client } = world;
+  const t = client.keyspace('t');
+  // As an instant, this is before the bound of the statement. As text, it is after it.
+  const at = '2026-01-01T12:00:00+05:00';
+  const text = "UPDATE t SET n = n + 1, seen = NOW() WHERE at < '2026-01-01T10:00:00Z' OR i >= 0";
+  await world.run(async () => {
+    await world.fill();
+    await t.setMany(['a1', 'a2', 'a3', 'z1', 'z2', 'z3'].map((key) => [key, { n: 0, at }]));
+    await t.set('k2000', { i: 0 });
+    await client.schemas.set('t', AT_IS_TIME);
+    await expect(world.migrate({ '1.sql': text })).rejects.toThrow('the row k2000');
+    await t.set('k2000', { n: 0, i: 0 });
+    await client.schemas.delete('t');
+    await world.migrate({ '1.sql': text + edit }, { acceptsEdit: true });
+    expect(
+      await client.query('SELECT COUNT(at) AS dated, COUNT(DISTINCT seen) AS times FROM t WHERE n = 1'),
+    ).toEqual([expected]);
+  });
+});
+
+it('renames a field between strict schemas, and refuses one that the schema lacks', async () => {
+  const world = new World();
+  const strict = (field: string): string =>
+    `ALTER KEYSPACE t SET SCHEMA '{"properties": {"n": {}, "${field}": {}}, "additionalProperties": false}'`;
+  const files = {
+    '1.sql': `${strict('i')}; ${strict('j')} NOT VALID; UPDATE t SET j = i REMOVE i WHERE i IS NOT NULL; ${strict('j')}`,
+  };
+  await world.run(async () => {
+    await world.fill();
+    await world.migrate(files);
+    await expect(world.migrate({ ...files, '2.sql': 'DELETE FROM t WHERE i IS NULL' })).rejects.toMatchObject(
+      { code: 'HF_QUERY_INVALID' },
+    );
+    expect(await world.client.query('SELECT COUNT(j) AS c FROM t')).toEqual([{ c: ROWS }]);
+  });
+});
+
+it('divides a keyspace whose schema declares _key, for a caller who cannot scan it', async () => {
+  const world = new World();
+  const { client } = world;
+  await world.run(async () => {
+    await world.fill();
+    await client.schemas.set('t', { properties: { _key: {}, _value: {} } });
+    const limited = world.cluster.connect(1);
+    const forbidden = { count: () => Promise.reject(new HoldfastError('HF_FORBIDDEN')) };
+    Object.assign(limited, {
+      keyspace: (name: string) => (name === 't' ? forbidden : client.keyspace(name)),
+    });
+    await world.migrate(INCREMENT, {}, limited);
+    expect(await world.countByN()).toEqual([{ n: 1, c: ROWS }]);
+    const first = [{ _key: 'k1000', _value: { n: 1, i: 0 } }];
+    for (const items of ['*', 't._key, t._value'])
+      expect(await client.query(`SELECT ${items} FROM t ORDER BY t._key LIMIT 1`)).toEqual(first);
+  });
+});

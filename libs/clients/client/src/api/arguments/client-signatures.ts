@@ -1,6 +1,6 @@
 /** The arguments of the methods of the client itself. */
 import type { KeyInterval } from '@holdfast/io';
-import type { StatementRequest, StatementRunner, TransactionState, PinnedBindings } from '@holdfast/query';
+import type { StatementRequest, StatementRunner, TransactionState } from '@holdfast/query';
 import type {
   ChangeSetOperation,
   DeleteOperation,
@@ -291,7 +291,7 @@ export const STATEMENTS: Signatures<StatementRunner> = {
           {
             writes: steps,
             readCommitted: boolean,
-            pinned: object<PinnedBindings>({ nowMs: number, times: arrayOf(string) }, 'nowMs', 'times'),
+            pinned: string,
             interval: object<KeyInterval>({ start: byteArray, end: byteArray }, 'start', 'end'),
           },
           'writes',

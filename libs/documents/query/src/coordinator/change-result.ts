@@ -1,0 +1,114 @@
+import { CostError, isAmong } from '@holdfast/expression';
+import { base64Url, decodeUtf8, equalBytes, type Revision } from '@holdfast/io';
+import {
+  HoldfastError,
+  type OperationRecord,
+  OpKind,
+  readFailedStep,
+  readTransactionAnswer,
+  type UniqueValueConflict,
+} from '@holdfast/wire';
+import { type RowFailure, type RowWrite, toRowError } from '../change/row-writes.ts';
+import { isEvaluatedResult } from './evaluated-write.ts';
+import type { PageResult } from './statement-record.ts';
+import { type ChangedRows, FAILED_ROWS_MAX, type FailedRow, type GrantedRows } from './statement.ts';
+
+export interface ChangeResult extends PageResult {
+  readonly rows: readonly string[];
+  /** False when a repetition of the request could have another result. */
+  readonly isComplete: boolean;
+}
+
+export const NO_CHANGES: ChangedRows = { changed: 0, unknown: 0, failed: 0, failures: [], atomic: true };
+
+export function changedAll(changed: number, revision: number, rows: readonly string[]): ChangeResult {
+  return { revision: revision as Revision, changes: { ...NO_CHANGES, changed }, rows, isComplete: true };
+}
+
+export function unchanged(
+  { revision }: Pick<PageResult, 'revision'>,
+  counts: Partial<ChangedRows>,
+  isComplete: boolean,
+): ChangeResult {
+  return { revision, changes: { ...NO_CHANGES, ...counts }, rows: [], isComplete };
+}
+
+/** An error that has occurred while the result of an applied statement was computed. */
+export function asApplied(error: unknown, changed: number): unknown {
+  if (!(error instanceof HoldfastError || error instanceof CostError)) return error;
+  const { code, outcome, detail, retryable } = toRowError(error);
+  if (outcome === 'applied') return error;
+  return new HoldfastError(code, {
+    detail: `the statement has changed ${changed} rows, but could not return them: ${detail ?? code}`,
+    outcome: 'applied',
+    retryable,
+    cause: error,
+  });
+}
+
+/** The row that has caused the error of a transaction; all of them if the error does not tell. */
+export function blame(writes: readonly RowWrite[], cause: HoldfastError): readonly RowFailure[] {
+  const { code, conflict, detail: reason = cause.message } = cause;
+  const step = readFailedStep(cause);
+  const failed = step && writes.at(step.position);
+  if (failed !== undefined)
+    return [
+      { key: failed.key, error: new HoldfastError(code, { detail: step?.reason ?? reason, conflict }) },
+    ];
+  const rejectedKey = writes.length === 1 ? writes[0].key : conflict?.rejectedKey;
+  const rejected = rejectedKey && writes.find(({ key }) => equalBytes(key, rejectedKey));
+  if (rejected !== undefined) return [{ key: rejected.key, error: cause }];
+  if (code === 'HF_KEY_TOO_LARGE' || code === 'HF_VALUE_TOO_LARGE') {
+    // All rows have the same limits, so the longest one exceeds them.
+    const part = code === 'HF_KEY_TOO_LARGE' ? 'key' : 'document';
+    const { key } = writes.reduce((most, write) => (write[part].length > most[part].length ? write : most));
+    const detail = `this row has the longest ${part} of a transaction that has failed: ${reason}`;
+    return [{ key, error: new HoldfastError(code, { detail }) }];
+  }
+  const detail = `the transaction of all ${writes.length} rows has failed: ${reason}`;
+  const error = new HoldfastError(code, { detail, conflict });
+  return writes.map(({ key }) => ({ key, error }));
+}
+
+/** The members of a result that are about its failed rows. */
+export function describeFailures(
+  failures: readonly RowFailure[],
+  readable: GrantedRows['keys'],
+): Pick<ChangedRows, 'failed' | 'failures'> {
+  return {
+    failed: failures.length,
+    failures: failures.slice(0, FAILED_ROWS_MAX).map(({ key, error }) => ({
+      key: decodeUtf8(key) ?? `base64url:${base64Url(key)}`,
+      code: error.code,
+      detail: error.detail ?? error.message,
+      ...(error.conflict && { conflict: describeConflict(error.conflict, readable) }),
+    })),
+  };
+}
+
+function describeConflict(
+  { index, keyspace, key }: UniqueValueConflict,
+  readable: GrantedRows['keys'],
+): NonNullable<FailedRow['conflict']> {
+  const text = key !== undefined && isAmong(key, readable) ? decodeUtf8(key) : undefined;
+  return { index, keyspace, ...(text !== undefined && { key: text }) };
+}
+
+/** The number of rows that a recorded attempt has changed; undefined if it was not applied. @throws HoldfastError `HF_COMPACTED` */
+export function countChanged({
+  kind,
+  refusal,
+  succeeded,
+  payload,
+  revision,
+}: OperationRecord): number | undefined {
+  if (refusal !== undefined) return undefined;
+  if (kind !== OpKind.transaction) return 1;
+  if (!succeeded) return undefined;
+  if (payload.length === 0) {
+    const detail = `the statement was applied at the revision ${revision}, but the rows of RETURNING are no longer available`;
+    throw new HoldfastError('HF_COMPACTED', { detail, outcome: 'applied' });
+  }
+  const { results } = readTransactionAnswer(payload);
+  return (results.some(isEvaluatedResult) ? results.filter(({ found }) => found) : results).length;
+}

@@ -1,0 +1,38 @@
+/** The keys of the first batch, and the most of any batch. */
+const KEYS_FIRST = 250;
+export const BATCH_KEYS_MAX = 4000;
+/** A batch grows while it changes at most this many rows, which is half of what one statement can. */
+const GROWING_ROWS_MAX = 250;
+
+/** Conflicts after which a statement is divided, although it would fit into one transaction. */
+const WHOLE_ATTEMPTS_MAX = 3;
+
+/** Adapts the number of keys of a batch to the outcomes of earlier ones. */
+export class BatchSize {
+  /** Undefined: the whole statement is tried as one transaction. */
+  keys: number | undefined;
+  readonly #keysMax: number;
+
+  constructor(keysMax: number | undefined) {
+    this.keys = keysMax;
+    this.#keysMax = keysMax ?? BATCH_KEYS_MAX;
+  }
+
+  divide(): void {
+    this.keys ??= KEYS_FIRST;
+  }
+
+  shrink(): void {
+    this.keys = this.keys === undefined ? KEYS_FIRST : Math.ceil(this.keys / 2);
+  }
+
+  /** The first conflict is no reason for smaller batches, because the next attempt avoids it. */
+  onConflict(attempt: number): void {
+    if (attempt >= (this.keys === undefined ? WHOLE_ATTEMPTS_MAX : 1)) this.shrink();
+  }
+
+  onCommit(changed: number): void {
+    if (this.keys !== undefined && changed <= GROWING_ROWS_MAX)
+      this.keys = Math.min(this.#keysMax, Math.ceil(1.5 * this.keys));
+  }
+}

@@ -128,8 +128,7 @@ export class AtomicChange {
   readonly #attempts: AttemptRecords | undefined;
   /** The keys of the rows that are selected again; undefined = all. */
   #keys: readonly KeyInterval[] | undefined;
-  /** The revision of a recorded attempt is gone, so it is not known which keys the later ones have selected from. */
-  #isCompacted = false;
+
   /** Set once it is the turn of this statement among those that compete for the same first rows. */
   #endTurn: Cancel | undefined;
 
@@ -140,7 +139,12 @@ export class AtomicChange {
 
   intentFor({ revision, pinned, isWhole, rows }: Selection): Intent {
     const fits = isWhole && rows.length <= ATOMIC_ROWS_MAX;
-    return { isAtomic: this.#statement.mustBeAtomic || fits, revision, pinned };
+    return {
+      isAtomic: this.#statement.mustBeAtomic || fits,
+      revision,
+      pinned,
+      isNarrowed: this.#keys !== undefined,
+    };
   }
 
   /**
@@ -330,13 +334,15 @@ export class AtomicChange {
     throw new HoldfastError('HF_COMPACTED', { detail, outcome: 'applied' });
   }
 
-  /** Undefined when the nodes no longer have the revision. */
+  /** Undefined when the nodes no longer have its revision, or that of the attempt whose rows it selects from. */
   async #selectAt(intent: SelectedRows): Promise<Selection | undefined> {
+    if (!intent.isNarrowed) this.#keys = undefined;
+    else if (this.#keys === undefined) return undefined;
     try {
-      return this.#isCompacted ? undefined : await this.#statement.select(this.#keys, intent);
+      return await this.#statement.select(this.#keys, intent);
     } catch (error) {
       if (!(error instanceof HoldfastError) || error.code !== 'HF_COMPACTED') throw error;
-      this.#isCompacted = true;
+      this.#keys = undefined;
       return undefined;
     }
   }

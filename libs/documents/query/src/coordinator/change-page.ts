@@ -61,15 +61,19 @@ async function changeRow(
   attempts: AttemptRecords | undefined,
 ): Promise<ChangeResult> {
   const { pacing, readable } = statement;
+  const first = { ...page, rows: [row], orders: [], isWhole: true };
+  let conflicts = 0;
   const select: SelectAgain = async (keys) => {
     // All rows of a page can conflict at once, and each of them then sends the whole statement again.
     if (pacing.isOver) await pacing.wait();
     pacing.charge(ROW_STEPS + page.planned.plan.steps);
+    // The range evaluates the second attempt, or replays that of a concurrent repetition. A read could miss the row that this has changed.
+    if (++conflicts === 1) return first;
     return { ...(await statement.select(keys)), isWhole: true };
   };
   try {
     const change = new AtomicChange({ ...statement, select }, attempts);
-    const result = await change.run({ ...page, rows: [row], orders: [], isWhole: true });
+    const result = await change.run(first);
     if ('excess' in result) throw new HoldfastError('HF_BATCH_TOO_LARGE', { detail: result.excess });
     return result;
   } catch (cause) {

@@ -46,6 +46,8 @@ export interface SelectedRows {
   /** The rows are selected at this revision. */
   readonly revision: number;
   readonly pinned: PinnedBindings;
+  /** They are selected among the rows of the previous attempt, and not among all. */
+  readonly isNarrowed: boolean;
 }
 
 /**

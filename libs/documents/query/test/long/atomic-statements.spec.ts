@@ -259,6 +259,24 @@ describe('a repetition with the same idempotency key', () => {
     await failure(new QueryCoordinator(transport, clock).page({ ...request(text), ...options }));
   }
 
+  /** Runs a statement until it sends its first write of a row. @returns a function that lets it continue */
+  async function holdWrite(given: StatementRequest): Promise<() => Promise<StatementPage>> {
+    const [held, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const submit = (operation: Operation, sink: OpSink, tag: number): undefined => {
+      if (/^query-(row|attempt)-/.test(decodeUtf8(operation.idempotencyKey ?? utf8('')) ?? '')) {
+        held.resolve();
+        void released.promise.then(() => client.submit(operation, sink, tag));
+      } else client.submit(operation, sink, tag);
+    };
+    const transport = { submit, deadlineMs: 5_000, parts: () => undefined } as unknown as Transport;
+    const page = new QueryCoordinator(transport, clock).page(given);
+    await within(held.promise);
+    return () => {
+      released.resolve();
+      return within(page);
+    };
+  }
+
   it.each([1, 2, 3, 4, 5].flatMap((writes) => [1, 2].map((limit) => [writes, limit])))(
     'claims no further rows after an interruption at write %i, with LIMIT %i',
     async (writes, limit) => {
@@ -356,6 +374,34 @@ describe('a repetition with the same idempotency key', () => {
       const changes = await change(text, [], { idempotencyKey: text, atomic: false, pageSize });
       expect(changes, text).toMatchObject({ changed, unknown: 0, failed: 0, undercounted: true });
     }
+  });
+
+  it('counts a row that a repetition has changed while the first request was waiting', async () => {
+    await create('overlapped', { a: { n: 0 } });
+    const given = {
+      ...request('UPDATE overlapped SET done = TRUE WHERE done IS NULL'),
+      atomic: false,
+    } as const;
+    const resume = await holdWrite(given);
+    await change('UPDATE overlapped SET n = 1 WHERE TRUE');
+    expect((await within(client.statements.page(given))).changes).toMatchObject({ changed: 1 });
+    expect((await resume()).changes).toMatchObject({ changed: 1 });
+  });
+
+  it('is applied once by concurrent requests after the revision of the first attempt has gone', async () => {
+    await within(client.keyspaces.create('late', { retentionMs: 1_000 }));
+    const rows = client.keyspace('late');
+    await within(rows.set('a', { n: 0 }));
+    const text = 'UPDATE late SET n = n + 1 WHERE n >= 0';
+    await interrupt(text, 2);
+    for (let i = 0; i < 12; i++) {
+      await cluster.pass(60_000);
+      await within(rows.set('other', {}));
+    }
+    const resume = await holdWrite(request(text));
+    expect((await within(client.statements.page(request(text)))).changes).toMatchObject({ changed: 1 });
+    expect((await resume()).changes).toMatchObject({ changed: 1 });
+    expect(await contents('late')).toEqual({ a: { n: 1 }, other: {} });
   });
 
   it('returns one result to concurrent requests, also with rows that are too large for the record', async () => {

@@ -99,3 +99,16 @@ it('ends a long poll over HTTP', async () => {
   await using db = await connect(await cluster.listen(), { token: 'any' });
   expect(await db.queue('jobs').receive({ waitMs: 600 })).toEqual([]);
 });
+
+it('lets the time pass for which a change of declared types waits', async () => {
+  await using cluster = await startTestCluster({ nodes: 1 });
+  const db = cluster.connect();
+  const schema = { properties: { due: { type: 'string', format: 'date' } } };
+  await db.keyspaces.create('tasks');
+  for (const change of [() => db.schemas.delete('tasks'), () => db.keyspaces.delete('tasks')]) {
+    await db.schemas.set('tasks', schema);
+    const beforeMs = cluster.nowMs;
+    await change();
+    expect(cluster.nowMs - beforeMs).toBeGreaterThan(1000);
+  }
+});

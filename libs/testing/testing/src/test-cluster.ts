@@ -70,6 +70,8 @@ export class TestCluster implements AsyncDisposable {
   readonly #clients: DirectClient[] = [];
   readonly #gateways: ServedClient[] = [];
   #failure: Error | undefined;
+  /** Calls in progress that can wait for the leases of cached schemas, which they do without an operation. */
+  #leaseWaits = 0;
 
   constructor({ seed = 1, nodes = 3, faults = [], startAt }: TestClusterOptions) {
     const wallStartMs = startAt?.getTime();
@@ -90,7 +92,10 @@ export class TestCluster implements AsyncDisposable {
     );
     this.#clock = this.#cluster.addClientMachine(0).clock;
     this.#faults = new SeededFaultInjector(this.#cluster, new Prng(seed), faults);
-    this.#time = new VirtualTime(scheduler, () => this.#clients.some(({ pendingOps }) => pendingOps > 0));
+    this.#time = new VirtualTime(
+      scheduler,
+      () => this.#leaseWaits > 0 || this.#clients.some(({ pendingOps }) => pendingOps > 0),
+    );
     this.#travel = new TimeTravel({
       time: this.#time,
       clock: this.#clock,
@@ -185,6 +190,19 @@ export class TestCluster implements AsyncDisposable {
       ...options,
     });
     this.#clients.push(client);
+    this.#keepTimeGoing(client.schemas, ['set', 'delete', 'settle']);
+    this.#keepTimeGoing(client.keyspaces, ['delete', 'publish', 'purge']);
     return client;
+  }
+
+  #keepTimeGoing<T extends object>(service: T, methods: readonly (keyof T)[]): void {
+    for (const name of methods) {
+      const call = service[name] as (...given: unknown[]) => Promise<unknown>;
+      Reflect.set(service, name, (...given: unknown[]) => {
+        const result = call.apply(service, given);
+        this.#leaseWaits++;
+        return result.finally(() => this.#leaseWaits--);
+      });
+    }
   }
 }

@@ -30,9 +30,9 @@ export const UNNEST_VARIABLES = 2;
 
 /**
  * What the statement or the schema declares about an expression, beyond the JSON types of its values (ADR 0141). A `time` is a string,
- * `times` is an array of them, and an `interval` is a number of milliseconds.
+ * an `interval` is a number of milliseconds, and `times` and `intervals` are arrays of them.
  */
-export type ExpressionType = 'time' | 'times' | 'interval';
+export type ExpressionType = 'time' | 'times' | 'interval' | 'intervals';
 
 /** A bound expression: its names and types are resolved, and its parameters are literals. */
 export type Expression = Operation & {

@@ -1,7 +1,43 @@
-import { type ArithmeticOperator, callFunction, type ColumnName, type ComparisonOperator, countElements, createCalculator, elementTypes, type Expression, type ExpressionType, findCallProblem, findCollation, FUNCTIONS, isArray, isNull, JsonText, KEY_BYTES, LEASE_ID, listElements, literal, PATTERN_CHARS_MAX, stepsOfScan, TIME_STEPS, toInstant, type TypeName, typeName, withoutTimeCast, WorkBudget } from '@holdfast/expression';
+import {
+  type ArithmeticOperator,
+  callFunction,
+  type ColumnName,
+  type ComparisonOperator,
+  countElements,
+  createCalculator,
+  elementTypes,
+  type Expression,
+  type ExpressionType,
+  findCallProblem,
+  findCollation,
+  FUNCTIONS,
+  isArray,
+  isNull,
+  JsonText,
+  KEY_BYTES,
+  LEASE_ID,
+  listElements,
+  literal,
+  PATTERN_CHARS_MAX,
+  stepsOfScan,
+  TIME_STEPS,
+  toInstant,
+  type TypeName,
+  typeName,
+  withoutTimeCast,
+  WorkBudget,
+} from '@holdfast/expression';
 import { isTextFunction } from '@holdfast/index';
 import type { WrittenType } from '../language/ast.ts';
-import { computedNull, type Fail, findElementType, findResultType, TypeRules, withType } from './type-rules.ts';
+import {
+  computedNull,
+  type Fail,
+  findArrayType,
+  findElementType,
+  findResultType,
+  TypeRules,
+  withType,
+} from './type-rules.ts';
 
 const NULL_COMPARED = 'nothing compares with NULL: use IS NULL or IS NOT NULL';
 /** Most elements, and characters, of all constant arrays of a statement that are searched in indexes like the list of `IN (…)`. */
@@ -123,9 +159,10 @@ export class ExpressionBuilder {
   quantifiedComparison(
     operator: ComparisonOperator,
     left: Expression,
-    array: Expression,
+    written: Expression,
     { at, isEvery, variable }: { readonly at: number; readonly isEvery: boolean; readonly variable: number },
   ): Expression {
+    const array = left.type === 'interval' ? this.#types.toIntervals(written) : written;
     // IN ignores null elements, and is NULL for a NULL operand even without elements. Other constant arrays make no difference.
     const isList = array.kind === 'literal' && isArray(array.value) && !/^\[\s*\]/.test(array.value.text);
     if (isList && operator === '=' && !isEvery) return this.inArray(at, left, array);
@@ -199,7 +236,8 @@ export class ExpressionBuilder {
   }
 
   /** IN without parentheses. The elements of a constant array follow the rules of a list. */
-  inArray(at: number, searched: Expression, array: Expression): Expression {
+  inArray(at: number, searched: Expression, written: Expression): Expression {
+    const array = searched.type === 'interval' ? this.#types.toIntervals(written) : written;
     // A missing field would become a null element, which NOT IN ignores.
     if (array.kind === 'call' && array.name === 'JSON_ARRAY')
       return this.#search(at, searched, array.operands);
@@ -217,7 +255,7 @@ export class ExpressionBuilder {
     }
     const field = withoutTimeCast(operand);
     const isSearchable = SEARCHABLE.has(field.kind) || (field.kind === 'call' && isTextFunction(field.name));
-    if (isSearchable && types.size > 0 && this.#canList(value)) {
+    if (isSearchable && elementType !== 'interval' && types.size > 0 && this.#canList(value)) {
       const items = listElements(value, this.#budget).map((item) =>
         this.#compared(literal(array.at, item), operand, elementType),
       );
@@ -248,7 +286,7 @@ export class ExpressionBuilder {
 
   /** A subquery after ANY or ALL. */
   subqueryArray(at: number, { values = new JsonText('[]'), type }: SubqueryResult): Expression {
-    return this.#stored(literal(at, values, type === 'time' ? 'times' : undefined));
+    return this.#stored(literal(at, values, findArrayType(type)));
   }
 
   #stored(constant: Expression): Expression {

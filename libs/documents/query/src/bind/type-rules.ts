@@ -1,4 +1,21 @@
-import { type ArithmeticOperator, type Expression, type ExpressionType, isArray, isNull, isNumeric, listElements, literal, negate, TIME_STEPS, toInstant, withoutTimeCast, type WorkBudget } from '@holdfast/expression';
+import {
+  type ArithmeticOperator,
+  type Expression,
+  type ExpressionType,
+  isArray,
+  isNull,
+  isNumeric,
+  JsonText,
+  listElements,
+  literal,
+  negate,
+  stepsOfScan,
+  TIME_STEPS,
+  toInstant,
+  toJsonText,
+  withoutTimeCast,
+  type WorkBudget,
+} from '@holdfast/expression';
 import { INTERVAL_RULE, parseInterval } from './interval.ts';
 
 // Times and intervals (ADR 0141). A type comes from the schema, a cast or a function. A constant takes the type of what it is
@@ -8,6 +25,9 @@ const TIME_RULE =
   'this is no time such as 2026-12-18T09:30:00Z or 2026-12-18; to treat a time as text, write ::text after it';
 const ARITHMETIC_RULE =
   "a time takes + or - with an interval, as in NOW() - INTERVAL '1 day', and - with another time; an interval also takes * and / with a number";
+
+/** Steps to parse one character of an interval. */
+const INTERVAL_CHAR_STEPS = 200;
 
 export type Fail = (at: number, reason: string) => never;
 
@@ -35,7 +55,7 @@ export function findResultType(name: string, operands: readonly Expression[]): E
     case 'ARRAY_REMOVE':
       return first === 'times' ? first : undefined;
     case 'JSON_ARRAY':
-      return operands.some(({ type }) => type === 'time') ? 'times' : undefined;
+      return operands.some(({ type }) => type === 'time') ? 'times' : findArrayType(findCommonType(operands));
     default:
       return undefined;
   }
@@ -46,7 +66,11 @@ export function findCommonType(expressions: readonly Expression[]): ExpressionTy
 }
 
 export function findElementType({ type }: Expression): ExpressionType | undefined {
-  return type === 'times' ? 'time' : undefined;
+  return type === 'times' ? 'time' : type === 'intervals' ? 'interval' : undefined;
+}
+
+export function findArrayType(element: ExpressionType | undefined): ExpressionType | undefined {
+  return element === 'time' ? 'times' : element === 'interval' ? 'intervals' : undefined;
 }
 
 /** An expression without a type has no such member, so that equal expressions have the same JSON. */
@@ -94,6 +118,17 @@ export class TypeRules {
     if (expression.kind === 'literal' && isNull(expression.value)) return expression;
     if (type === 'time') return this.#toTime(expression);
     return type === 'interval' ? this.#toInterval(expression) : expression;
+  }
+
+  /** Converts a constant array, such as `['1 day']`, whose elements are compared with an interval. */
+  toIntervals(array: Expression): Expression {
+    if (array.kind !== 'literal' || !isArray(array.value) || this.stored.has(array)) return array;
+    const texts = listElements(array.value, this.#budget).map((value) => {
+      if (isNull(value) || (array.type === 'intervals' && isNumeric(value))) return toJsonText(value);
+      this.#budget.charge(INTERVAL_CHAR_STEPS * stepsOfScan(value));
+      return toJsonText(parseInterval(value) ?? this.#fail(array.at, INTERVAL_RULE));
+    });
+    return literal(array.at, new JsonText(`[${texts.join()}]`), 'intervals');
   }
 
   /** Checks the constant elements of an array that is compared with times. */

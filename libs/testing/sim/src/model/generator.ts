@@ -2,7 +2,8 @@ import { type Random, randomChance, randomInteger, randomPick } from '@holdfast/
 import type { Freshness } from './history.ts';
 import type { Knowledge } from './knowledge.ts';
 import { A_VALUES, type Predicate, type Select } from './reference/statement.ts';
-import type { KeyCheck, Step } from './reference/transaction.ts';
+import { type DatedRange, DUE_VALUES, LABELS, TIMES } from './reference/times.ts';
+import type { FieldCheck, KeyCheck, Step } from './reference/transaction.ts';
 import type { GetRequest, Idempotency, KeyWrite, OperationName, Paging, Request } from './request.ts';
 import {
   type Document,
@@ -42,6 +43,7 @@ export const WEIGHTS: Readonly<Record<OperationName, number>> = {
 export const OPERATION_NAMES = Object.keys(WEIGHTS) as readonly OperationName[];
 
 const B_VALUES = ['w', 'x', 'y', 'z'];
+const DATED_OPERANDS = ['due', 'label', 'label::timestamptz'] as const;
 /** Counters that are put are multiples of this, and each increment adds its own id, so no two writes store equal numbers. */
 const COUNTER_STEP = 10_000_000;
 
@@ -185,6 +187,8 @@ export class Generator {
       id: this.#knowledge.nextId(),
       a: this.#a(),
       b: this.#pick(B_VALUES),
+      due: this.#pick(DUE_VALUES),
+      label: this.#pick(LABELS),
       updates: 0,
       updatedBy: 0,
     };
@@ -273,7 +277,7 @@ export class Generator {
         { revision },
         { revision },
         { exists: true },
-        op === 'increment' || this.#chance(0.5) ? { exists: false } : { aMin: this.#a() },
+        op === 'increment' || this.#chance(0.5) ? { exists: false } : this.#fieldCheck(),
       ]),
     );
     const mail = op === 'patch' ? this.#maybe(0.5, () => this.document(key.keyspace).mail) : undefined;
@@ -325,8 +329,21 @@ export class Generator {
     const { revision, value = 0 } = this.#knowledge.row(key);
     return {
       ...key,
-      ...this.#pick([{ revision }, { value }, { exists: true }, { exists: false }, { aMin: this.#a() }]),
+      ...this.#pick([{ revision }, { value }, { exists: true }, { exists: false }, this.#fieldCheck()]),
     };
+  }
+
+  #fieldCheck(): FieldCheck {
+    return { aMin: this.#a(), or: this.#maybe(0.5, () => this.#datedRange(12)) };
+  }
+
+  /** @param widthMax the greatest distance of the bounds in their list */
+  #datedRange(widthMax: number): DatedRange {
+    const operand = this.#pick(DATED_OPERANDS);
+    const bounds = operand === 'label' ? LABELS : TIMES;
+    const width = this.#integer(0, widthMax);
+    const first = this.#integer(0, bounds.length - 1 - width);
+    return { operand, low: bounds[first], high: bounds[first + width] };
   }
 
   #a(): number {
@@ -340,6 +357,7 @@ export class Generator {
     return this.#pick<Predicate>([
       between,
       between,
+      { test: 'dated', ...this.#datedRange(1) },
       { test: 'a-in', values: this.#some(1, 3, () => this.#a()) },
       { test: 'has-tag', text: `t${this.#integer(1, 24)}` },
       this.#and({ test: 'b-equals', text: this.#pick(B_VALUES) }, { ...between, high: low + 12 }),
@@ -380,7 +398,10 @@ export class Generator {
     ] as const);
     if ((projection !== 'documents' && projection !== 'covered') || this.#chance(0.4))
       return { keyspace, where, projection };
-    const order = { by: this.#pick(['_key', 'a', 'a', 'id'] as const), descending: this.#chance(0.4) };
+    const order = {
+      by: this.#pick(['_key', 'a', 'a', 'id', this.#pick(DATED_OPERANDS)] as const),
+      descending: this.#chance(0.4),
+    };
     const [limit, offset] = [
       this.#maybe(0.4, () => this.#integer(1, 30)),
       this.#maybe(0.2, () => this.#integer(1, 5)),

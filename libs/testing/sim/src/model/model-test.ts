@@ -160,6 +160,9 @@ export class ModelTest implements Workload {
     for (const name of KEYSPACE_NAMES) {
       const settings = { defaultTtlMs: KEYSPACES[name].defaultTtlMs, retentionMs: RETENTION_MS };
       await this.#until(`${name} is created`, () => succeeds(client.keyspaces.create(name, settings, call)));
+      const { schema } = KEYSPACES[name];
+      if (schema !== undefined)
+        await this.#until(`${name} has its schema`, () => succeeds(client.schemas.set(name, schema, call)));
       for (const index of KEYSPACES[name].indexes.filter(({ permanent, unique }) => permanent || !unique)) {
         await this.#until(`${index.name} is created`, () =>
           succeeds(createIndex(client, name, index, this.#options.hasGlobalIndexes ?? true)),

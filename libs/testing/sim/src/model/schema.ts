@@ -8,6 +8,10 @@ export interface Document {
   readonly tags: readonly string[];
   readonly roles?: readonly string[];
   readonly mail?: string;
+  /** A time in the format `date-time`. */
+  readonly due?: string | null;
+  /** A time in any spelling, or text that resembles one. */
+  readonly label?: string;
   /** How many UPDATE statements have changed the document, and the id of the last one; 0 after a put. */
   readonly updates: number;
   readonly updatedBy: number;
@@ -18,7 +22,7 @@ export type Value = Document | number;
 
 export const JSON_TYPE = 'application/json';
 
-type Field = 'a' | 'b' | 'tags' | 'roles' | 'mail';
+type Field = 'a' | 'b' | 'tags' | 'roles' | 'mail' | 'due';
 
 export interface IndexDefinition {
   readonly name: string;
@@ -40,6 +44,8 @@ interface KeyspaceDefinition {
   /** The keys that get most writes, so that requests conflict. */
   readonly hotKeys: readonly string[];
   readonly defaultTtlMs?: number;
+  /** A JSON Schema that declares `due` as a time, and accepts every value of the test. */
+  readonly schema?: object;
   readonly indexes: readonly IndexDefinition[];
 }
 
@@ -53,6 +59,7 @@ export const KEYSPACES: Readonly<Record<KeyspaceName, KeyspaceDefinition>> = {
   docs: {
     keys: keys(240),
     hotKeys: keys(8, 31),
+    schema: { properties: { due: { type: ['string', 'null'], format: 'date-time' } } },
     indexes: [
       { name: 'by-a', fields: ['a'], unique: false, permanent: true },
       {
@@ -72,6 +79,14 @@ export const KEYSPACES: Readonly<Record<KeyspaceName, KeyspaceDefinition>> = {
         permanent: false,
       },
       { name: 'by-tag', fields: ['tags'], unique: false, mayBeGlobal: true, permanent: false },
+      { name: 'by-due', fields: ['due'], unique: false, mayBeGlobal: true, permanent: false },
+      {
+        name: 'by-label-time',
+        fields: [],
+        computed: { expressions: ['label::timestamptz'], where: "label::timestamptz >= '2026-03-01'" },
+        unique: false,
+        permanent: false,
+      },
       {
         name: 'computed',
         fields: [],

@@ -22,6 +22,7 @@ import { ERRORS, KEEP_TTL, toPatchFlags } from '@holdfast/wire';
 import { violation } from '../checker/compare.ts';
 import type { WriteOutcome } from '../history.ts';
 import { selectToSql } from '../reference/statement.ts';
+import { operandToSql } from '../reference/times.ts';
 import {
   type Check,
   CREATED,
@@ -174,8 +175,18 @@ function toOperations({
   ] as readonly PatchOperation<Value>[];
 }
 
-function toWhere({ aMin }: FieldCheck): { readonly where: ReturnType<typeof sql> } {
-  return { where: sql`a >= ${aMin}` };
+function toWhere(
+  { aMin, or }: FieldCheck,
+  keyspace: RowKey['keyspace'],
+): { readonly where: ReturnType<typeof sql> } {
+  if (or === undefined) return { where: sql`a >= ${aMin}` };
+  const text = `a >= $1 OR ${operandToSql(or.operand, keyspace)} BETWEEN $2 AND $3`;
+  return { where: { text, parameters: [aMin, or.low, or.high] } };
+}
+
+function encodeWhere(check: FieldCheck, keyspace: RowKey['keyspace']): Uint8Array {
+  const { text, parameters } = toWhere(check, keyspace).where;
+  return encodeFieldCondition({ text, parameters: parameters.map((one) => JSON.stringify(one)) }, keyspace);
 }
 
 /** Uses the operations on bytes, because only they offer every condition with every write. */
@@ -191,12 +202,7 @@ export function writeKey(session: Session, request: RequestFor<'put'>): Promise<
       ('revision' in condition
         ? { condition: Condition.revisionEquals, revision: condition.revision }
         : 'aMin' in condition
-          ? {
-              where: encodeFieldCondition(
-                { text: 'a >= $1', parameters: [String(condition.aMin)] },
-                keyspace,
-              ),
-            }
+          ? { where: encodeWhere(condition, keyspace) }
           : { condition: condition.exists ? Condition.exists : Condition.absent })),
     ...(write.op === 'put' && {
       value: utf8(JSON.stringify(write.value)),
@@ -257,7 +263,7 @@ export async function batch(
       const check = condition === undefined || 'aMin' in condition ? condition : { aMin: 1 };
       calls.patch(keyspace, key, toOperations(item), {
         ...named,
-        ...(check && toWhere(check)),
+        ...(check && toWhere(check, keyspace)),
         create: item.create,
         ttlMs: item.ttlMs,
       });
@@ -322,7 +328,9 @@ export function transaction(session: Session, request: RequestFor<'transaction'>
     const atomic = session.keyspace('docs').atomic();
     const within = ({ keyspace }: Step | KeyCheck): Atomic<Value> => atomic.in(session.keyspace(keyspace));
     for (const { keyspace, key, ...condition } of checks)
-      atomic.in(session.keyspace(keyspace)).check(key, 'aMin' in condition ? toWhere(condition) : condition);
+      atomic
+        .in(session.keyspace(keyspace))
+        .check(key, 'aMin' in condition ? toWhere(condition, keyspace) : condition);
     for (const step of success) addStep(within(step), step);
     for (const step of failure) within(step).otherwise((steps) => addStep(steps, step));
     const { revision, failedCheck, results } = await atomic.commit({ idempotencyKey, ...session.call });

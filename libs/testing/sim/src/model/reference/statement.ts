@@ -1,11 +1,13 @@
 /** SQL statements as data: their text for the store, and their meaning as `docs/reference/sql.md` defines it. */
 import type { Document, Interval, KeyspaceName, Value } from '../schema.ts';
 import { type KeyedRow, list } from './listing.ts';
+import { type DatedOperand, type DatedRange, isInRange, operandToSql, rankOf } from './times.ts';
 import type { Snapshot } from './versioned-map.ts';
 
 /** There is no negation, so a comparison with a missing field can count as false instead of NULL. */
 export type Predicate =
   | { readonly test: 'a-between'; readonly low: number; readonly high: number }
+  | ({ readonly test: 'dated' } & DatedRange)
   | { readonly test: 'a-in'; readonly values: readonly number[] }
   | {
       readonly test: 'b-equals' | 'mail-equals' | 'has-tag' | 'key-from' | 'key-below';
@@ -30,7 +32,9 @@ export interface Select {
   readonly where: Predicate | undefined;
   readonly projection: Projection;
   /** For `documents` and `covered`. Without it, the rows are in the order of their keys. */
-  readonly order?: { readonly by: '_key' | 'a' | 'id'; readonly descending: boolean } | undefined;
+  readonly order?:
+    | { readonly by: '_key' | 'a' | 'id' | DatedOperand; readonly descending: boolean }
+    | undefined;
   /** Only with `order`. */
   readonly limit?: number | undefined;
   readonly offset?: number | undefined;
@@ -57,7 +61,8 @@ const COLUMNS: Readonly<Record<Projection, string>> = {
   documents: '_key, _revision, _value',
   covered: '_key, a',
   count: 'COUNT(*) AS n',
-  totals: 'COUNT(*) AS n, SUM(a) AS total, MIN(a) AS least, MAX(updates) AS most',
+  totals:
+    'COUNT(*) AS n, SUM(a) AS total, MIN(a) AS least, MAX(updates) AS most, COUNT(DISTINCT label::timestamptz) AS instants',
   groups: 'b, COUNT(*) AS n, SUM(a) AS total',
   distinct: 'DISTINCT a',
   greatest: 'MAX(a) AS most',
@@ -74,12 +79,12 @@ export function selectToSql({ keyspace, where, projection, order, limit, offset 
     // The subquery and both sides of the join have to show the same state.
     projection === 'joined' &&
       `l JOIN ${keyspace} r ON r._key = l._key WHERE l._key IN (SELECT _key FROM ${keyspace}`,
-    where && `WHERE ${predicateToSql(where, parameters)}`,
+    where && `WHERE ${predicateToSql(where, keyspace, parameters)}`,
     projection === 'joined' && ')',
     projection === 'groups' && 'GROUP BY b',
     projection === 'tags' && 'GROUP BY tag',
     projection === 'firsts' && 'ORDER BY a DESC',
-    order && `ORDER BY ${order.by}${order.descending ? ' DESC' : ''}`,
+    order && `ORDER BY ${operandToSql(order.by, keyspace)}${order.descending ? ' DESC' : ''}`,
     limit !== undefined && `LIMIT ${limit}`,
     offset !== undefined && `OFFSET ${offset}`,
   ];
@@ -88,18 +93,20 @@ export function selectToSql({ keyspace, where, projection, order, limit, offset 
 
 export function mutationToSql({ keyspace, where, update, limit }: Mutation): Sql {
   const parameters: unknown[] = [];
-  const condition = where === undefined ? 'TRUE' : predicateToSql(where, parameters);
+  const condition = where === undefined ? 'TRUE' : predicateToSql(where, keyspace, parameters);
   const rows = `WHERE ${condition}${limit === undefined ? '' : ` ORDER BY a LIMIT ${limit} RETURNING _key`}`;
   if (update === undefined) return { text: `DELETE FROM ${keyspace} ${rows}`, parameters };
   const assignments = `a = (a + ${update.shift}) % ${A_VALUES}, updates = updates + 1, updatedBy = ${update.id}`;
   return { text: `UPDATE ${keyspace} SET ${assignments} ${rows}`, parameters };
 }
 
-function predicateToSql(predicate: Predicate, parameters: unknown[]): string {
+function predicateToSql(predicate: Predicate, keyspace: KeyspaceName, parameters: unknown[]): string {
   const bind = (value: unknown): string => `$${parameters.push(value)}`;
   switch (predicate.test) {
     case 'a-between':
       return `a BETWEEN ${bind(predicate.low)} AND ${bind(predicate.high)}`;
+    case 'dated':
+      return `${operandToSql(predicate.operand, keyspace)} BETWEEN ${bind(predicate.low)} AND ${bind(predicate.high)}`;
     case 'a-in':
       return `a IN ${bind(predicate.values)}`;
     case 'b-equals':
@@ -114,7 +121,9 @@ function predicateToSql(predicate: Predicate, parameters: unknown[]): string {
       return `_key < ${bind(predicate.text)}`;
     case 'and':
     case 'or': {
-      const sides = [predicate.left, predicate.right].map((side) => predicateToSql(side, parameters));
+      const sides = [predicate.left, predicate.right].map((side) =>
+        predicateToSql(side, keyspace, parameters),
+      );
       return `(${sides.join(` ${predicate.test.toUpperCase()} `)})`;
     }
   }
@@ -126,6 +135,8 @@ export function matches(predicate: Predicate | undefined, key: string, value: Va
   switch (predicate.test) {
     case 'a-between':
       return a >= predicate.low && a <= predicate.high;
+    case 'dated':
+      return isInRange(predicate, fields(value));
     case 'a-in':
       return predicate.values.includes(a);
     case 'b-equals':
@@ -174,7 +185,9 @@ export function select(snapshot: Snapshot, statement: Select): readonly object[]
       return [{ n: rows.length }];
     case 'totals': {
       const [least, most] = [aggregate(rows, 'a', Math.min), aggregate(rows, 'updates', Math.max)];
-      return [{ n: rows.length, total: aggregate(rows, 'a', sum), least, most }];
+      const ranks = rows.map(({ value }) => rankOf('label::timestamptz', fields(value)));
+      const instants = new Set(ranks.filter((rank) => rank >= 0)).size;
+      return [{ n: rows.length, total: aggregate(rows, 'a', sum), least, most, instants }];
     }
     case 'groups':
       return Array.from(
@@ -218,8 +231,12 @@ function aggregate(
 function sorted(rows: readonly KeyedRow[], order: Select['order']): readonly KeyedRow[] {
   if (order === undefined) return rows;
   const { by, descending } = order;
-  const rank = ({ value }: KeyedRow): number =>
-    by === '_key' ? 0 : (fields(value)[by] ?? Number.MIN_SAFE_INTEGER);
+  const rank = ({ value }: KeyedRow): number => {
+    if (by === '_key') return 0;
+    return by === 'a' || by === 'id'
+      ? (fields(value)[by] ?? Number.MIN_SAFE_INTEGER)
+      : rankOf(by, fields(value));
+  };
   const ascending = rows.toSorted((x, y) => rank(x) - rank(y));
   return descending ? ascending.reverse() : ascending;
 }

@@ -9,6 +9,7 @@ import {
   type Value,
 } from '../schema.ts';
 import { isUnordered, type Select, select } from './statement.ts';
+import { type DatedRange, isInRange } from './times.ts';
 import { list } from './listing.ts';
 import type { Row, Snapshot } from './versioned-map.ts';
 import { canonical } from '../canonical.ts';
@@ -20,9 +21,10 @@ type Condition =
   | { readonly value: Value }
   | FieldCheck;
 
-/** The condition `a >= aMin`. */
+/** The condition `a >= aMin`, or else that of `or`. */
 export interface FieldCheck {
   readonly aMin: number;
+  readonly or?: DatedRange | undefined;
 }
 
 export type KeyCheck = RowKey & Condition;
@@ -170,7 +172,11 @@ function holds(snapshot: Snapshot, check: Check): boolean {
   }
   const row = snapshot(check);
   if ('revision' in check) return (row?.revision ?? 0) === check.revision;
-  if ('aMin' in check) return typeof row?.value === 'object' && row.value.a >= check.aMin;
+  if ('aMin' in check)
+    return (
+      typeof row?.value === 'object' &&
+      (row.value.a >= check.aMin || (check.or !== undefined && isInRange(check.or, row.value)))
+    );
   if ('exists' in check) return (row !== undefined) === check.exists;
   return JSON.stringify(row?.value) === JSON.stringify(check.value);
 }

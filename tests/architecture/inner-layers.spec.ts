@@ -2,6 +2,7 @@ import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { buildImportGraph, findCycles, findLayerViolations, INNER_LAYERS } from './inner-layers.ts';
+import { read } from './layers.ts';
 
 const root = join(import.meta.dirname, '../..');
 const paths = globSync('{libs,apps}/**/*.ts', {
@@ -13,6 +14,17 @@ const graph = buildImportGraph(paths, (path) => readFileSync(join(root, path), '
 it.each(Object.entries(INNER_LAYERS))('keeps the order of the layers inside %s', (folder, layers) => {
   expect(paths.some((path) => path.startsWith(folder))).toBe(true);
   expect(findLayerViolations(graph, `${folder}/src/`, layers)).toEqual([]);
+});
+
+it('keeps SQL out of the state machine, and of every file that it imports', () => {
+  const reached = new Set(paths.filter((path) => path.startsWith('libs/store/src/range/state/')));
+  expect(reached.size).toBeGreaterThan(0);
+  for (const path of reached) for (const target of graph.get(path) ?? []) reached.add(target);
+  const importsQuery = (path: string): boolean =>
+    read({ path, text: readFileSync(join(root, path), 'utf8') }).imports.some(({ specifier }) =>
+      specifier.startsWith('@holdfast/query'),
+    );
+  expect([...reached].filter(importsQuery)).toEqual([]);
 });
 
 it('has no import cycle between files', () => {

@@ -1,6 +1,6 @@
 import { EMPTY_BYTES, rangeId, utf8 } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
-import { Pacer } from '@holdfast/expression';
+import { Pacer, type Pacing } from '@holdfast/expression';
 import { wallMsOfRevision } from '@holdfast/wire';
 import { CommandBuilder } from '../src/log/commands/command-builder.ts';
 import { CommandReader } from '../src/log/commands/command-reader.ts';
@@ -29,15 +29,17 @@ export class AppliedRange {
   onTurn = (): Promise<void> => Promise.resolve();
 
   /** @param different what differs from the usual descriptor */
-  constructor(tree: Tree, different: Partial<RangeDescriptor> = {}) {
+  constructor(tree: Tree, different: Partial<RangeDescriptor> = {}, pacing?: Pacing) {
     this.#mark = { index: 0, term: 1, revision: 0, commandVersion: COMMAND_VERSION_MAX, timeMs: 0 };
     const conf = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
     this.tree = tree;
     this.#machine = new StateMachine(tree, different.id ?? AppliedRange.id, {
-      pacing: new Pacer(() => {
-        this.turns++;
-        return this.onTurn();
-      }),
+      pacing:
+        pacing ??
+        new Pacer(() => {
+          this.turns++;
+          return this.onTurn();
+        }),
     });
     this.#descriptor = {
       id: AppliedRange.id,
@@ -62,13 +64,20 @@ export class AppliedRange {
   }
 
   /** The outcome of each mutation, by the position of its op. */
-  async apply(add: (command: CommandBuilder) => void): Promise<Map<number, MutationOutcome | 'applied'>> {
-    const outcomes = new Map<number, MutationOutcome | 'applied'>();
+  apply(add: (command: CommandBuilder) => void): Promise<Map<number, MutationOutcome | 'applied'>> {
+    return this.applyBytes(this.encode(add));
+  }
+
+  /** The next command. */
+  encode(add: (command: CommandBuilder) => void): Uint8Array {
     const builder = new CommandBuilder().begin(COMMAND_VERSION_MAX, this.#descriptor.generation);
     add(builder);
-    const command = new CommandReader(
-      builder.finish(this.revision, wallMsOfRevision(this.revision + builder.ops - 1)),
-    );
+    return builder.finish(this.revision, wallMsOfRevision(this.revision + builder.ops - 1));
+  }
+
+  async applyBytes(bytes: Uint8Array): Promise<Map<number, MutationOutcome | 'applied'>> {
+    const outcomes = new Map<number, MutationOutcome | 'applied'>();
+    const command = new CommandReader(bytes);
     const mark = (this.#mark = markAt({ index: this.#mark.index + 1, term: 1 }, this.#mark, command));
     const effect = effectOf(command, this.#descriptor);
     await this.#machine.apply(

@@ -22,6 +22,7 @@ export { MIRRORED } from './evaluate/compare.ts';
 export { Compiler, type Evaluate, type Test, type Write } from './evaluate/compiler.ts';
 export { compareOrders, ORDER_BYTES_MAX, RowOrder } from './evaluate/row-order.ts';
 export { FieldList, type Row, RowView } from './evaluate/row-view.ts';
+export { PATCH_OPERATIONS } from './patch/json-patch-parser.ts';
 export { PatchError } from './patch/patch-error.ts';
 export { applyPatch, checkPatch, createDocumentBudget, DOCUMENT_STEPS_MAX } from './patch/patch.ts';
 export { FieldError } from './patch/set-field.ts';
@@ -57,10 +58,17 @@ export {
   UnnestVariable,
   withoutTimeCast,
 } from './program/expression.ts';
-export { EXPRESSION, EXPRESSIONS, FIELD_STEPS_MAX, findCallProblem, ORDER } from './program/instructions.ts';
+export {
+  EXPRESSION,
+  EXPRESSIONS,
+  FIELD_STEPS_MAX,
+  findCallProblem,
+  ORDER,
+  REPLICATED_INSTRUCTIONS,
+} from './program/instructions.ts';
 export { findExpression, listConjuncts, listOperands, mapOperands } from './program/operands.ts';
 export { fromProgramJson, PROGRAM_BYTE_STEPS, toProgramJson, unlessInvalid } from './program/program.ts';
-export { type ArithmeticOperator, createCalculator } from './value/arithmetic.ts';
+export { ARITHMETIC_OPERATORS, type ArithmeticOperator, createCalculator } from './value/arithmetic.ts';
 export { CostError } from './value/cost-error.ts';
 export {
   add,
@@ -73,13 +81,13 @@ export {
 } from './value/decimal.ts';
 export { isArray, listElements, visitElements } from './value/elements.ts';
 export { ExactSum } from './value/exact-sum.ts';
-export { type CastType, FUNCTIONS } from './value/functions.ts';
+export { CAST_TARGETS, type CastType, FUNCTIONS } from './value/functions.ts';
 export { bytesToGroupKey, GroupKeyMap, toGroupKey } from './value/group-key.ts';
 export { LikePattern, PATTERN_CHARS_MAX } from './value/like.ts';
 export { Pacer, type Pacing, TURN_STEPS } from './value/pacer.ts';
 export { callFunction } from './value/scalar-function.ts';
 export { stepsOfScan, TIME_STEPS } from './value/steps.ts';
-export { toInstant } from './value/time-functions.ts';
+export { toInstant, TRUNCATION_UNITS } from './value/time-functions.ts';
 export {
   countElements,
   elementTypes,

@@ -6,7 +6,9 @@ import { parseInstant, TIME_CHARS_MAX } from './instant.ts';
  * How values are ordered, and which of them are equal (ADR 0141). `binary` is the order of JSON values, in which strings compare by
  * their UTF-8 bytes. `time` orders dates and times by their instants, and any other value counts as NULL.
  */
-export type Collation = 'binary' | 'time';
+export type Collation = (typeof COLLATIONS)[number];
+
+export const COLLATIONS = ['binary', 'time'] as const;
 
 const DATE_CHARS = 10;
 const CYCLE_DAYS = 146_097;

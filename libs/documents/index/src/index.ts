@@ -1,4 +1,4 @@
-export type { Collation } from './collation.ts';
+export { type Collation, COLLATIONS } from './collation.ts';
 export { computingSteps } from './computed-value.ts';
 export {
   CONDITION_PATHS_MAX,

@@ -1,3 +1,4 @@
+export { bindStatement } from './bind/bind-statement.ts';
 export {
   type FieldTypes,
   type NamedField,
@@ -43,7 +44,7 @@ export { AccessGoneError, type PageWork, SelectRunner } from './execute/page.ts'
 export { RecordingSource } from './execute/read-spans.ts';
 export type { EntryCursor, RowCursor, Source } from './execute/source.ts';
 export { LANGUAGE_WORDS } from './language/language-words.ts';
-export { classifyStatement } from './language/parse-query.ts';
+export { classifyStatement, parseQuery } from './language/parse-query.ts';
 export { QueryError } from './language/query-error.ts';
 export { listResultColumns } from './language/result-columns.ts';
 export { QUERY_CHARS_MAX, TEXT_STEPS, TokenStream } from './language/token-stream.ts';

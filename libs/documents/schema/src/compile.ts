@@ -47,6 +47,16 @@ const ANNOTATIONS: ReadonlySet<string> = new Set(
   `title description default examples deprecated readOnly writeOnly $comment contentEncoding contentMediaType contentSchema
    discriminator example externalDocs id`.split(/\s+/),
 );
+/** The keywords that replicas enforce. They are part of the format of commands, so a new one needs a new version. */
+export const KEYWORDS: ReadonlySet<string> = new Set(
+  `$schema $id $anchor $ref $defs definitions allOf anyOf oneOf not if then else unevaluatedProperties unevaluatedItems
+  type const enum minimum maximum exclusiveMinimum exclusiveMaximum multipleOf minLength maxLength pattern format
+  prefixItems items contains uniqueItems minItems maxItems minContains maxContains properties required patternProperties
+  additionalProperties propertyNames dependentRequired dependentSchemas minProperties maxProperties`.split(
+    /\s+/,
+  ),
+);
+
 const BOUNDS = {
   minimum: [1, false, 'at least'],
   exclusiveMinimum: [1, true, 'greater than'],
@@ -147,7 +157,8 @@ class Compiler {
       this.#compileScalar(site) ||
       this.#compileArray(site) ||
       this.#compileObject(site);
-    if (!isKnown) throw refuse(site, 'this keyword cannot be enforced: remove it, or correct its name');
+    if (!isKnown || !KEYWORDS.has(site.keyword))
+      throw refuse(site, 'this keyword cannot be enforced: remove it, or correct its name');
   }
 
   #compileCore(site: Site): boolean {

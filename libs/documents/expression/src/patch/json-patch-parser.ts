@@ -23,6 +23,8 @@ const OPERANDS = {
   remove_from_set: 'value',
 } as const;
 
+export const PATCH_OPERATIONS: readonly string[] = Object.keys(OPERANDS);
+
 export interface PatchOperation {
   readonly op: keyof typeof OPERANDS;
   readonly path: readonly Token[];

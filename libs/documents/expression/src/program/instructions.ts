@@ -1,12 +1,36 @@
 import type { JsonPath } from '@holdfast/index';
 import { assert } from '@holdfast/io';
+import { ARITHMETIC_OPERATORS } from '../value/arithmetic.ts';
 import { CostError } from '../value/cost-error.ts';
 import { FUNCTIONS } from '../value/functions.ts';
 import { JsonText, toJsonText, typeName } from '../value/value.ts';
 import type { WorkBudget } from '../value/work-budget.ts';
-import { type Codec, countUpTo, type Decoding, type Encoding, FLAG, listOf, malformed, oneOf, ProgramError, recordOf, scalarOf, TEXT, variantOf } from './codec.ts';
+import {
+  type Codec,
+  countUpTo,
+  type Decoding,
+  type Encoding,
+  FLAG,
+  listOf,
+  malformed,
+  oneOf,
+  ProgramError,
+  recordOf,
+  scalarOf,
+  TEXT,
+  variantOf,
+} from './codec.ts';
 import { EXPRESSION_STEPS } from './expression-steps.ts';
-import { ALL_ELEMENTS, COLUMNS, type Expression, KEY_BYTES, LEASE_ID, literal, type OrderItem, type Step } from './expression.ts';
+import {
+  ALL_ELEMENTS,
+  COLUMNS,
+  type Expression,
+  KEY_BYTES,
+  LEASE_ID,
+  literal,
+  type OrderItem,
+  type Step,
+} from './expression.ts';
 
 /** Maximum number of steps of a path in a statement. An assignment takes time quadratic in them. */
 export const FIELD_STEPS_MAX = 64;
@@ -76,7 +100,7 @@ const OPERANDS = {
   quantifier: { isEvery: FLAG, variable: NUMBER, name: TEXT, array: EXPRESSION, condition: EXPRESSION },
   case: { operands: EXPRESSIONS },
   negate: { operand: EXPRESSION },
-  arithmetic: { operator: oneOf('+', '-', '*', '/', '%', '||'), left: EXPRESSION, right: EXPRESSION },
+  arithmetic: { operator: oneOf(...ARITHMETIC_OPERATORS), left: EXPRESSION, right: EXPRESSION },
   comparison: { operator: oneOf('=', '<>', '<', '<=', '>', '>='), left: EXPRESSION, right: EXPRESSION },
   and: { operands: listOf(EXPRESSION, MANY, 1) },
   or: { operands: listOf(EXPRESSION, MANY, 1) },

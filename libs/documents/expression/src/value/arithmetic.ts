@@ -4,7 +4,9 @@ import { stepsOfArithmetic, valueSteps } from './steps.ts';
 import { isNumeric, type Value } from './value.ts';
 import type { WorkBudget } from './work-budget.ts';
 
-export type ArithmeticOperator = '+' | '-' | '*' | '/' | '%' | '||';
+export const ARITHMETIC_OPERATORS = ['+', '-', '*', '/', '%', '||'] as const;
+
+export type ArithmeticOperator = (typeof ARITHMETIC_OPERATORS)[number];
 
 const OF_NUMBERS: Readonly<
   Record<Exclude<ArithmeticOperator, '||'>, (a: Numeric, b: Numeric) => Numeric | undefined>

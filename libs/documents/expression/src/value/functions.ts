@@ -57,7 +57,7 @@ const ROUND_DIGITS_MAX = 100;
 const NUMBER = /^-?\d+(?:\.\d+)?(?:[eE][+-]?\d{1,14})?$/;
 
 /** The types of `CAST`. */
-const CAST_TARGETS = ['INTEGER', 'NUMERIC', 'TEXT', 'BOOLEAN'] as const;
+export const CAST_TARGETS = ['INTEGER', 'NUMERIC', 'TEXT', 'BOOLEAN'] as const;
 export type CastType = (typeof CAST_TARGETS)[number];
 
 function toNumber(value: Value, budget: WorkBudget): Numeric | undefined {

@@ -90,6 +90,7 @@ const UNITS: ReadonlyMap<string, (ms: number) => number> = new Map([
   ['quarter', (ms) => startOfMonths(ms, 3)],
   ['year', (ms) => startOfMonths(ms, 12)],
 ]);
+export const TRUNCATION_UNITS: readonly string[] = [...UNITS.keys()];
 /** The two occurrences of an hour that clocks repeat are different hours, but belong to the same day. */
 const CLOCK_UNITS: ReadonlySet<string> = new Set(['second', 'minute', 'hour']);
 
@@ -203,7 +204,7 @@ export const TIME_FUNCTIONS: FunctionTable = {
     runtimeDependentFrom: 3,
     constants: {
       0: (unit) =>
-        UNITS.has(toUnit(unit)) ? undefined : `the unit is one of '${[...UNITS.keys()].join("', '")}'`,
+        UNITS.has(toUnit(unit)) ? undefined : `the unit is one of '${TRUNCATION_UNITS.join("', '")}'`,
       2: checkZone,
     },
     call: truncate,

@@ -1,0 +1,224 @@
+/** Builds the commands of new cases, with the compiler of the current release. */
+import { encodeSchemaJson } from '@holdfast/catalog';
+import {
+  type Change,
+  CHANGE_PROGRAM,
+  Compiler,
+  encodeRowFilter,
+  FieldList,
+  RowOrder,
+  RowView,
+  toGuard,
+} from '@holdfast/expression';
+import { assert, concatBytes, EMPTY_BYTES, utf8 } from '@holdfast/io';
+import {
+  bindStatement,
+  compileIndexCondition,
+  compileWithSchema,
+  type KeyspaceSchema,
+  NO_SCHEMA,
+  parseQuery,
+  planStatement,
+  toFieldTypes,
+} from '@holdfast/query';
+import { createDefinition, type KeySchema } from '@holdfast/schema';
+import {
+  encodeSeenMatches,
+  encodeStatementStep,
+  FINGERPRINT_BYTES,
+  PatchFlag,
+  VALUE_BYTES_MAX,
+} from '@holdfast/wire';
+import type { CommandBuilder } from '../../../src/log/commands/command-builder.ts';
+import { ConditionKind, MutationKind } from '../../../src/log/commands/command.ts';
+import { encodeIndexChange, type IndexChange } from '../../../src/range/state/indexes/index-change.ts';
+import { decodeFields } from '../../../testing/index-fields.ts';
+import { KEYSPACE } from './golden-log.ts';
+
+export type Command = readonly [source: string, add: (command: CommandBuilder) => void];
+
+const JSON_TYPE = 'application/json';
+/** The fields `t` and `u`, and the elements of `ts`, are declared as times. */
+const SCHEMA: KeyspaceSchema = {
+  ...NO_SCHEMA,
+  isTime: ([name, ...rest]) => (name === 'ts' ? rest.length === 1 : name === 't' || name === 'u'),
+};
+const TYPES = toFieldTypes(() => SCHEMA);
+
+/** The keys of a list are its positions. */
+export function put(
+  rows: readonly string[] | Readonly<Record<string, string>>,
+  contentType = JSON_TYPE,
+  expiresAtMs = 0,
+): Command {
+  return [
+    'put',
+    (command) => {
+      for (const [key, value] of Object.entries(rows))
+        command.put(KEYSPACE, utf8(key), utf8(contentType), utf8(value), expiresAtMs);
+    },
+  ];
+}
+
+function addPatch(
+  command: CommandBuilder,
+  key: string,
+  value: Uint8Array,
+  flags: number,
+  bytesMax = VALUE_BYTES_MAX,
+): void {
+  command.patch(
+    KEYSPACE,
+    utf8(key),
+    { contentType: utf8(JSON_TYPE), value, expiresAtMs: 0 },
+    flags,
+    bytesMax,
+  );
+}
+
+/** One transaction for each key. */
+export function patch(text: string, keys: readonly string[], flags = 0, bytesMax?: number): Command {
+  return [
+    text.slice(0, 200),
+    (command) => {
+      for (const key of keys) {
+        command.transaction(0, 1, 0);
+        addPatch(command, key, utf8(text), flags, bytesMax);
+      }
+    },
+  ];
+}
+
+function compile(text: string): ReturnType<typeof compileWithSchema> {
+  return compileWithSchema({ text, parameters: [] }, 'k', SCHEMA);
+}
+
+/** Text that begins with a bracket is a program already, for what no SQL compiles to. */
+function isProgram(text: string): boolean {
+  return text.startsWith('[');
+}
+
+/** For each key, a transaction that increments its counter if the condition is true. */
+export function condition(text: string, keys: readonly string[]): Command {
+  return [
+    text,
+    (command) => {
+      const value = concatBytes([
+        new Uint8Array(FINGERPRINT_BYTES),
+        isProgram(text) ? utf8(text) : compile(text).program,
+      ]);
+      for (const key of keys) {
+        command.transaction(1, 1, 0);
+        command.check(KEYSPACE, utf8(key), ConditionKind.matches, 0, value);
+        command.increment(KEYSPACE, utf8(`matched ${key}`), 1);
+      }
+    },
+  ];
+}
+
+function compileChange(text: string): Change {
+  const { change } = planStatement(
+    text,
+    bindStatement(parseQuery(text), { parameters: [], nowMs: 0, types: TYPES }).statement,
+  );
+  assert(change !== undefined, 'ranges can evaluate the statement');
+  return change;
+}
+
+/** One transaction for all keys. @param guard its bytes, or the document whose position in the order the row must have */
+export function statement(
+  text: string,
+  keys: readonly string[],
+  guard: Uint8Array | string = EMPTY_BYTES,
+): Command {
+  return [
+    text,
+    (command) => {
+      const program = isProgram(text) ? utf8(text) : CHANGE_PROGRAM.encode(compileChange(text));
+      const returned = text.startsWith('DELETE') ? PatchFlag.returnsOld : PatchFlag.returnsNew;
+      command.transaction(0, keys.length, 0);
+      for (const [i, key] of keys.entries()) {
+        const step = encodeStatementStep({
+          guard: typeof guard === 'string' ? computeGuard(compileChange(text), key, utf8(guard)) : guard,
+          statement: i === 0 ? program : EMPTY_BYTES,
+        });
+        addPatch(command, key, step, PatchFlag.statement | PatchFlag.keepsExpiry | returned);
+      }
+    },
+  ];
+}
+
+function computeGuard(change: Change, key: string, bytes: Uint8Array): Uint8Array {
+  assert(change.kind !== 'upsert', 'the statement has an order');
+  const fields = new FieldList();
+  const order = new RowOrder(new Compiler(fields), change.orderBy);
+  const view = new RowView(fields);
+  view.load({
+    key: utf8(key),
+    revision: 1,
+    contentType: JSON_TYPE,
+    expiresAtMs: 0,
+    bytes,
+    start: 0,
+    end: bytes.length,
+    epoch: 0,
+  });
+  return toGuard(order.of(view));
+}
+
+/** A transaction that requires a condition to select `count` rows, none of which is newer than the revision. */
+export function readCheck(
+  text: string,
+  count: number,
+  options: { revision?: number; index?: number; firstKey?: string; reads?: number } = {},
+): Command {
+  const { revision = 100, index, firstKey, reads = 10 } = options;
+  return [
+    `${count} rows have ${text} ${JSON.stringify(options)}`,
+    (command) => {
+      const keys = firstKey === undefined ? undefined : [{ start: utf8(firstKey), end: EMPTY_BYTES }];
+      const filter = isProgram(text)
+        ? utf8(text)
+        : encodeRowFilter({ where: compile(text).expression, keys });
+      const spans = [{ index, start: EMPTY_BYTES, end: Uint8Array.of(0xff) }];
+      command.transaction(1, 1, 0);
+      command.check(
+        KEYSPACE,
+        EMPTY_BYTES,
+        ConditionKind.sameMatches,
+        revision,
+        encodeSeenMatches({ count, reads, endKey: EMPTY_BYTES, filter, spans }),
+      );
+      command.increment(KEYSPACE + 1, utf8('commits'), 1);
+    },
+  ];
+}
+
+/** Defines and fills an index. @param fields each after `+` or `-` */
+export function createIndex(id: number, fields: readonly string[], text?: string): Command[] {
+  const write = (command: CommandBuilder, change: IndexChange): void =>
+    command.write(MutationKind.index, KEYSPACE, EMPTY_BYTES, encodeIndexChange(change));
+  return [
+    [
+      `index ${id} of ${fields.join()} where ${text ?? 'TRUE'}`,
+      (command) => {
+        const where = text === undefined ? undefined : compileIndexCondition(text, 'k', TYPES).where;
+        write(command, { kind: 'define', id, name: `index-${id}`, fields: decodeFields(fields), where });
+      },
+    ],
+    ['fill', (command) => write(command, { kind: 'fill', id, end: EMPTY_BYTES, rows: 0 })],
+  ];
+}
+
+export function setSchema(text: string, key?: KeySchema): Command {
+  return [
+    text,
+    (command) =>
+      command.write(
+        MutationKind.schema,
+        KEYSPACE,
+        EMPTY_BYTES,
+        encodeSchemaJson({ version: 1, definition: { ...createDefinition(text), key } }),
+      ),
+  ];
+}

@@ -263,7 +263,7 @@ export async function batch(
       const check = condition === undefined || 'aMin' in condition ? condition : { aMin: 1 };
       calls.patch(keyspace, key, toOperations(item), {
         ...named,
-        ...(check && toWhere(check, keyspace)),
+        ...(check && toWhere(check, item.keyspace)),
         create: item.create,
         ttlMs: item.ttlMs,
       });

@@ -40,7 +40,7 @@ export async function startPostgres(): Promise<QueueServer> {
     if (user.uid !== undefined && user.gid !== undefined) chownSync(directory, user.uid, user.gid);
     const data = join(directory, 'data');
     const options = { ...user, cwd: directory, env: { PATH: process.env['PATH'], LC_ALL: 'C' } };
-    const setup = ['--pgdata', data, '--username', 'test', '--auth', 'trust', '--no-sync'];
+    const setup = ['--pgdata', data, '--username', 'test', '--auth', 'trust', '--no-sync', '-E', 'UTF8'];
     execFileSync('initdb', setup, { ...options, stdio: 'pipe' });
     const [port] = await freePorts(1);
     const settings = ['-D', data, '-k', directory, '-h', '127.0.0.1', '-p', String(port), '-F'];

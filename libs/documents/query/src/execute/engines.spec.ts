@@ -50,6 +50,7 @@ async function cellOf(code: string, answer: Answer): Promise<string> {
 
 const rows = readFileSync(PAGE, 'utf8')
   .replace(/^[\s\S]*^## Differences from SQLite and PostgreSQL$/m, '')
+  .replace(/^#[\s\S]*/m, '')
   .split('\n')
   .filter((line) => line.startsWith('| `'))
   .map((line) => line.split(/(?<!\\)\|/).map((cell) => cell.trim().replaceAll('\\|', '|')))

@@ -1,0 +1,103 @@
+import type { Client } from '@holdfast/client';
+import pg from 'pg';
+import { COLUMNS, type Document, type Statement } from './statement-generator.ts';
+
+type Scalar = string | number | boolean | null;
+type Row = Readonly<Record<string, Scalar | undefined>>;
+
+const { TIMESTAMPTZ, INTERVAL } = pg.types.builtins;
+const JSON_SCHEMAS = {
+  text: { type: ['string', 'null'] },
+  integer: { type: ['integer', 'null'] },
+  timestamptz: { type: ['string', 'null'], format: 'date-time' },
+  date: { type: ['string', 'null'], format: 'date' },
+};
+
+/** Holdfast and PostgreSQL with the same tables. */
+export class EnginePair implements AsyncDisposable {
+  readonly holdfast: Client;
+  /** It returns every value as text. */
+  readonly postgres: pg.Client;
+
+  static async open(holdfast: Client, connectionString: string): Promise<EnginePair> {
+    const postgres = new pg.Client({
+      connectionString,
+      options: '-c TimeZone=UTC -c jit=off',
+      types: { getTypeParser: () => String },
+    });
+    await postgres.connect();
+    return new EnginePair(holdfast, postgres);
+  }
+
+  private constructor(holdfast: Client, postgres: pg.Client) {
+    this.holdfast = holdfast;
+    this.postgres = postgres;
+  }
+
+  async createTable(name: string): Promise<void> {
+    const fields = Object.entries(COLUMNS);
+    const columns = [['_key', 'text'], ...fields].map(
+      ([field, type]) => `${field} ${type}${type === 'text' ? ' COLLATE "C"' : ''}`,
+    );
+    await this.postgres.query(`CREATE TEMPORARY TABLE ${name} (${columns.join()})`);
+    await this.holdfast.keyspaces.create(name);
+    const properties = Object.fromEntries(fields.map(([field, type]) => [field, JSON_SCHEMAS[type]]));
+    await this.holdfast.schemas.set(name, { type: 'object', properties, additionalProperties: false });
+  }
+
+  async put(table: string, rows: readonly (readonly [key: string, Document])[]): Promise<void> {
+    await this.postgres.query(`DELETE FROM ${table} WHERE _key = ANY($1)`, [rows.map(([key]) => key)]);
+    await this.postgres.query(
+      `INSERT INTO ${table} SELECT * FROM json_populate_recordset(NULL::${table}, $1)`,
+      [JSON.stringify(rows.map(([key, document]) => ({ _key: key, ...document })))],
+    );
+    await this.holdfast.keyspace<Document>(table).setMany(rows);
+  }
+
+  /** The rows of PostgreSQL (`expected`) and those of Holdfast or its error, in a form that is equal for equal values. */
+  async run({
+    text,
+    parameters = [],
+    pageSize,
+  }: Statement): Promise<{ expected: string[]; actual: string[] }> {
+    const [{ rows, fields }, own] = await Promise.all([
+      this.postgres.query<Row>(text, [...parameters]).catch((cause: unknown) => {
+        throw new Error(`PostgreSQL refuses ${text}`, { cause });
+      }),
+      this.holdfast.query<Row>(text, parameters, { pageSize }).all().catch(String),
+    ]);
+    const format = (all: readonly Row[]): string[] => {
+      const lines = all.map((row) =>
+        fields.map(({ name, dataTypeID }) => normalize(row[name] ?? null, dataTypeID)).join('|'),
+      );
+      return text.includes('ORDER BY') ? lines : lines.sort();
+    };
+    return { expected: format(rows), actual: typeof own === 'string' ? [own] : format(own) };
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.postgres.end();
+    await this.holdfast.close();
+  }
+}
+
+/** @param type that of the column in PostgreSQL, so text is compared as text even if it looks like a time */
+function normalize(value: Scalar, type: number): string {
+  if (value === null) return 'NULL';
+  if (type === Number(TIMESTAMPTZ)) return toUtc(String(value));
+  return String(type === Number(INTERVAL) && typeof value === 'string' ? toMilliseconds(value) : value);
+}
+
+function toUtc(time: string): string {
+  const [, day, clock = '00:00:00', fraction = '', hours = '+00', minutes = ':00'] =
+    /^(.{10})(?:[T ](.{8})(?:\.(\d+))?(?:Z|([+-]\d\d)(:\d\d)?)?)?$/.exec(time) ?? [];
+  return new Date(`${day}T${clock}${hours}${minutes}`).toISOString().slice(0, 20) + fraction.padEnd(6, '0');
+}
+
+/** @param interval such as `-1 days +02:00:00.5` */
+function toMilliseconds(interval: string): number {
+  const [, days = 0, sign, hours = 0, minutes = 0, seconds = 0] =
+    /^(?:(\S+) days? ?)?(?:([+-]?)(\d+):(\d+):(.+))?$/.exec(interval) ?? ['', 'NaN'];
+  const micros = 6e7 * (60 * Number(hours) + Number(minutes)) + Math.round(1e6 * Number(seconds));
+  return (864e8 * Number(days) + (sign === '-' ? -micros : micros)) / 1000;
+}

@@ -1,0 +1,132 @@
+/** A differential test: with declared types, a statement has the same result as in PostgreSQL, except as the reference says. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { HoldfastError } from '@holdfast/client';
+import { Prng } from '@holdfast/io';
+import { scaled } from '@holdfast/io/test-scale';
+import { startTestCluster } from '@holdfast/testing';
+import pg from 'pg';
+import { afterAll, beforeAll, expect, it, type TestContext } from 'vitest';
+import { type QueueServer, startPostgres } from '../jobs/queue-servers.ts';
+import { EnginePair } from './engine-pair.ts';
+import { COLUMNS, type Statement, StatementGenerator } from './statement-generator.ts';
+
+const PAGE = join(import.meta.dirname, '../../../docs/reference/sql.md');
+const SEED = Number(process.env['HOLDFAST_TEST_PROPERTY_SEED'] ?? 1);
+const STATEMENTS = scaled(1200);
+const INDEXES = {
+  by_key: '(key)',
+  by_created: '(created)',
+  by_expiry: '(expires_at DESC, key)',
+  by_due: '(due, created)',
+  by_stamp_text: '(stamp)',
+  by_stamp_time: '(stamp::timestamptz)',
+  partial_declared: "(value) WHERE expires_at >= '2000-02-29T02:00:00+02:00'",
+  partial_cast: "(value) WHERE stamp::timestamptz < '2000-03-02'",
+};
+
+let server: QueueServer;
+beforeAll(async () => {
+  server = await startPostgres();
+});
+afterAll(() => ('stop' in server ? server.stop() : undefined));
+
+async function openEngines({ skip, onTestFinished }: TestContext): Promise<EnginePair> {
+  if ('missing' in server) return skip(server.missing);
+  const cluster = await startTestCluster({ nodes: 1 });
+  onTestFinished(() => cluster.close());
+  const client = cluster.connect();
+  await client.ready();
+  return EnginePair.open(client, server.url);
+}
+
+it.for([
+  { layout: 'without indexes', indexes: [] },
+  { layout: 'with indexes', indexes: Object.entries(INDEXES) },
+])('generated statements have the results of PostgreSQL, $layout', async ({ indexes }, context) => {
+  await using engines = await openEngines(context);
+  const { holdfast } = engines;
+  const generator = new StatementGenerator(new Prng(SEED + indexes.length), indexes.length > 0);
+  const fill = (table: string, keys: readonly string[]): Promise<void> =>
+    engines.put(
+      table,
+      keys.map((key) => [key, generator.document()]),
+    );
+  for (const [table, length] of Object.entries({ files: 160, notes: 8 })) {
+    await engines.createTable(table);
+    await fill(
+      table,
+      Array.from({ length }, (_, i) => `k${100 + i}`),
+    );
+  }
+  // Rows and groups of two ranges are merged. The first one is large enough for the planner to prefer indexes.
+  await holdfast.cluster.split('files', 'k240');
+  for (const [name, definition] of indexes)
+    await holdfast.query(`CREATE INDEX ${name} ON files ${definition}`);
+  await expect
+    .poll(async () => (await holdfast.indexes.list('files')).every(({ state }) => state === 'ready'))
+    .toBe(true);
+
+  const compare = async (statement: Statement, cause = statement): Promise<readonly string[]> => {
+    const { expected, actual } = await engines.run(statement);
+    expect(actual, JSON.stringify(cause)).toEqual(expected);
+    return expected;
+  };
+  let unusedIndexes = indexes.map(([name]) => name);
+  let withRows = 0;
+  for (let i = 0; i < STATEMENTS; i++) {
+    const isChange = i % 5 === 4;
+    const statement = isChange ? generator.change() : generator.select();
+    const rows = await compare(statement);
+    if (rows.length === 0) continue;
+    withRows++;
+    if (isChange) {
+      await compare({ text: `SELECT _key, ${Object.keys(COLUMNS).join()} FROM files` }, statement);
+      await fill('files', rows);
+    } else if (unusedIndexes.length > 0 && !statement.text.includes('JOIN')) {
+      const plan = JSON.stringify(
+        await holdfast.query(`EXPLAIN ${statement.text}`, statement.parameters).plan(),
+      );
+      unusedIndexes = unusedIndexes.filter((name) => !plan.includes(name));
+    }
+  }
+  expect(withRows).toBeGreaterThan(STATEMENTS / 2);
+  if (STATEMENTS >= 1000) expect(unusedIndexes).toEqual([]);
+});
+
+it('each row of the table in the reference is a difference, with the results that it shows', async (context) => {
+  await using engines = await openEngines(context);
+  await engines.createTable('t');
+  await engines.put('t', [
+    ['a', { created: '2026-03-01T23:30:00-02:00', due: '2026-03-01', key: 'soon' }],
+    ['b', { key: null }],
+    ['c', {}],
+  ]);
+  const toCell = async (rows: PromiseLike<readonly object[]>): Promise<string> => {
+    try {
+      return (await rows)
+        .flatMap(Object.values)
+        .map((value) => (value === null ? 'NULL' : `\`${value}\``))
+        .join(' ');
+    } catch (error) {
+      if (error instanceof HoldfastError || error instanceof pg.DatabaseError) return 'refused';
+      throw error;
+    }
+  };
+  const [, section] = readFileSync(PAGE, 'utf8').split('### Typed columns of PostgreSQL');
+  const table = [...section.matchAll(/^\| `(.+?)` \| (.+?) \| (.+?) \|/gm)];
+  expect(table).not.toEqual([]);
+  for (const [, code, ...documented] of table) {
+    const text = code.startsWith('ORDER BY')
+      ? `SELECT _key FROM t ${code}`
+      : code.startsWith('SET')
+        ? `UPDATE t ${code} WHERE _key = 'a' RETURNING created`
+        : `SELECT ${code} AS x FROM t WHERE _key = 'a'`;
+    const cells = [
+      await toCell(engines.holdfast.query<object>(text)),
+      await toCell(engines.postgres.query<object>(text).then(({ rows }) => rows)),
+    ];
+    expect.soft(cells, code).toEqual(documented);
+    expect.soft(cells[0], code).not.toBe(cells[1]);
+  }
+});

@@ -1,4 +1,10 @@
-export { type FieldTypes, type NamedField, PARAMETERS_MAX, QueryRequestError } from './bind/bindings.ts';
+export { bindStatement } from './bind/bind-statement.ts';
+export {
+  type FieldTypes,
+  type NamedField,
+  PARAMETERS_MAX,
+  QueryRequestError,
+} from './bind/bindings.ts';
 export {
   compileWithSchema,
   decodeFieldCondition,
@@ -37,7 +43,7 @@ export { AccessGoneError, type PageWork, SelectRunner } from './execute/page.ts'
 export { RecordingSource } from './execute/read-spans.ts';
 export type { EntryCursor, RowCursor, Source } from './execute/source.ts';
 export { LANGUAGE_WORDS } from './language/language-words.ts';
-export { classifyStatement } from './language/parse-query.ts';
+export { classifyStatement, parseQuery } from './language/parse-query.ts';
 export { QueryError } from './language/query-error.ts';
 export { listResultColumns } from './language/result-columns.ts';
 export { QUERY_CHARS_MAX, TEXT_STEPS, TokenStream } from './language/token-stream.ts';

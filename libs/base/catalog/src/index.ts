@@ -6,4 +6,4 @@ export { type KeyspaceValues, type LeaderlessReplica, type LeaderlessReplication
 export { decodeRetentionHold, encodeRetentionHold, RETENTION_HOLD_PREFIX, RETENTION_HOLDS, type RetentionHold, type RetentionHoldRecord, retentionHoldKey } from './retention-hold.ts';
 export { CLUSTER_RESTORE_KEY, decodeRestoreRecord, encodeRestoreRecord, type RestoreRecord } from './restore-record.ts';
 export { WEBHOOK_CHANGES_KEY, WEBHOOK_PREFIX } from './webhook-keys.ts';
-export { ANY_ITEM, decodeSchemaChange, decodeSchemaProgress, decodeSchemaRecord, encodeSchemaJson, initialProgress, SCHEMA_PROGRESS_RECORDS, SCHEMA_RECORDS, type SchemaChange, type SchemaFindings, type SchemaProgress, schemaProgressKey, type SchemaRecord, schemaRecordKey } from './schema-record.ts';
+export { ANY_ITEM, decodeSchemaChange, decodeSchemaProgress, decodeSchemaRecord, encodeSchemaJson, initialProgress, SCHEMA_PROGRESS_RECORDS, SCHEMA_RECORDS, type SchemaChange, type SchemaFindings, type SchemaProgress, schemaProgressKey, type SchemaRecord, schemaRecordKey, schemaUsersKey } from './schema-record.ts';

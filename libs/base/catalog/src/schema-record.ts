@@ -58,6 +58,14 @@ export function schemaRecordKey(keyspace: number): Uint8Array {
   return utf8(`schema/${keyspace}`);
 }
 
+/**
+ * The transaction that creates an index or a feed checks the record of the schema, and writes this key. A change of the schema checks
+ * this key, and writes the record. So of two concurrent ones, one sees the other.
+ */
+export function schemaUsersKey(keyspace: number): Uint8Array {
+  return utf8(`schema-users/${keyspace}`);
+}
+
 export function schemaProgressKey(keyspace: number): Uint8Array {
   return utf8(`schema-progress/${keyspace}`);
 }

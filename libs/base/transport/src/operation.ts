@@ -290,6 +290,8 @@ export interface RequestedCheck {
   readonly keyspace?: string | KeyspaceId | undefined;
   readonly key: Uint8Array;
   readonly condition: Condition;
+  /** As `Operation.keyspaceId`, for the keyspace of this check. Only the compiler of conditions sets it. */
+  readonly keyspaceId?: number | undefined;
   /** For `Condition.revisionEquals`. */
   readonly revision?: number | undefined;
   /** For `Condition.valueEquals`. For `Condition.matches`: from `encodeFieldCondition`. */

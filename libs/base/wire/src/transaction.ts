@@ -1,6 +1,24 @@
-import { assert, briefBytes, decodeInt64, EMPTY_BYTES, type KeyspaceId, loadU16, loadU32, loadU53, storeU16, storeU32, storeU53, toDataView } from '@holdfast/io';
+import {
+  assert,
+  briefBytes,
+  decodeInt64,
+  EMPTY_BYTES,
+  type KeyspaceId,
+  loadU16,
+  loadU32,
+  loadU53,
+  storeU16,
+  storeU32,
+  storeU53,
+  toDataView,
+} from '@holdfast/io';
 import { Condition, findReturned, OpKind, PatchFlag, StepKind } from './data-ops.ts';
-import { STEP_RESULT as RESULT, TRANSACTION_ANSWER as ANSWER, TRANSACTION_HEAD as HEAD, TRANSACTION_STEP as STEP } from './generated/layout.ts';
+import {
+  STEP_RESULT as RESULT,
+  TRANSACTION_ANSWER as ANSWER,
+  TRANSACTION_HEAD as HEAD,
+  TRANSACTION_STEP as STEP,
+} from './generated/layout.ts';
 import { ProtocolError } from './holdfast-error.ts';
 import { readNumber } from './number-types.ts';
 import { isKeyOfNextRevision } from './revision-key.ts';
@@ -282,7 +300,9 @@ export function keepRequested(steps: Uint8Array): number {
     if ((kind & TTL_BY_DEFAULT) !== 0) putU53(view, at + STEP.ttlMs, 0);
     const isPatch = (kind & ~(TTL_BY_DEFAULT | WITH_LEASE)) === StepKind.patch;
     if (isPatch) putU53(view, at + STEP.revision, 0);
-    const hasProgram = (kind === KIND_CHECK || kind === KIND_REQUIRED_CHECK) && steps[at + STEP.condition] === Condition.matches;
+    const hasProgram =
+      (kind === KIND_CHECK || kind === KIND_REQUIRED_CHECK) &&
+      steps[at + STEP.condition] === Condition.matches;
     const keptBytes = hasProgram ? Math.min(valueBytes, FINGERPRINT_BYTES) : valueBytes;
     view.setUint32(at + STEP.valueLength, keptBytes, true);
     if (removed > 0) steps.copyWithin(at - removed, at, valueAt + keptBytes);

@@ -7,7 +7,20 @@ export type { Access, ApiKey, ApiKeyLimits, Grant, NewApiKey, Usage, UsageQuery 
 export type { RotateOptions, Webhook, Webhooks, WebhookSettings } from './api/webhooks.ts';
 export { Atomic, type AtomicResult, type Check } from './api/atomic.ts';
 export { BatchError, BatchWriteError } from './api/batch-error.ts';
-export { MESSAGE_STATES, type Coordination, type Enqueued, type FeedInfo, type LeaseInfo, type LockMode, type LockState, type QueueStats, type MessageChange, type MessageState, type Replaced, type RateLimitResult } from '@holdfast/coordination';
+export {
+  MESSAGE_STATES,
+  type Coordination,
+  type Enqueued,
+  type FeedInfo,
+  type LeaseInfo,
+  type LockMode,
+  type LockState,
+  type QueueStats,
+  type MessageChange,
+  type MessageState,
+  type Replaced,
+  type RateLimitResult,
+} from '@holdfast/coordination';
 export { Batch } from './api/batch.ts';
 export { Client } from './api/client.ts';
 export { bytes, type Codec, json, type JsonOptions, text } from './api/codec.ts';
@@ -16,7 +29,14 @@ export type { Lease } from './api/coordination/lease.ts';
 export type { FeedEvent, Feeds, FeedValue, NewFeed } from './api/coordination/feeds.ts';
 export type { HoldOptions, Lock, LockOptions } from './api/coordination/lock.ts';
 export type { Message, RetryOptions, StoredMessage } from './api/coordination/message.ts';
-export type { DeadLetterOptions, EnqueueOptions, MessageOptions, MessageStepOptions, Queue, ReceiveOptions } from './api/coordination/queue.ts';
+export type {
+  DeadLetterOptions,
+  EnqueueOptions,
+  MessageOptions,
+  MessageStepOptions,
+  Queue,
+  ReceiveOptions,
+} from './api/coordination/queue.ts';
 export type { Activity } from './api/coordination/session.ts';
 export type { MessageHandler, Worker, WorkOptions } from './api/coordination/worker.ts';
 export type { NewSchedule, Schedule, Schedules } from './api/coordination/schedules.ts';
@@ -24,12 +44,36 @@ export type { GatewayClient } from './api/gateway-client.ts';
 export type { Transaction, TransactionKeys } from './api/interaction.ts';
 export type { Bounds } from './api/interval.ts';
 export type { Keyspace } from './api/keyspace.ts';
-export type { CompareOptions, FieldCondition, PatchOptions, PatchStepOptions, ConsistencyName, DeleteOptions, DeleteRangeCallOptions, GetOptions, IncrementOptions, QueryOptions, ReadOptions, ScanCallOptions, SetOptions, WatchCallOptions, WriteCallOptions } from './api/options.ts';
+export type {
+  CompareOptions,
+  FieldCondition,
+  PatchOptions,
+  PatchStepOptions,
+  ConsistencyName,
+  DeleteOptions,
+  DeleteRangeCallOptions,
+  GetOptions,
+  IncrementOptions,
+  QueryOptions,
+  ReadOptions,
+  ScanCallOptions,
+  SetOptions,
+  WatchCallOptions,
+  WriteCallOptions,
+} from './api/options.ts';
 export type { Query, QueryPage } from './api/query/query.ts';
 export { sql, type Statement } from './api/query/sql-template.ts';
 export { StatementError, UnreadableRowsError } from './api/query/statement-error.ts';
 export { RangeDeletionError } from './api/range-deletion-error.ts';
-export type { ConcurrentValues, Counted, Item, StoredItem, SwapResult, Written, Patched } from './api/results.ts';
+export type {
+  ConcurrentValues,
+  Counted,
+  Item,
+  StoredItem,
+  SwapResult,
+  Written,
+  Patched,
+} from './api/results.ts';
 export type { Row, Scan } from './api/scan.ts';
 export { parseTarget } from './api/target.ts';
 export { UnreadableValueError } from './api/unreadable-value.ts';
@@ -40,13 +84,125 @@ export type { ClientOptions, VersionRange } from './base/client-options.ts';
 export type { ClientObserver } from './base/observer.ts';
 export type { MergePatch, PatchOperation, Pointer } from './api/patch.ts';
 export { checkPatch } from '@holdfast/expression';
-export { encodeFieldCondition, LANGUAGE_WORDS, type ChangedRows, findOperation, type GrantedRows, listResultColumns, PARAMETERS_MAX as STATEMENT_PARAMETERS_MAX, type PlanStep, QUERY_CHARS_MAX as STATEMENT_CHARS_MAX, STATEMENT_ROWS_MAX, type StatementPage, type StatementRequest, type StatementRunner, type TransactionEffects, type TransactionState, mayHaveChanged, sumOfChanges } from '@holdfast/query';
+export {
+  encodeFieldCondition,
+  LANGUAGE_WORDS,
+  type ChangedRows,
+  findOperation,
+  type GrantedRows,
+  listResultColumns,
+  PARAMETERS_MAX as STATEMENT_PARAMETERS_MAX,
+  type PlanStep,
+  QUERY_CHARS_MAX as STATEMENT_CHARS_MAX,
+  STATEMENT_ROWS_MAX,
+  type StatementPage,
+  type StatementRequest,
+  type StatementRunner,
+  type TransactionEffects,
+  type TransactionState,
+  mayHaveChanged,
+  sumOfChanges,
+} from '@holdfast/query';
 export { checkedStep } from './base/refusal.ts';
 export { type KeyspaceJson, keyspaceJson, type ReplicaJson, replicaJson } from './http/keyspace-json.ts';
 export { GatewayError } from './http/gateway-error.ts';
 export type { MembershipChange } from '@holdfast/catalog';
-export type { Cluster, ClusterMember, ClusterRange, ClusterRecord, ClusterStatus, Indexes, CheckedRows, CheckOptions, JsonSchema, RowViolation, SchemaInfo, Schemas, ViolationPage, IndexFieldOption, IndexInfo, KeyspaceInfo, DefinitionOptions, DescribeOptions, KeyspaceRepair, Keyspaces, KeyspaceSettings, NewIndexOptions, PlacementDecision, ReplicaState, VerifiedIndex, ComparedRows, DirectCluster, DirectIndexes, DirectKeyspaces, DirectSchemas, ReplicaDigest, Replicas } from '@holdfast/control';
+export type {
+  Cluster,
+  ClusterMember,
+  ClusterRange,
+  ClusterRecord,
+  ClusterStatus,
+  Indexes,
+  CheckedRows,
+  CheckOptions,
+  JsonSchema,
+  RowViolation,
+  SchemaInfo,
+  Schemas,
+  ViolationPage,
+  IndexFieldOption,
+  IndexInfo,
+  KeyspaceInfo,
+  DefinitionOptions,
+  DescribeOptions,
+  KeyspaceRepair,
+  Keyspaces,
+  KeyspaceSettings,
+  NewIndexOptions,
+  PlacementDecision,
+  ReplicaState,
+  VerifiedIndex,
+  ComparedRows,
+  DirectCluster,
+  DirectIndexes,
+  DirectKeyspaces,
+  DirectSchemas,
+  ReplicaDigest,
+  Replicas,
+} from '@holdfast/control';
 export { JSON_DEPTH_MAX } from '@holdfast/json';
 export type { KeyInterval as KeySpan } from '@holdfast/io';
-export { type AbortSignalLike, type CallOptions, type Change, type ChangeRecord, type ChangeSetOperation, type ClusterTopology, type CoordinatedSteps, type DataOperation, type DeleteOperation, type DeleteRangeOperation, type Delivery, type Exact, type ExpiryTime, type Fence, type GetOperation, type Idempotency, type IdempotencyScope, keepExpiry, type Key, type KeyWrite, type Named, type Operation, type OperationTrace, type OperationWithout, type OpResult, type OpSink, type PutOperation, type ReadFields, readInterval, type ReplicaRole, type RequestedCheck, type RequestedStep, type RowInterval, type ScanOperation, type SentFrame, type Submitter, type Ticket, type TransactionRequest, type Transport, type Ttl, type WatchHandle, type WatchQuery, type WatchSink } from '@holdfast/transport';
-export { ChangeKind, Condition, Consistency, type ElementChange, type ErrorCode, ERRORS, HoldfastError, type OperationRecord, OpKind, type Outcome, ScanRowsReader, type SchemaViolation, type StepResult, type TransactionAnswer, TTL_MS_MAX, wallMsOfRevision } from '@holdfast/wire';
+export {
+  type AbortSignalLike,
+  type CallOptions,
+  type Change,
+  type ChangeRecord,
+  type ChangeSetOperation,
+  type ClusterTopology,
+  type CoordinatedSteps,
+  type DataOperation,
+  type DeleteOperation,
+  type DeleteRangeOperation,
+  type Delivery,
+  type Exact,
+  type ExpiryTime,
+  type Fence,
+  type GetOperation,
+  type Idempotency,
+  type IdempotencyScope,
+  keepExpiry,
+  type Key,
+  type KeyWrite,
+  type Named,
+  type Operation,
+  type OperationTrace,
+  type OperationWithout,
+  type OpResult,
+  type OpSink,
+  type PutOperation,
+  type ReadFields,
+  readInterval,
+  type ReplicaRole,
+  type RequestedCheck,
+  type RequestedStep,
+  type RowInterval,
+  type ScanOperation,
+  type SentFrame,
+  type Submitter,
+  type Ticket,
+  type TransactionRequest,
+  type Transport,
+  type Ttl,
+  type WatchHandle,
+  type WatchQuery,
+  type WatchSink,
+} from '@holdfast/transport';
+export {
+  ChangeKind,
+  Condition,
+  Consistency,
+  type ElementChange,
+  type ErrorCode,
+  ERRORS,
+  HoldfastError,
+  type OperationRecord,
+  OpKind,
+  type Outcome,
+  ScanRowsReader,
+  type SchemaViolation,
+  type StepResult,
+  type TransactionAnswer,
+  TTL_MS_MAX,
+  wallMsOfRevision,
+} from '@holdfast/wire';

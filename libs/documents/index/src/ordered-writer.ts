@@ -1,5 +1,17 @@
 import { EMPTY_BYTES, equalBytes } from '@holdfast/io';
-import { Char, isDigit, skipColon, skipComma, skipPlain, skipSpace, skipString, skipValue, unescapeInto, unescapeString, ValueEnds } from '@holdfast/json';
+import {
+  Char,
+  isDigit,
+  skipColon,
+  skipComma,
+  skipPlain,
+  skipSpace,
+  skipString,
+  skipValue,
+  unescapeInto,
+  unescapeString,
+  ValueEnds,
+} from '@holdfast/json';
 import { type Collation, toTimeKey } from './collation.ts';
 
 /**

@@ -1,4 +1,13 @@
-import { compareBytes, concatBytes, EMPTY_BYTES, equalBytes, intersection, isWithin, type KeyInterval, prefixEnd } from '@holdfast/io';
+import {
+  compareBytes,
+  concatBytes,
+  EMPTY_BYTES,
+  equalBytes,
+  intersection,
+  isWithin,
+  type KeyInterval,
+  prefixEnd,
+} from '@holdfast/io';
 import { OrderedReader } from './ordered-reader.ts';
 import { ORDERED_BYTES_MAX, OrderedWriter, Tag } from './ordered-writer.ts';
 

@@ -1,10 +1,5 @@
 export { bindStatement } from './bind/bind-statement.ts';
-export {
-  type FieldTypes,
-  type NamedField,
-  PARAMETERS_MAX,
-  QueryRequestError,
-} from './bind/bindings.ts';
+export { type FieldTypes, type NamedField, PARAMETERS_MAX, QueryRequestError } from './bind/bindings.ts';
 export {
   compileWithSchema,
   decodeFieldCondition,

@@ -64,7 +64,7 @@ export async function compareRestored(
       await writeRows(world, selection, staging, { signal, onBlock });
       const own = backedUpIndexes(indexes, keyspace.id);
       const schema = schemas.find((one) => one.keyspace === keyspace.id)?.definition?.text;
-await buildIndexes(world, { id: staging.id, name: keyspace.name, schema }, own, { signal, onWarning });
+      await buildIndexes(world, { id: staging.id, name: keyspace.name, schema }, own, { signal, onWarning });
       restoreMs += clock.monotonicMs() - sinceMs;
       problem = await findDifference(world, selection, staging, signal);
     } finally {

@@ -420,14 +420,16 @@ class RestoreRun {
       await this.#checkpoint(source.id, EMPTY_BYTES, { into, isWritten: true });
       if (kept === undefined) {
         const schema = schemas.find(({ keyspace }) => keyspace === source.id)?.definition?.text;
-if (staging.replication === 'raft') await buildIndexes(world, { id: into, name, schema }, backedUpIndexes(indexes, source.id), this.#options);
+        if (staging.replication === 'raft')
+          await buildIndexes(
+            world,
+            { id: into, name, schema },
+            backedUpIndexes(indexes, source.id),
+            this.#options,
+          );
         // Otherwise a read from one replica could miss a row after the switch.
         else await mergeReplicas(world, into as KeyspaceId, signal);
-        await restoreSchema(
-          world,
-          into,
-          schema, signal,
-        );
+        await restoreSchema(world, into, schema, signal);
         await keyspaces.publish(staging, name, target?.id);
       } else {
         const both = { target: kept, staging };

@@ -44,6 +44,7 @@ const BOOKKEEPING: readonly string[] = [
   'restore-lease/',
   'retention-hold/',
   'schema-progress/',
+  'schema-users/',
   'secret/cursors',
   'time',
   'uptime',

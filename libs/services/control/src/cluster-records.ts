@@ -24,6 +24,12 @@ export interface StoredRecord<R> {
   readonly revision: Revision;
 }
 
+/** Requires that a key still has this revision; 0: that it has no value. */
+export interface RecordCheck {
+  readonly key: Uint8Array;
+  readonly revision: number;
+}
+
 /** Options of a change of a keyspace, an index or a schema. */
 export interface DefinitionOptions extends CallOptions {
   /**
@@ -127,7 +133,7 @@ export class ClusterRecords<R> {
     before: number,
     steps: readonly RequestedStep[],
     options: DefinitionOptions,
-    other?: { readonly key: Uint8Array; readonly revision: number },
+    other?: RecordCheck,
   ): Promise<Revision | undefined> {
     await this.#checkFence(options);
     const checks = [{ key, revision: before }, ...(other === undefined ? [] : [other])].map((check) => ({

@@ -1,5 +1,14 @@
 import { LEASES_KEYSPACE, PRODUCERS_KEYSPACE } from '@holdfast/catalog';
-import { type Address, asError, assert, type Cancel, type KeyspaceId, type NodeId, pureKernels, type RangeId } from '@holdfast/io';
+import {
+  type Address,
+  asError,
+  assert,
+  type Cancel,
+  type KeyspaceId,
+  type NodeId,
+  pureKernels,
+  type RangeId,
+} from '@holdfast/io';
 import type { Tree, TreeEvent } from '@holdfast/lsm';
 import { Pacer } from '@holdfast/expression';
 import { type EntryPlace, isInternalKeyspace, revisionOfWallMs } from '@holdfast/wire';

@@ -1,5 +1,11 @@
 import { briefBytes, BytesMap, EMPTY_BYTES } from '@holdfast/io';
-import { computingSteps, EntryMaker, type IndexDefinition, IndexedPaths, ORDERED_BYTES_MAX } from '@holdfast/index';
+import {
+  computingSteps,
+  EntryMaker,
+  type IndexDefinition,
+  IndexedPaths,
+  ORDERED_BYTES_MAX,
+} from '@holdfast/index';
 import { Char } from '@holdfast/json';
 import type { Tree } from '@holdfast/lsm';
 import { createDocumentBudget, type Pacing } from '@holdfast/expression';

@@ -105,8 +105,7 @@ it('lets the time pass for which a change of declared types waits', async () => 
   const db = cluster.connect();
   const schema = { properties: { due: { type: 'string', format: 'date' } } };
   await db.keyspaces.create('tasks');
-  for (const change of [() => db.schemas.delete('tasks'), () => db.keyspaces.delete('tasks')]) {
-    await db.schemas.set('tasks', schema);
+  for (const change of [() => db.schemas.set('tasks', schema), () => db.schemas.delete('tasks')]) {
     const beforeMs = cluster.nowMs;
     await change();
     expect(cluster.nowMs - beforeMs).toBeGreaterThan(1000);

@@ -191,8 +191,7 @@ export class TestCluster implements AsyncDisposable {
     });
     this.#clients.push(client);
     this.#keepTimeGoing(client.schemas, ['set', 'delete', 'settle']);
-    this.#keepTimeGoing(client.keyspaces, ['delete', 'purge']);
-    this.#keepTimeGoing(client.keyspaceAdmin, ['publish']);
+
     return client;
   }
 

@@ -1,5 +1,13 @@
 import { EMPTY_BYTES, equalBytes } from '@holdfast/io';
-import { allSteps, Condition, FINGERPRINT_BYTES, isStatementStep, readSeenMatches, readStatementStep, type Transaction } from '@holdfast/wire';
+import {
+  allSteps,
+  Condition,
+  FINGERPRINT_BYTES,
+  isStatementStep,
+  readSeenMatches,
+  readStatementStep,
+  type Transaction,
+} from '@holdfast/wire';
 import { createDocumentBudget } from '../patch/patch.ts';
 import { ProgramError } from '../program/codec.ts';
 import type { Decoded } from '../program/program.ts';

@@ -1,7 +1,13 @@
 import { type Collation, OrderedWriter, Tag } from '@holdfast/index';
 import { AssertionError, decodeUtf8, equalBytes, keyText, utf8 } from '@holdfast/io';
 import { isLookedUp } from '../program/expression-steps.ts';
-import { type ComparisonOperator, type Expression, findCollation, findElementCollation, withoutTimeCast } from '../program/expression.ts';
+import {
+  type ComparisonOperator,
+  type Expression,
+  findCollation,
+  findElementCollation,
+  withoutTimeCast,
+} from '../program/expression.ts';
 import { type ArithmeticOperator, createCalculator, opposite } from '../value/arithmetic.ts';
 import { decodeValue, isArray, visitElements } from '../value/elements.ts';
 import { FUNCTIONS } from '../value/functions.ts';

@@ -7,8 +7,8 @@ import type { WorkBudget } from './work-budget.ts';
 
 /** The largest time of a JavaScript Date. */
 const TIME_MS_MAX = 8.64e15;
-/** Calendar functions take the times from the year 1 to the year 9998, whose results have four digits for the year in any zone. */
-const [CALENDAR_START_MS, CALENDAR_END_MS] = [Date.parse('0001-01-01'), Date.parse('9999-01-01')];
+/** Calendar functions take the times of the years 0 to 9999 with any offset. A result outside of these years is NULL. */
+const [CALENDAR_START_MS, CALENDAR_END_MS] = [Date.parse('-000001-12-31'), Date.parse('+010000-01-02')];
 const DAY_MS = 86_400_000;
 const NS_PER_MS = 1_000_000;
 
@@ -122,16 +122,16 @@ function truncate([name, time, zone]: readonly Value[], budget: WorkBudget): Val
   if (ms === undefined || findStart === undefined) return null;
   const offset = findOffset(zone, ms, budget);
   const local = findStart(ms + offset);
-  if (CLOCK_UNITS.has(unit)) return formatTime(findOffsetStart(zone, local - offset, ms, offset, budget));
+  if (CLOCK_UNITS.has(unit)) return formatInstant(findOffsetStart(zone, local - offset, ms, offset, budget));
   // A day begins at its first midnight, which is in the earlier offset. If clocks skip midnight, it begins at that change.
   const before = findOffset(zone, local - DAY_MS, budget);
   const actual = findOffset(zone, local - before, budget);
   const hasChanged = actual !== before && findOffset(zone, local - actual, budget) === actual;
-  return formatTime(local - (hasChanged ? actual : before));
+  return formatInstant(local - (hasChanged ? actual : before));
 }
 
 /** The format of {@link formatTime}, with three or six more decimals if the instant has them. Null outside the years 0 to 9999. */
-function formatInstant({ ms, ns }: Instant): string | null {
+function formatInstant(ms: number, ns = 0): string | null {
   const text = formatTime(ms);
   if (text === null || !/^\d/.test(text)) return null;
   return ns === 0 ? text : `${text.slice(0, -1)}${String(ns).padStart(6, '0').replace(/000$/, '')}Z`;
@@ -146,7 +146,7 @@ function addDuration([time, duration]: readonly Value[], budget: WorkBudget): Va
   const fraction = add(duration, negate(ms));
   if (typeof ms !== 'number' || fraction === undefined) return null;
   const ns = instant.ns + Math.round(Number(numericText(fraction)) * NS_PER_MS);
-  return formatInstant({ ms: instant.ms + ms + Math.floor(ns / NS_PER_MS), ns: ns % NS_PER_MS });
+  return formatInstant(instant.ms + ms + Math.floor(ns / NS_PER_MS), ns % NS_PER_MS);
 }
 
 function subtractTimes(times: readonly Value[], budget: WorkBudget): Value {
@@ -167,7 +167,7 @@ export const TIME_FUNCTIONS: FunctionTable = {
       budget.charge(2 * TIME_STEPS);
       const instant = toInstant(text);
       // An offset can move an instant to a year that has no text in UTC.
-      return instant === undefined ? null : (formatInstant(instant) ?? text);
+      return instant === undefined ? null : (formatInstant(instant.ms, instant.ns) ?? text);
     },
   },
   TIME_ADD: { usage: 'time + interval', operands: [2, 2], isOperator: true, call: addDuration },
@@ -195,7 +195,9 @@ export const TIME_FUNCTIONS: FunctionTable = {
     constants: { 1: checkZone },
     call: ([time, zone], budget) => {
       const ms = readTime(time, budget);
-      return ms === undefined ? null : new Date(ms + findOffset(zone, ms, budget)).toISOString().slice(0, 10);
+      return ms === undefined
+        ? null
+        : (formatInstant(ms + findOffset(zone, ms, budget))?.slice(0, 10) ?? null);
     },
   },
   DATE_TRUNC: {

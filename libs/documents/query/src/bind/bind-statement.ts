@@ -1,5 +1,25 @@
-import { type Assignment, ATOMIC_ROWS_MAX, type Expression, findExpression, type OrderItem, type Step, stepsOfExpressions, UnnestVariable, withoutTimeCast } from '@holdfast/expression';
-import type { ChangeClauses, InsertStatement, JoinStatement, ParsedQuery, QueryBlock, SelectItem, SelectStatement, Statement, Syntax } from '../language/ast.ts';
+import {
+  type Assignment,
+  ATOMIC_ROWS_MAX,
+  type Expression,
+  findExpression,
+  type OrderItem,
+  type Step,
+  stepsOfExpressions,
+  UnnestVariable,
+  withoutTimeCast,
+} from '@holdfast/expression';
+import type {
+  ChangeClauses,
+  InsertStatement,
+  JoinStatement,
+  ParsedQuery,
+  QueryBlock,
+  SelectItem,
+  SelectStatement,
+  Statement,
+  Syntax,
+} from '../language/ast.ts';
 import type { Bindings, NamedField, PinnedBindings } from './bindings.ts';
 import { ExpressionBinder } from './expression-binder.ts';
 

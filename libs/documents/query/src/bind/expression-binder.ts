@@ -1,4 +1,12 @@
-import { type Expression, type ExpressionType, isNumeric, JsonText, literal, type Step, type Value } from '@holdfast/expression';
+import {
+  type Expression,
+  type ExpressionType,
+  isNumeric,
+  JsonText,
+  literal,
+  type Step,
+  type Value,
+} from '@holdfast/expression';
 import type { Subquery, Syntax } from '../language/ast.ts';
 import { QueryError } from '../language/query-error.ts';
 import type { Bindings } from './bindings.ts';

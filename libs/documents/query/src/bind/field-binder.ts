@@ -1,4 +1,12 @@
-import { ALL_ELEMENTS, CostError, type Expression, type ExpressionType, FIELD_STEPS_MAX, type Step, UnnestVariable } from '@holdfast/expression';
+import {
+  ALL_ELEMENTS,
+  CostError,
+  type Expression,
+  type ExpressionType,
+  FIELD_STEPS_MAX,
+  type Step,
+  UnnestVariable,
+} from '@holdfast/expression';
 import { formatPath } from '@holdfast/index';
 import type { Syntax } from '../language/ast.ts';
 import { encodeFieldName, type FieldName, type FieldTypes, type NamedField } from './bindings.ts';

@@ -1,4 +1,14 @@
-import { CONDITION_PROGRAM, CostError, type Expression, findCollation, findElementCollation, findExpression, listOperands, ProgramError, stepsOfExpressions } from '@holdfast/expression';
+import {
+  CONDITION_PROGRAM,
+  CostError,
+  type Expression,
+  findCollation,
+  findElementCollation,
+  findExpression,
+  listOperands,
+  ProgramError,
+  stepsOfExpressions,
+} from '@holdfast/expression';
 import { formatPath } from '@holdfast/index';
 import { decodeUtf8, utf8 } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
@@ -6,7 +16,13 @@ import { parseCondition } from '../language/parse-query.ts';
 import { QueryError } from '../language/query-error.ts';
 import { TokenStream } from '../language/token-stream.ts';
 import type { BoundStatement } from './bind-statement.ts';
-import { type FieldTypes, findUnusedParameter, PARAMETERS_MAX, parseParameters, QueryRequestError } from './bindings.ts';
+import {
+  type FieldTypes,
+  findUnusedParameter,
+  PARAMETERS_MAX,
+  parseParameters,
+  QueryRequestError,
+} from './bindings.ts';
 import { ExpressionBinder } from './expression-binder.ts';
 import { findFieldError, type KeyspaceSchema, toFieldTypes } from './schema-catalog.ts';
 

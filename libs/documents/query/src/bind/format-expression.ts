@@ -1,4 +1,12 @@
-import { COLUMNS, type Expression, findCollation, JsonText, type Step, toJsonText, type Value } from '@holdfast/expression';
+import {
+  COLUMNS,
+  type Expression,
+  findCollation,
+  JsonText,
+  type Step,
+  toJsonText,
+  type Value,
+} from '@holdfast/expression';
 import { formatCollated, formatPath, type JsonPath } from '@holdfast/index';
 
 /** Formats an expression as SQL, for plans. */

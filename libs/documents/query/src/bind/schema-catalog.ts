@@ -6,6 +6,10 @@ import type { FieldTypes, NamedField } from './bindings.ts';
 
 /** What the binder needs of the schema of one keyspace. */
 export interface KeyspaceSchema {
+  /** The id of its keyspace. What is bound with it must not reach another keyspace of that name. Undefined: any. */
+  readonly keyspaceId?: number | undefined;
+  /** If it was read from `meta`: the revision of its record, or 0 if there is none. */
+  readonly revision?: number | undefined;
   isTime(steps: readonly Step[]): boolean;
   declares(member: string): boolean;
   /** False if every row has been validated, and none can have this field. */
@@ -25,6 +29,8 @@ export interface SchemaCatalog {
    * @throws HoldfastError
    */
   get(request: SchemaRequest): KeyspaceSchema | Promise<KeyspaceSchema>;
+  /** The name may belong to another keyspace by now. @returns whether a schema was cached for it */
+  forget(keyspace: SchemaRequest['keyspace']): boolean;
 }
 
 export const NO_SCHEMA: KeyspaceSchema = { isTime: () => false, declares: () => false, allows: () => true };
@@ -57,4 +63,12 @@ export function findFieldError(
   if (field === undefined) return undefined;
   const path = formatPath(field.steps).slice(0, 200).toWellFormed();
   return new QueryError(text, field.at, `the schema of ${field.keyspace} allows no field ${path}`);
+}
+
+/** {@link SchemaCatalog.forget} for several keyspaces. @returns whether any schema was cached */
+export function forgetSchemas(
+  catalog: SchemaCatalog,
+  keyspaces: Iterable<SchemaRequest['keyspace']>,
+): boolean {
+  return Array.from(keyspaces, (keyspace) => catalog.forget(keyspace)).includes(true);
 }

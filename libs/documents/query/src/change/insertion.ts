@@ -1,4 +1,17 @@
-import { buildProposedDocument, type Change, Compiler, type Expression, FieldList, findExpression, type Pacing, RowUpdater, RowView, stepsOfExpressions, typeName, type Update } from '@holdfast/expression';
+import {
+  buildProposedDocument,
+  type Change,
+  Compiler,
+  type Expression,
+  FieldList,
+  findExpression,
+  type Pacing,
+  RowUpdater,
+  RowView,
+  stepsOfExpressions,
+  typeName,
+  type Update,
+} from '@holdfast/expression';
 import { utf8 } from '@holdfast/io';
 import { KEY_BYTES_MAX } from '@holdfast/wire';
 import type { InsertStatement } from '../language/ast.ts';

@@ -1,4 +1,11 @@
-import { type Expression, FieldList, findExpression, type Pacing, RowView, stepsOfExpressions } from '@holdfast/expression';
+import {
+  type Expression,
+  FieldList,
+  findExpression,
+  type Pacing,
+  RowView,
+  stepsOfExpressions,
+} from '@holdfast/expression';
 import { compileColumns, objectText } from '../execute/page.ts';
 import type { ChangeStatement, SelectItem } from '../language/ast.ts';
 import { QueryError } from '../language/query-error.ts';

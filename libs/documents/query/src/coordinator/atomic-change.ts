@@ -131,19 +131,25 @@ export class AtomicChange {
 
   /** Set once it is the turn of this statement among those that compete for the same first rows. */
   #endTurn: Cancel | undefined;
+#prepared: readonly [Selection, Promise<Prepared | Excess>] | undefined;
 
   constructor(statement: ChangingStatement, attempts: AttemptRecords | undefined) {
     this.#statement = statement;
     this.#attempts = attempts;
   }
 
-  intentFor({ revision, pinned, isWhole, rows }: Selection): Intent {
+  async intentFor(selection: Selection): Promise<Intent> {
+const { revision, pinned, isWhole, rows } = selection;
+// The attempt reports the error, unless an earlier request has recorded another intent.
+const prepared = this.#attempts?.propose && (await this.#prepare(selection).catch(() => undefined));
+const last = prepared !== undefined && 'writes' in prepared ? prepared.writes.map(({ key }) => key).sort(compareBytes).at(-1) : undefined;
     const fits = isWhole && rows.length <= ATOMIC_ROWS_MAX;
     return {
       isAtomic: this.#statement.mustBeAtomic || fits,
       revision,
       pinned,
       isNarrowed: this.#keys !== undefined,
+lastKey: last && base64Url(last),
     };
   }
 
@@ -158,7 +164,7 @@ export class AtomicChange {
 
   async #run(first: Selection, recorded: Intent | undefined): Promise<ChangeResult | Excess> {
     const { clock, select, mustBeAtomic } = this.#statement;
-    let [selection, intent, earlier] = [first, this.intentFor(first), recorded];
+    let [selection, intent, earlier] = [first, await this.intentFor(first), recorded];
     let excess: Excess = { excess: 'it has too many rows' };
     for (let attempt = 0, beganMs = clock.monotonicMs(); ; attempt++) {
       const agreed = earlier ?? intent;
@@ -174,7 +180,7 @@ export class AtomicChange {
         if (earlier === undefined) await this.#backOff(attempt, clock.monotonicMs() - beganMs, selection);
         beganMs = clock.monotonicMs();
         selection = await select(this.#keys);
-        intent = this.intentFor(selection);
+        intent = await this.intentFor(selection);
       }
       earlier = await this.#attempts?.propose?.(attempt + 1, intent);
     }
@@ -293,13 +299,15 @@ export class AtomicChange {
     attempt: number,
     { returning }: PlannedStatement,
   ): Promise<AttemptResult> {
-    const outcome = await this.#attempts?.find(attempt);
-    const changed = outcome && countChanged(outcome);
-    if (outcome === undefined || changed === undefined) {
-      const selection = await this.#selectAt(intent);
-      return selection === undefined ? 'conflict' : this.#attempt(selection, attempt);
-    }
-    const { kind, payload, revision } = outcome;
+    let outcome = await this.#attempts?.find(attempt);
+if (outcome === undefined || countChanged(outcome) === undefined) {
+const selection = await this.#selectAt(intent);
+if (selection !== undefined) return this.#attempt(selection, attempt);
+outcome ??= await this.#abort(intent, attempt);
+}
+const changed = outcome && countChanged(outcome);
+if (outcome === undefined || changed === undefined) return 'conflict';
+const { kind, payload, revision } = outcome;
     if (returning === undefined) return changedAll(changed, revision, []);
     const results = kind === OpKind.transaction ? readTransactionAnswer(payload).results : undefined;
     const wasEvaluated = results?.some(isEvaluatedResult) === true;
@@ -314,7 +322,23 @@ export class AtomicChange {
     }
   }
 
-  /** The rows of the transaction of an earlier request. */
+  /**
+ * An attempt that cannot be rebuilt may still be under way. A transaction that fails takes its idempotency key, in its range.
+ *
+ * @returns its outcome, if it has got there first
+ */
+async #abort({ lastKey }: SelectedRows, attempt: number): Promise<OperationRecord | undefined> {
+if (lastKey === undefined) return undefined;
+const key = fromBase64(lastKey);
+const checks = [Condition.exists, Condition.absent].map((condition) => ({ key, condition }));
+const result = await this.#send({ kind: OpKind.transaction, key, transaction: { checks, success: [], failure: [] } }, attempt);
+if (!(result instanceof HoldfastError)) return undefined;
+const outcome = result.code === 'HF_IDEMPOTENCY_MISMATCH' ? await this.#attempts?.find(attempt) : undefined;
+if (outcome === undefined) throw result;
+return outcome;
+}
+
+/** The rows of the transaction of an earlier request. */
   async #prepareAgain(
     intent: SelectedRows,
     { revision, keys }: OperationRecord,
@@ -347,7 +371,12 @@ export class AtomicChange {
     }
   }
 
-  async #prepare(selection: Selection): Promise<Prepared | Excess> {
+  #prepare(selection: Selection): Promise<Prepared | Excess> {
+if (this.#prepared?.[0] !== selection) this.#prepared = [selection, this.#build(selection)];
+return this.#prepared[1];
+}
+
+async #build(selection: Selection): Promise<Prepared | Excess> {
     if (selection.rows.length > ATOMIC_ROWS_MAX)
       return { excess: `it has more than ${ATOMIC_ROWS_MAX} rows` };
     if (!selection.isWhole)

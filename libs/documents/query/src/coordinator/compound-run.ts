@@ -10,7 +10,13 @@ import { planJoin } from '../plan/join-plan.ts';
 import type { SelectPlan } from '../plan/select-plan.ts';
 import type { Pause } from './group-checkpoint.ts';
 import { JoinRun } from './join-run.ts';
-import { createPause, KeyspaceReader, readResultPage, type RequestScope, toPageResources } from './keyspace-reader.ts';
+import {
+  createPause,
+  KeyspaceReader,
+  readResultPage,
+  type RequestScope,
+  toPageResources,
+} from './keyspace-reader.ts';
 import { bindPaced, type PreparedStatement, toBindings } from './prepared-statement.ts';
 import type { SelectPage } from './result-page.ts';
 import { encodeStatementCursor, type ResultPosition, type StatementCursor } from './statement-cursor.ts';
@@ -55,7 +61,7 @@ export class CompoundRun {
     this.#cursor = cursor;
     for (const [i, [keyspace, rows]] of [...statement.granted].entries()) {
       const reader = new KeyspaceReader(scope, rows);
-      reader.id = cursor?.keyspaceIds?.at(i) ?? 0;
+      reader.id = cursor?.keyspaceIds?.at(i) ?? reader.id;
       this.#readers.set(keyspace, reader);
     }
   }

@@ -1,17 +1,10 @@
 import { concatBytes, EMPTY_BYTES, type Kernels } from '@holdfast/io';
-import { capture, ForwardingTransport, type Operation, type OpSink, type RequestedCheck, type Ticket, type Transport } from '@holdfast/transport';
-import { Condition, Consistency, FINGERPRINT_BYTES, HoldfastError } from '@holdfast/wire';
+import { capture, ForwardingTransport, type Operation, type OpResult, type OpSink, type RequestedCheck, type Ticket, type Transport } from '@holdfast/transport';
+import { Condition, Consistency, FINGERPRINT_BYTES, HoldfastError, OpKind } from '@holdfast/wire';
 import { compileWithSchema, decodeFieldCondition, toConditionError } from '../bind/field-condition.ts';
-import { type KeyspaceSchema, NO_SCHEMA, type SchemaCatalog } from '../bind/schema-catalog.ts';
+import { forgetSchemas, type KeyspaceSchema, NO_SCHEMA, type SchemaCatalog } from '../bind/schema-catalog.ts';
 
 type Keyspace = Operation['keyspace'];
-
-/** An operation whose conditions are programs. */
-interface Compiled {
-  readonly operation: Operation;
-  /** Why one of them is empty instead. */
-  readonly refusal: HoldfastError | undefined;
-}
 
 /**
  * Compiles the conditions on fields of writes, with the schemas of their keyspaces, so that no node receives SQL (ADR 0142).
@@ -33,76 +26,149 @@ export class ConditionCompiler extends ForwardingTransport {
   submit(operation: Operation, sink: OpSink, tag: number): Ticket | undefined {
     if (operation.where === undefined && operation.transaction?.checks.some(isOnFields) !== true)
       return this.inner.submit(operation, sink, tag);
-    const startMs = this.clock.monotonicMs();
-    const schemas = this.#requestSchemas(operation, false, operation.deadlineMs);
-    const compiled = areCached(schemas) ? this.#compile(operation, schemas) : undefined;
-    if (compiled !== undefined && compiled.refusal === undefined)
-      return this.inner.submit(compiled.operation, sink, tag);
-    const write = new DeferredWrite(this.inner, sink, tag);
-    this.#compileLater(capture(operation), schemas, startMs)
-      .then((late) => write.send(late))
-      .catch((error: unknown) => write.fail(error));
-    return write;
+    return new ConditionalWrite(
+      { transport: this.inner, catalog: this.#schemas, kernels: this.#kernels },
+      capture(operation),
+      sink,
+      tag,
+    );
   }
 
   override cancel(ticket: Ticket, serial: number, cause: unknown): void {
-    if (ticket instanceof DeferredWrite) ticket.cancel(cause);
+    if (ticket instanceof ConditionalWrite) ticket.cancel(cause);
     else super.cancel(ticket, serial, cause);
   }
+}
 
-  async #compileLater(operation: Operation, schemas: Requested, startMs: number): Promise<Compiled> {
-    const leftMs = (): number =>
-      Math.max(1, Math.ceil(startMs + (operation.deadlineMs ?? this.deadlineMs) - this.clock.monotonicMs()));
-    let compiled = this.#compile(operation, await awaitSchemas(schemas));
-    // A cached schema may lack a new field.
-    if (compiled.refusal !== undefined)
-      compiled = this.#compile(
-        operation,
-        await awaitSchemas(this.#requestSchemas(operation, true, leftMs())),
-      );
-    if (compiled.refusal !== undefined && operation.idempotencyKey === undefined) throw compiled.refusal;
-    return { ...compiled, operation: { ...compiled.operation, deadlineMs: leftMs() } };
+interface Context {
+  readonly transport: Transport;
+  readonly catalog: SchemaCatalog;
+  readonly kernels: Pick<Kernels, 'sha256'>;
+}
+
+/** One write. If its schemas are cached, it is sent at once, and so keeps its place among the operations of its caller. */
+class ConditionalWrite implements Ticket, OpSink {
+  readonly serial = 0;
+  readonly #context: Context;
+  readonly #operation: Operation;
+  readonly #tag: number;
+  readonly #startMs: number;
+  /** For each keyspace with a condition, the key of one. */
+  readonly #keys: ReadonlyMap<Keyspace, Uint8Array>;
+  /** Undefined once it has been called. */
+  #sink: OpSink | undefined;
+  #sent: readonly [ticket: Ticket, serial: number] | undefined;
+  /** Why a condition has no program. */
+  #refusal: HoldfastError | undefined;
+  #isRebound = false;
+
+  constructor(context: Context, operation: Operation, sink: OpSink, tag: number) {
+    this.#context = context;
+    this.#operation = operation;
+    this.#sink = sink;
+    this.#tag = tag;
+    this.#startMs = context.transport.clock.monotonicMs();
+    const places = operation.transaction?.checks.filter(isOnFields) ?? [operation];
+    this.#keys = new Map(places.map(({ keyspace = operation.keyspace, key }) => [keyspace, key]));
+    this.#begin();
   }
 
-  #requestSchemas(operation: Operation, isLatest: boolean, deadlineMs: number | undefined): Requested {
-    const schemas = new Map<Keyspace, ReturnType<SchemaCatalog['get']>>();
-    for (const { keyspace = operation.keyspace, key } of operation.transaction?.checks.filter(isOnFields) ?? [
-      operation,
-    ]) {
-      if (!schemas.has(keyspace))
-        schemas.set(
-          keyspace,
-          this.#schemas.get({ keyspace, key, consistency: Consistency.strong, isLatest, deadlineMs }),
-        );
+  done(result: OpResult): void {
+    this.#takeSink()?.done(result, this.#tag);
+  }
+
+  failed(error: HoldfastError): void {
+    const code = error.outcome === 'not_applied' ? error.code : undefined;
+    this.#sent = undefined;
+    // A name can have passed to another keyspace since its schema was cached.
+    if (
+      code === 'HF_KEYSPACE_NOT_FOUND' &&
+      !this.#isRebound &&
+      forgetSchemas(this.#context.catalog, this.#keys.keys())
+    ) {
+      this.#isRebound = true;
+      return this.#begin();
     }
-    return schemas;
+    this.#takeSink()?.failed(code === 'HF_QUERY_INVALID' ? (this.#refusal ?? error) : error, this.#tag);
   }
 
-  #compile(operation: Operation, schemas: ReadonlyMap<Keyspace, KeyspaceSchema>): Compiled {
-    let refusal: HoldfastError | undefined;
-    const compile = (source = EMPTY_BYTES, keyspace = operation.keyspace): Uint8Array => {
-      const fingerprint = this.#kernels.sha256(source).subarray(0, FINGERPRINT_BYTES);
-      const name =
-        typeof keyspace === 'string'
-          ? keyspace
-          : (this.knownKeyspaces?.keyspace(keyspace)?.name ?? 'the keyspace');
-      try {
-        return concatBytes([
-          fingerprint,
-          compileWithSchema(decodeFieldCondition(source), name, schemas.get(keyspace) ?? NO_SCHEMA).program,
-        ]);
-      } catch (error) {
-        refusal ??= toConditionError(error);
-        return fingerprint;
-      }
-    };
-    const { transaction, where } = operation;
-    const checks = transaction?.checks.map((check) =>
-      isOnFields(check) ? { ...check, value: compile(check.value, check.keyspace) } : check,
+  cancel(cause: unknown): void {
+    if (this.#sent === undefined)
+      this.failed(new HoldfastError('HF_CANCELLED', { outcome: 'not_applied', cause }));
+    else this.#context.transport.cancel(...this.#sent, cause);
+  }
+
+  #takeSink(): OpSink | undefined {
+    const sink = this.#sink;
+    this.#sink = undefined;
+    return sink;
+  }
+
+  #begin(): void {
+    this.#send(false).catch((cause: unknown) =>
+      this.failed(
+        cause instanceof HoldfastError
+          ? cause
+          : new HoldfastError('HF_INTERNAL', { outcome: 'not_applied', cause }),
+      ),
     );
-    const changed =
-      checks === undefined ? { where: compile(where) } : { transaction: { ...transaction, checks } };
-    return { operation: { ...operation, ...changed } as Operation, refusal };
+  }
+
+  async #send(isLatest: boolean): Promise<void> {
+    const { catalog, transport } = this.#context;
+    const options = { consistency: Consistency.strong, isLatest, deadlineMs: this.#leftMs };
+    const schemas = new Map(
+      Array.from(this.#keys, ([keyspace, key]) => [keyspace, catalog.get({ keyspace, key, ...options })]),
+    );
+    const operation = this.#compile(areCached(schemas) ? schemas : await awaitSchemas(schemas));
+    if (this.#sink === undefined) return;
+    // A cached schema may lack a new field.
+    if (this.#refusal !== undefined && !isLatest) return this.#send(true);
+    if (this.#refusal !== undefined && operation.idempotencyKey === undefined) throw this.#refusal;
+    const ticket = transport.submit(operation, this, 0);
+    this.#sent = ticket && [ticket, ticket.serial];
+  }
+
+  get #leftMs(): number {
+    const { clock, deadlineMs: defaultMs } = this.#context.transport;
+    const { deadlineMs = defaultMs } = this.#operation;
+    // An invalid deadline stays as it is, so that it is refused.
+    return Math.min(deadlineMs, Math.max(1, deadlineMs - Math.floor(clock.monotonicMs() - this.#startMs)));
+  }
+
+  #compile(schemas: ReadonlyMap<Keyspace, KeyspaceSchema>): Operation {
+    const operation = { ...this.#operation, deadlineMs: this.#leftMs };
+    const compile = (source = EMPTY_BYTES, keyspace = operation.keyspace) => {
+      const schema = schemas.get(keyspace) ?? NO_SCHEMA;
+      return { value: this.#toProgram(source, keyspace, schema), keyspaceId: schema.keyspaceId };
+    };
+    this.#refusal = undefined;
+    if (operation.kind !== OpKind.transaction) {
+      const { value: where, keyspaceId } = compile(operation.where);
+      return { ...operation, where, keyspaceId: operation.keyspaceId ?? keyspaceId } as Operation;
+    }
+    const checks = operation.transaction.checks.map((check) =>
+      isOnFields(check) ? { ...check, ...compile(check.value, check.keyspace) } : check,
+    );
+    return { ...operation, transaction: { ...operation.transaction, checks } };
+  }
+
+  #toProgram(source: Uint8Array, keyspace: Keyspace, schema: KeyspaceSchema): Uint8Array {
+    const { kernels, transport } = this.#context;
+    const fingerprint = kernels.sha256(source).subarray(0, FINGERPRINT_BYTES);
+    const name =
+      typeof keyspace === 'string'
+        ? keyspace
+        : (transport.knownKeyspaces?.keyspace(keyspace)?.name ?? 'the keyspace');
+    try {
+      return concatBytes([
+        fingerprint,
+        compileWithSchema(decodeFieldCondition(source), name, schema).program,
+      ]);
+    } catch (error) {
+      this.#refusal ??= toConditionError(error);
+      return fingerprint;
+    }
   }
 }
 
@@ -120,53 +186,4 @@ async function awaitSchemas(schemas: Requested): Promise<ReadonlyMap<Keyspace, K
   return new Map(
     await Promise.all(Array.from(schemas, async ([keyspace, schema]) => [keyspace, await schema] as const)),
   );
-}
-
-/** A write that waits for a schema. */
-class DeferredWrite implements Ticket {
-  readonly serial = 0;
-  readonly #transport: Transport;
-  readonly #tag: number;
-  /** Undefined once it has been called, or passed on. */
-  #sink: OpSink | undefined;
-  #sent: readonly [ticket: Ticket, serial: number] | undefined;
-
-  constructor(transport: Transport, sink: OpSink, tag: number) {
-    this.#transport = transport;
-    this.#sink = sink;
-    this.#tag = tag;
-  }
-
-  send({ operation, refusal }: Compiled): void {
-    const sink = this.#sink;
-    if (sink === undefined) return;
-    const explaining: OpSink | undefined = refusal && {
-      done: (result, tag) => sink.done(result, tag),
-      failed: (error, tag) =>
-        sink.failed(
-          error.code === 'HF_QUERY_INVALID' && error.outcome === 'not_applied' ? refusal : error,
-          tag,
-        ),
-    };
-    const ticket = this.#transport.submit(operation, explaining ?? sink, this.#tag);
-    this.#sink = undefined;
-    this.#sent = ticket && [ticket, ticket.serial];
-  }
-
-  fail(error: unknown): void {
-    const sink = this.#sink;
-    this.#sink = undefined;
-    sink?.failed(
-      error instanceof HoldfastError
-        ? error
-        : new HoldfastError('HF_INTERNAL', { outcome: 'not_applied', cause: error }),
-      this.#tag,
-    );
-  }
-
-  cancel(cause: unknown): void {
-    if (this.#sent === undefined)
-      this.fail(new HoldfastError('HF_CANCELLED', { outcome: 'not_applied', cause }));
-    else this.#transport.cancel(...this.#sent, cause);
-  }
 }

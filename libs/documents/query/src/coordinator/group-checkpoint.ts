@@ -4,7 +4,14 @@ import { parseValue, QueryRequestError } from '../bind/bindings.ts';
 import type { Place } from '../execute/gather.ts';
 import { Groups, type PartialGroup } from '../execute/groups.ts';
 import type { ResumePoint } from '../execute/page.ts';
-import { expectObject, parseList, parseNumber, parseResume, parseSpan, parseText } from '../message/query-request.ts';
+import {
+  expectObject,
+  parseList,
+  parseNumber,
+  parseResume,
+  parseSpan,
+  parseText,
+} from '../message/query-request.ts';
 import type { Aggregate } from '../plan/select-plan.ts';
 import { stringifyWithBytes } from './statement-cursor.ts';
 

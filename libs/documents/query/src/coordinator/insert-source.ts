@@ -99,8 +99,7 @@ export class InsertSourceRun {
     // The conflicts are found at the revision of the query, which therefore has to include the writes to the target.
     const granted = new Map(
       Array.from(prepared.granted, ([keyspace, given]) => {
-        const rows =
-          (keyspace === insert.keyspace ? request.permit?.(keyspace, 'select') : undefined) ?? given;
+        const rows = { ...given, ...(keyspace === insert.keyspace && request.permit?.(keyspace, 'select')) };
         return [keyspace, keyspace === query.keyspaces.at(0) ? (this.#restrict?.(rows) ?? rows) : rows];
       }),
     );

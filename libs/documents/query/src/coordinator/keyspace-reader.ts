@@ -1,5 +1,15 @@
 import type { Pacing } from '@holdfast/expression';
-import { base64Url, type Clock, copyBytes, decodeUtf8, EMPTY_BYTES, type KeyInterval, pureKernels, type Revision, utf8 } from '@holdfast/io';
+import {
+  base64Url,
+  type Clock,
+  copyBytes,
+  decodeUtf8,
+  EMPTY_BYTES,
+  type KeyInterval,
+  pureKernels,
+  type Revision,
+  utf8,
+} from '@holdfast/io';
 import { asIs, type ConflictQueues, execute, type OpResult, type Transport } from '@holdfast/transport';
 import { Consistency, hasCode, HoldfastError, KEY_BYTES_MAX, OpKind } from '@holdfast/wire';
 import type { PinnedBindings } from '../bind/bindings.ts';
@@ -109,13 +119,14 @@ export function readResultPage(
 
 /** Sends the queries of one request to the ranges of one keyspace. */
 export class KeyspaceReader {
-  /** The id of the keyspace; 0 until the first response. A later keyspace with the same name is not read. */
-  id = 0;
+  /** The id of the keyspace; 0 until it is known. A later keyspace with the same name is not read. */
+  id: number;
   readonly rows: GrantedRows;
   readonly #scope: RequestScope;
 
   constructor(scope: RequestScope, rows: GrantedRows) {
     this.#scope = scope;
+    this.id = rows.keyspaceId ?? 0;
     this.rows = scope.transaction?.restrict(rows) ?? rows;
   }
 

@@ -2,7 +2,14 @@ import type { Pacing } from '@holdfast/expression';
 import { EMPTY_BYTES } from '@holdfast/io';
 import { Consistency, KEY_BYTES_MAX, userKeyspace } from '@holdfast/wire';
 import { bindStatement, type BoundStatement } from '../bind/bind-statement.ts';
-import { type Bindings, findUnusedParameter, PARAMETERS_MAX, parseParameters, type PinnedBindings, toPinnedTypes } from '../bind/bindings.ts';
+import {
+  type Bindings,
+  findUnusedParameter,
+  PARAMETERS_MAX,
+  parseParameters,
+  type PinnedBindings,
+  toPinnedTypes,
+} from '../bind/bindings.ts';
 import { findFieldError, NO_SCHEMA, type SchemaLookup, toFieldTypes } from '../bind/schema-catalog.ts';
 import type { ParsedQuery, QueryBlock, Statement } from '../language/ast.ts';
 import { parseQuery } from '../language/parse-query.ts';
@@ -25,7 +32,7 @@ export interface PreparedStatement {
   readonly granted: ReadonlyMap<string, GrantedRows>;
 }
 
-type ParsedRequest = Omit<PreparedStatement, 'pinned' | 'statement'>;
+export type ParsedRequest = Omit<PreparedStatement, 'pinned' | 'statement'>;
 
 export function toBindings({
   parameters,
@@ -93,17 +100,42 @@ export async function bindCurrent(
   const { parsed, parameters } = request;
   const schemaOf = await readSchemas(request, scope, isLatest);
   const nowMs = scope.clock.wallMs();
-  const { statement, fields, times } = await bindPaced(
-    parsed,
-    { parameters, nowMs, types: toFieldTypes(schemaOf) },
-    pacing,
+  try {
+    const { statement, fields, times } = await bindPaced(
+      parsed,
+      { parameters, nowMs, types: toFieldTypes(schemaOf) },
+      pacing,
+    );
+    // An earlier revision can have rows of an earlier schema.
+    const isHistorical = (scope.request.revision ?? 0) !== 0 && scope.transaction === undefined;
+    const error = isHistorical ? undefined : findFieldError(parsed.text, fields, schemaOf);
+    if (error !== undefined) throw error;
+    const granted = new Map(
+      Array.from(request.granted, ([name, rows]) => [
+        name,
+        { ...rows, keyspaceId: schemaOf(name).keyspaceId },
+      ]),
+    );
+    return { ...request, granted, statement, pinned: { nowMs, times } };
+  } catch (error) {
+    if (isLatest || !(await isSchemaError(error, request, pacing))) throw error;
+    return bindCurrent(request, scope, pacing, true);
+  }
+}
+
+/** Whether the binder has refused a statement that could be valid with other schemas. */
+export async function isSchemaError(
+  error: unknown,
+  { parsed, parameters }: ParsedRequest,
+  pacing: Pacing,
+): Promise<boolean> {
+  return (
+    error instanceof QueryError &&
+    bindPaced(parsed, { parameters, nowMs: 0, types: undefined }, pacing).then(
+      () => true,
+      () => false,
+    )
   );
-  // An earlier revision can have rows of an earlier schema.
-  const isHistorical = (scope.request.revision ?? 0) !== 0 && scope.transaction === undefined;
-  const error = isHistorical ? undefined : findFieldError(parsed.text, fields, schemaOf);
-  if (error === undefined) return { ...request, statement, pinned: { nowMs, times } };
-  if (isLatest) throw error;
-  return bindCurrent(request, scope, pacing, true);
 }
 
 async function readSchemas(

@@ -3,7 +3,7 @@ import type { Clock, KeyInterval } from '@holdfast/io';
 import { capture, ConflictQueues, revisionRefusal, type Transport } from '@holdfast/transport';
 import { Consistency, hasCode, HoldfastError } from '@holdfast/wire';
 import { type PinnedBindings, QueryRequestError } from '../bind/bindings.ts';
-import type { SchemaCatalog } from '../bind/schema-catalog.ts';
+import { forgetSchemas, type SchemaCatalog } from '../bind/schema-catalog.ts';
 import { isCompound, type PlannedStatement, planStatement } from '../change/plan-statement.ts';
 import { readFoundRows } from '../change/row-writes.ts';
 import { GroupMemory } from '../execute/group-memory.ts';
@@ -16,38 +16,14 @@ import { CompoundRun } from './compound-run.ts';
 import { type GlobalIndexes, GlobalLookup } from './global-lookup.ts';
 import type { Pause } from './group-checkpoint.ts';
 import { InsertSourceRun } from './insert-source.ts';
-import {
-  createPause,
-  KeyspaceReader,
-  readResultPage,
-  remainingMs,
-  type RequestScope,
-} from './keyspace-reader.ts';
-import {
-  bindCurrent,
-  bindPaced,
-  bindPinned,
-  parseRequest,
-  type PreparedStatement,
-} from './prepared-statement.ts';
+import { createPause, KeyspaceReader, readResultPage, remainingMs, type RequestScope } from './keyspace-reader.ts';
+import { bindCurrent, bindPinned, isSchemaError, type ParsedRequest, parseRequest, type PreparedStatement } from './prepared-statement.ts';
 import { isLateError, type SelectPage } from './result-page.ts';
 import type { SelectRun } from './select-page.ts';
 import { SortedRuns } from './sorted-runs.ts';
-import {
-  decodePinned,
-  decodeStatementCursor,
-  encodeStatementCursor,
-  type ResultPosition,
-  type StatementCursor,
-} from './statement-cursor.ts';
+import { decodePinned, decodeStatementCursor, encodeStatementCursor, type ResultPosition, type StatementCursor } from './statement-cursor.ts';
 import { type SelectedRows, StatementRecord } from './statement-record.ts';
-import {
-  choosePageRows,
-  type GrantedRows,
-  type StatementPage,
-  type StatementRequest,
-  type StatementRunner,
-} from './statement.ts';
+import { choosePageRows, type GrantedRows, type StatementPage, type StatementRequest, type StatementRunner } from './statement.ts';
 import { TransactionView } from './transaction-view.ts';
 
 /** Executes statements on the nodes: each range processes its own rows, and the results are merged here. */
@@ -81,47 +57,17 @@ export class QueryCoordinator implements StatementRunner {
   }
 
   async page(given: StatementRequest): Promise<StatementPage> {
-    const warnings = new Set<string>();
     const request = capture(given);
-    const transaction = request.transaction && new TransactionView(request, request.transaction, this.#pacer);
-    const page = await this.#page(request, transaction, (warning) => {
-      if (warnings.size < WARNINGS_MAX) warnings.add(warning);
-    });
-    return {
-      ...page,
-      ...(warnings.size > 0 && { warnings: [...warnings] }),
-      ...(transaction && { transaction: transaction.effects }),
-    };
-  }
-
-  async #page(
-    request: StatementRequest,
-    transaction: TransactionView | undefined,
-    warn: RequestScope['warn'],
-  ): Promise<StatementPage> {
-    if (transaction !== undefined) checkFitsTransaction(request);
+    const endsAtMs = this.#clock.monotonicMs() + (request.deadlineMs ?? this.#transport.deadlineMs);
+    if (request.transaction !== undefined) checkFitsTransaction(request);
     const cursor = decodeStatementCursor(request);
     try {
-      const scope = {
-        transport: this.#transport,
-        clock: this.#clock,
-        pacing: this.#pacer,
-        memory: this.#memory,
-        schemas: this.#schemas,
-        // Neither has checks for what it reads.
-        ...(transaction === undefined && { lookup: this.#lookup, runs: this.#runs }),
-        transaction,
-        queues: this.#queues,
-        request,
-        endsAtMs: this.#clock.monotonicMs() + (request.deadlineMs ?? this.#transport.deadlineMs),
-        warn,
-      };
-      const prepared = await this.#prepare(scope, cursor);
-      transaction?.pin(prepared.pinned);
-      if (isCompound(prepared.parsed)) return await new CompoundRun(scope, prepared, cursor).page();
-      const planned = planStatement(request.text, prepared.statement);
-      this.#planningPacer.charge(planned.plan.steps);
-      return await new StatementRun(scope, prepared, planned).page(cursor);
+      const parsed = await parseRequest(request, this.#planningPacer);
+      const run = (): Promise<StatementPage> => this.#page(request, parsed, cursor, endsAtMs);
+      return await run().catch((error: unknown) => {
+        if (cursor === undefined && this.#hadOldKeyspace(error, parsed)) return run();
+        throw error;
+      });
     } catch (error) {
       // Work that ends at a limit has not been charged.
       if (error instanceof CostError) this.#planningPacer.charge(STEPS_MAX);
@@ -129,9 +75,71 @@ export class QueryCoordinator implements StatementRunner {
     }
   }
 
-  async #prepare(scope: RequestScope, cursor: StatementCursor | undefined): Promise<PreparedStatement> {
+  /** A name can have passed to another keyspace since its schema was cached. */
+  #hadOldKeyspace(error: unknown, { granted }: ParsedRequest): boolean {
+    if (
+      this.#schemas === undefined ||
+      !hasCode(error, 'HF_KEYSPACE_NOT_FOUND') ||
+      error.outcome !== 'not_applied'
+    )
+      return false;
+    return forgetSchemas(
+      this.#schemas,
+      Array.from(granted.values(), ({ keyspace }) => keyspace),
+    );
+  }
+
+  async #page(
+    request: StatementRequest,
+    parsed: ParsedRequest,
+    cursor: StatementCursor | undefined,
+    endsAtMs: number,
+  ): Promise<StatementPage> {
+    const warnings = new Set<string>();
+    const transaction = request.transaction && new TransactionView(request, request.transaction, this.#pacer);
+    const scope: RequestScope = {
+      transport: this.#transport,
+      clock: this.#clock,
+      pacing: this.#pacer,
+      memory: this.#memory,
+      schemas: this.#schemas,
+      // Neither has checks for what it reads.
+      ...(transaction === undefined && { lookup: this.#lookup, runs: this.#runs }),
+      transaction,
+      queues: this.#queues,
+      request,
+      endsAtMs,
+      warn: (warning) => {
+        if (warnings.size < WARNINGS_MAX) warnings.add(warning);
+      },
+    };
+    const prepared = await this.#bind(scope, parsed, cursor);
+    transaction?.pin(prepared.pinned);
+    const page = await this.#run(scope, prepared, cursor);
+    return {
+      ...page,
+      ...(warnings.size > 0 && { warnings: [...warnings] }),
+      ...(transaction && { transaction: transaction.effects }),
+    };
+  }
+
+  #run(
+    scope: RequestScope,
+    prepared: PreparedStatement,
+    cursor: StatementCursor | undefined,
+  ): Promise<StatementPage> {
+    if (isCompound(prepared.parsed)) return new CompoundRun(scope, prepared, cursor).page();
+    const planned = planStatement(scope.request.text, prepared.statement);
+    this.#planningPacer.charge(planned.plan.steps);
+    return new StatementRun(scope, prepared, planned).page(cursor);
+  }
+
+  async #bind(
+    scope: RequestScope,
+    request: ParsedRequest,
+    cursor: StatementCursor | undefined,
+  ): Promise<PreparedStatement> {
     const pacing = this.#planningPacer;
-    const request = await parseRequest(scope.request, pacing);
     const pinned = cursor ?? decodePinned(scope.request.transaction?.pinned);
     if (pinned !== undefined) return bindPinned(request, pinned, pacing);
     try {
@@ -139,13 +147,8 @@ export class QueryCoordinator implements StatementRunner {
     } catch (error) {
       // An earlier request may have applied the statement, before a new schema has made it invalid.
       const [rows] = request.granted.values();
-      const record =
-        error instanceof QueryError && classifyStatement(scope.request.text) === 'write'
-          ? openRecord(scope, rows)
-          : undefined;
-      if (record === undefined) throw error;
-      // A statement that is invalid under any schema needs no lookup.
-      await bindPaced(request.parsed, { parameters: request.parameters, nowMs: 0, types: undefined }, pacing);
+      const record = classifyStatement(scope.request.text) === 'write' ? openRecord(scope, rows) : undefined;
+      if (record === undefined || !(await isSchemaError(error, request, pacing))) throw error;
       const reader = new KeyspaceReader(scope, rows);
       await reader.confirm(0);
       const intent = await record.findIntent(reader.id, 0);
@@ -236,7 +239,7 @@ class StatementRun {
     if (kind !== 'select' && this.#scope.transaction === undefined) checkReadsLatest(this.#scope.request);
     const refusal = revisionRefusal(this.#scope.request);
     if (refusal !== undefined) throw refusal;
-    this.#reader.id = cursor?.keyspaceId ?? 0;
+    this.#reader.id = cursor?.keyspaceId ?? this.#reader.id;
     if (kind !== 'select')
       return this.#change(cursor, choosePageRows({ rowsMax: this.#scope.request.rowsMax }));
     const result = {
@@ -332,7 +335,7 @@ class StatementRun {
     const statement = this.#toChangingStatement();
     const { record, keyspaceId } = statement;
     const atomic = new AtomicChange(statement, record?.ofStatement(keyspaceId));
-    const { intent, result: earlier } = (await record?.begin(keyspaceId, atomic.intentFor(first))) ?? {};
+    const { intent, result: earlier } = (await record?.begin(keyspaceId, await atomic.intentFor(first))) ?? {};
     const reads = (): number => selected.reads + this.#laterReads;
     if (earlier?.rows !== undefined) return { ...earlier, rows: earlier.rows, reads: reads() };
     let outcome = await atomic.run(first, intent).catch((error: unknown) => {

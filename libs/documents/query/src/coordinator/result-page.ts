@@ -10,7 +10,13 @@ import { sizeOfRow } from '../execute/top-rows.ts';
 import type { PageAnswer } from '../message/page-response.ts';
 import type { PlanStep } from '../plan/explain.ts';
 import type { SelectPlan } from '../plan/select-plan.ts';
-import { GroupCheckpoint, type GroupProgress, parseProgress, type Pause, PausedError } from './group-checkpoint.ts';
+import {
+  GroupCheckpoint,
+  type GroupProgress,
+  parseProgress,
+  type Pause,
+  PausedError,
+} from './group-checkpoint.ts';
 import type { PlaceLog, RangeSource } from './range-source.ts';
 import type { ResultPosition } from './statement-cursor.ts';
 

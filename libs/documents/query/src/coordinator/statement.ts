@@ -95,6 +95,8 @@ export interface TransactionEffects {
 export interface GrantedRows {
   /** The id where a later keyspace with the same name must not be accessed. */
   readonly keyspace: string | KeyspaceId;
+  /** Set by the coordinator: see `KeyspaceSchema.keyspaceId`. */
+  readonly keyspaceId?: number | undefined;
   /** Undefined = all keys. */
   readonly keys: readonly KeyInterval[] | undefined;
   /** For a change: those of `keys` that the caller may write. Other matching rows fail. Default: all of them. */

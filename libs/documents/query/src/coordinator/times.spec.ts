@@ -93,6 +93,11 @@ it.each([
   ['SELECT MIN(due) FROM typed', VALUES[1]],
   ['SELECT MAX(due::timestamptz) FROM plain', '2026-12-18T01:00:00.000Z'],
   ['SELECT COUNT(DISTINCT due) FROM typed', '5'],
+  [
+    "SELECT DATE '9999-12-31', DATE_TRUNC('year', '9999-12-31'), DATE('0001-01-01T00:00+01')",
+    '9999-12-31,9999-01-01T00:00:00.000Z,0000-12-31',
+  ],
+  ['SELECT due::text, COUNT(*) FROM plain GROUP BY due HAVING due > 1', '5,1'],
   ["SELECT _key, MAX(due) AS last FROM typed GROUP BY _key HAVING last > '2026-12-18'", `0,${VALUES[0]}`],
   ['SELECT COUNT(*) AS due FROM typed HAVING due > 1', '7'],
   ["SELECT a._key, b._key FROM typed a JOIN plain b ON b.due = a.due WHERE a._key >= '3'", '3,2 3,3'],
@@ -122,6 +127,18 @@ it.each([
   "INSERT INTO typed (_key) VALUES ('a') ON CONFLICT DO UPDATE SET n = 1 WHERE excluded.due > $1",
 ])('%s refuses a parameter that is no time', async (text) => {
   await expect(select(text, '2026-3-1')).rejects.toThrow('this is no time');
+});
+
+it.each([
+  ['-P1DT1H', -25],
+  ['PT-1H-30M', -1.5],
+  ['P0Y0M1DT0H0M0S', 24],
+  ['0 years 0 mons 1 days 2 hours 0 mins 0.0 secs', 26],
+  ['-1 day, 23:00:00', -1],
+  ['1 02:00:00', 26],
+  ['0', 0],
+])('the interval "%s" has %d hours', async (text, hours) => {
+  expect(await select('SELECT $1::interval', text)).toBe(String(hours * HOUR_MS));
 });
 
 it.each(['1 month', 'P1M', '1', '', '1 day ago', '10:61', '1 day,'])('"%s" is no interval', async (text) => {

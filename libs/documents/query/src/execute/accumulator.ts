@@ -1,4 +1,15 @@
-import { ExactSum, findCollation, GroupKeyMap, isNull, toGroupKey, toJsonText, toOrderedBytes, type Value, valueOfJson, type WorkBudget } from '@holdfast/expression';
+import {
+  ExactSum,
+  findCollation,
+  GroupKeyMap,
+  isNull,
+  toGroupKey,
+  toJsonText,
+  toOrderedBytes,
+  type Value,
+  valueOfJson,
+  type WorkBudget,
+} from '@holdfast/expression';
 import { type Collation, Tag } from '@holdfast/index';
 import { compareBytes } from '@holdfast/io';
 import type { Aggregate } from '../plan/select-plan.ts';

@@ -1,4 +1,16 @@
-import { Compiler, type Evaluate, FieldList, findCollation, GroupKeyMap, type Pacing, RowView, type Test, toGroupKey, valueOfJson, type Write } from '@holdfast/expression';
+import {
+  Compiler,
+  type Evaluate,
+  FieldList,
+  findCollation,
+  GroupKeyMap,
+  type Pacing,
+  RowView,
+  type Test,
+  toGroupKey,
+  valueOfJson,
+  type Write,
+} from '@holdfast/expression';
 import { compareBytes, EMPTY_BYTES } from '@holdfast/io';
 import type { GroupsPlan } from '../plan/select-plan.ts';
 import { type Group, Groups, type PartialGroup } from './groups.ts';

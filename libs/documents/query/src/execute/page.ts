@@ -1,11 +1,37 @@
-import { compareOrders, compileAssignment, Compiler, CostError, type Expression, FieldList, findCollation, type OrderItem, RowView, type Test, UnnestVariable, withoutTimeCast, type Write } from '@holdfast/expression';
+import {
+  compareOrders,
+  compileAssignment,
+  Compiler,
+  CostError,
+  type Expression,
+  FieldList,
+  findCollation,
+  type OrderItem,
+  RowView,
+  type Test,
+  UnnestVariable,
+  withoutTimeCast,
+  type Write,
+} from '@holdfast/expression';
 import { ORDERED_BYTES_MAX } from '@holdfast/index';
 import { compareBytes, type Kernels, type KeyInterval, keyText, pureKernels } from '@holdfast/io';
 import { castToTime } from '../bind/type-rules.ts';
 import type { SelectItem } from '../language/ast.ts';
-import { chooseAccess, formatAccessName, keyAccess, listAccessPaths, listAlternatives } from '../plan/access-path.ts';
+import {
+  chooseAccess,
+  formatAccessName,
+  keyAccess,
+  listAccessPaths,
+  listAlternatives,
+} from '../plan/access-path.ts';
 import type { AccessPath, PlanningContext, Wanted } from '../plan/path-types.ts';
-import { fieldsUsed, type GroupsPlan, listRowExpressions, type RowsPlan, type SelectPlan } from '../plan/select-plan.ts';
+import {
+  fieldsUsed,
+  type GroupsPlan,
+  listRowExpressions,
+  type RowsPlan,
+  type SelectPlan,
+} from '../plan/select-plan.ts';
 import { PAGE_ROWS_MAX } from '../plan/single-paths.ts';
 import { Groups, type PartialGroup } from './groups.ts';
 import { OrderKeys } from './order-keys.ts';

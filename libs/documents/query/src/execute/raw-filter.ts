@@ -1,4 +1,11 @@
-import { type Expression, findCollation, findElementCollation, LikePattern, type Row, type Value } from '@holdfast/expression';
+import {
+  type Expression,
+  findCollation,
+  findElementCollation,
+  LikePattern,
+  type Row,
+  type Value,
+} from '@holdfast/expression';
 import { type Kernels, utf8 } from '@holdfast/io';
 
 /** After this many rows, the filter is switched off if it needed more than one search per two rows. */

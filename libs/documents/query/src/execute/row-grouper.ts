@@ -1,4 +1,17 @@
-import { bytesToGroupKey, type Compiler, type Evaluate, findCollation, isArray, type RowView, toGroupKey, toJsonText, toOrderedBytes, UnnestVariable, type Value, visitElements } from '@holdfast/expression';
+import {
+  bytesToGroupKey,
+  type Compiler,
+  type Evaluate,
+  findCollation,
+  isArray,
+  type RowView,
+  toGroupKey,
+  toJsonText,
+  toOrderedBytes,
+  UnnestVariable,
+  type Value,
+  visitElements,
+} from '@holdfast/expression';
 import { type Collation, ORDERED_BYTES_MAX, Tag } from '@holdfast/index';
 import type { GroupsPlan } from '../plan/select-plan.ts';
 import type { Groups } from './groups.ts';

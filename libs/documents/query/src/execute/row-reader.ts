@@ -1,6 +1,24 @@
 import type { Expression, FieldList, Row, RowView, Test } from '@holdfast/expression';
-import { entriesWithPrefix, EntryMaker, EntryValue, findSpelling, formatIndexExpression, formatPath, type IndexEntry, intersectSpans, OrderedReader } from '@holdfast/index';
-import { compareBytes, concatBytes, EMPTY_BYTES, isWithin, type KeyInterval, keySuccessor, keyText } from '@holdfast/io';
+import {
+  entriesWithPrefix,
+  EntryMaker,
+  EntryValue,
+  findSpelling,
+  formatIndexExpression,
+  formatPath,
+  type IndexEntry,
+  intersectSpans,
+  OrderedReader,
+} from '@holdfast/index';
+import {
+  compareBytes,
+  concatBytes,
+  EMPTY_BYTES,
+  isWithin,
+  type KeyInterval,
+  keySuccessor,
+  keyText,
+} from '@holdfast/io';
 import { INTERSECTION_KEYS_MAX } from '../plan/access-path.ts';
 import type { AccessPath, IndexPath, KeyPath, UnionPath } from '../plan/path-types.ts';
 import { SORTED_ENTRIES_MAX } from '../plan/single-paths.ts';

@@ -8,7 +8,15 @@ import { RESULT_CHARS_ENOUGH } from '../execute/result-size.ts';
 import { RowGrouper } from '../execute/row-grouper.ts';
 import { type ResultRow, sizeOfRow } from '../execute/top-rows.ts';
 import type { JoinPlan } from '../plan/join-plan.ts';
-import { decodePosition, encodePosition, extendRow, type JoinedRow, JoinedView, type JoinPosition, type Origin } from './joined-row.ts';
+import {
+  decodePosition,
+  encodePosition,
+  extendRow,
+  type JoinedRow,
+  JoinedView,
+  type JoinPosition,
+  type Origin,
+} from './joined-row.ts';
 import { JOIN_BATCH_ROWS_MAX, type JoinContext, TableJoin } from './table-join.ts';
 
 /** Steps to number a joined row, also if an earlier page has returned it. */

@@ -1,4 +1,15 @@
-import { CostError, type Evaluate, GroupKeyMap, isArray, isNull, type Pacing, type Test, toGroupKey, toJsonText, visitElements } from '@holdfast/expression';
+import {
+  CostError,
+  type Evaluate,
+  GroupKeyMap,
+  isArray,
+  isNull,
+  type Pacing,
+  type Test,
+  toGroupKey,
+  toJsonText,
+  visitElements,
+} from '@holdfast/expression';
 import { decodeUtf8 } from '@holdfast/io';
 import type { GroupMemory } from '../execute/group-memory.ts';
 import type { JoinStep, KeyspaceStep } from '../plan/join-plan.ts';

@@ -1,4 +1,16 @@
-import type { AggregateName, ArithmeticOperator, Assignment, CastType, ColumnName, ComparisonOperator, Expression, OrderItem, Step, Update, Value } from '@holdfast/expression';
+import type {
+  AggregateName,
+  ArithmeticOperator,
+  Assignment,
+  CastType,
+  ColumnName,
+  ComparisonOperator,
+  Expression,
+  OrderItem,
+  Step,
+  Update,
+  Value,
+} from '@holdfast/expression';
 import type { JsonPath } from '@holdfast/index';
 import type { Token } from './token.ts';
 

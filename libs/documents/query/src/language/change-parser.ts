@@ -1,6 +1,17 @@
 import { type Assignment, ATOMIC_ROWS_MAX, FIELDS_MAX, type OrderItem } from '@holdfast/expression';
 import { formatPath, type JsonPath } from '@holdfast/index';
-import type { ChangeClauses, ChangeStatement, DeleteStatement, InsertedRow, InsertSource, InsertStatement, ParsedQuery, SelectItem, Syntax, UpdateStatement } from './ast.ts';
+import type {
+  ChangeClauses,
+  ChangeStatement,
+  DeleteStatement,
+  InsertedRow,
+  InsertSource,
+  InsertStatement,
+  ParsedQuery,
+  SelectItem,
+  Syntax,
+  UpdateStatement,
+} from './ast.ts';
 import { listColumnNames } from './column-names.ts';
 import type { ExpressionParser } from './expression-parser.ts';
 import type { TokenStream } from './token-stream.ts';

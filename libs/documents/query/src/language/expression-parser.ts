@@ -1,4 +1,10 @@
-import { type AggregateName, type ArithmeticOperator, type ComparisonOperator, type Value, valueOfJson } from '@holdfast/expression';
+import {
+  type AggregateName,
+  type ArithmeticOperator,
+  type ComparisonOperator,
+  type Value,
+  valueOfJson,
+} from '@holdfast/expression';
 import { quoteName } from '@holdfast/index';
 import type { Subquery, Syntax, WrittenType } from './ast.ts';
 import { listColumnNames } from './column-names.ts';

@@ -1,5 +1,15 @@
 import { type OrderItem, UnnestVariable } from '@holdfast/expression';
-import { EVERYTHING, type JoinedTable, type JoinStatement, type ParsedQuery, type SelectItem, type SelectStatement, type Statement, type Subquery, type Syntax } from './ast.ts';
+import {
+  EVERYTHING,
+  type JoinedTable,
+  type JoinStatement,
+  type ParsedQuery,
+  type SelectItem,
+  type SelectStatement,
+  type Statement,
+  type Subquery,
+  type Syntax,
+} from './ast.ts';
 import { ChangeParser } from './change-parser.ts';
 import { nameColumns, type WrittenColumn } from './column-names.ts';
 import { isBareName } from './dialects.ts';
@@ -318,8 +328,20 @@ class StatementParser {
     const column = isName ? columns.find(({ name }) => name === token.text) : undefined;
 
     const isField = expression.kind === 'path' && expression.path.length > 0;
-    const isHidden = isGrouping && column !== undefined && (!isField || this.#aggregated.has(column));
+    const isHidden =
+      isGrouping &&
+      column !== undefined &&
+      (!isField || this.#aggregated.has(column) || this.#hasBorrowedName(column));
     return column === undefined || isHidden ? expression : column.expression;
+  }
+
+  /** `p::text` and `user.id` are named after a field, and must not take its place in GROUP BY. */
+  #hasBorrowedName(column: SelectItem<Syntax>): boolean {
+    const { expression } = column;
+    return (
+      !this.#named.includes(column) &&
+      (expression.kind === 'path' ? expression.path.length > 1 : expression.kind !== 'call')
+    );
   }
 
   #orderItem(columns: readonly SelectItem<Syntax>[]): OrderItem<Syntax> {

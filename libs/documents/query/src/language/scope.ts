@@ -1,4 +1,12 @@
-import { ALL_ELEMENTS, type ColumnName, COLUMNS, FIELD_STEPS_MAX, type Step, UNNEST_VARIABLES, UnnestVariable } from '@holdfast/expression';
+import {
+  ALL_ELEMENTS,
+  type ColumnName,
+  COLUMNS,
+  FIELD_STEPS_MAX,
+  type Step,
+  UNNEST_VARIABLES,
+  UnnestVariable,
+} from '@holdfast/expression';
 import { formatPath, type JsonPath } from '@holdfast/index';
 import type { SelectItem, Syntax } from './ast.ts';
 import { isReserved } from './dialects.ts';

@@ -1,4 +1,19 @@
-import { countUpTo, EXPRESSION, EXPRESSIONS, FLAG, fromProgramJson, listOf, oneOf, optional, ORDER, ProgramError, recordOf, TEXT, toProgramJson, variantOf } from '@holdfast/expression';
+import {
+  countUpTo,
+  EXPRESSION,
+  EXPRESSIONS,
+  FLAG,
+  fromProgramJson,
+  listOf,
+  oneOf,
+  optional,
+  ORDER,
+  ProgramError,
+  recordOf,
+  TEXT,
+  toProgramJson,
+  variantOf,
+} from '@holdfast/expression';
 import { QueryRequestError } from '../bind/bindings.ts';
 import type { SelectItem } from '../language/ast.ts';
 import type { GroupsPlan, RowsPlan, SelectPlan } from '../plan/select-plan.ts';

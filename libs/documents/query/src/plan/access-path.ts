@@ -1,7 +1,17 @@
 import { type Expression, listConjuncts } from '@holdfast/expression';
 import { assert } from '@holdfast/io';
 import { deriveConstraints } from './constraints.ts';
-import type { AccessPath, Estimated, IndexPath, IntersectionPath, KeyPath, PlanningContext, Trial, UnionPath, Wanted } from './path-types.ts';
+import type {
+  AccessPath,
+  Estimated,
+  IndexPath,
+  IntersectionPath,
+  KeyPath,
+  PlanningContext,
+  Trial,
+  UnionPath,
+  Wanted,
+} from './path-types.ts';
 import { ENTRY_COST, keySortCost, ROW_LOOKUP_COST, singlePaths, SORT_COST } from './single-paths.ts';
 import { UNKNOWN, UNKNOWN_ENTRIES } from './statistics.ts';
 

@@ -1,6 +1,48 @@
-import { type ComparisonOperator, type Expression, findCollation, findElementCollation, isNull, LikePattern, listConjuncts, MIRRORED, toInstant, toOrderedBytes, type Value, withoutTimeCast } from '@holdfast/expression';
-import { ALL_KEYS, type Collation, EVERYTHING, formatCollated, formatIndexField, formatPath, type IndexCondition, type IndexExpression, intersectSpans, joinSpans, MISSING, NOT_NULL, ORDERED_BYTES_MAX, PRESENT_TIMES, spanFrom, spanOfPrefix, spanOfType, spanUpTo, Tag, typeSpan } from '@holdfast/index';
-import { compareBytes, concatBytes, encodeUtf8, type KeyInterval, keySuccessor, prefixEnd, utf8 } from '@holdfast/io';
+import {
+  type ComparisonOperator,
+  type Expression,
+  findCollation,
+  findElementCollation,
+  isNull,
+  LikePattern,
+  listConjuncts,
+  MIRRORED,
+  toInstant,
+  toOrderedBytes,
+  type Value,
+  withoutTimeCast,
+} from '@holdfast/expression';
+import {
+  ALL_KEYS,
+  type Collation,
+  EVERYTHING,
+  formatCollated,
+  formatIndexField,
+  formatPath,
+  type IndexCondition,
+  type IndexExpression,
+  intersectSpans,
+  joinSpans,
+  MISSING,
+  NOT_NULL,
+  ORDERED_BYTES_MAX,
+  PRESENT_TIMES,
+  spanFrom,
+  spanOfPrefix,
+  spanOfType,
+  spanUpTo,
+  Tag,
+  typeSpan,
+} from '@holdfast/index';
+import {
+  compareBytes,
+  concatBytes,
+  encodeUtf8,
+  type KeyInterval,
+  keySuccessor,
+  prefixEnd,
+  utf8,
+} from '@holdfast/io';
 import { toElementPath, toElements, toIndexExpression, type Variables } from './indexed-expression.ts';
 
 /**

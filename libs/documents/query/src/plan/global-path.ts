@@ -1,5 +1,12 @@
 import type { Expression } from '@holdfast/expression';
-import { type IndexDefinition, isCutInGlobalIndex, isOneValue, joinSpans, toGlobalSpans, toUniqueKey } from '@holdfast/index';
+import {
+  type IndexDefinition,
+  isCutInGlobalIndex,
+  isOneValue,
+  joinSpans,
+  toGlobalSpans,
+  toUniqueKey,
+} from '@holdfast/index';
 import { type KeyInterval, keySuccessor } from '@holdfast/io';
 import { type Constraints, deriveConstraints, findSpans, implies, isEmpty } from './constraints.ts';
 import { formatElementsName } from './indexed-expression.ts';

@@ -1,5 +1,24 @@
-import { CostError, type Expression, findCollation, JsonText, listConjuncts, listOperands, toOrderedBytes, withoutTimeCast } from '@holdfast/expression';
-import { type Collation, CONDITION_PATHS_MAX, CONDITION_SPANS_MAX, DefinitionError, formatCollated, formatPath, type IndexCondition, joinSpans, parseIndexField } from '@holdfast/index';
+import {
+  CostError,
+  type Expression,
+  findCollation,
+  JsonText,
+  listConjuncts,
+  listOperands,
+  toOrderedBytes,
+  withoutTimeCast,
+} from '@holdfast/expression';
+import {
+  type Collation,
+  CONDITION_PATHS_MAX,
+  CONDITION_SPANS_MAX,
+  DefinitionError,
+  formatCollated,
+  formatPath,
+  type IndexCondition,
+  joinSpans,
+  parseIndexField,
+} from '@holdfast/index';
 import type { FieldTypes, NamedField } from '../bind/bindings.ts';
 import { bindCondition, type BoundCondition, refuseQualifier } from '../bind/field-condition.ts';
 import { formatExpression } from '../bind/format-expression.ts';

@@ -1,5 +1,21 @@
-import { ALL_ELEMENTS, type Expression, findCollation, type Step, withoutTimeCast } from '@holdfast/expression';
-import { type Collation, formatCollated, formatIndexExpression, formatIndexField, formatPath, type IndexExpression, type IndexFields, isTextFunction, splitSteps } from '@holdfast/index';
+import {
+  ALL_ELEMENTS,
+  type Expression,
+  findCollation,
+  type Step,
+  withoutTimeCast,
+} from '@holdfast/expression';
+import {
+  type Collation,
+  formatCollated,
+  formatIndexExpression,
+  formatIndexField,
+  formatPath,
+  type IndexExpression,
+  type IndexFields,
+  isTextFunction,
+  splitSteps,
+} from '@holdfast/index';
 
 /** By the number of a variable, the path with `[*]` that leads to all values which it takes, if there is one. */
 export type Variables = ReadonlyMap<number, readonly Step[] | undefined>;

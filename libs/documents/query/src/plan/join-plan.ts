@@ -1,4 +1,14 @@
-import { type Expression, findCollation, findExpression, listConjuncts, listOperands, mapOperands, type OrderItem, stepsOfExpressions, UnnestVariable } from '@holdfast/expression';
+import {
+  type Expression,
+  findCollation,
+  findExpression,
+  listConjuncts,
+  listOperands,
+  mapOperands,
+  type OrderItem,
+  stepsOfExpressions,
+  UnnestVariable,
+} from '@holdfast/expression';
 import { formatPath } from '@holdfast/index';
 import { isConstant } from '../bind/expression-builder.ts';
 import { formatExpression } from '../bind/format-expression.ts';

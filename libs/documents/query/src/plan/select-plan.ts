@@ -1,4 +1,18 @@
-import { type AggregateName, type Expression, findCollation, findExpression, KEY_BYTES, listConjuncts, listOperands, mapOperands, type OrderItem, stepsOfExpressions, UNNEST_VARIABLES, UnnestVariable, WorkBudget } from '@holdfast/expression';
+import {
+  type AggregateName,
+  type Expression,
+  findCollation,
+  findExpression,
+  KEY_BYTES,
+  listConjuncts,
+  listOperands,
+  mapOperands,
+  type OrderItem,
+  stepsOfExpressions,
+  UNNEST_VARIABLES,
+  UnnestVariable,
+  WorkBudget,
+} from '@holdfast/expression';
 import { formatPath, type JsonPath } from '@holdfast/index';
 import { findElementType, withType } from '../bind/type-rules.ts';
 import { EVERYTHING, type SelectItem, type SelectStatement } from '../language/ast.ts';

@@ -1,7 +1,31 @@
 import { listConjuncts, type OrderItem } from '@holdfast/expression';
-import { ALL_KEYS, elementSpace, entriesWithPrefix, formatIndexExpression, formatIndexField, furtherElements, type IndexFields, isOneValue, joinSpans, keysIn, NOT_NULL, rowsIn, spanOfType, VALUE_SPACE } from '@holdfast/index';
+import {
+  ALL_KEYS,
+  elementSpace,
+  entriesWithPrefix,
+  formatIndexExpression,
+  formatIndexField,
+  furtherElements,
+  type IndexFields,
+  isOneValue,
+  joinSpans,
+  keysIn,
+  NOT_NULL,
+  rowsIn,
+  spanOfType,
+  VALUE_SPACE,
+} from '@holdfast/index';
 import { compareBytes, concatBytes, equalBytes, type KeyInterval } from '@holdfast/io';
-import { type Constraints, deriveConstraints, findSpans, implies, inKeys, intersectSpanLists, isEmpty, listCases } from './constraints.ts';
+import {
+  type Constraints,
+  deriveConstraints,
+  findSpans,
+  implies,
+  inKeys,
+  intersectSpanLists,
+  isEmpty,
+  listCases,
+} from './constraints.ts';
 import { formatCollatedName, formatElementsName } from './indexed-expression.ts';
 import type { IndexPath, KeyPath, PlanningContext, ReadOrder, UsableIndex, Wanted } from './path-types.ts';
 import { estimateKeys, type KeyStatistics, rankIn } from './statistics.ts';

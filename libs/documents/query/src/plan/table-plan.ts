@@ -1,5 +1,21 @@
-import { type Expression, isArray, listConjuncts, listElements, literal, type Value, WorkBudget } from '@holdfast/expression';
-import { checkFields, DefinitionError, formatIndexExpression, formatIndexField, type IndexExpression, parseIndexExpression, PathError } from '@holdfast/index';
+import {
+  type Expression,
+  isArray,
+  listConjuncts,
+  listElements,
+  literal,
+  type Value,
+  WorkBudget,
+} from '@holdfast/expression';
+import {
+  checkFields,
+  DefinitionError,
+  formatIndexExpression,
+  formatIndexField,
+  type IndexExpression,
+  parseIndexExpression,
+  PathError,
+} from '@holdfast/index';
 import { assert, type KeyInterval } from '@holdfast/io';
 import { formatExpression, toWrittenPath } from '../bind/format-expression.ts';
 import { QueryError } from '../language/query-error.ts';

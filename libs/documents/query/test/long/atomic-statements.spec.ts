@@ -388,6 +388,25 @@ describe('a repetition with the same idempotency key', () => {
     expect((await resume()).changes).toMatchObject({ changed: 1 });
   });
 
+  it.each([['a'], ['a', 'z']])(
+    'a delayed attempt whose revision has gone is not applied beside its successor',
+    async (...keys) => {
+      const name = `overtaken${keys.length}`;
+      await create(name, Object.fromEntries(keys.map((key) => [key, { n: 0 }])));
+      await within(client.keyspaces.update(name, { retentionMs: 1_000 }));
+      const given = request(`UPDATE ${name} SET n = n + 1 WHERE n >= 0`);
+      const resumeFirst = await holdWrite(given);
+      for (let i = 0; i < 12; i++) {
+        await cluster.pass(60_000);
+        await within(client.keyspace(name).set('other', {}));
+      }
+      const resumeSecond = await holdWrite(given);
+      await resumeFirst();
+      expect((await resumeSecond()).changes).toMatchObject({ changed: keys.length });
+      expect(await contents(name)).toMatchObject(Object.fromEntries(keys.map((key) => [key, { n: 1 }])));
+    },
+  );
+
   it('is applied once by concurrent requests after the revision of the first attempt has gone', async () => {
     await within(client.keyspaces.create('late', { retentionMs: 1_000 }));
     const rows = client.keyspace('late');

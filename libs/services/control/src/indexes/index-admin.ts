@@ -1,76 +1,17 @@
-import {
-  decodeIndexRecord,
-  encodeIndexRecord,
-  encodeIndexRequest,
-  INDEX_COUNTER_KEY,
-  INDEX_NAME_BYTES_MAX,
-  INDEX_RECORDS,
-  type IndexRecord,
-  indexRecordKey,
-  indexRecordInterval,
-  type IndexRequest,
-  isIndexName,
-  KEYSPACE_COUNTER_KEY,
-  KEYSPACE_INDEXES_MAX,
-} from '@holdfast/catalog';
-import {
-  copyBytes,
-  decodeUtf8,
-  EMPTY_BYTES,
-  type KeyInterval,
-  type KeyspaceId,
-  keyText,
-  type Revision,
-  base64Url,
-} from '@holdfast/io';
-import {
-  asIs,
-  type CallOptions,
-  execute,
-  type OperationWithout,
-  type OpResult,
-  type RequestedStep,
-  type Transport,
-} from '@holdfast/transport';
-import {
-  afterChange,
-  type ClaimPage,
-  encodeMaintenanceRequest,
-  HoldfastError,
-  type IndexProgress,
-  type MaintenanceRequest,
-  OpKind,
-  readClaimPage,
-  readIndexStates,
-  readIndexVerification,
-} from '@holdfast/wire';
+import { decodeIndexRecord, encodeIndexRecord, encodeIndexRequest, INDEX_COUNTER_KEY, INDEX_NAME_BYTES_MAX, INDEX_RECORDS, type IndexRecord, indexRecordKey, indexRecordInterval, type IndexRequest, isIndexName, KEYSPACE_COUNTER_KEY, KEYSPACE_INDEXES_MAX, schemaRecordKey, schemaUsersKey } from '@holdfast/catalog';
+import { copyBytes, decodeUtf8, EMPTY_BYTES, type KeyInterval, type KeyspaceId, keyText, type Revision, base64Url } from '@holdfast/io';
+import { asIs, type CallOptions, execute, type OperationWithout, type OpResult, type RequestedStep, type Transport } from '@holdfast/transport';
+import { afterChange, type ClaimPage, encodeMaintenanceRequest, HoldfastError, type IndexProgress, type MaintenanceRequest, OpKind, readClaimPage, readIndexStates, readIndexVerification } from '@holdfast/wire';
 import { type KeyspaceSchema, NO_SCHEMA } from '@holdfast/query';
 import { createDefinition } from '@holdfast/schema';
 import { dropPages } from '../keyspaces/drop-pages.ts';
 import { estimateInRanges } from '../keyspaces/sizes.ts';
 import type { KeyspaceAdmin } from '../keyspaces/keyspace-admin.ts';
-import { checkNotRestoring, ClusterRecords } from '../cluster-records.ts';
-import {
-  endOfClaims,
-  isUnfinished,
-  mayLackClaims,
-  readRecoveredAt,
-  type Stored,
-  succession,
-} from './index-records.ts';
+import { checkNotRestoring, ClusterRecords, type RecordCheck } from '../cluster-records.ts';
+import { endOfClaims, isUnfinished, mayLackClaims, readRecoveredAt, type Stored, succession } from './index-records.ts';
 import { ignoreChange, IndexChangedError, retryOnChange } from './index-conflict.ts';
 import type { DirectIndexes } from './indexes.ts';
-import {
-  BUILDING,
-  type EnsuredIndex,
-  type IndexFieldOption,
-  type IndexInfo,
-  toIndexInfo,
-  type NewIndexOptions,
-  isSameDefinition,
-  recordDefinition,
-  type VerifiedIndex,
-} from './index-info.ts';
+import { BUILDING, type EnsuredIndex, type IndexFieldOption, type IndexInfo, toIndexInfo, type NewIndexOptions, isSameDefinition, recordDefinition, type VerifiedIndex } from './index-info.ts';
 import { readRecordedSchema } from '../schemas/schema-cache.ts';
 import { toKeyspaceSchema } from '../schemas/keyspace-schema.ts';
 import type { KeyspaceInfo } from '../keyspaces/keyspaces.ts';
@@ -167,6 +108,7 @@ export class IndexAdmin implements DirectIndexes {
       unique || global,
       undefined,
       options,
+      schema.revision,
     );
     if (refused !== undefined) {
       await afterChange('a range has refused the index, which is listed as failed', () =>
@@ -369,6 +311,7 @@ export class IndexAdmin implements DirectIndexes {
     hasClaims: boolean,
     before: Stored | undefined,
     options: CallOptions,
+    schemaRevision?: number,
   ): Promise<Stored | undefined> {
     const id = await this.#records.count(INDEX_COUNTER_KEY, options);
     // As for the ids of other keyspaces.
@@ -390,7 +333,16 @@ export class IndexAdmin implements DirectIndexes {
       replaces,
     };
     const revision = before?.revision ?? (0 as Revision);
-    const defined = await this.#change({ record, revision }, record, options, endOfClaims(givenUp));
+    const use = { kind: OpKind.put, key: schemaUsersKey(keyspace), value: EMPTY_BYTES };
+    const schema =
+      schemaRevision === undefined ? undefined : { key: schemaRecordKey(keyspace), revision: schemaRevision };
+    const defined = await this.#change(
+      { record, revision },
+      record,
+      options,
+      [use, ...endOfClaims(givenUp)],
+      schema,
+    );
     return afterChange(BUILDING, async () => {
       const refused = await this.#define(defined, options).catch(ignoreChange);
       if (givenUp !== undefined) await this.#dropInRanges(record, givenUp, options);
@@ -505,10 +457,11 @@ export class IndexAdmin implements DirectIndexes {
     record: IndexRecord,
     options: CallOptions,
     steps: readonly RequestedStep[] = [],
+    other?: RecordCheck,
   ): Promise<Stored> {
     const key = indexRecordKey(record);
     const put = { kind: OpKind.put, key, value: encodeIndexRecord(record) };
-    const changed = await this.#records.write(key, revision, [put, ...steps], options);
+    const changed = await this.#records.write(key, revision, [put, ...steps], options, other);
     if (changed === undefined) throw new IndexChangedError();
     return { record, revision: changed };
   }

@@ -1,6 +1,14 @@
 import { type Clock, type KeyspaceId, type Revision, sleep } from '@holdfast/io';
 import { CostError } from '@holdfast/expression';
-import { type CreateIndexStatement, type IndexStatement, parseIndexStatement, QueryError, type StatementPage, type StatementRequest, type StatementRunner } from '@holdfast/query';
+import {
+  type CreateIndexStatement,
+  type IndexStatement,
+  parseIndexStatement,
+  QueryError,
+  type StatementPage,
+  type StatementRequest,
+  type StatementRunner,
+} from '@holdfast/query';
 import { type CallOptions, capture, type Transport } from '@holdfast/transport';
 import { afterChange, hasCode, HoldfastError, indexFailureCode } from '@holdfast/wire';
 import type { IndexAdmin } from './index-admin.ts';

@@ -1,57 +1,13 @@
-import {
-  companionName,
-  decodeKeyspaceEnd,
-  decodeKeyspaceRecord,
-  decodeMembership,
-  DROPPED_KEYSPACE_RECORDS,
-  droppedKeyspaceRecordKey,
-  encodeKeyspaceChanges,
-  encodeKeyspaceEnd,
-  encodeKeyspaceRecord,
-  endedKeyspaceKey,
-  isKeyspaceName,
-  KEYSPACE_CHANGES_KEY,
-  KEYSPACE_COUNTER_KEY,
-  KEYSPACE_END_KNOWN_MS,
-  KEYSPACE_RECORDS,
-  type KeyspaceRecord,
-  keyspaceRecordKey,
-  KEYSPACES_MAX,
-  LEASES_KEYSPACE,
-  MEMBERSHIP_KEY,
-  placeKeyspace,
-  PRODUCERS_KEYSPACE,
-  type Replication,
-  schemaRecordKey,
-  type TableRecord,
-  wantedVoters,
-} from '@holdfast/catalog';
+import { companionName, decodeKeyspaceEnd, decodeKeyspaceRecord, decodeMembership, DROPPED_KEYSPACE_RECORDS, droppedKeyspaceRecordKey, encodeKeyspaceChanges, encodeKeyspaceEnd, encodeKeyspaceRecord, endedKeyspaceKey, isKeyspaceName, KEYSPACE_CHANGES_KEY, KEYSPACE_COUNTER_KEY, KEYSPACE_END_KNOWN_MS, KEYSPACE_RECORDS, type KeyspaceRecord, keyspaceRecordKey, KEYSPACES_MAX, LEASES_KEYSPACE, MEMBERSHIP_KEY, placeKeyspace, PRODUCERS_KEYSPACE, type Replication, schemaRecordKey, type TableRecord, wantedVoters, schemaUsersKey } from '@holdfast/catalog';
 import type { KeyspaceId, NodeId, Revision } from '@holdfast/io';
 import type { RequestedStep, Transport, CallOptions } from '@holdfast/transport';
-import {
-  afterChange,
-  DELETE_RANGE_KEYS_MAX,
-  HoldfastError,
-  isInternalKeyspace,
-  keyspaceNotFound,
-  OpKind,
-} from '@holdfast/wire';
+import { afterChange, DELETE_RANGE_KEYS_MAX, HoldfastError, isInternalKeyspace, keyspaceNotFound, OpKind } from '@holdfast/wire';
 import { dropPages } from './drop-pages.ts';
 import { addSizes } from './sizes.ts';
 import { leaseStep, WriteFences } from './write-fence.ts';
 import { type KeyspaceRepair, LeaderlessReplicas, type ReplicaState } from './leaderless-replicas.ts';
 import { checkNotRestoring, ClusterRecords, type StoredRecord } from '../cluster-records.ts';
-import {
-  type KeyspaceSettings,
-  type KeyspaceInfo,
-  type DescribeOptions,
-  type DirectKeyspaces,
-  type Chosen,
-  changeSettings,
-  checkKeyspaceName,
-  checkedSettings,
-} from './keyspaces.ts';
-import { awaitSchemaLeases, readSchemaRecord } from '../schemas/schema-cache.ts';
+import { type KeyspaceSettings, type KeyspaceInfo, type DescribeOptions, type DirectKeyspaces, type Chosen, changeSettings, checkKeyspaceName, checkedSettings } from './keyspaces.ts';
 
 type Stored = StoredRecord<KeyspaceRecord>;
 
@@ -392,7 +348,7 @@ export class KeyspaceAdmin implements DirectKeyspaces {
 
   async #removeData({ id }: KeyspaceRecord, options: CallOptions): Promise<number> {
     const keys = await dropPages(this.#transport, id as KeyspaceId, DELETE_RANGE_KEYS_MAX, options);
-    await this.#records.delete(schemaRecordKey(id), options);
+    for (const key of [schemaRecordKey(id), schemaUsersKey(id)]) await this.#records.delete(key, options);
     await this.#records.delete(droppedKeyspaceRecordKey(id), options);
     return keys;
   }
@@ -414,20 +370,12 @@ export class KeyspaceAdmin implements DirectKeyspaces {
     if (record.fenced !== undefined) await this.fences.change('unfence', record.fenced, record.id, options);
     // Leaderless replicas have no log in which they could be closed, and would acknowledge writes that are then lost.
     await this.#records.spread(revision, listReplicaNodes(record), options);
-    await this.#awaitSchemaLeases(record, options);
+
     if (record.successor !== undefined) return this.#switch({ record, revision }, record.successor, options);
     await this.#closeCompanion(record, options);
     const free = { kind: OpKind.delete, key: keyspaceRecordKey(record.name) };
     const steps = [free, ...ending(record, this.#transport.clock.wallMs())];
     await this.#write(record.name, revision, steps, options);
-  }
-
-  /** Clients cache a schema by the name of its keyspace, and must not apply its types to the next one with that name. */
-  async #awaitSchemaLeases({ id, successor }: KeyspaceRecord, options: CallOptions): Promise<void> {
-    const next = successor === undefined ? undefined : await this.#read(successor, options);
-    const old = await readSchemaRecord(this.#transport, id, options);
-    const current = next && (await readSchemaRecord(this.#transport, next.record.id, options));
-    await awaitSchemaLeases(this.#transport.clock, old?.definition, current?.definition);
   }
 
   /** Deletes the companion of a `deleting` keyspace, which cannot get a new one. Can be repeated, also concurrently. */

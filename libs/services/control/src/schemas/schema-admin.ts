@@ -1,54 +1,17 @@
-import {
-  ANY_ITEM,
-  decodeSchemaProgress,
-  decodeSchemaRecord,
-  encodeSchemaJson,
-  initialProgress,
-  SCHEMA_PROGRESS_RECORDS,
-  SCHEMA_RECORDS,
-  type SchemaFindings,
-  type SchemaProgress,
-  schemaProgressKey,
-  type SchemaRecord,
-  schemaRecordKey,
-  decodeIndexRecord,
-  indexRecordInterval,
-} from '@holdfast/catalog';
+import { ANY_ITEM, decodeSchemaProgress, decodeSchemaRecord, encodeSchemaJson, initialProgress, SCHEMA_PROGRESS_RECORDS, SCHEMA_RECORDS, type SchemaFindings, type SchemaProgress, schemaProgressKey, type SchemaRecord, schemaRecordKey, decodeIndexRecord, indexRecordInterval, schemaUsersKey } from '@holdfast/catalog';
 import { base64Url, copyBytes, decodeUtf8, EMPTY_BYTES, fromHex, type KeyspaceId, toHex } from '@holdfast/io';
 import { parseJson } from '@holdfast/json';
 import { Pacer } from '@holdfast/expression';
 import { createDefinition, Schema, type SchemaDefinition, SchemaError } from '@holdfast/schema';
-import {
-  type CallOptions,
-  execute,
-  type OpResult,
-  type RequestedStep,
-  type Transport,
-} from '@holdfast/transport';
-import {
-  afterChange,
-  badRequest,
-  encodeMaintenanceRequest,
-  hasCode,
-  HoldfastError,
-  KEY_BYTES_MAX,
-  keyspaceNotFound,
-  OpKind,
-} from '@holdfast/wire';
+import { type CallOptions, execute, type OpResult, type RequestedStep, type Transport } from '@holdfast/transport';
+import { afterChange, badRequest, encodeMaintenanceRequest, hasCode, HoldfastError, KEY_BYTES_MAX, keyspaceNotFound, OpKind } from '@holdfast/wire';
 import { type FieldTypes, toFieldTypes } from '@holdfast/query';
-import { checkNotRestoring, ClusterRecords, type StoredRecord } from '../cluster-records.ts';
+import { checkNotRestoring, ClusterRecords, type StoredRecord, type RecordCheck } from '../cluster-records.ts';
 import { readRecoveredAt } from '../indexes/index-records.ts';
 import type { KeyspaceAdmin } from '../keyspaces/keyspace-admin.ts';
 import { checkRows, LISTED_VIOLATIONS_MAX } from './check-rows.ts';
 import { toSchemaText } from './schema-text.ts';
-import type {
-  CheckedRows,
-  CheckOptions,
-  DirectSchemas,
-  JsonSchema,
-  SchemaInfo,
-  ViolationPage,
-} from './schemas.ts';
+import type { CheckedRows, CheckOptions, DirectSchemas, JsonSchema, SchemaInfo, ViolationPage } from './schemas.ts';
 import type { KeyspaceInfo } from '../keyspaces/keyspaces.ts';
 import { type SchemaCache, awaitSchemaLeases } from './schema-cache.ts';
 import { affectsBinding, toKeyspaceSchema } from './keyspace-schema.ts';
@@ -204,10 +167,10 @@ export class SchemaAdmin implements DirectSchemas {
       const definition = key === undefined ? own : { ...(own ?? ANY_ITEM), key };
       const isSame = current?.text === definition?.text && (key === undefined || current?.key !== undefined);
       if (isSame && before === undefined) return;
-      if (!isSame && owner !== undefined && [current, definition].some(affectsBinding))
-        await this.#refuseRetyping(owner, definition, options);
+      const canRetype = !isSame && owner !== undefined && [current, definition].some(affectsBinding);
+      const users = canRetype ? await this.#refuseRetyping(owner, definition, options) : undefined;
       const record = { keyspace, definition, previous: version === undefined ? previous : current };
-      const stored = isSame ? before : await this.#record(record, before, options);
+      const stored = isSame ? before : await this.#record(record, before, options, users);
       if (stored === undefined) continue;
       const refusal = await afterChange(APPLYING, () => this.#apply(stored, options));
       if (refusal !== undefined) throw refusal;
@@ -219,12 +182,16 @@ export class SchemaAdmin implements DirectSchemas {
   /**
    * Indexes and feeds keep the types that they were compiled with. With other types in the schema, such an index would no longer serve
    * its queries, and such a feed would select other rows than its condition does in a statement.
+   *
+   * @returns the check that holds until the keyspace gets another index or feed
    */
   async #refuseRetyping(
     { id, name }: Pick<KeyspaceInfo, 'id' | 'name'>,
     definition: SchemaDefinition | undefined,
     options: CallOptions,
-  ): Promise<void> {
+  ): Promise<RecordCheck> {
+    const key = schemaUsersKey(id);
+    const { revision = 0 } = (await new ClusterRecords(this.#transport, () => true).read(key, options)) ?? {};
     const schema = { ...toKeyspaceSchema(definition, false), declares: () => false };
     const indexes = await new ClusterRecords(this.#transport, decodeIndexRecord).list(
       indexRecordInterval(id),
@@ -238,7 +205,7 @@ export class SchemaAdmin implements DirectSchemas {
           toFieldTypes(() => schema),
           options,
         );
-    if (index === undefined && feed === undefined) return;
+    if (index === undefined && feed === undefined) return { key, revision };
     const user = index ? `the index ${index.record.name}` : `the feed ${feed}`;
     const detail = `this would change whether ${user} compares a field as text or as a time: drop it first, or replace it by one with ::timestamptz after that field`;
     throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
@@ -249,6 +216,7 @@ export class SchemaAdmin implements DirectSchemas {
     record: SchemaRecord,
     before: Stored | undefined,
     options: CallOptions,
+    users?: RecordCheck,
   ): Promise<Stored | undefined> {
     const steps = [putRecord(record), putProgress(initialProgress(record.keyspace))];
     const revision = await this.#records.write(
@@ -256,6 +224,7 @@ export class SchemaAdmin implements DirectSchemas {
       before?.revision ?? 0,
       steps,
       options,
+      users,
     );
     return revision === undefined ? undefined : { record, revision };
   }

@@ -1,31 +1,9 @@
-import {
-  decodeKeyspaceRecord,
-  decodeSchemaChange,
-  decodeSchemaRecord,
-  keyspaceRecordKey,
-  schemaRecordKey,
-  SYSTEM_KEYSPACE_ID,
-  type SchemaRecord,
-} from '@holdfast/catalog';
+import { decodeKeyspaceRecord, decodeSchemaChange, decodeSchemaRecord, keyspaceRecordKey, schemaRecordKey, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import type { SchemaDefinition } from '@holdfast/schema';
-import { execute, type Transport, type CallOptions } from '@holdfast/transport';
+import { execute, type Transport, type CallOptions, asIs } from '@holdfast/transport';
 import { type Clock, copyBytes, keySuccessor, sleep } from '@holdfast/io';
-import {
-  Consistency,
-  HoldfastError,
-  KEY_BYTES_MAX,
-  OpKind,
-  hasCode,
-  isInternalKeyspace,
-  keyspaceNotFound,
-} from '@holdfast/wire';
-import {
-  type KeyspaceSchema,
-  NO_SCHEMA,
-  type SchemaCatalog,
-  type SchemaRequest,
-  encodeQueryRequest,
-} from '@holdfast/query';
+import { Consistency, HoldfastError, KEY_BYTES_MAX, OpKind, hasCode, isInternalKeyspace, keyspaceNotFound } from '@holdfast/wire';
+import { type KeyspaceSchema, NO_SCHEMA, type SchemaCatalog, type SchemaRequest, encodeQueryRequest } from '@holdfast/query';
 import { ClusterRecords } from '../cluster-records.ts';
 import { affectsBinding, toKeyspaceSchema } from './keyspace-schema.ts';
 
@@ -37,6 +15,11 @@ const DRIFT_MS = 100;
 const HEDGE_MS = 250;
 /** Schemas that are kept. The least recently read one is forgotten first. */
 const CACHED_SCHEMAS = 1024;
+
+/** No keyspace has this id, so a request that requires it fails even if its keyspace has just appeared. */
+const IMPOSSIBLE_ID = -1;
+/** The levels at which schemas are read and cached. Undefined is the default of the keyspace. */
+const READ_LEVELS = [undefined, Consistency.strong, Consistency.eventual] as const;
 
 /** Times are those of the monotonic clock. */
 interface Entry {
@@ -76,7 +59,7 @@ export class SchemaCache implements SchemaCatalog {
     if (request.isLatest === true) return this.#getLatest(request, deadlineMs);
     const { clock } = this.#transport;
     const nowMs = clock.monotonicMs();
-    const name = `${consistency} ${typeof keyspace} ${keyspace}`;
+    const name = toEntryName(keyspace, toReadLevel(consistency));
     const { known, pending } = this.#entries.get(name) ?? {};
     if (known !== undefined && nowMs - known.beganMs < LEASE_MS) {
       // A failure is reported by the first request after the lease.
@@ -99,7 +82,7 @@ export class SchemaCache implements SchemaCatalog {
         if (!(error instanceof HoldfastError)) throw error;
       }),
     ]);
-    return recorded ?? { ...leased, allows: () => true };
+    return recorded ?? { ...leased, allows: () => true, revision: undefined };
   }
 
   async #renew(name: string, request: SchemaRequest, deadlineMs: number): Promise<KeyspaceSchema> {
@@ -119,6 +102,13 @@ export class SchemaCache implements SchemaCatalog {
     } finally {
       if (entry.pending?.schema === schema) entry.pending = undefined;
     }
+  }
+
+  forget(keyspace: SchemaRequest['keyspace']): boolean {
+    return READ_LEVELS.map((level) => {
+      const name = toEntryName(keyspace, level);
+      return this.#entries.get(name)?.known !== undefined && this.#entries.delete(name);
+    }).includes(true);
   }
 
   /** This client has changed a schema, so its next statement is checked against that. */
@@ -150,17 +140,12 @@ export class SchemaCache implements SchemaCatalog {
       key,
       endKey: keySuccessor(key),
       value: encodeQueryRequest({ kind: 'schema' }),
-      consistency:
-        consistency === undefined || consistency === Consistency.strong ? consistency : Consistency.eventual,
+      consistency: toReadLevel(consistency),
       deadlineMs: Math.ceil(deadlineMs),
     };
-    const change = await execute(
-      this.#transport,
-      operation,
-      ({ value }) => (value.length === 0 ? undefined : decodeSchemaChange(value)),
-      undefined,
-    );
-    return toKeyspaceSchema(change?.definition, true);
+    const { value, keyspaceId } = await execute(this.#transport, operation, asIs, undefined);
+    const change = value.length === 0 ? undefined : decodeSchemaChange(value);
+    return { ...toKeyspaceSchema(change?.definition, true), keyspaceId };
   }
 
   async #readRecord(keyspace: SchemaRequest['keyspace'], deadlineMs: number): Promise<KeyspaceSchema> {
@@ -186,21 +171,26 @@ export async function readRecordedSchema(
   keyspace: number,
   options: CallOptions,
 ): Promise<KeyspaceSchema> {
-  const record = await readSchemaRecord(transport, keyspace, options);
-  return toKeyspaceSchema(record?.definition, record?.findings?.invalidRows === 0);
-}
-
-export async function readSchemaRecord(
-  transport: Transport,
-  keyspace: number,
-  options: CallOptions,
-): Promise<SchemaRecord | undefined> {
-  return (await new ClusterRecords(transport, decodeSchemaRecord).read(schemaRecordKey(keyspace), options))
-    ?.record;
+  const records = new ClusterRecords(transport, decodeSchemaRecord);
+  const { record, revision = 0 } = (await records.read(schemaRecordKey(keyspace), options)) ?? {};
+  return {
+    ...toKeyspaceSchema(record?.definition, record?.findings?.invalidRows === 0),
+    keyspaceId: keyspace,
+    revision,
+  };
 }
 
 /** The request itself reports that its keyspace is missing or leaderless. */
 function ignoreMissing(error: unknown): KeyspaceSchema {
-  if (hasCode(error, 'HF_KEYSPACE_NOT_FOUND', 'HF_UNSUPPORTED')) return NO_SCHEMA;
+  if (hasCode(error, 'HF_KEYSPACE_NOT_FOUND')) return { ...NO_SCHEMA, keyspaceId: IMPOSSIBLE_ID };
+  if (hasCode(error, 'HF_UNSUPPORTED')) return NO_SCHEMA;
   throw error;
+}
+
+function toReadLevel(consistency: Consistency | undefined): (typeof READ_LEVELS)[number] {
+  return consistency === undefined || consistency === Consistency.strong ? consistency : Consistency.eventual;
+}
+
+function toEntryName(keyspace: SchemaRequest['keyspace'], level: (typeof READ_LEVELS)[number]): string {
+  return `${level} ${typeof keyspace} ${keyspace}`;
 }

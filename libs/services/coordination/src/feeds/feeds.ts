@@ -1,7 +1,8 @@
-import { type KeyspaceId, toHex, utf8, EMPTY_BYTES } from '@holdfast/io';
+import { type KeyspaceId, toHex, utf8, EMPTY_BYTES, keyText } from '@holdfast/io';
 import type { Named } from '@holdfast/transport';
 import { HoldfastError, OpKind, wallMsOfRevision, Consistency } from '@holdfast/wire';
 import { type FieldTypes, type SchemaCatalog, isRetyped } from '@holdfast/query';
+import { SYSTEM_KEYSPACE_ID, schemaRecordKey, schemaUsersKey } from '@holdfast/catalog';
 import type { ListQueuesRequest } from '../coordination.ts';
 import { readUptime, type Uptime, uptimeSince } from '../holds/uptime.ts';
 import { checkName } from '../limits.ts';
@@ -11,16 +12,7 @@ import type { Call } from '../rows/call.ts';
 import type { Directory } from '../rows/directory.ts';
 import { Draft } from '../rows/draft.ts';
 import { ChangeBuffer, toInterval } from './change-buffer.ts';
-import {
-  deleteHold,
-  FEED_KIND,
-  type FeedCheckpoint,
-  isSameSelection,
-  putHold,
-  toDefinition,
-  type StoredFeed,
-  compileWhere,
-} from './feed.ts';
+import { deleteHold, FEED_KIND, type FeedCheckpoint, isSameSelection, putHold, toDefinition, type StoredFeed, compileWhere } from './feed.ts';
 import type { FeedDefinition, FeedFailure, FeedInfo, FeedPage, FeedRequest } from './feed-types.ts';
 
 /** The requests for change feeds. */
@@ -38,24 +30,23 @@ export class Feeds {
 
   async put(request: FeedRequest, call: Call): Promise<FeedInfo> {
     const { keyspace, name } = request;
-    const wanted = toDefinition(request);
+    const definition = toDefinition(request);
     const [existing, uptime] = await Promise.all([this.#producers.get(request, call), readUptime(call)]);
-    const known = existing.record?.definition;
-    const program = wanted.where === known?.where ? known?.program : await this.#compile(request, call);
-    const definition = { ...wanted, program };
+
     const id = { companion: await this.#directory.companion(keyspace, call), kind: FEED_KIND.name, name };
     const start =
       existing.record === undefined ? await this.#findStart(keyspace, definition, call) : undefined;
     let nowMs = 0;
     const { record } = await this.#producers.put(
       request,
-      (reading, draft) => {
+      async (reading, draft) => {
         nowMs = reading.nowMs;
         const old = reading.record;
         if (old === undefined) {
           if (start === undefined) throw conflict(`the feed ${name} was deleted during the request`);
           putHold(draft, id, start, definition.maxLagMs);
-          return { definition, checkpoint: start };
+          const program = await this.#compile(request, start.keyspaceId, draft, call);
+          return { definition: { ...definition, program }, checkpoint: start };
         }
         if (!isSameSelection(old.definition, definition))
           throw conflict(
@@ -64,10 +55,11 @@ export class Feeds {
         // A deployment that repeats its request must not hide the gap.
         if (old.failure !== undefined)
           throw conflict(`the feed ${name} has failed (${old.failure}): delete it first`);
-        if (JSON.stringify(old.definition) === JSON.stringify(definition)) return undefined;
+        const changed = { ...definition, program: old.definition.program };
+        if (JSON.stringify(old.definition) === JSON.stringify(changed)) return undefined;
         // A blocked feed commits nothing, so it would not apply a new limit of lag to its hold.
         putHold(draft, id, old.checkpoint, definition.maxLagMs);
-        return { definition: { ...definition, program: old.definition.program } };
+        return { definition: changed };
       },
       call,
     );
@@ -111,15 +103,28 @@ export class Feeds {
     )?.name;
   }
 
-  async #compile({ keyspace: named, where }: FeedRequest, call: Call): Promise<string | undefined> {
+  /** Compiles the condition of a new feed, whose transaction then requires that the schema is unchanged: see {@link schemaUsersKey}. */
+  async #compile(
+    { keyspace: named, where }: FeedRequest,
+    keyspaceId: number,
+    draft: Draft,
+    call: Call,
+  ): Promise<string | undefined> {
     if (where === undefined) return undefined;
     const keyspace = await this.#directory.name(named, call);
     const request = { keyspace, key: EMPTY_BYTES, consistency: Consistency.strong, isLatest: true };
-    return compileWhere(
-      where,
-      keyspace,
-      await this.#schemas.get({ ...request, deadlineMs: call.remaining.deadlineMs }),
-    );
+    const schema = await this.#schemas.get({ ...request, deadlineMs: call.remaining.deadlineMs });
+    if (schema.revision === undefined || schema.keyspaceId !== keyspaceId)
+      throw new HoldfastError('HF_UNAVAILABLE', {
+        detail: 'the schema of the keyspace cannot be read',
+        outcome: 'not_applied',
+      });
+    const [record, users] = [schemaRecordKey, schemaUsersKey].map((toKey) => ({
+      keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId,
+      key: keyText(toKey(keyspaceId)),
+    }));
+    draft.check(record, schema.revision).put(users, null);
+    return compileWhere(where, keyspace, schema);
   }
 
   async #findStart(

@@ -68,7 +68,10 @@ export class Producers<Definition, Checkpoint> {
     decide: (
       reading: ProducerReading<Definition, Checkpoint>,
       draft: Draft,
-    ) => ProducerChange<Definition, Checkpoint> | undefined,
+    ) =>
+      | ProducerChange<Definition, Checkpoint>
+      | undefined
+      | Promise<ProducerChange<Definition, Checkpoint> | undefined>,
     call: Call,
   ): Promise<{ readonly record: ProducerRecord<Definition, Checkpoint>; readonly isCreated: boolean }> {
     const id = await this.#find(named, call);
@@ -78,7 +81,7 @@ export class Producers<Definition, Checkpoint> {
       const reading = await readProducer<Definition, Checkpoint>(id, call);
       const old = reading.record;
       const draft = new Draft().check(rows.definition, old?.revision ?? false);
-      const { definition, checkpoint } = decide(reading, draft) ?? {};
+      const { definition, checkpoint } = (await decide(reading, draft)) ?? {};
       if (definition === undefined && old !== undefined) return { record: old, isCreated: false };
       assert(definition !== undefined && (old ?? checkpoint) !== undefined, 'a new producer is complete');
       await this.#directory.openProducers(call);

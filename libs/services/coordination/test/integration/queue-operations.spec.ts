@@ -78,7 +78,7 @@ describe('the state of a queue', () => {
         const observed = new Coordinator(
           { clock, deadlineMs: 5000, submit } as never,
           db.keyspaceAdmin,
-          { get: () => NO_SCHEMA },
+          { get: () => NO_SCHEMA, forget: () => false },
           random,
         );
         const stats = await observed.queueStats({ keyspace: 'default', name: 'jobs' });

@@ -1,6 +1,14 @@
 import { EMPTY_BYTES } from '@holdfast/io';
 import { Pacer } from '@holdfast/expression';
-import { Consistency, encodeDataSize, encodeRepairResult, encodeReplicaReport, type MaintenanceRequest, readMaintenanceRequest, wallMsOfRevision } from '@holdfast/wire';
+import {
+  Consistency,
+  encodeDataSize,
+  encodeRepairResult,
+  encodeReplicaReport,
+  type MaintenanceRequest,
+  readMaintenanceRequest,
+  wallMsOfRevision,
+} from '@holdfast/wire';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { DataCall } from '../../base/peers/data-call.ts';
 import type { AntiEntropy } from './anti-entropy.ts';

@@ -2,7 +2,17 @@ import { VALUE_SPACE } from '@holdfast/index';
 import { type Clock, compareBytes, keyText } from '@holdfast/io';
 import type { Reads, Tree } from '@holdfast/lsm';
 import type { Pacer } from '@holdfast/expression';
-import { type DataRequestReader, encodeClaimPage, encodeCompactionStatus, encodeDataSize, encodeIndexStates, encodeIndexVerification, encodeRowDigest, HoldfastError, readMaintenanceRequest } from '@holdfast/wire';
+import {
+  type DataRequestReader,
+  encodeClaimPage,
+  encodeCompactionStatus,
+  encodeDataSize,
+  encodeIndexStates,
+  encodeIndexVerification,
+  encodeRowDigest,
+  HoldfastError,
+  readMaintenanceRequest,
+} from '@holdfast/wire';
 import { encodeEntryKey, localKeys } from '../../base/tree-keys.ts';
 import { findLocalEntrySpace } from '../../range/local-entry-space.ts';
 import type { Ranges } from '../../range/ranges.ts';

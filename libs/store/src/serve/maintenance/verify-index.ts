@@ -1,4 +1,11 @@
-import { compareBytes, equalBytes, EMPTY_BYTES, intersection, type KeyInterval, type RangeId } from '@holdfast/io';
+import {
+  compareBytes,
+  equalBytes,
+  EMPTY_BYTES,
+  intersection,
+  type KeyInterval,
+  type RangeId,
+} from '@holdfast/io';
 import type { IndexEntry } from '@holdfast/index';
 import type { Reads } from '@holdfast/lsm';
 import { TURN_STEPS } from '@holdfast/expression';
@@ -7,7 +14,13 @@ import { EntryRowKeys } from '../../range/state/indexes/entry-row-key.ts';
 import { ENTRY_STEPS, rowSteps } from '../../range/state/indexes/paced-work.ts';
 import type { RangeIndex } from '../../range/state/indexes/range-index.ts';
 import { RowEntries } from '../../range/state/indexes/row-entries.ts';
-import { dataKey, ENTRY_PREFIX_BYTES, encodeEntryKey, entryKeys, decodeUserKey } from '../../base/tree-keys.ts';
+import {
+  dataKey,
+  ENTRY_PREFIX_BYTES,
+  encodeEntryKey,
+  entryKeys,
+  decodeUserKey,
+} from '../../base/tree-keys.ts';
 
 /** Maximum number of differences in a result. */
 const NAMED_MAX = 20;

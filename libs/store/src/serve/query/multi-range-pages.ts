@@ -1,6 +1,15 @@
 import type { Kernels, KeyInterval, RangeId } from '@holdfast/io';
 import type { Reads } from '@holdfast/lsm';
-import { type AccessPath, type JointAnswer, NO_RESULTS, type PageAnswer, type QueryRequest, type SelectPlan, SelectRunner, type PlanningContext } from '@holdfast/query';
+import {
+  type AccessPath,
+  type JointAnswer,
+  NO_RESULTS,
+  type PageAnswer,
+  type QueryRequest,
+  type SelectPlan,
+  SelectRunner,
+  type PlanningContext,
+} from '@holdfast/query';
 import { CostError, type Pacing } from '@holdfast/expression';
 import { toTreeInterval } from '../../range/state/indexes/row-bounds.ts';
 import { rangeCovers } from '../../range/state/descriptor.ts';

@@ -1,7 +1,13 @@
 import { compareBytes, type KeyInterval, overlaps } from '@holdfast/io';
 import { CostError, encodeRowFilter } from '@holdfast/expression';
 import { deriveRowKeys, type ReadCheck, type SentStatement } from '@holdfast/query';
-import { encodeSeenMatches, KEY_BYTES_MAX, keyBehind, type ReadSpan, TRANSACTION_READS_MAX } from '@holdfast/wire';
+import {
+  encodeSeenMatches,
+  KEY_BYTES_MAX,
+  keyBehind,
+  type ReadSpan,
+  TRANSACTION_READS_MAX,
+} from '@holdfast/wire';
 import { toTreeInterval } from '../../range/state/indexes/row-bounds.ts';
 import { type CountedRows, countMatches } from '../../range/state/writes/count-matches.ts';
 

@@ -1,12 +1,35 @@
-import { assert, compareBytes, EMPTY_BYTES, equalBytes, intersection, isWithin, type KeyInterval, keyText, type RangeId } from '@holdfast/io';
+import {
+  assert,
+  compareBytes,
+  EMPTY_BYTES,
+  equalBytes,
+  intersection,
+  isWithin,
+  type KeyInterval,
+  keyText,
+  type RangeId,
+} from '@holdfast/io';
 import { ALL_KEYS } from '@holdfast/index';
 import type { Cursor, Lookup, Reads } from '@holdfast/lsm';
 import type { EntryCursor, RowCursor, Source } from '@holdfast/query';
 import { type Pacing, type Row, TURN_STEPS } from '@holdfast/expression';
 import { EntryRowKeys } from '../../range/state/indexes/entry-row-key.ts';
 import type { RangeIndex } from '../../range/state/indexes/range-index.ts';
-import { findValueStart, hasJsonType, isMarkedPlainJson, readExpiry, readLease, readStoredValue } from '../../base/stored-value.ts';
-import { compareDataKey, dataKey, encodeEntryKey, ENTRY_PREFIX_BYTES, decodeUserKey } from '../../base/tree-keys.ts';
+import {
+  findValueStart,
+  hasJsonType,
+  isMarkedPlainJson,
+  readExpiry,
+  readLease,
+  readStoredValue,
+} from '../../base/stored-value.ts';
+import {
+  compareDataKey,
+  dataKey,
+  encodeEntryKey,
+  ENTRY_PREFIX_BYTES,
+  decodeUserKey,
+} from '../../base/tree-keys.ts';
 
 /** The revision and time of a read, and the handling of expired rows. */
 export interface SourceView {

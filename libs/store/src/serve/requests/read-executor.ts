@@ -2,7 +2,19 @@ import { asError, EMPTY_BYTES, type RangeId, Slots } from '@holdfast/io';
 import { READS_MIN, type Tree, type ValueView } from '@holdfast/lsm';
 import { isMultiRangeRequest } from '@holdfast/query';
 import { Pacer } from '@holdfast/expression';
-import { AnswerFlag, Consistency, isEvaluated, isExport, OpKind, readExportedVersions, SCAN_BYTES_MAX, SCAN_READS_MAX, SCAN_ROWS_MAX, ScanRowsBuilder, wallMsOfRevision } from '@holdfast/wire';
+import {
+  AnswerFlag,
+  Consistency,
+  isEvaluated,
+  isExport,
+  OpKind,
+  readExportedVersions,
+  SCAN_BYTES_MAX,
+  SCAN_READS_MAX,
+  SCAN_ROWS_MAX,
+  ScanRowsBuilder,
+  wallMsOfRevision,
+} from '@holdfast/wire';
 import { Exports } from '../export/exports.ts';
 import { SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
 import type { Catalog } from '../../control/membership/catalog.ts';

@@ -81,7 +81,7 @@ function begin(fill: (batch: DataRequestBuilder) => void, keyspaces = NO_LIMITS)
     descriptor,
     locks,
     admission,
-    proposals: { version: builder.version },
+    proposals: { version: COMMAND_VERSION_MAX },
     mutation: () => builder,
   } as unknown as Replica;
   const time = new NodeTime(new SetClock());

@@ -66,7 +66,7 @@ const consistency = oneOf(...Object.values(Consistency));
 const kind = integer(0, 0xff);
 
 const checks = arrayOf(
-  object<RequestedCheck>(
+  object<Omit<RequestedCheck, 'keyspaceId'>>(
     { isRequired: boolean, sealed: string, keyspace, key: byteArray, condition, revision, value: byteArray },
     'key',
     'condition',

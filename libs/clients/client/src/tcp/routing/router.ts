@@ -194,6 +194,12 @@ export class Router {
       (op.maybeApplied ? op.resolved : undefined) ?? resolveTransaction(map, request, keyspace);
     if (transaction === undefined) return 'keyspace';
     const { checks, success, failure } = transaction;
+    if (
+      request.checks.some(
+        ({ keyspaceId }, i) => keyspaceId !== undefined && keyspaceId !== checks[i].keyspace,
+      )
+    )
+      return 'keyspace';
     let last = -1;
     for (const step of [...checks, ...success, ...failure]) {
       if (this.#leaderless.has(step.keyspace)) return 'HF_UNSUPPORTED';

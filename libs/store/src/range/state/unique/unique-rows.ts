@@ -1,5 +1,14 @@
 import { equalBytes, keyText, pureKernels } from '@holdfast/io';
-import { computingSteps, GlobalEntries, type IndexedDocument, IndexedPaths, type IndexFields, UNIQUE_COMPOUND_BYTES_MAX, UNIQUE_VALUES_MAX, UniqueValues } from '@holdfast/index';
+import {
+  computingSteps,
+  GlobalEntries,
+  type IndexedDocument,
+  IndexedPaths,
+  type IndexFields,
+  UNIQUE_COMPOUND_BYTES_MAX,
+  UNIQUE_VALUES_MAX,
+  UniqueValues,
+} from '@holdfast/index';
 import type { Pacing } from '@holdfast/expression';
 import { StepKind, type TransactionStep } from '@holdfast/wire';
 import type { LiveVersion } from '../writes/command-overlay.ts';

@@ -1,7 +1,20 @@
 import { BytesMap, EMPTY_BYTES, encodeInt64, equalBytes } from '@holdfast/io';
 import { createDocumentBudget, type WorkBudget } from '@holdfast/expression';
-import { encodeTransactionAnswer, isStatementStep, STEP_RESULT_HEAD_BYTES, type StepResult, TRANSACTION_ANSWER_HEAD_BYTES, TRANSACTION_BYTES_MAX } from '@holdfast/wire';
-import { firstFailedCheck, mergeResults, type OtherSteps, type StepProblem, type Votes } from '../transactions/votes.ts';
+import {
+  encodeTransactionAnswer,
+  isStatementStep,
+  STEP_RESULT_HEAD_BYTES,
+  type StepResult,
+  TRANSACTION_ANSWER_HEAD_BYTES,
+  TRANSACTION_BYTES_MAX,
+} from '@holdfast/wire';
+import {
+  firstFailedCheck,
+  mergeResults,
+  type OtherSteps,
+  type StepProblem,
+  type Votes,
+} from '../transactions/votes.ts';
 import { combined, isArithmetic } from './arithmetic.ts';
 import { ABSENT, type LiveVersion } from './command-overlay.ts';
 import { ConditionKind, MutationKind } from '../../../log/commands/command.ts';

@@ -1,7 +1,10 @@
 import { ATOMIC_ROWS_MAX, CostError, MUST_MATCH, toGuard } from '@holdfast/expression';
 import {
+  base64Url,
   type Cancel,
+  compareBytes,
   EMPTY_BYTES,
+  fromBase64,
   fullJitterMs,
   type KeyInterval,
   type KeyspaceId,
@@ -13,6 +16,7 @@ import {
 } from '@holdfast/io';
 import { asIs, execute, type OpResult } from '@holdfast/transport';
 import {
+  Condition,
   type ErrorCode,
   HoldfastError,
   type OperationRecord,
@@ -131,7 +135,7 @@ export class AtomicChange {
 
   /** Set once it is the turn of this statement among those that compete for the same first rows. */
   #endTurn: Cancel | undefined;
-#prepared: readonly [Selection, Promise<Prepared | Excess>] | undefined;
+  #prepared: readonly [Selection, Promise<Prepared | Excess>] | undefined;
 
   constructor(statement: ChangingStatement, attempts: AttemptRecords | undefined) {
     this.#statement = statement;
@@ -139,17 +143,23 @@ export class AtomicChange {
   }
 
   async intentFor(selection: Selection): Promise<Intent> {
-const { revision, pinned, isWhole, rows } = selection;
-// The attempt reports the error, unless an earlier request has recorded another intent.
-const prepared = this.#attempts?.propose && (await this.#prepare(selection).catch(() => undefined));
-const last = prepared !== undefined && 'writes' in prepared ? prepared.writes.map(({ key }) => key).sort(compareBytes).at(-1) : undefined;
+    const { revision, pinned, isWhole, rows } = selection;
+    // The attempt reports the error, unless an earlier request has recorded another intent.
+    const prepared = this.#attempts?.propose && (await this.#prepare(selection).catch(() => undefined));
+    const last =
+      prepared !== undefined && 'writes' in prepared
+        ? prepared.writes
+            .map(({ key }) => key)
+            .sort(compareBytes)
+            .at(-1)
+        : undefined;
     const fits = isWhole && rows.length <= ATOMIC_ROWS_MAX;
     return {
       isAtomic: this.#statement.mustBeAtomic || fits,
       revision,
       pinned,
       isNarrowed: this.#keys !== undefined,
-lastKey: last && base64Url(last),
+      lastKey: last && base64Url(last),
     };
   }
 
@@ -300,14 +310,14 @@ lastKey: last && base64Url(last),
     { returning }: PlannedStatement,
   ): Promise<AttemptResult> {
     let outcome = await this.#attempts?.find(attempt);
-if (outcome === undefined || countChanged(outcome) === undefined) {
-const selection = await this.#selectAt(intent);
-if (selection !== undefined) return this.#attempt(selection, attempt);
-outcome ??= await this.#abort(intent, attempt);
-}
-const changed = outcome && countChanged(outcome);
-if (outcome === undefined || changed === undefined) return 'conflict';
-const { kind, payload, revision } = outcome;
+    if (outcome === undefined || countChanged(outcome) === undefined) {
+      const selection = await this.#selectAt(intent);
+      if (selection !== undefined) return this.#attempt(selection, attempt);
+      outcome ??= await this.#abort(intent, attempt);
+    }
+    const changed = outcome && countChanged(outcome);
+    if (outcome === undefined || changed === undefined) return 'conflict';
+    const { kind, payload, revision } = outcome;
     if (returning === undefined) return changedAll(changed, revision, []);
     const results = kind === OpKind.transaction ? readTransactionAnswer(payload).results : undefined;
     const wasEvaluated = results?.some(isEvaluatedResult) === true;
@@ -323,22 +333,26 @@ const { kind, payload, revision } = outcome;
   }
 
   /**
- * An attempt that cannot be rebuilt may still be under way. A transaction that fails takes its idempotency key, in its range.
- *
- * @returns its outcome, if it has got there first
- */
-async #abort({ lastKey }: SelectedRows, attempt: number): Promise<OperationRecord | undefined> {
-if (lastKey === undefined) return undefined;
-const key = fromBase64(lastKey);
-const checks = [Condition.exists, Condition.absent].map((condition) => ({ key, condition }));
-const result = await this.#send({ kind: OpKind.transaction, key, transaction: { checks, success: [], failure: [] } }, attempt);
-if (!(result instanceof HoldfastError)) return undefined;
-const outcome = result.code === 'HF_IDEMPOTENCY_MISMATCH' ? await this.#attempts?.find(attempt) : undefined;
-if (outcome === undefined) throw result;
-return outcome;
-}
+   * An attempt that cannot be rebuilt may still be under way. A transaction that fails takes its idempotency key, in its range.
+   *
+   * @returns its outcome, if it has got there first
+   */
+  async #abort({ lastKey }: SelectedRows, attempt: number): Promise<OperationRecord | undefined> {
+    if (lastKey === undefined) return undefined;
+    const key = fromBase64(lastKey);
+    const checks = [Condition.exists, Condition.absent].map((condition) => ({ key, condition }));
+    const result = await this.#send(
+      { kind: OpKind.transaction, key, transaction: { checks, success: [], failure: [] } },
+      attempt,
+    );
+    if (!(result instanceof HoldfastError)) return undefined;
+    const outcome =
+      result.code === 'HF_IDEMPOTENCY_MISMATCH' ? await this.#attempts?.find(attempt) : undefined;
+    if (outcome === undefined) throw result;
+    return outcome;
+  }
 
-/** The rows of the transaction of an earlier request. */
+  /** The rows of the transaction of an earlier request. */
   async #prepareAgain(
     intent: SelectedRows,
     { revision, keys }: OperationRecord,
@@ -372,11 +386,11 @@ return outcome;
   }
 
   #prepare(selection: Selection): Promise<Prepared | Excess> {
-if (this.#prepared?.[0] !== selection) this.#prepared = [selection, this.#build(selection)];
-return this.#prepared[1];
-}
+    if (this.#prepared?.[0] !== selection) this.#prepared = [selection, this.#build(selection)];
+    return this.#prepared[1];
+  }
 
-async #build(selection: Selection): Promise<Prepared | Excess> {
+  async #build(selection: Selection): Promise<Prepared | Excess> {
     if (selection.rows.length > ATOMIC_ROWS_MAX)
       return { excess: `it has more than ${ATOMIC_ROWS_MAX} rows` };
     if (!selection.isWhole)

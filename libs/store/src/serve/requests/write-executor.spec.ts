@@ -23,6 +23,7 @@ import { NodeTime } from '../../base/time/node-time.ts';
 import { DataCall } from '../../base/peers/data-call.ts';
 import { WriteExecutor } from './write-executor.ts';
 import { CallWriteWaiter } from './write-waiter.ts';
+import { COMMAND_VERSION_MAX } from '../../base/format-version.ts';
 
 const [range, keyspace] = [2 as RangeId, 1 as KeyspaceId];
 const [key, value, contentType] = [utf8('k'), utf8('1'), utf8('')];

@@ -142,25 +142,24 @@ export class AtomicChange {
     this.#attempts = attempts;
   }
 
-  async intentFor(selection: Selection): Promise<Intent> {
-    const { revision, pinned, isWhole, rows } = selection;
-    // The attempt reports the error, unless an earlier request has recorded another intent.
-    const prepared = this.#attempts?.propose && (await this.#prepare(selection).catch(() => undefined));
-    const last =
-      prepared !== undefined && 'writes' in prepared
-        ? prepared.writes
-            .map(({ key }) => key)
-            .sort(compareBytes)
-            .at(-1)
-        : undefined;
+  #intentFor({ revision, pinned, isWhole, rows }: Selection): Intent {
     const fits = isWhole && rows.length <= ATOMIC_ROWS_MAX;
     return {
       isAtomic: this.#statement.mustBeAtomic || fits,
       revision,
       pinned,
       isNarrowed: this.#keys !== undefined,
-      lastKey: last && base64Url(last),
     };
+  }
+
+  /** The intent of an attempt with these rows, as it is recorded. */
+  async toRecorded(selection: Selection, intent: Intent = this.#intentFor(selection)): Promise<Intent> {
+    if (!intent.isAtomic) return intent;
+    // The attempt reports the error, unless an earlier request has recorded another intent.
+    const prepared = await this.#prepare(selection).catch(() => undefined);
+    const keys = prepared !== undefined && 'writes' in prepared ? prepared.writes.map(({ key }) => key) : [];
+    const last = keys.sort(compareBytes).at(-1);
+    return { ...intent, lastKey: last && base64Url(last) };
   }
 
   /**
@@ -174,7 +173,7 @@ export class AtomicChange {
 
   async #run(first: Selection, recorded: Intent | undefined): Promise<ChangeResult | Excess> {
     const { clock, select, mustBeAtomic } = this.#statement;
-    let [selection, intent, earlier] = [first, await this.intentFor(first), recorded];
+    let [selection, intent, earlier] = [first, this.#intentFor(first), recorded];
     let excess: Excess = { excess: 'it has too many rows' };
     for (let attempt = 0, beganMs = clock.monotonicMs(); ; attempt++) {
       const agreed = earlier ?? intent;
@@ -190,9 +189,9 @@ export class AtomicChange {
         if (earlier === undefined) await this.#backOff(attempt, clock.monotonicMs() - beganMs, selection);
         beganMs = clock.monotonicMs();
         selection = await select(this.#keys);
-        intent = await this.intentFor(selection);
+        intent = this.#intentFor(selection);
       }
-      earlier = await this.#attempts?.propose?.(attempt + 1, intent);
+      earlier = await this.#attempts?.propose?.(attempt + 1, await this.toRecorded(selection, intent));
     }
   }
 

@@ -16,14 +16,39 @@ import { CompoundRun } from './compound-run.ts';
 import { type GlobalIndexes, GlobalLookup } from './global-lookup.ts';
 import type { Pause } from './group-checkpoint.ts';
 import { InsertSourceRun } from './insert-source.ts';
-import { createPause, KeyspaceReader, readResultPage, remainingMs, type RequestScope } from './keyspace-reader.ts';
-import { bindCurrent, bindPinned, isSchemaError, type ParsedRequest, parseRequest, type PreparedStatement } from './prepared-statement.ts';
+import {
+  createPause,
+  KeyspaceReader,
+  readResultPage,
+  remainingMs,
+  type RequestScope,
+} from './keyspace-reader.ts';
+import {
+  bindCurrent,
+  bindPinned,
+  isSchemaError,
+  type ParsedRequest,
+  parseRequest,
+  type PreparedStatement,
+} from './prepared-statement.ts';
 import { isLateError, type SelectPage } from './result-page.ts';
 import type { SelectRun } from './select-page.ts';
 import { SortedRuns } from './sorted-runs.ts';
-import { decodePinned, decodeStatementCursor, encodeStatementCursor, type ResultPosition, type StatementCursor } from './statement-cursor.ts';
+import {
+  decodePinned,
+  decodeStatementCursor,
+  encodeStatementCursor,
+  type ResultPosition,
+  type StatementCursor,
+} from './statement-cursor.ts';
 import { type SelectedRows, StatementRecord } from './statement-record.ts';
-import { choosePageRows, type GrantedRows, type StatementPage, type StatementRequest, type StatementRunner } from './statement.ts';
+import {
+  choosePageRows,
+  type GrantedRows,
+  type StatementPage,
+  type StatementRequest,
+  type StatementRunner,
+} from './statement.ts';
 import { TransactionView } from './transaction-view.ts';
 
 /** Executes statements on the nodes: each range processes its own rows, and the results are merged here. */
@@ -335,7 +360,8 @@ class StatementRun {
     const statement = this.#toChangingStatement();
     const { record, keyspaceId } = statement;
     const atomic = new AtomicChange(statement, record?.ofStatement(keyspaceId));
-    const { intent, result: earlier } = (await record?.begin(keyspaceId, await atomic.intentFor(first))) ?? {};
+    const { intent, result: earlier } =
+      (await record?.begin(keyspaceId, await atomic.toRecorded(first))) ?? {};
     const reads = (): number => selected.reads + this.#laterReads;
     if (earlier?.rows !== undefined) return { ...earlier, rows: earlier.rows, reads: reads() };
     let outcome = await atomic.run(first, intent).catch((error: unknown) => {

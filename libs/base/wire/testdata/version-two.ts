@@ -4,11 +4,8 @@ import { DataRequest } from '../src/generated/data-request.ts';
 import { Hello } from '../src/generated/hello.ts';
 import { DATA_REQUEST, DATA_REQUEST_SLOT, HELLO, REQUEST_OP } from '../src/generated/layout.ts';
 
-/**
- * A protocol version for tests, according to "Evolution" in docs/formats/frame.md: tables have an additional last
- * field, whose absence keeps the previous meaning. Both messages have one that version 1 does not know.
- */
-export const VERSION_TWO = 2;
+// A protocol version for tests, according to "Evolution" in docs/formats/frame.md: tables have an additional last
+// field, whose absence keeps the previous meaning. Both messages have one that the current version does not know.
 
 /** Slots behind the last ones of version 1. */
 const HELLO_ZONE = HELLO.fields.length;

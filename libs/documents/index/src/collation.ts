@@ -1,4 +1,4 @@
-import { keyText, utf8 } from '@holdfast/io';
+import { concatBytes, keyText, utf8 } from '@holdfast/io';
 import { Char, isDigit } from '@holdfast/json';
 import { parseInstant, TIME_CHARS_MAX } from './instant.ts';
 
@@ -13,7 +13,7 @@ export const COLLATIONS = ['binary', 'time'] as const;
 const DATE_CHARS = 10;
 const CYCLE_DAYS = 146_097;
 const DAY_MS = 86_400_000;
-/** The days since 1970 of the first and the last date that a text can have. */
+/** The days since 1970 of the first and the last date with four digits for the year. */
 const [FIRST_DAY, LAST_DAY] = [-719_528, 2_932_896];
 const TEMPLATE = utf8('0000-00-00T00:00:00.000Z');
 /** Added to each digit of the nanoseconds. No text has such a byte after a `Z`, so no other string has the same bytes. */
@@ -21,24 +21,13 @@ const CONTINUATION_BYTE = 0x80;
 const LONG_TEMPLATE = Uint8Array.of(...TEMPLATE, ...Array<number>(6).fill(CONTINUATION_BYTE));
 const UTC_OFFSET = utf8('+00:00');
 
-/** A cheap test of `text[from .. end)` that every date and time passes. */
-function mayBeTime(text: Uint8Array, from: number, end: number): boolean {
-  const length = end - from;
-  return (
-    length >= DATE_CHARS &&
-    length <= TIME_CHARS_MAX &&
-    text[from + 4] === Char.minus &&
-    text[from + 7] === Char.minus
-  );
-}
-
 /**
  * The bytes by which the collation `time` orders the string `text[from .. end)`. Indexes store them, so they must never change.
  *
  * @returns undefined if the string is no time
  */
 export function toTimeKey(text: Uint8Array, from: number, end: number): Uint8Array | undefined {
-  if (!mayBeTime(text, from, end)) return undefined;
+  if (end - from < DATE_CHARS || end - from > TIME_CHARS_MAX) return undefined;
   return copyUtcTime(text, from, end) ?? computeKey(keyText(text.subarray(from, end)));
 }
 
@@ -50,13 +39,19 @@ export function computeKey(text: string): Uint8Array | undefined {
   const day = Math.floor(ms / DAY_MS);
   const rest = ms - day * DAY_MS;
   const key = (ns === 0 ? TEMPLATE : LONG_TEMPLATE).slice();
-  writeDay(key, 0, day);
+  const isExtended = day < FIRST_DAY || day > LAST_DAY;
+  if (!isExtended) writeDay(key, 0, day);
   writeDigits(key, 13, Math.floor(rest / 3_600_000));
   writeDigits(key, 16, Math.floor(rest / 60_000) % 60);
   writeDigits(key, 19, Math.floor(rest / 1000) % 60);
   writeDigits(key, 23, rest % 1000);
   writeDigits(key, key.length, ns);
-  return key;
+  return isExtended ? concatBytes([toExtendedDay(day), key.subarray(DATE_CHARS)]) : key;
+}
+
+/** A day before the year 0 or after 9999: a character that sorts before or after all digits, and a count of fixed length. */
+function toExtendedDay(day: number): Uint8Array {
+  return utf8(`${day < 0 ? '/' : ':'}${day + 500_000_000}`);
 }
 
 /**
@@ -99,13 +94,12 @@ function writeDigits(bytes: Uint8Array, end: number, number: number): void {
 }
 
 /**
- * Writes the date of a day since 1970. An offset can move a time to a day outside the years 0 to 9999, and those two are
- * `0000-01-00` and `9999-12-32`. The arithmetic is `civil_from_days` of Hinnant, "chrono-Compatible Low-Level Date Algorithms".
+ * Writes the date of a day since 1970, in the years 0 to 9999.
+ * The arithmetic is `civil_from_days` of Hinnant, "chrono-Compatible Low-Level Date Algorithms".
  */
 function writeDay(bytes: Uint8Array, at: number, day: number): void {
-  const inside = Math.max(FIRST_DAY, Math.min(LAST_DAY, day));
   // Years begin in March here, so that a leap day is their last one. The count begins one cycle of 400 years before the year 0.
-  const days = inside + 719_468 + CYCLE_DAYS;
+  const days = day + 719_468 + CYCLE_DAYS;
   const ofCycle = days % CYCLE_DAYS;
   const year = Math.floor(
     (ofCycle - Math.floor(ofCycle / 1460) + Math.floor(ofCycle / 36_524) - Math.floor(ofCycle / 146_096)) /
@@ -116,5 +110,5 @@ function writeDay(bytes: Uint8Array, at: number, day: number): void {
   for (let i = 0; i < DATE_CHARS; i++) bytes[at + i] = TEMPLATE[i];
   writeDigits(bytes, at + 4, 400 * (Math.floor(days / CYCLE_DAYS) - 1) + year + Number(month >= 10));
   writeDigits(bytes, at + 7, ((month + 2) % 12) + 1);
-  writeDigits(bytes, at + 10, ofYear - Math.floor((153 * month + 2) / 5) + 1 + day - inside);
+  writeDigits(bytes, at + 10, ofYear - Math.floor((153 * month + 2) / 5) + 1);
 }

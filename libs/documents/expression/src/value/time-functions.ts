@@ -1,5 +1,5 @@
 import { type Instant, parseInstant } from '@holdfast/index';
-import { add, negate, numericText, parseNumeric, toInteger } from './decimal.ts';
+import { add, negate, numericText, parseNumeric, toInteger, toResult } from './decimal.ts';
 import type { FunctionTable } from './scalar-function.ts';
 import { TIME_STEPS } from './steps.ts';
 import { isNumeric, type Value } from './value.ts';
@@ -7,9 +7,10 @@ import type { WorkBudget } from './work-budget.ts';
 
 /** The largest time of a JavaScript Date. */
 const TIME_MS_MAX = 8.64e15;
-/** Calendar functions take the times of the years 0 to 9999 with any offset. A result outside of these years is NULL. */
-const [CALENDAR_START_MS, CALENDAR_END_MS] = [Date.parse('-000001-12-31'), Date.parse('+010000-01-02')];
+
 const DAY_MS = 86_400_000;
+/** Calendar functions look up to a year around a time, so they end before the range of a Date does. */
+const CALENDAR_END_MS = TIME_MS_MAX - 1000 * DAY_MS;
 const NS_PER_MS = 1_000_000;
 
 /** Steps to look up the offset of a zone, and to prepare a zone for that. */
@@ -69,7 +70,7 @@ function findOffset(zone: Value, ms: number, budget: WorkBudget): number {
 function readTime(time: Value, budget: WorkBudget): number | undefined {
   budget.charge(2 * TIME_STEPS);
   const ms = typeof time === 'number' ? time : parseTime(time);
-  return ms !== null && ms >= CALENDAR_START_MS && ms < CALENDAR_END_MS ? ms : undefined;
+  return ms !== null && Math.abs(ms) < CALENDAR_END_MS ? ms : undefined;
 }
 
 const floorTo = (ms: number, unitMs: number): number => Math.floor(ms / unitMs) * unitMs;
@@ -130,11 +131,12 @@ function truncate([name, time, zone]: readonly Value[], budget: WorkBudget): Val
   return formatInstant(local - (hasChanged ? actual : before));
 }
 
-/** The format of {@link formatTime}, with three or six more decimals if the instant has them. Null outside the years 0 to 9999. */
+/** The format of {@link formatTime}, with three or six more decimals if the instant has them.  */
 function formatInstant(ms: number, ns = 0): string | null {
   const text = formatTime(ms);
-  if (text === null || !/^\d/.test(text)) return null;
-  return ns === 0 ? text : `${text.slice(0, -1)}${String(ns).padStart(6, '0').replace(/000$/, '')}Z`;
+  return text === null || ns === 0
+    ? text
+    : `${text.slice(0, -1)}${String(ns).padStart(6, '0').replace(/000$/, '')}Z`;
 }
 
 /** A duration is a number of milliseconds. It is rounded to nanoseconds. */
@@ -153,9 +155,10 @@ function subtractTimes(times: readonly Value[], budget: WorkBudget): Value {
   budget.charge(3 * TIME_STEPS);
   const [end, start] = times.map(toInstant);
   if (end === undefined || start === undefined) return null;
-  return end.ns === start.ns
-    ? end.ms - start.ms
-    : (add(end.ms - start.ms, parseNumeric(`${end.ns - start.ns}e-6`)) ?? null);
+  return (
+    toResult(add(parseNumeric(String(end.ms - start.ms)), parseNumeric(`${end.ns - start.ns}e-6`)), false) ??
+    null
+  );
 }
 
 export const TIME_FUNCTIONS: FunctionTable = {
@@ -166,8 +169,8 @@ export const TIME_FUNCTIONS: FunctionTable = {
     call: ([text], budget) => {
       budget.charge(2 * TIME_STEPS);
       const instant = toInstant(text);
-      // An offset can move an instant to a year that has no text in UTC.
-      return instant === undefined ? null : (formatInstant(instant.ms, instant.ns) ?? text);
+
+      return instant === undefined ? null : formatInstant(instant.ms, instant.ns);
     },
   },
   TIME_ADD: { usage: 'time + interval', operands: [2, 2], isOperator: true, call: addDuration },
@@ -197,7 +200,7 @@ export const TIME_FUNCTIONS: FunctionTable = {
       const ms = readTime(time, budget);
       return ms === undefined
         ? null
-        : (formatInstant(ms + findOffset(zone, ms, budget))?.slice(0, 10) ?? null);
+        : (formatInstant(ms + findOffset(zone, ms, budget))?.split('T')[0] ?? null);
     },
   },
   DATE_TRUNC: {

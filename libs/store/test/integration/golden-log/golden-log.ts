@@ -14,7 +14,7 @@ import { AppliedRange } from '../../../testing/applied-range.ts';
 export const GOLDEN_FILE = join(import.meta.dirname, '../../../testdata/golden-log-v6.json');
 export const KEYSPACE = 2;
 
-export interface GoldenEntry {
+interface GoldenEntry {
   /** What the command was made from. It is only for readers. */
   readonly source: string;
   /** Base64. */

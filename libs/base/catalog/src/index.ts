@@ -1,9 +1,117 @@
-export { decodeIndexRecord, decodeIndexRequest, encodeIndexRecord, encodeIndexRequest, INDEX_COUNTER_KEY, INDEX_NAME_BYTES_MAX, INDEX_RECORDS, type IndexRecord, indexRecordKey, indexRecordInterval, type IndexRequest, isIndexName, KEYSPACE_INDEXES_MAX } from './index-record.ts';
-export { COMPANION_PREFIX, companionName, decodeKeyspaceEnd, decodeKeyspaceRecord, DROPPED_KEYSPACE_RECORDS, droppedKeyspaceRecordKey, encodeKeyspaceEnd, encodeKeyspaceRecord, endedKeyspaceKey, isKeyspaceName, decodeKeyspaceChanges, encodeKeyspaceChanges, KEYSPACE_CHANGES_KEY, KEYSPACE_END_KNOWN_MS, KEYSPACE_COUNTER_KEY, KEYSPACE_RECORDS, type KeyspaceRecord, keyspaceRecordKey, LEASES_KEYSPACE, PRODUCERS_KEYSPACE, restoreLeaseKey, KEYSPACES_MAX, RETENTION_MS_MAX, type StagingState, type TableRecord, SYSTEM_KEYSPACE_ID } from './keyspace-record.ts';
-export { beginChange, cancelChange, decodeMembership, encodeMembership, finishChange, isChanging, isPlaced, MEMBERSHIP_KEY, CLUSTER_IDENTITY_KEY, MEMBERSHIP_KEYSPACE, type Membership, type MembershipChange, type MemberRecord, REPLICAS_DEFAULT, wantedVoters } from './membership.ts';
-export { decodePlacementOrders, decodeRangeRecord, encodePlacementRecord, PLACEMENT_ORDERS_KEY, type PlacementOrder, RANGE_CHANGES_KEY, RANGE_RECORDS, type RangeRecord, rangeRecordKey } from './placement-records.ts';
-export { type KeyspaceValues, type LeaderlessReplica, type LeaderlessReplication, type LeaderlessSettings, placeKeyspace, releaseReplicas, replaceReplicas, servingReplicas, stayingReplicas, REPLICA_PLACES, type Replication } from './replication.ts';
-export { decodeRetentionHold, encodeRetentionHold, RETENTION_HOLD_PREFIX, RETENTION_HOLDS, type RetentionHold, type RetentionHoldRecord, retentionHoldKey } from './retention-hold.ts';
-export { CLUSTER_RESTORE_KEY, decodeRestoreRecord, encodeRestoreRecord, type RestoreRecord } from './restore-record.ts';
+export {
+  decodeIndexRecord,
+  decodeIndexRequest,
+  encodeIndexRecord,
+  encodeIndexRequest,
+  INDEX_COUNTER_KEY,
+  INDEX_NAME_BYTES_MAX,
+  INDEX_RECORDS,
+  type IndexRecord,
+  indexRecordKey,
+  indexRecordInterval,
+  type IndexRequest,
+  isIndexName,
+  KEYSPACE_INDEXES_MAX,
+} from './index-record.ts';
+export {
+  COMPANION_PREFIX,
+  companionName,
+  decodeKeyspaceEnd,
+  decodeKeyspaceRecord,
+  DROPPED_KEYSPACE_RECORDS,
+  droppedKeyspaceRecordKey,
+  encodeKeyspaceEnd,
+  encodeKeyspaceRecord,
+  endedKeyspaceKey,
+  isKeyspaceName,
+  decodeKeyspaceChanges,
+  encodeKeyspaceChanges,
+  KEYSPACE_CHANGES_KEY,
+  KEYSPACE_END_KNOWN_MS,
+  KEYSPACE_COUNTER_KEY,
+  KEYSPACE_RECORDS,
+  type KeyspaceRecord,
+  keyspaceRecordKey,
+  LEASES_KEYSPACE,
+  PRODUCERS_KEYSPACE,
+  restoreLeaseKey,
+  KEYSPACES_MAX,
+  RETENTION_MS_MAX,
+  type StagingState,
+  type TableRecord,
+  SYSTEM_KEYSPACE_ID,
+} from './keyspace-record.ts';
+export {
+  beginChange,
+  cancelChange,
+  decodeMembership,
+  encodeMembership,
+  finishChange,
+  isChanging,
+  isPlaced,
+  MEMBERSHIP_KEY,
+  CLUSTER_IDENTITY_KEY,
+  MEMBERSHIP_KEYSPACE,
+  type Membership,
+  type MembershipChange,
+  type MemberRecord,
+  REPLICAS_DEFAULT,
+  wantedVoters,
+} from './membership.ts';
+export {
+  decodePlacementOrders,
+  decodeRangeRecord,
+  encodePlacementRecord,
+  PLACEMENT_ORDERS_KEY,
+  type PlacementOrder,
+  RANGE_CHANGES_KEY,
+  RANGE_RECORDS,
+  type RangeRecord,
+  rangeRecordKey,
+} from './placement-records.ts';
+export {
+  type KeyspaceValues,
+  type LeaderlessReplica,
+  type LeaderlessReplication,
+  type LeaderlessSettings,
+  placeKeyspace,
+  releaseReplicas,
+  replaceReplicas,
+  servingReplicas,
+  stayingReplicas,
+  REPLICA_PLACES,
+  type Replication,
+} from './replication.ts';
+export {
+  decodeRetentionHold,
+  encodeRetentionHold,
+  RETENTION_HOLD_PREFIX,
+  RETENTION_HOLDS,
+  type RetentionHold,
+  type RetentionHoldRecord,
+  retentionHoldKey,
+} from './retention-hold.ts';
+export {
+  CLUSTER_RESTORE_KEY,
+  decodeRestoreRecord,
+  encodeRestoreRecord,
+  type RestoreRecord,
+} from './restore-record.ts';
 export { WEBHOOK_CHANGES_KEY, WEBHOOK_PREFIX } from './webhook-keys.ts';
-export { ANY_ITEM, decodeSchemaChange, decodeSchemaProgress, decodeSchemaRecord, encodeSchemaJson, initialProgress, SCHEMA_PROGRESS_RECORDS, SCHEMA_RECORDS, type SchemaChange, type SchemaFindings, type SchemaProgress, schemaProgressKey, type SchemaRecord, schemaRecordKey, schemaUsersKey } from './schema-record.ts';
+export {
+  ANY_ITEM,
+  decodeSchemaChange,
+  decodeSchemaProgress,
+  decodeSchemaRecord,
+  encodeSchemaJson,
+  initialProgress,
+  SCHEMA_PROGRESS_RECORDS,
+  SCHEMA_RECORDS,
+  type SchemaChange,
+  type SchemaFindings,
+  type SchemaProgress,
+  schemaProgressKey,
+  type SchemaRecord,
+  schemaRecordKey,
+  schemaUsersKey,
+} from './schema-record.ts';

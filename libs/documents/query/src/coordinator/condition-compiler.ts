@@ -1,5 +1,14 @@
 import { concatBytes, EMPTY_BYTES, type Kernels } from '@holdfast/io';
-import { capture, ForwardingTransport, type Operation, type OpResult, type OpSink, type RequestedCheck, type Ticket, type Transport } from '@holdfast/transport';
+import {
+  capture,
+  ForwardingTransport,
+  type Operation,
+  type OpResult,
+  type OpSink,
+  type RequestedCheck,
+  type Ticket,
+  type Transport,
+} from '@holdfast/transport';
 import { Condition, Consistency, FINGERPRINT_BYTES, HoldfastError, OpKind } from '@holdfast/wire';
 import { compileWithSchema, decodeFieldCondition, toConditionError } from '../bind/field-condition.ts';
 import { forgetSchemas, type KeyspaceSchema, NO_SCHEMA, type SchemaCatalog } from '../bind/schema-catalog.ts';

@@ -48,8 +48,8 @@ export interface SelectedRows {
   readonly pinned: PinnedBindings;
   /** They are selected among the rows of the previous attempt, and not among all. */
   readonly isNarrowed: boolean;
-/** The greatest key that an atomic attempt writes, in base64url. Its range records the outcome. */
-readonly lastKey?: string | undefined;
+  /** The greatest key that an atomic attempt writes, in base64url. Its range records the outcome. */
+  readonly lastKey?: string | undefined;
 }
 
 /**

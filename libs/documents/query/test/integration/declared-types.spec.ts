@@ -184,8 +184,12 @@ it.each(['index', 'feed'])('a concurrent %s gets the types of a new schema, or p
       const { name } = await admin.keyspaces.create(`race${delayMs}`);
       const results = await Promise.allSettled([
         sleep(world.backups.clock, delayMs).then(() => admin.schemas.set(name, TIMES)),
-        sleep(world.backups.clock, 16).then((): Promise<unknown> => kind === 'index' ? db.indexes.create(name, 'i', ['n'], { where }) : db.keyspace(name).feeds.put('f', { queue: 'q', where })),
-]);
+        sleep(world.backups.clock, 16).then((): Promise<unknown> =>
+          kind === 'index'
+            ? db.indexes.create(name, 'i', ['n'], { where })
+            : db.keyspace(name).feeds.put('f', { queue: 'q', where }),
+        ),
+      ]);
       outcomes.add(results.map(({ status }) => status).join());
     }
     expect([...outcomes]).toEqual(['fulfilled,rejected', 'rejected,fulfilled']);

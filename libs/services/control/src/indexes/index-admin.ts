@@ -1,17 +1,78 @@
-import { decodeIndexRecord, encodeIndexRecord, encodeIndexRequest, INDEX_COUNTER_KEY, INDEX_NAME_BYTES_MAX, INDEX_RECORDS, type IndexRecord, indexRecordKey, indexRecordInterval, type IndexRequest, isIndexName, KEYSPACE_COUNTER_KEY, KEYSPACE_INDEXES_MAX, schemaRecordKey, schemaUsersKey } from '@holdfast/catalog';
-import { copyBytes, decodeUtf8, EMPTY_BYTES, type KeyInterval, type KeyspaceId, keyText, type Revision, base64Url } from '@holdfast/io';
-import { asIs, type CallOptions, execute, type OperationWithout, type OpResult, type RequestedStep, type Transport } from '@holdfast/transport';
-import { afterChange, type ClaimPage, encodeMaintenanceRequest, HoldfastError, type IndexProgress, type MaintenanceRequest, OpKind, readClaimPage, readIndexStates, readIndexVerification } from '@holdfast/wire';
+import {
+  decodeIndexRecord,
+  encodeIndexRecord,
+  encodeIndexRequest,
+  INDEX_COUNTER_KEY,
+  INDEX_NAME_BYTES_MAX,
+  INDEX_RECORDS,
+  type IndexRecord,
+  indexRecordKey,
+  indexRecordInterval,
+  type IndexRequest,
+  isIndexName,
+  KEYSPACE_COUNTER_KEY,
+  KEYSPACE_INDEXES_MAX,
+  schemaRecordKey,
+  schemaUsersKey,
+} from '@holdfast/catalog';
+import {
+  copyBytes,
+  decodeUtf8,
+  EMPTY_BYTES,
+  type KeyInterval,
+  type KeyspaceId,
+  keyText,
+  type Revision,
+  base64Url,
+} from '@holdfast/io';
+import {
+  asIs,
+  type CallOptions,
+  execute,
+  type OperationWithout,
+  type OpResult,
+  type RequestedStep,
+  type Transport,
+} from '@holdfast/transport';
+import {
+  afterChange,
+  type ClaimPage,
+  encodeMaintenanceRequest,
+  HoldfastError,
+  type IndexProgress,
+  type MaintenanceRequest,
+  OpKind,
+  readClaimPage,
+  readIndexStates,
+  readIndexVerification,
+} from '@holdfast/wire';
 import { type KeyspaceSchema, NO_SCHEMA } from '@holdfast/query';
 import { createDefinition } from '@holdfast/schema';
 import { dropPages } from '../keyspaces/drop-pages.ts';
 import { estimateInRanges } from '../keyspaces/sizes.ts';
 import type { KeyspaceAdmin } from '../keyspaces/keyspace-admin.ts';
 import { checkNotRestoring, ClusterRecords, type RecordCheck } from '../cluster-records.ts';
-import { endOfClaims, isUnfinished, mayLackClaims, readRecoveredAt, type Stored, succession } from './index-records.ts';
+import {
+  endOfClaims,
+  isUnfinished,
+  mayLackClaims,
+  readRecoveredAt,
+  type Stored,
+  succession,
+} from './index-records.ts';
 import { ignoreChange, IndexChangedError, retryOnChange } from './index-conflict.ts';
 import type { DirectIndexes } from './indexes.ts';
-import { BUILDING, type EnsuredIndex, type IndexFieldOption, type IndexInfo, toIndexInfo, type NewIndexOptions, isSameDefinition, recordDefinition, type VerifiedIndex } from './index-info.ts';
+import {
+  BUILDING,
+  type EnsuredIndex,
+  type IndexFieldOption,
+  type IndexInfo,
+  toIndexInfo,
+  type NewIndexOptions,
+  isSameDefinition,
+  recordDefinition,
+  type VerifiedIndex,
+} from './index-info.ts';
 import { readRecordedSchema } from '../schemas/schema-cache.ts';
 import { toKeyspaceSchema } from '../schemas/keyspace-schema.ts';
 import type { KeyspaceInfo } from '../keyspaces/keyspaces.ts';

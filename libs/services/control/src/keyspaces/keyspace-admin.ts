@@ -1,13 +1,57 @@
-import { companionName, decodeKeyspaceEnd, decodeKeyspaceRecord, decodeMembership, DROPPED_KEYSPACE_RECORDS, droppedKeyspaceRecordKey, encodeKeyspaceChanges, encodeKeyspaceEnd, encodeKeyspaceRecord, endedKeyspaceKey, isKeyspaceName, KEYSPACE_CHANGES_KEY, KEYSPACE_COUNTER_KEY, KEYSPACE_END_KNOWN_MS, KEYSPACE_RECORDS, type KeyspaceRecord, keyspaceRecordKey, KEYSPACES_MAX, LEASES_KEYSPACE, MEMBERSHIP_KEY, placeKeyspace, PRODUCERS_KEYSPACE, type Replication, schemaRecordKey, type TableRecord, wantedVoters, schemaUsersKey } from '@holdfast/catalog';
+import {
+  companionName,
+  decodeKeyspaceEnd,
+  decodeKeyspaceRecord,
+  decodeMembership,
+  DROPPED_KEYSPACE_RECORDS,
+  droppedKeyspaceRecordKey,
+  encodeKeyspaceChanges,
+  encodeKeyspaceEnd,
+  encodeKeyspaceRecord,
+  endedKeyspaceKey,
+  isKeyspaceName,
+  KEYSPACE_CHANGES_KEY,
+  KEYSPACE_COUNTER_KEY,
+  KEYSPACE_END_KNOWN_MS,
+  KEYSPACE_RECORDS,
+  type KeyspaceRecord,
+  keyspaceRecordKey,
+  KEYSPACES_MAX,
+  LEASES_KEYSPACE,
+  MEMBERSHIP_KEY,
+  placeKeyspace,
+  PRODUCERS_KEYSPACE,
+  type Replication,
+  schemaRecordKey,
+  type TableRecord,
+  wantedVoters,
+  schemaUsersKey,
+} from '@holdfast/catalog';
 import type { KeyspaceId, NodeId, Revision } from '@holdfast/io';
 import type { RequestedStep, Transport, CallOptions } from '@holdfast/transport';
-import { afterChange, DELETE_RANGE_KEYS_MAX, HoldfastError, isInternalKeyspace, keyspaceNotFound, OpKind } from '@holdfast/wire';
+import {
+  afterChange,
+  DELETE_RANGE_KEYS_MAX,
+  HoldfastError,
+  isInternalKeyspace,
+  keyspaceNotFound,
+  OpKind,
+} from '@holdfast/wire';
 import { dropPages } from './drop-pages.ts';
 import { addSizes } from './sizes.ts';
 import { leaseStep, WriteFences } from './write-fence.ts';
 import { type KeyspaceRepair, LeaderlessReplicas, type ReplicaState } from './leaderless-replicas.ts';
 import { checkNotRestoring, ClusterRecords, type StoredRecord } from '../cluster-records.ts';
-import { type KeyspaceSettings, type KeyspaceInfo, type DescribeOptions, type DirectKeyspaces, type Chosen, changeSettings, checkKeyspaceName, checkedSettings } from './keyspaces.ts';
+import {
+  type KeyspaceSettings,
+  type KeyspaceInfo,
+  type DescribeOptions,
+  type DirectKeyspaces,
+  type Chosen,
+  changeSettings,
+  checkKeyspaceName,
+  checkedSettings,
+} from './keyspaces.ts';
 
 type Stored = StoredRecord<KeyspaceRecord>;
 

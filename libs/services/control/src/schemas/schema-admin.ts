@@ -1,17 +1,60 @@
-import { ANY_ITEM, decodeSchemaProgress, decodeSchemaRecord, encodeSchemaJson, initialProgress, SCHEMA_PROGRESS_RECORDS, SCHEMA_RECORDS, type SchemaFindings, type SchemaProgress, schemaProgressKey, type SchemaRecord, schemaRecordKey, decodeIndexRecord, indexRecordInterval, schemaUsersKey } from '@holdfast/catalog';
+import {
+  ANY_ITEM,
+  decodeSchemaProgress,
+  decodeSchemaRecord,
+  encodeSchemaJson,
+  initialProgress,
+  SCHEMA_PROGRESS_RECORDS,
+  SCHEMA_RECORDS,
+  type SchemaFindings,
+  type SchemaProgress,
+  schemaProgressKey,
+  type SchemaRecord,
+  schemaRecordKey,
+  decodeIndexRecord,
+  indexRecordInterval,
+  schemaUsersKey,
+} from '@holdfast/catalog';
 import { base64Url, copyBytes, decodeUtf8, EMPTY_BYTES, fromHex, type KeyspaceId, toHex } from '@holdfast/io';
 import { parseJson } from '@holdfast/json';
 import { Pacer } from '@holdfast/expression';
 import { createDefinition, Schema, type SchemaDefinition, SchemaError } from '@holdfast/schema';
-import { type CallOptions, execute, type OpResult, type RequestedStep, type Transport } from '@holdfast/transport';
-import { afterChange, badRequest, encodeMaintenanceRequest, hasCode, HoldfastError, KEY_BYTES_MAX, keyspaceNotFound, OpKind } from '@holdfast/wire';
+import {
+  type CallOptions,
+  execute,
+  type OpResult,
+  type RequestedStep,
+  type Transport,
+} from '@holdfast/transport';
+import {
+  afterChange,
+  badRequest,
+  encodeMaintenanceRequest,
+  hasCode,
+  HoldfastError,
+  KEY_BYTES_MAX,
+  keyspaceNotFound,
+  OpKind,
+} from '@holdfast/wire';
 import { type FieldTypes, toFieldTypes } from '@holdfast/query';
-import { checkNotRestoring, ClusterRecords, type StoredRecord, type RecordCheck } from '../cluster-records.ts';
+import {
+  checkNotRestoring,
+  ClusterRecords,
+  type StoredRecord,
+  type RecordCheck,
+} from '../cluster-records.ts';
 import { readRecoveredAt } from '../indexes/index-records.ts';
 import type { KeyspaceAdmin } from '../keyspaces/keyspace-admin.ts';
 import { checkRows, LISTED_VIOLATIONS_MAX } from './check-rows.ts';
 import { toSchemaText } from './schema-text.ts';
-import type { CheckedRows, CheckOptions, DirectSchemas, JsonSchema, SchemaInfo, ViolationPage } from './schemas.ts';
+import type {
+  CheckedRows,
+  CheckOptions,
+  DirectSchemas,
+  JsonSchema,
+  SchemaInfo,
+  ViolationPage,
+} from './schemas.ts';
 import type { KeyspaceInfo } from '../keyspaces/keyspaces.ts';
 import { type SchemaCache, awaitSchemaLeases } from './schema-cache.ts';
 import { affectsBinding, toKeyspaceSchema } from './keyspace-schema.ts';

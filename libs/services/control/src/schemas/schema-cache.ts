@@ -1,9 +1,30 @@
-import { decodeKeyspaceRecord, decodeSchemaChange, decodeSchemaRecord, keyspaceRecordKey, schemaRecordKey, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
+import {
+  decodeKeyspaceRecord,
+  decodeSchemaChange,
+  decodeSchemaRecord,
+  keyspaceRecordKey,
+  schemaRecordKey,
+  SYSTEM_KEYSPACE_ID,
+} from '@holdfast/catalog';
 import type { SchemaDefinition } from '@holdfast/schema';
 import { execute, type Transport, type CallOptions, asIs } from '@holdfast/transport';
 import { type Clock, copyBytes, keySuccessor, sleep } from '@holdfast/io';
-import { Consistency, HoldfastError, KEY_BYTES_MAX, OpKind, hasCode, isInternalKeyspace, keyspaceNotFound } from '@holdfast/wire';
-import { type KeyspaceSchema, NO_SCHEMA, type SchemaCatalog, type SchemaRequest, encodeQueryRequest } from '@holdfast/query';
+import {
+  Consistency,
+  HoldfastError,
+  KEY_BYTES_MAX,
+  OpKind,
+  hasCode,
+  isInternalKeyspace,
+  keyspaceNotFound,
+} from '@holdfast/wire';
+import {
+  type KeyspaceSchema,
+  NO_SCHEMA,
+  type SchemaCatalog,
+  type SchemaRequest,
+  encodeQueryRequest,
+} from '@holdfast/query';
 import { ClusterRecords } from '../cluster-records.ts';
 import { affectsBinding, toKeyspaceSchema } from './keyspace-schema.ts';
 

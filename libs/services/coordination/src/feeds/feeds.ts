@@ -12,7 +12,16 @@ import type { Call } from '../rows/call.ts';
 import type { Directory } from '../rows/directory.ts';
 import { Draft } from '../rows/draft.ts';
 import { ChangeBuffer, toInterval } from './change-buffer.ts';
-import { deleteHold, FEED_KIND, type FeedCheckpoint, isSameSelection, putHold, toDefinition, type StoredFeed, compileWhere } from './feed.ts';
+import {
+  deleteHold,
+  FEED_KIND,
+  type FeedCheckpoint,
+  isSameSelection,
+  putHold,
+  toDefinition,
+  type StoredFeed,
+  compileWhere,
+} from './feed.ts';
 import type { FeedDefinition, FeedFailure, FeedInfo, FeedPage, FeedRequest } from './feed-types.ts';
 
 /** The requests for change feeds. */

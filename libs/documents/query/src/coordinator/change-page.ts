@@ -13,6 +13,12 @@ import {
 import { type AttemptRecords, ignoreFailure } from './statement-record.ts';
 import { sumOfChanges } from './statement.ts';
 
+/**
+ * A page can have more rows than the retry budget of the transport, so one short write stall would fail the rest. Rows that were refused
+ * as overload are sent in a further round, if the previous one made progress and there is time for another.
+ */
+const ROUNDS_MAX = 3;
+
 /** The rows for one page of a change, and the cursor after them. */
 export interface FoundPage extends Selection {
   readonly cursor: string | undefined;
@@ -30,6 +36,35 @@ export async function changePage(
   page: FoundPage,
   isRepeated: boolean,
 ): Promise<ChangeResult> {
+  const { clock, endsAtMs } = statement;
+  const byRow = new Map<FoundRow, ChangeResult>();
+  for (let round = 0, { rows } = page; round < ROUNDS_MAX && rows.length > 0; round++) {
+    const beganMs = clock.monotonicMs();
+    const outcomes = await changeRows(statement, { ...page, rows }, isRepeated);
+    for (const [i, row] of rows.entries()) byRow.set(row, outcomes[i]);
+    const refused = rows.filter((_, i) => outcomes[i].changes.failures.at(0)?.code === 'HF_OVERLOADED');
+    const nowMs = clock.monotonicMs();
+    if (refused.length === rows.length || nowMs - beganMs >= endsAtMs - nowMs) break;
+    rows = refused;
+  }
+  const results = [...byRow.values()];
+  const changes = results.reduce((sum, result) => sumOfChanges(sum, result.changes), NO_CHANGES);
+  const isComplete = results.every((result) => result.isComplete);
+  const { revision, cursor, isUndercounted } = page;
+  return {
+    revision,
+    ...(cursor !== undefined && { cursor }),
+    changes: { ...changes, atomic: false, ...(isUndercounted && { undercounted: true }) },
+    rows: [],
+    isComplete,
+  };
+}
+
+async function changeRows(
+  statement: ChangingStatement,
+  page: Selection,
+  isRepeated: boolean,
+): Promise<readonly ChangeResult[]> {
   const begun: Promise<ChangeResult>[] = [];
   for (const row of page.rows) {
     if (statement.pacing.isOver) await statement.pacing.wait();
@@ -41,17 +76,7 @@ export async function changePage(
     result.catch(() => undefined);
     begun.push(result);
   }
-  const results = await Promise.all(begun);
-  const changes = results.reduce((sum, result) => sumOfChanges(sum, result.changes), NO_CHANGES);
-  const isComplete = results.every((result) => result.isComplete);
-  const { revision, cursor, isUndercounted } = page;
-  return {
-    revision,
-    ...(cursor !== undefined && { cursor }),
-    changes: { ...changes, atomic: false, ...(isUndercounted && { undercounted: true }) },
-    rows: [],
-    isComplete,
-  };
+  return Promise.all(begun);
 }
 
 async function changeRow(

@@ -94,6 +94,14 @@ it.for([
   if (STATEMENTS >= 1000) expect(unusedIndexes).toEqual([]);
 });
 
+/** The statement that shows the result of an example in the table of differences. */
+function toStatement(code: string): string {
+  if (code.startsWith('SELECT')) return code;
+  if (code.startsWith('ORDER BY')) return `SELECT _key FROM t ${code}`;
+  if (code.startsWith('SET')) return `UPDATE t ${code} WHERE _key = 'a' RETURNING created`;
+  return `SELECT ${code} AS x FROM t WHERE _key = 'a'`;
+}
+
 it('each row of the table in the reference is a difference, with the results that it shows', async (context) => {
   await using engines = await openEngines(context);
   await engines.createTable('t');
@@ -117,11 +125,7 @@ it('each row of the table in the reference is a difference, with the results tha
   const table = [...section.matchAll(/^\| `(.+?)` \| (.+?) \| (.+?) \|/gm)];
   expect(table).not.toEqual([]);
   for (const [, code, ...documented] of table) {
-    const text = code.startsWith('ORDER BY')
-      ? `SELECT _key FROM t ${code}`
-      : code.startsWith('SET')
-        ? `UPDATE t ${code} WHERE _key = 'a' RETURNING created`
-        : `SELECT ${code} AS x FROM t WHERE _key = 'a'`;
+    const text = toStatement(code);
     const cells = [
       await toCell(engines.holdfast.query<object>(text)),
       await toCell(engines.postgres.query<object>(text).then(({ rows }) => rows)),

@@ -1045,7 +1045,7 @@ async def test_an_iterator_continues_after_an_error(
                     await anext(rows)
         assert [(await anext(watch)).key for _ in range(2)] == ["a", "b"]
     assert [row.key async for row in scan] == ["b"]
-    assert [row["key"] async for row in query] == ["a", "b"]
+    assert [row["_key"] async for row in query] == ["a", "b"]
     assert [letter.body async for letter in letters] == [1]
 
 

@@ -216,7 +216,7 @@ export class StoreCluster implements DamagedCluster {
    */
   suspend(ms: number): void {
     for (const { clock } of [...this.#servers.map(({ machine }) => machine), ...this.#clientMachines]) {
-      clock.sleptMs = (clock.sleptMs ?? 0) + ms;
+      clock.sleptMs = (clock.sleptMs ?? 0) + ms * (1 + clock.drift);
     }
     this.scheduler.skip(ms * 1000);
   }

@@ -49,6 +49,15 @@ describe('accepts', () => {
     expect(problems()).toEqual([]);
   });
 
+  it('the value of an expired counter while an increment creates it again', () => {
+    count(1, 1_000);
+    readAt(60);
+    const increment = log.invoke(1, 'k', { kind: 'count', ttlMs: 1_000 });
+    readAt(60, '1');
+    log.ok(increment, { value: '1' });
+    expect(problems()).toEqual([]);
+  });
+
   it('anything behind a write of unknown outcome', () => {
     write('a', 1_000);
     log.info(log.invoke(1, 'k', { kind: 'delete' }));

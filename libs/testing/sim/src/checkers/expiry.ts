@@ -104,10 +104,11 @@ function findProblems(operations: readonly Recorded[]): readonly string[] {
       if (possible.length === 1 && last >= 0 && !hidden.has(only)) hidden.set(only, read);
       continue;
     }
-    const seen = possible.find((version) => version.value === value);
-    if (seen === undefined) {
+    // A counter that begins anew during the read has the same values as the one that has expired.
+    const seen = possible.filter((version) => version.value === value);
+    if (seen.length === 0) {
       problems.push(`${JSON.stringify(read)} sees what is not there`);
-    } else if (read.startUs > seen.endsByUs + LATE_US) {
+    } else if (seen.every(({ endsByUs }) => read.startUs > endsByUs + LATE_US)) {
       problems.push(`${JSON.stringify(read)} sees what has expired`);
     }
   }

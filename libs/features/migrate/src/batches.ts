@@ -1,5 +1,13 @@
 import { type Client, StatementError } from '@holdfast/client';
-import { base64Url, EMPTY_BYTES, fromBase64, fullJitterMs, type KeyspaceId, type Random } from '@holdfast/io';
+import {
+  base64Url,
+  EMPTY_BYTES,
+  formatKey,
+  fromBase64,
+  fullJitterMs,
+  type KeyspaceId,
+  type Random,
+} from '@holdfast/io';
 import {
   type ChangeOutline,
   outlineChange,
@@ -12,7 +20,7 @@ import { CostError } from '@holdfast/expression';
 import { badRequest, type ErrorCode, HoldfastError, keyspaceNotFound } from '@holdfast/wire';
 import { type Batch, BatchFinder } from './batch-finder.ts';
 import { BatchSize } from './batch-size.ts';
-import { type Checkpoint, type Effects, formatKey } from './checkpoint.ts';
+import type { Checkpoint, Effects } from './checkpoint.ts';
 import { findRepeatedKey } from './repeated-key.ts';
 import { bindToIds, readColumn, type StatementAccess } from './statement-rows.ts';
 

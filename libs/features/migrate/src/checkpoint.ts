@@ -1,5 +1,5 @@
 import type { Client } from '@holdfast/client';
-import { base64Url, decodeUtf8, type KeyspaceId, utf8 } from '@holdfast/io';
+import { decodeUtf8, formatKey, type KeyspaceId, utf8 } from '@holdfast/io';
 import type { StatementPage } from '@holdfast/query';
 import { Condition, Consistency, HoldfastError, OpKind, readFailedStep } from '@holdfast/wire';
 
@@ -76,11 +76,6 @@ export class Checkpoint<T> {
     if (result.succeeded) this.#revision = result.revision;
     return result.succeeded;
   }
-}
-
-/** A key in a message, as in the failures of a statement. */
-export function formatKey(key: Uint8Array): string {
-  return decodeUtf8(key) ?? `base64url:${base64Url(key)}`;
 }
 
 /** Replaces the position of a step with its row. The first step writes the checkpoint. */

@@ -18,6 +18,7 @@ import { asIs, execute, type OpResult } from '@holdfast/transport';
 import {
   Condition,
   type ErrorCode,
+  hasCode,
   HoldfastError,
   type OperationRecord,
   OpKind,
@@ -378,7 +379,7 @@ export class AtomicChange {
     try {
       return await this.#statement.select(this.#keys, intent);
     } catch (error) {
-      if (!(error instanceof HoldfastError) || error.code !== 'HF_COMPACTED') throw error;
+      if (!hasCode(error, 'HF_COMPACTED')) throw error;
       this.#keys = undefined;
       return undefined;
     }

@@ -1,5 +1,5 @@
 import { CostError, isAmong } from '@holdfast/expression';
-import { base64Url, decodeUtf8, equalBytes, type Revision } from '@holdfast/io';
+import { decodeUtf8, equalBytes, formatKey, type Revision } from '@holdfast/io';
 import {
   HoldfastError,
   type OperationRecord,
@@ -78,7 +78,7 @@ export function describeFailures(
   return {
     failed: failures.length,
     failures: failures.slice(0, FAILED_ROWS_MAX).map(({ key, error }) => ({
-      key: decodeUtf8(key) ?? `base64url:${base64Url(key)}`,
+      key: formatKey(key),
       code: error.code,
       detail: error.detail ?? error.message,
       ...(error.conflict && { conflict: describeConflict(error.conflict, readable) }),

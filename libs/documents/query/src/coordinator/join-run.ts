@@ -1,6 +1,6 @@
 import { valueOfJson } from '@holdfast/expression';
 import { assert } from '@holdfast/io';
-import { HoldfastError } from '@holdfast/wire';
+import { hasCode, HoldfastError } from '@holdfast/wire';
 import { formatExpression } from '../bind/format-expression.ts';
 import { isInKeyOrder } from '../execute/page.ts';
 import { type FirstRows, JoinSource } from '../join/join-source.ts';
@@ -163,7 +163,7 @@ export class JoinRun {
       return (await reader.explain(statement, this.#scope.revision, rangesMax)).plan;
     } catch (error) {
       const { revision = 0 } = this.#scope.request;
-      if (!(error instanceof HoldfastError) || error.code !== 'HF_CONFLICT' || revision === 0) throw error;
+      if (!hasCode(error, 'HF_CONFLICT') || revision === 0) throw error;
       // An index never becomes ready for an earlier revision.
       const detail = `${error.detail}: read a revision at which it is ready`;
       throw new HoldfastError('HF_CONFLICT', { detail, retryable: false, cause: error });

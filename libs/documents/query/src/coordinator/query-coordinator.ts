@@ -217,7 +217,7 @@ function toApiError(error: unknown): unknown {
   if (error instanceof QueryRequestError)
     return new HoldfastError('HF_BAD_REQUEST', { detail: error.message });
   if (error instanceof CostError) return new HoldfastError('HF_QUERY_TOO_LARGE', { detail: error.message });
-  if (!(error instanceof HoldfastError) || error.code !== 'HF_KEYSPACE_NOT_FOUND') return error;
+  if (!hasCode(error, 'HF_KEYSPACE_NOT_FOUND')) return error;
   return new HoldfastError(error.code, {
     detail: 'the keyspace that the statement names does not exist',
     cause: error,
@@ -452,7 +452,7 @@ class StatementRun {
     try {
       return await run.page(cursor, pageRows, revision);
     } catch (error) {
-      const isCompacted = error instanceof HoldfastError && error.code === 'HF_COMPACTED';
+      const isCompacted = hasCode(error, 'HF_COMPACTED');
       if (!isCompacted || cursor === undefined || revision !== 0 || this.#planned.kind === 'select')
         throw error;
       // A change proceeds in key order, so it has not touched the rows after its cursor. It can finish at a later revision.

@@ -1,6 +1,6 @@
 import type { Pacing } from '@holdfast/expression';
 import { compareBytes, EMPTY_BYTES, type Revision } from '@holdfast/io';
-import { HoldfastError } from '@holdfast/wire';
+import { hasCode, HoldfastError } from '@holdfast/wire';
 import { QueryRequestError } from '../bind/bindings.ts';
 import { gather, type Place, type PlaceRequest } from '../execute/gather.ts';
 import type { GroupMemory } from '../execute/group-memory.ts';
@@ -54,9 +54,7 @@ export interface PageResources {
 }
 
 export function isLateError(error: unknown): boolean {
-  return (
-    error instanceof HoldfastError && (error.code === 'HF_TIMEOUT' || error.code === 'HF_DEADLINE_EXCEEDED')
-  );
+  return hasCode(error, 'HF_TIMEOUT', 'HF_DEADLINE_EXCEEDED');
 }
 
 /** One attempt to read a page of a result from its places, and what that has cost. */

@@ -9,7 +9,7 @@ import {
   type RangeId,
 } from '@holdfast/io';
 import { execute, type RangePart } from '@holdfast/transport';
-import { HoldfastError, KEY_BYTES_MAX, OpKind } from '@holdfast/wire';
+import { hasCode, HoldfastError, KEY_BYTES_MAX, OpKind } from '@holdfast/wire';
 import { encodeQueryRequest } from '../message/query-request.ts';
 import type { PlaceRequest } from '../execute/gather.ts';
 import { isInKeyOrder } from '../execute/page.ts';
@@ -78,7 +78,7 @@ export class SelectRun {
           plan: this.#asking.explain ? page.explain() : undefined,
         };
       } catch (error) {
-        if (!(error instanceof HoldfastError) || error.code !== 'HF_CONFLICT') throw error;
+        if (!hasCode(error, 'HF_CONFLICT')) throw error;
         if (tries < TRIES_MAX) continue;
         const detail = 'the indexes changed too often while the page was read: repeat the request';
         throw new HoldfastError('HF_UNAVAILABLE', { detail, cause: error });

@@ -16,7 +16,14 @@ import {
   toAttemptKey,
   type Transport,
 } from '@holdfast/transport';
-import { Condition, HoldfastError, KEY_BYTES_MAX, type OperationRecord, OpKind } from '@holdfast/wire';
+import {
+  Condition,
+  hasCode,
+  HoldfastError,
+  KEY_BYTES_MAX,
+  type OperationRecord,
+  OpKind,
+} from '@holdfast/wire';
 import type { PinnedBindings } from '../bind/bindings.ts';
 import type { ChangedRows, GrantedRows, StatementPage, StatementRequest } from './statement.ts';
 
@@ -189,7 +196,7 @@ export class StatementRecord {
       const keys = 'revision' in intent ? this.#keysFor(utf8(JSON.stringify(intent))) : undefined;
       return (await this.#write(idempotencyKey, keys)) ? intent : undefined;
     } catch (error) {
-      if (!(error instanceof HoldfastError) || error.code !== 'HF_IDEMPOTENCY_MISMATCH') throw error;
+      if (!hasCode(error, 'HF_IDEMPOTENCY_MISMATCH')) throw error;
       const earlier = await this.findIntent(keyspaceId, attempt);
       if (earlier === undefined) throw error;
       return earlier;

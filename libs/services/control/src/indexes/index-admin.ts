@@ -17,13 +17,12 @@ import {
 } from '@holdfast/catalog';
 import {
   copyBytes,
-  decodeUtf8,
   EMPTY_BYTES,
+  formatKey,
   type KeyInterval,
   type KeyspaceId,
   keyText,
   type Revision,
-  base64Url,
 } from '@holdfast/io';
 import {
   asIs,
@@ -271,8 +270,8 @@ export class IndexAdmin implements DirectIndexes {
       revision = at;
       found.rows += part.rows;
       found.entries += part.entries;
-      found.missing.push(...part.missing.map(keyName));
-      found.foreign.push(...part.foreign.map(keyName));
+      found.missing.push(...part.missing.map(formatKey));
+      found.foreign.push(...part.foreign.map(formatKey));
     });
     const { claims } = record;
     if (claims !== undefined) {
@@ -324,7 +323,7 @@ export class IndexAdmin implements DirectIndexes {
       }),
     );
     return [
-      ...new Set(claims.filter(({ row }, i) => owners[i] !== keyText(row)).map(({ row }) => keyName(row))),
+      ...new Set(claims.filter(({ row }, i) => owners[i] !== keyText(row)).map(({ row }) => formatKey(row))),
     ];
   }
 
@@ -600,7 +599,3 @@ export class IndexAdmin implements DirectIndexes {
 
 /** Most rows without their claims that are named for one page. */
 const LACKING_MAX = 20;
-
-function keyName(bytes: Uint8Array): string {
-  return decodeUtf8(bytes) ?? `base64url:${base64Url(bytes)}`;
-}

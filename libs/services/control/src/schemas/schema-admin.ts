@@ -15,7 +15,7 @@ import {
   indexRecordInterval,
   schemaUsersKey,
 } from '@holdfast/catalog';
-import { base64Url, copyBytes, decodeUtf8, EMPTY_BYTES, fromHex, type KeyspaceId, toHex } from '@holdfast/io';
+import { copyBytes, EMPTY_BYTES, formatKey, fromHex, type KeyspaceId, toHex } from '@holdfast/io';
 import { parseJson } from '@holdfast/json';
 import { Pacer } from '@holdfast/expression';
 import { createDefinition, Schema, type SchemaDefinition, SchemaError } from '@holdfast/schema';
@@ -446,11 +446,10 @@ function forgetSchema(keyspace: number): readonly RequestedStep[] {
 }
 
 function toCheckedRows({ rows, invalidRows, violations }: SchemaFindings): CheckedRows {
-  const name = (key: Uint8Array): string => decodeUtf8(key) ?? `base64url:${base64Url(key)}`;
   return {
     rows,
     invalidRows,
-    violations: violations.map((one) => ({ ...one, key: name(fromHex(one.key)) })),
+    violations: violations.map((one) => ({ ...one, key: formatKey(fromHex(one.key)) })),
   };
 }
 

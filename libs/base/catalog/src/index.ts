@@ -115,3 +115,4 @@ export {
   schemaRecordKey,
   schemaUsersKey,
 } from './schema-record.ts';
+export { findExceededBound, type Owner, type SharedUse } from './owner.ts';

@@ -1,3 +1,4 @@
+import type { Owner } from '@holdfast/catalog';
 import type {
   Fence,
   GrantedRows,
@@ -68,6 +69,12 @@ export class Caller {
   /** The tenant whose leases it can use. Undefined: all leases, for administrators of the cluster. */
   get leaseTenant(): string | undefined {
     return this.mayCluster('admin') ? undefined : this.principal.tenant;
+  }
+
+  /** The caller as the owner of what it creates. */
+  get owner(): Owner {
+    const { id, tenant } = this.principal;
+    return { id, tenant, ...(this.mayCluster('admin') && { isAdministrator: true }) };
   }
 
   /** The counters for its operations. */

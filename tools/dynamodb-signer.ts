@@ -6,9 +6,10 @@ export class DynamoDbSigner {
   readonly #credentials: aws4.Credentials;
 
   static async create(gatewayUrl: string, token: string): Promise<DynamoDbSigner> {
-    const response = await fetch(`${gatewayUrl}/dynamodb/credentials`, {
+    const response = await fetch(`${gatewayUrl}/v1/dynamodb-credentials`, {
       method: 'POST',
-      headers: { authorization: `Bearer ${token}` },
+      headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json' },
+      body: '{}',
     });
     const pair = (await response.json()) as Record<'access_key_id' | 'secret_access_key', string>;
     return new DynamoDbSigner(new URL(gatewayUrl).host, {

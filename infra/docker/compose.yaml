@@ -1,9 +1,9 @@
 # Three data nodes, a gateway, the admin app, Prometheus and Grafana on one machine:
 #
-#   export HOLDFAST_ROOT_KEY=$(openssl rand -hex 32)
+#   export HOLDFAST_ROOT_KEY=$(openssl rand -hex 32) HOLDFAST_WRAPPING_KEY=$(openssl rand -hex 32)
 #   docker compose --file infra/docker/compose.yaml up --build --wait
 #
-#
+# Use the same wrapping key at every start: webhooks and DynamoDB credentials need it.
 # This is a development setup: the data nodes have no token and no TLS. For production, see docs/operations/tls.md.
 # The API is at http://127.0.0.1:7700, the dashboard at :7800, Grafana at :3000.
 name: holdfast
@@ -46,7 +46,9 @@ services:
     <<: *process
     image: holdfast/gateway
     build: { context: ../.., dockerfile: infra/docker/Dockerfile, target: gateway }
-    environment: { <<: *app }
+    environment:
+      <<: *app
+      HOLDFAST_WRAPPING_KEY: ${HOLDFAST_WRAPPING_KEY:?export HOLDFAST_WRAPPING_KEY=$$(openssl rand -hex 32)}
     ports: ['127.0.0.1:7700:7700']
   admin:
     <<: *process

@@ -178,7 +178,18 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   },
   'libs/server/access': {
     imports: [
-      ...libs('io', 'io-node', 'wire', 'catalog', 'audit', 'client', 'telemetry', 'service', 'http'),
+      ...libs(
+        'io',
+        'io-node',
+        'wire',
+        'catalog',
+        'encryption',
+        'audit',
+        'client',
+        'telemetry',
+        'service',
+        'http',
+      ),
       '@nestjs/common',
       'fastify',
       'jose',

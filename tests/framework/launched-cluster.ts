@@ -143,7 +143,12 @@ export class LaunchedCluster extends ProcessCluster implements GatewayCluster {
 
   /** @param build that the process runs */
   addGateway(settings: Settings = {}, port?: number, build?: string): Promise<RunningApp> {
-    return this.#added.startApp('gateway', { ...this.#appSettings, ...settings }, port, build);
+    return this.#added.startApp(
+      'gateway',
+      { ...this.#appSettings, HOLDFAST_WRAPPING_KEY_FILE: this.#cluster.wrappingKeyFile, ...settings },
+      port,
+      build,
+    );
   }
 
   /** Starts one more admin process. These take over each other's jobs after two seconds. */

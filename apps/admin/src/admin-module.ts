@@ -20,6 +20,7 @@ import {
   BACKUP_LEDGER,
   BACKUPS,
   DASHBOARD,
+  IS_DEVELOPMENT,
   JOBS,
   LOG,
   METRIC_SOURCES,
@@ -45,6 +46,8 @@ export interface AdminParts {
   readonly dashboard?: Dashboard;
   /** Without it, there is no single sign-on. */
   readonly relyingParty?: RelyingParty | undefined;
+  /** A link with a key signs in to the console. */
+  readonly isDevelopment?: boolean;
 }
 
 /** The modules of all resources, in the order of the API document. */
@@ -65,7 +68,16 @@ export const RESOURCE_MODULES: readonly Type[] = [
   ],
 })
 export class AdminModule {
-  static forRoot({ nodes, access, metrics, log, work, dashboard, relyingParty }: AdminParts): DynamicModule {
+  static forRoot({
+    nodes,
+    access,
+    metrics,
+    log,
+    work,
+    dashboard,
+    relyingParty,
+    isDevelopment = false,
+  }: AdminParts): DynamicModule {
     const omitted = new Set<Type>([
       ...(work === undefined ? [JobsModule, BackupsModule] : []),
       ...(dashboard === undefined ? [DashboardModule] : []),
@@ -79,6 +91,7 @@ export class AdminModule {
       [BACKUP_LEDGER, work?.ledger],
       [DASHBOARD, dashboard],
       [RELYING_PARTY, relyingParty ?? null],
+      [IS_DEVELOPMENT, isDevelopment],
       [TEMPORARY_TOKENS, access.management.tokens],
     ]);
     return {

@@ -107,6 +107,7 @@ export async function startAdmin(settings: Settings, log: Logger): Promise<Runni
     work: { jobs, backups, ledger },
     dashboard,
     relyingParty,
+    isDevelopment: settings.env === 'development',
     log,
   });
   addApiPages(app, version);

@@ -86,10 +86,16 @@ class BackgroundWork implements OnApplicationShutdown {
       },
     });
     this.auditor = new Auditor({ client, keys: management, clock, log, process: cluster.name });
-    this.cursors = new ClusterCursorSecret(new SystemRecords(client));
+    this.cursors = new ClusterCursorSecret(new SystemRecords(client), management.secrets.keys);
     this.cursors.preload();
     this.queueMetrics = new QueueMetrics(client.coordination);
-    this.webhooks = new Webhooks(cluster, options, this.queueMetrics, log);
+    this.webhooks = new Webhooks(
+      { ...cluster, wrappingKeys: management.secrets.keys },
+      options,
+      this.queueMetrics,
+      log,
+    );
+    management.secrets.start([management.dynamoDbCredentials, this.webhooks]);
     this.dynamoDb = new DynamoDb(client);
     this.#expiredItems = this.dynamoDb.sweepExpiredItems((err) =>
       log.warn({ err }, 'expired items of a table wait for the next try'),
@@ -100,6 +106,7 @@ class BackgroundWork implements OnApplicationShutdown {
     clearInterval(this.#usageTimer);
     this.purger.close();
     this.cursors.close();
+    this.#access.management.secrets.close();
     this.#expiredItems.close();
     this.#access.close();
     await Promise.all([this.#access.management.usage.write(), this.auditor.close(), this.webhooks.close()]);

@@ -1,4 +1,4 @@
-import { accessSettings, clusterSettings } from '@holdfast/access';
+import { accessSettings, clusterSettings, wrappingKeySetting } from '@holdfast/access';
 import { checkHttps, httpsSettings } from '@holdfast/http';
 import {
   insecureSettings,
@@ -36,6 +36,7 @@ export const handlerSettingsSchema = z
       ),
     ...clusterSettings,
     ...accessSettings,
+    wrappingKey: wrappingKeySetting,
     ...insecureSettings,
     idleMs: millisecondsSetting
       .default(72_000)
@@ -85,6 +86,11 @@ export const handlerSettingsSchema = z
     ...logSettings,
   })
   .refine(isWholeTls, WHOLE_TLS)
+  .refine(({ env, wrappingKey }) => env !== 'production' || wrappingKey !== undefined, {
+    path: ['wrappingKey'],
+    error:
+      'production requires it. Generate it with `openssl rand -hex 32`, and give all gateways the same one',
+  })
   .check(
     checkHttps,
     requireInProduction('plain-tcp', 'tlsCert'),

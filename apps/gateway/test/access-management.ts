@@ -3,10 +3,13 @@ import {
   Accounts,
   ApiKeyRing,
   ApiKeyStore,
+  DynamoDbCredentials,
   RootKey,
   SystemRecords,
   TemporaryTokens,
   UsageStore,
+  WrappedSecrets,
+  WrappingKeys,
 } from '@holdfast/access';
 import type { Clock } from '@holdfast/io';
 import { createLogger } from '@holdfast/telemetry';
@@ -23,5 +26,23 @@ export function managementOver(
   const tokens = new TemporaryTokens({ records, keys: ring, rootKey, clock });
   const accounts = new Accounts(clock);
   const log = createLogger({ app: 'gateway', level: 'silent' });
-  return { store, ring, tokens, accounts, usage: new UsageStore(records, accounts, 'this', log), clock };
+  const wrappingKeys = new WrappingKeys('1'.repeat(64));
+  const dynamoDbCredentials = new DynamoDbCredentials({
+    records,
+    wrappingKeys,
+    apiKeys: ring,
+    rootKey,
+    clock,
+  });
+  const secrets = new WrappedSecrets(wrappingKeys, records, clock);
+  return {
+    store,
+    ring,
+    tokens,
+    dynamoDbCredentials,
+    secrets,
+    accounts,
+    usage: new UsageStore(records, accounts, 'this', log),
+    clock,
+  };
 }

@@ -47,9 +47,13 @@ it('generates no key when a file has one, or in production', () => {
   writeNodeData();
   const production = {
     HOLDFAST_ENV: 'production',
+    HOLDFAST_WRAPPING_KEY: '1'.repeat(64),
     HOLDFAST_NODE_TOKEN: key,
     HOLDFAST_ALLOW_INSECURE: 'plain-http,plain-tcp,unencrypted-disk,unencrypted-backups,open-metrics',
   };
+  expect(() => readSingleSettings(directory, { ...production, HOLDFAST_WRAPPING_KEY: '' })).toThrow(
+    'HOLDFAST_WRAPPING_KEY',
+  );
   expect(readSingleSettings(directory, production).gateway.rootKey).toBeUndefined();
   expect(existsSync(join(directory, '.holdfast', 'development-key'))).toBe(false);
 });
@@ -94,6 +98,7 @@ it.each([
   ].filter((one) => one !== insecurity);
   const environment = {
     HOLDFAST_ENV: 'production',
+    HOLDFAST_WRAPPING_KEY: '1'.repeat(64),
     HOLDFAST_NODE_TOKEN: 'k'.repeat(40),
     HOLDFAST_ALLOW_INSECURE: others.join(),
   };

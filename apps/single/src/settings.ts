@@ -5,6 +5,7 @@ import { settingsSchema as gatewaySchema } from '@holdfast/gateway/settings';
 import {
   claimDataDirectory,
   developmentKeyPath,
+  ensureWrappingKeyFile,
   formatNodeAddress,
   HOST,
   listProcesses,
@@ -42,7 +43,7 @@ export interface SingleSettings extends LogSettings {
 
 /**
  * The settings of the three parts: those that `holdfast start` gives a cluster of one node, unless the environment has others.
- * Creates the data directory with the id of the cluster and, outside of production, a root key.
+ * Creates the data directory with the id of the cluster and, outside of production, a root key and a wrapping key.
  *
  * @throws SettingsError; Error when the data directory belongs to three local nodes, or has lost the data of its node
  */
@@ -55,7 +56,8 @@ export function readSingleSettings(workingDirectory: string, environment: Enviro
   const ports = readPorts(environment, [1]);
   const dataDirectory = resolveDataDirectory(workingDirectory, environment);
   claimDataDirectory(dataDirectory, 'single');
-  const generatesKey = !isSet('HOLDFAST_ROOT_KEY') && environment['HOLDFAST_ENV'] !== 'production';
+  const generates = (name: string): boolean => !isSet(name) && environment['HOLDFAST_ENV'] !== 'production';
+  const generatesKey = generates('HOLDFAST_ROOT_KEY');
   const address = environment['HOLDFAST_ADDRESS'] || formatNodeAddress(ports.nodes[0]);
   const httpHost = environment['HOLDFAST_HTTP_HOST'] || HOST;
   const own = [
@@ -69,12 +71,16 @@ export function readSingleSettings(workingDirectory: string, environment: Enviro
     },
   ];
   const rootKey = generatesKey ? readDevelopmentKey(dataDirectory) : '';
+  const wrappingKeyFile = generates('HOLDFAST_WRAPPING_KEY')
+    ? ensureWrappingKeyFile(dataDirectory)
+    : undefined;
   const readParts = (clusterId: string): Pick<SingleSettings, 'node' | 'gateway' | 'admin'> => {
     const specs = listProcesses({
       root: workingDirectory,
       dataDirectory,
       clusterId,
       rootKey,
+      wrappingKeyFile,
       ports,
       logLevel: 'info',
     });

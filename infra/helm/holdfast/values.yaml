@@ -20,8 +20,8 @@ image:
   pullSecrets: []
 
 auth:
-  # A Secret with root-key, node-token, client-token and metrics-token. Default: created at the installation with random
-  # values, and kept. With `helm template`, create it yourself: infra/kubernetes/README.md.
+  # A Secret with root-key, node-token, client-token, metrics-token and wrapping-key. Default: created at the installation
+  # with random values, and kept. With `helm template`, create it yourself: infra/kubernetes/README.md.
   existingSecret: ''
 
 tls:
@@ -121,7 +121,7 @@ gateway:
     enabled: false
     className: null
     host: ''
-    # A Secret with the certificate of the host.
+    # A Secret with the certificate of the host. Without it, the chart reports plain-http.
     tlsSecret: ''
     annotations: {}
 
@@ -164,11 +164,17 @@ admin:
       keep: { daily: 7, weekly: 4 }
 
 networkPolicy:
-  # Data nodes accept connections from the processes of this release only.
+  # Data nodes and the admin app accept connections from the processes of this release only.
   enabled: true
   # Further peers that may connect as clients, as in `NetworkPolicyPeer`.
   dataNodeClients: []
-  # Peers that may read metrics. Default: all pods of the cluster.
+  # Further peers that may connect to the admin app, whose one port serves the console, jobs and metrics: your ingress
+  # controller and Prometheus. `kubectl port-forward` needs no entry.
+  adminClients:
+    - namespaceSelector:
+        matchExpressions:
+          - { key: kubernetes.io/metadata.name, operator: In, values: [ingress-nginx, monitoring] }
+  # Peers that may read the metrics of data nodes. Default: all pods of the cluster.
   monitoring:
     - namespaceSelector: {}
 

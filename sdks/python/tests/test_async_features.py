@@ -374,6 +374,14 @@ async def test_administration(db: AsyncClient, keys: Keys) -> None:
         await db.access.usage(tenant="py", to_day=NOON.date(), from_day=NOON.date())
     ).to_day == NOON.date()
 
+    issued = await db.access.issue_dynamodb_credential()
+    assert issued.secret_access_key and issued.secret_access_key not in repr(issued)
+    assert issued.access_key_id in [
+        each.access_key_id for each in await db.access.list_dynamodb_credentials()
+    ]
+    assert (await db.access.revoke_dynamodb_credential(issued.access_key_id)).state == "revoked"
+    assert (await db.access.rewrap_secrets()).unreadable == []
+
     await db.cluster.settled()
     assert {member.state for member in await db.cluster.members()} == {"voter"}
     await db.cluster.split(keys.name, "m")

@@ -4,6 +4,7 @@ import { until } from '@holdfast/launcher';
 import { NodeHttp2Handler } from '@smithy/node-http-handler';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { sharedProcess, type LaunchedCluster, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
+import { command } from '../../framework/command.ts';
 import { connectSdk, defineTable } from '../../framework/dynamodb-sdk.ts';
 
 let cluster: LaunchedCluster;
@@ -142,6 +143,30 @@ it('ends with the API key, and counts against its limits', async () => {
   expect(errors).toContain('ThrottlingException');
   await cluster.call(cluster.gatewayUrl, 'DELETE', `/v1/api-keys/${id}`);
   expect(await findError(sdk.listTables())).toBe('UnrecognizedClientException');
+});
+
+it('lists and revokes one credential with the command line, and records its whole life', async () => {
+  const { id: owner, sdk } = await createKey([]);
+  const { accessKeyId, secretAccessKey } = await sdk.config.credentials();
+  const run = async (...args: string[]): Promise<string> =>
+    (await command(args, { HOLDFAST_URL: cluster.gatewayUrl, HOLDFAST_TOKEN: cluster.rootKey })).out;
+  await sdk.listTables();
+  expect(await run('dynamodb', 'credential', 'list')).toMatch(
+    new RegExp(`${accessKeyId} +${owner} +acme +active`),
+  );
+  expect(await run('dynamodb', 'credential', 'list', '--json')).not.toContain(secretAccessKey);
+  expect(await run('dynamodb', 'credential', 'revoke', accessKeyId)).toBe(`${accessKeyId} revoked\n`);
+  expect(await findError(sdk.listTables())).toBe('UnrecognizedClientException');
+  for (const filter of [
+    'action=dynamodb_credential.create',
+    'action=dynamodb_credential.revoke',
+    `actor=${accessKeyId}`,
+  ])
+    await until(`${filter} is recorded`, WAIT_MS_MAX, async () =>
+      JSON.stringify(await cluster.call(cluster.gatewayUrl, 'GET', `/v1/audit?${filter}`)).includes(
+        accessKeyId,
+      ),
+    );
 });
 
 it('refuses a wrong secret, a foreign id, a changed body and a bearer token', async () => {

@@ -138,6 +138,7 @@ const NOT_ADMINISTRATIVE: Readonly<Record<string, string>> = {
     'discardMessages cancelMessage rescheduleMessage replaceMessage purgeQueue deleteQueue takeRateLimit resetRateLimit ' +
     'putQueueSchedule deleteQueueSchedule',
   'decides where data go, which is audited as an access to them': 'putFeed deleteFeed',
+  'changes records only during a rotation, whose test checks their audit records': 'rewrapSecrets',
   'leases belong to the data of applications': 'grantLease revokeLease renewLease',
   'compares replicas, entries or rows': 'repairKeyspace verifyIndex validateSchema',
 };
@@ -210,6 +211,23 @@ const ADMINISTRATIVE: readonly (readonly [
       });
       secrets.push(sent.body.token);
       return sent;
+    },
+  ],
+  [
+    'issueDynamoDbCredential',
+    'dynamodb_credential.create',
+    async () => {
+      const sent = await send('POST /v1/dynamodb-credentials', { name: 'issued' });
+      secrets.push(String(sent.body['secret_access_key']));
+      return sent;
+    },
+  ],
+  [
+    'revokeDynamoDbCredential',
+    'dynamodb_credential.revoke',
+    async () => {
+      const { body } = await send('POST /v1/dynamodb-credentials', { name: 'revoked' });
+      return send(`DELETE /v1/dynamodb-credentials/${String(body['access_key_id'])}`);
     },
   ],
   ['updateAuditSettings', 'audit.configure', () => send('PATCH /v1/audit/settings', { retention_days: 30 })],

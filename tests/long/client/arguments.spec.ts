@@ -585,6 +585,10 @@ const SURFACES: Readonly<Record<string, Surface>> = {
       listKeys: [call()],
       revokeKey: [name, call()],
       usage: [options({ tenant: name, from: name }), call()],
+      issueDynamoDbCredential: [options({ name }), call()],
+      listDynamoDbCredentials: [call()],
+      revokeDynamoDbCredential: [name, call()],
+      rewrapSecrets: [call()],
     }),
   },
   webhooks: {

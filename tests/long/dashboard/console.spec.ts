@@ -477,6 +477,37 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
     await becomes('keyspaces/shop/keys/users/ada', ADA, readerKey);
   });
 
+  it('lists and revokes a DynamoDB credential', async () => {
+    const { access_key_id: id } = await cluster.call<{ access_key_id: string }>(
+      cluster.gatewayUrl,
+      'POST',
+      '/v1/dynamodb-credentials',
+      {},
+    );
+    await tab.navigate('Usage');
+    await tab.navigate('API keys');
+    await tab.press(`Revoke ${id}`);
+    await tab.confirm('Revoke this DynamoDB credential?', 'Revoke credential');
+    await tab.row(id, 'revoked').waitFor();
+    await tab.expectAccessible();
+  });
+
+  it('ignores and removes a key in the address in production', async () => {
+    const admin = await cluster.addAdmin({
+      HOLDFAST_ENV: 'production',
+      HOLDFAST_ROOT_KEY: 'k'.repeat(32),
+      HOLDFAST_ALLOW_INSECURE: 'plain-http,plain-tcp,open-metrics',
+    });
+    const page = await browser.newPage();
+    await page.goto(`${admin.url}/#key=${'k'.repeat(32)}`);
+    await page.locator('input[type=password]').waitFor();
+    expect([page.url().includes('#'), await page.evaluate('sessionStorage.getItem("holdfast.key")')]).toEqual(
+      [false, null],
+    );
+    await page.close();
+    await admin.stop();
+  });
+
   it('hides or explains what a role may not do, which the servers reject too', async () => {
     const reader = await ConsolePage.signIn(browser, cluster.adminUrl, readerKey);
     const { page } = reader;

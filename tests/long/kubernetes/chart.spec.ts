@@ -73,6 +73,39 @@ function mountPod(objects: ReadonlyMap<string, string>, workload: string): Recor
 }
 
 describe('the chart', skipIf(!has('helm'), 'needs helm'), () => {
+  it.each(['gateway', 'admin'])('reports an Ingress of the %s without TLS as insecure', (app) => {
+    const ingress = [`${app}.ingress.enabled=true`, `${app}.ingress.host=kv.example`];
+    const isReported = (...values: string[]): boolean =>
+      [...objectsOf(...values).values()].join().includes('plain-http');
+    expect([isReported(...ingress), isReported(...ingress, `${app}.ingress.tlsSecret=tls`)]).toEqual([
+      true,
+      false,
+    ]);
+  });
+
+  it('admits only the release and the named peers to the admin app, including the job that schedules backups', () => {
+    const objects = objectsOf(
+      'networkPolicy.adminClients[0].ipBlock.cidr=10.1.0.0/16',
+      'admin.backups.to=s3://backups',
+      'admin.backups.requireKey=false',
+      'admin.backups.schedule.cron=@daily',
+    );
+    const find = (name: RegExp): unknown => parse([...objects].find(([each]) => name.test(each))?.[1] ?? '');
+    const labels = { 'app.kubernetes.io/name': 'holdfast', 'app.kubernetes.io/instance': 'hf' };
+    expect(find(/^NetworkPolicy .*-admin$/)).toMatchObject({
+      spec: {
+        podSelector: { matchLabels: { 'app.kubernetes.io/component': 'admin' } },
+        ingress: [
+          {
+            ports: [{ port: 'https' }],
+            from: [{ podSelector: { matchLabels: labels } }, { ipBlock: { cidr: '10.1.0.0/16' } }],
+          },
+        ],
+      },
+    });
+    expect(find(/^Job /)).toMatchObject({ spec: { template: { metadata: { labels } } } });
+  });
+
   it('passes the strict lint', () => {
     const { status, stdout, stderr } = helm('lint', '--strict', CHART);
     expect(status, stdout + stderr).toBe(0);

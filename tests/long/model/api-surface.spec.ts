@@ -18,6 +18,7 @@ const NOT_GENERATED: Readonly<Record<string, RegExp>> = {
     /^(createApiKey|listApiKeys|getApiKey|revokeApiKey|createToken)\b|^watchKeys access_token$/,
   'webhooks, whose requests leave the cluster, and which have a simulation of their own':
     /^(\w+Webhooks?|rotateWebhookSecret)\b/,
+  'stored secrets, which have tests of their own': /^(\w+DynamoDbCredentials?|rewrapSecrets)\b/,
   'the audit log, which has tests of its own and contains no data of keyspaces':
     /^(listAuditRecords|(get|update)AuditSettings)\b/,
   'the simulator changes members, which needs more machines': /^(changeCluster|cancelClusterChange)\b/,

@@ -68,6 +68,7 @@ beforeAll(async () => {
     HTTPS_CLIENT_GRANTS: JSON.stringify(GRANTS),
     ROOT_KEY,
     ...KEYS_AT_REST,
+    WRAPPING_KEY: randomBytes(32).toString('hex'),
     NODE_TOKEN: randomBytes(32).toString('hex'),
   };
   const settings = {

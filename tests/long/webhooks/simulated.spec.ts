@@ -1,4 +1,5 @@
 /** The dispatchers of gateways on a simulated cluster, with receivers in virtual time. */
+import { WrappingKeys } from '@holdfast/access';
 import type { DirectClient } from '@holdfast/client/direct';
 import { MESSAGE_BYTES_MAX, wait } from '@holdfast/coordination';
 import { Prng, randomChance, randomInteger, randomPick } from '@holdfast/io';
@@ -34,7 +35,7 @@ const ONE_NODE = { nodes: 1 };
 type Respond = (request: WebhookRequest) => { afterMs?: number; status?: number; retryAfter?: string };
 
 const storeOf = (db: DirectClient, world: CoordinationCluster): WebhookStore =>
-  new WebhookStore(db, world.addClientMachine(0).clock);
+  new WebhookStore(db, world.addClientMachine(0).clock, new WrappingKeys('1'.repeat(64)));
 
 /** The URL of the webhook is the name of its queue. */
 const set = (

@@ -38,12 +38,14 @@ function imageOf({ build }: Service): string {
   return stageOf(build.target);
 }
 
-/** The variables of the image and of the service, with a root key from the shell. */
+/** The variables of the image and of the service, with the keys from the shell. */
 function environmentOf(service: Service): Readonly<Record<string, string>> {
   const ofImage = matches(imageOf(service), /^ENV (\S+)$/gm).map((pair) => pair.split('='));
   const own = Object.entries(service.environment ?? {}).map(([name, value]) => [
     name,
-    String(value).replace(/^\$\{HOLDFAST_ROOT_KEY:\?.*\}$/, ROOT_KEY),
+    String(value)
+      .replace(/^\$\{HOLDFAST_ROOT_KEY:\?.*\}$/, ROOT_KEY)
+      .replace(/^\$\{HOLDFAST_WRAPPING_KEY:\?.*\}$/, '1'.repeat(64)),
   ]);
   return Object.fromEntries([...ofImage, ...own]) as Record<string, string>;
 }

@@ -21,6 +21,8 @@ import { type NewBackup, newBackupSchema } from './http/backup-schema.ts';
 
 /** Maximum number of damaged objects in an error message, and of warnings in a result. */
 const NAMED_MAX = 5;
+/** The webhooks and credentials to issue again that the result of a restore job names. The log names all. */
+const REISSUE_LISTED_MAX = 50;
 
 const backupId = z.string().min(1).max(64).optional().describe('Default: the newest of this cluster.');
 const fromCluster = z
@@ -47,7 +49,9 @@ const restored = z
     api_keys: z
       .boolean()
       .default(false)
-      .describe('With everything: API keys too. Those that were revoked since the backup work again.'),
+      .describe(
+        'With everything: API keys, DynamoDB credentials and webhooks too. Those that were revoked since the backup work again.',
+      ),
   })
   .refine(({ keyspace, prefix, to, overwrite, rollback }) => {
     return keyspace !== undefined || (prefix === undefined && to === undefined && !overwrite && !rollback);
@@ -122,7 +126,10 @@ export function backupKinds({ backups, ledger, clock, log }: BackupKindsParts): 
         rollback,
         apiKeys,
       };
-      return sound(restoreBackup(await backups.world(), options));
+      const { reissue, ...result } = await sound(restoreBackup(await backups.world(), options));
+      if (reissue === undefined) return result;
+      for (const lost of reissue) log.warn({ kind: 'restore' }, `issue again: ${lost}`);
+      return { ...result, reissue: reissue.slice(0, REISSUE_LISTED_MAX), reissue_count: reissue.length };
     },
   };
   const verify: BackupKind<z.output<typeof verified>> = {

@@ -12,7 +12,7 @@ import { HoldfastError } from '@holdfast/wire';
 import { Body, Controller, Delete, Get, Header, Headers, HttpCode, Inject, Post } from '@nestjs/common';
 import { z } from 'zod';
 import { BodyLimit } from '../body-parser.ts';
-import { LOG, RELYING_PARTY, TEMPORARY_TOKENS } from '../tokens.ts';
+import { IS_DEVELOPMENT, LOG, RELYING_PARTY, TEMPORARY_TOKENS } from '../tokens.ts';
 import { mapClaims } from './map-claims.ts';
 import type { AuthorizationRequest, RelyingParty } from './relying-party.ts';
 
@@ -36,12 +36,13 @@ export class SignInController {
     @Inject(RELYING_PARTY) private readonly party: RelyingParty | null,
     @Inject(TEMPORARY_TOKENS) private readonly tokens: TemporaryTokens,
     @Inject(LOG) private readonly log: Logger,
+    @Inject(IS_DEVELOPMENT) private readonly isDevelopment: boolean,
   ) {}
 
   @Get('methods')
   @Public()
-  methods(): { readonly oidc: boolean } {
-    return { oidc: this.party !== null };
+  methods(): { readonly oidc: boolean; readonly link: boolean } {
+    return { oidc: this.party !== null, link: this.isDevelopment };
   }
 
   @Get('authorization-request')

@@ -10,6 +10,7 @@ import './style/data.css';
 import './style/table-editor.css';
 import { render } from 'preact';
 import { followCaller } from './api/rights.ts';
+import { followSignInLink } from './api/sign-in-link.ts';
 import { completeSingleSignOn } from './api/single-sign-on.ts';
 import { App } from './app/app.tsx';
 import { listenToKeys } from './app/keyboard.ts';
@@ -18,6 +19,7 @@ import { followTheme } from './app/theme.ts';
 import { followKeyspaces } from './keyspaces/keyspaces.ts';
 import { keepLive } from './live/live.ts';
 
+await followSignInLink();
 await completeSingleSignOn();
 followAddress();
 followTheme();

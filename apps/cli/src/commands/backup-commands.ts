@@ -172,7 +172,10 @@ export function addBackupCommands(program: Command, output: Output): void {
     .option('--to <name>', 'keyspace to restore into; made when there is none')
     .option('--overwrite', 'replace rows with the same keys, and keep the others')
     .option('--rollback', 'return to the state of the backup: also remove rows that were written later')
-    .option('--api-keys', 'API keys too; those that were revoked since work again')
+    .option(
+      '--api-keys',
+      'API keys, DynamoDB credentials and webhooks too; those that were revoked since work again',
+    )
     .description('write a backup, or a part of it, into a cluster')
     .action((place: string, flags: RestoreFlags) => {
       const { keyspace, prefix, to, backup, at, overwrite, rollback, apiKeys } = flags;
@@ -195,7 +198,10 @@ export function addBackupCommands(program: Command, output: Output): void {
           apiKeys,
         });
         if (flags.json === true) output.json(restored);
-        else output.line(`${restored.rows} rows restored`);
+        else {
+          output.line(`${restored.rows} rows restored`);
+          for (const lost of restored.reissue ?? []) output.line(`issue again: ${lost}`);
+        }
       });
     });
   addBackupSchedule(backups, output);

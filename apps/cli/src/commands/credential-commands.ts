@@ -6,6 +6,7 @@ import { parseCertificates } from '@holdfast/service/certificates';
 import { KEY_BYTES_MAX, KEYSPACE_NAME_BYTES_MAX } from '@holdfast/wire';
 import { Argument, type Command } from 'commander';
 import { columns } from '../columns.ts';
+import { connectionOptions, type ConnectionOptions, openGateway } from '../connection.ts';
 import { grants } from '../grant-option.ts';
 import type { Output } from '../output.ts';
 import {
@@ -32,7 +33,7 @@ interface AuthorityOption {
   readonly clients?: true;
 }
 
-/** `cert` and `secret`, which change the directory of `holdfast init`, without a connection. */
+/** `cert` and `secret`, which change the directory of `holdfast init`. Only `secret rewrap` needs a connection. */
 export function addCredentialCommands(program: Command, output: Output): void {
   const stepArgument = (): Argument => new Argument('<step>', 'in this order').choices(ROTATION_STEPS);
   const reportStep = (step: RotationStep): void => {
@@ -112,9 +113,10 @@ export function addCredentialCommands(program: Command, output: Output): void {
       reportStep(step);
     });
 
-  program
+  const secret = program
     .command('secret')
-    .description('rotate the root key and the tokens of a cluster')
+    .description('rotate the root key, the wrapping key and the tokens of a cluster');
+  secret
     .command('rotate')
     .description('replace a secret, in three steps')
     .argument(...DIRECTORY)
@@ -123,6 +125,26 @@ export function addCredentialCommands(program: Command, output: Output): void {
     .action(async (directory: string, name: SecretName, step: RotationStep) => {
       await changeSetup(directory, (setup) => rotateSecret(setup, name, step));
       reportStep(step);
+      if (name === 'wrapping-key' && step === 'activate')
+        output.note(
+          'Before that, run "holdfast secret rewrap", and keep a copy of credentials/wrapping.key: earlier backups need the old key.',
+        );
+    });
+
+  connectionOptions(secret.command('rewrap'))
+    .description(
+      'encrypt all stored secrets with the active wrapping key, so that the old one can be retired',
+    )
+    .action(async (options: ConnectionOptions) => {
+      await using gateway = await openGateway(options);
+      const result = await gateway.access.rewrapSecrets();
+      for (const name of result.unreadable)
+        output.note(`warning: the gateway lacks the wrapping key of the ${name}`);
+      if (options.json === true) output.json(result);
+      else
+        output.line(
+          `${result.rewrapped} rewrapped; the active wrapping key is ${result.key_id ?? 'missing'}`,
+        );
     });
 }
 

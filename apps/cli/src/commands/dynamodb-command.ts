@@ -1,25 +1,62 @@
 import type { Command } from 'commander';
-import { connectionOptions, type ConnectionOptions, resolveHttpTarget } from '../connection.ts';
-import { HttpConnection } from '../http-connection.ts';
+import { columns } from '../columns.ts';
+import { connectionOptions, type ConnectionOptions, openGateway, resolveHttpTarget } from '../connection.ts';
 import type { Output } from '../output.ts';
 
 /** The SDKs need a region, and Holdfast accepts any. */
 const REGION_DEFAULT = 'us-east-1';
 
-/** `dynamodb env`. */
+interface EnvOptions extends ConnectionOptions {
+  readonly name?: string;
+}
+
+/** `dynamodb env` and `dynamodb credential`. */
 export function addDynamoDbCommand(program: Command, output: Output): void {
   const parent = program.command('dynamodb').description('use the cluster through the API of DynamoDB');
   connectionOptions(parent.command('env'))
     .description('print the endpoint and credentials for the SDKs of AWS: eval "$(holdfast dynamodb env)"')
-    .action((options: ConnectionOptions) => printEnvironment(options, output));
+    .option(
+      '--name <name>',
+      'of the credential; the same token and name get the same one until it is revoked',
+    )
+    .action((options: EnvOptions) => printEnvironment(options, output));
+
+  const credential = parent
+    .command('credential')
+    .description('list and revoke the credentials that env has issued');
+  connectionOptions(credential.command('list'))
+    .description('list those of the token, or all for an administrator of the cluster')
+    .action(async (options: ConnectionOptions) => {
+      await using gateway = await openGateway(options);
+      const all = await gateway.access.listDynamoDbCredentials();
+      // Any caller chooses names, which must not control the terminal of an administrator.
+      const rows = all.map((each) => [
+        each.access_key_id,
+        each.name.replaceAll(/\p{Cc}/gu, '?'),
+        each.owner,
+        each.tenant,
+        each.state,
+        each.created_at,
+      ]);
+      if (options.json === true) output.json(all);
+      else output.line(columns(['id', 'name', 'owner', 'tenant', 'state', 'created'], rows));
+    });
+
+  connectionOptions(credential.command('revoke'))
+    .description('revoke a credential; every gateway rejects it within seconds')
+    .argument('<id>', 'its access key id')
+    .action(async (id: string, options: ConnectionOptions) => {
+      await using gateway = await openGateway(options);
+      const revoked = await gateway.access.revokeDynamoDbCredential(id);
+      if (options.json === true) output.json(revoked);
+      else output.line(`${revoked.access_key_id} ${revoked.state}`);
+    });
 }
 
-async function printEnvironment(options: ConnectionOptions, output: Output): Promise<void> {
+async function printEnvironment(options: EnvOptions, output: Output): Promise<void> {
   const target = resolveHttpTarget(options);
-  await using connection = new HttpConnection(target);
-  const credentials = (await connection.json({ method: 'POST', path: '/dynamodb/credentials' })) as Readonly<
-    Record<'access_key_id' | 'secret_access_key', string>
-  >;
+  await using gateway = await openGateway(options);
+  const credentials = await gateway.access.issueDynamoDbCredential({ name: options.name });
   const endpoint = `${target.url.replace(/\/$/, '')}/dynamodb`;
   const region = process.env['AWS_REGION'] ?? process.env['AWS_DEFAULT_REGION'] ?? REGION_DEFAULT;
   const variables = {

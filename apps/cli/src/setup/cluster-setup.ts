@@ -6,7 +6,7 @@ import { UsageError } from '../usage-error.ts';
 import { createAuthority, issueCertificate, type KeyedCertificate } from './certificates.ts';
 import { rotate, type Rotating, type RotationStep } from './rotation.ts';
 
-export const SECRETS = ['root-key', 'client-token', 'node-token', 'metrics-token'] as const;
+export const SECRETS = ['root-key', 'client-token', 'node-token', 'metrics-token', 'wrapping-key'] as const;
 export type SecretName = (typeof SECRETS)[number];
 
 /** `cluster` signs the certificates of the processes, and `client` those of callers of the HTTPS API. */

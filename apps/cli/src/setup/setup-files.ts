@@ -28,6 +28,7 @@ export function listCredentials({ authorities, secrets, machines, clients }: Clu
     'client-ca.pem': clientCa,
     'client-grants.json': `${JSON.stringify(grants, undefined, 2)}\n`,
     'root.key': toLines(secrets['root-key'].values),
+    'wrapping.key': toLines(secrets['wrapping-key'].values),
     'node.token': toLines(secrets['node-token'].values),
     'client.token': toLines(secrets['client-token'].values),
     'metrics.token': toLines(secrets['metrics-token'].values),
@@ -90,7 +91,7 @@ export function createMachineFiles(setup: ClusterSetup, machine: Machine, backup
       NODE_TOKEN_FILE: `${CREDENTIALS}/node.token`,
       ENCRYPTION_KEY_FILE: 'encryption.key',
     },
-    gateway: api('gateway'),
+    gateway: { ...api('gateway'), WRAPPING_KEY_FILE: `${CREDENTIALS}/wrapping.key` },
     admin: {
       ...api('admin'),
       BACKUP_KEY_FILE,

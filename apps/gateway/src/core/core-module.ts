@@ -1,3 +1,4 @@
+import { OpenAccess } from '@holdfast/access';
 import { HttpRequests } from '@holdfast/http';
 import { SystemClock } from '@holdfast/io-node';
 import {
@@ -17,7 +18,7 @@ import { Faults } from './faults.ts';
 import { QueueMetrics } from './queue-metrics.ts';
 import { Readiness } from './readiness.ts';
 import { SlowQueryLog } from './slow-query-log.ts';
-import { AUTHENTICATOR, CLOCK, CURSOR_SECRET, METRIC_SOURCES } from './tokens.ts';
+import { ACCESS_KEYS, AUTHENTICATOR, CLOCK, CURSOR_SECRET, METRIC_SOURCES } from './tokens.ts';
 import { RequestTraces } from './tracing/request-traces.ts';
 
 /** A provider that is made from the dependencies, and from the providers in `inject`. */
@@ -63,6 +64,11 @@ const EXPORTED: readonly Provider[] = [
   derive(Readiness, ({ client }) => new Readiness(client)),
   derive(RequestTraces, ({ traces }) => traces),
   derive(AUTHENTICATOR, ({ authenticator }) => authenticator),
+  derive(ACCESS_KEYS, ({ authenticator, management }) =>
+    authenticator instanceof OpenAccess
+      ? null
+      : { open: async (id: string) => management?.dynamoDbCredentials.ring.open(id) },
+  ),
   derive(CLOCK, ({ management }) => management?.clock ?? new SystemClock()),
   derive(CURSOR_SECRET, ({ cursors }) => cursors ?? PROCESS_CURSOR_SECRET),
   derive(

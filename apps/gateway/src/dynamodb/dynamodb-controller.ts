@@ -1,19 +1,15 @@
 import { RequireToken } from '@holdfast/access';
 import { formatBody, parseBody, REQUEST_BYTES_MAX } from '@holdfast/dynamodb';
-import { bearerToken, RouteOptions } from '@holdfast/http';
+import { RouteOptions } from '@holdfast/http';
 import { assert } from '@holdfast/io';
-import { HoldfastError } from '@holdfast/wire';
-import { Controller, Header, HttpCode, Inject, Post, Req, Res } from '@nestjs/common';
+import { Controller, Post, Req, Res } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { getRequestContext } from '../core/exchange/request-context.ts';
-import { Credentials } from './credentials.ts';
 import { replyError, replyJson, translateProblem } from './dynamodb-reply.ts';
 
 /** The API of DynamoDB: `docs/reference/dynamodb.md`. `SignatureGate` has verified the request before. */
 @Controller('dynamodb')
 export class DynamoDbController {
-  constructor(@Inject(Credentials) private readonly credentials: Credentials) {}
-
   @Post()
   @RequireToken()
   @RouteOptions({
@@ -44,20 +40,5 @@ export class DynamoDbController {
     } catch (error) {
       replyError(error, request, reply);
     }
-  }
-
-  /** The credentials for the bearer token of the request. They have its rights, and end with it. */
-  @Post('credentials')
-  @RequireToken()
-  @HttpCode(200)
-  @Header('Cache-Control', 'no-store')
-  async issue(@Req() { headers, caller }: FastifyRequest): Promise<object> {
-    const token = bearerToken(headers.authorization);
-    if (token === undefined && caller?.principal.authority !== undefined)
-      throw new HoldfastError('HF_BAD_REQUEST', {
-        detail: 'credentials for DynamoDB need a bearer token, and not a certificate',
-      });
-    const { accessKeyId, secretAccessKey } = await this.credentials.issue(token ?? 'anonymous');
-    return { access_key_id: accessKeyId, secret_access_key: secretAccessKey };
   }
 }

@@ -1,9 +1,7 @@
-import type { Authenticator } from '@holdfast/access';
+import type { AccessKeyRing } from '@holdfast/access';
 import type { Clock } from '@holdfast/io';
 import { Module } from '@nestjs/common';
-import type { CursorSecret } from '../core/cursors/cursor-secret.ts';
-import { AUTHENTICATOR, CLOCK, CURSOR_SECRET } from '../core/tokens.ts';
-import { Credentials } from './credentials.ts';
+import { ACCESS_KEYS, CLOCK } from '../core/tokens.ts';
 import { DynamoDbController } from './dynamodb-controller.ts';
 import { SignatureGate } from './signature-gate.ts';
 
@@ -12,15 +10,9 @@ import { SignatureGate } from './signature-gate.ts';
   controllers: [DynamoDbController],
   providers: [
     {
-      provide: Credentials,
-      inject: [CURSOR_SECRET],
-      useFactory: (secret: CursorSecret) => new Credentials(secret),
-    },
-    {
       provide: SignatureGate,
-      inject: [Credentials, AUTHENTICATOR, CLOCK],
-      useFactory: (credentials: Credentials, authenticator: Authenticator, clock: Clock) =>
-        new SignatureGate(credentials, authenticator, clock),
+      inject: [ACCESS_KEYS, CLOCK],
+      useFactory: (keys: Pick<AccessKeyRing, 'open'> | null, clock: Clock) => new SignatureGate(keys, clock),
     },
   ],
 })

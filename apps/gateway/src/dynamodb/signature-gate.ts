@@ -1,13 +1,12 @@
 import { hash } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
-import { type Authenticator, OpenAccess } from '@holdfast/access';
+import type { AccessKey, AccessKeyRing } from '@holdfast/access';
 import { DynamoDbError } from '@holdfast/dynamodb';
 import { type DirectRequest, findTokenRefusal } from '@holdfast/http';
 import type { Clock } from '@holdfast/io';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { HeldBytes } from '../core/exchange/held-bytes.ts';
 import { readBodyWith } from '../core/exchange/read-body.ts';
-import type { AccessKey, Credentials } from './credentials.ts';
 import { replyError } from './dynamodb-reply.ts';
 import { readSignature, type Signature, verifySignature } from './signature.ts';
 
@@ -28,16 +27,14 @@ declare module 'fastify' {
  * access key id of this cluster, and with memory of its own: whoever knows an id cannot use up the limits of its owner.
  */
 export class SignatureGate {
-  readonly #credentials: Credentials;
+  readonly #keys: Pick<AccessKeyRing, 'open'> | null;
   readonly #clock: Clock;
-  /** Authentication is off, so any credentials are accepted. */
-  readonly #isOpen: boolean;
   readonly #unverified = new HeldBytes();
 
-  constructor(credentials: Credentials, authenticator: Authenticator, clock: Clock) {
-    this.#credentials = credentials;
+  /** @param keys null if authentication is off, so that any credentials are accepted */
+  constructor(keys: Pick<AccessKeyRing, 'open'> | null, clock: Clock) {
+    this.#keys = keys;
     this.#clock = clock;
-    this.#isOpen = authenticator instanceof OpenAccess;
   }
 
   /** Must be called after the token gate has been added, and before any route is. */
@@ -67,8 +64,8 @@ export class SignatureGate {
     headers: IncomingHttpHeaders,
   ): Promise<{ readonly signature: Signature; readonly key: AccessKey | undefined }> {
     const signature = readSignature(headers, this.#clock.wallMs());
-    const key = await this.#credentials.open(signature.accessKeyId);
-    if (key !== undefined || this.#isOpen) return { signature, key };
+    const key = await this.#keys?.open(signature.accessKeyId);
+    if (key !== undefined || this.#keys === null) return { signature, key };
     throw new DynamoDbError(
       'UnrecognizedClientException',
       'The security token included in the request is invalid.',

@@ -33,3 +33,13 @@ spec:
 {{- end }}
 {{- end }}
 {{- end -}}
+
+{{/* The values that are missing for each enabled Ingress to have TLS, separated by "and". */}}
+{{- define "holdfast.plainIngresses" -}}
+{{- $gateway := .Values.gateway.ingress -}}
+{{- $admin := .Values.admin.ingress -}}
+{{- compact (list
+  (and $gateway.enabled (empty $gateway.tlsSecret) | ternary "gateway.ingress.tlsSecret" "")
+  (and .Values.admin.enabled $admin.enabled (empty $admin.tlsSecret) | ternary "admin.ingress.tlsSecret" "")
+) | join " and " -}}
+{{- end -}}

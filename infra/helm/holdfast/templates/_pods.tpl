@@ -23,7 +23,7 @@ the values of the user replace those of the chart.
 {{/* The protections that the values do without, separated by commas. */}}
 {{- define "holdfast.insecure" -}}
 {{- compact (list
-  (eq (include "holdfast.scheme" .) "http" | ternary "plain-http" "")
+  (or (eq (include "holdfast.scheme" .) "http") (ne (include "holdfast.plainIngresses" .) "") | ternary "plain-http" "")
   (eq .Values.tls.from "none" | ternary "plain-tcp" "")
   (empty .Values.encryption.existingSecret | ternary "unencrypted-disk" "")
   (.Values.admin.backups.requireKey | ternary "" "unencrypted-backups")
@@ -54,6 +54,9 @@ NODE_OPTIONS: --max-old-space-size={{ div (mul (include "holdfast.memoryMiB" .re
 {{- define "holdfast.appEnv" -}}
 HOLDFAST_HTTP_HOST: {{ .root.Values.listenHost | quote }}
 HOLDFAST_ROOT_KEY_FILE: /etc/holdfast/auth/root-key
+{{- if eq .component "gateway" }}
+HOLDFAST_WRAPPING_KEY_FILE: /etc/holdfast/auth/wrapping-key
+{{- end }}
 {{- if eq (include "holdfast.scheme" .root) "https" }}
 HOLDFAST_HTTPS_CERT_FILE: /etc/holdfast/https/tls.crt
 HOLDFAST_HTTPS_KEY_FILE: /etc/holdfast/https/tls.key
@@ -106,7 +109,7 @@ readinessProbe:
 auth:
   secretName: {{ include "holdfast.authSecret" .root }}
   items:
-    {{- range compact (list ($isNode | ternary "node-token" "root-key") "client-token" ($values.monitoring.requireToken | ternary "metrics-token" "")) }}
+    {{- range compact (list ($isNode | ternary "node-token" "root-key") "client-token" ($values.monitoring.requireToken | ternary "metrics-token" "") (eq .component "gateway" | ternary "wrapping-key" "")) }}
     - { key: {{ . }}, path: {{ . }} }
     {{- end }}
 {{- if ne $values.tls.from "none" }}

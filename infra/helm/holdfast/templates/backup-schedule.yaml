@@ -18,6 +18,8 @@ metadata:
 spec:
   backoffLimit: 20
   template:
+    metadata:
+      labels: {{- include "holdfast.selector" (dict "root" . "component" "schedule") | nindent 8 }}
     spec:
       restartPolicy: OnFailure
       {{- $pod | nindent 6 }}

@@ -28,4 +28,28 @@ spec:
         - port: http
       from: {{- toYaml . | nindent 8 }}
     {{- end }}
+{{- if .Values.admin.enabled }}
+{{- $admin := dict "root" . "component" "admin" }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ include "holdfast.admin" . }}
+  labels: {{- include "holdfast.labels" $admin | nindent 4 }}
+spec:
+  podSelector:
+    matchLabels: {{- include "holdfast.selector" $admin | nindent 6 }}
+  policyTypes: [Ingress]
+  ingress:
+    - ports:
+        - port: {{ include "holdfast.scheme" . }}
+      from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: holdfast
+              app.kubernetes.io/instance: {{ .Release.Name }}
+        {{- with .Values.networkPolicy.adminClients }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+{{- end }}
 {{- end }}

@@ -14,4 +14,5 @@ data:
   {{- range list "root-key" "node-token" "client-token" "metrics-token" }}
   {{ . }}: {{ index $data . | default (randAlphaNum 48 | b64enc) }}
   {{- end }}
+  wrapping-key: {{ index $data "wrapping-key" | default (randAlphaNum 48 | sha256sum | b64enc) }}
 {{- end }}

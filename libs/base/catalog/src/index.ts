@@ -98,6 +98,7 @@ export {
   type RestoreRecord,
 } from './restore-record.ts';
 export { WEBHOOK_CHANGES_KEY, WEBHOOK_PREFIX } from './webhook-keys.ts';
+export { DYNAMODB_CREDENTIAL_PREFIX, readWrappingKeyId, WRAPPING_KEY_IDS_KEY } from './wrapped-secret.ts';
 export {
   ANY_ITEM,
   decodeSchemaChange,

@@ -24,6 +24,7 @@ import {
 } from './restore/backed-up-rows.ts';
 import { warnOfCompanion } from './restore/companion-warning.ts';
 import { KeyspaceReplacement, type RestoreMode } from './restore/keyspace-replacement.ts';
+import { listLostSecrets } from './restore/lost-secrets.ts';
 import { backedUpIndexes, buildIndexes, currentIndexes, hasClaims } from './restore/restored-indexes.ts';
 import { currentSchema, restoreSchema } from './restore/restored-schemas.ts';
 import { createStaging, removeStaging, copySettings, stagingName } from './restore/staging.ts';
@@ -50,7 +51,7 @@ export interface RestoreBackupOptions extends BackupChoice {
    * keyspace gets the settings, the indexes and the schema of the backup too.
    */
   readonly rollback?: boolean | undefined;
-  /** For everything: restore API keys too. A key that was revoked after the backup becomes valid again. */
+  /** For everything: restore API keys, DynamoDB credentials and webhooks too. What was revoked after the backup becomes valid again. */
   readonly apiKeys?: boolean | undefined;
 }
 
@@ -69,6 +70,8 @@ export interface RestoredBackup {
   /** All restored data are readable from this revision on. */
   readonly revision: number;
   readonly ms: number;
+  /** The webhooks and DynamoDB credentials that have to be issued again, if there are any. */
+  readonly reissue?: readonly string[];
 }
 
 /** The options that a resumed restore must repeat, and those that it may omit, with their names in an error. */
@@ -137,9 +140,9 @@ export async function restoreBackup(
   return useBackup(world, wanted, async ({ backup, chain, revision }) => {
     const run = new RestoreRun(world, options, chain, revision, checkpoint);
     const readableAt = options.part === undefined ? await run.everything() : await run.part(options.part);
-    const { rows, bytes } = run;
+    const { rows, bytes, reissue } = run;
     const ms = world.clock.monotonicMs() - sinceMs;
-    return { backup, rows, bytes, revision: readableAt, ms };
+    return { backup, rows, bytes, revision: readableAt, ms, ...(reissue.length > 0 && { reissue }) };
   });
 }
 
@@ -187,6 +190,7 @@ class RestoreRun {
   readonly #from: RestoreCheckpoint | undefined;
   readonly #id: string;
   #targetId: number | undefined;
+  reissue: readonly string[] = [];
   /** Including the rows that an interrupted attempt has written, if they are kept. */
   rows: number;
   bytes: number;
@@ -251,15 +255,21 @@ class RestoreRun {
       // From here on, ranges accept no rows of the backup any more.
       await this.#checkpoint(0, EMPTY_BYTES, { isWritten: true });
     }
+    this.reissue = await listLostSecrets(this.#world, system, this.#options);
     if ((await cluster.readOwnRecord()).state === 'done') {
       onWarning?.('This restore is complete already, so nothing was changed.');
       return cluster.close(system, []);
     }
     // A schedule that came before its key would be deleted.
     if (apiKeys)
-      return cluster.close(system, [...system.apiKeys, ...system.schedules, ...system.webhooks], onWarning);
+      return cluster.close(
+        system,
+        [...system.apiKeys, ...system.dynamoDbCredentials, ...system.schedules, ...system.webhooks],
+        onWarning,
+      );
     // A copy of a cluster must not send signed requests to the receivers of the original.
-    if (system.webhooks.length > 0) onWarning?.('API keys are not restored, and neither are webhooks.');
+    if (system.webhooks.length + system.dynamoDbCredentials.length > 0)
+      onWarning?.('API keys are not restored, and neither are webhooks and DynamoDB credentials.');
     const warn = (name: string): void =>
       onWarning?.(`API keys are not restored, so the schedule ${name} now belongs to the root key.`);
     return cluster.close(system, schedulesWithoutKeys(system, this.#world.clock.wallMs(), warn), onWarning);

@@ -132,6 +132,8 @@ export type AccessSettings = TokenSettings &
     /** Temporary tokens of a client certificate end when its authority is removed from these. */
     readonly httpsClientCa?: string | undefined;
     readonly tlsCa?: string | undefined;
+    /** Only gateways have it. */
+    readonly wrappingKey?: string | undefined;
   };
 
 /** Problems of the settings in combination, one sentence each. */

@@ -16,6 +16,9 @@ import {
   type TokenSource,
 } from './authenticator.ts';
 import { CertificateGrants } from './certificates/certificate-grants.ts';
+import { DynamoDbCredentials } from './dynamodb/dynamodb-credentials.ts';
+import { WrappedSecrets } from './secrets/wrapped-secrets.ts';
+import { WrappingKeys, wrappingKeySetting } from './secrets/wrapping-keys.ts';
 import { JwtKeys } from './jwt/jwt-keys.ts';
 import { JwtTokens } from './jwt/jwt-tokens.ts';
 import { keysOfFile, keysOfIssuer, keysOfUrl } from './jwt/key-sources.ts';
@@ -32,6 +35,8 @@ export interface AccessManagement {
   readonly store: ApiKeyStore;
   readonly ring: ApiKeyRing;
   readonly tokens: TemporaryTokens;
+  readonly dynamoDbCredentials: DynamoDbCredentials;
+  readonly secrets: WrappedSecrets;
   readonly accounts: Accounts;
   readonly usage: UsageStore;
   readonly clock: Clock;
@@ -42,7 +47,7 @@ export interface Access {
   readonly management: AccessManagement;
   /** Undefined when the settings name no issuer. */
   readonly jwts: JwtTokens | undefined;
-  /** Stops following the keys for JWTs, and the files of the root key and of the grants and authorities of certificates. */
+  /** Stops following the keys for JWTs, and the files of the root key, the wrapping key, and the grants and authorities of certificates. */
   close(): void;
 }
 
@@ -70,7 +75,7 @@ export function createAccess(
     put: (...change) => records.put(...change),
     change: (...change) => records.change(...change),
   };
-  const { rootKey, certificates, close } = followCredentials(settings, log, environment);
+  const { rootKey, certificates, wrappingKeys, close } = followCredentials(settings, log, environment);
   const tokens = new TemporaryTokens({ records: recalled, keys: ring, rootKey, certificates, clock });
   const accounts = new Accounts(clock, {
     requestsPerSecond: settings.limitRequestsPerSecond,
@@ -78,12 +83,23 @@ export function createAccess(
     watchers: settings.limitWatchers,
   });
   const usage = new UsageStore(records, accounts, randomUUID(), log);
-  const management = { store, ring, tokens, accounts, usage, clock };
+  const { jwts, timer } =
+    (settings.auth === 'off' ? undefined : openJwts(settings, clock, log, recalled)) ?? {};
+  const dynamoDbCredentials = new DynamoDbCredentials({
+    records,
+    wrappingKeys,
+    apiKeys: ring,
+    rootKey,
+    jwts,
+    clock,
+  });
+  const secrets = new WrappedSecrets(wrappingKeys, records, clock);
+  const management = { store, ring, tokens, dynamoDbCredentials, secrets, accounts, usage, clock };
   if (settings.auth === 'off') {
     return { authenticator: new OpenAccess(), management, jwts: undefined, close };
   }
-  const sources: TokenSource[] = [rootKey, ring, tokens];
-  const { jwts, timer } = openJwts(settings, clock, log, recalled) ?? {};
+  const sources: TokenSource[] = [rootKey, ring, tokens, dynamoDbCredentials.ring];
+
   if (jwts !== undefined) sources.push(jwts);
   const restored = new RestoredKeyspaces(recalled, clock);
   const authenticator = new TokenAuthenticator(
@@ -126,12 +142,19 @@ function followCredentials(settings: AccessSettings, log: Logger, environment: E
       certificates.trust(httpsClientCa);
     },
   });
+  const wrappingKeys = new WrappingKeys(settings.wrappingKey);
+  const wrappingFile = new SettingsFiles({
+    ...common,
+    shape: { wrappingKey: wrappingKeySetting },
+    apply: ({ wrappingKey }) => wrappingKeys.replace(wrappingKey),
+  });
   const close = (): void => {
+    wrappingFile.close();
     keyFile.close();
     grantsFile.close();
     authorityFile.close();
   };
-  return { rootKey, certificates, close };
+  return { rootKey, certificates, wrappingKeys, close };
 }
 
 /** Undefined when the settings name no issuer. */

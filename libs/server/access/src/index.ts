@@ -27,6 +27,15 @@ export {
 } from './grants/group-grants.ts';
 export { CLIENT_METRICS } from './cluster/client-metrics.ts';
 export { type Access, type AccessManagement, createAccess } from './create-access.ts';
+export type { AccessKey, AccessKeyRing } from './dynamodb/access-key-ring.ts';
+export {
+  type CallerCredentials,
+  CREDENTIAL_STATES,
+  type DynamoDbCredential,
+  DynamoDbCredentials,
+} from './dynamodb/dynamodb-credentials.ts';
+export { type Rewrapped, type SecretHolder, WrappedSecrets } from './secrets/wrapped-secrets.ts';
+export { WrappingKeys, wrappingKeySetting } from './secrets/wrapping-keys.ts';
 export { JwtTokens } from './jwt/jwt-tokens.ts';
 export { type ClusterConnection, clusterSettings, openCluster } from './cluster/open-cluster.ts';
 export {

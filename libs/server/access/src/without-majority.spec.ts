@@ -7,7 +7,7 @@ import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { accessSettings } from './access-settings.ts';
-import { API_KEY_STALE_MS } from './api-keys/api-key-ring.ts';
+import { CREDENTIAL_STALE_MS } from './cluster/credential-cache.ts';
 import { type Access, createAccess } from './create-access.ts';
 
 const KEY_ID = '0123456789abcdef';
@@ -49,7 +49,7 @@ function startGateway(settings = {}): Access {
 
 /** The answer of a gateway when all its caches have expired. */
 async function ask({ authenticator }: Access, token: string): Promise<string> {
-  nowMs += API_KEY_STALE_MS;
+  nowMs += CREDENTIAL_STALE_MS;
   try {
     await authenticator.authenticate(`Bearer ${token}`);
     return 'accepted';

@@ -4,6 +4,7 @@ import { dirname, join, resolve } from 'node:path';
 
 const CLUSTER_ID_FILE = 'cluster-id';
 const DEVELOPMENT_KEY_FILE = 'development-key';
+const WRAPPING_KEY_FILE = 'wrapping-key';
 /** The directory of the node of `start --single`, inside the data directory. */
 export const SINGLE_DIRECTORY = 'single';
 
@@ -71,6 +72,11 @@ export function readDevelopmentKey(dataDirectory: string): string {
   if (!/^[\x21-\x7e]{32,}$/.test(key))
     throw new Error(`${path} does not hold a key (32 or more printable characters)`);
   return key;
+}
+
+/** The path of the file with the wrapping key of this cluster, which is generated at the first start. */
+export function ensureWrappingKeyFile(dataDirectory: string): string {
+  return keptText(dataDirectory, WRAPPING_KEY_FILE, () => randomBytes(32).toString('hex')).path;
 }
 
 function keptText(

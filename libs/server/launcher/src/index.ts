@@ -2,6 +2,7 @@ export { Child, type Command, describeEnding, type Ending, type Server } from '.
 export {
   claimDataDirectory,
   developmentKeyPath,
+  ensureWrappingKeyFile,
   readClusterId,
   readDevelopmentKey,
   resolveDataDirectory,

@@ -89,6 +89,8 @@ export interface LayoutOptions {
   readonly clusterId: string;
   /** Root key of the gateway and the admin app. */
   readonly rootKey: string;
+  /** Has the wrapping key of the gateway. Default: it has none. */
+  readonly wrappingKeyFile?: string | undefined;
   readonly ports: Ports;
   readonly logLevel: string;
   /** Further settings of all processes, by the names of their variables. Each ignores those of other programs. */
@@ -105,6 +107,7 @@ export function listProcesses({
   dataDirectory,
   clusterId,
   rootKey,
+  wrappingKeyFile,
   ports,
   logLevel,
   sharedSettings,
@@ -142,6 +145,7 @@ export function listProcesses({
         ...http(gateway),
         HOLDFAST_CLUSTER_ID: clusterId,
         HOLDFAST_ROOT_KEY: rootKey,
+        ...(wrappingKeyFile !== undefined && { HOLDFAST_WRAPPING_KEY_FILE: wrappingKeyFile }),
         // Nothing stands in front that would have to notice.
         HOLDFAST_LEAVE_MS: '0',
         HOLDFAST_SEEDS: nodes.map(formatNodeAddress).join(','),
@@ -172,7 +176,7 @@ export function listProcesses({
 
 /** The process of `start --single`, on the ports of the gateway, the admin app and the first node. It chooses its own cluster id. */
 export function describeSingleProcess(options: LayoutOptions): ProcessSpec {
-  const { root, dataDirectory, ports } = options;
+  const { root, dataDirectory, wrappingKeyFile, ports } = options;
   const [node] = ports.nodes;
   return {
     name: 'single',
@@ -181,6 +185,7 @@ export function describeSingleProcess(options: LayoutOptions): ProcessSpec {
       HOLDFAST_DATA_DIR: join(dataDirectory, nodeName(node.id)),
       HOLDFAST_BACKUP_TO: join(dataDirectory, 'backups'),
       HOLDFAST_ROOT_KEY: options.rootKey,
+      ...(wrappingKeyFile !== undefined && { HOLDFAST_WRAPPING_KEY_FILE: wrappingKeyFile }),
       HOLDFAST_LOG_LEVEL: options.logLevel,
       HOLDFAST_GATEWAY_PORT: String(ports.gateway),
       HOLDFAST_ADMIN_PORT: String(ports.admin),

@@ -1,7 +1,7 @@
 import { type ClusterView, viewCluster } from '@holdfast/service';
 import { Child, describeEnding, type Ending, type LastWords, STOP_MS } from './child.ts';
 import { answersOk, until } from './deadline.ts';
-import { readClusterId, readDevelopmentKey } from './data-directory.ts';
+import { ensureWrappingKeyFile, readClusterId, readDevelopmentKey } from './data-directory.ts';
 import { findEntryPoint } from './installation.ts';
 import {
   describeSingleProcess,
@@ -43,6 +43,7 @@ export class LocalCluster {
   readonly adminUrl: string;
   /** What the gateway takes as a bearer token for everything. */
   readonly rootKey: string;
+  readonly wrappingKeyFile: string;
   readonly #options: LocalClusterOptions;
   readonly #specs: readonly ProcessSpec[];
   /** Processes of another build. */
@@ -60,7 +61,14 @@ export class LocalCluster {
     const clusterId = readClusterId(dataDirectory);
     this.#clusterId = clusterId;
     this.rootKey = options.rootKey ?? readDevelopmentKey(dataDirectory);
-    const layout = { ...options, clusterId, rootKey: this.rootKey, logLevel };
+    this.wrappingKeyFile = options.wrappingKeyFile ?? ensureWrappingKeyFile(dataDirectory);
+    const layout = {
+      ...options,
+      clusterId,
+      wrappingKeyFile: this.wrappingKeyFile,
+      rootKey: this.rootKey,
+      logLevel,
+    };
     this.#specs = options.isSingle === true ? [describeSingleProcess(layout)] : listProcesses(layout);
   }
 

@@ -32,6 +32,7 @@ const BOOKKEEPING: readonly string[] = [
   'call/',
   'cluster-identity',
   'console-nonce/',
+  'cursor-salt',
   'dropped-keyspace/',
   'ended-keyspace/',
   'history-marker/',
@@ -45,11 +46,11 @@ const BOOKKEEPING: readonly string[] = [
   'retention-hold/',
   'schema-progress/',
   'schema-users/',
-  'secret/cursors',
   'time',
   'uptime',
   'usage/',
   'webhook-changes',
+  'wrapping-key-ids',
 ];
 
 /** The parameters of jobs that are names or switches. Others, such as the condition of an index, can contain values. */
@@ -118,6 +119,15 @@ const KINDS: Readonly<Record<string, Describe>> = {
       grants: toArray(json['grants']).map((grant) => pick(grant, 'role keyspace')),
     },
   }),
+  'dynamodb-credential/': ({ json }) => {
+    // A new credential can take the slot of one that has ended, so the verb says nothing.
+    const change = json['rewrappedAtMs'] === undefined ? 'create' : 'rewrap';
+    return {
+      action: `dynamodb_credential.${json['revokedAtMs'] === undefined ? change : 'revoke'}`,
+      resource: json['id'] as string | undefined,
+      details: pick(json, 'name owner expiresAtMs'),
+    };
+  },
   'cluster/membership': ({ json }) => ({
     action: 'members.update',
     details: {

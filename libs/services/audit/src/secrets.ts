@@ -4,9 +4,9 @@ import { isInternalKeyspace } from '@holdfast/wire';
 import type { AuditEntry } from './record.ts';
 
 export const REDACTED = '(redacted)';
-/** API keys, temporary tokens, and the development key of `npm start`. */
-const TOKEN = /(?:hf[ts]?_[0-9a-f]{16}|hf_dev)_[\w-]{43}/;
-/** Those, and the secrets that `holdfast init` generates, such as the root key. */
+/** API keys, temporary tokens, the development key of `npm start`, and the secrets of webhooks. */
+const TOKEN = /(?:hf[ts]?_[0-9a-f]{16}|hf_dev)_[\w-]{43}|whsec_[A-Za-z0-9+/]{64}/;
+/** Those, secret access keys, and the secrets that `holdfast init` generates, such as the root key. */
 const SECRETS = new RegExp(`${TOKEN.source}|[0-9a-fA-F]{64,}`, 'g');
 
 export function containsToken(text: string): boolean {

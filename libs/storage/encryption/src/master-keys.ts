@@ -24,7 +24,7 @@ export class EncryptionKeyError extends Error {
   override readonly name = 'EncryptionKeyError';
 }
 
-/** The master keys of a node. The first one wraps data keys; the others only unwrap them, during a rotation. */
+/** The master keys of a process. The first one wraps data keys; the others only unwrap them, during a rotation. */
 export class MasterKeys {
   /** The id of the first key: 16 hexadecimal digits, from which the key cannot be computed. */
   readonly activeId: string;
@@ -61,6 +61,11 @@ export class MasterKeys {
     return this.#secrets.map((secret) => secret.toString('hex')).join(',');
   }
 
+  /** An independent key for another purpose from each master key, that of the active one first. */
+  derive(purpose: string): readonly Uint8Array[] {
+    return this.#secrets.map((secret) => derive(secret, purpose, KEY_BYTES));
+  }
+
   /** The ids of all keys, the active one first. */
   get ids(): readonly string[] {
     return [...this.#wrappingKeys.keys()];
@@ -81,11 +86,11 @@ export class MasterKeys {
   /** The data key; undefined when there is no master key with this id, or the bytes were changed. */
   unwrap(id: string, wrapped: Uint8Array, context: Uint8Array): Uint8Array | undefined {
     const key = this.#wrappingKeys.get(id);
-    if (key === undefined) return undefined;
+    if (key === undefined || wrapped.length < NONCE_BYTES + TAG_BYTES) return undefined;
     const cipher = createDecipheriv(WRAP_CIPHER, key, wrapped.subarray(0, NONCE_BYTES))
       .setAAD(context)
-      .setAuthTag(wrapped.subarray(NONCE_BYTES + KEY_BYTES));
-    const dataKey = cipher.update(wrapped.subarray(NONCE_BYTES, NONCE_BYTES + KEY_BYTES));
+      .setAuthTag(wrapped.subarray(-TAG_BYTES));
+    const dataKey = cipher.update(wrapped.subarray(NONCE_BYTES, -TAG_BYTES));
     try {
       cipher.final();
     } catch {

@@ -558,6 +558,31 @@ class ApiKey:
 
 
 @dataclass(frozen=True)
+class DynamoDbCredential:
+    """A credential for the API of DynamoDB. It acts as its `owner`, the principal that has issued it."""
+
+    access_key_id: str
+    name: str
+    owner: str
+    tenant: str
+    state: Literal["active", "revoked", "ended", "unreadable"]
+    created_at: datetime
+    expires_at: datetime | None
+    revoked_at: datetime | None
+    secret_access_key: str | None = field(repr=False)
+    """Only `issue_dynamodb_credential` returns it."""
+
+
+@dataclass(frozen=True)
+class RewrappedSecrets:
+    """`key_id` is that of the active wrapping key. The gateway lacks the keys of the `unreadable` secrets."""
+
+    key_id: str | None
+    rewrapped: int
+    unreadable: list[str]
+
+
+@dataclass(frozen=True)
 class Usage:
     """The counts of a tenant by their names, in `total` and for each of the `days`."""
 

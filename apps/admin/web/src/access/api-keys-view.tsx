@@ -11,6 +11,7 @@ import { Icon } from '../parts/icon.tsx';
 import { Link, Loaded, Page } from '../parts/page.tsx';
 import { Table } from '../parts/table.tsx';
 import { formatGrant, apiKeyLabel, useApiKeys } from './api-keys.ts';
+import { DynamoDbCredentialsPanel } from './dynamodb-credentials-panel.tsx';
 import { showSecret } from './new-secrets.tsx';
 
 const GRANTS_MAX = 64;
@@ -34,6 +35,7 @@ export function ApiKeysView() {
       <div class="panel">
         <Loaded resource={list}>{(keys) => <KeyTable keys={keys} />}</Loaded>
       </div>
+      <DynamoDbCredentialsPanel />
     </Page>
   );
 }

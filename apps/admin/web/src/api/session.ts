@@ -6,22 +6,11 @@ const STORED_USER = 'holdfast.user';
 export const STORED_HISTORY = 'holdfast.history';
 
 /** The user's API key or session token, stored for this tab only. */
-export const key = signal(keyOfAddress() ?? sessionStorage.getItem(STORED) ?? '');
+export const key = signal(sessionStorage.getItem(STORED) ?? '');
 /** The name of the person, after single sign-on. */
 export const user = signal(sessionStorage.getItem(STORED_USER) ?? undefined);
 /** The key was rejected. */
 export const isRefused = signal(false);
-
-/** `npm start` opens the page with `#key=…`. Browsers never send this part of an address, and it is removed here. */
-function keyOfAddress(): string | undefined {
-  const given = new URLSearchParams(location.hash.slice(1)).get('key');
-  if (given === null || given === '') return undefined;
-  history.replaceState(undefined, '', `${location.pathname}${location.search}`);
-  if (given !== sessionStorage.getItem(STORED)) sessionStorage.removeItem(STORED_HISTORY);
-  sessionStorage.setItem(STORED, given);
-  sessionStorage.removeItem(STORED_USER);
-  return given;
-}
 
 export function signIn(given: string, name?: string): void {
   if (name === undefined) sessionStorage.removeItem(STORED_USER);

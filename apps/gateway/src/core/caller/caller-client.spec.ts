@@ -76,6 +76,7 @@ describe('a caller without grants', () => {
     'findCall',
     'runOnce',
     'createToken',
+    'dynamoDbCredentials',
     'executeDynamoDb',
   ];
 

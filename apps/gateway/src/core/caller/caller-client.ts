@@ -4,6 +4,7 @@ import {
   type AccessManagement,
   type Auditor,
   type Caller,
+  type CallerCredentials,
   scopedKey,
   type TemporaryTokens,
   type UsageStore,
@@ -63,7 +64,8 @@ export interface Administration {
   readonly slowQueries: Pick<SlowQueryLog, 'queries' | 'thresholdMs'>;
   readonly apiKeys: Pick<AccessManagement, 'store' | 'ring'>;
   readonly auditLog: Pick<Auditor, 'read' | 'readSettings' | 'configure'>;
-  readonly webhooks: Pick<Webhooks, 'set' | 'rotate' | 'delete' | 'describe' | 'list'>;
+  readonly webhooks: Pick<Webhooks, 'set' | 'rotate' | 'delete' | 'describe' | 'list' | 'unwrap'>;
+  readonly secrets: Pick<AccessManagement['secrets'], 'rewrap'>;
 }
 
 const NO_RECORD =
@@ -248,6 +250,10 @@ export class CallerClient {
     return provided(this.#services.management, 'temporary tokens').tokens.create(this.caller, request);
   }
 
+  get dynamoDbCredentials(): CallerCredentials {
+    return provided(this.#services.management, 'DynamoDB credentials').dynamoDbCredentials.of(this.caller);
+  }
+
   /** That of another tenant is for administrators of the cluster. */
   readUsage(tenant: string, from: string, to: string): ReturnType<UsageStore['read']> {
     if (tenant !== this.caller.principal.tenant) this.caller.permitCluster('admin');
@@ -274,6 +280,9 @@ export class CallerClient {
       slowQueries,
       get apiKeys() {
         return provided(management, 'API keys');
+      },
+      get secrets() {
+        return provided(management, 'wrapped secrets').secrets;
       },
       get auditLog() {
         return provided(auditor, 'audit log');

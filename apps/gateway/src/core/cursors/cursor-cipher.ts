@@ -20,24 +20,26 @@ const NONCE = new Uint8Array(12);
  *  +------+-----+------------+
  * ```
  *
- * The key of each cursor is derived from the secret and the salt, because the secret is never replaced, and a single key
+ * The key of each cursor is derived from the secret and the salt, because a single key
  * is only good for 2^32 random nonces. The salt is an HMAC of the content, so a repeated request gets the same cursor.
  */
 export class CursorCipher {
-  readonly #secret: Uint8Array;
+  readonly #secrets: readonly Uint8Array[];
 
-  constructor(secret: Uint8Array) {
-    this.#secret = secret;
+  /** @param secrets the first one seals, and all of them open */
+  constructor(...secrets: readonly Uint8Array[]) {
+    this.#secrets = secrets;
   }
 
   /** @param scope describes the request, including its keyspace; the cursor is only valid with the same bytes */
   seal(scope: Uint8Array, content: Uint8Array): string {
-    const salt = this.#hmac(`salt ${scope.length} `)
+    const [secret] = this.#secrets;
+    const salt = hmac(secret, `salt ${scope.length} `)
       .update(scope)
       .update(content)
       .digest()
       .subarray(0, SALT_BYTES);
-    const cipher = createCipheriv(ALGORITHM, this.#deriveKey(salt), NONCE).setAAD(scope);
+    const cipher = createCipheriv(ALGORITHM, deriveKey(secret, salt), NONCE).setAAD(scope);
     const ciphertext = Buffer.concat([cipher.update(content), cipher.final()]);
     return Buffer.concat([salt, cipher.getAuthTag(), ciphertext]).toString('base64url');
   }
@@ -46,22 +48,25 @@ export class CursorCipher {
   open(scope: Uint8Array, cursor: string): Buffer {
     const bytes = Buffer.from(cursor, 'base64url');
     if (bytes.length < SALT_BYTES + TAG_BYTES || bytes.toString('base64url') !== cursor) throw invalid();
-    const decipher = createDecipheriv(ALGORITHM, this.#deriveKey(bytes.subarray(0, SALT_BYTES)), NONCE);
-    decipher.setAAD(scope).setAuthTag(bytes.subarray(SALT_BYTES, SALT_BYTES + TAG_BYTES));
-    try {
-      return Buffer.concat([decipher.update(bytes.subarray(SALT_BYTES + TAG_BYTES)), decipher.final()]);
-    } catch {
-      throw invalid();
+    for (const secret of this.#secrets) {
+      const decipher = createDecipheriv(ALGORITHM, deriveKey(secret, bytes.subarray(0, SALT_BYTES)), NONCE);
+      decipher.setAAD(scope).setAuthTag(bytes.subarray(SALT_BYTES, SALT_BYTES + TAG_BYTES));
+      try {
+        return Buffer.concat([decipher.update(bytes.subarray(SALT_BYTES + TAG_BYTES)), decipher.final()]);
+      } catch {
+        // During a rotation, another secret may have sealed it.
+      }
     }
+    throw invalid();
   }
+}
 
-  #deriveKey(salt: Uint8Array): Buffer {
-    return this.#hmac('key ').update(salt).digest();
-  }
+function deriveKey(secret: Uint8Array, salt: Uint8Array): Buffer {
+  return hmac(secret, 'key ').update(salt).digest();
+}
 
-  #hmac(purpose: string): ReturnType<typeof createHmac> {
-    return createHmac('sha256', this.#secret).update(purpose);
-  }
+function hmac(secret: Uint8Array, purpose: string): ReturnType<typeof createHmac> {
+  return createHmac('sha256', secret).update(purpose);
 }
 
 function invalid(): HoldfastError {

@@ -1,4 +1,4 @@
-import type { SystemRecords } from '@holdfast/access';
+import { type SystemRecords, WrappingKeys } from '@holdfast/access';
 import { utf8 } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { expect, it } from 'vitest';
@@ -27,7 +27,9 @@ class OneRecord implements Pick<SystemRecords, 'peek' | 'get' | 'put'> {
 }
 
 const scope = utf8('a listing');
-const cipherOf = async (records: OneRecord) => new ClusterCursorSecret(records).cipher();
+const [OLD, NEW] = ['a', 'b'].map((digit) => digit.repeat(64));
+const cipherOf = async (records: OneRecord, keys = new WrappingKeys(OLD)) =>
+  new ClusterCursorSecret(records, keys).cipher();
 
 it('is shared by gateways that start together, and by one that starts later without a majority', async () => {
   const records = new OneRecord();
@@ -42,9 +44,25 @@ it('is shared by gateways that start together, and by one that starts later with
 
 it('is created at the next request after a failure', async () => {
   const records = new OneRecord();
-  const secret = new ClusterCursorSecret(records);
+  const secret = new ClusterCursorSecret(records, new WrappingKeys(OLD));
   records.hasMajority = false;
   await expect(secret.cipher()).rejects.toMatchObject({ code: 'HF_UNAVAILABLE', outcome: 'not_applied' });
   records.hasMajority = true;
   await expect(secret.cipher()).resolves.toBeDefined();
+});
+
+it('cannot be computed from the records, and rotates with the wrapping key', async () => {
+  const [records, keys] = [new OneRecord(), new WrappingKeys(OLD)];
+  const secret = new ClusterCursorSecret(records, keys);
+  const seal = async () => (await secret.cipher()).seal(scope, utf8('position'));
+  const open = async (cursor: string) => String((await secret.cipher()).open(scope, cursor));
+  const before = await seal();
+  const thief = await cipherOf(records, new WrappingKeys());
+  expect(() => thief.open(scope, before)).toThrow('invalid cursor');
+  keys.replace(`${NEW} ${OLD}`);
+  const during = await seal();
+  expect(await open(before)).toBe('position');
+  keys.replace(NEW);
+  expect(await open(during)).toBe('position');
+  await expect(open(before)).rejects.toThrow('invalid cursor');
 });

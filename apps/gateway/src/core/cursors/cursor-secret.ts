@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import type { SystemRecords } from '@holdfast/access';
+import type { SystemRecords, WrappingKeys } from '@holdfast/access';
 import { HoldfastError } from '@holdfast/wire';
 import { CURSOR_SECRET_BYTES, CursorCipher } from './cursor-cipher.ts';
 
-const RECORD_KEY = 'secret/cursors';
+const RECORD_KEY = 'cursor-salt';
 /** Deadline of each operation on the record, in milliseconds. */
 const LOOKUP_MS_MAX = 2000;
 /** Pause between attempts to load the secret in the background, in milliseconds. */
@@ -20,22 +20,27 @@ const PROCESS_CIPHER = new CursorCipher(randomBytes(CURSOR_SECRET_BYTES));
 export const PROCESS_CURSOR_SECRET: CursorSecret = { cipher: () => PROCESS_CIPHER };
 
 /**
- * The secret that all gateways of a cluster share. It is a record of the system keyspace, which no route exposes. The first
- * gateway creates it, and it never changes.
+ * The secret that all gateways of a cluster share. It is derived from the wrapping key, so that it rotates with it and no backup
+ * contains it, and from a stored salt, so that the cursors of a cluster are not valid in its restored copy. The first gateway creates the
+ * salt, and it never changes. A gateway in development can lack a wrapping key, and then uses the salt itself.
  */
 export class ClusterCursorSecret implements CursorSecret {
   readonly #records: Pick<SystemRecords, 'peek' | 'get' | 'put'>;
+  readonly #keys: WrappingKeys;
   #cipher: CursorCipher | Promise<CursorCipher> | undefined;
+  #salt: Buffer | undefined;
   #timer: NodeJS.Timeout | undefined;
   #isClosed = false;
 
-  constructor(records: Pick<SystemRecords, 'peek' | 'get' | 'put'>) {
+  constructor(records: Pick<SystemRecords, 'peek' | 'get' | 'put'>, keys: WrappingKeys) {
     this.#records = records;
+    this.#keys = keys;
+    keys.onChange(() => this.#salt && this.#derive(this.#salt));
   }
 
   cipher(): CursorCipher | Promise<CursorCipher> {
     this.#cipher ??= this.#load().then(
-      (secret) => (this.#cipher = new CursorCipher(secret)),
+      (salt) => this.#derive(salt),
       (cause: unknown) => {
         this.#cipher = undefined;
         const detail = 'the secret for cursors cannot be read at the moment';
@@ -57,11 +62,17 @@ export class ClusterCursorSecret implements CursorSecret {
     clearTimeout(this.#timer);
   }
 
-  async #load(): Promise<Uint8Array> {
+  #derive(salt: Buffer): CursorCipher {
+    const secrets = this.#keys.derive(`holdfast cursors ${salt.toString('hex')}`);
+    this.#salt = salt;
+    return (this.#cipher = new CursorCipher(...(secrets.length > 0 ? secrets : [salt])));
+  }
+
+  async #load(): Promise<Buffer> {
     const json = (await this.#records.peek(RECORD_KEY, LOOKUP_MS_MAX))?.json ?? (await this.#create());
-    const secret = Buffer.from(typeof json === 'string' ? json : '', 'hex');
-    if (secret.length === CURSOR_SECRET_BYTES) return secret;
-    throw new HoldfastError('HF_CORRUPTION', { detail: `${RECORD_KEY} is not a secret` });
+    const salt = Buffer.from(typeof json === 'string' ? json : '', 'hex');
+    if (salt.length === CURSOR_SECRET_BYTES) return salt;
+    throw new HoldfastError('HF_CORRUPTION', { detail: `${RECORD_KEY} is not a salt` });
   }
 
   /** Returns the content of the record, which another gateway may have created first. */

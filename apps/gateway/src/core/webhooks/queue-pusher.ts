@@ -17,6 +17,7 @@ const RETRY_MS = { base: 100, cap: 5000 };
 const PAUSED_CHECK_MS = 60_000;
 /** The bodies of all requests in progress, in bytes. Beyond it, each webhook sends one request at a time. */
 export const WEBHOOK_HELD_BYTES_MAX: number = 32 * 1024 * 1024;
+const UNREADABLE = 'HOLDFAST_WRAPPING_KEY lacks the key of its secret; add that key, or rotate the secret';
 const WAIT_FOR_MEMORY = { outcome: 'deferred', delayMs: 1000 } as const;
 const RETURN_UNSENT: Settlement = { outcome: 'deferred', delayMs: 0 };
 
@@ -29,7 +30,7 @@ export interface PushObserver {
 
 export interface PushWorld {
   readonly coordination: Pick<Coordination, 'receive' | 'acknowledge' | 'retry'>;
-  readonly store: Pick<WebhookStore, 'findKeyspaceId' | 'findLastChange' | 'listAll'>;
+  readonly store: Pick<WebhookStore, 'findKeyspaceId' | 'findLastChange' | 'listAll' | 'unwrapSecrets'>;
   readonly clock: Clock;
   readonly random: Random;
   /** Never rejects, and ends within the time limit of the request or when the signal is aborted. */
@@ -90,7 +91,7 @@ export class QueuePusher {
 
   /** Ends when the pusher stops, or the keyspace has lost this id. The receives of all slots share their transactions. */
   async #push(queue: Named): Promise<void> {
-    const { coordination, clock, random, observer } = this.#world;
+    const { coordination, store, clock, random, observer } = this.#world;
     const { record } = this.webhook;
     const gone = new AbortController();
     const signal = AbortSignal.any([this.#stopping.signal, gone.signal]);
@@ -99,6 +100,8 @@ export class QueuePusher {
     const runSlot = async (): Promise<void> => {
       for (let failures = 0; !signal.aborted;) {
         try {
+          // Messages that cannot be signed stay in the queue, and keep their attempts.
+          if (store.unwrapSecrets(record).length === 0) throw new Error(UNREADABLE);
           const askedMs = clock.monotonicMs();
           for (const message of await coordination.receive(demand, { signal }))
             await this.#deliver(queue, message, askedMs + message.validForMs);
@@ -116,13 +119,15 @@ export class QueuePusher {
 
   /** @param endsAtMs when the visibility timeout can end, by the monotonic clock */
   async #deliver(queue: Named, message: ReceivedMessage, endsAtMs: number): Promise<void> {
-    const { clock, send, observer } = this.#world;
+    const { store, clock, send, observer } = this.#world;
     const { record } = this.webhook;
     // A request that outlasts its delivery could arrive after the next message of its group.
     if (this.#stopping.signal.aborted || clock.monotonicMs() + record.timeoutMs > endsAtMs)
       return this.#settle(queue, message, RETURN_UNSENT, endsAtMs);
+    const secrets = store.unwrapSecrets(record);
+    if (secrets.length === 0) return this.#settle(queue, message, RETURN_UNSENT, endsAtMs);
     const group = this.#group;
-    const request = buildRequest(record, message, clock.wallMs());
+    const request = buildRequest(record, secrets, message, clock.wallMs());
     if (this.#requests > 0 && group.heldBytes + request.body.length > WEBHOOK_HELD_BYTES_MAX) {
       await this.#settle(queue, message, WAIT_FOR_MEMORY, endsAtMs);
       // Otherwise this slot would receive and return the whole backlog, again and again.

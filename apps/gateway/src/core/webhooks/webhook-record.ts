@@ -28,8 +28,8 @@ export interface WebhookSettings {
 }
 
 export interface WebhookSecret {
-  /** `whsec_` and the base64 of the key. */
-  readonly text: string;
+  /** `whsec_` and the base64 of the key, encrypted with the wrapping key. */
+  readonly wrapped: string;
   /** Milliseconds since 1970. The current secret has none. */
   readonly expiresAtMs?: number | undefined;
 }
@@ -56,7 +56,7 @@ export function listValidSecrets(secrets: readonly WebhookSecret[], nowMs: numbe
  */
 export function rotateSecrets(
   secrets: readonly WebhookSecret[],
-  text: string,
+  wrapped: string,
   overlapMs: number,
   nowMs: number,
 ): readonly WebhookSecret[] {
@@ -66,7 +66,7 @@ export function rotateSecrets(
     secrets.map((secret) => ({ ...secret, expiresAtMs: Math.min(secret.expiresAtMs ?? endMs, endMs) })),
     nowMs,
   );
-  if (earlier.length < WEBHOOK_SECRETS_MAX) return [{ text }, ...earlier];
+  if (earlier.length < WEBHOOK_SECRETS_MAX) return [{ wrapped }, ...earlier];
   throw badRequest(
     `a webhook has at most ${WEBHOOK_SECRETS_MAX} valid secrets; wait until one expires, or revoke the earlier ones with an overlap of 0`,
   );

@@ -1,7 +1,7 @@
 /** The request for one attempt, signed according to Standard Webhooks 1.0 (https://www.standardwebhooks.com). */
 import { createHmac, hash } from 'node:crypto';
 import { type MessageInfo, toJsonForm } from '@holdfast/coordination';
-import { listValidSecrets, type WebhookRecord } from './webhook-record.ts';
+import type { WebhookRecord } from './webhook-record.ts';
 
 export interface WebhookRequest {
   readonly url: string;
@@ -13,15 +13,25 @@ export interface WebhookRequest {
 
 type Message = Pick<MessageInfo, 'id' | 'body' | 'group' | 'enqueuedAtMs' | 'schedule' | 'scheduledAtMs'>;
 
-/** The id and the body are the same in every attempt. @param nowMs milliseconds since 1970 */
-export function buildRequest(webhook: WebhookRecord, message: Message, nowMs: number): WebhookRequest {
-  const { url, timeoutMs, format, companion, queue, secrets } = webhook;
+/**
+ * The id and the body are the same in every attempt.
+ *
+ * @param secrets the valid ones, unwrapped
+ * @param nowMs milliseconds since 1970
+ */
+export function buildRequest(
+  webhook: WebhookRecord,
+  secrets: readonly string[],
+  message: Message,
+  nowMs: number,
+): WebhookRequest {
+  const { url, timeoutMs, format, companion, queue } = webhook;
   // The id of a message is unique only in its queue, and several queues can have the same receiver.
   const id = `msg_${hash('sha256', `${companion}/${queue}`).slice(0, 16)}_${message.id}`;
   const timestamp = String(Math.floor(nowMs / 1000));
   const isPlain = format === 'plain';
   const body = Buffer.from(isPlain ? message.body : toCloudEvent(webhook, id, message));
-  const signatures = listValidSecrets(secrets, nowMs).map(({ text }) => {
+  const signatures = secrets.map((text) => {
     const hmac = createHmac('sha256', Buffer.from(text.slice('whsec_'.length), 'base64'));
     return `v1,${hmac.update(`${id}.${timestamp}.`).update(body).digest('base64')}`;
   });

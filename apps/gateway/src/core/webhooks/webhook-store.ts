@@ -1,11 +1,13 @@
 import { randomBytes } from 'node:crypto';
-import { SystemRecords } from '@holdfast/access';
+import { isDeepStrictEqual } from 'node:util';
+import { type Rewrapped, SystemRecords, type WrappingKeys } from '@holdfast/access';
 import { companionName, keyspaceRecordKey, WEBHOOK_CHANGES_KEY, WEBHOOK_PREFIX } from '@holdfast/catalog';
 import type { CallOptions } from '@holdfast/client';
 import { type Clock, type KeyspaceId, keyspaceId, keyText } from '@holdfast/io';
 import { badRequest, HoldfastError, keyspaceNotFound } from '@holdfast/wire';
 import type { StoreClient } from '../store-client.ts';
 import {
+  listValidSecrets,
   rotateSecrets,
   WEBHOOK_CONCURRENCY_TOTAL_MAX,
   type WebhookRecord,
@@ -31,7 +33,7 @@ export interface StoredWebhook {
   readonly revision: number;
 }
 
-/** A webhook after a change, and its secret if that is new. */
+/** A webhook after a change, and its secret if that is new. The secret is still wrapped: see {@link WebhookStore.unwrap}. */
 export interface ChangedWebhook {
   readonly record: WebhookRecord;
   readonly secret?: string;
@@ -45,12 +47,15 @@ export class WebhookStore {
   readonly #records: SystemRecords;
   readonly #keyspaces: StoreClient['keyspaceAdmin'];
   readonly #clock: Pick<Clock, 'wallMs' | 'monotonicMs'>;
+  readonly #keys: WrappingKeys;
   #lastChange: Promise<unknown> = Promise.resolve();
 
   constructor(
     client: Pick<StoreClient, 'execute' | 'keyspaceAdmin'>,
     clock: Pick<Clock, 'wallMs' | 'monotonicMs'>,
+    keys: WrappingKeys,
   ) {
+    this.#keys = keys;
     this.#records = new SystemRecords(client);
     this.#keyspaces = client.keyspaceAdmin;
     this.#clock = clock;
@@ -65,7 +70,7 @@ export class WebhookStore {
     const { keyspace, name } = queue;
     const companion = await this.#keyspaces.openCompanion(keyspace, undefined, options);
     const key = toKey(companion, name);
-    const secret = createSecret();
+    const secret = this.#keys.wrap(createSecret(), toContext(queue));
     const record = await this.#change(key, options, async (known) => {
       const others = (await this.listAll(options)).filter((each) => each.key !== key);
       if (others.length >= WEBHOOKS_MAX) throw badRequest(`a cluster has at most ${WEBHOOKS_MAX} webhooks`);
@@ -74,18 +79,19 @@ export class WebhookStore {
         throw badRequest(
           `all webhooks together would have a concurrency of ${total}; the limit is ${WEBHOOK_CONCURRENCY_TOTAL_MAX}`,
         );
-      const { secrets = [{ text: secret }], secretVersion = 1 } = known ?? {};
+      const { secrets = [{ wrapped: secret }], secretVersion = 1 } = known ?? {};
       return { ...settings, keyspace, companion, queue: name, secrets, secretVersion };
     });
-    return { record, ...(record.secrets[0].text === secret && { secret }) };
+    return { record, ...(record.secrets[0].wrapped === secret && { secret }) };
   }
 
   /** See {@link rotateSecrets}. @throws HoldfastError `HF_NOT_FOUND`, `HF_KEYSPACE_NOT_FOUND` */
   async rotate(queue: QueueName, overlapMs: number, options: CallOptions): Promise<ChangedWebhook> {
-    const secret = createSecret();
+    const secret = this.#keys.wrap(createSecret(), toContext(queue));
     const record = await this.#change(await this.#findKey(queue, options), options, (known) => {
       if (known === undefined) throw webhookNotFound(queue);
-      const secrets = rotateSecrets(known.secrets, secret, overlapMs, this.#clock.wallMs());
+      const readable = known.secrets.filter(({ wrapped }) => this.unwrap(queue, wrapped) !== undefined);
+      const secrets = rotateSecrets(readable, secret, overlapMs, this.#clock.wallMs());
       return { ...known, secrets, secretVersion: known.secretVersion + 1 };
     });
     return { record, secret };
@@ -114,6 +120,32 @@ export class WebhookStore {
 
   listAll(options: CallOptions = {}): Promise<readonly StoredWebhook[]> {
     return this.#list(WEBHOOK_PREFIX, options);
+  }
+
+  /** Undefined if this gateway lacks the wrapping key. */
+  unwrap(queue: QueueName, wrapped: string): string | undefined {
+    return this.#keys.unwrap(wrapped, toContext(queue));
+  }
+
+  /** The secrets that are valid now, and that this gateway can unwrap. */
+  unwrapSecrets({ keyspace, queue: name, secrets }: WebhookRecord): readonly string[] {
+    return listValidSecrets(secrets, this.#clock.wallMs()).flatMap(
+      ({ wrapped }) => this.unwrap({ keyspace, name }, wrapped) ?? [],
+    );
+  }
+
+  /** See `SecretHolder.rewrap`. */
+  async rewrap(result: Rewrapped): Promise<void> {
+    for (const { key, record } of await this.listAll()) {
+      const queue = { keyspace: record.keyspace, name: record.queue };
+      const context = toContext(queue);
+      if (this.unwrap(queue, record.secrets[0].wrapped) === undefined) result.unreadable.push(context);
+      const rewrap = ({ secrets }: WebhookRecord) =>
+        secrets.map((secret) => ({ ...secret, wrapped: this.#keys.rewrap(secret.wrapped, context) }));
+      if (isDeepStrictEqual(rewrap(record), record.secrets)) continue;
+      await this.#change(key, {}, (known) => known && { ...known, secrets: rewrap(known) });
+      result.rewrapped++;
+    }
   }
 
   /** The revision of the latest change of any webhook; undefined before the first. An `eventual` read lets the range sleep. */
@@ -190,6 +222,10 @@ function othersAreChanged(): HoldfastError {
 
 function toKey(companion: string, queue: string): string {
   return `${WEBHOOK_PREFIX}${companion}/${queue}`;
+}
+
+function toContext({ keyspace, name }: QueueName): string {
+  return `webhook ${keyspace}/${name}`;
 }
 
 function createSecret(): string {

@@ -1,4 +1,4 @@
-import type { ClusterConnection } from '@holdfast/access';
+import type { ClusterConnection, SecretHolder, WrappingKeys } from '@holdfast/access';
 import type { CallOptions } from '@holdfast/client';
 import type { Logger, Metric, MetricSource, MetricsText } from '@holdfast/telemetry';
 import type { QueueMetrics } from '../queue-metrics.ts';
@@ -25,7 +25,7 @@ interface Counted extends Pick<WebhookRecord, 'keyspace' | 'queue'> {
 }
 
 /** The webhooks in a gateway: their administration, and the delivery of their messages (ADR 0126). It checks no rights. */
-export class Webhooks implements MetricSource {
+export class Webhooks implements MetricSource, SecretHolder {
   readonly #store: WebhookStore;
   readonly #sender: WebhookSender;
   readonly #dispatcher: WebhookDispatcher | undefined;
@@ -33,12 +33,17 @@ export class Webhooks implements MetricSource {
   readonly #counted = new WeakMap<WebhookRecord, Counted>();
 
   constructor(
-    { client, clock, random }: Pick<ClusterConnection, 'client' | 'clock' | 'random'>,
+    {
+      client,
+      clock,
+      random,
+      wrappingKeys,
+    }: Pick<ClusterConnection, 'client' | 'clock' | 'random'> & { readonly wrappingKeys: WrappingKeys },
     options: WebhookOptions,
     queueMetrics: Pick<QueueMetrics, 'used'>,
     log: Logger,
   ) {
-    const store = (this.#store = new WebhookStore(client, clock));
+    const store = (this.#store = new WebhookStore(client, clock, wrappingKeys));
     const sender = (this.#sender = new WebhookSender(new AllowList(options.webhookAllow)));
     let quietUntilMs = 0;
     const observer: PushObserver = {
@@ -71,6 +76,11 @@ export class Webhooks implements MetricSource {
 
   readonly delete: WebhookStore['delete'] = (...request) =>
     this.#store.delete(...request).finally(() => this.#dispatcher?.wake());
+
+  readonly rewrap: WebhookStore['rewrap'] = (result) =>
+    this.#store.rewrap(result).finally(() => this.#dispatcher?.wake());
+
+  readonly unwrap: WebhookStore['unwrap'] = (...request) => this.#store.unwrap(...request);
 
   readonly describe: WebhookStore['describe'] = (...request) => this.#store.describe(...request);
 

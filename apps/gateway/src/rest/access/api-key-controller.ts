@@ -114,7 +114,7 @@ export class ApiKeyController {
     return this.#withLastUse(apiKeys, record);
   }
 
-  /** Revokes a key: for this gateway immediately, for others within API_KEY_FRESH_MS. */
+  /** Revokes a key: for this gateway immediately, for others within five seconds. */
   @Delete(':id')
   @RequireCluster('admin')
   @Endpoint({

@@ -1,6 +1,8 @@
 import { RequireCluster } from '@holdfast/access';
 import { Resource, RouteOptions } from '@holdfast/http';
+import type { CallOptions } from '@holdfast/client';
 import type { Clock } from '@holdfast/io';
+import { HoldfastError } from '@holdfast/wire';
 import { Controller, Delete, Get, HttpCode, Inject, Param, Post, Put } from '@nestjs/common';
 import type { Administration } from '../../core/caller/caller-client.ts';
 import { CLOCK } from '../../core/tokens.ts';
@@ -38,12 +40,7 @@ export class WebhookController {
   })
   async set(@Exchange() exchange: CoordinationExchange): Promise<string> {
     const [queue, settings] = [exchange.target(), exchange.body(settingsSchema)];
-    return exchange.respond(
-      await exchange.runOnce(
-        async (options) => show(await webhooksOf(exchange).set(queue, settings, options), this.clock),
-        { isFrequent: false },
-      ),
-    );
+    return this.#change(exchange, (options) => webhooksOf(exchange).set(queue, settings, options));
   }
 
   @Get()
@@ -91,12 +88,23 @@ export class WebhookController {
   async rotate(@Exchange() exchange: CoordinationExchange): Promise<string> {
     exchange.action('rotate');
     const [queue, { overlapMs }] = [exchange.target(), exchange.body(rotateSchema)];
-    return exchange.respond(
-      await exchange.runOnce(
-        async (options) => show(await webhooksOf(exchange).rotate(queue, overlapMs, options), this.clock),
-        { isFrequent: false },
-      ),
-    );
+    return this.#change(exchange, (options) => webhooksOf(exchange).rotate(queue, overlapMs, options));
+  }
+
+  /** The result is stored for copies of the request, and so is a part of backups. Its secret is unwrapped only afterwards. */
+  async #change(
+    exchange: CoordinationExchange,
+    change: (options: CallOptions) => Promise<ChangedWebhook>,
+  ): Promise<string> {
+    const shown = await exchange.runOnce(async (options) => show(await change(options), this.clock), {
+      isFrequent: false,
+    });
+    if (shown.secret === undefined) return exchange.respond(shown);
+    const secret = webhooksOf(exchange).unwrap(exchange.target(), shown.secret);
+    if (secret !== undefined) return exchange.respond({ ...shown, secret });
+    const detail =
+      'the wrapping key has been retired since this request was executed; rotate the secret to get one';
+    throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
   }
 }
 
@@ -130,7 +138,7 @@ function webhooksOf({ context }: CoordinationExchange): Administration['webhooks
 }
 
 /** Names each member, so that no stored secret can become a part of a response. */
-function show({ record, secret }: ChangedWebhook, clock: Clock): object {
+function show({ record, secret }: ChangedWebhook, clock: Clock) {
   const { keyspace, queue, url, format, timeoutMs, concurrency, paused, secrets } = record;
   const ends = listValidSecrets(secrets, clock.wallMs()).flatMap(({ expiresAtMs }) => expiresAtMs ?? []);
   const overlapEndsAtMs = ends.length === 0 ? undefined : Math.ceil(Math.max(...ends));

@@ -64,9 +64,39 @@ export interface Usage {
   readonly days: readonly Readonly<Record<string, string | number>>[];
 }
 
-const KEYS = '/v1/api-keys';
+export interface NewDynamoDbCredential {
+  /** Distinguishes the credentials of one token. Default: empty. */
+  readonly name?: string | undefined;
+}
 
-/** API keys, for administrators of the cluster, and the usage of tenants. Both belong to gateways. */
+/** A credential for the API of DynamoDB without its secret, as in the HTTP API. Times are in ISO 8601. */
+export interface DynamoDbCredential {
+  readonly access_key_id: string;
+  readonly name: string;
+  /** The id of the principal that has issued it, and as which it acts. */
+  readonly owner: string;
+  readonly tenant: string;
+  /** `ended`: the token that has issued it is no longer valid. `unreadable`: the gateway lacks its wrapping key. */
+  readonly state: 'active' | 'revoked' | 'ended' | 'unreadable';
+  readonly created_at: string;
+  /** Only if a JWT has issued it. */
+  readonly expires_at?: string;
+  readonly revoked_at?: string;
+}
+
+export interface RewrappedSecrets {
+  /** Of the active wrapping key, if the gateway has one. */
+  readonly key_id?: string;
+  /** The webhooks and credentials that this call has changed. */
+  readonly rewrapped: number;
+  /** Those whose wrapping key the gateway lacks. */
+  readonly unreadable: readonly string[];
+}
+
+const KEYS = '/v1/api-keys';
+const CREDENTIALS = '/v1/dynamodb-credentials';
+
+/** API keys, for administrators of the cluster, DynamoDB credentials, and the usage of tenants. All belong to gateways. */
 export class Access {
   readonly #routes: AdminRoutes;
 
@@ -95,5 +125,31 @@ export class Access {
       value === undefined ? [] : [`${name}=${encodeURIComponent(value)}`],
     );
     return await this.#routes.ask({ method: 'GET', target: `/v1/usage?${query.join('&')}` }, options);
+  }
+
+  /** A credential with the rights of this client's token. The same token and name get the same one until it is revoked. */
+  async issueDynamoDbCredential(
+    credential: NewDynamoDbCredential = {},
+    options: CallOptions = {},
+  ): Promise<DynamoDbCredential & { readonly secret_access_key: string }> {
+    return await this.#routes.ask({ method: 'POST', target: CREDENTIALS, body: credential }, options);
+  }
+
+  /** Those of this client's token, or all for an administrator of the cluster. */
+  async listDynamoDbCredentials(options: CallOptions = {}): Promise<readonly DynamoDbCredential[]> {
+    return await this.#routes.list(CREDENTIALS, 'credentials', options);
+  }
+
+  /** Every gateway rejects the credential within seconds. @throws HoldfastError `HF_NOT_FOUND` */
+  async revokeDynamoDbCredential(id: string, options: CallOptions = {}): Promise<DynamoDbCredential> {
+    return await this.#routes.ask(
+      { method: 'DELETE', target: `${CREDENTIALS}/${encodeURIComponent(id)}` },
+      options,
+    );
+  }
+
+  /** Encrypts all stored secrets with the active wrapping key, so that the others can be retired. For administrators of the cluster. */
+  async rewrapSecrets(options: CallOptions = {}): Promise<RewrappedSecrets> {
+    return await this.#routes.ask({ method: 'POST', target: '/v1/secrets/rewrap' }, options);
   }
 }

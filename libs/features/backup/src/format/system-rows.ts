@@ -4,6 +4,7 @@ import {
   decodeKeyspaceEnd,
   decodeKeyspaceRecord,
   decodeSchemaRecord,
+  DYNAMODB_CREDENTIAL_PREFIX,
   INDEX_COUNTER_KEY,
   type IndexRecord,
   KEYSPACE_COUNTER_KEY,
@@ -32,11 +33,12 @@ export interface SystemRows {
   /** Counters of ids, so that no id is reused, and API keys, both in their storage format. */
   readonly counters: readonly SystemRow[];
   readonly apiKeys: readonly SystemRow[];
+  readonly dynamoDbCredentials: readonly SystemRow[];
   /** When keyspaces were deleted, so that their JWTs do not apply to later ones with the same names. */
   readonly keyspaceEnds: readonly SystemRow[];
   /** The schedules of the admin app's jobs. */
   readonly schedules: readonly SystemRow[];
-  /** The webhooks with their secrets, followed by the record that makes gateways read them. Empty if there is no webhook. */
+  /** The webhooks with their wrapped secrets, followed by the record that makes gateways read them. Empty if there is no webhook. */
   readonly webhooks: readonly SystemRow[];
 }
 
@@ -62,6 +64,7 @@ export async function systemRowsAt(
   const schemas: SchemaRecord[] = [];
   const counters: SystemRow[] = [];
   const apiKeys: SystemRow[] = [];
+  const dynamoDbCredentials: SystemRow[] = [];
   const keyspaceEnds: SystemRow[] = [];
   const use = (row: { readonly key: Uint8Array; readonly value: Uint8Array }): undefined => {
     const name = decodeUtf8(row.key) ?? '';
@@ -80,6 +83,8 @@ export async function systemRowsAt(
       counters.push({ key: utf8(name), ...stored });
     } else if (name.startsWith(API_KEYS)) {
       apiKeys.push({ key: utf8(name), ...stored });
+    } else if (name.startsWith(DYNAMODB_CREDENTIAL_PREFIX)) {
+      dynamoDbCredentials.push({ key: utf8(name), ...stored });
     } else if (name.startsWith(KEYSPACE_ENDS)) {
       if (decodeKeyspaceEnd(stored.value).endedMs > 0) keyspaceEnds.push({ key: utf8(name), ...stored });
     } else if (name.startsWith(SCHEDULES)) {
@@ -100,6 +105,7 @@ export async function systemRowsAt(
     schemas: schemas.filter(({ keyspace }) => ids.has(keyspace)),
     counters,
     apiKeys,
+    dynamoDbCredentials,
     keyspaceEnds,
     schedules,
     webhooks:

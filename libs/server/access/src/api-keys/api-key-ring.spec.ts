@@ -2,7 +2,8 @@ import { digestToken } from '@holdfast/http';
 import { HoldfastError } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { ApiKeyRecord } from './api-key-record.ts';
-import { API_KEY_FRESH_MS, API_KEY_STALE_MS, ApiKeyRing } from './api-key-ring.ts';
+import { CREDENTIAL_FRESH_MS, CREDENTIAL_STALE_MS } from '../cluster/credential-cache.ts';
+import { ApiKeyRing } from './api-key-ring.ts';
 import type { Caller } from '../grants/caller.ts';
 import { newApiKey } from './api-key-token.ts';
 
@@ -58,7 +59,7 @@ describe('a key', () => {
     await find(token);
     const record = records.get(id);
     if (record !== undefined) records.set(id, { ...record, revokedAtMs: 1 });
-    nowMs = API_KEY_FRESH_MS;
+    nowMs = CREDENTIAL_FRESH_MS;
     expect(await find(token)).toBeUndefined();
   });
 
@@ -66,7 +67,7 @@ describe('a key', () => {
     const { id, token } = stored();
     await find(token);
     records.delete(id);
-    nowMs = API_KEY_FRESH_MS - 1;
+    nowMs = CREDENTIAL_FRESH_MS - 1;
     expect(ring.find(token, digestToken(token))).not.toBeInstanceOf(Promise);
     expect(asked).toBe(2);
     await Promise.resolve();
@@ -84,11 +85,11 @@ describe('a key', () => {
   it('keeps its caller while nothing changes, and gets another when something does', async () => {
     const { id, token } = stored();
     const first = await find(token);
-    nowMs += API_KEY_FRESH_MS;
+    nowMs += CREDENTIAL_FRESH_MS;
     expect(await find(token)).toBe(first);
     const record = records.get(id);
     if (record !== undefined) records.set(id, { ...record, tenant: 'other' });
-    nowMs += API_KEY_FRESH_MS;
+    nowMs += CREDENTIAL_FRESH_MS;
     expect((await find(token))?.principal.tenant).toBe('other');
   });
 
@@ -115,7 +116,7 @@ describe('an unknown id', () => {
     const { token } = newApiKey();
     for (let i = 0; i < 5; i++) expect(await find(token)).toBeUndefined();
     expect(asked).toBe(1);
-    nowMs = API_KEY_FRESH_MS;
+    nowMs = CREDENTIAL_FRESH_MS;
     await find(token);
     expect(asked).toBe(2);
   });
@@ -132,7 +133,7 @@ describe('an unknown id', () => {
     const { id, token } = stored();
     await find(token);
     records.delete(id);
-    nowMs = API_KEY_FRESH_MS;
+    nowMs = CREDENTIAL_FRESH_MS;
     const guessed = Array.from({ length: 64 }, () => find(newApiKey().token));
     expect(await find(token)).toBeUndefined();
     await Promise.all(guessed);
@@ -144,12 +145,12 @@ describe('while the store cannot be asked', () => {
     const { token } = stored();
     await find(token);
     broken = true;
-    nowMs = API_KEY_FRESH_MS;
+    nowMs = CREDENTIAL_FRESH_MS;
     expect(await find(token)).toBeDefined();
     expect(asked).toBe(2);
     for (let i = 0; i < 10; i++) expect(await find(token)).toBeDefined();
     expect(asked).toBe(2);
-    nowMs = API_KEY_STALE_MS;
+    nowMs = CREDENTIAL_STALE_MS;
     await expect(find(token)).rejects.toMatchObject({ code: 'HF_UNAVAILABLE', outcome: 'not_applied' });
     broken = false;
     expect(await find(token)).toBeDefined();

@@ -22,6 +22,7 @@ import { AccessDenied } from '../grants/access-denied.ts';
 import type { Caller } from '../grants/caller.ts';
 import { CERTIFICATE_PREFIX } from '../grants/principal.ts';
 import { temporaryTokenId } from '../temporary/temporary-token.ts';
+import { findAccessKeyId } from '../dynamodb/access-key-ring.ts';
 import { apiKeyId } from '../api-keys/api-key-token.ts';
 import { type AuditedRequest, toActor, toOrigin, withoutTokens } from './request-origin.ts';
 
@@ -206,7 +207,10 @@ export class Auditor implements MetricSource {
     const token = bearerToken(authorization) ?? '';
     const ended = this.#parts.keys.ring.findEnded(token);
     if (ended !== undefined) return { actor: toActor(ended.principal), reason: ended.reason };
-    const actor = { type: 'unauthenticated', id: apiKeyId(token) ?? temporaryTokenId(token) } as const;
+    const actor = {
+      type: 'unauthenticated',
+      id: apiKeyId(token) ?? temporaryTokenId(token) ?? findAccessKeyId(authorization),
+    } as const;
     return {
       actor,
       reason: authorization === undefined && hasOtherCredential !== true ? 'missing' : 'invalid',

@@ -10,7 +10,7 @@ import { Caller } from '../grants/caller.ts';
 import { CERTIFICATE_PREFIX, toGrant, type StoredGrant } from '../grants/principal.ts';
 import { EndedTokens } from '../cluster/ended-tokens.ts';
 import { LOOKUPS_MAX, type SystemRecords } from '../cluster/system-records.ts';
-import { TokenBucket } from '../usage/token-bucket.ts';
+import { CreationRates } from '../usage/creation-rates.ts';
 import {
   newTemporaryToken,
   type newTokenSchema,
@@ -29,13 +29,6 @@ const SESSION_CACHE_MS = 5000;
 const LOOKUP_MS_MAX = 1000;
 /** Most cached tokens. The oldest is dropped first. */
 const KNOWN_MAX = 20_000;
-/**
- * Tokens that one principal can create per second at each gateway. Each is a record of the cluster for up to an hour, and
- * a key that may only read must not fill the disks.
- */
-const CREATED_PER_SECOND_MAX = 50;
-/** Principals whose creations are counted. The one that began first is forgotten first. */
-const CREATORS_MAX = 10_000;
 
 interface Entry {
   readonly record: TokenRecord;
@@ -71,7 +64,7 @@ export class TemporaryTokens implements TokenSource {
   readonly #ended = new EndedTokens<'closed' | 'missing'>();
   /** Other ids without a record. Separate, so that guessed ids do not displace the former. */
   readonly #unknown = new EndedTokens<'missing'>();
-  readonly #creators = new Map<string, TokenBucket>();
+  readonly #rates = new CreationRates('temporary tokens');
   readonly #lookups = new Map<string, Promise<Entry | undefined>>();
 
   constructor(parts: TemporaryTokensParts) {
@@ -151,7 +144,7 @@ export class TemporaryTokens implements TokenSource {
     const { parent, expiresAtMs } = rights;
     const { id, token } = newTemporaryToken(isSession(rights));
     const nowMs = clock.wallMs();
-    this.#countCreation(parent, nowMs);
+    this.#rates.count(parent, nowMs);
     const record: TokenRecord = {
       ...rights,
       digest: digestToken(token).toString('hex'),
@@ -160,21 +153,6 @@ export class TemporaryTokens implements TokenSource {
     const ttlMs = Math.max(1, Math.ceil(expiresAtMs - nowMs));
     await records.put(PREFIX + id, record, { expect: 'absent', ttlMs });
     return { token, expiresAtMs };
-  }
-
-  #countCreation(parent: string, nowMs: number): void {
-    let bucket = this.#creators.get(parent);
-    if (bucket === undefined) {
-      const [oldest] = this.#creators.keys();
-      if (this.#creators.size >= CREATORS_MAX && oldest !== undefined) this.#creators.delete(oldest);
-      this.#creators.set(parent, (bucket = new TokenBucket(CREATED_PER_SECOND_MAX, nowMs)));
-    }
-    const retryAfterMs = bucket.waitMs(nowMs, 1);
-    if (retryAfterMs > 0) {
-      const detail = `${CREATED_PER_SECOND_MAX} temporary tokens per second: use each for several requests`;
-      throw new HoldfastError('HF_QUOTA_EXCEEDED', { detail, retryAfterMs, outcome: 'not_applied' });
-    }
-    bucket.spend(nowMs, 1);
   }
 
   find(token: string, digest: TokenDigest): Caller | undefined | Promise<Caller | undefined> {

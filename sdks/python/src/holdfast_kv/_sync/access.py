@@ -7,12 +7,13 @@ from typing import Any, Unpack
 
 from .._options import CallOptions, Grant, given
 from .._protocol import Request, present, segment
-from .._results import ApiKey, Usage, from_json
-from .._shapes import API_KEY, USAGE
+from .._results import ApiKey, DynamoDbCredential, RewrappedSecrets, Usage, from_json
+from .._shapes import API_KEY, DYNAMODB_CREDENTIAL, REWRAPPED, USAGE
 from .pagination import list_all
 from .transport import Transport
 
 _KEYS = "/v1/api-keys"
+_CREDENTIALS = "/v1/dynamodb-credentials"
 _LIMITS = {"requestsPerSecond": "requests_per_second", "bytesPerSecond": "bytes_per_second"}
 
 
@@ -22,7 +23,7 @@ def _api_key(members: dict[str, Any]) -> ApiKey:
 
 
 class Access:
-    """API keys, for administrators of the cluster, and the usage of tenants."""
+    """API keys, for administrators of the cluster, DynamoDB credentials, and the usage of tenants."""
 
     def __init__(self, transport: Transport) -> None:
         self._transport = transport
@@ -73,3 +74,31 @@ class Access:
         usage = (self._transport.send(request, USAGE)).json
         days = date.fromisoformat(usage["from"]), date.fromisoformat(usage["to"])
         return Usage(usage["tenant"], *days, usage["total"], usage["days"])
+
+    def issue_dynamodb_credential(
+        self, *, name: str | None = None, **options: Unpack[CallOptions]
+    ) -> DynamoDbCredential:
+        """It has the rights of this client's token. The same token and name get the same credential."""
+        request = Request(
+            "POST", _CREDENTIALS, "repeatable", given(options, CallOptions), body=present(name=name)
+        )
+        return from_json(DynamoDbCredential, (self._transport.send(request, DYNAMODB_CREDENTIAL)).json)
+
+    def list_dynamodb_credentials(self, **options: Unpack[CallOptions]) -> list[DynamoDbCredential]:
+        """Those of this client's token, or all for an administrator of the cluster."""
+        found = list_all(
+            self._transport, _CREDENTIALS, "credentials", DYNAMODB_CREDENTIAL, given(options, CallOptions)
+        )
+        return [from_json(DynamoDbCredential, each) for each in found]
+
+    def revoke_dynamodb_credential(self, id: str, **options: Unpack[CallOptions]) -> DynamoDbCredential:
+        """Every gateway rejects it within seconds. Raises `HF_NOT_FOUND` for an unknown access key id."""
+        request = Request(
+            "DELETE", f"{_CREDENTIALS}/{segment(id)}", "repeatable", given(options, CallOptions)
+        )
+        return from_json(DynamoDbCredential, (self._transport.send(request, DYNAMODB_CREDENTIAL)).json)
+
+    def rewrap_secrets(self, **options: Unpack[CallOptions]) -> RewrappedSecrets:
+        """Encrypts all stored secrets with the active wrapping key, so that the others can be retired."""
+        request = Request("POST", "/v1/secrets/rewrap", "repeatable", given(options, CallOptions))
+        return from_json(RewrappedSecrets, (self._transport.send(request, REWRAPPED)).json)

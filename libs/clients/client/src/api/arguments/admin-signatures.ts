@@ -20,7 +20,7 @@ import type {
   Schemas,
   SkipEntryOptions,
 } from '@holdfast/control';
-import type { Access, ApiKeyLimits, Grant, NewApiKey, UsageQuery } from '../access.ts';
+import type { Access, ApiKeyLimits, Grant, NewApiKey, NewDynamoDbCredential, UsageQuery } from '../access.ts';
 import type { RotateOptions, Webhooks, WebhookSettings } from '../webhooks.ts';
 import { CALL, callOptions, fence, milliseconds, nameOrId, U32_MAX } from './common-rules.ts';
 import {
@@ -238,4 +238,11 @@ export const ACCESS: Signatures<Access> = {
     query: options<UsageQuery>({ tenant: unicode, from: unicode, to: unicode }),
     options: callOptions,
   }),
+  issueDynamoDbCredential: rejects({
+    credential: options<NewDynamoDbCredential>({ name: unicode }),
+    options: callOptions,
+  }),
+  listDynamoDbCredentials: rejects({ options: callOptions }),
+  revokeDynamoDbCredential: rejects({ id: unicode, options: callOptions }),
+  rewrapSecrets: rejects({ options: callOptions }),
 };

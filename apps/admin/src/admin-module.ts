@@ -4,6 +4,7 @@ import type { MetricsTokens } from '@holdfast/service';
 import type { Logger, MetricSource } from '@holdfast/telemetry';
 import { type DynamicModule, Module, type Type } from '@nestjs/common';
 import { APP_FILTER, APP_GUARD, APP_PIPE } from '@nestjs/core';
+import type { CallerHandles } from './access/caller-handles.ts';
 import type { BackupLedger } from './backups/backup-ledger.ts';
 import { BackupsModule } from './backups/backups-module.ts';
 import type { Backups } from './backups/backups.ts';
@@ -19,6 +20,7 @@ import { SignInModule } from './sign-in/sign-in-module.ts';
 import {
   BACKUP_LEDGER,
   BACKUPS,
+  CALLER_HANDLES,
   DASHBOARD,
   JOBS,
   LOG,
@@ -37,6 +39,8 @@ export interface AdminParts {
   readonly log: Logger;
   /** Without it, neither denials nor the callers of changes are recorded. */
   readonly auditor?: Auditor;
+  /** Without them, no route reaches data. */
+  readonly handles?: CallerHandles;
   /** Where the nonces of the console's requests are stored. Without it, a browser's copy of a request is executed. */
   readonly nonces?: SystemRecords;
   /** Without it, there are no routes for jobs and backups. */
@@ -65,13 +69,23 @@ export const RESOURCE_MODULES: readonly Type[] = [
   ],
 })
 export class AdminModule {
-  static forRoot({ nodes, access, metrics, log, work, dashboard, relyingParty }: AdminParts): DynamicModule {
+  static forRoot({
+    nodes,
+    access,
+    metrics,
+    log,
+    handles,
+    work,
+    dashboard,
+    relyingParty,
+  }: AdminParts): DynamicModule {
     const omitted = new Set<Type>([
       ...(work === undefined ? [JobsModule, BackupsModule] : []),
       ...(dashboard === undefined ? [DashboardModule] : []),
     ]);
     const dependencies = provideGlobally([
       [LOG, log],
+      [CALLER_HANDLES, handles ?? null],
       [NODE_TARGETS, nodes],
       [METRIC_SOURCES, metrics],
       [JOBS, work?.jobs],

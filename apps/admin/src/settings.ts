@@ -43,12 +43,9 @@ export const settingsSchema = z
     ...tokenSettings,
     ...oidcSettings,
     ...insecureSettings,
-    limitRequestsPerSecond: accessSettings.limitRequestsPerSecond
-      .unwrap()
-      .default(ADMIN_REQUESTS_PER_SECOND_MAX)
-      .describe(
-        'Limit of requests per second for each principal, at this process. The token can set another limit; the root key has none.',
-      ),
+    limitRequestsPerSecond: accessSettings.limitRequestsPerSecond.describe(
+      `Limit of requests per second for each principal at this process, and of operations per second for its jobs. The token can set another limit; the root key has none. Default: ${ADMIN_REQUESTS_PER_SECOND_MAX} requests, and no limit for jobs.`,
+    ),
     queueUrl: queueUrlSetting
       .default('auto')
       .describe(

@@ -1,11 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { Auditor, createAccess, openCluster, SystemRecords } from '@holdfast/access';
+import { Auditor, createAccess, openCluster, SystemRecords, USAGE_WRITE_MS } from '@holdfast/access';
 import { Https } from '@holdfast/http';
 import { MetricsTokens, type Running, viewCluster } from '@holdfast/service';
 import { readIdentity } from '@holdfast/backup';
 import type { Logger } from '@holdfast/telemetry';
+import { CallerHandles } from './access/caller-handles.ts';
+import { ADMIN_REQUESTS_PER_SECOND_MAX } from './access/caller-limits.ts';
 import { addAdminHttp2, createAdminApp } from './admin-app.ts';
 import { backupKinds } from './backups/backup-kinds.ts';
 import { BackupLedger } from './backups/backup-ledger.ts';
@@ -31,37 +33,46 @@ const { version } = JSON.parse(readFileSync(new URL('../package.json', import.me
   readonly version: string;
 };
 
-/** The composition root: creates every object of the process once, and starts it. */
-export async function startAdmin(settings: Settings, log: Logger): Promise<Running> {
+/** The composition root: creates every object of the process once, and starts it. @param connect opens a connection to the nodes */
+export async function startAdmin(
+  settings: Settings,
+  log: Logger,
+  connect: typeof openCluster = openCluster,
+): Promise<Running> {
   const { httpHost, httpPort, auth, queueUrl, clusterId, jobLeaseMs, jobConcurrency } = settings;
-  const cluster = openCluster(settings, { log, agent: `holdfast-admin/${version}`, exactlyOnce: true });
+  const cluster = connect(settings, { log, agent: `holdfast-admin/${version}`, exactlyOnce: true });
   const { client, clock, random } = cluster;
   const records = new SystemRecords(client);
-  const access = createAccess(settings, client, clock, log);
+  const { limitRequestsPerSecond = ADMIN_REQUESTS_PER_SECOND_MAX } = settings;
+  const access = createAccess({ ...settings, limitRequestsPerSecond }, client, clock, log);
+  const { accounts, usage } = access.management;
   const auditor = new Auditor({ client, keys: access.management, clock, log, process: cluster.name });
+  const jobLimits = { requestsPerSecond: settings.limitRequestsPerSecond };
+  const handles = new CallerHandles({ client, accounts, clock, jobLimits, auditor });
   const ledger = new BackupLedger(records, () => readIdentity({ client, clock }));
   const backups = new Backups({
     place: settings.backupTo,
     keys: settings.backupKey,
-    connect: () => openCluster(settings, { log, agent: `holdfast-backup/${version}` }),
+    connect: () => connect(settings, { log, agent: `holdfast-backup/${version}` }),
   });
   const name = `${hostname()}-${process.pid}-${randomUUID().slice(0, 8)}`;
   if (settings.backupLog) backups.demand();
   const backupLogs = settings.backupLog ? [new BackupLog({ backups, records, clock, log, name })] : [];
   const kinds = jobKinds([
-    ...indexKinds(client),
+    ...indexKinds(),
     ...backupKinds({ backups, ledger, clock, log }),
-    schemaKind(client),
-    statementKind(client, clock, random),
-    purgeKind(client),
-    ...replicaKinds(client, () => clock.monotonicMs()),
+    schemaKind(),
+    statementKind(clock, random),
+    purgeKind(),
+    ...replicaKinds(() => clock.monotonicMs()),
   ]);
   const jobMetrics = new JobMetrics(kinds.keys(), () => jobs.runningCount);
   const jobs = new Jobs({
     recordedCalls: client.recordedCalls,
     records,
     kinds,
-    isRevoked: (principal) => access.management.ring.isRevoked(principal),
+    owners: access.owners,
+    handles,
     queue: await openQueue(queueUrl, clusterId, log),
     clock,
     random,
@@ -81,7 +92,6 @@ export async function startAdmin(settings: Settings, log: Logger): Promise<Runni
   });
   const metricsTokens = new MetricsTokens(settings, log);
   const dashboard = openDashboard(settings, nodes, new URL('./web/', import.meta.url), {
-    client,
     tokens: () => cluster.tokens(),
     metricsToken: () => metricsTokens.current?.[0],
     log,
@@ -104,6 +114,7 @@ export async function startAdmin(settings: Settings, log: Logger): Promise<Runni
     ],
     metricsTokens,
     nonces: records,
+    handles,
     work: { jobs, backups, ledger },
     dashboard,
     relyingParty,
@@ -114,6 +125,7 @@ export async function startAdmin(settings: Settings, log: Logger): Promise<Runni
   https.attach(app.getHttpAdapter().getInstance());
   await app.listen(httpPort, httpHost);
   dashboard.start();
+  const usageTimer = setInterval(() => void usage.write(), USAGE_WRITE_MS);
   log.info({ http: `${httpHost}:${httpPort}`, https: https.isEnabled, auth }, 'serving');
   return {
     async stop() {
@@ -125,7 +137,8 @@ export async function startAdmin(settings: Settings, log: Logger): Promise<Runni
       await jobs.close();
       for (const backupLog of backupLogs) await backupLog.close();
       await backups.close();
-      await auditor.close();
+      clearInterval(usageTimer);
+      await Promise.all([usage.write(), auditor.close()]);
       await cluster.close();
     },
   };

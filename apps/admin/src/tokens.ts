@@ -8,3 +8,4 @@ export const DASHBOARD = Symbol('Dashboard');
 export const RELYING_PARTY = Symbol('RelyingParty');
 export const TEMPORARY_TOKENS = Symbol('TemporaryTokens');
 export const LOG = Symbol('Logger');
+export const CALLER_HANDLES = Symbol('CallerHandles');

@@ -6,6 +6,7 @@ import {
   openCluster,
   SystemRecords,
   TenantMetrics,
+  USAGE_WRITE_MS,
 } from '@holdfast/access';
 import { KeyspacePurger } from '@holdfast/control';
 import { DynamoDb } from '@holdfast/dynamodb';
@@ -24,9 +25,6 @@ export const { version: VERSION } = JSON.parse(
 ) as {
   readonly version: string;
 };
-
-/** Interval for storing usage, in milliseconds. A killed process loses at most this much. */
-const USAGE_WRITE_MS = 10_000;
 
 export interface ProcessOptions {
   /** The connection to the nodes, which the gateway closes at its end. Default: one over TCP, as the settings describe it. */

@@ -1,4 +1,4 @@
-import { type Caller, OpenAccess, SystemRecords } from '@holdfast/access';
+import { Accounts, type Caller, OpenAccess, SystemRecords } from '@holdfast/access';
 import type { Client } from '@holdfast/client';
 import { type Clock, Prng } from '@holdfast/io';
 import { SystemClock } from '@holdfast/io-node';
@@ -7,6 +7,7 @@ import { createLogger } from '@holdfast/telemetry';
 import { HoldfastError } from '@holdfast/wire';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
+import { CallerHandles } from '../../../apps/admin/src/access/caller-handles.ts';
 import { Jobs } from '../../../apps/admin/src/jobs/jobs.ts';
 import { type JobContext, type JobKind, jobKinds } from '../../../apps/admin/src/jobs/kinds/job-kind.ts';
 import type { JobQueue } from '../../../apps/admin/src/jobs/queue/job-queue.ts';
@@ -76,7 +77,8 @@ export function jobConformance(title: string, openQueue: () => Promise<JobQueue>
       const jobs = new Jobs({
         records: new SystemRecords(client),
         kinds: jobKinds([kind]),
-        isRevoked: async () => false,
+        owners: { findCaller: async () => caller },
+        handles: new CallerHandles({ client, accounts: new Accounts(clock()), clock: clock() }),
         queue: wrap(await openQueue()),
         clock: clock(),
         random: new Prng(1),

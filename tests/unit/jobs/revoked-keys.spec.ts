@@ -1,12 +1,12 @@
 import { once } from 'node:events';
 import {
-  ApiKeyRing,
-  ApiKeyStore,
   Caller,
+  createAccess,
   FULL_GRANT,
   newApiKey,
   newRecord,
   SystemRecords,
+  tokenSettings,
 } from '@holdfast/access';
 import { digestToken } from '@holdfast/http';
 import { Prng } from '@holdfast/io';
@@ -15,6 +15,7 @@ import { createLogger } from '@holdfast/telemetry';
 import { startTestCluster } from '@holdfast/testing';
 import { expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
+import { CallerHandles } from '../../../apps/admin/src/access/caller-handles.ts';
 import { Jobs } from '../../../apps/admin/src/jobs/jobs.ts';
 import { type JobKind, jobKinds } from '../../../apps/admin/src/jobs/kinds/job-kind.ts';
 import { LocalQueue } from '../../../apps/admin/src/jobs/queue/local-queue.ts';
@@ -39,9 +40,12 @@ it('cancels the jobs and deletes the schedules of a revoked key, and of no other
   const cluster = await startTestCluster();
   onTestFinished(() => cluster[Symbol.asyncDispose]());
   const clock = new SystemClock();
-  const records = new SystemRecords(cluster.connect());
-  const keys = new ApiKeyStore(records);
-  const ring = new ApiKeyRing(keys, clock);
+  const client = cluster.connect();
+  const records = new SystemRecords(client);
+  const log = createLogger({ app: 'admin', level: 'silent' });
+  const settings = z.object(tokenSettings).parse({ rootKey: 'the-root-key-of-a-test-with-many-characters' });
+  const { owners, management } = createAccess(settings, client, clock, log);
+  const { store: keys, ring, accounts } = management;
   const { id, token } = newApiKey();
   await keys.create(
     newRecord(id, digestToken(token), { name: '', tenant: 'acme', grants: [], limits: {} }, 0),
@@ -49,14 +53,15 @@ it('cancels the jobs and deletes the schedules of a revoked key, and of no other
   const jobs = new Jobs({
     records,
     kinds: jobKinds([ENDLESS]),
-    isRevoked: (principal) => ring.isRevoked(principal),
+    owners,
+    handles: new CallerHandles({ client, accounts, clock }),
     queue: new LocalQueue(),
     clock,
     random: new Prng(1),
     leaseMs: 60_000,
     concurrency: 1,
     name: 'a test',
-    log: createLogger({ app: 'admin', level: 'silent' }),
+    log,
   });
   onTestFinished(() => jobs.close());
   const [ada, root] = [findCaller(id), findCaller('root')];

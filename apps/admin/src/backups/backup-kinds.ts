@@ -89,9 +89,11 @@ export function backupKinds({ backups, ledger, clock, log }: BackupKindsParts): 
     permit,
     async run(context, task) {
       const { incremental, keep } = context.parameters;
+      await context.client.permitBulkRead();
       const world = await backups.world();
       const backup = await sound(createBackup(world, { ...task, incremental }));
       await ledger.made(backup);
+      context.client.caller.usage?.bytes(0, backup.bytes);
       if (keep === undefined) return backup;
       return { ...backup, ...(await sound(removeBackups(world, backup, keep, task))) };
     },
@@ -122,7 +124,14 @@ export function backupKinds({ backups, ledger, clock, log }: BackupKindsParts): 
         rollback,
         apiKeys,
       };
-      return sound(restoreBackup(await backups.world(), options));
+      const { caller } = context.client;
+      if (keyspace !== undefined) {
+        caller.noteAccess('read', keyspace);
+        caller.noteAccess('write', to ?? keyspace);
+      }
+      const result = await sound(restoreBackup(await backups.world(), options));
+      caller.usage?.bytes(result.bytes, 0);
+      return result;
     },
   };
   const verify: BackupKind<z.output<typeof verified>> = {
@@ -143,6 +152,7 @@ export function backupKinds({ backups, ledger, clock, log }: BackupKindsParts): 
     target: () => 'backup-verify',
     permit,
     async run(context, task) {
+      await context.client.permitBulkRead();
       // After an interruption, the same backup is restored, which also removes the keyspaces of the first attempt.
       const backup = chosenOnly.safeParse(context.checkpoint).data?.backup;
       const options = { ...task, backup, onChosen: saveChoice(context), depth: 'restored' } as const;

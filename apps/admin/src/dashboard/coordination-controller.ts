@@ -1,10 +1,11 @@
-import { type Caller, CurrentCaller, RequireToken } from '@holdfast/access';
+import { RequireToken } from '@holdfast/access';
 import { NAME_BYTES_MAX } from '@holdfast/coordination';
 import { HoldfastError, KEYSPACE_NAME_BYTES_MAX } from '@holdfast/wire';
-import { Controller, Get, Inject, Query } from '@nestjs/common';
+import { Controller, Get, Inject, Query, Req } from '@nestjs/common';
+import type { FastifyRequest } from 'fastify';
 import { z } from 'zod';
-import { DASHBOARD } from '../tokens.ts';
-import type { Dashboard } from './dashboard.ts';
+import type { CallerHandles } from '../access/caller-handles.ts';
+import { CALLER_HANDLES } from '../tokens.ts';
 
 const name = z.string().max(NAME_BYTES_MAX);
 const selectionSchema = z.strictObject({
@@ -17,18 +18,15 @@ const selectionSchema = z.strictObject({
 /** The queues, locks and elections of a keyspace. Only the page uses this route, so it is not in the API document. */
 @Controller('v1/dashboard/coordination')
 export class CoordinationController {
-  constructor(@Inject(DASHBOARD) private readonly dashboard: Dashboard) {}
+  constructor(@Inject(CALLER_HANDLES) private readonly handles: CallerHandles | null) {}
 
   @Get()
   @RequireToken()
   list(
-    @CurrentCaller() caller: Caller,
-    @Query({ schema: selectionSchema }) { kind, ...selection }: z.output<typeof selectionSchema>,
+    @Req() request: FastifyRequest,
+    @Query({ schema: selectionSchema }) { keyspace, ...selection }: z.output<typeof selectionSchema>,
   ): Promise<object> {
-    const { coordination } = this.dashboard.options;
-    if (coordination === undefined) throw new HoldfastError('HF_UNSUPPORTED');
-    return kind === 'queues'
-      ? coordination.queues(caller, selection)
-      : coordination.locks(caller, kind, selection);
+    if (this.handles === null) throw new HoldfastError('HF_UNSUPPORTED');
+    return this.handles.forRequest(request).listCoordination(keyspace, selection);
   }
 }

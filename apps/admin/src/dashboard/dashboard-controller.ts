@@ -1,8 +1,9 @@
 import { type Caller, CurrentCaller, RequireCluster, RequireToken } from '@holdfast/access';
-import { Controller, Get, Headers, Inject, Query, Res } from '@nestjs/common';
-import type { FastifyReply } from 'fastify';
+import { Controller, Get, Headers, Inject, Query, Req, Res } from '@nestjs/common';
+import type { FastifyReply, FastifyRequest } from 'fastify';
 import { z } from 'zod';
-import { DASHBOARD } from '../tokens.ts';
+import type { CallerHandles } from '../access/caller-handles.ts';
+import { CALLER_HANDLES, DASHBOARD } from '../tokens.ts';
 import type { TimeWindow } from './dashboard-stream.ts';
 import type { Dashboard } from './dashboard.ts';
 import { buildHeatmap } from './heatmap.ts';
@@ -28,7 +29,10 @@ const kindSchema = z.object({ kind: z.enum(['reads', 'writes']) });
 /** The data of the dashboard page. Only that page uses these routes, so they are not in the API document. */
 @Controller('v1/dashboard')
 export class DashboardController {
-  constructor(@Inject(DASHBOARD) private readonly dashboard: Dashboard) {}
+  constructor(
+    @Inject(DASHBOARD) private readonly dashboard: Dashboard,
+    @Inject(CALLER_HANDLES) private readonly handles: CallerHandles | null,
+  ) {}
 
   @Get('caller')
   @RequireToken()
@@ -59,12 +63,20 @@ export class DashboardController {
   @Get('heatmap')
   @RequireCluster('read')
   heatmap(
+    @Req() request: FastifyRequest,
     @Query({ schema: windowSchema }) window: TimeWindow,
     @Query({ schema: kindSchema }) { kind }: z.output<typeof kindSchema>,
   ): object {
     const nowMs = Date.now();
     const [fromMs, toMs] = 'lastMs' in window ? [nowMs - window.lastMs, nowMs] : [window.fromMs, window.toMs];
     const options = { kind, fromMs, toMs, rowsMax: ROWS_MAX, columnsMax: COLUMNS_MAX };
-    return buildHeatmap(this.dashboard.options.collector.heat.columns, options);
+    const heatmap = buildHeatmap(this.dashboard.options.collector.heat.columns, options);
+    // Its rows are sampled keys. The response does not wait for the names of their keyspaces, which need a majority of the nodes.
+    const ids = heatmap.rows.map(({ keyspace }) => keyspace);
+    this.handles
+      ?.forRequest(request)
+      .permitBulkRead(ids)
+      .catch(() => undefined);
+    return heatmap;
   }
 }

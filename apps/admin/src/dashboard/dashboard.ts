@@ -1,5 +1,4 @@
 import type { Collector } from './collector.ts';
-import type { CoordinationReader } from './coordination-reader.ts';
 import { DashboardStreams } from './dashboard-stream.ts';
 import type { GatewayConnections } from './gateway-connections.ts';
 
@@ -8,8 +7,6 @@ export interface DashboardOptions {
   /** Addresses of gateways, for the data browser. */
   readonly gateways: readonly string[];
   readonly connections: GatewayConnections;
-  /** Without it, queues and locks cannot be listed. */
-  readonly coordination?: CoordinationReader;
   /** The directory with the built page. */
   readonly webDirectory: string;
 }

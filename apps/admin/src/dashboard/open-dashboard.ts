@@ -1,5 +1,4 @@
 import { fileURLToPath } from 'node:url';
-import type { DirectClient } from '@holdfast/client/direct';
 import { httpsSettings } from '@holdfast/http';
 import { SettingsFiles, tlsSettings } from '@holdfast/service';
 import type { Logger } from '@holdfast/telemetry';
@@ -7,12 +6,10 @@ import type { NodeTargets } from '../cluster/node-targets.ts';
 import type { Settings } from '../settings.ts';
 import { HttpClusterSource } from './cluster-reading.ts';
 import { Collector } from './collector.ts';
-import { CoordinationReader } from './coordination-reader.ts';
 import { Dashboard } from './dashboard.ts';
 import { GatewayConnections } from './gateway-connections.ts';
 
 interface DashboardParts {
-  readonly client: DirectClient;
   /** The current tokens that nodes accept from clients. */
   readonly tokens: () => readonly string[];
   /** The current token for the metrics of gateways. */
@@ -25,7 +22,7 @@ export function openDashboard(
   settings: Settings,
   nodes: NodeTargets,
   page: URL,
-  { client, tokens, metricsToken, log }: DashboardParts,
+  { tokens, metricsToken, log }: DashboardParts,
 ): Dashboard {
   const { gateways = [] } = settings;
   // They are followed for as long as the process runs.
@@ -38,6 +35,5 @@ export function openDashboard(
   const collector = new Collector(
     new HttpClusterSource({ nodes, gateways, connections, tokens, metricsToken }),
   );
-  const coordination = new CoordinationReader(client);
-  return new Dashboard({ collector, gateways, connections, coordination, webDirectory: fileURLToPath(page) });
+  return new Dashboard({ collector, gateways, connections, webDirectory: fileURLToPath(page) });
 }

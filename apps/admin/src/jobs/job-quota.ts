@@ -1,8 +1,6 @@
 import type { Caller } from '@holdfast/access';
 import { HoldfastError } from '@holdfast/wire';
 
-/** Waiting and running jobs of one principal that is not an administrator of the cluster. */
-export const PRINCIPAL_OPEN_JOBS_MAX = 100;
 /** Schedules of one principal that is not an administrator of the cluster. */
 export const PRINCIPAL_SCHEDULES_MAX = 50;
 

@@ -1,4 +1,11 @@
-import { AccessDenied, type Caller, scopedKey, type SystemRecords } from '@holdfast/access';
+import {
+  AccessDenied,
+  type Caller,
+  scopedKey,
+  type StoredOwner,
+  type SystemRecords,
+  toStoredOwner,
+} from '@holdfast/access';
 import type { DirectClient } from '@holdfast/client/direct';
 import { readParameters } from '@holdfast/http';
 import { HoldfastError } from '@holdfast/wire';
@@ -12,15 +19,11 @@ import { JobRunner, type JobRunnerParts } from './run/job-runner.ts';
 import { newSchedule, type NewSchedule, type ScheduleRecord } from './schedule/schedule-record.ts';
 import { ScheduleStore } from './schedule/schedule-store.ts';
 
-export interface JobsParts extends Omit<JobRunnerParts, 'store'> {
+export interface JobsParts extends Omit<JobRunnerParts, 'store' | 'began'> {
   /** Without it, idempotency keys have no effect. */
   readonly recordedCalls?: DirectClient['recordedCalls'];
   readonly records: SystemRecords;
-  /** Whether the key of a principal was revoked or has expired. Its jobs are cancelled then, and its schedules deleted. */
-  readonly isRevoked: (principal: string) => Promise<boolean>;
   readonly queue: JobQueue;
-  /** Maximum number of concurrent jobs of this process. */
-  readonly concurrency: number;
 }
 
 /** A kind and valid parameters for it. */
@@ -64,7 +67,7 @@ export class Jobs {
     this.kinds = kinds;
     this.#store = new JobStore(records, leaseMs);
     this.#schedules = new ScheduleStore(records);
-    this.#runner = new JobRunner({ ...parts, store: this.#store });
+    this.#runner = new JobRunner({ ...parts, store: this.#store, began: (job) => this.#feeder.began(job) });
     this.#feeder = new JobFeeder({
       ...parts,
       store: this.#store,
@@ -83,13 +86,16 @@ export class Jobs {
   }
 
   /** @throws HoldfastError HF_BAD_REQUEST for an unknown kind or invalid parameters, and errors of the kind. */
-  start(
+  async start(
     caller: Caller,
     kind: string,
     given: unknown,
     { dueAtMs, idempotencyKey }: StartOptions = {},
   ): Promise<JobRecord> {
-    const start = (): Promise<JobRecord> => this.#start(caller, kind, given, dueAtMs);
+    // Before the record of the idempotency key is read or written.
+    const owner = toStoredOwner(caller);
+    this.#permitted(caller, kind, given);
+    const start = (): Promise<JobRecord> => this.#start(caller, owner, kind, given, dueAtMs);
     const request = { kind, given, dueAtMs };
     const call = {
       idempotencyKey: scopedKey(caller, idempotencyKey),
@@ -101,15 +107,43 @@ export class Jobs {
 
   async #start(
     caller: Caller,
+    owner: StoredOwner,
     kindName: string,
     given: unknown,
     dueAtMs: number | undefined,
   ): Promise<JobRecord> {
-    const { kind, parameters } = await this.#completed(caller, kindName, given);
     const nowMs = this.#parts.clock.wallMs();
-    const request = { id: newJobId(nowMs), kind: kind.name, parameters, target: kind.target(parameters) };
-    const job = newJob({ ...request, createdBy: caller.principal.id }, nowMs, dueAtMs);
-    await this.#store.create(job, caller);
+    const id = newJobId(nowMs);
+    const { kind, parameters } = await this.#completed(caller, kindName, given);
+    const job = newJob(
+      { id, kind: kind.name, parameters, target: kind.target(parameters), owner },
+      nowMs,
+      dueAtMs,
+    );
+    await this.#store.create(job);
+    this.#feeder.wake();
+    return job;
+  }
+
+  /**
+   * Creates a job without a request, with the present rights of its owner.
+   *
+   * @param request its parameters are already complete
+   * @returns undefined if the credential of the owner has ended
+   * @throws HoldfastError like {@link start}; HF_CONFLICT if a job has this id
+   */
+  async startFor(
+    owner: StoredOwner,
+    request: Pick<JobRecord, 'id' | 'kind' | 'parameters' | 'schedule'>,
+  ): Promise<JobRecord | undefined> {
+    const caller = await this.#parts.owners.findCaller(owner);
+    if (caller === undefined) return undefined;
+    const { kind, parameters } = this.#permitted(caller, request.kind, request.parameters);
+    const job = newJob(
+      { ...request, parameters, target: kind.target(parameters), owner: toStoredOwner(caller) },
+      this.#parts.clock.wallMs(),
+    );
+    await this.#store.create(job);
     this.#feeder.wake();
     return job;
   }
@@ -146,8 +180,9 @@ export class Jobs {
   }
 
   /** Cancels a waiting or running job. A completed one stays unchanged. @throws HoldfastError */
-  cancel(caller: Caller, id: string): Promise<JobRecord> {
-    return this.#change(caller, id, (job) => cancelRequested(job, this.#parts.clock.wallMs()));
+  async cancel(caller: Caller, id: string): Promise<JobRecord> {
+    await this.#permitChange(caller, id);
+    return this.#change(id, (job) => cancelRequested(job, this.#parts.clock.wallMs()));
   }
 
   /**
@@ -156,11 +191,12 @@ export class Jobs {
    *
    * @throws HoldfastError
    */
-  retry(caller: Caller, id: string): Promise<JobRecord> {
-    return this.#change(caller, id, (job) => ({
-      ...retryRequested(job, this.#parts.clock.wallMs()),
-      createdBy: caller.principal.id,
-    }));
+  async retry(caller: Caller, id: string): Promise<JobRecord> {
+    const owner = toStoredOwner(caller);
+    await this.#permitChange(caller, id);
+    return this.#store.admit({ id, owner }, () =>
+      this.#change(id, (job) => ({ ...retryRequested(job, this.#parts.clock.wallMs()), owner })),
+    );
   }
 
   /** The schedules that the caller can see, by name. */
@@ -208,9 +244,12 @@ export class Jobs {
     await this.#parts.queue.close();
   }
 
-  async #change(caller: Caller, id: string, rule: (job: JobRecord) => JobRecord): Promise<JobRecord> {
+  async #permitChange(caller: Caller, id: string): Promise<void> {
     const { kind, parameters } = await this.find(caller, id);
     this.#permitted(caller, kind, parameters);
+  }
+
+  async #change(id: string, rule: (job: JobRecord) => JobRecord): Promise<JobRecord> {
     const job = await this.#store.change(id, rule);
     this.#runner.poke(id);
     this.#feeder.wake();
@@ -221,7 +260,11 @@ export class Jobs {
   async #completed(caller: Caller, name: string, given: unknown): Promise<JobRequest> {
     const { kind, parameters } = this.#permitted(caller, name, given);
     if (kind.complete === undefined) return { kind, parameters };
-    return this.#permitted(caller, name, await kind.complete(parameters));
+    return this.#permitted(
+      caller,
+      name,
+      await kind.complete(parameters, (keyspace) => this.#parts.handles.findKeyspaceId(caller, keyspace)),
+    );
   }
 
   #permitted(caller: Caller, name: string, given: unknown): JobRequest {

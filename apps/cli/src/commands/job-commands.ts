@@ -19,6 +19,7 @@ interface Job {
   readonly target: string;
   readonly state: 'waiting' | 'running' | 'done' | 'failed' | 'cancelled';
   readonly created_at: string;
+  readonly owner: { readonly id: string };
   readonly attempts: number;
   readonly started_at?: string;
   readonly progress?: { readonly done: number; readonly total?: number; readonly unit: string };
@@ -199,7 +200,7 @@ function toPollError(id: string, { problem, status }: ClusterError): ClusterErro
 
 function formatTable(jobs: readonly Job[]): string {
   return columns(
-    ['id', 'kind', 'target', 'state', 'progress', 'attempts', 'created'],
+    ['id', 'kind', 'target', 'state', 'progress', 'attempts', 'created', 'owner'],
     jobs.map((job) => [
       job.id,
       job.kind,
@@ -208,6 +209,7 @@ function formatTable(jobs: readonly Job[]): string {
       formatProgress(job),
       job.attempts,
       job.created_at,
+      job.owner.id,
     ]),
   );
 }

@@ -1,3 +1,4 @@
+import { PER_OPERATION } from '@holdfast/access';
 import { type KeySpan, type OpResult, readInterval, type ScanOperation } from '@holdfast/client';
 import { forNode, type KvEntry, kvValueSteps, type ReadRange, encodeVersionstamp } from '@holdfast/deno-kv';
 import { compareBytes, equalBytes } from '@holdfast/io';
@@ -5,7 +6,6 @@ import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
 import type { RequestContext } from '../core/exchange/request-context.ts';
 import { SMALL_BODY_BYTES } from '../core/exchange/held-bytes.ts';
 import type { LongWork } from '../core/exchange/long-work.ts';
-import { PER_OPERATION } from '../core/exchange/per-operation.ts';
 import type { GrantedKeys } from '../core/caller/granted-keys.ts';
 
 /**

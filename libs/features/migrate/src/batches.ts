@@ -1,13 +1,5 @@
 import { type Client, StatementError } from '@holdfast/client';
-import {
-  base64Url,
-  EMPTY_BYTES,
-  formatKey,
-  fromBase64,
-  fullJitterMs,
-  type KeyspaceId,
-  type Random,
-} from '@holdfast/io';
+import { base64Url, EMPTY_BYTES, formatKey, fromBase64, fullJitterMs, type Random } from '@holdfast/io';
 import {
   type ChangeOutline,
   outlineChange,
@@ -22,7 +14,7 @@ import { type Batch, BatchFinder } from './batch-finder.ts';
 import { BatchSize } from './batch-size.ts';
 import type { Checkpoint, Effects } from './checkpoint.ts';
 import { findRepeatedKey } from './repeated-key.ts';
-import { bindToIds, readColumn, type StatementAccess } from './statement-rows.ts';
+import { readColumn, type StatementAccess } from './statement-rows.ts';
 
 /** Attempts in a row without progress. With the delays, they take about half a minute. */
 const ATTEMPTS_MAX = 100;
@@ -55,7 +47,9 @@ type KeyspaceIds = Readonly<Record<string, number>>;
 export type IfReplaced = 'restart' | 'continue';
 
 export interface BatchRun<T> extends StatementAccess {
-  readonly client: Pick<Client, 'statements' | 'keyspace' | 'keyspaces'>;
+  readonly client: StatementAccess['client'] & { readonly keyspaces: Pick<Client['keyspaces'], 'describe'> };
+  /** For a statement whose text never changes, and whose client binds the names of its keyspaces to these ids. */
+  readonly keyspaceIds?: KeyspaceIds | undefined;
   readonly sleep: (delayMs: number) => Promise<void>;
   readonly random: Random;
   readonly text: string;
@@ -70,6 +64,8 @@ export interface BatchRun<T> extends StatementAccess {
   /** Most keys of a batch. With it, even a statement that fits into one transaction is divided. */
   readonly keysMax?: number | undefined;
   readonly onProgress: (progress: BatchProgress) => void;
+  /** Awaited after each batch but the last. It ends the run by throwing. */
+  readonly betweenBatches?: () => Promise<void>;
 }
 
 /** @throws HoldfastError `HF_QUERY_INVALID` or `HF_QUERY_TOO_LARGE` unless the text is a valid INSERT, UPDATE or DELETE */
@@ -92,7 +88,10 @@ export function checkChange(text: string, parameters: readonly string[]): Change
 export async function runInBatches<T>(run: BatchRun<T>): Promise<BatchProgress> {
   const batches = new Batches(run);
   let progress = await batches.advance(undefined);
-  while (progress.next !== null) progress = await batches.advance(progress);
+  while (progress.next !== null) {
+    if (run.betweenBatches !== undefined) await run.betweenBatches();
+    progress = await batches.advance(progress);
+  }
   return progress;
 }
 
@@ -153,7 +152,9 @@ class Batches<T> {
     if (keys === undefined || divisibleBy === undefined) return WHOLE;
     if (this.#total === undefined) {
       this.#ids ??= await readIds(this.#run, this.#outline);
-      await checkInsertedKeys(this.#run, this.#outline, progress?.pinned);
+      // The check reads all rows, so it is repeated only if the statement can have been edited.
+      if (progress === undefined || this.#run.keyspaceIds === undefined)
+        await checkInsertedKeys(this.#run, this.#outline, progress?.pinned);
       this.#total = progress?.total ?? (await this.#finder.count(divisibleBy));
     }
     return this.#finder.find(divisibleBy, fromBase64(progress?.next ?? ''), keys);
@@ -270,15 +271,8 @@ function explainExcess(
 
 /** Runs the statement for an interval of keys, as the only one of a transaction. @throws HoldfastError, also if a row fails */
 async function evaluate<T>(run: BatchRun<T>, state: TransactionState): Promise<TransactionEffects> {
-  const { client, text, parameters, keyspaceIds } = run;
-  const toId = (name: string | KeyspaceId | undefined): KeyspaceId =>
-    keyspaceIds?.[String(name)] as KeyspaceId;
-  const { changes, transaction } = await client.statements.page({
-    text,
-    parameters,
-    transaction: state,
-    ...bindToIds(run),
-  });
+  const { client, text, parameters } = run;
+  const { changes, transaction } = await client.statements.page({ text, parameters, transaction: state });
   if (changes === undefined || transaction === undefined)
     throw new HoldfastError('HF_UNSUPPORTED', {
       detail: 'the gateway does not run statements inside transactions',
@@ -292,10 +286,5 @@ async function evaluate<T>(run: BatchRun<T>, state: TransactionState): Promise<T
       retryable: false,
     });
   }
-  if (keyspaceIds === undefined) return transaction;
-  return {
-    ...transaction,
-    checks: transaction.checks.map((check) => ({ ...check, keyspace: toId(check.keyspace) })),
-    writes: transaction.writes.map((write) => ({ ...write, keyspace: toId(write.keyspace) })),
-  };
+  return transaction;
 }

@@ -10,3 +10,4 @@ export {
   type MigrationState,
 } from './migrate.ts';
 export { type Migration, type MigrationFiles, readMigrations } from './migration-files.ts';
+export type { KeyReader } from './statement-rows.ts';

@@ -1,20 +1,22 @@
 import type { Client } from '@holdfast/client';
-import type { KeyspaceId } from '@holdfast/io';
 import type { StatementRequest } from '@holdfast/query';
+
+/** The part of a `Keyspace` that finds the bounds of batches. */
+export interface KeyReader {
+  count(options: { readonly snapshot: false }): Promise<number>;
+  scan(options: {
+    readonly keysOnly: true;
+    readonly snapshot: false;
+    readonly limit: number;
+    readonly start?: Uint8Array;
+  }): AsyncIterable<{ readonly keyBytes: Uint8Array }>;
+}
 
 /** Runs the statements of one change. */
 export interface StatementAccess {
-  readonly client: Pick<Client, 'statements' | 'keyspace'>;
-  /** The ids that the keyspaces of the statement must have, by their names. Only for a client that is connected to the nodes. */
-  readonly keyspaceIds?: Readonly<Record<string, number>> | undefined;
+  readonly client: Pick<Client, 'statements'> & { keyspace(name: string): KeyReader };
   /** Called before each attempt and each page. It ends the run by throwing. */
   readonly checkStop: () => void;
-}
-
-/** The part of a request that binds it to the ids. */
-export function bindToIds({ keyspaceIds }: StatementAccess): Pick<StatementRequest, 'permit'> {
-  if (keyspaceIds === undefined) return {};
-  return { permit: (name) => ({ keyspace: keyspaceIds[name] as KeyspaceId, keys: undefined }) };
 }
 
 /** One column of all results of a query. @throws HoldfastError */
@@ -25,7 +27,7 @@ export async function* readColumn(
 ): AsyncGenerator<unknown, void, undefined> {
   let cursor: string | undefined;
   do {
-    const page = await access.client.statements.page({ ...request, ...bindToIds(access), cursor });
+    const page = await access.client.statements.page({ ...request, cursor });
     for (const row of page.rows) yield (JSON.parse(row) as Record<string, unknown>)[column];
     ({ cursor } = page);
     if (cursor !== undefined) access.checkStop();

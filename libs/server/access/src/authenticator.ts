@@ -89,6 +89,10 @@ function readToken(authorization: string | undefined): ReadToken | undefined {
   return { authorization, token, digest: digestToken(token) };
 }
 
+export function newRootCaller(): Caller {
+  return new Caller({ id: 'root', tenant: ROOT_TENANT, grants: [FULL_GRANT], limits: {} });
+}
+
 /** The key of the operator, from the settings; several during a rotation. It has all rights and creates the other keys. */
 export class RootKey implements TokenSource {
   #entries: readonly { readonly key: string; readonly digest: TokenDigest; readonly caller: Caller }[] = [];
@@ -108,7 +112,7 @@ export class RootKey implements TokenSource {
         this.#entries.find((entry) => entry.key === key) ?? {
           key,
           digest: digestToken(key),
-          caller: new Caller({ id: 'root', tenant: ROOT_TENANT, grants: [FULL_GRANT], limits: {} }),
+          caller: newRootCaller(),
         },
     );
   }

@@ -19,6 +19,7 @@ import { CertificateGrants } from './certificates/certificate-grants.ts';
 import { JwtKeys } from './jwt/jwt-keys.ts';
 import { JwtTokens } from './jwt/jwt-tokens.ts';
 import { keysOfFile, keysOfIssuer, keysOfUrl } from './jwt/key-sources.ts';
+import { Owners } from './owners.ts';
 import { RestoredKeyspaces } from './grants/restored-keyspaces.ts';
 import { SystemRecords } from './cluster/system-records.ts';
 import { TemporaryTokens } from './temporary/temporary-tokens.ts';
@@ -40,6 +41,7 @@ export interface AccessManagement {
 export interface Access {
   readonly authenticator: Authenticator;
   readonly management: AccessManagement;
+  readonly owners: Owners;
   /** Undefined when the settings name no issuer. */
   readonly jwts: JwtTokens | undefined;
   /** Stops following the keys for JWTs, and the files of the root key and of the grants and authorities of certificates. */
@@ -79,13 +81,13 @@ export function createAccess(
   });
   const usage = new UsageStore(records, accounts, randomUUID(), log);
   const management = { store, ring, tokens, accounts, usage, clock };
-  if (settings.auth === 'off') {
-    return { authenticator: new OpenAccess(), management, jwts: undefined, close };
-  }
+  const restored = new RestoredKeyspaces(recalled, clock);
+  const open = settings.auth === 'off' ? new OpenAccess() : undefined;
+  const owners = new Owners({ ring, tokens, certificates, restored, anonymous: open?.authenticate(), clock });
+  if (open !== undefined) return { authenticator: open, management, owners, jwts: undefined, close };
   const sources: TokenSource[] = [rootKey, ring, tokens];
   const { jwts, timer } = openJwts(settings, clock, log, recalled) ?? {};
   if (jwts !== undefined) sources.push(jwts);
-  const restored = new RestoredKeyspaces(recalled, clock);
   const authenticator = new TokenAuthenticator(
     sources.map((source) => restored.following(source)),
     certificates,
@@ -94,7 +96,7 @@ export function createAccess(
     clearInterval(timer);
     close();
   };
-  return { authenticator, management, jwts, close: closeAll };
+  return { authenticator, management, owners, jwts, close: closeAll };
 }
 
 /** The credentials that come from settings. Each follows its own file, so that a mistake in one does not block the other. */

@@ -192,7 +192,11 @@ function describeJob(json: Json): Pick<AuditEvent, 'keyspace' | 'details'> {
   const keyspace = parameters?.['keyspace'];
   return {
     keyspace: typeof keyspace === 'string' ? keyspace : undefined,
-    details: { ...pick(json, 'kind state createdBy schedule timing'), parameters },
+    details: {
+      ...pick(json, 'kind state createdBy schedule timing'),
+      owner: pick(json['owner'], 'id tenant'),
+      parameters,
+    },
   };
 }
 

@@ -18,10 +18,16 @@ export const jobSchema = z.object({
   kind: z.string(),
   parameters,
   target: z.string().describe('What it works on; one job at a time does.'),
-  state: z.enum(JOB_STATES).describe('`waiting`: for its time, its target or a process.'),
+  state: z
+    .enum(JOB_STATES)
+    .describe('`waiting`: for its time, its target, a process or the rate limits of its owner.'),
   is_cancelled: z.boolean().describe('It ends as soon as its process can.'),
   created_at: time,
-  created_by: z.string().describe('Id of the API key, `root`, or the subject of a JWT.'),
+  owner: z
+    .object({ id: z.string(), tenant: z.string() })
+    .describe(
+      'Who has started or last retried it. The job has the rights and limits of this principal, and ends with its credential.',
+    ),
   schedule: z.string().optional().describe('The schedule that made it.'),
   due_at: time,
   attempts: z.int(),
@@ -47,7 +53,7 @@ export function jobJson(job: JobRecord): JobJson {
     state,
     is_cancelled: job.isCancelled === true,
     created_at: iso(job.createdAtMs),
-    created_by: job.createdBy,
+    owner: { id: job.owner.id, tenant: job.owner.tenant },
     schedule,
     due_at: iso(job.dueAtMs),
     attempts,

@@ -1,9 +1,10 @@
-import { Caller, toGrant, type SystemRecords } from '@holdfast/access';
+import { Accounts, Caller, toGrant, type SystemRecords } from '@holdfast/access';
 import type { DirectClient } from '@holdfast/client/direct';
 import { Prng } from '@holdfast/io';
 import { SystemClock } from '@holdfast/io-node';
 import { createLogger } from '@holdfast/telemetry';
 import { expect, it } from 'vitest';
+import { CallerHandles } from '../../access/caller-handles.ts';
 import { Jobs } from '../jobs.ts';
 import { LocalQueue } from '../queue/local-queue.ts';
 import { indexKinds } from './index-kinds.ts';
@@ -18,12 +19,15 @@ function administratorOf(keyspaceId: number): Caller {
 it('jobs are for administrators of the keyspace that has the name now', async () => {
   const keyspaces = { describe: async (name: string) => ({ name, id: 9, state: 'active' }) };
   const records = { list: async () => [], get: async () => undefined, change: async () => 1 };
+  const clock = new SystemClock();
+  const client = { keyspaces } as unknown as DirectClient;
   const jobs = new Jobs({
     records: records as unknown as SystemRecords,
-    kinds: jobKinds(indexKinds({ keyspaces, indexes: {} } as unknown as DirectClient)),
-    isRevoked: async () => false,
+    kinds: jobKinds(indexKinds()),
+    owners: { findCaller: async () => undefined },
+    handles: new CallerHandles({ client, accounts: new Accounts(clock), clock }),
     queue: new LocalQueue(),
-    clock: new SystemClock(),
+    clock,
     random: new Prng(1),
     leaseMs: 1000,
     concurrency: 1,

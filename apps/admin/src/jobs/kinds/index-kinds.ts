@@ -1,12 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Caller } from '@holdfast/access';
 import { INDEX_NAME_BYTES_MAX, isIndexName } from '@holdfast/catalog';
-import type { DirectIndexes, IndexInfo } from '@holdfast/client';
-import type { DirectClient } from '@holdfast/client/direct';
-import type { KeyspaceId } from '@holdfast/io';
+import type { IndexInfo } from '@holdfast/client';
 import { HoldfastError, KEYSPACE_NAME_BYTES_MAX } from '@holdfast/wire';
 import { z } from 'zod';
 import type { JobContext, JobKind } from './job-kind.ts';
+import { ON_KEYSPACE } from './on-keyspace.ts';
 
 const POLL_MS = 250;
 const PATH_CHARS_MAX = 1024;
@@ -33,27 +31,12 @@ const defined = named.extend({
   where: z.string().min(1).max(CONDITION_CHARS_MAX).optional().describe('The condition of a partial index.'),
 });
 
-/** The keyspace by its id, so that a job never reaches a later keyspace of the same name. */
-function keyspaceReference({ keyspace, keyspace_id: id }: Named): string | KeyspaceId {
-  return id === undefined ? keyspace : (id as KeyspaceId);
-}
-
 /** Jobs for indexes. The data nodes build an index themselves; the job starts this and waits for its end. */
-export function indexKinds({
-  indexes,
-  keyspaces,
-}: Pick<DirectClient, 'indexes' | 'keyspaces'>): readonly JobKind[] {
+export function indexKinds(): readonly JobKind[] {
   /** Common rules: one job at a time per index, for administrators of its keyspace. */
   const onIndex = {
     target: ({ keyspace, index }: Named): string => `index/${keyspace}/${index}`,
-    permit(caller: Caller, { keyspace: name, keyspace_id: id }: Named): void {
-      caller.permitKeyspace('admin', { name, id });
-    },
-    async complete<P extends Named>(parameters: P): Promise<P> {
-      const found = await keyspaces.describe(parameters.keyspace);
-      if (found?.state !== 'active') throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
-      return { ...parameters, keyspace_id: found.id };
-    },
+    ...ON_KEYSPACE,
   };
   const build: JobKind<z.output<typeof defined>> = {
     ...onIndex,
@@ -62,8 +45,12 @@ export function indexKinds({
     parameters: defined,
     async run(context) {
       const { index, fields, unique, global, where } = context.parameters;
-      await indexes.create(keyspaceReference(context.parameters), index, fields, { unique, global, where });
-      return { rows: (await untilReady(indexes, context)).rows };
+      await context.client.indexes.create(context.parameters.keyspace, index, fields, {
+        unique,
+        global,
+        where,
+      });
+      return { rows: (await untilReady(context)).rows };
     },
   };
   const rebuild: JobKind<Named> = {
@@ -73,10 +60,10 @@ export function indexKinds({
     parameters: named,
     async run(context) {
       if (context.checkpoint === undefined) {
-        await indexes.rebuild(keyspaceReference(context.parameters), context.parameters.index);
+        await context.client.indexes.rebuild(context.parameters.keyspace, context.parameters.index);
         await context.save({ isBegun: true });
       }
-      const { rows, reason } = await untilReady(indexes, context);
+      const { rows, reason } = await untilReady(context);
       // The previous index has stayed in force.
       if (reason !== undefined) throw new HoldfastError('HF_INDEX_INVALID', { detail: reason });
       return { rows };
@@ -87,25 +74,24 @@ export function indexKinds({
     name: 'index-verify',
     description: 'Compares an index with the rows.',
     parameters: named,
-    async run({ parameters, signal }) {
+    async run({ client, parameters, signal }) {
       const options = { signal, deadlineMs: VERIFY_MS_MAX };
-      const found = await indexes.verify(keyspaceReference(parameters), parameters.index, options);
+      const found = await client.indexes.verify(parameters.keyspace, parameters.index, options);
+      client.spendReads(found.rows + found.entries);
       return { ...found, agrees: found.missing.length + found.foreign.length === 0 };
     },
   };
   return [build, rebuild, verify];
 }
 
-async function untilReady(
-  indexes: DirectIndexes,
-  context: JobContext<Named>,
-): Promise<Pick<IndexInfo, 'rows' | 'reason'>> {
-  const { parameters, signal } = context;
+async function untilReady(context: JobContext<Named>): Promise<Pick<IndexInfo, 'rows' | 'reason'>> {
+  const { client, parameters, signal } = context;
   for (;;) {
-    const { state, rows, reason } = await indexes.describe(keyspaceReference(parameters), parameters.index, {
+    const { state, rows, reason } = await client.indexes.describe(parameters.keyspace, parameters.index, {
       signal,
     });
     context.progress({ done: rows, unit: 'rows' });
+    if (state === 'ready' || state === 'failed') client.spendReads(rows);
     if (state === 'ready') return { rows, reason };
     if (state === 'failed') throw new HoldfastError('HF_INDEX_INVALID', { detail: reason });
     await sleep(POLL_MS, undefined, { signal });

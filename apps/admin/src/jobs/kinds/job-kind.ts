@@ -1,11 +1,14 @@
 import type { Caller } from '@holdfast/access';
 import type { z } from 'zod';
+import type { CallerHandle } from '../../access/caller-handle.ts';
 import type { JobProgress } from '../record/job-record.ts';
 
 /** The context of a running job. */
 export interface JobContext<P = unknown> {
   readonly id: string;
   readonly parameters: P;
+  /** The cluster as the owner of the job may use it. A job has no other way to data. */
+  readonly client: CallerHandle;
   /**
    * Aborted when the job is cancelled, when this process stops, or when another process may have claimed the job. The
    * job must then stop immediately.
@@ -23,6 +26,11 @@ export interface JobContext<P = unknown> {
    * @throws HoldfastError HF_VALUE_TOO_LARGE beyond CHECKPOINT_BYTES_MAX
    */
   save(checkpoint: unknown): Promise<void>;
+  /**
+   * Waits until the rate limits of the owner allow more work. Call it where the job can continue from its checkpoint: after a long turn
+   * or before a long wait, it ends the attempt by throwing, so that other jobs can run.
+   */
+  pace(): Promise<void>;
 }
 
 /** One kind of job. */
@@ -35,10 +43,12 @@ export interface JobKind<P = unknown> {
    * Adds parameters that are read from the cluster, when a job is created. {@link permit} is called before and after it.
    * @throws HoldfastError
    */
-  complete?(parameters: P): Promise<P>;
+  complete?(parameters: P, findKeyspaceId: (name: string) => Promise<number>): Promise<P>;
+  /** The ids that {@link complete} has found, by name. The job never reaches later keyspaces with these names. */
+  keyspaceIds?(parameters: P): Readonly<Record<string, number>> | undefined;
   /** The name of the object that the job works on. Only one job at a time works on a target. */
   target(parameters: P): string;
-  /** @throws HoldfastError when the caller cannot start or see this job. */
+  /** @throws HoldfastError when the caller cannot start, see or continue this job. */
   permit(caller: Caller, parameters: P): void;
   /**
    * Runs the job to its end. It must be idempotent: it can run twice, and another process can still be finishing the

@@ -1,9 +1,8 @@
-import type { DirectClient } from '@holdfast/client/direct';
 import { z } from 'zod';
 import type { JobKind } from './job-kind.ts';
 
 /** Removes the data of deleted keyspaces now. Gateways do this themselves within minutes. */
-export function purgeKind({ keyspaces, indexes }: Pick<DirectClient, 'keyspaces' | 'indexes'>): JobKind {
+export function purgeKind(): JobKind {
   return {
     name: 'purge',
     description: 'Removes the data of deleted keyspaces now instead of within minutes.',
@@ -11,7 +10,8 @@ export function purgeKind({ keyspaces, indexes }: Pick<DirectClient, 'keyspaces'
     target: () => 'purge',
     permit: (caller) => caller.permitCluster('admin'),
     async run(context) {
-      const { signal } = context;
+      const { client, signal } = context;
+      const { keyspaces, indexes } = client.asAdministrator();
       await indexes.settle({ signal });
       const names = new Set((await keyspaces.deleted({ signal })).map(({ name }) => name));
       let keys = 0;

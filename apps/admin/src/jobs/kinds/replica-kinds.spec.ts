@@ -1,11 +1,18 @@
+import { OpenAccess } from '@holdfast/access';
 import type { ComparedRows } from '@holdfast/client';
 import type { DirectClient } from '@holdfast/client/direct';
 import { nodeId, revision } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { expect, it } from 'vitest';
+import { CallerHandle } from '../../access/caller-handle.ts';
 import type { JobContext } from './job-kind.ts';
 import { replicaKinds } from './replica-kinds.ts';
 
+const work = {
+  caller: new OpenAccess().authenticate(),
+  spendOperations: () => undefined,
+  noteRefusal: () => undefined,
+};
 const members = [1, 2, 3].map((id) => ({ id: nodeId(id), address: '', state: 'voter' }));
 
 /** Runs the scan with predefined checksums of the nodes, in order; undefined = the node does not respond. */
@@ -37,13 +44,15 @@ async function scan(
       listAll: async () => [{ id: 5, name: 'default', state: 'active', replication: 'raft' }],
     },
   } as unknown as DirectClient;
-  const [kind] = replicaKinds(client, () => 0);
+  const [kind] = replicaKinds(() => 0);
   const context = {
     parameters: {},
     checkpoint,
     signal: new AbortController().signal,
     id: 'job',
     fence: 1,
+    client: new CallerHandle(client, work),
+    pace: async () => undefined,
     progress: () => undefined,
     save: async () => undefined,
   } satisfies JobContext;
@@ -107,7 +116,7 @@ it('leaves out leaderless keyspaces, and one that is deleted meanwhile', async (
         })),
     },
   } as unknown as DirectClient;
-  const [scanning, compaction] = replicaKinds(client, () => 0);
+  const [scanning, compaction] = replicaKinds(() => 0);
   const run = (keyspace?: string, kind = scanning): Promise<unknown> =>
     kind.run({
       parameters: { keyspace },
@@ -115,6 +124,8 @@ it('leaves out leaderless keyspaces, and one that is deleted meanwhile', async (
       signal: new AbortController().signal,
       id: 'job',
       fence: 1,
+      client: new CallerHandle(client, work),
+      pace: async () => undefined,
       progress: () => undefined,
       save: async () => undefined,
     });

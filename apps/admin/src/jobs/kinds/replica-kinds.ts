@@ -1,8 +1,8 @@
 import type { ComparedRows, KeyspaceInfo } from '@holdfast/client';
-import type { DirectClient } from '@holdfast/client/direct';
 import type { KeyspaceId, NodeId } from '@holdfast/io';
 import { HoldfastError, KEYSPACE_NAME_BYTES_MAX, userKeyspace } from '@holdfast/wire';
 import { z } from 'zod';
+import type { Maintenance } from '../../access/caller-handle.ts';
 import type { JobKind } from './job-kind.ts';
 
 /** Timeout for one node and some thousand rows, including repairs, in milliseconds. */
@@ -29,14 +29,7 @@ type Place = z.output<typeof placeSchema>;
 const BEGINNING: Place = { keyspace: 0, from: '', rows: 0, bytes: 0, absent: [], differences: [] };
 
 /** Jobs that process each replica. */
-export function replicaKinds(
-  {
-    replicas,
-    cluster,
-    keyspaceAdmin: keyspaces,
-  }: Pick<DirectClient, 'replicas' | 'cluster' | 'keyspaceAdmin'>,
-  monotonicMs: () => number,
-): readonly JobKind[] {
+export function replicaKinds(monotonicMs: () => number): readonly JobKind[] {
   const scan: JobKind<z.output<typeof chosen>> = {
     name: 'integrity-scan',
     description: 'Reads all rows on every node, and compares them.',
@@ -44,12 +37,14 @@ export function replicaKinds(
     target: () => 'integrity-scan',
     permit: (caller) => caller.permitCluster('admin'),
     async run(context) {
-      const { parameters, signal, checkpoint } = context;
+      const { client, parameters, signal, checkpoint } = context;
+      const { replicas, cluster, keyspaceAdmin: keyspaces } = client.asAdministrator();
       let place = placeSchema.safeParse(checkpoint).data ?? BEGINNING;
       let savedAtMs = monotonicMs();
       const nodes = (await cluster.members()).map(({ id }) => id);
       for (const { id, name } of await wanted(keyspaces, parameters.keyspace)) {
         if (id < place.keyspace) continue;
+        client.caller.noteAccess('read', name);
         let from = id === place.keyspace ? Buffer.from(place.from, 'base64url') : new Uint8Array(0);
         for (;;) {
           const asked = nodes.filter((node) => !place.absent.includes(node));
@@ -88,7 +83,8 @@ export function replicaKinds(
     target: ({ keyspace }) => (keyspace === undefined ? 'compaction' : `compaction/${keyspace}`),
     permit: (caller) => caller.permitCluster('admin'),
     async run(context) {
-      const { parameters, signal, fence } = context;
+      const { client, parameters, signal, fence } = context;
+      const { replicas, cluster, keyspaceAdmin: keyspaces } = client.asAdministrator();
       const { keyspace } = parameters;
       const ids = (await wanted(keyspaces, keyspace)).map(({ id }) => id as KeyspaceId);
       const hasEnded = async (id: KeyspaceId, node: NodeId, name: string): Promise<boolean> => {
@@ -137,7 +133,7 @@ async function whileThere(comparing: Promise<ComparedRows>): Promise<ComparedRow
  * @throws HoldfastError HF_KEYSPACE_NOT_FOUND; HF_UNSUPPORTED for a leaderless keyspace
  */
 async function wanted(
-  keyspaces: DirectClient['keyspaceAdmin'],
+  keyspaces: Maintenance['keyspaceAdmin'],
   name: string | undefined,
 ): Promise<readonly [KeyspaceInfo, ...KeyspaceInfo[]]> {
   const all = (await keyspaces.listAll()).filter(({ state }) => state === 'active');

@@ -1,9 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { DirectClient } from '@holdfast/client/direct';
-import type { KeyspaceId } from '@holdfast/io';
-import { HoldfastError, KEYSPACE_NAME_BYTES_MAX } from '@holdfast/wire';
+import { KEYSPACE_NAME_BYTES_MAX } from '@holdfast/wire';
 import { z } from 'zod';
 import type { JobKind } from './job-kind.ts';
+import { ON_KEYSPACE } from './on-keyspace.ts';
 
 const POLL_MS = 250;
 /** The result of a job is part of its record, so it has only some of the violations that the schema lists. */
@@ -15,33 +14,25 @@ const parameters = z.strictObject({
 });
 
 /** Validates the rows of a keyspace. The progress is in the records of the schema, so gateways can continue it too. */
-export function schemaKind({
-  schemas,
-  keyspaces,
-}: Pick<DirectClient, 'schemas' | 'keyspaces'>): JobKind<z.output<typeof parameters>> {
+export function schemaKind(): JobKind<z.output<typeof parameters>> {
   return {
     name: 'schema-validate',
     description: 'Checks the existing rows of a keyspace against its schema, and lists violations.',
     parameters,
     target: ({ keyspace }) => `schema/${keyspace}`,
-    permit: (caller, { keyspace: name, keyspace_id: id }) =>
-      void caller.permitKeyspace('admin', { name, id }),
-    async complete(given) {
-      const found = await keyspaces.describe(given.keyspace);
-      if (found?.state !== 'active') throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
-      return { ...given, keyspace_id: found.id };
-    },
+    ...ON_KEYSPACE,
     async run(context) {
-      const { signal } = context;
-      const keyspace =
-        (context.parameters.keyspace_id as KeyspaceId | undefined) ?? context.parameters.keyspace;
+      const { client, signal } = context;
+      const { keyspace } = context.parameters;
+      const { schemas } = client;
       let info = await schemas.validate(keyspace, { signal });
       while (!info.complete) {
         context.progress({ done: info.rows, unit: 'rows' });
-        if (!(await schemas.settle({ signal }))) await sleep(POLL_MS, undefined, { signal });
+        if (!(await client.continueValidation(keyspace, signal))) await sleep(POLL_MS, undefined, { signal });
         info =
           (await schemas.describe(keyspace, { signal })) ?? (await schemas.validate(keyspace, { signal }));
       }
+      client.spendReads(info.rows);
       const violations = info.violations.slice(0, SHOWN_VIOLATIONS).map((one) => ({ ...one }));
       return { state: info.state, rows: info.rows, invalid_rows: info.invalidRows, violations };
     },

@@ -1,14 +1,10 @@
-import type { DirectClient } from '@holdfast/client/direct';
-import { type Clock, keyspaceId, type Random, sleep } from '@holdfast/io';
-import { BATCH_KEYS_MAX, type BatchProgress, checkChange, Checkpoint, runInBatches } from '@holdfast/migrate';
+import { type Clock, type Random, sleep } from '@holdfast/io';
+import { BATCH_KEYS_MAX, type BatchProgress, checkChange, runInBatches } from '@holdfast/migrate';
 import { HoldfastError } from '@holdfast/wire';
 import { z } from 'zod';
 import type { JobKind } from './job-kind.ts';
 
 const QUERY_CHARS_MAX = 16_384;
-const SYSTEM_KEYSPACE = keyspaceId(0);
-/** A checkpoint outlasts its last batch by 90 days, and the record of a job its end by 30. */
-const CHECKPOINT_TTL_MS = 90 * 86_400_000;
 
 const parameters = z.strictObject({
   query: z
@@ -30,11 +26,7 @@ const parameters = z.strictObject({
 });
 
 /** A change of any number of rows. Its checkpoint is a system record of its own, because each batch writes it in its transaction. */
-export function statementKind(
-  client: DirectClient,
-  clock: Clock,
-  random: Random,
-): JobKind<z.output<typeof parameters>> {
+export function statementKind(clock: Clock, random: Random): JobKind<z.output<typeof parameters>> {
   return {
     name: 'statement',
     description: 'Runs a large UPDATE, DELETE or INSERT in batches, and changes each row once.',
@@ -46,23 +38,16 @@ export function statementKind(
       caller.permitKeyspace('write', named(target));
       for (const source of sources) caller.permitKeyspace('read', named(source));
     },
-    async complete({ query, batch_size: batchSize }) {
+    async complete({ query, batch_size: batchSize }, findKeyspaceId) {
       const { target, sources } = checkChange(query, []);
       const ids = new Map<string, number>();
-      for (const name of [target, ...sources]) {
-        const found = await client.keyspaces.describe(name);
-        if (found?.state !== 'active') throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
-        ids.set(name, found.id);
-      }
+      for (const name of [target, ...sources]) ids.set(name, await findKeyspaceId(name));
       return { query, batch_size: batchSize, keyspace: target, keyspace_ids: Object.fromEntries(ids) };
     },
+    keyspaceIds: ({ keyspace_ids: ids }) => ids,
     async run(context) {
-      const checkpoint = new Checkpoint<Partial<BatchProgress>>(
-        client,
-        SYSTEM_KEYSPACE,
-        `job-checkpoint/${context.id}`,
-        CHECKPOINT_TTL_MS,
-      );
+      const { client } = context;
+      const checkpoint = client.openCheckpoint<Partial<BatchProgress>>(context.id);
       // From here on, the row exists. If it is gone, starting again would change rows twice.
       if (context.checkpoint === undefined) {
         if ((await checkpoint.read()) === undefined) await checkpoint.write({});
@@ -83,6 +68,7 @@ export function statementKind(
           return row.next === undefined ? undefined : (row as BatchProgress);
         },
         toRow: (progress) => progress,
+        betweenBatches: () => context.pace(),
         checkStop: () => context.signal.throwIfAborted(),
         onProgress: ({ next, scanned, total, changed: rows }) => {
           const done = Math.max(scanned, rows);

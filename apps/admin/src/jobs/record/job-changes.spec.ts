@@ -13,7 +13,14 @@ import {
 } from './job-changes.ts';
 import { JOB_ID, newJobId } from './job-record.ts';
 
-const asked = { id: 'x', kind: 'test', parameters: {}, target: 't', createdBy: 'root', schedule: undefined };
+const asked = {
+  id: 'x',
+  kind: 'test',
+  parameters: {},
+  target: 't',
+  owner: { id: 'root', tenant: 'root' },
+  schedule: undefined,
+};
 const waiting = newJob(asked, 1000);
 const random = new Prng(1);
 

@@ -9,7 +9,7 @@ const FINAL: ReadonlySet<string> = new Set(['HF_CORRUPTION', 'HF_UNSUPPORTED']);
 /** Wait after a failed attempt, in milliseconds; doubles each time. */
 const RETRY_MS = { base: 5000, cap: 600_000 };
 
-type NewJob = Pick<JobRecord, 'id' | 'kind' | 'parameters' | 'target' | 'createdBy' | 'schedule'>;
+type NewJob = Pick<JobRecord, 'id' | 'kind' | 'parameters' | 'target' | 'owner' | 'schedule'>;
 
 export function newJob(request: NewJob, nowMs: number, dueAtMs = nowMs): JobRecord {
   return { ...request, state: 'waiting', createdAtMs: nowMs, dueAtMs, attempts: 0, fence: 0 };
@@ -18,7 +18,15 @@ export function newJob(request: NewJob, nowMs: number, dueAtMs = nowMs): JobReco
 /** Assigns the job to `runner`, with a higher fence than before. */
 export function claimed(job: JobRecord, runner: string, nowMs: number): JobRecord {
   const { attempts, fence, startedAtMs = nowMs } = job;
-  return { ...job, state: 'running', runner, startedAtMs, attempts: attempts + 1, fence: fence + 1 };
+  return {
+    ...job,
+    isPaused: undefined,
+    state: 'running',
+    runner,
+    startedAtMs,
+    attempts: attempts + 1,
+    fence: fence + 1,
+  };
 }
 
 export function finished(job: JobRecord, result: unknown, nowMs: number): JobRecord {
@@ -41,6 +49,19 @@ export function failed(job: JobRecord, thrown: unknown, nowMs: number, random: R
 /** The process stops in an orderly way, so another one can continue immediately. */
 export function givenBack(job: JobRecord, nowMs: number): JobRecord {
   return { ...job, state: 'waiting', dueAtMs: nowMs, attempts: job.attempts - 1 };
+}
+
+/** The job has had its turn, or has used up the rate limits of its owner until `dueAtMs`. */
+export function paused(job: JobRecord, dueAtMs: number, nowMs: number): JobRecord {
+  return job.isCancelled === true ? cancelled(job, nowMs) : { ...givenBack(job, dueAtMs), isPaused: true };
+}
+
+/** Cancels a job because the credential of its owner has ended. */
+export function orphaned(job: JobRecord, nowMs: number): JobRecord {
+  if (!isOpen(job)) return job;
+  const message =
+    'The credential of the owner was revoked, has expired or has signed out. Retry the job with a valid one.';
+  return { ...cancelRequested(job, nowMs), error: { code: 'HF_UNAUTHENTICATED', message, atMs: nowMs } };
 }
 
 export function cancelled(job: JobRecord, nowMs: number): JobRecord {

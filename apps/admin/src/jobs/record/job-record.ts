@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { storedOwnerSchema } from '@holdfast/access';
 import { z } from 'zod';
 
 /** `waiting`: for its time, its target or a process. `running`: claimed by a process, which may have ended since. */
@@ -22,8 +23,8 @@ export const jobRecordSchema = z.object({
   target: z.string(),
   state: z.enum(JOB_STATES),
   createdAtMs: z.number(),
-  /** Id of the principal that started it, or last retried it. */
-  createdBy: z.string(),
+  /** Who has started it, or last retried it. */
+  owner: storedOwnerSchema,
   /** Name of the schedule that created it. */
   schedule: z.string().optional(),
   /** Earliest time of the next attempt. */
@@ -44,6 +45,8 @@ export const jobRecordSchema = z.object({
   error: z.object({ code: z.string(), message: z.string(), atMs: z.number() }).optional(),
   /** The process that runs the job must end it. */
   isCancelled: z.boolean().optional(),
+  /** It waits for its next turn, and later jobs of its tenant for its target must not overtake it. */
+  isPaused: z.boolean().optional(),
 });
 export type JobRecord = z.output<typeof jobRecordSchema>;
 

@@ -8,7 +8,7 @@ import { isOpen, type JobRecord, jobRecordSchema } from './job-record.ts';
  *
  * ```text
  * job/<id>             the record
- * job-open/<id>        { target, dueAtMs, createdBy } while the job waits or runs: a queue is found without reading all jobs
+ * job-open/<id>        { target, dueAtMs, owner, isPaused } while the job waits or runs: a queue is found without reading all jobs
  * job-lease/<target>   { job, fence } while a process works on the target; it expires by the time of the cluster
  * ```
  */
@@ -19,10 +19,11 @@ export const LEASES = 'job-lease/';
 /** Completed jobs are kept for this long, in milliseconds: 30 days. */
 const ENDED_KEPT_MS = 30 * 86_400_000;
 
-export const openJobSchema = z.object({
-  target: z.string(),
-  dueAtMs: z.number(),
-  createdBy: z.string(),
+export const openJobSchema = jobRecordSchema.pick({
+  target: true,
+  dueAtMs: true,
+  owner: true,
+  isPaused: true,
 });
 export const leaseSchema = z.object({ job: z.string(), fence: z.int() });
 
@@ -38,11 +39,13 @@ export const leaseKey = ({ target }: Pick<JobRecord, 'target'>): string => LEASE
 
 /** Writes the record, and its entry in the list of open jobs. */
 export function recordSteps(job: JobRecord): Step[] {
-  const { id, target, dueAtMs, createdBy } = job;
+  const { id, target, dueAtMs, isPaused } = job;
+  // The claims can be large, and every poll reads all these entries.
+  const { claims: _, ...owner } = job.owner;
   return isOpen(job)
     ? [
         { key: JOBS + id, json: job },
-        { key: OPEN_JOBS + id, json: { target, dueAtMs, createdBy } },
+        { key: OPEN_JOBS + id, json: { target, dueAtMs, owner, isPaused } },
       ]
     : [{ key: JOBS + id, json: job, ttlMs: ENDED_KEPT_MS }, { key: OPEN_JOBS + id }];
 }

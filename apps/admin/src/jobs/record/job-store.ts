@@ -1,8 +1,8 @@
 import { Slots } from '@holdfast/io';
-import type { Caller, SystemRecords } from '@holdfast/access';
+import type { SystemRecords } from '@holdfast/access';
+import { findExceededBound, type Owner } from '@holdfast/catalog';
 import { HoldfastError } from '@holdfast/wire';
 import type { z } from 'zod';
-import { checkQuota, PRINCIPAL_OPEN_JOBS_MAX } from '../job-quota.ts';
 import { claimed } from './job-changes.ts';
 import { JobClaim } from './job-claim.ts';
 import type { JobRecord } from './job-record.ts';
@@ -22,8 +22,10 @@ import {
 
 /** Maximum number of open jobs that are read at a time, the oldest first. */
 const OPEN_MAX = 3000;
-/** Maximum number of open jobs when a caller creates one. The rest is reserved for jobs of schedules. */
-const ASKED_MAX = 2000;
+/** Waiting and running jobs of a cluster. Each tenant has a share of them, and administrators have a reserve. */
+export const OPEN_JOBS_MAX = 2000;
+/** Waiting and running jobs of one principal that is not an administrator of the cluster. */
+export const PRINCIPAL_OPEN_JOBS_MAX = 100;
 const CHANGE_TRIES_MAX = 20;
 
 /** A waiting or running job. */
@@ -47,20 +49,21 @@ export class JobStore {
   }
 
   /** @throws HoldfastError HF_QUOTA_EXCEEDED when too many jobs are open */
-  create(job: JobRecord, caller: Caller): Promise<void> {
-    return this.#additions.run(() => this.#create(job, caller));
+  async create(job: JobRecord): Promise<void> {
+    const created = await this.admit(job, () => this.#records.change(creation(job)));
+    if (created === undefined) throw new HoldfastError('HF_CONFLICT');
   }
 
-  async #create(job: JobRecord, caller: Caller): Promise<void> {
-    const open = await this.#records.list(OPEN_JOBS, undefined, ASKED_MAX);
-    const creators = open.map(({ json }) => openJobSchema.safeParse(json).data?.createdBy);
-    checkQuota(caller, creators, {
-      what: 'waiting or running jobs',
-      clusterMax: ASKED_MAX,
-      principalMax: PRINCIPAL_OPEN_JOBS_MAX,
+  /** Runs a change after which the job is open and has this owner. @throws HoldfastError HF_QUOTA_EXCEEDED instead */
+  admit<T>({ id, owner }: Pick<JobRecord, 'id' | 'owner'>, change: () => Promise<T>): Promise<T> {
+    return this.#additions.run(async () => {
+      const open = await this.#records.list(OPEN_JOBS, undefined, OPEN_MAX);
+      checkQuota(
+        owner,
+        open.filter(({ key }) => key !== OPEN_JOBS + id).map(({ json }) => openJobSchema.parse(json).owner),
+      );
+      return change();
     });
-    const created = await this.#records.change(creation(job));
-    if (created === undefined) throw new HoldfastError('HF_CONFLICT');
   }
 
   /** A strong read. */
@@ -120,4 +123,24 @@ export class JobStore {
     }
     throw new HoldfastError('HF_CONFLICT');
   }
+}
+
+function checkQuota(owner: Owner, others: readonly Owner[]): void {
+  const ofTenant = others.filter(({ tenant }) => tenant === owner.tenant);
+  const bound = findExceededBound(
+    OPEN_JOBS_MAX,
+    { total: others.length + 1, ofTenant: ofTenant.length + 1 },
+    owner,
+  );
+  if (bound === 'limit') refuse(`The cluster has reached its limit of ${OPEN_JOBS_MAX}`);
+  if (bound === 'share') refuse(`This tenant has reached its share of the cluster's ${OPEN_JOBS_MAX}`);
+  if (
+    owner.isAdministrator !== true &&
+    ofTenant.filter(({ id }) => id === owner.id).length >= PRINCIPAL_OPEN_JOBS_MAX
+  )
+    refuse(`This token has reached its limit of ${PRINCIPAL_OPEN_JOBS_MAX}`);
+}
+
+function refuse(reason: string): never {
+  throw new HoldfastError('HF_QUOTA_EXCEEDED', { detail: `${reason} waiting or running jobs.` });
 }

@@ -1,12 +1,15 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { Owners } from '@holdfast/access';
 import { asError, type Cancel, type Clock } from '@holdfast/io';
 import type { Logger } from '@holdfast/telemetry';
 import type { JobKinds } from '../kinds/job-kind.ts';
 import type { JobQueue } from '../queue/job-queue.ts';
-import { cancelRequested } from '../record/job-changes.ts';
-import { isOpen } from '../record/job-record.ts';
+import { orphaned } from '../record/job-changes.ts';
+import { isOpen, type JobRecord } from '../record/job-record.ts';
 import type { JobStore, OpenJob } from '../record/job-store.ts';
 import type { ScheduleStore } from '../schedule/schedule-store.ts';
 import type { JobRunner } from './job-runner.ts';
+import { chooseJobs } from './job-turns.ts';
 
 /** Longest interval between two checks, in milliseconds. Not shorter, because each check wakes an idle range. */
 const POLL_INTERVAL_MS_MAX = 60_000;
@@ -20,7 +23,7 @@ export interface JobFeederParts {
   readonly schedules: ScheduleStore;
   readonly kinds: JobKinds;
   readonly runner: Pick<JobRunner, 'poke'>;
-  readonly isRevoked: (principal: string) => Promise<boolean>;
+  readonly owners: Pick<Owners, 'findCaller'>;
   readonly queue: JobQueue;
   readonly clock: Clock;
   readonly leaseMs: number;
@@ -35,6 +38,8 @@ export interface JobFeederParts {
 export class JobFeeder {
   readonly #parts: JobFeederParts;
   #timer: Cancel | undefined;
+  /** The tenants with open jobs, in the order in which this process last began one of them. */
+  #served: readonly string[] = [];
   #isPolling = false;
   #isRequested = false;
   #isClosed = false;
@@ -49,6 +54,13 @@ export class JobFeeder {
   wake(): void {
     this.#isRequested = true;
     if (!this.#isPolling) this.#schedulePoll(0);
+  }
+
+  /** Sends the tenant of a job to the end of the line. */
+  began({ owner }: JobRecord): void {
+    if (owner.isAdministrator === true) return;
+    this.#served = [...this.#served.filter((tenant) => tenant !== owner.tenant), owner.tenant];
+    this.wake();
   }
 
   close(): void {
@@ -87,31 +99,33 @@ export class JobFeeder {
     if (hasRun) open = await store.open();
     open = await this.#cancelRevoked(open);
     const nowMs = clock.wallMs();
-    const targets = new Set<string>();
-    for (const { id, target, dueAtMs, isLeased } of open) {
-      if (dueAtMs > nowMs || isLeased || targets.has(target)) continue;
-      targets.add(target);
-      await queue.enqueue(id);
-    }
+    const tenants = new Set(open.map(({ owner }) => owner.tenant));
+    this.#served = this.#served.filter((tenant) => tenants.has(tenant));
+    for (const { id } of chooseJobs(open, this.#served, nowMs)) await queue.enqueue(id);
     const later = [nextAtMs, ...open.map(({ dueAtMs }) => dueAtMs)].filter((atMs) => atMs > nowMs);
     const waits = later.map((atMs) => atMs - nowMs);
     // Check again after the lease: it can expire, and the queue can lose jobs.
-    if (open.some(({ dueAtMs }) => dueAtMs <= nowMs)) waits.push(leaseMs, BUSY_POLL_INTERVAL_MS_MAX);
+    if (open.some(({ dueAtMs, isPaused }) => dueAtMs <= nowMs || isPaused === true))
+      waits.push(leaseMs, BUSY_POLL_INTERVAL_MS_MAX);
     return Math.min(POLL_INTERVAL_MS_MAX, ...waits);
   }
 
-  /** Cancels the jobs of revoked keys. Returns the jobs that are still open. */
+  /** Cancels the jobs of ended credentials. Returns the jobs that are still open. */
   async #cancelRevoked(open: OpenJob[]): Promise<OpenJob[]> {
-    const { store, runner, isRevoked, clock, log } = this.#parts;
+    const { store, runner, owners, clock, log } = this.#parts;
     const remaining: OpenJob[] = [];
     for (const listed of open) {
-      const { id, createdBy } = listed;
-      if (await isRevoked(createdBy)) {
-        // Another caller may have retried the job in the meantime.
-        const job = await store.change(id, (now) =>
-          now.createdBy === createdBy ? cancelRequested(now, clock.wallMs()) : now,
+      const { id, owner } = listed;
+      if ((await owners.findCaller(owner)) === undefined) {
+        const job = await store.change(id, (now) => {
+          // Another caller may have retried the job in the meantime.
+          const { claims: _, ...present } = now.owner;
+          return isDeepStrictEqual(present, owner) ? orphaned(now, clock.wallMs()) : now;
+        });
+        log.warn(
+          { job: id, owner: owner.id },
+          'a job is cancelled because the credential of its owner has ended',
         );
-        log.warn({ job: id, key: createdBy }, 'a job is cancelled because its API key is no longer valid');
         runner.poke(id);
         if (!isOpen(job)) continue;
       }
@@ -121,13 +135,13 @@ export class JobFeeder {
   }
 
   async #runSchedules(open: readonly OpenJob[]): Promise<{ nextAtMs: number; hasRun: boolean }> {
-    const { schedules, kinds, isRevoked, clock, log } = this.#parts;
+    const { schedules, kinds, owners, clock, log } = this.#parts;
     const nowMs = clock.wallMs();
     let nextAtMs = Number.POSITIVE_INFINITY;
     let hasRun = false;
     for (const stored of await schedules.list()) {
       const { schedule } = stored;
-      if (await isRevoked(schedule.createdBy)) {
+      if ((await owners.findCaller({ id: schedule.createdBy, tenant: '' })) === undefined) {
         const { name, createdBy: key } = schedule;
         if (await schedules.deleteUnchanged(name, stored.revision))
           log.warn({ schedule: name, key }, 'a schedule is deleted because its API key is no longer valid');

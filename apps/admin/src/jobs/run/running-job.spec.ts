@@ -17,7 +17,7 @@ it('stops when its lease ends, even if no request to renew it has returned', () 
   const claim = { job: { fence: 1 }, update: () => new Promise(() => undefined) } as unknown as JobClaim;
   const log = createLogger({ app: 'admin', level: 'silent' });
   // The response to the claim took half a second.
-  const running = new RunningJob({ claim, claimedAtMs: 0, clock, leaseMs: 3000, log }, {});
+  const running = new RunningJob({ claim, claimedAtMs: 0, clock, leaseMs: 3000, log });
   const stoppedAt = (ms: number): unknown => {
     nowMs = ms;
     tick();

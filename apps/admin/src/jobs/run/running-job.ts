@@ -1,7 +1,6 @@
 import type { Cancel, Clock } from '@holdfast/io';
 import type { Logger } from '@holdfast/telemetry';
 import { HoldfastError } from '@holdfast/wire';
-import type { JobContext } from '../kinds/job-kind.ts';
 import { ClaimLostError, type JobClaim } from '../record/job-claim.ts';
 import type { JobProgress, JobRecord } from '../record/job-record.ts';
 
@@ -10,8 +9,8 @@ const CHECKPOINT_BYTES_MAX = 512 * 1024;
 /** Shortest interval for storing progress, in milliseconds. */
 const PROGRESS_MS = 1000;
 
-/** Why a job must stop early. `lost`: another process may be running it. */
-export type StopReason = 'cancelled' | 'stopping' | 'lost';
+/** Why a job must stop early. `lost`: another process may be running it. `orphaned`: the credential of its owner has ended. */
+export type StopReason = 'cancelled' | 'stopping' | 'lost' | 'orphaned' | 'forbidden';
 
 export interface RunningJobParts {
   readonly claim: JobClaim;
@@ -20,12 +19,12 @@ export interface RunningJobParts {
   readonly clock: Clock;
   readonly leaseMs: number;
   readonly log: Logger;
+  /** Called about once a second. */
+  readonly onTick?: () => void;
 }
 
 /** Renews the claim of a running job, and stores its progress. */
-export class RunningJob implements JobContext {
-  readonly fence: number;
-  readonly parameters: unknown;
+export class RunningJob {
   readonly #parts: RunningJobParts;
   readonly #abort = new AbortController();
   #progress: JobProgress | undefined;
@@ -35,25 +34,14 @@ export class RunningJob implements JobContext {
   #stopped: StopReason | undefined;
   #updating = false;
 
-  constructor(parts: RunningJobParts, parameters: unknown) {
-    const { claim, claimedAtMs } = parts;
+  constructor(parts: RunningJobParts) {
     this.#parts = parts;
-    this.parameters = parameters;
-    this.fence = claim.job.fence;
-    this.#renewedAtMs = claimedAtMs;
+    this.#renewedAtMs = parts.claimedAtMs;
     this.#schedule();
-  }
-
-  get id(): string {
-    return this.#parts.claim.job.id;
   }
 
   get signal(): AbortSignal {
     return this.#abort.signal;
-  }
-
-  get checkpoint(): unknown {
-    return this.#parts.claim.job.checkpoint;
   }
 
   get stopped(): StopReason | undefined {
@@ -75,10 +63,10 @@ export class RunningJob implements JobContext {
     await this.#update((job) => ({ ...job, checkpoint }));
   }
 
-  stop(reason: StopReason): void {
+  stop(reason: StopReason, cause?: unknown): void {
     if (this.#stopped !== undefined) return;
     this.#stopped = reason;
-    this.#abort.abort(new HoldfastError('HF_CANCELLED', { detail: `the job is ${reason}` }));
+    this.#abort.abort(new HoldfastError('HF_CANCELLED', { detail: `the job is ${reason}`, cause }));
   }
 
   /** Checks immediately whether the job must stop. */
@@ -101,6 +89,7 @@ export class RunningJob implements JobContext {
     const { clock, leaseMs } = this.#parts;
     this.#timer = clock.schedule(Math.min(PROGRESS_MS, leaseMs / 3), () => {
       this.#schedule();
+      this.#parts.onTick?.();
       const ageMs = clock.monotonicMs() - this.#renewedAtMs;
       // Also while a renewal is in progress: its response can take longer than the lease.
       if (ageMs >= leaseMs) this.stop('lost');

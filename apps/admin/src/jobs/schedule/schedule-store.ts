@@ -81,7 +81,17 @@ export class ScheduleStore {
   ): Promise<void> {
     const { name, kind, parameters, createdBy } = schedule;
     const key = PREFIX + name;
-    const job = newJob({ id: newJobId(nowMs), kind, parameters, target, createdBy, schedule: name }, nowMs);
+    const job = newJob(
+      {
+        id: newJobId(nowMs),
+        kind,
+        parameters,
+        target,
+        owner: { id: createdBy, tenant: createdBy },
+        schedule: name,
+      },
+      nowMs,
+    );
     const made = isBusy ? { checks: [], steps: [] } : creation(job);
     await this.#records.change({
       checks: [{ key, expect: revision }, ...made.checks],

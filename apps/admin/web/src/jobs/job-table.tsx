@@ -32,6 +32,7 @@ export function JobTable({ jobs, empty }: { readonly jobs: readonly Job[]; reado
         },
         { title: 'Target', cell: (job) => <Target {...job} /> },
         { title: 'Progress', kind: 'wrap', cell: (job) => <Progress {...job} /> },
+        { title: 'Owner', cell: ({ owner }) => <span title={`Tenant ${owner.tenant}`}>{owner.id}</span> },
         { title: 'Started', cell: ({ started_at }) => ago(started_at) },
         { title: 'Duration', cell: toDuration },
         { title: 'Actions', kind: 'actions', cell: (job) => <JobActions {...job} /> },

@@ -12,6 +12,7 @@ export interface Job {
   readonly state: 'waiting' | 'running' | 'done' | 'failed' | 'cancelled';
   readonly is_cancelled: boolean;
   readonly created_at: string;
+  readonly owner: { readonly id: string; readonly tenant: string };
   readonly started_at?: string;
   readonly ended_at?: string;
   readonly progress?: { readonly done: number; readonly total?: number; readonly unit: string };

@@ -3,7 +3,11 @@ import {
   AccessDenied,
   type AccessManagement,
   type Auditor,
+  bindIndexes,
+  bindSchemas,
+  bindStatements,
   type Caller,
+  CallerKeyspaces,
   scopedKey,
   type TemporaryTokens,
   type UsageStore,
@@ -28,9 +32,6 @@ import { keyspaceId } from '@holdfast/io';
 import { hasCode, HoldfastError, isOfData, type OperationRecord, OpKind } from '@holdfast/wire';
 import type { SlowQueryLog } from '../slow-query-log.ts';
 import { CallerCoordination } from './caller-coordination.ts';
-import { bindIndexes, CallerKeyspaces } from './caller-keyspaces.ts';
-import { bindSchemas } from './caller-schemas.ts';
-import { bindStatements } from './caller-statements.ts';
 import { GrantedKeys } from './granted-keys.ts';
 import { isCoordinated, mayKnow, recordedWrite } from './recorded-write.ts';
 import type { CallerRequest, Services } from './services.ts';

@@ -1,7 +1,6 @@
-import { Caller, type Role, toGrant } from '@holdfast/access';
+import { Caller, CallerKeyspaces, type Role, TENANT_RETENTION_MS_MAX, toGrant } from '@holdfast/access';
 import { expect, it } from 'vitest';
 import { createServices } from '../../../test/create-app.ts';
-import { CallerKeyspaces, TENANT_RETENTION_MS_MAX } from './caller-keyspaces.ts';
 
 const addSizes = async (all: readonly object[]) =>
   all.map((info) => ({ ...info, size: { rows: 3, bytes: 40 } }));

@@ -1,8 +1,7 @@
-import { AccessDenied } from '@holdfast/access';
+import { AccessDenied, PER_OPERATION } from '@holdfast/access';
 import type { Rights } from '@holdfast/dynamodb';
 import { EMPTY_BYTES } from '@holdfast/io';
 import { describeMissingKeyspace, OpKind } from '@holdfast/wire';
-import { PER_OPERATION } from '../exchange/per-operation.ts';
 import type { CallerRequest } from './services.ts';
 
 /** No keyspace has this id, so only the grants for any keyspace of a name match it. */

@@ -1,7 +1,6 @@
-import type { AccessManagement, Auditor, Caller, JwtTokens } from '@holdfast/access';
+import type { AccessManagement, Auditor, CallerWork, JwtTokens } from '@holdfast/access';
 import type { KeyspacePurger } from '@holdfast/control';
 import type { DynamoDb } from '@holdfast/dynamodb';
-import type { HoldfastError } from '@holdfast/wire';
 import type { QueueMetrics } from '../queue-metrics.ts';
 import type { SlowQueryLog } from '../slow-query-log.ts';
 import type { StoreClient } from '../store-client.ts';
@@ -26,12 +25,7 @@ export interface Services {
 }
 
 /** The request for which a `CallerClient` works. */
-export interface CallerRequest {
-  readonly caller: Caller;
-  /** Charges work to the limits of the caller. */
-  spendOperations(count: number): void;
+export interface CallerRequest extends CallerWork {
   /** Reserves memory for a large response. */
   holdLarge(bytes: number): void;
-  /** Tells the audit log of a denial that does not end the request. */
-  noteRefusal(error: HoldfastError): void;
 }

@@ -1,11 +1,10 @@
-import type { Accounts, Auditor, Caller } from '@holdfast/access';
+import { type Accounts, type Auditor, type Caller, PER_OPERATION } from '@holdfast/access';
 import { assert } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { createParamDecorator } from '@nestjs/common';
 import type { FastifyRequest } from 'fastify';
 import type { ResponseWriter } from './response-writer.ts';
 import { type HeldBytes, MemoryRefusal, SMALL_BODY_BYTES } from './held-bytes.ts';
-import { PER_OPERATION } from './per-operation.ts';
 import { CallerClient } from '../caller/caller-client.ts';
 import type { Services } from '../caller/services.ts';
 

@@ -1,4 +1,4 @@
-import { RequireToken, scopedKey } from '@holdfast/access';
+import { PER_OPERATION, RequireToken, scopedKey } from '@holdfast/access';
 import { type OpResult, RangeDeletionError } from '@holdfast/client';
 import { Endpoint, toHoldfastError, toProblem, Resource, RouteOptions } from '@holdfast/http';
 import { count, flag, header, parameter, ref, success, text } from '@holdfast/http/openapi';
@@ -16,7 +16,6 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { CursorSecret } from '../../core/cursors/cursor-secret.ts';
 import { getRequestContext, Store } from '../../core/exchange/request-context.ts';
 import { MemoryRefusal } from '../../core/exchange/held-bytes.ts';
-import { PER_OPERATION } from '../../core/exchange/per-operation.ts';
 import { idempotencyKeyText, readScope } from '../../core/idempotency.ts';
 import { servedText, WRITTEN_TEXT } from '../keys/key-reply.ts';
 import {

@@ -1,4 +1,4 @@
-import { getCaller, markAdministrative, RequireToken } from '@holdfast/access';
+import { getCaller, markAdministrative, PER_OPERATION, RequireToken } from '@holdfast/access';
 import {
   StatementError,
   type StatementPage,
@@ -15,7 +15,6 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { z } from 'zod';
 import type { CursorSecret } from '../../core/cursors/cursor-secret.ts';
 import { getRequestContext, type RequestContext, Store } from '../../core/exchange/request-context.ts';
-import { PER_OPERATION } from '../../core/exchange/per-operation.ts';
 import { readIdempotency } from '../../core/idempotency.ts';
 import { JsonBody } from '../../core/json-body.ts';
 import { LineStream } from '../listing/line-stream.ts';

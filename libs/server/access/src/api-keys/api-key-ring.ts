@@ -6,7 +6,7 @@ import type { ApiKeyStore } from './api-key-store.ts';
 import type { TokenSource } from '../authenticator.ts';
 import { Caller } from '../grants/caller.ts';
 import type { Principal } from '../grants/principal.ts';
-import { apiKeyId, isApiKeyId } from './api-key-token.ts';
+import { apiKeyId } from './api-key-token.ts';
 import { LOOKUPS_MAX } from '../cluster/system-records.ts';
 
 /** An older entry is read again before it is used, so a revoked key works at most this long, in milliseconds. */
@@ -61,14 +61,6 @@ export class ApiKeyRing implements TokenSource {
   findCaller(id: string): Caller | undefined | Promise<Caller | undefined> {
     const entry = this.#loadEntry(id);
     return entry instanceof Promise ? entry.then((found) => this.#usable(found)) : this.#usable(entry);
-  }
-
-  /**
-   * Whether a principal is an API key that was revoked or has expired. The root key and JWTs cannot be revoked.
-   * @throws HoldfastError when the key cannot be read at the moment.
-   */
-  async isRevoked(principal: string): Promise<boolean> {
-    return isApiKeyId(principal) && (await this.findCaller(principal)) === undefined;
   }
 
   /** Whose key a token was, if {@link find} has just refused it because it was revoked or has expired. */

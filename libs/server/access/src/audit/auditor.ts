@@ -23,7 +23,7 @@ import type { Caller } from '../grants/caller.ts';
 import { CERTIFICATE_PREFIX } from '../grants/principal.ts';
 import { temporaryTokenId } from '../temporary/temporary-token.ts';
 import { apiKeyId } from '../api-keys/api-key-token.ts';
-import { type AuditedRequest, toActor, toOrigin, withoutTokens } from './request-origin.ts';
+import { type AuditedRequest, type AuditedWork, toActor, toOrigin, withoutTokens } from './request-origin.ts';
 
 /** Interval for writing denials and data accesses, in milliseconds. A killed process loses those that it has not written. */
 const TICK_MS = 1000;
@@ -89,7 +89,7 @@ export class Auditor implements MetricSource {
   }
 
   /** Records an event of a request within a second, or counts it in a summary. */
-  #note(request: AuditedRequest, actor: AuditActor, event: AuditEvent): void {
+  #note(request: AuditedWork, actor: AuditActor, event: AuditEvent): void {
     this.#add(this.#refusals, request, actor, event);
   }
 
@@ -99,9 +99,9 @@ export class Auditor implements MetricSource {
    * @param caller undefined if the token was not accepted
    * @returns whether it was one
    */
-  refused(request: AuditedRequest, caller: Caller | undefined, error: HoldfastError): boolean {
+  refused(request: AuditedWork, caller: Caller | undefined, error: HoldfastError): boolean {
     const { code } = error;
-    if (code === 'HF_UNAUTHENTICATED') {
+    if (code === 'HF_UNAUTHENTICATED' && !('job' in request)) {
       const { actor, reason } = this.#identify(request);
       this.#note(request, actor, {
         action: 'auth.authenticate',
@@ -137,8 +137,8 @@ export class Auditor implements MetricSource {
     this.#note(request, toActor(caller.principal), { action: 'request.fail', outcome: result, code });
   }
 
-  /** The caller for one request, whose first read and first write in each audited keyspace are recorded. */
-  observe(caller: Caller, describe: () => AuditedRequest): Caller {
+  /** The caller for one request or job, whose first read and first write in each audited keyspace are recorded. */
+  observe(caller: Caller, describe: () => AuditedWork): Caller {
     let seen: Set<string> | undefined;
     return caller.observed((role, keyspace) => {
       const action = role === 'read' ? 'data.read' : 'data.write';
@@ -189,8 +189,9 @@ export class Auditor implements MetricSource {
       log.warn('the latest denials, data accesses or uses of API keys could not be stored');
   }
 
-  #add(to: EventSummarizer, request: AuditedRequest, actor: AuditActor, event: AuditEvent): void {
+  #add(to: EventSummarizer, request: AuditedWork, actor: AuditActor, event: AuditEvent): void {
     const { process, clock } = this.#parts;
+    if ('job' in request) return to.add({ actor, job: request.job, process, ...event }, clock.wallMs());
     const name = event.keyspace ?? request.keyspace ?? '';
     const keyspace = isKeyspaceName(name) ? withoutTokens(name, request) : undefined;
     to.add({ ...toOrigin(request, actor), process, ...event, keyspace }, clock.wallMs());

@@ -30,6 +30,9 @@ export interface AuditedRequest {
   readonly keyspace?: string | undefined;
 }
 
+/** A request, or a job by its id. */
+export type AuditedWork = AuditedRequest | { readonly job: string };
+
 /** Most requests change nothing, so their origin is described only on demand. */
 const origins = new AsyncLocalStorage<(() => AuditOrigin) | undefined>();
 

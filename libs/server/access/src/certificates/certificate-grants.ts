@@ -79,6 +79,11 @@ export class CertificateGrants {
     return caller;
   }
 
+  /** The present rights of a certificate that was accepted earlier; undefined unless it still {@link holds}. */
+  findPrincipal(id: string, authority: string): Principal | undefined {
+    return this.holds(id, authority) ? this.#principals.get(id) : undefined;
+  }
+
   /** Whether the principal with this id still has grants, and the authority of its certificate is still trusted. */
   holds(id: string, authority: string): boolean {
     return this.#principals.has(id) && this.#authorities.has(authority);

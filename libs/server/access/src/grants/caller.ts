@@ -58,6 +58,7 @@ export class Caller {
   #usage: Usage | undefined;
   #budget: Budget | undefined;
   #budgeted = false;
+  #pinnedIds: ReadonlyMap<string, KeyspaceId> | undefined;
   #onAccess: ((role: Role, keyspace: string) => void) | undefined;
 
   constructor(principal: Principal) {
@@ -91,6 +92,18 @@ export class Caller {
   observed(onAccess: (role: Role, keyspace: string) => void): Caller {
     const caller = new Caller(this.principal);
     caller.#onAccess = onAccess;
+    caller.#pinnedIds = this.#pinnedIds;
+    return caller;
+  }
+
+  /** The same caller for long work, which must not reach later keyspaces with these names. */
+  pinned(ids: ReadonlyMap<string, KeyspaceId>): Caller {
+    const grants = this.principal.grants.filter(
+      ({ keyspace, keyspaceId: id }) => id === undefined || id === (ids.get(keyspace) ?? id),
+    );
+    const caller = new Caller({ ...this.principal, grants });
+    caller.#onAccess = this.#onAccess;
+    caller.#pinnedIds = ids;
     return caller;
   }
 
@@ -100,7 +113,7 @@ export class Caller {
   }
 
   /** Call this for each request before anything is counted. */
-  countIn(accounts: Accounts): void {
+  countIn(accounts: Pick<Accounts, 'getUsage' | 'getBudget'>): void {
     this.#usage = accounts.getUsage(this.principal.tenant);
     if (this.#budgeted) return;
     this.#budget = accounts.getBudget(this.principal);
@@ -171,7 +184,7 @@ export class Caller {
     if (decision !== 'allowed')
       throw refusal(decision === 'key_hidden' ? 'forbidden' : decision, { role, keyspace: name });
     this.#onAccess?.(role, name);
-    return { ...named, keyspace: grantedKeyspace(this.principal, role, name, { key }) };
+    return { ...named, keyspace: this.#bind(role, name, { key }) };
   }
 
   /** Checks and counts a request for a lease, which needs this role for any key. @throws HoldfastError `HF_FORBIDDEN` */
@@ -203,7 +216,15 @@ export class Caller {
   permitKeyspace(role: Role, keyspace: NamedKeyspace): string | KeyspaceId {
     const decision = authorize(this.principal, role, keyspace, WHOLE_KEYSPACE);
     if (decision !== 'allowed') throw refusal(decision, { role, keyspace: keyspace.name });
-    return grantedKeyspace(this.principal, role, keyspace.name, WHOLE_KEYSPACE);
+    return this.#bind(role, keyspace.name, WHOLE_KEYSPACE);
+  }
+
+  /** As {@link permitKeyspace}, for an operation that reads all rows and reports on them, such as the verification of an index. */
+  permitInspection(role: Role, name: string): string | KeyspaceId {
+    const keyspace = this.permitKeyspace(role, { name });
+    this.#onAccess?.('read', name);
+    this.#usage?.operation(OpKind.scan);
+    return keyspace;
   }
 
   /** Checks an operation on the whole cluster. @throws HoldfastError HF_FORBIDDEN. */
@@ -236,7 +257,7 @@ export class Caller {
    */
   grantedRows(role: Role, name: string): GrantedRows {
     const decision = authorize(this.principal, role, { name }, WHOLE_KEYSPACE);
-    const keyspace = grantedKeyspace(this.principal, role, name, WHOLE_KEYSPACE);
+    const keyspace = this.#bind(role, name, WHOLE_KEYSPACE);
     const keys = decision === 'allowed' ? undefined : grantedSpans(this.principal, role, name);
     if (decision !== 'allowed' && keys?.length === 0) throw refusal(decision, { role, keyspace: name });
     this.#onAccess?.(role, name);
@@ -253,12 +274,16 @@ export class Caller {
     return this.maySee(keyspace) && grantedSpans(this.principal, 'read', keyspace.name).length > 0;
   }
 
+  #bind(role: Role, name: string, span: Span): string | KeyspaceId {
+    return this.#pinnedIds?.get(name) ?? grantedKeyspace(this.principal, role, name, span);
+  }
+
   /** @param hiddenDetail of the error for a key that may not be read */
   #demand(role: Role, name: string, span: Span, hiddenDetail?: string): string | KeyspaceId {
     const decision = authorize(this.principal, role, { name }, span);
     if (decision !== 'allowed') throw refusal(decision, { role, keyspace: name }, hiddenDetail);
     this.#onAccess?.(role, name);
-    return grantedKeyspace(this.principal, role, name, span);
+    return this.#bind(role, name, span);
   }
 }
 

@@ -51,6 +51,8 @@ export interface Principal {
   readonly expiresAtMs?: number | undefined;
   /** With a client certificate: the SHA-256 fingerprint of its root authority. */
   readonly authority?: string;
+  /** With a session of the console: the public id of its token. */
+  readonly session?: string | undefined;
   /** Its token is a temporary one, created by another principal. */
   readonly isTemporary?: boolean;
 }

@@ -45,7 +45,7 @@ export class RestoredKeyspaces {
   /** A source of the same callers, whose grants have the current ids. */
   following(source: TokenSource): TokenSource {
     const follow = (caller: Caller | undefined): Caller | undefined | Promise<Caller> =>
-      caller && this.#follow(caller);
+      caller && this.follow(caller);
     return {
       find(token, digest) {
         const found = source.find(token, digest);
@@ -54,7 +54,8 @@ export class RestoredKeyspaces {
     };
   }
 
-  #follow(caller: Caller): Caller | Promise<Caller> {
+  /** The same caller, whose grants have the current ids. */
+  follow(caller: Caller): Caller | Promise<Caller> {
     let awaited: Promise<void>[] | undefined;
     for (const grant of caller.principal.grants) {
       const reading = grant.keyspaceId === undefined ? undefined : this.#refresh(grant.keyspace);

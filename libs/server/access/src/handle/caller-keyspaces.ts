@@ -1,4 +1,3 @@
-import { AccessDenied, type Caller, type Role } from '@holdfast/access';
 import type {
   CallOptions,
   DescribeOptions,
@@ -12,6 +11,9 @@ import type {
 } from '@holdfast/client';
 import { EMPTY_BYTES, type KeyspaceId } from '@holdfast/io';
 import { describeMissingKeyspace, HoldfastError, keyspaceNotFound } from '@holdfast/wire';
+import { AccessDenied } from '../grants/access-denied.ts';
+import type { Caller } from '../grants/caller.ts';
+import type { Role } from '../grants/principal.ts';
 import type { Services } from './services.ts';
 
 /**
@@ -130,6 +132,6 @@ export function bindIndexes(indexes: DirectIndexes, caller: Caller): Indexes {
     create: async (keyspace, ...rest) => indexes.create(permit('admin', keyspace), ...rest),
     delete: async (keyspace, ...rest) => indexes.delete(permit('admin', keyspace), ...rest),
     rebuild: async (keyspace, ...rest) => indexes.rebuild(permit('admin', keyspace), ...rest),
-    verify: async (keyspace, ...rest) => indexes.verify(permit('admin', keyspace), ...rest),
+    verify: async (keyspace, ...rest) => indexes.verify(caller.permitInspection('admin', keyspace), ...rest),
   };
 }

@@ -1,6 +1,7 @@
-import type { Caller, Role } from '@holdfast/access';
 import type { Schemas } from '@holdfast/client';
 import type { KeyspaceId } from '@holdfast/io';
+import type { Caller } from '../grants/caller.ts';
+import type { Role } from '../grants/principal.ts';
 import type { Services } from './services.ts';
 
 /** A schema is changed by the administrators of its keyspace. It is visible to readers of all its keys, because violations name keys. */
@@ -11,10 +12,13 @@ export function bindSchemas({ client: { schemas }, purger }: Services, caller: C
   return {
     describe: async (keyspace, ...rest) => schemas.describe(permit('read', keyspace), ...rest),
     check: async (keyspace, options) =>
-      schemas.check(permit(options?.schema === undefined ? 'read' : 'admin', keyspace), options),
+      schemas.check(
+        caller.permitInspection(options?.schema === undefined ? 'read' : 'admin', keyspace),
+        options,
+      ),
     set: async (keyspace, ...rest) => continueLater(schemas.set(permit('admin', keyspace), ...rest)),
     delete: async (keyspace, ...rest) => continueLater(schemas.delete(permit('admin', keyspace), ...rest)),
     validate: async (keyspace, ...rest) =>
-      continueLater(schemas.validate(permit('admin', keyspace), ...rest)),
+      continueLater(schemas.validate(caller.permitInspection('admin', keyspace), ...rest)),
   };
 }

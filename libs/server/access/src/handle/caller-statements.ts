@@ -1,12 +1,12 @@
-import { AccessDenied } from '@holdfast/access';
 import type { StatementRequest, StatementRunner } from '@holdfast/client';
 import { OpKind } from '@holdfast/wire';
-import type { CallerRequest } from './services.ts';
+import { AccessDenied } from '../grants/access-denied.ts';
+import type { CallerWork } from './services.ts';
 
 /** Runs the pages of one statement on the rows that the caller has been granted. */
 export function bindStatements(
   statements: StatementRunner,
-  request: CallerRequest,
+  request: CallerWork,
   onAdministration: (keyspace: string) => void,
 ): StatementRunner {
   const { caller } = request;

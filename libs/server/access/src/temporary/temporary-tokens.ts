@@ -186,6 +186,13 @@ export class TemporaryTokens implements TokenSource {
       : this.#admit(id, known, digest);
   }
 
+  /** The caller of a session by its public id; undefined when it has ended. @throws HoldfastError if that is unknown now */
+  async findSession(id: string): Promise<Caller | undefined> {
+    const known = this.#known.get(id);
+    const entry = known === undefined || this.#isStale(known) ? await this.#lookup(id) : known;
+    return entry && this.#admit(id, entry, entry.digest);
+  }
+
   #isStale({ record, readAtMs }: Entry): boolean {
     return isSession(record) && Math.abs(this.#parts.clock.wallMs() - readAtMs) >= SESSION_CACHE_MS;
   }
@@ -249,7 +256,12 @@ export class TemporaryTokens implements TokenSource {
     if (end !== undefined && found.isUnconfirmed === true) return undefined;
     const { success, data: record, error } = tokenRecordSchema.safeParse(found.json);
     if (!success) throw new HoldfastError('HF_CORRUPTION', { detail: 'not a token', cause: error });
-    const entry = { record, digest: Buffer.from(record.digest, 'hex'), caller: toCaller(record), readAtMs };
+    const entry = {
+      record,
+      digest: Buffer.from(record.digest, 'hex'),
+      caller: toCaller(id, record),
+      readAtMs,
+    };
     if (this.#known.size >= KNOWN_MAX) {
       const [oldest] = this.#known.keys();
       if (oldest !== undefined) this.#known.delete(oldest);
@@ -264,7 +276,7 @@ function isSession({ parent }: Pick<TokenRecord, 'parent'>): boolean {
 }
 
 /** The same principal as its creator for limits and usage, but with fewer rights. */
-function toCaller({ parent, tenant, limits, grants, expiresAtMs }: TokenRecord): Caller {
+function toCaller(id: string, { parent, tenant, limits, grants, expiresAtMs }: TokenRecord): Caller {
   return new Caller({
     id: parent,
     tenant,
@@ -272,6 +284,7 @@ function toCaller({ parent, tenant, limits, grants, expiresAtMs }: TokenRecord):
     grants: grants.map(toGrant),
     expiresAtMs,
     isTemporary: true,
+    ...(isSession({ parent }) && { session: id }),
   });
 }
 

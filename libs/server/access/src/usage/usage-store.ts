@@ -6,6 +6,8 @@ import type { Accounts } from './accounts.ts';
 import type { SystemRecords } from '../cluster/system-records.ts';
 import { sumOfUsage, type Usage, USAGE_FIELDS, type UsageCounts, type UsageField } from './usage.ts';
 
+/** Interval for storing usage, in milliseconds. A killed process loses at most this much. */
+export const USAGE_WRITE_MS = 10_000;
 /** How long usage is kept, in milliseconds: 400 days, so that a year can be compared with the previous one. */
 const KEPT_MS = 400 * 86_400_000;
 /** Most concurrent writes. */

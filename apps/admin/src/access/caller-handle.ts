@@ -1,0 +1,199 @@
+import {
+  bindIndexes,
+  bindSchemas,
+  bindStatements,
+  type Caller,
+  CallerKeyspaces,
+  type CallerWork,
+  PER_OPERATION,
+} from '@holdfast/access';
+import { companionName } from '@holdfast/catalog';
+import {
+  type Client,
+  type Indexes,
+  type OpResult,
+  readInterval,
+  type RequestedCheck,
+  type ScanOperation,
+  type Schemas,
+  type StatementRunner,
+} from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
+import { listNames, type NamesRequest } from '@holdfast/coordination';
+import { compareBytes, copyBytes, EMPTY_BYTES, keyspaceId, utf8 } from '@holdfast/io';
+import { Checkpoint, type KeyReader } from '@holdfast/migrate';
+import { countStatementReads, HoldfastError, keyspaceNotFound, OpKind } from '@holdfast/wire';
+import type { LockFigures, NamedPage, QueueFigures } from '../dashboard/messages.ts';
+
+const SYSTEM_KEYSPACE = keyspaceId(0);
+/** A checkpoint outlasts its last batch by 90 days, and the record of a job its end by 30. */
+const CHECKPOINT_TTL_MS = 90 * 86_400_000;
+/** Most names of one page. Each costs a further read. */
+const NAMES_MAX = 50;
+const LISTING_MS_MAX = 10_000;
+
+/** What only administrators of the cluster can use. None of it returns values. */
+export interface Maintenance extends Pick<DirectClient, 'replicas'> {
+  readonly cluster: Pick<DirectClient['cluster'], 'members'>;
+  readonly keyspaceAdmin: Pick<DirectClient['keyspaceAdmin'], 'listAll'>;
+  readonly keyspaces: Pick<DirectClient['keyspaces'], 'deleted' | 'purge'>;
+  readonly indexes: Pick<DirectClient['indexes'], 'settle'>;
+}
+
+/**
+ * The cluster as the caller of a request or the owner of a job may use it, and the only way from a route or a job to data (ADR 0145).
+ * Like the `CallerClient` of a gateway, whose parts it shares, it checks the grants, reports accesses to the audit log, and charges
+ * the work to the caller. The errors are those of {@link Caller}.
+ */
+export class CallerHandle {
+  readonly caller: Caller;
+  readonly #client: DirectClient;
+  readonly #work: CallerWork;
+
+  constructor(client: DirectClient, work: CallerWork) {
+    this.caller = work.caller;
+    this.#client = client;
+    this.#work = work;
+  }
+
+  get keyspaces(): Pick<CallerKeyspaces, 'describe'> {
+    return new CallerKeyspaces({ client: this.#client }, this.caller);
+  }
+
+  get indexes(): Indexes {
+    return bindIndexes(this.#client.indexes, this.caller);
+  }
+
+  get schemas(): Schemas {
+    return bindSchemas({ client: this.#client }, this.caller);
+  }
+
+  get statements(): StatementRunner {
+    const statements = bindStatements(this.#client.statements, this.#work, () => undefined);
+    return {
+      page: async (request) => {
+        const page = await statements.page(request);
+        this.#work.spendOperations(1 + page.rows.length / PER_OPERATION.returned);
+        this.spendReads(page.reads ?? 0);
+        return page;
+      },
+    };
+  }
+
+  /** Does a step of the validations in progress, as gateways do by themselves. @returns whether work remains */
+  async continueValidation(name: string, signal: AbortSignal): Promise<boolean> {
+    this.caller.permitKeyspace('admin', { name });
+    return this.#client.schemas.settle({ signal });
+  }
+
+  /** Charges stored rows that the nodes have read for the caller. */
+  spendReads(count: number): void {
+    this.#work.spendOperations(count / PER_OPERATION.read);
+  }
+
+  keyspace(keyspace: string): KeyReader {
+    const scan = async (page: Omit<ScanOperation, 'keyspace'>): Promise<OpResult> => {
+      const result = await this.#client.execute(this.caller.permit({ ...page, keyspace }));
+      this.#work.spendOperations(1);
+      this.spendReads(result.reads ?? 0);
+      return result;
+    };
+    return {
+      async count() {
+        let count = 0;
+        for (let key: Uint8Array | undefined = EMPTY_BYTES; key !== undefined;) {
+          const page = await scan({ kind: OpKind.scan, key, countOnly: true });
+          count += page.count;
+          key = page.resumeKey && copyBytes(page.resumeKey);
+        }
+        return count;
+      },
+      async *scan({ start = EMPTY_BYTES, limit }) {
+        const rows: { readonly keyBytes: Uint8Array }[] = [];
+        await readInterval(
+          { start, end: EMPTY_BYTES, limit },
+          (page) => scan({ ...page, keysOnly: true }),
+          ({ key }) => rows.push({ keyBytes: copyBytes(key) }),
+        );
+        yield* rows;
+      },
+    };
+  }
+
+  /** A system record that a job writes in the same transactions as rows. Everything else in them needs the rights of the caller. */
+  openCheckpoint<T>(job: string): Checkpoint<T> {
+    const name = `job-checkpoint/${job}`;
+    const isOwn = ({ keyspace, key }: Pick<RequestedCheck, 'keyspace' | 'key'>): boolean =>
+      keyspace === SYSTEM_KEYSPACE && compareBytes(key, utf8(name)) === 0;
+    const execute: Client['execute'] = async (operation) => {
+      if (!isOwn(operation)) throw new HoldfastError('HF_FORBIDDEN');
+      if (operation.kind !== OpKind.transaction) return this.#client.execute(operation);
+      const { checks, success } = operation.transaction;
+      const { transaction: rows } = this.caller.permit({
+        kind: OpKind.transaction,
+        keyspace: '',
+        key: EMPTY_BYTES,
+        transaction: {
+          checks: checks.filter((check) => !isOwn(check)),
+          success: success.filter((step) => !isOwn(step)),
+          failure: [],
+        },
+      });
+      const transaction = {
+        checks: [...checks.filter(isOwn), ...rows.checks],
+        success: [...success.filter(isOwn), ...rows.success],
+        failure: [],
+      };
+      this.#work.spendOperations(rows.success.length);
+      this.spendReads(countStatementReads(rows.checks));
+      return this.#client.execute({ ...operation, transaction, tenant: this.caller.tenant });
+    };
+    return new Checkpoint({ execute }, SYSTEM_KEYSPACE, name, CHECKPOINT_TTL_MS);
+  }
+
+  /** The queues, locks or elections of a keyspace with their state, for callers that may read all of it. */
+  async listCoordination(
+    keyspaceName: string,
+    selection: Pick<NamesRequest, 'kind' | 'prefix' | 'after'>,
+  ): Promise<NamedPage<QueueFigures | LockFigures>> {
+    const { tenant } = this.caller;
+    this.caller.permitInspection('read', keyspaceName);
+    const found = await this.keyspaces.describe(keyspaceName);
+    if (found.state !== 'active') throw keyspaceNotFound(keyspaceName);
+    // A grant can be for an earlier keyspace of this name.
+    const keyspace = this.caller.permitKeyspace('read', found);
+    const signal = AbortSignal.timeout(LISTING_MS_MAX);
+    const { names, next } = await listNames((scan) => this.#client.execute({ ...scan, tenant }, signal), {
+      ...selection,
+      companion: companionName(found),
+      limit: NAMES_MAX,
+    });
+    this.#work.spendOperations(names.length / PER_OPERATION.returned);
+    const { coordination } = this.#client;
+    const isElection = selection.kind === 'elections';
+    const inspect = async (name: string): Promise<QueueFigures | LockFigures> => ({
+      name,
+      ...(await (selection.kind === 'queues'
+        ? coordination.queueStats({ keyspace, name }, { tenant })
+        : coordination.inspectLock({ keyspace, name, isElection }, { tenant }))),
+    });
+    return { items: await Promise.all(names.map(inspect)), next };
+  }
+
+  /**
+   * Checks and reports a read that does not consist of operations on keys, such as a backup.
+   *
+   * @param ids of its keyspaces. Default: all.
+   */
+  async permitBulkRead(ids?: readonly number[]): Promise<void> {
+    this.caller.permitCluster('read');
+    for (const { id, name } of await this.#client.keyspaces.list())
+      if (ids?.includes(id) !== false) this.caller.noteAccess('read', name);
+  }
+
+  asAdministrator(): Maintenance {
+    this.caller.permitCluster('admin');
+    const { replicas, cluster, keyspaceAdmin, keyspaces, indexes } = this.#client;
+    return { replicas, cluster, keyspaceAdmin, keyspaces, indexes };
+  }
+}

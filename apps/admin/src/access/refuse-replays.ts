@@ -1,4 +1,4 @@
-import type { SystemRecords } from '@holdfast/access';
+import { permitRight, type SystemRecords } from '@holdfast/access';
 import { hasCode, HoldfastError } from '@holdfast/wire';
 import type { FastifyInstance } from 'fastify';
 
@@ -17,11 +17,14 @@ const REMEMBERED_MS = 15 * 60_000;
  * Must be called after the token gate, and before any route is added.
  */
 export function refuseReplays(fastify: FastifyInstance, records: Pick<SystemRecords, 'put'>): void {
-  fastify.addHook('preValidation', async ({ headers, caller }) => {
+  fastify.addHook('preValidation', async (request) => {
+    const { headers, caller, routeOptions } = request;
     const nonce = headers[FIELD];
     // Other callers can change nothing, and must not be able to write records.
     const mayChange = caller?.principal.grants.some(({ role }) => role === 'write' || role === 'admin');
     if (nonce === undefined || mayChange !== true) return;
+    // The guard of the route runs only after this hook.
+    if (routeOptions.config.right !== undefined) permitRight(request, routeOptions.config.right);
     if (typeof nonce !== 'string' || !NONCE.test(nonce))
       throw new HoldfastError('HF_BAD_REQUEST', { detail: `${FIELD} must be 22 characters of base64url` });
     try {

@@ -9,9 +9,10 @@ import { SystemClock } from '@holdfast/io-node';
 import { createLogger } from '@holdfast/telemetry';
 import { HoldfastError } from '@holdfast/wire';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { SyntheticCluster } from '../../testing/synthetic-cluster.ts';
+import type { CallerHandles } from '../access/caller-handles.ts';
 import { createAdminApp } from '../admin-app.ts';
 import { Collector } from './collector.ts';
 import { Dashboard } from './dashboard.ts';
@@ -28,6 +29,7 @@ interface Passed {
   readonly headers: Readonly<Record<string, unknown>>;
   readonly body: string;
 }
+const permitBulkRead = vi.fn(async (_ids: readonly number[]) => undefined);
 let passed: Passed;
 let gateway: Server;
 let app: NestFastifyApplication;
@@ -60,6 +62,7 @@ beforeAll(async () => {
     nodes: { list: [] },
     access,
     metrics: [],
+    handles: { forRequest: () => ({ permitBulkRead }) } as unknown as CallerHandles,
     dashboard,
     log,
   });
@@ -129,6 +132,14 @@ describe('what it shows', () => {
     const refused = await open(abort.signal);
     expect(await refused.json()).toMatchObject({ code: 'HF_OVERLOADED' });
     abort.abort();
+  });
+
+  it('reports the keyspaces whose keys the heatmap shows to the handle of its caller', async () => {
+    await collector.poll();
+    const map = await fetch(`${url}/v1/dashboard/heatmap?last=60000&kind=reads`, { headers });
+    const { rows } = (await map.json()) as { rows: { keyspace: number }[] };
+    expect(rows).not.toEqual([]);
+    expect(permitBulkRead).toHaveBeenLastCalledWith(rows.map(({ keyspace }) => keyspace));
   });
 
   it('names the invalid part of a request', async () => {

@@ -65,6 +65,11 @@ describe('a caller without grants', () => {
     openWatch: (client) => client.openWatch('secret', EMPTY_BYTES, EMPTY_BYTES),
     readUsage: (client) => client.readUsage('other', '2026-01-01', '2026-01-02'),
     permitFence: (client) => client.permitFence({ keyspace: 'secret', name: 'lock', token: 1 }),
+    runOnce: (client) =>
+      client.runOnce(
+        { idempotencyKey: utf8('k'), request: {}, permit: (caller) => caller.permitCluster('admin') },
+        async () => 1,
+      ),
     asMonitor: (client) => client.asMonitor(),
     asAdministrator: (client) => client.asAdministrator(),
   };
@@ -74,7 +79,7 @@ describe('a caller without grants', () => {
     'openStatement',
     'findWrite',
     'findCall',
-    'runOnce',
+
     'createToken',
     'executeDynamoDb',
   ];

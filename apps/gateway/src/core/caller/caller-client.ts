@@ -8,6 +8,7 @@ import {
   bindStatements,
   type Caller,
   CallerKeyspaces,
+  getRecordReader,
   scopedKey,
   type TemporaryTokens,
   type UsageStore,
@@ -56,6 +57,8 @@ type Calls = StoreClient['recordedCalls'];
 export interface RequestedCall extends Omit<Parameters<Calls['run']>[0], 'openKeyspace' | 'principal'> {
   /** Applications make such calls, and not only operators. */
   readonly isFrequent?: boolean;
+  /** Checks the rights for the change, before its record is read or written. A copy gets the result without running the change. */
+  readonly permit: (caller: Caller) => void;
 }
 
 /** What only administrators of the cluster can use. */
@@ -188,11 +191,12 @@ export class CallerClient {
    *
    * @param change uses this client, and returns JSON data
    */
-  runOnce<T>({ isFrequent, ...call }: RequestedCall, change: () => Promise<T>): Promise<T> {
+  runOnce<T>({ isFrequent, permit, ...call }: RequestedCall, change: () => Promise<T>): Promise<T> {
     if (call.idempotencyKey === undefined) return change();
+    permit(this.caller);
     const { recordedCalls, keyspaceAdmin } = this.#services.client;
     const openKeyspace = isFrequent === true ? () => keyspaceAdmin.openLeases(call) : undefined;
-    return recordedCalls.run({ ...call, principal: this.caller.principal.id, openKeyspace }, change);
+    return recordedCalls.run({ ...call, principal: getRecordReader(this.caller), openKeyspace }, change);
   }
 
   /** The outcome of a call of {@link runOnce} by this principal, or of a statement for an index by its tenant. */
@@ -206,8 +210,8 @@ export class CallerClient {
         return undefined;
       });
     const call = (await recordedCalls.find(key, options)) ?? (await findFrequent());
-    const { id } = this.caller.principal;
-    return (call?.principal ?? id) === id ? call : undefined;
+    const reader = getRecordReader(this.caller);
+    return (call?.principal ?? reader) === reader ? call : undefined;
   }
 
   /** Checks the right to use a lock as the fence of a keyspace, an index or a schema, and binds it to the id in the grant. */

@@ -21,7 +21,7 @@ import { readJsonBody, readMember } from '../../core/json-body.ts';
 import { type KeyTarget, pathEndsWith, readKeyTarget } from '../keys/key-target.ts';
 import { withOutcome } from '../../core/reply-sink.ts';
 import { readDeadline } from '../../core/request-options.ts';
-import { runOnce } from '../../core/run-once.ts';
+import { type CallTraits, runOnce } from '../../core/run-once.ts';
 
 /** Largest body of a request for a lease, a lock, a queue or a rate limit, in bytes. */
 const COORDINATION_BODY_BYTES_MAX = 1024 * 1024;
@@ -89,10 +89,14 @@ export class CoordinationExchange {
     return { ...this.#options(), ...readIdempotency(this.request) };
   }
 
-  /** Executes a change that reads before it writes, once for all copies of the request. */
-  runOnce<T>(change: (options: RequestOptions) => Promise<T>, traits = { isFrequent: true }): Promise<T> {
+  /** Executes a change that reads before it writes, once for all copies of the request. By default, it needs `write` for its target. */
+  runOnce<T>(change: (options: RequestOptions) => Promise<T>, traits: CallTraits = {}): Promise<T> {
     this.#refuse('Holdfast-Repeated-Since');
-    return runOnce(this.request, () => change(this.#options()), traits);
+    return runOnce(this.request, () => change(this.#options()), {
+      isFrequent: true,
+      permit: (caller) => void caller.permitName('write', this.target()),
+      ...traits,
+    });
   }
 
   /** The body of the response: the result with its members in snake case. */

@@ -92,7 +92,9 @@ export class LeaseController {
   })
   async revoke(@Exchange() exchange: CoordinationExchange, @Param('id') id: string): Promise<string> {
     return exchange.respond(
-      await exchange.runOnce((options) => exchange.coordination.revokeLease(readId(id), options)),
+      await exchange.runOnce((options) => exchange.coordination.revokeLease(readId(id), options), {
+        permit: (caller) => caller.permitSomewhere('write'),
+      }),
     );
   }
 

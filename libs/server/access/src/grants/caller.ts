@@ -189,9 +189,14 @@ export class Caller {
 
   /** Checks and counts a request for a lease, which needs this role for any key. @throws HoldfastError `HF_FORBIDDEN` */
   permitLease(role: Role): void {
+    this.permitSomewhere(role);
+    this.countCoordination(role);
+  }
+
+  /** @throws HoldfastError `HF_FORBIDDEN` unless it has this role for any key */
+  permitSomewhere(role: Role): void {
     const isGranted = this.principal.grants.some((grant) => ROLES.indexOf(grant.role) >= ROLES.indexOf(role));
     if (!isGranted) throw new HoldfastError('HF_FORBIDDEN');
-    this.countCoordination(role);
   }
 
   /** Counts a request for a lease, a lock, a queue or a rate limit: a change as a transaction, and an inspection as a get. */

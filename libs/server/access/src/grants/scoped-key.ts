@@ -14,3 +14,10 @@ export function scopedKey({ principal }: Caller, key: string | undefined): Uint8
   // A digest as text and its conversion take a quarter of the time of a digest as a buffer.
   return Buffer.from(hash('sha256', text, 'latin1'), 'latin1');
 }
+
+/** Who may learn the outcome of a recorded call. A temporary token has the id of its parent, but not all of its rights. */
+export function getRecordReader({ principal: { id, isTemporary, grants } }: Caller): string {
+  if (isTemporary !== true) return id;
+  const rights = grants.map(({ role, keyspace, start }) => [role, keyspace, hash('sha256', start)]);
+  return `${id} ${hash('sha256', JSON.stringify(rights))}`;
+}

@@ -18,8 +18,7 @@ export class RightsGuard implements CanActivate {
     if (right === undefined && isPublic === true) return true;
     const request = getRequest(context);
     if (right === undefined || request.caller === undefined) throw new HoldfastError('HF_FORBIDDEN');
-    if (right.scope === 'cluster') request.caller.permitCluster(right.role);
-    if (right.scope === 'keyspace') permitKeyspace(request, right);
+    permitRight(request, right);
     return true;
   }
 }
@@ -29,10 +28,11 @@ export function CurrentCaller(): ParameterDecorator {
   return createParamDecorator((_: unknown, context): Caller => getCaller(getRequest(context)))();
 }
 
-function permitKeyspace(
-  request: FastifyRequest,
-  { role, parameter }: Extract<Right, { scope: 'keyspace' }>,
-): void {
+/** Checks the right that a route declares. @throws HoldfastError like {@link RightsGuard} */
+export function permitRight(request: FastifyRequest, right: Right): void {
+  if (right.scope === 'cluster') getCaller(request).permitCluster(right.role);
+  if (right.scope !== 'keyspace') return;
+  const { role, parameter } = right;
   const name = (request.params as Readonly<Partial<Record<string, string>>>)[parameter];
   assert(name !== undefined, 'the path has the parameter of @RequireKeyspace()');
   getCaller(request).permitKeyspace(role, { name });

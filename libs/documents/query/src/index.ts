@@ -35,7 +35,7 @@ export {
   type TransactionState,
 } from './coordinator/statement.ts';
 export { AccessGoneError, type PageWork, SelectRunner } from './execute/page.ts';
-export { RecordingSource } from './execute/read-spans.ts';
+export { SpanRecorder } from './execute/read-spans.ts';
 export type { EntryCursor, RowCursor, Source } from './execute/source.ts';
 export { LANGUAGE_WORDS } from './language/language-words.ts';
 export { classifyStatement, parseQuery } from './language/parse-query.ts';

@@ -1,5 +1,5 @@
 import type { DirectClient } from '@holdfast/client/direct';
-import { rangeId } from '@holdfast/io';
+import { nodeId, rangeId } from '@holdfast/io';
 import { type Server } from '@holdfast/sim';
 import { describe, expect, it } from 'vitest';
 import { LoadedCluster } from '../../testing/loaded-cluster.ts';
@@ -120,6 +120,19 @@ describe('the members of a cluster', () => {
     await world.until(world.admin.cluster.cancelChange());
     await world.change({ remove: [third.id] });
     await world.judge();
+  });
+
+  it('do not include a node that has never connected, also with more nodes than replicas', async () => {
+    const world = new World(7, 3);
+    await world.pass(2_000);
+    await world.until(
+      world.admin.cluster.change({ add: [{ id: nodeId(9), address: '10.0.0.99:7711' }], replicas: 3 }),
+    );
+    await world.pass(10_000);
+    expect(world.membership?.nodes.at(-1)).toMatchObject({ id: 9, state: 'joining' });
+    await world.until(world.admin.cluster.cancelChange());
+    await world.until(world.admin.cluster.settled());
+    expect((await world.until(world.admin.cluster.record())).removed).toEqual([9]);
   });
 
   it('receive a change in time, also a leaving leader that lags behind the meta range', async () => {

@@ -29,10 +29,12 @@ function StepItem({ step, longest }: { readonly step: PlanStep; readonly longest
               gave {count(actual.given)}, read {count(actual.rows)} rows
               {actual.entries > 0 && ` and ${count(actual.entries)} entries`}, {bytes(actual.bytes)}
             </span>
-            <span class="took">
-              <i style={{ width: `${longest === 0 ? 0 : (actual.ms / longest) * 60}px` }} />
-              {milliseconds(actual.ms)}
-            </span>
+            {actual.ms !== undefined && (
+              <span class="took">
+                <i style={{ width: `${longest === 0 ? 0 : (actual.ms / longest) * 60}px` }} />
+                {milliseconds(actual.ms)}
+              </span>
+            )}
           </>
         )}
       </div>

@@ -152,7 +152,7 @@ it.each([
   {
     name: 'filter',
     format: FILTER_PROGRAM,
-    body: fc.tuple(list(expression, 1, 1), pick([], [[['a', '']]])),
+    body: expression,
     errors: [],
     evaluate: (program: Uint8Array, one: Row) => new RowFilter(program).accepts(one),
   },

@@ -1,7 +1,6 @@
 import { compareBytes, EMPTY_BYTES, type KeyInterval } from '@holdfast/io';
 import { Compiler } from '../evaluate/compiler.ts';
 import { FieldList, type Row, RowView } from '../evaluate/row-view.ts';
-import { BYTES, listOf, optional, recordOf } from '../program/codec.ts';
 import type { Expression } from '../program/expression.ts';
 import { EXPRESSION } from '../program/instructions.ts';
 import { ReplicatedProgram, unlessInvalid } from '../program/program.ts';
@@ -11,28 +10,14 @@ import { STEPS_MAX } from '../value/work-budget.ts';
 /** The compiled condition of a statement as the filter of a check, in bytes. Every check of the statement has a copy. */
 const FILTER_BYTES_MAX = 8 * 1024;
 
-/** The rows that can have an effect on the result of a statement. */
-export interface Filter {
-  readonly where: Expression | undefined;
-  /** Undefined = all. */
-  readonly keys: readonly KeyInterval[] | undefined;
-}
-
-export const FILTER_PROGRAM: ReplicatedProgram<Filter> = new ReplicatedProgram(
-  recordOf<Filter>({
-    where: optional(EXPRESSION),
-    keys: optional(listOf(recordOf({ start: BYTES, end: BYTES }), FILTER_BYTES_MAX)),
-  }),
+export const FILTER_PROGRAM: ReplicatedProgram<Expression> = new ReplicatedProgram(
+  EXPRESSION,
   FILTER_BYTES_MAX,
 );
 
 /** The `filter` of `SeenMatches`. Without a condition, every row that was read counts, which is safe but causes more conflicts. */
-export function encodeRowFilter(filter: Filter): Uint8Array {
-  return (
-    unlessInvalid(() => FILTER_PROGRAM.encode(filter)) ??
-    unlessInvalid(() => FILTER_PROGRAM.encode({ ...filter, where: undefined })) ??
-    EMPTY_BYTES
-  );
+export function encodeRowFilter(where: Expression | undefined): Uint8Array {
+  return (where && unlessInvalid(() => FILTER_PROGRAM.encode(where))) ?? EMPTY_BYTES;
 }
 
 /** @param intervals undefined = all keys */
@@ -46,22 +31,21 @@ export function isAmong(key: Uint8Array, intervals: readonly KeyInterval[] | und
 export class RowFilter {
   /** Of the work so far. */
   steps = 0;
-  readonly #keys: readonly KeyInterval[] | undefined;
+
   readonly #where: readonly [test: ReturnType<Compiler['test']>, view: RowView] | undefined;
 
   /** @param encoded from {@link encodeRowFilter} */
   constructor(encoded: Uint8Array) {
     const decoded = encoded.length === 0 ? undefined : unlessInvalid(() => FILTER_PROGRAM.decode(encoded));
-    const where = decoded?.body.where;
+    const where = decoded?.body;
     const fields = new FieldList();
     const test = where && unlessInvalid(() => new Compiler(fields).test(where));
     this.steps = decoded?.steps ?? 0;
-    this.#keys = decoded?.body.keys;
+
     this.#where = test && [test, new RowView(fields)];
   }
 
   accepts(row: Row): boolean {
-    if (!isAmong(row.key, this.#keys)) return false;
     if (this.#where === undefined) return true;
     const [test, view] = this.#where;
     try {

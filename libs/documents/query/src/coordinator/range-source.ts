@@ -133,8 +133,8 @@ export class RangeSource implements Place {
     this.#first = undefined;
     this.#sendCombined = undefined;
     this.#log.answered(this, answer);
-    const { next, check, revision } = answer;
-    if (check !== undefined) this.#asking.transaction?.record(check, revision);
+    const { next, checks = [], revision } = answer;
+    for (const check of checks) this.#asking.transaction?.record(check, revision);
     if (next === undefined) return answer;
     const { start, end } = this.#span;
     this.#span = { start, end: next };

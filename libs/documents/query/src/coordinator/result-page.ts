@@ -22,9 +22,8 @@ import type { ResultPosition } from './statement-cursor.ts';
 
 /** A request to a range costs as much as reading so many rows. */
 const REQUEST_READS = 100;
-/** Rows of short statements that a range reads per millisecond. Those of long ones cost more. */
-const READS_PER_MS = 500;
-/** Steps of work of the client itself that cost as much as reading one row. */
+
+/** Steps of work that cost as much as reading one row. */
 const STEPS_PER_READ = 200;
 
 export interface SelectPage {
@@ -168,7 +167,7 @@ export class ResultPage implements PlaceLog {
 
   answered(place: RangeSource, { cost, rows, groups, plan, warning }: PageAnswer): void {
     if (warning !== undefined) this.#resources.warn(warning);
-    this.#reads += REQUEST_READS + Math.max(cost.entries + cost.rows, READS_PER_MS * cost.ms);
+    this.#reads += REQUEST_READS + Math.max(cost.entries + cost.rows, cost.steps / STEPS_PER_READ);
     if (plan === undefined) return;
     const { actual, from = [plan] } = this.#steps.get(place) ?? {};
     this.#steps.set(place, {
@@ -187,12 +186,12 @@ export class ResultPage implements PlaceLog {
 type Cost = NonNullable<PlanStep['actual']>;
 
 export function addCosts(before: Cost | undefined, cost: Cost): Cost {
-  const sum = (name: keyof Cost): number => cost[name] + (before?.[name] ?? 0);
+  const sum = (name: keyof Cost): number => (cost[name] ?? 0) + (before?.[name] ?? 0);
   return {
     entries: sum('entries'),
     rows: sum('rows'),
     bytes: sum('bytes'),
-    ms: sum('ms'),
+    ...(cost.ms !== undefined && { ms: sum('ms') }),
     given: sum('given'),
   };
 }

@@ -46,7 +46,7 @@ export interface TransactionQuery {
   readonly hidden: readonly Uint8Array[];
   /** The rows that take their place; undefined if there are none. */
   readonly own: ((revision: number) => Place) | undefined;
-  /** Receives the check of each page that the result depends on. */
+  /** Receives the checks of each page that the result depends on. */
   readonly record: (check: ReadCheck, revision: number) => void;
 }
 
@@ -156,7 +156,7 @@ export class TransactionView {
     this.#scopes.add(JSON.stringify([check.keyspace, keyText(check.key), keyText(endKey)]));
     this.#reads += reads;
     if (this.#reads <= TRANSACTION_READS_MAX && this.#checks.length <= TRANSACTION_STEPS_MAX) return;
-    const detail = `the statements of a transaction read at most ${TRANSACTION_READS_MAX} rows and entries, in ${TRANSACTION_STEPS_MAX} requests to ranges: use an index, or a condition on _key`;
+    const detail = `the statements of a transaction read at most ${TRANSACTION_READS_MAX} rows and entries, in ${TRANSACTION_STEPS_MAX} requests to ranges (each granted prefix counts as one): use an index, or a condition on _key`;
     throw new HoldfastError('HF_QUERY_TOO_LARGE', { detail });
   }
 

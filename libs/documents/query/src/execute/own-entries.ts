@@ -1,5 +1,5 @@
-import { compareBytes, EMPTY_BYTES, isWithin, type KeyInterval } from '@holdfast/io';
 import { EntryMaker, type IndexEntry, OrderedReader } from '@holdfast/index';
+import { compareBytes, countWhile, EMPTY_BYTES, isWithin, type KeyInterval } from '@holdfast/io';
 import { isJsonType } from '@holdfast/wire';
 import type { UsableIndex } from '../plan/path-types.ts';
 import type { EntryCursor, Source } from './source.ts';
@@ -144,12 +144,5 @@ function listEntries(
 }
 
 function countBefore(entries: readonly IndexEntry[], key: Uint8Array): number {
-  let low = 0;
-  let high = entries.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (compareBytes(entries[middle].key, key) < 0) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return countWhile(entries, (entry) => compareBytes(entry.key, key) < 0);
 }

@@ -6,6 +6,7 @@ import {
   type Expression,
   FieldList,
   findCollation,
+  listOperands,
   type OrderItem,
   RowView,
   type Test,
@@ -36,6 +37,7 @@ import { PAGE_ROWS_MAX } from '../plan/single-paths.ts';
 import { Groups, type PartialGroup } from './groups.ts';
 import { OrderKeys } from './order-keys.ts';
 import { RawFilter } from './raw-filter.ts';
+import type { SpanRecorder } from './read-spans.ts';
 import { RESULT_CHARS_ENOUGH, ROW_CHARS_MAX } from './result-size.ts';
 import { RowGrouper } from './row-grouper.ts';
 import { type Position, ReadBudget, RowReader, type Visit } from './row-reader.ts';
@@ -56,6 +58,7 @@ export interface PageRequest {
   readonly readBytesMax: number;
   /** The rows with these keys do not exist, because the transaction of the statement has written them. */
   readonly hidden?: readonly Uint8Array[] | undefined;
+  readonly recorder?: SpanRecorder | undefined;
 }
 
 export interface ResumePoint {
@@ -66,6 +69,9 @@ export interface ResumePoint {
 
 /** A page ends at this size of its groups, in bytes. The caller merges the groups of all pages. */
 const GROUPS_BYTES_ENOUGH = 1024 * 1024;
+
+/** The steps of a `WorkBudget` that one operator takes with small values. */
+const OPERATOR_STEPS = 20;
 
 export interface Page {
   /** In the order of the statement. */
@@ -86,6 +92,8 @@ export interface PageWork {
   readonly entries: number;
   readonly rows: number;
   readonly bytes: number;
+  /** The work on the rows, in the steps of a `WorkBudget`. Unlike a duration, it does not depend on rows that are hidden. */
+  readonly steps: number;
 }
 
 /** The access path of a {@link ResumePoint} is no longer available. The caller reads its page again. */
@@ -106,6 +114,8 @@ export class SelectRunner {
   /** The conditions that can be branches of a union. */
   readonly #sides: ReadonlyMap<Expression, Test>;
   readonly #kernels: Pick<Kernels, 'indexOf'>;
+  /** What the operators cost for each row, whatever its values are. */
+  readonly #rowSteps: number;
 
   /** @param keys only rows with these keys exist for the statement; undefined = all */
   constructor(
@@ -118,6 +128,11 @@ export class SelectRunner {
     this.#kernels = kernels;
     const compiler = new Compiler(this.#fields);
     const isRows = plan.kind === 'rows';
+    const outputs = isRows
+      ? [...plan.items, ...plan.orderBy].map(({ expression }) => expression)
+      : listRowExpressions(plan);
+    this.#rowSteps =
+      OPERATOR_STEPS * countOperators(plan.where === undefined ? outputs : [plan.where, ...outputs]);
     this.#where = plan.where === undefined ? () => true : compiler.test(plan.where);
     const sides = listAlternatives(plan.where).flat();
     this.#sides = new Map(sides.map((side) => [side, compiler.test(side)]));
@@ -163,7 +178,7 @@ export class SelectRunner {
       this.#view,
       budget,
       (side) => this.#sides.get(side) as Test,
-      rawFilter,
+      { rawFilter, recorder: request.recorder },
     );
     const isByKey = isInKeyOrder(this.#plan);
     const hidden = new Set(request.hidden?.map((key) => keyText(key)));
@@ -172,6 +187,7 @@ export class SelectRunner {
       const visitMatch: Visit = () => {
         if (!this.#isVisible() || (hidden.size > 0 && hidden.has(keyText(this.#view.row.key)))) return 'next';
         warning ??= this.#view.findWarning();
+        budget.steps += this.#rowSteps;
         return this.#where(this.#view) === true ? visit() : 'next';
       };
       if (!isByKey) return reader.read(access, resume?.position ?? this.#seek(access, after), visitMatch);
@@ -188,7 +204,7 @@ export class SelectRunner {
       ...results,
       ...(warning !== undefined && { warning }),
       resume: position === undefined ? undefined : { access: name, position },
-      work: { access, entries: budget.entries, rows: budget.rows, bytes: budget.bytes },
+      work: { access, entries: budget.entries, rows: budget.rows, bytes: budget.bytes, steps: budget.steps },
     };
   }
 
@@ -274,6 +290,13 @@ export class SelectRunner {
   #text(): string {
     return objectText(this.#columns, this.#view);
   }
+}
+
+function countOperators(expressions: readonly Expression[]): number {
+  return expressions.reduce(
+    (sum, one) => sum + (one.kind === 'literal' ? 0 : 1 + countOperators(listOperands(one))),
+    0,
+  );
 }
 
 /** A missing value is omitted. @throws CostError */

@@ -1,22 +1,16 @@
 import { compareBytes, type KeyInterval, keySuccessor } from '@holdfast/io';
 import type { ReadSpan } from '@holdfast/wire';
-import type { EntryCursor, RowCursor, Source } from './source.ts';
+import type { EntryCursor, RowCursor } from './source.ts';
 
 /**
- * Records the intervals that are read from a source. A page is a function of the matching rows in them: a row is fetched by its
- * key only after one of its entries was read.
+ * Records the intervals that a page reads. The page is a function of the matching rows in them: a row is fetched by its key only
+ * after one of its entries was read. The cursors must not return hidden entries, because a span ends at the last item.
  */
-export class RecordingSource implements Source {
+export class SpanRecorder {
   /** Of the cursors that are closed. */
   readonly spans: ReadSpan[] = [];
-  readonly #source: Source;
 
-  constructor(source: Source) {
-    this.#source = source;
-  }
-
-  rows(start: Uint8Array, end: Uint8Array, reverse: boolean): RowCursor {
-    const cursor = this.#source.rows(start, end, reverse);
+  rows(cursor: RowCursor, { start, end }: KeyInterval, reverse: boolean): RowCursor {
     return {
       ...this.#follow(cursor, () => cursor.row.key, { index: undefined, start, end }, reverse),
       get row() {
@@ -25,10 +19,9 @@ export class RecordingSource implements Source {
     };
   }
 
-  entries(index: number, start: Uint8Array, end: Uint8Array, reverse: boolean): EntryCursor {
-    const cursor = this.#source.entries(index, start, end, reverse);
+  entries(cursor: EntryCursor, span: ReadSpan, reverse: boolean): EntryCursor {
     return {
-      ...this.#follow(cursor, () => cursor.key, { index, start, end }, reverse),
+      ...this.#follow(cursor, () => cursor.key, span, reverse),
       get key() {
         return cursor.key;
       },
@@ -38,23 +31,6 @@ export class RecordingSource implements Source {
     };
   }
 
-  row(key: Uint8Array): ReturnType<Source['row']> {
-    return this.#source.row(key);
-  }
-
-  charge(steps: number): void {
-    this.#source.charge?.(steps);
-  }
-
-  yieldTurn(): Promise<void> | undefined {
-    return this.#source.yieldTurn?.();
-  }
-
-  get isTired(): boolean {
-    return this.#source.isTired === true;
-  }
-
-  /** The span ends at the last item that was read. It stays whole if the reader has stopped anywhere else, as `OwnEntries` can. */
   #follow(
     cursor: RowCursor | EntryCursor,
     readKey: () => Uint8Array,

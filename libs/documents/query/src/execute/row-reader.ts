@@ -26,7 +26,8 @@ import { MergedEntries } from './merged-entries.ts';
 import { toEntryKey } from './order-keys.ts';
 import { OwnEntries } from './own-entries.ts';
 import type { RawFilter } from './raw-filter.ts';
-import type { EntryCursor, Source } from './source.ts';
+import type { SpanRecorder } from './read-spans.ts';
+import type { EntryCursor, RowCursor, Source } from './source.ts';
 
 /** The end of a page. The next page continues after it. It has the same meaning in every place that uses the same path. */
 export interface Position {
@@ -43,6 +44,8 @@ export class ReadBudget {
   entries = 0;
   rows = 0;
   bytes = 0;
+  /** Of the `WorkBudget` of all rows. */
+  steps = 0;
 
   constructor(rowsMax: number, bytesMax: number) {
     this.#rowsMax = rowsMax;
@@ -94,6 +97,7 @@ export class RowReader {
   readonly #budget: ReadBudget;
   readonly #getTest: (condition: Expression) => Test;
   readonly #rawFilter: RawFilter | undefined;
+  readonly #recorder: SpanRecorder | undefined;
   /** By {@link IndexPath.among} and the id of the index. */
   readonly #ownEntries = new Map<readonly KeyInterval[], Map<number, OwnEntries>>();
   #branch = 0;
@@ -105,8 +109,12 @@ export class RowReader {
     view: RowView,
     budget: ReadBudget,
     getTest: (condition: Expression) => Test,
-    rawFilter?: RawFilter,
+    {
+      rawFilter,
+      recorder,
+    }: { readonly rawFilter?: RawFilter | undefined; readonly recorder?: SpanRecorder | undefined } = {},
   ) {
+    this.#recorder = recorder;
     this.#source = source;
     this.#fields = fields;
     this.#view = view;
@@ -115,7 +123,22 @@ export class RowReader {
     this.#rawFilter = rawFilter;
   }
 
-  #entries({ index, among }: IndexPath, start: Uint8Array, end: Uint8Array, reverse: boolean): EntryCursor {
+  #rows(start: Uint8Array, end: Uint8Array, reverse: boolean): RowCursor {
+    const cursor = this.#source.rows(start, end, reverse);
+    return this.#recorder?.rows(cursor, { start, end }, reverse) ?? cursor;
+  }
+
+  #entries(path: IndexPath, start: Uint8Array, end: Uint8Array, reverse: boolean): EntryCursor {
+    const cursor = this.#visibleEntries(path, start, end, reverse);
+    return this.#recorder?.entries(cursor, { index: path.index.id, start, end }, reverse) ?? cursor;
+  }
+
+  #visibleEntries(
+    { index, among }: IndexPath,
+    start: Uint8Array,
+    end: Uint8Array,
+    reverse: boolean,
+  ): EntryCursor {
     if (among === undefined) return this.#source.entries(index.id, start, end, reverse);
     const byIndex = this.#ownEntries.get(among) ?? new Map<number, OwnEntries>();
     const own = byIndex.get(index.id) ?? new OwnEntries(this.#source, index, among);
@@ -134,6 +157,7 @@ export class RowReader {
       return visit();
     } finally {
       const steps = this.#view.budget.take();
+      this.#budget.steps += steps;
       this.#source.charge?.(steps);
     }
   }
@@ -220,9 +244,7 @@ export class RowReader {
       const reader = part.kind === 'index' ? new EntryReader(part, this.#fields) : undefined;
       for (const { start, end } of part.spans) {
         const cursor =
-          part.kind === 'index'
-            ? this.#entries(part, start, end, false)
-            : this.#source.rows(start, end, false);
+          part.kind === 'index' ? this.#entries(part, start, end, false) : this.#rows(start, end, false);
         try {
           while (cursor.next() || (await cursor.load())) {
             if ('row' in cursor) {
@@ -307,7 +329,7 @@ export class RowReader {
   async #readKeys(path: KeyPath, from: Position | undefined, visit: Visit): Promise<Position | undefined> {
     const { reverse } = path.order;
     for (const { start, end } of spansAfter(path.spans, from?.key, reverse)) {
-      const cursor = this.#source.rows(start, end, reverse);
+      const cursor = this.#rows(start, end, reverse);
       try {
         while (cursor.next() || (await cursor.load())) {
           const { row } = cursor;

@@ -6,7 +6,7 @@ interface Attempt {
   readonly rows: readonly unknown[];
   readonly isSorted: boolean;
   readonly resume: object | undefined;
-  readonly work: Readonly<Record<'entries' | 'rows' | 'bytes', number>>;
+  readonly work: Readonly<Record<'entries' | 'rows' | 'bytes' | 'steps', number>>;
 }
 
 /** The factor by which each round can read more than the one before. Rounds begin anew, so it also bounds the repeated work. */
@@ -26,12 +26,13 @@ export async function runTrial<Page extends Attempt>(
 ): Promise<Page> {
   const { trial } = chosen;
   if (trial === undefined) return read(chosen, request.readsMax);
-  const spent = { entries: 0, rows: 0, bytes: 0 };
+  const spent = { entries: 0, rows: 0, bytes: 0, steps: 0 };
   const attempt = async (path: AccessPath, readsMax: number): Promise<Page> => {
     const page = await read(path, readsMax);
     spent.entries += page.work.entries;
     spent.rows += page.work.rows;
     spent.bytes += page.work.bytes;
+    spent.steps += page.work.steps;
     return page;
   };
   const withAllWork = (page: Page): Page => ({ ...page, work: { ...page.work, ...spent } });

@@ -5,7 +5,7 @@ import { decodePageAnswer, encodePageAnswer, type PageAnswer } from './page-resp
 const LENGTH_BYTES = 4;
 /** In place of a page that is complete, has no results and has cost no more than the search for them. */
 const NOTHING = { sorted: Uint8Array.of(1), unsorted: Uint8Array.of(0) };
-const NO_COST = { entries: 0, rows: 0, bytes: 0, ms: 0 };
+const NO_COST = { entries: 0, rows: 0, bytes: 0, steps: 0 };
 /** The page of a range without results. */
 export const NO_RESULTS: PageAnswer = {
   rows: [],

@@ -1,18 +1,15 @@
 import { concatBytes, decodeUtf8, keyText, loadU32, storeU32, utf8 } from '@holdfast/io';
 import { QueryRequestError } from '../bind/bindings.ts';
 import type { PartialGroup } from '../execute/groups.ts';
-import type { Page, ResumePoint } from '../execute/page.ts';
+import type { Page, PageWork, ResumePoint } from '../execute/page.ts';
 import type { ResultRow } from '../execute/top-rows.ts';
 import type { PlanStep } from '../plan/explain.ts';
 import { expectObject, jsonOfResume, parseBytes, parseObject, parseResume } from './query-request.ts';
 
 /** The cost of a page. */
-interface PageCost {
-  readonly entries: number;
-  readonly rows: number;
-  readonly bytes: number;
-  /** Duration of the request on the node, in milliseconds. */
-  readonly ms: number;
+interface PageCost extends Omit<PageWork, 'access'> {
+  /** The duration of the work on the node, in milliseconds. Absent if it can include stepping over hidden entries. */
+  readonly ms?: number | undefined;
 }
 
 /** The key and the value of a check with `Condition.sameMatches`. */
@@ -26,8 +23,8 @@ export interface PageAnswer extends Omit<Page, 'work'> {
   readonly cost: PageCost;
   /** Only if requested. */
   readonly plan: PlanStep | undefined;
-  /** Inside a transaction, unless no write could change the page. */
-  readonly check?: ReadCheck | undefined;
+  /** Inside a transaction: one for each granted interval of keys in which a write could change the page. */
+  readonly checks?: readonly ReadCheck[] | undefined;
 }
 
 const NUMBER_BYTES = 4;
@@ -37,9 +34,9 @@ const NUMBER_BYTES = 4;
  * u32 head bytes | head: JSON | for each row: u32 order bytes | u32 text bytes | order | text
  * ```
  */
-export function encodePageAnswer({ rows, resume, check, ...head }: PageAnswer): Uint8Array {
-  const checkJson = check && { key: keyText(check.key), value: keyText(check.value) };
-  const text = utf8(JSON.stringify({ ...head, resume: jsonOfResume(resume), check: checkJson }));
+export function encodePageAnswer({ rows, resume, checks, ...head }: PageAnswer): Uint8Array {
+  const checksJson = checks?.map(({ key, value }) => ({ key: keyText(key), value: keyText(value) }));
+  const text = utf8(JSON.stringify({ ...head, resume: jsonOfResume(resume), checks: checksJson }));
   const parts: Uint8Array[] = [numbers(text.length), text];
   for (const row of rows) {
     const json = utf8(row.text);
@@ -61,7 +58,7 @@ interface HeadJson {
   readonly warning?: string;
   readonly cost: PageCost;
   readonly plan?: PlanStep;
-  readonly check?: unknown;
+  readonly checks?: readonly unknown[];
 }
 
 /** @throws QueryRequestError for invalid bytes */
@@ -80,7 +77,9 @@ export function decodePageAnswer(bytes: Uint8Array): PageAnswer {
   }
   const { groups, isSorted, cost, plan, warning } = head;
   const resume: ResumePoint | undefined = head.resume === undefined ? undefined : parseResume(head.resume);
-  const check = head.check === undefined ? undefined : expectObject(head.check);
+  const checks = head.checks
+    ?.map((check) => expectObject(check))
+    .map(({ key, value }) => ({ key: parseBytes(key), value: parseBytes(value) }));
   return {
     rows,
     groups,
@@ -89,6 +88,6 @@ export function decodePageAnswer(bytes: Uint8Array): PageAnswer {
     cost,
     plan,
     ...(warning !== undefined && { warning }),
-    ...(check && { check: { key: parseBytes(check['key']), value: parseBytes(check['value']) } }),
+    ...(checks && { checks }),
   };
 }

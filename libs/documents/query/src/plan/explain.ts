@@ -17,7 +17,8 @@ export interface PlanStep {
     readonly rows: number;
     readonly entries: number;
     readonly bytes: number;
-    readonly ms: number;
+    /** Absent where a caller with access to some keys only reads an index. */
+    readonly ms?: number | undefined;
   };
   readonly from?: readonly PlanStep[];
 }

@@ -1,5 +1,5 @@
-import { compareBytes, equalBytes, type KeyInterval } from '@holdfast/io';
 import { INDEX_FIELDS_MAX } from '@holdfast/index';
+import { compareBytes, countWhile, equalBytes, type KeyInterval } from '@holdfast/io';
 
 /** Statistics of a sorted set of keys: the rows of a keyspace, or the entries of an index. */
 export interface KeyStatistics {
@@ -50,12 +50,5 @@ function isOneKey(start: Uint8Array, end: Uint8Array): boolean {
 
 /** The number of sample keys before `key`. */
 export function rankIn(sample: readonly Uint8Array[], key: Uint8Array): number {
-  let low = 0;
-  let high = sample.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (compareBytes(sample[middle], key) < 0) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return countWhile(sample, (one) => compareBytes(one, key) < 0);
 }

@@ -194,7 +194,11 @@ export class Reconciler {
     const wanted = wantedVoters(membership);
     const mayFinish = isChanging(membership) && this.#haveHandedOver(membership);
     if (mayFinish && isPlaced(membership)) {
-      if (this.#placement.haveFollowed(membership)) return finishChange(membership);
+      // No range has to wait for a new node here. One with a wrong address must stay `joining`, so that the change can be cancelled.
+      const haveConnected = membership.nodes.every(
+        ({ state, diskId }) => state !== 'joining' || diskId !== 0,
+      );
+      if (this.#placement.haveFollowed(membership) && haveConnected) return finishChange(membership);
     } else if (mayFinish && this.#haveFollowed(meta.descriptor.start, membership, wanted)) {
       if (this.#allDurable()) return finishChange(membership);
       // After a full disk, `FlushRetry` tries again.

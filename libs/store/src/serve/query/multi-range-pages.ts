@@ -178,8 +178,8 @@ export class MultiRangePages {
       );
       const request = { after, resume: undefined, rowsMax, readsMax, readBytesMax };
       const { work, ...page } = await this.#runner.runBy(access, source, request);
-      const { entries, rows, bytes } = work;
-      return { ...page, cost: { entries, rows, bytes, ms: 0 }, plan: undefined };
+      const { entries, rows, bytes, steps } = work;
+      return { ...page, cost: { entries, rows, bytes, steps }, plan: undefined };
     } catch (error) {
       // The statement is going to fail, so the other ranges are not worth their work.
       if (error instanceof CostError) this.#isLong = true;
@@ -195,7 +195,8 @@ export class MultiRangePages {
     const name = `${size}/${environment.indexes.map(({ id }) => id).join()}`;
     let access = this.#paths.get(name);
     if (access === undefined) this.#paths.set(name, (access = this.#runner.access(environment)));
-    this.#probe ??= EntryProbe.of(access, this.#rows, revision);
+    // The probe also finds hidden entries, and the coordinator charges less for a range that it has found empty.
+    if (this.#query.keys === undefined) this.#probe ??= EntryProbe.of(access, this.#rows, revision);
     return access;
   }
 }

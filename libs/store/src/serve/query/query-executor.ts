@@ -11,7 +11,7 @@ import {
   QueryError,
   type QueryRequest,
   QueryRequestError,
-  RecordingSource,
+  SpanRecorder,
   type SelectPlan,
   SelectRunner,
 } from '@holdfast/query';
@@ -23,7 +23,7 @@ import { toTreeInterval } from '../../range/state/indexes/row-bounds.ts';
 import type { Replica } from '../../range/replica.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import { type JointHost, MultiRangePages, type JointReads } from './multi-range-pages.ts';
-import { buildReadCheck } from './read-check.ts';
+import { buildReadChecks } from './read-check.ts';
 import { QueryStatistics } from './statistics.ts';
 import { SHARED_STEPS_MIN, type SourceView, TreeSource } from './tree-source.ts';
 import { findLocalEntrySpace } from '../../range/local-entry-space.ts';
@@ -184,8 +184,9 @@ export class QueryExecutor {
       this.#turns,
     );
     const { after, resume, rowsMax, explain, hidden } = request;
-    const recording = hidden && new RecordingSource(source);
-    const { work, ...page } = await runner.run(recording ?? source, environment, {
+    const recorder = hidden && new SpanRecorder();
+    const { work, ...page } = await runner.run(source, environment, {
+      recorder,
       hidden,
       after,
       resume,
@@ -193,20 +194,21 @@ export class QueryExecutor {
       readsMax: PAGE_READS_MAX,
       readBytesMax: PAGE_READ_BYTES_MAX,
     });
-    const { entries, rows: read, bytes } = work;
+    const { entries, rows: read, bytes, steps } = work;
+    const ms = request.keys === undefined || work.access.kind === 'keys' ? source.workedMs : undefined;
     const { revision, nowMs } = view;
-    const check =
-      recording &&
-      (await buildReadCheck(
-        { tree: rows, revision, nowMs, space, indexes: descriptor.indexes, pacing: this.#turns },
-        { statement: request, keyspace, requested, spans: recording.spans },
+    const checks =
+      recorder &&
+      (await buildReadChecks(
+        { tree: rows, revision, nowMs, indexes: descriptor.indexes, pacing: this.#turns },
+        { statement: request, keyspace, requested, space, spans: recorder.spans },
       ));
     // The last row can have filled the turn, and made the page large.
     if (this.#turns.isOver) await this.#turns.wait();
     const response = encodePageAnswer({
       ...page,
-      check,
-      cost: { entries, rows: read, bytes, ms: source.workedMs },
+      checks,
+      cost: { entries, rows: read, bytes, steps, ms },
       plan: explain ? explainPlan(plan, work.access, hasEstimates) : undefined,
     });
     this.#turns.charge(response.length >>> 1);

@@ -1,15 +1,10 @@
 import { compareBytes, type KeyInterval, overlaps } from '@holdfast/io';
 import { CostError, encodeRowFilter } from '@holdfast/expression';
 import { deriveRowKeys, type ReadCheck, type SentStatement } from '@holdfast/query';
-import {
-  encodeSeenMatches,
-  KEY_BYTES_MAX,
-  keyBehind,
-  type ReadSpan,
-  TRANSACTION_READS_MAX,
-} from '@holdfast/wire';
+import { encodeSeenMatches, KEY_BYTES_MAX, keyBehind, TRANSACTION_READS_MAX } from '@holdfast/wire';
+import { ALL_KEYS, intersectSpans } from '@holdfast/index';
 import { toTreeInterval } from '../../range/state/indexes/row-bounds.ts';
-import { type CountedRows, countMatches } from '../../range/state/writes/count-matches.ts';
+import { type CountedRows, MatchCounter, type CountedCheck } from '../../range/state/writes/count-matches.ts';
 
 /** Keys are never empty, so this is the first possible one. */
 const FIRST_KEY = Uint8Array.of(0);
@@ -17,35 +12,49 @@ const FIRST_KEY = Uint8Array.of(0);
 const NO_END = new Uint8Array(KEY_BYTES_MAX + 1).fill(0xff);
 
 /** A page of a statement inside a transaction, as a range has read it. */
-export interface ReadPage {
+export interface ReadPage extends Pick<CountedCheck, 'space' | 'spans'> {
   readonly statement: SentStatement;
 
   readonly keyspace: number;
   /** The user keys of the request. An empty end is that of the keyspace. */
   readonly requested: KeyInterval;
-  readonly spans: readonly ReadSpan[];
 }
 
 /**
- * The check that holds as long as the page would have the same result. Undefined if it has that result in any state.
+ * The checks that hold as long as the page would have the same result: one for each granted interval of keys, so that a commit
+ * neither counts nor locks the hidden rows between them.
  *
  * @throws CostError
  */
-export async function buildReadCheck(
+export async function buildReadChecks(
   rows: CountedRows,
-  { statement: { plan, keys }, keyspace, requested, spans }: ReadPage,
-): Promise<ReadCheck | undefined> {
-  const interval = narrow(requested, deriveRowKeys(plan, keys));
-  if (interval === undefined || spans.length === 0) return undefined;
-  const { start: key, end: endKey } = interval;
-  const filter = encodeRowFilter({ where: plan.where, keys });
-  const limits = { revisionMax: Number.POSITIVE_INFINITY, readsMax: TRANSACTION_READS_MAX };
-  const counted = await countMatches(rows, toTreeInterval(keyspace, key, endKey), { spans, filter }, limits);
-  if (counted === undefined)
-    throw new CostError(
-      `the statements of a transaction read at most ${TRANSACTION_READS_MAX} rows and entries`,
+  { statement: { plan, keys }, keyspace, requested, space, spans: all }: ReadPage,
+): Promise<readonly ReadCheck[]> {
+  const possible = deriveRowKeys(plan, keys);
+  const filter = encodeRowFilter(plan.where);
+  const parts = (keys ?? [ALL_KEYS]).flatMap((granted) => {
+    const interval = narrow(
+      requested,
+      possible.flatMap((span) => intersectSpans(span, granted) ?? []),
     );
-  return { key, value: encodeSeenMatches({ ...counted, endKey, filter, spans }) };
+    const spans = all.filter((span) => span.index !== undefined || overlaps(span, granted));
+    if (interval === undefined || spans.length === 0) return [];
+    return { interval, bounds: toTreeInterval(keyspace, interval.start, interval.end), space, spans, filter };
+  });
+  const counter = new MatchCounter(rows, parts);
+  const checks: ReadCheck[] = [];
+  let readsMax = TRANSACTION_READS_MAX;
+  for (const part of parts) {
+    const counted = await counter.count(part, { revisionMax: Number.POSITIVE_INFINITY, readsMax });
+    if (counted === undefined)
+      throw new CostError(
+        `the statements of a transaction read at most ${TRANSACTION_READS_MAX} rows and entries`,
+      );
+    readsMax -= counted.reads;
+    const { start: key, end: endKey } = part.interval;
+    checks.push({ key, value: encodeSeenMatches({ ...part, ...counted, endKey }) });
+  }
+  return checks;
 }
 
 /**

@@ -176,15 +176,12 @@ export function readCheck(
   return [
     `${count} rows have ${text} ${JSON.stringify(options)}`,
     (command) => {
-      const keys = firstKey === undefined ? undefined : [{ start: utf8(firstKey), end: EMPTY_BYTES }];
-      const filter = isProgram(text)
-        ? utf8(text)
-        : encodeRowFilter({ where: compile(text).expression, keys });
+      const filter = isProgram(text) ? utf8(text) : encodeRowFilter(compile(text).expression);
       const spans = [{ index, start: EMPTY_BYTES, end: Uint8Array.of(0xff) }];
       command.transaction(1, 1, 0);
       command.check(
         KEYSPACE,
-        EMPTY_BYTES,
+        utf8(firstKey ?? ''),
         ConditionKind.sameMatches,
         revision,
         encodeSeenMatches({ count, reads, endKey: EMPTY_BYTES, filter, spans }),

@@ -7,7 +7,7 @@ import { readExpiry } from '../../../base/stored-value.ts';
 import type { RangeDescriptor } from '../descriptor.ts';
 import { entrySpaceAt } from '../split/entry-space.ts';
 import type { Step, AtomicMutation } from './atomic-mutation.ts';
-import { type CountedRows, countMatches } from './count-matches.ts';
+import { type CountedRows, MatchCounter } from './count-matches.ts';
 
 /** The check of a statement fails if rows that do not match have made it more than twice as costly, and this many reads more. */
 const SPARE_READS = 256;
@@ -35,14 +35,22 @@ function isOfInterval(condition: ConditionKind): boolean {
   return condition === ConditionKind.sameRows || condition === ConditionKind.sameMatches;
 }
 
-/** Whether a statement would still find the rows of the check, and no others. It would not by an index that is gone. */
-async function hasSameMatches(state: ComparedState, check: Step, interval: KeyInterval): Promise<boolean> {
+/** The checks of those statements that would still find the same rows, and no others. They would not by an index that is gone. */
+async function findSameMatches(state: ComparedState, checks: readonly Step[]): Promise<ReadonlySet<Step>> {
   const { descriptor, revision = Number.POSITIVE_INFINITY } = state;
-  const seen = readSeenMatches(check.value);
-  const space = descriptor && entrySpaceAt(descriptor, revision, interval, () => false);
-  const rows = { ...state, space, indexes: descriptor?.indexes ?? [] };
-  const limits = { revisionMax: check.conditionRevision, readsMax: 2 * seen.reads + SPARE_READS };
-  return (await countMatches(rows, interval, seen, limits))?.count === seen.count;
+  const all = checks.flatMap((check) => {
+    const bounds = check.condition === ConditionKind.sameMatches ? checkedInterval(check) : undefined;
+    if (bounds === undefined) return [];
+    const space = descriptor && entrySpaceAt(descriptor, revision, bounds, () => false);
+    return { ...readSeenMatches(check.value), check, bounds, space };
+  });
+  const counter = new MatchCounter({ ...state, indexes: descriptor?.indexes ?? [] }, all);
+  const same = new Set<Step>();
+  for (const seen of all) {
+    const limits = { revisionMax: seen.check.conditionRevision, readsMax: 2 * seen.reads + SPARE_READS };
+    if ((await counter.count(seen, limits))?.count === seen.count) same.add(seen.check);
+  }
+  return same;
 }
 
 /** Whether the interval still has the rows of the check. Reads at most one row more than those. */
@@ -72,6 +80,7 @@ async function hasSameRows(
  * they hold for any version of their key, or for none.
  */
 export async function withRowsCompared(state: ComparedState, unit: AtomicMutation): Promise<AtomicMutation> {
+  const sameMatches = await findSameMatches(state, unit.checks);
   const checks: Step[] = [];
   for (const check of unit.checks) {
     const interval = checkedInterval(check);
@@ -79,11 +88,10 @@ export async function withRowsCompared(state: ComparedState, unit: AtomicMutatio
       checks.push(check);
       continue;
     }
-    const holds = await (check.condition === ConditionKind.sameRows ? hasSameRows : hasSameMatches)(
-      state,
-      check,
-      interval,
-    );
+    const holds =
+      check.condition === ConditionKind.sameRows
+        ? await hasSameRows(state, check, interval)
+        : sameMatches.has(check);
     const constant = holds
       ? { condition: ConditionKind.none }
       : { condition: ConditionKind.revisionEquals, conditionRevision: -1 };

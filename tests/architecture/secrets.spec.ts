@@ -19,7 +19,7 @@ const SOURCES: Readonly<Record<string, string>> = {
   'root key': 'cluster-setup data-directory',
   'wrapping key': 'wrapping-keys',
   'master key': 'master-keys',
-  'data keys': 'encrypted-disk sector-cipher',
+  'data keys': 'encrypted-disk file-header sector-cipher',
   'backup key': 'backup-world',
   'keys of the authorities': 'certificates',
   'API keys': 'api-key-token',
@@ -33,7 +33,8 @@ const SOURCES: Readonly<Record<string, string>> = {
 };
 /** Their random values only have to be unique. Knowing one grants nothing. */
 const IDENTIFIERS =
-  'job-record findings connect-controller connect-operations directory-lock system-random-seed documents request-id credential-record create-access start-admin';
+  'job-record findings connect-controller connect-operations directory-lock system-random-seed documents request-id credential-record create-access start-admin ' +
+  'admin-routes auditor coordination-routes import-checkpoint job-commands key-commands rest-request rest-statements trace-context';
 
 it('gives every secret a purpose, a place, a rotation and a rule for restores', () => {
   expect(ROWS.filter((cells) => cells.length !== 5 || cells.includes(''))).toEqual([]);

@@ -93,9 +93,11 @@ export function backupKinds({ backups, ledger, clock, log }: BackupKindsParts): 
     permit,
     async run(context, task) {
       const { incremental, keep } = context.parameters;
+      await context.client.permitBulkRead();
       const world = await backups.world();
       const backup = await sound(createBackup(world, { ...task, incremental }));
       await ledger.made(backup);
+      context.client.caller.usage?.bytes(0, backup.bytes);
       if (keep === undefined) return backup;
       return { ...backup, ...(await sound(removeBackups(world, backup, keep, task))) };
     },
@@ -126,7 +128,13 @@ export function backupKinds({ backups, ledger, clock, log }: BackupKindsParts): 
         rollback,
         apiKeys,
       };
+      const { caller } = context.client;
+      if (keyspace !== undefined) {
+        caller.noteAccess('read', keyspace);
+        caller.noteAccess('write', to ?? keyspace);
+      }
       const { reissue, ...result } = await sound(restoreBackup(await backups.world(), options));
+      caller.usage?.bytes(result.bytes, 0);
       if (reissue === undefined) return result;
       for (const lost of reissue) log.warn({ kind: 'restore' }, `issue again: ${lost}`);
       return { ...result, reissue: reissue.slice(0, REISSUE_LISTED_MAX), reissue_count: reissue.length };
@@ -150,6 +158,7 @@ export function backupKinds({ backups, ledger, clock, log }: BackupKindsParts): 
     target: () => 'backup-verify',
     permit,
     async run(context, task) {
+      await context.client.permitBulkRead();
       // After an interruption, the same backup is restored, which also removes the keyspaces of the first attempt.
       const backup = chosenOnly.safeParse(context.checkpoint).data?.backup;
       const options = { ...task, backup, onChosen: saveChoice(context), depth: 'restored' } as const;

@@ -22,6 +22,7 @@ import { WrappingKeys, wrappingKeySetting } from './secrets/wrapping-keys.ts';
 import { JwtKeys } from './jwt/jwt-keys.ts';
 import { JwtTokens } from './jwt/jwt-tokens.ts';
 import { keysOfFile, keysOfIssuer, keysOfUrl } from './jwt/key-sources.ts';
+import { Owners } from './owners.ts';
 import { RestoredKeyspaces } from './grants/restored-keyspaces.ts';
 import { SystemRecords } from './cluster/system-records.ts';
 import { TemporaryTokens } from './temporary/temporary-tokens.ts';
@@ -45,6 +46,7 @@ export interface AccessManagement {
 export interface Access {
   readonly authenticator: Authenticator;
   readonly management: AccessManagement;
+  readonly owners: Owners;
   /** Undefined when the settings name no issuer. */
   readonly jwts: JwtTokens | undefined;
   /** Stops following the keys for JWTs, and the files of the root key, the wrapping key, and the grants and authorities of certificates. */
@@ -95,13 +97,12 @@ export function createAccess(
   });
   const secrets = new WrappedSecrets(wrappingKeys, records, clock);
   const management = { store, ring, tokens, dynamoDbCredentials, secrets, accounts, usage, clock };
-  if (settings.auth === 'off') {
-    return { authenticator: new OpenAccess(), management, jwts: undefined, close };
-  }
-  const sources: TokenSource[] = [rootKey, ring, tokens, dynamoDbCredentials.ring];
-
-  if (jwts !== undefined) sources.push(jwts);
   const restored = new RestoredKeyspaces(recalled, clock);
+  const open = settings.auth === 'off' ? new OpenAccess() : undefined;
+  const owners = new Owners({ ring, tokens, certificates, restored, anonymous: open?.authenticate(), clock });
+  if (open !== undefined) return { authenticator: open, management, owners, jwts: undefined, close };
+  const sources: TokenSource[] = [rootKey, ring, tokens, dynamoDbCredentials.ring];
+  if (jwts !== undefined) sources.push(jwts);
   const authenticator = new TokenAuthenticator(
     sources.map((source) => restored.following(source)),
     certificates,
@@ -110,7 +111,7 @@ export function createAccess(
     clearInterval(timer);
     close();
   };
-  return { authenticator, management, jwts, close: closeAll };
+  return { authenticator, management, owners, jwts, close: closeAll };
 }
 
 /** The credentials that come from settings. Each follows its own file, so that a mistake in one does not block the other. */

@@ -3,8 +3,13 @@ import {
   AccessDenied,
   type AccessManagement,
   type Auditor,
+  bindIndexes,
+  bindSchemas,
+  bindStatements,
   type Caller,
   type CallerCredentials,
+  CallerKeyspaces,
+  getRecordReader,
   scopedKey,
   type TemporaryTokens,
   type UsageStore,
@@ -29,9 +34,6 @@ import { keyspaceId } from '@holdfast/io';
 import { hasCode, HoldfastError, isOfData, type OperationRecord, OpKind } from '@holdfast/wire';
 import type { SlowQueryLog } from '../slow-query-log.ts';
 import { CallerCoordination } from './caller-coordination.ts';
-import { bindIndexes, CallerKeyspaces } from './caller-keyspaces.ts';
-import { bindSchemas } from './caller-schemas.ts';
-import { bindStatements } from './caller-statements.ts';
 import { GrantedKeys } from './granted-keys.ts';
 import { isCoordinated, mayKnow, recordedWrite } from './recorded-write.ts';
 import type { CallerRequest, Services } from './services.ts';
@@ -56,6 +58,8 @@ type Calls = StoreClient['recordedCalls'];
 export interface RequestedCall extends Omit<Parameters<Calls['run']>[0], 'openKeyspace' | 'principal'> {
   /** Applications make such calls, and not only operators. */
   readonly isFrequent?: boolean;
+  /** Checks the rights for the change, before its record is read or written. A copy gets the result without running the change. */
+  readonly permit: (caller: Caller) => void;
 }
 
 /** What only administrators of the cluster can use. */
@@ -189,11 +193,12 @@ export class CallerClient {
    *
    * @param change uses this client, and returns JSON data
    */
-  runOnce<T>({ isFrequent, ...call }: RequestedCall, change: () => Promise<T>): Promise<T> {
+  runOnce<T>({ isFrequent, permit, ...call }: RequestedCall, change: () => Promise<T>): Promise<T> {
     if (call.idempotencyKey === undefined) return change();
+    permit(this.caller);
     const { recordedCalls, keyspaceAdmin } = this.#services.client;
     const openKeyspace = isFrequent === true ? () => keyspaceAdmin.openLeases(call) : undefined;
-    return recordedCalls.run({ ...call, principal: this.caller.principal.id, openKeyspace }, change);
+    return recordedCalls.run({ ...call, principal: getRecordReader(this.caller), openKeyspace }, change);
   }
 
   /** The outcome of a call of {@link runOnce} by this principal, or of a statement for an index by its tenant. */
@@ -207,8 +212,8 @@ export class CallerClient {
         return undefined;
       });
     const call = (await recordedCalls.find(key, options)) ?? (await findFrequent());
-    const { id } = this.caller.principal;
-    return (call?.principal ?? id) === id ? call : undefined;
+    const reader = getRecordReader(this.caller);
+    return (call?.principal ?? reader) === reader ? call : undefined;
   }
 
   /** Checks the right to use a lock as the fence of a keyspace, an index or a schema, and binds it to the id in the grant. */

@@ -1,104 +1,134 @@
+import { type Coordination, HoldfastError } from '@holdfast/client';
 import type { Command } from 'commander';
-import { type AdminOptions, adminOptions, openAdmin } from '../admin-connection.ts';
 import { columns } from '../columns.ts';
+import { connectionOptions, type ConnectionOptions, withClient } from '../connection.ts';
 import type { Output } from '../output.ts';
-import { duration, parseParameters, UsageError } from '../usage-error.ts';
+import { duration, nonEmpty, wholeNumber } from '../usage-error.ts';
 
-interface Schedule {
-  readonly name: string;
-  readonly kind: string;
-  readonly cron?: string;
-  readonly time_zone?: string;
-  readonly every_seconds?: number;
-  readonly next_at: string;
-  readonly last_job?: string;
+interface ScheduleOptions extends ConnectionOptions {
+  readonly keyspace: string;
 }
-
-export interface TimingOptions {
-  readonly cron?: string;
+interface SetOptions extends ScheduleOptions {
+  readonly cron: string;
+  readonly queue: string;
   readonly timeZone?: string;
-  readonly every?: number;
+  readonly priority?: number;
+  readonly group?: string;
+  readonly maxAttempts?: number;
+  readonly backoff?: number;
+  readonly catchUp?: number;
 }
 
-interface SetOptions extends AdminOptions, TimingOptions {}
+type Schedule = Awaited<ReturnType<Coordination['putSchedule']>>;
 
-/** `schedule`: recurring jobs of the admin app. */
-export function addScheduleCommands(program: Command, output: Output): void {
-  const schedules = program.command('schedule').description('jobs that are started regularly');
-  const show = (all: readonly Schedule[]): void => output.line(scheduleTable(all));
+/** The client checks the limits, and its errors name them. */
+const integer = wholeNumber(0, Number.MAX_SAFE_INTEGER);
+const NAME = ['<name>', 'the name of the schedule'] as const;
 
-  adminOptions(schedules.command('list'))
-    .description('all schedules, and when each is due')
-    .action(async (options: AdminOptions) => {
-      await using admin = await openAdmin(options);
-      const answer = await admin.json({ method: 'GET', path: '/v1/schedules' });
-      const { schedules: all } = answer as { readonly schedules: readonly Schedule[] };
-      if (options.json === true) output.json(all);
-      else show(all);
-    });
+/** `queue schedule` and its commands. `holdfast schedule` is for the jobs of the admin app. */
+export function addQueueScheduleCommands(queue: Command, output: Output): void {
+  const schedule = queue
+    .command('schedule')
+    .description('enqueue messages at the times of a cron expression');
+  const add = (name: string, description: string): Command =>
+    connectionOptions(schedule.command(name))
+      .description(description)
+      .option('-k, --keyspace <name>', 'keyspace', 'default');
+  const print = (schedules: readonly Schedule[], { json }: ScheduleOptions): void => {
+    for (const line of json === true ? schedules.map(toJsonLine) : [toTable(schedules)]) output.line(line);
+  };
 
-  timingOptions(adminOptions(schedules.command('set')))
-    .description('make or replace a schedule')
-    .argument('<name>')
-    .argument('<kind>', 'of the jobs; see: holdfast job kinds')
-    .argument('[parameters...]', 'name=value; a value that is JSON is taken as such')
-    .action(async (name: string, kind: string, given: readonly string[], options: SetOptions) => {
-      const schedule = await putSchedule(options, name, { kind, parameters: parseParameters(given) });
-      if (options.json === true) output.json(schedule);
-      else show([schedule]);
-    });
+  add('set', 'create a schedule, or replace all its settings')
+    .argument(...NAME)
+    .argument('[body]', 'the JSON of every message (default: null)')
+    .requiredOption('--cron <expression>', 'five fields, such as "0 3 * * *", or @daily')
+    .requiredOption('--queue <name>', 'the queue that gets the messages')
+    .option('--time-zone <name>', 'such as Europe/Berlin (default: UTC)', nonEmpty)
+    .option('--priority <number>', '0 to 255; higher ones are delivered first (default: 0)', integer)
+    .option('--group <name>', 'messages of a group are delivered one at a time, in order', nonEmpty)
+    .option('--max-attempts <number>', 'deliveries until a message is a dead letter (default: 10)', integer)
+    .option('--backoff <time>', 'the delay of the first retry, which then doubles (default: 1s)', duration)
+    .option('--catch-up <time>', 'skip occurrences that are later than this (default: 1d)', duration)
+    .action((name: string, body: string | undefined, options: SetOptions) =>
+      withClient(options, async ({ coordination }) => {
+        const { keyspace, cron, timeZone, priority, group, maxAttempts } = options;
+        const { backoff: backoffMs, catchUp: catchUpMs } = options;
+        const settings = { cron, timeZone, body, priority, group, maxAttempts, backoffMs, catchUpMs };
+        print(
+          [await coordination.putSchedule({ keyspace, name, queue: options.queue, ...settings })],
+          options,
+        );
+      }),
+    );
 
-  adminOptions(schedules.command('delete'))
-    .description('delete a schedule, but not its jobs')
-    .argument('<name>')
-    .action(async (name: string, options: AdminOptions) => {
-      await using admin = await openAdmin(options);
-      await admin.request({ method: 'DELETE', path: `/v1/schedules/${encodeURIComponent(name)}` });
-      output.line(`${name} deleted`);
-    });
+  add('show', 'print a schedule with its last and next occurrences')
+    .argument(...NAME)
+    .action((name: string, options: ScheduleOptions) =>
+      withClient(options, async ({ coordination }) => {
+        const found = await coordination.getSchedule({ keyspace: options.keyspace, name });
+        if (found === undefined) throw new HoldfastError('HF_SCHEDULE_NOT_FOUND');
+        print([found], options);
+      }),
+    );
+
+  add('list', 'print the schedules of a keyspace')
+    .argument('[prefix]', 'only names that begin with this')
+    .action((prefix: string | undefined, options: ScheduleOptions) =>
+      withClient(options, async ({ coordination }) => {
+        const all: Schedule[] = [];
+        let after: string | undefined;
+        do {
+          const page = await coordination.listSchedules({ keyspace: options.keyspace, prefix, after });
+          all.push(...page.schedules);
+          after = page.next;
+        } while (after !== undefined);
+        print(all, options);
+      }),
+    );
+
+  add('delete', 'delete a schedule; its messages stay in their queue')
+    .argument(...NAME)
+    .action((name: string, options: ScheduleOptions) =>
+      withClient(options, async ({ coordination }) => {
+        const { deleted } = await coordination.deleteSchedule({ keyspace: options.keyspace, name });
+        if (!deleted) throw new HoldfastError('HF_SCHEDULE_NOT_FOUND');
+      }),
+    );
 }
 
-export function timingOptions(command: Command): Command {
-  return command
-    .option('--cron <expression>', "minute, hour, day, month, weekday: '30 2 * * *'")
-    .option('--time-zone <zone>', 'of the cron expression: Europe/Zurich; default UTC')
-    .option('--every <time>', 'instead of --cron: 15m, 6h, 7d', duration);
-}
-
-/** @throws UsageError without a time; ClusterError */
-export async function putSchedule(
-  options: SetOptions,
-  name: string,
-  job: { readonly kind: string; readonly parameters: Readonly<Record<string, unknown>> },
-): Promise<Schedule> {
-  const { cron, timeZone, every } = options;
-  if ((cron === undefined) === (every === undefined)) throw new UsageError('--cron or --every, one of them');
-  if (timeZone !== undefined && cron === undefined) throw new UsageError('--time-zone needs --cron');
-  await using admin = await openAdmin(options);
-  const body = JSON.stringify({
-    ...job,
-    ...(cron === undefined ? {} : { cron }),
-    ...(timeZone === undefined ? {} : { time_zone: timeZone }),
-    ...(every === undefined ? {} : { every_seconds: every / 1000 }),
-  });
-  const headers = { 'content-type': 'application/json' };
-  const path = `/v1/schedules/${encodeURIComponent(name)}`;
-  return (await admin.json({ method: 'PUT', path, headers, body })) as Schedule;
-}
-
-export function scheduleTable(schedules: readonly Schedule[]): string {
+function toTable(schedules: readonly Schedule[]): string {
+  const time = (ms: number | undefined): string =>
+    ms === undefined ? '-' : new Date(ms).toISOString().replace('.000', '');
   return columns(
-    ['name', 'kind', 'when', 'next', 'last job'],
-    schedules.map((schedule) => [
-      schedule.name,
-      schedule.kind,
-      formatSchedule(schedule),
-      schedule.next_at,
-      schedule.last_job ?? '',
+    ['NAME', 'CRON', 'TIME ZONE', 'QUEUE', 'LAST', 'NEXT'],
+    schedules.map(({ name, cron, timeZone, queue, lastAtMs, nextAtMs, failure }) => [
+      name,
+      cron,
+      timeZone,
+      queue,
+      time(lastAtMs),
+      failure === undefined ? time(nextAtMs) : `stopped: ${failure}`,
     ]),
   );
 }
 
-function formatSchedule({ cron, time_zone: zone = '', every_seconds: every }: Schedule): string {
-  return cron === undefined ? `every ${every} s` : `${cron} ${zone}`;
+/** As the HTTP API has it. In JSON text, line breaks and tabs can only be white space. */
+function toJsonLine(schedule: Schedule): string {
+  const { name, cron, queue, priority, group, skipped, failure } = schedule;
+  const members = JSON.stringify({
+    name,
+    cron,
+    time_zone: schedule.timeZone,
+    queue,
+    priority,
+    group,
+    max_attempts: schedule.maxAttempts,
+    backoff_ms: schedule.backoffMs,
+    catch_up_ms: schedule.catchUpMs,
+    next_at_ms: schedule.nextAtMs,
+    last_at_ms: schedule.lastAtMs,
+    skipped: skipped && { from_ms: skipped.fromMs, until_ms: skipped.untilMs },
+    failure,
+  });
+  return `${members.slice(0, -1)},"body":${schedule.body.trim().replaceAll(/[\t\n\r]/g, ' ')}}`;
 }

@@ -1,3 +1,4 @@
+export { API_KEY_PREFIX, type ApiKeyValidity, isApiKeyId } from './api-key.ts';
 export {
   decodeIndexRecord,
   decodeIndexRequest,
@@ -33,6 +34,7 @@ export {
   type KeyspaceRecord,
   keyspaceRecordKey,
   LEASES_KEYSPACE,
+  JOBS_KEYSPACE,
   PRODUCERS_KEYSPACE,
   restoreLeaseKey,
   KEYSPACES_MAX,

@@ -130,6 +130,8 @@ export function isKeyspaceName(name: string): boolean {
 export const LEASES_KEYSPACE = '_leases';
 /** The internal keyspace that lists the producers of all keyspaces, such as schedules. */
 export const PRODUCERS_KEYSPACE = '_producers';
+/** The internal keyspace with the schedules of jobs and their queue. No keyspace has it as its companion, so no grant reaches it. */
+export const JOBS_KEYSPACE = '_jobs';
 
 /**
  * The name of the internal keyspace with the locks, queues and rate limits of a keyspace. It stays the same when a restore

@@ -99,6 +99,8 @@ export interface WriteFields extends Idempotency, WriteWindow {
   readonly context?: Uint8Array | undefined;
   /** For gateways: the name of a tenant. The write finds only the leases of that tenant. Default: all leases. */
   readonly leaseTenant?: string | undefined;
+  /** For gateways: whether the caller may read all keys with this prefix, which a step needs for an event of a feed. Default: it may. */
+  readonly mayReadPrefix?: ((prefix: string, keyspace: string | KeyspaceId) => boolean) | undefined;
   /** For restores into leaderless keyspaces: the limits of the keyspace are for new values, not for those that it had. */
   readonly ignoresLimits?: boolean | undefined;
   /** A write of the restore of a whole cluster. A leaderless keyspace accepts it only until that restore has ended. */

@@ -3,7 +3,17 @@
  *
  * @module @holdfast/client
  */
-export type { Access, ApiKey, ApiKeyLimits, Grant, NewApiKey, Usage, UsageQuery } from './api/access.ts';
+export type {
+  Access,
+  ApiKey,
+  ApiKeyLimits,
+  Grant,
+  NewApiKey,
+  OwnedResource,
+  RevokedApiKey,
+  Usage,
+  UsageQuery,
+} from './api/access.ts';
 export type { RotateOptions, Webhook, Webhooks, WebhookSettings } from './api/webhooks.ts';
 export { Atomic, type AtomicResult, type Check } from './api/atomic.ts';
 export { BatchError, BatchWriteError } from './api/batch-error.ts';

@@ -13,7 +13,7 @@ import type { Manifest } from './format/manifest.ts';
 import { formatMoment, revisionAt } from './format/moment.ts';
 import { rowsAt, type StreamedRow } from './format/row-stream.ts';
 import { findLastBackup } from './format/segment-id.ts';
-import { schedulesWithoutKeys, type SystemRows, systemRowsAt } from './format/system-rows.ts';
+import { type SystemRows, systemRowsAt } from './format/system-rows.ts';
 import { type BackupChoice, useBackup } from './repository/use-backup.ts';
 import {
   type BackedUpRows,
@@ -27,6 +27,7 @@ import { KeyspaceReplacement, type RestoreMode } from './restore/keyspace-replac
 import { backedUpIndexes, buildIndexes, currentIndexes, hasClaims } from './restore/restored-indexes.ts';
 import { currentSchema, restoreSchema } from './restore/restored-schemas.ts';
 import { createStaging, removeStaging, copySettings, stagingName } from './restore/staging.ts';
+import { warnOfStoppedSchedules } from './restore/stopped-schedules.ts';
 import { valueKind, writeAtOnce, writeRows } from './restore/write-rows.ts';
 import type { BackupWorld, Json } from './task.ts';
 
@@ -255,14 +256,12 @@ class RestoreRun {
       onWarning?.('This restore is complete already, so nothing was changed.');
       return cluster.close(system, []);
     }
-    // A schedule that came before its key would be deleted.
-    if (apiKeys)
-      return cluster.close(system, [...system.apiKeys, ...system.schedules, ...system.webhooks], onWarning);
+    if (apiKeys) return cluster.close(system, [...system.apiKeys, ...system.webhooks], onWarning);
     // A copy of a cluster must not send signed requests to the receivers of the original.
     if (system.webhooks.length > 0) onWarning?.('API keys are not restored, and neither are webhooks.');
-    const warn = (name: string): void =>
-      onWarning?.(`API keys are not restored, so the schedule ${name} now belongs to the root key.`);
-    return cluster.close(system, schedulesWithoutKeys(system, this.#world.clock.wallMs(), warn), onWarning);
+    const revision = await cluster.close(system, [], onWarning);
+    await warnOfStoppedSchedules(this.#world, onWarning);
+    return revision;
   }
 
   async part({ keyspace, prefix = '', to = keyspace }: RestoredPart): Promise<number> {

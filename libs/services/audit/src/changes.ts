@@ -37,6 +37,7 @@ const BOOKKEEPING: readonly string[] = [
   'history-marker/',
   'index-ids',
   'job-checkpoint/',
+  'job-last/',
   'job-lease/',
   'job-open/',
   'keyspace-changes',
@@ -105,7 +106,7 @@ const KINDS: Readonly<Record<string, Describe>> = {
     };
   },
   'api-key/': ({ name, json, verb }) => ({
-    action: `api_key.${json['revokedAtMs'] === undefined ? verb : 'revoke'}`,
+    action: `api_key.${json['revokedAtMs'] === undefined ? (verb === 'update' ? 'rotate' : verb) : 'revoke'}`,
     resource: name,
     details: pick(json, 'name tenant grants limits expiresAtMs'),
   }),
@@ -140,12 +141,6 @@ const KINDS: Readonly<Record<string, Describe>> = {
     const change = isRequested ? (isCancelled ? 'cancel' : 'retry') : 'end';
     return { action: `job.${verb === 'update' ? change : verb}`, resource: name, ...describeJob(json) };
   },
-  'job-schedule/': ({ name, json, verb, origin }) => {
-    if (verb === 'remove') return { action: 'schedule.delete', resource: name };
-    // The time of the next run.
-    if (origin.actor.type === 'system') return undefined;
-    return { action: 'schedule.set', resource: name, ...describeJob(json) };
-  },
   'webhook/': ({ name, json, verb }) => ({
     action: verb === 'remove' ? 'webhook.delete' : 'webhook.set',
     resource: name.slice(name.indexOf('/') + 1),
@@ -156,7 +151,7 @@ const KINDS: Readonly<Record<string, Describe>> = {
       ...(verb !== 'remove' && {
         // The path and the query of a URL can contain a token.
         origin: /^[^/]*\/\/[^/?]*/.exec(String(json['url']))?.[0],
-        ...pick(json, 'format timeoutMs concurrency paused secretVersion'),
+        ...pick(json, 'owner format timeoutMs concurrency paused secretVersion'),
       }),
     },
   }),
@@ -192,7 +187,7 @@ function describeJob(json: Json): Pick<AuditEvent, 'keyspace' | 'details'> {
   const keyspace = parameters?.['keyspace'];
   return {
     keyspace: typeof keyspace === 'string' ? keyspace : undefined,
-    details: { ...pick(json, 'kind state createdBy schedule timing'), parameters },
+    details: { ...pick(json, 'kind state createdBy schedule'), parameters },
   };
 }
 

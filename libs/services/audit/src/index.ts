@@ -20,5 +20,5 @@ export {
   type AuditRecord,
   type ChainLink,
 } from './record.ts';
-export { appendEntries } from './rows.ts';
+export { appendEntries, appendStep } from './rows.ts';
 export { containsToken, REDACTED } from './secrets.ts';

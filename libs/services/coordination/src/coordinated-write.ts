@@ -4,6 +4,7 @@ import {
   changeResult,
   computeFingerprint,
   isKeyWrite,
+  type Named,
   type Operation,
   type OpResult,
   type RequestedCheck,
@@ -70,7 +71,7 @@ export async function executeCoordinated(write: Operation, parts: Parts, call: C
   const fingerprint = operation.idempotencyKey && (await identify(operation, parts, call));
   for (let attempt = 0; attempt < TRANSACTION_ATTEMPTS_MAX; attempt++) {
     const draft = new Draft();
-    const writers = await addLocksAndQueues(draft, requested, parts, call);
+    const writers = await addLocksAndQueues(draft, operation, parts, call);
     for (const [lease, entries] of attachments)
       parts.leases.attach(draft, lease, entries, !known.includes(false));
     const idempotencyKey = operation.idempotencyKey && toAttemptKey(operation.idempotencyKey, attempt);
@@ -178,7 +179,7 @@ async function commit(
 
 async function addLocksAndQueues(
   draft: Draft,
-  requested: TransactionRequest,
+  { transaction: requested, mayReadPrefix }: TransactionOperation,
   { locks, queues }: Parts,
   call: Call,
 ): Promise<Iterable<readonly [QueueKeys, QueueWriter]>> {
@@ -197,12 +198,18 @@ async function addLocksAndQueues(
     writers.set(keys.id, found);
     return found[1];
   };
+  const bind = ({ keyspace }: Named): Call =>
+    mayReadPrefix === undefined
+      ? call
+      : call.restart({ ...call.remaining, mayReadPrefix: (prefix) => mayReadPrefix(prefix, keyspace) });
   const steps: ChangeStep[] = [];
   for (const change of changes) steps.push({ ...change, keys: await queues.find(change, call) });
-  if (steps.length > 0) await addMessageSteps(draft, steps, findWriter, call);
+  if (steps.length > 0) await addMessageSteps(draft, steps, findWriter, bind);
   for (const fence of fences) await locks.addFence(draft, fence, call);
   for (const delivery of acknowledge)
-    findWriter(await queues.find(delivery, call)).acknowledge(parseReceipt(delivery.receipt));
+    findWriter(await queues.findDelivery(delivery, bind(delivery))).acknowledge(
+      parseReceipt(delivery.receipt),
+    );
   for (const [index, message] of enqueue.entries())
     findWriter(await queues.find(message, call)).enqueue(message, index, checkMessage(message));
   for (const [, writer] of writers.values()) writer.finish();

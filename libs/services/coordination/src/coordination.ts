@@ -15,6 +15,7 @@
  * POST /v1/keyspaces/{keyspace}/rate-limits/{name}:take                      GET, DELETE …/rate-limits/{name}
  * ```
  */
+import type { Owner } from '@holdfast/catalog';
 import type {
   CallOptions,
   Delivery,
@@ -35,6 +36,8 @@ export interface RequestOptions
   extends CallOptions, Pick<Operation, 'tenant' | 'leaseTenant' | 'repeatedSince'> {
   /** For gateways: whether the caller may read all keys with this prefix, in the keyspace of the queue. Default: it may. */
   readonly mayReadPrefix?: ((prefix: string) => boolean) | undefined;
+  /** For gateways: who gets the schedule or the feed that the request puts. */
+  readonly owner?: Owner | undefined;
 }
 
 /** For the requests that are one transaction, which can be repeated under an idempotency key. */

@@ -31,11 +31,14 @@ import { createFeedSource } from './feeds/feed-source.ts';
 import { Feeds } from './feeds/feeds.ts';
 import { Leases } from './leases/leases.ts';
 import { Locks } from './locks/locks.ts';
+import { OwnedProducers } from './producers/owned-producers.ts';
 import { ProducerRunner, type RunnerParts } from './producers/producer-runner.ts';
+import type { Audit } from './producers/producers.ts';
 import { Queues } from './queues/queues.ts';
 import { RateLimits } from './rate-limits.ts';
 import { Call } from './rows/call.ts';
 import { Directory, type InternalKeyspaces } from './rows/directory.ts';
+import { JobSchedules } from './schedules/job-schedules.ts';
 import { SCHEDULE_SOURCE } from './schedules/schedule-source.ts';
 import { Schedules } from './schedules/schedules.ts';
 
@@ -45,6 +48,8 @@ type Result<Method extends keyof Coordination> = ReturnType<Coordination[Method]
 export class Coordinator implements Coordination {
   /** For the streams of DynamoDB. They have no routes of their own. */
   readonly changeLogs: ChangeLogs;
+  readonly jobSchedules: JobSchedules;
+  readonly ownedProducers: OwnedProducers;
   readonly #transport: Transport;
   readonly #kernels: Kernels;
   readonly #keyspaces: InternalKeyspaces;
@@ -63,22 +68,29 @@ export class Coordinator implements Coordination {
     keyspaces: InternalKeyspaces,
     schemas: SchemaCatalog,
     random: Random,
-    kernels: Kernels = pureKernels,
+    {
+      kernels = pureKernels,
+      audit,
+    }: { readonly kernels?: Kernels | undefined; readonly audit?: Audit | undefined } = {},
   ) {
     this.#transport = transport;
     this.#kernels = kernels;
     this.#keyspaces = keyspaces;
     this.#random = random;
     this.#directory = new Directory(keyspaces);
-    this.changeLogs = new ChangeLogs(this.#directory, (keyspace, options, request) =>
-      this.#run([{ keyspace }], options, request),
+    this.changeLogs = new ChangeLogs(
+      this.#directory,
+      (keyspace, options, request) => this.#run([{ keyspace }], options, request),
+      audit,
     );
-    this.#feeds = new Feeds(this.#directory, schemas);
+    this.jobSchedules = new JobSchedules(transport, keyspaces, random, audit);
+    this.ownedProducers = new OwnedProducers(transport, keyspaces);
+    this.#feeds = new Feeds(this.#directory, schemas, audit);
     this.#leases = new Leases(this.#directory);
     this.#locks = new Locks(this.#directory, this.#leases, random);
     this.#queues = new Queues(transport, this.#directory, random);
     this.#rateLimits = new RateLimits(this.#directory);
-    this.#schedules = new Schedules(this.#directory);
+    this.#schedules = new Schedules(this.#directory, audit);
   }
 
   grantLease(ttlMs: number, options: WriteOptions = {}): Result<'grantLease'> {
@@ -279,6 +291,7 @@ export class Coordinator implements Coordination {
     });
     this.#locks.close(error);
     this.#queues.close(error);
+    this.jobSchedules.close(error);
   }
 
   async #run<R>(

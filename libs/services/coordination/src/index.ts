@@ -82,10 +82,12 @@ export {
   WAIT_MS_MAX,
 } from './limits.ts';
 export { listNames, type NamesPage, type NamesRequest } from './list-names.ts';
+export type { OwnedProducers } from './producers/owned-producers.ts';
 export type { ProducerId } from './producers/producer-rows.ts';
 export type { ProducerRunner, ProducerStatus } from './producers/producer-runner.ts';
 export { formatMessageId, parseMessageId } from './queues/message.ts';
 export { readName } from './rows/keys.ts';
 export { wait } from './rows/wait.ts';
-export { Cron, hasSeconds } from './schedules/cron.ts';
+export type { JobSchedules } from './schedules/job-schedules.ts';
+export { hasSeconds, readIntervalMs } from './schedules/cron.ts';
 export type { ScheduleDefinition, ScheduleInfo, SchedulePage } from './schedules/schedule-types.ts';

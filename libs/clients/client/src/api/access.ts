@@ -42,6 +42,23 @@ export interface ApiKey {
   readonly last_used_at?: string;
   readonly expires_at?: string;
   readonly revoked_at?: string;
+  readonly rotated_at?: string;
+  /** When the last of its earlier secrets expires. Absent if only the current one is valid. */
+  readonly overlap_ends_at?: string;
+}
+
+/** Something that an API key owns. The schedule of a job has no keyspace, and a webhook has the name of its queue. */
+export interface OwnedResource {
+  readonly keyspace?: string;
+  readonly name: string;
+}
+
+/** Its schedules have stopped. Its feeds, streams of DynamoDB and webhooks continue. */
+export interface RevokedApiKey extends ApiKey {
+  readonly schedules: readonly OwnedResource[];
+  readonly feeds: readonly OwnedResource[];
+  readonly streams: readonly OwnedResource[];
+  readonly webhooks: readonly OwnedResource[];
 }
 
 /** Days are in UTC, as `2026-11-01`, and both are included. */
@@ -85,8 +102,23 @@ export class Access {
     return await this.#routes.list(KEYS, 'keys', options);
   }
 
-  /** Every gateway rejects the key within seconds. @throws HoldfastError `HF_NOT_FOUND` */
-  async revokeKey(id: string, options: CallOptions = {}): Promise<ApiKey> {
+  /**
+   * Gives a key a new secret, which is `key`. It keeps its id, and so all that it owns.
+   *
+   * @param options.overlapSeconds the earlier secrets stay valid for at most so long, up to 30 days. Default: a day.
+   * @throws HoldfastError `HF_NOT_FOUND`; `HF_CONFLICT` if it has ended, or has four valid secrets
+   */
+  async rotateKey(
+    id: string,
+    options: CallOptions & { readonly overlapSeconds?: number | undefined } = {},
+  ): Promise<ApiKey & { readonly key: string }> {
+    const { overlapSeconds, ...call } = options;
+    const target = `${KEYS}/${encodeURIComponent(id)}/rotations`;
+    return await this.#routes.ask({ method: 'POST', target, body: { overlapSeconds } }, call);
+  }
+
+  /** Every gateway rejects the key within seconds, and its jobs and schedules stop. @throws HoldfastError `HF_NOT_FOUND` */
+  async revokeKey(id: string, options: CallOptions = {}): Promise<RevokedApiKey> {
     return await this.#routes.ask({ method: 'DELETE', target: `${KEYS}/${encodeURIComponent(id)}` }, options);
   }
 

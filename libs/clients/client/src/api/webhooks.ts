@@ -18,6 +18,8 @@ export interface WebhookSettings {
 export interface Webhook {
   readonly keyspace: string;
   readonly queue: string;
+  /** The id of the principal that has set it last. */
+  readonly owner: string;
   readonly url: string;
   readonly format: 'plain' | 'cloudevents';
   readonly timeoutMs: number;

@@ -21,7 +21,9 @@ import {
   type ChangeLogs,
   type Coordinator,
   type HoldReaper,
+  type JobSchedules,
   type LeaseReaper,
+  type OwnedProducers,
   type ProducerId,
   type ProducerRunner,
   startHoldReaper,
@@ -142,6 +144,16 @@ export class DirectClient extends Client {
   /** For the streams of DynamoDB. @internal */
   get changeLogs(): ChangeLogs {
     return this.#coordinator.changeLogs;
+  }
+
+  /** For the admin app. @internal */
+  get jobSchedules(): JobSchedules {
+    return this.#coordinator.jobSchedules;
+  }
+
+  /** For the revocation of API keys, and for restores. @internal */
+  get ownedProducers(): OwnedProducers {
+    return this.#coordinator.ownedProducers;
   }
 
   /** For gateways, whose requests can arrive several times. @internal */

@@ -1,4 +1,4 @@
-import { AuditingTransport } from '@holdfast/audit';
+import { appendStep, AuditingTransport } from '@holdfast/audit';
 import { KeyspaceAdmin, SchemaCache } from '@holdfast/control';
 import { CoordinatingTransport, Coordinator } from '@holdfast/coordination';
 import { assert, EMPTY_BYTES, fromHex, pureKernels } from '@holdfast/io';
@@ -40,8 +40,11 @@ export function createPipeline(options: ClientOptions): Pipeline {
   const idempotent = new IdempotentWrites(compiling, random, exactlyOnce ? joinsSession : undefined);
   const sending = exactlyOnce ? idempotent : compiling;
   const audited = auditOrigin === undefined ? sending : new AuditingTransport(sending, auditOrigin);
-  // Its own writes are always applied once, and none of them is a system record.
-  const coordinator = new Coordinator(idempotent, new KeyspaceAdmin(audited), schemas, random, kernels);
+  // Its own writes are always applied once, and it adds their audit records by itself.
+  const coordinator = new Coordinator(idempotent, new KeyspaceAdmin(audited), schemas, random, {
+    kernels,
+    audit: auditOrigin && ((event) => appendStep([{ ...auditOrigin(), ...event, outcome: 'applied' }])),
+  });
   const transport = new CoordinatingTransport(audited, coordinator);
   // Unlike that of the coordinator, this one can check fences.
   return { transport, coordinator, schemas, keyspaceAdmin: new KeyspaceAdmin(transport) };

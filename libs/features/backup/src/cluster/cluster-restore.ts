@@ -5,12 +5,14 @@ import {
   encodeIndexRecord,
   encodeKeyspaceRecord,
   encodeSchemaJson,
-  initialProgress,
   INDEX_RECORDS,
   indexRecordKey,
+  initialProgress,
+  JOBS_KEYSPACE,
   KEYSPACE_CHANGES_KEY,
   KEYSPACE_COUNTER_KEY,
   keyspaceRecordKey,
+  PRODUCERS_KEYSPACE,
   type RestoreRecord,
   SCHEMA_PROGRESS_RECORDS,
   SCHEMA_RECORDS,
@@ -310,7 +312,7 @@ export class ClusterRestore {
    * Opens the cluster for writes, and waits until all indexes are complete. A keyspace with a unique index stays fenced until all
    * its rows have their claims, because the index would accept a duplicate of a row without them. Can be repeated.
    *
-   * @param last records that must not take effect in a partly restored cluster: schedules and API keys. One that the cluster has stays
+   * @param last records that must not take effect in a partly restored cluster: webhooks and API keys. One that the cluster has stays
    * @returns the revision from which on all data are readable
    */
   async close(
@@ -434,7 +436,11 @@ export class ClusterRestore {
     const others = (await client.keyspaces.list()).filter(({ name }) => name !== DEFAULT_KEYSPACE);
     let hasNothing = others.length === 0 && (await client.indexes.list(DEFAULT_KEYSPACE)).length === 0;
     hasNothing &&= (await client.schemas.describe(DEFAULT_KEYSPACE)) === undefined;
-    for (const name of [DEFAULT_KEYSPACE, ...(await this.#listInternal()).map((info) => info.name)])
+    // An installation can schedule its backups at once. Any other producer also has rows in a companion.
+    const internal = (await this.#listInternal())
+      .map((info) => info.name)
+      .filter((name) => name !== JOBS_KEYSPACE && name !== PRODUCERS_KEYSPACE);
+    for (const name of [DEFAULT_KEYSPACE, ...internal])
       hasNothing &&= await isEmpty(this.#cluster, name, EMPTY_BYTES, this.#signal);
     if (hasNothing) return;
     const detail =

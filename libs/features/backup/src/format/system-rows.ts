@@ -6,6 +6,7 @@ import {
   decodeSchemaRecord,
   INDEX_COUNTER_KEY,
   type IndexRecord,
+  JOBS_KEYSPACE,
   KEYSPACE_COUNTER_KEY,
   type KeyspaceRecord,
   LEASES_KEYSPACE,
@@ -34,8 +35,6 @@ export interface SystemRows {
   readonly apiKeys: readonly SystemRow[];
   /** When keyspaces were deleted, so that their JWTs do not apply to later ones with the same names. */
   readonly keyspaceEnds: readonly SystemRow[];
-  /** The schedules of the admin app's jobs. */
-  readonly schedules: readonly SystemRow[];
   /** The webhooks with their secrets, followed by the record that makes gateways read them. Empty if there is no webhook. */
   readonly webhooks: readonly SystemRow[];
 }
@@ -46,7 +45,6 @@ export interface SystemRow extends StoredValue {
 
 const API_KEYS = 'api-key/';
 const KEYSPACE_ENDS = 'ended-keyspace/';
-const SCHEDULES = 'job-schedule/';
 const COUNTERS = [KEYSPACE_COUNTER_KEY, INDEX_COUNTER_KEY].map((key) => decodeUtf8(key));
 
 export async function systemRowsAt(
@@ -56,7 +54,6 @@ export async function systemRowsAt(
   signal: AbortSignalLike | undefined,
 ): Promise<SystemRows> {
   const records = new Map<string, KeyspaceRecord>();
-  const schedules: SystemRow[] = [];
   const webhooks: SystemRow[] = [];
   const indexes: IndexRecord[] = [];
   const schemas: SchemaRecord[] = [];
@@ -82,8 +79,6 @@ export async function systemRowsAt(
       apiKeys.push({ key: utf8(name), ...stored });
     } else if (name.startsWith(KEYSPACE_ENDS)) {
       if (decodeKeyspaceEnd(stored.value).endedMs > 0) keyspaceEnds.push({ key: utf8(name), ...stored });
-    } else if (name.startsWith(SCHEDULES)) {
-      schedules.push({ key: utf8(name), ...stored });
     } else if (name.startsWith(WEBHOOK_PREFIX)) {
       webhooks.push({ key: utf8(name), ...stored });
     }
@@ -91,7 +86,7 @@ export async function systemRowsAt(
   await rowsAt(source, chain, SYSTEM_KEYSPACE_ID, revision, use, signal);
   const visible = [...records.values()].flatMap((record) => filterVisible(record, records));
   // The deletion of a keyspace reaches its companion a moment later.
-  const owned = new Set([LEASES_KEYSPACE, PRODUCERS_KEYSPACE, ...visible.map(companionName)]);
+  const owned = new Set([LEASES_KEYSPACE, PRODUCERS_KEYSPACE, JOBS_KEYSPACE, ...visible.map(companionName)]);
   const keyspaces = visible.filter(({ name }) => !isInternalKeyspace(name) || owned.has(name));
   const ids = new Set(keyspaces.map(({ id }) => id));
   return {
@@ -101,36 +96,11 @@ export async function systemRowsAt(
     counters,
     apiKeys,
     keyspaceEnds,
-    schedules,
     webhooks:
       webhooks.length === 0
         ? []
         : [...webhooks, { ...webhooks[0], key: utf8(WEBHOOK_CHANGES_KEY), value: utf8('null') }],
   };
-}
-
-/**
- * The schedules for a cluster that does not get the API keys. The admin app deletes a schedule whose key is not valid, so those of
- * keys that are valid in the backup pass to the root key.
- *
- * @param onPassed receives the name of each such schedule
- */
-export function schedulesWithoutKeys(
-  { schedules, apiKeys }: SystemRows,
-  nowMs: number,
-  onPassed: (name: string) => void,
-): readonly SystemRow[] {
-  const parse = ({ value }: SystemRow): Record<string, unknown> =>
-    JSON.parse(decodeUtf8(value) ?? '') as Record<string, unknown>;
-  const valid = apiKeys
-    .map(parse)
-    .filter((key) => key['revokedAtMs'] === undefined && Number(key['expiresAtMs'] ?? Infinity) > nowMs);
-  return schedules.map((row) => {
-    const schedule = parse(row);
-    if (!valid.some(({ id }) => id === schedule['createdBy'])) return row;
-    onPassed(String(schedule['name']));
-    return { ...row, value: utf8(JSON.stringify({ ...schedule, createdBy: 'root' })) };
-  });
 }
 
 /** What applications know under the name of a record. The switch to a successor was already decided. */

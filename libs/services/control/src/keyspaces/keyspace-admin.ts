@@ -20,7 +20,6 @@ import {
   LEASES_KEYSPACE,
   MEMBERSHIP_KEY,
   placeKeyspace,
-  PRODUCERS_KEYSPACE,
   type Replication,
   schemaRecordKey,
   type TableRecord,
@@ -113,9 +112,9 @@ export class KeyspaceAdmin implements DirectKeyspaces {
     throw new HoldfastError('HF_CONFLICT');
   }
 
-  /** As {@link openLeases}, for the registry of producers. */
-  async openProducers(options: CallOptions): Promise<string> {
-    if (await this.#open(PRODUCERS_KEYSPACE, undefined, options)) return PRODUCERS_KEYSPACE;
+  /** As {@link openLeases}, for another internal keyspace that belongs to the whole cluster. */
+  async openInternal(name: string, options: CallOptions): Promise<string> {
+    if (await this.#open(name, undefined, options)) return name;
     throw new HoldfastError('HF_CONFLICT');
   }
 

@@ -7,15 +7,15 @@ import { findStart } from '../feeds/feeds.ts';
 import { FEED_LAG_MS_DEFAULT, FEEDS_PER_CLUSTER_MAX, FEEDS_PER_KEYSPACE_MAX } from '../limits.ts';
 import type { ProducerKind, ProducerRecord } from '../producers/producer-rows.ts';
 import type { ProducerSource } from '../producers/producer-run.ts';
-import { Producers } from '../producers/producers.ts';
+import { type Audit, Producers } from '../producers/producers.ts';
 import type { Call } from '../rows/call.ts';
 import type { Directory } from '../rows/directory.ts';
-import { Draft } from '../rows/draft.ts';
 import { endOfPrefix } from '../rows/keys.ts';
 import { type ChangeLogEntry, decodeEntry, LogDestination, POSITION_DIGITS, toLogRows } from './log-rows.ts';
 
 const LOG_KIND: ProducerKind = {
   name: 'log',
+  noun: 'stream',
   perKeyspaceMax: FEEDS_PER_KEYSPACE_MAX,
   perClusterMax: FEEDS_PER_CLUSTER_MAX,
 };
@@ -69,9 +69,13 @@ export class ChangeLogs {
   readonly #producers: Producers<FollowedChanges, FeedCheckpoint>;
   readonly #run: Run;
 
-  constructor(directory: Directory, run: Run) {
+  constructor(directory: Directory, run: Run, audit: Audit | undefined) {
     this.#directory = directory;
-    this.#producers = new Producers(LOG_KIND, directory);
+    this.#producers = new Producers(
+      { ...LOG_KIND, describe: ({ endRevision }) => ({ enabled: endRevision === undefined }) },
+      directory,
+      audit,
+    );
     this.#run = run;
   }
 
@@ -103,16 +107,14 @@ export class ChangeLogs {
         // One that has been deleted meanwhile comes back for a moment, and ends at once.
         ({ record }) =>
           record === undefined ? { definition, checkpoint: known.checkpoint } : { definition },
-        call,
+        call.restart({ ...call.remaining, owner: known.owner }),
       );
     });
   }
 
   /** Its entries expire by themselves. */
   delete(log: ChangeLogName, options: RequestOptions): Promise<boolean> {
-    return this.#run(log.keyspace, options, async (call) =>
-      this.#producers.delete(log, call, deleteHold(new Draft(), await this.#toId(log, call))),
-    );
+    return this.#run(log.keyspace, options, async (call) => this.#producers.delete(log, call, deleteHold));
   }
 
   get(log: ChangeLogName, options: RequestOptions): Promise<ChangeLogInfo | undefined> {

@@ -33,6 +33,8 @@ export type FeedFailure = (typeof FEED_FAILURES)[number];
 
 export interface FeedInfo extends FeedDefinition {
   readonly name: string;
+  /** The id of the principal that has put it last. Undefined: a client of the data nodes. */
+  readonly owner?: string | undefined;
   /** `copying`: it enqueues the existing rows. `blocked`: its queue is full. `failed`: it has stopped for good. */
   readonly state: (typeof FEED_STATES)[number];
   /**

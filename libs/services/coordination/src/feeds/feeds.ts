@@ -5,12 +5,13 @@ import { type FieldTypes, type SchemaCatalog, isRetyped } from '@holdfast/query'
 import { SYSTEM_KEYSPACE_ID, schemaRecordKey, schemaUsersKey } from '@holdfast/catalog';
 import type { ListQueuesRequest } from '../coordination.ts';
 import { readUptime, type Uptime, uptimeSince } from '../holds/uptime.ts';
-import { checkName } from '../limits.ts';
 import type { ProducerRecord } from '../producers/producer-rows.ts';
-import { Producers } from '../producers/producers.ts';
+import { type Audit, Producers } from '../producers/producers.ts';
+import { claimQueue, releaseQueue } from '../queues/feed-claim.ts';
+import { QueueKeys } from '../queues/queue-keys.ts';
 import type { Call } from '../rows/call.ts';
 import type { Directory } from '../rows/directory.ts';
-import { Draft } from '../rows/draft.ts';
+import type { Draft } from '../rows/draft.ts';
 import { ChangeBuffer, toInterval } from './change-buffer.ts';
 import {
   deleteHold,
@@ -31,10 +32,10 @@ export class Feeds {
 
   readonly #schemas: SchemaCatalog;
 
-  constructor(directory: Directory, schemas: SchemaCatalog) {
+  constructor(directory: Directory, schemas: SchemaCatalog, audit: Audit | undefined) {
     this.#schemas = schemas;
     this.#directory = directory;
-    this.#producers = new Producers(FEED_KIND, directory);
+    this.#producers = new Producers({ ...FEED_KIND, describe }, directory, audit);
   }
 
   async put(request: FeedRequest, call: Call): Promise<FeedInfo> {
@@ -55,6 +56,7 @@ export class Feeds {
           if (start === undefined) throw conflict(`the feed ${name} was deleted during the request`);
           putHold(draft, id, start, definition.maxLagMs);
           const program = await this.#compile(request, start.keyspaceId, draft, call);
+          await claimQueue(draft, new QueueKeys(id.companion, definition.queue), definition.prefix, call);
           return { definition: { ...definition, program }, checkpoint: start };
         }
         if (!isSameSelection(old.definition, definition))
@@ -83,13 +85,9 @@ export class Feeds {
     return record && toInfo(record, uptime, nowMs);
   }
 
-  async delete(named: Named, call: Call): Promise<boolean> {
-    checkName('the name', named.name);
-    const companion = await this.#directory.companion(named.keyspace, call);
-    return this.#producers.delete(
-      named,
-      call,
-      deleteHold(new Draft(), { companion, kind: FEED_KIND.name, name: named.name }),
+  delete(named: Named, call: Call): Promise<boolean> {
+    return this.#producers.delete(named, call, (draft, id, { queue, prefix }) =>
+      releaseQueue(deleteHold(draft, id), new QueueKeys(id.companion, queue), prefix, call),
     );
   }
 
@@ -170,6 +168,10 @@ export async function findStart(keyspace: string, prefix: string, call: Call): P
   return { keyspaceId, startRevision: revision, revision, events: 0 };
 }
 
+function describe({ queue, prefix, where, includeExisting }: StoredFeed): object {
+  return { queue, partial: prefix !== '' || where !== undefined, include_existing: includeExisting };
+}
+
 function conflict(detail: string): HoldfastError {
   return new HoldfastError('HF_CONFLICT', { detail });
 }
@@ -183,6 +185,7 @@ function toInfo(record: ProducerRecord<StoredFeed, FeedCheckpoint>, uptime: Upti
   return {
     name: record.name,
     ...definition,
+    owner: record.owner?.id,
     state: failure === undefined ? (isBlocked === true ? 'blocked' : activity) : 'failed',
     failure,
     startRevision,

@@ -2,10 +2,9 @@
  * A producer enqueues messages by itself, as a schedule does (ADR 0124). Its definition and its progress are two rows in the companion
  * of its keyspace. A third row, in the registry, tells runners that it exists.
  */
-import { PRODUCERS_KEYSPACE } from '@holdfast/catalog';
-import { HoldfastError } from '@holdfast/wire';
+import { type Owner, PRODUCERS_KEYSPACE } from '@holdfast/catalog';
 import type { Call } from '../rows/call.ts';
-import type { Place } from '../rows/keys.ts';
+import { hashName, type Place } from '../rows/keys.ts';
 
 /** What all producers of one kind have in common. */
 export interface ProducerKind {
@@ -13,6 +12,8 @@ export interface ProducerKind {
   readonly name: string;
   readonly perKeyspaceMax: number;
   readonly perClusterMax: number;
+  /** What users call it, if not by its name. */
+  readonly noun?: string;
 }
 
 export interface ProducerId {
@@ -24,9 +25,11 @@ export interface ProducerId {
 
 /** Only requests write this row. */
 export interface DefinitionRow<Definition> {
-  /** The name of the owner of the companion. */
+  /** The name of the keyspace that has the companion. */
   readonly keyspace: string;
   readonly definition: Definition;
+  /** Who has put it last. Undefined: a client of the nodes. */
+  readonly owner?: Owner | undefined;
 }
 
 /** Every transaction that writes this row checks its revision. */
@@ -54,7 +57,7 @@ export interface ProducerReading<Definition, Checkpoint> {
   readonly nowMs: number;
 }
 
-/** The prefix of the entries of the registry. Each is written with its definition, and has no value of interest. */
+/** The prefix of the entries of the registry. Each is written with its definition, and has its owner or `null`. */
 export const REGISTRY: Place = { keyspace: PRODUCERS_KEYSPACE, key: 'p' };
 
 export function toEntry({ companion, kind, name }: ProducerId): Place {
@@ -78,12 +81,23 @@ export function toRows(id: ProducerId): Record<'both' | 'definition' | 'progress
   return { both: row(''), definition: row('d'), progress: row('p') };
 }
 
-/** The numbers of the producers of a kind. */
-export function toCounters({ companion, kind }: ProducerId): Record<'keyspace' | 'cluster', Place> {
-  return {
-    keyspace: { keyspace: companion, key: `n${kind}` },
-    cluster: { keyspace: PRODUCERS_KEYSPACE, key: `n${kind}` },
-  };
+/** The value of an entry of the index by owner. */
+export interface OwnedProducer extends ProducerId {
+  readonly keyspace: string;
+  /** The id of its owner. */
+  readonly owner: string;
+}
+
+/** The prefix of the index of the registry by owner. */
+export const OWNER_INDEX: Place = { keyspace: PRODUCERS_KEYSPACE, key: 'o' };
+
+/** The id of a principal can be long, and have any characters. */
+export function toOwnerPrefix(owner: string): Place {
+  return { ...OWNER_INDEX, key: OWNER_INDEX.key + hashName(owner) };
+}
+
+export function toOwnerEntry(id: ProducerId, owner: Owner): Place {
+  return { ...OWNER_INDEX, key: toOwnerPrefix(owner.id).key + toEntry(id).key };
 }
 
 export async function readProducer<Definition, Checkpoint>(
@@ -106,8 +120,4 @@ export function toRecord<Definition, Checkpoint>(
     revision: definition.revision,
     progressRevision: progress.revision,
   };
-}
-
-export function tooManyProducers(kind: string, where: string, max: number): HoldfastError {
-  return new HoldfastError('HF_QUOTA_EXCEEDED', { detail: `a ${where} has at most ${max} ${kind}s` });
 }

@@ -106,7 +106,7 @@ export class ProducerRun<Definition, Checkpoint> {
     draft.check(rows.definition, this.record.revision).check(rows.progress, this.#progressRevision);
     draft.put(rows.progress, progress);
     // Runners learn of a failure as of a new definition.
-    if (progress.failure !== undefined) draft.put(toEntry(this.id), null);
+    if (progress.failure !== undefined) draft.put(toEntry(this.id), this.record.owner ?? null);
     const { queue = '', messages = [] } = batch ?? {};
     checkInteger('the number of messages', messages.length, 0, MESSAGES_MAX);
     const keys = new QueueKeys(this.id.companion, queue);

@@ -1,3 +1,4 @@
+import type { Owner } from '@holdfast/catalog';
 import { asError, type BackoffRange, type Cancel, equalJitterMs, type Random } from '@holdfast/io';
 import type { Transport } from '@holdfast/transport';
 import { hasCode } from '@holdfast/wire';
@@ -6,7 +7,8 @@ import { Abort } from '../rows/abort.ts';
 import { Call } from '../rows/call.ts';
 import type { InternalKeyspaces } from '../rows/directory.ts';
 import { Draft } from '../rows/draft.ts';
-import { type ProducerId, readEntry, readProducer, toCounters, toEntry } from './producer-rows.ts';
+import { unregister } from './producer-counts.ts';
+import { type ProducerId, readEntry, readProducer, toEntry } from './producer-rows.ts';
 import { ProducerRun, type ProducerSource, Superseded } from './producer-run.ts';
 import { RegistryWatch } from './registry-watch.ts';
 
@@ -219,8 +221,9 @@ export class ProducerRunner {
         throw error;
     });
     if (reading?.record === undefined) {
-      const [entry, { cluster }] = [toEntry(id), toCounters(id)];
-      await call.commit(new Draft().check(entry, task.revision).delete(entry).increment(cluster, -1));
+      const entry = toEntry(id);
+      const owner = (await call.read<Owner | null>(entry))?.value ?? undefined;
+      await call.commit(unregister(new Draft().check(entry, task.revision), id, owner, ['cluster']));
       if (!task.isDropped) this.#drop(entry.key);
       return Number.POSITIVE_INFINITY;
     }

@@ -1,27 +1,42 @@
+import { JOBS_KEYSPACE } from '@holdfast/catalog';
 import { assert } from '@holdfast/io';
-import { encodeFieldCondition } from '@holdfast/query';
-import type { Named } from '@holdfast/transport';
+import type { Named, RequestedStep } from '@holdfast/transport';
 import type { ListQueuesRequest } from '../coordination.ts';
 import { checkInteger, checkName, MESSAGE_BYTES_MAX, MESSAGES_MAX } from '../limits.ts';
 import type { Call } from '../rows/call.ts';
 import type { Directory } from '../rows/directory.ts';
 import { Draft } from '../rows/draft.ts';
+import { countProducer, unregister } from './producer-counts.ts';
 import {
+  type DefinitionRow,
+  type OwnedProducer,
   type ProducerId,
   type ProducerKind,
   type ProducerReading,
   type ProducerRecord,
   readProducer,
-  toCounters,
   toEntry,
   toKindRows,
-  tooManyProducers,
+  toOwnerEntry,
   toRecord,
   toRows,
 } from './producer-rows.ts';
 
 /** Above the last character of every name. */
 const AFTER_NAMES = '\u{10ffff}'.repeat(64);
+
+/** Makes the step that adds an event to the audit log, in the name of the current caller. */
+export type Audit = (event: {
+  readonly action: string;
+  readonly resource: string;
+  readonly keyspace: string | undefined;
+  readonly details: Readonly<Record<string, unknown>>;
+}) => RequestedStep;
+
+interface AuditedKind<Definition> extends ProducerKind {
+  /** The details of its audit records. They must not contain keys or values, as a prefix, a condition or a body can. */
+  readonly describe: (definition: Definition) => object;
+}
 
 /** What a request makes of a producer. */
 export interface ProducerChange<Definition, Checkpoint> {
@@ -44,11 +59,13 @@ export interface ProducerPage<Definition, Checkpoint> {
 
 /** The requests for the producers of one kind. Definitions and checkpoints are stored as JSON. */
 export class Producers<Definition, Checkpoint> {
-  readonly #kind: ProducerKind;
+  readonly #kind: AuditedKind<Definition>;
   readonly #directory: Directory;
+  readonly #audit: Audit | undefined;
 
-  constructor(kind: ProducerKind, directory: Directory) {
+  constructor(kind: AuditedKind<Definition>, directory: Directory, audit: Audit | undefined) {
     this.#kind = kind;
+    this.#audit = audit;
     this.#directory = directory;
   }
 
@@ -57,9 +74,10 @@ export class Producers<Definition, Checkpoint> {
   }
 
   /**
-   * Creates or changes a producer. After it has returned, no transaction of an earlier definition can commit.
+   * Creates or changes a producer, which then belongs to `call.options.owner`. After it
+   * has returned, no transaction of an earlier definition can commit.
    *
-   * @param decide is called again after a conflict. It returns undefined to leave an existing producer as it is, and can add further
+   * @param decide is called again after a conflict. It returns undefined to keep the definition, and can add further
    *   checks and steps to the draft.
    * @throws HoldfastError `HF_QUOTA_EXCEEDED`
    */
@@ -77,23 +95,31 @@ export class Producers<Definition, Checkpoint> {
     const id = await this.#find(named, call);
     const keyspace = await this.#directory.name(named.keyspace, call);
     const rows = toRows(id);
+    const { owner } = call.options;
     for (;;) {
       const reading = await readProducer<Definition, Checkpoint>(id, call);
       const old = reading.record;
       const draft = new Draft().check(rows.definition, old?.revision ?? false);
-      const { definition, checkpoint } = (await decide(reading, draft)) ?? {};
-      if (definition === undefined && old !== undefined) return { record: old, isCreated: false };
+      const change = await decide(reading, draft);
+      if (change === undefined && old !== undefined && old.owner?.id === owner?.id)
+        return { record: old, isCreated: false };
+      const { definition = old?.definition, checkpoint } = change ?? {};
       assert(definition !== undefined && (old ?? checkpoint) !== undefined, 'a new producer is complete');
       await this.#directory.openProducers(call);
-      if (old === undefined) await this.#count(id, draft, call);
-      draft.put(rows.definition, { keyspace, definition }).put(toEntry(id), null);
+      await countProducer(draft, { kind: this.#kind, id, owner }, old, call);
+      const row = { keyspace, definition, owner };
+      draft.put(rows.definition, row).put(toEntry(id), owner ?? null);
+      if (old?.owner !== undefined && old.owner.id !== owner?.id) draft.delete(toOwnerEntry(id, old.owner));
+      if (owner !== undefined)
+        draft.put(toOwnerEntry(id, owner), { ...id, keyspace, owner: owner.id } satisfies OwnedProducer);
+      this.#record(draft, 'set', id.name, row);
       if (checkpoint !== undefined)
         draft.check(rows.progress, old?.progressRevision ?? false).put(rows.progress, { checkpoint });
       const { succeeded, revision } = await call.commit(draft);
       if (!succeeded) continue;
       const progress =
         checkpoint === undefined ? {} : { checkpoint, failure: undefined, progressRevision: revision };
-      const record = { ...old, ...progress, name: id.name, keyspace, definition, revision };
+      const record = { ...old, ...progress, ...row, name: id.name, revision };
       return { record: record as ProducerRecord<Definition, Checkpoint>, isCreated: old === undefined };
     }
   }
@@ -101,16 +127,24 @@ export class Producers<Definition, Checkpoint> {
   /**
    * After it has returned, the producer enqueues nothing more. Its messages stay in their queues.
    *
-   * @param draft further checks and steps
+   * @param prepare adds further checks and steps, and is called again after a conflict
    * @returns whether it existed
    */
-  async delete(named: Named, call: Call, draft = new Draft()): Promise<boolean> {
+  async delete(
+    named: Named,
+    call: Call,
+    prepare?: (draft: Draft, id: ProducerId, definition: Definition) => unknown,
+  ): Promise<boolean> {
     const id = await this.#find(named, call);
-    const [{ definition, progress }, { keyspace, cluster }] = [toRows(id), toCounters(id)];
-    // Without a producer, the registry need not exist.
-    if ((await call.read(progress)) === undefined) return false;
-    draft.check(definition, true).delete(definition).delete(progress).delete(toEntry(id));
-    return (await call.commit(draft.increment(keyspace, -1).increment(cluster, -1))).succeeded;
+    const { definition, progress } = toRows(id);
+    for (;;) {
+      const old = await call.read<DefinitionRow<Definition>>(definition);
+      if (old === undefined) return false;
+      const draft = new Draft().check(definition, old.revision).delete(definition).delete(progress);
+      await prepare?.(draft, id, old.value.definition);
+      this.#record(draft, 'delete', id.name, old.value);
+      if ((await call.commit(unregister(draft, id, old.value.owner))).succeeded) return true;
+    }
   }
 
   /** A page is one snapshot. It is shorter than the limit if the definitions are large. */
@@ -142,21 +176,19 @@ export class Producers<Definition, Checkpoint> {
     return { companion: await this.#directory.companion(keyspace, call), kind: this.#kind.name, name };
   }
 
-  async #count(id: ProducerId, draft: Draft, call: Call): Promise<void> {
-    const counters = toCounters(id);
-    const limits = { keyspace: this.#kind.perKeyspaceMax, cluster: this.#kind.perClusterMax };
-    await Promise.all(
-      (['keyspace', 'cluster'] as const).map(async (where) => {
-        const count = (await call.read<number>(counters[where]))?.value;
-        if ((count ?? 0) >= limits[where]) throw tooManyProducers(id.kind, where, limits[where]);
-        // Unlike a check of its revision, this fails for concurrent requests only at the limit.
-        const isBelow = encodeFieldCondition(
-          { text: `_value < ${limits[where]}`, parameters: [] },
-          'counters',
-        );
-        draft.check(counters[where], count !== undefined && isBelow);
-      }),
-    );
-    draft.increment(counters.keyspace, 1).increment(counters.cluster, 1);
+  /** @param verb of the action in the audit log */
+  #record(
+    draft: Draft,
+    verb: 'set' | 'delete',
+    name: string,
+    { keyspace, definition, owner }: DefinitionRow<Definition>,
+  ): void {
+    const step = this.#audit?.({
+      action: `${this.#kind.noun ?? this.#kind.name}.${verb}`,
+      resource: name,
+      keyspace: keyspace === JOBS_KEYSPACE ? undefined : keyspace,
+      details: { owner: owner?.id, ...this.#kind.describe(definition) },
+    });
+    if (step !== undefined) draft.success.push(step);
   }
 }

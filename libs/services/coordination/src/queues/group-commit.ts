@@ -1,5 +1,5 @@
 import { asError } from '@holdfast/io';
-import type { HoldfastError } from '@holdfast/wire';
+import { hasCode, type HoldfastError } from '@holdfast/wire';
 import { MESSAGES_MAX } from '../limits.ts';
 import type { Call } from '../rows/call.ts';
 import { Draft } from '../rows/draft.ts';
@@ -108,7 +108,9 @@ export class GroupCommit {
       for (const [i, change] of batch.entries()) change.settle({ revision, index: firstIndexes[i] });
       this.#committed(writer);
     } catch (error) {
-      const failed = stale === undefined ? batch : [stale];
+      // The queue of a feed refuses only the enqueues.
+      const refused = hasCode(error, 'HF_FORBIDDEN') ? batch.filter(({ messages }) => messages > 0) : [];
+      const failed = stale === undefined ? (refused.length > 0 ? refused : batch) : [stale];
       for (const change of failed) change.settle(asError(error));
       this.#pending.unshift(...batch.filter((change) => !failed.includes(change)));
     }

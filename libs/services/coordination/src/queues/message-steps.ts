@@ -1,5 +1,5 @@
 /** Cancelling and rescheduling as steps of a transaction of the application. */
-import { type MessageStep, QUEUE_END } from '@holdfast/transport';
+import { type MessageStep, type Named, QUEUE_END } from '@holdfast/transport';
 import { badRequest, HoldfastError } from '@holdfast/wire';
 import { checkInteger, DELAY_MS_MAX } from '../limits.ts';
 import type { Call } from '../rows/call.ts';
@@ -27,13 +27,13 @@ export async function addMessageSteps(
   draft: Draft,
   steps: readonly ChangeStep[],
   findWriter: (keys: QueueKeys) => QueueWriter,
-  call: Call,
+  bind: (queue: Named) => Call,
 ): Promise<void> {
   for (const { delayMs = 0 } of steps) checkInteger('the delay', delayMs, 0, DELAY_MS_MAX);
   const ids = steps.map(({ id }) => parseMessageId(id));
   const named = new Set(steps.map(({ keys, id }) => keys.id + id));
   if (named.size < steps.length) throw badRequest('the transaction changes the same message twice');
-  const found = await Promise.all(steps.map(({ keys }, i) => findMessage(keys, ids[i], call)));
+  const found = await Promise.all(steps.map((step, i) => findMessage(step.keys, ids[i], bind(step))));
   for (const [i, { keys, delayMs }] of steps.entries()) {
     const one = found[i];
     if (one?.row === undefined) {

@@ -134,7 +134,7 @@ export function computeBackoffMs({ attempts = 1, backoffMs = BACKOFF_MS_DEFAULT 
 }
 
 /** @throws HoldfastError `HF_FORBIDDEN` for an event of a change feed whose keys the caller may not read */
-export function checkSource({ source }: Message, { mayReadPrefix }: RequestOptions): void {
+export function checkSource({ source }: Pick<Message, 'source'>, { mayReadPrefix }: RequestOptions): void {
   if (source === undefined || mayReadPrefix?.(source) !== false) return;
   const detail = 'the queue has events of a change feed, which need the right to read all keys of that feed';
   throw new HoldfastError('HF_FORBIDDEN', { detail });

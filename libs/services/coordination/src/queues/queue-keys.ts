@@ -27,6 +27,10 @@ export const Lane = {
   ready: 'g',
   /** The counter of enqueued messages. */
   enqueued: 'h',
+  /** While feeds have the queue: their prefixes. Every enqueue checks it, so it is next to that counter. */
+  claim: 'hc',
+  /** Written by the deletion of the last feed. The queue has only events until `enqueued` gets a later revision. */
+  released: 'hr',
   /** By deduplication id: the index of the message. It expires at the end of the window. */
   accepted: 'i',
   /** By the `overflow` of a message and a number: a part of its body, as UTF-8. */

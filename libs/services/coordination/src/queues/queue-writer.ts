@@ -3,6 +3,7 @@ import { badRequest, HoldfastError, VALUE_BYTES_MAX } from '@holdfast/wire';
 import { MESSAGE_BYTES_MAX } from '../limits.ts';
 import type { Draft } from '../rows/draft.ts';
 import { hashName, type Place } from '../rows/keys.ts';
+import { refuseFeedQueue } from './feed-claim.ts';
 import {
   hasAttemptsLeft,
   type Message,
@@ -57,6 +58,7 @@ export class QueueWriter {
       deduplicationId,
       deduplicationMs = DEDUPLICATION_MS_DEFAULT,
     } = given;
+    if (!this.#counts.has('enqueued')) refuseFeedQueue(this.draft, this.#keys);
     this.#bytes += bytes;
     if (this.#bytes > MESSAGE_BYTES_MAX) {
       const detail = `the messages that one request adds to a queue have at most ${MESSAGE_BYTES_MAX} bytes together`;

@@ -32,9 +32,11 @@ import {
 import { type Call, parseValue, type Row } from '../rows/call.ts';
 import type { Directory } from '../rows/directory.ts';
 import { Draft } from '../rows/draft.ts';
+import { checkFeedReader } from './feed-claim.ts';
 import { GroupCommit, type QueueChange } from './group-commit.ts';
 import {
   checkMessage,
+  checkSource,
   computeBackoffMs,
   formatMessageId,
   type Message,
@@ -72,6 +74,16 @@ export class Queues {
     return new QueueKeys(await this.#directory.companion(keyspace, call), name);
   }
 
+  /** As {@link find}, for an acknowledgement, which does not read its message. @throws HoldfastError as `checkSource` */
+  async findDelivery(delivery: Delivery, call: Call): Promise<QueueKeys> {
+    const keys = await this.find(delivery, call);
+    const { text, group } = parseReceipt(delivery.receipt);
+    // Every event has a group.
+    if (group !== undefined && call.options.mayReadPrefix?.('') === false)
+      checkSource((await call.read<Parked>(keys.in('parked', text)))?.value.message ?? {}, call.options);
+    return keys;
+  }
+
   async enqueue(
     queue: Named,
     messages: readonly NewMessage[],
@@ -105,7 +117,7 @@ export class Queues {
     checkInteger('the number of messages', maxMessages, 1, MESSAGES_MAX);
     checkInteger('the wait', waitMs, 0, WAIT_MS_MAX);
     checkVisibility(visibilityMs);
-    const keys = await this.find(request, call);
+    const keys = await this.#findReadable(request, call);
     return this.#receiver(keys).receive({ maxMessages, waitMs, visibilityMs }, call.options);
   }
 
@@ -113,7 +125,7 @@ export class Queues {
     const receipt = parseReceipt(delivery.receipt);
     const write: QueueChange['write'] = (writer, _, refusal) => writer.acknowledge(receipt, refusal);
     await this.#commit(
-      await this.find(delivery, call),
+      await this.findDelivery(delivery, call),
       { messages: 0, bytes: 0, receipt: receipt.text, write },
       call,
       options,
@@ -159,7 +171,7 @@ export class Queues {
       MESSAGES_MAX,
     );
     const named = ids && [...new Set(ids)].map(parseMessageId);
-    const keys = await this.find(selection, call);
+    const keys = await this.#findReadable(selection, call);
     for (;;) {
       const found: readonly (Row<Message> | undefined)[] =
         named === undefined
@@ -169,6 +181,7 @@ export class Queues {
       const removed: string[] = [];
       let chars = 0;
       for (const row of found.filter((each) => each !== undefined)) {
+        checkSource(row.value, call.options);
         // Redriven messages share one row of the inbox.
         if (how === 'redrive') chars += row.value.body.length;
         if (removed.length > 0 && chars > MESSAGE_BYTES_MAX / 4) break;
@@ -184,7 +197,7 @@ export class Queues {
   }
 
   async stats(queue: Named, call: Call): Promise<QueueStats> {
-    return readStats(await this.find(queue, call), call);
+    return readStats(await this.#findReadable(queue, call), call);
   }
 
   async listMessages(request: ListMessagesRequest, call: Call): Promise<MessagePage> {
@@ -192,7 +205,7 @@ export class Queues {
     checkInteger('the limit', limit, 1, MESSAGES_MAX);
     if (!MESSAGE_STATES.includes(state))
       throw badRequest(`the state must be one of ${MESSAGE_STATES.join(', ')}`);
-    return listMessages(await this.find(request, call), state, cursor, limit, call);
+    return listMessages(await this.#findReadable(request, call), state, cursor, limit, call);
   }
 
   async list(
@@ -246,7 +259,7 @@ export class Queues {
   }
 
   async purge(request: PurgeRequest, call: Call): Promise<Purged> {
-    return purge(await this.find(request, call), request.deletesQueue === true, call);
+    return purge(await this.#findReadable(request, call), request.deletesQueue === true, call);
   }
 
   /** Drains the inbox without waiting for a receiver, so that none finds a backlog there. */
@@ -256,6 +269,12 @@ export class Queues {
 
   close(error: Error): void {
     for (const receiver of this.#receivers.values()) receiver.close(error);
+  }
+
+  async #findReadable(queue: Named, call: Call): Promise<QueueKeys> {
+    const keys = await this.find(queue, call);
+    await checkFeedReader(keys, call);
+    return keys;
   }
 
   async #enqueueOnce(
@@ -268,7 +287,7 @@ export class Queues {
     const writer = new QueueWriter(new Draft().otherwiseGet(keys.in('accepted', deduplicationId)), keys);
     change.write(writer, 0, receiptStale);
     // Here a duplicate is a result, and not an error.
-    writer.draft.refusals.fill(undefined);
+    writer.draft.refusals.fill(undefined, -1);
     const { succeeded, revision, results } = await call.commit(writer.finish(), options);
     if (succeeded) this.committed(keys, writer);
     const id = succeeded
@@ -310,6 +329,7 @@ export class Queues {
     // A scan, because it also returns the time.
     const { rows, nowMs } = await call.scan<Parked>(row, { rowsMax: 1 });
     if (rows[0]?.key !== row.key) throw receiptStale();
+    checkSource(rows[0].value.message, call.options);
     const writer = new QueueWriter(new Draft().check(row, true, receiptStale), keys);
     writer.unpark(text, rows[0].value.dueMs);
     const result = place(writer, rows[0].value, nowMs);

@@ -1,12 +1,13 @@
 /** Cancels, reschedules and purges messages. Each transaction checks the rows that it has read, and is tried again after a conflict. */
-import { wallMsOfRevision } from '@holdfast/wire';
+import { hasCode, HoldfastError, wallMsOfRevision } from '@holdfast/wire';
 import type { MessageState } from '../coordination.ts';
 import { MESSAGE_BYTES_MAX, MESSAGES_MAX } from '../limits.ts';
 import type { Call, Row } from '../rows/call.ts';
 import { Draft } from '../rows/draft.ts';
 import { atRevision, type Place } from '../rows/keys.ts';
+import { checkFeedReader } from './feed-claim.ts';
 import { drainInbox } from './housekeeping.ts';
-import { formatMessageId, type Message, type MessageId } from './message.ts';
+import { checkSource, formatMessageId, type Message, type MessageId } from './message.ts';
 import { COUNTERS, type Group, type Parked, type QueueKeys, toMessage } from './queue-keys.ts';
 import { QueueWriter } from './queue-writer.ts';
 import { listHeads, type Segment } from './ready-rows.ts';
@@ -35,6 +36,13 @@ export type Found =
 
 /** Finds a message with a few reads for each priority in use, whatever the length of the queue. Undefined: the queue does not have it. */
 export async function findMessage(keys: QueueKeys, id: MessageId, call: Call): Promise<Found | undefined> {
+  await checkFeedReader(keys, call);
+  const found = await locate(keys, id, call);
+  if (found?.row !== undefined) checkSource(found.message, call.options);
+  return found;
+}
+
+async function locate(keys: QueueKeys, id: MessageId, call: Call): Promise<Found | undefined> {
   const readInbox = () => call.scan(keys.in('inbox'), { rowsMax: 1, keysOnly: true });
   let inbox = await readInbox();
   const { revision } = inbox;
@@ -121,7 +129,12 @@ export async function purge(
   for (let batch = 0; batch < PURGE_BATCHES_MAX && (batch === 0 || clock.monotonicMs() < endsAtMs); batch++) {
     const isDrained = await drainInbox(keys, call);
     const writer = new QueueWriter(new Draft(), keys);
-    const count = await removeSome(writer, keys, call);
+    const hasPurged = purged > 0;
+    const count = await removeSome(writer, keys, call).catch((error: unknown) => {
+      throw hasPurged && hasCode(error, 'HF_FORBIDDEN')
+        ? new HoldfastError(error.code, { detail: error.detail, outcome: 'unknown' })
+        : error;
+    });
     if (count > 0) purged += (await call.commit(writer.finish())).succeeded ? count : 0;
     else if (isDrained && (!deletesQueue || (await deleteRest(keys, call))))
       return { purged, isComplete: true };
@@ -138,6 +151,13 @@ async function removeSome(writer: QueueWriter, keys: QueueKeys, call: Call): Pro
     call.scan<Parked>(keys.in('parked'), BATCH),
     call.scan<Message>(keys.in('dead'), BATCH),
   ]);
+  const messages = [
+    ...groups.rows.flatMap(({ value }) => ('body' in value ? value : [])),
+    ...ready.rows.flatMap(({ value }) => value),
+    ...parked.rows.map(({ value }) => value.message),
+    ...dead.rows.map(({ value }) => value),
+  ];
+  for (const message of messages) checkSource(message, call.options);
   let count = 0;
   for (const row of groups.rows) {
     if (!('body' in row.value)) continue;
@@ -168,13 +188,19 @@ async function removeSome(writer: QueueWriter, keys: QueueKeys, call: Call): Pro
 
 /** Deletes some rows of a queue on condition that it has no messages, and its counters last. @returns whether none is left */
 async function deleteRest(keys: QueueKeys, call: Call): Promise<boolean> {
-  const { rows, revision, isComplete } = await call.scan(
+  const {
+    rows: all,
+    revision,
+    isComplete,
+  } = await call.scan(
     { keyspace: keys.keyspace, key: keys.prefix },
     { rowsMax: 5 * MESSAGES_MAX, keysOnly: true },
   );
   const [enqueued, finished] = await Promise.all(
     (['enqueued', 'finished'] as const).map((name) => call.read<number>(keys.counter(name), revision)),
   );
+  // The claim ends with its feeds.
+  const rows = all.filter(({ key }) => key !== keys.in('claim').key);
   if (rows.length === 0) return true;
   if ((enqueued?.value ?? 0) !== (finished?.value ?? 0)) return false;
   const counters = new Set(COUNTERS.map((name) => keys.counter(name).key));

@@ -1,3 +1,4 @@
+import { PRODUCERS_KEYSPACE } from '@holdfast/catalog';
 import type { KeyspaceId } from '@holdfast/io';
 import type { CallOptions } from '@holdfast/transport';
 import { hasCode, HoldfastError, OpKind } from '@holdfast/wire';
@@ -6,7 +7,7 @@ import { type Call } from './call.ts';
 /** The part of `KeyspaceAdmin` that knows the internal keyspaces. */
 export interface InternalKeyspaces {
   openLeases(options: CallOptions): Promise<string>;
-  openProducers(options: CallOptions): Promise<string>;
+  openInternal(name: string, options: CallOptions): Promise<string>;
   isActive(name: string, options: CallOptions): Promise<boolean>;
   hasCompanion(name: string, options: CallOptions): Promise<boolean>;
   openCompanion(name: string, grantedId: number | undefined, options: CallOptions): Promise<string>;
@@ -36,7 +37,7 @@ export class Directory {
 
   /** Creates the keyspace of the registry of producers, unless it is known to exist. */
   async openProducers(call: Call): Promise<void> {
-    await this.#cached('producers', () => this.#keyspaces.openProducers(call.remaining));
+    await this.#cached('producers', () => this.#keyspaces.openInternal(PRODUCERS_KEYSPACE, call.remaining));
   }
 
   /** @throws HoldfastError `HF_KEYSPACE_NOT_FOUND`, also for a retry whose keyspace has been replaced: see `Operation.repeatedSince` */

@@ -6,9 +6,10 @@
 import { asError } from '@holdfast/io';
 import { badRequest } from '@holdfast/wire';
 import { type CronExpression, CronExpressionParser } from 'cron-parser';
-import { CRON_CHARS_MAX } from '../limits.ts';
+import { CRON_CHARS_MAX, DELAY_MS_MAX } from '../limits.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
+const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: DAY_MS };
 const MACROS = ['@yearly', '@annually', '@monthly', '@weekly', '@daily', '@hourly'];
 /** Entries of the cache. When it is full, it is emptied. */
 const ZONES_MAX = 1000;
@@ -85,9 +86,28 @@ export class Cron {
   }
 }
 
-/** Whether an expression has a field for the second. */
+/**
+ * The occurrences of a cron expression, or of an interval such as `@every 90m`, which are its multiples since 1970.
+ *
+ * @throws HoldfastError `HF_BAD_REQUEST`
+ */
+export function readTiming(text: string, timeZone: string): Pick<Cron, 'next'> {
+  const intervalMs = readIntervalMs(text);
+  if (intervalMs === undefined) return new Cron(text, timeZone);
+  findFormat(timeZone);
+  if (intervalMs > DELAY_MS_MAX) throw badRequest('an interval has at most 366 days');
+  return { next: (afterMs) => (Math.floor(afterMs / intervalMs) + 1) * intervalMs };
+}
+
+/** Undefined unless the expression is an interval. */
+export function readIntervalMs(text: string): number | undefined {
+  const match = /^@every ([1-9]\d{0,8})([smhd])$/.exec(text);
+  return match === null ? undefined : Number(match[1]) * UNIT_MS[match[2]];
+}
+
+/** Whether an expression has a field for the second, or is an interval of less than a minute. */
 export function hasSeconds(text: string): boolean {
-  return countFields(text) === 6;
+  return countFields(text) === 6 || (readIntervalMs(text) ?? 60_000) < 60_000;
 }
 
 function countFields(text: string): number {
@@ -101,7 +121,7 @@ function parse(text: string): CronExpression {
   // The library would fill in missing fields, and choose a new random value for `H` in every process.
   if (!MACROS.includes(text) && fields !== 5 && fields !== 6)
     throw badRequest(
-      `a cron expression has 5 fields, or 6 with seconds first, or is one of ${MACROS.join(', ')}`,
+      `a cron expression has 5 fields, or 6 with seconds first, or is one of ${MACROS.join(', ')}, or an interval such as @every 90m`,
     );
   if (/(?<!t)H/i.test(text) && !MACROS.includes(text)) throw badRequest('a cron expression cannot have H');
   try {

@@ -3,7 +3,7 @@ import type { Cron } from './cron.ts';
 import type { ScheduleInfo } from './schedule-types.ts';
 
 export type ScheduleCheckpoint = Pick<ScheduleInfo, 'nextAtMs' | 'lastAtMs' | 'skipped'>;
-export type StoredSchedule = Omit<ScheduleInfo, keyof ScheduleCheckpoint | 'name' | 'failure'>;
+export type StoredSchedule = Omit<ScheduleInfo, keyof ScheduleCheckpoint | 'name' | 'failure' | 'owner'>;
 
 /** The occurrences that one transaction enqueues at the time `nowMs`, oldest first, and the checkpoint after them. */
 export function takeOccurrences(

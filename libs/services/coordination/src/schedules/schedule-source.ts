@@ -1,36 +1,76 @@
+import {
+  API_KEY_PREFIX,
+  type ApiKeyValidity,
+  isApiKeyId,
+  type Owner,
+  SYSTEM_KEYSPACE_ID,
+} from '@holdfast/catalog';
+import type { KeyspaceId } from '@holdfast/io';
 import { hasCode } from '@holdfast/wire';
-import type { ProducerSource } from '../producers/producer-run.ts';
-import { Cron } from './cron.ts';
+import type { ProducerRun, ProducerSource } from '../producers/producer-run.ts';
+import type { Call } from '../rows/call.ts';
+import { readTiming } from './cron.ts';
 import { type ScheduleCheckpoint, type StoredSchedule, takeOccurrences } from './occurrences.ts';
 
-/** Enqueues the occurrences that are due by the clock of the cluster. */
+type Run = ProducerRun<StoredSchedule, ScheduleCheckpoint>;
+
+/** Enqueues the occurrences that are due by the clock of the cluster, as long as the API key of the schedule is valid. */
 export const SCHEDULE_SOURCE: ProducerSource<StoredSchedule, ScheduleCheckpoint> = {
   kind: 'schedule',
   isContinuous: false,
   async run(run) {
-    const { name, definition, checkpoint: before } = run.record;
-    if (before.nextAtMs > run.nowMs) return before.nextAtMs - run.nowMs;
-    const { cron, timeZone, queue, body, priority, group, maxAttempts, backoffMs } = definition;
     const { clock } = run.transport;
     const beganMs = clock.monotonicMs();
-    let taken: ReturnType<typeof takeOccurrences>;
+    const end = await findKeyEnd(run.record.owner, run.call());
+    if (end.atMs <= run.nowMs) return stop(run, end.reason);
     try {
-      taken = takeOccurrences(new Cron(cron, timeZone), definition, before, run.nowMs);
+      const nextAtMs = await enqueueDue(run);
+      return Math.min(nextAtMs, end.atMs) - run.nowMs - (clock.monotonicMs() - beganMs);
     } catch (error) {
-      // The process that has accepted the schedule can know more time zones than this one.
-      if (!hasCode(error, 'HF_BAD_REQUEST')) throw error;
-      await run.fail(error.detail ?? error.message);
-      return Number.POSITIVE_INFINITY;
+      // The process that has accepted the schedule can know more time zones than this one, and a feed can have taken its queue.
+      if (!hasCode(error, 'HF_BAD_REQUEST', 'HF_FORBIDDEN')) throw error;
+      return stop(run, error.detail ?? error.message);
     }
-    const messages = taken.occurrences.map((scheduledAtMs) => ({
-      body,
-      priority,
-      group,
-      maxAttempts,
-      backoffMs,
-      origin: { schedule: name, scheduledAtMs },
-    }));
-    await run.commit(taken.checkpoint, { queue, messages });
-    return taken.checkpoint.nextAtMs - run.nowMs - (clock.monotonicMs() - beganMs);
   },
 };
+
+/** When the schedules of an owner stop, in milliseconds since 1970, and why. Only API keys end. */
+export async function findKeyEnd(
+  owner: Owner | undefined,
+  call: Call,
+): Promise<{ readonly atMs: number; readonly reason: string }> {
+  if (owner === undefined || !isApiKeyId(owner.id)) return { atMs: Number.POSITIVE_INFINITY, reason: '' };
+  const place = { keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: API_KEY_PREFIX + owner.id };
+  const key = (await call.read<ApiKeyValidity, KeyspaceId>(place))?.value;
+  if (key === undefined) return { atMs: 0, reason: 'its API key does not exist' };
+  if (key.revokedAtMs !== undefined) return { atMs: 0, reason: 'its API key was revoked' };
+  return { atMs: key.expiresAtMs ?? Number.POSITIVE_INFINITY, reason: 'its API key has expired' };
+}
+
+/** @returns the next occurrence */
+async function enqueueDue(run: Run): Promise<number> {
+  const { name, definition, checkpoint: before } = run.record;
+  if (before.nextAtMs > run.nowMs) return before.nextAtMs;
+  const { cron, timeZone, queue, body, priority, group, maxAttempts, backoffMs } = definition;
+  const { occurrences, checkpoint } = takeOccurrences(
+    readTiming(cron, timeZone),
+    definition,
+    before,
+    run.nowMs,
+  );
+  const messages = occurrences.map((scheduledAtMs) => ({
+    body,
+    priority,
+    group,
+    maxAttempts,
+    backoffMs,
+    origin: { schedule: name, scheduledAtMs },
+  }));
+  await run.commit(checkpoint, { queue, messages });
+  return checkpoint.nextAtMs;
+}
+
+async function stop(run: Run, reason: string): Promise<number> {
+  await run.fail(reason);
+  return Number.POSITIVE_INFINITY;
+}

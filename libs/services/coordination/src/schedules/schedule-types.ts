@@ -4,7 +4,7 @@ export interface ScheduleDefinition extends Pick<
   NewMessage,
   'priority' | 'group' | 'maxAttempts' | 'backoffMs'
 > {
-  /** Five fields from the minute to the day of the week, six with the second first, or a macro such as `@daily`. */
+  /** Five fields from the minute to the day of the week, six with the second first, a macro such as `@daily`, or `@every 90m`. */
   readonly cron: string;
   /** A name of the IANA database. Default `UTC`. */
   readonly timeZone?: string | undefined;
@@ -16,6 +16,11 @@ export interface ScheduleDefinition extends Pick<
    * An occurrence that could not be enqueued for longer than this is skipped, in milliseconds: 10 seconds to 366 days. Default: a day.
    */
   readonly catchUpMs?: number | undefined;
+  /**
+   * Through a gateway: the API key that gets the schedule, and needs the rights for it. An administrator of the cluster gives its id,
+   * and anybody else the whole key. Default: the caller, which must then be an API key or the root key.
+   */
+  readonly owner?: string | undefined;
 }
 
 /** Times are milliseconds since 1970. */
@@ -24,13 +29,15 @@ export interface ScheduleInfo extends ScheduleDefinition {
   readonly timeZone: string;
   readonly body: string;
   readonly catchUpMs: number;
+  /** The id of its API key, or `root`. Undefined if a client of the data nodes has put it. */
+  readonly owner?: string | undefined;
   /** The first occurrence that has not been enqueued. It is in the past while the schedule is behind. */
   readonly nextAtMs: number;
   /** The last occurrence that was enqueued. */
   readonly lastAtMs?: number | undefined;
   /** The latest time span whose occurrences were skipped because of `catchUpMs`. It includes both ends. */
   readonly skipped?: { readonly fromMs: number; readonly untilMs: number } | undefined;
-  /** Why it has stopped: the cluster cannot evaluate its expression or time zone. Putting it again restarts it. */
+  /** Why it has stopped, for example because its API key has ended. Putting it again restarts it. */
   readonly failure?: string | undefined;
 }
 

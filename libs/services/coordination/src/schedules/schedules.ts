@@ -1,4 +1,5 @@
 import type { Named } from '@holdfast/transport';
+import { badRequest } from '@holdfast/wire';
 import type { ListQueuesRequest } from '../coordination.ts';
 import {
   CATCH_UP_MS_DEFAULT,
@@ -12,37 +13,48 @@ import {
   SCHEDULE_BODY_BYTES_MAX,
 } from '../limits.ts';
 import type { ProducerRecord } from '../producers/producer-rows.ts';
-import { Producers } from '../producers/producers.ts';
+import { type Audit, Producers } from '../producers/producers.ts';
+import { refuseFeedQueue } from '../queues/feed-claim.ts';
 import { checkMessage } from '../queues/message.ts';
+import { QueueKeys } from '../queues/queue-keys.ts';
 import type { Call } from '../rows/call.ts';
 import type { Directory } from '../rows/directory.ts';
-import { Cron } from './cron.ts';
+import { readTiming } from './cron.ts';
 import type { ScheduleCheckpoint, StoredSchedule } from './occurrences.ts';
 import { SCHEDULE_SOURCE } from './schedule-source.ts';
 import type { ScheduleDefinition, ScheduleInfo, SchedulePage } from './schedule-types.ts';
 
 /** The requests for schedules. `SCHEDULE_SOURCE` enqueues their messages. */
 export class Schedules {
+  readonly #directory: Directory;
   readonly #producers: Producers<StoredSchedule, ScheduleCheckpoint>;
 
-  constructor(directory: Directory) {
+  /** @param describeBody the details of a body that the audit log may have */
+  constructor(directory: Directory, audit: Audit | undefined, describeBody?: (body: string) => object) {
+    this.#directory = directory;
     this.#producers = new Producers(
       {
         name: SCHEDULE_SOURCE.kind,
         perKeyspaceMax: KEYSPACE_SCHEDULES_MAX,
         perClusterMax: CLUSTER_SCHEDULES_MAX,
+        describe: ({ cron, timeZone, body }) => ({ cron, time_zone: timeZone, ...describeBody?.(body) }),
       },
       directory,
+      audit,
     );
   }
 
   async put(request: Named & ScheduleDefinition, call: Call): Promise<ScheduleInfo> {
     const definition = checkDefinition(request);
-    const cron = new Cron(definition.cron, definition.timeZone);
+    const cron = readTiming(definition.cron, definition.timeZone);
+    if (request.owner !== undefined) throw badRequest('only a gateway can give a schedule to an API key');
+    const queue = new QueueKeys(await this.#directory.companion(request.keyspace, call), definition.queue);
     const { record } = await this.#producers.put(
       request,
-      ({ record: old, nowMs }) => {
-        if (old !== undefined && old.failure === undefined) {
+      ({ record: old, nowMs }, draft) => {
+        refuseFeedQueue(draft, queue);
+        // A run can be stopping the schedule of the previous owner, which only a new checkpoint undoes.
+        if (old !== undefined && old.failure === undefined && old.owner?.id === call.options.owner?.id) {
           if (JSON.stringify(old.definition) === JSON.stringify(definition)) return undefined;
           if (old.definition.cron === definition.cron && old.definition.timeZone === definition.timeZone)
             return { definition };
@@ -82,5 +94,11 @@ function checkDefinition(given: ScheduleDefinition): StoredSchedule {
 }
 
 function toScheduleInfo(record: ProducerRecord<StoredSchedule, ScheduleCheckpoint>): ScheduleInfo {
-  return { name: record.name, ...record.definition, ...record.checkpoint, failure: record.failure };
+  return {
+    name: record.name,
+    ...record.definition,
+    ...record.checkpoint,
+    owner: record.owner?.id,
+    failure: record.failure,
+  };
 }

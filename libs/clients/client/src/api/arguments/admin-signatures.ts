@@ -233,6 +233,7 @@ export const ACCESS: Signatures<Access> = {
     options: callOptions,
   }),
   listKeys: rejects({ options: callOptions }),
+  rotateKey: rejects({ id: unicode, options: options({ ...CALL, overlapSeconds: number }) }),
   revokeKey: rejects({ id: unicode, options: callOptions }),
   usage: rejects({
     query: options<UsageQuery>({ tenant: unicode, from: unicode, to: unicode }),

@@ -119,6 +119,7 @@ const WRITE = {
   minRevision: number,
   context: byteArray,
   leaseTenant: string,
+  mayReadPrefix: callable,
   ignoresLimits: boolean,
   isCompleteRestore: boolean,
 };

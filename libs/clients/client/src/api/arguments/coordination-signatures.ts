@@ -75,6 +75,7 @@ const SCHEDULE: Fields<Omit<ScheduleDefinition, 'body'>> = {
   timeZone: string,
   queue: string,
   catchUpMs: number,
+  owner: string,
 };
 const DEMAND = { maxMessages: number, waitMs: number, visibilityMs: number };
 const FAILURE = { delayMs: number, dead: boolean, error: string };
@@ -86,6 +87,7 @@ const REQUEST = {
   leaseTenant: string,
   repeatedSince: number,
   mayReadPrefix: callable,
+  owner: having('an owner', { id: string, tenant: string }),
 };
 const HOLD = {
   ...CALL,

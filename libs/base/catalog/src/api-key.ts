@@ -1,0 +1,15 @@
+/** What data nodes and restores need to know of API keys, which own schedules. */
+
+/** The system record of an API key is under this prefix, followed by its id. */
+export const API_KEY_PREFIX = 'api-key/';
+
+/** The members of that record that end the key, in milliseconds since 1970. */
+export interface ApiKeyValidity {
+  readonly revokedAtMs?: number | undefined;
+  readonly expiresAtMs?: number | undefined;
+}
+
+/** Whether the id of a principal is that of an API key. No other kind of id is hexadecimal. */
+export function isApiKeyId(id: string): boolean {
+  return /^[0-9a-f]+$/.test(id);
+}

@@ -1,4 +1,4 @@
-import type { ApiKey, Grant } from '@holdfast/client';
+import type { ApiKey, Grant, RevokedApiKey } from '@holdfast/client';
 import type { Command } from 'commander';
 import { columns } from '../columns.ts';
 import { connectionOptions, type ConnectionOptions, openGateway } from '../connection.ts';
@@ -22,10 +22,17 @@ interface UsageOptions extends ConnectionOptions {
 }
 
 const many = wholeNumber(0, 1e9);
+const ID = [
+  '<id>',
+  'id of the key, or its beginning hf_<id>_',
+  (text: string): string => /^hf_([0-9a-f]{16})_/.exec(text)?.[1] ?? text,
+] as const;
 
 /** `api-key` and `usage`, which need a gateway. */
 export function addAccessCommands(program: Command, output: Output): void {
-  const keys = program.command('api-key').description('make, list and revoke API keys (administrators)');
+  const keys = program
+    .command('api-key')
+    .description('create, list, rotate and revoke API keys (administrators)');
 
   connectionOptions(keys.command('create'))
     .description('create a key; it is shown only once')
@@ -59,15 +66,26 @@ export function addAccessCommands(program: Command, output: Output): void {
       else output.line(formatTable(all));
     });
 
-  connectionOptions(keys.command('revoke'))
-    .description('revoke a key; every gateway rejects it within seconds')
-    .argument('<id>', 'id of the key, or its beginning hf_<id>_')
-    .action(async (id: string, options: ConnectionOptions) => {
-      const [, bare = id] = /^hf_([0-9a-f]{16})_/.exec(id) ?? [];
+  connectionOptions(keys.command('rotate'))
+    .description('print a new secret for a key, which keeps its id and all that it owns')
+    .argument(...ID)
+    .option('--overlap <time>', 'the earlier secrets stay valid for so long (default: 1d)', duration)
+    .action(async (id: string, options: ConnectionOptions & { readonly overlap?: number }) => {
+      const overlapSeconds = options.overlap === undefined ? undefined : Math.ceil(options.overlap / 1000);
       await using gateway = await openGateway(options);
-      const revoked = await gateway.access.revokeKey(bare);
+      const rotated = await gateway.access.rotateKey(id, { overlapSeconds });
+      if (options.json === true) output.json(rotated);
+      else output.line(rotated.key);
+    });
+
+  connectionOptions(keys.command('revoke'))
+    .description('revoke a key; every gateway rejects it within seconds, and its jobs and schedules stop')
+    .argument(...ID)
+    .action(async (id: string, options: ConnectionOptions) => {
+      await using gateway = await openGateway(options);
+      const revoked = await gateway.access.revokeKey(id);
       if (options.json === true) output.json(revoked);
-      else output.line(`${revoked.id} ${revoked.state}`);
+      else output.line([`${revoked.id} ${revoked.state}`, ...listOwned(revoked)].join('\n'));
     });
 
   connectionOptions(program.command('usage'))
@@ -88,6 +106,16 @@ export function addAccessCommands(program: Command, output: Output): void {
       const days = usage.days.map((day) => [day['day'] ?? '', ...counts(day)]);
       output.line(columns(['day', ...fields], [...days, ['total', ...counts(usage.total)]]));
     });
+}
+
+function listOwned(key: RevokedApiKey): readonly string[] {
+  return (['schedule', 'feed', 'stream', 'webhook'] as const).flatMap((kind) =>
+    key[`${kind}s`].map(({ keyspace, name }) => {
+      const what =
+        keyspace === undefined ? `job ${kind} ${name}` : `${kind} ${name} of the keyspace ${keyspace}`;
+      return `The ${what} ${kind === 'schedule' ? 'has stopped' : 'continues'}.`;
+    }),
+  );
 }
 
 function formatTable(keys: readonly ApiKey[]): string {

@@ -3,7 +3,7 @@ import { type AdminOptions, adminOptions } from '../admin-connection.ts';
 import type { Output } from '../output.ts';
 import { UsageError } from '../usage-error.ts';
 import { type KeepOptions, keepOptions, toKeepRules } from './keep-options.ts';
-import { putSchedule, scheduleTable, type TimingOptions, timingOptions } from './schedule-commands.ts';
+import { putSchedule, scheduleTable, type TimingOptions, timingOptions } from './job-schedule-commands.ts';
 
 interface ScheduleOptions extends AdminOptions, TimingOptions, KeepOptions {
   readonly incremental?: boolean;
@@ -14,7 +14,7 @@ interface ScheduleOptions extends AdminOptions, TimingOptions, KeepOptions {
 export function addBackupSchedule(backups: Command, output: Output): void {
   keepOptions(timingOptions(adminOptions(backups.command('schedule'))))
     .description(
-      'schedule backups to the place of the admin app, replacing a schedule of the same name; see also: holdfast schedule',
+      'schedule backups to the place of the admin app, replacing a schedule of the same name; see also: holdfast job schedule',
     )
     .option('--incremental', 'only what has changed since the last one')
     .option('--drill', 'instead: restore the newest one beside the data, and compare')

@@ -8,6 +8,7 @@ import type { Output } from '../output.ts';
 import { Progress } from '../progress.ts';
 import type { HttpConnection } from '../http-connection.ts';
 import { parseParameters, wholeNumber } from '../usage-error.ts';
+import { addJobScheduleCommands } from './job-schedule-commands.ts';
 
 const POLL_MS = 300;
 const LIST_MAX = 200;
@@ -39,6 +40,7 @@ interface StartOptions extends AdminOptions {
 /** `job`: the jobs of the admin app; `compact`, a short form of one. */
 export function addJobCommands(program: Command, output: Output): void {
   const jobs = program.command('job').description('start, follow and cancel jobs of the admin app');
+  addJobScheduleCommands(jobs, output);
   const show = ({ json }: AdminOptions, job: Job): void => {
     if (json === true) output.json(job);
     else output.line(formatTable([job]));

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { type AdminOptions, adminOptions, openAdmin } from '../admin-connection.ts';
 import { columns } from '../columns.ts';
 import type { Output } from '../output.ts';
+import { OWNER_OPTION } from '../owner-option.ts';
 import { duration, parseParameters, UsageError } from '../usage-error.ts';
 
 interface Schedule {
@@ -12,19 +13,22 @@ interface Schedule {
   readonly every_seconds?: number;
   readonly next_at: string;
   readonly last_job?: string;
+  readonly owner: string;
+  readonly failure?: string;
 }
 
 export interface TimingOptions {
   readonly cron?: string;
   readonly timeZone?: string;
   readonly every?: number;
+  readonly owner?: string;
 }
 
 interface SetOptions extends AdminOptions, TimingOptions {}
 
-/** `schedule`: recurring jobs of the admin app. */
-export function addScheduleCommands(program: Command, output: Output): void {
-  const schedules = program.command('schedule').description('jobs that are started regularly');
+/** `job schedule`: the schedules whose occurrences start jobs of the admin app. */
+export function addJobScheduleCommands(job: Command, output: Output): void {
+  const schedules = job.command('schedule').description('jobs that are started regularly');
   const show = (all: readonly Schedule[]): void => output.line(scheduleTable(all));
 
   adminOptions(schedules.command('list'))
@@ -62,7 +66,8 @@ export function timingOptions(command: Command): Command {
   return command
     .option('--cron <expression>', "minute, hour, day, month, weekday: '30 2 * * *'")
     .option('--time-zone <zone>', 'of the cron expression: Europe/Zurich; default UTC')
-    .option('--every <time>', 'instead of --cron: 15m, 6h, 7d', duration);
+    .option('--every <time>', 'instead of --cron: 15m, 6h, 7d', duration)
+    .option(...OWNER_OPTION);
 }
 
 /** @throws UsageError without a time; ClusterError */
@@ -77,6 +82,7 @@ export async function putSchedule(
   await using admin = await openAdmin(options);
   const body = JSON.stringify({
     ...job,
+    owner: options.owner,
     ...(cron === undefined ? {} : { cron }),
     ...(timeZone === undefined ? {} : { time_zone: timeZone }),
     ...(every === undefined ? {} : { every_seconds: every / 1000 }),
@@ -88,12 +94,13 @@ export async function putSchedule(
 
 export function scheduleTable(schedules: readonly Schedule[]): string {
   return columns(
-    ['name', 'kind', 'when', 'next', 'last job'],
+    ['name', 'kind', 'when', 'next', 'owner', 'last job'],
     schedules.map((schedule) => [
       schedule.name,
       schedule.kind,
       formatSchedule(schedule),
-      schedule.next_at,
+      schedule.failure === undefined ? schedule.next_at : `stopped: ${schedule.failure}`,
+      schedule.owner,
       schedule.last_job ?? '',
     ]),
   );

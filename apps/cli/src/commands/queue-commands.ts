@@ -12,7 +12,6 @@ import type { Output } from '../output.ts';
 import { standardInput } from '../standard-input.ts';
 import { duration, nonEmpty, UsageError, wholeNumber } from '../usage-error.ts';
 import { readValue } from './key-commands.ts';
-import { addQueueScheduleCommands } from './queue-schedule-commands.ts';
 
 interface QueueOptions extends ConnectionOptions {
   readonly keyspace: string;
@@ -177,7 +176,6 @@ export function addQueueCommands(program: Command, output: Output): void {
   );
 
   addOperatorCommands(queue, add, output);
-  addQueueScheduleCommands(queue, output);
 
   for (const [action, description] of [
     ['redrive', 'return dead letters to their queue, and print their ids'],

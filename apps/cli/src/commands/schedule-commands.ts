@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { columns } from '../columns.ts';
 import { connectionOptions, type ConnectionOptions, withClient } from '../connection.ts';
 import type { Output } from '../output.ts';
+import { OWNER_OPTION } from '../owner-option.ts';
 import { duration, nonEmpty, wholeNumber } from '../usage-error.ts';
 
 interface ScheduleOptions extends ConnectionOptions {
@@ -17,6 +18,7 @@ interface SetOptions extends ScheduleOptions {
   readonly maxAttempts?: number;
   readonly backoff?: number;
   readonly catchUp?: number;
+  readonly owner?: string;
 }
 
 type Schedule = Awaited<ReturnType<Coordination['putSchedule']>>;
@@ -25,11 +27,11 @@ type Schedule = Awaited<ReturnType<Coordination['putSchedule']>>;
 const integer = wholeNumber(0, Number.MAX_SAFE_INTEGER);
 const NAME = ['<name>', 'the name of the schedule'] as const;
 
-/** `queue schedule` and its commands. `holdfast schedule` is for the jobs of the admin app. */
-export function addQueueScheduleCommands(queue: Command, output: Output): void {
-  const schedule = queue
+/** `schedule` and its commands. */
+export function addScheduleCommands(program: Command, output: Output): void {
+  const schedule = program
     .command('schedule')
-    .description('enqueue messages at the times of a cron expression');
+    .description('enqueue messages at the times of a cron expression; see also: holdfast job schedule');
   const add = (name: string, description: string): Command =>
     connectionOptions(schedule.command(name))
       .description(description)
@@ -49,13 +51,22 @@ export function addQueueScheduleCommands(queue: Command, output: Output): void {
     .option('--max-attempts <number>', 'deliveries until a message is a dead letter (default: 10)', integer)
     .option('--backoff <time>', 'the delay of the first retry, which then doubles (default: 1s)', duration)
     .option('--catch-up <time>', 'skip occurrences that are later than this (default: 1d)', duration)
+    .option(...OWNER_OPTION, nonEmpty)
     .action((name: string, body: string | undefined, options: SetOptions) =>
       withClient(options, async ({ coordination }) => {
         const { keyspace, cron, timeZone, priority, group, maxAttempts } = options;
         const { backoff: backoffMs, catchUp: catchUpMs } = options;
         const settings = { cron, timeZone, body, priority, group, maxAttempts, backoffMs, catchUpMs };
         print(
-          [await coordination.putSchedule({ keyspace, name, queue: options.queue, ...settings })],
+          [
+            await coordination.putSchedule({
+              keyspace,
+              name,
+              queue: options.queue,
+              owner: options.owner,
+              ...settings,
+            }),
+          ],
           options,
         );
       }),
@@ -100,14 +111,15 @@ function toTable(schedules: readonly Schedule[]): string {
   const time = (ms: number | undefined): string =>
     ms === undefined ? '-' : new Date(ms).toISOString().replace('.000', '');
   return columns(
-    ['NAME', 'CRON', 'TIME ZONE', 'QUEUE', 'LAST', 'NEXT'],
-    schedules.map(({ name, cron, timeZone, queue, lastAtMs, nextAtMs, failure }) => [
+    ['NAME', 'CRON', 'TIME ZONE', 'QUEUE', 'LAST', 'NEXT', 'OWNER'],
+    schedules.map(({ name, cron, timeZone, queue, lastAtMs, nextAtMs, failure, owner = '-' }) => [
       name,
       cron,
       timeZone,
       queue,
       time(lastAtMs),
       failure === undefined ? time(nextAtMs) : `stopped: ${failure}`,
+      owner,
     ]),
   );
 }
@@ -128,6 +140,7 @@ function toJsonLine(schedule: Schedule): string {
     next_at_ms: schedule.nextAtMs,
     last_at_ms: schedule.lastAtMs,
     skipped: skipped && { from_ms: skipped.fromMs, until_ms: skipped.untilMs },
+    owner: schedule.owner,
     failure,
   });
   return `${members.slice(0, -1)},"body":${schedule.body.trim().replaceAll(/[\t\n\r]/g, ' ')}}`;

@@ -28,7 +28,12 @@ export function readClusterFacts(gateway: Target, admin: Target): ClusterFacts {
       }
     },
     schedules: async () =>
-      (await get<{ schedules: { kind: string; next_at: string }[] }>(admin, '/v1/schedules')).schedules,
+      (
+        await get<{ schedules: { kind: string; next_at: string; failure?: string }[] }>(
+          admin,
+          '/v1/schedules',
+        )
+      ).schedules.filter(({ failure }) => failure === undefined),
     drills: async () => (await get<{ jobs: { state: string }[] }>(admin, '/v1/jobs?kind=backup-drill')).jobs,
     backups: once(() => get<BackupFacts>(admin, '/v1/backups')),
     auditProblems: async () => (await verifyCluster(gateway)).problems,

@@ -1,6 +1,12 @@
 export { accessSettings, type AccessSettings, tokenSettings } from './access-settings.ts';
 export { Accounts, formatDay } from './usage/accounts.ts';
-export { type ApiKeyRecord, describeApiKey, newApiKeySchema, newRecord } from './api-keys/api-key-record.ts';
+export {
+  type ApiKeyRecord,
+  describeApiKey,
+  newApiKeySchema,
+  newRecord,
+  rotationSchema,
+} from './api-keys/api-key-record.ts';
 export { addAuditHooks, markAdministrative, describeRequest } from './audit/audit-hooks.ts';
 export { AUDIT_METRICS, Auditor } from './audit/auditor.ts';
 export { actAs, actAsPrincipal, type AuditedRequest } from './audit/request-origin.ts';

@@ -377,6 +377,8 @@ class Feed:
     """All changes up to this revision have been enqueued."""
     lag_ms: int
     events: int
+    owner: str | None
+    """The id of the principal that has put it last."""
 
 
 @dataclass(frozen=True)
@@ -388,6 +390,8 @@ class Webhook:
     timeout_ms: int
     concurrency: int
     paused: bool
+    owner: str | None
+    """The id of the principal that has set it last."""
     overlap_ends_at_ms: int | None
     """When the last of the earlier secrets expires; None if only the current one is valid."""
     secret: str | None = field(repr=False)
@@ -414,6 +418,8 @@ class Schedule:
     """The start and the end of the latest time span whose occurrences were skipped."""
     failure: str | None
     """Why it has stopped. Putting it again restarts it."""
+    owner: str | None
+    """The id of its API key, or `root`."""
 
 
 @dataclass(frozen=True)
@@ -553,8 +559,17 @@ class ApiKey:
     last_used_at: datetime | None
     expires_at: datetime | None
     revoked_at: datetime | None
+    rotated_at: datetime | None
+    overlap_ends_at: datetime | None
+    """When the last of its earlier secrets expires."""
+    schedules: list[dict[str, str]] | None
+    """From `revoke_key`: the `keyspace` and `name` of its schedules, which have stopped."""
+    feeds: list[dict[str, str]] | None
+    """From `revoke_key`, like `streams` and `webhooks`. They continue."""
+    streams: list[dict[str, str]] | None
+    webhooks: list[dict[str, str]] | None
     key: str | None = field(repr=False)
-    """The secret, which only `create_key` returns."""
+    """The secret, which only `create_key` and `rotate_key` return."""
 
 
 @dataclass(frozen=True)

@@ -1,14 +1,16 @@
-import type { ApiKey } from '@holdfast/client';
+import type { ApiKey, RevokedApiKey } from '@holdfast/client';
+import { signal } from '@preact/signals';
+import { useEffect } from 'preact/hooks';
 import type { Action } from '../api/action.ts';
 import { ROLES } from '../api/grants.ts';
 import { caller } from '../api/rights.ts';
 import { activeKeyspaces } from '../keyspaces/keyspaces.ts';
 import { ActionButton } from '../parts/action-button.tsx';
 import { Field, FormButton, Repeated, Select } from '../parts/form.tsx';
-import type { FormValues } from '../parts/form-values.ts';
+import { DURATION_PATTERN, type FormValues } from '../parts/form-values.ts';
 import { ago, dateTime } from '../parts/format.ts';
 import { Icon } from '../parts/icon.tsx';
-import { Link, Loaded, Page } from '../parts/page.tsx';
+import { Link, Loaded, Page, Panel } from '../parts/page.tsx';
 import { Table } from '../parts/table.tsx';
 import { formatGrant, apiKeyLabel, useApiKeys } from './api-keys.ts';
 import { showSecret } from './new-secrets.tsx';
@@ -23,8 +25,11 @@ const LIFETIMES = {
   '': 'Never',
 };
 
+const lastRevoked = signal<RevokedApiKey | undefined>(undefined);
+
 export function ApiKeysView() {
   const list = useApiKeys();
+  useEffect(() => () => void (lastRevoked.value = undefined), []);
   return (
     <Page
       title="API keys"
@@ -34,7 +39,34 @@ export function ApiKeysView() {
       <div class="panel">
         <Loaded resource={list}>{(keys) => <KeyTable keys={keys} />}</Loaded>
       </div>
+      {lastRevoked.value !== undefined && <OwnedPanel revoked={lastRevoked.value} />}
     </Page>
+  );
+}
+
+function OwnedPanel({ revoked }: { readonly revoked: RevokedApiKey }) {
+  const rows = (['schedule', 'feed', 'stream', 'webhook'] as const).flatMap((kind) =>
+    revoked[`${kind}s`].map((owned) => ({ ...owned, kind })),
+  );
+  if (rows.length === 0) return null;
+  return (
+    <Panel
+      title={`Owned by the revoked key ${apiKeyLabel(revoked)}`}
+      lead="Delete the feeds, streams and webhooks that you do not trust."
+    >
+      <Table
+        label="Resources of the revoked key"
+        rows={rows}
+        idOf={(row) => JSON.stringify(row)}
+        empty=""
+        columns={[
+          { title: 'Kind', cell: ({ kind }) => kind },
+          { title: 'Keyspace', cell: ({ keyspace }) => keyspace },
+          { title: 'Name', cell: ({ name }) => name },
+          { title: 'State', cell: ({ kind }) => (kind === 'schedule' ? 'stopped' : 'continues') },
+        ]}
+      />
+    </Panel>
   );
 }
 
@@ -89,15 +121,41 @@ function KeyActions(key: ApiKey) {
         Activity
       </Link>
       {state === 'active' && (
+        <FormButton
+          button="Rotate …"
+          label={`Rotate ${apiKeyLabel(key)}`}
+          title={`Rotate the API key ${apiKeyLabel(key)}`}
+          submit="Rotate"
+          toAction={(values) => ({
+            method: 'POST',
+            path: `v1/gateway/api-keys/${id}/rotations`,
+            body: { overlapSeconds: Math.ceil((values.durationMs('overlap') ?? 0) / 1000) },
+          })}
+          onDone={showNewKey}
+        >
+          {() => (
+            <Field
+              label="Overlap"
+              name="overlap"
+              required
+              initial="1d"
+              pattern={DURATION_PATTERN}
+              hint="The old secret stays valid for so long. The key keeps its id, its jobs and its schedules."
+            />
+          )}
+        </FormButton>
+      )}
+      {state === 'active' && (
         <ActionButton
           class="destroy"
           label={`Revoke ${apiKeyLabel(key)}`}
           action={{ method: 'DELETE', path: `v1/gateway/api-keys/${id}` }}
           question={{
             title: `Revoke the API key ${apiKeyLabel(key)}?`,
-            text: `Within seconds, all gateways reject this key of the tenant ${tenant}. Applications that use it stop working. This cannot be undone.${own}`,
+            text: `Within seconds, all gateways reject this key of the tenant ${tenant}. Applications that use it stop working, and so do its jobs and schedules. This cannot be undone.${own}`,
             action: 'Revoke key',
           }}
+          onDone={(result) => (lastRevoked.value = result as RevokedApiKey)}
         >
           Revoke …
         </ActionButton>

@@ -1,4 +1,6 @@
+import { apiKeyLabel, useApiKeys } from '../access/api-keys.ts';
 import { readJson } from '../api/resource.ts';
+import { caller } from '../api/rights.ts';
 import type { Schedule } from '../jobs/jobs.ts';
 import { Field, FormButton, Select } from '../parts/form.tsx';
 import type { FormValues } from '../parts/form-values.ts';
@@ -30,6 +32,7 @@ export function ScheduleForm() {
               : { incremental: values.text('job') === 'incremental', keep: toRetention(values) },
           cron: values.text('cron') ?? values.text('timing'),
           time_zone: values.text('zone'),
+          owner: values.text('owner'),
         },
       })}
       toQuestion={toQuestion}
@@ -66,6 +69,7 @@ export function ScheduleForm() {
               hint="Minute, hour, day of the month, month and day of the week."
             />
           )}
+          <OwnerField />
           {values.text('job') !== 'drill' && (
             <fieldset>
               <legend>Backups to keep</legend>
@@ -83,6 +87,25 @@ export function ScheduleForm() {
         </>
       )}
     </FormButton>
+  );
+}
+
+/** A schedule cannot belong to a session, a JWT or a certificate, whose ids have a prefix with a colon. */
+function OwnerField() {
+  const keys = (useApiKeys().data ?? []).filter(
+    ({ state, grants }) =>
+      state === 'active' &&
+      grants.some(({ role, keyspace, prefix = '' }) => role === 'admin' && keyspace === '*' && prefix === ''),
+  );
+  const none =
+    caller.value?.id.includes(':') === true ? 'Choose an API key' : 'The key that you have signed in with';
+  return (
+    <Select
+      label="Owner"
+      name="owner"
+      options={{ '': none, ...Object.fromEntries(keys.map((key) => [key.id, apiKeyLabel(key)])) }}
+      hint="An API key with the role admin for *. The schedule stops when that key is revoked or expires."
+    />
   );
 }
 

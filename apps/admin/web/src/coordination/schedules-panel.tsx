@@ -15,6 +15,7 @@ interface Schedule {
   readonly cron: string;
   readonly time_zone: string;
   readonly queue: string;
+  readonly owner?: string;
   readonly next_at_ms: number;
   readonly last_at_ms?: number;
   readonly skipped?: { readonly from_ms: number; readonly until_ms: number };
@@ -51,7 +52,7 @@ export function SchedulesPanel({ keyspace }: { readonly keyspace: string }) {
             label="List of schedules"
             rows={rows}
             idOf={({ name }) => name}
-            empty="This keyspace has no schedule. Create one with: holdfast queue schedule set"
+            empty="This keyspace has no schedule. Create one with: holdfast schedule set"
             columns={[
               { title: 'Name', cell: ({ name }) => name },
               { title: 'Cron', cell: ({ cron }) => <code>{cron}</code> },
@@ -71,6 +72,7 @@ export function SchedulesPanel({ keyspace }: { readonly keyspace: string }) {
                     ? NOTHING
                     : `${dateTime(skipped.from_ms)} to ${dateTime(skipped.until_ms)}`,
               },
+              { title: 'Owner', kind: 'wrap', cell: ({ owner }) => owner },
               { title: 'Actions', kind: 'actions', cell: remove },
             ]}
           />

@@ -29,6 +29,8 @@ export interface Schedule {
   readonly every_seconds?: number;
   readonly next_at: string;
   readonly last_at?: string;
+  readonly owner: string;
+  readonly failure?: string;
 }
 
 export interface ParametersSchema {

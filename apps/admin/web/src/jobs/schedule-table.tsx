@@ -29,8 +29,12 @@ export function ScheduleTable({ schedules, empty }: ScheduleTableProps) {
               </>
             ),
         },
-        { title: 'Next run', cell: ({ next_at }) => dateTime(next_at) },
+        {
+          title: 'Next run',
+          cell: ({ next_at, failure }) => (failure === undefined ? dateTime(next_at) : `Stopped: ${failure}`),
+        },
         { title: 'Last run', cell: ({ last_at }) => ago(last_at) },
+        { title: 'Owner', kind: 'wrap', cell: ({ owner }) => owner },
         {
           title: 'Actions',
           kind: 'actions',

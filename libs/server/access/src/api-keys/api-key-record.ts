@@ -1,4 +1,5 @@
 import type { TokenDigest } from '@holdfast/http';
+import { HoldfastError } from '@holdfast/wire';
 import { z } from 'zod';
 import {
   GRANTS_MAX,
@@ -14,6 +15,10 @@ import {
 /** Longest validity of a key in seconds: ten years. */
 const LIFE_SECONDS_MAX = 315_360_000;
 const NAME_LENGTH_MAX = 128;
+/** How long a replaced secret of an API key stays valid, in seconds: 30 days. */
+export const API_KEY_OVERLAP_SECONDS_MAX = 2_592_000;
+/** Secrets of one API key that are valid at the same time. */
+export const API_KEY_SECRETS_MAX = 4;
 
 /** The body of `POST /v1/api-keys`. */
 export const newApiKeySchema = z.strictObject({
@@ -25,6 +30,16 @@ export const newApiKeySchema = z.strictObject({
 });
 export type NewApiKey = z.output<typeof newApiKeySchema>;
 
+/** The body of `POST /v1/api-keys/{id}/rotations`. */
+export const rotationSchema = z.strictObject({
+  overlapSeconds: z
+    .int()
+    .min(0)
+    .max(API_KEY_OVERLAP_SECONDS_MAX)
+    .default(86_400)
+    .describe('The earlier secrets stay valid for at most so long. 0 ends them.'),
+});
+
 /** The stored record of a key, without the key itself. */
 export const apiKeyRecordSchema = z.object({
   id: z.string(),
@@ -34,6 +49,9 @@ export const apiKeyRecordSchema = z.object({
   limits: limitsSchema,
   /** SHA-256 of the whole key, hexadecimal. */
   digest: z.string().length(64),
+  /** The secrets that rotations have replaced, and the ends of their overlaps. */
+  replaced: z.array(z.object({ digest: z.string().length(64), endsAtMs: z.number() })).optional(),
+  rotatedAtMs: z.number().optional(),
   createdAtMs: z.number(),
   /** The id of the principal, if one has created the key. */
   createdBy: z.string().optional(),
@@ -54,6 +72,30 @@ export function newRecord(id: string, digest: TokenDigest, asked: NewApiKey, now
   };
 }
 
+/**
+ * The record with a new secret. It keeps all earlier ones for the overlap, so that a rotation whose response was lost can be repeated.
+ *
+ * @throws HoldfastError `HF_CONFLICT` if the key has ended, or would have too many secrets
+ */
+export function rotateRecord(
+  record: ApiKeyRecord,
+  digest: TokenDigest,
+  overlapMs: number,
+  nowMs: number,
+): ApiKeyRecord {
+  const conflict = (detail: string): HoldfastError =>
+    new HoldfastError('HF_CONFLICT', { detail, retryable: false });
+  if (!isUsable(record, nowMs)) throw conflict('the key was revoked or has expired');
+  const replaced = [{ digest: record.digest, endsAtMs: Number.POSITIVE_INFINITY }, ...(record.replaced ?? [])]
+    .map((secret) => ({ ...secret, endsAtMs: Math.min(secret.endsAtMs, nowMs + overlapMs) }))
+    .filter(({ endsAtMs }) => endsAtMs > nowMs);
+  if (replaced.length >= API_KEY_SECRETS_MAX)
+    throw conflict(
+      `a key has at most ${API_KEY_SECRETS_MAX} valid secrets; wait until one expires, or end the earlier ones with an overlap of 0`,
+    );
+  return { ...record, digest: digest.toString('hex'), replaced, rotatedAtMs: nowMs };
+}
+
 export function isUsable({ revokedAtMs, expiresAtMs }: ApiKeyRecord, nowMs: number): boolean {
   return revokedAtMs === undefined && (expiresAtMs === undefined || nowMs < expiresAtMs);
 }
@@ -69,6 +111,7 @@ export function describeApiKey(
   usedAtMs?: number,
 ): Record<string, unknown> {
   const { id, name, tenant, grants, limits, createdAtMs, expiresAtMs, revokedAtMs } = record;
+  const overlapEndsAtMs = Math.max(...(record.replaced ?? []).map(({ endsAtMs }) => endsAtMs));
   const state = revokedAtMs !== undefined ? 'revoked' : isUsable(record, nowMs) ? 'active' : 'expired';
   return {
     id,
@@ -82,6 +125,8 @@ export function describeApiKey(
     ...(record.createdBy === undefined ? {} : { created_by: record.createdBy }),
     ...(usedAtMs === undefined ? {} : { last_used_at: isoTime(usedAtMs) }),
     ...(expiresAtMs === undefined ? {} : { expires_at: isoTime(expiresAtMs) }),
+    ...(record.rotatedAtMs === undefined ? {} : { rotated_at: isoTime(record.rotatedAtMs) }),
+    ...(state === 'active' && overlapEndsAtMs > nowMs && { overlap_ends_at: isoTime(overlapEndsAtMs) }),
     ...(revokedAtMs === undefined ? {} : { revoked_at: isoTime(revokedAtMs) }),
   };
 }

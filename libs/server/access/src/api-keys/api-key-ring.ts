@@ -1,3 +1,4 @@
+import { isApiKeyId } from '@holdfast/catalog';
 import { digestToken, sameDigest, type TokenDigest } from '@holdfast/http';
 import type { Clock } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
@@ -6,7 +7,7 @@ import type { ApiKeyStore } from './api-key-store.ts';
 import type { TokenSource } from '../authenticator.ts';
 import { Caller } from '../grants/caller.ts';
 import type { Principal } from '../grants/principal.ts';
-import { apiKeyId, isApiKeyId } from './api-key-token.ts';
+import { apiKeyId } from './api-key-token.ts';
 import { LOOKUPS_MAX } from '../cluster/system-records.ts';
 
 /** An older entry is read again before it is used, so a revoked key works at most this long, in milliseconds. */
@@ -26,7 +27,8 @@ const UNKNOWN_MAX = 10_000;
 
 interface Entry {
   record: ApiKeyRecord;
-  digest: TokenDigest;
+  /** The current one first. */
+  secrets: readonly { readonly digest: TokenDigest; readonly endsAtMs: number }[];
   caller: Caller;
   readAtMs: number;
   retryAtMs: number;
@@ -52,9 +54,13 @@ export class ApiKeyRing implements TokenSource {
     const id = apiKeyId(token);
     if (id === undefined) return undefined;
     const entry = this.#loadEntry(id);
-    return entry instanceof Promise
-      ? entry.then((found) => this.#admit(found, digest))
-      : this.#admit(entry, digest);
+    if (entry instanceof Promise) return entry.then((found) => this.#admit(found, digest));
+    const caller = this.#admit(entry, digest);
+    if (caller !== undefined || entry === undefined || !this.#mayBeNew(entry, digest)) return caller;
+    return this.#readAgain(id).then(
+      (found) => this.#admit(found, digest),
+      () => undefined,
+    );
   }
 
   /** The caller of a key by its public id; undefined when the key does not exist or has ended. */
@@ -77,7 +83,7 @@ export class ApiKeyRing implements TokenSource {
   ): { readonly principal: Principal; readonly reason: 'revoked' | 'expired' } | undefined {
     const entry = this.#known.get(apiKeyId(token) ?? '');
     if (entry === undefined || this.#usable(entry) !== undefined) return undefined;
-    if (!sameDigest(entry.digest, digestToken(token))) return undefined;
+    if (findSecret(entry, digestToken(token)) === undefined) return undefined;
     return {
       principal: entry.caller.principal,
       reason: entry.record.revokedAtMs === undefined ? 'expired' : 'revoked',
@@ -113,9 +119,24 @@ export class ApiKeyRing implements TokenSource {
     this.#lookups.delete(id);
   }
 
+  /** Whether a secret can be from a rotation at another process, which must work at once. */
+  #mayBeNew(entry: Entry, digest: TokenDigest): boolean {
+    return (
+      findSecret(entry, digest) === undefined &&
+      this.#usable(entry) !== undefined &&
+      this.#clock.monotonicMs() >= entry.retryAtMs
+    );
+  }
+
+  /** A lookup that begins after this call. Any number of wrong secrets share it. */
+  async #readAgain(id: string): Promise<Entry | undefined> {
+    await this.#lookups.get(id);
+    return this.#lookup(id);
+  }
+
   #admit(entry: Entry | undefined, digest: TokenDigest): Caller | undefined {
-    if (entry === undefined || !sameDigest(entry.digest, digest)) return undefined;
     const nowMs = this.#clock.wallMs();
+    if (entry === undefined || nowMs >= (findSecret(entry, digest)?.endsAtMs ?? nowMs)) return undefined;
     if (!isUsable(entry.record, nowMs)) return undefined;
     this.uses.set(entry.record.id, nowMs);
     return entry.caller;
@@ -177,10 +198,16 @@ export class ApiKeyRing implements TokenSource {
   }
 }
 
+function findSecret({ secrets }: Entry, digest: TokenDigest): Entry['secrets'][number] | undefined {
+  return secrets.find((secret) => sameDigest(secret.digest, digest));
+}
+
 function newEntry(record: ApiKeyRecord, readAtMs: number): Entry {
   return {
     record,
-    digest: Buffer.from(record.digest, 'hex'),
+    secrets: [{ digest: record.digest, endsAtMs: Number.POSITIVE_INFINITY }, ...(record.replaced ?? [])].map(
+      ({ digest, endsAtMs }) => ({ digest: Buffer.from(digest, 'hex'), endsAtMs }),
+    ),
     caller: new Caller(toPrincipal(record)),
     readAtMs,
     retryAtMs: 0,

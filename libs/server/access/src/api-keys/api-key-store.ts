@@ -1,10 +1,11 @@
+import { API_KEY_PREFIX } from '@holdfast/catalog';
+import type { TokenDigest } from '@holdfast/http';
 import { HoldfastError } from '@holdfast/wire';
-import { type ApiKeyRecord, apiKeyRecordSchema } from './api-key-record.ts';
+import { type ApiKeyRecord, apiKeyRecordSchema, rotateRecord } from './api-key-record.ts';
 import { boundGrants } from '../grants/bound-grants.ts';
 import { EndedTokens } from '../cluster/ended-tokens.ts';
 import type { SystemRecords } from '../cluster/system-records.ts';
 
-const PREFIX = 'api-key/';
 /** The time of the last use. It is apart from the key, so that its writes do not conflict with a revocation. */
 const USE_PREFIX = 'api-key-use/';
 /** Most concurrent writes of last uses, and the longest duration of one in milliseconds. */
@@ -26,7 +27,7 @@ export class ApiKeyStore {
   /** @throws HoldfastError HF_KEYSPACE_NOT_FOUND for a grant in a keyspace that does not exist. */
   async create(record: ApiKeyRecord): Promise<void> {
     const grants = await boundGrants(this.#records, record.grants);
-    await this.#records.put(PREFIX + record.id, { ...record, grants }, { expect: 'absent' });
+    await this.#records.put(API_KEY_PREFIX + record.id, { ...record, grants }, { expect: 'absent' });
   }
 
   /**
@@ -34,7 +35,7 @@ export class ApiKeyStore {
    * process has seen, which a restore does.
    */
   async find(id: string, deadlineMs?: number): Promise<ApiKeyRecord | undefined> {
-    const found = await this.#records.recall(PREFIX + id, deadlineMs);
+    const found = await this.#records.recall(API_KEY_PREFIX + id, deadlineMs);
     if (found === undefined) return undefined;
     const record = this.#noteRevocation(parseRecord(found.json));
     const revokedAtMs = found.isUnconfirmed === true ? this.#revoked.get(id) : undefined;
@@ -42,7 +43,11 @@ export class ApiKeyStore {
   }
 
   async list(after: string | undefined, limit: number): Promise<ApiKeyRecord[]> {
-    const records = await this.#records.list(PREFIX, after === undefined ? undefined : PREFIX + after, limit);
+    const records = await this.#records.list(
+      API_KEY_PREFIX,
+      after === undefined ? undefined : API_KEY_PREFIX + after,
+      limit,
+    );
     return records.map(({ json }) => this.#noteRevocation(parseRecord(json)));
   }
 
@@ -64,13 +69,34 @@ export class ApiKeyStore {
 
   /** A key that is already revoked stays unchanged. @throws HoldfastError HF_NOT_FOUND. */
   async revoke(id: string, nowMs: number): Promise<ApiKeyRecord> {
-    const found = await this.#records.get(PREFIX + id);
-    if (found === undefined) throw new HoldfastError('HF_NOT_FOUND');
-    const record = parseRecord(found.json);
-    if (record.revokedAtMs !== undefined) return this.#noteRevocation(record);
-    const revoked = { ...record, revokedAtMs: nowMs };
-    await this.#records.put(PREFIX + id, revoked, { expect: found.revision, ttlMs: REVOKED_KEPT_MS });
-    return this.#noteRevocation(revoked);
+    const revoke = (record: ApiKeyRecord): ApiKeyRecord =>
+      record.revokedAtMs === undefined ? { ...record, revokedAtMs: nowMs } : record;
+    return this.#noteRevocation(await this.#change(id, revoke, REVOKED_KEPT_MS));
+  }
+
+  /** @throws HoldfastError `HF_NOT_FOUND`, and as {@link rotateRecord} */
+  rotate(id: string, digest: TokenDigest, overlapMs: number, nowMs: number): Promise<ApiKeyRecord> {
+    return this.#change(id, (record) => rotateRecord(record, digest, overlapMs, nowMs));
+  }
+
+  /** Tries again after a concurrent change, so that rotations cannot make a revocation fail. */
+  async #change(
+    id: string,
+    rule: (record: ApiKeyRecord) => ApiKeyRecord,
+    ttlMs?: number,
+  ): Promise<ApiKeyRecord> {
+    const key = API_KEY_PREFIX + id;
+    for (;;) {
+      const found = await this.#records.get(key);
+      if (found === undefined) throw new HoldfastError('HF_NOT_FOUND');
+      const record = parseRecord(found.json);
+      const json = rule(record);
+      const change = {
+        checks: [{ key, expect: found.revision }],
+        steps: [{ key, json, ...(ttlMs !== undefined && { ttlMs }) }],
+      };
+      if (json === record || (await this.#records.change(change)) !== undefined) return json;
+    }
   }
 
   #noteRevocation(record: ApiKeyRecord): ApiKeyRecord {

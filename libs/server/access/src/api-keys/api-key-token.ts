@@ -9,13 +9,10 @@ export function apiKeyId(token: string): string | undefined {
   return API_KEY.exec(token)?.[1];
 }
 
-/** A new API key and its public id. */
-export function newApiKey(): { readonly id: string; readonly token: string } {
-  const id = randomBytes(API_KEY_ID_BYTES).toString('hex');
+/** A new API key and its public id. @param id for a new secret of an existing key */
+export function newApiKey(id: string = randomBytes(API_KEY_ID_BYTES).toString('hex')): {
+  readonly id: string;
+  readonly token: string;
+} {
   return { id, token: `hf_${id}_${randomBytes(SECRET_BYTES).toString('base64url')}` };
-}
-
-/** Whether the id of a principal is that of an API key. No other kind of id is hexadecimal. */
-export function isApiKeyId(id: string): boolean {
-  return /^[0-9a-f]+$/.test(id);
 }

@@ -7,7 +7,7 @@ import type {
   RequestedStep,
   TransactionRequest,
 } from '@holdfast/client';
-import { crc32, EMPTY_BYTES, encodeUtf8, type KeyspaceId, utf8 } from '@holdfast/io';
+import { crc32, EMPTY_BYTES, encodeUtf8, type KeyspaceId, prefixEnd, utf8 } from '@holdfast/io';
 import { describeMissingKeyspace, findReturned, HoldfastError, isWrite, OpKind } from '@holdfast/wire';
 import type { Accounts } from '../usage/accounts.ts';
 import { AccessDenied, type MissingRight } from './access-denied.ts';
@@ -40,6 +40,8 @@ export interface RequestedOperation {
   tenant?: number | undefined;
   /** Likewise, if it can have leases. */
   leaseTenant?: string | undefined;
+  /** Likewise, if it can change events of a feed. */
+  mayReadPrefix?: Caller['mayReadPrefix'] | undefined;
 }
 
 /** A key without a value does not fail a transaction, so this discloses nothing but the grants of the caller. */
@@ -119,6 +121,8 @@ export class Caller {
       const permitted = this.#permitSteps(keyspace, transaction);
       const { checks, success, failure } = permitted;
       operation.transaction = permitted;
+      if ((permitted.acknowledge ?? permitted.cancel ?? permitted.reschedule) !== undefined)
+        operation.mayReadPrefix = this.mayReadPrefix.bind(this);
       // A transaction is routed by its first step.
       operation.keyspace = [...checks, ...success, ...failure][0]?.keyspace ?? keyspace;
       this.#usage?.operation(kind);
@@ -217,6 +221,15 @@ export class Caller {
 
   mayRead(keyspace: NamedKeyspace, span: Span): boolean {
     return authorize(this.principal, 'read', keyspace, span) === 'allowed';
+  }
+
+  /** Whether it may read all keys with a prefix, as the events of a feed require. @param granted as {@link permitName} has returned it */
+  mayReadPrefix(prefix: string, granted: string | KeyspaceId): boolean {
+    const bound = this.principal.grants.find(({ keyspaceId }) => keyspaceId === granted);
+    // With the id 0, a grant for an earlier keyspace of this name does not count.
+    const keyspace = { name: bound?.keyspace ?? String(granted), id: bound?.keyspaceId ?? 0 };
+    const start = utf8(prefix);
+    return this.mayRead(keyspace, { start, end: prefixEnd(start) ?? EMPTY_BYTES });
   }
 
   mayWrite(keyspace: NamedKeyspace, span: Span): boolean {

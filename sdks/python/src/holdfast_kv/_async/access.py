@@ -53,6 +53,14 @@ class AsyncAccess:
         keys = await list_all(self._transport, _KEYS, "keys", API_KEY, given(options, CallOptions))
         return [_api_key(key) for key in keys]
 
+    async def rotate_key(
+        self, id: str, *, overlap_seconds: int | None = None, **options: Unpack[CallOptions]
+    ) -> ApiKey:
+        """Gives a key a new secret. The earlier ones stay valid for the overlap, by default a day."""
+        path, body = f"{_KEYS}/{segment(id)}/rotations", present(overlapSeconds=overlap_seconds)
+        request = Request("POST", path, "unrepeatable", given(options, CallOptions), body=body)
+        return _api_key((await self._transport.send(request, API_KEY)).json)
+
     async def revoke_key(self, id: str, **options: Unpack[CallOptions]) -> ApiKey:
         """Every gateway rejects the key within seconds. Raises `HF_NOT_FOUND` for an unknown id."""
         request = Request("DELETE", f"{_KEYS}/{segment(id)}", "repeatable", given(options, CallOptions))

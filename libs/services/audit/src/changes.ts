@@ -187,7 +187,11 @@ function describeJob(json: Json): Pick<AuditEvent, 'keyspace' | 'details'> {
   const keyspace = parameters?.['keyspace'];
   return {
     keyspace: typeof keyspace === 'string' ? keyspace : undefined,
-    details: { ...pick(json, 'kind state createdBy schedule'), parameters },
+    details: {
+      ...pick(json, 'kind state schedule'),
+      owner: pick(json['owner'], 'id tenant'),
+      parameters,
+    },
   };
 }
 

@@ -1,4 +1,3 @@
-import { isApiKeyId } from '@holdfast/catalog';
 import { digestToken, sameDigest, type TokenDigest } from '@holdfast/http';
 import type { Clock } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
@@ -67,14 +66,6 @@ export class ApiKeyRing implements TokenSource {
   findCaller(id: string): Caller | undefined | Promise<Caller | undefined> {
     const entry = this.#loadEntry(id);
     return entry instanceof Promise ? entry.then((found) => this.#usable(found)) : this.#usable(entry);
-  }
-
-  /**
-   * Whether a principal is an API key that was revoked or has expired. The root key and JWTs cannot be revoked.
-   * @throws HoldfastError when the key cannot be read at the moment.
-   */
-  async isRevoked(principal: string): Promise<boolean> {
-    return isApiKeyId(principal) && (await this.findCaller(principal)) === undefined;
   }
 
   /** Whose key a token was, if {@link find} has just refused it because it was revoked or has expired. */

@@ -10,6 +10,7 @@ import { createAdminApp } from './admin-app.ts';
 import type { BackupLedger } from './backups/backup-ledger.ts';
 import type { Backups } from './backups/backups.ts';
 import type { Jobs } from './jobs/jobs.ts';
+import type { ScheduledJobs } from './jobs/scheduled-jobs.ts';
 import { adminDocument } from './openapi/admin-document.ts';
 import request from 'supertest';
 
@@ -24,7 +25,12 @@ function access(): Access {
 let app: NestFastifyApplication;
 let http: ReturnType<typeof request>;
 beforeAll(async () => {
-  const work = { jobs: {} as Jobs, backups: {} as Backups, ledger: {} as BackupLedger };
+  const work = {
+    jobs: {} as Jobs,
+    schedules: {} as ScheduledJobs,
+    backups: {} as Backups,
+    ledger: {} as BackupLedger,
+  };
   app = await createAdminApp({ nodes: { list: [] }, access: access(), metrics: [], work, log });
   await app.listen(0, '127.0.0.1');
   http = request(await app.getUrl());

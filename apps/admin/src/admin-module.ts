@@ -15,6 +15,7 @@ import type { Dashboard } from './dashboard/dashboard.ts';
 import { HealthModule } from './health/health-module.ts';
 import { JobsModule } from './jobs/jobs-module.ts';
 import type { Jobs } from './jobs/jobs.ts';
+import type { ScheduledJobs } from './jobs/scheduled-jobs.ts';
 import type { RelyingParty } from './sign-in/relying-party.ts';
 import { SignInModule } from './sign-in/sign-in-module.ts';
 import {
@@ -27,6 +28,7 @@ import {
   METRIC_SOURCES,
   NODE_TARGETS,
   RELYING_PARTY,
+  SCHEDULES,
   TEMPORARY_TOKENS,
 } from './tokens.ts';
 
@@ -44,7 +46,12 @@ export interface AdminParts {
   /** Where the nonces of the console's requests are stored. Without it, a browser's copy of a request is executed. */
   readonly nonces?: SystemRecords;
   /** Without it, there are no routes for jobs and backups. */
-  readonly work?: { readonly jobs: Jobs; readonly backups: Backups; readonly ledger: BackupLedger };
+  readonly work?: {
+    readonly jobs: Jobs;
+    readonly schedules: ScheduledJobs;
+    readonly backups: Backups;
+    readonly ledger: BackupLedger;
+  };
   /** Without it, there is no dashboard. */
   readonly dashboard?: Dashboard;
   /** Without it, there is no single sign-on. */
@@ -89,6 +96,7 @@ export class AdminModule {
       [NODE_TARGETS, nodes],
       [METRIC_SOURCES, metrics],
       [JOBS, work?.jobs],
+      [SCHEDULES, work?.schedules],
       [BACKUPS, work?.backups],
       [BACKUP_LEDGER, work?.ledger],
       [DASHBOARD, dashboard],

@@ -25,6 +25,7 @@ import { schemaKind } from './jobs/kinds/schema-kind.ts';
 import { replicaKinds } from './jobs/kinds/replica-kinds.ts';
 import { statementKind } from './jobs/kinds/statement-kind.ts';
 import { openQueue } from './jobs/queue/open-queue.ts';
+import { ScheduledJobs } from './jobs/scheduled-jobs.ts';
 import { addApiPages } from './openapi/api-pages.ts';
 import type { Settings } from './settings.ts';
 import { readOidcOptions } from './sign-in/oidc-settings.ts';
@@ -82,6 +83,14 @@ export async function startAdmin(
     log,
     ended: (job) => jobMetrics.ended(job),
   });
+  const schedules = new ScheduledJobs({
+    jobs,
+    schedules: client.jobSchedules,
+    records,
+    owners: access.owners,
+    clock,
+    log,
+  });
   const nodes = new MemberTargets({
     // The status is slower, but available without a majority.
     members: () => client.cluster.members().catch(async () => (await client.cluster.status()).members),
@@ -115,7 +124,7 @@ export async function startAdmin(
     metricsTokens,
     nonces: records,
     handles,
-    work: { jobs, backups, ledger },
+    work: { jobs, schedules, backups, ledger },
     dashboard,
     relyingParty,
     log,
@@ -134,6 +143,7 @@ export async function startAdmin(
       await app.close();
       https.close();
       access.close();
+      schedules.close();
       await jobs.close();
       for (const backupLog of backupLogs) await backupLog.close();
       await backups.close();

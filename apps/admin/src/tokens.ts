@@ -4,6 +4,7 @@ export const METRIC_SOURCES = Symbol('MetricSources');
 export const BACKUPS = Symbol('Backups');
 export const BACKUP_LEDGER = Symbol('BackupLedger');
 export const JOBS = Symbol('Jobs');
+export const SCHEDULES = Symbol('ScheduledJobs');
 export const DASHBOARD = Symbol('Dashboard');
 export const RELYING_PARTY = Symbol('RelyingParty');
 export const TEMPORARY_TOKENS = Symbol('TemporaryTokens');

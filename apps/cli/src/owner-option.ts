@@ -1,5 +1,5 @@
 /** The option of all commands that set a schedule. */
 export const OWNER_OPTION = [
-  '--owner <key>',
+  '--owner-key <key>',
   'the API key that gets the schedule: its id (administrators), or the whole key (default: the caller)',
 ] as const;

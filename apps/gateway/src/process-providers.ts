@@ -159,7 +159,7 @@ export function listProcessProviders(settings: Settings, log: Logger, options: P
       inject: [CLUSTER, ACCESS, BackgroundWork, MetricsTokens, TRACES, SPANS],
       useFactory: (
         { client, metrics }: ClusterConnection,
-        { authenticator, management, jwts }: Access,
+        { authenticator, management, owners, jwts }: Access,
         { purger, auditor, cursors, queueMetrics, webhooks, dynamoDb }: BackgroundWork,
         metricsTokens: MetricsTokens,
         traces: RequestTraces,
@@ -169,6 +169,7 @@ export function listProcessProviders(settings: Settings, log: Logger, options: P
         log,
         authenticator,
         management,
+        owners,
         jwts,
         purger,
         auditor,

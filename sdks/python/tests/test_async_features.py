@@ -369,7 +369,10 @@ async def test_administration(db: AsyncClient, keys: Keys) -> None:
     )
     assert key.key and key.limits == {"bytes_per_second": 1e6} and key.created_at > NOON
     assert key.id in [each.id for each in await db.access.list_keys()]
-    assert (await db.access.revoke_key(key.id)).state == "revoked"
+    rotated = await db.access.rotate_key(key.id, overlap_seconds=60)
+    assert (rotated.id, rotated.key != key.key, rotated.overlap_ends_at is None) == (key.id, True, False)
+    revoked = await db.access.revoke_key(key.id)
+    assert (revoked.state, revoked.feeds) == ("revoked", [])
     assert (
         await db.access.usage(tenant="py", to_day=NOON.date(), from_day=NOON.date())
     ).to_day == NOON.date()

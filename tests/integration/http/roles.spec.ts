@@ -127,6 +127,7 @@ const REQUESTS: Readonly<Record<Caller, Readonly<Record<string, object | null>>>
     'POST /v1/api-keys': { tenant: 'acme', grants: [] },
     'GET /v1/api-keys': null,
     'GET /v1/api-keys/0123456789abcdef': null,
+    'POST /v1/api-keys/0123456789abcdef/rotations': {},
     'DELETE /v1/api-keys/0123456789abcdef': null,
     'GET /v1/audit': null,
     'GET /v1/audit/settings': null,

@@ -79,7 +79,7 @@ it('needs rights for the name of a schedule and for its queue, and `admin` for s
 
 it('the command line manages schedules', async () => {
   const run = (...args: readonly string[]) =>
-    command(['queue', 'schedule', ...args], {
+    command(['schedule', ...args], {
       HOLDFAST_URL: cluster.gatewayUrl,
       HOLDFAST_TOKEN: cluster.rootKey,
     });

@@ -135,9 +135,7 @@ const NOT_ADMINISTRATIVE: Readonly<Record<string, string>> = {
   'accesses data, which is audited per keyspace':
     'putKey patchKey deleteKey incrementKey changeSet deleteKeys executeBatch executeTransaction acquireLock renewLock releaseLock ' +
     'campaign renewLeadership resign enqueueMessages receiveMessages extendMessage acknowledgeMessage retryMessage redriveMessages ' +
-    'discardMessages cancelMessage rescheduleMessage replaceMessage purgeQueue deleteQueue takeRateLimit resetRateLimit ' +
-    'putQueueSchedule deleteQueueSchedule',
-  'decides where data go, which is audited as an access to them': 'putFeed deleteFeed',
+    'discardMessages cancelMessage rescheduleMessage replaceMessage purgeQueue deleteQueue takeRateLimit resetRateLimit',
   'leases belong to the data of applications': 'grantLease revokeLease renewLease',
   'compares replicas, entries or rows': 'repairKeyspace verifyIndex validateSchema',
 };
@@ -200,6 +198,27 @@ const ADMINISTRATIVE: readonly (readonly [
     },
   ],
   ['deleteWebhook', 'webhook.delete', () => send(`DELETE ${WEBHOOK}`)],
+  [
+    'putQueueSchedule',
+    'schedule.set',
+    () => send('PUT /v1/keyspaces/walk/schedules/a', { cron: '@yearly', queue: 'a', body: MARKER }),
+  ],
+  ['deleteQueueSchedule', 'schedule.delete', () => send('DELETE /v1/keyspaces/walk/schedules/a')],
+  [
+    'putFeed',
+    'feed.set',
+    () => send('PUT /v1/keyspaces/walk/feeds/a', { queue: 'a', prefix: MARKER, where: `b = '${MARKER}'` }),
+  ],
+  ['deleteFeed', 'feed.delete', () => send('DELETE /v1/keyspaces/walk/feeds/a')],
+  [
+    'rotateApiKey',
+    'api_key.rotate',
+    async () => {
+      const sent = await send(`POST /v1/api-keys/${keyId}/rotations`, {});
+      secrets.push(sent.body.key);
+      return sent;
+    },
+  ],
   ['revokeApiKey', 'api_key.revoke', () => send(`DELETE /v1/api-keys/${keyId}`)],
   [
     'createToken',

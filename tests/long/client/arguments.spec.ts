@@ -583,6 +583,7 @@ const SURFACES: Readonly<Record<string, Surface>> = {
     methods: () => ({
       createKey: [record({ tenant: name, expiresInSeconds: count }, { tenant: 'shop', grants: [] }), call()],
       listKeys: [call()],
+      rotateKey: [name, call({ overlapSeconds: amount })],
       revokeKey: [name, call()],
       usage: [options({ tenant: name, from: name }), call()],
     }),

@@ -1,17 +1,18 @@
 import { Accounts, type Caller, OpenAccess, SystemRecords } from '@holdfast/access';
-import type { Client } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { type Clock, Prng } from '@holdfast/io';
 import { SystemClock } from '@holdfast/io-node';
 import { until } from '@holdfast/launcher';
 import { createLogger } from '@holdfast/telemetry';
 import { HoldfastError } from '@holdfast/wire';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import { CallerHandles } from '../../../apps/admin/src/access/caller-handles.ts';
 import { Jobs } from '../../../apps/admin/src/jobs/jobs.ts';
 import { type JobContext, type JobKind, jobKinds } from '../../../apps/admin/src/jobs/kinds/job-kind.ts';
 import type { JobQueue } from '../../../apps/admin/src/jobs/queue/job-queue.ts';
 import type { JobRecord } from '../../../apps/admin/src/jobs/record/job-record.ts';
+import { type JobSchedule, ScheduledJobs } from '../../../apps/admin/src/jobs/scheduled-jobs.ts';
 import { StoreNodes } from '../../framework/store-nodes.ts';
 import { connect } from '../../framework/patient-client.ts';
 
@@ -25,7 +26,7 @@ type Work = (context: JobContext<{ readonly name: string }>) => Promise<unknown>
 /** A process that runs jobs, as far as jobs are concerned. */
 interface Process {
   readonly jobs: Jobs;
-  readonly client: Client;
+  readonly client: DirectClient;
 }
 
 /**
@@ -252,29 +253,38 @@ export function jobConformance(title: string, openQueue: () => Promise<JobQueue>
       expect(losses).toBeGreaterThan(1);
     });
 
-    it('makes one job each time that a schedule is due, however many processes look', async () => {
-      const [one, two] = [await start(async () => 'done'), await start(async () => 'done')];
-      const asked = {
+    it('makes one job of the missed occurrences of a schedule, however many processes look', async () => {
+      const processes = [await start(async () => 'done'), await start(async () => 'done')];
+      const [{ jobs, client }] = processes;
+      const openSchedules = (process: Process): ScheduledJobs => {
+        const parts = { schedules: process.client.jobSchedules, records: new SystemRecords(process.client) };
+        const opened = new ScheduledJobs({ ...parts, jobs: process.jobs, clock: clock(), log });
+        onTestFinished(() => opened.close());
+        return opened;
+      };
+      const api = openSchedules(processes[0]);
+      api.close();
+      const { nextAtMs } = await api.put(caller, 'often', {
         kind: 'test',
         parameters: { name: 'a' },
-        cron: '30 2 * * *',
-        time_zone: 'Europe/Zurich',
-      };
-      const schedule = await one.jobs.schedule(caller, 'nightly', asked);
-      expect(new Date(schedule.nextAtMs).getUTCMinutes()).toBe(30);
-      aheadMs = schedule.nextAtMs - Date.now() + 1000;
-      // Both look, as they do by themselves within a minute.
-      await Promise.all([one, two].map(({ jobs }) => jobs.start(caller, 'test', { name: 'b' })));
-      const made = await until('the schedule has made a job', WAIT_MS_MAX, async () => {
-        const [{ lastJob }] = await two.jobs.schedules(caller);
-        return lastJob;
+        cron: '@every 1s',
       });
-      await reached(two.jobs, made, 'done');
-      const { jobs } = await two.jobs.list(caller, { limit: 100 });
-      expect(jobs.filter((job) => job.schedule === 'nightly').map(({ id }) => id)).toEqual([made]);
-      expect((await two.jobs.schedules(caller))[0].nextAtMs).toBeGreaterThan(schedule.nextAtMs);
-      await one.jobs.unschedule(caller, 'nightly');
-      expect(await two.jobs.schedules(caller)).toEqual([]);
+      const reach = (what: string, holds: (schedule: JobSchedule) => boolean): Promise<JobSchedule> =>
+        until(what, WAIT_MS_MAX, async () => (await api.list(caller)).find(holds));
+      const runner = client.runProducers();
+      onTestFinished(() => runner.close());
+      await reach('it has occurred twice', ({ lastAtMs = 0 }) => lastAtMs > nextAtMs);
+      processes.forEach(openSchedules);
+      await reach(
+        'it has made further jobs',
+        ({ lastJob }) => (lastJob?.occurrenceMs ?? 0) > nextAtMs + 2000,
+      );
+      await api.delete(caller, 'often');
+      const occurrences = Math.floor((Date.now() - nextAtMs) / 1000) + 1;
+      const made = (await jobs.list(caller, { limit: 100 })).jobs.filter((job) => job.schedule === 'often');
+      expect(made.length).toBeLessThan(occurrences);
+      expect(await reached(jobs, made[0].id, 'done')).toMatchObject({ owner: caller.owner });
+      expect(await api.list(caller)).toEqual([]);
     });
   });
 }

@@ -101,6 +101,7 @@ describe('jobs of real processes', () => {
     const unknown = await cli('job', 'start', 'dance');
     expect(unknown.out).toContain('there is no kind dance; there are');
     const set = await cli(
+      'job',
       'schedule',
       'set',
       'weekly',
@@ -111,7 +112,7 @@ describe('jobs of real processes', () => {
       'Europe/Zurich',
     );
     expect(set.out).toContain('0 3 * * 0 Europe/Zurich');
-    expect((await cli('schedule', 'delete', 'weekly')).code).toBe(0);
+    expect((await cli('job', 'schedule', 'delete', 'weekly')).code).toBe(0);
   });
 
   it('every node is read and compared, and its files are merged', async () => {

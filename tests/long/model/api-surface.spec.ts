@@ -15,7 +15,7 @@ const NOT_GENERATED: Readonly<Record<string, RegExp>> = {
   'does not change or return data':
     /^(getHealth|getReadiness|getMetrics|getUsage|listSlowQueries|getCluster)\b| X-Request-Id$/,
   'access control, which has tests of its own':
-    /^(createApiKey|listApiKeys|getApiKey|revokeApiKey|createToken)\b|^watchKeys access_token$/,
+    /^(createApiKey|listApiKeys|getApiKey|rotateApiKey|revokeApiKey|createToken)\b|^watchKeys access_token$/,
   'webhooks, whose requests leave the cluster, and which have a simulation of their own':
     /^(\w+Webhooks?|rotateWebhookSecret)\b/,
   'the audit log, which has tests of its own and contains no data of keyspaces':

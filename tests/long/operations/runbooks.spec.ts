@@ -20,7 +20,7 @@ const COMMANDS: Readonly<Record<string, RegExp>> = {
   'holdfast status --admin http://ADMIN:7800': /^3 +serving +yes/m,
   'holdfast job list': /backup-drill .*failed/,
   'holdfast job show ID': /"error":/,
-  'holdfast schedule list': /NAME/,
+  'holdfast job schedule list': /NAME/,
   'holdfast job start backup': /backup .*done/,
   'holdfast job start backup-drill': /backup-drill .*done/,
   'holdfast job retry ID': /backup-drill .*(waiting|running|done)/,
@@ -37,7 +37,7 @@ const COMMANDS: Readonly<Record<string, RegExp>> = {
   'holdfast queue stats QUEUE': /dead/i,
   'holdfast queue messages QUEUE --state delayed --json': /^(\[\])?\s*$/,
   'holdfast queue redrive QUEUE --all': /^$/,
-  'holdfast queue schedule list': /NAME/,
+  'holdfast schedule list': /NAME/,
   'holdfast feed put FEED --queue QUEUE': /FEED/,
   'holdfast compact': /compaction .*done/,
 };

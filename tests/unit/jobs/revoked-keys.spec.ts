@@ -36,7 +36,7 @@ const ENDLESS: JobKind = {
   },
 };
 
-it('cancels the jobs and deletes the schedules of a revoked key, and of no other caller', async () => {
+it('cancels the jobs of a revoked key, and of no other caller', async () => {
   const cluster = await startTestCluster();
   onTestFinished(() => cluster[Symbol.asyncDispose]());
   const clock = new SystemClock();
@@ -67,19 +67,17 @@ it('cancels the jobs and deletes the schedules of a revoked key, and of no other
   const [ada, root] = [findCaller(id), findCaller('root')];
   const stateOf = (job: { readonly id: string }) =>
     expect.poll(async () => (await jobs.find(root, job.id)).state, { timeout: 10_000 });
-  const hourly = { kind: 'endless', parameters: {}, time_zone: 'UTC', every_seconds: 3600 };
   const running = await jobs.start(ada, 'endless', {});
   const waiting = await jobs.start(ada, 'endless', {}, { dueAtMs: Date.now() + 86_400_000 });
-  await jobs.schedule(ada, 'of-ada', hourly);
   await stateOf(running).toBe('running');
 
   await keys.revoke(id, Date.now());
   ring.forget(id);
   // Any change makes the process check at once.
-  await jobs.schedule(root, 'of-root', hourly);
+  const other = await jobs.start(root, 'endless', {}, { dueAtMs: Date.now() + 86_400_000 });
   await stateOf(running).toBe('cancelled');
   await stateOf(waiting).toBe('cancelled');
-  await expect.poll(async () => (await jobs.schedules(root)).map(({ name }) => name)).toEqual(['of-root']);
+  await stateOf(other).toBe('waiting');
 
   await jobs.retry(root, running.id);
   await stateOf(running).toBe('running');

@@ -1,6 +1,7 @@
 import {
   AccessDenied,
   type Caller,
+  type RecordsChange,
   scopedKey,
   type StoredOwner,
   type SystemRecords,
@@ -16,8 +17,6 @@ import { type JobRecord, newJobId } from './record/job-record.ts';
 import { JobStore } from './record/job-store.ts';
 import { JobFeeder } from './run/job-feeder.ts';
 import { JobRunner, type JobRunnerParts } from './run/job-runner.ts';
-import { newSchedule, type NewSchedule, type ScheduleRecord } from './schedule/schedule-record.ts';
-import { ScheduleStore } from './schedule/schedule-store.ts';
 
 export interface JobsParts extends Omit<JobRunnerParts, 'store' | 'began'> {
   /** Without it, idempotency keys have no effect. */
@@ -27,7 +26,7 @@ export interface JobsParts extends Omit<JobRunnerParts, 'store' | 'began'> {
 }
 
 /** A kind and valid parameters for it. */
-interface JobRequest {
+export interface JobRequest {
   readonly kind: JobKind;
   readonly parameters: JobRecord['parameters'];
 }
@@ -57,7 +56,6 @@ export class Jobs {
   readonly kinds: JobKinds;
   readonly #parts: JobsParts;
   readonly #store: JobStore;
-  readonly #schedules: ScheduleStore;
   readonly #runner: JobRunner;
   readonly #feeder: JobFeeder;
 
@@ -66,12 +64,10 @@ export class Jobs {
     this.#parts = parts;
     this.kinds = kinds;
     this.#store = new JobStore(records, leaseMs);
-    this.#schedules = new ScheduleStore(records);
     this.#runner = new JobRunner({ ...parts, store: this.#store, began: (job) => this.#feeder.began(job) });
     this.#feeder = new JobFeeder({
       ...parts,
       store: this.#store,
-      schedules: this.#schedules,
       runner: this.#runner,
     });
     queue.work(async (id) => {
@@ -94,7 +90,7 @@ export class Jobs {
   ): Promise<JobRecord> {
     // Before the record of the idempotency key is read or written.
     const owner = toStoredOwner(caller);
-    this.#permitted(caller, kind, given);
+    this.permitted(caller, kind, given);
     const start = (): Promise<JobRecord> => this.#start(caller, owner, kind, given, dueAtMs);
     const request = { kind, given, dueAtMs };
     const call = {
@@ -114,7 +110,7 @@ export class Jobs {
   ): Promise<JobRecord> {
     const nowMs = this.#parts.clock.wallMs();
     const id = newJobId(nowMs);
-    const { kind, parameters } = await this.#completed(caller, kindName, given);
+    const { kind, parameters } = await this.completed(caller, kindName, given);
     const job = newJob(
       { id, kind: kind.name, parameters, target: kind.target(parameters), owner },
       nowMs,
@@ -129,21 +125,23 @@ export class Jobs {
    * Creates a job without a request, with the present rights of its owner.
    *
    * @param request its parameters are already complete
+   * @param more is applied together with the creation
    * @returns undefined if the credential of the owner has ended
-   * @throws HoldfastError like {@link start}; HF_CONFLICT if a job has this id
+   * @throws HoldfastError like {@link start}; HF_CONFLICT if a job has this id, or a check of `more` fails
    */
   async startFor(
     owner: StoredOwner,
     request: Pick<JobRecord, 'id' | 'kind' | 'parameters' | 'schedule'>,
+    more: RecordsChange,
   ): Promise<JobRecord | undefined> {
     const caller = await this.#parts.owners.findCaller(owner);
     if (caller === undefined) return undefined;
-    const { kind, parameters } = this.#permitted(caller, request.kind, request.parameters);
+    const { kind, parameters } = this.permitted(caller, request.kind, request.parameters);
     const job = newJob(
       { ...request, parameters, target: kind.target(parameters), owner: toStoredOwner(caller) },
       this.#parts.clock.wallMs(),
     );
-    await this.#store.create(job);
+    await this.#store.create(job, more);
     this.#feeder.wake();
     return job;
   }
@@ -199,38 +197,11 @@ export class Jobs {
     );
   }
 
-  /** The schedules that the caller can see, by name. */
-  async schedules(caller: Caller): Promise<readonly ScheduleRecord[]> {
-    const all = await this.#schedules.list();
-    return all.map(({ schedule }) => schedule).filter((schedule) => this.maySee(caller, schedule));
-  }
-
-  /** Creates or replaces a schedule. @throws HoldfastError like {@link start} */
-  async schedule(caller: Caller, name: string, request: NewSchedule): Promise<ScheduleRecord> {
-    const { parameters } = await this.#completed(caller, request.kind, request.parameters);
-    const before = await this.#schedules.find(name);
-    if (before !== undefined) this.#permitted(caller, before.kind, before.parameters);
-    const { clock } = this.#parts;
-    const schedule = newSchedule(name, { ...request, parameters }, caller.principal.id, clock.wallMs());
-    await this.#schedules.put(schedule, caller);
-    this.#feeder.wake();
-    return schedule;
-  }
-
-  /** @throws HoldfastError HF_NOT_FOUND */
-  async unschedule(caller: Caller, name: string): Promise<void> {
-    const schedule = await this.#schedules.find(name);
-    if (schedule === undefined) throw new HoldfastError('HF_NOT_FOUND');
-    if (!this.maySee(caller, schedule)) throw new AccessDenied('HF_NOT_FOUND');
-    this.#permitted(caller, schedule.kind, schedule.parameters);
-    await this.#schedules.delete(name);
-  }
-
   /** For callers that could start the job, and for those that can read all keyspaces. */
   maySee(caller: Caller, { kind, parameters }: Pick<JobRecord, 'kind' | 'parameters'>): boolean {
     if (caller.mayCluster('read')) return true;
     try {
-      this.#permitted(caller, kind, parameters);
+      this.permitted(caller, kind, parameters);
       return true;
     } catch {
       return false;
@@ -246,7 +217,7 @@ export class Jobs {
 
   async #permitChange(caller: Caller, id: string): Promise<void> {
     const { kind, parameters } = await this.find(caller, id);
-    this.#permitted(caller, kind, parameters);
+    this.permitted(caller, kind, parameters);
   }
 
   async #change(id: string, rule: (job: JobRecord) => JobRecord): Promise<JobRecord> {
@@ -256,18 +227,19 @@ export class Jobs {
     return job;
   }
 
-  /** For a new job. */
-  async #completed(caller: Caller, name: string, given: unknown): Promise<JobRequest> {
-    const { kind, parameters } = this.#permitted(caller, name, given);
+  /** As {@link permitted}, with the parameters that a new job or schedule reads from the cluster. */
+  async completed(caller: Caller, name: string, given: unknown): Promise<JobRequest> {
+    const { kind, parameters } = this.permitted(caller, name, given);
     if (kind.complete === undefined) return { kind, parameters };
-    return this.#permitted(
+    return this.permitted(
       caller,
       name,
       await kind.complete(parameters, (keyspace) => this.#parts.handles.findKeyspaceId(caller, keyspace)),
     );
   }
 
-  #permitted(caller: Caller, name: string, given: unknown): JobRequest {
+  /** @throws HoldfastError unless the parameters are valid, and the caller may start such a job */
+  permitted(caller: Caller, name: string, given: unknown): JobRequest {
     const kind = this.kinds.get(name);
     if (kind === undefined) {
       const known = [...this.kinds.keys()].join(', ');

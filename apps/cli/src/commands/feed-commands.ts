@@ -34,7 +34,7 @@ export function addFeedCommands(program: Command, output: Output): void {
     if (json === true) for (const each of feeds) output.json(toJson(each));
     else
       output.line(
-        columns(['name', 'queue', 'prefix', 'where', 'state', 'events', 'lag ms'], feeds.map(toRow)),
+        columns(['name', 'queue', 'prefix', 'where', 'state', 'events', 'lag ms', 'owner'], feeds.map(toRow)),
       );
   };
 
@@ -98,8 +98,18 @@ function toRow({
   failure,
   events,
   lagMs,
+  owner,
 }: FeedInfo): (string | number)[] {
-  return [name, queue, prefix, where, failure === undefined ? state : `${state}: ${failure}`, events, lagMs];
+  return [
+    name,
+    queue,
+    prefix,
+    where,
+    failure === undefined ? state : `${state}: ${failure}`,
+    events,
+    lagMs,
+    owner?.id ?? '',
+  ];
 }
 
 /** As the HTTP API has it. */

@@ -13,7 +13,7 @@ interface Schedule {
   readonly every_seconds?: number;
   readonly next_at: string;
   readonly last_job?: string;
-  readonly owner: string;
+  readonly owner: { readonly id: string };
   readonly failure?: string;
 }
 
@@ -21,7 +21,7 @@ export interface TimingOptions {
   readonly cron?: string;
   readonly timeZone?: string;
   readonly every?: number;
-  readonly owner?: string;
+  readonly ownerKey?: string;
 }
 
 interface SetOptions extends AdminOptions, TimingOptions {}
@@ -82,7 +82,7 @@ export async function putSchedule(
   await using admin = await openAdmin(options);
   const body = JSON.stringify({
     ...job,
-    owner: options.owner,
+    owner_key: options.ownerKey,
     ...(cron === undefined ? {} : { cron }),
     ...(timeZone === undefined ? {} : { time_zone: timeZone }),
     ...(every === undefined ? {} : { every_seconds: every / 1000 }),
@@ -100,7 +100,7 @@ export function scheduleTable(schedules: readonly Schedule[]): string {
       schedule.kind,
       formatSchedule(schedule),
       schedule.failure === undefined ? schedule.next_at : `stopped: ${schedule.failure}`,
-      schedule.owner,
+      schedule.owner.id,
       schedule.last_job ?? '',
     ]),
   );

@@ -18,7 +18,7 @@ interface SetOptions extends ScheduleOptions {
   readonly maxAttempts?: number;
   readonly backoff?: number;
   readonly catchUp?: number;
-  readonly owner?: string;
+  readonly ownerKey?: string;
 }
 
 type Schedule = Awaited<ReturnType<Coordination['putSchedule']>>;
@@ -63,7 +63,7 @@ export function addScheduleCommands(program: Command, output: Output): void {
               keyspace,
               name,
               queue: options.queue,
-              owner: options.owner,
+              ownerKey: options.ownerKey,
               ...settings,
             }),
           ],
@@ -112,14 +112,14 @@ function toTable(schedules: readonly Schedule[]): string {
     ms === undefined ? '-' : new Date(ms).toISOString().replace('.000', '');
   return columns(
     ['NAME', 'CRON', 'TIME ZONE', 'QUEUE', 'LAST', 'NEXT', 'OWNER'],
-    schedules.map(({ name, cron, timeZone, queue, lastAtMs, nextAtMs, failure, owner = '-' }) => [
+    schedules.map(({ name, cron, timeZone, queue, lastAtMs, nextAtMs, failure, owner }) => [
       name,
       cron,
       timeZone,
       queue,
       time(lastAtMs),
       failure === undefined ? time(nextAtMs) : `stopped: ${failure}`,
-      owner,
+      owner?.id ?? '-',
     ]),
   );
 }

@@ -61,15 +61,16 @@ export function addWebhookCommands(program: Command, output: Output): void {
     await using gateway = await openGateway(options);
     const webhooks = await gateway.webhooks.list(options.keyspace);
     if (options.json === true) return webhooks.forEach((each) => output.json(toJson(each)));
-    const rows = webhooks.map(({ queue, url, format, concurrency, timeoutMs, paused }) => [
+    const rows = webhooks.map(({ queue, url, format, concurrency, timeoutMs, paused, owner }) => [
       queue,
       url,
       format,
       concurrency,
       timeoutMs,
       paused ? 'paused' : 'active',
+      owner.id,
     ]);
-    output.line(columns(['queue', 'url', 'format', 'concurrency', 'timeout ms', 'state'], rows));
+    output.line(columns(['queue', 'url', 'format', 'concurrency', 'timeout ms', 'state', 'owner'], rows));
   });
 
   for (const [action, description] of [

@@ -1,4 +1,4 @@
-import type { AccessManagement, Auditor, Authenticator, JwtTokens } from '@holdfast/access';
+import type { AccessManagement, Auditor, Authenticator, JwtTokens, Owners } from '@holdfast/access';
 import type { KeyspacePurger } from '@holdfast/control';
 import type { DynamoDb } from '@holdfast/dynamodb';
 import type { MetricsTokens } from '@holdfast/service';
@@ -19,6 +19,8 @@ export interface Dependencies {
   readonly authenticator: Authenticator;
   /** Default: there are no API keys, temporary tokens, limits and usage. */
   readonly management?: AccessManagement | undefined;
+  /** Without it, a schedule cannot be given to an API key. */
+  readonly owners?: Pick<Owners, 'findApiKey'>;
   /** Default: there is no `/v1/audit`, and neither denials nor the callers of changes are recorded. */
   readonly auditor?: Auditor | undefined;
   /** Woken after every deletion of a keyspace. Default: their keys stay. */

@@ -13,6 +13,7 @@ export type StoreClient = Pick<
   | 'keyspaces'
   | 'keyspaceAdmin'
   | 'recordedCalls'
+  | 'ownedProducers'
   | 'indexes'
   | 'schemas'
   | 'cluster'

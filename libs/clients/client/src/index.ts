@@ -22,6 +22,7 @@ export {
   type Coordination,
   type Enqueued,
   type FeedInfo,
+  type OwnerInfo,
   type LeaseInfo,
   type LockMode,
   type LockState,

@@ -1,4 +1,5 @@
 import { isApiKeyId } from '@holdfast/catalog';
+import { digestToken } from '@holdfast/http';
 import type { Clock } from '@holdfast/io';
 import { z } from 'zod';
 import type { ApiKeyRing } from './api-keys/api-key-ring.ts';
@@ -48,7 +49,7 @@ export function toStoredOwner({ owner, principal }: Caller): StoredOwner {
 }
 
 interface OwnersParts {
-  readonly ring: Pick<ApiKeyRing, 'findCaller'>;
+  readonly ring: Pick<ApiKeyRing, 'find' | 'findCaller'>;
   readonly tokens: Pick<TemporaryTokens, 'findSession'>;
   readonly certificates: Pick<CertificateGrants, 'findPrincipal'>;
   readonly restored: Pick<RestoredKeyspaces, 'follow'>;
@@ -75,6 +76,15 @@ export class Owners {
     const { clock, restored } = this.#parts;
     if (owner.expiresAtMs !== undefined && clock.wallMs() >= owner.expiresAtMs) return undefined;
     const caller = await this.#find(owner);
+    return caller && restored.follow(caller);
+  }
+
+  /** The caller of a valid API key. @param acceptsId its id is enough, instead of the whole key */
+  async findApiKey(key: string, acceptsId: boolean): Promise<Caller | undefined> {
+    const { ring, restored } = this.#parts;
+    const caller = await (acceptsId && isApiKeyId(key)
+      ? ring.findCaller(key)
+      : ring.find(key, digestToken(key)));
     return caller && restored.follow(caller);
   }
 

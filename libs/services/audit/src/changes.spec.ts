@@ -29,7 +29,6 @@ it('copies only the members that it knows', () => {
     ),
     put('index/1/a', { fields: ['+a.b'], where: "a = 'secret'", compiled: 'secret', reason: 'secret' }),
     put('job/1', { parameters, checkpoint: 'secret', result: 'secret', error: { message: 'secret' } }),
-    put('job-schedule/a', { parameters }, true, { actor: { type: 'client' } }),
   ];
   expect(events).not.toContain(undefined);
   expect(JSON.stringify(events)).not.toContain('secret');

@@ -83,6 +83,7 @@ export {
 } from './limits.ts';
 export { listNames, type NamesPage, type NamesRequest } from './list-names.ts';
 export type { OwnedProducers } from './producers/owned-producers.ts';
+export type { OwnerInfo } from './producers/owner-info.ts';
 export type { ProducerId } from './producers/producer-rows.ts';
 export type { ProducerRunner, ProducerStatus } from './producers/producer-runner.ts';
 export { formatMessageId, parseMessageId } from './queues/message.ts';

@@ -377,8 +377,8 @@ class Feed:
     """All changes up to this revision have been enqueued."""
     lag_ms: int
     events: int
-    owner: str | None
-    """The id of the principal that has put it last."""
+    owner: dict[str, str] | None
+    """The `id` and the `tenant` of the principal that has put it last."""
 
 
 @dataclass(frozen=True)
@@ -390,8 +390,8 @@ class Webhook:
     timeout_ms: int
     concurrency: int
     paused: bool
-    owner: str | None
-    """The id of the principal that has set it last."""
+    owner: dict[str, str] | None
+    """The `id` and the `tenant` of the principal that has set it last."""
     overlap_ends_at_ms: int | None
     """When the last of the earlier secrets expires; None if only the current one is valid."""
     secret: str | None = field(repr=False)
@@ -418,8 +418,8 @@ class Schedule:
     """The start and the end of the latest time span whose occurrences were skipped."""
     failure: str | None
     """Why it has stopped. Putting it again restarts it."""
-    owner: str | None
-    """The id of its API key, or `root`."""
+    owner: dict[str, str] | None
+    """The `id` and the `tenant` of its API key, or of the root key."""
 
 
 @dataclass(frozen=True)

@@ -1,6 +1,8 @@
+import { ownerKeySchema } from '@holdfast/access';
+import { CRON_CHARS_MAX, hasSeconds, readIntervalMs } from '@holdfast/coordination';
 import { z } from 'zod';
 import { JOB_STATES, type JobRecord, progressSchema } from '../record/job-record.ts';
-import type { ScheduleRecord } from '../schedule/schedule-record.ts';
+import type { JobSchedule } from '../scheduled-jobs.ts';
 
 const time = z.iso.datetime();
 const parameters = z.record(z.string(), z.unknown());
@@ -66,6 +68,36 @@ export function jobJson(job: JobRecord): JobJson {
   };
 }
 
+/** `nightly-backup`. */
+export const scheduleNameSchema = z
+  .string()
+  .regex(/^[a-z0-9][a-z0-9-]{0,63}$/, '1 to 64 small letters, digits and "-", a letter or digit first');
+
+/** The body of `PUT /v1/schedules/{name}`. */
+export const newScheduleSchema = z
+  .strictObject({
+    kind: z.string().describe('Kind of the jobs that it makes.'),
+    parameters: parameters.default({}).describe('Parameters of the jobs, at most 16 KiB.'),
+    cron: z
+      .string()
+      .max(CRON_CHARS_MAX)
+      .refine((cron) => !hasSeconds(cron), '5 fields: 30 2 * * *')
+      .optional()
+      .describe('As for the schedule of a queue, without seconds: `30 2 * * *`.'),
+    time_zone: z.string().max(64).default('UTC').describe('Of the cron expression: `Europe/Zurich`.'),
+    every_seconds: z
+      .int()
+      .min(10)
+      .max(366 * 86_400)
+      .optional()
+      .describe('Instead of `cron`: it occurs at the multiples of this interval since 1970.'),
+    owner_key: ownerKeySchema,
+  })
+  .refine(
+    ({ cron, every_seconds: every }) => (cron === undefined) !== (every === undefined),
+    'cron or every_seconds, and only one of them',
+  );
+
 /** A schedule in responses. */
 export const scheduleSchema = z.object({
   name: z.string(),
@@ -74,26 +106,30 @@ export const scheduleSchema = z.object({
   cron: z.string().optional(),
   time_zone: z.string().optional(),
   every_seconds: z.number().optional(),
-  created_by: z.string(),
+  owner: z
+    .object({ id: z.string(), tenant: z.string() })
+    .optional()
+    .describe('Its jobs have the rights of this key.'),
+  failure: z.string().optional().describe('Why it has stopped. Putting it again restarts it.'),
   next_at: time.describe('When it makes the next job.'),
   last_at: time.optional(),
   last_job: z.string().optional(),
 });
 export type ScheduleJson = z.output<typeof scheduleSchema>;
 
-export function scheduleJson(schedule: ScheduleRecord): ScheduleJson {
-  const { name, kind, timing, createdBy, nextAtMs, lastAtMs, lastJob } = schedule;
+export function scheduleJson(schedule: JobSchedule): ScheduleJson {
+  const { name, kind, cron, timeZone, owner, failure, nextAtMs, lastJob } = schedule;
+  const intervalMs = readIntervalMs(cron);
   return {
     name,
     kind,
     parameters: schedule.parameters,
-    ...('cron' in timing
-      ? { cron: timing.cron, time_zone: timing.timeZone }
-      : { every_seconds: timing.everyMs / 1000 }),
-    created_by: createdBy,
+    ...(intervalMs === undefined ? { cron, time_zone: timeZone } : { every_seconds: intervalMs / 1000 }),
+    owner,
+    failure,
     next_at: iso(nextAtMs),
-    last_at: formatIsoTime(lastAtMs),
-    last_job: lastJob,
+    last_at: formatIsoTime(lastJob?.occurrenceMs),
+    last_job: lastJob?.id,
   };
 }
 

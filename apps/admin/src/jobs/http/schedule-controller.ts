@@ -3,11 +3,16 @@ import { Endpoint, Resource } from '@holdfast/http';
 import { parameter, ref, REQUEST_ID, toJsonSchema, success, text } from '@holdfast/http/openapi';
 import { Body, Controller, Delete, Get, HttpCode, Inject, Param, Put } from '@nestjs/common';
 import { z } from 'zod';
-import { JOBS } from '../../tokens.ts';
-import type { Jobs } from '../jobs.ts';
-import { newScheduleSchema, scheduleNameSchema } from '../schedule/schedule-record.ts';
+import { SCHEDULES } from '../../tokens.ts';
+import type { ScheduledJobs } from '../scheduled-jobs.ts';
 import { CHANGE_PROBLEMS, listSchema, MISSING, PROBLEMS } from './job-docs.ts';
-import { scheduleJson, type ScheduleJson, scheduleSchema } from './job-schema.ts';
+import {
+  newScheduleSchema,
+  scheduleJson,
+  type ScheduleJson,
+  scheduleNameSchema,
+  scheduleSchema,
+} from './job-schema.ts';
 
 const named = z.object({ name: scheduleNameSchema });
 const NAME = parameter('path', 'name', 'Name of the schedule.', text);
@@ -16,7 +21,7 @@ const NAME = parameter('path', 'name', 'Name of the schedule.', text);
 @Controller('v1/schedules')
 @Resource({ tag: 'Jobs', schemas: { Schedule: toJsonSchema(scheduleSchema, 'output') } })
 export class ScheduleController {
-  constructor(@Inject(JOBS) private readonly jobs: Jobs) {}
+  constructor(@Inject(SCHEDULES) private readonly schedules: ScheduledJobs) {}
 
   @Get()
   @RequireToken()
@@ -27,7 +32,7 @@ export class ScheduleController {
     responses: { ...PROBLEMS, 200: success('By name.', listSchema('schedules', ref('Schedule'))) },
   })
   async list(@CurrentCaller() caller: Caller): Promise<{ readonly schedules: readonly ScheduleJson[] }> {
-    return { schedules: (await this.jobs.schedules(caller)).map(scheduleJson) };
+    return { schedules: (await this.schedules.list(caller)).map(scheduleJson) };
   }
 
   /** Creates or replaces the schedule. */
@@ -37,7 +42,7 @@ export class ScheduleController {
     operationId: 'putSchedule',
     summary: 'Make or replace a schedule',
     description:
-      'While its last job waits or runs, no further one is made. Missed times are not made up for.',
+      'While its last job waits or runs, no further one is made. Missed occurrences make one job together.',
     parameters: [NAME, REQUEST_ID],
     responses: { ...CHANGE_PROBLEMS, 200: success('The schedule.', ref('Schedule')) },
   })
@@ -46,7 +51,11 @@ export class ScheduleController {
     @Param({ schema: named }) { name }: z.output<typeof named>,
     @Body({ schema: newScheduleSchema }) asked: z.output<typeof newScheduleSchema>,
   ): Promise<ScheduleJson> {
-    return scheduleJson(await this.jobs.schedule(caller, name, asked));
+    const { kind, parameters, time_zone: timeZone, owner_key: ownerKey } = asked;
+    const cron = asked.cron ?? `@every ${asked.every_seconds}s`;
+    return scheduleJson(
+      await this.schedules.put(caller, name, { kind, parameters, cron, timeZone, ownerKey }),
+    );
   }
 
   /** Deletes the schedule, but not its jobs. */
@@ -61,6 +70,6 @@ export class ScheduleController {
     responses: { ...CHANGE_PROBLEMS, ...MISSING, 204: { description: 'Deleted.' } },
   })
   async delete(@CurrentCaller() caller: Caller, @Param('name') name: string): Promise<void> {
-    await this.jobs.unschedule(caller, name);
+    await this.schedules.delete(caller, name);
   }
 }

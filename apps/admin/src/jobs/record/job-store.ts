@@ -1,5 +1,5 @@
 import { Slots } from '@holdfast/io';
-import type { SystemRecords } from '@holdfast/access';
+import type { RecordsChange, SystemRecords } from '@holdfast/access';
 import { findExceededBound, type Owner } from '@holdfast/catalog';
 import { HoldfastError } from '@holdfast/wire';
 import type { z } from 'zod';
@@ -48,9 +48,14 @@ export class JobStore {
     this.#leaseMs = leaseMs;
   }
 
-  /** @throws HoldfastError HF_QUOTA_EXCEEDED when too many jobs are open */
-  async create(job: JobRecord): Promise<void> {
-    const created = await this.admit(job, () => this.#records.change(creation(job)));
+  /**
+   * @param more is applied together with the creation
+   * @throws HoldfastError HF_QUOTA_EXCEEDED when too many jobs are open; HF_CONFLICT if a check fails
+   */
+  async create(job: JobRecord, more: RecordsChange = { checks: [], steps: [] }): Promise<void> {
+    const { checks, steps } = creation(job);
+    const change = { checks: [...checks, ...more.checks], steps: [...steps, ...more.steps] };
+    const created = await this.admit(job, () => this.#records.change(change));
     if (created === undefined) throw new HoldfastError('HF_CONFLICT');
   }
 

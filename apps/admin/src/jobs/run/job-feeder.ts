@@ -2,12 +2,10 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Owners } from '@holdfast/access';
 import { asError, type Cancel, type Clock } from '@holdfast/io';
 import type { Logger } from '@holdfast/telemetry';
-import type { JobKinds } from '../kinds/job-kind.ts';
 import type { JobQueue } from '../queue/job-queue.ts';
 import { orphaned } from '../record/job-changes.ts';
 import { isOpen, type JobRecord } from '../record/job-record.ts';
 import type { JobStore, OpenJob } from '../record/job-store.ts';
-import type { ScheduleStore } from '../schedule/schedule-store.ts';
 import type { JobRunner } from './job-runner.ts';
 import { chooseJobs } from './job-turns.ts';
 
@@ -20,8 +18,6 @@ const RETRY_DELAY_MS = 1000;
 
 export interface JobFeederParts {
   readonly store: JobStore;
-  readonly schedules: ScheduleStore;
-  readonly kinds: JobKinds;
   readonly runner: Pick<JobRunner, 'poke'>;
   readonly owners: Pick<Owners, 'findCaller'>;
   readonly queue: JobQueue;
@@ -31,9 +27,9 @@ export interface JobFeederParts {
 }
 
 /**
- * Adds jobs to the queue when they are due: new ones, those of schedules, repeated ones, those of ended processes, and
+ * Adds jobs to the queue when they are due: new ones, repeated ones, those of ended processes, and
  * those that the queue has lost. Every process has a feeder. A job that several of them add is in the queue only once.
- * It also cancels the jobs and deletes the schedules of revoked keys.
+ * It also cancels the jobs of revoked keys.
  */
 export class JobFeeder {
   readonly #parts: JobFeederParts;
@@ -94,15 +90,12 @@ export class JobFeeder {
   /** @returns milliseconds until the next check */
   async #feed(): Promise<number> {
     const { store, queue, clock, leaseMs } = this.#parts;
-    let open = await store.open();
-    const { nextAtMs, hasRun } = await this.#runSchedules(open);
-    if (hasRun) open = await store.open();
-    open = await this.#cancelRevoked(open);
+    const open = await this.#cancelRevoked(await store.open());
     const nowMs = clock.wallMs();
     const tenants = new Set(open.map(({ owner }) => owner.tenant));
     this.#served = this.#served.filter((tenant) => tenants.has(tenant));
     for (const { id } of chooseJobs(open, this.#served, nowMs)) await queue.enqueue(id);
-    const later = [nextAtMs, ...open.map(({ dueAtMs }) => dueAtMs)].filter((atMs) => atMs > nowMs);
+    const later = open.map(({ dueAtMs }) => dueAtMs).filter((atMs) => atMs > nowMs);
     const waits = later.map((atMs) => atMs - nowMs);
     // Check again after the lease: it can expire, and the queue can lose jobs.
     if (open.some(({ dueAtMs, isPaused }) => dueAtMs <= nowMs || isPaused === true))
@@ -132,32 +125,5 @@ export class JobFeeder {
       remaining.push(listed);
     }
     return remaining;
-  }
-
-  async #runSchedules(open: readonly OpenJob[]): Promise<{ nextAtMs: number; hasRun: boolean }> {
-    const { schedules, kinds, owners, clock, log } = this.#parts;
-    const nowMs = clock.wallMs();
-    let nextAtMs = Number.POSITIVE_INFINITY;
-    let hasRun = false;
-    for (const stored of await schedules.list()) {
-      const { schedule } = stored;
-      if ((await owners.findCaller({ id: schedule.createdBy, tenant: '' })) === undefined) {
-        const { name, createdBy: key } = schedule;
-        if (await schedules.deleteUnchanged(name, stored.revision))
-          log.warn({ schedule: name, key }, 'a schedule is deleted because its API key is no longer valid');
-        continue;
-      }
-      const kind = kinds.get(schedule.kind);
-      if (schedule.nextAtMs > nowMs || kind === undefined) {
-        if (kind !== undefined) nextAtMs = Math.min(nextAtMs, schedule.nextAtMs);
-        continue;
-      }
-      const isBusy = open.some(({ id }) => id === schedule.lastJob);
-      if (isBusy)
-        log.warn({ schedule: schedule.name, job: schedule.lastJob }, 'the last job of a schedule still runs');
-      await schedules.run(stored, kind.target(schedule.parameters), isBusy, nowMs);
-      hasRun = true;
-    }
-    return { nextAtMs: hasRun ? nowMs + 1 : nextAtMs, hasRun };
   }
 }

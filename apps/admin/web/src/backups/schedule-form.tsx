@@ -32,7 +32,7 @@ export function ScheduleForm() {
               : { incremental: values.text('job') === 'incremental', keep: toRetention(values) },
           cron: values.text('cron') ?? values.text('timing'),
           time_zone: values.text('zone'),
-          owner: values.text('owner'),
+          owner_key: values.text('owner'),
         },
       })}
       toQuestion={toQuestion}

@@ -23,7 +23,7 @@ const FAILURES = {
 interface Feed {
   readonly name: string;
   readonly queue: string;
-  readonly owner?: string;
+  readonly owner?: { readonly id: string };
   readonly prefix: string;
   readonly where?: string;
   readonly state: keyof typeof ICONS;
@@ -70,7 +70,7 @@ function FeedList({ keyspace }: { readonly keyspace: string }) {
               { title: 'State', kind: 'wrap', cell: (feed) => <FeedState {...feed} /> },
               { title: 'Events', kind: 'number', cell: ({ events }) => count(events) },
               { title: 'Age of checkpoint', kind: 'number', cell: ({ lag_ms: ms }) => duration(ms / 1000) },
-              { title: 'Owner', kind: 'wrap', cell: ({ owner }) => owner },
+              { title: 'Owner', kind: 'wrap', cell: ({ owner }) => owner?.id },
               {
                 title: 'Actions',
                 kind: 'actions',

@@ -15,7 +15,7 @@ interface Schedule {
   readonly cron: string;
   readonly time_zone: string;
   readonly queue: string;
-  readonly owner?: string;
+  readonly owner?: { readonly id: string };
   readonly next_at_ms: number;
   readonly last_at_ms?: number;
   readonly skipped?: { readonly from_ms: number; readonly until_ms: number };
@@ -72,7 +72,7 @@ export function SchedulesPanel({ keyspace }: { readonly keyspace: string }) {
                     ? NOTHING
                     : `${dateTime(skipped.from_ms)} to ${dateTime(skipped.until_ms)}`,
               },
-              { title: 'Owner', kind: 'wrap', cell: ({ owner }) => owner },
+              { title: 'Owner', kind: 'wrap', cell: ({ owner }) => owner?.id },
               { title: 'Actions', kind: 'actions', cell: remove },
             ]}
           />

@@ -13,7 +13,7 @@ const FORMATS = { plain: 'Plain JSON', cloudevents: 'CloudEvents' } as const;
 interface Webhook {
   readonly keyspace: string;
   readonly queue: string;
-  readonly owner?: string;
+  readonly owner?: { readonly id: string };
   readonly url: string;
   readonly format: keyof typeof FORMATS;
   readonly timeout_ms: number;
@@ -96,7 +96,7 @@ export function WebhooksPanel({ keyspace }: { readonly keyspace: string }) {
                 title: 'Old secret valid until',
                 cell: ({ overlap_ends_at_ms: ms }) => (ms === undefined ? NOTHING : dateTime(ms)),
               },
-              { title: 'Owner', kind: 'wrap', cell: ({ owner }) => owner },
+              { title: 'Owner', kind: 'wrap', cell: ({ owner }) => owner?.id },
               { title: 'Actions', kind: 'actions', cell: (webhook) => <WebhookActions {...webhook} /> },
             ]}
           />

@@ -30,7 +30,7 @@ export interface Schedule {
   readonly every_seconds?: number;
   readonly next_at: string;
   readonly last_at?: string;
-  readonly owner: string;
+  readonly owner: { readonly id: string };
   readonly failure?: string;
 }
 

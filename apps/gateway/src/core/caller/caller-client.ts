@@ -33,6 +33,7 @@ import { hasCode, HoldfastError, isOfData, type OperationRecord, OpKind } from '
 import type { SlowQueryLog } from '../slow-query-log.ts';
 import { CallerCoordination } from './caller-coordination.ts';
 import { GrantedKeys } from './granted-keys.ts';
+import { endOwner, type OwnedResources } from './owned-resources.ts';
 import { isCoordinated, mayKnow, recordedWrite } from './recorded-write.ts';
 import type { CallerRequest, Services } from './services.ts';
 import type { StoreClient } from '../store-client.ts';
@@ -61,6 +62,8 @@ export interface RequestedCall extends Omit<Parameters<Calls['run']>[0], 'openKe
 /** What only administrators of the cluster can use. */
 export interface Administration {
   readonly cluster: DirectCluster;
+  /** For an API key that has been revoked: stops its schedules, and lists what it owns. */
+  readonly endOwner: (key: string) => Promise<OwnedResources>;
   readonly slowQueries: Pick<SlowQueryLog, 'queries' | 'thresholdMs'>;
   readonly apiKeys: Pick<AccessManagement, 'store' | 'ring'>;
   readonly auditLog: Pick<Auditor, 'read' | 'readSettings' | 'configure'>;
@@ -272,6 +275,7 @@ export class CallerClient {
     const { client, slowQueries, management, auditor, webhooks } = this.#services;
     return {
       cluster: client.cluster,
+      endOwner: (key) => endOwner(this.#services, key),
       slowQueries,
       get apiKeys() {
         return provided(management, 'API keys');

@@ -1,4 +1,4 @@
-import type { Caller, Role } from '@holdfast/access';
+import { type Caller, findScheduleOwner, type Role } from '@holdfast/access';
 import type { Named } from '@holdfast/client';
 import {
   type Coordination,
@@ -8,7 +8,7 @@ import {
   type RequestOptions,
   type WriteOptions,
 } from '@holdfast/coordination';
-import { EMPTY_BYTES, prefixEnd, utf8 } from '@holdfast/io';
+import { utf8 } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import type { CallerRequest, Services } from './services.ts';
 
@@ -89,18 +89,20 @@ export class CallerCoordination implements Coordination {
   readonly take: Coordination['take'] = async (named, options) =>
     this.#inner.take(this.#permit('write', named), this.#bind(options));
 
-  readonly queueStats: Coordination['queueStats'] = async (named, options) =>
-    this.#inner.queueStats(this.#permit('read', named), this.#bind(options));
+  readonly queueStats: Coordination['queueStats'] = async (named, options) => {
+    const queue = this.#permit('read', named);
+    return this.#inner.queueStats(queue, this.#bindQueue(queue, options));
+  };
 
   readonly listMessages: Coordination['listMessages'] = async (named, options) => {
     const queue = this.#permit('read', named);
-    return this.#inner.listMessages(queue, this.#bindReader(named, queue, options));
+    return this.#inner.listMessages(queue, this.#bindQueue(queue, options));
   };
 
   readonly putFeed: Coordination['putFeed'] = async (request, options) => {
     const feed = this.#permitFeeds('admin', request);
     this.#caller.noteAccess('read', String(request.keyspace));
-    return this.#inner.putFeed(feed, this.#bind(options));
+    return this.#inner.putFeed(feed, { ...this.#bind(options), owner: this.#caller.owner });
   };
 
   readonly deleteFeed: Coordination['deleteFeed'] = async (named, options) =>
@@ -128,12 +130,23 @@ export class CallerCoordination implements Coordination {
    * The messages of a schedule are not counted against the rate limits of its author. So only an administrator can have more than
    * one in a minute.
    */
-  readonly putSchedule: Coordination['putSchedule'] = async (request, options) => {
+  readonly putSchedule: Coordination['putSchedule'] = async ({ ownerKey, ...request }, options) => {
     const { keyspace, queue, cron } = request;
-    const permitted = this.#permit(hasSeconds(cron) ? 'admin' : 'write', request);
-    const target = this.#caller.permitName('write', { keyspace, name: queue });
-    const schedule = await this.#inner.putSchedule(permitted, this.#bind(options));
-    this.#services.queueMetrics.used(String(keyspace), target);
+    const role = hasSeconds(cron) ? 'admin' : 'write';
+    const permit = (caller: Caller): readonly Named[] => [
+      caller.permitName(role, request),
+      caller.permitName('write', { keyspace, name: queue }),
+    ];
+    const granted = [...permit(this.#caller)];
+    this.#caller.countCoordination(role);
+    const { owner } = await findScheduleOwner(this.#caller, ownerKey, this.#services.owners, (key) =>
+      granted.push(...permit(key)),
+    );
+    // If any of these grants is for an earlier keyspace of this name, the oldest id makes the request fail.
+    const ids = granted.flatMap((named) => (typeof named.keyspace === 'number' ? named.keyspace : []));
+    const bound = { ...request, keyspace: ids.toSorted((a, b) => a - b).at(0) ?? keyspace };
+    const schedule = await this.#inner.putSchedule(bound, { ...this.#bind(options), owner });
+    this.#services.queueMetrics.used(String(keyspace), { keyspace: bound.keyspace, name: queue });
     return schedule;
   };
 
@@ -149,39 +162,47 @@ export class CallerCoordination implements Coordination {
   };
 
   readonly cancelMessage: Coordination['cancelMessage'] = (named, options) =>
-    this.#changeQueue(named, (queue) => this.#inner.cancelMessage(queue, this.#bind(options)));
+    this.#changeQueue(named, (queue) => this.#inner.cancelMessage(queue, this.#bindQueue(queue, options)));
 
   readonly purge: Coordination['purge'] = (named, options) =>
-    this.#changeQueue(named, (queue) => this.#inner.purge(queue, this.#bind(options)));
+    this.#changeQueue(named, (queue) => this.#inner.purge(queue, this.#bindQueue(queue, options)));
 
   readonly reschedule: Coordination['reschedule'] = (named, delayMs, options) =>
-    this.#changeQueue(named, (queue) => this.#inner.reschedule(queue, delayMs, this.#bind(options)));
+    this.#changeQueue(named, (queue) =>
+      this.#inner.reschedule(queue, delayMs, this.#bindQueue(queue, options)),
+    );
 
   readonly replaceMessage: Coordination['replaceMessage'] = (named, message, options) =>
-    this.#changeQueue(named, (queue) => this.#inner.replaceMessage(queue, message, this.#bind(options)));
+    this.#changeQueue(named, (queue) =>
+      this.#inner.replaceMessage(queue, message, this.#bindQueue(queue, options)),
+    );
 
   readonly enqueue: Coordination['enqueue'] = (named, messages, options) =>
-    this.#changeQueue(named, (queue) => this.#inner.enqueue(queue, messages, this.#bind(options)));
+    this.#changeQueue(named, (queue) =>
+      this.#inner.enqueue(queue, messages, this.#bindQueue(queue, options)),
+    );
 
   readonly extend: Coordination['extend'] = (named, visibilityMs, options) =>
-    this.#changeQueue(named, (queue) => this.#inner.extend(queue, visibilityMs, this.#bind(options)));
+    this.#changeQueue(named, (queue) =>
+      this.#inner.extend(queue, visibilityMs, this.#bindQueue(queue, options)),
+    );
 
   readonly acknowledge: Coordination['acknowledge'] = (named, options) =>
-    this.#changeQueue(named, (queue) => this.#inner.acknowledge(queue, this.#bind(options)));
+    this.#changeQueue(named, (queue) => this.#inner.acknowledge(queue, this.#bindQueue(queue, options)));
 
   readonly retry: Coordination['retry'] = (named, options) =>
-    this.#changeQueue(named, (queue) => this.#inner.retry(queue, this.#bind(options)));
+    this.#changeQueue(named, (queue) => this.#inner.retry(queue, this.#bindQueue(queue, options)));
 
   readonly redrive: Coordination['redrive'] = (named, options) =>
-    this.#changeQueue(named, (queue) => this.#inner.redrive(queue, this.#bind(options)));
+    this.#changeQueue(named, (queue) => this.#inner.redrive(queue, this.#bindQueue(queue, options)));
 
   readonly discard: Coordination['discard'] = (named, options) =>
-    this.#changeQueue(named, (queue) => this.#inner.discard(queue, this.#bind(options)));
+    this.#changeQueue(named, (queue) => this.#inner.discard(queue, this.#bindQueue(queue, options)));
 
   readonly receive: Coordination['receive'] = (named, options) =>
     this.#changeQueue(named, (queue) => {
       this.#caller.noteAccess('read', String(named.keyspace));
-      return this.#inner.receive(queue, this.#bindReader(named, queue, options));
+      return this.#inner.receive(queue, this.#bindQueue(queue, options));
     });
 
   async #changeQueue<N extends Named, R>(named: N, change: (queue: N) => Promise<R>): Promise<R> {
@@ -206,18 +227,15 @@ export class CallerCoordination implements Coordination {
     return { ...request, keyspace };
   }
 
-  /** For requests that return messages, which can be the events of a feed. @param granted from `#permit` */
-  #bindReader(named: Named, granted: Named, options: RequestOptions | undefined): RequestOptions {
-    // A grant for an earlier keyspace of this name must not count.
-    const keyspace = {
-      name: String(named.keyspace),
-      id: typeof granted.keyspace === 'number' ? granted.keyspace : 0,
+  /** For requests that see or change messages, which can be the events of a feed. @param granted from `#permit` */
+  #bindQueue<Options extends RequestOptions>(
+    granted: Named,
+    options: Options | undefined,
+  ): Partial<Options> & RequestOptions {
+    return {
+      ...this.#bind(options),
+      mayReadPrefix: (prefix) => this.#caller.mayReadPrefix(prefix, granted.keyspace),
     };
-    const mayReadPrefix = (prefix: string): boolean => {
-      const start = utf8(prefix);
-      return this.#caller.mayRead(keyspace, { start, end: prefixEnd(start) ?? EMPTY_BYTES });
-    };
-    return { ...this.#bind(options), mayReadPrefix };
   }
 
   #bind<Options extends RequestOptions>(options: Options | undefined): Partial<Options> & RequestOptions {

@@ -15,6 +15,9 @@ export function bindTables(request: CallerRequest): Rights {
     get isClusterAdministrator() {
       return caller.mayCluster('admin');
     },
+    get owner() {
+      return caller.owner;
+    },
     maySee: (keyspace) => caller.maySee(keyspace),
     mayReadAll: (keyspace) => caller.mayRead(keyspace, { start: EMPTY_BYTES, end: EMPTY_BYTES }),
     noteHidden(name) {

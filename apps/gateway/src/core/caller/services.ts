@@ -1,4 +1,4 @@
-import type { AccessManagement, Auditor, CallerWork, JwtTokens } from '@holdfast/access';
+import type { AccessManagement, Auditor, CallerWork, JwtTokens, Owners } from '@holdfast/access';
 import type { KeyspacePurger } from '@holdfast/control';
 import type { DynamoDb } from '@holdfast/dynamodb';
 import type { QueueMetrics } from '../queue-metrics.ts';
@@ -17,6 +17,7 @@ export interface Services {
   readonly queueMetrics: QueueMetrics;
   readonly keyspaceNames: KeyspaceNames;
   readonly management?: AccessManagement | undefined;
+  readonly owners?: Pick<Owners, 'findApiKey'> | undefined;
   readonly auditor?: Auditor | undefined;
   readonly webhooks?: Webhooks | undefined;
   readonly dynamoDb?: Pick<DynamoDb, 'execute'> | undefined;

@@ -1,4 +1,5 @@
 /** The record of a webhook, and the pure rules for its secrets (ADR 0126). */
+import type { OwnerInfo } from '@holdfast/client';
 import { badRequest } from '@holdfast/wire';
 
 /** Webhooks in one cluster. Every gateway keeps a watch for each of them. */
@@ -19,6 +20,8 @@ export const WEBHOOK_OVERLAP_MS_MAX: number = 30 * 24 * 60 * 60 * 1000;
 export const WEBHOOK_FORMATS = ['plain', 'cloudevents'] as const;
 
 export interface WebhookSettings {
+  /** Who has set it last. */
+  readonly owner: OwnerInfo;
   readonly url: string;
   readonly format: (typeof WEBHOOK_FORMATS)[number];
   readonly timeoutMs: number;

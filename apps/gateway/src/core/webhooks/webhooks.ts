@@ -76,6 +76,8 @@ export class Webhooks implements MetricSource {
 
   readonly list: WebhookStore['list'] = (...request) => this.#store.list(...request);
 
+  readonly listAll: WebhookStore['listAll'] = (...request) => this.#store.listAll(...request);
+
   addTo(metrics: MetricsText): void {
     const active = (this.#dispatcher?.webhooks ?? []).filter(({ record }) => !record.paused);
     // The webhook of a deleted keyspace can exist for a moment beside that of a new one with the same name.

@@ -27,6 +27,25 @@ const API_KEY: Json = {
     },
     expires_at: TIME,
     revoked_at: TIME,
+    rotated_at: TIME,
+    overlap_ends_at: { ...TIME, description: 'When the last of its earlier secrets expires.' },
+  },
+};
+
+const owned = (description: string): Json => ({
+  type: 'array',
+  description,
+  items: { type: 'object', required: ['name'], properties: { keyspace: text, name: text } },
+});
+
+export const OWNED_RESOURCES: Json = {
+  type: 'object',
+  required: ['schedules', 'feeds', 'streams', 'webhooks'],
+  properties: {
+    schedules: owned('They have stopped. Those of jobs have no keyspace.'),
+    feeds: owned('They continue.'),
+    streams: owned('Streams of DynamoDB, by their labels. They continue.'),
+    webhooks: owned('By the names of their queues. They continue.'),
   },
 };
 

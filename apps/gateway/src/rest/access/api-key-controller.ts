@@ -5,6 +5,7 @@ import {
   newApiKeySchema,
   newRecord,
   RequireCluster,
+  rotationSchema,
 } from '@holdfast/access';
 import { digestToken, Endpoint, Resource } from '@holdfast/http';
 import { parameter, ref, REQUEST_ID, success, text } from '@holdfast/http/openapi';
@@ -15,7 +16,7 @@ import { z } from 'zod';
 import { JsonBody } from '../../core/json-body.ts';
 import { PROBLEMS, WRITE_PROBLEMS } from '../openapi/parts.ts';
 import { CLOCK } from '../../core/tokens.ts';
-import { ACCESS_SCHEMAS } from './access-docs.ts';
+import { ACCESS_SCHEMAS, OWNED_RESOURCES } from './access-docs.ts';
 import type { Administration, CallerClient } from '../../core/caller/caller-client.ts';
 import { Store } from '../../core/exchange/request-context.ts';
 
@@ -26,6 +27,9 @@ const pageSchema = z.object({
   limit: z.coerce.number().int().min(1).max(PAGE_MAX).default(100).describe('Keys of one page.'),
   after: z.string().max(64).optional().describe('`next` of the page before.'),
 });
+const WITH_SECRET = {
+  allOf: [ref('ApiKey'), { type: 'object', required: ['key'], properties: { key: text } }],
+};
 const ID = parameter('path', 'id', 'Id of the key: what stands between `hf_` and the next `_`.', text);
 
 /** `/v1/api-keys`: for administrators of the cluster. */
@@ -46,9 +50,7 @@ export class ApiKeyController {
     parameters: [REQUEST_ID],
     responses: {
       ...WRITE_PROBLEMS,
-      201: success('The key.', {
-        allOf: [ref('ApiKey'), { type: 'object', required: ['key'], properties: { key: text } }],
-      }),
+      201: success('The key.', WITH_SECRET),
     },
   })
   async create(
@@ -120,16 +122,51 @@ export class ApiKeyController {
   @Endpoint({
     operationId: 'revokeApiKey',
     summary: 'Revoke an API key',
-    description: 'Rejected by this gateway at once, by all others within 5 s; listed for 90 more days.',
+    description:
+      'Rejected by this gateway at once, by all others within 5 s; listed for 90 more days. Its jobs and schedules stop. The request can be repeated.',
     parameters: [ID, REQUEST_ID],
-    responses: { ...PROBLEMS, 200: success('The revoked key.', ref('ApiKey')) },
+    responses: {
+      ...PROBLEMS,
+      200: success('The revoked key, and what it owns.', { allOf: [ref('ApiKey'), OWNED_RESOURCES] }),
+    },
   })
   async revoke(@Store() client: CallerClient, @Param('id') id: string): Promise<Record<string, unknown>> {
-    const { apiKeys } = client.asAdministrator();
+    const { apiKeys, endOwner } = client.asAdministrator();
     const nowMs = this.clock.wallMs();
     const record = await apiKeys.store.revoke(known(id), nowMs);
     apiKeys.ring.forget(id);
-    return describeApiKey(record, nowMs);
+    const owned = await endOwner(id).catch((cause: unknown) => {
+      const detail = 'the key is revoked, but what it owns cannot be listed now: repeat the request';
+      throw new HoldfastError('HF_UNAVAILABLE', { detail, outcome: 'applied', cause });
+    });
+    return { ...describeApiKey(record, nowMs), ...owned };
+  }
+
+  @Post(':id/rotations')
+  @HttpCode(200)
+  @Header('cache-control', 'no-store')
+  @RequireCluster('admin')
+  @Endpoint({
+    operationId: 'rotateApiKey',
+    summary: 'Rotate the secret of an API key',
+    description:
+      'For administrators of the cluster. The key keeps its id and all that it owns. Only this response contains the new secret, which all gateways accept at once. `HF_CONFLICT` if the key has ended, or has four valid secrets.',
+    parameters: [ID, REQUEST_ID],
+    responses: { ...WRITE_PROBLEMS, 200: success('The key with its new secret.', WITH_SECRET) },
+  })
+  async rotate(
+    @Store() client: CallerClient,
+    @Param('id') id: string,
+    @JsonBody(rotationSchema, { bytesMax: BODY_BYTES_MAX }) {
+      overlapSeconds,
+    }: z.output<typeof rotationSchema>,
+  ): Promise<Record<string, unknown>> {
+    const { apiKeys } = client.asAdministrator();
+    const { token } = newApiKey(known(id));
+    const nowMs = this.clock.wallMs();
+    const record = await apiKeys.store.rotate(id, digestToken(token), overlapSeconds * 1000, nowMs);
+    apiKeys.ring.forget(id);
+    return { ...describeApiKey(record, nowMs), key: token };
   }
 
   /** The uses at this gateway are known at once, and those at others after a minute. */

@@ -67,3 +67,8 @@ export function integerText<S extends z.ZodInt>(schema: S) {
     schema,
   );
 }
+
+export const ownerSchema = z.object({
+  id: z.string().describe('The id of an API key, `root`, or the name of another principal.'),
+  tenant: z.string(),
+});

@@ -19,7 +19,7 @@ export class FeedController {
     recordedAs: 'call',
     summary: 'Create a change feed, or change its limits',
     description:
-      'It needs the role `admin` for the whole keyspace. Fails with `HF_CONFLICT` if the feed has failed, or exists with another `queue`, `prefix`, `where` or `include_existing`.',
+      'It needs the role `admin` for the whole keyspace. Fails with `HF_CONFLICT` if its queue has other messages, or if the feed has failed or exists with another `queue`, `prefix`, `where` or `include_existing`.',
     body: feedDefinitionSchema,
     result: feedSchema,
   })

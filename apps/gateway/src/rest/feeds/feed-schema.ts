@@ -8,7 +8,7 @@ import {
 } from '@holdfast/coordination';
 import { z } from 'zod';
 import { whereSchema } from '../batch/operation-schema.ts';
-import { nameSchema, newMessageSchema } from '../coordination/coordination-schema.ts';
+import { nameSchema, newMessageSchema, ownerSchema } from '../coordination/coordination-schema.ts';
 
 export const feedDefinitionSchema = z.strictObject({
   queue: nameSchema.describe('The queue of this keyspace that gets the events.'),
@@ -49,6 +49,7 @@ export const feedSchema = z
       max_backlog: true,
       max_lag_ms: true,
     }).shape,
+    owner: ownerSchema.optional().describe('Who has put it last. Absent for a client of the data nodes.'),
     state: z
       .enum(FEED_STATES)
       .describe(

@@ -19,7 +19,7 @@ export class ScheduleController {
     recordedAs: 'call',
     summary: 'Create or replace a schedule',
     description:
-      'It enqueues exactly one message for each occurrence of a cron expression. The same definition again changes nothing.',
+      'It enqueues exactly one message for each occurrence of a cron expression. The same definition again changes only its owner. Temporary tokens cannot put a schedule.',
     body: newScheduleSchema,
     result: scheduleSchema,
   })

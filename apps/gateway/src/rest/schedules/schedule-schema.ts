@@ -1,6 +1,12 @@
+import { ownerKeySchema } from '@holdfast/access';
 import { CATCH_UP_MS_MIN, CRON_CHARS_MAX, DELAY_MS_MAX } from '@holdfast/coordination';
 import { z } from 'zod';
-import { jsonTextSchema, nameSchema, newMessageSchema } from '../coordination/coordination-schema.ts';
+import {
+  jsonTextSchema,
+  nameSchema,
+  newMessageSchema,
+  ownerSchema,
+} from '../coordination/coordination-schema.ts';
 
 const { priority, group, max_attempts, backoff_ms } = newMessageSchema.shape;
 
@@ -10,7 +16,7 @@ export const newScheduleSchema = z.strictObject({
     .min(1)
     .max(CRON_CHARS_MAX)
     .describe(
-      'Five fields from the minute to the day of the week, or a macro such as `@daily`. Six fields begin with the second, and need the role `admin`.',
+      'Five fields from the minute to the day of the week, a macro such as `@daily`, or `@every 90m`. Six fields begin with the second. They and intervals below a minute need the role `admin`.',
     ),
   time_zone: z.string().min(1).max(64).optional().describe('A name of the IANA database. Default `UTC`.'),
   queue: nameSchema.describe('A queue of the same keyspace. The caller needs the right to write it.'),
@@ -25,6 +31,7 @@ export const newScheduleSchema = z.strictObject({
     .max(DELAY_MS_MAX)
     .optional()
     .describe('An occurrence that could not be enqueued for longer than this is skipped. Default: a day.'),
+  owner_key: ownerKeySchema,
 });
 
 export const scheduleSchema = z.object({
@@ -46,6 +53,9 @@ export const scheduleSchema = z.object({
     .object({ from_ms: z.int(), until_ms: z.int() })
     .optional()
     .describe('The latest time span whose occurrences were skipped because of `catch_up_ms`.'),
+  owner: ownerSchema
+    .optional()
+    .describe('It stops with this API key. Absent for a client of the data nodes.'),
   failure: z.string().optional().describe('Why it has stopped. Putting it again restarts it.'),
 });
 

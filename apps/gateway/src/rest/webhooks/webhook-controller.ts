@@ -37,7 +37,11 @@ export class WebhookController {
     result: setSchema,
   })
   async set(@Exchange() exchange: CoordinationExchange): Promise<string> {
-    const [queue, settings] = [exchange.target(), exchange.body(settingsSchema)];
+    const { id, tenant } = exchange.context.client.caller.owner;
+    const [queue, settings] = [
+      exchange.target(),
+      { ...exchange.body(settingsSchema), owner: { id, tenant } },
+    ];
     return exchange.respond(
       await exchange.runOnce(
         async (options) => show(await webhooksOf(exchange).set(queue, settings, options), this.clock),
@@ -131,8 +135,8 @@ function webhooksOf({ context }: CoordinationExchange): Administration['webhooks
 
 /** Names each member, so that no stored secret can become a part of a response. */
 function show({ record, secret }: ChangedWebhook, clock: Clock): object {
-  const { keyspace, queue, url, format, timeoutMs, concurrency, paused, secrets } = record;
+  const { keyspace, queue, owner, url, format, timeoutMs, concurrency, paused, secrets } = record;
   const ends = listValidSecrets(secrets, clock.wallMs()).flatMap(({ expiresAtMs }) => expiresAtMs ?? []);
   const overlapEndsAtMs = ends.length === 0 ? undefined : Math.ceil(Math.max(...ends));
-  return { keyspace, queue, url, format, timeoutMs, concurrency, paused, overlapEndsAtMs, secret };
+  return { keyspace, queue, owner, url, format, timeoutMs, concurrency, paused, overlapEndsAtMs, secret };
 }

@@ -6,6 +6,7 @@ import {
   WEBHOOK_TIMEOUT_MS_MAX,
   WEBHOOK_URL_CHARS_MAX,
 } from '../../core/webhooks/webhook-record.ts';
+import { ownerSchema } from '../coordination/coordination-schema.ts';
 
 export const settingsSchema = z.strictObject({
   url: z
@@ -43,6 +44,7 @@ export const rotateSchema = z.strictObject({
 export const webhookSchema = z.object({
   keyspace: z.string(),
   queue: z.string(),
+  owner: ownerSchema.describe('Who has set it last.'),
   ...settingsSchema.shape,
   overlap_ends_at_ms: z
     .int()

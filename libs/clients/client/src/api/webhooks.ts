@@ -1,3 +1,4 @@
+import type { OwnerInfo } from '@holdfast/coordination';
 import type { CallOptions } from '@holdfast/transport';
 import type { CoordinationRoutes } from '../http/coordination-routes.ts';
 import { namedPath, resourcePath } from '../http/rest-coordination.ts';
@@ -18,8 +19,8 @@ export interface WebhookSettings {
 export interface Webhook {
   readonly keyspace: string;
   readonly queue: string;
-  /** The id of the principal that has set it last. */
-  readonly owner: string;
+  /** Who has set it last. */
+  readonly owner: OwnerInfo;
   readonly url: string;
   readonly format: 'plain' | 'cloudevents';
   readonly timeoutMs: number;

@@ -9,7 +9,7 @@ import {
 import { endedKeyspaceKey, SYSTEM_KEYSPACE_ID, WEBHOOK_CHANGES_KEY, WEBHOOK_PREFIX } from '@holdfast/catalog';
 import { HoldfastError } from '@holdfast/client';
 import type { DirectClient } from '@holdfast/client/direct';
-import { decodeUtf8, type KeyspaceId, Prng, utf8 } from '@holdfast/io';
+import { decodeUtf8, type KeyspaceId, Prng, sleep, utf8 } from '@holdfast/io';
 import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { SimDisk } from '@holdfast/sim';
 import { BackupCluster } from '@holdfast/sim/testing/backup-cluster';
@@ -55,6 +55,8 @@ function codeOf(error: unknown): string {
   if (error instanceof HoldfastError) return error.code;
   throw error;
 }
+
+const YEARLY = { cron: '@yearly', body: '{}' };
 
 describe('a restore into a new cluster', () => {
   it('accepts no duplicate of a unique value at any moment', FULL_SCALE_ONLY, async () => {
@@ -270,47 +272,59 @@ describe('a restore into a new cluster', () => {
     });
   });
 
-  it('gives the schedules of valid API keys to the root key when it does not restore those keys', async () => {
-    const source = new World();
-    const place = (key: string) => ({ keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: utf8(key) });
-    const { id: backup } = await source.run(async () => {
-      const put = (key: string, json: object) =>
-        source.client.execute({ kind: OpKind.put, ...place(key), value: utf8(JSON.stringify(json)) });
-      for (const key of [{ id: 'valid' }, { id: 'revoked', revokedAtMs: 1 }]) {
-        await put(`api-key/${key.id}`, key);
-        await put(`job-schedule/${key.id}`, { createdBy: key.id });
-      }
-      return createBackup(source.backups);
-    });
-    const target = new World(2, source.objects);
-    await target.run(async () => {
-      await restoreBackup(target.backups, { backup });
-      const read = async (name: string) =>
-        decodeUtf8(
-          (await target.client.execute({ kind: OpKind.get, ...place(`job-schedule/${name}`) })).value,
-        );
-      expect([await read('valid'), await read('revoked')]).toEqual([
-        '{"createdBy":"root"}',
-        '{"createdBy":"revoked"}',
-      ]);
-    });
-  });
+  it.each([true, false])(
+    'replaces the schedules of jobs, which keep their owners (API keys: %s)',
+    async (apiKeys) => {
+      const source = new World();
+      const { id: backup } = await source.run(async () => {
+        await source.client.execute({
+          kind: OpKind.put,
+          keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId,
+          key: utf8('api-key/ab'),
+          value: utf8('{}'),
+        });
+        for (const id of ['ab', 'root'])
+          await source.client.jobSchedules.put(`of-${id}`, YEARLY, { id, tenant: 'a' });
+        return createBackup(source.backups);
+      });
+      const target = new World(2, source.objects);
+      await target.run(async () => {
+        await target.client.jobSchedules.put('installed', YEARLY, { id: 'root', tenant: 'root' });
+        const warnings: string[] = [];
+        await restoreBackup(target.backups, {
+          backup,
+          apiKeys,
+          onWarning: (text) => void warnings.push(text),
+        });
+        await sleep(target.backups.clock, 5000);
+        expect(await target.client.jobSchedules.list()).toMatchObject([
+          { name: 'of-ab', owner: { id: 'ab' }, failure: apiKeys ? undefined : 'its API key does not exist' },
+          { name: 'of-root', failure: undefined },
+        ]);
+        expect(warnings.join().includes('set them again: of-ab (jobs).')).toBe(!apiKeys);
+      });
+    },
+  );
 
   it('does not bring back a record that was removed after its end, when it is resumed', async () => {
     const source = new World();
-    const schedule = { keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: utf8('job-schedule/nightly') };
+    const apiKey = { keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: utf8('api-key/ab') };
     const { id: backup } = await source.run(async () => {
-      await source.client.execute({ kind: OpKind.put, ...schedule, value: utf8('{}') });
+      await source.client.execute({ kind: OpKind.put, ...apiKey, value: utf8('{}') });
       await source.client.keyspace('default').set('k', 1);
       return createBackup(source.backups);
     });
     const target = new World(2, source.objects);
     await target.run(async () => {
       let checkpoint: Json | undefined;
-      await restoreBackup(target.backups, { backup, onCheckpoint: async (last) => void (checkpoint = last) });
-      await target.client.execute({ kind: OpKind.delete, ...schedule });
-      expect(await restoreBackup(target.backups, { checkpoint })).toMatchObject({ rows: 1 });
-      expect((await target.client.execute({ kind: OpKind.get, ...schedule })).found).toBe(false);
+      await restoreBackup(target.backups, {
+        backup,
+        apiKeys: true,
+        onCheckpoint: async (last) => void (checkpoint = last),
+      });
+      await target.client.execute({ kind: OpKind.delete, ...apiKey });
+      expect(await restoreBackup(target.backups, { checkpoint, apiKeys: true })).toMatchObject({ rows: 1 });
+      expect((await target.client.execute({ kind: OpKind.get, ...apiKey })).found).toBe(false);
     });
   });
 
@@ -388,9 +402,8 @@ describe('a restore into a new cluster', () => {
 
   it('brings the schedules back, and keyspaces whose ids a drill has used there', async () => {
     const source = new World();
-    const schedule = { keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: utf8('job-schedule/nightly') };
     const { id: backup } = await source.run(async () => {
-      await source.client.execute({ kind: OpKind.put, ...schedule, value: utf8('{}') });
+      await source.client.jobSchedules.put('nightly', YEARLY, { id: 'root', tenant: 'root' });
       await createUsers(source.client, 1);
       return createBackup(source.backups);
     });
@@ -398,7 +411,7 @@ describe('a restore into a new cluster', () => {
     await target.run(async () => {
       await verifyBackup(target.backups, { backup, depth: 'restored' });
       await restoreBackup(target.backups, { backup });
-      expect((await target.client.execute({ kind: OpKind.get, ...schedule })).found).toBe(true);
+      expect(await target.client.jobSchedules.get('nightly')).toMatchObject(YEARLY);
       await target.client.keyspace('users').set('u1', { mail: 'new@x' });
       expect(await target.values('users')).toEqual({ u0: { mail: '0@x' }, u1: { mail: 'new@x' } });
     });

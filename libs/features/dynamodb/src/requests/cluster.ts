@@ -1,3 +1,4 @@
+import type { Owner } from '@holdfast/catalog';
 import type { DirectClient } from '@holdfast/client/direct';
 import type { KeyInterval } from '@holdfast/io';
 
@@ -25,6 +26,8 @@ export interface Rights {
   /** The number by which nodes share their work, and the name to which idempotency keys belong. */
   readonly tenant: { readonly id: number | undefined; readonly name: string };
   readonly isClusterAdministrator: boolean;
+  /** Of what the request creates. */
+  readonly owner: Owner | undefined;
   /** False: the table does not exist for the caller. */
   maySee(keyspace: NamedKeyspace): boolean;
   /** Whether the caller can read all its items, and so may know their number. */
@@ -47,6 +50,7 @@ export interface Rights {
 export const ALL_RIGHTS: Rights = {
   tenant: { id: undefined, name: '' },
   isClusterAdministrator: true,
+  owner: undefined,
   maySee: () => true,
   mayReadAll: () => true,
   noteHidden: () => undefined,

@@ -99,6 +99,8 @@ export async function describeStream(call: Call, json: unknown): Promise<object>
   const StreamDescription = {
     StreamArn,
     StreamLabel: definition.label,
+    // An extension, which the SDKs ignore.
+    HoldfastOwner: definition.owner && { Id: definition.owner.id, Tenant: definition.owner.tenant },
     StreamStatus: isOpen ? (definition.isEnabled ? 'ENABLED' : 'DISABLING') : 'DISABLED',
     StreamViewType: definition.viewType,
     CreationRequestDateTime: Date.parse(`${definition.label}Z`) / 1000,

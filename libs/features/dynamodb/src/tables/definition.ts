@@ -10,7 +10,13 @@ import {
   TAGS_MAX,
 } from '../limits.ts';
 import { attributeName, resourceName, tableName } from '../requests/shapes.ts';
-import { type IndexDefinition, type TableDefinition, type Throughput, VIEW_TYPES } from './table.ts';
+import {
+  type IndexDefinition,
+  type StreamDefinition,
+  type TableDefinition,
+  type Throughput,
+  VIEW_TYPES,
+} from './table.ts';
 
 const attributes = z
   .array(z.object({ AttributeName: attributeName, AttributeType: z.enum(['B', 'N', 'S']) }))
@@ -218,7 +224,7 @@ function addIndex(
 export function changeStream(
   table: TableDefinition,
   specification: Settings['StreamSpecification'],
-  keyspaceId: number,
+  origin: Pick<StreamDefinition, 'keyspaceId' | 'owner'>,
   nowMs: number,
 ): TableDefinition {
   if (specification === undefined) return table;
@@ -234,7 +240,7 @@ export function changeStream(
   const label = new Date(atMs).toISOString().slice(0, -1);
   return {
     ...table,
-    streams: [...table.streams, { label, viewType, isEnabled, keyspaceId }].slice(-TABLE_STREAMS_MAX),
+    streams: [...table.streams, { label, viewType, isEnabled, ...origin }].slice(-TABLE_STREAMS_MAX),
   };
 }
 

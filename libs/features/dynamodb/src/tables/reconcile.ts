@@ -58,8 +58,8 @@ async function reconcileLogs(call: Call, { keyspace, definition: { streams } }: 
     if (name < streams[0].label) await changeLogs.delete(log, call.remaining);
     else if (isDisabled && state === 'running') await changeLogs.end(log, call.remaining);
   }
-  for (const { label, isEnabled } of streams) {
+  for (const { label, isEnabled, owner } of streams) {
     if (isEnabled && !logs.some(({ name }) => name === label))
-      await changeLogs.open({ keyspace: keyspace.name, name: label }, call.remaining);
+      await changeLogs.open({ keyspace: keyspace.name, name: label }, { ...call.remaining, owner });
   }
 }

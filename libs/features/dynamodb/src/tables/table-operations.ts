@@ -51,7 +51,7 @@ export async function createTable(call: Call, json: unknown): Promise<object> {
   const stream =
     request.StreamSpecification?.StreamEnabled === true ? request.StreamSpecification : undefined;
   const withStream = (keyspaceId: number): TableDefinition =>
-    changeStream(definition, stream, keyspaceId, nowMs);
+    changeStream(definition, stream, { keyspaceId, owner: call.rights.owner }, nowMs);
   withStream(0);
   const keyspace = toKeyspaceName(definition.name);
   call.rights.permitCreation(keyspace);
@@ -109,7 +109,7 @@ export async function updateTable(call: Call, json: unknown): Promise<object> {
     changeStream(
       changeTable(definition, request),
       request.StreamSpecification,
-      keyspace.id,
+      { keyspaceId: keyspace.id, owner: call.rights.owner },
       call.clock.wallMs(),
     ),
   );

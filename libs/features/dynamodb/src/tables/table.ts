@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { isKeyspaceName } from '@holdfast/catalog';
+import { isKeyspaceName, type Owner } from '@holdfast/catalog';
 import type { KeyspaceInfo } from '@holdfast/client';
 import { decodeUtf8, type KeyspaceId } from '@holdfast/io';
 import type { KeySchema } from '@holdfast/schema';
@@ -37,6 +37,8 @@ export interface StreamDefinition {
   readonly label: string;
   readonly viewType: (typeof VIEW_TYPES)[number];
   readonly isEnabled: boolean;
+  /** Who has enabled it. Any request can be the one that opens its log. */
+  readonly owner?: Owner | undefined;
   /** A restore gives the keyspace another id, and so ends the stream. */
   readonly keyspaceId: number;
 }

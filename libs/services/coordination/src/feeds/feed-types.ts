@@ -1,4 +1,5 @@
 import type { Named } from '@holdfast/transport';
+import type { OwnerInfo } from '../producers/owner-info.ts';
 
 /** Which changes become events, and where they go. It cannot be changed, because the events would no longer add up. */
 export interface FeedSelection {
@@ -33,8 +34,8 @@ export type FeedFailure = (typeof FEED_FAILURES)[number];
 
 export interface FeedInfo extends FeedDefinition {
   readonly name: string;
-  /** The id of the principal that has put it last. Undefined: a client of the data nodes. */
-  readonly owner?: string | undefined;
+  /** Who has put it last. Undefined: a client of the data nodes. */
+  readonly owner?: OwnerInfo | undefined;
   /** `copying`: it enqueues the existing rows. `blocked`: its queue is full. `failed`: it has stopped for good. */
   readonly state: (typeof FEED_STATES)[number];
   /**

@@ -5,7 +5,7 @@ import { type FieldTypes, type SchemaCatalog, isRetyped } from '@holdfast/query'
 import { SYSTEM_KEYSPACE_ID, schemaRecordKey, schemaUsersKey } from '@holdfast/catalog';
 import type { ListQueuesRequest } from '../coordination.ts';
 import { readUptime, type Uptime, uptimeSince } from '../holds/uptime.ts';
-import type { ProducerRecord } from '../producers/producer-rows.ts';
+import { type ProducerRecord, toOwnerInfo } from '../producers/producer-rows.ts';
 import { type Audit, Producers } from '../producers/producers.ts';
 import { claimQueue, releaseQueue } from '../queues/feed-claim.ts';
 import { QueueKeys } from '../queues/queue-keys.ts';
@@ -185,7 +185,7 @@ function toInfo(record: ProducerRecord<StoredFeed, FeedCheckpoint>, uptime: Upti
   return {
     name: record.name,
     ...definition,
-    owner: record.owner?.id,
+    owner: toOwnerInfo(record.owner),
     state: failure === undefined ? (isBlocked === true ? 'blocked' : activity) : 'failed',
     failure,
     startRevision,

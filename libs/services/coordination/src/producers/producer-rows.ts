@@ -5,6 +5,7 @@
 import { type Owner, PRODUCERS_KEYSPACE } from '@holdfast/catalog';
 import type { Call } from '../rows/call.ts';
 import { hashName, type Place } from '../rows/keys.ts';
+import type { OwnerInfo } from './owner-info.ts';
 
 /** What all producers of one kind have in common. */
 export interface ProducerKind {
@@ -120,4 +121,8 @@ export function toRecord<Definition, Checkpoint>(
     revision: definition.revision,
     progressRevision: progress.revision,
   };
+}
+
+export function toOwnerInfo(owner: Owner | undefined): OwnerInfo | undefined {
+  return owner && { id: owner.id, tenant: owner.tenant };
 }

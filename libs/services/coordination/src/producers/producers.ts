@@ -18,6 +18,7 @@ import {
   toEntry,
   toKindRows,
   toOwnerEntry,
+  toOwnerInfo,
   toRecord,
   toRows,
 } from './producer-rows.ts';
@@ -187,7 +188,7 @@ export class Producers<Definition, Checkpoint> {
       action: `${this.#kind.noun ?? this.#kind.name}.${verb}`,
       resource: name,
       keyspace: keyspace === JOBS_KEYSPACE ? undefined : keyspace,
-      details: { owner: owner?.id, ...this.#kind.describe(definition) },
+      details: { owner: toOwnerInfo(owner), ...this.#kind.describe(definition) },
     });
     if (step !== undefined) draft.success.push(step);
   }

@@ -2,7 +2,7 @@ import { JOBS_KEYSPACE, type Owner } from '@holdfast/catalog';
 import type { Random } from '@holdfast/io';
 import type { AbortSignalLike, Transport } from '@holdfast/transport';
 import type { ReceivedMessage } from '../coordination.ts';
-import { ATTEMPTS_MAX, MESSAGES_MAX, WAIT_MS_MAX } from '../limits.ts';
+import { ATTEMPTS_MAX, MESSAGES_MAX } from '../limits.ts';
 import type { Audit } from '../producers/producers.ts';
 import { Queues } from '../queues/queues.ts';
 import { Call } from '../rows/call.ts';
@@ -69,9 +69,9 @@ export class JobSchedules {
   }
 
   /** Waits for occurrences. Returns undefined at once if the cluster has never had a schedule of jobs. */
-  async receive(signal: AbortSignalLike): Promise<readonly ReceivedMessage[] | undefined> {
+  async receive(waitMs: number, signal: AbortSignalLike): Promise<readonly ReceivedMessage[] | undefined> {
     if (!(await this.#keyspaces.isActive(JOBS_KEYSPACE, { signal }))) return undefined;
-    const request = { ...QUEUE, maxMessages: MESSAGES_MAX, waitMs: WAIT_MS_MAX };
+    const request = { ...QUEUE, maxMessages: MESSAGES_MAX, waitMs };
     return this.#queues.receive(request, new Call(this.#transport, { signal }));
   }
 

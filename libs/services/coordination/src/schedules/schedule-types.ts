@@ -1,4 +1,5 @@
 import type { NewMessage } from '@holdfast/transport';
+import type { OwnerInfo } from '../producers/owner-info.ts';
 
 export interface ScheduleDefinition extends Pick<
   NewMessage,
@@ -20,17 +21,17 @@ export interface ScheduleDefinition extends Pick<
    * Through a gateway: the API key that gets the schedule, and needs the rights for it. An administrator of the cluster gives its id,
    * and anybody else the whole key. Default: the caller, which must then be an API key or the root key.
    */
-  readonly owner?: string | undefined;
+  readonly ownerKey?: string | undefined;
 }
 
 /** Times are milliseconds since 1970. */
-export interface ScheduleInfo extends ScheduleDefinition {
+export interface ScheduleInfo extends Omit<ScheduleDefinition, 'ownerKey'> {
   readonly name: string;
   readonly timeZone: string;
   readonly body: string;
   readonly catchUpMs: number;
-  /** The id of its API key, or `root`. Undefined if a client of the data nodes has put it. */
-  readonly owner?: string | undefined;
+  /** Its API key, or the root key. Undefined if a client of the data nodes has put it. */
+  readonly owner?: OwnerInfo | undefined;
   /** The first occurrence that has not been enqueued. It is in the past while the schedule is behind. */
   readonly nextAtMs: number;
   /** The last occurrence that was enqueued. */

@@ -12,7 +12,7 @@ import {
   KEYSPACE_SCHEDULES_MAX,
   SCHEDULE_BODY_BYTES_MAX,
 } from '../limits.ts';
-import type { ProducerRecord } from '../producers/producer-rows.ts';
+import { type ProducerRecord, toOwnerInfo } from '../producers/producer-rows.ts';
 import { type Audit, Producers } from '../producers/producers.ts';
 import { refuseFeedQueue } from '../queues/feed-claim.ts';
 import { checkMessage } from '../queues/message.ts';
@@ -47,7 +47,7 @@ export class Schedules {
   async put(request: Named & ScheduleDefinition, call: Call): Promise<ScheduleInfo> {
     const definition = checkDefinition(request);
     const cron = readTiming(definition.cron, definition.timeZone);
-    if (request.owner !== undefined) throw badRequest('only a gateway can give a schedule to an API key');
+    if (request.ownerKey !== undefined) throw badRequest('only a gateway can give a schedule to an API key');
     const queue = new QueueKeys(await this.#directory.companion(request.keyspace, call), definition.queue);
     const { record } = await this.#producers.put(
       request,
@@ -98,7 +98,7 @@ function toScheduleInfo(record: ProducerRecord<StoredSchedule, ScheduleCheckpoin
     name: record.name,
     ...record.definition,
     ...record.checkpoint,
-    owner: record.owner?.id,
+    owner: toOwnerInfo(record.owner),
     failure: record.failure,
   };
 }

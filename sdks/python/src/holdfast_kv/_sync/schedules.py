@@ -36,7 +36,7 @@ class Schedules:
         max_attempts: int | None = None,
         backoff_ms: int | None = None,
         catch_up_ms: int | None = None,
-        owner: str | None = None,
+        owner_key: str | None = None,
         **options: Unpack[CallOptions],
     ) -> Schedule:
         """Creates or replaces a schedule. The same definition again changes nothing.
@@ -46,7 +46,7 @@ class Schedules:
             time_zone: A name of the IANA database. Defaults to `UTC`.
             body: The body of every message, at most 16 KiB as JSON.
             catch_up_ms: Occurrences that are later than this after an outage are skipped. Defaults to a day.
-            owner: The API key that gets the schedule: its id for an administrator of the cluster, and
+            owner_key: The API key that gets the schedule: its id for an administrator of the cluster, and
                 otherwise the whole key. Defaults to the caller.
         """
         members = present(
@@ -59,7 +59,7 @@ class Schedules:
             max_attempts=max_attempts,
             backoff_ms=backoff_ms,
             catch_up_ms=catch_up_ms,
-            owner=owner,
+            owner_key=owner_key,
         )
         request = Request("PUT", self._path(name), "unrepeatable", given(options, CallOptions), body=members)
         request.recognizes_copies = True

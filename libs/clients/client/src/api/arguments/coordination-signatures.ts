@@ -75,7 +75,7 @@ const SCHEDULE: Fields<Omit<ScheduleDefinition, 'body'>> = {
   timeZone: string,
   queue: string,
   catchUpMs: number,
-  owner: string,
+  ownerKey: string,
 };
 const DEMAND = { maxMessages: number, waitMs: number, visibilityMs: number };
 const FAILURE = { delayMs: number, dead: boolean, error: string };

@@ -1,0 +1,179 @@
+import {
+  AccessDenied,
+  type Caller,
+  findScheduleOwner,
+  type Owners,
+  type SystemRecords,
+} from '@holdfast/access';
+import type { JobSchedules, ReceivedMessage, ScheduleDefinition, ScheduleInfo } from '@holdfast/coordination';
+import { asError, type Clock } from '@holdfast/io';
+import type { Logger } from '@holdfast/telemetry';
+import { hasCode, HoldfastError } from '@holdfast/wire';
+import type { Jobs } from './jobs.ts';
+import { type JobRecord, newJobId } from './record/job-record.ts';
+import { OPEN_JOBS } from './record/job-steps.ts';
+
+/** Followed by the name of a schedule: the system record with its {@link LastJob}. */
+const LAST_JOBS = 'job-last/';
+/** The longest wait for an occurrence, or for the first schedule of the cluster, in milliseconds. */
+const WAIT_MS = 60_000;
+const RETRY_DELAY_MS = 1000;
+
+type JobTemplate = Pick<JobRecord, 'kind' | 'parameters'>;
+
+interface LastJob {
+  readonly id: string;
+  /** The job stands for all occurrences up to this one, in milliseconds since 1970. */
+  readonly occurrenceMs: number;
+}
+
+export type NewJobSchedule = JobTemplate & Pick<ScheduleDefinition, 'cron' | 'timeZone' | 'ownerKey'>;
+
+export interface JobSchedule extends ScheduleInfo, JobTemplate {
+  readonly lastJob: LastJob | undefined;
+}
+
+interface Parts {
+  readonly jobs: Jobs;
+  readonly schedules: JobSchedules;
+  readonly records: SystemRecords;
+  readonly owners?: Pick<Owners, 'findApiKey'>;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+/** The API for the schedules of jobs, and the worker of their queue. The data nodes enqueue their occurrences (ADR 0146). */
+export class ScheduledJobs {
+  readonly #parts: Parts;
+  readonly #closing = new AbortController();
+  /** Ends the current pause of the worker, or else prevents the next one. */
+  #wakeUp = Promise.withResolvers<void>();
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+    void this.#work();
+  }
+
+  /** Those that the caller can see, by name. */
+  async list(caller: Caller): Promise<readonly JobSchedule[]> {
+    const { jobs, schedules } = this.#parts;
+    const visible = (await schedules.list()).filter((schedule) => jobs.maySee(caller, toTemplate(schedule)));
+    return Promise.all(visible.map((schedule) => this.#describe(schedule)));
+  }
+
+  /** Creates or replaces a schedule. @throws HoldfastError like `Jobs.start` and {@link findScheduleOwner} */
+  async put(caller: Caller, name: string, request: NewJobSchedule): Promise<JobSchedule> {
+    const { jobs, schedules, owners } = this.#parts;
+    const { kind, parameters: given, cron, timeZone, ownerKey } = request;
+    jobs.permitted(caller, kind, given);
+    const key = await findScheduleOwner(caller, ownerKey, owners, (owner) =>
+      jobs.permitted(owner, kind, given),
+    );
+    const { parameters } = await jobs.completed(key, kind, given);
+    const before = await schedules.get(name);
+    if (before !== undefined) this.#permit(caller, before);
+    const schedule = await schedules.put(
+      name,
+      { cron, timeZone, body: JSON.stringify({ kind, parameters }) },
+      key.owner,
+    );
+    this.#wakeUp.resolve();
+    return this.#describe(schedule);
+  }
+
+  /** Its jobs remain. @throws HoldfastError HF_NOT_FOUND */
+  async delete(caller: Caller, name: string): Promise<void> {
+    const { jobs, schedules, records } = this.#parts;
+    const schedule = await schedules.get(name);
+    if (schedule === undefined) throw new HoldfastError('HF_NOT_FOUND');
+    if (!jobs.maySee(caller, toTemplate(schedule))) throw new AccessDenied('HF_NOT_FOUND');
+    this.#permit(caller, schedule);
+    await schedules.delete(name);
+    await records.change({ checks: [], steps: [{ key: LAST_JOBS + name }] });
+  }
+
+  /** An occurrence that it has not acknowledged returns to the queue. */
+  close(): void {
+    this.#closing.abort();
+    this.#wakeUp.resolve();
+  }
+
+  #permit(caller: Caller, schedule: ScheduleInfo): void {
+    const { kind, parameters } = toTemplate(schedule);
+    this.#parts.jobs.permitted(caller, kind, parameters);
+  }
+
+  async #describe(schedule: ScheduleInfo): Promise<JobSchedule> {
+    const last = await this.#parts.records.get(LAST_JOBS + schedule.name);
+    return { ...schedule, ...toTemplate(schedule), lastJob: last?.json as LastJob | undefined };
+  }
+
+  async #work(): Promise<void> {
+    const { schedules, log } = this.#parts;
+    const { signal } = this.#closing;
+    for (let failure = ''; !signal.aborted;) {
+      try {
+        const messages = await schedules.receive(WAIT_MS, signal);
+        const bySchedule = Map.groupBy(messages ?? [], ({ schedule = '' }) => schedule);
+        await Promise.all(Array.from(bySchedule, ([name, own]) => this.#handle(name, own)));
+        failure = '';
+        if (messages === undefined) await this.#pause(WAIT_MS);
+      } catch (error) {
+        const reason = asError(error).message;
+        if (!signal.aborted && reason !== failure)
+          log.warn({ reason }, 'scheduled jobs cannot be started now');
+        failure = reason;
+        await this.#pause(RETRY_DELAY_MS);
+      }
+    }
+  }
+
+  async #pause(ms: number): Promise<void> {
+    const cancel = this.#parts.clock.schedule(ms, this.#wakeUp.resolve);
+    await this.#wakeUp.promise;
+    cancel();
+    this.#wakeUp = Promise.withResolvers();
+  }
+
+  async #handle(name: string, messages: readonly ReceivedMessage[]): Promise<void> {
+    const { schedules, log } = this.#parts;
+    try {
+      await this.#start(name, messages);
+    } catch (error) {
+      // After any other error, the messages are delivered again.
+      if (!hasCode(error, 'HF_BAD_REQUEST', 'HF_FORBIDDEN', 'HF_KEYSPACE_NOT_FOUND', 'HF_QUOTA_EXCEEDED'))
+        throw error;
+      log.warn({ schedule: name, reason: error.message }, 'an occurrence of a schedule is skipped');
+    }
+    await Promise.all(messages.map((message) => schedules.acknowledge(message)));
+  }
+
+  /** Starts at most one job for all occurrences so far. Its definition and its owner come from the schedule, not from a message. */
+  async #start(name: string, messages: readonly ReceivedMessage[]): Promise<void> {
+    const { jobs, schedules, records, clock, log } = this.#parts;
+    const key = LAST_JOBS + name;
+    // A deletion removes them in the opposite order.
+    const stored = await records.get(key);
+    const schedule = await schedules.get(name);
+    if (schedule?.owner === undefined || schedule.lastAtMs === undefined || schedule.failure !== undefined)
+      return;
+    const last = stored?.json as LastJob | undefined;
+    const isDue = ({ body, scheduledAtMs = 0 }: ReceivedMessage): boolean =>
+      body === schedule.body && scheduledAtMs > (last?.occurrenceMs ?? 0);
+    if (!messages.some(isDue)) return;
+    if (last !== undefined && (await records.get(OPEN_JOBS + last.id)) !== undefined) {
+      log.warn({ schedule: name, job: last.id }, 'the last job of a schedule still runs');
+      return;
+    }
+    const next: LastJob = { id: newJobId(clock.wallMs()), occurrenceMs: schedule.lastAtMs };
+    await jobs.startFor(
+      schedule.owner,
+      { ...toTemplate(schedule), id: next.id, schedule: name },
+      { checks: [{ key, expect: stored?.revision ?? 'absent' }], steps: [{ key, json: next }] },
+    );
+  }
+}
+
+function toTemplate({ body }: ScheduleInfo): JobTemplate {
+  return JSON.parse(body) as JobTemplate;
+}

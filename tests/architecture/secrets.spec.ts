@@ -13,7 +13,7 @@ const ROWS = read('docs/operations/secrets.md')
 
 /** The functions that create a secret, or use one as a key. */
 const CRYPTOGRAPHY =
-  /\b(randomBytes|randomFill\w*|randomUUID|getRandomValues|randomPKCE\w+|generateKey\w*|createHmac|createCipheriv|hkdf\w*)\(|[kK]eys\.(wrap|derive)\(/;
+  /\b(randomBytes|randomFill\w*|randomUUID|getRandomValues|randomPKCE\w+|subtle\.\w+|generateKeyPair\w*|createHmac|createCipheriv|hkdf\w*)\(|[kK]eys\.(wrap|derive)\(/;
 /** The files that call them, by the beginning of their row in the table. */
 const SOURCES: Readonly<Record<string, string>> = {
   'root key': 'cluster-setup data-directory',
@@ -34,7 +34,7 @@ const SOURCES: Readonly<Record<string, string>> = {
 /** Their random values only have to be unique. Knowing one grants nothing. */
 const IDENTIFIERS =
   'job-record findings connect-controller connect-operations directory-lock system-random-seed documents request-id credential-record create-access start-admin ' +
-  'admin-routes auditor coordination-routes import-checkpoint job-commands key-commands rest-request rest-statements trace-context';
+  'auditor import-checkpoint job-commands key-commands trace-context';
 
 it('gives every secret a purpose, a place, a rotation and a rule for restores', () => {
   expect(ROWS.filter((cells) => cells.length !== 5 || cells.includes(''))).toEqual([]);

@@ -10,7 +10,8 @@ import { CredentialCache } from '../cluster/credential-cache.ts';
 
 interface Entry {
   record: ApiKeyRecord;
-  digest: TokenDigest;
+  /** The current one first. */
+  secrets: readonly { readonly digest: TokenDigest; readonly endsAtMs: number }[];
   caller: Caller;
 }
 
@@ -37,9 +38,13 @@ export class ApiKeyRing implements TokenSource {
     const id = apiKeyId(token);
     if (id === undefined) return undefined;
     const entry = this.#cache.get(id);
-    return entry instanceof Promise
-      ? entry.then((found) => this.#admit(found, digest))
-      : this.#admit(entry, digest);
+    if (entry instanceof Promise) return entry.then((found) => this.#admit(found, digest));
+    const caller = this.#admit(entry, digest);
+    if (caller !== undefined || entry === undefined || !this.#mayBeNew(entry, digest)) return caller;
+    return this.#cache.readAgain(id).then(
+      (found) => this.#admit(found, digest),
+      () => undefined,
+    );
   }
 
   /** The caller of a key by its public id; undefined when the key does not exist or has ended. */
@@ -54,7 +59,7 @@ export class ApiKeyRing implements TokenSource {
   ): { readonly principal: Principal; readonly reason: 'revoked' | 'expired' } | undefined {
     const entry = this.#cache.peek(apiKeyId(token) ?? '');
     if (entry === undefined || this.#usable(entry) !== undefined) return undefined;
-    if (!sameDigest(entry.digest, digestToken(token))) return undefined;
+    if (findSecret(entry, digestToken(token)) === undefined) return undefined;
     return {
       principal: entry.caller.principal,
       reason: entry.record.revokedAtMs === undefined ? 'expired' : 'revoked',
@@ -66,9 +71,18 @@ export class ApiKeyRing implements TokenSource {
     this.#cache.forget(id);
   }
 
+  /** Whether a secret can be from a rotation at another process, which must work at once. */
+  #mayBeNew(entry: Entry, digest: TokenDigest): boolean {
+    return (
+      findSecret(entry, digest) === undefined &&
+      this.#usable(entry) !== undefined &&
+      !this.#cache.hasJustFailed(entry.record.id)
+    );
+  }
+
   #admit(entry: Entry | undefined, digest: TokenDigest): Caller | undefined {
-    if (entry === undefined || !sameDigest(entry.digest, digest)) return undefined;
     const nowMs = this.#clock.wallMs();
+    if (entry === undefined || nowMs >= (findSecret(entry, digest)?.endsAtMs ?? nowMs)) return undefined;
     if (!isUsable(entry.record, nowMs)) return undefined;
     this.uses.set(entry.record.id, nowMs);
     return entry.caller;
@@ -79,10 +93,16 @@ export class ApiKeyRing implements TokenSource {
   }
 }
 
+function findSecret({ secrets }: Entry, digest: TokenDigest): Entry['secrets'][number] | undefined {
+  return secrets.find((secret) => sameDigest(secret.digest, digest));
+}
+
 function newEntry(record: ApiKeyRecord): Entry {
   return {
     record,
-    digest: Buffer.from(record.digest, 'hex'),
+    secrets: [{ digest: record.digest, endsAtMs: Number.POSITIVE_INFINITY }, ...(record.replaced ?? [])].map(
+      ({ digest, endsAtMs }) => ({ digest: Buffer.from(digest, 'hex'), endsAtMs }),
+    ),
     caller: new Caller(toPrincipal(record)),
   };
 }

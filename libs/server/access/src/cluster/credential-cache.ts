@@ -64,6 +64,17 @@ export class CredentialCache<T> {
     return mayAsk ? this.#lookup(id).catch(() => entry.value) : entry.value;
   }
 
+  /** Whether the store should not be asked for this id at the moment. */
+  hasJustFailed(id: string): boolean {
+    return this.#clock.monotonicMs() < (this.#known.get(id)?.retryAtMs ?? 0);
+  }
+
+  /** A lookup that begins after this call. Any number of concurrent calls share it. */
+  async readAgain(id: string): Promise<T | undefined> {
+    await this.#lookups.get(id);
+    return this.#lookup(id);
+  }
+
   /** This process has changed the record: the next request reads it again. */
   forget(id: string): void {
     this.#known.delete(id);

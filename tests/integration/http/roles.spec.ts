@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
@@ -148,6 +149,18 @@ const CASES = [
   { line: 'DELETE ~?confirm=roles', least: 'admin', body: null } as const,
 ].map((one) => ({ ...one, line: one.line.replace('~', '/v1/keyspaces/roles') }));
 
+const { paths } = JSON.parse(readFileSync(join(ROOT, 'docs', 'openapi.json'), 'utf8')) as {
+  readonly paths: Readonly<
+    Record<string, Record<string, { readonly parameters?: readonly { readonly name?: string }[] }>>
+  >;
+};
+const OPERATIONS = Object.entries(paths).flatMap(([path, methods]) =>
+  Object.entries(methods).map(([method, { parameters = [] }]) => ({
+    pattern: new RegExp(`^${method.toUpperCase()} ${path.replaceAll(/\{\w+\}/g, String.raw`\w+`)}(\\?|$)`),
+    hasKey: parameters.some(({ name }) => name === 'Idempotency-Key'),
+  })),
+);
+
 let cluster: LaunchedCluster;
 const tokens = new Map<Caller, string>();
 beforeAll(async () => {
@@ -157,14 +170,18 @@ beforeAll(async () => {
   for (const caller of CALLERS) tokens.set(caller, (await createApiKey(cluster, GRANTS[caller])).key);
 });
 
-async function isRefused(caller: Caller, line: string, body: object | null): Promise<boolean> {
+async function isRefused(caller: Caller, line: string, body: object | null, headers = {}): Promise<boolean> {
   const [method, path] = line.split(' ');
   const type = /^PATCH .*\/keys\//.test(line) ? 'application/merge-patch+json' : 'application/json';
   const response = await fetch(
     path.startsWith('/admin') ? path.replace('/admin', cluster.adminUrl) : cluster.gatewayUrl + path,
     {
       method,
-      headers: { authorization: `Bearer ${tokens.get(caller)}`, ...(body && { 'content-type': type }) },
+      headers: {
+        authorization: `Bearer ${tokens.get(caller)}`,
+        ...(body && { 'content-type': type }),
+        ...headers,
+      },
       ...(body && { body: JSON.stringify(body) }),
     },
   );
@@ -181,19 +198,15 @@ it.each(CASES)('$line needs the rights of $least', async ({ line, least, body })
   // A lease has no name, so a writer of any prefix may use one.
   const lower = CALLERS.slice(line.includes('/v1/leases') ? 1 : 0, CALLERS.indexOf(least));
   for (const caller of lower) expect(await isRefused(caller, line, body), caller).toBe(true);
-  expect(await isRefused(least, line, body), least).toBe(false);
+  const isRecorded = OPERATIONS.some(({ pattern, hasKey }) => hasKey && pattern.test(line));
+  const headers = isRecorded ? { 'idempotency-key': randomUUID() } : {};
+  expect(await isRefused(least, line, body, headers), least).toBe(false);
+  // All callers have one tenant, so a route that read the record first would replay it, or report a mismatch.
+  for (const caller of isRecorded ? lower : [])
+    expect(await isRefused(caller, line, body, headers), `${caller}, with a used key`).toBe(true);
 });
 
 it('has a case for every operation of the OpenAPI document', () => {
-  const { paths } = JSON.parse(readFileSync(join(ROOT, 'docs', 'openapi.json'), 'utf8')) as {
-    readonly paths: Readonly<Record<string, object>>;
-  };
-  const operations = Object.entries(paths).flatMap(([path, methods]) =>
-    Object.keys(methods).map((method) => `${method.toUpperCase()} ${path}`),
-  );
-  const hasCase = (operation: string): boolean => {
-    const pattern = new RegExp(`^${operation.replaceAll(/\{\w+\}/g, String.raw`\w+`)}(\\?|$)`);
-    return CASES.some(({ line }) => pattern.test(line));
-  };
-  expect(operations.filter((operation) => !hasCase(operation))).toEqual([]);
+  expect(OPERATIONS.filter(({ pattern }) => !CASES.some(({ line }) => pattern.test(line)))).toEqual([]);
+  expect(OPERATIONS.filter(({ hasKey }) => hasKey).length).toBeGreaterThan(30);
 });

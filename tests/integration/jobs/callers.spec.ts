@@ -325,3 +325,18 @@ describe('every route', () => {
     expect(await readUsage(kind)).toMatchObject({ scans: 1 });
   });
 });
+
+it('hides the record of a call from a temporary token of the same key', async () => {
+  const { key } = await createKey('parent', WRITER);
+  const { token } = await send<{ token: string }>('POST /v1/tokens', key, {
+    grants: [{ ...WRITER, prefix: 'other' }],
+  });
+  const purge = (credential: string) =>
+    send('POST /v1/keyspaces/vault/queues/q:purge', credential, {}, { 'idempotency-key': 'purge' });
+  await purge(key);
+  expect(await send('GET /v1/operations/purge', key)).toMatchObject({ outcome: 'applied' });
+  expect([await purge(token), await send('GET /v1/operations/purge', token)]).toMatchObject([
+    { code: 'HF_FORBIDDEN' },
+    { code: 'HF_NOT_FOUND' },
+  ]);
+});

@@ -1,6 +1,7 @@
 import {
   AccessDenied,
   type Caller,
+  getRecordReader,
   scopedKey,
   type StoredOwner,
   type SystemRecords,
@@ -99,7 +100,7 @@ export class Jobs {
     const request = { kind, given, dueAtMs };
     const call = {
       idempotencyKey: scopedKey(caller, idempotencyKey),
-      principal: caller.principal.id,
+      principal: getRecordReader(caller),
       request,
     };
     return this.#parts.recordedCalls?.run(call, start) ?? start();

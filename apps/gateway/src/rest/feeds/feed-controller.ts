@@ -2,6 +2,7 @@ import { RequireToken } from '@holdfast/access';
 import { Resource, RouteOptions } from '@holdfast/http';
 import { HoldfastError } from '@holdfast/wire';
 import { Controller, Delete, Get, Param, Put } from '@nestjs/common';
+import type { CallTraits } from '../../core/run-once.ts';
 import { CoordinationEndpoint } from '../coordination/coordination-docs.ts';
 import { type CoordinationExchange, Exchange } from '../coordination/coordination-exchange.ts';
 import { KEYSPACE } from '../openapi/parts.ts';
@@ -26,7 +27,10 @@ export class FeedController {
   async put(@Exchange() exchange: CoordinationExchange): Promise<string> {
     const request = { ...exchange.target(), ...exchange.body(feedDefinitionSchema) };
     return exchange.respond(
-      await exchange.runOnce((options) => exchange.coordination.putFeed(request, options)),
+      await exchange.runOnce(
+        (options) => exchange.coordination.putFeed(request, options),
+        asAdministratorOf(request.keyspace),
+      ),
     );
   }
 
@@ -62,7 +66,10 @@ export class FeedController {
   async delete(@Exchange() exchange: CoordinationExchange): Promise<string> {
     const named = exchange.target();
     return exchange.respond(
-      await exchange.runOnce((options) => exchange.coordination.deleteFeed(named, options)),
+      await exchange.runOnce(
+        (options) => exchange.coordination.deleteFeed(named, options),
+        asAdministratorOf(named.keyspace),
+      ),
     );
   }
 }
@@ -89,4 +96,8 @@ export class FeedListController {
     const request = { keyspace, ...exchange.query(listQueuesSchema) };
     return exchange.respond(await exchange.coordination.listFeeds(request, exchange.options()));
   }
+}
+
+function asAdministratorOf(name: string): CallTraits {
+  return { permit: (caller) => void caller.permitKeyspace('admin', { name }) };
 }

@@ -1,6 +1,12 @@
 export { accessSettings, type AccessSettings, tokenSettings } from './access-settings.ts';
 export { Accounts, formatDay } from './usage/accounts.ts';
-export { type ApiKeyRecord, describeApiKey, newApiKeySchema, newRecord } from './api-keys/api-key-record.ts';
+export {
+  type ApiKeyRecord,
+  describeApiKey,
+  newApiKeySchema,
+  newRecord,
+  rotationSchema,
+} from './api-keys/api-key-record.ts';
 export { addAuditHooks, markAdministrative, describeRequest } from './audit/audit-hooks.ts';
 export { AUDIT_METRICS, Auditor } from './audit/auditor.ts';
 export { actAs, actAsPrincipal, type AuditedRequest, type AuditedWork } from './audit/request-origin.ts';
@@ -9,6 +15,7 @@ export { bindSchemas } from './handle/caller-schemas.ts';
 export { bindStatements } from './handle/caller-statements.ts';
 export type { CallerWork } from './handle/services.ts';
 export { type Owners, type StoredOwner, storedOwnerSchema, toStoredOwner } from './owners.ts';
+export { findScheduleOwner, ownerKeySchema } from './schedule-owner.ts';
 export { PER_OPERATION } from './usage/per-operation.ts';
 export { AccessDenied } from './grants/access-denied.ts';
 export { ApiKeyRing } from './api-keys/api-key-ring.ts';

@@ -196,6 +196,10 @@ describe('a statement job', () => {
     await expectJob(await start(fast.key, 'statement', UPDATE)).toMatchObject({ result: { changed: ROWS } });
 
     await admin.stop();
+    expect([await readUsage('slow'), await readUsage('fast')]).toMatchObject([
+      { puts: UPDATE.batch_size },
+      { puts: ROWS },
+    ]);
     await send(`DELETE /v1/api-keys/${slow.id}`, cluster.rootKey);
     await openAdmin();
     await expectJob(job).toMatchObject({
@@ -338,5 +342,20 @@ it('hides the record of a call from a temporary token of the same key', async ()
   expect([await purge(token), await send('GET /v1/operations/purge', token)]).toMatchObject([
     { code: 'HF_FORBIDDEN' },
     { code: 'HF_NOT_FOUND' },
+  ]);
+});
+
+it('does not replay a statement to a token that may read less of its source', async () => {
+  const grants = [
+    { role: 'write', keyspace: 'copy' },
+    { ...WRITER, prefix: 'other' },
+  ];
+  const { token } = await send<{ token: string }>('POST /v1/tokens', cluster.rootKey, { grants });
+  const query = "INSERT INTO copy (_key, n) SELECT 'count', COUNT(*) FROM vault RETURNING n";
+  const insert = (credential: string) =>
+    send('POST /v1/query', credential, { query }, { 'idempotency-key': 'insert' });
+  expect([await insert(cluster.rootKey), await insert(token)]).toMatchObject([
+    { rows: [{ n: ROWS }] },
+    { code: 'HF_IDEMPOTENCY_MISMATCH' },
   ]);
 });

@@ -146,7 +146,9 @@ export class CallerHandle {
       };
       this.#work.spendOperations(rows.success.length);
       this.spendReads(countStatementReads(rows.checks));
-      return this.#client.execute({ ...operation, transaction, tenant: this.caller.tenant });
+      const result = await this.#client.execute({ ...operation, transaction, tenant: this.caller.tenant });
+      if (result.succeeded) for (const { kind } of rows.success) this.caller.usage?.operation(kind);
+      return result;
     };
     return new Checkpoint({ execute }, SYSTEM_KEYSPACE, name, CHECKPOINT_TTL_MS);
   }

@@ -131,16 +131,11 @@ export class CallerCoordination implements Coordination {
    * one in a minute.
    */
   readonly putSchedule: Coordination['putSchedule'] = async ({ ownerKey, ...request }, options) => {
-    const { keyspace, queue, cron } = request;
-    const role = hasSeconds(cron) ? 'admin' : 'write';
-    const permit = (caller: Caller): readonly Named[] => [
-      caller.permitName(role, request),
-      caller.permitName('write', { keyspace, name: queue }),
-    ];
-    const granted = [...permit(this.#caller)];
-    this.#caller.countCoordination(role);
+    const { keyspace, queue } = request;
+    const granted = permitSchedule(this.#caller, request);
+    this.#caller.countCoordination('write');
     const { owner } = await findScheduleOwner(this.#caller, ownerKey, this.#services.owners, (key) =>
-      granted.push(...permit(key)),
+      granted.push(...permitSchedule(key, request)),
     );
     // If any of these grants is for an earlier keyspace of this name, the oldest id makes the request fail.
     const ids = granted.flatMap((named) => (typeof named.keyspace === 'number' ? named.keyspace : []));
@@ -259,4 +254,16 @@ export class CallerCoordination implements Coordination {
     ];
     return new Map(await Promise.all([...names].map(describe)));
   }
+}
+
+/** Checks the rights to put a schedule. @returns the schedule and its queue, with the keyspaces to use */
+export function permitSchedule(
+  caller: Caller,
+  request: Named & { readonly queue: string; readonly cron: string },
+): Named[] {
+  const { keyspace, queue, cron } = request;
+  return [
+    caller.permitName(hasSeconds(cron) ? 'admin' : 'write', request),
+    caller.permitName('write', { keyspace, name: queue }),
+  ];
 }

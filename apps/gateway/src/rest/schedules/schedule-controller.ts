@@ -2,6 +2,7 @@ import { RequireToken } from '@holdfast/access';
 import { Resource, RouteOptions } from '@holdfast/http';
 import { HoldfastError } from '@holdfast/wire';
 import { Controller, Delete, Get, Param, Put } from '@nestjs/common';
+import { permitSchedule } from '../../core/caller/caller-coordination.ts';
 import { CoordinationEndpoint } from '../coordination/coordination-docs.ts';
 import { type CoordinationExchange, Exchange } from '../coordination/coordination-exchange.ts';
 import { KEYSPACE } from '../openapi/parts.ts';
@@ -26,7 +27,9 @@ export class ScheduleController {
   async put(@Exchange() exchange: CoordinationExchange): Promise<string> {
     const request = { ...exchange.target(), ...exchange.body(newScheduleSchema) };
     return exchange.respond(
-      await exchange.runOnce((options) => exchange.coordination.putSchedule(request, options)),
+      await exchange.runOnce((options) => exchange.coordination.putSchedule(request, options), {
+        permit: (caller) => void permitSchedule(caller, request),
+      }),
     );
   }
 

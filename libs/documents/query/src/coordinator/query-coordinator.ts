@@ -172,7 +172,8 @@ export class QueryCoordinator implements StatementRunner {
     } catch (error) {
       // An earlier request may have applied the statement, before a new schema has made it invalid.
       const [rows] = request.granted.values();
-      const record = classifyStatement(scope.request.text) === 'write' ? openRecord(scope, rows) : undefined;
+      const record =
+        classifyStatement(scope.request.text) === 'write' ? openRecord(scope, rows, request) : undefined;
       if (record === undefined || !(await isSchemaError(error, request, pacing))) throw error;
       const reader = new KeyspaceReader(scope, rows);
       await reader.confirm(0);
@@ -382,7 +383,7 @@ class StatementRun {
     const { keyspace, keys, writable = keys, onDenied } = this.#rows;
     return {
       ...this.#scope,
-      record: openRecord(this.#scope, this.#rows),
+      record: openRecord(this.#scope, this.#rows, this.#prepared),
       mustBeAtomic: this.#mustBeAtomic,
       keyspace,
       keyspaceId: this.#keyspaceId,
@@ -512,10 +513,17 @@ class StatementRun {
 }
 
 /** Undefined without an idempotency key. */
-function openRecord(scope: RequestScope, rows: GrantedRows): StatementRecord | undefined {
+function openRecord(
+  scope: RequestScope,
+  rows: GrantedRows,
+  { granted }: ParsedRequest,
+): StatementRecord | undefined {
+  const [, ...sources] = granted.values();
   const { transport, request } = scope;
   return (
     request.idempotencyKey &&
-    new StatementRecord(transport, request, request.idempotencyKey, rows, () => remainingMs(scope))
+    new StatementRecord(transport, request, request.idempotencyKey, [rows, ...sources], () =>
+      remainingMs(scope),
+    )
   );
 }

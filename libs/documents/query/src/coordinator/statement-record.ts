@@ -117,24 +117,28 @@ export class StatementRecord {
   readonly #leftMs: () => number;
   readonly #statementKey: Uint8Array;
 
-  /** @param leftMs the time until the deadline of the request */
+  /**
+   * @param granted the rows of the changed keyspace, and then those of its sources
+   * @param leftMs the time until the deadline of the request
+   */
   constructor(
     transport: Transport,
     request: StatementRequest,
     idempotencyKey: Uint8Array,
-    rows: GrantedRows,
+    granted: readonly GrantedRows[],
     leftMs: () => number,
   ) {
+    const [rows, ...sources] = granted;
     this.#transport = transport;
     this.#request = request;
     this.#idempotencyKey = idempotencyKey;
     this.#rows = rows;
     this.#leftMs = leftMs;
     // With other rights, the same text is another statement: it has other rows, and must not see the results of this one.
-    const granted = [rows.keys, rows.writable].map((keys) =>
+    const rights = [rows.keys, rows.writable, ...sources.map(({ keys }) => keys)].map((keys) =>
       keys?.map(({ start, end }) => [base64Url(start), base64Url(end)]),
     );
-    const digest = pureKernels.sha256(utf8(JSON.stringify([request.text, request.parameters, granted])));
+    const digest = pureKernels.sha256(utf8(JSON.stringify([request.text, request.parameters, rights])));
     this.#statementKey = concatBytes([PREFIX, digest]);
   }
 

@@ -13,7 +13,7 @@ let cluster: InProcessCluster;
 let root: string;
 beforeAll(async () => {
   cluster = await InProcessCluster.start({
-    HOLDFAST_WEBHOOK_ALLOW: 'http://127.0.0.1',
+    HOLDFAST_WEBHOOK_ALLOW: '127.0.0.1',
     HOLDFAST_WEBHOOK_DELIVERY: 'false',
   });
   root = cluster.rootKey;

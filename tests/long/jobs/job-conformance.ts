@@ -14,7 +14,7 @@ import type { JobQueue } from '../../../apps/admin/src/jobs/queue/job-queue.ts';
 import type { JobRecord } from '../../../apps/admin/src/jobs/record/job-record.ts';
 import { type JobSchedule, ScheduledJobs } from '../../../apps/admin/src/jobs/scheduled-jobs.ts';
 import { StoreNodes } from '../../framework/store-nodes.ts';
-import { connect } from '../../framework/patient-client.ts';
+import { connectToNodes } from '../../framework/patient-client.ts';
 
 const WAIT_MS_MAX = 30_000;
 const LEASE_MS = 4000;
@@ -66,7 +66,7 @@ export function jobConformance(title: string, openQueue: () => Promise<JobQueue>
       work: Work,
       wrap: (queue: JobQueue) => JobQueue = (queue) => queue,
     ): Promise<Process> {
-      const client = await connect(cluster.target, { exactlyOnce: true });
+      const client = await connectToNodes(cluster.target, { exactlyOnce: true });
       const kind: JobKind<{ readonly name: string }> = {
         name: 'test',
         description: '',

@@ -21,6 +21,7 @@ import type { SendResult } from '../../../apps/gateway/src/core/webhooks/webhook
 import { WebhookStore } from '../../../apps/gateway/src/core/webhooks/webhook-store.ts';
 
 const SETTINGS: WebhookSettings = {
+  owner: { id: 'root', tenant: 'root' },
   url: '',
   format: 'plain',
   timeoutMs: 5000,

@@ -109,7 +109,7 @@ describe('a schedule of an API key', () => {
       const { nextAtMs } = await db.coordination.putSchedule(SCHEDULE, { owner: ADA });
       await putKey(db, ADA, { expiresAtMs: nextAtMs + 3500 });
       await world.sleep(8000);
-      expect(await db.coordination.getSchedule(SCHEDULE)).toMatchObject({
+      expect(await db.keyspace('default').schedules.get('a')).toMatchObject({
         failure: 'its API key has expired',
       });
       expect(await countMessages(db)).toBe(4);
@@ -124,7 +124,7 @@ describe('a schedule of an API key', () => {
       expect(await db.ownedProducers.stopSchedules(ADA.id)).toEqual([]);
       await db.coordination.putSchedule(SCHEDULE, { owner: ADA });
       await world.sleep(5000);
-      expect(await db.coordination.getSchedule(SCHEDULE)).toMatchObject({
+      expect(await db.keyspace('default').schedules.get('a')).toMatchObject({
         failure: 'its API key was revoked',
       });
       expect(await countMessages(db)).toBe(0);

@@ -20,7 +20,7 @@ const VARYING: Readonly<Record<string, RegExp>> = {
   'progress and attempts of finished jobs': /(?<= done ).*(?= \d{4}-\d\d-\d\dT)/g,
   'sizes of backups': /(?<= everything | increment )\d+ [\d.]+ MB/g,
   'remaining times': /(?<="valid_for_ms":|"reset_after_ms":|Retry-After:|;t=)\d+/g,
-  'transferred bytes': /(?<="bytes_in":|"bytes_out":)\d+/g,
+  'transferred bytes': /(?<="bytes_in":|"bytes_out":|"bytes_written":)\d+/g,
   'placement of replicas': /(?<="nodes":\[)[\d,]+|(?<=^\d+ (?:#\d|default)\/\S* ).*/gm,
   'connections of members': /(?<= voter | drained )(?:yes|no)\b/g,
   times: /\b\d{4}-\d\d-\d\dT[\d:.]+Z|(?<=^Date:).*/gm,

@@ -8,7 +8,7 @@ import { RepeatedEvents } from './repeated-events.ts';
 import type { Settings } from './settings.ts';
 
 /**
- * Ends expired leases and retention holds, and runs producers, while this node leads `meta`. It does so as a client, because their keys
+ * Ends expired leases and retention holds, runs producers and monitors quotas, while this node leads `meta`. It does so as a client, because their keys
  * can be in any range (ADR 0107, ADR 0124, ADR 0138).
  */
 export class MetaDuties implements MetricSource {
@@ -18,6 +18,7 @@ export class MetaDuties implements MetricSource {
   readonly #failures = new RepeatedEvents();
   #leases: Duty<unknown> | undefined;
   #holds: Duty<unknown> | undefined;
+  #quotas: Duty<unknown> | undefined;
   #producers: Duty<ProducerRunner> | undefined;
 
   constructor(settings: Settings, clock: Clock, log: Logger) {
@@ -26,7 +27,9 @@ export class MetaDuties implements MetricSource {
     this.#log = log;
   }
 
-  start(node: Pick<Node, 'address' | 'reapsLeases' | 'reapsHolds' | 'runsProducers'>): void {
+  start(
+    node: Pick<Node, 'address' | 'reapsLeases' | 'reapsHolds' | 'monitorsQuotas' | 'runsProducers'>,
+  ): void {
     const connect = () => connectAsNode(this.#settings, [node.address], this.#log);
     this.#leases = runWhile(
       this.#clock,
@@ -39,6 +42,13 @@ export class MetaDuties implements MetricSource {
       () => node.reapsHolds,
       connect,
       ({ client }) => client.reapHolds(this.#warn('cannot end expired retention holds at the moment')),
+    );
+    this.#quotas = runWhile(
+      this.#clock,
+      () => node.monitorsQuotas,
+      connect,
+      ({ client }) =>
+        client.monitorQuotas(this.#warn('cannot measure a keyspace with a quota at the moment')),
     );
     this.#producers = runWhile(
       this.#clock,
@@ -55,6 +65,7 @@ export class MetaDuties implements MetricSource {
   close(): void {
     this.#leases?.close();
     this.#holds?.close();
+    this.#quotas?.close();
     this.#producers?.close();
   }
 

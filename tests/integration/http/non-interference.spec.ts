@@ -151,7 +151,7 @@ it.each([1, 2, 3])('hidden rows change no status, body, count or charge: seed %i
     '/schema',
     '/keys?prefix=',
     '/keys?prefix=a/',
-    '/keys?prefix=c/&count=true',
+    '/keys?prefix=c/&count_only=true',
     '/keys/b%2F0',
   ].map((rest) => `/v1/keyspaces/default${rest}`);
   const before = await observe(http, statements, paths);
@@ -169,5 +169,5 @@ it.each([1, 2, 3])('hidden rows change no status, body, count or charge: seed %i
   expect(await commit(before.checks)).toMatchObject({ succeeded: true });
   const { checks } = await observe(http, ['SELECT COUNT(*) FROM default WHERE pay > 1'], []);
   await db.query(`INSERT INTO default (_key, pay) VALUES ('c/phantom', 19)`);
-  expect(await commit(checks)).toMatchObject({ succeeded: false });
+  expect(await commit(checks)).toMatchObject({ code: 'HF_PRECONDITION_FAILED' });
 });

@@ -197,7 +197,7 @@ const blockingScan = [options({ ...SCAN, signal: unsupported })];
 const SURFACES: Readonly<Record<string, Surface>> = {
   client: {
     visit: (db, work) => work(db),
-    others: ['close', 'reapLeases', 'reapHolds', 'runProducers', 'internalKeyspace'],
+    others: ['close', 'reapLeases', 'reapHolds', 'monitorQuotas', 'runProducers', 'internalKeyspace'],
     methods: (db) => ({
       ...(db instanceof DirectClient && {
         parts: [nameOrId],

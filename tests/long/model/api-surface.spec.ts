@@ -49,6 +49,8 @@ const NOT_GENERATED: Readonly<Record<string, RegExp>> = {
     /^query transaction\.(read_committed|pinned)$/,
   'the model allows every statement to change its rows one by one': /^query atomic$/,
   'where the leaders are, which changes no result': /^(create|update)Keyspace leader_zone$/,
+  'a quota lags behind the writes, so the model cannot predict its refusals':
+    /^(create|update)Keyspace quota_bytes$/,
   'the model assumes that these settings are constant':
     /^updateKeyspace (replication|default_ttl_ms|retention_ms)/,
 };

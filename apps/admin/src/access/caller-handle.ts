@@ -146,7 +146,12 @@ export class CallerHandle {
       };
       this.#work.spendOperations(rows.success.length);
       this.spendReads(countStatementReads(rows.checks));
-      return this.#client.execute({ ...operation, transaction, tenant: this.caller.tenant });
+      return this.#client.execute({
+        ...operation,
+        transaction,
+        tenant: this.caller.tenant,
+        meter: this.caller,
+      });
     };
     return new Checkpoint({ execute }, SYSTEM_KEYSPACE, name, CHECKPOINT_TTL_MS);
   }

@@ -27,13 +27,14 @@ export interface CallerHandlesParts {
 export class CallerHandles {
   readonly #parts: CallerHandlesParts;
   /** The jobs of a principal share a budget of their own, so that their debt does not keep it from watching or cancelling them. */
-  readonly #jobAccounts: Pick<Accounts, 'getUsage' | 'getBudget'>;
+  readonly #jobAccounts: Pick<Accounts, 'getUsage' | 'getBudget' | 'monotonicMs'>;
 
   constructor(parts: CallerHandlesParts) {
     const budgets = new Accounts(parts.clock, parts.jobLimits);
     this.#parts = parts;
     this.#jobAccounts = {
       getUsage: (tenant) => parts.accounts.getUsage(tenant),
+      monotonicMs: () => budgets.monotonicMs(),
       getBudget: (principal) => budgets.getBudget(principal),
     };
   }
@@ -61,7 +62,11 @@ export class CallerHandles {
     return this.#open(owner.pinned(ids), { job }, this.#jobAccounts);
   }
 
-  #open(given: Caller, work: AuditedWork, accounts: Pick<Accounts, 'getUsage' | 'getBudget'>): CallerHandle {
+  #open(
+    given: Caller,
+    work: AuditedWork,
+    accounts: Pick<Accounts, 'getUsage' | 'getBudget' | 'monotonicMs'>,
+  ): CallerHandle {
     const { client, clock, auditor } = this.#parts;
     const caller = auditor?.observe(given, () => work) ?? given;
     caller.countIn(accounts);

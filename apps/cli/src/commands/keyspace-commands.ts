@@ -19,6 +19,7 @@ interface SettingsOptions extends ConnectionOptions {
   readonly valueBytesMax?: number;
   readonly retention?: number;
   readonly leaderZone?: string;
+  readonly quotaBytes?: number;
 }
 
 interface CreateOptions extends SettingsOptions {
@@ -145,6 +146,11 @@ function settingsOptions(command: Command): Command {
     .option('--key-bytes-max <n>', 'longest key; 0 = as long as keys can be', wholeNumber(0, BYTES_MAX))
     .option('--value-bytes-max <n>', 'longest value; 0 = as long as values can be', wholeNumber(0, BYTES_MAX))
     .option('--retention <time>', 'how long old versions stay readable: 1h, 7d', duration)
+    .option(
+      '--quota-bytes <n>',
+      'most bytes of its keys, values and messages; 0 = no limit',
+      wholeNumber(0, Number.MAX_SAFE_INTEGER),
+    )
     .option('--leader-zone <zone>', 'the zone whose nodes lead its ranges; empty = any');
 }
 
@@ -154,16 +160,24 @@ function toSettings({
   valueBytesMax,
   retention,
   leaderZone,
+  quotaBytes,
 }: SettingsOptions): KeyspaceSettings {
-  return { defaultTtlMs: defaultTtl, keyBytesMax, valueBytesMax, retentionMs: retention, leaderZone };
+  return {
+    defaultTtlMs: defaultTtl,
+    keyBytesMax,
+    valueBytesMax,
+    retentionMs: retention,
+    leaderZone,
+    quotaBytes,
+  };
 }
 
 function formatTable(rows: readonly KeyspaceInfo[]): string {
   return columns(
     ['name', 'state', 'rows', 'size', 'default ttl ms', 'key bytes', 'value bytes', 'retention ms'],
-    rows.map(({ name, state, size, defaultTtlMs, keyBytesMax, valueBytesMax, retentionMs }) => [
+    rows.map(({ name, state, isFull, size, defaultTtlMs, keyBytesMax, valueBytesMax, retentionMs }) => [
       name,
-      state,
+      isFull === true && state === 'active' ? 'full' : state,
       size?.rows ?? '',
       size === undefined ? '' : formatBytes(size.bytes),
       ...[defaultTtlMs, keyBytesMax, valueBytesMax].map((n) => n || 'none'),

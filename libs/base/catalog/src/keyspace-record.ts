@@ -2,6 +2,7 @@ import { decodeJsonObject, decodeUtf8, encodeUtf8, utf8 } from '@holdfast/io';
 import type { KeySchema } from '@holdfast/schema';
 import { KEYSPACE_NAME_BYTES_MAX } from '@holdfast/wire';
 import { readReplication, type Replication } from './replication.ts';
+import type { Owner } from './owner.ts';
 
 /**
  * A keyspace in the system keyspace, which is in the `meta` range. Clients write it in a transaction that also writes
@@ -22,6 +23,12 @@ export interface KeyspaceRecord {
   readonly retentionMs: number;
   /** The zone whose nodes lead its ranges and those of its companion, while they can. Absent: any. */
   readonly leaderZone?: string | undefined;
+  /** The most bytes of keys and values in it and its companion. Absent: no limit. */
+  readonly quotaBytes?: number | undefined;
+  /** It exceeded its quota when it was last measured, so leaders refuse writes that add data. */
+  readonly isFull?: true | undefined;
+  /** Only of a table: who has created it through a gateway. It counts towards the share of that tenant. */
+  readonly owner?: Owner | undefined;
   /** If it is a table of DynamoDB: its definition, whose other members only `libs/features/dynamodb` reads. */
   readonly table?: TableRecord | undefined;
   /** Only of a keyspace that a restore fills under a temporary name. */
@@ -160,6 +167,7 @@ export function decodeKeyspaceRecord(bytes: Uint8Array): KeyspaceRecord | undefi
   if (typeof id !== 'number' || typeof name !== 'string' || replication === undefined) return undefined;
   const limits = { defaultTtlMs, keyBytesMax, valueBytesMax, retentionMs };
   const { staging, fenced, isRestoring, successor, origin, replacedAt, leaderZone, table } = json;
+  const { quotaBytes, isFull, owner } = json;
   return {
     id,
     name,
@@ -167,6 +175,9 @@ export function decodeKeyspaceRecord(bytes: Uint8Array): KeyspaceRecord | undefi
     state,
     ...limits,
     ...(leaderZone !== undefined && { leaderZone }),
+    ...(quotaBytes !== undefined && { quotaBytes }),
+    ...(isFull === true && { isFull }),
+    ...(owner !== undefined && { owner }),
     ...(table !== undefined && { table }),
     ...(staging !== undefined && { staging }),
     ...(fenced !== undefined && { fenced }),

@@ -8,6 +8,8 @@ export interface RetentionHold {
   readonly revision: number;
   /** The id of the only keyspace whose rows it keeps. Default: it keeps everything. */
   readonly keyspace?: number | undefined;
+  /** Only of a change feed or a stream: the prefix of the keys that it copies, for which their writers are charged. */
+  readonly feedPrefix?: string | undefined;
 }
 
 export interface RetentionHoldRecord extends RetentionHold {
@@ -31,8 +33,12 @@ export function encodeRetentionHold(hold: RetentionHoldRecord): Uint8Array {
 
 /** Undefined for any other bytes. */
 export function decodeRetentionHold(bytes: Uint8Array): RetentionHold | undefined {
-  const { revision, keyspace }: Partial<RetentionHold> = decodeJsonObject(bytes) ?? {};
+  const { revision, keyspace, feedPrefix }: Partial<RetentionHold> = decodeJsonObject(bytes) ?? {};
   return typeof revision === 'number' && Number.isSafeInteger(revision) && revision >= 0
-    ? { revision, ...(typeof keyspace === 'number' && { keyspace }) }
+    ? {
+        revision,
+        ...(typeof keyspace === 'number' && { keyspace }),
+        ...(typeof feedPrefix === 'string' && { feedPrefix }),
+      }
     : undefined;
 }

@@ -50,6 +50,7 @@ export {
   type TransactionRequest,
   type Ttl,
   type WriteFields,
+  type WriteMeter,
 } from './operation.ts';
 export { boundInKeyspace, rangeKey, readRangeKey } from './range-key.ts';
 export type { OperationTrace, SentFrame } from './trace.ts';

@@ -54,6 +54,8 @@ interface BaseOperation<Kind extends OpKind> {
    * operations waits for its turn, here and at the nodes, without delaying the others. Default: none.
    */
   readonly tenant?: number | undefined;
+  /** Is told what the write has stored, before its result is delivered. No effect over HTTP. */
+  readonly meter?: WriteMeter | undefined;
   /** Follows the operation. Default: that of `ClientOptions.trace`. */
   readonly trace?: OperationTrace | undefined;
 }
@@ -315,6 +317,8 @@ export interface RequestedStep {
   readonly ttlMs?: Ttl | undefined;
   /** Put: `PatchFlag`s, with which `value` is a patch. */
   readonly patchFlags?: number | undefined;
+  /** See `TransactionStep.needsQuota`. @internal */
+  readonly needsQuota?: boolean | undefined;
   /**
    * The id of a lease: a positive safe integer. Put and increment: the key gets this lease in place of an expiry, so `ttlMs` and
    * the flag that keeps the expiry are refused. Delete: the key is deleted only if it has this lease, and only then is its result `found`; not over HTTP.
@@ -329,4 +333,10 @@ export function revisionRefusal({
 }: Pick<Operation, 'revision' | 'minRevision'>): HoldfastError | undefined {
   if (revision === 0 || revision >= minRevision) return undefined;
   return new HoldfastError('HF_BAD_REQUEST', { detail: 'revision is below minRevision' });
+}
+
+/** Charges writes to whoever has caused them. */
+export interface WriteMeter {
+  /** @param bytes of the stored keys and values, including their copies in change feeds */
+  chargeWritten(bytes: number): void;
 }

@@ -247,6 +247,15 @@ export class DataResponseBuilder implements PayloadSource {
     this.#finish();
   }
 
+  /** Sets `written_bytes` of the newest response. */
+  setWrittenBytes(bytes: number): void {
+    this.#ops.view.setUint32(
+      (this.#count - 1) * OP.bytes + OP.writtenBytes,
+      Math.min(bytes, 0xffff_ffff),
+      true,
+    );
+  }
+
   /** Names the leader in the newest response: a follower has served that read. A refusal keeps its own hint. */
   hintLeader(leader: NodeId): void {
     const { view } = this.#ops;
@@ -320,7 +329,7 @@ export class DataResponseBuilder implements PayloadSource {
     view.setUint32(at + OP.index, index | (status << 16), true);
     view.setUint32(at + OP.resumeKeyLength, 0, true); // and detailLength
     view.setUint32(at + OP.flags, flags | (served << 8), true); // and outcome, contentTypeLength
-    view.setUint32(at + OP.reserved0, 0, true);
+    view.setUint32(at + OP.writtenBytes, 0, true);
     return at;
   }
 

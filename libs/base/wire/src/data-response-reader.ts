@@ -132,6 +132,10 @@ export class DataResponseReader {
     return this.#view.getUint32(this.#at(i) + OP.leaderHint, true) as NodeId | 0;
   }
 
+  writtenBytes(i: number): number {
+    return this.#view.getUint32(this.#at(i) + OP.writtenBytes, true);
+  }
+
   retryAfterMs(i: number): number {
     return this.#view.getUint32(this.#at(i) + OP.retryAfterMs, true);
   }

@@ -133,7 +133,7 @@ describe('a batch of answers', () => {
       0,
       5,
     ]);
-    expect([refused.index(), refused.status(), refused.retryAfterMs(), refused.reserved0()]).toEqual([
+    expect([refused.index(), refused.status(), refused.retryAfterMs(), refused.writtenBytes()]).toEqual([
       6, 404, 9, 0,
     ]);
   });

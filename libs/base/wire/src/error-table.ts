@@ -187,6 +187,14 @@ export const ERRORS = {
     'Keyspace exists',
     'A keyspace of this name exists with other settings.',
   ),
+  HF_KEYSPACE_FULL: define(
+    260,
+    409,
+    false,
+    'not_applied',
+    'Keyspace is full',
+    'The keyspace has exceeded its `quota_bytes`. Reads, deletions and acknowledgements still work.',
+  ),
   HF_PRECONDITION_FAILED: define(
     204,
     412,

@@ -40,8 +40,8 @@ import { FINGERPRINT_BYTES } from './fingerprint.ts';
  * +--------+------+------+---+----------+-----+--------------+-------+----------+- -
  *
  *  +----------+-----------+----------+--------------+------+-----------+--------------+----------+
- *  | revision | ttl ms    | keyspace | value length | key  | kind      | content type | reserved |
- *  | u64      | u64       | u32      | u32          | u16  | condition | length u8    | 0 x 3    |
+ *  | revision | ttl ms    | keyspace | value length | key  | kind      | content type | flags    |
+ *  | u64      | u64       | u32      | u32          | u16  | condition | length u8    | u8, 0, 0 |
  *  +----------+-----------+----------+--------------+------+-----------+--------------+----------+
  * ```
  *
@@ -140,6 +140,8 @@ export interface TransactionStep {
   readonly ttlMs: number;
   /** The caller has given no time to live, so `ttlMs` is the default of the keyspace. */
   readonly ttlByDefault?: boolean | undefined;
+  /** It adds data of a caller to a companion, and so is refused while the keyspace of that companion exceeds its quota. */
+  readonly needsQuota?: boolean | undefined;
   /** Patch: its `PatchFlag`s. */
   readonly patchFlags?: number | undefined;
   /** Patch: the limit of its keyspace for values, as the sender knows it; 0 = none. */
@@ -162,6 +164,8 @@ export interface StepResult {
   readonly contentType: Uint8Array;
   /** Of that value: milliseconds since 1970; 0 = never. */
   readonly expiresAtMs: number;
+  /** Patch: the size of the new value in whole KiB, if it has at least one. */
+  readonly storedKiB?: number | undefined;
   /** The id of the lease that this value is attached to, if any. Such a value has no time of expiry. */
   readonly lease?: number | undefined;
 }
@@ -184,6 +188,8 @@ const FLAG_LEASED = 2;
 const WITH_LEASE = 0x20;
 /** Flag in the kind of a step: {@link TransactionStep.ttlByDefault}. */
 const TTL_BY_DEFAULT = 0x80;
+/** Flag of a step: {@link TransactionStep.needsQuota}. */
+const NEEDS_QUOTA = 1;
 
 /** Size of the response before the results of its steps, in bytes. */
 export const TRANSACTION_ANSWER_HEAD_BYTES: number = ANSWER.bytes;
@@ -229,6 +235,7 @@ function writeStep(bytes: Uint8Array, at: number, step: TransactionStep): number
   storeU53(bytes, at + STEP.ttlMs, lease ?? ttlMs);
   const flag = lease === undefined ? (step.ttlByDefault === true ? TTL_BY_DEFAULT : 0) : WITH_LEASE;
   bytes[at + STEP.kind] = step.kind | flag;
+  if (step.needsQuota === true) bytes[at + STEP.flags] = NEEDS_QUOTA;
   if (step.kind === StepKind.patch) {
     bytes[at + STEP.condition] = step.patchFlags ?? 0;
     storeU53(bytes, at + STEP.revision, step.valueBytesMax ?? 0);
@@ -337,6 +344,7 @@ function readStep(bytes: Uint8Array, at: number): AnyStep {
     contentType: slicePart(bytes, contentType, value),
     value: slicePart(bytes, value, end),
     isRequired: kind === KIND_REQUIRED_CHECK || undefined,
+    needsQuota: (bytes[at + STEP.flags] & NEEDS_QUOTA) !== 0 || undefined,
     patchFlags: undefined as number | undefined,
     valueBytesMax: undefined as number | undefined,
   };
@@ -398,11 +406,12 @@ export function encodeTransactionAnswer({ failedCheck, results }: TransactionAns
   storeU16(bytes, ANSWER.stepCount, results.length);
   storeU16(bytes, ANSWER.failedCheck, failedCheck ?? NO_FAILED_CHECK);
   let at: number = ANSWER.bytes;
-  for (const { revision, expiresAtMs, lease, contentType, value, found } of results) {
+  for (const { revision, expiresAtMs, lease, contentType, value, found, storedKiB = 0 } of results) {
     storeU53(bytes, at + RESULT.revision, revision);
     storeU53(bytes, at + RESULT.expiresAtMs, lease ?? expiresAtMs);
     storeU32(bytes, at + RESULT.valueLength, value.length);
-    storeU32(bytes, at + RESULT.contentTypeLength, contentType.length); // and flags, reserved
+    bytes[at + RESULT.contentTypeLength] = contentType.length;
+    storeU16(bytes, at + RESULT.storedKib, storedKiB);
     bytes[at + RESULT.flags] = (found ? FLAG_FOUND : 0) | (lease === undefined ? 0 : FLAG_LEASED);
     at += RESULT.bytes;
     if (contentType.length > 0) bytes.set(contentType, at);
@@ -438,6 +447,7 @@ export function readTransactionAnswer(bytes: Uint8Array): TransactionAnswer {
       contentType: slicePart(bytes, contentType, value),
       expiresAtMs: isLeased ? 0 : expiresAtMs,
       lease: isLeased ? expiresAtMs : undefined,
+      storedKiB: loadU16(bytes, at + RESULT.storedKib) || undefined,
     });
     at = end;
   }

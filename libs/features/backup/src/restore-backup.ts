@@ -402,7 +402,13 @@ class RestoreRun {
         : undefined;
     const staging =
       (from && left) ??
-      (await createStaging(world, temporary, 'restore', { ...copySettings(kept ?? source), table }, signal));
+      (await createStaging(
+        world,
+        temporary,
+        'restore',
+        { ...copySettings(kept ?? source), table, owner: (kept ?? source).owner },
+        signal,
+      ));
     if (from === undefined) this.#discardProgress();
     const into = staging.id;
     let isResumable = from !== undefined;

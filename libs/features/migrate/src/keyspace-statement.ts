@@ -18,6 +18,7 @@ const SETTINGS: ReadonlyMap<string, readonly [name: keyof KeyspaceSettings, kind
     ['key_bytes_max', ['keyBytesMax', 'number']],
     ['value_bytes_max', ['valueBytesMax', 'number']],
     ['retention_ms', ['retentionMs', 'number']],
+    ['quota_bytes', ['quotaBytes', 'number']],
     ['leader_zone', ['leaderZone', 'string']],
     ['replication', ['replication', 'string']],
   ]);

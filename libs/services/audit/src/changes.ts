@@ -68,7 +68,7 @@ const KINDS: Readonly<Record<string, Describe>> = {
       keyspace: name,
       details: pick(
         json,
-        'id replication defaultTtlMs keyBytesMax valueBytesMax retentionMs leaderZone table staging successor',
+        'id replication defaultTtlMs keyBytesMax valueBytesMax retentionMs leaderZone quotaBytes table staging successor',
       ),
     };
   },

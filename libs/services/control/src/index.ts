@@ -44,3 +44,4 @@ export type {
 } from './schemas/schemas.ts';
 export type { DefinitionOptions } from './cluster-records.ts';
 export { SchemaCache } from './schemas/schema-cache.ts';
+export { QuotaMonitor } from './keyspaces/quota-monitor.ts';

@@ -32,7 +32,7 @@ import type { ScheduleDefinition, ScheduleInfo, SchedulePage } from './schedules
 
 /** A request that waits can last for its `waitMs` and one `deadlineMs`. */
 export interface RequestOptions
-  extends CallOptions, Pick<Operation, 'tenant' | 'leaseTenant' | 'repeatedSince'> {
+  extends CallOptions, Pick<Operation, 'tenant' | 'meter' | 'leaseTenant' | 'repeatedSince'> {
   /** For gateways: whether the caller may read all keys with this prefix, in the keyspace of the queue. Default: it may. */
   readonly mayReadPrefix?: ((prefix: string) => boolean) | undefined;
 }

@@ -243,7 +243,7 @@ export class Coordinator implements Coordination {
 
   /** Executes a write for which `isCoordinated` is true. */
   write(operation: Operation, signal: RequestOptions['signal']): Promise<OpResult> {
-    const { deadlineMs, tenant, leaseTenant, repeatedSince, fence, transaction } = operation;
+    const { deadlineMs, tenant, meter, leaseTenant, repeatedSince, fence, transaction } = operation;
     const { fences = [] } = transaction ?? {};
     const parts = {
       kernels: this.#kernels,
@@ -254,7 +254,7 @@ export class Coordinator implements Coordination {
     };
     return this.#run(
       [...(fence === undefined ? fences : [fence]), ...listQueueSteps(transaction ?? {})],
-      { deadlineMs, tenant, leaseTenant, repeatedSince, signal },
+      { deadlineMs, tenant, meter, leaseTenant, repeatedSince, signal },
       (call) => executeCoordinated(operation, parts, call),
     );
   }

@@ -474,6 +474,11 @@ export class Node {
     return this.ranges.get(META_RANGE)?.isLeader === true && this.#catalog.hasKeyspace(LEASES_KEYSPACE);
   }
 
+  /** As {@link reapsLeases}, for measuring the keyspaces that have a quota. */
+  get monitorsQuotas(): boolean {
+    return this.ranges.get(META_RANGE)?.isLeader === true && this.#catalog.hasQuotas;
+  }
+
   /** As {@link reapsLeases}, for retention holds. */
   get reapsHolds(): boolean {
     return this.ranges.get(META_RANGE)?.isLeader === true && this.#catalog.hasHolds;

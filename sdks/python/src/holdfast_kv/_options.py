@@ -261,6 +261,7 @@ class KeyspaceSettings(DefinitionOptions, total=False):
     default_ttl_ms: int | None
     retention_ms: int | None
     leader_zone: str | None
+    quota_bytes: int | None
     replication_factor: int | None
     key_bytes_max: int | None
     value_bytes_max: int | None

@@ -256,6 +256,8 @@ class KeyspaceInfo:
     key_bytes_max: int
     value_bytes_max: int
     leader_zone: str | None = None
+    quota_bytes: int | None = None
+    full: bool = False
     replication: Literal["raft"] | dict[str, Any] = "raft"
     size: dict[str, int] | None = None
     """Estimates of its `rows` and `bytes`, if they were requested and the caller can read all keys."""

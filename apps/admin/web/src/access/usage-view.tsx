@@ -14,6 +14,7 @@ const COUNTS = {
   requests: 'Requests',
   bytes_in: 'Received',
   bytes_out: 'Sent',
+  bytes_written: 'Written',
   gets: 'Gets',
   puts: 'Puts',
   deletes: 'Deletes',

@@ -89,7 +89,7 @@ export function EditKeyspace({ keyspace }: { readonly keyspace: Keyspace }) {
       Object.entries(toSettings(values))
         .filter(([name]) => values.all(name).length > 0)
         .map(([name, value = 0]) => [name, value] as const)
-        .filter(([name, value]) => value !== keyspace[name as keyof Settings]),
+        .filter(([name, value]) => value !== (keyspace[name as keyof Settings] ?? 0)),
     );
   return (
     <FormButton
@@ -112,7 +112,10 @@ export function EditKeyspace({ keyspace }: { readonly keyspace: Keyspace }) {
   );
 }
 
-type Settings = Pick<Keyspace, 'default_ttl_ms' | 'retention_ms' | 'key_bytes_max' | 'value_bytes_max'>;
+type Settings = Pick<
+  Keyspace,
+  'default_ttl_ms' | 'retention_ms' | 'key_bytes_max' | 'value_bytes_max' | 'quota_bytes'
+>;
 
 function toSettings(values: FormValues): { readonly [name in keyof Settings]: number | undefined } {
   return {
@@ -120,6 +123,7 @@ function toSettings(values: FormValues): { readonly [name in keyof Settings]: nu
     retention_ms: values.durationMs('retention_ms'),
     key_bytes_max: values.number('key_bytes_max'),
     value_bytes_max: values.number('value_bytes_max'),
+    quota_bytes: values.number('quota_bytes'),
   };
 }
 
@@ -174,6 +178,17 @@ function SettingsFields(settings: Partial<Settings>) {
           placeholder="default"
         />
       </div>
+      {mayCluster('admin') && (
+        <Field
+          label="Quota, in bytes"
+          name="quota_bytes"
+          initial={initial('quota_bytes', String)}
+          type="number"
+          min={1}
+          placeholder="none"
+          hint="For its keys, values and queued messages together."
+        />
+      )}
     </>
   );
 }

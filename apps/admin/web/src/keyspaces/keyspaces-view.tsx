@@ -160,6 +160,10 @@ function KeyspacePage({ keyspace }: { readonly keyspace: Keyspace }) {
             'Retention of old versions': retentionMs === 0 ? '10m' : formatDuration(retentionMs),
             'Maximum key size': limit(keyspace.key_bytes_max),
             'Maximum value size': limit(keyspace.value_bytes_max),
+            Quota:
+              keyspace.quota_bytes === undefined
+                ? 'none'
+                : `${limit(keyspace.quota_bytes)}${keyspace.full === true ? ', exceeded: writes fail' : ''}`,
           }}
         />
       </Panel>

@@ -20,6 +20,8 @@ export interface Keyspace {
   readonly key_bytes_max: number;
   readonly value_bytes_max: number;
   readonly retention_ms: number;
+  readonly quota_bytes?: number;
+  readonly full?: boolean;
   /** Of a table of DynamoDB. */
   readonly table?: { readonly key: KeySchema };
 }

@@ -222,7 +222,7 @@ export class CallerCoordination implements Coordination {
 
   #bind<Options extends RequestOptions>(options: Options | undefined): Partial<Options> & RequestOptions {
     const { tenant, leaseTenant } = this.#caller;
-    return { ...(options as Options), tenant, leaseTenant };
+    return { ...(options as Options), tenant, leaseTenant, meter: this.#caller };
   }
 
   /**

@@ -12,6 +12,10 @@ export function bindTables(request: CallerRequest): Rights {
   const { caller } = request;
   return {
     tenant: { id: caller.tenant, name: caller.principal.tenant },
+    meter: caller,
+    get owner() {
+      return caller.owner;
+    },
     get isClusterAdministrator() {
       return caller.mayCluster('admin');
     },

@@ -73,6 +73,13 @@ export const keyspaceSettingsSchema = z.strictObject({
     .describe(
       'How long old versions stay readable, in milliseconds, at most a year; 0, the default: ten minutes. Only an administrator of the cluster can raise it above ten minutes.',
     ),
+  quota_bytes: z
+    .int()
+    .min(0)
+    .optional()
+    .describe(
+      'The most bytes of its keys, values and queued messages, which are measured every five seconds; 0, the default: no limit. Only an administrator of the cluster can change it.',
+    ),
   leader_zone: z
     .string()
     .max(ZONE_BYTES_MAX)
@@ -116,6 +123,8 @@ export const keyspaceSchema = z.object({
   value_bytes_max: z.int(),
   retention_ms: z.int(),
   leader_zone: z.string().optional().describe('Absent: any zone.'),
+  quota_bytes: z.int().optional().describe('Absent: no limit.'),
+  full: z.boolean().optional().describe('Only with a quota: whether it is exceeded, so that writes fail.'),
   table: z
     .object({ key: z.array(z.object({ name: z.string(), type: z.enum(['S', 'N', 'B']) })).readonly() })
     .optional()
@@ -149,5 +158,6 @@ export function toSettings(requested: Settings): KeyspaceSettings {
     ...(value !== undefined && { valueBytesMax: value }),
     ...(retention !== undefined && { retentionMs: retention }),
     ...(leaderZone !== undefined && { leaderZone }),
+    ...(requested.quota_bytes !== undefined && { quotaBytes: requested.quota_bytes }),
   };
 }

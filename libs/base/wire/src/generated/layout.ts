@@ -54,7 +54,7 @@ export const RESPONSE_OP = {
   served: 41,
   outcome: 42,
   contentTypeLength: 43,
-  reserved0: 44,
+  writtenBytes: 44,
 } as const;
 
 /** Byte positions in the struct `ScanRow`, and its size. */
@@ -75,7 +75,7 @@ export const STEP_RESULT = {
   valueLength: 16,
   contentTypeLength: 20,
   flags: 21,
-  reserved0: 22,
+  storedKib: 22,
 } as const;
 
 /** Byte positions in the struct `TouchedKey`, and its size. */
@@ -121,7 +121,7 @@ export const TRANSACTION_STEP = {
   kind: 26,
   condition: 27,
   contentTypeLength: 28,
-  reserved0: 29,
+  flags: 29,
   reserved1: 30,
 } as const;
 

@@ -103,7 +103,10 @@ contentTypeLength():number {
   return this.bb!.readUint8(this.bb_pos + 43);
 }
 
-reserved0():number {
+/**
+ * Write: the bytes of keys and values that it has stored, and that change feeds will store for it. 0 for a repetition.
+ */
+writtenBytes():number {
   return this.bb!.readUint32(this.bb_pos + 44);
 }
 
@@ -111,9 +114,9 @@ static sizeOf():number {
   return 48;
 }
 
-static createResponseOp(builder:flatbuffers.Builder, revision: bigint, blob_offset: number, value_length: number, row_count: number, staleness_ms: number, leader_hint: number, retry_after_ms: number, index: number, status: number, resume_key_length: number, detail_length: number, flags: number, served: number, outcome: number, content_type_length: number, reserved0: number):flatbuffers.Offset {
+static createResponseOp(builder:flatbuffers.Builder, revision: bigint, blob_offset: number, value_length: number, row_count: number, staleness_ms: number, leader_hint: number, retry_after_ms: number, index: number, status: number, resume_key_length: number, detail_length: number, flags: number, served: number, outcome: number, content_type_length: number, written_bytes: number):flatbuffers.Offset {
   builder.prep(8, 48);
-  builder.writeInt32(reserved0);
+  builder.writeInt32(written_bytes);
   builder.writeInt8(content_type_length);
   builder.writeInt8(outcome);
   builder.writeInt8(served);

@@ -16,6 +16,7 @@ import {
   RecordedCalls,
   Replicas,
   SchemaAdmin,
+  QuotaMonitor,
 } from '@holdfast/control';
 import {
   type ChangeLogs,
@@ -51,7 +52,6 @@ import { ContentTypes } from '../api/content-type.ts';
 import { PerKeySequencer } from '../api/per-key-sequencer.ts';
 import { KeyOperationMapper } from '../api/key-operation-mapper.ts';
 import { Keyspace } from '../api/keyspace.ts';
-
 import { Client } from '../api/client.ts';
 import type { ClientOptions } from '../base/client-options.ts';
 import { createPipeline } from './pipeline.ts';
@@ -157,6 +157,11 @@ export class DirectClient extends Client {
   /** As {@link reapLeases}, for retention holds. @internal */
   reapHolds(failed?: (error: Error) => void): HoldReaper {
     return startHoldReaper(this.#transport, failed);
+  }
+
+  /** As {@link reapLeases}, for the quotas of keyspaces. @internal */
+  monitorQuotas(failed?: (error: Error) => void): QuotaMonitor {
+    return new QuotaMonitor(this.#transport, this.#keyspaceAdmin, failed);
   }
 
   /** As {@link reapLeases}, for schedules and the other producers. @internal */

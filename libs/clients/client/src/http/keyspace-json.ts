@@ -19,6 +19,8 @@ export interface KeyspaceJson {
   readonly value_bytes_max: number;
   readonly retention_ms: number;
   readonly leader_zone?: string;
+  readonly quota_bytes?: number;
+  readonly full?: boolean;
   readonly table?: KeyspaceInfo['table'];
   readonly size?: KeyspaceInfo['size'];
   readonly revision: Revision;
@@ -54,6 +56,7 @@ export function keyspaceJson(info: KeyspaceInfo): KeyspaceJson {
     value_bytes_max: info.valueBytesMax,
     retention_ms: info.retentionMs,
     ...(info.leaderZone !== undefined && { leader_zone: info.leaderZone }),
+    ...(info.quotaBytes !== undefined && { quota_bytes: info.quotaBytes, full: info.isFull === true }),
     ...(info.table !== undefined && { table: { key: info.table.key } }),
     ...(info.size !== undefined && { size: info.size }),
     revision,

@@ -113,6 +113,7 @@ function settingsJson(settings: KeyspaceSettings, before: KeyspaceSettings = {})
     value_bytes_max: settings.valueBytesMax,
     retention_ms: settings.retentionMs,
     leader_zone: settings.leaderZone,
+    quota_bytes: settings.quotaBytes,
   };
 }
 
@@ -133,6 +134,8 @@ function toKeyspaceInfo(json: KeyspaceJson): KeyspaceInfo {
     valueBytesMax: json.value_bytes_max,
     retentionMs: json.retention_ms,
     ...(json.leader_zone !== undefined && { leaderZone: json.leader_zone }),
+    ...(json.quota_bytes !== undefined && { quotaBytes: json.quota_bytes }),
+    ...(json.full === true && { isFull: true }),
     ...(json.table !== undefined && { table: json.table }),
     ...(json.size !== undefined && { size: json.size }),
     revision: json.revision,

@@ -181,3 +181,8 @@ class CompiledChange {
     }
   }
 }
+
+/** Whether the program of a statement step is that of a `DELETE`. Accepts any bytes. */
+export function isDeleteProgram(program: Uint8Array): boolean {
+  return unlessInvalid(() => CHANGE_PROGRAM.decode(program))?.body.kind === 'delete';
+}

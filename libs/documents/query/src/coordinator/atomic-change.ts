@@ -258,6 +258,7 @@ export class AtomicChange {
       keyspace,
       keyspaceId,
       tenant: request.tenant,
+      meter: request.meter,
       deadlineMs: Math.max(1, this.#leftMs),
       ...(this.#attempts && {
         idempotencyKey: this.#attempts.key(attempt),

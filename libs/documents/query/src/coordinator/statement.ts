@@ -5,6 +5,7 @@ import type {
   IdempotencyScope,
   RequestedCheck,
   RequestedStep,
+  WriteMeter,
 } from '@holdfast/transport';
 import type { Consistency } from '@holdfast/wire';
 import type { StatementKind } from '../change/plan-statement.ts';
@@ -46,6 +47,8 @@ export interface StatementRequest {
   readonly repeatedSince?: number | undefined;
   readonly idempotencyScope?: IdempotencyScope | undefined;
   readonly tenant?: number | undefined;
+  /** As for an operation. */
+  readonly meter?: WriteMeter | undefined;
   /** Only for `CREATE INDEX` and `DROP INDEX`: they fail with `HF_LOCK_NOT_HELD` if this grant has ended. */
   readonly fence?: Fence | undefined;
   /** The statement is a part of a transaction, whose snapshot is `revision`. It returns its writes instead of applying them. */

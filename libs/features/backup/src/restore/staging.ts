@@ -55,7 +55,7 @@ export async function removeStaging(
 /** The settings for a new keyspace like this one. The cluster chooses its replicas anew. */
 export function copySettings(keyspace: KeyspaceRecord | KeyspaceInfo): KeyspaceSettings {
   const { replication, defaultTtlMs, keyBytesMax, valueBytesMax, retentionMs, leaderZone } = keyspace;
-  const limits = { defaultTtlMs, keyBytesMax, valueBytesMax, retentionMs };
+  const limits = { defaultTtlMs, keyBytesMax, valueBytesMax, retentionMs, quotaBytes: keyspace.quotaBytes };
   if (replication === 'raft') return { replication, ...limits, leaderZone };
   const { mode, factor, write, read, values } = replication;
   return { replication: { mode, factor, write, read, values }, ...limits };

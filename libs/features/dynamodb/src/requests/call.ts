@@ -135,7 +135,9 @@ export class Call {
   execute(operation: Operation): Promise<OpResult> {
     const tenant = this.rights.tenant.id;
     this.hasWritten ||= operation.idempotencyKey !== undefined;
-    return this.retrying(() => this.cluster.execute({ ...operation, ...this.remaining, tenant }));
+    return this.retrying(() =>
+      this.cluster.execute({ ...operation, ...this.remaining, tenant, meter: this.rights.meter }),
+    );
   }
 
   /**

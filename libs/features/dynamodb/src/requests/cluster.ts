@@ -1,5 +1,7 @@
 import type { DirectClient } from '@holdfast/client/direct';
 import type { KeyInterval } from '@holdfast/io';
+import type { Owner } from '@holdfast/catalog';
+import type { WriteMeter } from '@holdfast/transport';
 
 /** The part of a client that tables need. It checks no rights. */
 export type Cluster = Pick<
@@ -24,6 +26,8 @@ export interface NamedKeyspace {
 export interface Rights {
   /** The number by which nodes share their work, and the name to which idempotency keys belong. */
   readonly tenant: { readonly id: number | undefined; readonly name: string };
+  readonly meter?: WriteMeter;
+  readonly owner?: Owner;
   readonly isClusterAdministrator: boolean;
   /** False: the table does not exist for the caller. */
   maySee(keyspace: NamedKeyspace): boolean;

@@ -61,8 +61,15 @@ export async function createTable(call: Call, json: unknown): Promise<object> {
       `A caller can have at most ${CALLER_TABLES_MAX} tables`,
     );
   await call
-    .retrying(() => call.cluster.keyspaceAdmin.createTable(keyspace, withStream, call.remaining))
+    .retrying(() =>
+      call.cluster.keyspaceAdmin.createTable(keyspace, withStream, {
+        ...call.remaining,
+        owner: call.rights.owner,
+      }),
+    )
     .catch((error: unknown) => {
+      if (hasCode(error, 'HF_KEYSPACE_INVALID'))
+        throw new DynamoDbError('LimitExceededException', error.message);
       if (!hasCode(error, 'HF_KEYSPACE_EXISTS')) throw error;
     });
   const table = await call.find(definition.name);

@@ -3,6 +3,7 @@ import type {
   Fence,
   GrantedRows,
   Named,
+  Operation,
   RequestedCheck,
   RequestedStep,
   TransactionRequest,
@@ -38,6 +39,7 @@ export interface RequestedOperation {
   readonly patchFlags?: number | undefined;
   /** Set when it is permitted: the tenant of the operation. */
   tenant?: number | undefined;
+  meter?: Operation['meter'];
   /** Likewise, if it can have leases. */
   leaseTenant?: string | undefined;
 }
@@ -57,7 +59,7 @@ export class Caller {
   readonly tenant: number;
   #usage: Usage | undefined;
   #budget: Budget | undefined;
-  #budgeted = false;
+  #accounts: Pick<Accounts, 'monotonicMs'> | undefined;
   #pinnedIds: ReadonlyMap<string, KeyspaceId> | undefined;
   #onAccess: ((role: Role, keyspace: string) => void) | undefined;
 
@@ -113,11 +115,17 @@ export class Caller {
   }
 
   /** Call this for each request before anything is counted. */
-  countIn(accounts: Pick<Accounts, 'getUsage' | 'getBudget'>): void {
+  countIn(accounts: Pick<Accounts, 'getUsage' | 'getBudget' | 'monotonicMs'>): void {
     this.#usage = accounts.getUsage(this.principal.tenant);
-    if (this.#budgeted) return;
+    if (this.#accounts !== undefined) return;
     this.#budget = accounts.getBudget(this.principal);
-    this.#budgeted = true;
+    this.#accounts = accounts;
+  }
+
+  /** Adds the bytes that a write has stored to its usage, and takes them from its budget. */
+  chargeWritten(bytes: number): void {
+    this.#usage?.written(bytes);
+    if (this.#accounts !== undefined) this.#budget?.spendWritten(this.#accounts.monotonicMs(), bytes);
   }
 
   /** Changes the operation to what must be sent if it is allowed, and returns it. @throws HoldfastError. */
@@ -127,6 +135,7 @@ export class Caller {
     const { kind, key, endKey, transaction, fence, lease } = operation;
     const keyspace = nameIn(operation.keyspace);
     operation.tenant = this.tenant;
+    operation.meter = this;
     if (transaction !== undefined || lease !== undefined) operation.leaseTenant = this.leaseTenant;
     if (transaction !== undefined) {
       const permitted = this.#permitSteps(keyspace, transaction);

@@ -33,7 +33,7 @@ export interface Grant {
 export interface Limits {
   /** Each operation of a request counts as one. */
   readonly requestsPerSecond?: number | undefined;
-  /** The bytes of requests and responses in total. */
+  /** The bytes of requests and responses in total, and separately those that writes store. */
   readonly bytesPerSecond?: number | undefined;
   /** Concurrent watches. */
   readonly watchers?: number | undefined;

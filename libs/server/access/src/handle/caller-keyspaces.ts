@@ -72,7 +72,13 @@ export class CallerKeyspaces implements Keyspaces {
     // It gives the keyspace ranges of its own, and moves load between the nodes.
     if ((settings.leaderZone ?? known.leaderZone ?? '') !== (known.leaderZone ?? ''))
       this.#caller.permitCluster('admin');
-    return this.#keyspaces.update(name, settings, options);
+    if ((settings.quotaBytes ?? known.quotaBytes ?? 0) !== (known.quotaBytes ?? 0))
+      this.#caller.permitCluster('admin');
+    // Repeating these settings must not undo a concurrent change by an administrator of the cluster.
+    const own = this.#caller.mayCluster('admin')
+      ? settings
+      : { ...settings, leaderZone: undefined, quotaBytes: undefined };
+    return this.#keyspaces.update(name, own, options);
   }
 
   async delete(name: string, options?: CallOptions): Promise<KeyspaceInfo> {

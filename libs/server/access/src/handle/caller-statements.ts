@@ -11,8 +11,10 @@ export function bindStatements(
 ): StatementRunner {
   const { caller } = request;
   let isDenied = false;
-  const rights: Pick<StatementRequest, 'tenant' | 'permit' | 'permitAdmin'> = {
+  let isDeletion = false;
+  const rights: Pick<StatementRequest, 'tenant' | 'meter' | 'permit' | 'permitAdmin'> = {
     tenant: caller.tenant,
+    meter: caller,
     permitAdmin: (name) => {
       onAdministration(name);
       return caller.permitKeyspace('admin', { name });
@@ -22,6 +24,7 @@ export function bindStatements(
       // Changes also disclose rows: by RETURNING, by their counts and by their errors.
       caller.noteAccess('read', keyspace);
       caller.usage?.operation(OpKind.query);
+      if (kind !== 'select') isDeletion = kind === 'delete';
       if (kind === 'select' || rows.keys === undefined) return rows;
       // A change selects the rows that a SELECT would show, so that it skips none of them silently.
       return {
@@ -36,5 +39,13 @@ export function bindStatements(
       };
     },
   };
-  return { page: (statement) => statements.page({ ...statement, ...rights }) };
+  return {
+    async page(statement) {
+      const page = await statements.page({ ...statement, ...rights });
+      // A statement inside a transaction writes nothing by itself.
+      if (page.changes !== undefined && page.transaction === undefined)
+        caller.usage?.operation(isDeletion ? OpKind.delete : OpKind.put, page.changes.changed);
+      return page;
+    },
+  };
 }

@@ -9,6 +9,8 @@ const RENEWALS_PER_SECOND_MIN = 100;
 export class Budget {
   readonly #requests: TokenBucket | undefined;
   readonly #bytes: TokenBucket | undefined;
+  /** Stored bytes have a bucket of their own with the same rate, so that the value of a plain put does not count twice. */
+  readonly #written: TokenBucket | undefined;
   /** Only for requests that keep or end what was granted before, when the other buckets are empty. */
   readonly #renewals: TokenBucket;
   readonly #watchersMax: number;
@@ -19,6 +21,7 @@ export class Budget {
   constructor({ requestsPerSecond, bytesPerSecond, watchers }: Limits, nowMs: number) {
     this.#requests = requestsPerSecond === undefined ? undefined : new TokenBucket(requestsPerSecond, nowMs);
     this.#bytes = bytesPerSecond === undefined ? undefined : new TokenBucket(bytesPerSecond, nowMs);
+    this.#written = bytesPerSecond === undefined ? undefined : new TokenBucket(bytesPerSecond, nowMs);
     this.#renewals = new TokenBucket(Math.max(RENEWALS_PER_SECOND_MIN, requestsPerSecond ?? 0), nowMs);
     this.#watchersMax = watchers ?? Number.POSITIVE_INFINITY;
     this.policy = [
@@ -39,7 +42,10 @@ export class Budget {
     // The request of these operations was already counted, so the budget is never full.
     const atOnce = operations === 1 ? 1 : Math.min(operations, (requests?.capacity ?? 1) - 1);
     // The size of a response is known only at its end, so a request is admitted while any bytes are left.
-    const waitMs = Math.max(requests?.waitMs(nowMs, atOnce) ?? 0, this.#bytes?.waitMs(nowMs, 1) ?? 0);
+    const waitMs = Math.max(
+      requests?.waitMs(nowMs, atOnce) ?? 0,
+      this.#scarcerBytes(nowMs)?.waitMs(nowMs, 1) ?? 0,
+    );
     if (waitMs > 0) {
       throw new HoldfastError('HF_QUOTA_EXCEEDED', {
         detail: `at most ${this.policy.replaceAll(/;w=1(;qu="content-bytes")?/g, ' per second').replaceAll(';q=', ': ')}`,
@@ -69,9 +75,19 @@ export class Budget {
     this.#bytes?.spend(nowMs, bytes);
   }
 
+  /** Counts the bytes that a write has stored. */
+  spendWritten(nowMs: number, bytes: number): void {
+    this.#written?.spend(nowMs, bytes);
+  }
+
+  #scarcerBytes(nowMs: number): TokenBucket | undefined {
+    if (this.#bytes === undefined || this.#written === undefined) return undefined;
+    return this.#written.level(nowMs) < this.#bytes.level(nowMs) ? this.#written : this.#bytes;
+  }
+
   /** Milliseconds until all debts are paid; 0 = none. */
   debtMs(nowMs: number): number {
-    return Math.max(this.#requests?.waitMs(nowMs, 0) ?? 0, this.#bytes?.waitMs(nowMs, 0) ?? 0);
+    return Math.max(this.#requests?.waitMs(nowMs, 0) ?? 0, this.#scarcerBytes(nowMs)?.waitMs(nowMs, 0) ?? 0);
   }
 
   /** Undefined: no limit. */
@@ -95,9 +111,10 @@ export class Budget {
 
   /** The header `RateLimit`: the remaining amount, and the seconds until there is more. */
   state(nowMs: number): string {
+    const bytes = this.#scarcerBytes(nowMs);
     return [
       ...(this.#requests === undefined ? [] : [`"requests";${left(this.#requests, nowMs)}`]),
-      ...(this.#bytes === undefined ? [] : [`"bytes";${left(this.#bytes, nowMs)}`]),
+      ...(bytes === undefined ? [] : [`"bytes";${left(bytes, nowMs)}`]),
     ].join(', ');
   }
 }

@@ -87,6 +87,13 @@ export const TENANT_METRICS: readonly Metric<Totals>[] = [
   },
   {
     kind: 'counter',
+    name: 'holdfast_tenant_written_bytes_total',
+    help: 'Keys and values that the writes of a tenant have stored, including their copies in change feeds.',
+    labels: ['tenant'],
+    read: (totals) => Array.from(totals, ([tenant, { usage }]) => [usage.bytes_written, tenant]),
+  },
+  {
+    kind: 'counter',
     name: 'holdfast_tenant_requests_limited_total',
     help: 'Requests that were rejected because of a limit of the caller.',
     labels: ['tenant'],

@@ -13,7 +13,13 @@ export const OPERATION_FIELDS = [
 ] as const;
 
 /** The counters, with the names in records and responses. Their order is that of the array. */
-export const USAGE_FIELDS = ['requests', 'bytes_in', 'bytes_out', ...OPERATION_FIELDS] as const;
+export const USAGE_FIELDS = [
+  'requests',
+  'bytes_in',
+  'bytes_out',
+  'bytes_written',
+  ...OPERATION_FIELDS,
+] as const;
 export type UsageField = (typeof USAGE_FIELDS)[number];
 export type UsageCounts = Readonly<Record<UsageField, number>>;
 
@@ -38,8 +44,8 @@ export class Usage {
   /** Requests that were rejected because of a limit. Not stored. */
   limited = 0;
 
-  operation(kind: OpKind): void {
-    this.#add(SLOT_OF_KIND[kind] ?? (isWrite(kind) ? SLOT.puts : SLOT.scans), 1);
+  operation(kind: OpKind, count = 1): void {
+    this.#add(SLOT_OF_KIND[kind] ?? (isWrite(kind) ? SLOT.puts : SLOT.scans), count);
   }
 
   watch(): void {
@@ -55,6 +61,11 @@ export class Usage {
   bytes(bytesIn: number, bytesOut: number): void {
     this.#add(SLOT.bytes_in, bytesIn);
     this.#add(SLOT.bytes_out, bytesOut);
+  }
+
+  /** Counts the bytes that writes have stored. */
+  written(bytes: number): void {
+    this.#add(SLOT.bytes_written, bytes);
   }
 
   counts(): UsageCounts {

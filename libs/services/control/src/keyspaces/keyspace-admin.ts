@@ -26,6 +26,7 @@ import {
   type TableRecord,
   wantedVoters,
   schemaUsersKey,
+  findExceededBound,
 } from '@holdfast/catalog';
 import type { KeyspaceId, NodeId, Revision } from '@holdfast/io';
 import type { RequestedStep, Transport, CallOptions } from '@holdfast/transport';
@@ -86,9 +87,9 @@ export class KeyspaceAdmin implements DirectKeyspaces {
   createTable(
     name: string,
     define: (id: number) => TableRecord,
-    options: CallOptions,
+    { owner, ...options }: CallOptions & Pick<KeyspaceRecord, 'owner'>,
   ): Promise<KeyspaceInfo> {
-    return this.#create(name, {}, { define }, options);
+    return this.#create(name, {}, { define, ...(owner && { owner }) }, options);
   }
 
   /** Replaces the definition of a table. @returns the new revision of the record; undefined if it no longer has this one */
@@ -168,11 +169,11 @@ export class KeyspaceAdmin implements DirectKeyspaces {
   /** Creates a keyspace that a restore or a drill fills. @param name one for which `isStagingKeyspace` is true */
   stage(
     name: string,
-    { table, ...settings }: KeyspaceSettings & Pick<KeyspaceRecord, 'table'>,
+    { table, owner, ...settings }: KeyspaceSettings & Pick<KeyspaceRecord, 'table' | 'owner'>,
     staging: 'restore' | 'drill',
     options: CallOptions = {},
   ): Promise<KeyspaceInfo> {
-    return this.#create(name, settings, { staging, define: () => table }, options);
+    return this.#create(name, settings, { staging, define: () => table, ...(owner && { owner }) }, options);
   }
 
   /**
@@ -249,7 +250,9 @@ export class KeyspaceAdmin implements DirectKeyspaces {
     {
       define,
       ...marks
-    }: Pick<KeyspaceRecord, 'staging'> & { readonly define?: (id: number) => TableRecord | undefined },
+    }: Pick<KeyspaceRecord, 'staging' | 'owner'> & {
+      readonly define?: (id: number) => TableRecord | undefined;
+    },
     options: CallOptions,
   ): Promise<KeyspaceInfo> {
     if (marks.staging === undefined) checkKeyspaceName(name);
@@ -259,18 +262,6 @@ export class KeyspaceAdmin implements DirectKeyspaces {
     if (existing !== undefined) await this.#close(existing, options);
     await checkNotRestoring(this.#transport, options);
     const id = (await this.#records.count(KEYSPACE_COUNTER_KEY, options)) + 1;
-    // Counting reads all records. A new map can lag, but not by a tenth of the limit.
-    if (id > KEYSPACES_MAX) await this.#records.spreadAndRefreshMap(0, [], options);
-    const mapped = this.#transport.knownKeyspaces?.keyspaceCount ?? id;
-    if (
-      id > KEYSPACES_MAX &&
-      mapped > 0.9 * KEYSPACES_MAX &&
-      marks.staging === undefined &&
-      (await this.list(options)).length >= KEYSPACES_MAX
-    )
-      throw new HoldfastError('HF_KEYSPACE_INVALID', {
-        detail: `a cluster has at most ${KEYSPACES_MAX} keyspaces`,
-      });
     const replication = await this.place(wanted.replication, id, options);
     const table = define?.(id);
     const record: KeyspaceRecord = {
@@ -282,11 +273,50 @@ export class KeyspaceAdmin implements DirectKeyspaces {
       ...marks,
       ...(table && { table }),
     };
-    const revision = await this.#change(record, 0, options);
+    const revision = await this.#insert(record, options);
     if (revision !== undefined) return toKeyspaceInfo({ record, revision });
     const winner = await this.#read(name, options);
     if (winner?.record.state !== 'active') throw new HoldfastError('HF_CONFLICT');
     return sameOrThrow(winner, wanted);
+  }
+
+  /** Writes the record of a new keyspace, within the limit of the cluster and the share of its owner. Undefined after a concurrent change. */
+  async #insert(record: KeyspaceRecord, options: CallOptions): Promise<Revision | undefined> {
+    const { id, name, owner, staging } = record;
+    const couldExceed = (count: number): boolean =>
+      findExceededBound(KEYSPACES_MAX, { total: count, ofTenant: count }, owner) !== undefined;
+    if (staging !== undefined || !couldExceed(id)) return this.#change(record, 0, options);
+    // Counting reads all records. A new map can lag, but not by a tenth of the limit.
+    await this.#records.spreadAndRefreshMap(0, [], options);
+    const mapped = this.#transport.knownKeyspaces?.keyspaceCount ?? id;
+    if (!couldExceed(mapped + KEYSPACES_MAX / 10)) return this.#change(record, 0, options);
+    const changes = await new ClusterRecords(this.#transport, () => true).read(KEYSPACE_CHANGES_KEY, options);
+    const all = await this.list(options);
+    const ofTenant = all.filter((other) => other.owner?.tenant === owner?.tenant).length;
+    const bound = findExceededBound(KEYSPACES_MAX, { total: all.length + 1, ofTenant: ofTenant + 1 }, owner);
+    const limit = `a cluster has at most ${KEYSPACES_MAX} keyspaces`;
+    if (bound !== undefined) {
+      const detail =
+        bound === 'limit' ? limit : `${limit}, and this tenant has used its share of them with ${ofTenant}`;
+      throw new HoldfastError('HF_KEYSPACE_INVALID', { detail });
+    }
+    if (owner === undefined || owner.isAdministrator === true) return this.#change(record, 0, options);
+    // Concurrent requests of tenants must not pass the count together.
+    const changed = {
+      kind: OpKind.put,
+      key: KEYSPACE_CHANGES_KEY,
+      value: encodeKeyspaceChanges([keyspaceRecordKey(name)]),
+    };
+    const counted = { key: KEYSPACE_CHANGES_KEY, revision: changes?.revision ?? 0 };
+    return this.#records.write(keyspaceRecordKey(name), 0, [putStep(record), changed], options, counted);
+  }
+
+  /** Records whether a keyspace exceeds its quota, unless its record has changed since this revision. */
+  async setFull({ name, revision }: KeyspaceInfo, isFull: boolean): Promise<void> {
+    await checkNotRestoring(this.#transport, {});
+    const stored = await this.#read(name, {});
+    if (stored !== undefined)
+      await this.#change({ ...stored.record, isFull: isFull || undefined }, revision, {});
   }
 
   async list(options: DescribeOptions = {}): Promise<readonly KeyspaceInfo[]> {
@@ -333,8 +363,10 @@ export class KeyspaceAdmin implements DirectKeyspaces {
     const stored = await this.#active(name, options);
     const wanted = checkedSettings(changeSettings(stored.record, settings));
     const replication = changedReplication(stored.record.replication, wanted.replication);
-    const { leaderZone: _, ...kept } = stored.record;
-    const record = { ...kept, ...wanted, replication };
+    const { leaderZone: _, quotaBytes = 0, isFull, ...kept } = stored.record;
+    // A higher quota admits writes at once, until the next measurement.
+    const staysFull = isFull === true && (wanted.quotaBytes ?? Number.POSITIVE_INFINITY) <= quotaBytes;
+    const record = { ...kept, ...wanted, replication, ...(staysFull && { isFull }) };
     const revision = await this.#change(record, stored.revision, options);
     if (revision === undefined) throw new HoldfastError('HF_CONFLICT');
     // Clients apply the default time to live, and leaderless replicas their levels. The caller's next write relies on both.
@@ -573,6 +605,7 @@ function sameOrThrow(stored: Stored, wanted: Chosen): KeyspaceInfo {
     record.valueBytesMax === wanted.valueBytesMax &&
     record.retentionMs === wanted.retentionMs &&
     record.leaderZone === wanted.leaderZone &&
+    record.quotaBytes === wanted.quotaBytes &&
     isSameReplication(record.replication, wanted.replication);
   if (same) return toKeyspaceInfo(stored);
   throw new HoldfastError('HF_KEYSPACE_EXISTS');

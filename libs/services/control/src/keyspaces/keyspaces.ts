@@ -62,10 +62,23 @@ export interface KeyspaceSettings {
    * for a write or a strong read. At most ZONE_BYTES_MAX bytes; empty = any zone, the default.
    */
   readonly leaderZone?: string | undefined;
+  /**
+   * The most bytes of its keys, values and queued messages; 0 = no limit, the default. The size is measured every five seconds. Beyond
+   * the quota, writes fail with `HF_KEYSPACE_FULL`, while reads, deletions and acknowledgements work.
+   */
+  readonly quotaBytes?: number | undefined;
 }
 
 /** A keyspace and its state. */
-export interface KeyspaceInfo extends Required<Omit<KeyspaceSettings, 'replication' | 'leaderZone'>> {
+export interface KeyspaceInfo extends Required<
+  Omit<KeyspaceSettings, 'replication' | 'leaderZone' | 'quotaBytes'>
+> {
+  /** Absent: no limit. */
+  readonly quotaBytes?: number | undefined;
+  /** It exceeded its quota when it was last measured. */
+  readonly isFull?: true | undefined;
+  /** Only of a table of DynamoDB: who has created it. Not reported over a gateway. */
+  readonly owner?: KeyspaceRecord['owner'];
   /** Absent: any zone. */
   readonly leaderZone?: string | undefined;
   /** With the nodes of a leaderless keyspace. */
@@ -103,7 +116,7 @@ const MERGING_VALUES = ['counter', 'set', 'concurrent'] as const;
 
 export interface Chosen extends Pick<
   KeyspaceRecord,
-  'defaultTtlMs' | 'keyBytesMax' | 'valueBytesMax' | 'retentionMs' | 'leaderZone'
+  'defaultTtlMs' | 'keyBytesMax' | 'valueBytesMax' | 'retentionMs' | 'leaderZone' | 'quotaBytes'
 > {
   readonly replication: 'raft' | LeaderlessSettings;
 }
@@ -135,7 +148,7 @@ function overlay<T extends object>(before: T, change: T): T {
 /** The settings with their defaults. @throws HoldfastError `HF_KEYSPACE_INVALID` */
 export function checkedSettings(settings: KeyspaceSettings): Chosen {
   const { defaultTtlMs = 0, keyBytesMax = 0, valueBytesMax = 0 } = settings;
-  const { retentionMs = 0, leaderZone = '' } = settings;
+  const { retentionMs = 0, leaderZone = '', quotaBytes = 0 } = settings;
   const replication = checkedReplication(settings.replication);
   if (replication !== 'raft' && retentionMs !== 0) {
     const detail = 'a leaderless keyspace keeps no old versions: retentionMs must be 0';
@@ -162,6 +175,7 @@ export function checkedSettings(settings: KeyspaceSettings): Chosen {
     ['keyBytesMax', keyBytesMax, KEY_BYTES_MAX],
     ['valueBytesMax', valueBytesMax, VALUE_BYTES_MAX],
     ['retentionMs', retentionMs, RETENTION_MS_MAX],
+    ['quotaBytes', quotaBytes, Number.MAX_SAFE_INTEGER],
   ];
   for (const [field, value, max] of limits) {
     if (Number.isSafeInteger(value) && value >= 0 && value <= max) continue;
@@ -176,6 +190,7 @@ export function checkedSettings(settings: KeyspaceSettings): Chosen {
     valueBytesMax,
     retentionMs,
     ...(leaderZone !== '' && { leaderZone }),
+    ...(quotaBytes !== 0 && { quotaBytes }),
   };
 }
 

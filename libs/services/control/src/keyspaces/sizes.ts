@@ -71,15 +71,23 @@ export async function addSizes(
   await forEachConcurrently(keyspaces, async (info) => {
     if (info.state !== 'active') return;
     try {
-      const size = await (info.replication === 'raft'
-        ? estimateInRanges(transport, info.id as KeyspaceId, 0, options)
-        : estimateInReplica(transport, info.name, options));
-      sizes.set(info.id, size);
+      sizes.set(info.id, await estimateSize(transport, info, options));
     } catch (error) {
       if (!(error instanceof HoldfastError) || signal?.aborted === true) throw error;
     }
   });
   return keyspaces.map((info) => (sizes.has(info.id) ? { ...info, size: sizes.get(info.id) } : info));
+}
+
+/** The rows of a keyspace of any kind. */
+export function estimateSize(
+  transport: Transport,
+  info: KeyspaceInfo,
+  options: CallOptions,
+): Promise<DataSize> {
+  return info.replication === 'raft'
+    ? estimateInRanges(transport, info.id as KeyspaceId, 0, options)
+    : estimateInReplica(transport, info.name, options);
 }
 
 /** Each replica of a leaderless keyspace has all its rows. */
@@ -101,7 +109,10 @@ function estimateInReplica(
 }
 
 /** Begins no further item after a failure. */
-async function forEachConcurrently<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
+export async function forEachConcurrently<T>(
+  items: readonly T[],
+  work: (item: T) => Promise<void>,
+): Promise<void> {
   let next = 0;
   const run = async (): Promise<void> => {
     try {

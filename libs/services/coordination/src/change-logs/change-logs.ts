@@ -84,7 +84,7 @@ export class ChangeLogs {
         log,
         ({ record }, draft) => {
           if (record !== undefined) return undefined;
-          putHold(draft, id, checkpoint, ALL_CHANGES.maxLagMs);
+          putHold(draft, id, checkpoint, ALL_CHANGES);
           return { definition: ALL_CHANGES, checkpoint };
         },
         call,

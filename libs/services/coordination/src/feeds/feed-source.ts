@@ -285,7 +285,7 @@ class FeedRun {
     this.#checkpoint = checkpoint;
     this.#committedMs = this.#nowMs;
     if (this.#committedMs - this.#heldMs >= HOLD_MOVE_MS) {
-      putHold(draft, id, checkpoint, record.definition.maxLagMs);
+      putHold(draft, id, checkpoint, record.definition);
       this.#heldMs = this.#committedMs;
     }
     this.#committing = this.#run.commit(checkpoint, undefined, draft);

@@ -97,9 +97,19 @@ export function isSameSelection(a: FeedSelection, b: FeedSelection): boolean {
 }
 
 /** Makes the nodes keep the changes after the checkpoint. The hold expires, so it ends even if nothing runs the feed. */
-export function putHold(draft: Draft, id: ProducerId, checkpoint: FeedCheckpoint, maxLagMs: number): Draft {
+export function putHold(
+  draft: Draft,
+  id: ProducerId,
+  checkpoint: FeedCheckpoint,
+  { prefix, maxLagMs }: FollowedChanges,
+): Draft {
   const { revision, keyspaceId: keyspace } = checkpoint;
-  const hold: RetentionHoldRecord = { revision, keyspace, ttlMs: maxLagMs + 2 * HOLD_MOVE_MS };
+  const hold: RetentionHoldRecord = {
+    revision,
+    keyspace,
+    feedPrefix: prefix,
+    ttlMs: maxLagMs + 2 * HOLD_MOVE_MS,
+  };
   return draft.put(toHold(id), hold);
 }
 

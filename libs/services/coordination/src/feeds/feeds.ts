@@ -53,7 +53,7 @@ export class Feeds {
         const old = reading.record;
         if (old === undefined) {
           if (start === undefined) throw conflict(`the feed ${name} was deleted during the request`);
-          putHold(draft, id, start, definition.maxLagMs);
+          putHold(draft, id, start, definition);
           const program = await this.#compile(request, start.keyspaceId, draft, call);
           return { definition: { ...definition, program }, checkpoint: start };
         }
@@ -67,7 +67,7 @@ export class Feeds {
         const changed = { ...definition, program: old.definition.program };
         if (JSON.stringify(old.definition) === JSON.stringify(changed)) return undefined;
         // A blocked feed commits nothing, so it would not apply a new limit of lag to its hold.
-        putHold(draft, id, old.checkpoint, definition.maxLagMs);
+        putHold(draft, id, old.checkpoint, definition);
         return { definition: changed };
       },
       call,

@@ -1,5 +1,5 @@
 import { asError } from '@holdfast/io';
-import type { HoldfastError } from '@holdfast/wire';
+import { type HoldfastError, hasCode } from '@holdfast/wire';
 import { MESSAGES_MAX } from '../limits.ts';
 import type { Call } from '../rows/call.ts';
 import { Draft } from '../rows/draft.ts';
@@ -108,7 +108,11 @@ export class GroupCommit {
       for (const [i, change] of batch.entries()) change.settle({ revision, index: firstIndexes[i] });
       this.#committed(writer);
     } catch (error) {
-      const failed = stale === undefined ? batch : [stale];
+      // Acknowledgements must not fail with the new messages that a full keyspace refuses.
+      const refused = hasCode(error, 'HF_KEYSPACE_FULL')
+        ? batch.filter(({ messages }) => messages > 0)
+        : batch;
+      const failed = stale === undefined ? refused : [stale];
       for (const change of failed) change.settle(asError(error));
       this.#pending.unshift(...batch.filter((change) => !failed.includes(change)));
     }

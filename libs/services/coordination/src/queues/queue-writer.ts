@@ -180,9 +180,10 @@ export class QueueWriter {
 
   /** Adds the rows that several changes share. Call it once, after the last change. */
   finish(): Draft {
+    const fields = this.#bytes > 0 ? { needsQuota: true } : {};
     for (const [priority, messages] of this.#enqueued)
-      this.draft.append(this.#keys.readyAt(priority), messages);
-    if (this.usesInbox) this.draft.append(this.#keys.in('inbox'), this.#inbox);
+      this.draft.append(this.#keys.readyAt(priority), messages, fields);
+    if (this.usesInbox) this.draft.append(this.#keys.in('inbox'), this.#inbox, fields);
     for (const [name, delta] of this.#counts)
       if (delta !== 0) this.draft.increment(this.#keys.counter(name), delta);
     return this.draft;

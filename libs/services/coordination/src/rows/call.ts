@@ -73,7 +73,8 @@ export class Call {
 
   async execute(operation: Operation): Promise<OpResult> {
     const { deadlineMs, signal } = this.remaining;
-    return execute(this.transport, { ...operation, deadlineMs, tenant: this.options.tenant }, asIs, signal);
+    const { tenant, meter } = this.options;
+    return execute(this.transport, { ...operation, deadlineMs, tenant, meter }, asIs, signal);
   }
 
   /** @param at a revision; default: the current one */

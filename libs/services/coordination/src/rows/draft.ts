@@ -38,8 +38,13 @@ export class Draft {
   }
 
   /** Writes the key `atRevision(place.key, revision of the transaction)`. A transaction can do that once for each prefix. */
-  append({ keyspace, key }: Place<NameOrId>, value: unknown): this {
+  append(
+    { keyspace, key }: Place<NameOrId>,
+    value: unknown,
+    fields: Pick<RequestedStep, 'needsQuota'> = {},
+  ): this {
     this.success.push({
+      ...fields,
       kind: StepKind.putAtRevision,
       keyspace,
       key: keyOfNextRevision(utf8(key)),

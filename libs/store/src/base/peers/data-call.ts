@@ -10,6 +10,7 @@ import {
   isWrite,
   type Outcome,
   type RefusalOptions,
+  AnswerFlag,
 } from '@holdfast/wire';
 import type { StoredValue } from '../stored-value.ts';
 import type { AnsweredCall, AnswerStep } from '../observer.ts';
@@ -77,6 +78,8 @@ export interface CallHost {
   answered(call: DataCall): void;
   /** All operations of the call have a response. */
   finished(call: DataCall): void;
+  /** See `written_bytes` of a response. @param answer of a transaction */
+  measureWrite?(reader: DataRequestReader, op: number, answer?: Uint8Array): number;
   /** An operation was rejected. */
   refused(code: ErrorCode): void;
   /** Returns an empty builder, which is returned to the node when its frame was sent. */
@@ -174,13 +177,13 @@ export class DataCall implements Work, AnsweredCall {
   written(op: number, revision: number, flags: number, served?: Consistency, context?: Uint8Array): void {
     if (this.#states[op] === ANSWERED) return;
     this.#open().written(op, revision, flags, served, context);
-    this.#answered(op);
+    this.#committed(op, flags);
   }
 
   incremented(op: number, revision: number, counter: number, flags: number, served?: Consistency): void {
     if (this.#states[op] === ANSWERED) return;
     this.#open().incremented(op, revision, counter, flags, served);
-    this.#answered(op);
+    this.#committed(op, flags);
   }
 
   /** @param answer the result of the transaction's log entry */
@@ -188,7 +191,7 @@ export class DataCall implements Work, AnsweredCall {
     if (this.#states[op] === ANSWERED) return;
     this.#makeRoom(answer.length);
     this.#open().transacted(op, revision, answer, flags);
-    this.#answered(op);
+    this.#committed(op, flags, answer);
   }
 
   counted(op: number, ...answer: DropFirst<Parameters<DataResponseBuilder['counted']>>): void {
@@ -381,6 +384,12 @@ export class DataCall implements Work, AnsweredCall {
         outcome: 'not_applied',
         detail: 'the deadline was too short for the read',
       });
+  }
+
+  #committed(op: number, flags: number, answer?: Uint8Array): void {
+    if ((flags & AnswerFlag.replayed) === 0)
+      this.#open().setWrittenBytes(this.#host.measureWrite?.(this.reader, op, answer) ?? 0);
+    this.#answered(op);
   }
 
   /** Must follow the response: if writing that fails, the operation is still pending and can be rejected. */

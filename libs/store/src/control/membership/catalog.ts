@@ -85,6 +85,7 @@ export class Catalog implements Service {
   #zonesAt = -1;
   #zonesDueTicks = 0;
   #hasHolds = false;
+  #feedPrefixes = new Map<number, Uint8Array[]>();
 
   constructor(
     context: CatalogContext,
@@ -145,7 +146,22 @@ export class Catalog implements Service {
     return this.#hasHolds;
   }
 
-  /** Some keyspace has limits of its own. */
+  /** The key prefix of each change feed and stream, by the id of its keyspace. */
+  get feedPrefixes(): ReadonlyMap<number, readonly Uint8Array[]> {
+    return this.#feedPrefixes;
+  }
+
+  /** Some keyspace has a quota on its size. */
+  get hasQuotas(): boolean {
+    return this.#keyspaces.hasQuotas;
+  }
+
+  /** See {@link KeyspaceTable.findFull}. */
+  findFull(id: number): KeyspaceRecord | undefined {
+    return this.#keyspaces.findFull(id);
+  }
+
+  /** Some keyspace has limits of its own for keys or values, or is full. */
   get hasLimits(): boolean {
     return this.#keyspaces.hasLimits;
   }
@@ -292,6 +308,11 @@ export class Catalog implements Service {
     const lockedMs = this.#findLockedHolds();
     const holds = await this.#readHolds();
     this.#hasHolds = holds.length > 0;
+    this.#feedPrefixes = new Map();
+    for (const { keyspace, feedPrefix } of holds) {
+      if (keyspace === undefined || feedPrefix === undefined) continue;
+      this.#feedPrefixes.set(keyspace, [...(this.#feedPrefixes.get(keyspace) ?? []), utf8(feedPrefix)]);
+    }
     // The space of a deleted keyspace must not wait for the expiry of its holds.
     const held = holds.filter(
       ({ keyspace }) => keyspace === undefined || this.#keyspaces.findById(keyspace) !== undefined,

@@ -30,6 +30,9 @@ export class KeyspaceTable implements MapKeyspaces {
   readonly #byName = new Map<string, Entry>();
   readonly #byId = new Map<number, Entry>();
   readonly #limited = new Set<number>();
+  readonly #withQuota = new Set<number>();
+  /** By the name of a keyspace or of its companion. */
+  readonly #full = new Map<string, KeyspaceRecord>();
   #leaderless: ReadonlyMap<KeyspaceId, LeaderlessReplication> = new Map();
   #retentions: ReadonlyMap<KeyspaceId, KeyspaceRetention> = new Map();
   /** By the name of a keyspace or of its companion. */
@@ -74,7 +77,17 @@ export class KeyspaceTable implements MapKeyspaces {
   }
 
   get hasLimits(): boolean {
-    return this.#limited.size > 0;
+    return this.#limited.size > 0 || this.#full.size > 0;
+  }
+
+  get hasQuotas(): boolean {
+    return this.#withQuota.size > 0;
+  }
+
+  /** The keyspace that has this id, or whose companion has it, if it exceeds its quota. */
+  findFull(id: number): KeyspaceRecord | undefined {
+    const name = this.#full.size === 0 ? undefined : this.#byId.get(id)?.record.name;
+    return name === undefined ? undefined : this.#full.get(name);
   }
 
   findByName(name: string): StoredKeyspace | undefined {
@@ -111,11 +124,13 @@ export class KeyspaceTable implements MapKeyspaces {
       this.#byName.delete(name);
       this.#byId.delete(id);
       this.#limited.delete(id);
+      this.#withQuota.delete(id);
+      if (entry.record.isFull === true) for (const one of withCompanion(entry.record)) this.#full.delete(one);
       leaderless.delete(id);
       retentions.delete(id);
       if (this.#zonesByName.has(name)) this.#leaderZones = undefined;
       if (entry.record.leaderZone !== undefined)
-        for (const zoned of listZonedNames(entry.record)) this.#zonesByName.delete(zoned);
+        for (const zoned of withCompanion(entry.record)) this.#zonesByName.delete(zoned);
     }
     for (const stored of changed.values()) {
       if (stored === undefined) continue;
@@ -137,10 +152,12 @@ export class KeyspaceTable implements MapKeyspaces {
       this.#byName.set(name, entry);
       this.#byId.set(id, entry);
       if (keyBytesMax + valueBytesMax > 0) this.#limited.add(id);
+      if (record.quotaBytes !== undefined) this.#withQuota.add(id);
+      if (record.isFull === true) for (const one of withCompanion(record)) this.#full.set(one, record);
       if (replication !== 'raft') leaderless.set(id, replication);
       if (retentionMs > 0 || replacedAt !== undefined) retentions.set(id, { retentionMs, replacedAt });
       if (leaderZone !== undefined)
-        for (const zoned of listZonedNames(record)) this.#zonesByName.set(zoned, leaderZone);
+        for (const zoned of withCompanion(record)) this.#zonesByName.set(zoned, leaderZone);
       if (this.#zonesByName.has(name)) this.#leaderZones = undefined;
     }
     this.#leaderless = leaderless.map;
@@ -174,7 +191,7 @@ class CopyOnWrite<K, V> {
   }
 }
 
-function listZonedNames(record: KeyspaceRecord): readonly string[] {
+function withCompanion(record: KeyspaceRecord): readonly string[] {
   return [record.name, companionName(record)];
 }
 

@@ -9,6 +9,7 @@ import type { Replica } from '../../range/replica.ts';
 import { planMerge, type RangeFigures } from './plan-merge.ts';
 import { planByZones } from './plan-split.ts';
 import type { Catalog } from '../membership/catalog.ts';
+import { weighDefinitions } from '../../range/state/descriptor-limits.ts';
 
 /** Most merges that a node begins per window of load. */
 const MERGES_PER_WINDOW = 8;
@@ -66,9 +67,16 @@ export class MergeDecisions implements Service {
       .filter(({ descriptor }) => descriptor.generation > 0)
       .sort((a, b) => compareBytes(a.descriptor.start, b.descriptor.start));
     const loads = new Map(heat.ranges.map(({ id, reads, writes }) => [id, reads.count + writes.count]));
-    const figures = ({ id, descriptor: { start, end, indexes } }: Replica): RangeFigures => {
+    const figures = ({ id, descriptor }: Replica): RangeFigures => {
+      const { start, end } = descriptor;
       const perSecond = ((loads.get(id) ?? 0) * 1000) / HEAT_WINDOW_MS;
-      return { start, end, bytes: this.#activity.rangeBytes(id), perSecond, indexes: indexes.length };
+      return {
+        start,
+        end,
+        bytes: this.#activity.rangeBytes(id),
+        perSecond,
+        indexes: weighDefinitions(descriptor),
+      };
     };
     for (let i = 1; i < sorted.length; i++) {
       const [left, right] = [sorted[i - 1]!, sorted[i]!];

@@ -9,7 +9,7 @@ export interface RangeFigures {
   readonly bytes: number;
   /** Operations per second. */
   readonly perSecond: number;
-  /** Default 0. */
+  /** See `weighDefinitions`. Default 0. */
   readonly indexes?: number;
 }
 

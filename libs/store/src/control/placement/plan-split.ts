@@ -1,7 +1,9 @@
-import { compareBytes, EMPTY_BYTES, equalBytes } from '@holdfast/io';
+import { compareBytes, EMPTY_BYTES, equalBytes, countWhile } from '@holdfast/io';
 import { isKeyOfNextRevision } from '@holdfast/wire';
 import { dataKey, decodeKeyspaceId } from '../../base/tree-keys.ts';
 import type { SplitLimits } from '../../base/settings.ts';
+import type { RangeDescriptor } from '../../range/state/descriptor.ts';
+import { weighDefinitions } from '../../range/state/descriptor-limits.ts';
 
 /** Where a range is split, and why. */
 export interface SplitPlan {
@@ -23,21 +25,29 @@ const SHARED_FRACTION = 1 / 8;
 const SHARE_MIN = 0.25;
 
 /**
- * A range with several keyspaces is split between them when it has more indexes. Every change of an index costs time for each of the
- * others, and `RANGE_INDEXES_MAX` must not be reached while the split is in progress.
+ * A range with several keyspaces is split between them when it has more indexes, or more than 4 KiB of indexes and schemas for each of
+ * that many. Every change of a definition costs time for each of the others.
  */
 export const SHARED_INDEXES_MAX = 256;
 
-/** Splits a range with too many indexes. New keyspaces are the last ones, so the left half is as large as it may be. */
-export function planByIndexes(
-  start: Uint8Array,
-  end: Uint8Array,
-  indexes: readonly { readonly keyspace: number }[],
+/** Splits a range with too many indexes and schemas. New keyspaces are the last ones, so the left half is as large as it may be. */
+export function planByDefinitions(
+  descriptor: Pick<RangeDescriptor, 'start' | 'end' | 'indexes' | 'schemas'>,
 ): SplitPlan | undefined {
-  if (indexes.length <= SHARED_INDEXES_MAX) return undefined;
-  const keyspaces = indexes.map(({ keyspace }) => keyspace).sort((a, b) => a - b);
-  const key = dataKey(keyspaces[Math.max((3 * SHARED_INDEXES_MAX) / 4, keyspaces.length >> 1)], EMPTY_BYTES);
-  return isInside(start, end, key) ? { key, reason: `it has ${indexes.length} indexes` } : undefined;
+  const weight = weighDefinitions(descriptor);
+  if (weight <= SHARED_INDEXES_MAX) return undefined;
+  const { start, end, indexes, schemas = [] } = descriptor;
+  const keyspaces = [...indexes, ...schemas].map(({ keyspace }) => keyspace).sort((a, b) => a - b);
+  const fitsLeft = (last: number): boolean => {
+    const isLeft = ({ keyspace }: { readonly keyspace: number }): boolean => keyspace <= last;
+    const left = weighDefinitions({ indexes: indexes.filter(isLeft), schemas: schemas.filter(isLeft) });
+    return left <= Math.max((3 * SHARED_INDEXES_MAX) / 4, weight / 2);
+  };
+  const first = keyspaces[countWhile(keyspaces, fitsLeft)];
+  const key = [first, first + 1]
+    .map((id) => dataKey(id, EMPTY_BYTES))
+    .find((bound) => isInside(start, end, bound));
+  return key && { key, reason: `it has ${indexes.length} indexes and ${schemas.length} schemas` };
 }
 
 /** Separates a keyspace that names the zone of its leaders from its neighbours, unless they name the same one. */

@@ -4,6 +4,7 @@ import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import { isSmall } from './plan-merge.ts';
+import { weighDefinitions } from '../../range/state/descriptor-limits.ts';
 
 /** The ranges that this node leads and that have been small and quiet for some time: two such neighbours can merge. */
 export class SmallRanges implements Service {
@@ -37,14 +38,14 @@ export class SmallRanges implements Service {
     for (const { id, reads, writes } of heat.ranges) {
       const replica = this.#ranges.get(id);
       if (replica?.isLeader !== true) continue;
-      const { start, end, indexes } = replica.descriptor;
+      const { start, end } = replica.descriptor;
       const perSecond = ((reads.count + writes.count) * 1000) / HEAT_WINDOW_MS;
       const figures = {
         start,
         end,
         bytes: this.#activity.rangeBytes(id),
         perSecond,
-        indexes: indexes.length,
+        indexes: weighDefinitions(replica.descriptor),
       };
       if (isSmall(figures, this.#context.settings.splitAt)) quiet.set(id, (this.#quiet.get(id) ?? 0) + 1);
     }

@@ -7,7 +7,7 @@ import type { Replica } from '../../range/replica.ts';
 import type { Splits } from '../split/splits.ts';
 import { middleKey } from './middle-key.ts';
 import {
-  planByIndexes,
+  planByDefinitions,
   planByLoad,
   planBySize,
   planByZones,
@@ -20,7 +20,7 @@ import type { Catalog } from '../membership/catalog.ts';
 const WINDOWS_MIN = 2;
 const INDEXES_POLL_TICKS = 10;
 
-/** Splits ranges that this node leads when they are too large, have too much load or too many indexes, or want leaders in several zones. */
+/** Splits ranges that this node leads when they are too large, have too much load or too many definitions, or want leaders in several zones. */
 export class SplitDecisions implements Service {
   readonly #context: Pick<NodeContext, 'tree' | 'settings' | 'observer'>;
   readonly #ranges: Pick<Ranges, 'get' | 'due'>;
@@ -51,7 +51,7 @@ export class SplitDecisions implements Service {
     // Indexes can be created faster than the windows of load pass.
     if (++this.#ticks % INDEXES_POLL_TICKS === 0) {
       for (const replica of this.#ranges.due) {
-        if (maySplit(replica)) this.#split(replica, this.#byIndexes(replica));
+        if (maySplit(replica)) this.#split(replica, this.#byDefinitions(replica));
       }
     }
     const { heat } = this.#activity;
@@ -70,7 +70,7 @@ export class SplitDecisions implements Service {
       const replica = this.#ranges.get(heat.id);
       if (replica === undefined || !maySplit(replica)) continue;
       const { start, end } = replica.descriptor;
-      const plan = planByZones(start, end, this.#catalog.leaderZones) ?? this.#byIndexes(replica);
+      const plan = planByZones(start, end, this.#catalog.leaderZones) ?? this.#byDefinitions(replica);
       this.#split(replica, plan ?? (await this.#bySize(replica)) ?? this.#byLoad(replica, heat));
     }
   }
@@ -82,10 +82,8 @@ export class SplitDecisions implements Service {
       this.#splits.request(replica, plan.key, () => undefined, true);
   }
 
-  #byIndexes({ descriptor: { start, end, indexes } }: Replica): ReturnType<typeof planByIndexes> {
-    return this.#context.settings.splitAt.byIndexes === false
-      ? undefined
-      : planByIndexes(start, end, indexes);
+  #byDefinitions({ descriptor }: Replica): ReturnType<typeof planByDefinitions> {
+    return this.#context.settings.splitAt.byIndexes === false ? undefined : planByDefinitions(descriptor);
   }
 
   async #bySize(replica: Replica): Promise<SplitPlan | undefined> {

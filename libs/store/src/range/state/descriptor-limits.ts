@@ -38,6 +38,12 @@ export function measureDefinitions(indexes: readonly RangeIndex[]): number {
   return sum;
 }
 
+/** How much of their limits the indexes and schemas of a range use, as a number of small indexes. */
+export function weighDefinitions({ indexes, schemas }: Pick<RangeDescriptor, 'indexes' | 'schemas'>): number {
+  const bytes = measureDefinitions(indexes) + measureSchemas(schemas);
+  return Math.max(indexes.length, (bytes * RANGE_INDEXES_MAX) / RANGE_INDEX_BYTES_MAX);
+}
+
 /**
  * The refusal of a change of a descriptor that exceeds a limit; undefined: it is allowed. Only lists that grow are checked, so a
  * range that is beyond a limit can still shrink.

@@ -12,6 +12,7 @@ import {
   OpKind,
   RestoreFlag,
 } from '@holdfast/wire';
+import { measureWrite } from './written-bytes.ts';
 import type { Catalog } from '../../control/membership/catalog.ts';
 import type { Retention } from '../../control/membership/retention.ts';
 import { containsOpKeys } from '../../range/state/held-keys.ts';
@@ -41,6 +42,7 @@ import { ServedOperations } from '../../control/activity/served-operations.ts';
 import type { Transactions } from '../../control/transactions/transactions.ts';
 import type { Peers } from '../../base/peers/peers.ts';
 import type { WriteThrottle } from '../../control/space/write-throttle.ts';
+import { findQuotaExcess } from './keyspace-limits.ts';
 
 /** Maximum number of unused builders for responses. Each keeps up to one or two mebibytes. */
 const IDLE_ANSWERS_MAX = 64;
@@ -96,7 +98,7 @@ export class DataExecutor implements CallHost, Service {
   readonly #turn: Pick<Turn, 'plan'>;
   readonly #ranges: Ranges;
   readonly #onData: (call: DataCall) => void;
-  readonly #catalog: Pick<Catalog, 'leaderless'>;
+  readonly #catalog: Pick<Catalog, 'leaderless' | 'feedPrefixes' | 'findFull'>;
   readonly #leaderless: Leaderless;
   readonly #reads: ReadExecutor;
   readonly #writes: WriteExecutor;
@@ -206,7 +208,12 @@ export class DataExecutor implements CallHost, Service {
 
   #start(call: DataCall, op: number, waiter: CallWriteWaiter, rounds: ReadRounds): void {
     if (call.reader.rangeId(op) === LEADERLESS_RANGE && !isOfRange(call.reader.kind(op))) {
-      this.#leaderless.execute(call, op);
+      const excess = findQuotaExcess(
+        { kind: call.reader.kind(op), keyspace: call.reader.keyspaceId(op) },
+        this.#catalog,
+      );
+      if (excess === undefined) this.#leaderless.execute(call, op);
+      else call.refuse(op, excess.code, excess);
       return;
     }
     const ofEntry = readEntryRequest(call.reader, op);
@@ -275,6 +282,10 @@ export class DataExecutor implements CallHost, Service {
 
   refused(code: ErrorCode): void {
     this.served.refuse(code);
+  }
+
+  measureWrite(reader: DataRequestReader, op: number, answer?: Uint8Array): number {
+    return measureWrite(reader, op, answer, this.#catalog.feedPrefixes);
   }
 
   takeAnswers(): DataResponseBuilder {

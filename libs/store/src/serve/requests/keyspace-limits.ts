@@ -10,8 +10,13 @@ import {
   type TransactionStep,
   allSteps,
   writesValue,
+  isStatementStep,
+  readStatementStep,
 } from '@holdfast/wire';
+import { EMPTY_BYTES, equalBytes } from '@holdfast/io';
+import { isDeleteProgram } from '@holdfast/expression';
 import { toTransaction } from '../../control/transactions/to-transaction.ts';
+import type { Catalog } from '../../control/membership/catalog.ts';
 
 /** A write that exceeds a limit of its keyspace. */
 export interface Excess {
@@ -32,26 +37,42 @@ interface Written {
 /**
  * Returns the limit that a write exceeds, if any. Limits apply to writes only: longer keys can be deleted, and the
  * bytes of a counter are not chosen by the caller.
- *
- * @param limitsOf returns the limits of a keyspace; undefined = none
  */
 export function findExcess(
   reader: DataRequestReader,
   op: number,
-  getLimits: (keyspace: number) => Limits | undefined,
+  keyspaces: Pick<Catalog, 'getLimits' | 'findFull'>,
 ): Excess | undefined {
   const kind = reader.kind(op);
-  if (kind === OpKind.transaction) {
-    const transaction = toTransaction(reader, op);
-    if (transaction === undefined) return undefined;
-    for (const step of allSteps(transaction)) {
-      const excess = excessOfStep(step, getLimits);
-      if (excess !== undefined) return excess;
-    }
-    return undefined;
+  if (kind !== OpKind.transaction) {
+    const step = { kind, keyspace: reader.keyspaceId(op), key: reader.key(op), value: reader.value(op) };
+    return excessOfStep(step, keyspaces.getLimits) ?? findQuotaExcess(step, keyspaces);
   }
-  const [key, value] = [reader.key(op), reader.value(op)];
-  return excessOfStep({ kind, keyspace: reader.keyspaceId(op), key, value }, getLimits);
+  let statement: Uint8Array = EMPTY_BYTES;
+  for (const step of allSteps(toTransaction(reader, op) ?? { success: [], failure: [] })) {
+    const excess = excessOfStep(step, keyspaces.getLimits);
+    if (excess !== undefined) return excess;
+    const ofQuota = findQuotaExcess(step, keyspaces);
+    if (ofQuota === undefined) continue;
+    if (!isStatementStep(step)) return ofQuota;
+    // The further steps of a statement omit it or repeat it.
+    const own = readStatementStep(step.value).statement;
+    if (own.length > 0 ? !equalBytes(own, statement) && !isDeleteProgram(own) : statement.length === 0)
+      return ofQuota;
+    if (own.length > 0) statement = own;
+  }
+  return undefined;
+}
+
+/** In a companion, only new messages are refused: queues must be drained, feeds must not lose events, and locks must keep working. */
+export function findQuotaExcess(
+  { kind, keyspace, needsQuota }: Pick<Written, 'kind' | 'keyspace'> & Pick<TransactionStep, 'needsQuota'>,
+  keyspaces: Pick<Catalog, 'findFull'>,
+): Excess | undefined {
+  const full = mayCreateKey(kind) ? keyspaces.findFull(keyspace) : undefined;
+  if (full === undefined || (full.id !== keyspace && needsQuota !== true)) return undefined;
+  const detail = `the keys, values and messages of the keyspace ${full.name} exceed its quota of ${full.quotaBytes} bytes: delete some, or have the quota raised`;
+  return { code: 'HF_KEYSPACE_FULL', detail };
 }
 
 /** Whether each patch of a transaction has the limit of its keyspace, which replicas check when they know its result. */

@@ -30,6 +30,7 @@ const [key, value, contentType] = [utf8('k'), utf8('1'), utf8('')];
 
 const NO_LIMITS = {
   hasLimits: false,
+  findFull: () => undefined,
   getLimits: () => undefined,
   current: () => Promise.resolve(true),
   keyspaceName: () => undefined,
@@ -89,6 +90,7 @@ function begin(fill: (batch: DataRequestBuilder) => void, keyspaces = NO_LIMITS)
   const context = {
     kernels: pureKernels,
     buggify: neverBuggify,
+    settings: DEFAULT_SETTINGS,
     clock: new SetClock(),
     time,
     hybridClock: new HybridClock(time),

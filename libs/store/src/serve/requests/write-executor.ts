@@ -44,15 +44,22 @@ import { toTransaction } from '../../control/transactions/to-transaction.ts';
 import { addPut, refusesTtl, findWriteKind } from './write-kinds.ts';
 import { RETRY_AFTER_MS } from './write-waiter.ts';
 import type { Deletion, PendingWrite, WriteProposer } from './write-proposer.ts';
+import { RANGE_INDEXES_MAX } from '../../range/state/indexes/range-index.ts';
+import { weighDefinitions } from '../../range/state/descriptor-limits.ts';
 
 const INDEX_RULES = `in unique and global indexes, a write adds at most ${CLAIMS_MAX} values; ${TRANSACTION_INDEX_RULE}`;
 
+const SPLIT_RETRY_MS = 250;
+
 /** Adds writes of calls to the next commands of their ranges. */
 export class WriteExecutor implements WriteProposer {
-  readonly #context: Pick<NodeContext, 'kernels' | 'clock' | 'time' | 'tree' | 'hybridClock' | 'buggify'>;
+  readonly #context: Pick<
+    NodeContext,
+    'kernels' | 'clock' | 'time' | 'tree' | 'hybridClock' | 'buggify' | 'settings'
+  >;
   readonly #ranges: Pick<Ranges, 'wake' | 'get'>;
   readonly #diskSpace: Pick<DiskSpaceMonitor, 'hasSpaceFor' | 'admits' | 'admitsDeletion'>;
-  readonly keyspaces: Pick<Catalog, 'hasLimits' | 'getLimits' | 'current' | 'keyspaceName'>;
+  readonly keyspaces: Pick<Catalog, 'hasLimits' | 'getLimits' | 'findFull' | 'current' | 'keyspaceName'>;
   readonly #transactions: Pick<Transactions, 'begin'>;
   readonly splits: Pick<Splits, 'request'>;
   readonly merges: Pick<Merges, 'request'>;
@@ -60,10 +67,13 @@ export class WriteExecutor implements WriteProposer {
   readonly #fingerprints: RequestFingerprints;
 
   constructor(
-    context: Pick<NodeContext, 'kernels' | 'clock' | 'time' | 'tree' | 'hybridClock' | 'buggify'>,
+    context: Pick<
+      NodeContext,
+      'kernels' | 'clock' | 'time' | 'tree' | 'hybridClock' | 'buggify' | 'settings'
+    >,
     ranges: Pick<Ranges, 'wake' | 'get'>,
     diskSpace: Pick<DiskSpaceMonitor, 'hasSpaceFor' | 'admits' | 'admitsDeletion'>,
-    keyspaces: Pick<Catalog, 'hasLimits' | 'getLimits' | 'current' | 'keyspaceName'>,
+    keyspaces: Pick<Catalog, 'hasLimits' | 'getLimits' | 'findFull' | 'current' | 'keyspaceName'>,
     transactions: Pick<Transactions, 'begin'>,
     { splits, merges }: Pick<WriteExecutor, 'splits' | 'merges'>,
   ) {
@@ -89,7 +99,7 @@ export class WriteExecutor implements WriteProposer {
     if (!this.#takesWrites(call, op, replica)) return;
     if (refusesTtl(call, op, reader.ttlMs(op))) return;
     const keyspaces = this.keyspaces;
-    const exceeds = keyspaces.hasLimits && findExcess(reader, op, keyspaces.getLimits) !== undefined;
+    const exceeds = keyspaces.hasLimits && findExcess(reader, op, keyspaces) !== undefined;
     if (exceeds || reader.exceedsLimits(op)) {
       this.#refuseExcess(write);
       return;
@@ -245,7 +255,7 @@ export class WriteExecutor implements WriteProposer {
     const { call, op } = write;
     const { reader } = call;
     this.proposeAfter(this.keyspaces.current(), write, (isCurrent) => {
-      const excess = findExcess(reader, op, this.keyspaces.getLimits);
+      const excess = findExcess(reader, op, this.keyspaces);
       if (!isCurrent) call.refuse(op, 'HF_UNAVAILABLE', { retryAfterMs: RETRY_AFTER_MS });
       else if (excess === undefined) this.#propose(write);
       else this.refuseByLimit(write, excess);
@@ -322,9 +332,26 @@ export class WriteExecutor implements WriteProposer {
       call.refuse(op, 'HF_DISK_FULL', { retryAfterMs: RETRY_AFTER_MS });
       return false;
     }
+    if (this.#awaitsSplit(call.reader, op, replica)) {
+      call.refuse(op, 'HF_OVERLOADED', {
+        retryAfterMs: SPLIT_RETRY_MS,
+        detail: 'definitions wait for a split of their range',
+      });
+      return false;
+    }
     if (this.#context.tree.writable() === undefined) return true;
     call.refuse(op, 'HF_OVERLOADED', { retryAfterMs: RETRY_AFTER_MS, detail: 'writes wait for the disk' });
     return false;
+  }
+
+  /** Definitions can arrive faster than a range is split. They then wait, so that those of other keyspaces do not fail at its limits. */
+  #awaitsSplit(reader: DataRequestReader, op: number, { descriptor }: Replica): boolean {
+    const kind = reader.kind(op);
+    if ((kind !== OpKind.index && kind !== OpKind.schema) || findWriteKind(reader, op).frees(reader, op))
+      return false;
+    if (this.#context.settings.splitAt.byIndexes === false || descriptor.restoring !== undefined)
+      return false;
+    return weighDefinitions(descriptor) > RANGE_INDEXES_MAX / 2;
   }
 
   #hasSpace(reader: DataRequestReader, op: number, replica: Replica): boolean {

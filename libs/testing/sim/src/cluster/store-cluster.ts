@@ -468,6 +468,12 @@ function startDuties(node: Node, environment: Environment): void {
   );
   runWhile(
     environment.clock,
+    () => node.monitorsQuotas,
+    connect,
+    (client) => client.monitorQuotas(),
+  );
+  runWhile(
+    environment.clock,
     () => node.runsProducers,
     connect,
     (client) => client.runProducers(),

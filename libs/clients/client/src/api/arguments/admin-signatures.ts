@@ -63,6 +63,7 @@ const settings = object<KeyspaceSettings>({
   valueBytesMax: number,
   retentionMs: number,
   leaderZone: string,
+  quotaBytes: number,
 });
 const definitionOptions = options<DefinitionOptions>({ ...CALL, fence: explicit(fence) });
 const ofKeyspace = rejects({ name: string, options: callOptions });

@@ -77,6 +77,7 @@ const steps = arrayOf(
   object<RequestedStep>(
     {
       patchFlags: integer(0, 255),
+      needsQuota: boolean,
       lease: integer(1, Number.MAX_SAFE_INTEGER),
       kind,
       keyspace,
@@ -99,6 +100,7 @@ const BASE = {
   repeatedSince: number,
   needsNewMap: boolean,
   tenant: number,
+  meter: implementing('a meter', 'chargeWritten'),
   trace: implementing('a trace'),
 };
 const READ = {
@@ -296,6 +298,7 @@ export const STATEMENTS: Signatures<StatementRunner> = {
           },
           'writes',
         ),
+        meter: implementing('a meter', 'chargeWritten'),
         permit: callable,
         permitAdmin: callable,
       },

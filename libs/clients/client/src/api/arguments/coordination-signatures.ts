@@ -83,6 +83,7 @@ const RATE = { limit: number, periodMs: number, burst: number, cost: number };
 const REQUEST = {
   ...CALL,
   tenant: number,
+  meter: implementing('a meter', 'chargeWritten'),
   leaseTenant: string,
   repeatedSince: number,
   mayReadPrefix: callable,

@@ -303,6 +303,7 @@ export class Engine implements Transport, HedgeTarget, LinkOwner<NodeLink>, Look
     }
     const resumeKey = isOfInterval(op.kind) ? this.#router.resumeKey(op, reader.resumeKey(i)) : undefined;
     const { sink, tag, isWrite, keyspace } = op;
+    if (isWrite) op.meter?.chargeWritten(reader.writtenBytes(i));
     const Response = op.isKeyTransaction ? StepResponse : OpResponse;
     this.#pending.end(op);
     sink?.done(new Response(reader, i, isWrite, resumeKey, keyspace), tag);

@@ -7,6 +7,7 @@ import {
   type RequestedStep,
   toKeyTransaction,
   type TransactionRequest,
+  type WriteMeter,
 } from '@holdfast/transport';
 import {
   Condition,
@@ -122,6 +123,7 @@ export class PendingOp
   /** The load of its tenant; undefined for a client without tenants. */
   load: TenantLoad | undefined = undefined;
   trace: OperationTrace | undefined = undefined;
+  meter: WriteMeter | undefined = undefined;
 
   #session: WriteSession | undefined = undefined;
   #sequence = 0;
@@ -245,6 +247,7 @@ export class PendingOp
     this.minRevision = this.anyReplica || this.isWrite ? (operation.minRevision ?? 0) : 0;
     this.sink = sink;
     this.trace = operation.trace;
+    this.meter = operation.meter;
     this.tag = tag;
     this.deadlineAtMs = deadlineAtMs;
     this.bytes =
@@ -313,6 +316,7 @@ export class PendingOp
     this.resolved = undefined;
     this.sink = undefined;
     this.trace = undefined;
+    this.meter = undefined;
     this.route = undefined;
   }
 }

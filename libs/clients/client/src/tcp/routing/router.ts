@@ -385,6 +385,7 @@ function resolveTransaction(
     ttlMs,
     patchFlags,
     lease,
+    needsQuota,
   }: RequestedStep): TransactionStep => {
     const mayExpire = mayCreateKey(kind) && lease === undefined;
     return {
@@ -397,6 +398,7 @@ function resolveTransaction(
       contentType: contentType ?? EMPTY_BYTES,
       ttlMs: mayExpire && ttlMs !== 'never' ? (ttlMs ?? defaultTtl(name)) : 0,
       ttlByDefault: mayExpire && ttlMs === undefined,
+      needsQuota,
       lease,
     };
   };

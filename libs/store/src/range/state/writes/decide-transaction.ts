@@ -227,7 +227,7 @@ export class TransactionEvaluator {
     this.#budget ??= createDocumentBudget('patching');
     return after(this.#documents.patch(step, live, this.#budget), (result) => {
       if ('verdict' in result) this.#refusal = result;
-      else this.#write(step.key, result.stored, before, EMPTY_BYTES, result.returned);
+      else this.#write(step.key, result.stored, before, EMPTY_BYTES, result);
       return this.#refusal === undefined;
     });
   }
@@ -250,7 +250,12 @@ export class TransactionEvaluator {
     }
     const shown = returned?.value === undefined ? NOT_RETURNED : readStoredValue(returned.value);
     // A deleted row is returned with the revision that it had.
-    this.#answer({ ...shown, found: isChanged, revision: returned?.revision || revision });
+    this.#answer({
+      ...shown,
+      found: isChanged,
+      revision: returned?.revision || revision,
+      storedKiB: isChanged ? toKiB(value) : 0,
+    });
     return true;
   }
 
@@ -275,21 +280,24 @@ export class TransactionEvaluator {
     this.#answer({ revision: kept.revision, found: true, ...readStoredValue(kept.value ?? EMPTY_BYTES) });
   }
 
-  /** @param returned a stored value for the result, in place of `answer` */
+  /** @param patch if the step is one: `returned` is a stored value for the result, in place of `answer` */
   #write(
     key: Uint8Array,
     value: Uint8Array | undefined,
     before: LiveVersion,
     answer: Uint8Array,
-    returned?: Uint8Array,
+    patch?: { readonly returned?: Uint8Array | undefined },
   ): void {
     const { revision } = this.#unit;
     this.#plan(key, value);
     const found = before.revision !== 0;
     const deleted = this.#deleted.get(key);
     if (deleted !== undefined) deleted.hadValue ??= found;
-    if (returned !== undefined) this.#answer({ revision, found, ...readStoredValue(returned) });
-    else this.#answer({ revision, found, value: answer, contentType: EMPTY_BYTES, expiresAtMs: 0 });
+    const storedKiB = patch && toKiB(value);
+    if (patch?.returned !== undefined)
+      this.#answer({ revision, found, storedKiB, ...readStoredValue(patch.returned) });
+    else
+      this.#answer({ revision, found, storedKiB, value: answer, contentType: EMPTY_BYTES, expiresAtMs: 0 });
   }
 
   #plan(key: Uint8Array, value: Uint8Array | undefined): void {
@@ -326,6 +334,10 @@ export function outcomeOfRead(
 function refusedBy(problem: StepProblem, { places, results }: OtherSteps): MutationOutcome {
   if (!isDocumentVerdict(problem)) return refused(problem, 0);
   return { ...refused(problem, 0), counter: places[0], payload: results[0].value };
+}
+
+function toKiB(stored: Uint8Array | undefined): number {
+  return (stored?.length ?? 0) >>> 10;
 }
 
 function resultBytes({ contentType, value }: StepResult): number {

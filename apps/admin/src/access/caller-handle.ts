@@ -146,9 +146,12 @@ export class CallerHandle {
       };
       this.#work.spendOperations(rows.success.length);
       this.spendReads(countStatementReads(rows.checks));
-      const result = await this.#client.execute({ ...operation, transaction, tenant: this.caller.tenant });
-      if (result.succeeded) for (const { kind } of rows.success) this.caller.usage?.operation(kind);
-      return result;
+      return this.#client.execute({
+        ...operation,
+        transaction,
+        tenant: this.caller.tenant,
+        meter: this.caller,
+      });
     };
     return new Checkpoint({ execute }, SYSTEM_KEYSPACE, name, CHECKPOINT_TTL_MS);
   }

@@ -12,11 +12,12 @@ export function bindTables(request: CallerRequest): Rights {
   const { caller } = request;
   return {
     tenant: { id: caller.tenant, name: caller.principal.tenant },
-    get isClusterAdministrator() {
-      return caller.mayCluster('admin');
-    },
+    meter: caller,
     get owner() {
       return caller.owner;
+    },
+    get isClusterAdministrator() {
+      return caller.mayCluster('admin');
     },
     maySee: (keyspace) => caller.maySee(keyspace),
     mayReadAll: (keyspace) => caller.mayRead(keyspace, { start: EMPTY_BYTES, end: EMPTY_BYTES }),

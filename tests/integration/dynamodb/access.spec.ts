@@ -137,6 +137,20 @@ it('shows the records of a stream only to callers who may read the whole table',
   ]);
 });
 
+it('records who has enabled a stream, and lists it when that key is revoked', async () => {
+  const { id, sdk } = await createKey([{ role: 'admin', keyspace: 'owned-*' }]);
+  const { TableDescription } = await sdk.createTable({
+    ...defineTable('owned-table'),
+    StreamSpecification: { StreamEnabled: true, StreamViewType: 'NEW_IMAGE' },
+  });
+  expect(await cluster.call(cluster.gatewayUrl, 'DELETE', `/v1/api-keys/${id}`)).toMatchObject({
+    streams: [{ keyspace: 'owned-table', name: TableDescription?.LatestStreamLabel }],
+  });
+  expect(
+    await cluster.call(cluster.gatewayUrl, 'GET', `/v1/audit?action=stream.set&actor=${id}`),
+  ).toMatchObject({ records: [{ keyspace: 'owned-table', details: { owner: { id } } }] });
+});
+
 it('ends with the API key, and counts against its limits', async () => {
   const { id, sdk } = await createKey([{ role: 'read', keyspace: '*' }], { requestsPerSecond: 1 });
   const errors = await Promise.all(Array.from({ length: 30 }, () => findError(sdk.listTables())));

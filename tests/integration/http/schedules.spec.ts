@@ -1,4 +1,5 @@
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
+import { createApiKey } from '../../framework/api-keys.ts';
 import { sharedProcess, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { command } from '../../framework/command.ts';
 import { Http, parseBody } from '../../framework/http.ts';
@@ -91,4 +92,29 @@ it('the command line manages schedules', async () => {
   expect(out).toMatch(/^\{"name":"cli",.*"catch_up_ms":3600000,.*"body":106242075399214372653\}\n$/);
   expect((await run('show', 'cli', '--json')).out).toBe(out);
   expect([(await run('delete', 'cli')).code, (await run('delete', 'cli')).code]).toEqual([0, 3]);
+});
+
+it('the schedule of a job needs an API key, survives its rotation, and stops with its revocation', async () => {
+  const grants = [{ role: 'write', keyspace: 'default' }];
+  const { id } = await createApiKey(cluster, ...grants);
+  const run = (token: string, ...args: readonly string[]) =>
+    command(args, {
+      HOLDFAST_URL: cluster.gatewayUrl,
+      HOLDFAST_ADMIN: cluster.adminUrl,
+      HOLDFAST_TOKEN: token,
+    });
+  const query = 'query=UPDATE "default" SET n = 1 WHERE n = 0';
+  const set = ['job', 'schedule', 'set', 'of-team', 'statement', query, '--cron', '0 0 29 2 *'];
+  const { token } = await send(cluster.http, 'POST /v1/tokens', { grants });
+  expect((await run(String(token), ...set)).err).toContain('A temporary token cannot');
+  expect((await run(cluster.rootKey, ...set, '--owner-key', id)).out).toContain(id);
+  const rotated = (await run(cluster.rootKey, 'api-key', 'rotate', id, '--overlap', '0s')).out.trim();
+  expect((await run(rotated, 'job', 'schedule', 'list')).out).toMatch(/of-team .*-02-29T/);
+  expect((await run(cluster.rootKey, 'api-key', 'revoke', id)).out).toContain(
+    'The job schedule of-team has stopped.',
+  );
+  expect((await run(cluster.rootKey, 'job', 'schedule', 'list')).out).toContain(
+    'stopped: its API key was revoked',
+  );
+  expect((await run(cluster.rootKey, 'job', 'schedule', 'delete', 'of-team')).code).toBe(0);
 });

@@ -477,6 +477,18 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
     await becomes('keyspaces/shop/keys/users/ada', ADA, readerKey);
   });
 
+  it('rotates the key, whose old secret stays valid', async () => {
+    await tab.press('Rotate reports');
+    await tab.press('Rotate', tab.dialog);
+    const rotated = await tab.page
+      .getByRole('dialog', { name: 'Copy your new API key' })
+      .locator('.secret code')
+      .innerText();
+    await tab.press('Done');
+    expect(rotated).not.toBe(readerKey);
+    for (const key of [rotated, readerKey]) await becomes('keyspaces/shop/keys/users/ada', ADA, key);
+  });
+
   it('lists and revokes a DynamoDB credential', async () => {
     const { access_key_id: id } = await cluster.call<{ access_key_id: string }>(
       cluster.gatewayUrl,

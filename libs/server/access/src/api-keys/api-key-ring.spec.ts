@@ -1,7 +1,7 @@
 import { digestToken } from '@holdfast/http';
 import { HoldfastError } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { ApiKeyRecord } from './api-key-record.ts';
+import { type ApiKeyRecord, rotateRecord } from './api-key-record.ts';
 import { CREDENTIAL_FRESH_MS, CREDENTIAL_STALE_MS } from '../cluster/credential-cache.ts';
 import { ApiKeyRing } from './api-key-ring.ts';
 import type { Caller } from '../grants/caller.ts';
@@ -80,6 +80,21 @@ describe('a key', () => {
     expect(await find(token)).toBeDefined();
     nowMs = 500;
     expect(await find(token)).toBeUndefined();
+  });
+
+  it('keeps a replaced secret until the end of its overlap, which no later rotation extends', async () => {
+    const { id, token } = stored();
+    const next = newApiKey(id).token;
+    for (const [secret, overlapMs] of [
+      [next, 500],
+      [newApiKey(id).token, 1000],
+    ] as const)
+      records.set(id, rotateRecord(records.get(id)!, digestToken(secret), overlapMs, clock.wallMs()));
+    nowMs = 499;
+    expect(await find(token)).toBeDefined();
+    nowMs = 500;
+    expect(await find(token)).toBeUndefined();
+    expect(await find(next)).toBeDefined();
   });
 
   it('keeps its caller while nothing changes, and gets another when something does', async () => {

@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
+import { isApiKeyId } from '@holdfast/catalog';
 import { digestToken, sameDigest, type TokenDigest } from '@holdfast/http';
 import type { Clock } from '@holdfast/io';
 import type { ApiKeyRing } from '../api-keys/api-key-ring.ts';
-import { isApiKeyId } from '../api-keys/api-key-token.ts';
 import type { RootKey, TokenSource } from '../authenticator.ts';
 import { CredentialCache } from '../cluster/credential-cache.ts';
 import { EndedTokens } from '../cluster/ended-tokens.ts';

@@ -32,6 +32,42 @@ spec:
         - port: http
       from:
         - namespaceSelector: {}
+---
+# Source: holdfast/templates/network-policy.yaml
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: holdfast-admin
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/component: admin
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/part-of: holdfast
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-0.1.0
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: holdfast
+      app.kubernetes.io/instance: holdfast
+      app.kubernetes.io/component: admin
+  policyTypes: [Ingress]
+  ingress:
+    - ports:
+        - port: https
+      from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: holdfast
+              app.kubernetes.io/instance: holdfast
+        - namespaceSelector:
+            matchExpressions:
+            - key: kubernetes.io/metadata.name
+              operator: In
+              values:
+              - ingress-nginx
+              - monitoring
 
 ---
 # Source: holdfast/templates/data-node.yaml
@@ -488,6 +524,8 @@ spec:
               value: "*"
             - name: HOLDFAST_WEBHOOK_DELIVERY
               value: "true"
+            - name: HOLDFAST_WRAPPING_KEY_FILE
+              value: "/etc/holdfast/auth/wrapping-key"
             - name: NODE_OPTIONS
               value: "--max-old-space-size=307"
           startupProbe:
@@ -541,6 +579,8 @@ spec:
               path: client-token
             - key: metrics-token
               path: metrics-token
+            - key: wrapping-key
+              path: wrapping-key
             secretName: holdfast-auth
         - name: https
           secret:

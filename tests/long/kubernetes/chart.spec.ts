@@ -88,7 +88,7 @@ describe('the chart', skipIf(!has('helm'), 'needs helm'), () => {
       'networkPolicy.adminClients[0].ipBlock.cidr=10.1.0.0/16',
       'admin.backups.to=s3://backups',
       'admin.backups.requireKey=false',
-      'admin.backups.schedule.cron=@daily',
+      'admin.backups.schedule.cron=0 2 * * *',
     );
     const find = (name: RegExp): unknown => parse([...objects].find(([each]) => name.test(each))?.[1] ?? '');
     const labels = { 'app.kubernetes.io/name': 'holdfast', 'app.kubernetes.io/instance': 'hf' };

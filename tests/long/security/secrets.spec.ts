@@ -56,10 +56,12 @@ beforeAll(async () => {
   Object.assign(issued, {
     createApiKey: apiKey['key'],
     // The credential has to outlast this.
-    rotateApiKey: (await send('POST', `/v1/api-keys/${apiKey['id']}:rotate`, { overlapSeconds: 0 }))['key'],
+    rotateApiKey: (await send('POST', `/v1/api-keys/${apiKey['id']}/rotations`, { overlapSeconds: 0 }))[
+      'key'
+    ],
     issueDynamoDbCredential: credential['secret_access_key'],
     createToken: (await send('POST', '/v1/tokens', { grants }))['token'],
-    putWebhook: (await send('PUT', `${WEBHOOKS}/kept`, { url: 'http://127.0.0.1:9/' }))['secret'],
+    setWebhook: (await send('PUT', `${WEBHOOKS}/kept`, { url: 'http://127.0.0.1:9/' }))['secret'],
     rotateWebhookSecret: (await send('POST', `${WEBHOOKS}/kept:rotate`, {}))['secret'],
   });
   place = join(source.directory, 'copy');

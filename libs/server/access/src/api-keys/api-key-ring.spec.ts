@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { digestToken } from '@holdfast/http';
 import { HoldfastError } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
@@ -70,7 +71,7 @@ describe('a key', () => {
     nowMs = CREDENTIAL_FRESH_MS - 1;
     expect(ring.find(token, digestToken(token))).not.toBeInstanceOf(Promise);
     expect(asked).toBe(2);
-    await Promise.resolve();
+    await setImmediate();
     expect(await find(token)).toBeUndefined();
   });
 

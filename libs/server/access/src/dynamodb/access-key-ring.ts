@@ -2,7 +2,6 @@ import { randomBytes } from 'node:crypto';
 import { digestToken, sameDigest, type TokenDigest } from '@holdfast/http';
 import type { Clock } from '@holdfast/io';
 import type { ApiKeyRing } from '../api-keys/api-key-ring.ts';
-import { isApiKeyId } from '../api-keys/api-key-token.ts';
 import type { RootKey, TokenSource } from '../authenticator.ts';
 import { CredentialCache } from '../cluster/credential-cache.ts';
 import { EndedTokens } from '../cluster/ended-tokens.ts';
@@ -94,8 +93,8 @@ export class AccessKeyRing implements TokenSource {
     const entry = await this.#cache.get(id);
     if (entry === undefined || !sameDigest(entry.digest, digest)) return undefined;
     const caller = await this.findIssuer(entry.record, entry.secrets);
-    if (caller !== undefined && isApiKeyId(caller.principal.id))
-      apiKeys.uses.set(caller.principal.id, clock.wallMs());
+    const isOfApiKey = entry.secrets.jwt === undefined && entry.record.owner.id !== 'root';
+    if (caller !== undefined && isOfApiKey) apiKeys.uses.set(caller.principal.id, clock.wallMs());
     return caller;
   }
 

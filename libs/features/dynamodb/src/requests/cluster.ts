@@ -1,6 +1,7 @@
-import type { Owner } from '@holdfast/catalog';
 import type { DirectClient } from '@holdfast/client/direct';
 import type { KeyInterval } from '@holdfast/io';
+import type { Owner } from '@holdfast/catalog';
+import type { WriteMeter } from '@holdfast/transport';
 
 /** The part of a client that tables need. It checks no rights. */
 export type Cluster = Pick<
@@ -25,9 +26,9 @@ export interface NamedKeyspace {
 export interface Rights {
   /** The number by which nodes share their work, and the name to which idempotency keys belong. */
   readonly tenant: { readonly id: number | undefined; readonly name: string };
+  readonly meter?: WriteMeter;
+  readonly owner?: Owner;
   readonly isClusterAdministrator: boolean;
-  /** Of what the request creates. */
-  readonly owner: Owner | undefined;
   /** False: the table does not exist for the caller. */
   maySee(keyspace: NamedKeyspace): boolean;
   /** Whether the caller can read all its items, and so may know their number. */
@@ -50,7 +51,6 @@ export interface Rights {
 export const ALL_RIGHTS: Rights = {
   tenant: { id: undefined, name: '' },
   isClusterAdministrator: true,
-  owner: undefined,
   maySee: () => true,
   mayReadAll: () => true,
   noteHidden: () => undefined,

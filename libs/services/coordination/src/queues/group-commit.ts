@@ -108,8 +108,10 @@ export class GroupCommit {
       for (const [i, change] of batch.entries()) change.settle({ revision, index: firstIndexes[i] });
       this.#committed(writer);
     } catch (error) {
-      // The queue of a feed refuses only the enqueues.
-      const refused = hasCode(error, 'HF_FORBIDDEN') ? batch.filter(({ messages }) => messages > 0) : [];
+      // The queue of a feed and a full keyspace refuse only the enqueues.
+      const refused = hasCode(error, 'HF_FORBIDDEN', 'HF_KEYSPACE_FULL')
+        ? batch.filter(({ messages }) => messages > 0)
+        : [];
       const failed = stale === undefined ? (refused.length > 0 ? refused : batch) : [stale];
       for (const change of failed) change.settle(asError(error));
       this.#pending.unshift(...batch.filter((change) => !failed.includes(change)));

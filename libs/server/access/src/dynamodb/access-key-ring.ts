@@ -94,8 +94,8 @@ export class AccessKeyRing implements TokenSource {
     const entry = await this.#cache.get(id);
     if (entry === undefined || !sameDigest(entry.digest, digest)) return undefined;
     const caller = await this.findIssuer(entry.record, entry.secrets);
-    if (caller !== undefined && isApiKeyId(caller.principal.id))
-      apiKeys.uses.set(caller.principal.id, clock.wallMs());
+    const isOfApiKey = entry.secrets.jwt === undefined && entry.record.owner.id !== 'root';
+    if (caller !== undefined && isOfApiKey) apiKeys.uses.set(caller.principal.id, clock.wallMs());
     return caller;
   }
 

@@ -203,7 +203,8 @@ it.each(CASES)('$line needs the rights of $least', async ({ line, least, body })
   const headers = isRecorded ? { 'idempotency-key': randomUUID() } : {};
   expect(await isRefused(least, line, body, headers), least).toBe(false);
   // All callers have one tenant, so a route that read the record first would replay it, or report a mismatch.
-  for (const caller of isRecorded ? lower : [])
+  // A writer of any prefix may run a statement, whose rows then fail.
+  for (const caller of isRecorded ? lower.slice(line.includes('/v1/query') ? 1 : 0) : [])
     expect(await isRefused(caller, line, body, headers), `${caller}, with a used key`).toBe(true);
 });
 

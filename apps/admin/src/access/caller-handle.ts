@@ -147,7 +147,9 @@ export class CallerHandle {
       this.#work.spendOperations(rows.success.length);
       this.spendReads(countStatementReads(rows.checks));
       const result = await this.#client.execute({ ...operation, transaction, tenant: this.caller.tenant });
-      if (result.succeeded) for (const { kind } of rows.success) this.caller.usage?.operation(kind);
+      if (result.succeeded)
+        for (const { kind } of rows.success)
+          this.caller.usage?.operation(kind === OpKind.delete ? kind : OpKind.put);
       return result;
     };
     return new Checkpoint({ execute }, SYSTEM_KEYSPACE, name, CHECKPOINT_TTL_MS);

@@ -146,7 +146,12 @@ export class CallerHandle {
       };
       this.#work.spendOperations(rows.success.length);
       this.spendReads(countStatementReads(rows.checks));
-      const result = await this.#client.execute({ ...operation, transaction, tenant: this.caller.tenant });
+      const result = await this.#client.execute({
+        ...operation,
+        transaction,
+        tenant: this.caller.tenant,
+        meter: this.caller,
+      });
       if (result.succeeded)
         for (const { kind } of rows.success)
           this.caller.usage?.operation(kind === OpKind.delete ? kind : OpKind.put);

@@ -1,6 +1,8 @@
 import type { Owner } from '@holdfast/catalog';
 import type { DirectClient } from '@holdfast/client/direct';
 import type { KeyInterval } from '@holdfast/io';
+import type { Owner } from '@holdfast/catalog';
+import type { WriteMeter } from '@holdfast/transport';
 
 /** The part of a client that tables need. It checks no rights. */
 export type Cluster = Pick<
@@ -25,6 +27,8 @@ export interface NamedKeyspace {
 export interface Rights {
   /** The number by which nodes share their work, and the name to which idempotency keys belong. */
   readonly tenant: { readonly id: number | undefined; readonly name: string };
+  readonly meter?: WriteMeter;
+  readonly owner?: Owner;
   readonly isClusterAdministrator: boolean;
   /** Of what the request creates. */
   readonly owner: Owner | undefined;

@@ -23,6 +23,7 @@ import {
   BACKUPS,
   CALLER_HANDLES,
   DASHBOARD,
+  IS_DEVELOPMENT,
   JOBS,
   LOG,
   METRIC_SOURCES,
@@ -56,6 +57,8 @@ export interface AdminParts {
   readonly dashboard?: Dashboard;
   /** Without it, there is no single sign-on. */
   readonly relyingParty?: RelyingParty | undefined;
+  /** A link with a key signs in to the console. */
+  readonly isDevelopment?: boolean;
 }
 
 /** The modules of all resources, in the order of the API document. */
@@ -85,6 +88,7 @@ export class AdminModule {
     work,
     dashboard,
     relyingParty,
+    isDevelopment = false,
   }: AdminParts): DynamicModule {
     const omitted = new Set<Type>([
       ...(work === undefined ? [JobsModule, BackupsModule] : []),
@@ -101,6 +105,7 @@ export class AdminModule {
       [BACKUP_LEDGER, work?.ledger],
       [DASHBOARD, dashboard],
       [RELYING_PARTY, relyingParty ?? null],
+      [IS_DEVELOPMENT, isDevelopment],
       [TEMPORARY_TOKENS, access.management.tokens],
     ]);
     return {

@@ -127,6 +127,7 @@ export async function startAdmin(
     work: { jobs, schedules, backups, ledger },
     dashboard,
     relyingParty,
+    isDevelopment: settings.env === 'development',
     log,
   });
   addApiPages(app, version);

@@ -586,6 +586,10 @@ const SURFACES: Readonly<Record<string, Surface>> = {
       rotateKey: [name, call({ overlapSeconds: amount })],
       revokeKey: [name, call()],
       usage: [options({ tenant: name, from: name }), call()],
+      issueDynamoDbCredential: [options({ name }), call()],
+      listDynamoDbCredentials: [call()],
+      revokeDynamoDbCredential: [name, call()],
+      rewrapSecrets: [call()],
     }),
   },
   webhooks: {

@@ -7,10 +7,13 @@ export type {
   Access,
   ApiKey,
   ApiKeyLimits,
+  DynamoDbCredential,
   Grant,
   NewApiKey,
+  NewDynamoDbCredential,
   OwnedResource,
   RevokedApiKey,
+  RewrappedSecrets,
   Usage,
   UsageQuery,
 } from './api/access.ts';

@@ -13,6 +13,7 @@ import { Icon } from '../parts/icon.tsx';
 import { Link, Loaded, Page, Panel } from '../parts/page.tsx';
 import { Table } from '../parts/table.tsx';
 import { formatGrant, apiKeyLabel, useApiKeys } from './api-keys.ts';
+import { DynamoDbCredentialsPanel } from './dynamodb-credentials-panel.tsx';
 import { showSecret } from './new-secrets.tsx';
 
 const GRANTS_MAX = 64;
@@ -40,6 +41,7 @@ export function ApiKeysView() {
         <Loaded resource={list}>{(keys) => <KeyTable keys={keys} />}</Loaded>
       </div>
       {lastRevoked.value !== undefined && <OwnedPanel revoked={lastRevoked.value} />}
+      <DynamoDbCredentialsPanel />
     </Page>
   );
 }

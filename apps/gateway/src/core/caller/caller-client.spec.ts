@@ -81,6 +81,7 @@ describe('a caller without grants', () => {
     'findCall',
 
     'createToken',
+    'dynamoDbCredentials',
     'executeDynamoDb',
   ];
 

@@ -7,6 +7,7 @@ import {
   bindSchemas,
   bindStatements,
   type Caller,
+  type CallerCredentials,
   CallerKeyspaces,
   getRecordReader,
   scopedKey,
@@ -70,7 +71,8 @@ export interface Administration {
   readonly slowQueries: Pick<SlowQueryLog, 'queries' | 'thresholdMs'>;
   readonly apiKeys: Pick<AccessManagement, 'store' | 'ring'>;
   readonly auditLog: Pick<Auditor, 'read' | 'readSettings' | 'configure'>;
-  readonly webhooks: Pick<Webhooks, 'set' | 'rotate' | 'delete' | 'describe' | 'list'>;
+  readonly webhooks: Pick<Webhooks, 'set' | 'rotate' | 'delete' | 'describe' | 'list' | 'unwrap'>;
+  readonly secrets: Pick<AccessManagement['secrets'], 'rewrap'>;
 }
 
 const NO_RECORD =
@@ -256,6 +258,10 @@ export class CallerClient {
     return provided(this.#services.management, 'temporary tokens').tokens.create(this.caller, request);
   }
 
+  get dynamoDbCredentials(): CallerCredentials {
+    return provided(this.#services.management, 'DynamoDB credentials').dynamoDbCredentials.of(this.caller);
+  }
+
   /** That of another tenant is for administrators of the cluster. */
   readUsage(tenant: string, from: string, to: string): ReturnType<UsageStore['read']> {
     if (tenant !== this.caller.principal.tenant) this.caller.permitCluster('admin');
@@ -283,6 +289,9 @@ export class CallerClient {
       slowQueries,
       get apiKeys() {
         return provided(management, 'API keys');
+      },
+      get secrets() {
+        return provided(management, 'wrapped secrets').secrets;
       },
       get auditLog() {
         return provided(auditor, 'audit log');

@@ -1,6 +1,8 @@
 import { RequireCluster } from '@holdfast/access';
 import { Resource, RouteOptions } from '@holdfast/http';
+import type { CallOptions } from '@holdfast/client';
 import type { Clock } from '@holdfast/io';
+import { HoldfastError } from '@holdfast/wire';
 import { Controller, Delete, Get, HttpCode, Inject, Param, Post, Put } from '@nestjs/common';
 import type { Administration } from '../../core/caller/caller-client.ts';
 import { CLOCK } from '../../core/tokens.ts';
@@ -42,12 +44,7 @@ export class WebhookController {
       exchange.target(),
       { ...exchange.body(settingsSchema), owner: { id, tenant } },
     ];
-    return exchange.respond(
-      await exchange.runOnce(
-        async (options) => show(await webhooksOf(exchange).set(queue, settings, options), this.clock),
-        { isFrequent: false },
-      ),
-    );
+    return this.#change(exchange, (options) => webhooksOf(exchange).set(queue, settings, options));
   }
 
   @Get()
@@ -95,12 +92,23 @@ export class WebhookController {
   async rotate(@Exchange() exchange: CoordinationExchange): Promise<string> {
     exchange.action('rotate');
     const [queue, { overlapMs }] = [exchange.target(), exchange.body(rotateSchema)];
-    return exchange.respond(
-      await exchange.runOnce(
-        async (options) => show(await webhooksOf(exchange).rotate(queue, overlapMs, options), this.clock),
-        { isFrequent: false },
-      ),
-    );
+    return this.#change(exchange, (options) => webhooksOf(exchange).rotate(queue, overlapMs, options));
+  }
+
+  /** The result is stored for copies of the request, and so is a part of backups. Its secret is unwrapped only afterwards. */
+  async #change(
+    exchange: CoordinationExchange,
+    change: (options: CallOptions) => Promise<ChangedWebhook>,
+  ): Promise<string> {
+    const shown = await exchange.runOnce(async (options) => show(await change(options), this.clock), {
+      isFrequent: false,
+    });
+    if (shown.secret === undefined) return exchange.respond(shown);
+    const secret = webhooksOf(exchange).unwrap(exchange.target(), shown.secret);
+    if (secret !== undefined) return exchange.respond({ ...shown, secret });
+    const detail =
+      'the wrapping key has been retired since this request was executed; rotate the secret to get one';
+    throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
   }
 }
 
@@ -134,7 +142,7 @@ function webhooksOf({ context }: CoordinationExchange): Administration['webhooks
 }
 
 /** Names each member, so that no stored secret can become a part of a response. */
-function show({ record, secret }: ChangedWebhook, clock: Clock): object {
+function show({ record, secret }: ChangedWebhook, clock: Clock) {
   const { keyspace, queue, owner, url, format, timeoutMs, concurrency, paused, secrets } = record;
   const ends = listValidSecrets(secrets, clock.wallMs()).flatMap(({ expiresAtMs }) => expiresAtMs ?? []);
   const overlapEndsAtMs = ends.length === 0 ? undefined : Math.ceil(Math.max(...ends));

@@ -4,6 +4,7 @@ import {
   decodeKeyspaceEnd,
   decodeKeyspaceRecord,
   decodeSchemaRecord,
+  DYNAMODB_CREDENTIAL_PREFIX,
   INDEX_COUNTER_KEY,
   type IndexRecord,
   JOBS_KEYSPACE,
@@ -33,9 +34,10 @@ export interface SystemRows {
   /** Counters of ids, so that no id is reused, and API keys, both in their storage format. */
   readonly counters: readonly SystemRow[];
   readonly apiKeys: readonly SystemRow[];
+  readonly dynamoDbCredentials: readonly SystemRow[];
   /** When keyspaces were deleted, so that their JWTs do not apply to later ones with the same names. */
   readonly keyspaceEnds: readonly SystemRow[];
-  /** The webhooks with their secrets, followed by the record that makes gateways read them. Empty if there is no webhook. */
+  /** The webhooks with their wrapped secrets, followed by the record that makes gateways read them. Empty if there is no webhook. */
   readonly webhooks: readonly SystemRow[];
 }
 
@@ -59,6 +61,7 @@ export async function systemRowsAt(
   const schemas: SchemaRecord[] = [];
   const counters: SystemRow[] = [];
   const apiKeys: SystemRow[] = [];
+  const dynamoDbCredentials: SystemRow[] = [];
   const keyspaceEnds: SystemRow[] = [];
   const use = (row: { readonly key: Uint8Array; readonly value: Uint8Array }): undefined => {
     const name = decodeUtf8(row.key) ?? '';
@@ -77,6 +80,8 @@ export async function systemRowsAt(
       counters.push({ key: utf8(name), ...stored });
     } else if (name.startsWith(API_KEYS)) {
       apiKeys.push({ key: utf8(name), ...stored });
+    } else if (name.startsWith(DYNAMODB_CREDENTIAL_PREFIX)) {
+      dynamoDbCredentials.push({ key: utf8(name), ...stored });
     } else if (name.startsWith(KEYSPACE_ENDS)) {
       if (decodeKeyspaceEnd(stored.value).endedMs > 0) keyspaceEnds.push({ key: utf8(name), ...stored });
     } else if (name.startsWith(WEBHOOK_PREFIX)) {
@@ -95,6 +100,7 @@ export async function systemRowsAt(
     schemas: schemas.filter(({ keyspace }) => ids.has(keyspace)),
     counters,
     apiKeys,
+    dynamoDbCredentials,
     keyspaceEnds,
     webhooks:
       webhooks.length === 0

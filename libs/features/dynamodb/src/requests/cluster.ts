@@ -1,4 +1,3 @@
-import type { Owner } from '@holdfast/catalog';
 import type { DirectClient } from '@holdfast/client/direct';
 import type { KeyInterval } from '@holdfast/io';
 import type { Owner } from '@holdfast/catalog';
@@ -30,8 +29,6 @@ export interface Rights {
   readonly meter?: WriteMeter;
   readonly owner?: Owner;
   readonly isClusterAdministrator: boolean;
-  /** Of what the request creates. */
-  readonly owner: Owner | undefined;
   /** False: the table does not exist for the caller. */
   maySee(keyspace: NamedKeyspace): boolean;
   /** Whether the caller can read all its items, and so may know their number. */
@@ -54,7 +51,6 @@ export interface Rights {
 export const ALL_RIGHTS: Rights = {
   tenant: { id: undefined, name: '' },
   isClusterAdministrator: true,
-  owner: undefined,
   maySee: () => true,
   mayReadAll: () => true,
   noteHidden: () => undefined,

@@ -43,6 +43,11 @@ export class InProcessCluster extends RealTimeCluster implements GatewayCluster 
     return this.#nodes.nowMs;
   }
 
+  /** Lets the time of the nodes pass, in milliseconds. */
+  advance(ms: number): Promise<void> {
+    return this.#nodes.advance(ms);
+  }
+
   newClient(options: TestClientOptions = {}): DirectClient {
     return this.own(this.#nodes.connect(options));
   }

@@ -1,5 +1,5 @@
 /** Whatever the rows that a token may not read are, it gets the same statuses, bodies and charges (ADR 0148). */
-import type { DirectClient } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
 import { Prng, randomPick, toHex } from '@holdfast/io';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { Http, parseBody } from '../../framework/http.ts';

@@ -44,7 +44,7 @@ export function planText({ step, detail, estimatedRows, actual, from = [] }: Pla
       : [
           `${actual.given} given of ${actual.rows} rows and ${actual.entries} entries read`,
           `${actual.bytes} bytes`,
-          `${Math.round(actual.ms)} ms`,
+          ...(actual.ms === undefined ? [] : [`${Math.round(actual.ms)} ms`]),
         ]),
   ];
   const line = `${indent}${step}${notes.length === 0 ? '' : `: ${notes.join(', ')}`}`;

@@ -19,7 +19,7 @@ export async function createStaging(
   { client }: Pick<BackupWorld, 'client'>,
   name: string,
   purpose: Purpose,
-  settings: KeyspaceSettings & Pick<KeyspaceRecord, 'table'>,
+  settings: KeyspaceSettings & Pick<KeyspaceRecord, 'table' | 'owner'>,
   signal: AbortSignalLike | undefined,
 ): Promise<KeyspaceInfo> {
   const left = await client.keyspaces.describe(name, { signal });

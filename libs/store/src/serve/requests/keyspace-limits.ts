@@ -69,7 +69,7 @@ export function findQuotaExcess(
   { kind, keyspace, needsQuota }: Pick<Written, 'kind' | 'keyspace'> & Pick<TransactionStep, 'needsQuota'>,
   keyspaces: Pick<Catalog, 'findFull'>,
 ): Excess | undefined {
-  const full = mayCreateKey(kind) ? keyspaces.findFull(keyspace) : undefined;
+  const full = mayCreateKey(kind) || kind === OpKind.changeSet ? keyspaces.findFull(keyspace) : undefined;
   if (full === undefined || (full.id !== keyspace && needsQuota !== true)) return undefined;
   const detail = `the keys, values and messages of the keyspace ${full.name} exceed its quota of ${full.quotaBytes} bytes: delete some, or have the quota raised`;
   return { code: 'HF_KEYSPACE_FULL', detail };

@@ -21,6 +21,7 @@ import { RangeLocks } from '../../range/state/transactions/range-locks.ts';
 import { HybridClock } from '../../base/time/hybrid-clock.ts';
 import { NodeTime } from '../../base/time/node-time.ts';
 import { DataCall } from '../../base/peers/data-call.ts';
+import { DEFAULT_SETTINGS } from '../../base/settings.ts';
 import { WriteExecutor } from './write-executor.ts';
 import { CallWriteWaiter } from './write-waiter.ts';
 import { COMMAND_VERSION_MAX } from '../../base/format-version.ts';

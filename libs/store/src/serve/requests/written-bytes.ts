@@ -26,7 +26,7 @@ export function measureWrite(
 ): number {
   const kind = reader.kind(op);
   if (kind !== OpKind.transaction || answer === undefined) {
-    if (!mayCreateKey(kind)) return 0;
+    if (!mayCreateKey(kind) && kind !== OpKind.changeSet) return 0;
     const bytes = reader.keyLength(op) + reader.valueLength(op);
     const prefixes = feeds.get(reader.keyspaceId(op));
     return prefixes === undefined ? bytes : bytes * countCopies(reader.key(op), prefixes);

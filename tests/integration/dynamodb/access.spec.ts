@@ -152,7 +152,7 @@ it('lists and revokes one credential with the command line, and records its whol
     (await command(args, { HOLDFAST_URL: cluster.gatewayUrl, HOLDFAST_TOKEN: cluster.rootKey })).out;
   await sdk.listTables();
   expect(await run('dynamodb', 'credential', 'list')).toMatch(
-    new RegExp(`${accessKeyId} +${owner} +acme +active`),
+    new RegExp(`${accessKeyId} +- +${owner} +acme +active`),
   );
   expect(await run('dynamodb', 'credential', 'list', '--json')).not.toContain(secretAccessKey);
   expect(await run('dynamodb', 'credential', 'revoke', accessKeyId)).toBe(`${accessKeyId} revoked\n`);

@@ -17,6 +17,7 @@ const WEBHOOKS = '/v1/keyspaces/default/webhooks';
 let source: LaunchedCluster;
 let target: LaunchedCluster;
 let place: string;
+let backup: string;
 /** The secrets that the source has returned, by operation. */
 const issued: Record<string, string> = {};
 let accessKeyId: string;
@@ -71,7 +72,7 @@ beforeAll(async () => {
     content += Buffer.from(rows).toString('latin1');
     return world.codec.compress(rows);
   };
-  await createBackup({ ...world, codec: { ...world.codec, compress } });
+  backup = (await createBackup({ ...world, codec: { ...world.codec, compress } })).id;
 });
 afterAll(() => Promise.all([source, target].map((cluster) => cluster[Symbol.asyncDispose]())));
 
@@ -87,7 +88,7 @@ it('covers every operation that can return a secret', () => {
         (method.startsWith('p') && /Access|Webhooks/.test(tags.join())),
     );
   expect(new Set(operations.map(([, { operationId }]) => operationId))).toEqual(
-    new Set([...Object.keys(issued), 'rewrapSecrets']),
+    new Set([...Object.keys(issued), 'rewrapSecrets', 'updateAuditSettings']),
   );
 });
 
@@ -115,7 +116,9 @@ it('has no secret in an unencrypted backup or in the log, in any encoding', () =
 
 it('lists what a restore without the wrapping key has lost, and keeps all of it with that key and through its rotation', async () => {
   const restore = () =>
-    command(['backup', 'restore', place, '--api-keys'], { HOLDFAST_URL: target.nodesUrl });
+    command(['backup', 'restore', place, '--backup', backup, '--api-keys'], {
+      HOLDFAST_URL: target.nodesUrl,
+    });
   const credentials = { accessKeyId, secretAccessKey: issued['issueDynamoDbCredential'] };
   const sdk = await connectSdk(target.gatewayUrl, target.rootKey, { credentials });
   const { code, out, err } = await restore();

@@ -76,7 +76,9 @@ describe('an API key', () => {
     const other = await cluster.addGateway({ HOLDFAST_WEBHOOK_DELIVERY: 'false' });
     const { id, key } = await createApiKey(cluster, TEAM);
     const use = (...tokens: readonly string[]) =>
-      Promise.all(tokens.map(async (token) => (await send(token, 'GET ~', undefined, other.url)).status));
+      Promise.all(
+        tokens.map(async (token) => (await send(token, 'GET /v1/keyspaces', undefined, other.url)).status),
+      );
     const rotate = (body = {}) => send(root, `POST /v1/api-keys/${id}/rotations`, body);
     const { token } = await send(key, 'POST /v1/tokens', { grants: [TEAM] }, other.url);
     const secrets = [key, (await rotate()).key, (await rotate()).key, (await rotate()).key];

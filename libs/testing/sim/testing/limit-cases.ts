@@ -583,6 +583,7 @@ export const WITHOUT_CASE: Readonly<Record<string, readonly string[]>> = {
     ],
   'It limits records that are ordinary rows, so a node refuses one above the size of a value before it is in the log.':
     [
+      'libs/server/access/src/api-keys/ *',
       'libs/services/audit/ *',
       'apps/admin/src/jobs/ *',
       ...ids('libs/server/access/', 'GRANTS CREATED_PER_SECOND'),

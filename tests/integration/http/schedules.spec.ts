@@ -108,6 +108,10 @@ it('the schedule of a job needs an API key, survives its rotation, and stops wit
   const { token } = await send(cluster.http, 'POST /v1/tokens', { grants });
   expect((await run(String(token), ...set)).err).toContain('A temporary token cannot');
   expect((await run(cluster.rootKey, ...set, '--owner-key', id)).out).toContain(id);
+  const stranger = await createApiKey(cluster, { role: 'write', keyspace: 'other*' });
+  expect(
+    (await run(stranger.key, ...set.map((word) => word.replace('default', 'other-team')))).err,
+  ).toContain('Somebody else has a schedule');
   const rotated = (await run(cluster.rootKey, 'api-key', 'rotate', id, '--overlap', '0s')).out.trim();
   expect((await run(rotated, 'job', 'schedule', 'list')).out).toMatch(/of-team .*-02-29T/);
   expect((await run(cluster.rootKey, 'api-key', 'revoke', id)).out).toContain(

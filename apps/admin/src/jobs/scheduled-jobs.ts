@@ -69,9 +69,12 @@ export class ScheduledJobs {
     const key = await findScheduleOwner(caller, ownerKey, owners, (owner) =>
       jobs.permitted(owner, kind, given),
     );
-    const { parameters } = await jobs.completed(key, kind, given);
     const before = await schedules.get(name);
+    // The error of its kind would name its keyspace.
+    if (before !== undefined && !jobs.maySee(caller, toTemplate(before)))
+      throw new AccessDenied('HF_FORBIDDEN', {}, 'Somebody else has a schedule with this name.');
     if (before !== undefined) this.#permit(caller, before);
+    const { parameters } = await jobs.completed(key, kind, given);
     const schedule = await schedules.put(
       name,
       { cron, timeZone, body: JSON.stringify({ kind, parameters }) },

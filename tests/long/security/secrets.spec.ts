@@ -44,6 +44,15 @@ async function send(
   return (await response.json()) as Record<string, string>;
 }
 
+const restore = ({ nodesUrl }: LaunchedCluster) =>
+  command(['backup', 'restore', place, '--backup', backup, '--api-keys'], { HOLDFAST_URL: nodesUrl });
+
+/** With the credential that the source has issued. */
+const connectShop = ({ gatewayUrl, rootKey }: LaunchedCluster) =>
+  connectSdk(gatewayUrl, rootKey, {
+    credentials: { accessKeyId, secretAccessKey: issued['issueDynamoDbCredential'] },
+  });
+
 beforeAll(async () => {
   [source, target] = await Promise.all(
     [1, 2].map(() => LaunchedCluster.start({ isSingle: true, gatewaySettings: LOOPBACK })),
@@ -114,14 +123,19 @@ it('has no secret in an unencrypted backup or in the log, in any encoding', () =
   }
 });
 
-it('lists what a restore without the wrapping key has lost, and keeps all of it with that key and through its rotation', async () => {
-  const restore = () =>
-    command(['backup', 'restore', place, '--backup', backup, '--api-keys'], {
-      HOLDFAST_URL: target.nodesUrl,
-    });
-  const credentials = { accessKeyId, secretAccessKey: issued['issueDynamoDbCredential'] };
-  const sdk = await connectSdk(target.gatewayUrl, target.rootKey, { credentials });
-  const { code, out, err } = await restore();
+it('loses nothing in a restore with the wrapping key', async () => {
+  await using copy = await LaunchedCluster.start({
+    isSingle: true,
+    gatewaySettings: { HOLDFAST_WRAPPING_KEY: readWrappingKey(source) },
+  });
+  const sdk = await connectShop(copy);
+  expect((await restore(copy)).out).toMatch(/^\d+ rows restored\n$/);
+  expect((await sdk.listTables()).TableNames).toEqual([]);
+});
+
+it('lists what a restore without the wrapping key has lost, and recovers it when the key is added', async () => {
+  const sdk = await connectShop(target);
+  const { code, out, err } = await restore(target);
   expect(code, err).toBe(0);
   expect(err).toContain('HOLDFAST_WRAPPING_KEY');
   for (const lost of [
@@ -155,7 +169,7 @@ it('lists what a restore without the wrapping key has lost, and keeps all of it 
   });
   expect(await verifyNext(issued['rotateWebhookSecret'])).toBe('kept');
   expect((await sdk.listTables()).TableNames).toEqual([]);
-  expect((await restore()).out).toMatch(/^\d+ rows restored\n$/);
+
   expect(await db.access.rewrapSecrets()).toMatchObject({ rewrapped: 0, unreadable: [] });
   await expect
     .poll(

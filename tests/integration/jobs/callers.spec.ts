@@ -200,6 +200,7 @@ describe('a statement job', () => {
       { puts: UPDATE.batch_size },
       { puts: ROWS },
     ]);
+    expect((await readUsage('fast'))['bytes_written']).toBeGreaterThan(ROWS * '{"n":0}'.length);
     await send(`DELETE /v1/api-keys/${slow.id}`, cluster.rootKey);
     await openAdmin();
     await expectJob(job).toMatchObject({

@@ -83,6 +83,16 @@ describe('jobs of real processes', () => {
     });
   });
 
+  // Before the first schedule, whose internal rows the scan would count.
+  it('every node is read and compared, and its files are merged', async () => {
+    const scan = await cli('job', 'start', 'integrity-scan', '--json');
+    expect(JSON.parse(scan.out)).toMatchObject({
+      result: { rows: ROWS + TYPED_ROWS, nodes: [1, 2, 3], absent: [] },
+    });
+    const compaction = await cli('compact', '--json');
+    expect(JSON.parse(compaction.out)).toMatchObject({ state: 'done', result: { nodes: 3 } });
+  });
+
   it('the command line starts, lists and follows them', async () => {
     const asked = ['index-verify', 'keyspace=default', 'index=by-city'];
     const verified = await cli('job', 'start', ...asked, '--json');
@@ -113,15 +123,6 @@ describe('jobs of real processes', () => {
     );
     expect(set.out).toContain('0 3 * * 0 Europe/Zurich');
     expect((await cli('job', 'schedule', 'delete', 'weekly')).code).toBe(0);
-  });
-
-  it('every node is read and compared, and its files are merged', async () => {
-    const scan = await cli('job', 'start', 'integrity-scan', '--json');
-    expect(JSON.parse(scan.out)).toMatchObject({
-      result: { rows: ROWS + TYPED_ROWS, nodes: [1, 2, 3], absent: [] },
-    });
-    const compaction = await cli('compact', '--json');
-    expect(JSON.parse(compaction.out)).toMatchObject({ state: 'done', result: { nodes: 3 } });
   });
 
   it('are for callers that may do what the job does', async () => {

@@ -194,15 +194,16 @@ it('the items of a table are charged, and have its quota', async () => {
   await sdk.deleteItem(item);
 });
 
-it('large schemas of one tenant leave room for the tables of others', FULL_SCALE_ONLY, async () => {
-  const names = Array.from({ length: 144 }, (_, i) => `wide-${i}`);
-  for (const name of names) await root.keyspaces.create(name);
-  while (names.length > 0)
-    await Promise.all(
-      names.splice(0, 16).map((name) => root.schemas.set(name, { description: 'x'.repeat(130_000) })),
-    );
-  const sdk = await connectSdk(cluster.gatewayUrl, cluster.rootKey);
-  expect(await sdk.createTable(defineTable('after'))).toMatchObject({
-    TableDescription: { TableStatus: 'ACTIVE' },
-  });
-});
+it(
+  'a range is split between its keyspaces long before their schemas reach its limit',
+  FULL_SCALE_ONLY,
+  async () => {
+    const ids: number[] = [];
+    for (let i = 0; i < 9; i++) {
+      ids.push((await root.keyspaces.create(`wide-${i}`)).id);
+      await root.schemas.set(`wide-${i}`, { description: 'x'.repeat(130_000) });
+    }
+    await cluster.advance(2000);
+    expect(ids).toContain((await root.cluster.fetchRanges()).at(-1)?.start.keyspace);
+  },
+);

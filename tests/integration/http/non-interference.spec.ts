@@ -1,6 +1,7 @@
 /** Whatever the rows that a token may not read are, it gets the same statuses, bodies and charges (ADR 0148). */
 import type { DirectClient } from '@holdfast/client/direct';
 import { Prng, randomPick, toHex } from '@holdfast/io';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { Http, parseBody } from '../../framework/http.ts';
 import { InProcessCluster } from '../../framework/in-process-cluster.ts';
@@ -131,43 +132,46 @@ async function observe(http: Http, statements: readonly string[], paths: readonl
   return { seen, checks };
 }
 
-it.each([1, 2, 3])('hidden rows change no status, body, count or charge: seed %i', async (seed) => {
-  const random = new Prng(seed);
-  // The first range always has hidden rows between visible ones.
-  const granted = ['a/', 'c/', ...PREFIXES.slice(3).filter(() => below(random, 3) > 0)];
-  const hidden = PREFIXES.filter((prefix) => !granted.includes(prefix));
-  const grants = granted.map((prefix) => ({ role: 'write', keyspace: 'default', prefix }));
-  const limits = { requestsPerSecond: 1e9 };
-  const { body } = await send(cluster.http, '/v1/api-keys', { tenant: `t${seed}`, grants, limits });
-  const http = new Http(cluster.gatewayUrl, body.key);
-  await using _ = { [Symbol.asyncDispose]: () => http.close() };
-  await db.query('DELETE FROM default WHERE TRUE');
-  await writeRows(random, granted, 5, 10);
+it.each(FULL_SCALE_ONLY.skip ? [1] : [1, 2, 3])(
+  'hidden rows change no status, body, count or charge: seed %i',
+  async (seed) => {
+    const random = new Prng(seed);
+    // The first range always has hidden rows between visible ones.
+    const granted = ['a/', 'c/', ...PREFIXES.slice(3).filter(() => below(random, 3) > 0)];
+    const hidden = PREFIXES.filter((prefix) => !granted.includes(prefix));
+    const grants = granted.map((prefix) => ({ role: 'write', keyspace: 'default', prefix }));
+    const limits = { requestsPerSecond: 1e9 };
+    const { body } = await send(cluster.http, '/v1/api-keys', { tenant: `t${seed}`, grants, limits });
+    const http = new Http(cluster.gatewayUrl, body.key);
+    await using _ = { [Symbol.asyncDispose]: () => http.close() };
+    await db.query('DELETE FROM default WHERE TRUE');
+    await writeRows(random, granted, 5, 10);
 
-  const statements = generateStatements(random, randomPick(random, hidden));
-  const paths = [
-    '?settings&sizes=true',
-    '/indexes',
-    '/schema',
-    '/keys?prefix=',
-    '/keys?prefix=a/',
-    '/keys?prefix=c/&count_only=true',
-    '/keys/b%2F0',
-  ].map((rest) => `/v1/keyspaces/default${rest}`);
-  const before = await observe(http, statements, paths);
-  // With few hidden entries, a range steps over them. With many, it computes the visible ones from their rows.
-  for (const [prefixes, count] of [
-    [hidden, 8],
-    [['b/'], 400],
-  ] as const) {
-    await writeRows(random, prefixes, count, 20);
-    expect((await observe(http, statements, paths)).seen).toEqual(before.seen);
-  }
+    const statements = generateStatements(random, randomPick(random, hidden));
+    const paths = [
+      '?settings&sizes=true',
+      '/indexes',
+      '/schema',
+      '/keys?prefix=',
+      '/keys?prefix=a/',
+      '/keys?prefix=c/&count_only=true',
+      '/keys/b%2F0',
+    ].map((rest) => `/v1/keyspaces/default${rest}`);
+    const before = await observe(http, statements, paths);
+    // With few hidden entries, a range steps over them. With many, it computes the visible ones from their rows.
+    for (const [prefixes, count] of [
+      [hidden, 8],
+      [['b/'], 400],
+    ] as const) {
+      await writeRows(random, prefixes, count, 20);
+      expect((await observe(http, statements, paths)).seen).toEqual(before.seen);
+    }
 
-  const commit = async (checks: readonly object[]): Promise<unknown> =>
-    (await send(http, '/v1/transactions', { checks, then: [{ op: 'delete', key: 'a/absent' }] })).body;
-  expect(await commit(before.checks)).toMatchObject({ succeeded: true });
-  const { checks } = await observe(http, ['SELECT COUNT(*) FROM default WHERE pay > 1'], []);
-  await db.query(`INSERT INTO default (_key, pay) VALUES ('c/phantom', 19)`);
-  expect(await commit(checks)).toMatchObject({ code: 'HF_PRECONDITION_FAILED' });
-});
+    const commit = async (checks: readonly object[]): Promise<unknown> =>
+      (await send(http, '/v1/transactions', { checks, then: [{ op: 'delete', key: 'a/absent' }] })).body;
+    expect(await commit(before.checks)).toMatchObject({ succeeded: true });
+    const { checks } = await observe(http, ['SELECT COUNT(*) FROM default WHERE pay > 1'], []);
+    await db.query(`INSERT INTO default (_key, pay) VALUES ('c/phantom', 19)`);
+    expect(await commit(checks)).toMatchObject({ code: 'HF_PRECONDITION_FAILED' });
+  },
+);

@@ -1,7 +1,7 @@
 /** Whatever the rows that a token may not read are, it gets the same statuses, bodies and charges (ADR 0148). */
 import type { DirectClient } from '@holdfast/client/direct';
 import { Prng, randomPick, toHex } from '@holdfast/io';
-import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
+import { IS_FULL_SCALE } from '@holdfast/io/test-scale';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { Http, parseBody } from '../../framework/http.ts';
 import { InProcessCluster } from '../../framework/in-process-cluster.ts';
@@ -132,7 +132,7 @@ async function observe(http: Http, statements: readonly string[], paths: readonl
   return { seen, checks };
 }
 
-it.each(FULL_SCALE_ONLY.skip ? [1] : [1, 2, 3])(
+it.each(IS_FULL_SCALE ? [1, 2, 3] : [1])(
   'hidden rows change no status, body, count or charge: seed %i',
   async (seed) => {
     const random = new Prng(seed);

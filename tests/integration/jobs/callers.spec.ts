@@ -16,7 +16,6 @@ import type { JobJson } from '../../../apps/admin/src/jobs/http/job-schema.ts';
 import { settingsSchema } from '../../../apps/admin/src/settings.ts';
 import { startAdmin } from '../../../apps/admin/src/start-admin.ts';
 import { InProcessCluster } from '../../framework/in-process-cluster.ts';
-import { LONG_DEADLINE_MS } from '../../framework/patient-client.ts';
 
 const ROWS = 30;
 const PATIENT = { timeout: 20_000 };
@@ -34,7 +33,7 @@ let adminUrl: string;
 beforeAll(async () => {
   backups = mkdtempSync(join(tmpdir(), 'holdfast-callers-'));
   cluster = await InProcessCluster.start();
-  db = cluster.newClient({ deadlineMs: LONG_DEADLINE_MS });
+  db = cluster.newClient();
   for (const name of ['vault', 'copy']) await db.keyspaces.create(name);
   await Promise.all(Array.from({ length: ROWS }, (_, n) => db.keyspace('vault').set(`k${n}`, { n })));
   await db.schemas.set('vault', { type: 'object' });
@@ -56,7 +55,7 @@ async function openAdmin(): Promise<Pick<Running, 'stop'>> {
     HOLDFAST_JOB_CONCURRENCY: '1',
   });
   const admin = await startAdmin(settings, log, () => {
-    const client = cluster.newClient({ deadlineMs: LONG_DEADLINE_MS });
+    const client = cluster.newClient();
     return {
       client,
       name: 'admin',

@@ -12,7 +12,7 @@ async function rebuild(
   listed?: Principal,
 ): Promise<Principal | undefined> {
   const owners = new Owners({
-    ring: { findCaller: () => undefined },
+    ring: { find: () => undefined, findCaller: () => undefined },
     tokens: { findSession: async () => undefined },
     certificates: { findPrincipal: () => listed },
     restored: { follow: (caller) => caller },

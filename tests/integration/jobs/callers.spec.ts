@@ -215,6 +215,15 @@ describe('a statement job', () => {
     await expectJob(job).toMatchObject({ owner: { id: fast.id }, result: { changed: ROWS } });
   });
 
+  it('is audited although it commits nothing, because its error can disclose a row', async () => {
+    const admin = await openAdmin();
+    const { id, key } = await createKey('failing', WRITER);
+    const job = await start(key, 'statement', { query: "INSERT INTO vault (_key, n) VALUES ('k0', 0)" });
+    await expectJob(job).toMatchObject({ state: 'failed' });
+    await admin.stop();
+    expect(await readAccesses(id, job.id)).toEqual(['read vault', 'write vault']);
+  });
+
   it('runs for a session until it signs out', async () => {
     await openAdmin();
     const access = createAccess(

@@ -135,11 +135,12 @@ describe('what it shows', () => {
   });
 
   it('reports the keyspaces whose keys the heatmap shows to the handle of its caller', async () => {
-    await collector.poll();
-    const map = await fetch(`${url}/v1/dashboard/heatmap?last=60000&kind=reads`, { headers });
-    const { rows } = (await map.json()) as { rows: { keyspace: number }[] };
-    expect(rows).not.toEqual([]);
-    expect(permitBulkRead).toHaveBeenLastCalledWith(rows.map(({ keyspace }) => keyspace));
+    // A key of the tree begins with the id of its keyspace.
+    const column = { atMs: 0, reads: new Map([['\0\0\0\u0007k', 1]]), writes: new Map() };
+    vi.spyOn(collector.heat, 'columns', 'get').mockReturnValueOnce([column]);
+    const map = await fetch(`${url}/v1/dashboard/heatmap?from=0&to=10000&kind=reads`, { headers });
+    expect(await map.json()).toMatchObject({ rows: [{ keyspace: 7, first: 'k' }] });
+    expect(permitBulkRead).toHaveBeenLastCalledWith([7]);
   });
 
   it('names the invalid part of a request', async () => {

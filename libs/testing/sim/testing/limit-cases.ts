@@ -575,6 +575,8 @@ export const WITHOUT_CASE: Readonly<Record<string, readonly string[]>> = {
   'It limits a program that reaches the nodes through the client library, where the limits with a case apply as well.':
     [
       'apps/gateway/ *',
+      'libs/server/access/src/handle/ *',
+      'libs/server/access/src/dynamodb/ *',
       'apps/cli/ *',
       'libs/features/import/ *',
       'libs/features/deno-kv/ *',

@@ -135,8 +135,8 @@ describe('what it shows', () => {
   });
 
   it('reports the keyspaces whose keys the heatmap shows to the handle of its caller', async () => {
-    // A key of the tree begins with the id of its keyspace.
-    const column = { atMs: 0, reads: new Map([['\0\0\0\u0007k', 1]]), writes: new Map() };
+    // A key of the tree begins with a tag and the id of its keyspace.
+    const column = { atMs: 0, reads: new Map([['d\0\0\0\u0007k', 1]]), writes: new Map() };
     vi.spyOn(collector.heat, 'columns', 'get').mockReturnValueOnce([column]);
     const map = await fetch(`${url}/v1/dashboard/heatmap?from=0&to=10000&kind=reads`, { headers });
     expect(await map.json()).toMatchObject({ rows: [{ keyspace: 7, first: 'k' }] });

@@ -1,5 +1,4 @@
 import { randomBytes } from 'node:crypto';
-import { isApiKeyId } from '@holdfast/catalog';
 import { digestToken, sameDigest, type TokenDigest } from '@holdfast/http';
 import type { Clock } from '@holdfast/io';
 import type { ApiKeyRing } from '../api-keys/api-key-ring.ts';

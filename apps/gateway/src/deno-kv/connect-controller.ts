@@ -1,3 +1,4 @@
+import { SharedPlaces } from '@holdfast/catalog';
 import { randomBytes } from 'node:crypto';
 import { RequireToken } from '@holdfast/access';
 import { readWatch } from '@holdfast/deno-kv';
@@ -50,6 +51,7 @@ const ERROR_FILTER: ExceptionFilter = {
 @Controller()
 @UseFilters(ERROR_FILTER)
 export class ConnectController implements BeforeApplicationShutdown {
+  readonly #places = new SharedPlaces(WATCHES_MAX);
   readonly #watches = new Set<WatchFrames>();
 
   constructor(@Inject(ConnectOperations) private readonly operations: ConnectOperations) {}
@@ -84,7 +86,8 @@ export class ConnectController implements BeforeApplicationShutdown {
   async watch(@Req() request: ConnectRequest, @Res() reply: FastifyReply): Promise<void> {
     const keys = readWatch(requireBody(request));
     checkWatch(keys);
-    if (this.#watches.size >= WATCHES_MAX)
+    const { owner } = getRequestContext(request).caller;
+    if (!this.#places.hasPlaceFor(owner))
       throw new HoldfastError('HF_OVERLOADED', { detail: 'too many watches' });
     const frames = new WatchFrames(reply, keys, {
       keyspace: request.params.keyspace,
@@ -92,9 +95,13 @@ export class ConnectController implements BeforeApplicationShutdown {
       isDeno: isDeno(request),
       exchange: getRequestContext(request),
       longWork: request.server.longWork,
-      closed: () => this.#watches.delete(frames),
+      closed: () => {
+        this.#watches.delete(frames);
+        this.#places.release(frames);
+      },
     });
     this.#watches.add(frames);
+    this.#places.take(frames, owner);
     await frames.begin();
   }
 

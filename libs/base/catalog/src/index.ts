@@ -118,4 +118,4 @@ export {
   schemaRecordKey,
   schemaUsersKey,
 } from './schema-record.ts';
-export { findExceededBound, type Owner, type SharedUse } from './owner.ts';
+export { findExceededBound, type Owner, SharedPlaces } from './owner.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { findExceededBound, type Owner } from './owner.ts';
+import { findExceededBound, type Owner, SharedPlaces } from './owner.ts';
 
 it('each greedy tenant leaves as much as it takes, and administrators get the rest', () => {
   let total = 0;
@@ -12,4 +12,16 @@ it('each greedy tenant leaves as much as it takes, and administrators get the re
   const taken = Array.from('abcdefghijkl', (tenant) => takeAll({ id: tenant, tenant })[0]);
   expect(taken).toEqual([448, 224, 112, 56, 28, 14, 7, 3, 2, 1, 0, 0]);
   expect(takeAll({ id: 'root', tenant: 'root', isAdministrator: true })).toEqual([129, 'limit']);
+});
+
+it('a place that is released twice returns to its tenant once', () => {
+  const [places, holder] = [new SharedPlaces(8), {}];
+  const [ada, bea] = ['ada', 'bea'].map((id) => ({ id, tenant: id })) as [Owner, Owner];
+  for (const one of [holder, {}, {}]) places.take(one, ada);
+  expect([places.hasPlaceFor(ada), places.hasPlaceFor(bea)]).toEqual([false, true]);
+  places.release(holder);
+  places.release(holder);
+  expect(places.hasPlaceFor(ada)).toBe(true);
+  places.take({}, ada);
+  expect(places.hasPlaceFor(ada)).toBe(false);
 });

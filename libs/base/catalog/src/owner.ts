@@ -34,3 +34,35 @@ export function findExceededBound(
   if (owner === undefined || owner.isAdministrator === true) return undefined;
   return ofTenant > limit * (1 - RESERVE) - total ? 'share' : undefined;
 }
+
+/** The places of one process that tenants share by the rule of {@link findExceededBound}, such as its open watches. */
+export class SharedPlaces {
+  readonly #limit: number;
+  /** By holder. */
+  readonly #tenants = new Map<object, string>();
+  readonly #counts = new Map<string, number>();
+
+  constructor(limit: number) {
+    this.#limit = limit;
+  }
+
+  hasPlaceFor(owner: Owner): boolean {
+    const use = { total: this.#tenants.size + 1, ofTenant: (this.#counts.get(owner.tenant) ?? 0) + 1 };
+    return findExceededBound(this.#limit, use, owner) === undefined;
+  }
+
+  take(holder: object, { tenant }: Owner): void {
+    this.#tenants.set(holder, tenant);
+    this.#counts.set(tenant, (this.#counts.get(tenant) ?? 0) + 1);
+  }
+
+  /** Has no effect if the holder has no place. */
+  release(holder: object): void {
+    const tenant = this.#tenants.get(holder);
+    if (tenant === undefined) return;
+    this.#tenants.delete(holder);
+    const left = (this.#counts.get(tenant) ?? 0) - 1;
+    if (left > 0) this.#counts.set(tenant, left);
+    else this.#counts.delete(tenant);
+  }
+}

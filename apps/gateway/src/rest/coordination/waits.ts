@@ -1,3 +1,4 @@
+import { SharedPlaces } from '@holdfast/catalog';
 import type { RequestOptions } from '@holdfast/coordination';
 import { HoldfastError } from '@holdfast/wire';
 import type { BeforeApplicationShutdown } from '@nestjs/common';
@@ -10,6 +11,7 @@ const RETRY_AFTER_MS = 1000;
 /** The long polls of a gateway. Each counts as a watch of its caller. */
 export class Waits implements BeforeApplicationShutdown {
   readonly #open = new Map<AbortController, Promise<unknown>>();
+  readonly #places = new SharedPlaces(WAITS_MAX);
   #isDraining = false;
 
   /**
@@ -27,7 +29,8 @@ export class Waits implements BeforeApplicationShutdown {
     if (waitMs === undefined || waitMs === 0) return wait(options);
     const { context, request, reply } = exchange;
     if (this.#isDraining) throw draining();
-    if (this.#open.size >= WAITS_MAX)
+    const { owner } = context.caller;
+    if (!this.#places.hasPlaceFor(owner))
       throw new HoldfastError('HF_OVERLOADED', {
         retryAfterMs: RETRY_AFTER_MS,
         detail: 'too many waiting requests',
@@ -43,6 +46,7 @@ export class Waits implements BeforeApplicationShutdown {
     try {
       const waiting = wait({ ...options, signal: abort.signal });
       this.#open.set(abort, waiting);
+      this.#places.take(abort, owner);
       return await waiting;
     } catch (error) {
       if (!abort.signal.aborted || !(error instanceof HoldfastError) || error.code !== 'HF_CANCELLED')
@@ -51,6 +55,7 @@ export class Waits implements BeforeApplicationShutdown {
       throw new HoldfastError(code, { ...(detail !== undefined && { detail }), outcome: error.outcome });
     } finally {
       this.#open.delete(abort);
+      this.#places.release(abort);
       reply.raw.off('close', leave);
       budget?.closeWatch();
       // An idle connection would delay the shutdown.

@@ -1,3 +1,4 @@
+import { SharedPlaces } from '@holdfast/catalog';
 import type { ChangeRecord } from '@holdfast/client';
 import { HoldfastError } from '@holdfast/wire';
 import { type BeforeApplicationShutdown, Injectable } from '@nestjs/common';
@@ -9,7 +10,7 @@ import { changeText } from './event-text.ts';
 import { readWatchRequest } from './watch-request.ts';
 import type { CallerClient } from '../../core/caller/caller-client.ts';
 
-/** Maximum number of watches of one gateway. Further ones are rejected with `HF_OVERLOADED`. */
+/** Maximum number of watches of one gateway, which tenants share. Further ones are rejected with `HF_OVERLOADED`. */
 const WATCHES_MAX = 10_000;
 /** Interval of {@link EventStream.tick}, in milliseconds. */
 const TICK_MS = 1000;
@@ -18,6 +19,7 @@ const TICK_MS = 1000;
 @Injectable()
 export class EventStreams implements BeforeApplicationShutdown {
   readonly #open = new Set<EventStream>();
+  readonly #places = new SharedPlaces(WATCHES_MAX);
   /** Encoded changes for as long as they are being sent, for each combination of {@link Encodings}. */
   readonly #texts = Array.from({ length: 4 }, () => new WeakMap<ChangeRecord, string>());
   #timer: NodeJS.Timeout | undefined;
@@ -32,12 +34,14 @@ export class EventStreams implements BeforeApplicationShutdown {
     const startWatch = client.openWatch(wanted.keyspace, start, end);
     const standMs = readDeadline(request);
     if (this.#draining) throw new HoldfastError('HF_UNAVAILABLE', { detail: 'draining' });
-    if (this.#open.size >= WATCHES_MAX) {
+    const { owner } = client.caller;
+    if (!this.#places.hasPlaceFor(owner)) {
       throw new HoldfastError('HF_OVERLOADED', { retryAfterMs: TICK_MS, detail: 'too many watches' });
     }
     const formatText = (record: ChangeRecord): string => this.#formatText(record, encodings);
     const stream = new EventStream(reply, standMs, formatText, (closed) => this.#closed(closed));
     this.#open.add(stream);
+    this.#places.take(stream, owner);
     this.#timer ??= setInterval(() => this.#tick(), TICK_MS);
     stream.follow(startWatch(after, stream));
   }
@@ -65,6 +69,7 @@ export class EventStreams implements BeforeApplicationShutdown {
 
   #closed(stream: EventStream): void {
     this.#open.delete(stream);
+    this.#places.release(stream);
     if (this.#open.size > 0) return;
     clearInterval(this.#timer);
     this.#timer = undefined;

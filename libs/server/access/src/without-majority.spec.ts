@@ -37,7 +37,10 @@ async function execute({
   const isWeak = consistency === Consistency.eventual;
   if (!hasMajority && !isWeak) throw new HoldfastError('HF_NO_QUORUM');
   if (kind === OpKind.put) current.set(text.decode(key), value ?? EMPTY_BYTES);
-  for (const step of transaction?.success ?? []) current.delete(text.decode(step.key));
+  for (const step of transaction?.success ?? []) {
+    if (step.value === undefined) current.delete(text.decode(step.key));
+    else current.set(text.decode(step.key), step.value);
+  }
   const stored = (isWeak ? stale : current).get(text.decode(key));
   return { found: stored !== undefined, value: stored ?? EMPTY_BYTES, revision: 1, succeeded: true };
 }

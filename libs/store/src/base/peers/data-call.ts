@@ -69,6 +69,12 @@ const LATE: Readonly<Record<Exclude<OpWait, 0>, { readonly code: ErrorCode; read
 /** A read with a shorter deadline, in milliseconds, can miss it in a healthy cluster: that does not show a lack of a quorum. */
 const QUORUM_MS_MIN = 250;
 
+/**
+ * The outcome of a proposed write is awaited for at least this many milliseconds. Its client has reported the timeout by itself, but
+ * charges what the write has stored, which a short deadline must not avoid.
+ */
+const OUTCOME_MS_MIN = 2000;
+
 /** The interface between a call and its node. */
 export interface CallHost {
   readonly kernels: Kernels;
@@ -338,7 +344,9 @@ export class DataCall implements Work, AnsweredCall {
     for (let op = 0; op < reader.count; op++) {
       if (this.#states[op] === ANSWERED) continue;
       const deadlineMs = readDeadline(reader, op);
+      const isProposed = this.begun && this.#states[op] === OpWait.quorum && isWrite(reader.kind(op));
       if (deadlineMs > elapsedMs) next = Math.min(next, deadlineMs);
+      else if (isProposed && elapsedMs < OUTCOME_MS_MIN) next = Math.min(next, OUTCOME_MS_MIN);
       else this.#giveUp(op);
     }
     return next;

@@ -9,7 +9,7 @@ import type { OpResult, RangePart, Transport } from '@holdfast/transport';
 import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../testing/virtual-clock.ts';
 
-const COST = { entries: 0, rows: 0, bytes: 0, ms: 0 };
+const COST = { entries: 0, rows: 0, bytes: 0, steps: 0 };
 
 /** Two ranges, divided at `b`. A page of the second one has as many rows as `rowsOf` returns, at most those that are requested. */
 function rangesWith(keys: readonly string[], rowsOf: () => number): Transport {

@@ -22,7 +22,9 @@ import {
   readError,
   readGoAway,
   readRangeMap,
+  BATCH_OPS_MAX,
 } from '@holdfast/wire';
+import type { WriteMeter } from '@holdfast/transport';
 import { OpList } from '../engine/op-list.ts';
 import type { PendingOp } from '../engine/pending-op.ts';
 import {
@@ -60,6 +62,8 @@ export class NodeLink implements Initiator, WatchedLink {
   readonly #owner: LinkOwner<NodeLink>;
   readonly #queue = new SendQueue();
   readonly #sent = new TransientMap<number, SentBatch>();
+  /** The meters of abandoned writes, by request id and index, until the node has answered their request. */
+  readonly #abandoned = new Map<number, Map<number, WriteMeter>>();
   readonly #batcher = new Batcher();
   readonly #overlap = new FramePipelining();
   #state: LinkState = 'idle';
@@ -194,7 +198,7 @@ export class NodeLink implements Initiator, WatchedLink {
     return true;
   }
 
-  /** Cancels the map request. Its response is ignored. */
+  /** Cancels the map request. Its response is ignored, but a write is still charged. */
   cancelMapRequest(): void {
     this.#mapRequestId = 0;
   }
@@ -223,7 +227,7 @@ export class NodeLink implements Initiator, WatchedLink {
     });
   }
 
-  /** Abandons a sent operation. Its response is ignored. */
+  /** Abandons a sent operation. Its response is ignored, but a write is still charged. */
   forget(op: PendingOp): void {
     const { batch } = op;
     assert(batch !== undefined && batch.link === this, 'the operation was sent here');
@@ -231,6 +235,10 @@ export class NodeLink implements Initiator, WatchedLink {
     // The batches of an ended connection are no longer counted.
     const sent = this.#sent.get(batch.requestId);
     if (sent !== batch) return;
+    if (op.isWrite && op.meter !== undefined) {
+      const meters = this.#abandoned.get(batch.requestId) ?? new Map<number, WriteMeter>();
+      this.#abandoned.set(batch.requestId, meters.set(op.batchIndex, op.meter));
+    }
     this.#inFlightOps--;
     if (sent.live === 0) this.#batchEnded(sent);
     this.#sendWaiting();
@@ -335,6 +343,7 @@ export class NodeLink implements Initiator, WatchedLink {
 
   #onAnswers(frame: Frame): void {
     this.#answeredAtMs = this.#owner.clock.monotonicMs();
+    this.#chargeAbandoned(frame);
     const batch = this.#sent.get(frame.requestId);
     // All its operations were abandoned.
     if (batch === undefined) return;
@@ -350,6 +359,8 @@ export class NodeLink implements Initiator, WatchedLink {
       op.load?.answered(reader.valueLength(i));
       this.#owner.answered(op, this, reader, i);
     }
+    // A sink can have abandoned another write of this frame.
+    this.#chargeAbandoned(frame);
     if (isDone) freeReceived(this.#channel?.connection, frame.payload);
     if (batch.live === 0) this.#batchEnded(batch, this.#answeredAtMs);
     else if (!frame.more && this.#sent.has(batch.requestId)) {
@@ -361,7 +372,19 @@ export class NodeLink implements Initiator, WatchedLink {
     this.#sendWaiting();
   }
 
+  #chargeAbandoned({ requestId, payload, more }: Frame): void {
+    const meters = this.#abandoned.get(requestId);
+    if (meters === undefined) return;
+    const reader = DataResponseReader.read(payload, BATCH_OPS_MAX);
+    for (let i = 0; i < reader.count; i++) {
+      meters.get(reader.opIndex(i))?.chargeWritten(reader.writtenBytes(i));
+      meters.delete(reader.opIndex(i));
+    }
+    if (!more) this.#abandoned.delete(requestId);
+  }
+
   #onError(frame: Frame): void {
+    this.#abandoned.delete(frame.requestId);
     const error = readError(frame.payload);
     if (frame.requestId === 0) {
       this.failed(error);
@@ -438,6 +461,7 @@ export class NodeLink implements Initiator, WatchedLink {
     // No operations are added from here on, because the circuit is open. Sinks that are called below can remove some.
     const batches = this.#sent.values();
     this.#sent.clear();
+    this.#abandoned.clear();
     this.#inFlightOps = 0;
     owner.linkDown(this, reason);
     if (hasRequestedMap) owner.mapFailed(this);

@@ -149,6 +149,11 @@ describe('beyond its quota, a keyspace', () => {
     await expect(WRITES[name]((await createTenant()).db)).rejects.toMatchObject(FULL);
   });
 
+  it('refuses a feed that would copy its rows', async () => {
+    const created = root.keyspace('k').feeds.put('copy', { queue: 'copy', includeExisting: true });
+    await expect(created).rejects.toMatchObject(FULL);
+  });
+
   it('repeats the result of an earlier write, and leaves other keyspaces alone', async () => {
     await root.keyspace('k').set('acknowledged', 1, { idempotencyKey: 'before' });
     await root.keyspace('default').set('row', LARGE);

@@ -83,6 +83,22 @@ it('a backup has what any replica of a leaderless keyspace had, and restores it 
   expect(await target.settle(seen(target.client))).toEqual([[['a', 'new']], ...merging]);
 });
 
+it('a leaderless keyspace that exceeds its quota is restored', async () => {
+  const objects = new DirectoryStore(new SimDisk({ seed: 1 }), '/backups');
+  const [source, target] = [new BackupCluster(1, objects), new BackupCluster(2, objects)];
+  await source.settle(
+    source.client.keyspaces.create('carts', { replication: { mode: 'leaderless' }, quotaBytes: 1 }),
+  );
+  await source.settle(source.client.keyspace<string>('carts').set('a', 'old', { consistency: 'all' }));
+  await source.pass(7000);
+  const { id: backup } = await source.settle(createBackup(source.backups), WAIT_MS_MAX);
+  await target.settle(target.client.ready(WAIT_MS_MAX));
+  await target.settle(restoreBackup(target.backups, { backup }), WAIT_MS_MAX);
+  const carts = target.client.keyspace<string>('carts');
+  expect(await target.settle(carts.get('a', { consistency: 'all' }))).toMatchObject({ value: 'old' });
+  await expect(target.settle(carts.set('b', 'new'))).rejects.toMatchObject({ code: 'HF_KEYSPACE_FULL' });
+});
+
 it('a leaderless keyspace rejects writes until a complete restore has ended', async () => {
   const objects = new DirectoryStore(new SimDisk({ seed: 1 }), '/backups');
   const source = new BackupCluster(1, objects);

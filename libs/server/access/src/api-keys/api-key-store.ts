@@ -35,7 +35,7 @@ export class ApiKeyStore {
    * process has seen, which a restore does.
    */
   async find(id: string, deadlineMs?: number): Promise<ApiKeyRecord | undefined> {
-    const found = await this.#records.recall(API_KEY_PREFIX + id, deadlineMs);
+    const found = await this.#records.recall(API_KEY_PREFIX + id, deadlineMs, { confirmsAbsence: true });
     if (found === undefined) return undefined;
     const record = this.#noteRevocation(parseRecord(found.json));
     const revokedAtMs = found.isUnconfirmed === true ? this.#revoked.get(id) : undefined;

@@ -79,9 +79,16 @@ export class SystemRecords {
 
   /**
    * For tokens, which leaderless keyspaces need at any time: a strong read, or what one node has while no majority
-   * answers. That node lacks every change since it was cut off, however long ago. @throws HoldfastError.
+   * answers. That node lacks every change since it was cut off, however long ago.
+   *
+   * @param options.confirmsAbsence only a majority can say that there is no record: a node that has just started can lack it
+   * @throws HoldfastError
    */
-  async recall(key: string, deadlineMs?: number): Promise<SystemRecord | undefined> {
+  async recall(
+    key: string,
+    deadlineMs?: number,
+    { confirmsAbsence = false } = {},
+  ): Promise<SystemRecord | undefined> {
     if (this.#needsMajority) return this.get(key, deadlineMs);
     if (performance.now() >= this.#withoutQuorumUntilMs) {
       try {
@@ -92,6 +99,7 @@ export class SystemRecords {
       }
     }
     const record = await this.peek(key, deadlineMs);
+    if (record === undefined && confirmsAbsence) return this.get(key, deadlineMs);
     return record && { ...record, isUnconfirmed: true };
   }
 

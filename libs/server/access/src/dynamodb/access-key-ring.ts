@@ -99,7 +99,7 @@ export class AccessKeyRing implements TokenSource {
   }
 
   async #read(id: string, deadlineMs: number): Promise<Entry | undefined> {
-    const found = await this.#parts.records.recall(toRecordKey(id), deadlineMs);
+    const found = await this.#parts.records.recall(toRecordKey(id), deadlineMs, { confirmsAbsence: true });
     // Only a majority can undo a revocation that this process has seen, which a restore does.
     if (found === undefined || (found.isUnconfirmed === true && this.#revoked.get(id) === true))
       return undefined;

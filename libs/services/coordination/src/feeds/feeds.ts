@@ -57,6 +57,7 @@ export class Feeds {
           putHold(draft, id, start, definition);
           const program = await this.#compile(request, start.keyspaceId, draft, call);
           await claimQueue(draft, new QueueKeys(id.companion, definition.queue), definition.prefix, call);
+          if (definition.includeExisting) draft.requireQuota();
           return { definition: { ...definition, program }, checkpoint: start };
         }
         if (!isSameSelection(old.definition, definition))

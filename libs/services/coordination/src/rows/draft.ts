@@ -71,6 +71,11 @@ export class Draft {
     return this.#add(OpKind.get, place, {});
   }
 
+  /** Makes the transaction fail while the keyspace of a companion that it has written so far exceeds its quota. */
+  requireQuota(): void {
+    for (const [i, step] of this.success.entries()) this.success[i] = { ...step, needsQuota: true };
+  }
+
   /** Reads a row if a check fails. */
   otherwiseGet({ keyspace, key }: Place<NameOrId>): this {
     this.failure.push({ kind: OpKind.get, keyspace, key: utf8(key) });

@@ -97,7 +97,10 @@ describe('a batch whose operations have deadlines of their own', () => {
     shares.release(call);
     call.expire(60);
     call.flush();
-    expect(answers).toEqual([TOO_SHORT, '1 HF_TIMEOUT unknown']);
+    expect(answers).toEqual([TOO_SHORT]);
+    call.expire(2000);
+    call.flush();
+    expect(answers[1]).toBe('1 HF_TIMEOUT unknown');
   });
 
   it('names what an operation has waited for, and that it had no effect', () => {

@@ -212,7 +212,8 @@ export class DataExecutor implements CallHost, Service {
         { kind: call.reader.kind(op), keyspace: call.reader.keyspaceId(op) },
         this.#catalog,
       );
-      if (excess === undefined) this.#leaderless.execute(call, op);
+      // Only restores send writes beyond the limits of a leaderless keyspace.
+      if (excess === undefined || call.reader.exceedsLimits(op)) this.#leaderless.execute(call, op);
       else call.refuse(op, excess.code, excess);
       return;
     }

@@ -353,11 +353,17 @@ export class ReadExecutor implements ReadServer {
       kind === OpKind.get &&
       reader.keyspaceId(op) === SYSTEM_KEYSPACE &&
       reader.consistency !== Consistency.strong;
-    const found = isOfRecord ? this.#catalog.refresh().then(() => this.#find(key, at)) : this.#find(key, at);
-    const pending =
-      found instanceof Promise
+    const read = (): Promise<void> | undefined => {
+      // The next read of the tree overwrites this view, so it must not pass through a promise.
+      const found = this.#find(key, at);
+      return found instanceof Promise
         ? this.#returnLater(call, op, replica, view, key, found)
         : this.#return(call, op, replica, view, key, found);
+    };
+    if (isOfRecord) call.awaits(op, OpWait.node);
+    const pending = isOfRecord
+      ? this.#catalog.refresh().then(() => (call.takesAnswer(op) ? read() : undefined))
+      : read();
     if (pending !== undefined) refuseWhatFails(this.#ranges, call, op, replica, pending);
   }
 

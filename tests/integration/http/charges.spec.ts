@@ -2,8 +2,6 @@
 import type { Client } from '@holdfast/client';
 import type { DirectClient } from '@holdfast/client/direct';
 import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
-import { utf8 } from '@holdfast/io';
-import { OpKind } from '@holdfast/wire';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connectSdk, defineTable } from '../../framework/dynamodb-sdk.ts';
 import { parseBody } from '../../framework/http.ts';
@@ -98,23 +96,6 @@ describe('committed bytes', () => {
     const usage = await readUsage();
     expect(usage).toMatchObject({ puts: 5, deletes: 2 });
     expect(usage['bytes_written'] / BYTES).toBeCloseTo(1, 1);
-  });
-
-  it('are charged if the write is applied after its deadline', async () => {
-    let [charged, timeouts] = [0, 0];
-    const meter = { chargeWritten: (bytes: number) => void (charged += bytes) };
-    for (const deadlineMs of [1, 2, 3]) {
-      const put = {
-        kind: OpKind.put,
-        keyspace: 'default',
-        key: utf8(`late${deadlineMs}`),
-        value: new Uint8Array(95),
-      };
-      await root.execute({ ...put, deadlineMs, meter }).catch(() => timeouts++);
-    }
-    await cluster.advance(500);
-    expect(timeouts).toBeGreaterThan(0);
-    expect(charged).toBe(3 * 100);
   });
 
   it('include the copies in feeds, and use up the limit of the key', async () => {

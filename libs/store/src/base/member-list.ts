@@ -155,7 +155,7 @@ export class MemberList {
     if (this.#reading || metaApplied === this.#readAt) return;
     this.#reading = true;
     try {
-      const version = await this.#tree.get(TREE_KEY);
+      const [version] = await this.#tree.multiGet([TREE_KEY]);
       this.#readAt = metaApplied;
       if (version === undefined || version.revision === this.#revision) return;
       this.#membership = decodeMembership(readStoredValue(version.value).value);

@@ -328,7 +328,7 @@ export class Catalog implements Service {
     if (known === 0 || known > revision) return undefined;
     const names = new Set<string>();
     for (let upTo = revision; ;) {
-      const version = await tree.get(CHANGES, upTo);
+      const [version] = await tree.multiGet([CHANGES], upTo);
       // The versions below the horizon can have gaps.
       if (upTo < tree.horizon || version === undefined || version.revision < known) return undefined;
       if (version.revision === known) return names;

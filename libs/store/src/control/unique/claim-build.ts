@@ -87,7 +87,7 @@ export class ClaimBuild {
     revision: number | undefined,
   ): Promise<boolean> {
     if (!isWithin(descriptor, row) || locks.held.findWriter(row) !== undefined) return false;
-    const found = await this.#context.tree.get(row);
+    const [found] = await this.#context.tree.multiGet([row]);
     if (found === undefined || found.revision !== revision) return false;
     const dueMs = readExpiry(found.value);
     return dueMs === 0 || dueMs > this.#context.time.nowMs();

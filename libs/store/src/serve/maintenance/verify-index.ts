@@ -119,7 +119,7 @@ async function foreignEntries(
         left++;
         continue;
       }
-      const row = await tree.get(key, revision);
+      const [row] = await tree.multiGet([key], revision);
       const owed = maker.of(userKey, row?.value);
       steps += rowSteps(row?.value) + maker.elementSteps + lookupSteps(owed);
       const isOwed = owed.some((other) => compareBytes(other.key, entry) === 0);

@@ -18,7 +18,7 @@ export async function undoEntries(tree: Tree, range: RangeId, applied: number): 
     while (await hasNext(cursor)) {
       const [key, revision] = [cursor.key.slice(), cursor.revision];
       await tree.writable();
-      const before = await tree.get(key, applied);
+      const [before] = await tree.multiGet([key], applied);
       batch.clear();
       if (before === undefined) batch.delete(key, revision);
       else batch.put(key, revision, before.value);

@@ -107,7 +107,7 @@ async function takeRecord(
 ): Promise<void> {
   const { tree, range, batch } = state;
   const key = encodeRecordKey(range, name);
-  const own = await tree.get(key);
+  const [own] = await tree.multiGet([key]);
   const joined = joinRecords(own === undefined ? [record] : [own.value, record], state.timeMs, closed);
   if (joined === undefined || (own !== undefined && equalBytes(joined, own.value))) return;
   batch.put(key, recordedAt, record);
@@ -123,7 +123,7 @@ async function takeSession(
   revision: number,
 ): Promise<void> {
   const key = encodeSessionKey(range, session);
-  const own = await tree.get(key);
+  const [own] = await tree.multiGet([key]);
   const joined = new ClientSession().include(own?.value, timeMs).include(record, timeMs).encode();
   if (joined === undefined) return;
   batch.put(key, revision, joined);

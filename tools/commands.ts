@@ -92,6 +92,12 @@ const BENCH: Cases = {
     file: 'tools/bench/coordination/main.ts',
     needsBuild: true,
   },
+  overload: {
+    about:
+      'completed requests at 10 and 50 times the concurrency that saturates, probes, locks and the recovery',
+    file: 'tools/bench/overload.ts',
+    needsBuild: true,
+  },
   feeds: {
     about: 'writes to a keyspace with a change feed, beside those to one without',
     file: 'tools/bench/feeds.ts',

@@ -11,6 +11,7 @@ import { ENGINE_METRICS } from '../../apps/data-node/src/metrics/engine-metrics.
 import { LEADERLESS_METRICS } from '../../apps/data-node/src/metrics/leaderless-metrics.ts';
 import { NODE_METRICS } from '../../apps/data-node/src/metrics/node-metrics.ts';
 import { RAFT_METRICS, RANGE_METRICS } from '../../apps/data-node/src/metrics/raft-metrics.ts';
+import { ADMISSION_METRICS } from '../../apps/gateway/src/core/admission.ts';
 import { FAULT_METRICS } from '../../apps/gateway/src/core/faults.ts';
 import { QUEUE_METRICS } from '../../apps/gateway/src/core/queue-metrics.ts';
 import { WEBHOOK_METRICS } from '../../apps/gateway/src/core/webhooks/webhooks.ts';
@@ -36,6 +37,7 @@ interface Section {
 /** All metrics of all processes. */
 export const METRIC_SECTIONS: readonly Section[] = [
   { title: 'HTTP', processes: 'gateway, admin', metrics: HTTP_METRICS },
+  { title: 'Admission', processes: 'gateway', metrics: ADMISSION_METRICS },
   { title: 'Exceptions', processes: 'gateway', metrics: FAULT_METRICS },
   { title: 'Tenants', processes: 'gateway', metrics: TENANT_METRICS },
   { title: 'Audit log', processes: 'gateway, admin', metrics: AUDIT_METRICS },

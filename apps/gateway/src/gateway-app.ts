@@ -17,7 +17,8 @@ import type { Provider } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fastify';
 import type { FastifyHttpOptions } from 'fastify';
-import { addAccessGate } from './core/access-gate.ts';
+import { Admission } from './core/admission.ts';
+import { addAccessGate, addAdmission } from './core/access-gate.ts';
 import { readBody } from './core/exchange/read-body.ts';
 import { FastPath } from './rest/fast-path/fast-path.ts';
 import { Faults } from './core/faults.ts';
@@ -88,6 +89,7 @@ function addHooks(app: NestFastifyApplication): void {
     if (readiness.isDraining && raw.httpVersionMajor === 1) reply.header('connection', 'close');
     done();
   });
+  addAdmission(fastify, app.get(Admission));
   if (auditor !== undefined) addAuditHooks(fastify, auditor);
   addAccessGate(fastify, app.get(Exchanges), dependencies);
   app.get(SignatureGate).attach(fastify);

@@ -1,9 +1,18 @@
 import { addTokenGate, getCaller, type GateHook, refuse } from '@holdfast/access';
-import type { Cancel, Clock } from '@holdfast/io';
-import type { FastifyInstance } from 'fastify';
+import type { Cancel, Clock, AdmissionRequest } from '@holdfast/io';
+import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { FastifyResponseWriter } from './exchange/response-writer.ts';
 import { EXCHANGES_TICK_MS, type Exchanges } from './exchange/exchanges.ts';
 import type { Dependencies } from './dependencies.ts';
+import { type Admission, SHED } from './admission.ts';
+import { readDeadline } from './request-options.ts';
+
+declare module 'fastify' {
+  interface FastifyRequest {
+    /** How long it has waited for its admission, in whole milliseconds. */
+    queuedMs: number;
+  }
+}
 
 /** Routes with long responses; their number has a limit of its own. */
 const WATCH_ROUTE = /\/watch$/;
@@ -33,7 +42,7 @@ export function addAccessGate(
     admit(caller, request, reply) {
       request.exchange = exchanges.begin(caller, new FastifyResponseWriter(request, reply));
       request.caller = request.exchange.caller;
-      exchanges.admit(request.exchange, request.method === 'POST' && RENEWAL_TARGET.test(request.url));
+      exchanges.admit(request.exchange, isRenewal(request));
     },
   });
   fastify.addHook('onResponse', ({ exchange }, _reply, done) => {
@@ -41,6 +50,37 @@ export function addAccessGate(
     done();
   });
   if (management !== undefined) tickExchanges(fastify, exchanges, management.clock);
+}
+
+/**
+ * Queues a request between its body and its handler, so that a slow upload holds no slot. Public routes such as probes, renewals and
+ * watches are exempt. Must be called before any hook that gives the handler an asynchronous context.
+ */
+export function addAdmission(fastify: FastifyInstance, admission: Admission): void {
+  const queue = admission.requests;
+  fastify.decorateRequest('queuedMs', 0);
+  fastify.server.on('connection', () => admission.connectionAccepted());
+  fastify.addHook('preHandler', (request, reply, done) => {
+    const { exchange } = request;
+    if (exchange === undefined || isRenewal(request) || WATCH_ROUTE.test(request.routeOptions.url ?? ''))
+      return done();
+    const admitted: AdmissionRequest = {
+      tenant: exchange.caller.tenant,
+      deadlineMs: readDeadline(request),
+      start(waitedMs) {
+        if (waitedMs > 0 && exchange.responseWriter.isOver) return queue.release(admitted);
+        request.queuedMs = Math.floor(waitedMs);
+        exchange.releaseSlot = () => queue.release(admitted);
+        done();
+      },
+      shed: () => refuse(reply, SHED),
+    };
+    queue.admit(admitted);
+  });
+}
+
+function isRenewal({ method, url }: FastifyRequest): boolean {
+  return method === 'POST' && RENEWAL_TARGET.test(url);
 }
 
 function tickExchanges(fastify: FastifyInstance, exchanges: Exchanges, clock: Pick<Clock, 'schedule'>): void {

@@ -13,6 +13,7 @@ import { PROCESS_CURSOR_SECRET } from './cursors/cursor-secret.ts';
 import { DEPENDENCIES, type Dependencies } from './dependencies.ts';
 import { Exchanges } from './exchange/exchanges.ts';
 import { LongWork } from './exchange/long-work.ts';
+import { Admission } from './admission.ts';
 import { Faults } from './faults.ts';
 import { QueueMetrics } from './queue-metrics.ts';
 import { Readiness } from './readiness.ts';
@@ -58,6 +59,7 @@ const PRIVATE: readonly Provider[] = [
 
 const EXPORTED: readonly Provider[] = [
   { provide: HttpRequests, useFactory: () => new HttpRequests() },
+  { provide: Admission, useFactory: () => new Admission(new SystemClock()) },
   { provide: LongWork, useFactory: () => new LongWork() },
   derive(Faults, ({ log }) => new Faults(log)),
   derive(Readiness, ({ client }) => new Readiness(client)),
@@ -74,15 +76,17 @@ const EXPORTED: readonly Provider[] = [
   ),
   derive(
     METRIC_SOURCES,
-    ({ metrics = [] }, requests: HttpRequests, faults: Faults, queues: QueueMetrics) => [
-      requests,
-      faults,
-      ...metrics,
-      queues,
-    ],
+    (
+      { metrics = [] },
+      requests: HttpRequests,
+      faults: Faults,
+      queues: QueueMetrics,
+      admission: Admission,
+    ) => [requests, faults, admission, ...metrics, queues],
     HttpRequests,
     Faults,
     QueueMetrics,
+    Admission,
   ),
 ];
 

@@ -178,9 +178,15 @@ export function deadlineMs(header: string | undefined): number {
   return value;
 }
 
-/** The deadline of a request, in milliseconds. @throws HoldfastError HF_BAD_REQUEST. */
-export function readDeadline({ headers }: { readonly headers: Readonly<Record<string, Multiple>> }): number {
-  return deadlineMs(single(headers['holdfast-deadline-ms'], 'Holdfast-Deadline-Ms'));
+/** What is left of the deadline of a request after its admission, in milliseconds. @throws HoldfastError HF_BAD_REQUEST. */
+export function readDeadline({
+  headers,
+  queuedMs = 0,
+}: {
+  readonly headers: Headers;
+  readonly queuedMs?: number;
+}): number {
+  return deadlineMs(single(headers['holdfast-deadline-ms'], 'Holdfast-Deadline-Ms')) - queuedMs;
 }
 
 const UNIT_MS: Readonly<Record<string, number>> = {

@@ -91,6 +91,7 @@ export { TransientMap } from './transient-map.ts';
 export { TransientSet } from './transient-set.ts';
 export { backoffCeilingMs, type BackoffRange, equalJitterMs, fullJitterMs } from './backoff.ts';
 export { base64, base64Url, fromBase64 } from './base64.ts';
+export { AdmissionQueue, type AdmissionRequest, SHED_RETRY_AFTER_MS } from './admission-queue.ts';
 export { countWhile } from './binary-search.ts';
 export { formatKey } from './format-key.ts';
 export { fromHex, randomHex, toHex } from './hex.ts';

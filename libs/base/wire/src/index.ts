@@ -280,5 +280,5 @@ export { afterChange } from './after-change.ts';
 export { INDEX_FAILURES, indexFailureCode } from './index-failure.ts';
 export { describeViolation, type SchemaViolation, shortenViolation } from './schema-violation.ts';
 export { describeFailedStep, readFailedStep } from './failed-step.ts';
-export { KEY_BYTES_MAX } from './limits.ts';
+export { KEY_BYTES_MAX, DEADLINE_MS_DEFAULT } from './limits.ts';
 export * from './limits.ts';

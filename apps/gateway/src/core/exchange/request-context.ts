@@ -51,6 +51,8 @@ export class RequestContext {
   /** Ends the overdraft of this exchange, or the wait for it. */
   #endOverdraft: (() => void) | undefined;
   #isSettled = false;
+  /** Frees its slot of the admission queue, if it has one. Call it before a long wait. */
+  releaseSlot: (() => void) | undefined;
   /** Length of a response body that bypasses the framework, in bytes; otherwise -1. */
   answerBytes = -1;
   /** Received bytes of the request body, and how many of them are counted. */
@@ -227,6 +229,7 @@ export class RequestContext {
   settle(): void {
     this.#isSettled = true;
     this.giveBackAll();
+    this.releaseSlot?.();
     if (this.#accounts === undefined) return;
     const usage = this.#accounts.getUsage(this.caller.principal.tenant);
     usage.request();

@@ -33,6 +33,7 @@ export class Waits implements BeforeApplicationShutdown {
         detail: 'too many waiting requests',
       });
     context.throwIfEnded();
+    context.releaseSlot?.();
     reply.isLongPoll = true;
     const { budget } = context.caller;
     budget?.openWatch();

@@ -12,10 +12,12 @@ import {
   toProblem,
   retryAfterSeconds,
 } from '@holdfast/http';
-import { HoldfastError, OpKind, type Outcome } from '@holdfast/wire';
+import { HoldfastError, OpKind, type Outcome, DEADLINE_MS_DEFAULT } from '@holdfast/wire';
+import type { AdmissionRequest } from '@holdfast/io';
 import type { ResponseWriter } from '../../core/exchange/response-writer.ts';
 import type { RequestContext } from '../../core/exchange/request-context.ts';
 import type { Exchanges } from '../../core/exchange/exchanges.ts';
+import { SHED } from '../../core/admission.ts';
 import type { Faults } from '../../core/faults.ts';
 import type { KeyOperation } from '../keys/key-operations.ts';
 import { type KeyResponder, respondToRead, respondToWrite, VALUE_CACHING } from '../keys/key-reply.ts';
@@ -51,7 +53,10 @@ export interface FastExchangeParts {
 }
 
 /** A request for one key, and its response, which is written directly to the connection. */
-export class FastExchange extends ResultSink implements AnsweredRequest, ResponseWriter, KeyResponder {
+export class FastExchange
+  extends ResultSink
+  implements AdmissionRequest, AnsweredRequest, ResponseWriter, KeyResponder
+{
   readonly id: string;
   readonly startMs = performance.now();
   readonly trace: RequestTrace | undefined;
@@ -104,13 +109,30 @@ export class FastExchange extends ResultSink implements AnsweredRequest, Respons
 
   readonly declaredBytes = 0;
 
+  get tenant(): number {
+    return this.#exchange.caller.tenant;
+  }
+
+  get deadlineMs(): number {
+    return this.#operation.deadlineMs ?? DEADLINE_MS_DEFAULT;
+  }
+
+  shed(): void {
+    this.refuse(SHED);
+  }
+
   /** Checks the limits and rights of the caller, and sends the operation. */
-  run(bodyBytes: number): void {
+  start(waitedMs: number): void {
+    if (this.isOver) return;
+    const operation =
+      waitedMs < 1
+        ? this.#operation
+        : { ...this.#operation, deadlineMs: this.deadlineMs - Math.floor(waitedMs) };
     try {
       this.#path.exchanges.admit(this.#exchange);
       // Not before: the framework does not read the body of a request beyond the limits.
-      this.#exchange.arrived(bodyBytes);
-      this.#exchange.client.submit(this.#operation, this);
+      this.#exchange.arrived(this.#request.bodyBytes);
+      this.#exchange.client.submit(operation, this);
     } catch (error) {
       if (error instanceof HoldfastError) {
         this.#exchange.noteRefusal(error);

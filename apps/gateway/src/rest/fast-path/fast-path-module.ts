@@ -2,6 +2,7 @@ import type { Authenticator } from '@holdfast/access';
 import { HttpRequests } from '@holdfast/http';
 import { Module } from '@nestjs/common';
 import { Exchanges } from '../../core/exchange/exchanges.ts';
+import { Admission } from '../../core/admission.ts';
 import { Faults } from '../../core/faults.ts';
 import { Readiness } from '../../core/readiness.ts';
 import { AUTHENTICATOR } from '../../core/tokens.ts';
@@ -13,7 +14,7 @@ import { FastPath } from './fast-path.ts';
   providers: [
     {
       provide: FastPath,
-      inject: [AUTHENTICATOR, Exchanges, HttpRequests, RequestTraces, Faults, Readiness],
+      inject: [AUTHENTICATOR, Exchanges, HttpRequests, RequestTraces, Faults, Readiness, Admission],
       useFactory: (
         authenticator: Authenticator,
         exchanges: Exchanges,
@@ -21,7 +22,8 @@ import { FastPath } from './fast-path.ts';
         traces: RequestTraces | undefined,
         faults: Faults,
         readiness: Readiness,
-      ) => new FastPath({ authenticator, exchanges, requests, traces, faults, readiness }),
+        { keys: queue }: Admission,
+      ) => new FastPath({ authenticator, exchanges, requests, traces, faults, readiness, queue }),
     },
   ],
 })

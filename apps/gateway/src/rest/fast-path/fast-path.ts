@@ -8,6 +8,7 @@ import {
   requestIds,
   type RouteInput,
 } from '@holdfast/http';
+import type { AdmissionQueue } from '@holdfast/io';
 import type { RequestContext } from '../../core/exchange/request-context.ts';
 import type { Exchanges } from '../../core/exchange/exchanges.ts';
 import { SMALL_BODY_BYTES } from '../../core/exchange/held-bytes.ts';
@@ -54,6 +55,7 @@ export interface FastPathParts {
   readonly traces: RequestTraces | undefined;
   readonly faults: Faults;
   readonly readiness: Readiness;
+  readonly queue: AdmissionQueue;
 }
 
 /**
@@ -150,7 +152,7 @@ export class FastPath implements FastRequestHandler, FastPathContext {
     }
     const exchange = new FastExchange(this, connection, { request, operation, caller, trace });
     this.#underWay++;
-    exchange.run(bodyBytes);
+    this.#parts.queue.admit(exchange);
     return exchange;
   }
 

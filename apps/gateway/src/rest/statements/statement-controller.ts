@@ -127,7 +127,7 @@ async function fetchPage(
   wanted: StatementRequest,
   exchange: RequestContext,
 ): Promise<StatementPage> {
-  const page = await statements.page(wanted);
+  const page = await statements.page({ ...wanted, isAbandoned: () => exchange.responseWriter.isOver });
   const { rows, reads = 0, changes, transaction } = page;
   // The commit of a transaction pays for its writes.
   const changed = transaction === undefined ? (changes?.changed ?? 0) : 0;

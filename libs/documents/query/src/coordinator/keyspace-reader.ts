@@ -41,6 +41,7 @@ export interface RequestScope {
   readonly request: StatementRequest;
   /** The deadline, on the monotonic clock. */
   readonly endsAtMs: number;
+  readonly isAbandoned?: StatementRequest['isAbandoned'];
   readonly warn: PageResources['warn'];
 }
 
@@ -55,8 +56,12 @@ export interface SelectOptions {
 }
 
 /** At least one millisecond, also after the deadline. */
-export function remainingMs({ clock, endsAtMs }: Pick<RequestScope, 'clock' | 'endsAtMs'>): number {
-  return Math.max(1, endsAtMs - clock.monotonicMs());
+export function remainingMs({
+  clock,
+  endsAtMs,
+  isAbandoned,
+}: Pick<RequestScope, 'clock' | 'endsAtMs' | 'isAbandoned'>): number {
+  return isAbandoned?.() === true ? 1 : Math.max(1, endsAtMs - clock.monotonicMs());
 }
 
 export function toPageResources(scope: RequestScope, pause: Pause | undefined): PageResources {

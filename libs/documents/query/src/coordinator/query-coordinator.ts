@@ -134,6 +134,9 @@ export class QueryCoordinator implements StatementRunner {
       queues: this.#queues,
       request,
       endsAtMs,
+      isAbandoned: ['select', 'join'].includes(parsed.parsed.statement.kind)
+        ? request.isAbandoned
+        : undefined,
       warn: (warning) => {
         if (warnings.size < WARNINGS_MAX) warnings.add(warning);
       },

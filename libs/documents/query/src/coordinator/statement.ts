@@ -38,6 +38,8 @@ export interface StatementRequest {
   readonly deadlineMs?: number | undefined;
   /** Cancels the request to a gateway, and its retries. The coordinator itself finishes a page that it has begun. */
   readonly signal?: AbortSignalLike | undefined;
+  /** For gateways: whether the caller has left. A `SELECT` then ends as at its deadline, and a change is finished. */
+  readonly isAbandoned?: (() => boolean) | undefined;
   /**
    * For INSERT, UPDATE and DELETE: each row is changed once, even if the statement is repeated with this key. With the key of another
    * request, the statement fails with `HF_IDEMPOTENCY_MISMATCH`.

@@ -314,6 +314,11 @@ export class DataCall implements Work, AnsweredCall {
     if (this.#states[op] !== ANSWERED) this.#states[op] = awaited;
   }
 
+  /** The time until the deadline of an operation, in milliseconds. */
+  remainingMs(op: number, nowMs: number): number {
+    return this.sinceMs + readDeadline(this.reader, op) - nowMs;
+  }
+
   /**
    * Whether the operation should still be executed: it has no response yet, its deadline has not passed, and its
    * connection is open. Otherwise it is abandoned.

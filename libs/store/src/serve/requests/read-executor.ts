@@ -1,4 +1,4 @@
-import { asError, EMPTY_BYTES, type RangeId, Slots } from '@holdfast/io';
+import { asError, EMPTY_BYTES, type RangeId, AdmissionQueue } from '@holdfast/io';
 import { READS_MIN, type Tree, type ValueView } from '@holdfast/lsm';
 import { isMultiRangeRequest } from '@holdfast/query';
 import { Pacer } from '@holdfast/expression';
@@ -46,6 +46,7 @@ import type { ReadView, ReadServer } from './read-view.ts';
 import { MaintenanceExecutor } from '../maintenance/maintenance-executor.ts';
 import { toMaintenanceRefusal } from '../maintenance/maintenance-refusal.ts';
 import { findValidRecord } from '../../range/state/writes/idempotency-record.ts';
+import { ReadEnded, ReadSlot } from './read-slot.ts';
 import { ConfirmedRanges } from './confirmed-ranges.ts';
 import type { Peers } from '../../base/peers/peers.ts';
 
@@ -54,10 +55,12 @@ const STALENESS_UNKNOWN_MS = 0xffff_ffff;
 
 /** Maximum number of unused builders for scan results. */
 const IDLE_ROWS_MAX = 16;
-/** Maximum number of concurrent scans. Each has a page in memory, and a single request can contain thousands. */
-const SCANS_MAX = 32;
-/** Maximum number of concurrent pages of statements. Each can need some megabytes. */
-const REQUESTS_MAX = 32;
+/** Each scan has a page in memory, and a single request can contain thousands. */
+const SCAN_LIMITS = { slots: 32, startsPerTurn: 32 };
+/** The pages of statements share one thread, and each can take 250 ms of it. With more at a time, none would meet its deadline. */
+const PAGE_LIMITS = { slots: 8, startsPerTurn: 64 };
+/** Verifications, compactions and estimates of sizes have slots of their own, so they neither starve nor keep statements waiting. */
+const MAINTENANCE_LIMITS = { slots: 8, startsPerTurn: 8 };
 
 type ReadContext = Pick<
   NodeContext,
@@ -78,9 +81,10 @@ export class ReadExecutor implements ReadServer {
   readonly #maintenance: MaintenanceExecutor;
   /** Reused, because they have grown to the size of scan results. */
   readonly #idleRows: ScanRowsBuilder[] = [];
-  readonly #scans = new Slots(SCANS_MAX);
+  readonly #scans: AdmissionQueue;
   readonly #exports: Exports;
-  readonly #pages = new Slots(REQUESTS_MAX);
+  readonly #pages: AdmissionQueue;
+  readonly #background: AdmissionQueue;
   readonly #large: LargeReads;
 
   constructor(
@@ -105,6 +109,9 @@ export class ReadExecutor implements ReadServer {
     this.#maintenance = new MaintenanceExecutor(context, ranges, pacer);
     this.#exports = new Exports(context, ranges);
     this.#large = new LargeReads(context.clock);
+    this.#scans = new AdmissionQueue(context.clock, SCAN_LIMITS);
+    this.#pages = new AdmissionQueue(context.clock, PAGE_LIMITS);
+    this.#background = new AdmissionQueue(context.clock, MAINTENANCE_LIMITS);
   }
 
   /**
@@ -326,20 +333,17 @@ export class ReadExecutor implements ReadServer {
     }
     const kind = reader.kind(op);
     if (kind === OpKind.scan) {
-      call.awaits(op, OpWait.node);
-      const scan = this.#scans.run(async () => {
-        if (!call.stillWants(op, this.monotonicMs()) || this.#refusesAfterWait(call, op, replica, view))
-          return;
+      this.#admit(this.#scans, call, op, replica, view, async () => {
         if (this.#large.isBusy(call.port) && !this.#hasTurn(call, op, replica, view, LARGE_VALUE_BYTES / 2))
           return;
         await this.#scan(call, op, replica, view);
       });
-      refuseWhatFails(this.#ranges, call, op, replica, scan);
+
       return;
     }
     if (isEvaluated(kind)) {
-      call.awaits(op, OpWait.node);
-      refuseWhatFails(this.#ranges, call, op, replica, this.#evaluate(call, op, replica, view));
+      const queue = kind === OpKind.maintenance ? this.#background : this.#pages;
+      this.#admit(queue, call, op, replica, view, (slot) => this.#evaluate(call, op, replica, view, slot));
       return;
     }
     const key =
@@ -462,33 +466,55 @@ export class ReadExecutor implements ReadServer {
     }
   }
 
-  async #evaluate(call: DataCall, op: number, replica: Replica, view: ReadView): Promise<void> {
+  /** Runs a read when it has a slot, if its caller still waits then. */
+  #admit(
+    queue: AdmissionQueue,
+    call: DataCall,
+    op: number,
+    replica: Replica,
+    view: ReadView,
+    read: (slot: ReadSlot) => Promise<void>,
+  ): void {
+    call.awaits(op, OpWait.node);
+    const slot = new ReadSlot(queue, this.#context.clock, call, op);
+    const done = slot.run(() => (this.#refusesAfterWait(call, op, replica, view) ? undefined : read(slot)));
+    refuseWhatFails(this.#ranges, call, op, replica, done);
+  }
+
+  async #evaluate(
+    call: DataCall,
+    op: number,
+    replica: Replica,
+    view: ReadView,
+    slot: ReadSlot,
+  ): Promise<void> {
     const { served, stalenessMs, nowMs, flags } = view;
     const revision = view.revision === 0 ? (view.settledTo ?? replica.applied.revision) : view.revision;
     const isMaintenance = call.reader.kind(op) === OpKind.maintenance;
-    let isRefused = false;
     const hide = (key: Uint8Array, dueMs: number, of: number): Promise<void> | undefined => {
       if (this.#expired.isHidden(replica, view.served, dueMs)) return undefined;
       return this.#expired.hide(call, op, replica, { key, dueMs, revision: of }).then((hidden) => {
-        isRefused = !hidden;
-        if (isRefused) throw new Error('the response is a refusal');
+        if (!hidden) throw new ReadEnded();
       });
     };
-    const turn = (): Promise<void> => new Promise((resolve) => this.#context.clock.defer(resolve));
+    const defer = (): Promise<void> => new Promise((resolve) => this.#context.clock.defer(resolve));
+    // A repair or a compaction that has begun is finished.
+    const turn = isMaintenance ? defer : () => defer().then(() => slot.throwIfEnded());
     const monotonicMs = (): number => this.monotonicMs();
     try {
-      const value = await this.#pages.run(() => {
-        isRefused = this.#refusesAfterWait(call, op, replica, view);
-        if (isRefused) throw new Error('the response is a refusal');
-        const common = { revision, nowMs, turn, monotonicMs };
-        if (isMaintenance) return this.#maintenance.execute(replica, call.reader, op, common);
-        const joint = this.#jointReads(view, common);
-        return this.#queries.execute(replica, call.reader, op, { ...common, hide }, joint);
-      });
+      const common = { revision, nowMs, turn, monotonicMs };
+      const value = await (isMaintenance
+        ? this.#maintenance.execute(replica, call.reader, op, common)
+        : this.#queries.execute(
+            replica,
+            call.reader,
+            op,
+            { ...common, hide },
+            this.#jointReads(view, common, slot),
+          ));
       const response = { value, contentType: EMPTY_BYTES, expiresAtMs: 0 };
       call.found(op, revision, response, served, stalenessMs, flags);
     } catch (error) {
-      if (isRefused) return;
       const refusal = isMaintenance ? toMaintenanceRefusal(error) : toQueryRefusal(error);
       if (refusal === undefined) throw error;
       call.refuse(op, refusal.code, { detail: refusal.detail });
@@ -496,11 +522,13 @@ export class ReadExecutor implements ReadServer {
   }
 
   /** For requests to several ranges. */
-  #jointReads(view: ReadView, common: Omit<SourceView, 'hide'>): JointReads {
+  #jointReads(view: ReadView, common: Omit<SourceView, 'hide'>, slot: ReadSlot): JointReads {
     return {
-      confirm: (replicas, revision) => this.#readIndex.confirm(replicas, revision),
+      confirm: (replicas, revision) => slot.releaseDuring(this.#readIndex.confirm(replicas, revision)),
       latest: async () =>
-        (await this.#readIndex.observeClocks()) ? this.#context.hybridClock.read() : undefined,
+        (await slot.releaseDuring(this.#readIndex.observeClocks()))
+          ? this.#context.hybridClock.read()
+          : undefined,
       getReplica: (range) => this.#ranges.get(range as RangeId),
       createView: (replica, since) => ({
         ...common,

@@ -299,6 +299,7 @@ export const STATEMENTS: Signatures<StatementRunner> = {
           'writes',
         ),
         meter: implementing('a meter', 'chargeWritten'),
+        isAbandoned: callable,
         permit: callable,
         permitAdmin: callable,
       },

@@ -1,0 +1,194 @@
+import type { Cancel, Clock } from './clock.ts';
+
+/** A queue that has not been empty for this long is a standing one, and not a burst, in milliseconds: the interval of CoDel. */
+const INTERVAL_MS = 1000;
+/** The part of its deadline that new work can wait in a burst, and in a standing queue. */
+const WAIT_FRACTION = { burst: 1 / 2, standing: 1 / 4 } as const;
+/** The interval at which waiting work and slots are checked, in milliseconds. */
+const SWEEP_MS = 25;
+/** The weight of the last duration in their moving average. */
+const SMOOTHING = 1 / 8;
+
+/** The delay that callers of shed work are asked for, in milliseconds. */
+export const SHED_RETRY_AFTER_MS = 1000;
+
+export interface AdmissionLimits {
+  /** Work in progress. Default: no limit. */
+  readonly slots?: number;
+  /** Work gives up its slot after this many milliseconds, because it then waits for something else. Default: never. */
+  readonly slotMs?: number;
+  /** Work that starts in one turn of the event loop. Short turns let timers, new connections and exempt work run. */
+  readonly startsPerTurn: number;
+}
+
+/** Exactly one of its methods is called, once. Neither may throw. */
+export interface AdmissionRequest {
+  /** Any value that identifies it. */
+  readonly tenant: unknown;
+  /** The time that is left when it arrives, in milliseconds. */
+  readonly deadlineMs: number;
+  /** It continues work that has begun. It goes before the new work of its tenant, and is shed only if it could not finish in time. */
+  readonly isContinuation?: boolean;
+  /** With slots, {@link AdmissionQueue.release} must follow. */
+  start(waitedMs: number): void;
+  shed(): void;
+}
+
+interface Waiting {
+  readonly request: AdmissionRequest;
+  readonly sinceMs: number;
+}
+
+/** The waiting work of one tenant. It is never empty. */
+interface Flow {
+  readonly sinceMs: number;
+  continuations: Waiting[];
+  arrivals: Waiting[];
+}
+
+/**
+ * Bounds work in progress so that what has started finishes, and sheds the rest by its queueing delay (ADR 0149). Tenants take turns,
+ * and each has a queue of its own, as in FQ-CoDel (RFC 8290). A standing queue gets a shorter timeout, as in the variant of CoDel for
+ * servers (Maurer, "Fail at scale", ACM Queue 13(8), 2015).
+ */
+export class AdmissionQueue {
+  /** Requests so far. */
+  shedCount = 0;
+  readonly #clock: Pick<Clock, 'monotonicMs' | 'schedule' | 'defer'>;
+  readonly #limits: AdmissionLimits;
+  /** In the order of their turns. */
+  readonly #flows = new Map<unknown, Flow>();
+  /** With the times of their starts, in that order. */
+  readonly #running = new Map<AdmissionRequest, number>();
+  #startsInTurn = 0;
+  #averageMs = 0;
+  #isStarting = false;
+  #timer: Cancel | undefined;
+
+  constructor(clock: Pick<Clock, 'monotonicMs' | 'schedule' | 'defer'>, limits: AdmissionLimits) {
+    this.#clock = clock;
+    this.#limits = limits;
+  }
+
+  get waitingCount(): number {
+    let count = 0;
+    for (const { continuations, arrivals } of this.#flows.values())
+      count += continuations.length + arrivals.length;
+    return count;
+  }
+
+  /** Starts the work before it returns, if nothing waits and there is capacity. */
+  admit(request: AdmissionRequest): void {
+    if (this.#flows.size === 0 && this.#hasCapacity) return this.#start(request, 0);
+    const sinceMs = this.#clock.monotonicMs();
+    const flow = this.#flows.get(request.tenant) ?? { sinceMs, continuations: [], arrivals: [] };
+    this.#flows.set(request.tenant, flow);
+    (request.isContinuation === true ? flow.continuations : flow.arrivals).push({ request, sinceMs });
+    this.#timer ??= this.#clock.schedule(SWEEP_MS, this.#sweep);
+  }
+
+  /** Frees the slot of work that has ended, or only waits from now on. Further calls have no effect. */
+  release(request: AdmissionRequest): void {
+    const sinceMs = this.#running.get(request);
+    if (sinceMs === undefined) return;
+    this.#running.delete(request);
+    const heldMs = Math.min(
+      this.#clock.monotonicMs() - sinceMs,
+      this.#limits.slotMs ?? Number.POSITIVE_INFINITY,
+    );
+    this.#averageMs += SMOOTHING * (heldMs - this.#averageMs);
+    this.#startWaiting();
+  }
+
+  /** Starts less work until the next turn, because something outside of this queue makes one step in each turn. */
+  shortenTurn(): void {
+    this.#countStarts(this.#limits.startsPerTurn / 8);
+  }
+
+  get #hasCapacity(): boolean {
+    const { startsPerTurn, slots = Number.POSITIVE_INFINITY } = this.#limits;
+    return this.#startsInTurn < startsPerTurn && this.#running.size < slots;
+  }
+
+  #start(request: AdmissionRequest, waitedMs: number): void {
+    this.#countStarts(1);
+    if (this.#limits.slots !== undefined) this.#running.set(request, this.#clock.monotonicMs());
+    request.start(waitedMs);
+  }
+
+  #countStarts(count: number): void {
+    if (this.#startsInTurn === 0) this.#clock.defer(this.#endTurn);
+    this.#startsInTurn += count;
+  }
+
+  readonly #endTurn = (): void => {
+    // What a turn has exceeded counts against the next one, but always leaves it a quarter of its starts.
+    const { startsPerTurn } = this.#limits;
+    const excess = Math.min(this.#startsInTurn - startsPerTurn, (3 / 4) * startsPerTurn);
+    this.#startsInTurn = 0;
+    if (excess > 0) this.#countStarts(excess);
+    this.#startWaiting();
+  };
+
+  #startWaiting(): void {
+    if (this.#isStarting || this.#flows.size === 0) return;
+    this.#isStarting = true;
+    const nowMs = this.#clock.monotonicMs();
+    try {
+      // A flow that is set again is visited again, after all others.
+      for (const [tenant, flow] of this.#flows) {
+        if (!this.#hasCapacity) return;
+        const next = (flow.continuations.shift() ?? flow.arrivals.shift()) as Waiting;
+        this.#flows.delete(tenant);
+        if (!isEmpty(flow)) this.#flows.set(tenant, flow);
+        if (this.#isOverdue(next, flow, nowMs)) this.#shed(next);
+        else this.#start(next.request, Math.max(0, nowMs - next.sinceMs));
+      }
+      this.#timer?.();
+      this.#timer = undefined;
+    } finally {
+      this.#isStarting = false;
+    }
+  }
+
+  readonly #sweep = (): void => {
+    const nowMs = this.#clock.monotonicMs();
+    for (const [request, sinceMs] of this.#running) {
+      if (nowMs - sinceMs < (this.#limits.slotMs ?? Number.POSITIVE_INFINITY)) break;
+      this.#running.delete(request);
+    }
+    const overdue: Waiting[] = [];
+    for (const [tenant, flow] of this.#flows) {
+      for (const name of ['continuations', 'arrivals'] as const) {
+        const kept: Waiting[] = [];
+        for (const waiting of flow[name])
+          (this.#isOverdue(waiting, flow, nowMs) ? overdue : kept).push(waiting);
+        flow[name] = kept;
+      }
+      if (isEmpty(flow)) this.#flows.delete(tenant);
+    }
+    this.#timer = this.#flows.size === 0 ? undefined : this.#clock.schedule(SWEEP_MS, this.#sweep);
+    for (const waiting of overdue) this.#shed(waiting);
+    this.#startWaiting();
+  };
+
+  #isOverdue(
+    { request: { deadlineMs, isContinuation }, sinceMs }: Waiting,
+    flow: Flow,
+    nowMs: number,
+  ): boolean {
+    const waitedMs = nowMs - sinceMs;
+    if (isContinuation === true)
+      return waitedMs > Math.max(WAIT_FRACTION.burst * deadlineMs, deadlineMs - 2 * this.#averageMs);
+    return waitedMs > WAIT_FRACTION[nowMs - flow.sinceMs > INTERVAL_MS ? 'standing' : 'burst'] * deadlineMs;
+  }
+
+  #shed({ request }: Waiting): void {
+    this.shedCount++;
+    request.shed();
+  }
+}
+
+function isEmpty({ continuations, arrivals }: Flow): boolean {
+  return continuations.length + arrivals.length === 0;
+}

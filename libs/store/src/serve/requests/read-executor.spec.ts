@@ -1,4 +1,5 @@
 import {
+  type Clock,
   EMPTY_BYTES,
   type KeyspaceId,
   neverBuggify,
@@ -18,7 +19,7 @@ import {
   REVISION_EPOCH_MS,
   revisionOfWallMs,
 } from '@holdfast/wire';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { SetClock } from '../../../testing/set-clock.ts';
 import { HybridClock } from '../../base/time/hybrid-clock.ts';
 import { ClosedKeyspaces } from '../../range/state/closed-keyspaces.ts';
@@ -297,6 +298,10 @@ it('scans of one request run a few at a time, each with a page in memory', async
     load: () => new Promise<boolean>((resolve) => loads.push(() => resolve(false))),
     close: () => undefined,
   });
+  // Further scans start in later turns.
+  using _ = vi
+    .spyOn(SetClock.prototype as Clock, 'defer')
+    .mockImplementation((task) => void setImmediate(task));
   const executor = executorOf({ iterator } as unknown as Tree, 0);
   const descriptor = {
     start: dataKey(keyspace, utf8('')),

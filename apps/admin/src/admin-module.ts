@@ -15,6 +15,7 @@ import type { Dashboard } from './dashboard/dashboard.ts';
 import { HealthModule } from './health/health-module.ts';
 import { JobsModule } from './jobs/jobs-module.ts';
 import type { Jobs } from './jobs/jobs.ts';
+import type { ScheduledJobs } from './jobs/scheduled-jobs.ts';
 import type { RelyingParty } from './sign-in/relying-party.ts';
 import { SignInModule } from './sign-in/sign-in-module.ts';
 import {
@@ -22,11 +23,13 @@ import {
   BACKUPS,
   CALLER_HANDLES,
   DASHBOARD,
+  IS_DEVELOPMENT,
   JOBS,
   LOG,
   METRIC_SOURCES,
   NODE_TARGETS,
   RELYING_PARTY,
+  SCHEDULES,
   TEMPORARY_TOKENS,
 } from './tokens.ts';
 
@@ -44,11 +47,18 @@ export interface AdminParts {
   /** Where the nonces of the console's requests are stored. Without it, a browser's copy of a request is executed. */
   readonly nonces?: SystemRecords;
   /** Without it, there are no routes for jobs and backups. */
-  readonly work?: { readonly jobs: Jobs; readonly backups: Backups; readonly ledger: BackupLedger };
+  readonly work?: {
+    readonly jobs: Jobs;
+    readonly schedules: ScheduledJobs;
+    readonly backups: Backups;
+    readonly ledger: BackupLedger;
+  };
   /** Without it, there is no dashboard. */
   readonly dashboard?: Dashboard;
   /** Without it, there is no single sign-on. */
   readonly relyingParty?: RelyingParty | undefined;
+  /** A link with a key signs in to the console. */
+  readonly isDevelopment?: boolean;
 }
 
 /** The modules of all resources, in the order of the API document. */
@@ -78,6 +88,7 @@ export class AdminModule {
     work,
     dashboard,
     relyingParty,
+    isDevelopment = false,
   }: AdminParts): DynamicModule {
     const omitted = new Set<Type>([
       ...(work === undefined ? [JobsModule, BackupsModule] : []),
@@ -89,10 +100,12 @@ export class AdminModule {
       [NODE_TARGETS, nodes],
       [METRIC_SOURCES, metrics],
       [JOBS, work?.jobs],
+      [SCHEDULES, work?.schedules],
       [BACKUPS, work?.backups],
       [BACKUP_LEDGER, work?.ledger],
       [DASHBOARD, dashboard],
       [RELYING_PARTY, relyingParty ?? null],
+      [IS_DEVELOPMENT, isDevelopment],
       [TEMPORARY_TOKENS, access.management.tokens],
     ]);
     return {

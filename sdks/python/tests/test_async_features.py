@@ -369,10 +369,21 @@ async def test_administration(db: AsyncClient, keys: Keys) -> None:
     )
     assert key.key and key.limits == {"bytes_per_second": 1e6} and key.created_at > NOON
     assert key.id in [each.id for each in await db.access.list_keys()]
-    assert (await db.access.revoke_key(key.id)).state == "revoked"
+    rotated = await db.access.rotate_key(key.id, overlap_seconds=60)
+    assert (rotated.id, rotated.key != key.key, rotated.overlap_ends_at is None) == (key.id, True, False)
+    revoked = await db.access.revoke_key(key.id)
+    assert (revoked.state, revoked.feeds) == ("revoked", [])
     assert (
         await db.access.usage(tenant="py", to_day=NOON.date(), from_day=NOON.date())
     ).to_day == NOON.date()
+
+    issued = await db.access.issue_dynamodb_credential()
+    assert issued.secret_access_key and issued.secret_access_key not in repr(issued)
+    assert issued.access_key_id in [
+        each.access_key_id for each in await db.access.list_dynamodb_credentials()
+    ]
+    assert (await db.access.revoke_dynamodb_credential(issued.access_key_id)).state == "revoked"
+    assert (await db.access.rewrap_secrets()).unreadable == []
 
     await db.cluster.settled()
     assert {member.state for member in await db.cluster.members()} == {"voter"}

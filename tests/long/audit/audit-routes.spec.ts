@@ -135,9 +135,8 @@ const NOT_ADMINISTRATIVE: Readonly<Record<string, string>> = {
   'accesses data, which is audited per keyspace':
     'putKey patchKey deleteKey incrementKey changeSet deleteKeys executeBatch executeTransaction acquireLock renewLock releaseLock ' +
     'campaign renewLeadership resign enqueueMessages receiveMessages extendMessage acknowledgeMessage retryMessage redriveMessages ' +
-    'discardMessages cancelMessage rescheduleMessage replaceMessage purgeQueue deleteQueue takeRateLimit resetRateLimit ' +
-    'putQueueSchedule deleteQueueSchedule',
-  'decides where data go, which is audited as an access to them': 'putFeed deleteFeed',
+    'discardMessages cancelMessage rescheduleMessage replaceMessage purgeQueue deleteQueue takeRateLimit resetRateLimit',
+  'changes records only during a rotation, whose test checks their audit records': 'rewrapSecrets',
   'leases belong to the data of applications': 'grantLease revokeLease renewLease',
   'compares replicas, entries or rows': 'repairKeyspace verifyIndex validateSchema',
 };
@@ -200,6 +199,27 @@ const ADMINISTRATIVE: readonly (readonly [
     },
   ],
   ['deleteWebhook', 'webhook.delete', () => send(`DELETE ${WEBHOOK}`)],
+  [
+    'putQueueSchedule',
+    'schedule.set',
+    () => send('PUT /v1/keyspaces/walk/schedules/a', { cron: '@yearly', queue: 'a', body: MARKER }),
+  ],
+  ['deleteQueueSchedule', 'schedule.delete', () => send('DELETE /v1/keyspaces/walk/schedules/a')],
+  [
+    'putFeed',
+    'feed.set',
+    () => send('PUT /v1/keyspaces/walk/feeds/a', { queue: 'a', prefix: MARKER, where: `b = '${MARKER}'` }),
+  ],
+  ['deleteFeed', 'feed.delete', () => send('DELETE /v1/keyspaces/walk/feeds/a')],
+  [
+    'rotateApiKey',
+    'api_key.rotate',
+    async () => {
+      const sent = await send(`POST /v1/api-keys/${keyId}/rotations`, {});
+      secrets.push(sent.body.key);
+      return sent;
+    },
+  ],
   ['revokeApiKey', 'api_key.revoke', () => send(`DELETE /v1/api-keys/${keyId}`)],
   [
     'createToken',
@@ -210,6 +230,23 @@ const ADMINISTRATIVE: readonly (readonly [
       });
       secrets.push(sent.body.token);
       return sent;
+    },
+  ],
+  [
+    'issueDynamoDbCredential',
+    'dynamodb_credential.create',
+    async () => {
+      const sent = await send('POST /v1/dynamodb-credentials', { name: 'issued' });
+      secrets.push(String(sent.body['secret_access_key']));
+      return sent;
+    },
+  ],
+  [
+    'revokeDynamoDbCredential',
+    'dynamodb_credential.revoke',
+    async () => {
+      const { body } = await send('POST /v1/dynamodb-credentials', { name: 'revoked' });
+      return send(`DELETE /v1/dynamodb-credentials/${String(body['access_key_id'])}`);
     },
   ],
   ['updateAuditSettings', 'audit.configure', () => send('PATCH /v1/audit/settings', { retention_days: 30 })],

@@ -83,6 +83,16 @@ describe('jobs of real processes', () => {
     });
   });
 
+  // Before the first schedule, whose internal rows the scan would count.
+  it('every node is read and compared, and its files are merged', async () => {
+    const scan = await cli('job', 'start', 'integrity-scan', '--json');
+    expect(JSON.parse(scan.out)).toMatchObject({
+      result: { rows: ROWS + TYPED_ROWS, nodes: [1, 2, 3], absent: [] },
+    });
+    const compaction = await cli('compact', '--json');
+    expect(JSON.parse(compaction.out)).toMatchObject({ state: 'done', result: { nodes: 3 } });
+  });
+
   it('the command line starts, lists and follows them', async () => {
     const asked = ['index-verify', 'keyspace=default', 'index=by-city'];
     const verified = await cli('job', 'start', ...asked, '--json');
@@ -101,6 +111,7 @@ describe('jobs of real processes', () => {
     const unknown = await cli('job', 'start', 'dance');
     expect(unknown.out).toContain('there is no kind dance; there are');
     const set = await cli(
+      'job',
       'schedule',
       'set',
       'weekly',
@@ -111,16 +122,7 @@ describe('jobs of real processes', () => {
       'Europe/Zurich',
     );
     expect(set.out).toContain('0 3 * * 0 Europe/Zurich');
-    expect((await cli('schedule', 'delete', 'weekly')).code).toBe(0);
-  });
-
-  it('every node is read and compared, and its files are merged', async () => {
-    const scan = await cli('job', 'start', 'integrity-scan', '--json');
-    expect(JSON.parse(scan.out)).toMatchObject({
-      result: { rows: ROWS + TYPED_ROWS, nodes: [1, 2, 3], absent: [] },
-    });
-    const compaction = await cli('compact', '--json');
-    expect(JSON.parse(compaction.out)).toMatchObject({ state: 'done', result: { nodes: 3 } });
+    expect((await cli('job', 'schedule', 'delete', 'weekly')).code).toBe(0);
   });
 
   it('are for callers that may do what the job does', async () => {

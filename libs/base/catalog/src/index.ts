@@ -1,3 +1,4 @@
+export { API_KEY_PREFIX, type ApiKeyValidity, isApiKeyId } from './api-key.ts';
 export {
   decodeIndexRecord,
   decodeIndexRequest,
@@ -33,6 +34,7 @@ export {
   type KeyspaceRecord,
   keyspaceRecordKey,
   LEASES_KEYSPACE,
+  JOBS_KEYSPACE,
   PRODUCERS_KEYSPACE,
   restoreLeaseKey,
   KEYSPACES_MAX,
@@ -98,6 +100,7 @@ export {
   type RestoreRecord,
 } from './restore-record.ts';
 export { WEBHOOK_CHANGES_KEY, WEBHOOK_PREFIX } from './webhook-keys.ts';
+export { DYNAMODB_CREDENTIAL_PREFIX, readWrappingKeyId, WRAPPING_KEY_IDS_KEY } from './wrapped-secret.ts';
 export {
   ANY_ITEM,
   decodeSchemaChange,
@@ -115,4 +118,4 @@ export {
   schemaRecordKey,
   schemaUsersKey,
 } from './schema-record.ts';
-export { findExceededBound, type Owner, type SharedUse } from './owner.ts';
+export { findExceededBound, type Owner, SharedPlaces } from './owner.ts';

@@ -3,7 +3,20 @@
  *
  * @module @holdfast/client
  */
-export type { Access, ApiKey, ApiKeyLimits, Grant, NewApiKey, Usage, UsageQuery } from './api/access.ts';
+export type {
+  Access,
+  ApiKey,
+  ApiKeyLimits,
+  DynamoDbCredential,
+  Grant,
+  NewApiKey,
+  NewDynamoDbCredential,
+  OwnedResource,
+  RevokedApiKey,
+  RewrappedSecrets,
+  Usage,
+  UsageQuery,
+} from './api/access.ts';
 export type { RotateOptions, Webhook, Webhooks, WebhookSettings } from './api/webhooks.ts';
 export { Atomic, type AtomicResult, type Check } from './api/atomic.ts';
 export { BatchError, BatchWriteError } from './api/batch-error.ts';
@@ -12,6 +25,7 @@ export {
   type Coordination,
   type Enqueued,
   type FeedInfo,
+  type OwnerInfo,
   type LeaseInfo,
   type LockMode,
   type LockState,

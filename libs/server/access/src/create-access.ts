@@ -16,6 +16,9 @@ import {
   type TokenSource,
 } from './authenticator.ts';
 import { CertificateGrants } from './certificates/certificate-grants.ts';
+import { DynamoDbCredentials } from './dynamodb/dynamodb-credentials.ts';
+import { WrappedSecrets } from './secrets/wrapped-secrets.ts';
+import { WrappingKeys, wrappingKeySetting } from './secrets/wrapping-keys.ts';
 import { JwtKeys } from './jwt/jwt-keys.ts';
 import { JwtTokens } from './jwt/jwt-tokens.ts';
 import { keysOfFile, keysOfIssuer, keysOfUrl } from './jwt/key-sources.ts';
@@ -33,6 +36,8 @@ export interface AccessManagement {
   readonly store: ApiKeyStore;
   readonly ring: ApiKeyRing;
   readonly tokens: TemporaryTokens;
+  readonly dynamoDbCredentials: DynamoDbCredentials;
+  readonly secrets: WrappedSecrets;
   readonly accounts: Accounts;
   readonly usage: UsageStore;
   readonly clock: Clock;
@@ -44,7 +49,7 @@ export interface Access {
   readonly owners: Owners;
   /** Undefined when the settings name no issuer. */
   readonly jwts: JwtTokens | undefined;
-  /** Stops following the keys for JWTs, and the files of the root key and of the grants and authorities of certificates. */
+  /** Stops following the keys for JWTs, and the files of the root key, the wrapping key, and the grants and authorities of certificates. */
   close(): void;
 }
 
@@ -72,7 +77,7 @@ export function createAccess(
     put: (...change) => records.put(...change),
     change: (...change) => records.change(...change),
   };
-  const { rootKey, certificates, close } = followCredentials(settings, log, environment);
+  const { rootKey, certificates, wrappingKeys, close } = followCredentials(settings, log, environment);
   const tokens = new TemporaryTokens({ records: recalled, keys: ring, rootKey, certificates, clock });
   const accounts = new Accounts(clock, {
     requestsPerSecond: settings.limitRequestsPerSecond,
@@ -80,13 +85,23 @@ export function createAccess(
     watchers: settings.limitWatchers,
   });
   const usage = new UsageStore(records, accounts, randomUUID(), log);
-  const management = { store, ring, tokens, accounts, usage, clock };
+  const { jwts, timer } =
+    (settings.auth === 'off' ? undefined : openJwts(settings, clock, log, recalled)) ?? {};
+  const dynamoDbCredentials = new DynamoDbCredentials({
+    records,
+    wrappingKeys,
+    apiKeys: ring,
+    rootKey,
+    jwts,
+    clock,
+  });
+  const secrets = new WrappedSecrets(wrappingKeys, records, clock);
+  const management = { store, ring, tokens, dynamoDbCredentials, secrets, accounts, usage, clock };
   const restored = new RestoredKeyspaces(recalled, clock);
   const open = settings.auth === 'off' ? new OpenAccess() : undefined;
   const owners = new Owners({ ring, tokens, certificates, restored, anonymous: open?.authenticate(), clock });
   if (open !== undefined) return { authenticator: open, management, owners, jwts: undefined, close };
-  const sources: TokenSource[] = [rootKey, ring, tokens];
-  const { jwts, timer } = openJwts(settings, clock, log, recalled) ?? {};
+  const sources: TokenSource[] = [rootKey, ring, tokens, dynamoDbCredentials.ring];
   if (jwts !== undefined) sources.push(jwts);
   const authenticator = new TokenAuthenticator(
     sources.map((source) => restored.following(source)),
@@ -128,12 +143,19 @@ function followCredentials(settings: AccessSettings, log: Logger, environment: E
       certificates.trust(httpsClientCa);
     },
   });
+  const wrappingKeys = new WrappingKeys(settings.wrappingKey);
+  const wrappingFile = new SettingsFiles({
+    ...common,
+    shape: { wrappingKey: wrappingKeySetting },
+    apply: ({ wrappingKey }) => wrappingKeys.replace(wrappingKey),
+  });
   const close = (): void => {
+    wrappingFile.close();
     keyFile.close();
     grantsFile.close();
     authorityFile.close();
   };
-  return { rootKey, certificates, close };
+  return { rootKey, certificates, wrappingKeys, close };
 }
 
 /** Undefined when the settings name no issuer. */

@@ -1,6 +1,12 @@
 export { accessSettings, type AccessSettings, tokenSettings } from './access-settings.ts';
 export { Accounts, formatDay } from './usage/accounts.ts';
-export { type ApiKeyRecord, describeApiKey, newApiKeySchema, newRecord } from './api-keys/api-key-record.ts';
+export {
+  type ApiKeyRecord,
+  describeApiKey,
+  newApiKeySchema,
+  newRecord,
+  rotationSchema,
+} from './api-keys/api-key-record.ts';
 export { addAuditHooks, markAdministrative, describeRequest } from './audit/audit-hooks.ts';
 export { AUDIT_METRICS, Auditor } from './audit/auditor.ts';
 export { actAs, actAsPrincipal, type AuditedRequest, type AuditedWork } from './audit/request-origin.ts';
@@ -9,6 +15,7 @@ export { bindSchemas } from './handle/caller-schemas.ts';
 export { bindStatements } from './handle/caller-statements.ts';
 export type { CallerWork } from './handle/services.ts';
 export { type Owners, type StoredOwner, storedOwnerSchema, toStoredOwner } from './owners.ts';
+export { findScheduleOwner, ownerKeySchema } from './schedule-owner.ts';
 export { PER_OPERATION } from './usage/per-operation.ts';
 export { AccessDenied } from './grants/access-denied.ts';
 export { ApiKeyRing } from './api-keys/api-key-ring.ts';
@@ -33,6 +40,15 @@ export {
 } from './grants/group-grants.ts';
 export { CLIENT_METRICS } from './cluster/client-metrics.ts';
 export { type Access, type AccessManagement, createAccess } from './create-access.ts';
+export type { AccessKey, AccessKeyRing } from './dynamodb/access-key-ring.ts';
+export {
+  type CallerCredentials,
+  CREDENTIAL_STATES,
+  type DynamoDbCredential,
+  DynamoDbCredentials,
+} from './dynamodb/dynamodb-credentials.ts';
+export { type Rewrapped, type SecretHolder, WrappedSecrets } from './secrets/wrapped-secrets.ts';
+export { WrappingKeys, wrappingKeySetting } from './secrets/wrapping-keys.ts';
 export { JwtTokens } from './jwt/jwt-tokens.ts';
 export { type ClusterConnection, clusterSettings, openCluster } from './cluster/open-cluster.ts';
 export {
@@ -59,9 +75,9 @@ export { identifyStream } from './http/identify-stream.ts';
 export { takeTokenFromAddress } from './http/token-in-address.ts';
 export { addTokenGate, getCaller, type GateHook, isPublicRoute, refuse } from './http/token-gate.ts';
 export { Public, RequireCluster, RequireKeyspace, RequireToken } from './http/rights.ts';
-export { CurrentCaller, RightsGuard } from './http/rights-guard.ts';
+export { CurrentCaller, permitRight, RightsGuard } from './http/rights-guard.ts';
 export { newApiKey } from './api-keys/api-key-token.ts';
 export { TENANT_METRICS, TenantMetrics } from './usage/tenant-metrics.ts';
 export { sumOfUsage, USAGE_FIELDS, type UsageCounts } from './usage/usage.ts';
 export { USAGE_WRITE_MS, UsageStore } from './usage/usage-store.ts';
-export { scopedKey } from './grants/scoped-key.ts';
+export { getRecordReader, scopedKey } from './grants/scoped-key.ts';

@@ -7,7 +7,7 @@ import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { accessSettings } from './access-settings.ts';
-import { API_KEY_STALE_MS } from './api-keys/api-key-ring.ts';
+import { CREDENTIAL_STALE_MS } from './cluster/credential-cache.ts';
 import { type Access, createAccess } from './create-access.ts';
 
 const KEY_ID = '0123456789abcdef';
@@ -37,7 +37,10 @@ async function execute({
   const isWeak = consistency === Consistency.eventual;
   if (!hasMajority && !isWeak) throw new HoldfastError('HF_NO_QUORUM');
   if (kind === OpKind.put) current.set(text.decode(key), value ?? EMPTY_BYTES);
-  for (const step of transaction?.success ?? []) current.delete(text.decode(step.key));
+  for (const step of transaction?.success ?? []) {
+    if (step.value === undefined) current.delete(text.decode(step.key));
+    else current.set(text.decode(step.key), step.value);
+  }
   const stored = (isWeak ? stale : current).get(text.decode(key));
   return { found: stored !== undefined, value: stored ?? EMPTY_BYTES, revision: 1, succeeded: true };
 }
@@ -49,7 +52,7 @@ function startGateway(settings = {}): Access {
 
 /** The answer of a gateway when all its caches have expired. */
 async function ask({ authenticator }: Access, token: string): Promise<string> {
-  nowMs += API_KEY_STALE_MS;
+  nowMs += CREDENTIAL_STALE_MS;
   try {
     await authenticator.authenticate(`Bearer ${token}`);
     return 'accepted';

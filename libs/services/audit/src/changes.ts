@@ -32,11 +32,13 @@ const BOOKKEEPING: readonly string[] = [
   'call/',
   'cluster-identity',
   'console-nonce/',
+  'cursor-salt',
   'dropped-keyspace/',
   'ended-keyspace/',
   'history-marker/',
   'index-ids',
   'job-checkpoint/',
+  'job-last/',
   'job-lease/',
   'job-open/',
   'keyspace-changes',
@@ -45,11 +47,11 @@ const BOOKKEEPING: readonly string[] = [
   'retention-hold/',
   'schema-progress/',
   'schema-users/',
-  'secret/cursors',
   'time',
   'uptime',
   'usage/',
   'webhook-changes',
+  'wrapping-key-ids',
 ];
 
 /** The parameters of jobs that are names or switches. Others, such as the condition of an index, can contain values. */
@@ -105,7 +107,7 @@ const KINDS: Readonly<Record<string, Describe>> = {
     };
   },
   'api-key/': ({ name, json, verb }) => ({
-    action: `api_key.${json['revokedAtMs'] === undefined ? verb : 'revoke'}`,
+    action: `api_key.${json['revokedAtMs'] === undefined ? (verb === 'update' ? 'rotate' : verb) : 'revoke'}`,
     resource: name,
     details: pick(json, 'name tenant grants limits expiresAtMs'),
   }),
@@ -118,6 +120,15 @@ const KINDS: Readonly<Record<string, Describe>> = {
       grants: toArray(json['grants']).map((grant) => pick(grant, 'role keyspace')),
     },
   }),
+  'dynamodb-credential/': ({ json }) => {
+    // A new credential can take the slot of one that has ended, so the verb says nothing.
+    const change = json['rewrappedAtMs'] === undefined ? 'create' : 'rewrap';
+    return {
+      action: `dynamodb_credential.${json['revokedAtMs'] === undefined ? change : 'revoke'}`,
+      resource: json['id'] as string | undefined,
+      details: pick(json, 'name owner expiresAtMs'),
+    };
+  },
   'cluster/membership': ({ json }) => ({
     action: 'members.update',
     details: {
@@ -140,12 +151,6 @@ const KINDS: Readonly<Record<string, Describe>> = {
     const change = isRequested ? (isCancelled ? 'cancel' : 'retry') : 'end';
     return { action: `job.${verb === 'update' ? change : verb}`, resource: name, ...describeJob(json) };
   },
-  'job-schedule/': ({ name, json, verb, origin }) => {
-    if (verb === 'remove') return { action: 'schedule.delete', resource: name };
-    // The time of the next run.
-    if (origin.actor.type === 'system') return undefined;
-    return { action: 'schedule.set', resource: name, ...describeJob(json) };
-  },
   'webhook/': ({ name, json, verb }) => ({
     action: verb === 'remove' ? 'webhook.delete' : 'webhook.set',
     resource: name.slice(name.indexOf('/') + 1),
@@ -156,7 +161,7 @@ const KINDS: Readonly<Record<string, Describe>> = {
       ...(verb !== 'remove' && {
         // The path and the query of a URL can contain a token.
         origin: /^[^/]*\/\/[^/?]*/.exec(String(json['url']))?.[0],
-        ...pick(json, 'format timeoutMs concurrency paused secretVersion'),
+        ...pick(json, 'owner format timeoutMs concurrency paused secretVersion'),
       }),
     },
   }),
@@ -193,7 +198,7 @@ function describeJob(json: Json): Pick<AuditEvent, 'keyspace' | 'details'> {
   return {
     keyspace: typeof keyspace === 'string' ? keyspace : undefined,
     details: {
-      ...pick(json, 'kind state createdBy schedule timing'),
+      ...pick(json, 'kind state schedule'),
       owner: pick(json['owner'], 'id tenant'),
       parameters,
     },

@@ -575,6 +575,8 @@ export const WITHOUT_CASE: Readonly<Record<string, readonly string[]>> = {
   'It limits a program that reaches the nodes through the client library, where the limits with a case apply as well.':
     [
       'apps/gateway/ *',
+      'libs/server/access/src/handle/ *',
+      'libs/server/access/src/dynamodb/ *',
       'apps/cli/ *',
       'libs/features/import/ *',
       'libs/features/deno-kv/ *',
@@ -583,6 +585,7 @@ export const WITHOUT_CASE: Readonly<Record<string, readonly string[]>> = {
     ],
   'It limits records that are ordinary rows, so a node refuses one above the size of a value before it is in the log.':
     [
+      'libs/server/access/src/api-keys/ *',
       'libs/services/audit/ *',
       'apps/admin/src/jobs/ *',
       ...ids('libs/server/access/', 'GRANTS CREATED_PER_SECOND'),

@@ -7,7 +7,9 @@ import {
   bindSchemas,
   bindStatements,
   type Caller,
+  type CallerCredentials,
   CallerKeyspaces,
+  getRecordReader,
   scopedKey,
   type TemporaryTokens,
   type UsageStore,
@@ -33,6 +35,7 @@ import { hasCode, HoldfastError, isOfData, type OperationRecord, OpKind } from '
 import type { SlowQueryLog } from '../slow-query-log.ts';
 import { CallerCoordination } from './caller-coordination.ts';
 import { GrantedKeys } from './granted-keys.ts';
+import { endOwner, type OwnedResources } from './owned-resources.ts';
 import { isCoordinated, mayKnow, recordedWrite } from './recorded-write.ts';
 import type { CallerRequest, Services } from './services.ts';
 import type { StoreClient } from '../store-client.ts';
@@ -56,15 +59,20 @@ type Calls = StoreClient['recordedCalls'];
 export interface RequestedCall extends Omit<Parameters<Calls['run']>[0], 'openKeyspace' | 'principal'> {
   /** Applications make such calls, and not only operators. */
   readonly isFrequent?: boolean;
+  /** Checks the rights for the change, before its record is read or written. A copy gets the result without running the change. */
+  readonly permit: (caller: Caller) => void;
 }
 
 /** What only administrators of the cluster can use. */
 export interface Administration {
   readonly cluster: DirectCluster;
+  /** For an API key that has been revoked: stops its schedules, and lists what it owns. */
+  readonly endOwner: (key: string) => Promise<OwnedResources>;
   readonly slowQueries: Pick<SlowQueryLog, 'queries' | 'thresholdMs'>;
   readonly apiKeys: Pick<AccessManagement, 'store' | 'ring'>;
   readonly auditLog: Pick<Auditor, 'read' | 'readSettings' | 'configure'>;
-  readonly webhooks: Pick<Webhooks, 'set' | 'rotate' | 'delete' | 'describe' | 'list'>;
+  readonly webhooks: Pick<Webhooks, 'set' | 'rotate' | 'delete' | 'describe' | 'list' | 'unwrap'>;
+  readonly secrets: Pick<AccessManagement['secrets'], 'rewrap'>;
 }
 
 const NO_RECORD =
@@ -188,11 +196,12 @@ export class CallerClient {
    *
    * @param change uses this client, and returns JSON data
    */
-  runOnce<T>({ isFrequent, ...call }: RequestedCall, change: () => Promise<T>): Promise<T> {
+  runOnce<T>({ isFrequent, permit, ...call }: RequestedCall, change: () => Promise<T>): Promise<T> {
     if (call.idempotencyKey === undefined) return change();
+    permit(this.caller);
     const { recordedCalls, keyspaceAdmin } = this.#services.client;
     const openKeyspace = isFrequent === true ? () => keyspaceAdmin.openLeases(call) : undefined;
-    return recordedCalls.run({ ...call, principal: this.caller.principal.id, openKeyspace }, change);
+    return recordedCalls.run({ ...call, principal: getRecordReader(this.caller), openKeyspace }, change);
   }
 
   /** The outcome of a call of {@link runOnce} by this principal, or of a statement for an index by its tenant. */
@@ -206,8 +215,8 @@ export class CallerClient {
         return undefined;
       });
     const call = (await recordedCalls.find(key, options)) ?? (await findFrequent());
-    const { id } = this.caller.principal;
-    return (call?.principal ?? id) === id ? call : undefined;
+    const reader = getRecordReader(this.caller);
+    return (call?.principal ?? reader) === reader ? call : undefined;
   }
 
   /** Checks the right to use a lock as the fence of a keyspace, an index or a schema, and binds it to the id in the grant. */
@@ -249,6 +258,10 @@ export class CallerClient {
     return provided(this.#services.management, 'temporary tokens').tokens.create(this.caller, request);
   }
 
+  get dynamoDbCredentials(): CallerCredentials {
+    return provided(this.#services.management, 'DynamoDB credentials').dynamoDbCredentials.of(this.caller);
+  }
+
   /** That of another tenant is for administrators of the cluster. */
   readUsage(tenant: string, from: string, to: string): ReturnType<UsageStore['read']> {
     if (tenant !== this.caller.principal.tenant) this.caller.permitCluster('admin');
@@ -272,9 +285,13 @@ export class CallerClient {
     const { client, slowQueries, management, auditor, webhooks } = this.#services;
     return {
       cluster: client.cluster,
+      endOwner: (key) => endOwner(this.#services, key),
       slowQueries,
       get apiKeys() {
         return provided(management, 'API keys');
+      },
+      get secrets() {
+        return provided(management, 'wrapped secrets').secrets;
       },
       get auditLog() {
         return provided(auditor, 'audit log');

@@ -1,4 +1,5 @@
 /** The record of a webhook, and the pure rules for its secrets (ADR 0126). */
+import type { OwnerInfo } from '@holdfast/client';
 import { badRequest } from '@holdfast/wire';
 
 /** Webhooks in one cluster. Every gateway keeps a watch for each of them. */
@@ -19,6 +20,8 @@ export const WEBHOOK_OVERLAP_MS_MAX: number = 30 * 24 * 60 * 60 * 1000;
 export const WEBHOOK_FORMATS = ['plain', 'cloudevents'] as const;
 
 export interface WebhookSettings {
+  /** Who has set it last. */
+  readonly owner: OwnerInfo;
   readonly url: string;
   readonly format: (typeof WEBHOOK_FORMATS)[number];
   readonly timeoutMs: number;
@@ -28,8 +31,8 @@ export interface WebhookSettings {
 }
 
 export interface WebhookSecret {
-  /** `whsec_` and the base64 of the key. */
-  readonly text: string;
+  /** `whsec_` and the base64 of the key, encrypted with the wrapping key. */
+  readonly wrapped: string;
   /** Milliseconds since 1970. The current secret has none. */
   readonly expiresAtMs?: number | undefined;
 }
@@ -56,7 +59,7 @@ export function listValidSecrets(secrets: readonly WebhookSecret[], nowMs: numbe
  */
 export function rotateSecrets(
   secrets: readonly WebhookSecret[],
-  text: string,
+  wrapped: string,
   overlapMs: number,
   nowMs: number,
 ): readonly WebhookSecret[] {
@@ -66,7 +69,7 @@ export function rotateSecrets(
     secrets.map((secret) => ({ ...secret, expiresAtMs: Math.min(secret.expiresAtMs ?? endMs, endMs) })),
     nowMs,
   );
-  if (earlier.length < WEBHOOK_SECRETS_MAX) return [{ text }, ...earlier];
+  if (earlier.length < WEBHOOK_SECRETS_MAX) return [{ wrapped }, ...earlier];
   throw badRequest(
     `a webhook has at most ${WEBHOOK_SECRETS_MAX} valid secrets; wait until one expires, or revoke the earlier ones with an overlap of 0`,
   );

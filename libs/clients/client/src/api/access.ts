@@ -42,6 +42,23 @@ export interface ApiKey {
   readonly last_used_at?: string;
   readonly expires_at?: string;
   readonly revoked_at?: string;
+  readonly rotated_at?: string;
+  /** When the last of its earlier secrets expires. Absent if only the current one is valid. */
+  readonly overlap_ends_at?: string;
+}
+
+/** Something that an API key owns. The schedule of a job has no keyspace, and a webhook has the name of its queue. */
+export interface OwnedResource {
+  readonly keyspace?: string;
+  readonly name: string;
+}
+
+/** Its schedules have stopped. Its feeds, streams of DynamoDB and webhooks continue. */
+export interface RevokedApiKey extends ApiKey {
+  readonly schedules: readonly OwnedResource[];
+  readonly feeds: readonly OwnedResource[];
+  readonly streams: readonly OwnedResource[];
+  readonly webhooks: readonly OwnedResource[];
 }
 
 /** Days are in UTC, as `2026-11-01`, and both are included. */
@@ -64,9 +81,39 @@ export interface Usage {
   readonly days: readonly Readonly<Record<string, string | number>>[];
 }
 
-const KEYS = '/v1/api-keys';
+export interface NewDynamoDbCredential {
+  /** Distinguishes the credentials of one token. Default: empty. */
+  readonly name?: string | undefined;
+}
 
-/** API keys, for administrators of the cluster, and the usage of tenants. Both belong to gateways. */
+/** A credential for the API of DynamoDB without its secret, as in the HTTP API. Times are in ISO 8601. */
+export interface DynamoDbCredential {
+  readonly access_key_id: string;
+  readonly name: string;
+  /** The id of the principal that has issued it, and as which it acts. */
+  readonly owner: string;
+  readonly tenant: string;
+  /** `ended`: the token that has issued it is no longer valid. `unreadable`: the gateway lacks its wrapping key. */
+  readonly state: 'active' | 'revoked' | 'ended' | 'unreadable';
+  readonly created_at: string;
+  /** Only if a JWT has issued it. */
+  readonly expires_at?: string;
+  readonly revoked_at?: string;
+}
+
+export interface RewrappedSecrets {
+  /** Of the active wrapping key, if the gateway has one. */
+  readonly key_id?: string;
+  /** The webhooks and credentials that this call has changed. */
+  readonly rewrapped: number;
+  /** Those whose wrapping key the gateway lacks. */
+  readonly unreadable: readonly string[];
+}
+
+const KEYS = '/v1/api-keys';
+const CREDENTIALS = '/v1/dynamodb-credentials';
+
+/** API keys, for administrators of the cluster, DynamoDB credentials, and the usage of tenants. All belong to gateways. */
 export class Access {
   readonly #routes: AdminRoutes;
 
@@ -85,8 +132,23 @@ export class Access {
     return await this.#routes.list(KEYS, 'keys', options);
   }
 
-  /** Every gateway rejects the key within seconds. @throws HoldfastError `HF_NOT_FOUND` */
-  async revokeKey(id: string, options: CallOptions = {}): Promise<ApiKey> {
+  /**
+   * Gives a key a new secret, which is `key`. It keeps its id, and so all that it owns.
+   *
+   * @param options.overlapSeconds the earlier secrets stay valid for at most so long, up to 30 days. Default: a day.
+   * @throws HoldfastError `HF_NOT_FOUND`; `HF_CONFLICT` if it has ended, or has four valid secrets
+   */
+  async rotateKey(
+    id: string,
+    options: CallOptions & { readonly overlapSeconds?: number | undefined } = {},
+  ): Promise<ApiKey & { readonly key: string }> {
+    const { overlapSeconds, ...call } = options;
+    const target = `${KEYS}/${encodeURIComponent(id)}/rotations`;
+    return await this.#routes.ask({ method: 'POST', target, body: { overlapSeconds } }, call);
+  }
+
+  /** Every gateway rejects the key within seconds, and its jobs and schedules stop. @throws HoldfastError `HF_NOT_FOUND` */
+  async revokeKey(id: string, options: CallOptions = {}): Promise<RevokedApiKey> {
     return await this.#routes.ask({ method: 'DELETE', target: `${KEYS}/${encodeURIComponent(id)}` }, options);
   }
 
@@ -95,5 +157,31 @@ export class Access {
       value === undefined ? [] : [`${name}=${encodeURIComponent(value)}`],
     );
     return await this.#routes.ask({ method: 'GET', target: `/v1/usage?${query.join('&')}` }, options);
+  }
+
+  /** A credential with the rights of this client's token. The same token and name get the same one until it is revoked. */
+  async issueDynamoDbCredential(
+    credential: NewDynamoDbCredential = {},
+    options: CallOptions = {},
+  ): Promise<DynamoDbCredential & { readonly secret_access_key: string }> {
+    return await this.#routes.ask({ method: 'POST', target: CREDENTIALS, body: credential }, options);
+  }
+
+  /** Those of this client's token, or all for an administrator of the cluster. */
+  async listDynamoDbCredentials(options: CallOptions = {}): Promise<readonly DynamoDbCredential[]> {
+    return await this.#routes.list(CREDENTIALS, 'credentials', options);
+  }
+
+  /** Every gateway rejects the credential within seconds. @throws HoldfastError `HF_NOT_FOUND` */
+  async revokeDynamoDbCredential(id: string, options: CallOptions = {}): Promise<DynamoDbCredential> {
+    return await this.#routes.ask(
+      { method: 'DELETE', target: `${CREDENTIALS}/${encodeURIComponent(id)}` },
+      options,
+    );
+  }
+
+  /** Encrypts all stored secrets with the active wrapping key, so that the others can be retired. For administrators of the cluster. */
+  async rewrapSecrets(options: CallOptions = {}): Promise<RewrappedSecrets> {
+    return await this.#routes.ask({ method: 'POST', target: '/v1/secrets/rewrap' }, options);
   }
 }

@@ -8,7 +8,7 @@ import type {
   RequestedStep,
   TransactionRequest,
 } from '@holdfast/client';
-import { crc32, EMPTY_BYTES, encodeUtf8, type KeyspaceId, utf8 } from '@holdfast/io';
+import { crc32, EMPTY_BYTES, encodeUtf8, type KeyspaceId, prefixEnd, utf8 } from '@holdfast/io';
 import { describeMissingKeyspace, findReturned, HoldfastError, isWrite, OpKind } from '@holdfast/wire';
 import type { Accounts } from '../usage/accounts.ts';
 import { AccessDenied, type MissingRight } from './access-denied.ts';
@@ -42,6 +42,8 @@ export interface RequestedOperation {
   meter?: Operation['meter'];
   /** Likewise, if it can have leases. */
   leaseTenant?: string | undefined;
+  /** Likewise, if it can change events of a feed. */
+  mayReadPrefix?: Caller['mayReadPrefix'] | undefined;
 }
 
 /** A key without a value does not fail a transaction, so this discloses nothing but the grants of the caller. */
@@ -141,6 +143,8 @@ export class Caller {
       const permitted = this.#permitSteps(keyspace, transaction);
       const { checks, success, failure } = permitted;
       operation.transaction = permitted;
+      if ((permitted.acknowledge ?? permitted.cancel ?? permitted.reschedule) !== undefined)
+        operation.mayReadPrefix = this.mayReadPrefix.bind(this);
       // A transaction is routed by its first step.
       operation.keyspace = [...checks, ...success, ...failure][0]?.keyspace ?? keyspace;
       this.#usage?.operation(kind);
@@ -198,9 +202,14 @@ export class Caller {
 
   /** Checks and counts a request for a lease, which needs this role for any key. @throws HoldfastError `HF_FORBIDDEN` */
   permitLease(role: Role): void {
+    this.permitSomewhere(role);
+    this.countCoordination(role);
+  }
+
+  /** @throws HoldfastError `HF_FORBIDDEN` unless it has this role for any key */
+  permitSomewhere(role: Role): void {
     const isGranted = this.principal.grants.some((grant) => ROLES.indexOf(grant.role) >= ROLES.indexOf(role));
     if (!isGranted) throw new HoldfastError('HF_FORBIDDEN');
-    this.countCoordination(role);
   }
 
   /** Counts a request for a lease, a lock, a queue or a rate limit: a change as a transaction, and an inspection as a get. */
@@ -247,6 +256,15 @@ export class Caller {
 
   mayRead(keyspace: NamedKeyspace, span: Span): boolean {
     return authorize(this.principal, 'read', keyspace, span) === 'allowed';
+  }
+
+  /** Whether it may read all keys with a prefix, as the events of a feed require. @param granted as {@link permitName} has returned it */
+  mayReadPrefix(prefix: string, granted: string | KeyspaceId): boolean {
+    const bound = this.principal.grants.find(({ keyspaceId }) => keyspaceId === granted);
+    // With the id 0, a grant for an earlier keyspace of this name does not count.
+    const keyspace = { name: bound?.keyspace ?? String(granted), id: bound?.keyspaceId ?? 0 };
+    const start = utf8(prefix);
+    return this.mayRead(keyspace, { start, end: prefixEnd(start) ?? EMPTY_BYTES });
   }
 
   mayWrite(keyspace: NamedKeyspace, span: Span): boolean {

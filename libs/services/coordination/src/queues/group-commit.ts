@@ -1,5 +1,5 @@
 import { asError } from '@holdfast/io';
-import { type HoldfastError, hasCode } from '@holdfast/wire';
+import { hasCode, type HoldfastError } from '@holdfast/wire';
 import { MESSAGES_MAX } from '../limits.ts';
 import type { Call } from '../rows/call.ts';
 import { Draft } from '../rows/draft.ts';
@@ -108,11 +108,11 @@ export class GroupCommit {
       for (const [i, change] of batch.entries()) change.settle({ revision, index: firstIndexes[i] });
       this.#committed(writer);
     } catch (error) {
-      // Acknowledgements must not fail with the new messages that a full keyspace refuses.
-      const refused = hasCode(error, 'HF_KEYSPACE_FULL')
+      // The queue of a feed and a full keyspace refuse only the enqueues.
+      const refused = hasCode(error, 'HF_FORBIDDEN', 'HF_KEYSPACE_FULL')
         ? batch.filter(({ messages }) => messages > 0)
-        : batch;
-      const failed = stale === undefined ? refused : [stale];
+        : [];
+      const failed = stale === undefined ? (refused.length > 0 ? refused : batch) : [stale];
       for (const change of failed) change.settle(asError(error));
       this.#pending.unshift(...batch.filter((change) => !failed.includes(change)));
     }

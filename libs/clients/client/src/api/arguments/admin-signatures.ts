@@ -20,7 +20,7 @@ import type {
   Schemas,
   SkipEntryOptions,
 } from '@holdfast/control';
-import type { Access, ApiKeyLimits, Grant, NewApiKey, UsageQuery } from '../access.ts';
+import type { Access, ApiKeyLimits, Grant, NewApiKey, NewDynamoDbCredential, UsageQuery } from '../access.ts';
 import type { RotateOptions, Webhooks, WebhookSettings } from '../webhooks.ts';
 import { CALL, callOptions, fence, milliseconds, nameOrId, U32_MAX } from './common-rules.ts';
 import {
@@ -234,9 +234,17 @@ export const ACCESS: Signatures<Access> = {
     options: callOptions,
   }),
   listKeys: rejects({ options: callOptions }),
+  rotateKey: rejects({ id: unicode, options: options({ ...CALL, overlapSeconds: number }) }),
   revokeKey: rejects({ id: unicode, options: callOptions }),
   usage: rejects({
     query: options<UsageQuery>({ tenant: unicode, from: unicode, to: unicode }),
     options: callOptions,
   }),
+  issueDynamoDbCredential: rejects({
+    credential: options<NewDynamoDbCredential>({ name: unicode }),
+    options: callOptions,
+  }),
+  listDynamoDbCredentials: rejects({ options: callOptions }),
+  revokeDynamoDbCredential: rejects({ id: unicode, options: callOptions }),
+  rewrapSecrets: rejects({ options: callOptions }),
 };

@@ -568,3 +568,18 @@ tests:
             exp_annotations:
               summary: 'A schedule is late or has stopped, as b reports.'
               runbook_url: docs/operations/runbooks/schedule-late.md
+  # The clock of one gateway is eleven minutes ahead.
+  - interval: 1m
+    input_series:
+      - series: holdfast_client_clock_offset_seconds{instance="gateway-1"}
+        values: 660x10
+      - series: holdfast_client_clock_offset_seconds{instance="gateway-2"}
+        values: 0x10
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: HoldfastGatewayClockWrong
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: gateway-1 }
+            exp_annotations:
+              summary: The clock of gateway-1 has an offset of 660 s from the time of the cluster.
+              runbook_url: docs/operations/runbooks/gateway-clock-wrong.md

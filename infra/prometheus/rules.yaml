@@ -32,8 +32,8 @@ groups:
           runbook_url: docs/operations/runbooks/ranges-under-replicated.md
       - alert: HoldfastRequestsFailing
         expr: |
-          sum by (cluster) (rate(http_server_request_duration_seconds_count{job=~"holdfast.*", http_route=~"/(v1|kv)/.*", http_response_status_code=~"5.."}[5m]))
-            / sum by (cluster) (rate(http_server_request_duration_seconds_count{job=~"holdfast.*", http_route=~"/(v1|kv)/.*"}[5m])) > 0.01
+          sum by (cluster) (rate(http_server_request_duration_seconds_count{job=~"holdfast.*", http_route=~"/(v1/|kv/|dynamodb).*", http_response_status_code=~"5.."}[5m]))
+            / sum by (cluster) (rate(http_server_request_duration_seconds_count{job=~"holdfast.*", http_route=~"/(v1/|kv/|dynamodb).*"}[5m])) > 0.01
         for: 2m
         labels: { severity: critical }
         annotations:
@@ -202,6 +202,13 @@ groups:
         annotations:
           summary: The time of {{ $labels.instance }} differs from that of the majority. It leads no range.
           runbook_url: docs/operations/runbooks/clock-disagrees.md
+      - alert: HoldfastGatewayClockWrong
+        expr: holdfast_client_clock_offset_seconds > 30 or holdfast_client_clock_offset_seconds < -30
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The clock of {{ $labels.instance }} has an offset of {{ $value | printf "%.0f" }} s from the time of the cluster.'
+          runbook_url: docs/operations/runbooks/gateway-clock-wrong.md
       - alert: HoldfastBackupOld
         expr: min by (cluster) (holdfast_backup_age_seconds) > 2 * 86400
         for: 1h

@@ -1,7 +1,7 @@
 import { CLUSTER, type DashboardText, JOBS, quantile, rate } from './dashboard-text.ts';
 
 const REQUESTS = 'http_server_request_duration_seconds';
-const API = `${CLUSTER}, ${JOBS}, http_route=~"/(v1|kv)/.*", http_route!~".*/watch"`;
+const API = `${CLUSTER}, ${JOBS}, http_route=~"/(v1/|kv/|dynamodb).*", http_route!~".*/watch"`;
 
 export const OVERVIEW: DashboardText = {
   name: 'overview',

@@ -27,6 +27,8 @@ export interface ClusterTopology {
   readonly leaderless: readonly KeyspaceId[];
   /** Repetitions that failed requests can still cause at once. Successes earn more. */
   readonly retriesLeft: number;
+  /** How far the wall clock of this process is ahead of the time of the cluster, in milliseconds. Undefined before its first write. */
+  readonly clockOffsetMs?: number | undefined;
 }
 
 /** Includes the internal keyspaces. */

@@ -10,7 +10,13 @@ export {
   readHelloAck,
   refuseHello,
 } from './handshake.ts';
-export { readRevisionAt, REVISION_EPOCH_MS, revisionOfWallMs, wallMsOfRevision } from './revision-time.ts';
+export {
+  readRevisionAt,
+  REVISION_EPOCH_MS,
+  revisionOfWallMs,
+  wallMsOfRevision,
+  ClusterTime,
+} from './revision-time.ts';
 export { REVISIONS_PER_MS, WRITE_WINDOW_STEP, type WriteWindow } from './write-window.ts';
 export { encodeError, encodeGoAway, encodePing, encodePong, readError, readGoAway } from './control.ts';
 export {

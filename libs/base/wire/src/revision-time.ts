@@ -21,3 +21,24 @@ export function wallMsOfRevision(revision: number): number {
 export function readRevisionAt(wallMs: number): Revision {
   return Math.min(Math.max(1, revisionOfWallMs(wallMs + 1) - 1), Number.MAX_SAFE_INTEGER) as Revision;
 }
+
+/**
+ * A moment by the time that the nodes agree on. It is no number, so that arithmetic with the wall clock of a gateway, which can be
+ * wrong by any amount, does not compile.
+ */
+export class ClusterTime {
+  readonly #ms: number;
+
+  constructor(revision: number) {
+    this.#ms = wallMsOfRevision(revision);
+  }
+
+  msSince(earlier: ClusterTime): number {
+    return this.#ms - earlier.#ms;
+  }
+
+  /** For responses, and for comparisons with times that applications have stored. */
+  toDate(): Date {
+    return new Date(this.#ms);
+  }
+}

@@ -9,7 +9,7 @@
  */
 import { assert, type Clock, EMPTY_BYTES, sleep, utf8 } from '@holdfast/io';
 import type { OpResult, RequestedCheck, RequestedStep } from '@holdfast/transport';
-import { Condition, KEEP_TTL, OpKind, wallMsOfRevision } from '@holdfast/wire';
+import { Condition, KEEP_TTL, OpKind, ClusterTime } from '@holdfast/wire';
 import type { DynamoDbError } from '../errors.ts';
 import type { Call, Identity } from '../requests/call.ts';
 import type { Item } from '../values/attribute-value.ts';
@@ -164,8 +164,7 @@ export class WriteQueue {
     try {
       const result = await attempt.execute(isLast);
       const { failedCheck, results } = result.transaction();
-      const ageMs = call.clock.wallMs() - wallMsOfRevision(result.revision);
-      const isOutdated = result.replayed && ageMs > (change.identity.windowMs ?? Number.POSITIVE_INFINITY);
+      const isOutdated = result.replayed && (await isBeyondWindow(request, result));
       if (isOutdated || (failedCheck !== undefined && failedCheck < attempt.versionChecks)) {
         request.attempt++;
         return results.length === 1 && !result.replayed
@@ -286,6 +285,16 @@ function toCondition(version: Version | undefined): Pick<RequestedCheck, 'condit
   return revision === undefined
     ? { condition: Condition.valueEquals, value }
     : { condition: Condition.revisionEquals, revision };
+}
+
+/** Whether a recorded attempt is so old that its token now stands for a new request. */
+async function isBeyondWindow(
+  { call, change: { identity, targets } }: Request,
+  { revision }: OpResult,
+): Promise<boolean> {
+  if (identity.windowMs === undefined) return false;
+  const now = new ClusterTime(await call.readRevision(targets[0].table.keyspace.id, targets[0].bytes));
+  return now.msSince(new ClusterTime(revision)) > identity.windowMs;
 }
 
 /** The response of an earlier copy: the same decision, for the items just before its transaction. */

@@ -1,7 +1,15 @@
 import { hash } from 'node:crypto';
-import { type Clock, fullJitterMs, type Random, randomHex, sleep } from '@holdfast/io';
+import {
+  type Clock,
+  fullJitterMs,
+  type Random,
+  randomHex,
+  sleep,
+  type KeyspaceId,
+  keySuccessor,
+} from '@holdfast/io';
 import type { Operation, OpResult } from '@holdfast/transport';
-import { FINGERPRINT_BYTES, HoldfastError } from '@holdfast/wire';
+import { FINGERPRINT_BYTES, HoldfastError, OpKind } from '@holdfast/wire';
 import { notFound } from '../errors.ts';
 import type { TableCache } from '../tables/table-cache.ts';
 import { type Table, toKeyspaceName } from '../tables/table.ts';
@@ -129,6 +137,19 @@ export class Call {
     if (this.rights.maySee(keyspace)) return true;
     this.rights.noteHidden(keyspace.name);
     return false;
+  }
+
+  /** The revision at which the range of a key would read now. Its time is that of the cluster. */
+  async readRevision(keyspace: KeyspaceId, key: Uint8Array): Promise<number> {
+    const scan = {
+      kind: OpKind.scan,
+      keyspace,
+      key,
+      endKey: keySuccessor(key),
+      keysOnly: true,
+      pinned: true,
+    };
+    return (await this.execute(scan)).revision;
   }
 
   /** @param operation permitted; a read, or a write with an idempotency key */

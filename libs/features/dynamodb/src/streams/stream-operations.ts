@@ -12,7 +12,7 @@ import {
   revisionAt,
 } from '@holdfast/coordination';
 import { decodeUtf8 } from '@holdfast/io';
-import { wallMsOfRevision } from '@holdfast/wire';
+import { ClusterTime } from '@holdfast/wire';
 import { z } from 'zod';
 import { DynamoDbError, invalid, notFound } from '../errors.ts';
 import { PAGE_BYTES_MAX } from '../limits.ts';
@@ -125,28 +125,31 @@ export async function getShardIterator(call: Call, json: unknown): Promise<objec
     (number !== undefined && !POSITION.test(number))
   )
     throw invalid(`The SequenceNumber is not valid for the ShardIteratorType ${type}`);
-  if (type === 'TRIM_HORIZON') return { ShardIterator: toIterator(call, StreamArn, '') };
+  const now = await readNow(call, stream.table);
+  if (type === 'TRIM_HORIZON') return { ShardIterator: toIterator(now, StreamArn, '') };
   const from =
     number ??
     positionAfter(
       await call.retrying(() => call.cluster.changeLogs.findRevision(stream.log.keyspace, call.remaining)),
     );
-  checkRetained(call, from);
-  return { ShardIterator: toIterator(call, StreamArn, type === 'AFTER_SEQUENCE_NUMBER' ? next(from) : from) };
+  checkRetained(now, from);
+  return { ShardIterator: toIterator(now, StreamArn, type === 'AFTER_SEQUENCE_NUMBER' ? next(from) : from) };
 }
 
 export async function getRecords(call: Call, json: unknown): Promise<object> {
   const { ShardIterator: iterator, Limit: limit } = readShape(recordsShape, json);
-  const [streamArn, from, madeAtMs] = iterator.split('|');
-  if (!STREAM_ARN.test(streamArn) || !(from === '' || POSITION.test(from)) || !/^\d+$/.test(madeAtMs))
+  const [streamArn, from, madeAt] = iterator.split('|');
+  if (!STREAM_ARN.test(streamArn) || !(from === '' || POSITION.test(from)) || !/^\d+$/.test(madeAt))
     throw invalid('Invalid ShardIterator');
-  if (call.clock.wallMs() - Number(madeAtMs) > ITERATOR_MS)
-    throw new DynamoDbError('ExpiredIteratorException', 'The iterator has expired');
+
   // The state is read first: all entries up to its revision are then in the log.
   const stream = await openStream(call, streamArn);
   const { table, log, info } = stream;
   call.rights.permit('read', table.keyspace);
-  if (from !== '') checkRetained(call, from);
+  const now = await readNow(call, table);
+  if (new ClusterTime(now).msSince(new ClusterTime(Number(madeAt))) > ITERATOR_MS)
+    throw new DynamoDbError('ExpiredIteratorException', 'The iterator has expired');
+  if (from !== '') checkRetained(now, from);
   const { entries, isComplete } = await call.retrying(() =>
     call.cluster.changeLogs.read(
       { ...log, from, limit, bytesMax: PAGE_BYTES_MAX },
@@ -170,7 +173,7 @@ export async function getRecords(call: Call, json: unknown): Promise<object> {
   return {
     Records: (await call.map(entries, (entry) => toRecord(stream, entry, call.region) ?? [])).flat(),
     NextShardIterator:
-      isComplete && info.state === 'ended' ? undefined : toIterator(call, streamArn, position),
+      isComplete && info.state === 'ended' ? undefined : toIterator(now, streamArn, position),
   };
 }
 
@@ -199,7 +202,9 @@ function toRecord(
     userIdentity:
       entry.type === 'expire' ? { Type: 'Service', PrincipalId: 'dynamodb.amazonaws.com' } : undefined,
     dynamodb: {
-      ApproximateCreationDateTime: Math.floor(wallMsOfRevision(revisionAt(entry.position)) / 1000),
+      ApproximateCreationDateTime: Math.floor(
+        new ClusterTime(revisionAt(entry.position)).toDate().getTime() / 1000,
+      ),
       Keys,
       OldImage,
       NewImage,
@@ -233,8 +238,13 @@ async function openStream(call: Call, streamArn: string): Promise<Stream> {
   };
 }
 
-function checkRetained(call: Call, position: string): void {
-  if (call.clock.wallMs() - wallMsOfRevision(revisionAt(position)) <= CHANGE_LOG_RETENTION_MS) return;
+/** A current revision. Positions and iterators age by its time, on which all gateways agree. */
+function readNow(call: Call, { keyspace }: Table): Promise<number> {
+  return call.readRevision(keyspace.id, Uint8Array.of(0));
+}
+
+function checkRetained(now: number, position: string): void {
+  if (new ClusterTime(now).msSince(new ClusterTime(revisionAt(position))) <= CHANGE_LOG_RETENTION_MS) return;
   throw new DynamoDbError(
     'TrimmedDataAccessException',
     'The position is older than the records that the stream keeps',
@@ -242,8 +252,8 @@ function checkRetained(call: Call, position: string): void {
 }
 
 /** It grants nothing, because each request is authorized by itself. @param from the first position; empty: the oldest one */
-function toIterator(call: Call, streamArn: string, from: string): string {
-  return `${streamArn}|${from}|${Math.floor(call.clock.wallMs())}`;
+function toIterator(now: number, streamArn: string, from: string): string {
+  return `${streamArn}|${from}|${now}`;
 }
 
 function next(position: string): string {

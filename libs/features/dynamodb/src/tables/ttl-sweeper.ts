@@ -1,7 +1,7 @@
 import { KEYSPACE_CHANGES_KEY, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import { quoteName } from '@holdfast/index';
 import { asError, type Cancel, type KeyspaceId, randomFraction, utf8 } from '@holdfast/io';
-import { Condition, Consistency, hasCode, HoldfastError, OpKind, wallMsOfRevision } from '@holdfast/wire';
+import { Condition, Consistency, hasCode, HoldfastError, OpKind, ClusterTime } from '@holdfast/wire';
 import { toField } from '../items/row-sources.ts';
 import { Call, type Environment } from '../requests/call.ts';
 import { ALL_RIGHTS } from '../requests/cluster.ts';
@@ -104,7 +104,7 @@ async function sweep(call: Call, listed: Table): Promise<boolean> {
   // The clock of one gateway must not delete anything early.
   const rows = page.rows
     .map((row) => JSON.parse(row) as { _key: string; _revision: number; due: number })
-    .filter(({ due }) => due * 1000 < wallMsOfRevision(page.revision));
+    .filter(({ due }) => due * 1000 < new ClusterTime(page.revision).toDate().getTime());
   if (rows.length === 0) return false;
   const table = await call.find(listed.name);
   if (table?.keyspace.id !== keyspace.id || table.definition.ttl?.serial !== definition.ttl?.serial)

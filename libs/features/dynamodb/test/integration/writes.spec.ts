@@ -81,6 +81,23 @@ describe('a retry at another gateway', () => {
     expect(await second.readRecords(shard, 1)).toMatchObject([{ eventName: 'INSERT' }]);
   });
 
+  it('is recognized by its token, and continues a stream, if the clock of that gateway is days ahead', async () => {
+    const { LatestStreamArn } = (await second.send('UpdateTable', STREAM)).TableDescription;
+    const shard = await second.openShard(LatestStreamArn, 'LATEST');
+    const { clock } = client.world;
+    const readWall = clock.wallMs.bind(clock);
+    const aheadMs = 2 * 86_400_000;
+    clock.wallMs = () => readWall() + aheadMs;
+    const request = {
+      TransactItems: [{ Update: { TableName: 'items', ...ADD } }],
+      ClientRequestToken: 'token',
+    };
+    for (let i = 0; i < 3; i++) await first.send('TransactWriteItems', request);
+    expect((await second.send('GetItem', { Key })).Item?.['n']).toEqual({ N: '1' });
+    expect(await first.readRecords(shard, 1)).toMatchObject([{ eventName: 'INSERT' }]);
+    expect((client.topology?.clockOffsetMs ?? 0) / aheadMs).toBeCloseTo(1, 3);
+  });
+
   it('is recognized by its token for ten minutes', FULL_SCALE_ONLY, async () => {
     const request = {
       TransactItems: [{ Update: { TableName: 'items', ...ADD } }],

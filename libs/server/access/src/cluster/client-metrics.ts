@@ -70,6 +70,12 @@ export const CLIENT_METRICS: readonly Metric<ClientReading>[] = [
     read: ({ topology }) => topology?.retriesLeft,
   },
   {
+    kind: 'gauge',
+    name: 'holdfast_client_clock_offset_seconds',
+    help: 'How far the wall clock of this process is ahead of the time of the cluster, to about the duration of its last write. 0 before the first one.',
+    read: ({ topology }) => (topology?.clockOffsetMs ?? 0) / 1000,
+  },
+  {
     kind: 'counter',
     name: 'holdfast_client_retries_total',
     help: 'Operations that were sent again, by the code of the failure.',

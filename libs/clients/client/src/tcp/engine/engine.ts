@@ -29,6 +29,7 @@ import {
   isOfInterval,
   OpKind,
   type RangeMap as WireRangeMap,
+  wallMsOfRevision,
 } from '@holdfast/wire';
 import { SLOW_ANSWER_MS } from '../../base/limits.ts';
 import { parseHello } from '../link/hello.ts';
@@ -71,6 +72,8 @@ export class Engine implements Transport, HedgeTarget, LinkOwner<NodeLink>, Look
   readonly #dispatcher: Dispatcher;
   readonly #router: Router;
   readonly #retries: Retries;
+  /** The time of the cluster at the zero of the monotonic clock, in milliseconds since 1970. */
+  #clusterOriginMs: number | undefined;
   readonly #watches: Watches;
   readonly #hedgedReads: HedgedReads | undefined;
   readonly #dirty: NodeLink[] = [];
@@ -124,6 +127,10 @@ export class Engine implements Transport, HedgeTarget, LinkOwner<NodeLink>, Look
         range.replicas.some((node) => this.#links.of(node)?.ready === true) ? [keyspace] : [],
       ),
       retriesLeft: this.#retries.left,
+      clockOffsetMs:
+        this.#clusterOriginMs === undefined
+          ? undefined
+          : this.clock.wallMs() - this.clock.monotonicMs() - this.#clusterOriginMs,
     };
   }
 
@@ -303,6 +310,9 @@ export class Engine implements Transport, HedgeTarget, LinkOwner<NodeLink>, Look
     }
     const resumeKey = isOfInterval(op.kind) ? this.#router.resumeKey(op, reader.resumeKey(i)) : undefined;
     const { sink, tag, isWrite, keyspace } = op;
+    // The clock of a node is current when it has just stored something.
+    if (i === 0 && reader.writtenBytes(i) > 0)
+      this.#clusterOriginMs = wallMsOfRevision(reader.clock) - this.clock.monotonicMs();
     if (isWrite) op.meter?.chargeWritten(reader.writtenBytes(i));
     const Response = op.isKeyTransaction ? StepResponse : OpResponse;
     this.#pending.end(op);

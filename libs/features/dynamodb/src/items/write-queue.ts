@@ -160,7 +160,7 @@ export class WriteQueue {
   /** Ends the request unless it was a conflict. @returns the committed versions of its rows, as far as they are known */
   async #send(attempt: Attempt, isLast: boolean): Promise<readonly (Version | undefined)[] | undefined> {
     const { request, decision, after } = attempt;
-    const { call, change } = request;
+    const { change } = request;
     try {
       const result = await attempt.execute(isLast);
       const { failedCheck, results } = result.transaction();

@@ -10,7 +10,13 @@ export {
   readHelloAck,
   refuseHello,
 } from './handshake.ts';
-export { readRevisionAt, REVISION_EPOCH_MS, revisionOfWallMs, wallMsOfRevision } from './revision-time.ts';
+export {
+  readRevisionAt,
+  REVISION_EPOCH_MS,
+  revisionOfWallMs,
+  wallMsOfRevision,
+  ClusterTime,
+} from './revision-time.ts';
 export { REVISIONS_PER_MS, WRITE_WINDOW_STEP, type WriteWindow } from './write-window.ts';
 export { encodeError, encodeGoAway, encodePing, encodePong, readError, readGoAway } from './control.ts';
 export {
@@ -280,5 +286,4 @@ export { afterChange } from './after-change.ts';
 export { INDEX_FAILURES, indexFailureCode } from './index-failure.ts';
 export { describeViolation, type SchemaViolation, shortenViolation } from './schema-violation.ts';
 export { describeFailedStep, readFailedStep } from './failed-step.ts';
-export { KEY_BYTES_MAX, BATCH_OPS_MAX } from './limits.ts';
 export * from './limits.ts';

@@ -118,6 +118,19 @@ tests:
             exp_annotations:
               summary: 'g1 (holdfast-gateway) has no connection to a data node.'
               runbook_url: docs/operations/runbooks/nodes-unreachable.md
+  # A gateway is cut from one node.
+  - interval: 1m
+    input_series:
+      - { series: 'holdfast_client_link_relayed{instance="g1", peer="1"}', values: '0 1x5' }
+      - { series: 'holdfast_client_link_relayed{instance="g1", peer="2"}', values: '0x6' }
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: HoldfastGatewayLinkDown
+        exp_alerts:
+          - exp_labels: { instance: 'g1', peer: '1', severity: warning }
+            exp_annotations:
+              summary: 'g1 reaches node 1 only through another node.'
+              runbook_url: docs/operations/runbooks/link-down.md
   # A node is not ready.
   - interval: 1m
     input_series:

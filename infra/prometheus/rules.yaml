@@ -67,6 +67,13 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} ({{ $labels.job }}) has no connection to a data node.'
           runbook_url: docs/operations/runbooks/nodes-unreachable.md
+      - alert: HoldfastGatewayLinkDown
+        expr: holdfast_client_link_relayed > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} reaches node {{ $labels.peer }} only through another node.'
+          runbook_url: docs/operations/runbooks/link-down.md
       - alert: HoldfastLeadershipUnstable
         expr: |
           sum by (cluster) (increase(holdfast_raft_leaderships_total[10m]))

@@ -2,6 +2,8 @@ import { nodeKernels } from '@holdfast/io-node';
 import { FrameDecoder, FrameType, HANDSHAKE_FRAME_BYTES_MAX, PeerRole, readHello } from '@holdfast/wire';
 import type { Host } from './link.ts';
 
+/** How a node names itself when it relays a client. */
+const RELAY_AGENT = /^holdfast-relay\/(\d+)$/;
 /** How the gateway names itself in handshakes. */
 const GATEWAY_AGENT = /^holdfast-gateway\//;
 
@@ -24,8 +26,8 @@ export class CallerReader {
     this.#decoder.push(Buffer.from(chunk), (frame) => {
       if (this.#caller !== undefined || frame.type !== FrameType.hello) return;
       const { role, nodeId, agent } = readHello(frame.payload);
-      if (role === PeerRole.node && (nodeId === 1 || nodeId === 2 || nodeId === 3))
-        this.#caller = nodeId as Host;
+      const node: number = role === PeerRole.node ? nodeId : Number(RELAY_AGENT.exec(agent)?.[1]);
+      if (node === 1 || node === 2 || node === 3) this.#caller = node;
       else this.#caller = GATEWAY_AGENT.test(agent) ? 'gateway' : 'clients';
       this.#decoder.stop();
     });

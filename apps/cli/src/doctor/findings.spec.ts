@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { ClusterError } from '../cluster-error.ts';
 import type { HttpConnection } from '../http-connection.ts';
-import { type Finding, findings } from './findings.ts';
+import { type Finding, findings, relayedLinks } from './findings.ts';
 
 it('reports full disks once, and blames no key', async () => {
   const full = new ClusterError({
@@ -17,4 +17,11 @@ it('reports full disks once, and blames no key', async () => {
   const all: Finding[] = [];
   for await (const finding of findings(gateway as HttpConnection, 0)) all.push(finding);
   expect(all).toEqual([{ ok: false, text: expect.stringContaining('the disks are full') as string }]);
+});
+
+it('names a link that is relayed', async () => {
+  const json = (): Promise<unknown> => Promise.resolve({ members: [{ id: 1, relayedVia: 2 }, { id: 2 }] });
+  expect(await Array.fromAsync(relayedLinks({ json }))).toEqual([
+    { ok: false, text: expect.stringContaining('node 1 only through node 2') as string },
+  ]);
 });

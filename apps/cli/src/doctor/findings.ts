@@ -47,6 +47,7 @@ export async function* findings(gateway: HttpConnection, holdMs: number): AsyncG
     yield* tags(gateway, `${plain}tag`);
     yield* body(gateway);
     yield* watch(gateway, plain, folder, holdMs);
+    yield* relayedLinks(gateway);
   } catch (error) {
     if (!isDiskFull(error)) throw error;
     yield {
@@ -55,6 +56,20 @@ export async function* findings(gateway: HttpConnection, holdMs: number): AsyncG
     };
   } finally {
     await gateway.json({ method: 'DELETE', path: `${KEYSPACE}/keys?prefix=${folder}` });
+  }
+}
+
+/** The nodes that the gateway reaches only through others. Nothing for a caller that may not monitor the cluster. */
+export async function* relayedLinks(gateway: Pick<HttpConnection, 'json'>): AsyncGenerator<Finding> {
+  const { members = [] } = (await gateway.json({ method: 'GET', path: '/v1/cluster' }).catch(() => ({}))) as {
+    readonly members?: readonly { readonly id: number; readonly relayedVia?: number }[];
+  };
+  for (const { id, relayedVia } of members) {
+    if (relayedVia === undefined) continue;
+    yield {
+      ok: false,
+      text: `the gateway reaches node ${id} only through node ${relayedVia}: see docs/operations/runbooks/link-down.md`,
+    };
   }
 }
 

@@ -17,6 +17,8 @@ export interface ClusterTopology {
   readonly cluster: string;
   /** Nodes with an open connection. */
   readonly connected: readonly NodeId[];
+  /** Those of them whose connection goes through another node, because the direct one has failed. */
+  readonly relayed: readonly { readonly node: NodeId; readonly via: NodeId }[];
   /** Nodes that get no requests after repeated failures, except for a probe (open circuit). */
   readonly suspended: readonly NodeId[];
   /** The leader of each range; 0 = unknown. */

@@ -38,8 +38,11 @@ export interface Initiator extends ChannelOwner {
   rejected(reason: HoldfastError, ack: HelloAck | undefined): void;
 }
 
+/** Takes over a connection after its hello: the channel sends no response, and decodes no further frames. */
+export type ByteStream = Pick<ConnectionHandler, 'onData' | 'onDrain'>;
+
 /** The end that has accepted the connection. */
 export interface Acceptor extends ChannelOwner {
   /** After a refusal the channel closes the connection, and gives the refusal to `closed`. */
-  answer(hello: Hello): HelloAck;
+  answer(hello: Hello, requestId: number): HelloAck | ByteStream;
 }

@@ -6,7 +6,7 @@ import {
   EMPTY_BYTES,
   type Kernels,
 } from '@holdfast/io';
-import type { Acceptor, Initiator } from './channel-owner.ts';
+import type { Acceptor, ByteStream, Initiator } from './channel-owner.ts';
 import { encodePing, encodePong, readError } from './control.ts';
 import { type Frame, FrameType } from './frame.ts';
 import { FrameDecoder } from './frame-decoder.ts';
@@ -49,6 +49,7 @@ export class FramedChannel implements ConnectionHandler {
   /** Why this end has rejected the handshake. */
   #refusal: HoldfastError | undefined;
   #liveness: Liveness | undefined;
+  #stream: ByteStream | undefined;
   #version = 0;
   #isBlocked = false;
   #isOver = false;
@@ -146,7 +147,8 @@ export class FramedChannel implements ConnectionHandler {
     if (this.#isOver) return;
     this.#liveness?.heard(this.#world.clock.monotonicMs());
     try {
-      if (this.#decoder.push(chunk, this.#onFrame)) this.connection.free?.(chunk);
+      if (this.#stream !== undefined) this.#stream.onData(chunk);
+      else if (this.#decoder.push(chunk, this.#onFrame)) this.connection.free?.(chunk);
     } catch (error) {
       this.#owner.onException(error, this);
     }
@@ -155,7 +157,8 @@ export class FramedChannel implements ConnectionHandler {
   onDrain(): void {
     if (this.#isOver) return;
     this.#isBlocked = false;
-    this.#owner.drained?.();
+    if (this.#stream === undefined) this.#owner.drained?.();
+    else this.#stream.onDrain();
   }
 
   onClose(reason: Error | undefined): void {
@@ -179,7 +182,12 @@ export class FramedChannel implements ConnectionHandler {
   #onHello(owner: Acceptor, frame: Frame): void {
     if (frame.type !== FrameType.hello) throw new ProtocolError('unexpected', 'a frame before the hello');
     const hello = readHello(frame.payload);
-    const ack = owner.answer(hello);
+    const ack = owner.answer(hello, frame.requestId);
+    if ('onData' in ack) {
+      this.#decoder.stop();
+      this.#stream = ack;
+      return;
+    }
     this.write(encodeHelloAck(this.#world.kernels, frame.requestId, ack));
     if (ack.refusal === undefined) {
       this.#open(ack, hello);

@@ -47,6 +47,8 @@ export interface Hello {
   readonly membership?: number | undefined;
   /** Grows while the data directory is written to, so that an older copy of it can be recognized. Absent for a client. */
   readonly diskEpoch?: number | undefined;
+  /** A client asks the accepting node to relay this connection to `toNodeId`, which then responds to the hello. */
+  readonly wantsRelay?: boolean;
 }
 
 export interface HelloAck {
@@ -99,6 +101,7 @@ export function encodeHello(kernels: Kernels, requestId: number, hello: Hello): 
     HelloTable.addStorage(builder, BigInt(hello.diskId));
     HelloTable.addMembership(builder, BigInt(hello.membership ?? 0));
     HelloTable.addDiskEpoch(builder, hello.diskEpoch ?? 0);
+    HelloTable.addWantsRelay(builder, hello.wantsRelay ?? false);
     return HelloTable.endHello(builder);
   });
   return encodeFrame(kernels, { type: FrameType.hello, requestId, version: HANDSHAKE_VERSION }, payload);
@@ -130,6 +133,7 @@ export function readHello(payload: Uint8Array): Hello {
     diskId: toU53(table.storage(), 'diskId'),
     membership: toU53(table.membership(), 'membership') || undefined,
     diskEpoch: table.diskEpoch() || undefined,
+    ...(table.wantsRelay() && { wantsRelay: true }),
   };
 }
 

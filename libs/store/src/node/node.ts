@@ -268,7 +268,7 @@ export class Node {
     };
     const requests = new DataExecutor(context, turn, parts, options.onData);
     const snapshots = new Snapshots(context, ranges, peers, endedRanges);
-    const sessions = new Sessions(context, services, (...hello) => membership.helloRefusal(...hello));
+    const sessions = new Sessions(context, services, peers, (...hello) => membership.helloRefusal(...hello));
     const rangeBytes = (range: RangeId): number => activity.rangeBytes(range);
     const isSmall = (range: RangeId): boolean => smallRanges.has(range);
     const placement = new Placement(context, {

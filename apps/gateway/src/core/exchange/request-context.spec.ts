@@ -35,6 +35,7 @@ class EndlessStore implements KeyStore {
   readonly topology = {
     cluster: '',
     connected: [],
+    relayed: [],
     suspended: [],
     leaders: Array.from({ length: 500 }, (_, i) => ({ range: (i + 1) as RangeId, leader: 1 as NodeId })),
     ranges: [],

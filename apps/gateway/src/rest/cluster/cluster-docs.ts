@@ -18,6 +18,10 @@ export const CLUSTER_SCHEMAS: Readonly<Record<string, Json>> = {
             state: oneOf('voter', 'joining', 'leaving'),
             drained: { type: 'boolean', description: 'It leads no ranges, and gets no new replicas.' },
             connected: { type: 'boolean', description: 'The gateway has a connection to the node.' },
+            relayedVia: {
+              ...ID,
+              description: 'Id of the node through which that connection goes. Absent when it is direct.',
+            },
           },
         },
       },

@@ -139,8 +139,16 @@ diskEpoch():number {
   return offset ? this.bb!.readUint32(this.bb_pos + offset) : 0;
 }
 
+/**
+ * A client asks the accepter to relay this connection to `to_node_id`.
+ */
+wantsRelay():boolean {
+  const offset = this.bb!.__offset(this.bb_pos, 30);
+  return offset ? !!this.bb!.readInt8(this.bb_pos + offset) : false;
+}
+
 static startHello(builder:flatbuffers.Builder) {
-  builder.startObject(13);
+  builder.startObject(14);
 }
 
 static addClusterId(builder:flatbuffers.Builder, clusterIdOffset:flatbuffers.Offset) {
@@ -207,13 +215,17 @@ static addDiskEpoch(builder:flatbuffers.Builder, diskEpoch:number) {
   builder.addFieldInt32(12, diskEpoch, 0);
 }
 
+static addWantsRelay(builder:flatbuffers.Builder, wantsRelay:boolean) {
+  builder.addFieldInt8(13, +wantsRelay, +false);
+}
+
 static endHello(builder:flatbuffers.Builder):flatbuffers.Offset {
   const offset = builder.endObject();
   builder.requiredField(offset, 4) // cluster_id
   return offset;
 }
 
-static createHello(builder:flatbuffers.Builder, clusterIdOffset:flatbuffers.Offset, nodeId:number, toNodeId:number, role:number, versionMin:number, versionMax:number, frameBytesMax:number, tokenOffset:flatbuffers.Offset, addressOffset:flatbuffers.Offset, agentOffset:flatbuffers.Offset, storage:bigint, membership:bigint, diskEpoch:number):flatbuffers.Offset {
+static createHello(builder:flatbuffers.Builder, clusterIdOffset:flatbuffers.Offset, nodeId:number, toNodeId:number, role:number, versionMin:number, versionMax:number, frameBytesMax:number, tokenOffset:flatbuffers.Offset, addressOffset:flatbuffers.Offset, agentOffset:flatbuffers.Offset, storage:bigint, membership:bigint, diskEpoch:number, wantsRelay:boolean):flatbuffers.Offset {
   Hello.startHello(builder);
   Hello.addClusterId(builder, clusterIdOffset);
   Hello.addNodeId(builder, nodeId);
@@ -228,6 +240,7 @@ static createHello(builder:flatbuffers.Builder, clusterIdOffset:flatbuffers.Offs
   Hello.addStorage(builder, storage);
   Hello.addMembership(builder, membership);
   Hello.addDiskEpoch(builder, diskEpoch);
+  Hello.addWantsRelay(builder, wantsRelay);
   return Hello.endHello(builder);
 }
 }

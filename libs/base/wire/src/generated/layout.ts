@@ -366,6 +366,7 @@ export const HELLO: TableShape = {
     { name: 'storage', kind: 'scalar', bytes: 8, required: false },
     { name: 'membership', kind: 'scalar', bytes: 8, required: false },
     { name: 'diskEpoch', kind: 'scalar', bytes: 4, required: false },
+    { name: 'wantsRelay', kind: 'scalar', bytes: 1, required: false },
   ],
 };
 
@@ -384,6 +385,7 @@ export const HELLO_SLOT = {
   storage: 10,
   membership: 11,
   diskEpoch: 12,
+  wantsRelay: 13,
 } as const;
 
 export const HELLO_ACK: TableShape = {

@@ -37,6 +37,15 @@ export const PING_TIMEOUT_MS = 750;
 /** Slowest connection, in bytes per millisecond, that is not taken for dead while it sends a large frame. */
 export const LINK_BYTES_PER_MS_MIN = 250;
 
+/** A relay to a leader is tried for this long after a failure of the direct connection. */
+export const RELAY_AFTER_FAILURE_MS = 2000;
+/** Least time between two attempts to find a relay to one node. */
+export const RELAY_RETRY_MS = 500;
+/** Pause between the probes of the direct path while a connection is relayed. */
+export const RELAY_PROBE_MS = 2000;
+/** Before the return to the direct path, new requests wait for at most `hold`, until a check finds the earlier ones answered. */
+export const RELAY_RETURN_MS = { hold: 500, check: 10 } as const;
+
 /** Consecutive failures that open the circuit of a node; a lost connection opens it at once. */
 export const BREAKER_FAILURES_MAX = 5;
 /** First and longest duration of an open circuit (full jitter). */

@@ -53,6 +53,17 @@ export const CLIENT_METRICS: readonly Metric<ClientReading>[] = [
   },
   {
     kind: 'gauge',
+    name: 'holdfast_client_link_relayed',
+    help: 'For each connected data node: 1 while its connection goes through another node, because the direct one has failed.',
+    labels: ['peer'],
+    read: ({ topology }) =>
+      [...new Set(topology?.connected)].map((peer) => [
+        Number(topology?.relayed.some(({ node }) => node === peer)),
+        peer,
+      ]),
+  },
+  {
+    kind: 'gauge',
     name: 'holdfast_client_nodes_suspended',
     help: 'Data nodes that get no requests after repeated failures (open circuit breaker).',
     read: ({ topology }) => topology?.suspended.length,

@@ -80,9 +80,16 @@ export class ClusterAdmin implements DirectCluster {
     const { members, removed, formats } = toClusterRecord(membership);
     // A node that leads no range gets no operations, so nothing else would reconnect to it.
     await Promise.all([this.#askAllRanges(), this.#transport.connectAll(CONNECT_MS)]);
-    const { connected, leaders } = this.#topology;
+    const { connected, relayed, leaders } = this.#topology;
     return {
-      members: members.map((member) => ({ ...member, connected: connected.includes(member.id) })),
+      members: members.map((member) => {
+        const relay = relayed.find(({ node }) => node === member.id);
+        return {
+          ...member,
+          connected: connected.includes(member.id),
+          ...(relay && { relayedVia: relay.via }),
+        };
+      }),
       ranges: leaders.map(({ range: id, leader }) => ({ id, leader })).sort((a, b) => a.id - b.id),
       ...(removed.length > 0 && { removed }),
       formats,

@@ -57,7 +57,11 @@ export interface ClusterRecord {
 /** The current state of the cluster, as seen by a client. */
 export interface ClusterStatus {
   /** By id. `connected`: this client, or its gateway, has a connection to the node, or could open one within a second. */
-  readonly members: readonly (ClusterMember & { readonly connected: boolean })[];
+  readonly members: readonly (ClusterMember & {
+    readonly connected: boolean;
+    /** The node through which that connection goes. Absent when it is direct. */
+    readonly relayedVia?: NodeId;
+  })[];
   /** By id. The leader of each range; 0 = none was found. */
   readonly ranges: readonly { readonly id: RangeId; readonly leader: NodeId | 0 }[];
   /** As in {@link ClusterRecord}. Absent while there are none. */

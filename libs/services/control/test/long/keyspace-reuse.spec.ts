@@ -169,9 +169,15 @@ it.each(['check', 'write'])(
     );
     await cluster.pass(200);
     expect(await cluster.settle(admin.keyspace('accounts').get('paid'))).toMatchObject({ value: 1 });
+    // Otherwise a follower would relay the second attempt before the client has the new map.
+    const others = servers
+      .filter((server) => server !== leader)
+      .map(({ machine }) => network.link(machine.host, '10.0.1.1'));
+    for (const link of others) link.sever();
     await cluster.settle(admin.keyspaces.delete('receipts'));
     await cluster.settle(admin.keyspaces.create('receipts'));
     await cluster.pass(10_000);
+    for (const link of others) link.heal();
     // An unknown name makes the client fetch the new map.
     await cluster.settle(
       client

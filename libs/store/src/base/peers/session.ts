@@ -1,4 +1,4 @@
-import { asError, type Connection, type NodeId } from '@holdfast/io';
+import { type Address, asError, type Connection, type NodeId } from '@holdfast/io';
 import {
   type Acceptor,
   answerHello,
@@ -19,6 +19,7 @@ import {
 import type { NodeContext } from '../node-context.ts';
 import { reportException } from '../observer.ts';
 import type { ReplyPort } from './data-call.ts';
+import { Relay } from './relay.ts';
 
 /** Responses queued for one peer, in bytes. Above this, the session reads no further requests. */
 const SESSION_QUEUE_BYTES_MAX = 8 * 1024 * 1024;
@@ -35,6 +36,8 @@ export interface SessionParts {
   readonly admit: Admit;
   /** Whether one more client is accepted. */
   readonly hasCapacity: () => boolean;
+  /** Where to relay one more client of this node; undefined when it is no connected peer, or there are too many relays. */
+  readonly findRelayTarget: (node: NodeId) => Address | undefined;
   /** @param reason undefined when the connection ended by itself */
   readonly onClose: (session: Session, reason: Error | undefined) => void;
 }
@@ -49,6 +52,7 @@ export class Session implements Acceptor, ReplyPort {
   readonly #connection: Connection;
   readonly #channel: FramedChannel;
   #peer: NodeId | 0 = 0;
+  #relay: Relay | undefined;
   #paused = false;
 
   constructor(context: NodeContext, parts: SessionParts, connection: Connection) {
@@ -72,6 +76,11 @@ export class Session implements Acceptor, ReplyPort {
     return this.#peer;
   }
 
+  /** Whether the client talks to another node over this connection. Its version then stays 0. */
+  get isRelay(): boolean {
+    return this.#relay !== undefined;
+  }
+
   /** Responses that the other side has not received yet. */
   get bytesQueued(): number {
     return this.#connection.bytesQueued;
@@ -87,7 +96,7 @@ export class Session implements Acceptor, ReplyPort {
 
   /** Ends the connection if the handshake is late or a node is silent. Called every tick. */
   tick(): void {
-    const failure = this.#channel.check();
+    const failure = (this.#relay ?? this.#channel).check();
     if (failure !== undefined) this.destroy(failure);
   }
 
@@ -126,21 +135,31 @@ export class Session implements Acceptor, ReplyPort {
 
   // Called by the channel.
 
-  answer(hello: Hello): HelloAck {
+  answer(hello: Hello, requestId: number): HelloAck | Relay {
     const { self, life } = this.#context;
     // The token is checked first: without a valid one, nothing else is disclosed.
     const tokens = hello.role === PeerRole.node ? self.tokens : self.clientTokens;
     if (!tokens.accepts(hello.token)) return refuseHello(self, 'HF_UNAUTHENTICATED', 'no valid token');
-    const ack = answerHello(hello, self);
+    const target = hello.wantsRelay === true && hello.role === PeerRole.client ? hello.toNodeId : 0;
+    const ack = answerHello(target === 0 ? hello : { ...hello, toNodeId: 0 }, self);
     const { nodeId } = hello;
     if (ack.refusal !== undefined) return ack;
     if (hello.role !== PeerRole.node || nodeId === 0) {
       // This client has missed the `goAway`.
       if (life.state === 'draining' || life.isOver) return refuseHello(self, 'HF_UNAVAILABLE', 'draining');
-      return this.#parts.hasCapacity() ? ack : refuseHello(self, 'HF_OVERLOADED', 'too many connections');
+      if (!this.#parts.hasCapacity()) return refuseHello(self, 'HF_OVERLOADED', 'too many connections');
+      return target === 0 ? ack : this.#relayTo(target, hello, requestId);
     }
     const refusal = this.#parts.admit({ ...hello, nodeId }, this.#connection);
     return refusal === undefined ? ack : refuseHello(self, refusal.code, refusal.detail);
+  }
+
+  #relayTo(target: NodeId, hello: Hello, requestId: number): HelloAck | Relay {
+    const address = this.#parts.findRelayTarget(target);
+    if (address === undefined)
+      return refuseHello(this.#context.self, 'HF_UNAVAILABLE', `cannot relay to node ${target}`);
+    this.#relay = new Relay(this.#context, this.#connection, address, hello, requestId);
+    return this.#relay;
   }
 
   accepted(_ack: HelloAck, hello: Hello): void {
@@ -179,6 +198,7 @@ export class Session implements Acceptor, ReplyPort {
   }
 
   closed(reason: Error | undefined): void {
+    this.#relay?.onClose();
     this.#parts.onClose(this, reason);
   }
 }

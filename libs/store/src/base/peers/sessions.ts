@@ -1,5 +1,6 @@
 import type { Connection, Listener, NodeId } from '@holdfast/io';
 import { type Admit, Session, type SessionParts } from './session.ts';
+import type { Peers } from './peers.ts';
 import type { NodeContext } from '../node-context.ts';
 import type { Service } from '../service.ts';
 import type { Services } from '../services.ts';
@@ -8,6 +9,8 @@ import type { Services } from '../services.ts';
 export const SESSIONS_MAX = 10_000;
 /** Most connections without a finished handshake. A further one replaces the oldest. */
 export const STRANGERS_MAX = 1_000;
+/** Most connections of clients that a node relays to other nodes. */
+const RELAYS_MAX = 256;
 
 /** The accepted connections of a node. Limits their number and closes silent ones. */
 export class Sessions implements Service {
@@ -20,13 +23,17 @@ export class Sessions implements Service {
   #listener: Listener | undefined;
 
   /** @param services receive frames and the end of connections */
-  constructor(context: NodeContext, services: Services, admit: Admit) {
+  constructor(context: NodeContext, services: Services, peers: Pick<Peers, 'links'>, admit: Admit) {
     this.#context = context;
     this.#services = services;
     this.#parts = {
       services,
       admit,
       hasCapacity: () => this.#sessions.size <= SESSIONS_MAX,
+      findRelayTarget: (node) =>
+        [...this.#sessions].filter(({ isRelay }) => isRelay).length < RELAYS_MAX
+          ? peers.links.get(node)?.connectedAddress
+          : undefined,
       onClose: (session, reason) => this.#closed(session, reason),
     };
   }
@@ -86,7 +93,8 @@ export class Sessions implements Service {
   /** Closes the oldest connection without a handshake if there are too many. Members shake hands at once. */
   #makeRoom(): void {
     if (this.#strangers.size < STRANGERS_MAX) return;
-    for (const session of this.#strangers) if (session.version !== 0) this.#strangers.delete(session);
+    for (const session of this.#strangers)
+      if (session.version !== 0 || session.isRelay) this.#strangers.delete(session);
     if (this.#strangers.size < STRANGERS_MAX) return;
     const [oldest] = this.#strangers;
     this.#strangers.delete(oldest);

@@ -117,6 +117,9 @@ export class Engine implements Transport, HedgeTarget, LinkOwner<NodeLink>, Look
     return {
       cluster: toHex(this.#clusterId),
       connected: links.flatMap(({ ready, nodeId }) => (ready && nodeId !== 0 ? [nodeId] : [])),
+      relayed: links.flatMap(({ ready, nodeId: node, path: { relay } }) =>
+        ready && node !== 0 && relay !== undefined ? [{ node, via: relay.nodeId }] : [],
+      ),
       suspended: links.flatMap(({ breaker, nodeId }) => (breaker.closed || nodeId === 0 ? [] : [nodeId])),
       leaders: this.#router.routes.map(({ rangeId: range, leader, followerRead }) => ({
         range,

@@ -64,6 +64,7 @@ export class Leaders {
 
   /** `node` has responded that it does not lead; `hint` is the likely leader, 0 = unknown. */
   refused(route: Route<PendingOp>, node: NodeId, hint: NodeId | 0): void {
+    if (hint !== 0) this.#offerRelay(node, hint);
     if (route.search === undefined) {
       // The response of a node that is no longer considered the leader has no new information.
       if (route.leader !== node) return;
@@ -126,6 +127,13 @@ export class Leaders {
     } else {
       this.#drive(route);
     }
+  }
+
+  /** A node that knows a leader hears from it, so it can relay if the client does not. */
+  #offerRelay(nodeId: NodeId, leader: NodeId): void {
+    const link = this.#host.getLink(nodeId);
+    if (link?.ready === true && link.path.relay === undefined)
+      this.#host.getLink(leader)?.path.offer({ nodeId, address: link.address });
   }
 
   /** A response names `node` as leader. A node that is missing in the map has joined since. */

@@ -38,6 +38,7 @@ import { checkFrameSize, endReason } from './end-reason.ts';
 import { freeReceived } from './free-received.ts';
 import type { LinkOwner } from './link-owner.ts';
 import { FramePipelining } from './frame-pipelining.ts';
+import { PathSelector } from './path-selector.ts';
 import { type Sendable, SendQueue } from './send-queue.ts';
 import type { SentBatch } from './sent-batch.ts';
 
@@ -57,6 +58,7 @@ export class NodeLink implements Initiator, WatchedLink {
   zone: string | undefined;
   readonly address: Address;
   readonly breaker: CircuitBreaker;
+  readonly path: PathSelector;
   readonly #owner: LinkOwner<NodeLink>;
   readonly #queue = new SendQueue();
   readonly #sent = new TransientMap<number, SentBatch>();
@@ -89,6 +91,7 @@ export class NodeLink implements Initiator, WatchedLink {
     this.#nodeId = expected;
     const options = { failuresMax: BREAKER_FAILURES_MAX, openMs: BREAKER_OPEN_MS, probeMs: BREAKER_PROBE_MS };
     this.breaker = new CircuitBreaker(options, owner.random);
+    this.path = new PathSelector(owner, this);
   }
 
   get state(): LinkState {
@@ -165,9 +168,20 @@ export class NodeLink implements Initiator, WatchedLink {
     if (this.#state !== 'idle') return;
     this.#state = 'connecting';
     const owner = this.#owner;
-    this.#channel = new FramedChannel(owner, owner.network.connect(this.address), this);
+    this.#channel = new FramedChannel(owner, owner.network.connect((this.path.relay ?? this).address), this);
     this.#watchdog = new ChannelWatchdog(owner.clock, this.#channel, this);
     this.#channel.start();
+  }
+
+  /** Replaces the connection after a change of the path. Queued operations stay, and watches resume. */
+  reconnect(): void {
+    assert(this.#state !== 'closed' && !this.owesAnswer, 'a change of the path loses no response');
+    const wasReady = this.ready;
+    this.#reset()?.destroy();
+    this.connect();
+    if (!wasReady) return;
+    const detail = `returning to the direct connection to ${this.address}`;
+    this.#owner.linkDown(this, new HoldfastError('HF_UNAVAILABLE', { detail }));
   }
 
   /** Sends a frame of a watch. Returns its new request id, or 0 when it cannot be sent. */
@@ -239,6 +253,7 @@ export class NodeLink implements Initiator, WatchedLink {
   /** Closes an unused connection. The link reconnects when needed. */
   rest(): void {
     if (this.#state !== 'ready' || this.load > 0 || this.#mapRequestId !== 0) return;
+    this.path.reset();
     this.#reset()?.close();
   }
 
@@ -246,13 +261,14 @@ export class NodeLink implements Initiator, WatchedLink {
   close(reason: HoldfastError): void {
     if (this.#state === 'closed') return;
     this.failed(reason);
+    this.path.reset();
     this.#state = 'closed';
   }
 
   // Called by the channel and its watchdog.
 
   hello(): Hello {
-    return this.#owner.hello(this);
+    return { ...this.#owner.hello(this), wantsRelay: this.path.relay !== undefined };
   }
 
   get owesAnswer(): boolean {
@@ -272,6 +288,7 @@ export class NodeLink implements Initiator, WatchedLink {
       return;
     }
     this.#watchdog?.opened();
+    this.path.opened();
     this.#state = 'ready';
     this.#version = ack.version;
     this.#frameBytesMax = ack.frameBytesMax;
@@ -395,7 +412,9 @@ export class NodeLink implements Initiator, WatchedLink {
   }
 
   #mayWrite(): boolean {
-    return this.#channel?.isBlocked === false && this.#inFlightOps < IN_FLIGHT_OPS_MAX;
+    return (
+      this.#channel?.isBlocked === false && this.#inFlightOps < IN_FLIGHT_OPS_MAX && !this.path.isReturning
+    );
   }
 
   #sendBatch(next: Sendable, nowMs: number): void {
@@ -432,6 +451,7 @@ export class NodeLink implements Initiator, WatchedLink {
     if (this.#state === 'idle' || this.#state === 'closed') return;
     const owner = this.#owner;
     this.#reset()?.destroy(reason);
+    this.path.failed();
     this.breaker.failed(owner.clock.monotonicMs(), true);
     const hasRequestedMap = this.#mapRequestId !== 0;
     this.#mapRequestId = 0;

@@ -1,0 +1,144 @@
+import { nodeId, pureKernels } from '@holdfast/io';
+import { encodeHello, type Hello, PeerRole } from '@holdfast/wire';
+import { describe, expect, it } from 'vitest';
+import { isolate } from '../../src/cluster/isolation.ts';
+import type { Server } from '../../src/cluster/server.ts';
+import { SimulatedCluster } from '../../src/cluster/simulated-cluster.ts';
+import { findLeader } from '../../testing/range-leader.ts';
+import { clientHello, RawClient } from '../../testing/raw-client.ts';
+
+class World extends SimulatedCluster {
+  readonly client = this.startAll().connect(0);
+  readonly numbers = this.client.keyspace<number>('default');
+
+  /** Returns the leader of the key `n`, which is 0. */
+  async prepare(): Promise<Server> {
+    await this.settle(this.numbers.set('n', 0));
+    await this.pass(2000);
+    await this.settle(this.numbers.set('n', 0));
+    return findLeader(this, 'n').server;
+  }
+
+  async read(): Promise<number | undefined> {
+    return (await this.settle(this.numbers.get('n')))?.value;
+  }
+}
+
+describe('a client that is cut from a leader', () => {
+  it.each(['requests', 'responses'])('writes exactly once within 3 s when its %s are lost', async (lost) => {
+    const world = new World();
+    const { id, machine } = await world.prepare();
+    const hosts = [world.clientHosts[0], machine.host];
+    const [from, to] = lost === 'requests' ? hosts : hosts.toReversed();
+    world.network.link(from, to).sever();
+    await world.settle(world.numbers.increment('n', 1, { idempotencyKey: 'once' }), 3000);
+    const { members } = await world.settle(world.client.cluster.status());
+    expect(members.filter(({ relayedVia }) => relayedVia !== undefined)).toMatchObject([
+      { id, connected: true },
+    ]);
+    world.network.healAll();
+    await world.pass(2000);
+    expect(await world.read()).toBe(1);
+  });
+
+  it('returns to the direct connection without repeating a write or missing a change', async () => {
+    const world = new World();
+    const { machine } = await world.prepare();
+    const lost: string[] = [];
+    const client = world.connect(1, { retried: (code) => void lost.push(code) });
+    const numbers = client.keyspace<number>('default');
+    const seen: unknown[] = [];
+    const watching = (async (): Promise<void> => {
+      for await (const change of numbers.watch({ prefix: 'n' })) {
+        if (change.type !== 'put') return;
+        seen.push(change.value);
+      }
+    })();
+    await world.pass(500);
+    const heal = isolate(world, machine.host, [world.clientHosts[1]]);
+    await world.settle(world.numbers.increment('n'));
+    await world.pass(5000);
+    expect(seen).toEqual([1]);
+    expect(client.topology?.relayed).toHaveLength(1);
+
+    heal();
+    for (const host of world.serverHosts) world.network.link(host, world.clientHosts[1]).clogMs = 50;
+    const write = async (): Promise<void> => {
+      for (let i = 0; i < 100; i++) await numbers.increment('n');
+    };
+    await world.settle(write());
+    expect(client.topology?.relayed).toEqual([]);
+    await world.settle(numbers.delete('n'));
+    await world.settle(watching);
+    expect(seen).toEqual(Array.from({ length: 101 }, (_, i) => i + 1));
+    expect(lost).toEqual([]);
+  });
+
+  it('carries large values, and takes another relay when the first one dies', async () => {
+    const world = new World();
+    isolate(world, (await world.prepare()).machine.host, world.clientHosts);
+    const texts = world.client.keyspace<string>('default');
+    const large = 'x'.repeat(900_000);
+    await expect(world.settle(texts.set('n', 'lost'))).rejects.toMatchObject({ outcome: 'unknown' });
+    await world.settle(texts.set('n', large));
+    expect((await world.settle(texts.get('n')))?.value).toBe(large);
+    world.kill(
+      world.servers.find(({ id }) => id === world.client.topology?.relayed[0].via)!,
+      'kill',
+    );
+    await world.settle(world.numbers.set('n', 2, { idempotencyKey: 'two' }), 3000);
+    expect(await world.read()).toBe(2);
+  });
+});
+
+describe('a relay', () => {
+  const RELAYED = { wantsRelay: true, toNodeId: nodeId(2) };
+
+  it('needs a token of both nodes, and connects only clients, and only to its peers', async () => {
+    const world = new World();
+    await world.prepare();
+    world.servers[0].node!.replaceTokens(['both', 'relay']);
+    world.servers[1].node!.replaceTokens(['both', 'target']);
+    const { network } = world.addClientMachine(1);
+    const greet = async (hello: Partial<Hello>): Promise<unknown> => {
+      const raw = new RawClient(network, world.addresses[0], { ...RELAYED, token: 'both', ...hello });
+      await world.pass(100);
+      return raw.ack?.refusal ?? raw.ack?.nodeId;
+    };
+    expect(await greet({})).toBe(2);
+    expect(await greet({ token: 'relay' })).toBe('HF_UNAUTHENTICATED');
+    expect(await greet({ token: 'target' })).toBe('HF_UNAUTHENTICATED');
+    expect(await greet({ toNodeId: nodeId(1) })).toBe('HF_UNAVAILABLE');
+    expect(await greet({ toNodeId: nodeId(9) })).toBe('HF_UNAVAILABLE');
+    expect(
+      await greet({
+        role: PeerRole.node,
+        nodeId: nodeId(3),
+        clusterId: world.servers[0].node!.self.clusterId,
+      }),
+    ).toBe('HF_WRONG_NODE');
+  });
+
+  it('is refused while a node has 256', async () => {
+    const world = new World();
+    await world.prepare();
+    const { network } = world.addClientMachine(1);
+    const clients = Array.from({ length: 257 }, () => new RawClient(network, world.addresses[0], RELAYED));
+    await world.pass(500);
+    expect(clients.flatMap(({ ack }) => ack?.refusal ?? [])).toEqual(['HF_UNAVAILABLE']);
+  });
+
+  it('stops reading while its target takes nothing', async () => {
+    const world = new World();
+    await world.prepare();
+    const connection = world.addClientMachine(1).network.connect(world.addresses[0]);
+    connection.start({ onOpen() {}, onData() {}, onDrain() {}, onClose() {} });
+    connection.write(encodeHello(pureKernels, 1, clientHello(RELAYED)));
+    await world.pass(100);
+    world.network.link(world.serverHosts[0], world.serverHosts[1]).sever();
+    const chunk = new Uint8Array(100_000);
+    for (let i = 0; i < 100; i++) connection.write(chunk);
+    await world.pass(1000);
+    expect(connection.bytesQueued).toBeGreaterThan(70 * chunk.length);
+  });
+});

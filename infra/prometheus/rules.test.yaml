@@ -54,6 +54,35 @@ tests:
             exp_annotations:
               summary: 'Ranges have no leader. Writes and strong reads of their keys fail.'
               runbook_url: docs/operations/runbooks/range-without-leader.md
+  # Node 1 of five cannot connect to node 2. Later, the third replica of their ranges dies.
+  - interval: 1m
+    input_series:
+      - { series: 'holdfast_node_info{instance="n1", node="1"}', values: '1x10' }
+      - { series: 'holdfast_node_link_down{instance="n1", node="1", peer="2"}', values: '1x10' }
+      - { series: 'holdfast_node_peers_connected{instance="n1"}', values: '3x10' }
+      - { series: 'holdfast_raft_ranges_leaderless{instance="n1"}', values: '2x10' }
+      - { series: 'holdfast_raft_ranges_under_replicated{instance="n1"}', values: '0x5 2x4' }
+      - { series: 'holdfast_node_info{instance="n2", node="2"}', values: '1x10' }
+      - { series: 'holdfast_node_link_down{instance="n2", node="2", peer="1"}', values: '0x10' }
+      - { series: 'holdfast_node_peers_connected{instance="n2"}', values: '4x10' }
+      - { series: 'holdfast_raft_ranges_leaderless{instance="n2"}', values: '2x10' }
+      - { series: 'holdfast_raft_ranges_under_replicated{instance="n2"}', values: '0x5 2x4' }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: HoldfastRangeWithoutLeader, exp_alerts: [] }
+      - eval_time: 4m
+        alertname: HoldfastNodeLinkDown
+        exp_alerts:
+          - exp_labels: { instance: 'n1', node: '1', peer: '2', severity: warning }
+            exp_annotations:
+              summary: 'Node 1 cannot reach node 2, which is alive.'
+              runbook_url: docs/operations/runbooks/link-down.md
+      - eval_time: 9m
+        alertname: HoldfastRangeWithoutLeader
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: 'Ranges have no leader. Writes and strong reads of their keys fail.'
+              runbook_url: docs/operations/runbooks/range-without-leader.md
   # Two of a hundred requests fail.
   - interval: 1m
     input_series:

@@ -7,8 +7,16 @@ groups:
     rules:
       - alert: HoldfastRangeWithoutLeader
         # A node that no other node can reach knows no leader either, but the others serve its ranges.
+        # The same holds for both ends of a link that is down, as long as all replicas are alive.
         expr: |
-          max by (cluster) (holdfast_raft_ranges_leaderless and holdfast_node_peers_connected > 0) > 0
+          max by (cluster) (
+            (holdfast_raft_ranges_leaderless and holdfast_node_peers_connected > 0)
+              unless on (cluster, instance) (
+                holdfast_node_info
+                  and on (cluster, node) (holdfast_node_link_down > 0 or label_replace(holdfast_node_link_down > 0, "node", "$1", "peer", "(.*)"))
+                  and on (cluster, instance) holdfast_raft_ranges_under_replicated == 0
+              )
+          ) > 0
             or (sum by (cluster) (holdfast_node_ready) == 0)
         for: 30s
         labels: { severity: critical }
@@ -73,6 +81,13 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} reaches node {{ $labels.peer }} only through another node.'
+          runbook_url: docs/operations/runbooks/link-down.md
+      - alert: HoldfastNodeLinkDown
+        expr: holdfast_node_link_down > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: Node {{ $labels.node }} cannot reach node {{ $labels.peer }}, which is alive.
           runbook_url: docs/operations/runbooks/link-down.md
       - alert: HoldfastLeadershipUnstable
         expr: |

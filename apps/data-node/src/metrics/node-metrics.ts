@@ -10,12 +10,15 @@ import { labelledRanges, RAFT_METRICS, RANGE_METRICS } from './raft-metrics.ts';
 
 /** A node with its ranges and its engine. */
 export class NodeMetrics implements MetricSource {
-  readonly #node: Pick<Node, 'status' | 'activity' | 'tree' | 'leaderless' | 'replication'>;
+  readonly #node: Pick<Node, 'status' | 'activity' | 'tree' | 'leaderless' | 'replication' | 'peers'>;
   readonly #counts: NodeCounts;
   readonly #keyspaceBytes: KeyspaceBytes;
 
   constructor(
-    node: Pick<Node, 'status' | 'activity' | 'tree' | 'keyspaceName' | 'leaderless' | 'replication'>,
+    node: Pick<
+      Node,
+      'status' | 'activity' | 'tree' | 'keyspaceName' | 'leaderless' | 'replication' | 'peers'
+    >,
     counts: NodeCounts,
   ) {
     this.#node = node;
@@ -39,6 +42,7 @@ export class NodeMetrics implements MetricSource {
       engine: node.tree.stats(),
       leaderless: node.leaderless.activity(),
       replication: node.replication(),
+      peers: node.peers(),
       counts: this.#counts,
       keyspaceBytes: this.#keyspaceBytes,
       labelled: labelledRanges(activity),
@@ -65,6 +69,18 @@ export const NODE_METRICS: readonly Metric<NodeReading>[] = [
     name: 'holdfast_node_peers_connected',
     help: 'Other nodes with an open connection.',
     read: ({ status }) => status.connected.length,
+  },
+  {
+    kind: 'gauge',
+    name: 'holdfast_node_link_down',
+    help: 'For each other node: 1 while this node has no connection to it, although gossip does not report it as dead.',
+    labels: ['node', 'peer'],
+    read: ({ status, peers }) =>
+      peers.map(({ id, verdict }) => [
+        Number(verdict !== 'dead' && !status.connected.includes(id)),
+        status.id,
+        id,
+      ]),
   },
   {
     kind: 'histogram',

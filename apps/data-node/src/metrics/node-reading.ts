@@ -9,6 +9,7 @@ export interface NodeReading {
   readonly engine: ReturnType<Node['tree']['stats']>;
   readonly leaderless: ReturnType<Node['leaderless']['activity']>;
   readonly replication: ReturnType<Node['replication']>;
+  readonly peers: ReturnType<Node['peers']>;
   readonly counts: NodeCounts;
   readonly keyspaceBytes: KeyspaceBytes;
   /** Ranges that have samples of their own. */

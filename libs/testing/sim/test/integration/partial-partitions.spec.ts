@@ -91,6 +91,20 @@ describe('a client that is cut from a leader', () => {
   });
 });
 
+it('a leader that is cut from one follower keeps writing, and the follower knows that it is alive', async () => {
+  const world = new World();
+  const leader = await world.prepare();
+  const { machine, node } = world.servers.find((server) => server !== leader)!;
+  isolate(world, leader.machine.host, [machine.host]);
+  for (let second = 0; second < 60; second++) {
+    await world.pass(1000);
+    await world.settle(world.numbers.increment('n'), 1000);
+    expect(node!.peers().map(({ verdict }) => verdict)).not.toContain('dead');
+  }
+  expect(node!.status().connected).not.toContain(leader.id);
+  expect(node!.replication().underReplicated).toBe(0);
+});
+
 describe('a relay', () => {
   const RELAYED = { wantsRelay: true, toNodeId: nodeId(2) };
 

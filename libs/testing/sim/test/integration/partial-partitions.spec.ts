@@ -41,6 +41,27 @@ describe('a client that is cut from a leader', () => {
     expect(await world.read()).toBe(1);
   });
 
+  it('completes a query within 3 s, and keeps its lock', async () => {
+    const world = new World();
+    const { machine } = await world.prepare();
+    const lock = await world.settle(world.client.lock('job', { ttlMs: 10_000 }));
+    isolate(world, machine.host, world.clientHosts);
+    const rows = Array.fromAsync(world.client.query('SELECT COUNT(*) AS n FROM "default"'));
+    expect(await world.settle(rows, 3000)).toEqual([{ n: 1 }]);
+    await world.pass(20_000);
+    expect(lock.signal.aborted).toBe(false);
+  });
+
+  it('takes no relay to a leader that no node reaches', async () => {
+    const world = new World();
+    isolate(world, (await world.prepare()).machine.host, [...world.serverHosts, ...world.clientHosts]);
+    await world.settle(world.numbers.set('n', 1, { idempotencyKey: 'one' }));
+    world.network.healAll();
+    const isRelayed = (): boolean => world.client.topology?.relayed.length !== 0;
+    await world.pass(5000, isRelayed);
+    expect(isRelayed()).toBe(false);
+  });
+
   it('returns to the direct connection without repeating a write or missing a change', async () => {
     const world = new World();
     const { machine } = await world.prepare();

@@ -181,6 +181,21 @@ tests:
             exp_annotations:
               summary: 'One request in a hundred for a single key takes more than 486.4ms.'
               runbook_url: docs/operations/runbooks/requests-slow.md
+  # A disk stalls, and the alert outlasts the end of its node.
+  - interval: 1m
+    input_series:
+      - series: holdfast_node_disk_oldest_operation_seconds{instance="n1"}
+        values: 0 40 stale
+      - series: holdfast_node_disk_oldest_operation_seconds{instance="n2"}
+        values: 0 2 0 0
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: HoldfastDiskStalled
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: n1 }
+            exp_annotations:
+              summary: The disk of n1 has stalled.
+              runbook_url: docs/operations/runbooks/disk-stalled.md
   # A slow disk.
   - interval: 1m
     input_series:

@@ -111,6 +111,12 @@ groups:
         annotations:
           summary: The disk of {{ $labels.instance }} needs up to {{ $value | humanizeDuration }} for a sync.
           runbook_url: docs/operations/runbooks/log-sync-slow.md
+      - alert: HoldfastDiskStalled
+        expr: max_over_time(holdfast_node_disk_oldest_operation_seconds[5m]) >= 8
+        labels: { severity: warning }
+        annotations:
+          summary: The disk of {{ $labels.instance }} has stalled.
+          runbook_url: docs/operations/runbooks/disk-stalled.md
       - alert: HoldfastWritesStall
         expr: rate(holdfast_engine_stalled_seconds_total[5m]) > 0.05
         for: 10m

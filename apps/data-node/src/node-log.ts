@@ -1,6 +1,6 @@
 import { parseHost } from '@holdfast/io';
 import type { Fatal } from '@holdfast/service';
-import type { NodeObserver } from '@holdfast/store';
+import { DiskStalledError, type NodeObserver } from '@holdfast/store';
 import type { Logger } from '@holdfast/telemetry';
 import { HoldfastError, ProtocolError } from '@holdfast/wire';
 import type { NodeCounts } from './metrics/node-counts.ts';
@@ -59,6 +59,14 @@ export function logNode(
     },
     logCut(path, offset) {
       log.warn({ path, offset }, 'the last group of the log was torn or damaged, and is cut');
+    },
+    diskStalled(oldest) {
+      if (oldest === undefined) log.info('the disk responds again');
+      else
+        log.error(
+          { ...oldest, ageMs: Math.round(oldest.ageMs) },
+          'the disk is stalled: an operation does not return',
+        );
     },
     slowSync(elapsedMs, ranges) {
       log.warn({ elapsedMs, ranges }, 'the disk is slow: ranges led here are offered to others');
@@ -142,6 +150,13 @@ export function logNode(
       log.warn({ jumpMs: Math.round(jumpMs) }, 'the wall clock of this machine has jumped: not followed');
     },
     fatal(error) {
+      if (error instanceof DiskStalledError) {
+        log.fatal({ err: error }, `the node can not go on: ${error.message}`);
+        // `process.exit` would wait for the thread that is blocked on the disk.
+        process.kill(process.pid, 'SIGKILL');
+        // The first process of a container is immune to its own SIGKILL.
+        process.abort();
+      }
       fatal('the node can not go on', error);
     },
   };

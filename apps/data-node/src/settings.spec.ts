@@ -29,6 +29,7 @@ it('takes what a node needs, and fills in the rest', () => {
     compression: ['none'],
     compactionBytesPerSecond: 64 * 2 ** 20,
     diskReserveBytes: 33_554_432,
+    diskStallExitMs: 60_000,
     logArchiveBytesMax: 2 ** 30,
     logFileBytesMax: 64 * 2 ** 20,
     logFileHoursMax: 24,

@@ -99,6 +99,15 @@ export const settingsSchema = z
       .describe(
         'Time after which other nodes get the replicas of a dead one, in milliseconds. Longer than a machine takes to restart. Only with more nodes than replicas.',
       ),
+    diskStallExitMs: z.coerce
+      .number()
+      .int()
+      .min(0)
+      .refine((ms) => ms === 0 || ms >= 15_000, 'must be 0, or at least 15000')
+      .default(DEFAULT_SETTINGS.diskStallExitMs)
+      .describe(
+        'Time after which a disk operation that does not return ends the process, in milliseconds, if all its ranges have a healthy majority without it. At least 15000; 0: never.',
+      ),
     dataDirectory: z.string().min(1).describe('Directory for the data of this node.'),
     env: z
       .enum(['development', 'production'])

@@ -32,3 +32,4 @@ export { DEFAULT_SETTINGS, type NodeSettings, TICK_MS } from './base/settings.ts
 export type { DiskReport } from './node/unsafe-recovery/disk-report.ts';
 export { planRecovery, RecoveryError, type RecoveryPlan } from './node/unsafe-recovery/plan-recovery.ts';
 export { applyRecovery, inspectDisk, type StoppedNodeOptions } from './node/unsafe-recovery/stopped-node.ts';
+export { DiskStalledError } from './control/liveness/disk-stall-monitor.ts';

@@ -168,4 +168,10 @@ export const NODE_METRICS: readonly Metric<NodeReading>[] = [
     help: '1 while the disk is nearly full and writes are refused.',
     read: ({ status }) => Number(status.isShortOfSpace),
   },
+  {
+    kind: 'gauge',
+    name: 'holdfast_node_disk_oldest_operation_seconds',
+    help: 'Age of the oldest disk operation that has not returned, without pauses of the process. From 8 s on, the node is not ready.',
+    read: ({ status }) => status.oldestDiskOperationMs / 1000,
+  },
 ];

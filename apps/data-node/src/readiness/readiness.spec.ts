@@ -26,6 +26,7 @@ describe('the reason why a node is not ready', () => {
     [{ ready: true }, undefined],
     [{ state: 'expelled' }, 'the node was removed from the cluster: stop it'],
     [{ isMember: false }, /^the node is not a member yet: `holdfast cluster add`/],
+    [{ isDiskStalled: true }, /^the disk is stalled/],
     [{ connected: [] }, /^the node reaches no other node: check/],
     [
       { ranges: [range(1, 2), range(4, 0)] },

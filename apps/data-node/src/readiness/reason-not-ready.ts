@@ -45,6 +45,8 @@ export function reasonNotReady(
   if (ready) return undefined;
   const other = OTHER_STATES[state];
   if (other !== undefined) return other;
+  if (status.isDiskStalled)
+    return 'the disk is stalled: an operation does not return; check the device and the log of the kernel';
   if (hasExpired && connected.length === 0)
     return 'the certificate of this node has expired: replace the files of HOLDFAST_TLS_CERT_FILE and HOLDFAST_TLS_KEY_FILE';
   for (const [peer, { code, detail }] of refusals) {

@@ -4,6 +4,7 @@ import type { Verdict } from '@holdfast/gossip';
 import type { EntryPlace, ErrorCode, OpKind } from '@holdfast/wire';
 import type { TreeEvent } from '@holdfast/lsm';
 import type { ConfState, Entry, HardState, Message, Ready, Role, SnapshotMeta } from '@holdfast/raft';
+import type { OpenOperation } from './monitored-disk.ts';
 
 /**
  * The step in which an exception ended a request: handshake, start of an operation, read, outcome of a write, frame of
@@ -104,6 +105,8 @@ export interface NodeObserver {
   removed?(range: RangeId): void;
   /** Flushes, compactions, stalls and damage in the node's tree. */
   tree?(event: TreeEvent): void;
+  /** A disk operation has been open for many seconds; undefined: none has any longer. */
+  diskStalled?(oldest: OpenOperation | undefined): void;
   /** A sync of the node log has taken this long, and this many ranges were offered to faster nodes. */
   slowSync?(elapsedMs: number, ranges: number): void;
   /**

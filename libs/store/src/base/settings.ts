@@ -45,6 +45,11 @@ export interface NodeSettings {
    * because a copy of all its data costs more than some minutes with one replica less.
    */
   readonly replaceAfterMs: number;
+  /**
+   * Age of an open disk operation at which the node ends if its peers are healthy, in milliseconds; 0: never. Peers need about ten
+   * seconds to report that their disks are stalled too.
+   */
+  readonly diskStallExitMs: number;
   /** When a range is split. */
   readonly splitAt: SplitLimits;
   /** How long two ranges must have been small and quiet before they are merged, in milliseconds. */
@@ -97,6 +102,7 @@ export const DEFAULT_SETTINGS: NodeSettings = {
   logDiskBytesMax: 512 * 1024 * 1024,
   leaders: 'together',
   replaceAfterMs: 5 * 60 * 1000,
+  diskStallExitMs: 60_000,
   memoryBytes: 448 * MIB,
   splitAt: { bytesMax: 512 * MIB, loadMax: 50_000 },
   mergeAfterMs: 5 * 60 * 1000,

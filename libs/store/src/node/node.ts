@@ -19,6 +19,8 @@ import { Leaderless } from '../serve/leaderless/leaderless.ts';
 import { IndexWork } from '../control/indexes/index-work.ts';
 import { LogCompaction } from '../control/space/log-compaction.ts';
 import { Liveness, type MemberHealth } from '../control/liveness/liveness.ts';
+import { MonitoredDisk } from '../base/monitored-disk.ts';
+import { DiskStallMonitor } from '../control/liveness/disk-stall-monitor.ts';
 import { measureFacts } from '../control/liveness/node-facts.ts';
 import { META_RANGE } from '../range/bootstrap.ts';
 import { SubsumedRanges } from '../range/subsumed-ranges.ts';
@@ -100,6 +102,7 @@ export class Node {
   readonly #peers: Peers;
   readonly #sessions: Sessions;
   readonly #diskSpace: DiskSpaceMonitor;
+  readonly #diskStall: DiskStallMonitor;
   readonly #requests: DataExecutor;
   readonly #watches: WatchService;
   readonly #transactions: Transactions;
@@ -115,7 +118,8 @@ export class Node {
    * has the directory; the corruption errors of engine and log. The node serves nothing then.
    */
   static async open(options: NodeOptions): Promise<Node> {
-    const { disk, directory, clock, random, observer = {} } = options;
+    const { directory, clock, random, observer = {} } = options;
+    const disk = new MonitoredDisk(options.disk);
     assert(
       options.join === true || options.members.some((member) => member.id === options.nodeId),
       'a node that does not join is among the founders',
@@ -138,7 +142,7 @@ export class Node {
       // The tree flushes and compacts from its opening on, before there are services to hear of it.
       const earlyEvents: TreeEvent[] = [];
       let onTreeEvent = (event: TreeEvent): void => void earlyEvents.push(event);
-      const { tree, log, groups } = await openStorage(options, settings, kernels, (event) =>
+      const { tree, log, groups } = await openStorage({ ...options, disk }, settings, kernels, (event) =>
         onTreeEvent(event),
       );
       if (identity.content.logEnds.log === undefined) await identity.update({ logEnds: { log: log.end } });
@@ -192,7 +196,7 @@ export class Node {
       const release = (): Promise<void> => lock.release();
       const recovered = { options, context, services, identity, log, replicaParts, replicas, unborn };
       for (const event of earlyEvents) if (event.type === 'broken') throw asError(event.error);
-      const node = new Node({ ...recovered, memberList, release });
+      const node = new Node({ ...recovered, memberList, release, diskOperations: disk.operations });
       onTreeEvent = (event) => {
         for (const service of services) service.treeEvent?.(event);
       };
@@ -245,7 +249,10 @@ export class Node {
     const liveness: Liveness = new Liveness(context, memberList, peers, () => ({
       ...measureFacts(options, context.self.diskEpoch, diskSpace.space, ranges.values()),
       writeBytesPerSecond: throttle.publishedRate,
+      isDiskStalled: diskStall.isStalled || undefined,
     }));
+    const { diskOperations } = recovered;
+    const diskStall = new DiskStallMonitor(context, { diskOperations, ranges, peers, liveness });
     const throttle = new WriteThrottle(context.self.nodeId, {
       tree: context.tree,
       ranges,
@@ -324,6 +331,7 @@ export class Node {
       transactions,
       peers,
       throttle,
+      diskStall,
       liveness,
       new LostNodeRemoval(identity.content.recovery, { memberList, ranges, records }),
       placement,
@@ -371,6 +379,7 @@ export class Node {
     this.#peers = peers;
     this.#sessions = sessions;
     this.#diskSpace = diskSpace;
+    this.#diskStall = diskStall;
     this.#requests = requests;
     this.#watches = watches;
     this.#transactions = transactions;
@@ -431,12 +440,18 @@ export class Node {
       revision: hybridClock.read(),
       clock: time.status(),
       isShortOfSpace: this.#diskSpace.isShort,
+      oldestDiskOperationMs: this.#diskStall.oldestMs,
+      isDiskStalled: this.#diskStall.isStalled,
     });
   }
 
   /** {@link NodeStatus.ready} alone, which costs less. */
   get isReady(): boolean {
-    return isReady(this.ranges.values(), { state: this.#context.life.state, isMember: this.#isMember });
+    return isReady(this.ranges.values(), {
+      state: this.#context.life.state,
+      isMember: this.#isMember,
+      isDiskStalled: this.#diskStall.isStalled,
+    });
   }
 
   get #isMember(): boolean {

@@ -49,6 +49,10 @@ export interface NodeStatus {
   readonly clock: ClockStatus;
   /** The disk is nearly full: writes that need space are rejected. */
   readonly isShortOfSpace: boolean;
+  /** Age of the oldest open disk operation, without pauses of the process, in milliseconds; 0: none. */
+  readonly oldestDiskOperationMs: number;
+  /** That operation is so old that the node is not ready. */
+  readonly isDiskStalled: boolean;
 }
 
 /** The state of a node for observers. @param parts everything else */
@@ -63,9 +67,9 @@ export function nodeStatus(
 /** See {@link NodeStatus.ready}. Allocates nothing, since a node can have thousands of ranges. */
 export function isReady(
   replicas: Iterable<Pick<Replica, 'isMember' | 'leader' | 'hasCaughtUp' | 'applier'>>,
-  { state, isMember }: Pick<NodeStatus, 'state' | 'isMember'>,
+  { state, isMember, isDiskStalled }: Pick<NodeStatus, 'state' | 'isMember' | 'isDiskStalled'>,
 ): boolean {
-  if (state !== 'serving' || !isMember) return false;
+  if (state !== 'serving' || !isMember || isDiskStalled) return false;
   for (const replica of replicas) {
     // Ranges that have moved to other nodes have no leader here, until their replicas are deleted.
     const isWaiting = replica.isMember && (replica.leader === 0 || !replica.hasCaughtUp);

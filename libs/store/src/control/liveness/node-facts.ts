@@ -20,6 +20,8 @@ export interface NodeFacts extends MachineLoad {
   readonly httpPort?: number | undefined;
   /** Present while its compactions lag: see `WriteThrottle`. */
   readonly writeBytesPerSecond?: number | undefined;
+  /** See `DiskStallMonitor`. */
+  readonly isDiskStalled?: true | undefined;
 }
 
 /** Changes below these steps are no news. */

@@ -8,10 +8,12 @@ import type { NodeContext } from '../../base/node-context.ts';
 import type { NodeOptions } from '../../base/node-options.ts';
 import type { ReplicaParts } from '../../range/open-replica.ts';
 import type { Services } from '../../base/services.ts';
+import type { OpenOperations } from '../../base/monitored-disk.ts';
 
 /** The recovered state of a node, from which its services are built. */
 export interface RecoveredNode {
   readonly options: NodeOptions;
+  readonly diskOperations: OpenOperations;
   readonly context: NodeContext;
   /** Still empty. */
   readonly services: Services;

@@ -16,6 +16,7 @@ import {
   type RangeId,
 } from '@holdfast/io';
 import {
+  DiskStalledError,
   ExpelledError,
   IdentityError,
   type Member,
@@ -318,6 +319,10 @@ export class StoreCluster implements DamagedCluster {
   /** The process ended by itself. That is expected after an injected disk fault, and a bug otherwise. */
   #ended(server: Server, process: Incarnation, error: unknown): void {
     if (server.machine.process !== process) return;
+    if (error instanceof DiskStalledError && server.machine.faults.stalledSyncs) {
+      this.scheduler.schedule(0, Phase.input, undefined, () => this.kill(server, 'kill'));
+      return;
+    }
     if (error instanceof CorruptionError && (server.rotten || server.rottenTables.size > 0)) {
       this.#coverage.hit(server.rotten ? 'damaged log refused' : 'damaged table refused');
       server.out = true;

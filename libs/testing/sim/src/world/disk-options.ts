@@ -73,6 +73,8 @@ export interface DiskFaults {
   lostWrites: number;
   /** Factor for all delays, up to five seconds. */
   slowdown: number;
+  /** No sync returns while this is set. */
+  stalledSyncs: boolean;
   /** Size of the disk. Above it, writes fail with `ENOSPC`. */
   capacityBytes: number;
   /** Every write needs free space, even within the file, as on btrfs and ZFS. */
@@ -89,6 +91,7 @@ export function noDiskFaults(): DiskFaults {
     misdirectedWrites: 0,
     lostWrites: 0,
     slowdown: 1,
+    stalledSyncs: false,
     capacityBytes: Number.MAX_SAFE_INTEGER,
     copiesOnWrite: false,
   };

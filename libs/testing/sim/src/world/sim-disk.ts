@@ -258,14 +258,19 @@ export class SimDisk implements FileHost, Disk {
     const { slowdown } = this.faults;
     const delay = slowdown === 1 ? usualMs : Math.min(usualMs * slowdown, SLOW_MS_MAX);
     return new Promise<T>((resolve, reject) => {
-      timer.schedule(delay, () => {
+      const finish = (): void => {
+        if (this.faults.stalledSyncs && (operation.kind === 'sync' || operation.detail === 'sync')) {
+          timer.schedule(STALL_POLL_MS, finish);
+          return;
+        }
         if (!this.#inFlight.delete(inFlight)) return; // The process has ended in the meantime.
         try {
           resolve(effect());
         } catch (error) {
           reject(error);
         }
-      });
+      };
+      timer.schedule(delay, finish);
     });
   }
 
@@ -318,6 +323,8 @@ export class SimDisk implements FileHost, Disk {
 
 /** Longest delay of a slow disk, in milliseconds. */
 const SLOW_MS_MAX = 5_000;
+/** How often a stalled sync checks whether the fault has ended, in milliseconds. */
+const STALL_POLL_MS = 100;
 
 /** Typical delays of a local SSD, in milliseconds. */
 export function ssdDelayMs(operation: DiskOperation, random: Random): number {

@@ -196,6 +196,21 @@ tests:
             exp_annotations:
               summary: The disk of n1 has stalled.
               runbook_url: docs/operations/runbooks/disk-stalled.md
+  # One node stays slow, and another one recovers.
+  - interval: 1m
+    input_series:
+      - series: holdfast_node_slow{instance="n1",cause="disk"}
+        values: 1 1 1 1
+      - series: holdfast_node_slow{instance="n2",cause="pauses"}
+        values: 1 1 0 0
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: HoldfastNodeSlow
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: n1, cause: disk }
+            exp_annotations:
+              summary: The node n1 is much slower than its peers because of its disk.
+              runbook_url: docs/operations/runbooks/node-slow.md
   # A slow disk.
   - interval: 1m
     input_series:

@@ -117,6 +117,13 @@ groups:
         annotations:
           summary: The disk of {{ $labels.instance }} has stalled.
           runbook_url: docs/operations/runbooks/disk-stalled.md
+      - alert: HoldfastNodeSlow
+        expr: holdfast_node_slow == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: The node {{ $labels.instance }} is much slower than its peers because of its {{ $labels.cause }}.
+          runbook_url: docs/operations/runbooks/node-slow.md
       - alert: HoldfastWritesStall
         expr: rate(holdfast_engine_stalled_seconds_total[5m]) > 0.05
         for: 10m

@@ -68,6 +68,14 @@ export function logNode(
           'the disk is stalled: an operation does not return',
         );
     },
+    slow(cause, delayMs) {
+      if (cause === undefined) log.info('the node is no longer slower than its peers');
+      else
+        log.warn(
+          { cause, delayMs: Math.round(delayMs) },
+          'the node is much slower than its peers: ranges led here are offered to others',
+        );
+    },
     slowSync(elapsedMs, ranges) {
       log.warn({ elapsedMs, ranges }, 'the disk is slow: ranges led here are offered to others');
     },

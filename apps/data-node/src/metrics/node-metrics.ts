@@ -174,4 +174,11 @@ export const NODE_METRICS: readonly Metric<NodeReading>[] = [
     help: 'Age of the oldest disk operation that has not returned, without pauses of the process. From 8 s on, the node is not ready.',
     read: ({ status }) => status.oldestDiskOperationMs / 1000,
   },
+  {
+    kind: 'gauge',
+    name: 'holdfast_node_slow',
+    help: '1 while the node avoids leadership because it is much slower than its peers, by cause: `disk`, or `pauses` of the process.',
+    labels: ['cause'],
+    read: ({ status }) => ['disk', 'pauses'].map((cause) => [Number(status.slowness === cause), cause]),
+  },
 ];

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import type { MachineLoad } from '@holdfast/io';
@@ -24,6 +25,32 @@ export function machineLoad(): () => MachineLoad {
     [loop, times, sinceMs] = [loopNow, timesNow, nowMs];
     return load;
   };
+}
+
+/**
+ * Measures the total time for which the main thread has run or waited for a processor, in milliseconds. Only Linux reports the
+ * waits. Elsewhere it is the active time of the event loop, which also includes the pauses that begin during a turn.
+ */
+export function runnableTime(): () => number {
+  let totalMs = readSchedulerMs();
+  if (totalMs === undefined) return () => performance.eventLoopUtilization().active;
+  let readAtMs = performance.now();
+  return () => {
+    const nowMs = performance.now();
+    // A process that has run out of descriptors counts as busy.
+    totalMs = readSchedulerMs() ?? (totalMs ?? 0) + nowMs - readAtMs;
+    readAtMs = nowMs;
+    return totalMs;
+  };
+}
+
+function readSchedulerMs(): number | undefined {
+  try {
+    const [runningNs, waitingNs] = readFileSync('/proc/self/schedstat', 'latin1').split(' ').map(Number);
+    return runningNs > 0 ? (runningNs + waitingNs) / 1e6 : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 function processorTimes(): { readonly idle: number; readonly all: number } {

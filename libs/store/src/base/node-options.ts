@@ -54,6 +54,11 @@ export interface NodeOptions {
   readonly zone?: string;
   /** How busy the main thread and the machine are. Default: unknown, and leaders stay where they are. */
   readonly load?: () => MachineLoad;
+  /**
+   * The total time for which the main thread has run or waited for a processor, in milliseconds. It tells a busy node from a slow
+   * one. Default: unknown, and the node never counts as slow.
+   */
+  readonly runnableMs?: () => number;
   /** The port at which the process serves its status, which gossip tells the other nodes. Default: none. */
   readonly httpPort?: number;
   /** Name and version of the software, sent in handshakes. */

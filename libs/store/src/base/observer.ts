@@ -13,6 +13,9 @@ import type { OpenOperation } from './monitored-disk.ts';
 export type AnswerStep = (typeof ANSWER_STEPS)[number];
 export const ANSWER_STEPS = ['hello', 'request', 'read', 'verdict', 'reply', 'map', 'watch'] as const;
 
+/** Why a node is much slower than its peers: its syncs take long, or its process is paused again and again. */
+export type Slowness = 'disk' | 'pauses';
+
 /** A batch of operations with all its responses. Times are monotonic milliseconds. */
 export interface AnsweredCall {
   /** The connection that it came from. */
@@ -107,6 +110,8 @@ export interface NodeObserver {
   tree?(event: TreeEvent): void;
   /** A disk operation has been open for many seconds; undefined: none has any longer. */
   diskStalled?(oldest: OpenOperation | undefined): void;
+  /** The node delays writes by this much, far more than its peers, and gives up its leaderships; undefined: no longer. */
+  slow?(cause: Slowness | undefined, delayMs: number): void;
   /** A sync of the node log has taken this long, and this many ranges were offered to faster nodes. */
   slowSync?(elapsedMs: number, ranges: number): void;
   /**

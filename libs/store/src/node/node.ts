@@ -57,6 +57,7 @@ import { ReplicaFactory } from '../range/replica-factory.ts';
 import { RangeIds } from '../control/split/range-ids.ts';
 import { Splits } from '../control/split/splits.ts';
 import { ClockMonitor } from '../control/leadership/clock-monitor.ts';
+import { SlownessMonitor } from '../control/leadership/slowness-monitor.ts';
 import { HybridClock } from '../base/time/hybrid-clock.ts';
 import { NodeTime } from '../base/time/node-time.ts';
 import { Transactions } from '../control/transactions/transactions.ts';
@@ -103,6 +104,7 @@ export class Node {
   readonly #sessions: Sessions;
   readonly #diskSpace: DiskSpaceMonitor;
   readonly #diskStall: DiskStallMonitor;
+  readonly #slowness: SlownessMonitor;
   readonly #requests: DataExecutor;
   readonly #watches: WatchService;
   readonly #transactions: Transactions;
@@ -250,6 +252,8 @@ export class Node {
       ...measureFacts(options, context.self.diskEpoch, diskSpace.space, ranges.values()),
       writeBytesPerSecond: throttle.publishedRate,
       isDiskStalled: diskStall.isStalled || undefined,
+      delayMs: slowness.publishedDelayMs,
+      slowness: slowness.cause,
     }));
     const { diskOperations } = recovered;
     const diskStall = new DiskStallMonitor(context, { diskOperations, ranges, peers, liveness });
@@ -320,6 +324,13 @@ export class Node {
       merges,
       endedRanges,
     });
+    const slowness = new SlownessMonitor(context, {
+      runnableMs: options.runnableMs,
+      syncs: turnLoop.syncs,
+      diskStall,
+      memberList,
+      liveness,
+    });
     const activity = new Activity(context, { ranges, requests, turnLoop, diskSpace, log });
     const smallRanges = new SmallRanges(context, ranges, activity);
     const explanations = new RemoteSpans(context, peers, ranges);
@@ -332,6 +343,7 @@ export class Node {
       peers,
       throttle,
       diskStall,
+      slowness,
       liveness,
       new LostNodeRemoval(identity.content.recovery, { memberList, ranges, records }),
       placement,
@@ -341,7 +353,7 @@ export class Node {
       new SplitDecisions(context, ranges, activity, splits, catalog),
       smallRanges,
       new MergeDecisions(context, ranges, activity, merges, catalog),
-      new LeaderBalance(context, { memberList, ranges, peers, liveness, diskSpace, catalog }),
+      new LeaderBalance(context, { memberList, ranges, peers, liveness, diskSpace, catalog, slowness }),
       snapshots,
       new RaftMessages(context, log, ranges, snapshots, replicaFactory),
       readIndex,
@@ -380,6 +392,7 @@ export class Node {
     this.#sessions = sessions;
     this.#diskSpace = diskSpace;
     this.#diskStall = diskStall;
+    this.#slowness = slowness;
     this.#requests = requests;
     this.#watches = watches;
     this.#transactions = transactions;
@@ -440,6 +453,7 @@ export class Node {
       revision: hybridClock.read(),
       clock: time.status(),
       isShortOfSpace: this.#diskSpace.isShort,
+      slowness: this.#slowness.cause,
       oldestDiskOperationMs: this.#diskStall.oldestMs,
       isDiskStalled: this.#diskStall.isStalled,
     });

@@ -3,6 +3,7 @@ import type { ApplyFailure } from '../range/applier.ts';
 import type { Replica } from '../range/replica.ts';
 import type { ClockStatus } from '../base/time/node-time.ts';
 import type { NodeState } from '../base/node-life.ts';
+import type { Slowness } from '../base/observer.ts';
 
 export interface RangeStatus {
   readonly id: RangeId;
@@ -53,6 +54,8 @@ export interface NodeStatus {
   readonly oldestDiskOperationMs: number;
   /** That operation is so old that the node is not ready. */
   readonly isDiskStalled: boolean;
+  /** Set while the node avoids leadership because it is much slower than its peers. */
+  readonly slowness: Slowness | undefined;
 }
 
 /** The state of a node for observers. @param parts everything else */

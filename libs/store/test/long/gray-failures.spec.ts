@@ -68,3 +68,62 @@ describe('a node whose syncs do not return', () => {
     expect(node!.status()).toMatchObject({ state: 'serving', isDiskStalled: false });
   });
 });
+
+describe('a slow leader', () => {
+  const idle = { getRunnableMs: () => 0 };
+  /** Each is called every 100 ms. */
+  const faults = {
+    /** A sync takes about 200 ms. */
+    disk: ({ machine }: Server): void => {
+      machine.faults.slowdown = 800;
+    },
+    /** The process stands still for 400 of every 500 ms. */
+    pauses: ({ machine }: Server, step: number): void => {
+      if (step % 5 === 0) machine.process!.pause();
+      if (step % 5 === 4) machine.process!.resume();
+    },
+  };
+  const causes = ['disk', 'pauses'] as const;
+
+  it.each(causes)('gives up its ranges within 10 s, until it has recovered: %s', async (cause) => {
+    const { world, leader, followers, write } = await start(idle);
+    const fault = (step: number): void => faults[cause](leader, step);
+    expect(await write(10_000, fault)).toBeLessThan(1);
+    expect(leader.node!.status().slowness).toBe(cause);
+    expect(countLed(leader)).toBe(0);
+    expect(await write(3_000, fault)).toBe(1);
+
+    leader.machine.faults.slowdown = 1;
+    await world.pass(10_000);
+    const handBack = async (): Promise<number> => {
+      for (const { node } of followers)
+        for (const replica of node!.ranges.values())
+          if (replica.raft.transferLeadership(leader.id).ok) node!.ranges.wake(replica);
+      await world.pass(3_000);
+      return countLed(leader);
+    };
+    expect(await handBack()).toBe(0);
+    await world.pass(55_000);
+    expect(await handBack()).toBeGreaterThan(0);
+  });
+
+  it.each(causes)('is not blamed if all nodes are slow: %s', async (cause) => {
+    const { world, write } = await start(idle);
+    await write(9_000, (step) => {
+      for (const server of world.servers) faults[cause](server, step);
+    });
+    for (const { node } of world.servers) expect(node!.status().slowness).toBeUndefined();
+  });
+
+  it('keeps its ranges if its turns are long because it is busy', async () => {
+    let runnableMs = 0;
+    const { leader, write } = await start({ getRunnableMs: () => runnableMs });
+    const led = countLed(leader);
+    await write(9_000, (step) => {
+      faults.pauses(leader, step);
+      if (step % 5 < 4) runnableMs += 100;
+    });
+    expect(leader.node!.status().slowness).toBeUndefined();
+    expect(countLed(leader)).toBe(led);
+  });
+});

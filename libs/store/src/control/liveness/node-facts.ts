@@ -1,6 +1,7 @@
 import { decodeJsonObject, type DiskSpace, type MachineLoad, utf8 } from '@holdfast/io';
 import type { NodeOptions } from '../../base/node-options.ts';
 import type { Replica } from '../../range/replica.ts';
+import type { Slowness } from '../../base/observer.ts';
 
 /** Facts about a node that gossip spreads: hints for placement, routing and the dashboard. */
 export interface NodeFacts extends MachineLoad {
@@ -22,6 +23,9 @@ export interface NodeFacts extends MachineLoad {
   readonly writeBytesPerSecond?: number | undefined;
   /** See `DiskStallMonitor`. */
   readonly isDiskStalled?: true | undefined;
+  /** See `SlownessMonitor`. A healthy node has neither. */
+  readonly delayMs?: number | undefined;
+  readonly slowness?: Slowness | undefined;
 }
 
 /** Changes below these steps are no news. */

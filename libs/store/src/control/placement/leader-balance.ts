@@ -13,10 +13,14 @@ import { type LeaderCandidate, pickLeaderMove } from './pick-leader-move.ts';
 import type { Catalog } from '../membership/catalog.ts';
 import { decodeKeyspaceId } from '../../base/tree-keys.ts';
 import { META_RANGE } from '../../range/bootstrap.ts';
+import type { SlownessMonitor } from '../leadership/slowness-monitor.ts';
 
 /** Ticks between two checks of a drained node, and between two moves because of load: the next figures must be new. */
 const DRAIN_TICKS = 20;
 const LOAD_TICKS = 400;
+/** Ticks between two checks of a slow node, which has few ticks if it is paused, and before it offers a range again. */
+const SLOW_TICKS = 4;
+const SLOW_RETRY_TICKS = 60;
 /** Ticks between two searches for ranges that want a leader in another zone, and the most that move at once. */
 const ZONE_TICKS = 40;
 const ZONE_MOVES_MAX = 128;
@@ -43,10 +47,11 @@ export interface LeaderBalanceParts {
   readonly liveness: Pick<Liveness, 'getHealth'>;
   readonly diskSpace: Pick<DiskSpaceMonitor, 'hasSpaceAt'>;
   readonly catalog: Pick<Catalog, 'leaderZones'>;
+  readonly slowness: Pick<SlownessMonitor, 'cause' | 'isFaster'>;
 }
 
 /**
- * Hands ranges over to other voters: all of them while this node is drained, those that want a leader in another zone, some when it is too busy, and those with load
+ * Hands ranges over to other voters: all of them while this node is drained or slow, those that want a leader in another zone, some when it is too busy, and those with load
  * when a node of the same machine leads more.
  */
 export class LeaderBalance implements Service {
@@ -59,6 +64,8 @@ export class LeaderBalance implements Service {
   /** Of ranges that want a leader in another zone: the tick of the last transfer, and the commit index at the last search. */
   readonly #zoneMoves = new WeakMap<Replica, number>();
   readonly #zoneCommits = new WeakMap<Replica, number>();
+  /** The last offer of each range because this node was slow. */
+  readonly #slowOffers = new WeakMap<Replica, { readonly to: NodeId; readonly tick: number }>();
 
   constructor(context: Pick<NodeContext, 'self' | 'settings'>, parts: LeaderBalanceParts) {
     this.#context = context;
@@ -70,6 +77,7 @@ export class LeaderBalance implements Service {
     const { nodeId } = this.#context.self;
     if (this.#ticks % DRAIN_TICKS === 0 && this.#parts.memberList.record(nodeId)?.drained === true)
       this.#drain();
+    if (this.#ticks % SLOW_TICKS === 0 && this.#parts.slowness.cause !== undefined) this.#evict();
     if (this.#ticks % ZONE_TICKS === 0) this.#followZones();
     if (this.#ticks % LOAD_TICKS === 0) this.#balance();
     if (this.#ticks % GATHER_TICKS === 0 && this.#context.settings.leaders === 'together') this.#gather();
@@ -80,6 +88,26 @@ export class LeaderBalance implements Service {
       const isFit = (node: NodeId): boolean => this.#candidate(node).isFit;
       const transferee = this.#listSuccessors(replica).find(isFit) ?? listFollowers(replica).find(isFit);
       if (transferee !== undefined) this.#handOver(replica, transferee);
+    }
+  }
+
+  /** Writes wait during a transfer, which is worse than a slow leader. So the successor must be up to date, and one that failed goes last. */
+  #evict(): void {
+    for (const replica of this.#led()) {
+      const last = this.#slowOffers.get(replica);
+      if (last !== undefined && this.#ticks - last.tick < SLOW_RETRY_TICKS) continue;
+      const { raft } = replica;
+      const { peers } = raft.status();
+      const successors = [...this.#listSuccessors(replica), ...listFollowers(replica)].filter(
+        (node) =>
+          this.#candidate(node).isFit &&
+          this.#parts.slowness.isFaster(node) &&
+          peers.some(({ id, match }) => id === node && match >= raft.commit),
+      );
+      const to = successors.find((node) => node !== last?.to) ?? successors.at(0);
+      if (to === undefined) continue;
+      this.#slowOffers.set(replica, { to, tick: this.#ticks });
+      this.#handOver(replica, to);
     }
   }
 
@@ -193,7 +221,8 @@ export class LeaderBalance implements Service {
     const { verdict, facts } = liveness.getHealth(node);
     const record = memberList.record(node);
     const stays = record?.state === 'voter' && record.drained !== true;
-    const isFit = stays && verdict === 'alive' && peers.connected(node) && diskSpace.hasSpaceAt(node);
+    const isHealthy = verdict === 'alive' && facts?.slowness === undefined && facts?.isDiskStalled !== true;
+    const isFit = stays && isHealthy && peers.connected(node) && diskSpace.hasSpaceAt(node);
     const { busy = 0, idle = 0 } = facts ?? {};
     return { isFit, isOnSameMachine: machine !== undefined && machine === facts?.machine, busy, idle };
   }

@@ -2,7 +2,7 @@ import type { NodeId, RangeId } from '@holdfast/io';
 
 /** A node that could lead a range, as gossip describes it. */
 export interface LeaderCandidate {
-  /** Alive, connected, and not drained. */
+  /** Alive, connected, and neither drained nor slow. */
   readonly isFit: boolean;
   /** Share of the last seconds in which its main thread was busy, 0 to 1. */
   readonly busy: number;

@@ -73,6 +73,8 @@ export interface StoreClusterOptions {
   readonly votersMin?: number;
   /** What a node measures of its machine. Default: nothing. */
   readonly getLoad?: (server: Server) => MachineLoad;
+  /** See `NodeOptions.runnableMs`. */
+  readonly getRunnableMs?: (server: Server) => number;
   readonly wrapDisk?: WrapDisk | undefined;
 }
 
@@ -279,7 +281,7 @@ export class StoreCluster implements DamagedCluster {
     const environment = server.machine.start();
     const { process } = environment;
     server.diskFaults = 0;
-    const { getLoad, settings, tree = {} } = this.options;
+    const { getLoad, getRunnableMs, settings, tree = {} } = this.options;
     const opening = Node.open({
       ...environment,
       disk: this.options.wrapDisk?.(environment, server.machine.lives) ?? environment.disk,
@@ -291,6 +293,7 @@ export class StoreCluster implements DamagedCluster {
       zone: findZone(server.id),
       join: server.joins,
       ...(getLoad !== undefined && { load: () => getLoad(server) }),
+      ...(getRunnableMs !== undefined && { runnableMs: () => getRunnableMs(server) }),
       observer: this.#observer(server, process),
       tree: { options: { codecs: [runLengthCodec], ...LEVEL0, ...tree } },
       settings: { ...settings },

@@ -1,4 +1,4 @@
-import type { KeyHeat } from '@holdfast/service';
+import { findFaults, type KeyHeat } from '@holdfast/service';
 import { eventsBetween, type EventView } from './cluster-events.ts';
 import { figuresBetween } from './cluster-figures.ts';
 import type { ClusterReading, ClusterSource } from './cluster-reading.ts';
@@ -115,7 +115,7 @@ export class Collector {
         .filter(([name]) => !name.includes('/'))
         .map(([name, value]) => [name, value === null ? null : rounded(value)]),
     );
-    const verdict = judgeHealth({ ...view, unknownOutcomes });
+    const verdict = judgeHealth({ ...view, unknownOutcomes, faults: findFaults(reading.nodes) });
     this.#reading = reading;
     this.#view = view;
     this.#latest = { state: { atMs, verdict, nodes, gateways, latest }, ranges, events, hasNewHeat };

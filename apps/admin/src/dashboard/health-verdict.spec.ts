@@ -29,6 +29,7 @@ function verdict(picture: Partial<ClusterPicture>) {
     nodes: [node(1), node(2), node(3)],
     ranges,
     gateways: [],
+    faults: [],
     unknownOutcomes: 0,
     ...picture,
   });
@@ -76,7 +77,6 @@ describe('the verdict on a cluster', () => {
   });
 
   it.each([
-    ['is full', 'failing', { isShortOfSpace: true }],
     ['has 5 % left', 'degraded', { disk: { totalBytes: 100, freeBytes: 5 } }],
     ['is slow', 'degraded', { syncMsP99: 900 }],
     ['Writes wait for compaction', 'degraded', { stalled: 0.5 }],
@@ -86,6 +86,16 @@ describe('the verdict on a cluster', () => {
     expect(found.findings).toHaveLength(1);
     expect(found.findings[0]?.title).toContain(words);
     expect(found.findings[0]?.advice).toBeDefined();
+  });
+
+  it.each([
+    ['disk-full', 'failing', { activity: { ...activity, disk: { totalBytes: 100, freeBytes: 0 } } }],
+    ['disk-stalled', 'degraded', { ready: false, reason: 'the disk is stalled' }],
+    ['slow', 'degraded', { activity: { ...activity, syncMsP99: 900 } }],
+  ] as const)('shows the fault %s in place of its symptoms', (kind, health, change) => {
+    const text = { title: 'Title', effect: 'Effect.', advice: 'Advice.' };
+    const found = verdict({ nodes: [node(1, change)], faults: [{ kind, node: 1, ...text }] });
+    expect(found).toMatchObject({ health, findings: [text] });
   });
 
   it('repeats why a node is not ready', () => {

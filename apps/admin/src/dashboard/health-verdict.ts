@@ -1,3 +1,4 @@
+import type { Fault } from '@holdfast/service';
 import type { Finding, GatewayFigures, NodeFigures, RangeRow, Verdict } from './messages.ts';
 
 /** From this duration on, slow syncs of the log are reported, in milliseconds. */
@@ -13,18 +14,20 @@ export interface ClusterPicture {
   readonly nodes: readonly NodeFigures[];
   readonly ranges: readonly RangeRow[];
   readonly gateways: readonly GatewayFigures[];
+  readonly faults: readonly Fault[];
   /** Requests of the last minute with an unknown outcome. */
   readonly unknownOutcomes: number;
 }
 
 /** The health of the cluster, with suggested actions. */
 export function judgeHealth(picture: ClusterPicture): Verdict {
-  const { nodes, ranges } = picture;
+  const { nodes, ranges, faults } = picture;
   const hasLeaders = ranges.every(([, leader]) => leader !== 0);
   const findings = [
     ...membersFindings(picture),
     ...leaderFindings(ranges),
-    ...nodes.flatMap((node) => nodeFindings(node, hasLeaders)),
+    ...faultFindings(faults),
+    ...nodes.flatMap((node) => nodeFindings(node, hasLeaders, faults)),
     ...gatewayFindings(picture),
     ...versionFindings(nodes),
   ].toSorted((a, b) => RANK[a.level] - RANK[b.level]);
@@ -80,6 +83,18 @@ function membersFindings({ nodes, ranges }: ClusterPicture): readonly Finding[] 
   }));
 }
 
+/** Unreachable nodes are left to {@link membersFindings}, which knows what their loss means for the ranges. */
+function faultFindings(faults: readonly Fault[]): readonly Finding[] {
+  return faults
+    .filter(({ kind }) => kind !== 'unreachable')
+    .map(({ kind, title, effect, advice }) => ({
+      level: kind === 'disk-full' ? 'critical' : 'warning',
+      title,
+      effect,
+      advice,
+    }));
+}
+
 function startCommand(node: NodeFigures | undefined): string {
   return `npm run cluster -- start ${node?.id}`;
 }
@@ -99,8 +114,10 @@ function leaderFindings(ranges: readonly RangeRow[]): readonly Finding[] {
 }
 
 /** @param hasLeaders every range has a leader; otherwise no node is ready, for a reason that is reported already */
-function nodeFindings(node: NodeFigures, hasLeaders: boolean): readonly Finding[] {
+function nodeFindings(node: NodeFigures, hasLeaders: boolean, faults: readonly Fault[]): readonly Finding[] {
   const { id, state, activity, isClockAgreed, entriesBehind, reason } = node;
+  const has = (kind: Fault['kind']): boolean =>
+    faults.some((fault) => fault.node === id && fault.kind === kind);
   const findings: Finding[] = [];
   const warn = (title: string, effect: string, advice: string): void =>
     void findings.push({ level: 'warning', title, effect, advice });
@@ -116,13 +133,13 @@ function nodeFindings(node: NodeFigures, hasLeaders: boolean): readonly Finding[
       'The other nodes reject it.',
       'Stop its process. Its id is never used again.',
     );
-  } else if (state === 'serving' && !isClockAgreed) {
-    warn(
-      `Node ${id} does not agree with the others about the time`,
-      'It leads no range until it does.',
-      'Check the clock of its machine, and its connections to the other nodes.',
-    );
-  } else if (state === 'serving' && reason !== undefined && hasLeaders) {
+  } else if (
+    state === 'serving' &&
+    reason !== undefined &&
+    hasLeaders &&
+    isClockAgreed &&
+    !has('disk-stalled')
+  ) {
     warn(`Node ${id} is not ready`, 'Until it is, it does not count as a spare.', `${sentence(reason)}.`);
   }
   if (entriesBehind > BEHIND_MAX) {
@@ -133,15 +150,8 @@ function nodeFindings(node: NodeFigures, hasLeaders: boolean): readonly Finding[
     });
   }
   if (activity === undefined) return findings;
-  const { disk, isShortOfSpace, syncMsP99 = 0, stalled } = activity;
-  if (isShortOfSpace) {
-    findings.push({
-      level: 'critical',
-      title: `The disk of node ${id} is full`,
-      effect: 'It refuses writes that need space. Reads and deletions work.',
-      advice: 'Free space on the disk, or delete data that is not needed. The node then continues by itself.',
-    });
-  } else if (disk !== undefined && disk.freeBytes < FREE_MIN * disk.totalBytes) {
+  const { disk, syncMsP99 = 0, stalled } = activity;
+  if (!has('disk-full') && disk !== undefined && disk.freeBytes < FREE_MIN * disk.totalBytes) {
     const percent = Math.floor((disk.freeBytes / disk.totalBytes) * 100);
     warn(
       `The disk of node ${id} has ${percent} % left`,
@@ -149,7 +159,7 @@ function nodeFindings(node: NodeFigures, hasLeaders: boolean): readonly Finding[
       'Free space, or move the data to a larger disk.',
     );
   }
-  if (syncMsP99 > SLOW_SYNC_MS) {
+  if (syncMsP99 > SLOW_SYNC_MS && !has('slow')) {
     warn(
       `The disk of node ${id} is slow`,
       `Its log takes ${Math.round(syncMsP99)} ms to become durable. Ranges move to faster nodes.`,

@@ -1,3 +1,4 @@
+import { findFaults } from '@holdfast/service';
 import { type Command, Option } from 'commander';
 import { type AdminOptions, adminOptions } from '../admin-connection.ts';
 import { ClusterError } from '../cluster-error.ts';
@@ -15,11 +16,11 @@ interface DoctorOptions extends AdminOptions {
   readonly production?: boolean;
 }
 
-/** `doctor`: detects changes by proxies between this machine and a gateway, or checks the production checklist. */
+/** `doctor`: names faults of the cluster and changes by proxies between this machine and a gateway, or checks the production checklist. */
 export function addDoctorCommand(program: Command, output: Output): void {
   adminOptions(program.command('doctor'))
     .description(
-      'find stopped ranges, and what proxies in front of a gateway change; writes and removes keys below holdfast-doctor/',
+      'find faulty nodes, disks, links and clocks, stopped ranges, and what proxies in front of a gateway change; writes and removes keys below holdfast-doctor/',
     )
     .argument('[url]', 'the address that applications use')
     .option('--hold <time>', 'hold a watch open for this long, to find time limits', duration, 0)
@@ -49,6 +50,11 @@ export function addDoctorCommand(program: Command, output: Output): void {
           .catch(() => []);
         const stopped = describeStoppedReplicas(nodes).map((text) => ({ ok: false, text }));
         if (stopped.length > 0) await report(stopped, 'operations/runbooks/replica-stopped', options, output);
+        const faults = findFaults(nodes).map(({ title, effect, advice }) => ({
+          ok: false,
+          text: `${title}. ${effect} ${advice}`,
+        }));
+        if (faults.length > 0) await report(faults, 'operations/runbooks/README', options, output);
       }
       await using gateway = new HttpConnection(target);
       await report(findings(gateway, options.hold), 'guide/proxies', options, output);

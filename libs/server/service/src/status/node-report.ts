@@ -28,6 +28,12 @@ export const nodeReportSchema = z.object({
   ),
   requestsInFlight: z.number(),
   revision: z.number(),
+  /** The disk is nearly full. */
+  isShortOfSpace: z.boolean().optional(),
+  /** A disk operation has not returned for many seconds. */
+  isDiskStalled: z.boolean().optional(),
+  /** Why the node is much slower than its peers. Absent when it is not. */
+  slowness: z.enum(['disk', 'pauses']).optional(),
   clock: z.object({
     /** Wall clock of the machine minus the time of the node. */
     wallOffsetMs: z.number(),

@@ -1,0 +1,132 @@
+import type { NodeReport } from './node-report.ts';
+
+/** A node that has run for less than this, in seconds, may still be connecting to its peers. */
+const CONNECTING_SECONDS = 10;
+/** A wall clock that differs from the time of the cluster by more than this is wrong, in seconds. */
+const WRONG_CLOCK_SECONDS = 30;
+
+/** A part of the cluster that is at fault. */
+export interface Fault {
+  readonly kind: 'unreachable' | 'disk-full' | 'disk-stalled' | 'slow' | 'clock' | 'link';
+  /** For a link, a node that cannot connect. */
+  readonly node: number;
+  /** Names the part, without a full stop. */
+  readonly title: string;
+  readonly effect: string;
+  readonly advice: string;
+}
+
+/** Names the nodes, disks, clocks and links that are at fault, for `holdfast doctor` and the console. */
+export function findFaults(
+  nodes: readonly { readonly id: number; readonly report?: NodeReport | undefined }[],
+): readonly Fault[] {
+  const serving = nodes.flatMap(({ report }) => (report?.state === 'serving' ? [report] : []));
+  return [
+    ...nodes.filter(({ report }) => report === undefined).map(({ id }) => describeUnreachable(id, serving)),
+    ...serving.flatMap((report) => [...findMachineFaults(report), ...findClockFaults(report)]),
+    ...findLinkFaults(serving.filter(({ uptimeSeconds }) => uptimeSeconds >= CONNECTING_SECONDS)),
+  ];
+}
+
+function describeUnreachable(node: number, others: readonly NodeReport[]): Fault {
+  const fault = { kind: 'unreachable', node, title: `Node ${node} does not respond` } as const;
+  return others.some(({ connected }) => connected.includes(node))
+    ? {
+        ...fault,
+        effect: 'Other nodes are still connected to it.',
+        advice: 'Check its process, and the network between the admin app and its HTTP port.',
+      }
+    : {
+        ...fault,
+        effect: 'No other node reports a connection to it.',
+        advice: 'Check its process and its network.',
+      };
+}
+
+function* findMachineFaults({
+  id: node,
+  isShortOfSpace,
+  isDiskStalled,
+  slowness,
+}: NodeReport): Generator<Fault> {
+  if (isShortOfSpace === true) {
+    yield {
+      kind: 'disk-full',
+      node,
+      title: `The disk of node ${node} is full`,
+      effect: 'It refuses writes that need space. Reads and deletions work.',
+      advice: 'Free space on the disk, or delete data that is not needed. The node then continues by itself.',
+    };
+  }
+  const slow = {
+    kind: 'slow',
+    node,
+    effect: 'The node avoids leadership until it has been normal for a minute.',
+  } as const;
+  if (isDiskStalled === true) {
+    yield {
+      kind: 'disk-stalled',
+      node,
+      title: `The disk of node ${node} is stalled`,
+      effect: 'An operation does not return, and the node is not ready.',
+      advice: 'Check the device and the log of the kernel.',
+    };
+  } else if (slowness === 'disk') {
+    yield {
+      ...slow,
+      title: `The disk of node ${node} is much slower than the others`,
+      advice: 'Look for other processes that use the disk, and for limits of its volume.',
+    };
+  } else if (slowness === 'pauses') {
+    yield {
+      ...slow,
+      title: `The process of node ${node} is paused repeatedly`,
+      advice: 'Look for swapping and steal time on its machine.',
+    };
+  }
+}
+
+function* findClockFaults({ id: node, clock }: NodeReport): Generator<Fault> {
+  const seconds = Math.round(Math.abs(clock.wallOffsetMs) / 1000);
+  if (!clock.isAgreed) {
+    yield {
+      kind: 'clock',
+      node,
+      title: `Node ${node} does not agree with the others about the time`,
+      effect: 'It leads no range until it does.',
+      advice: 'Check the clock of its machine, and its connections to the other nodes.',
+    };
+  } else if (seconds > WRONG_CLOCK_SECONDS) {
+    yield {
+      kind: 'clock',
+      node,
+      title: `The clock of node ${node} is ${seconds} s ${clock.wallOffsetMs > 0 ? 'ahead of' : 'behind'} the cluster`,
+      effect: 'The node uses the time of the cluster, except in its log and for certificates.',
+      advice: 'Check the time service of its machine.',
+    };
+  }
+}
+
+/** A link is blamed only if both of its nodes serve, and know each other as members. */
+function* findLinkFaults(reports: readonly NodeReport[]): Generator<Fault> {
+  for (const from of reports) {
+    for (const to of reports) {
+      if (from.connected.includes(to.id) || !knows(from, to) || !knows(to, from)) continue;
+      const isMutual = !to.connected.includes(from.id);
+      if (isMutual && from.id > to.id) continue;
+      yield {
+        kind: 'link',
+        node: from.id,
+        title: isMutual
+          ? `The link between nodes ${from.id} and ${to.id} is down`
+          : `The link from node ${from.id} to node ${to.id} is down`,
+        effect: 'Both nodes run, but they cannot replicate to each other.',
+        advice: `Check the network between ${from.address} and ${to.address}, and their logs for rejected connections.`,
+      };
+    }
+  }
+}
+
+function knows({ peers }: NodeReport, other: NodeReport): boolean {
+  return peers.some(({ id }) => id === other.id);
+}

@@ -223,6 +223,36 @@ tests:
             exp_annotations:
               summary: 'One request in a hundred for a single key takes more than 486.4ms.'
               runbook_url: docs/operations/runbooks/requests-slow.md
+  # A disk stalls, and the alert outlasts the end of its node.
+  - interval: 1m
+    input_series:
+      - series: holdfast_node_disk_oldest_operation_seconds{instance="n1"}
+        values: 0 40 stale
+      - series: holdfast_node_disk_oldest_operation_seconds{instance="n2"}
+        values: 0 2 0 0
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: HoldfastDiskStalled
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: n1 }
+            exp_annotations:
+              summary: The disk of n1 has stalled.
+              runbook_url: docs/operations/runbooks/disk-stalled.md
+  # One node stays slow, and another one recovers.
+  - interval: 1m
+    input_series:
+      - series: holdfast_node_slow{instance="n1",cause="disk"}
+        values: 1 1 1 1
+      - series: holdfast_node_slow{instance="n2",cause="pauses"}
+        values: 1 1 0 0
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: HoldfastNodeSlow
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: n1, cause: disk }
+            exp_annotations:
+              summary: The node n1 is much slower than its peers because of its disk.
+              runbook_url: docs/operations/runbooks/node-slow.md
   # A slow disk.
   - interval: 1m
     input_series:

@@ -4,6 +4,7 @@ import type { Verdict } from '@holdfast/gossip';
 import type { EntryPlace, ErrorCode, OpKind } from '@holdfast/wire';
 import type { TreeEvent } from '@holdfast/lsm';
 import type { ConfState, Entry, HardState, Message, Ready, Role, SnapshotMeta } from '@holdfast/raft';
+import type { OpenOperation } from './monitored-disk.ts';
 
 /**
  * The step in which an exception ended a request: handshake, start of an operation, read, outcome of a write, frame of
@@ -11,6 +12,9 @@ import type { ConfState, Entry, HardState, Message, Ready, Role, SnapshotMeta } 
  */
 export type AnswerStep = (typeof ANSWER_STEPS)[number];
 export const ANSWER_STEPS = ['hello', 'request', 'read', 'verdict', 'reply', 'map', 'watch'] as const;
+
+/** Why a node is much slower than its peers: its syncs take long, or its process is paused again and again. */
+export type Slowness = 'disk' | 'pauses';
 
 /** A batch of operations with all its responses. Times are monotonic milliseconds. */
 export interface AnsweredCall {
@@ -104,6 +108,10 @@ export interface NodeObserver {
   removed?(range: RangeId): void;
   /** Flushes, compactions, stalls and damage in the node's tree. */
   tree?(event: TreeEvent): void;
+  /** A disk operation has been open for many seconds; undefined: none has any longer. */
+  diskStalled?(oldest: OpenOperation | undefined): void;
+  /** The node delays writes by this much, far more than its peers, and gives up its leaderships; undefined: no longer. */
+  slow?(cause: Slowness | undefined, delayMs: number): void;
   /** A sync of the node log has taken this long, and this many ranges were offered to faster nodes. */
   slowSync?(elapsedMs: number, ranges: number): void;
   /**

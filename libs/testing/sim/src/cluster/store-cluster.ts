@@ -16,6 +16,7 @@ import {
   type RangeId,
 } from '@holdfast/io';
 import {
+  DiskStalledError,
   ExpelledError,
   IdentityError,
   type Member,
@@ -72,6 +73,8 @@ export interface StoreClusterOptions {
   readonly votersMin?: number;
   /** What a node measures of its machine. Default: nothing. */
   readonly getLoad?: (server: Server) => MachineLoad;
+  /** See `NodeOptions.runnableMs`. */
+  readonly getRunnableMs?: (server: Server) => number;
   readonly wrapDisk?: WrapDisk | undefined;
 }
 
@@ -278,7 +281,7 @@ export class StoreCluster implements DamagedCluster {
     const environment = server.machine.start();
     const { process } = environment;
     server.diskFaults = 0;
-    const { getLoad, settings, tree = {} } = this.options;
+    const { getLoad, getRunnableMs, settings, tree = {} } = this.options;
     const opening = Node.open({
       ...environment,
       disk: this.options.wrapDisk?.(environment, server.machine.lives) ?? environment.disk,
@@ -290,6 +293,7 @@ export class StoreCluster implements DamagedCluster {
       zone: findZone(server.id),
       join: server.joins,
       ...(getLoad !== undefined && { load: () => getLoad(server) }),
+      ...(getRunnableMs !== undefined && { runnableMs: () => getRunnableMs(server) }),
       observer: this.#observer(server, process),
       tree: { options: { codecs: [runLengthCodec], ...LEVEL0, ...tree } },
       settings: { ...settings },
@@ -318,6 +322,10 @@ export class StoreCluster implements DamagedCluster {
   /** The process ended by itself. That is expected after an injected disk fault, and a bug otherwise. */
   #ended(server: Server, process: Incarnation, error: unknown): void {
     if (server.machine.process !== process) return;
+    if (error instanceof DiskStalledError && server.machine.faults.stalledSyncs) {
+      this.scheduler.schedule(0, Phase.input, undefined, () => this.kill(server, 'kill'));
+      return;
+    }
     if (error instanceof CorruptionError && (server.rotten || server.rottenTables.size > 0)) {
       this.#coverage.hit(server.rotten ? 'damaged log refused' : 'damaged table refused');
       server.out = true;

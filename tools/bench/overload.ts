@@ -1,7 +1,8 @@
 /**
  * Completed requests far beyond saturation: `npm run bench -- overload [<workload> …] [--seconds 5]`. Each caller has a connection of
  * its own and a deadline of one second, and pauses for a second after an error. A request counts if its whole result arrives in time.
- * The concurrency that saturates is the lowest power of two that reaches nine tenths of the peak.
+ * The concurrency that saturates is the lowest power of two from 8 to 128 that reaches nine tenths of their peak. The time of a
+ * probe in parentheses is from the phase in which the callers connect.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -21,6 +22,7 @@ const DURATION_MS = 1000 * Number(values.seconds);
 const DEADLINE_MS = 1000;
 const PAUSE_MS = 1000;
 const BUSY_CONNECTIONS = 4000;
+const CONNECTIONS_PER_MS = 2;
 
 interface Workload {
   readonly requests: readonly Uint8Array[];
@@ -34,42 +36,48 @@ function send(connection: HttpConnection, request: Uint8Array): Promise<[number,
   return new Promise((resolve) => connection.send(request, (...response) => resolve(response)));
 }
 
-/** Completed requests per second after the warm-up. The callers begin within the first half of it. */
+interface Measurement {
+  /** Completed requests per second. */
+  readonly rate: number;
+  /** The longest probes, in milliseconds: until every caller has had a response, and during the measurement, which begins then. */
+  readonly probesMs: readonly [connecting: number, busy: number];
+}
+
 async function measure(
   url: URL,
   workload: Workload,
   callers: number,
   durationMs: number,
-  warmUpMs = 0,
-): Promise<number> {
+): Promise<Measurement> {
   const { requests, isComplete, deadlineMs = DEADLINE_MS } = workload;
-  const startMs = performance.now() + warmUpMs;
-  let [sent, completed] = [0, 0];
-  await inLoops(callers, callers, async (caller) => {
-    await sleep((warmUpMs * caller) / callers / 2);
+  let [startMs, connecting, sent, completed] = [Number.POSITIVE_INFINITY, callers, 0, 0];
+  const load = inLoops(callers, callers, async (caller) => {
+    await sleep(caller / CONNECTIONS_PER_MS);
     const connection = new HttpConnection(url.hostname, Number(url.port));
-    for (let sinceMs; (sinceMs = performance.now()) < startMs + durationMs;) {
+    for (let i = 0, sinceMs; (sinceMs = performance.now()) < startMs + durationMs; i++) {
       const [status, body] = await send(connection, requests[sent++ % requests.length]);
       const nowMs = performance.now();
-      const counts = nowMs >= startMs && nowMs < startMs + durationMs && nowMs - sinceMs <= deadlineMs;
+      if (i === 0 && --connecting === 0) startMs = nowMs;
+      const counts = nowMs > startMs && nowMs < startMs + durationMs && nowMs - sinceMs <= deadlineMs;
       if (status !== 200) await sleep(Math.max(0, Math.min(PAUSE_MS, startMs + durationMs - nowMs)));
       else if (counts && isComplete?.(body) !== false) completed++;
     }
     connection.close();
   });
-  return (1000 * completed) / durationMs;
+  const probesMs: [number, number] = [0, 0];
+  while (await Promise.race([load.then(() => false), sleep(250, true)])) {
+    const phase = connecting > 0 ? 0 : 1;
+    probesMs[phase] = Math.max(probesMs[phase], Math.round(await probe(url)));
+  }
+  return { rate: (1000 * completed) / durationMs, probesMs };
 }
 
-/** The longest time that `/healthz` takes on a new connection until the load ends, in milliseconds. */
-async function probeDuring(url: URL, load: Promise<unknown>): Promise<number> {
-  let longestMs = 0;
-  while (await Promise.race([load.then(() => false), sleep(250, true)])) {
-    const [connection, sinceMs] = [new HttpConnection(url.hostname, Number(url.port)), performance.now()];
-    const [status] = await send(connection, httpRequest('GET', url.host, '/healthz', {}, Buffer.alloc(0)));
-    longestMs = Math.max(longestMs, status === 200 ? performance.now() - sinceMs : Number.POSITIVE_INFINITY);
-    connection.close();
-  }
-  return longestMs;
+/** The time that `/healthz` takes on a new connection, in milliseconds. */
+async function probe(url: URL): Promise<number> {
+  const [connection, sinceMs] = [new HttpConnection(url.hostname, Number(url.port)), performance.now()];
+  const [status] = await send(connection, httpRequest('GET', url.host, '/healthz', {}, Buffer.alloc(0)));
+  connection.close();
+  return status === 200 ? performance.now() - sinceMs : Number.POSITIVE_INFINITY;
 }
 
 function defineWorkloads(
@@ -152,8 +160,8 @@ function defineWorkloads(
 async function report(name: string, url: URL, db: Client, workload: Workload): Promise<void> {
   await measure(url, workload, 32, DURATION_MS / 2);
   const rates = new Map<number, number>();
-  for (const callers of [4, 8, 16, 32, 64])
-    rates.set(callers, await measure(url, workload, callers, DURATION_MS / 4));
+  for (const callers of [8, 16, 32, 64, 128])
+    rates.set(callers, (await measure(url, workload, callers, DURATION_MS / 4)).rate);
   const peak = Math.max(...rates.values());
   const [saturating] = [...rates].find(([, rate]) => rate >= 0.9 * peak) as [number, number];
   const readLeaders = async (): Promise<string> => JSON.stringify((await db.cluster.status()).ranges);
@@ -161,11 +169,12 @@ async function report(name: string, url: URL, db: Client, workload: Workload): P
   await using lock = await db.lock(name, { ttlMs: 3000 });
   const columns = [`${Math.round(peak)}/s at ${saturating}`];
   for (const callers of [10 * saturating, 50 * saturating, BUSY_CONNECTIONS]) {
-    const load = measure(url, workload, callers, DURATION_MS, DURATION_MS / 2);
-    const probeMs = await probeDuring(url, load);
-    columns.push(`${callers}: ${((await load) / peak).toFixed(2)} x, probe ${Math.round(probeMs)} ms`);
+    const { rate, probesMs } = await measure(url, workload, callers, DURATION_MS);
+    columns.push(`${callers}: ${(rate / peak).toFixed(2)} x, probe ${probesMs[1]} (${probesMs[0]}) ms`);
   }
-  columns.push(`the second after: ${((await measure(url, workload, saturating, 1000)) / peak).toFixed(2)} x`);
+  columns.push(
+    `the second after: ${((await measure(url, workload, saturating, 1000)).rate / peak).toFixed(2)} x`,
+  );
   columns.push(
     lock.signal.aborted ? 'lock LOST' : 'lock held',
     (await readLeaders()) === leaders ? 'same leaders' : 'OTHER leaders',

@@ -169,7 +169,8 @@ describe('without a valid token', () => {
 
   it('every route of the API requires a token, and a right', async () => {
     // Routes that every caller may use, and that show only its own data.
-    const own = /^(GET|HEAD) \/v1\/(usage|operations\/\*|keyspaces)$/;
+    const own =
+      /^(GET|HEAD) \/v1\/(usage|operations\/\*|keyspaces)$|^(GET|HEAD|POST) \/v1\/dynamodb-credentials$/;
     const closed = routes.filter(
       ({ method, url }) => url.startsWith('/v1/') && !own.test(`${method} ${url}`),
     );

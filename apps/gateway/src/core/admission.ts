@@ -1,3 +1,4 @@
+import { performance } from 'node:perf_hooks';
 import { AdmissionQueue, type Clock, SHED_RETRY_AFTER_MS } from '@holdfast/io';
 import type { Metric, MetricSource, MetricsText } from '@holdfast/telemetry';
 import { HoldfastError } from '@holdfast/wire';
@@ -6,7 +7,12 @@ import { HoldfastError } from '@holdfast/wire';
  * The slots keep the queues of the nodes short, so that renewals do not wait there. Either number of starts makes a turn of about ten
  * milliseconds.
  */
-const REQUEST_LIMITS = { slots: 256, slotMs: 500, startsPerTurn: 32 };
+const REQUEST_LIMITS = {
+  slots: 256,
+  slotMs: 500,
+  startsPerTurn: 32,
+  readBusyMs: () => performance.eventLoopUtilization().active,
+};
 const KEY_LIMITS = { startsPerTurn: 256 };
 
 /** One error for all shed requests, because a stack trace costs a large part of a refusal. */

@@ -89,6 +89,20 @@ it('lets tenants take turns, and the continuations of each go first', () => {
   expect(results).toEqual([{ startMs: 10 }, { startMs: 20 }]);
 });
 
+it('has fewer slots for slow work only while the thread is saturated', () => {
+  let busyMs = 0;
+  const server = new Server({ slots: 64, startsPerTurn: 8, readBusyMs: () => busyMs });
+  const results = Array.from({ length: 4000 }, () => server.send(200, { deadlineMs: 60_000 }));
+  const countStarted = (): number => results.filter(({ startMs }) => startMs !== undefined).length;
+  const measureSlots = (busyFraction: number): number => {
+    server.pass(2000, () => (busyMs += busyFraction));
+    const before = countStarted();
+    server.pass(200, () => (busyMs += busyFraction));
+    return countStarted() - before;
+  };
+  expect([0.5, 1, 0.5].map(measureSlots)).toEqual([64, 8, 64]);
+});
+
 it('takes the slot from work that is stuck', () => {
   const server = new Server({ ...ONE_SLOT, slotMs: 100 });
   const results = [server.send(10_000), server.send(10)];
@@ -104,5 +118,5 @@ it('limits the starts of a turn, and starts fewer but some while connections arr
   server.pass(10, () => {
     for (let socket = 0; socket < 8; socket++) server.queue.shortenTurn();
   });
-  expect(server.queue.waitingCount).toBe(100 - 3 * 8 - 10 * 2);
+  expect(server.queue.waitingCount).toBe(100 - 3 * 8 - 10);
 });

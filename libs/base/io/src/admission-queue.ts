@@ -9,12 +9,20 @@ const SWEEP_MS = 25;
 /** The weight of the last duration in their moving average. */
 const SMOOTHING = 1 / 8;
 
+/** Slots are reduced, to at least `slotsMin`, above this use of the thread and this average duration. They change once in an interval. */
+const SATURATION = { busyFraction: 0.8, durationMs: 100, slotsMin: 8, intervalMs: 50 } as const;
+
 /** The delay that callers of shed work are asked for, in milliseconds. */
 export const SHED_RETRY_AFTER_MS = 1000;
 
 export interface AdmissionLimits {
   /** Work in progress. Default: no limit. */
   readonly slots?: number;
+  /**
+   * The milliseconds for which the thread has not been idle so far. With it, there are fewer slots while the thread is saturated and
+   * work takes long: more of it would not be done sooner. Latency alone would mistake an election for overload.
+   */
+  readonly readBusyMs?: () => number;
   /** Work gives up its slot after this many milliseconds, because it then waits for something else. Default: never. */
   readonly slotMs?: number;
   /** Work that starts in one turn of the event loop. Short turns let timers, new connections and exempt work run. */
@@ -60,6 +68,8 @@ export class AdmissionQueue {
   readonly #flows = new Map<unknown, Flow>();
   /** With the times of their starts, in that order. */
   readonly #running = new Map<AdmissionRequest, number>();
+  #slots: number;
+  #sample = { atMs: 0, busyMs: 0 };
   #startsInTurn = 0;
   #averageMs = 0;
   #isStarting = false;
@@ -68,6 +78,7 @@ export class AdmissionQueue {
   constructor(clock: Pick<Clock, 'monotonicMs' | 'schedule' | 'defer'>, limits: AdmissionLimits) {
     this.#clock = clock;
     this.#limits = limits;
+    this.#slots = limits.slots ?? Number.POSITIVE_INFINITY;
   }
 
   get waitingCount(): number {
@@ -91,12 +102,7 @@ export class AdmissionQueue {
   release(request: AdmissionRequest): void {
     const sinceMs = this.#running.get(request);
     if (sinceMs === undefined) return;
-    this.#running.delete(request);
-    const heldMs = Math.min(
-      this.#clock.monotonicMs() - sinceMs,
-      this.#limits.slotMs ?? Number.POSITIVE_INFINITY,
-    );
-    this.#averageMs += SMOOTHING * (heldMs - this.#averageMs);
+    this.#free(request, this.#clock.monotonicMs() - sinceMs);
     this.#startWaiting();
   }
 
@@ -105,9 +111,27 @@ export class AdmissionQueue {
     this.#countStarts(this.#limits.startsPerTurn / 8);
   }
 
+  #free(request: AdmissionRequest, heldMs: number): void {
+    this.#running.delete(request);
+    this.#averageMs += SMOOTHING * (Math.min(heldMs, this.#limits.slotMs ?? heldMs) - this.#averageMs);
+  }
+
   get #hasCapacity(): boolean {
-    const { startsPerTurn, slots = Number.POSITIVE_INFINITY } = this.#limits;
-    return this.#startsInTurn < startsPerTurn && this.#running.size < slots;
+    return this.#startsInTurn < this.#limits.startsPerTurn && this.#running.size < this.#slots;
+  }
+
+  #adaptSlots(): void {
+    const { readBusyMs, slots } = this.#limits;
+    if (readBusyMs === undefined || slots === undefined) return;
+    const atMs = this.#clock.monotonicMs();
+    const elapsedMs = atMs - this.#sample.atMs;
+    if (elapsedMs < SATURATION.intervalMs) return;
+    const busyMs = readBusyMs();
+    const isBusy = busyMs - this.#sample.busyMs > SATURATION.busyFraction * elapsedMs;
+    this.#sample = { atMs, busyMs };
+    if (isBusy && this.#averageMs > SATURATION.durationMs)
+      this.#slots = Math.max(SATURATION.slotsMin, 0.75 * Math.min(this.#slots, this.#running.size));
+    else this.#slots = Math.min(slots, (isBusy ? 1.05 : 1.25) * this.#slots);
   }
 
   #start(request: AdmissionRequest, waitedMs: number): void {
@@ -122,11 +146,12 @@ export class AdmissionQueue {
   }
 
   readonly #endTurn = (): void => {
-    // What a turn has exceeded counts against the next one, but always leaves it a quarter of its starts.
+    // What a turn has exceeded counts against the next one, but always leaves it some starts.
     const { startsPerTurn } = this.#limits;
-    const excess = Math.min(this.#startsInTurn - startsPerTurn, (3 / 4) * startsPerTurn);
+    const excess = Math.min(this.#startsInTurn - startsPerTurn, (31 / 32) * startsPerTurn);
     this.#startsInTurn = 0;
     if (excess > 0) this.#countStarts(excess);
+    this.#adaptSlots();
     this.#startWaiting();
   };
 
@@ -155,7 +180,7 @@ export class AdmissionQueue {
     const nowMs = this.#clock.monotonicMs();
     for (const [request, sinceMs] of this.#running) {
       if (nowMs - sinceMs < (this.#limits.slotMs ?? Number.POSITIVE_INFINITY)) break;
-      this.#running.delete(request);
+      this.#free(request, nowMs - sinceMs);
     }
     const overdue: Waiting[] = [];
     for (const [tenant, flow] of this.#flows) {
@@ -169,6 +194,7 @@ export class AdmissionQueue {
     }
     this.#timer = this.#flows.size === 0 ? undefined : this.#clock.schedule(SWEEP_MS, this.#sweep);
     for (const waiting of overdue) this.#shed(waiting);
+    this.#adaptSlots();
     this.#startWaiting();
   };
 

@@ -111,6 +111,7 @@ function defineWorkloads(
     transactions: () =>
       forEachKey((i) =>
         rest('POST', 'transactions', {
+          // oxlint-disable-next-line unicorn/no-thenable -- a member of the request
           then: [`a${i}`, `b${i}`].map((key) => ({ op: 'increment', key, delta: 1 })),
         }),
       ),

@@ -168,6 +168,7 @@ it.each(IS_FULL_SCALE ? [1, 2, 3] : [1])(
     }
 
     const commit = async (checks: readonly object[]): Promise<unknown> =>
+      // oxlint-disable-next-line unicorn/no-thenable -- a member of the request
       (await send(http, '/v1/transactions', { checks, then: [{ op: 'delete', key: 'a/absent' }] })).body;
     expect(await commit(before.checks)).toMatchObject({ succeeded: true });
     const { checks } = await observe(http, ['SELECT COUNT(*) FROM default WHERE pay > 1'], []);

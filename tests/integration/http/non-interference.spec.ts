@@ -18,15 +18,17 @@ let db: DirectClient;
 beforeAll(async () => {
   cluster = await InProcessCluster.start();
   db = await cluster.connect();
+  // The default keyspace is already divided between the first prefixes.
+  await db.keyspaces.create('staff');
   for (const index of [
-    'INDEX pay ON default (pay)',
-    'INDEX team ON default (team, pay DESC)',
-    'INDEX tags ON default (tags)',
-    'INDEX city ON default (city) GLOBAL',
-    'UNIQUE INDEX mail ON default (mail)',
+    'INDEX pay ON staff (pay)',
+    'INDEX team ON staff (team, pay DESC)',
+    'INDEX tags ON staff (tags)',
+    'INDEX city ON staff (city) GLOBAL',
+    'UNIQUE INDEX mail ON staff (mail)',
   ])
     await db.query(`CREATE ${index}`);
-  for (const bound of ['d/', 'e/3', 'f/', 'g/', 'h/3']) await db.cluster.split('default', bound);
+  for (const bound of ['d/', 'e/3', 'f/', 'g/', 'h/3']) await db.cluster.split('staff', bound);
 });
 afterAll(async () => {
   await db.close();
@@ -60,7 +62,7 @@ async function writeRows(
   const operations = keys.map((key, i) => {
     const [team, pay, city] = [below(random, 3), below(random, payMax), below(random, payMax)];
     const value = { team, pay, city, tags: [team, pay], ...(i % count === 0 && { mail: key }) };
-    return { op: 'put', keyspace: 'default', key, value };
+    return { op: 'put', keyspace: 'staff', key, value };
   });
   expect(await send(cluster.http, '/v1/batch', { operations })).toMatchObject({ status: 200 });
 }
@@ -79,15 +81,15 @@ function generateStatements(random: Prng, hidden: string): readonly string[] {
     `city = ${pay()}`,
     `mail = '${hidden}0'`,
     `pay >= 0 AND _key > '${hidden}'`,
-    'pay = (SELECT MAX(pay) FROM default)',
+    'pay = (SELECT MAX(pay) FROM staff)',
   ];
   return conditions.flatMap((where) => [
-    `SELECT COUNT(*) FROM default WHERE ${where}`,
+    `SELECT COUNT(*) FROM staff WHERE ${where}`,
     randomPick(random, [
-      `SELECT _key FROM default WHERE ${where}`,
-      `SELECT _key, pay FROM default WHERE ${where} ORDER BY pay DESC LIMIT 2`,
-      `SELECT MAX(pay) FROM default WHERE ${where}`,
-      `EXPLAIN ANALYZE SELECT _key FROM default WHERE ${where} ORDER BY pay`,
+      `SELECT _key FROM staff WHERE ${where}`,
+      `SELECT _key, pay FROM staff WHERE ${where} ORDER BY pay DESC LIMIT 2`,
+      `SELECT MAX(pay) FROM staff WHERE ${where}`,
+      `EXPLAIN ANALYZE SELECT _key FROM staff WHERE ${where} ORDER BY pay`,
     ]),
   ]);
 }
@@ -118,8 +120,7 @@ async function observe(http: Http, statements: readonly string[], paths: readonl
   };
   for (const path of paths) await ask(path, path);
   const checks: { reads: string }[] = [];
-  const { revision } = (await send(cluster.http, '/v1/query', { query: 'SELECT COUNT(*) FROM default' }))
-    .body;
+  const { revision } = (await send(cluster.http, '/v1/query', { query: 'SELECT COUNT(*) FROM staff' })).body;
   for (const query of statements) {
     await ask(query, '/v1/query', { query });
     if (query.startsWith('EXPLAIN')) continue;
@@ -139,12 +140,12 @@ it.each(IS_FULL_SCALE ? [1, 2, 3] : [1])(
     // The first range always has hidden rows between visible ones.
     const granted = ['a/', 'c/', ...PREFIXES.slice(3).filter(() => below(random, 3) > 0)];
     const hidden = PREFIXES.filter((prefix) => !granted.includes(prefix));
-    const grants = granted.map((prefix) => ({ role: 'write', keyspace: 'default', prefix }));
+    const grants = granted.map((prefix) => ({ role: 'write', keyspace: 'staff', prefix }));
     const limits = { requestsPerSecond: 1e9 };
     const { body } = await send(cluster.http, '/v1/api-keys', { tenant: `t${seed}`, grants, limits });
     const http = new Http(cluster.gatewayUrl, body.key);
     await using _ = { [Symbol.asyncDispose]: () => http.close() };
-    await db.query('DELETE FROM default WHERE TRUE');
+    await db.query('DELETE FROM staff WHERE TRUE');
     await writeRows(random, granted, 5, 10);
 
     const statements = generateStatements(random, randomPick(random, hidden));
@@ -156,7 +157,7 @@ it.each(IS_FULL_SCALE ? [1, 2, 3] : [1])(
       '/keys?prefix=a/',
       '/keys?prefix=c/&count_only=true',
       '/keys/b%2F0',
-    ].map((rest) => `/v1/keyspaces/default${rest}`);
+    ].map((rest) => `/v1/keyspaces/staff${rest}`);
     const before = await observe(http, statements, paths);
     // With few hidden entries, a range steps over them. With many, it computes the visible ones from their rows.
     for (const [prefixes, count] of [
@@ -167,12 +168,13 @@ it.each(IS_FULL_SCALE ? [1, 2, 3] : [1])(
       expect((await observe(http, statements, paths)).seen).toEqual(before.seen);
     }
 
+    const write = { op: 'delete', keyspace: 'staff', key: 'a/absent' };
     const commit = async (checks: readonly object[]): Promise<unknown> =>
       // oxlint-disable-next-line unicorn/no-thenable -- a member of the request
-      (await send(http, '/v1/transactions', { checks, then: [{ op: 'delete', key: 'a/absent' }] })).body;
+      (await send(http, '/v1/transactions', { checks, then: [write] })).body;
     expect(await commit(before.checks)).toMatchObject({ succeeded: true });
-    const { checks } = await observe(http, ['SELECT COUNT(*) FROM default WHERE pay > 1'], []);
-    await db.query(`INSERT INTO default (_key, pay) VALUES ('c/phantom', 19)`);
+    const { checks } = await observe(http, ['SELECT COUNT(*) FROM staff WHERE pay > 1'], []);
+    await db.query(`INSERT INTO staff (_key, pay) VALUES ('c/phantom', 19)`);
     expect(await commit(checks)).toMatchObject({ code: 'HF_PRECONDITION_FAILED' });
   },
 );

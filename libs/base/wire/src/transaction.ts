@@ -164,8 +164,8 @@ export interface StepResult {
   readonly contentType: Uint8Array;
   /** Of that value: milliseconds since 1970; 0 = never. */
   readonly expiresAtMs: number;
-  /** Patch: the size of the new value in whole KiB, if it has at least one. */
-  readonly storedKiB?: number | undefined;
+  /** Patch: the size of the new value as it is stored, rounded to a multiple of 32 bytes. */
+  readonly storedBytes?: number | undefined;
   /** The id of the lease that this value is attached to, if any. Such a value has no time of expiry. */
   readonly lease?: number | undefined;
 }
@@ -181,6 +181,8 @@ const NO_FAILED_CHECK = 0xffff;
 const KIND_CHECK = 0;
 /** The kind of a check with {@link CheckStep.isRequired}. */
 const KIND_REQUIRED_CHECK = 0x40;
+/** Sixteen bits of this unit hold the size of any value. */
+const STORED_UNIT_BYTES = 32;
 const FLAG_FOUND = 1;
 /** Flag of a result: the field of the expiry has the id of a lease. */
 const FLAG_LEASED = 2;
@@ -406,12 +408,12 @@ export function encodeTransactionAnswer({ failedCheck, results }: TransactionAns
   storeU16(bytes, ANSWER.stepCount, results.length);
   storeU16(bytes, ANSWER.failedCheck, failedCheck ?? NO_FAILED_CHECK);
   let at: number = ANSWER.bytes;
-  for (const { revision, expiresAtMs, lease, contentType, value, found, storedKiB = 0 } of results) {
+  for (const { revision, expiresAtMs, lease, contentType, value, found, storedBytes = 0 } of results) {
     storeU53(bytes, at + RESULT.revision, revision);
     storeU53(bytes, at + RESULT.expiresAtMs, lease ?? expiresAtMs);
     storeU32(bytes, at + RESULT.valueLength, value.length);
     bytes[at + RESULT.contentTypeLength] = contentType.length;
-    storeU16(bytes, at + RESULT.storedKib, storedKiB);
+    storeU16(bytes, at + RESULT.storedUnits, Math.round(storedBytes / STORED_UNIT_BYTES));
     bytes[at + RESULT.flags] = (found ? FLAG_FOUND : 0) | (lease === undefined ? 0 : FLAG_LEASED);
     at += RESULT.bytes;
     if (contentType.length > 0) bytes.set(contentType, at);
@@ -447,7 +449,7 @@ export function readTransactionAnswer(bytes: Uint8Array): TransactionAnswer {
       contentType: slicePart(bytes, contentType, value),
       expiresAtMs: isLeased ? 0 : expiresAtMs,
       lease: isLeased ? expiresAtMs : undefined,
-      storedKiB: loadU16(bytes, at + RESULT.storedKib) || undefined,
+      storedBytes: STORED_UNIT_BYTES * loadU16(bytes, at + RESULT.storedUnits) || undefined,
     });
     at = end;
   }

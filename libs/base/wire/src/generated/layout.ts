@@ -75,7 +75,7 @@ export const STEP_RESULT = {
   valueLength: 16,
   contentTypeLength: 20,
   flags: 21,
-  storedKib: 22,
+  storedUnits: 22,
 } as const;
 
 /** Byte positions in the struct `TouchedKey`, and its size. */

@@ -105,6 +105,7 @@ contentTypeLength():number {
 
 /**
  * Write: the bytes of keys and values that it has stored, and that change feeds will store for it. 0 for a repetition.
+ * With an unknown outcome: those of the request.
  */
 writtenBytes():number {
   return this.bb!.readUint32(this.bb_pos + 44);

@@ -1,4 +1,3 @@
-import { keyText } from '@holdfast/io';
 import type { Value } from '../value/value.ts';
 import type { WorkBudget } from '../value/work-budget.ts';
 import type { Expression } from './expression.ts';
@@ -55,15 +54,6 @@ export function countUpTo(most: number): Codec<number> {
 
 export const FLAG: Codec<boolean> = oneOf(false, true);
 export const TEXT: Codec<string> = scalarOf('a string', (json) => typeof json === 'string');
-
-/** A string with one character for each byte. */
-export const BYTES: Codec<Uint8Array> = {
-  encode: (bytes) => keyText(bytes),
-  decode: (json) =>
-    typeof json === 'string' && !/[\u0100-\uffff]/.test(json)
-      ? Uint8Array.from(json, (char) => char.charCodeAt(0))
-      : malformed('bytes'),
-};
 
 export function listOf<T>(item: Codec<T>, most: number, least = 0): Codec<readonly T[]> {
   return {

@@ -268,7 +268,9 @@ export class DataCall implements Work, AnsweredCall {
     if (this.#states[op] === ANSWERED) return;
     this.#open().refused(op, code, options);
     this.#host.refused(code);
-    this.#answered(op);
+    // Only a write that certainly has no effect is free.
+    if (options?.outcome === 'unknown') this.#committed(op, 0);
+    else this.#answered(op);
   }
 
   refuseAll(code: ErrorCode, options?: RefusalOptions): void {

@@ -4,19 +4,19 @@ import {
   isStatementStep,
   mayCreateKey,
   OpKind,
-  readTransaction,
   readTransactionAnswer,
 } from '@holdfast/wire';
+import { toTransaction } from '../../control/transactions/to-transaction.ts';
 
 /** The key prefix of each change feed and stream, by the id of its keyspace. */
 export type FeedPrefixes = ReadonlyMap<number, readonly Uint8Array[]>;
 
 /**
- * The bytes of keys and values that an applied write is charged for (ADR 0144). A feed stores each version twice: as the new value of
+ * The bytes of keys and values that a write is charged for (ADR 0144). A feed stores each version twice: as the new value of
  * its event, and as the old value of the next one. Both copies are charged now, so a write need not read what it replaces, and a
  * deletion is free.
  *
- * @param answer of a transaction
+ * @param answer of a transaction; undefined if its outcome is unknown
  */
 export function measureWrite(
   reader: DataRequestReader,
@@ -25,19 +25,21 @@ export function measureWrite(
   feeds: FeedPrefixes,
 ): number {
   const kind = reader.kind(op);
-  if (kind !== OpKind.transaction || answer === undefined) {
+  if (kind !== OpKind.transaction) {
     if (!mayCreateKey(kind) && kind !== OpKind.changeSet) return 0;
     const bytes = reader.keyLength(op) + reader.valueLength(op);
     const prefixes = feeds.get(reader.keyspaceId(op));
     return prefixes === undefined ? bytes : bytes * countCopies(reader.key(op), prefixes);
   }
-  const { success, failure } = readTransaction(reader.value(op));
-  const { failedCheck, results } = readTransactionAnswer(answer);
+  const { success, failure } = toTransaction(reader, op) ?? { success: [], failure: [] };
+  const { failedCheck, results } =
+    answer === undefined ? { failedCheck: undefined, results: [] } : readTransactionAnswer(answer);
   let sum = 0;
   for (const [i, step] of (failedCheck === undefined ? success : failure).entries()) {
-    const { found, storedKiB = 0 } = results.at(i) ?? {};
-    if (!mayCreateKey(step.kind) || (isStatementStep(step) && found === false)) continue;
-    const bytes = step.key.length + Math.max(step.value.length, 1024 * storedKiB);
+    const storedBytes = results.at(i)?.storedBytes;
+    // A statement stores nothing for a row that it deletes or skips.
+    if (!mayCreateKey(step.kind) || (isStatementStep(step) && storedBytes === undefined)) continue;
+    const bytes = step.key.length + (storedBytes ?? step.value.length);
     sum += bytes * countCopies(step.key, feeds.get(step.keyspace));
   }
   return sum;

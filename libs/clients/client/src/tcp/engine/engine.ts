@@ -316,7 +316,7 @@ export class Engine implements Transport, HedgeTarget, LinkOwner<NodeLink>, Look
     // The clock of a node is current when it has just stored something.
     if (i === 0 && reader.writtenBytes(i) > 0)
       this.#clusterOriginMs = wallMsOfRevision(reader.clock) - this.clock.monotonicMs();
-    if (isWrite) op.meter?.chargeWritten(reader.writtenBytes(i));
+
     const Response = op.isKeyTransaction ? StepResponse : OpResponse;
     this.#pending.end(op);
     sink?.done(new Response(reader, i, isWrite, resumeKey, keyspace), tag);

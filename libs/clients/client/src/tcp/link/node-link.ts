@@ -374,6 +374,7 @@ export class NodeLink implements Initiator, WatchedLink {
       isDone &&= op.sink?.isDoneWithResults === true;
       this.#inFlightOps--;
       op.load?.answered(reader.valueLength(i));
+      if (op.isWrite) op.meter?.chargeWritten(reader.writtenBytes(i));
       this.#owner.answered(op, this, reader, i);
     }
     // A sink can have abandoned another write of this frame.

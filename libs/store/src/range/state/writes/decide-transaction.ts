@@ -254,7 +254,7 @@ export class TransactionEvaluator {
       ...shown,
       found: isChanged,
       revision: returned?.revision || revision,
-      storedKiB: isChanged ? toKiB(value) : 0,
+      storedBytes: isChanged ? value?.length : 0,
     });
     return true;
   }
@@ -293,11 +293,11 @@ export class TransactionEvaluator {
     const found = before.revision !== 0;
     const deleted = this.#deleted.get(key);
     if (deleted !== undefined) deleted.hadValue ??= found;
-    const storedKiB = patch && toKiB(value);
+    const storedBytes = patch && value?.length;
     if (patch?.returned !== undefined)
-      this.#answer({ revision, found, storedKiB, ...readStoredValue(patch.returned) });
+      this.#answer({ revision, found, storedBytes, ...readStoredValue(patch.returned) });
     else
-      this.#answer({ revision, found, storedKiB, value: answer, contentType: EMPTY_BYTES, expiresAtMs: 0 });
+      this.#answer({ revision, found, storedBytes, value: answer, contentType: EMPTY_BYTES, expiresAtMs: 0 });
   }
 
   #plan(key: Uint8Array, value: Uint8Array | undefined): void {
@@ -334,10 +334,6 @@ export function outcomeOfRead(
 function refusedBy(problem: StepProblem, { places, results }: OtherSteps): MutationOutcome {
   if (!isDocumentVerdict(problem)) return refused(problem, 0);
   return { ...refused(problem, 0), counter: places[0], payload: results[0].value };
-}
-
-function toKiB(stored: Uint8Array | undefined): number {
-  return (stored?.length ?? 0) >>> 10;
 }
 
 function resultBytes({ contentType, value }: StepResult): number {

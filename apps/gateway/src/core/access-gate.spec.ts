@@ -11,7 +11,8 @@ import { createLogger } from '@holdfast/telemetry';
 import { HoldfastError } from '@holdfast/wire';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import request from 'supertest';
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { Admission } from './admission.ts';
 import { managementOver } from '../../test/access-management.ts';
 import { createApp, type KeyStore } from '../../test/create-app.ts';
 
@@ -200,6 +201,20 @@ describe('without a valid token', () => {
 
 describe('with a token', () => {
   const as = (token: string) => ({ authorization: `Bearer ${token}` });
+
+  it('a shed request has no effect, while probes and renewals bypass the queue', async () => {
+    using admit = vi
+      .spyOn(app.get(Admission).requests, 'admit')
+      .mockImplementation((queued) => queued.shed());
+    const shed = await http.post('/v1/query').set(as(ROOT)).send({ query: 'DELETE FROM default WHERE TRUE' });
+    expect(shed.body).toMatchObject({ status: 429, code: 'HF_OVERLOADED', outcome: 'not_applied' });
+    expect(shed.headers['retry-after']).toBe('1');
+    expect([...store.seen, ...store.called]).toEqual([]);
+    await http.get('/healthz').expect(200);
+    await http.post('/v1/leases/1:renew').set(as(ROOT)).send({});
+    expect(store.called).toHaveLength(1);
+    expect(admit).toHaveBeenCalledOnce();
+  });
 
   it('the root key does everything; the scheme is not case-sensitive', async () => {
     expect((await http.get(`${KEYS}/k`).set('authorization', `bearer ${ROOT}`)).body).toMatchObject({

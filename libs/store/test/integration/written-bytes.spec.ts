@@ -39,9 +39,10 @@ it('a small patch is charged for its row, and a write with an unknown outcome fo
   await world.settle(client.keyspaces.create('k', { replication: { mode: 'leaderless', write: 3 } }));
   await world.settle(client.execute({ ...put, keyspace: 'k' }));
   charged = 0;
-  world.servers[2]!.process!.pause();
+  world.servers[2]!.machine.process!.pause();
   const late = client.execute({ ...put, keyspace: 'k' });
   await expect(world.settle(late)).rejects.toMatchObject({ outcome: 'unknown' });
   await world.pass(500);
-  expect(charged).toBe(3);
+  // The client makes two attempts, and the replicas store both.
+  expect(charged).toBe(2 * 3);
 });

@@ -323,7 +323,7 @@ it(
     const batch = db.batch();
     for (let i = 0; i < 3000; i++) batch.set(db.keyspace('default'), `quota/${i}`, i);
     await batch.send();
-    await send('POST /v1/query', { query: 'SELECT SUM(_value) AS n FROM default' });
+    expect(await send('DELETE keys?prefix=quota/')).toMatchObject({ status: 200, deleted: 3000 });
     const read = (): Promise<Shown> => send('GET keys/quota/1');
     const answers = [
       await read(),

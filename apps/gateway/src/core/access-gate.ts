@@ -9,10 +9,13 @@ import { readDeadline } from './request-options.ts';
 
 declare module 'fastify' {
   interface FastifyRequest {
-    /** How long it has waited for its admission, in whole milliseconds. */
+    /** How long it has waited for its admission, in milliseconds, rounded down to {@link QUEUED_STEP_MS}. */
     queuedMs: number;
   }
 }
+
+/** Operations on a queue share a commit only if their deadlines are equal, so a short wait must not change the deadline. */
+const QUEUED_STEP_MS = 50;
 
 /** Routes with long responses; their number has a limit of its own. */
 const WATCH_ROUTE = /\/watch$/;
@@ -69,7 +72,7 @@ export function addAdmission(fastify: FastifyInstance, admission: Admission): vo
       deadlineMs: readDeadline(request),
       start(waitedMs) {
         if (waitedMs > 0 && exchange.responseWriter.isOver) return queue.release(admitted);
-        request.queuedMs = Math.floor(waitedMs);
+        request.queuedMs = waitedMs - (waitedMs % QUEUED_STEP_MS);
         exchange.releaseSlot = () => queue.release(admitted);
         done();
       },

@@ -9,6 +9,7 @@ import {
 } from '@holdfast/io';
 import { CorruptionError, isStorageError } from '@holdfast/lsm';
 import { decodeConfChange, type Entry, EntryKind, type Raft } from '@holdfast/raft';
+import { listSpans } from '../base/tree-keys.ts';
 import { CommandReader } from '../log/commands/command-reader.ts';
 import { readResolutions } from './state/transactions/part-applier.ts';
 import { type MergeStep, mergeStepIn } from '../log/commands/merging.ts';
@@ -109,6 +110,8 @@ export class Applier {
   #hasLocks = true;
   /** Ranges that splits have created in the tree, and that have no replica object yet. */
   #created: { readonly range: RangeDescriptor; readonly given: TransactionState }[] = [];
+  /** The descriptor of the snapshot that is being installed. */
+  #incoming: RangeDescriptor | undefined;
   /** Ranges that merges have taken over in the tree, and whose replica object still exists. */
   #absorbed: RangeId[] = [];
   /** A step of a merge was applied since the last turn. */
@@ -273,6 +276,12 @@ export class Applier {
     return this.#created.some(({ range }) => overlaps(range, keys));
   }
 
+  /** The tree keys that this replica owns, including those of a snapshot that it is installing and of the ranges in {@link created}. */
+  get ownedSpans(): readonly KeyInterval[] {
+    const created = this.#created.map(({ range }) => range);
+    return [this.#descriptor, this.#incoming ?? [], created].flat().flatMap(listSpans);
+  }
+
   /** Reports all further changes to `listener`. Not while a command is partly applied. */
   setListener(listener: ChangeListener | undefined): void {
     assert(listener === undefined || !this.#applying, 'a listener starts between two commands');
@@ -392,6 +401,7 @@ export class Applier {
     assert(!this.#applying, 'a snapshot is installed between two entries');
     assert(this.wants(snapshot.head.mark.index), 'a snapshot never replaces newer state');
     this.#applying = true;
+    this.#incoming = snapshot.head.descriptor;
     try {
       const isReadable = await this.#stateMachine.install(snapshot, absorbed);
       const { mark, descriptor } = snapshot.head;
@@ -416,6 +426,7 @@ export class Applier {
         conf: descriptor.conf,
       });
     } finally {
+      this.#incoming = undefined;
       this.#applying = false;
     }
   }

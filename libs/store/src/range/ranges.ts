@@ -1,4 +1,4 @@
-import { equalBytes, type NodeId, overlaps, type RangeId } from '@holdfast/io';
+import { equalBytes, type NodeId, overlaps, type RangeId, type KeyInterval } from '@holdfast/io';
 import { LostEntriesError, type Message } from '@holdfast/raft';
 import { staleDirectoryError } from '../base/identity.ts';
 import type { MemberList } from '../base/member-list.ts';
@@ -119,6 +119,11 @@ export class Ranges implements Service {
       if (id !== range.id && descriptor.generation > 0 && overlaps(descriptor, range)) return true;
     }
     return false;
+  }
+
+  /** The tree keys that replicas own. Anything else in the tree can be removed, but the result is only valid until the caller awaits. */
+  listOwnedSpans(): readonly KeyInterval[] {
+    return [...this.values()].flatMap(({ applier }) => applier.ownedSpans);
   }
 
   /** Replicas of ranges that this one has taken over, according to a newer state of it. */

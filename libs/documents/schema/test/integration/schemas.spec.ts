@@ -59,7 +59,10 @@ it(
   FULL_SCALE_ONLY,
   async () => {
     // Every flush writes all schemas of the range.
-    const world = new BackupCluster(1, createStore(), { memtableBytes: 64 * 1024 * 1024 });
+    const world = new BackupCluster(1, createStore(), {
+      memtableBytes: 64 * 1024 * 1024,
+      splitAt: { bytesMax: 512 * 2 ** 20, loadMax: 50_000, byIndexes: false },
+    });
     const { client } = world;
     // Each is stored in nearly 256 KiB.
     const large = { title: '\\'.repeat(65_000), type: 'string' };

@@ -444,6 +444,22 @@ export class Tree implements Reads {
     await this.#compaction.exclusively(() => ingestTables(world, paths, options));
   }
 
+  /**
+   * Removes all versions in some intervals, like {@link ingest} without tables.
+   *
+   * @param select returns the intervals. It is called after earlier ingestions and compactions have ended, which can take seconds, so
+   * that it can spare the keys that have come into use meanwhile. Nothing that is written after that call is removed.
+   * @param marks become current and durable with the removal
+   */
+  async excise(
+    select: () => readonly KeyInterval[],
+    marks: ReadonlyMap<number, Uint8Array> = new Map(),
+  ): Promise<void> {
+    await this.flush();
+    const world = this.#ingestWorld(marks);
+    await this.#compaction.exclusively(() => ingestTables(world, [], { marks, replace: select() }));
+  }
+
   #ingestWorld(marks: ReadonlyMap<number, Uint8Array>): IngestWorld {
     return {
       disk: this.#disk,

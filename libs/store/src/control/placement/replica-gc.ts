@@ -1,4 +1,4 @@
-import { asError, EMPTY_BYTES, isDiskFull, type NodeId, type RangeId } from '@holdfast/io';
+import { asError, EMPTY_BYTES, isDiskFull, type NodeId, type RangeId, type KeyInterval } from '@holdfast/io';
 import { ClosedError, CorruptionError, type Tree, WriteBatch } from '@holdfast/lsm';
 import { EntryKind } from '@holdfast/raft';
 import {
@@ -186,6 +186,8 @@ export class ReplicaGc implements Service {
   }
 
   #remove(replica: Replica): void {
+    // The snapshot that supersedes the replica also removes it.
+    if (replica.applier.isSuperseded) return;
     const { ranges } = this.#parts;
     ranges.drop(replica);
     this.#silent.delete(replica);
@@ -207,11 +209,7 @@ export class ReplicaGc implements Service {
       ranges.forgotten(id);
       return;
     }
-    await deleteReplicaData(
-      tree,
-      descriptor,
-      Array.from(ranges.values(), (other) => other.descriptor),
-    );
+    await deleteReplicaData(tree, descriptor, () => ranges.listOwnedSpans());
     await this.#forget(id);
     ranges.forgotten(id);
     // A new replica may have its own descriptor by now.
@@ -231,20 +229,20 @@ export class ReplicaGc implements Service {
   }
 }
 
-/** Deletes what the tree has of a replica, except for rows that one of the `others` covers. Its log is deleted afterwards. */
+/** Deletes what the tree has of a replica, except for rows in the spans of other replicas. Its log is deleted afterwards. */
 export async function deleteReplicaData(
   tree: Tree,
   descriptor: RangeDescriptor,
-  others: readonly RangeDescriptor[],
+  listOwnedSpans: () => readonly KeyInterval[],
 ): Promise<void> {
   const [, ...locals] = listSpans(descriptor);
-  await tree.ingest([], {
-    marks: new Map([
+  await tree.excise(
+    () => [...unclaimed([descriptor], listOwnedSpans()), ...locals],
+    new Map([
       [appliedMarkId(descriptor.id), EMPTY_BYTES],
       ...replaceDescriptorMark(tree, descriptor.id, REMOVAL_MARK),
     ]),
-    replace: [...unclaimed([descriptor], others), ...locals],
-  });
+  );
 }
 
 /** Whether the replica has nothing that is newer than the configuration that dismisses it. */

@@ -1,11 +1,14 @@
 import { EMPTY_BYTES, utf8 } from '@holdfast/io';
-import { BrokenError, CorruptionError, type DamagedSpan } from '@holdfast/lsm';
+import { BrokenError, CorruptionError, type DamagedSpan, Tree, WriteBatch } from '@holdfast/lsm';
+import { SimDisk } from '@holdfast/sim';
 import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import type { Replica } from '../../range/replica.ts';
 import { Repairs, type RepairsContext } from './repairs.ts';
 
 const SPAN: DamagedSpan = { start: utf8('b'), end: utf8('d'), table: 7 };
+
+const IDLE = { wake: () => undefined, leaving: 0, listOwnedSpans: () => [] };
 
 /** A tree with one damaged span that no range claims; `failures` are what giving it up meets, one after the other. */
 function contextWith(failures: readonly Error[]): {
@@ -20,7 +23,7 @@ function contextWith(failures: readonly Error[]): {
     tree: {
       damagedSpans: () => spans,
       quarantine: async () => undefined,
-      ingest: async () => {
+      excise: async () => {
         const failure = failures[attempts++];
         if (failure !== undefined) throw failure;
         spans = [];
@@ -35,7 +38,7 @@ function contextWith(failures: readonly Error[]): {
 const repairsOf = (context: RepairsContext): Repairs =>
   new Repairs(
     context,
-    { due: [], get: () => undefined, values: () => [].values(), wake: () => undefined },
+    { due: [], get: () => undefined, values: () => [].values(), ...IDLE },
     { ask: () => undefined },
   );
 
@@ -56,7 +59,7 @@ it('forgets a damaged range that has left the node', () => {
   };
   const repairs = new Repairs(
     context,
-    { due: [replica], get: (id) => ranges.get(id), values: all, wake: () => undefined },
+    { due: [replica], get: (id) => ranges.get(id), values: all, ...IDLE },
     { ask: () => undefined },
   );
   repairs.tick();
@@ -84,7 +87,7 @@ it.each([
   } as unknown as Replica;
   const repairs = new Repairs(
     context,
-    { due: [], get: () => replica, values: () => [replica].values(), wake: () => undefined },
+    { due: [], get: () => replica, values: () => [replica].values(), ...IDLE },
     { ask: () => undefined },
   );
   const table = { ...SPAN, start: EMPTY_BYTES, end: Uint8Array.of(0xff) };
@@ -110,6 +113,30 @@ describe('giving up a damaged span that belongs to no range', () => {
     expect(fatal).toEqual([]);
     expect(attempts()).toBe(2);
     expect(context.tree.damagedSpans()).toEqual([]);
+  });
+
+  it('spares the rows of a snapshot that is installed while it waits for the tree', async () => {
+    const disk = new SimDisk({ seed: 1 });
+    const tree = await Tree.open({ disk, directory: '/tree' });
+    const batch = new WriteBatch();
+    for (const key of ['b', 'c', 'x']) batch.put(utf8(key), 1, utf8('row'));
+    tree.apply(batch);
+    await tree.flush();
+    const range = { start: utf8('a'), end: utf8('d') };
+    const { tables } = await tree.exportRange('/snapshot', range.start, range.end);
+    const [table] = (await disk.list('/tree')).filter((name) => name.endsWith('.sst'));
+    await tree.quarantine(Number.parseInt(table, 10));
+
+    const installed = tree.ingest(
+      tables.map(({ path }) => path),
+      { replace: [range] },
+    );
+    repairsOf({ ...contextWith([]).context, tree }).tick();
+    await installed;
+    await tree.compactionIdle();
+    expect(tree.damagedSpans()).toEqual([]);
+    expect(await tree.latest(utf8('c'))).toMatchObject({ revision: 1 });
+    await tree.close();
   });
 
   it('ends the node when the disk fails', async () => {

@@ -14,9 +14,11 @@ export interface SoundCopies {
   ask(range: RangeId, leader: NodeId): void;
 }
 
+type RepairedRanges = Pick<Ranges, 'due' | 'get' | 'values' | 'wake' | 'leaving' | 'listOwnedSpans'>;
+
 /** The part of {@link NodeContext} that repairs need. */
 export interface RepairsContext {
-  readonly tree: Pick<NodeContext['tree'], 'damagedSpans' | 'quarantine' | 'ingest'>;
+  readonly tree: Pick<NodeContext['tree'], 'damagedSpans' | 'quarantine' | 'excise'>;
   readonly life: Pick<NodeContext['life'], 'fail'>;
   readonly observer: NodeContext['observer'];
 }
@@ -32,7 +34,7 @@ export interface RepairsContext {
  */
 export class Repairs implements Service {
   readonly #context: RepairsContext;
-  readonly #ranges: Pick<Ranges, 'due' | 'get' | 'values' | 'wake'>;
+  readonly #ranges: RepairedRanges;
   readonly #copies: SoundCopies;
   /** Damaged tables that are still in the tree, by number. */
   readonly #damaged = new Map<number, DamagedSpan>();
@@ -42,11 +44,7 @@ export class Repairs implements Service {
   /** Ticks until the next attempt after the disk was full. */
   #ticksPaused = 0;
 
-  constructor(
-    context: RepairsContext,
-    ranges: Pick<Ranges, 'due' | 'get' | 'values' | 'wake'>,
-    copies: SoundCopies,
-  ) {
+  constructor(context: RepairsContext, ranges: RepairedRanges, copies: SoundCopies) {
     this.#context = context;
     this.#ranges = ranges;
     this.#copies = copies;
@@ -68,7 +66,8 @@ export class Repairs implements Service {
     }
     const spans = this.#context.tree.damagedSpans();
     const isHealthy = spans.length === 0 && this.#waited.size === 0;
-    if (!isHealthy) this.#giveUpUnclaimed(spans);
+    if (spans.length > 0 && this.#mayWork && this.#listUnclaimed().length > 0)
+      this.#work(this.#context.tree.excise(() => this.#listUnclaimed()));
     for (const replica of isHealthy ? this.#ranges.due : this.#ranges.values()) {
       if (replica.applier.isStuck || (spans.length > 0 && touchesAny(replica, spans))) this.#step(replica);
       else if (this.#waited.delete(replica)) {
@@ -107,12 +106,11 @@ export class Repairs implements Service {
     }
   }
 
-  /** Spans of ranges that this node no longer has, or between two ranges. */
-  #giveUpUnclaimed(spans: readonly DamagedSpan[]): void {
-    if (!this.#mayWork || spans.length === 0) return;
-    const held = [...this.#ranges.values()].flatMap(({ descriptor }) => listSpans(descriptor));
-    const replace = unclaimed(spans, held);
-    if (replace.length > 0) this.#work(this.#context.tree.ingest([], { replace }));
+  /** The damaged spans of ranges that this node does not have, or between two ranges. */
+  #listUnclaimed(): readonly KeyInterval[] {
+    // A replica whose deletion fails comes back, and its damage must still be known then.
+    if (this.#ranges.leaving > 0) return [];
+    return unclaimed(this.#context.tree.damagedSpans(), this.#ranges.listOwnedSpans());
   }
 
   get #mayWork(): boolean {

@@ -83,10 +83,10 @@ export async function rewriteRanges(storage: Storage, plan: RecoveryPlan, self: 
   }
   const follower = isMetaLearner ? stored.find(({ id }) => id === META_RANGE) : undefined;
   if (follower !== undefined) addMarks(batch, descriptorMarks(tree, { ...follower, conf: metaConf }));
-  for (const old of replaced) await deleteReplicaData(tree, old, own);
+  for (const old of replaced) await deleteReplicaData(tree, old, () => own);
   for (const descriptor of own) addMarks(batch, descriptorMarks(tree, descriptor));
   tree.apply(batch);
-  for (const old of local.values()) await deleteReplicaData(tree, old, own);
+  for (const old of local.values()) await deleteReplicaData(tree, old, () => own);
   await tree.flush();
   if (!isMetaLearner) return;
   // Its changes of members refer to the configuration that has been replaced.

@@ -11,6 +11,7 @@ const REQUEST_LIMITS = {
   slots: 256,
   slotMs: 500,
   startsPerTurn: 32,
+  refusalsPerSecond: 250,
   readBusyMs: () => performance.eventLoopUtilization().active,
 };
 const KEY_LIMITS = { startsPerTurn: 256 };

@@ -4,6 +4,8 @@ import type { Cancel, Clock } from './clock.ts';
 const INTERVAL_MS = 1000;
 /** The part of its deadline that new work can wait in a burst, and in a standing queue. */
 const WAIT_FRACTION = { burst: 1 / 2, standing: 1 / 4 } as const;
+/** The part of its deadline after which shed work is refused, whatever `refusalsPerSecond` is. */
+const REFUSAL_FRACTION = 0.9;
 /** The interval at which waiting work and slots are checked, in milliseconds. */
 const SWEEP_MS = 25;
 /** The weight of the last duration in their moving average. */
@@ -27,6 +29,11 @@ export interface AdmissionLimits {
   readonly slotMs?: number;
   /** Work that starts in one turn of the event loop. Short turns let timers, new connections and exempt work run. */
   readonly startsPerTurn: number;
+  /**
+   * Further refusals are delayed, at most until shortly before their deadlines. Each refusal causes a retry, and thousands of those
+   * in a second would leave no processor time for the admitted work. Default: no limit.
+   */
+  readonly refusalsPerSecond?: number;
 }
 
 /** Exactly one of its methods is called, once. Neither may throw. */
@@ -68,6 +75,8 @@ export class AdmissionQueue {
   readonly #flows = new Map<unknown, Flow>();
   /** With the times of their starts, in that order. */
   readonly #running = new Map<AdmissionRequest, number>();
+  /** Shed work whose refusal is delayed, oldest first. */
+  readonly #refusals: Waiting[] = [];
   #slots: number;
   #sample = { atMs: 0, busyMs: 0 };
   #startsInTurn = 0;
@@ -169,6 +178,7 @@ export class AdmissionQueue {
         if (this.#isOverdue(next, flow, nowMs)) this.#shed(next);
         else this.#start(next.request, Math.max(0, nowMs - next.sinceMs));
       }
+      if (this.#refusals.length > 0) return;
       this.#timer?.();
       this.#timer = undefined;
     } finally {
@@ -192,8 +202,10 @@ export class AdmissionQueue {
       }
       if (isEmpty(flow)) this.#flows.delete(tenant);
     }
-    this.#timer = this.#flows.size === 0 ? undefined : this.#clock.schedule(SWEEP_MS, this.#sweep);
     for (const waiting of overdue) this.#shed(waiting);
+    this.#sendRefusals(nowMs);
+    const isIdle = this.#flows.size === 0 && this.#refusals.length === 0;
+    this.#timer = isIdle ? undefined : this.#clock.schedule(SWEEP_MS, this.#sweep);
     this.#adaptSlots();
     this.#startWaiting();
   };
@@ -209,9 +221,19 @@ export class AdmissionQueue {
     return waitedMs > WAIT_FRACTION[nowMs - flow.sinceMs > INTERVAL_MS ? 'standing' : 'burst'] * deadlineMs;
   }
 
-  #shed({ request }: Waiting): void {
+  #shed(waiting: Waiting): void {
     this.shedCount++;
-    request.shed();
+    if (this.#limits.refusalsPerSecond === undefined) waiting.request.shed();
+    else this.#refusals.push(waiting);
+  }
+
+  #sendRefusals(nowMs: number): void {
+    const count = ((this.#limits.refusalsPerSecond ?? 0) * SWEEP_MS) / 1000;
+    for (const [i, waiting] of this.#refusals.splice(0).entries()) {
+      const { request, sinceMs } = waiting;
+      if (i < count || nowMs + SWEEP_MS - sinceMs > REFUSAL_FRACTION * request.deadlineMs) request.shed();
+      else this.#refusals.push(waiting);
+    }
   }
 }
 

@@ -38,8 +38,8 @@ async function diskWith(bytes: Uint8Array): Promise<SimDisk> {
  * Tables that were written once with these codecs. New releases of a compressor can write other bytes, but must read
  * these.
  */
-describe.each(nodeCodecs.map(({ name }) => name))('a table of format version 1 with %s', (name) => {
-  const golden = new URL(`../testdata/table-v1-${name}.sst`, import.meta.url);
+describe.each(nodeCodecs.map(({ name }) => name))('a table of format version 2 with %s', (name) => {
+  const golden = new URL(`../testdata/table-v2-${name}.sst`, import.meta.url);
 
   it('is read by the codecs of today', async () => {
     if (process.env.UPDATE_GOLDEN !== undefined && !existsSync(golden))

@@ -16,8 +16,8 @@ export class Table {
   usedAt = 0;
   /** A compaction is reading it, or has found it damaged. */
   isCompacting = false;
-  /** Tombstones that reads have skipped in it: their cost until a compaction drops them. */
-  tombstonesMet = 0;
+  /** Versions that scans have read in vain because this table has newer ones: what a compaction of it would have saved. */
+  shadowedReads = 0;
   /** Its damage, once a read has found any. */
   damage: CorruptionError | undefined;
 

@@ -18,6 +18,7 @@ import {
 import { pickSavings } from './pick-savings.ts';
 import { findDeletions, pickDeletions } from './pick-deletions.ts';
 import type { Horizon } from '../version/horizon.ts';
+import { pickShadowing } from './pick-shadowing.ts';
 
 export interface DriverWorld {
   readonly disk: Disk;
@@ -97,13 +98,15 @@ export class CompactionDriver {
     if (isShort) this.poke();
   }
 
-  /** The horizon has increased: checks for work if that creates any. */
+  /** The horizon has increased: checks whether that, or the scans since the last call, have created work. */
   horizonRose(): void {
     // Deletions wait for space like everything else: the next flush checks again.
     if (this.#isDiskFull) return;
     const { current } = this.#world.versions;
     const hasWork =
-      current.rangeTombstones.length > 0 || findDeletions(current, this.#world.horizon()) !== undefined;
+      current.rangeTombstones.length > 0 ||
+      findDeletions(current, this.#world.horizon()) !== undefined ||
+      pickShadowing(current, this.limits).kind !== 'none';
     if (hasWork) this.poke();
   }
 
@@ -199,7 +202,9 @@ export class CompactionDriver {
     const limits = this.#savesSpace ? { ...this.limits, level0CompactionTables: 1 } : this.limits;
     const choice = pickCompaction(current, limits);
     if (choice.kind !== 'none') return choice;
-    return this.#savesSpace ? pickSavings(current, horizon()) : pickDeletions(current, limits, horizon());
+    if (this.#savesSpace) return pickSavings(current, horizon());
+    const deletions = pickDeletions(current, limits, horizon());
+    return deletions.kind === 'none' ? pickShadowing(current, limits) : deletions;
   }
 
   async #perform(choice: Choice<Table>): Promise<void> {

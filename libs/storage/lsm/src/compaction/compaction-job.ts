@@ -5,7 +5,7 @@ import { CompactionAbortedError } from '../errors.ts';
 import { compareRanges } from '../read/compare.ts';
 import { Merge } from '../read/merge.ts';
 import type { BlockCodec, Compression } from '../table/codec.ts';
-import { RunCursor } from '../table/run-cursor.ts';
+import { openRun } from '../table/run-cursor.ts';
 import type { TableMeta } from '../table/table-info.ts';
 import type { RangeTombstone } from '../version/range-tombstones.ts';
 import { LocalRateLimit, turnQueue, type RateLimit } from './rate-limit.ts';
@@ -126,12 +126,11 @@ export async function runCompaction(job: CompactionJob, world: CompactionWorld):
   const context = { disk, kernels, cache, codecs, syncReads: false, mmap: false };
   const tables = new TableCache(job.directory, context, OPEN_TABLES);
   const cursorOptions = { tables, cache, readAheadBytes: READ_AHEAD_BYTES, isBulk: true };
-  const sources = job.runs.map(
-    (run) =>
-      new RunCursor(
-        run.map((meta) => new Table(meta)),
-        cursorOptions,
-      ),
+  const sources = job.runs.flatMap((run) =>
+    openRun(
+      run.map((meta) => new Table(meta)),
+      cursorOptions,
+    ),
   );
   const merge = new Merge(sources);
   const filter = new VersionFilter(job, job.rangeTombstones, bottomTest(job.deeper));

@@ -24,7 +24,7 @@ function table(text: string): PickTable {
   const [smallest = '', largest = ''] = range.split('-');
   return {
     isCompacting: text.endsWith('!'),
-    tombstonesMet: 0,
+    shadowedReads: 0,
     meta: {
       number: Number(number),
       binding: 0,

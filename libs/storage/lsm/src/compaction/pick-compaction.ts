@@ -2,14 +2,15 @@ import { compareBytes } from '@holdfast/io';
 import { LEVEL_COUNT } from '../limits.ts';
 import { coversTable, type RangeTombstone } from '../version/range-tombstones.ts';
 import type { TableMeta } from '../table/table-info.ts';
+import { groupRuns } from '../version/version.ts';
 
 /** A table as the picker sees it. */
 export interface PickTable {
   readonly meta: TableMeta;
   /** An input of a running compaction, or damaged: never picked. */
   readonly isCompacting: boolean;
-  /** Tombstones that reads have skipped in it. */
-  readonly tombstonesMet: number;
+  /** Older versions that scans have skipped because of it. */
+  readonly shadowedReads: number;
 }
 
 /** A version as the picker sees it: level 0 newest first, the others in key order. */
@@ -189,12 +190,6 @@ function pickLevel<T extends PickTable>(
     return { kind: 'move', level, outputLevel: level + 1, tables: [table] };
   }
   return { kind: 'merge', level, outputLevel: level + 1, runs: groupRuns([[], [table], below]) };
-}
-
-/** Runs of inputs given by level. The first level is level 0. */
-export function groupRuns<T extends PickTable>(levels: readonly (readonly T[])[]): readonly (readonly T[])[] {
-  const [level0 = [], ...sorted] = levels;
-  return [...level0.map((table) => [table]), ...sorted.filter((run) => run.length > 0)];
 }
 
 export function overlapping<T extends PickTable>(

@@ -15,13 +15,13 @@ const limits: PickLimits = {
 };
 
 /** `3:a-f:20/100` is table 3 with keys a to f, 100 entries and 20 tombstones; its newest revision is 3. */
-function table(text: string, tombstonesMet = 0, superseded = 0): PickTable {
+function table(text: string, superseded = 0): PickTable {
   const [number = '', range = '', counts = ''] = text.split(':');
   const [smallest = '', largest = ''] = range.split('-');
   const [tombstones = '', entries = ''] = counts.split('/');
   return {
     isCompacting: false,
-    tombstonesMet,
+    shadowedReads: 0,
     meta: {
       number: Number(number),
       binding: 0,
@@ -61,12 +61,9 @@ describe('pickDeletions', () => {
     expect(pick(levels, 7)).toBe('merge 7 | 1 5>6');
   });
 
-  it('wants one tombstone in four entries, or reads that met as many as there are entries', () => {
+  it('wants one tombstone in four entries', () => {
     expect(pick({ 6: [table('7:a-f:24/100')] }, 9)).toBe('none');
     expect(pick({ 6: [table('7:a-f:25/100')] }, 9)).toBe('merge 7 6>6');
-    expect(pick({ 6: [table('7:a-f:1/100', 99)] }, 9)).toBe('none');
-    expect(pick({ 6: [table('7:a-f:1/100', 100)] }, 9)).toBe('merge 7 6>6');
-    expect(pick({ 6: [table('7:a-f:0/100', 100)] }, 9)).toBe('none');
   });
 
   it('moves tombstones to what they hide, and writes them only there', () => {
@@ -76,11 +73,11 @@ describe('pickDeletions', () => {
   });
 
   it('drops superseded versions in place, without the tables below', () => {
-    const overwritten = table('7:b-c:0/100', 0, 25);
+    const overwritten = table('7:b-c:0/100', 25);
     expect(pick({ 5: [overwritten], 6: bottom }, 6)).toBe('none');
     expect(pick({ 5: [overwritten], 6: bottom }, 7)).toBe('merge 7 5>5');
     expect(pick({ 0: [overwritten], 6: bottom }, 7)).toBe('merge 7 | 1 0>6');
-    expect(pick({ 6: [table('7:b-c:0/100', 0, 24)] }, 7)).toBe('none');
+    expect(pick({ 6: [table('7:b-c:0/100', 24)] }, 7)).toBe('none');
   });
 
   it('leaves level 0 to its count where only the newest versions matter', () => {

@@ -7,9 +7,9 @@ import {
   type PickLimits,
   type PickTable,
   type PickVersion,
-  groupRuns,
 } from './pick-compaction.ts';
 import { hasPassed, type Horizon } from '../version/horizon.ts';
+import { groupRuns } from '../version/version.ts';
 
 const BOTTOM = LEVEL_COUNT - 1;
 /** A table is worth a compaction when one of this many entries is a tombstone, or superseded in the same table. */
@@ -17,8 +17,7 @@ const ENTRIES_PER_DELETION = 4;
 
 /**
  * Finds tables with entries that no reader can see any more, because the horizon has passed the whole table: versions
- * that newer ones in the table supersede, and tombstones. Many of them cost space; tombstones also cost reads, which
- * skip them.
+ * that newer ones in the table supersede, and tombstones.
  */
 export function findDeletions<T extends PickTable>(
   { levels }: PickVersion<T>,
@@ -28,9 +27,10 @@ export function findDeletions<T extends PickTable>(
   for (let level = horizon.horizon === REVISION_MAX ? 1 : 0; level < LEVEL_COUNT; level++) {
     for (const table of levels[level]!) {
       const { entries, tombstones, superseded = 0 } = table.meta;
-      if (tombstones + superseded === 0 || !hasPassed(horizon, table.meta) || table.isCompacting) continue;
-      const isWorthIt = (tombstones + superseded) * ENTRIES_PER_DELETION >= entries;
-      if (isWorthIt || (tombstones > 0 && table.tombstonesMet >= entries)) return { table, level };
+      if ((tombstones + superseded) * ENTRIES_PER_DELETION < entries || table.isCompacting) continue;
+      // A table of level 0 has keys from everywhere, so one hold must not keep all of its history.
+      if (hasPassed(level === 0 ? { horizon: horizon.horizon } : horizon, table.meta))
+        return { table, level };
     }
   }
   return undefined;

@@ -12,7 +12,7 @@ function table(number: number, range: string, what: Partial<PickTable['meta']> =
   const sizes = { fileBytes: 10, entries: 160, tombstones: 0, rawBytes: 0 };
   return {
     isCompacting: false,
-    tombstonesMet: 0,
+    shadowedReads: 0,
     meta: { number, binding: 0, revisionMin: 1, revisionMax: 50, ...sizes, ...keys, ...what },
   };
 }

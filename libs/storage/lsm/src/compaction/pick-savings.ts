@@ -1,13 +1,7 @@
 import { LEVEL_COUNT } from '../limits.ts';
-import {
-  type Choice,
-  NONE,
-  overlapping,
-  type PickTable,
-  type PickVersion,
-  groupRuns,
-} from './pick-compaction.ts';
+import { type Choice, NONE, overlapping, type PickTable, type PickVersion } from './pick-compaction.ts';
 import { hasPassed, type Horizon } from '../version/horizon.ts';
+import { groupRuns } from '../version/version.ts';
 
 const BOTTOM = LEVEL_COUNT - 1;
 /** A table is worth a rewrite when one of this many entries frees space. */

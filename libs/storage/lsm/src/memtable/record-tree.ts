@@ -1,6 +1,36 @@
 import { assert } from '@holdfast/io';
 import { keyHead } from '../read/compare.ts';
-import { RECORD_HEAD_BYTES, recordRevision } from './record.ts';
+import { RECORD_HEAD_BYTES, recordKind, recordRevision } from './record.ts';
+import {
+  ADDRESSES,
+  addSuccessor,
+  adoptChildren,
+  CHILDREN,
+  COUNT,
+  FANOUT,
+  HEADS,
+  INNER_WORDS,
+  KIND_MASK,
+  LEAF_WORDS,
+  maySelect,
+  NEWEST,
+  NEXT,
+  PARENT,
+  PREVIOUS,
+  type RecordFilter,
+  SKIP,
+  STATES,
+  summarizeLeaf,
+  supersededAt,
+} from './tree-node.ts';
+
+const HEIGHT_MAX = 12;
+
+/** A position between records: `leaf` is a word offset, `index` may equal the leaf's count. */
+export interface Place {
+  leaf: number;
+  index: number;
+}
 
 /**
  * An ordered index of the records of an arena: a B+tree in two typed arrays, without heap objects per record.
@@ -12,36 +42,13 @@ import { RECORD_HEAD_BYTES, recordRevision } from './record.ts';
  * 3.5). The length of the prefix follows from the separators on both sides of the node, so a search reads the arena
  * only when heads are equal.
  *
- * ```
- * leaf:   count | skip | next | previous | heads[FANOUT] | addresses[FANOUT]
- * inner:  count | skip |    0 |        0 | heads[FANOUT] | addresses[FANOUT] | children[FANOUT + 1]
- * ```
- *
- * `addresses[i]` of an inner node separates `children[i]` (earlier records) from `children[i + 1]` (this record and
- * later ones). Node 0 of each array is unused: 0 means none.
+ * Each node also has a summary of the records below it, by which a scan skips any number of superseded versions and tombstones in
+ * logarithmic time. `tree-node.ts` has the layout.
  */
-const FANOUT = 32;
-const COUNT = 0;
-const SKIP = 1;
-const NEXT = 2;
-const PREVIOUS = 3;
-const HEADS = 4;
-const ADDRESSES: number = HEADS + FANOUT;
-const CHILDREN: number = ADDRESSES + FANOUT;
-const LEAF_WORDS: number = CHILDREN;
-const INNER_WORDS: number = CHILDREN + FANOUT + 1;
-const HEIGHT_MAX = 12;
-
-/** A position between records: `leaf` is a word offset, `index` may equal the leaf's count. */
-export interface Place {
-  leaf: number;
-  index: number;
-}
-
 export class RecordTree {
   #bytes: Uint8Array;
   #words: Uint32Array;
-  #leaves: Uint32Array = new Uint32Array(LEAF_WORDS * 64);
+  #leaves: Uint32Array = new Uint32Array(LEAF_WORDS * 40);
   #inners: Uint32Array = new Uint32Array(INNER_WORDS * 16);
   #leavesTop = 0;
   #innersTop = 0;
@@ -51,6 +58,7 @@ export class RecordTree {
   #firstLeaf = 0;
   #lastLeaf = 0;
   #count = 0;
+  readonly #neighbor: Place = { leaf: 0, index: 0 };
 
   constructor(bytes: Uint8Array, words: Uint32Array) {
     this.#bytes = bytes;
@@ -145,6 +153,35 @@ export class RecordTree {
     return true;
   }
 
+  /** Moves `place` from its record to the nearest selected one in the direction of `step`, which can be the same. False when there is none. */
+  select(place: Place, step: 1 | -1, filter: RecordFilter): boolean {
+    const nodes = this.#leaves;
+    const { limit, kind, revision } = filter;
+    for (let { leaf, index } = place; leaf !== 0;) {
+      const count = nodes[leaf + COUNT]!;
+      const hasHistory = supersededAt(nodes, leaf) > revision;
+      for (; index >= 0 && index < count; index += step) {
+        const state = nodes[leaf + STATES + index]!;
+        const isNewest = state <= KIND_MASK || state >= limit;
+        const isSelected = isNewest
+          ? (state & KIND_MASK) === kind
+          : hasHistory && recordRevision(this.#words, state >>> 2) > revision;
+        if (!isSelected || nodes[leaf + ADDRESSES + index]! >= limit) continue;
+        place.leaf = leaf;
+        place.index = index;
+        return true;
+      }
+      leaf = this.#selectLeaf(leaf, step, filter);
+      index = step === 1 ? 0 : nodes[leaf + COUNT]! - 1;
+    }
+    return false;
+  }
+
+  /** False only if the filter selects no record. */
+  maySelect(filter: RecordFilter): boolean {
+    return maySelect(this.#nodesAt(this.#height), this.#root, filter);
+  }
+
   /** The addresses of all records in order, leaf by leaf, as views. No record may be inserted meanwhile. */
   *leaves(): Generator<Uint32Array, void, void> {
     for (let leaf = this.#firstLeaf; leaf !== 0; leaf = this.#leaves[leaf + NEXT]!) {
@@ -155,6 +192,38 @@ export class RecordTree {
 
   addressAt(place: Place): number {
     return this.#leaves[place.leaf + ADDRESSES + place.index]!;
+  }
+
+  /** The array with the nodes of a level. Leaves have level 0. */
+  #nodesAt(level: number): Uint32Array {
+    return level === 0 ? this.#leaves : this.#inners;
+  }
+
+  /** The nearest other leaf in the direction of `step` that may have a selected record, or 0. */
+  #selectLeaf(leaf: number, step: 1 | -1, filter: RecordFilter): number {
+    const inners = this.#inners;
+    for (let node = leaf, level = 1; level <= this.#height; level++) {
+      const parent = this.#nodesAt(level - 1)[node + PARENT]!;
+      let index = 0;
+      while (inners[parent + CHILDREN + index] !== node) index++;
+      const found = this.#selectBelow(parent, level, index + step, step, filter);
+      if (found !== 0) return found;
+      node = parent;
+    }
+    return 0;
+  }
+
+  /** Like {@link #selectLeaf}, below the children of an inner node from the index `from` on. */
+  #selectBelow(node: number, level: number, from: number, step: 1 | -1, filter: RecordFilter): number {
+    const inners = this.#inners;
+    for (let i = from; i >= 0 && i <= inners[node + COUNT]!; i += step) {
+      const child = inners[node + CHILDREN + i]!;
+      if (!maySelect(this.#nodesAt(level - 1), child, filter)) continue;
+      return level === 1
+        ? child
+        : this.#selectBelow(child, level - 1, step === 1 ? 0 : inners[child + COUNT]!, step, filter);
+    }
+    return 0;
   }
 
   /** The leaf for (key, revision). */
@@ -179,7 +248,7 @@ export class RecordTree {
     for (let level = this.#height; level > 0; level--) {
       let child = this.#lowerBound(this.#inners, node, this.#bytes, start, end, revision);
       if (this.#isFull(this.#inners[node + CHILDREN + child]!, level === 1)) {
-        this.#splitChild(node, child, level === 1, low, high, isLast ? address : 0);
+        this.#splitChild(node, child, level - 1, low, high, isLast ? address : 0);
         const separator = this.#inners[node + ADDRESSES + child]!;
         if (separator === address || this.#compare(separator, this.#bytes, start, end, 0, revision) < 0)
           child++;
@@ -257,9 +326,50 @@ export class RecordTree {
     for (let i = count; i > index; i--) {
       nodes[heads + i] = nodes[heads + i - 1]!;
       nodes[addresses + i] = nodes[addresses + i - 1]!;
+      nodes[leaf + STATES + i] = nodes[leaf + STATES + i - 1]!;
     }
     this.#setEntry(nodes, leaf, index, address, start, end);
     nodes[leaf + COUNT] = count + 1;
+    const kind = recordKind(this.#words, address >>> 2);
+    nodes[leaf + STATES + index] = kind;
+    nodes[leaf + NEWEST + kind]++;
+    const inners = this.#inners;
+    for (let node = nodes[leaf + PARENT]!; node !== 0; node = inners[node + PARENT]!)
+      inners[node + NEWEST + kind]++;
+    const neighbor = this.#neighbor;
+    if (this.#findVersion(leaf, index, -1)) this.#supersede(leaf, index, this.addressAt(neighbor));
+    else if (this.#findVersion(leaf, index, 1)) this.#supersede(neighbor.leaf, neighbor.index, address);
+  }
+
+  /** Whether the record beside this one has the same key. Its place is then in {@link #neighbor}. */
+  #findVersion(leaf: number, index: number, step: 1 | -1): boolean {
+    const nodes = this.#leaves;
+    const place = this.#neighbor;
+    place.leaf = leaf;
+    place.index = index;
+    if (!(step === 1 ? this.next(place) : this.previous(place))) return false;
+    if (place.leaf === leaf && nodes[leaf + HEADS + index] !== nodes[leaf + HEADS + place.index])
+      return false;
+    const own = nodes[leaf + ADDRESSES + index]!;
+    const other = this.addressAt(place);
+    const length = this.#words[own >>> 2]!;
+    return length === this.#words[other >>> 2] && length === this.#sharedPrefix(own, other);
+  }
+
+  /** Gives a record that has had no successor this one. */
+  #supersede(leaf: number, index: number, successor: number): void {
+    const kind = this.#leaves[leaf + STATES + index]!;
+    assert(kind <= KIND_MASK, 'a record has one successor');
+    this.#leaves[leaf + STATES + index] = successor + kind;
+    const revision = recordRevision(this.#words, successor >>> 2);
+    for (
+      let nodes = this.#leaves, node = leaf;
+      node !== 0;
+      node = nodes[node + PARENT]!, nodes = this.#inners
+    ) {
+      nodes[node + NEWEST + kind]--;
+      addSuccessor(nodes, node, successor, revision);
+    }
   }
 
   #setEntry(
@@ -275,10 +385,11 @@ export class RecordTree {
   }
 
   /**
-   * Splits the full child at `index` of `parent`, which has room. `low` and `high` are the separators around the parent
+   * Splits the full node of `level` at `index` of `parent`, which has room. `low` and `high` are the separators around the parent
    * (0: none). `last` is the address of a record that follows all others, or 0.
    */
-  #splitChild(parent: number, index: number, isLeaf: boolean, low: number, high: number, last: number): void {
+  #splitChild(parent: number, index: number, level: number, low: number, high: number, last: number): void {
+    const isLeaf = level === 0;
     const left = this.#inners[parent + CHILDREN + index]!;
     const right = isLeaf ? this.#newLeaf() : this.#newInner();
     const separator = isLeaf ? this.#splitLeaf(left, right, last) : this.#splitInner(left, right, last);
@@ -295,7 +406,12 @@ export class RecordTree {
     this.#setEntry(nodes, parent, index, separator, start, start + this.#words[separator >>> 2]!);
     nodes[parent + CHILDREN + index + 1] = right;
     nodes[parent + COUNT] = count + 1;
-    const children = isLeaf ? this.#leaves : this.#inners;
+    const children = this.#nodesAt(level);
+    children[right + PARENT] = parent;
+    for (const half of [left, right]) {
+      if (isLeaf) summarizeLeaf(children, half, this.#words);
+      else adoptChildren(children, half, this.#nodesAt(level - 1));
+    }
     this.#fence(children, left, lowest, separator);
     this.#fence(children, right, separator, highest);
   }
@@ -304,7 +420,10 @@ export class RecordTree {
   #splitLeaf(left: number, right: number, last: number): number {
     const nodes = this.#leaves;
     const keep = last === 0 ? FANOUT / 2 : FANOUT;
-    for (let i = keep; i < FANOUT; i++) nodes[right + ADDRESSES + i - keep] = nodes[left + ADDRESSES + i]!;
+    for (let i = keep; i < FANOUT; i++) {
+      nodes[right + ADDRESSES + i - keep] = nodes[left + ADDRESSES + i]!;
+      nodes[right + STATES + i - keep] = nodes[left + STATES + i]!;
+    }
     nodes[right + COUNT] = FANOUT - keep;
     nodes[left + COUNT] = keep;
     const next = nodes[left + NEXT]!;
@@ -336,6 +455,7 @@ export class RecordTree {
     assert(this.#height < HEIGHT_MAX, 'a tree of 2^32 records is lower than this');
     const root = this.#newInner();
     this.#inners[root + CHILDREN] = this.#root;
+    adoptChildren(this.#inners, root, this.#nodesAt(this.#height));
     this.#root = root;
     this.#height++;
   }

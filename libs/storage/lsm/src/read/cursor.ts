@@ -5,7 +5,7 @@ import { KIND_DELETE } from '../memtable/record.ts';
 import { coveringRevision } from '../version/range-tombstones.ts';
 import { compareRanges, equalRanges } from './compare.ts';
 import { EmptyRun } from './empty-run.ts';
-import { type EmptySpans } from './empty-spans.ts';
+import type { EmptySpans, SpansVersion } from './empty-spans.ts';
 import { EntryCopy, type EntryView } from './entry-view.ts';
 import type { Merge } from './merge.ts';
 import { BLOCKED, END, ENTRY, type Source, type Status } from './source.ts';
@@ -51,22 +51,26 @@ export interface EntryExpiry {
   findEnd(value: Uint8Array, valueStart: number): number;
 }
 
+export interface ScanStats {
+  /** Versions that closed cursors have read without returning them. */
+  versionsSkipped: number;
+}
+
 /** What a cursor shares with others of its tree. */
 export interface CursorWorld {
   /** Undefined: the cursor never yields to the event loop, except while it waits for the disk. */
   readonly turns: TurnQueue | undefined;
   /** Versions that are read in one turn. */
   readonly readsPerTurn: number;
-  /** Only for a cursor over the current state. */
-  readonly emptySpans: EmptySpans | undefined;
+  readonly emptySpans: EmptySpans;
+  readonly stats: ScanStats;
   /** Shorter runs of keys without a value are not remembered. */
   readonly emptyKeysMin: number;
 }
 
 /** After this many versions of a key, the cursor seeks behind the remaining ones. */
 const STEPS_MAX = 32;
-/** After this many old versions, the source with the last one seeks behind its remaining ones, which costs as much as a few steps. */
-const SOURCE_STEPS_MAX = 3;
+
 /** More than the steps for any single key. */
 export const READS_MIN: number = 2 * STEPS_MAX;
 /** As a shift: forwards, each 256 bytes of a deleted or expired key count as one more read. */
@@ -106,6 +110,7 @@ export class Cursor {
   /** The cursor yields to the event loop and does not wait for a block. */
   #isPaused = false;
   #reads = 0;
+  #returned = 0;
   /** Number of reads at which the cursor yields or stops. */
   #readsLimit: number;
   #stoppedAt: Uint8Array | undefined;
@@ -113,6 +118,7 @@ export class Cursor {
   #last = new Uint8Array(64);
   #lastLength = -1;
   #lastRevision = 0;
+  #lastSource: Source | undefined;
   /** Versions skipped since the last new key. */
   #passed = 0;
   // Backwards: the possible next entry, and a key whose newest version is not known yet.
@@ -121,7 +127,7 @@ export class Cursor {
   readonly #run: EmptyRun | undefined;
 
   /** Takes over one reference to `view`. */
-  constructor(view: View, merge: Merge, options: CursorOptions, world: CursorWorld) {
+  constructor(view: View, spans: SpansVersion, merge: Merge, options: CursorOptions, world: CursorWorld) {
     this.#view = view;
     this.#merge = merge;
     this.#world = world;
@@ -140,8 +146,15 @@ export class Cursor {
     );
     this.#readsLimit = this.#nextLimit();
     const { emptySpans, emptyKeysMin } = world;
-    if (emptySpans !== undefined && !this.#allVersions) {
-      const reader = { revision: this.#revision, moment: this.#expiry?.now ?? 0 };
+    if (!this.#allVersions) {
+      const { learned, puts } = spans;
+      const reader = {
+        learned,
+        puts,
+        revisionMax: view.revisionMax,
+        revision: this.#revision,
+        moment: this.#expiry?.now ?? 0,
+      };
       this.#run = new EmptyRun(emptySpans, reader, this.#isReverse, emptyKeysMin);
     }
   }
@@ -243,6 +256,7 @@ export class Cursor {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#entry = undefined;
+    this.#world.stats.versionsSkipped += this.#reads - this.#returned;
     this.#run?.close();
     this.#merge.close();
     this.#view.release();
@@ -262,9 +276,8 @@ export class Cursor {
       if (this.#end !== undefined && compareKey(source, this.#end) >= 0) return this.#stop(END);
       this.#reads++;
       if (this.#isPassed(source)) {
-        if (++this.#passed > STEPS_MAX) status = this.#passKey(source);
-        else if (this.#passed % SOURCE_STEPS_MAX > 0 || this.#allVersions) status = merge.next();
-        else status = merge.skipTo(keySuccessor(copyKey(source)));
+        this.#lastSource!.shadowedReads++;
+        status = ++this.#passed > STEPS_MAX ? this.#passKey(source) : merge.next();
         continue;
       }
       if (this.#reads > this.#readsLimit) return this.#pauseAt(source);
@@ -275,13 +288,15 @@ export class Cursor {
       }
       this.#passed = 0;
       this.#remember(source);
+      this.#lastSource = source;
       if (!this.#hides(source)) {
         this.#status = undefined;
         this.#entry = source;
+        this.#returned++;
         this.#endRun(source);
         return true;
       }
-      if (source.kind === KIND_DELETE) source.tombstonesMet++;
+
       // The caller can limit the bytes of what it is shown, but not of hidden keys.
       this.#reads += (source.keyEnd - source.keyStart) >>> HIDDEN_KEY_SHIFT;
       const jump = this.#run?.isDue === true ? this.#run.jumpFrom(keySuccessor(copyKey(source))) : undefined;
@@ -396,6 +411,7 @@ export class Cursor {
         candidate.isSet = false;
         if (!this.#hides(candidate)) {
           this.#entry = candidate;
+          this.#returned++;
           this.#endRun(candidate);
           return true;
         }
@@ -412,8 +428,9 @@ export class Cursor {
         status = ++this.#passed > STEPS_MAX ? this.#passNewer(source) : merge.previous();
         continue;
       }
+      if (candidate.isSet) source.shadowedReads++;
       candidate.set(source);
-      if (source.kind === KIND_DELETE) source.tombstonesMet++;
+
       if (++this.#passed <= STEPS_MAX || this.#allVersions) {
         status = merge.previous();
       } else {

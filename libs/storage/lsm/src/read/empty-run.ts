@@ -1,6 +1,6 @@
 import { compareBytes } from '@holdfast/io';
 import { compareRanges } from './compare.ts';
-import type { EmptySpans, PutListener, SpanReader } from './empty-spans.ts';
+import type { EmptySpans, PutListener, SpanReader, SpansVersion } from './empty-spans.ts';
 
 /**
  * The current run of consecutive keys without a value. A long run is remembered in {@link EmptySpans}; a run that
@@ -15,6 +15,8 @@ export class EmptyRun implements PutListener, SpanReader {
   readonly #spans: EmptySpans;
   readonly #isReverse: boolean;
   readonly #keysMin: number;
+  /** The sources omit deleted keys that earlier readers can see, so no span applies before this revision. */
+  readonly #revisionMin: number;
   /** `EmptySpans.puts` of the state that the cursor sees. */
   readonly #puts: number;
 
@@ -35,20 +37,21 @@ export class EmptyRun implements PutListener, SpanReader {
   #nearest: Uint8Array | undefined;
 
   /**
-   * @param reader revision and time at which the cursor reads
+   * @param reader the state, revision and time at which the cursor reads, and the greatest revision of that state
    * @param keysMin shorter runs are not remembered
    */
   constructor(
     spans: EmptySpans,
-    reader: { readonly revision: number; readonly moment: number },
+    reader: SpanReader & SpansVersion & { readonly revisionMax: number },
     isReverse: boolean,
     keysMin: number,
   ) {
     this.revision = reader.revision;
     this.moment = reader.moment;
-    this.learned = spans.learned;
+    this.learned = reader.learned;
+    this.#revisionMin = Math.min(reader.revision, reader.revisionMax);
     this.#spans = spans;
-    this.#puts = spans.puts;
+    this.#puts = reader.puts;
     this.#isReverse = isReverse;
     this.#keysMin = keysMin;
     this.#untilAsked = keysMin;
@@ -101,7 +104,13 @@ export class EmptyRun implements PutListener, SpanReader {
     const from = this.#from;
     if (this.#moveTo(border) && from !== undefined && this.isLong) {
       const [start, end] = this.#isReverse ? [border, from] : [from, border];
-      this.#spans.learn(start, end, this.#revisionMax, this.#momentMax, this.#keys);
+      this.#spans.learn(
+        start,
+        end,
+        Math.max(this.#revisionMin, this.#revisionMax),
+        this.#momentMax,
+        this.#keys,
+      );
     }
     this.drop();
   }

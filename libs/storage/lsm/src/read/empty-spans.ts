@@ -13,6 +13,12 @@ interface EmptySpan extends KeyInterval {
   readonly learnedAt: number;
 }
 
+/** The counters of {@link EmptySpans} at the time when the state of a reader was current. */
+export interface SpansVersion {
+  readonly learned: number;
+  readonly puts: number;
+}
+
 /** The point of view of a reader. */
 export interface SpanReader {
   readonly revision: number;
@@ -34,8 +40,9 @@ const SPANS_MAX = 1_024;
 const BORDER_BYTES_MAX = 512;
 
 /**
- * Parts of the key space that are known to have no visible values. So reading the head of a queue costs the same after
- * a million deleted jobs as before: one reader skips their tombstones, and later ones skip the span.
+ * Parts of the key space that are known to have no visible values, although a source has values there: they have expired, or their
+ * tombstones are in a newer source. So reading the head of a long queue costs the same after a million deleted jobs as before: one
+ * reader skips them, and later ones skip the span.
  *
  * A span describes the current state. A put removes its key from the span; a deletion changes nothing. A reader of an
  * older state uses only what was known when that state was current, which is still true for it.

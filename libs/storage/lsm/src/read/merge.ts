@@ -1,35 +1,44 @@
-import { assert } from '@holdfast/io';
+import { assert, keySuccessor } from '@holdfast/io';
 import { compareRanges } from './compare.ts';
 import { BLOCKED, END, ENTRY, type Source, type Status } from './source.ts';
 import { REVISION_MAX } from '../limits.ts';
+
+interface Bounds {
+  readonly start?: Uint8Array;
+  readonly end?: Uint8Array;
+}
 
 /**
  * Merges sources into one sequence in the order of {@link Source}. Among entries with the same key and revision, those
  * of an earlier source come first; in reverse, they come last.
  *
- * Keeps the first and the second source. While the next entry of the first source comes before the second one, a step
- * costs one comparison, whatever the number of sources.
+ * The sources are kept in the order of their current entries. While the first one stays before the second, its entries are taken as a
+ * run, with one comparison each, and one more if a {@link Source.isPassive} source has entries left.
  */
 export class Merge {
   readonly #sources: readonly Source[];
-  /** Sources with a current entry, by priority. */
-  readonly #live: number[] = [];
+  readonly #bounds: Bounds;
+  /** Sources whose current entries will be returned, in that order. */
+  readonly #active: Source[] = [];
+  /** Passive sources at keys that no active one has reached, in the same order. */
+  readonly #passive: Source[] = [];
   #blocked: Source[] = [];
   #isReverse = false;
-  #current: Source | undefined;
-  #currentPriority = 0;
-  #runnerUp: Source | undefined;
-  #runnerUpPriority = 0;
 
-  /** @param sources newest first. */
-  constructor(sources: readonly Source[]) {
+  /**
+   * @param sources newest first.
+   * @param bounds entries outside of `[start, end)` may be omitted.
+   */
+  constructor(sources: readonly Source[], bounds: Bounds = {}) {
     this.#sources = sources;
+    this.#bounds = bounds;
+    for (const [priority, source] of sources.entries()) source.priority = priority;
   }
 
   /** The source with the current entry of the merge. */
   get current(): Source {
-    assert(this.#current !== undefined, 'a merge stands on an entry');
-    return this.#current;
+    assert(this.#active.length > 0, 'a merge stands on an entry');
+    return this.#active[0]!;
   }
 
   seek(key: Uint8Array, revision: number): Status {
@@ -52,11 +61,6 @@ export class Merge {
     return this.#moved(this.current.next());
   }
 
-  /** Forwards: moves only the current source to its first entry at or after `key`, which must be after its current one. */
-  skipTo(key: Uint8Array): Status {
-    return this.#moved(this.current.seek(key, REVISION_MAX));
-  }
-
   previous(): Status {
     return this.#moved(this.current.previous());
   }
@@ -69,77 +73,102 @@ export class Merge {
   resume(): Status {
     const waiting = this.#blocked;
     this.#blocked = [];
-    for (const source of waiting) {
-      const status = source.resume();
-      if (status === BLOCKED) this.#blocked.push(source);
-      else if (status === ENTRY) this.#live.push(this.#sources.indexOf(source));
-    }
-    return this.#choose();
+    for (const source of waiting) this.#place(source, source.resume());
+    return this.#settle();
   }
 
   close(): void {
     for (const source of this.#sources) source.close();
-    this.#live.length = 0;
+    this.#clear();
+  }
+
+  #clear(): void {
+    this.#active.length = 0;
+    this.#passive.length = 0;
     this.#blocked = [];
-    this.#current = undefined;
   }
 
   #start(isReverse: boolean, move: (source: Source) => Status): Status {
     this.#isReverse = isReverse;
-    this.#live.length = 0;
-    this.#blocked = [];
-    for (const [priority, source] of this.#sources.entries()) {
-      const status = move(source);
-      if (status === ENTRY) this.#live.push(priority);
-      else if (status === BLOCKED) this.#blocked.push(source);
-    }
-    return this.#choose();
+    this.#clear();
+    for (const source of this.#sources) this.#place(source, move(source));
+    return this.#settle();
   }
 
   #moved(status: Status): Status {
-    if (status === ENTRY) {
-      const runnerUp = this.#runnerUp;
-      if (runnerUp === undefined) return ENTRY;
-      if (this.#isInFront(this.current, this.#currentPriority, runnerUp, this.#runnerUpPriority))
-        return ENTRY;
-      return this.#choose();
+    const active = this.#active;
+    const source = active[0]!;
+    if (status === ENTRY && !source.isPassive) {
+      if (active.length > 1) this.#sink(active);
+      if (this.#passive.length === 0) return ENTRY;
+    } else {
+      active.shift();
+      this.#place(source, status);
     }
-    this.#live.splice(this.#live.indexOf(this.#currentPriority), 1);
-    if (status === BLOCKED) this.#blocked.push(this.current);
-    return this.#choose();
+    return this.#settle();
   }
 
-  #choose(): Status {
-    this.#current = undefined;
-    this.#runnerUp = undefined;
-    if (this.#blocked.length > 0) return BLOCKED;
-    for (const priority of this.#live) {
-      const source = this.#sources[priority]!;
-      if (
-        this.#current === undefined ||
-        this.#isInFront(source, priority, this.#current, this.#currentPriority)
-      ) {
-        this.#runnerUp = this.#current;
-        this.#runnerUpPriority = this.#currentPriority;
-        this.#current = source;
-        this.#currentPriority = priority;
-      } else if (
-        this.#runnerUp === undefined ||
-        this.#isInFront(source, priority, this.#runnerUp, this.#runnerUpPriority)
-      ) {
-        this.#runnerUp = source;
-        this.#runnerUpPriority = priority;
-      }
+  /** Adds a source that has moved to the list for its status. */
+  #place(source: Source, status: Status): void {
+    if (status === BLOCKED) this.#blocked.push(source);
+    if (status !== ENTRY) return;
+    const bound = this.#isReverse ? this.#bounds.start : this.#bounds.end;
+    if (bound !== undefined) {
+      const order = compareRanges(source.key, source.keyStart, source.keyEnd, bound, 0, bound.length);
+      if (this.#isReverse ? order < 0 : order >= 0) return;
     }
-    return this.#current === undefined ? END : ENTRY;
+    this.#insert(source.isPassive ? this.#passive : this.#active, source);
   }
 
-  #isInFront(a: Source, aPriority: number, b: Source, bPriority: number): boolean {
-    let order = compareRanges(a.key, a.keyStart, a.keyEnd, b.key, b.keyStart, b.keyEnd);
-    if (order === 0) {
-      if (a.revision !== b.revision) order = a.revision > b.revision ? -1 : 1;
-      else order = aPriority - bPriority;
+  /** Brings the passive sources to the key of the first active one, and activates those that have that key. */
+  #settle(): Status {
+    for (;;) {
+      if (this.#blocked.length > 0) return BLOCKED;
+      if (this.#active.length === 0) return END;
+      if (this.#passive.length === 0) return ENTRY;
+      const first = this.#active[0]!;
+      const source = this.#passive[0]!;
+      const order = this.#compareKeys(source, first);
+      if (order > 0) return ENTRY;
+      this.#passive.shift();
+      if (order === 0) this.#insert(this.#active, source);
+      else this.#place(source, this.#catchUp(source, first));
     }
-    return this.#isReverse ? order > 0 : order < 0;
+  }
+
+  /** Takes a step towards the key of `target`, and seeks only if that was not enough. */
+  #catchUp(source: Source, target: Source): Status {
+    const status = this.#isReverse ? source.previous() : source.next();
+    if (status !== ENTRY || this.#compareKeys(source, target) >= 0) return status;
+    const key = target.key.slice(target.keyStart, target.keyEnd);
+    return this.#isReverse
+      ? source.seekBefore(keySuccessor(key), REVISION_MAX)
+      : source.seek(key, REVISION_MAX);
+  }
+
+  #insert(list: Source[], source: Source): void {
+    list.unshift(source);
+    this.#sink(list);
+  }
+
+  /** Moves the first source of a list that is otherwise in order to its position. */
+  #sink(list: Source[]): void {
+    const source = list[0]!;
+    let at = 0;
+    for (; at + 1 < list.length && this.#precedes(list[at + 1]!, source); at++) list[at] = list[at + 1]!;
+    list[at] = source;
+  }
+
+  /** Negative when the key of `a` comes first in the direction of the merge. */
+  #compareKeys(a: Source, b: Source): number {
+    const order = compareRanges(a.key, a.keyStart, a.keyEnd, b.key, b.keyStart, b.keyEnd);
+    return this.#isReverse ? 0 - order : order;
+  }
+
+  #precedes(a: Source, b: Source): boolean {
+    const order = this.#compareKeys(a, b);
+    if (order !== 0) return order < 0;
+    const isNewer = a.revision === b.revision ? a.priority < b.priority : a.revision > b.revision;
+    return isNewer !== this.#isReverse;
   }
 }

@@ -72,8 +72,7 @@ function addTable(
   const { index } = reader;
   const entries = (meta.entries / index.blocks) * step;
   for (let block = 0; block < index.blocks; block += step) {
-    // The separator of the first block can be shorter than every key.
-    const key = block === 0 ? meta.smallestKey : index.separator(block);
+    const key = index.separator(block);
     if (compareBytes(key, start) >= 0 && compareBytes(key, end) < 0) points.push({ key, entries });
   }
 }

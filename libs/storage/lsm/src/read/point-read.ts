@@ -9,6 +9,7 @@ import type { LentBlock, TableReader } from '../table/table-reader.ts';
 import { coveringRevision } from '../version/range-tombstones.ts';
 import { tableFor } from '../version/version.ts';
 import type { View } from './view.ts';
+import { Part, PARTS } from '../table/table-part.ts';
 
 const NOT_FOUND = 0;
 const FOUND = 1;
@@ -131,8 +132,20 @@ export class PointReader {
       return NOT_FOUND;
     }
     this.stats.tableReads++;
+    const lastPart = revision < table.meta.revisionMax ? Part.history : Part.tombstones;
+    for (let i = 0; i <= lastPart; i++) {
+      const outcome = this.#searchPart(table, reader, PARTS[i]!, key, revision);
+      if (outcome !== NOT_FOUND) return outcome;
+    }
+    this.stats.bloomMisses++;
+    return NOT_FOUND;
+  }
+
+  #searchPart(table: Table, reader: TableReader, part: Part, key: Uint8Array, revision: number): Outcome {
+    const end = reader.index.partEnd(part);
+    if (reader.index.partStart(part) === end) return NOT_FOUND;
     const skip = reader.sharedWithAll(key);
-    let block = reader.index.find(key, revision);
+    let block = reader.index.find(part, key, revision);
     for (;;) {
       if (!reader.access(block)) return this.#want(table, block);
       const result = findInBlock(
@@ -148,12 +161,8 @@ export class PointReader {
         this.#next.frame = reader.frame;
         return FOUND;
       }
-      const goesOn =
-        result === BEHIND && ++block < reader.index.blocks && reader.index.startsWith(block, key);
-      if (result === ABSENT || !goesOn) {
-        this.stats.bloomMisses++;
-        return NOT_FOUND;
-      }
+      const goesOn = result === BEHIND && ++block < end && reader.index.startsWith(block, key);
+      if (result === ABSENT || !goesOn) return NOT_FOUND;
     }
   }
 

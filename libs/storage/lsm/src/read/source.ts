@@ -33,8 +33,15 @@ export abstract class Source {
   valueEnd = 0;
   /** See {@link EntryView.epoch}. */
   epoch = 0;
-  /** Number of tombstones that the reader has skipped, counted by the reader. */
-  tombstonesMet = 0;
+  /** Older versions that the reader has skipped because of entries of this source. The reader counts them. */
+  shadowedReads = 0;
+  /**
+   * A passive source has only tombstones, at most one for each key. A merge returns those whose key is also in a source that is not
+   * passive, and seeks past the others.
+   */
+  isPassive = false;
+  /** Its position among the sources of its merge. */
+  priority = 0;
 
   /** Moves to the first entry at or after (key, revision). */
   abstract seek(key: Uint8Array, revision: number): Status;

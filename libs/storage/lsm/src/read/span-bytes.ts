@@ -80,15 +80,10 @@ function addClosed(
   for (const span of touched) bytes[span]! += fileBytes / touched.length;
 }
 
-function addTable(
-  { smallestKey, fileBytes }: Table['meta'],
-  { index }: NonNullable<Table['reader']>,
-  add: Add,
-): void {
+function addTable({ fileBytes }: Table['meta'], { index }: NonNullable<Table['reader']>, add: Add): void {
   const points = Math.min(index.blocks, POINTS_MAX);
   for (let point = 0; point < points; point++) {
     const block = Math.floor((point * index.blocks) / points);
-    // The separator in front of the first block may be shorter than every key.
-    add(block === 0 ? smallestKey : index.separator(block), fileBytes / points);
+    add(index.separator(block), fileBytes / points);
   }
 }

@@ -1,10 +1,10 @@
-import { assert, compareBytes } from '@holdfast/io';
+import { assert, compareBytes, countWhile } from '@holdfast/io';
 import type { BlockCache } from '../cache/block-cache.ts';
 import type { TableCache } from '../cache/table-cache.ts';
 import { REVISION_MAX } from '../limits.ts';
 import { KIND_DELETE } from '../memtable/record.ts';
-import { MemtableCursor } from '../memtable/memtable-cursor.ts';
-import { RunCursor, type RunCursorOptions } from '../table/run-cursor.ts';
+import { MemtableCursor, openMemtable } from '../memtable/memtable-cursor.ts';
+import { openRun, type RunCursorOptions } from '../table/run-cursor.ts';
 import { checkKey, checkSpans } from '../version/damaged-spans.ts';
 import type { Latest, Lookup, Reads, SnapshotReader, ValueView } from '../tree/snapshot.ts';
 import { Cursor, type CursorOptions, type CursorWorld } from './cursor.ts';
@@ -12,6 +12,7 @@ import { Merge } from './merge.ts';
 import { PointReader } from './point-read.ts';
 import type { Source } from './source.ts';
 import type { View } from './view.ts';
+import type { SpansVersion } from './empty-spans.ts';
 
 const BULK_READ_BYTES = 1024 * 1024;
 /** Likewise for cursors, which often end early. */
@@ -22,15 +23,12 @@ export class ViewReader implements SnapshotReader {
   readonly #points: PointReader;
   readonly #runs: RunCursorOptions;
   readonly #slab = new Slab();
-  /** For cursors over the current state, and for those over an older one. */
-  readonly #current: CursorWorld;
-  readonly #older: CursorWorld;
+  readonly #cursors: CursorWorld;
 
   constructor(tables: TableCache, cache: BlockCache, readAheadBytes: number, cursors: CursorWorld) {
     this.#points = new PointReader(tables, cache);
     this.#runs = { tables, cache, readAheadBytes, isBulk: false };
-    this.#current = cursors;
-    this.#older = { ...cursors, emptySpans: undefined };
+    this.#cursors = cursors;
   }
 
   get stats(): PointReader['stats'] {
@@ -103,37 +101,18 @@ export class ViewReader implements SnapshotReader {
     return waiting === undefined ? results : Promise.all(waiting).then(() => results);
   }
 
-  iterator(view: View, top: number, options: CursorOptions = {}, isCurrent = false): Cursor {
+  iterator(view: View, top: number, spans: SpansVersion, options: CursorOptions = {}): Cursor {
     if (options.readsDamaged !== true) checkSpans(view.version.damagedSpans, options.start, options.end);
     const bulk = { ...this.#runs, readAheadBytes: BULK_CURSOR_BYTES, isBulk: true };
-    const merge = new Merge(this.sources(view, top, options, options.isBulk === true ? bulk : this.#runs));
-    return new Cursor(view.acquire(), merge, options, isCurrent ? this.#current : this.#older);
+    const sources = openSources(view, top, options, options.isBulk === true ? bulk : this.#runs);
+    return new Cursor(view.acquire(), spans, new Merge(sources, options), options, this.#cursors);
   }
 
-  /** The sources for one scan of a whole range, without the block cache. */
+  /** The sources for one scan of all versions in a range, without the block cache. */
   bulkSources(view: View, top: number, range: CursorOptions): Source[] {
     checkSpans(view.version.damagedSpans, range.start, range.end);
-    return this.sources(view, top, range, { ...this.#runs, readAheadBytes: BULK_READ_BYTES, isBulk: true });
-  }
-
-  /** All sources that can have keys within the bounds, newest first. */
-  sources(view: View, top: number, { start, end, after = -1 }: CursorOptions, runs = this.#runs): Source[] {
-    const sources: Source[] = [];
-    for (const [i, memtable] of view.memtables.entries()) {
-      if (memtable.tree.count > 0)
-        sources.push(new MemtableCursor(memtable, i === 0 ? top : Number.MAX_SAFE_INTEGER));
-    }
-    const [level0 = [], ...sorted] = view.version.levels;
-    for (const table of level0) {
-      if (table.meta.revisionMax > after && overlaps(table.meta, start, end))
-        sources.push(new RunCursor([table], runs));
-    }
-    for (const whole of sorted) {
-      const level = after < 0 ? whole : whole.filter(({ meta }) => meta.revisionMax > after);
-      if (level.length === 1 && !overlaps(level[0]!.meta, start, end)) continue;
-      if (level.length > 0) sources.push(new RunCursor(level, runs));
-    }
-    return sources;
+    const runs = { ...this.#runs, readAheadBytes: BULK_READ_BYTES, isBulk: true };
+    return openSources(view, top, { ...range, allVersions: true }, runs);
   }
 
   async #slowly<T>(
@@ -204,11 +183,25 @@ class Slab {
   }
 }
 
-function overlaps(
-  meta: { readonly smallestKey: Uint8Array; readonly largestKey: Uint8Array },
-  start: Uint8Array | undefined,
-  end: Uint8Array | undefined,
-): boolean {
-  if (start !== undefined && compareBytes(meta.largestKey, start) < 0) return false;
-  return end === undefined || compareBytes(meta.smallestKey, end) < 0;
+/** The sources of all versions within the bounds that a cursor needs, newest first. */
+function openSources(view: View, top: number, options: CursorOptions, runs: RunCursorOptions): Source[] {
+  const { start, end, after = -1, revision = REVISION_MAX, allVersions = false } = options;
+  const sources: Source[] = [];
+  for (const [i, memtable] of view.memtables.entries()) {
+    if (memtable.revisionMax <= after) continue;
+    const limit = i === 0 ? top : memtable.top;
+    if (allVersions) sources.push(new MemtableCursor(memtable, limit));
+    else sources.push(...openMemtable(memtable, limit, revision));
+  }
+  const selection = { revision: allVersions ? after : revision, isPassive: !allVersions };
+  for (const run of view.version.runs) {
+    const first =
+      start === undefined ? 0 : countWhile(run, ({ meta }) => compareBytes(meta.largestKey, start) < 0);
+    const last =
+      end === undefined ? run.length : countWhile(run, ({ meta }) => compareBytes(meta.smallestKey, end) < 0);
+    if (first >= last) continue;
+    const tables = run.slice(first, last).filter(({ meta }) => meta.revisionMax > after);
+    sources.push(...openRun(tables, runs, selection));
+  }
+  return sources;
 }

@@ -43,6 +43,14 @@ export class View {
     this.version.release();
   }
 
+  /** The greatest revision of a put or a tombstone so far. */
+  get revisionMax(): number {
+    return this.memtables.reduce(
+      (max, { revisionMax }) => Math.max(max, revisionMax),
+      this.version.revisionMax,
+    );
+  }
+
   /** Address in the newest memtable. Later writes are at or above it. */
   get top(): number {
     return this.memtables[0]!.top;

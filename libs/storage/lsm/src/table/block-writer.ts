@@ -1,5 +1,5 @@
 import { storeU32 } from '@holdfast/io';
-import { keyHead } from '../read/compare.ts';
+import { keyHead, equalRanges } from '../read/compare.ts';
 import { VARINT_BYTES_MAX, writeVarint } from './varint.ts';
 
 /**
@@ -53,6 +53,10 @@ export class BlockWriter {
   /** The last added key: a view until the next `add`. */
   get lastKey(): Uint8Array {
     return this.#lastKey.subarray(0, this.#lastKeyLength);
+  }
+
+  isLastKey(key: Uint8Array, keyStart: number, keyEnd: number): boolean {
+    return equalRanges(key, keyStart, keyEnd, this.#lastKey, 0, this.#lastKeyLength);
   }
 
   /** Starts a block at the current end. */

@@ -6,6 +6,7 @@ import { BLOCKED, END, ENTRY, Source, type Status } from '../read/source.ts';
 import { BlockCursor } from './block-cursor.ts';
 import type { TableReader } from './table-reader.ts';
 import { TRAILER_BYTES } from './table-format.ts';
+import { countEntries, Part, PARTS } from './table-part.ts';
 
 /** The pending move, which continues when table and block are in memory. */
 const SEEK = 1;
@@ -26,12 +27,39 @@ export interface RunCursorOptions {
   readonly isBulk: boolean;
 }
 
+/** Which versions of a source a reader needs. */
+export interface VersionSelection {
+  /** Versions that a newer one at or below this revision supersedes may be omitted. */
+  readonly revision: number;
+  /** Tombstones are needed only to hide other versions. */
+  readonly isPassive: boolean;
+}
+
+const ALL_VERSIONS: VersionSelection = { revision: -1, isPassive: false };
+
+/** The sources whose merge has the selected versions of a run: at most one for each part of its tables. */
+export function openRun(
+  run: readonly Table[],
+  options: RunCursorOptions,
+  selection: VersionSelection = ALL_VERSIONS,
+): Source[] {
+  const sources: Source[] = [];
+  for (const part of PARTS) {
+    const revision = part === Part.history ? selection.revision : -1;
+    const tables = run.filter(({ meta }) => meta.revisionMax > revision && countEntries(meta, part) > 0);
+    if (tables.length > 0) sources.push(new RunCursor(tables, part, options, selection));
+  }
+  return sources;
+}
+
 /**
- * Iterates over a run: tables in key order without overlap. The seek decides the direction: `next` after `seek` and
+ * Iterates over one part of a run: tables in key order without overlap. The seek decides the direction: `next` after `seek` and
  * `seekFirst`, `previous` after `seekBefore` and `seekLast`.
  */
-export class RunCursor extends Source {
+class RunCursor extends Source {
   readonly #run: readonly Table[];
+  readonly #part: Part;
+  readonly #selectedRevision: number;
   readonly #options: RunCursorOptions;
   readonly #block = new BlockCursor(this);
   #tableIndex = 0;
@@ -52,8 +80,11 @@ export class RunCursor extends Source {
   #lastMissed = -2;
   #readAheadShare = FIRST_READ_AHEAD_SHARE;
 
-  constructor(run: readonly Table[], options: RunCursorOptions) {
+  constructor(run: readonly Table[], part: Part, options: RunCursorOptions, selection: VersionSelection) {
     super();
+    this.isPassive = selection.isPassive && part === Part.tombstones;
+    this.#part = part;
+    this.#selectedRevision = selection.revision;
     this.#run = run;
     this.#options = options;
   }
@@ -108,6 +139,13 @@ export class RunCursor extends Source {
       const reader = this.#openTable();
       if (reader === undefined) return BLOCKED;
       if (this.#blockIndex === NO_BLOCK) this.#blockIndex = this.#chooseBlock(reader);
+      if (this.#part === Part.history) {
+        const block = reader.index.skipHistory(this.#blockIndex, this.#step, this.#selectedRevision);
+        if (block !== this.#blockIndex) {
+          this.#stepBlock(this.#step, block);
+          continue;
+        }
+      }
       if (!this.#enterBlock(reader, this.#blockIndex)) return BLOCKED;
       switch (this.#move) {
         case SEEK:
@@ -134,12 +172,11 @@ export class RunCursor extends Source {
     if (this.#reader === undefined) {
       this.#table = table;
       this.#reader = reader;
-      if (this.#blockIndex === NO_BLOCK) this.#blockIndex = this.#chooseBlock(reader);
-      if (this.#enterBlock(reader, this.#blockIndex)) return;
+      return;
     }
     const block = this.#blockIndex;
     const { readAheadBytes, isBulk } = this.#options;
-    const step = this.#move === LAST || this.#move === SEEK_BEFORE ? -1 : 1;
+    const step = this.#step;
     const isSequential = isBulk || this.#lastMissed === block - step;
     this.#lastMissed = block;
     if (isSequential && readAheadBytes > 0) {
@@ -174,6 +211,10 @@ export class RunCursor extends Source {
     }
   }
 
+  get #step(): 1 | -1 {
+    return this.#move === LAST || this.#move === SEEK_BEFORE ? -1 : 1;
+  }
+
   #aim(move: number, key: Uint8Array, revision: number): void {
     this.#move = move;
     this.#targetKey = key;
@@ -187,12 +228,12 @@ export class RunCursor extends Source {
   }
 
   /** Moves to the next or previous block, in the neighbouring table if necessary. */
-  #stepBlock(step: 1 | -1): void {
+  #stepBlock(step: 1 | -1, block = this.#blockIndex + step): void {
     const reader = this.#reader;
     assert(reader !== undefined, 'a cursor steps from a block it stands in');
     this.#move = step === 1 ? FIRST : LAST;
-    const block = this.#blockIndex + step;
-    if (block >= 0 && block < reader.index.blocks) this.#blockIndex = block;
+    if (block >= reader.index.partStart(this.#part) && block < reader.index.partEnd(this.#part))
+      this.#blockIndex = block;
     else this.#goTo(this.#tableIndex + step);
   }
 
@@ -200,11 +241,11 @@ export class RunCursor extends Source {
     switch (this.#move) {
       case SEEK:
       case SEEK_BEFORE:
-        return reader.index.find(this.#targetKey, this.#targetRevision);
+        return reader.index.find(this.#part, this.#targetKey, this.#targetRevision);
       case FIRST:
-        return 0;
+        return reader.index.partStart(this.#part);
       default:
-        return reader.index.blocks - 1;
+        return reader.index.partEnd(this.#part) - 1;
     }
   }
 
@@ -238,9 +279,9 @@ export class RunCursor extends Source {
     this.#leaveBlock();
     if (this.#table !== undefined) {
       this.#table.pins--;
-      this.#table.tombstonesMet += this.tombstonesMet;
+      this.#table.shadowedReads += this.shadowedReads;
     }
-    this.tombstonesMet = 0;
+    this.shadowedReads = 0;
     this.#table = undefined;
     this.#reader = undefined;
     this.#loadedBlock = NO_BLOCK;
@@ -278,16 +319,19 @@ export class RunCursor extends Source {
   /** Reads about `bytesMax` bytes of whole blocks, from `block` on in the direction of `step`, and at least that one. */
   async #loadAhead(reader: TableReader, block: number, step: 1 | -1, bytesMax: number): Promise<void> {
     const { index } = reader;
-    const fits = (from: number, to: number): boolean =>
-      from >= 0 && to <= index.blocks && index.blockOffset(to) - index.blockOffset(from) <= bytesMax;
+    const [partStart, partEnd] = [index.partStart(this.#part), index.partEnd(this.#part)];
+    // Chunks of other parts can lie between two blocks.
+    const adjoins = (next: number): boolean =>
+      next > partStart && next < partEnd && index.blockOffset(next) === index.blockEnd(next - 1);
+    const countBytes = (from: number, to: number): number => index.blockEnd(to - 1) - index.blockOffset(from);
     let [first, end] = [block, block + 1];
-    if (step === 1) while (fits(first, end + 1)) end++;
-    else while (fits(first - 1, end)) first--;
+    if (step === 1) while (adjoins(end) && countBytes(first, end + 1) <= bytesMax) end++;
+    else while (adjoins(first) && countBytes(first - 1, end) <= bytesMax) first--;
     const start = index.blockOffset(first);
-    const length = index.blockOffset(end) - start;
+    const length = countBytes(first, end);
     if (this.#ahead === undefined || this.#ahead.length < length) {
-      // A table that ends here may be small, and so may the others of its run.
-      this.#ahead = new Uint8Array(end === index.blocks ? length : Math.max(length, bytesMax));
+      // A chunk that ends here may be small, and so may the others of its run.
+      this.#ahead = new Uint8Array(adjoins(end) ? Math.max(length, bytesMax) : length);
     }
     this.#aheadLength = 0;
     const got = await reader.readRaw(this.#ahead.subarray(0, length), start);

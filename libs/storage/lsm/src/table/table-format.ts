@@ -14,7 +14,7 @@ import { ByteWriter, VarintReader } from './varint.ts';
  * footer        FOOTER_BYTES
  * ```
  */
-const TABLE_FORMAT_VERSION = 1;
+const TABLE_FORMAT_VERSION = 2;
 /** After every block: compression and checksum. */
 export const TRAILER_BYTES = 5;
 export const FOOTER_BYTES = 64;
@@ -95,6 +95,7 @@ export function encodeProperties(info: Omit<TableInfo, 'fileBytes'>): Uint8Array
     .u53(info.binding)
     .u53(info.entries)
     .u53(info.tombstones)
+    .u53(info.superseded ?? 0)
     .u53(info.rawBytes)
     .u53(info.revisionMin)
     .u53(info.revisionMax)
@@ -109,6 +110,7 @@ export function decodeProperties(bytes: Uint8Array, fileBytes: number): TableInf
   const binding = reader.u53();
   const entries = reader.u53();
   const tombstones = reader.u53();
+  const superseded = reader.u53();
   const rawBytes = reader.u53();
   const revisionMin = reader.u53();
   const revisionMax = reader.u53();
@@ -116,7 +118,8 @@ export function decodeProperties(bytes: Uint8Array, fileBytes: number): TableInf
   const largestKey = reader.take(reader.next())?.slice();
   if (smallestKey === undefined || largestKey === undefined || reader.offset !== bytes.length)
     return undefined;
-  if (Math.min(binding, entries, tombstones, rawBytes, revisionMin, revisionMax) < 0) return undefined;
+  if (Math.min(binding, entries, tombstones, superseded, rawBytes, revisionMin, revisionMax) < 0)
+    return undefined;
   return {
     binding,
     fileBytes,
@@ -127,5 +130,6 @@ export function decodeProperties(bytes: Uint8Array, fileBytes: number): TableInf
     revisionMax,
     smallestKey,
     largestKey,
+    ...(superseded > 0 && { superseded }),
   };
 }

@@ -6,6 +6,7 @@ export interface TableInfo {
   readonly fileBytes: number;
   /** Number of versions, including tombstones. */
   readonly entries: number;
+  /** Tombstones that are the newest version of their key in this table. */
   readonly tombstones: number;
   /** Bytes of keys and values before prefix and block compression. */
   readonly rawBytes: number;
@@ -13,10 +14,7 @@ export interface TableInfo {
   readonly revisionMax: number;
   readonly smallestKey: Uint8Array;
   readonly largestKey: Uint8Array;
-  /**
-   * Versions that a newer one in the same table supersedes. Absent: none, or unknown, because the file does not contain
-   * it.
-   */
+  /** Versions that a newer one in the same table supersedes. Absent: none. */
   readonly superseded?: number;
 }
 

@@ -1,14 +1,15 @@
 import { assert, copyBytes, type Kernels, storeU32 } from '@holdfast/io';
-import { KIND_DELETE } from '../memtable/record.ts';
+
 import { BlockChecksum } from './block-checksum.ts';
 import { BlockWriter } from './block-writer.ts';
 import { addToBloom, hashKey, newBloom } from './bloom.ts';
 import { type BlockCodec, COMPRESSION_IDS } from './codec.ts';
 import type { TableTarget } from './memory-file.ts';
 import { encodeFooter, encodeProperties, FOOTER_BYTES, type Section, TRAILER_BYTES } from './table-format.ts';
-import { TableIndexWriter } from './table-index.ts';
+import { encodeIndex, PartIndexWriter } from './table-index.ts';
 import type { TableInfo } from './table-info.ts';
 import type { TableEntry } from '../read/source.ts';
+import { choosePart, Part, PARTS } from './table-part.ts';
 
 export interface TableOptions {
   /** A block ends when it reaches this size. */
@@ -38,6 +39,16 @@ const COMPRESSION_GAIN_MIN = 8;
 /** Two buffers: one is filled while the other is written. */
 export type ChunkBuffers = readonly [Uint8Array, Uint8Array];
 
+/** One part of a table that is being written. Its blocks get their positions and checksums when a chunk of them is complete. */
+interface PartWriter {
+  readonly blocks: BlockWriter;
+  readonly index: PartIndexWriter;
+  entries: number;
+  isBlockOpen: boolean;
+  /** For history: the greatest revision that supersedes a version of the open block. */
+  supersededAt: number | undefined;
+}
+
 /**
  * Writes one table from front to back. Call `add` in order; whenever {@link isChunkFull} is true, await `drain`; then
  * call `finish`. The file is durable when `finish` returns, but its name is not: sync the directory.
@@ -50,9 +61,14 @@ export class TableWriter {
   readonly #kernels: Kernels;
   readonly #binding: number;
   readonly #checksum: BlockChecksum;
+  /** By {@link Part}. */
+  readonly #parts: readonly PartWriter[];
+  /** The buffer of the values, which also takes the end of the file. */
   readonly #blocks: BlockWriter;
-  readonly #index = new TableIndexWriter();
-  /** File offset of `#blocks.bytes[0]`. */
+  /** The part and the revision of the last entry. */
+  #last: PartWriter;
+  #lastRevision = 0;
+  /** File offset of the next chunk. */
   #base = 0;
   /** The file has been synced up to this offset. */
   #syncedTo = 0;
@@ -61,12 +77,11 @@ export class TableWriter {
   #hashes = new Uint32Array(256);
   #hashCount = 0;
   #entries = 0;
-  #tombstones = 0;
+
   #rawBytes = 0;
   #revisionMin = Number.MAX_SAFE_INTEGER;
   #revisionMax = 0;
   #smallestKey: Uint8Array | undefined;
-  #blockOpen = false;
   readonly #byte = new Uint8Array(1);
 
   /** @param buffers those of a finished writer, see {@link buffers}. */
@@ -86,12 +101,23 @@ export class TableWriter {
       buffers?.[0] ?? new Uint8Array(FIRST_BUFFER_BYTES),
       options.restartInterval,
     );
+    this.#parts = PARTS.map((part) => ({
+      blocks:
+        part === Part.values ? this.#blocks : new BlockWriter(new Uint8Array(0), options.restartInterval),
+      index: new PartIndexWriter(),
+      entries: 0,
+      isBlockOpen: false,
+      supersededAt: undefined,
+    }));
+    this.#last = this.#parts[Part.values]!;
     if (buffers !== undefined) this.#spare = buffers[1];
   }
 
   /** Bytes of the file so far. */
   get fileBytes(): number {
-    return this.#base + this.#blocks.length;
+    let bytes = this.#base;
+    for (const { blocks } of this.#parts) bytes += blocks.length;
+    return bytes;
   }
 
   /** For the next writer, after `finish`. */
@@ -100,40 +126,43 @@ export class TableWriter {
   }
 
   get isChunkFull(): boolean {
-    return this.#blocks.length >= CHUNK_BYTES;
+    return this.#last.blocks.length >= CHUNK_BYTES;
   }
 
   /** Adds an entry, which comes after all earlier ones. */
   add(source: TableEntry): void {
     const { key, keyStart, keyEnd, revision, kind } = source;
-    const blocks = this.#blocks;
-    if (!this.#blockOpen) {
-      const previous = this.#entries === 0 ? undefined : blocks.lastKey;
-      this.#index.begin(previous, key, keyStart, keyEnd, revision);
+    const isSuperseded = this.#last.blocks.isLastKey(key, keyStart, keyEnd);
+    const part = this.#parts[choosePart(kind, isSuperseded)]!;
+    const { blocks } = part;
+    if (!part.isBlockOpen) {
+      part.index.begin(part.entries === 0 ? undefined : blocks.lastKey, key, keyStart, keyEnd, revision);
       blocks.begin();
-      this.#blockOpen = true;
+      part.isBlockOpen = true;
     }
     blocks.add(key, keyStart, keyEnd, revision, kind, source.value, source.valueStart, source.valueEnd);
     if (this.#smallestKey === undefined) this.#smallestKey = key.slice(keyStart, keyEnd);
-    if (this.#options.bloomBitsPerKey > 0) this.#addHash(hashKey(key, keyStart, keyEnd));
+    if (isSuperseded) part.supersededAt = Math.max(part.supersededAt ?? 0, this.#lastRevision);
+    else if (this.#options.bloomBitsPerKey > 0) this.#addHash(hashKey(key, keyStart, keyEnd));
     this.#entries++;
-    if (kind === KIND_DELETE) this.#tombstones++;
+    part.entries++;
+    this.#last = part;
+    this.#lastRevision = revision;
     this.#rawBytes += keyEnd - keyStart + source.valueEnd - source.valueStart;
     if (revision < this.#revisionMin) this.#revisionMin = revision;
     if (revision > this.#revisionMax) this.#revisionMax = revision;
-    if (blocks.blockBytes >= this.#options.blockBytes) this.#endBlock();
+    if (blocks.blockBytes >= this.#options.blockBytes) this.#endBlock(part);
   }
 
-  /** Ends the open block and starts to write the collected bytes. Waits for the previous write only. */
+  /** Starts to write the collected blocks of the part with the last entry. Waits for the previous write only. */
   async drain(): Promise<void> {
     await this.#inFlight;
-    this.#handOver(this.#spare.length > 0 ? this.#spare : new Uint8Array(CHUNK_BYTES * 2));
+    this.#seal(this.#last, this.#base);
+    this.#handOver(this.#last.blocks, this.#spare.length > 0 ? this.#spare : new Uint8Array(CHUNK_BYTES * 2));
   }
 
   /** @param next the buffer to fill in the meantime */
-  #handOver(next: Uint8Array): void {
-    const blocks = this.#blocks;
-    if (this.#blockOpen) this.#endBlock();
+  #handOver(blocks: BlockWriter, next: Uint8Array): void {
     const full = blocks.bytes;
     const length = blocks.length;
     blocks.bytes = next;
@@ -151,18 +180,26 @@ export class TableWriter {
   /** Writes the rest and makes the file durable. The table must have an entry. */
   async finish(): Promise<TableInfo> {
     assert(this.#entries > 0 && this.#smallestKey !== undefined, 'a table has an entry');
-    if (this.#blockOpen) this.#endBlock();
+    const [values, tombstones, history] = this.#parts;
+    this.#seal(values, this.#base);
+    for (const part of [tombstones, history]) {
+      this.#seal(part, this.#base + this.#blocks.length);
+      this.#raw(part.blocks.bytes.subarray(0, part.blocks.length));
+      part.blocks.length = 0;
+    }
     const filter = this.#section(await this.#buildFilter());
-    const index = this.#section(await this.#index.finish(() => this.#breathe()));
+    const indexes = this.#parts.map((part) => part.index);
+    const index = this.#section(await encodeIndex(indexes, () => this.#breathe()));
     const info = {
       binding: this.#binding,
       entries: this.#entries,
-      tombstones: this.#tombstones,
+      tombstones: tombstones.entries,
+      ...(history.entries > 0 && { superseded: history.entries }),
       rawBytes: this.#rawBytes,
       revisionMin: this.#revisionMin,
       revisionMax: this.#revisionMax,
       smallestKey: this.#smallestKey,
-      largestKey: copyBytes(this.#blocks.lastKey),
+      largestKey: copyBytes(this.#last.blocks.lastKey),
     };
     const properties = this.#section(encodeProperties(info));
     const footer = encodeFooter(
@@ -173,12 +210,11 @@ export class TableWriter {
     this.#raw(footer);
     await this.#inFlight;
     // No more data will follow, so a small table needs only one buffer.
-    this.#handOver(this.#spare);
+    this.#handOver(this.#blocks, this.#spare);
     await this.#inFlight;
     await this.#file.sync();
     assert(this.#file.size === this.#base && footer.length === FOOTER_BYTES, 'the footer ends the file');
-    const superseded = this.#hashCount === 0 ? 0 : this.#entries - this.#hashCount;
-    return { ...info, fileBytes: this.#base, ...(superseded > 0 ? { superseded } : {}) };
+    return { ...info, fileBytes: this.#base };
   }
 
   async #buildFilter(): Promise<Uint8Array> {
@@ -203,21 +239,30 @@ export class TableWriter {
     if (sync) await this.#file.sync();
   }
 
-  #endBlock(): void {
-    const blocks = this.#blocks;
+  #endBlock(part: PartWriter): void {
+    const { blocks } = part;
     const { start } = blocks.finish();
-    this.#blockOpen = false;
-    const stored = this.#compress(start);
-    this.#trailer(start, stored);
-    this.#index.end(blocks.length - start - TRAILER_BYTES);
+    addTrailer(blocks, this.#compress(blocks, start));
+    part.index.end(blocks.length - start - TRAILER_BYTES, part.supersededAt);
+    part.isBlockOpen = false;
+    part.supersededAt = undefined;
     this.#options.onBlock?.(blocks.lastKey, blocks.length - start);
   }
 
+  /** Completes the collected blocks of a part, which will be written at `offset`. */
+  #seal(part: PartWriter, offset: number): void {
+    if (part.isBlockOpen) this.#endBlock(part);
+    let start = 0;
+    for (const length of part.index.place(offset)) {
+      this.#storeChecksum(part.blocks, start, length, offset + start);
+      start += length + TRAILER_BYTES;
+    }
+  }
+
   /** Compresses the last block if that saves enough. Returns the compression id. */
-  #compress(start: number): number {
+  #compress(blocks: BlockWriter, start: number): number {
     const { codec } = this.#options;
     if (codec === undefined) return COMPRESSION_IDS.none;
-    const blocks = this.#blocks;
     const length = blocks.length - start;
     const bytesMax = length - Math.floor(length / COMPRESSION_GAIN_MIN) - 4;
     const packed = codec.compress(blocks.bytes.subarray(start, blocks.length), bytesMax);
@@ -229,19 +274,16 @@ export class TableWriter {
     return COMPRESSION_IDS[codec.name];
   }
 
-  #trailer(start: number, compression: number): void {
-    const blocks = this.#blocks;
-    blocks.reserve(TRAILER_BYTES);
-    blocks.bytes[blocks.length] = compression;
-    const covered = blocks.length + 1;
-    storeU32(blocks.bytes, covered, this.#checksum.of(blocks.bytes, start, covered, this.#base + start));
-    blocks.length += TRAILER_BYTES;
+  #storeChecksum({ bytes }: BlockWriter, start: number, length: number, offset: number): void {
+    const covered = start + length + 1;
+    storeU32(bytes, covered, this.#checksum.of(bytes, start, covered, offset));
   }
 
   #section(bytes: Uint8Array): Section {
     const start = this.#blocks.length;
     this.#raw(bytes);
-    this.#trailer(start, COMPRESSION_IDS.none);
+    addTrailer(this.#blocks, COMPRESSION_IDS.none);
+    this.#storeChecksum(this.#blocks, start, bytes.length, this.#base + start);
     return { offset: this.#base + start, length: bytes.length };
   }
 
@@ -252,9 +294,7 @@ export class TableWriter {
     blocks.length += bytes.length;
   }
 
-  /** Versions of one key are consecutive and have the same hash. */
   #addHash(hash: number): void {
-    if (this.#hashCount > 0 && this.#hashes[this.#hashCount - 1] === hash) return;
     if (this.#hashCount === this.#hashes.length) {
       const grown = new Uint32Array(this.#hashes.length * 2);
       grown.set(this.#hashes);
@@ -262,4 +302,11 @@ export class TableWriter {
     }
     this.#hashes[this.#hashCount++] = hash;
   }
+}
+
+/** Appends a trailer without its checksum. */
+function addTrailer(blocks: BlockWriter, compression: number): void {
+  blocks.reserve(TRAILER_BYTES);
+  blocks.bytes[blocks.length] = compression;
+  blocks.length += TRAILER_BYTES;
 }

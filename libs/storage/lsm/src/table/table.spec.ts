@@ -96,7 +96,7 @@ describe('a table file', () => {
       await reader.close();
     });
 
-    it(`has the bytes of format version 1, compression ${own?.name ?? 'none'}`, async () => {
+    it(`has the bytes of format version 2, compression ${own?.name ?? 'none'}`, async () => {
       const disk = new SimDisk({ seed: 1 });
       await makeTable(disk, '/t.sst', 60, own);
       const file = await disk.open('/t.sst', 'never');
@@ -104,7 +104,7 @@ describe('a table file', () => {
       await file.read(bytes, 0);
       await file.close();
       const golden = new URL(
-        `../../testdata/table-v1-${own === undefined ? 'none' : 'run-lengths'}.sst`,
+        `../../testdata/table-v2-${own === undefined ? 'none' : 'run-lengths'}.sst`,
         import.meta.url,
       );
       if (process.env.UPDATE_GOLDEN !== undefined && !existsSync(golden)) writeFileSync(golden, bytes);

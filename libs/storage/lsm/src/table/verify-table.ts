@@ -1,14 +1,27 @@
 import { assert } from '@holdfast/io';
 import { CorruptionError } from '../errors.ts';
 import { compareRanges } from '../read/compare.ts';
-import { Source, type Status } from '../read/source.ts';
+import { BLOCKED, END, ENTRY, Source, type Status } from '../read/source.ts';
 import { BlockCursor } from './block-cursor.ts';
 import { hashKey } from './bloom.ts';
 import type { TableReader } from './table-reader.ts';
+import { Merge } from '../read/merge.ts';
+import { choosePart, countEntries, type Part, PARTS } from './table-part.ts';
 
-/** Iterates over one decoded block at a time. */
-class BlockSource extends Source {
-  readonly block: BlockCursor = new BlockCursor(this);
+/** Reads one part of a table from its first entry to its last, without a cache. */
+class PartSource extends Source {
+  readonly part: Part;
+  /** The block with the current entry. */
+  block: number;
+  readonly #reader: TableReader;
+  readonly #cursor = new BlockCursor(this);
+
+  constructor(reader: TableReader, part: Part) {
+    super();
+    this.#reader = reader;
+    this.part = part;
+    this.block = reader.index.partStart(part) - 1;
+  }
 
   override seek(): Status {
     return this.#unused();
@@ -17,33 +30,35 @@ class BlockSource extends Source {
     return this.#unused();
   }
   override seekFirst(): Status {
-    return this.#unused();
+    return this.next();
   }
   override seekLast(): Status {
     return this.#unused();
   }
   override next(): Status {
-    return this.#unused();
+    if (this.#cursor.next()) return ENTRY;
+    return ++this.block < this.#reader.index.partEnd(this.part) ? BLOCKED : END;
   }
   override previous(): Status {
     return this.#unused();
   }
-  override load(): Promise<void> {
-    return Promise.resolve();
+  override async load(): Promise<void> {
+    const bytes = await this.#reader.loadAside(this.block);
+    this.#cursor.open(bytes, 0, bytes.length);
   }
   override resume(): Status {
-    return this.#unused();
+    return this.#cursor.seekFirst() ? ENTRY : END;
   }
   override close(): void {}
 
   #unused(): never {
-    assert(false, 'a block is walked by its cursor');
+    assert(false, 'a table is verified from front to back');
   }
 }
 
 /**
  * Reads a whole table without caches and calls `visit` for every entry in order. Verifies all checksums, the order of
- * entries, the filter and the properties.
+ * entries, their parts, the filter and the properties.
  *
  * @throws CorruptionError, DiskError.
  */
@@ -54,33 +69,42 @@ export async function verifyTable(
   const { index, info, path } = reader;
   const damage = (block: number, detail: string): CorruptionError =>
     new CorruptionError('table', path, index.blockOffset(block), detail);
-  const source = new BlockSource();
+  const merge = new Merge(PARTS.map((part) => new PartSource(reader, part)));
+  const counts = PARTS.map(() => 0);
   let last: Uint8Array | undefined;
   let lastRevision = 0;
   let entries = 0;
-  for (let block = 0; block < index.blocks; block++) {
-    const bytes = await reader.loadAside(block);
-    source.block.open(bytes, 0, bytes.length);
-    for (let here = source.block.seekFirst(); here; here = source.block.next()) {
-      const { key, keyStart, keyEnd, revision } = source;
-      const order = last === undefined ? 1 : compareRanges(key, keyStart, keyEnd, last, 0, last.length);
-      if (order < 0 || (order === 0 && revision >= lastRevision)) throw damage(block, 'entries out of order');
-      if (order > 0) {
-        last = key.slice(keyStart, keyEnd);
-        if (!reader.mayHold(hashKey(key, keyStart, keyEnd)))
-          throw damage(block, 'a key is not in the filter');
-      }
-      if (entries === 0 && compareSourceKey(source, info.smallestKey) !== 0)
-        throw damage(block, 'smallest key');
-      if (revision < info.revisionMin || revision > info.revisionMax)
-        throw damage(block, 'revision out of bounds');
-      lastRevision = revision;
-      entries++;
-      visit(source);
+  for (let status = merge.seekFirst(); status !== END;) {
+    if (status === BLOCKED) {
+      await merge.load();
+      status = merge.resume();
+      continue;
     }
+    const source = merge.current as PartSource;
+    const { key, keyStart, keyEnd, revision, kind, part, block } = source;
+    const order = last === undefined ? 1 : compareRanges(key, keyStart, keyEnd, last, 0, last.length);
+    if (order < 0 || (order === 0 && revision >= lastRevision)) throw damage(block, 'entries out of order');
+    if (part !== choosePart(kind, order === 0)) throw damage(block, 'an entry is in the wrong part');
+    if (order === 0 && index.skipHistory(block, 1, lastRevision - 1) !== block)
+      throw damage(block, 'the index hides a version too early');
+    if (order > 0) {
+      last = key.slice(keyStart, keyEnd);
+      if (!reader.mayHold(hashKey(key, keyStart, keyEnd))) throw damage(block, 'a key is not in the filter');
+    }
+    if (entries === 0 && compareSourceKey(source, info.smallestKey) !== 0)
+      throw damage(block, 'smallest key');
+    if (revision < info.revisionMin || revision > info.revisionMax)
+      throw damage(block, 'revision out of bounds');
+    lastRevision = revision;
+    entries++;
+    counts[part]++;
+    visit(source);
+    status = merge.next();
   }
   const end = index.blocks - 1;
   if (entries !== info.entries) throw damage(end, `${entries} entries instead of ${info.entries}`);
+  if (PARTS.some((part) => counts[part] !== countEntries(info, part)))
+    throw damage(end, 'sizes of the parts');
   if (
     last === undefined ||
     compareRanges(last, 0, last.length, info.largestKey, 0, info.largestKey.length) !== 0

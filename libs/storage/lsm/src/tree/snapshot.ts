@@ -1,6 +1,7 @@
 import { ClosedError } from '../errors.ts';
 import type { Cursor, CursorOptions } from '../read/cursor.ts';
 import type { View } from '../read/view.ts';
+import type { SpansVersion } from '../read/empty-spans.ts';
 
 /** The newest version of a key. */
 export interface Lookup {
@@ -46,7 +47,7 @@ export interface SnapshotReader {
     keys: readonly Uint8Array[],
     revision?: number,
   ): ReturnType<Reads['multiGet']>;
-  iterator(view: View, top: number, options?: CursorOptions): Cursor;
+  iterator(view: View, top: number, spans: SpansVersion, options?: CursorOptions): Cursor;
 }
 
 /**
@@ -59,10 +60,12 @@ export class Snapshot implements Reads {
   readonly #reader: SnapshotReader;
   readonly #view: View;
   readonly #top: number;
+  readonly #spans: SpansVersion;
   #isReleased = false;
 
   /** Takes over one reference to `view`. */
-  constructor(reader: SnapshotReader, view: View, top: number) {
+  constructor(reader: SnapshotReader, view: View, top: number, { learned, puts }: SpansVersion) {
+    this.#spans = { learned, puts };
     this.#reader = reader;
     this.#view = view;
     this.#top = top;
@@ -90,7 +93,7 @@ export class Snapshot implements Reads {
 
   iterator(options?: CursorOptions): Cursor {
     this.#check();
-    return this.#reader.iterator(this.#view, this.#top, options);
+    return this.#reader.iterator(this.#view, this.#top, this.#spans, options);
   }
 
   /** A second call does nothing. Cursors of the snapshot stay valid. */

@@ -20,7 +20,7 @@ function needed(memtableBytes: number, sizes: Readonly<Record<number, number>>):
   };
   const table = (fileBytes: number) => ({
     isCompacting: false,
-    tombstonesMet: 0,
+    shadowedReads: 0,
     meta: { ...rest, fileBytes, smallestKey: EMPTY_BYTES, largestKey: EMPTY_BYTES },
   });
   const levels = Array.from({ length: LEVEL_COUNT }, (_, level) =>

@@ -4,6 +4,7 @@ import type { View } from '../read/view.ts';
 import type { PointReadStats } from '../read/point-read.ts';
 import type { TableMeta } from '../table/table-info.ts';
 import type { Version } from '../version/version.ts';
+import type { ScanStats } from '../read/cursor.ts';
 
 export interface LevelStats {
   readonly tables: number;
@@ -26,7 +27,7 @@ export interface TreeStats {
   readonly blockCache: CacheStats;
   /** The sum of the above: the memory of the tree itself. Compaction threads have their own buffers. */
   readonly memoryBytes: number;
-  readonly reads: Readonly<PointReadStats>;
+  readonly reads: Readonly<PointReadStats & ScanStats>;
   readonly compaction: Readonly<CompactionTotals>;
   readonly flushedBytes: number;
   readonly rangeTombstones: number;
@@ -44,7 +45,7 @@ export interface StatsSources {
   readonly memtables: { readonly bytes: number; readonly fullCount: number; readonly view: View };
   readonly tables: { readonly bytes: number; readonly openCount: number };
   readonly blockCache: CacheStats;
-  readonly reads: Readonly<PointReadStats>;
+  readonly reads: Readonly<PointReadStats & ScanStats>;
   readonly compaction: Readonly<CompactionTotals>;
   readonly flushedBytes: number;
 }

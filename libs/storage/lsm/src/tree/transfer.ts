@@ -10,7 +10,7 @@ import { compareRanges, equalRanges } from '../read/compare.ts';
 import { Merge } from '../read/merge.ts';
 import type { Source } from '../read/source.ts';
 import type { View } from '../read/view.ts';
-import { RunCursor } from '../table/run-cursor.ts';
+import { openRun } from '../table/run-cursor.ts';
 import { tableFileName, type TableMeta } from '../table/table-info.ts';
 import { TableReader } from '../table/table-reader.ts';
 import { verifyTable } from '../table/verify-table.ts';
@@ -274,13 +274,13 @@ async function writeWithout(
     onCorruption,
   };
   const tables = new TableCache(directory, context, { tables: 1, bytes: TABLE_MEMORY_BYTES });
-  const cursor = new RunCursor([new Table(meta)], {
+  const sources = openRun([new Table(meta)], {
     tables,
     cache,
     readAheadBytes: READ_BYTES,
     isBulk: true,
   });
-  const merge = new Merge([cursor]);
+  const merge = new Merge(sources);
   const target: RunTarget = {
     disk,
     kernels,

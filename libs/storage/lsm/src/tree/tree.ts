@@ -7,7 +7,7 @@ import { ClosedError, type CorruptionError } from '../errors.ts';
 import type { LogCondition } from '../log/log-options.ts';
 import { WriteBatch } from '../memtable/write-batch.ts';
 import { copiedEntries, type CopiedEntry } from '../read/copied-entries.ts';
-import type { Cursor, CursorOptions } from '../read/cursor.ts';
+import type { Cursor, CursorOptions, ScanStats } from '../read/cursor.ts';
 import { EmptySpans } from '../read/empty-spans.ts';
 import { type OutlinePoint, sampleOutline } from '../read/outline.ts';
 import { spanBytes } from '../read/span-bytes.ts';
@@ -74,6 +74,7 @@ export class Tree implements Reads {
   readonly #compaction: CompactionDriver;
   readonly #reserve: DiskReserve;
   readonly #emit: TreeListener;
+  readonly #scans: ScanStats = { versionsSkipped: 0 };
   #wal: Wal | undefined;
   #horizon = NO_HORIZON;
   #flushedBytes = 0;
@@ -90,7 +91,7 @@ export class Tree implements Reads {
     this.#cache = cache;
     this.#versions = versions;
     this.#emptySpans = new EmptySpans();
-    const cursors = { ...options, turns: world.turns, emptySpans: this.#emptySpans };
+    const cursors = { ...options, turns: world.turns, emptySpans: this.#emptySpans, stats: this.#scans };
     this.#reader = new ViewReader(tables, cache, options.readAheadBytes, cursors);
     const emit = (event: TreeEvent): void => {
       if (event.type === 'flush-end') this.#flushedBytes += event.fileBytes;
@@ -362,7 +363,7 @@ export class Tree implements Reads {
   iterator(options?: CursorOptions): Cursor {
     this.#checkOpen();
     const { view } = this.#memtables;
-    return this.#reader.iterator(view, view.top, options, true);
+    return this.#reader.iterator(view, view.top, this.#emptySpans, options);
   }
 
   /** Copies of the entries of a range: convenient, but slower than a cursor. */
@@ -386,7 +387,7 @@ export class Tree implements Reads {
   snapshot(): Snapshot {
     this.#checkOpen();
     const { view } = this.#memtables;
-    return new Snapshot(this.#reader, view.acquire(), view.top);
+    return new Snapshot(this.#reader, view.acquire(), view.top, this.#emptySpans);
   }
 
   // ---- Marks
@@ -549,7 +550,7 @@ export class Tree implements Reads {
       memtables: this.#memtables,
       tables: this.#tables,
       blockCache: this.#cache.stats,
-      reads: this.#reader.stats,
+      reads: { ...this.#reader.stats, ...this.#scans },
       compaction: this.#compaction.totals,
       flushedBytes: this.#flushedBytes,
     });

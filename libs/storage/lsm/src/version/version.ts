@@ -13,6 +13,10 @@ import type { RangeTombstone } from './range-tombstones.ts';
  */
 export class Version {
   readonly levels: readonly (readonly Table[])[];
+  /** Each table of level 0 and each other level that is not empty, newest first. */
+  readonly runs: readonly (readonly Table[])[];
+  /** The greatest revision in any table. */
+  readonly revisionMax: number;
   readonly rangeTombstones: readonly RangeTombstone[];
   /** Empty in a healthy tree. */
   readonly damagedSpans: readonly DamagedSpan[];
@@ -28,6 +32,8 @@ export class Version {
     assert(levels.length === LEVEL_COUNT, 'a version has all levels');
     for (const level of levels.slice(1)) assertSorted(level);
     this.levels = levels;
+    this.runs = groupRuns(levels);
+    this.revisionMax = levels.flat().reduce((max, { meta }) => Math.max(max, meta.revisionMax), 0);
     this.rangeTombstones = rangeTombstones;
     this.damagedSpans = damagedSpans;
     this.#onUnused = onUnused;
@@ -67,4 +73,10 @@ function assertSorted(level: readonly Table[]): void {
     const before = level[i - 1]!.meta.largestKey;
     assert(compareBytes(before, level[i]!.meta.smallestKey) < 0, 'tables of a level do not overlap');
   }
+}
+
+/** Runs of inputs given by level. The first level is level 0. */
+export function groupRuns<T>(levels: readonly (readonly T[])[]): readonly (readonly T[])[] {
+  const [level0 = [], ...sorted] = levels;
+  return [...level0.map((table) => [table]), ...sorted.filter((run) => run.length > 0)];
 }

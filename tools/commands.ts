@@ -98,6 +98,16 @@ const BENCH: Cases = {
     file: 'tools/bench/overload.ts',
     needsBuild: true,
   },
+  rewrites: {
+    about: 'reads of rows with a long history, beside the same reads of fresh rows',
+    file: 'tools/bench/rewrites.ts',
+    needsBuild: true,
+  },
+  soak: {
+    about: 'latency, memory and disk space of an application with constant live data, for 40 minutes',
+    file: 'tools/bench/soak.ts',
+    needsBuild: true,
+  },
   feeds: {
     about: 'writes to a keyspace with a change feed, beside those to one without',
     file: 'tools/bench/feeds.ts',

@@ -6,15 +6,18 @@ import { ROOT } from './root.ts';
 
 const READY_MS = 60_000;
 
-/** Runs `measure` against a fresh cluster on free ports; `HOLDFAST_DATA_DIR` chooses the disk it writes to. */
-export async function withCluster<T>(measure: (cluster: LocalCluster) => Promise<T>): Promise<T> {
+/** Runs `measure` against a fresh cluster on free ports; `HOLDFAST_DATA_DIR` chooses the disk it writes to. @param root a built checkout */
+export async function withCluster<T>(
+  measure: (cluster: LocalCluster) => Promise<T>,
+  root: string = ROOT,
+): Promise<T> {
   const parent = process.env['HOLDFAST_DATA_DIR'];
   const directory = mkdtempSync(
     join(parent === undefined || parent === '' ? tmpdir() : parent, 'holdfast-measure-'),
   );
   const lines: string[] = [];
   const cluster = new LocalCluster({
-    root: ROOT,
+    root,
     dataDirectory: directory,
     ports: await freeClusterPorts(),
     logLevel: 'warn',

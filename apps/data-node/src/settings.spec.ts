@@ -35,6 +35,7 @@ it('takes what a node needs, and fills in the rest', () => {
     logFileHoursMax: 24,
     memory: 448 * 2 ** 20,
     replaceAfterMs: 300_000,
+    retentionMs: 600_000,
     zone: '',
     logLevel: 'info',
   });

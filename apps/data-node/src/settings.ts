@@ -99,6 +99,15 @@ export const settingsSchema = z
       .describe(
         'Time after which other nodes get the replicas of a dead one, in milliseconds. Longer than a machine takes to restart. Only with more nodes than replicas.',
       ),
+    retentionMs: z.coerce
+      .number()
+      .int()
+      .min(DEFAULT_SETTINGS.retentionMs)
+      .max(365 * 86_400_000)
+      .default(DEFAULT_SETTINGS.retentionMs)
+      .describe(
+        'Time for which old versions are kept, in milliseconds, unless their keyspace has a longer retention. An incremental backup must follow its base within this time. From ten minutes to a year, and the same on all nodes.',
+      ),
     diskStallExitMs: z.coerce
       .number()
       .int()

@@ -113,6 +113,7 @@ export async function startDataNode(settings: Settings, log: Logger, fatal: Fata
         leaders: settings.leaders,
         splits: settings.initialSplits,
         replaceAfterMs: settings.replaceAfterMs,
+        retentionMs: settings.retentionMs,
         diskStallExitMs: settings.diskStallExitMs,
         finalize: settings.finalize,
         memoryBytes: settings.memory,

@@ -50,6 +50,12 @@ export const ENGINE_METRICS: readonly Metric<NodeReading>[] = [
   },
   {
     kind: 'counter',
+    name: 'holdfast_engine_skipped_versions_total',
+    help: 'Versions that scans have read without returning them, because they were superseded, deleted, expired or too new.',
+    read: ({ engine }) => engine.reads.versionsSkipped,
+  },
+  {
+    kind: 'counter',
     name: 'holdfast_engine_table_bytes_total',
     help: `Written by flushes and compactions, by keyspace. The first ${KEYSPACES_MAX} have series; "other" has the rest.`,
     labels: ['keyspace'],

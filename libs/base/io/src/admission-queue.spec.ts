@@ -69,6 +69,17 @@ it.each([false, true])(
   },
 );
 
+it('paces its refusals, but sends each before its deadline', () => {
+  const server = new Server({ ...ONE_SLOT, refusalsPerSecond: 40 });
+  server.send(5000);
+  const results = Array.from({ length: 100 }, () => server.send(10));
+  const countRefused = (): number => results.filter(({ shedMs }) => shedMs !== undefined).length;
+  server.pass(750);
+  expect(countRefused()).toBe(10);
+  server.pass(150);
+  expect(countRefused()).toBe(100);
+});
+
 it('absorbs a burst, and sheds earlier from a standing queue', () => {
   const server = new Server(ONE_SLOT);
   const burst = Array.from({ length: 50 }, () => server.send(10));

@@ -50,7 +50,7 @@ export async function compareRestored(
   for (const keyspace of keyspaces) {
     const sinceMs = clock.monotonicMs();
     const name = stagingName('drill', `${id}-${keyspace.id}`);
-    // The longest retention of any keyspace applies to the disks of the nodes.
+    // With a long retention, the rows of a drill would stay on the disks after their deletion.
     const staging = await createStaging(
       world,
       name,

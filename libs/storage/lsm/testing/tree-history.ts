@@ -86,7 +86,8 @@ export class TreeHistory {
   async run(): Promise<HistoryReport> {
     this.#tree = await this.#open(this.#directory);
     for (let step = 0; step < this.#options.steps; step++) {
-      await this.#step();
+      // Even a short run reads its tables anew.
+      await (step === this.#options.steps >>> 1 ? this.#reopen() : this.#step());
       const stall = this.#tree.writable();
       if (stall !== undefined) await stall;
     }
@@ -142,14 +143,15 @@ export class TreeHistory {
     for (let i = randomInteger(random, 1, 30); i > 0; i--) {
       const key = randomPick(random, this.#keys);
       this.#revision += randomInteger(random, 0, 2);
-      if (randomChance(random, 0.25)) {
-        batch.delete(key, this.#revision);
-        this.#model.put(key, this.#revision, undefined);
-      } else {
-        const value = randomValue(random);
-        batch.put(key, this.#revision, value);
-        this.#model.put(key, this.#revision, value);
-      }
+      // Some versions arrive after newer ones, but never where those may have been dropped.
+      const oldest = Math.min(this.#revision, Math.max(this.#horizon + 1, this.#revision - 500));
+      const revision = randomChance(random, 0.05)
+        ? randomInteger(random, oldest, this.#revision)
+        : this.#revision;
+      const value = randomChance(random, 0.25) ? undefined : randomValue(random);
+      if (value === undefined) batch.delete(key, revision);
+      else batch.put(key, revision, value);
+      this.#model.put(key, revision, value);
       this.report.writes++;
     }
     const group = randomInteger(random, 1, 3);

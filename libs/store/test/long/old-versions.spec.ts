@@ -87,3 +87,28 @@ describe.each(['strong', 'eventual'] as const)('old versions, read with level %s
     expect(await world.read('k', old.revision, consistency)).toBe('old');
   });
 });
+
+it('a long retention keeps the history of its keyspace alone, and old queries do without the index', async () => {
+  const cluster = new SimulatedCluster({ nodes: 1, settings: { retentionMs: SHORT_MS } }).startAll();
+  const db = cluster.connect(0);
+  await cluster.pass(3_000);
+  const write = async (): Promise<Written> => {
+    await db.keyspaces.create('kept', { retentionMs: LONG_MS });
+    await db.indexes.create('kept', 'by-n', ['n']);
+    await db.keyspace('kept').setMany(Array.from({ length: 300 }, (_, n) => [`k${n}`, { n }] as const));
+    const old = await db.keyspace('kept').set('k', { n: -1 });
+    await db.keyspace('kept').set('k', { n: -2 });
+    for (let i = 0; i < 100; i++) await db.keyspace('default').set('k', 'dropped');
+    return old;
+  };
+  const { revision } = await cluster.settle(write(), 60_000);
+  await cluster.pass(2 * SHORT_MS);
+  const { tree } = cluster.servers[0].node!;
+  await cluster.settle(tree.compactRange());
+  const versions = await cluster.settle(Array.fromAsync(tree.scan({ allVersions: true })));
+  expect(versions.filter(({ value }) => Buffer.from(value).includes('"dropped"'))).toHaveLength(1);
+  const { rows } = await cluster.settle(
+    db.query('SELECT _key FROM kept WHERE n = -1', [], { revision }).page(),
+  );
+  expect(rows).toEqual([{ _key: 'k' }]);
+});

@@ -18,7 +18,7 @@ import type { Services } from './services.ts';
 
 /**
  * The longest retention that the administrator of a keyspace can set without rights on the cluster, in milliseconds. It is
- * the default of the nodes: all keyspaces share one tree, so a longer one keeps the old versions of all of them.
+ * the default of the nodes. Old versions count towards no quota, so a longer one could fill the disks.
  */
 export const TENANT_RETENTION_MS_MAX: number = 10 * 60 * 1000;
 

@@ -1,6 +1,6 @@
 import { assert } from '@holdfast/io';
 import { keyHead } from '../read/compare.ts';
-import { RECORD_HEAD_BYTES, recordKind, recordRevision } from './record.ts';
+import { KIND_PUT, RECORD_HEAD_BYTES, recordKind, recordRevision } from './record.ts';
 import {
   ADDRESSES,
   addSuccessor,
@@ -188,6 +188,21 @@ export class RecordTree {
       const start = leaf + ADDRESSES;
       yield this.#leaves.subarray(start, start + this.#leaves[leaf + COUNT]!);
     }
+  }
+
+  /** For each leaf in order: the address of its first record, the number of its records, and that of its puts without a successor. */
+  *summarizeLeaves(): Generator<
+    { readonly first: number; readonly entries: number; readonly values: number },
+    void,
+    void
+  > {
+    const nodes = this.#leaves;
+    for (let leaf = this.#firstLeaf; leaf !== 0 && this.#count > 0; leaf = nodes[leaf + NEXT]!)
+      yield {
+        first: nodes[leaf + ADDRESSES]!,
+        entries: nodes[leaf + COUNT]!,
+        values: nodes[leaf + NEWEST + KIND_PUT]!,
+      };
   }
 
   addressAt(place: Place): number {

@@ -3,11 +3,14 @@ import { RECORD_HEAD_BYTES } from '../memtable/record.ts';
 import type { Memtable } from '../memtable/memtable.ts';
 import type { Table } from '../cache/table-cache.ts';
 import type { View } from './view.ts';
+import { countEntries, Part, PARTS } from '../table/table-part.ts';
 
 /** A key of an interval, and the approximate number of versions between it and the previous one. */
 export interface OutlinePoint {
   readonly key: Uint8Array;
   readonly entries: number;
+  /** Those of them that are puts, and the newest version of their key in their table or memtable. */
+  readonly values: number;
 }
 
 /** By default, the largest number of points from one memtable, and from all tables together. */
@@ -43,16 +46,17 @@ function addMemtable(
 ): void {
   const { bytes, words } = arena;
   const step = Math.ceil(tree.count / pointsMax);
-  let entries = 0;
-  for (const leaf of tree.leaves()) {
-    entries += leaf.length;
+  let [entries, values] = [0, 0];
+  for (const leaf of tree.summarizeLeaves()) {
+    entries += leaf.entries;
+    values += leaf.values;
     if (entries < step) continue;
-    const address = leaf[0]!;
+    const address = leaf.first;
     const keyAt = address + RECORD_HEAD_BYTES;
     const key = bytes.subarray(keyAt, keyAt + words[address >>> 2]!);
     if (compareBytes(key, start) >= 0 && compareBytes(key, end) < 0)
-      points.push({ key: key.slice(), entries });
-    entries = 0;
+      points.push({ key: key.slice(), entries, values });
+    [entries, values] = [0, 0];
   }
 }
 
@@ -66,13 +70,18 @@ function addTable(
   const isWhole = compareBytes(meta.smallestKey, start) >= 0 && compareBytes(meta.largestKey, end) < 0;
   if (reader === undefined) {
     const key = isWhole ? meta.largestKey : start;
-    points.push({ key, entries: isWhole ? meta.entries : meta.entries / 2 });
+    const share = isWhole ? 1 : 1 / 2;
+    points.push({ key, entries: share * meta.entries, values: share * countEntries(meta, Part.values) });
     return;
   }
   const { index } = reader;
-  const entries = (meta.entries / index.blocks) * step;
-  for (let block = 0; block < index.blocks; block += step) {
-    const key = index.separator(block);
-    if (compareBytes(key, start) >= 0 && compareBytes(key, end) < 0) points.push({ key, entries });
+  for (const part of PARTS) {
+    const [first, last] = [index.partStart(part), index.partEnd(part)];
+    for (let block = first; block < last; block += step) {
+      const key = index.separator(block);
+      if (compareBytes(key, start) < 0 || compareBytes(key, end) >= 0) continue;
+      const entries = (countEntries(meta, part) * Math.min(step, last - block)) / (last - first);
+      points.push({ key, entries, values: part === Part.values ? entries : 0 });
+    }
   }
 }

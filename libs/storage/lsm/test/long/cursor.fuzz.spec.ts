@@ -5,7 +5,7 @@ describe('cursors over keys that are mostly deleted', () => {
   it('show what was there when they were made, whatever is written in their pauses', async () => {
     let shown = 0;
     let stops = 0;
-    for (let seed = 1; seed <= 6; seed++) {
+    for (let seed = 1; seed <= 8; seed++) {
       const walks = new CursorWalks(seed);
       try {
         await walks.run(600);

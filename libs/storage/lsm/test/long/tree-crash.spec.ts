@@ -197,6 +197,8 @@ describe('a wrong bit', () => {
             options: { ...TINY_TREE, manualCompaction: true },
           });
           expect(await contentOf(tree, 1)).toEqual(expected);
+          // A scan of the current state reads no history.
+          await Array.fromAsync(tree.scan({ allVersions: true }));
           undetected++;
         } catch (error) {
           if (!(error instanceof CorruptionError)) throw error;

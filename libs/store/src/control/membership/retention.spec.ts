@@ -70,9 +70,10 @@ it('drops nothing before the keyspaces are known, and gives what every keyspace 
   expect(retention.horizon(plain)).toBe(at(-DEFAULT_MS));
 });
 
-it('drops by the keyspace that keeps versions longest, and reads by each', () => {
+it('keeps more only of a keyspace with a longer retention, and reads by the retention of each', () => {
   retention.learn(new Map([own(brief, 1000), own(plain, 0), own(long, 10 * DEFAULT_MS)]));
-  expect(dropHorizon()).toBe(at(-10 * DEFAULT_MS));
+  expect(dropHorizon()).toBe(at(-DEFAULT_MS));
+  expect(held).toEqual([[long, at(-10 * DEFAULT_MS)]]);
   expect(retention.horizon(brief)).toBe(at(-1000));
   expect(retention.horizon(plain)).toBe(at(-DEFAULT_MS));
   expect(retention.horizon(long)).toBe(at(-10 * DEFAULT_MS));
@@ -124,6 +125,7 @@ it('keeps versions longer only as long as the keyspace that needs them exists', 
   retention.learn(new Map([own(long, 10 * DEFAULT_MS)]));
   retention.learn(new Map([]));
   expect(dropHorizon()).toBe(at(-DEFAULT_MS));
+  expect(held).toEqual([]);
   expect(retention.horizon(long)).toBe(at(-DEFAULT_MS));
 });
 

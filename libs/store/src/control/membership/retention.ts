@@ -1,10 +1,10 @@
 import type { RetentionHold } from '@holdfast/catalog';
-import { EMPTY_BYTES, type KeyspaceId } from '@holdfast/io';
+import { EMPTY_BYTES, type KeyspaceId, keyspaceId } from '@holdfast/io';
 import type { HorizonHold } from '@holdfast/lsm';
+import { revisionOfWallMs } from '@holdfast/wire';
 import { type DiskSpaceMonitor, SHORT_RETENTION_MS } from '../space/disk-space-monitor.ts';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
-import { revisionOfWallMs } from '@holdfast/wire';
 import type { MemberList } from '../../base/member-list.ts';
 import { dataKey } from '../../base/tree-keys.ts';
 
@@ -29,7 +29,7 @@ interface MetaCopy {
 
 interface RetentionContext {
   readonly time: Pick<NodeContext['time'], 'nowMs'>;
-  readonly tree: Pick<NodeContext['tree'], 'horizon' | 'horizonOf' | 'setHorizon'>;
+  readonly tree: Pick<NodeContext['tree'], 'horizonOf' | 'setHorizon'>;
   readonly settings: Pick<NodeContext['settings'], 'retentionMs'>;
 }
 
@@ -39,8 +39,9 @@ interface RetentionParts {
 }
 
 /**
- * Determines which old versions are readable and which can be dropped. All keyspaces share a tree with one horizon, so
- * it is that of the keyspace with the longest retention. Only a hold can keep more of one keyspace. While the keyspaces are unknown, nothing is dropped.
+ * Determines which old versions are readable and which can be dropped. The horizon of the tree follows the retention of the node.
+ * A longer retention of a keyspace, like a hold on it, keeps only the rows of that keyspace, and no index entries (ADR 0154). While
+ * the keyspaces are unknown, nothing is dropped.
  *
  * The horizon cannot be lowered again, so it stands still while this node may lack a hold: after a start, a pause or a partition, until
  * the node has caught up with `meta`.
@@ -58,12 +59,14 @@ export class Retention implements Service {
   /** For keyspaces without their own setting. */
   readonly #defaultMs: number;
   #own: ReadonlyMap<KeyspaceId, KeyspaceRetention> = new Map();
+  /** The keyspaces with a longer retention than the node. */
+  #longer: readonly KeyspaceId[] = [];
   /** The lowest revision of the holds on all keyspaces. */
   #heldTree = Infinity;
-  /** The lowest revision of the holds on single keyspaces, in the order of their ids. */
+  /** The lowest revision of the holds on single keyspaces. */
   readonly #heldRows = new Map<number, number>();
-  /** Undefined: not known yet. */
-  #longestMs: number | undefined;
+  /** The keyspaces with a hold or a longer retention than the node, in the order of their ids. Undefined: not known yet. */
+  #extended: readonly KeyspaceId[] | undefined;
 
   constructor(context: RetentionContext, parts: RetentionParts, meta: MetaCopy) {
     this.#meta = meta;
@@ -77,7 +80,11 @@ export class Retention implements Service {
     const horizon = this.#dropHorizon();
     const holds: HorizonHold[] = [];
     // A disk that is nearly full overrides the holds. A feed that loses its changes then fails.
-    for (const [keyspace, revision] of this.#parts.diskSpace.isShort ? [] : this.#heldRows) {
+    for (const keyspace of this.#parts.diskSpace.isShort ? [] : (this.#extended ?? [])) {
+      const revision = Math.min(
+        this.#heldRows.get(keyspace) ?? Infinity,
+        this.#retainedAt(keyspace, this.#knownMs),
+      );
       if (revision < horizon)
         holds.push({
           start: dataKey(keyspace, EMPTY_BYTES),
@@ -100,16 +107,18 @@ export class Retention implements Service {
     this.#lockedMs = lockedMs;
     this.#heldTree = Infinity;
     this.#heldRows.clear();
-    for (const { keyspace, revision } of held.toSorted((a, b) => (a.keyspace ?? 0) - (b.keyspace ?? 0))) {
+    for (const { keyspace, revision } of held) {
       if (keyspace === undefined) this.#heldTree = Math.min(revision, this.#heldTree);
       else this.#heldRows.set(keyspace, Math.min(revision, this.#heldRows.get(keyspace) ?? revision));
     }
-    if (own === this.#own) return;
+    if (own !== this.#own)
+      this.#longer = [...own]
+        .filter(([, { retentionMs }]) => retentionMs > this.#defaultMs)
+        .map(([id]) => id);
     this.#own = own;
-    this.#longestMs = [...own.values()].reduce(
-      (longest, { retentionMs }) => Math.max(longest, retentionMs),
-      this.#defaultMs,
-    );
+    this.#extended = [...new Set([...this.#longer, ...this.#heldRows.keys()])]
+      .sort((a, b) => a - b)
+      .map(keyspaceId);
   }
 
   /** The history before this revision can differ from what clients have seen, because a recovery may have lost writes. */
@@ -121,10 +130,14 @@ export class Retention implements Service {
   horizon(keyspace: KeyspaceId): number {
     const { tree, time } = this.#context;
     // A longer retention does not restore versions that the tree has dropped.
-    return Math.max(tree.horizon, this.#retainedAt(keyspace, time.nowMs()), this.#historyStart(keyspace));
+    return Math.max(
+      tree.horizonOf(dataKey(keyspace, EMPTY_BYTES)),
+      this.#retainedAt(keyspace, time.nowMs()),
+      this.#historyStart(keyspace),
+    );
   }
 
-  /** Like {@link horizon}, but with the holds on this keyspace. They keep only its rows, so no index can be read there. */
+  /** Like {@link horizon}, but with the holds on this keyspace.  */
   rowHorizon(keyspace: KeyspaceId): number {
     const held = this.#parts.diskSpace.isShort ? undefined : this.#heldRows.get(keyspace);
     const isStale = this.#context.time.nowMs() - this.#knownMs > STALE_MS;
@@ -165,10 +178,10 @@ export class Retention implements Service {
    * that a backup needs; the backup then starts again.
    */
   #dropHorizon(): number {
-    if (this.#longestMs === undefined) return 0;
+    if (this.#extended === undefined) return 0;
     if (this.#parts.diskSpace.isShort)
-      return revisionOfWallMs(this.#context.time.nowMs() - Math.min(SHORT_RETENTION_MS, this.#longestMs));
-    return Math.min(revisionOfWallMs(this.#knownMs - this.#longestMs), this.#heldTree);
+      return revisionOfWallMs(this.#context.time.nowMs() - Math.min(SHORT_RETENTION_MS, this.#defaultMs));
+    return Math.min(revisionOfWallMs(this.#knownMs - this.#defaultMs), this.#heldTree);
   }
 
   /** The oldest revision that is within the retention of a keyspace at a time. */

@@ -123,10 +123,12 @@ export class MaintenanceExecutor {
           await this.#pacer.wait();
           return encodeClaimPage(await readClaims(rows, bounds, index, request.from, view));
         }
-        const space = findLocalEntrySpace(this.#ranges, replica, view.revision, bounds);
-        // The entries of then are in several spaces. A later revision has one.
+        const space = findLocalEntrySpace(this.#ranges, this.#tree.horizon, replica, view.revision, bounds);
+        // The entries of then are in several spaces, or have been dropped. A later revision has one.
         if (space === undefined) {
-          throw new HoldfastError('HF_UNAVAILABLE', { detail: 'the range was merged after this revision' });
+          throw new HoldfastError('HF_UNAVAILABLE', {
+            detail: 'the range no longer has the index entries of this revision',
+          });
         }
         await this.#pacer.wait();
         return encodeIndexVerification(

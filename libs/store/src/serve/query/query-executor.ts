@@ -77,7 +77,7 @@ export class QueryExecutor {
       pacing: this.#turns,
       kernels: host.kernels,
       environment: (...place) => this.#statistics.environment(...place),
-      entrySpaceAt: (...place) => findLocalEntrySpace(ranges, ...place),
+      entrySpaceAt: (...place) => findLocalEntrySpace(ranges, host.tree.horizon, ...place),
     };
     this.#statistics = new QueryStatistics(host.tree, host.clock, this.#turns);
   }
@@ -161,7 +161,7 @@ export class QueryExecutor {
   ): Promise<Uint8Array> {
     const [{ descriptor }, { plan }] = [replica, request];
     const bounds = toTreeInterval(keyspace, requested.start, requested.end);
-    const space = findLocalEntrySpace(this.#ranges, replica, view.revision, bounds);
+    const space = findLocalEntrySpace(this.#ranges, this.#host.tree.horizon, replica, view.revision, bounds);
     const known = await this.#statistics.environment(replica, keyspace, view.revision);
     const environment = space === undefined ? { ...known, indexes: [] } : known;
     if (plan.steps >= SHARED_STEPS_MIN) await this.#beginCompiling(plan);

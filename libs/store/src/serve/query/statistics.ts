@@ -110,7 +110,7 @@ export class QueryStatistics {
     const cursor = this.#tree.iterator(bounds);
     try {
       while (counted.length <= COUNTED_MAX && (cursor.next() || (await cursor.load()))) {
-        counted.push({ key: cursor.key.slice(), entries: 1 });
+        counted.push({ key: cursor.key.slice(), entries: 1, values: 1 });
       }
     } finally {
       cursor.close();
@@ -165,7 +165,7 @@ export class QueryStatistics {
       most,
       Math.max(
         count,
-        outline.reduce((sum, { entries }) => sum + entries, 0),
+        outline.reduce((sum, { values }) => sum + values, 0),
       ),
     );
   }
@@ -184,13 +184,13 @@ function histogram(
   points: readonly OutlinePoint[],
   formatName: (key: Uint8Array) => Uint8Array,
 ): Pick<KeyStatistics, 'count' | 'sample'> {
-  const count = points.reduce((sum, { entries }) => sum + entries, 0);
-  const height = count / (Math.min(SAMPLE_KEYS, points.length) + 1);
+  const count = points.reduce((sum, { values }) => sum + values, 0);
+  const height = count / (Math.min(SAMPLE_KEYS, points.filter(({ values }) => values > 0).length) + 1);
   const sample: Uint8Array[] = [];
   let passed = 0;
-  for (const { key, entries } of points) {
-    passed += entries;
-    if (passed < height * (sample.length + 1)) continue;
+  for (const { key, values } of points) {
+    passed += values;
+    if (values === 0 || passed < height * (sample.length + 1)) continue;
     sample.push(formatName(key));
   }
   return { count: Math.round(count), sample };

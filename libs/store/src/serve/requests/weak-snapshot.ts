@@ -4,6 +4,7 @@ import { toTreeInterval } from '../../range/state/indexes/row-bounds.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
 import { reachesNextRange } from './shows-other-ranges.ts';
+import { hasVersionsAt } from '../../range/local-entry-space.ts';
 
 /** A replica that has a leader and is further behind than this leaves weak snapshots to it, in milliseconds. */
 const LAG_MS_MAX = 10_000;
@@ -49,9 +50,4 @@ export function chooseWeakSnapshot(
   const revision = Math.max(common, reader.minRevision);
   const isReadable = replicas.every((one) => hasVersionsAt(one, revision, horizon));
   return revision > 0 && revision <= replica.closedRevision && isReadable ? revision : undefined;
-}
-
-/** Whether the tree has the state of a range at a revision. It never drops the latest versions. @param horizon of the tree */
-export function hasVersionsAt({ applied }: Replica, revision: number, horizon: number): boolean {
-  return revision >= Math.min(horizon, applied.revision);
 }

@@ -96,7 +96,7 @@ await withCluster(async (cluster) => {
   await using db = await connect(cluster.gatewayUrl, { token: cluster.rootKey, deadlineMs: 30_000 });
   const nodes = cluster.names.filter((name) => name.startsWith('node-'));
   // The rows are written past the gateway, which takes less time.
-  await using direct = await connect(`holdfast://127.0.0.1:${cluster.ports.nodes[0]}`, {
+  await using direct = await connect(`holdfast://127.0.0.1:${cluster.ports.nodes[0].tcp}`, {
     deadlineMs: 30_000,
   });
   for (const side of SIDES) await prepare(direct, side);

@@ -72,3 +72,4 @@ export {
   type WatchQuery,
   type WatchSink,
 } from './watch-query.ts';
+export { isSameTenant, toUrgentTenant } from './urgent-tenant.ts';

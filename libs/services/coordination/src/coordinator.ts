@@ -1,32 +1,10 @@
 import { type Kernels, type KeyspaceId, pureKernels, type Random } from '@holdfast/io';
-import {
-  type Delivery,
-  type Fence,
-  listQueueSteps,
-  type Named,
-  type NewMessage,
-  type Operation,
-  type OpResult,
-  type Transport,
-  type CallOptions,
-} from '@holdfast/transport';
+import { type Delivery, type Fence, listQueueSteps, type Named, type NewMessage, type Operation, type OpResult, type Transport, type CallOptions, toUrgentTenant } from '@holdfast/transport';
 import { HoldfastError } from '@holdfast/wire';
 import type { FieldTypes, SchemaCatalog } from '@holdfast/query';
 import { ChangeLogs, LOG_SOURCE } from './change-logs/change-logs.ts';
 import { executeCoordinated } from './coordinated-write.ts';
-import type {
-  AcquireRequest,
-  Coordination,
-  DeadLetterSelection,
-  InspectLockRequest,
-  RateLimitRequest,
-  ReceiveRequest,
-  ReleaseRequest,
-  RequestOptions,
-  RetryRequest,
-  RevokeOptions,
-  WriteOptions,
-} from './coordination.ts';
+import type { AcquireRequest, Coordination, DeadLetterSelection, InspectLockRequest, RateLimitRequest, ReceiveRequest, ReleaseRequest, RequestOptions, RetryRequest, RevokeOptions, WriteOptions } from './coordination.ts';
 import { createFeedSource } from './feeds/feed-source.ts';
 import { Feeds } from './feeds/feeds.ts';
 import { Leases } from './leases/leases.ts';
@@ -98,7 +76,7 @@ export class Coordinator implements Coordination {
   }
 
   renewLease(id: number, options?: RequestOptions): Result<'renewLease'> {
-    return this.#run([], options, (call) => this.#leases.renew(id, call));
+    return this.#run([], asUrgent(options), (call) => this.#leases.renew(id, call));
   }
 
   inspectLease(id: number, options?: RequestOptions): Result<'inspectLease'> {
@@ -114,11 +92,11 @@ export class Coordinator implements Coordination {
   }
 
   renewLock(fence: Fence, options?: RequestOptions): Result<'renewLock'> {
-    return this.#run([fence], options, (call) => this.#locks.renew(fence, call));
+    return this.#run([fence], asUrgent(options), (call) => this.#locks.renew(fence, call));
   }
 
   release(request: ReleaseRequest, options: WriteOptions = {}): Result<'release'> {
-    return this.#run([request], options, async (call) => ({
+    return this.#run([request], asUrgent(options), async (call) => ({
       released: await this.#locks.release(request, call, options),
     }));
   }
@@ -136,11 +114,15 @@ export class Coordinator implements Coordination {
   }
 
   extend(delivery: Delivery, visibilityMs: number, options?: RequestOptions): Result<'extend'> {
-    return this.#run([delivery], options, (call) => this.#queues.extend(delivery, visibilityMs, call));
+    return this.#run([delivery], asUrgent(options), (call) =>
+      this.#queues.extend(delivery, visibilityMs, call),
+    );
   }
 
   acknowledge(delivery: Delivery, options: WriteOptions = {}): Result<'acknowledge'> {
-    return this.#run([delivery], options, (call) => this.#queues.acknowledge(delivery, call, options));
+    return this.#run([delivery], asUrgent(options), (call) =>
+      this.#queues.acknowledge(delivery, call, options),
+    );
   }
 
   retry(request: RetryRequest, options?: RequestOptions): Result<'retry'> {
@@ -311,4 +293,9 @@ export class Coordinator implements Coordination {
       throw new HoldfastError('HF_UNAVAILABLE', { detail, outcome: error.outcome, cause: error });
     }
   }
+}
+
+/** For requests that keep or end a grant, which would expire while they wait behind an overload of their own tenant. */
+function asUrgent(options: RequestOptions | undefined): RequestOptions | undefined {
+  return options?.tenant === undefined ? options : { ...options, tenant: toUrgentTenant(options.tenant) };
 }

@@ -1,3 +1,5 @@
+import { isSameTenant } from '@holdfast/transport';
+
 /** How long a tenant counts as active after its last small operation, in milliseconds. */
 const ACTIVE_MS = 1000;
 
@@ -9,7 +11,7 @@ export class RecentTenants {
 
   /** Counts a tenant as active until {@link sent}, and for a moment afterwards. */
   queued(tenant: number): void {
-    if (tenant !== this.#last) {
+    if (!isSameTenant(tenant, this.#last)) {
       this.#previousUntilMs = this.#lastUntilMs;
       this.#last = tenant;
     }
@@ -25,6 +27,6 @@ export class RecentTenants {
 
   /** Whether another tenant than this one is active. */
   hasOther(tenant: number, nowMs: number): boolean {
-    return nowMs < (tenant === this.#last ? this.#previousUntilMs : this.#lastUntilMs);
+    return nowMs < (isSameTenant(tenant, this.#last) ? this.#previousUntilMs : this.#lastUntilMs);
   }
 }

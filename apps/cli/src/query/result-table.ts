@@ -44,6 +44,7 @@ export function planText({ step, detail, estimatedRows, actual, from = [] }: Pla
       : [
           `${actual.given} given of ${actual.rows} rows and ${actual.entries} entries read`,
           `${actual.bytes} bytes`,
+          ...((actual.skipped ?? 0) > 0 ? [`${actual.skipped} versions skipped`] : []),
           ...(actual.ms === undefined ? [] : [`${Math.round(actual.ms)} ms`]),
         ]),
   ];

@@ -28,6 +28,9 @@ function StepItem({ step, longest }: { readonly step: PlanStep; readonly longest
             <span>
               gave {count(actual.given)}, read {count(actual.rows)} rows
               {actual.entries > 0 && ` and ${count(actual.entries)} entries`}, {bytes(actual.bytes)}
+              {actual.skipped !== undefined &&
+                actual.skipped > 0 &&
+                `, skipped ${count(actual.skipped)} versions`}
             </span>
             {actual.ms !== undefined && (
               <span class="took">

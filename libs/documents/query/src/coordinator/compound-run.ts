@@ -21,6 +21,7 @@ import { bindPaced, type PreparedStatement, toBindings } from './prepared-statem
 import type { SelectPage } from './result-page.ts';
 import { encodeStatementCursor, type ResultPosition, type StatementCursor } from './statement-cursor.ts';
 import { type StatementPage, STREAMED_ROWS_MAX } from './statement.ts';
+import type { ReadAhead } from '../execute/run-sorter.ts';
 
 /** Most distinct values of a subquery. They are searched like the list of `IN (…)`. */
 const SUBQUERY_VALUES_MAX = 4096;
@@ -35,7 +36,12 @@ type CompoundStatement = Omit<PreparedStatement, 'statement'>;
 /** A SELECT whose subqueries have run. */
 interface Prepared {
   readonly plan: SelectPlan;
-  page(cursor: ResultPosition | undefined, rowsMax: number, pause?: Pause): Promise<SelectPage>;
+  page(
+    cursor: ResultPosition | undefined,
+    rowsMax: number,
+    pause?: Pause,
+    ahead?: ReadAhead,
+  ): Promise<SelectPage>;
   explain(): Promise<PlanStep>;
   /** With EXPLAIN: the plans of the subqueries. */
   readonly subqueries: readonly PlanStep[];
@@ -90,7 +96,8 @@ export class CompoundRun {
       plan: select.plan,
       pinned,
       isAnalyzed: parsed.explain === 'analyze',
-      read: (from: ResultPosition | undefined, rowsMax: number) => select.page(from, rowsMax, pause),
+      read: (from: ResultPosition | undefined, rowsMax: number, ahead?: ReadAhead) =>
+        select.page(from, rowsMax, pause, ahead),
     };
     const { rows, position, plan, reads } = await readResultPage(this.#scope, result, readers, this.#cursor);
     const keyspaceIds = readers.map(({ id }) => id);
@@ -157,8 +164,8 @@ export class CompoundRun {
     return {
       plan,
       subqueries,
-      page: (cursor, rowsMax, pause) =>
-        reader.select(statement, { isAnalyzed, pause }).page(cursor, rowsMax, revision),
+      page: (cursor, rowsMax, pause, ahead) =>
+        reader.select(statement, { isAnalyzed, pause, ahead }).page(cursor, rowsMax, revision),
       explain: async () => (await reader.explain(statement, revision)).plan,
     };
   }

@@ -15,6 +15,7 @@ import { type KeyspaceReader, remainingMs, type RequestScope, toPageResources } 
 import { addCosts, isLateError, ResultPage, type SelectPage } from './result-page.ts';
 import type { ResultPosition } from './statement-cursor.ts';
 import { STREAMED_ROWS_MAX } from './statement.ts';
+import type { ReadAhead } from '../execute/run-sorter.ts';
 
 /** The values of a lookup in a plan. */
 const UNKNOWN_VALUES = '["?"]';
@@ -54,9 +55,14 @@ export class JoinRun {
       if (step.kind === 'keyspace' && needsIndex(step)) await this.#explainTable(table, 1);
   }
 
-  async page(cursor: ResultPosition | undefined, rowsMax: number, pause?: Pause): Promise<SelectPage> {
+  async page(
+    cursor: ResultPosition | undefined,
+    rowsMax: number,
+    pause?: Pause,
+    ahead?: ReadAhead,
+  ): Promise<SelectPage> {
     const scope = this.#scope;
-    const page = new ResultPage(this.#plan.result, cursor, rowsMax, toPageResources(scope, pause));
+    const page = new ResultPage(this.#plan.result, cursor, rowsMax, toPageResources(scope, pause, ahead));
     const { limit = rowsMax, offset } = page.plan;
     // An aggregate can only pause after a lookup, so its first ones must be short.
     const batchRows = pause !== undefined && page.plan.kind === 'groups' ? 1 : JOIN_BATCH_ROWS_MAX;

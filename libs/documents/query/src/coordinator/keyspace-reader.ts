@@ -25,6 +25,7 @@ import type { PagedResult, SortedRuns } from './sorted-runs.ts';
 import { type ResultPosition, stringifyWithBytes } from './statement-cursor.ts';
 import { choosePageRows, type GrantedRows, type StatementRequest } from './statement.ts';
 import type { ReadStored, TransactionView } from './transaction-view.ts';
+import type { ReadAhead } from '../execute/run-sorter.ts';
 
 /** The request for one page of a statement, and what it runs on. */
 export interface RequestScope {
@@ -51,6 +52,7 @@ export interface SelectOptions {
   /** The pages include the plans and costs of the ranges. */
   readonly isAnalyzed?: boolean;
   readonly pause?: Pause | undefined;
+  readonly ahead?: ReadAhead | undefined;
   /** Default: that of the request. */
   readonly endsAtMs?: number;
 }
@@ -64,8 +66,13 @@ export function remainingMs({
   return isAbandoned?.() === true ? 1 : Math.max(1, endsAtMs - clock.monotonicMs());
 }
 
-export function toPageResources(scope: RequestScope, pause: Pause | undefined): PageResources {
+export function toPageResources(
+  scope: RequestScope,
+  pause: Pause | undefined,
+  ahead?: ReadAhead,
+): PageResources {
   return {
+    ahead,
     pacing: scope.pacing,
     memory: scope.memory,
     isLate: () => remainingMs(scope) <= 1,
@@ -110,6 +117,7 @@ export function readResultPage(
   if (runs === undefined || result.isAnalyzed) return result.read(cursor, rowsMax);
   const paged: PagedResult = {
     ...result,
+    tenant: request.tenant,
     remainingMs: remainingMs(scope),
     identify: () => [
       request.text,
@@ -155,7 +163,7 @@ export class KeyspaceReader {
       answered: (result: OpResult): void => this.#answered(result),
     };
     const readAt: ReadAt = (revision) => ({ ...this.#readAt(revision, scope), consistency });
-    const whole = new SelectRun(asking, readAt, plan, toPageResources(scope, pause));
+    const whole = new SelectRun(asking, readAt, plan, toPageResources(scope, pause, options.ahead));
     return {
       page: async (cursor, rowsMax, revision) => {
         const at = cursor?.revision ?? revision;
@@ -173,7 +181,7 @@ export class KeyspaceReader {
           narrow,
           (of) => ({ ...readAt(of), keyspaceId }),
           plan,
-          toPageResources(scope, undefined),
+          toPageResources(scope, undefined, options.ahead),
         );
         try {
           const page = await run.page(

@@ -127,7 +127,7 @@ export class MultiRangePages {
    */
   async #ask(
     parts: readonly RangePart[],
-    { after, rowsMax }: PlaceRequest,
+    { after, rowsMax, wantsAll }: PlaceRequest,
     isFirst: boolean,
   ): Promise<Omit<NodeAnswer, 'parts'> | undefined> {
     const { statement, keyspace, transport } = this.#asking;
@@ -137,6 +137,7 @@ export class MultiRangePages {
       ...statement,
       after,
       rowsMax,
+      wantsAll,
       ranges,
       isFirst,
     });

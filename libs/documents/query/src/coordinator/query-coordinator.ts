@@ -50,6 +50,7 @@ import {
   type StatementRunner,
 } from './statement.ts';
 import { TransactionView } from './transaction-view.ts';
+import type { ReadAhead } from '../execute/run-sorter.ts';
 
 /** Executes statements on the nodes: each range processes its own rows, and the results are merged here. */
 export class QueryCoordinator implements StatementRunner {
@@ -271,11 +272,13 @@ class StatementRun {
     this.#reader.id = cursor?.keyspaceId ?? this.#reader.id;
     if (kind !== 'select')
       return this.#change(cursor, choosePageRows({ rowsMax: this.#scope.request.rowsMax }));
+    const { consistency, revision = 0 } = this.#scope.request;
     const result = {
       plan: this.#planned.plan,
       pinned: this.#prepared.pinned,
       isAnalyzed: explain === 'analyze',
-      read: (from: ResultPosition | undefined, rowsMax: number) => this.#find(from, rowsMax),
+      read: (from: ResultPosition | undefined, rowsMax: number, ahead?: ReadAhead) =>
+        this.#select(this.#rows.keys, consistency, this.#scope.endsAtMs, ahead).page(from, rowsMax, revision),
     };
     return this.#toPage(await readResultPage(this.#scope, result, [this.#reader], cursor));
   }
@@ -439,6 +442,8 @@ class StatementRun {
   }
 
   /**
+   * The rows of a change.
+   *
    * @param share of the time until the deadline
    * @param revision the only one at which the rows may be read; 0 for any
    */
@@ -448,17 +453,14 @@ class StatementRun {
     share = 1,
     revision = this.#scope.request.revision ?? 0,
   ): Promise<SelectPage> {
-    const { consistency } = this.#scope.request;
-    // A change must not take a weak default from its keyspace.
-    const level = this.#planned.kind === 'select' ? consistency : Consistency.strong;
     const spareMs = (1 - share) * (this.#scope.endsAtMs - this.#scope.clock.monotonicMs());
-    const run = this.#select(this.#rows.keys, level, this.#scope.endsAtMs - spareMs);
+    // A change must not take a weak default from its keyspace.
+    const run = this.#select(this.#rows.keys, Consistency.strong, this.#scope.endsAtMs - spareMs);
     try {
       return await run.page(cursor, pageRows, revision);
     } catch (error) {
       const isCompacted = hasCode(error, 'HF_COMPACTED');
-      if (!isCompacted || cursor === undefined || revision !== 0 || this.#planned.kind === 'select')
-        throw error;
+      if (!isCompacted || cursor === undefined || revision !== 0) throw error;
       // A change proceeds in key order, so it has not touched the rows after its cursor. It can finish at a later revision.
       return run.page({ ...cursor, revision: 0 }, pageRows, 0);
     }
@@ -468,6 +470,7 @@ class StatementRun {
     keys: readonly KeyInterval[] | undefined,
     consistency: Consistency | undefined,
     endsAtMs = this.#scope.endsAtMs,
+    ahead?: ReadAhead,
   ): Pick<SelectRun, 'page'> {
     const source = this.#source;
     if (source !== undefined) {
@@ -495,6 +498,7 @@ class StatementRun {
         consistency,
         isAnalyzed: explain === 'analyze',
         pause,
+        ahead,
         endsAtMs,
       },
     );

@@ -63,7 +63,7 @@ function encodePageRequest(
   { statement, explain, firstPages, transaction }: Asking,
   request: PlaceRequest,
 ): Uint8Array {
-  const isFirst = request.after === undefined && request.resume === undefined;
+  const isFirst = request.after === undefined && request.resume === undefined && request.cutoff === undefined;
   const known = isFirst ? firstPages.get(request.rowsMax) : undefined;
   if (known !== undefined) return known;
   const value = encodeQueryRequest({

@@ -2,11 +2,11 @@ import type { Pacing } from '@holdfast/expression';
 import { compareBytes, EMPTY_BYTES, type Revision } from '@holdfast/io';
 import { hasCode, HoldfastError } from '@holdfast/wire';
 import { QueryRequestError } from '../bind/bindings.ts';
-import { gather, type Place, type PlaceRequest } from '../execute/gather.ts';
+import { gather, gatherRun, type Place, type PlaceRequest } from '../execute/gather.ts';
 import type { GroupMemory } from '../execute/group-memory.ts';
 import { isInKeyOrder } from '../execute/page.ts';
 import { RESULT_CHARS_ENOUGH } from '../execute/result-size.ts';
-import { sizeOfRow } from '../execute/top-rows.ts';
+import { type ResultRow, sizeOfRow } from '../execute/top-rows.ts';
 import type { PageAnswer } from '../message/page-response.ts';
 import type { PlanStep } from '../plan/explain.ts';
 import type { SelectPlan } from '../plan/select-plan.ts';
@@ -19,6 +19,7 @@ import {
 } from './group-checkpoint.ts';
 import type { PlaceLog, RangeSource } from './range-source.ts';
 import type { ResultPosition } from './statement-cursor.ts';
+import { measureRow, type ReadAhead, RunSorter } from '../execute/run-sorter.ts';
 
 /** A request to a range costs as much as reading so many rows. */
 const REQUEST_READS = 100;
@@ -50,6 +51,8 @@ export interface PageResources {
   readonly warn: (warning: string) => void;
   /** Undefined: an aggregate is computed in one request. */
   readonly pause?: Pause | undefined;
+  /** If set, a sorted or grouped page can have the rows of later pages too. Never inside a transaction. */
+  readonly ahead?: ReadAhead | undefined;
 }
 
 export function isLateError(error: unknown): boolean {
@@ -109,33 +112,56 @@ export class ResultPage implements PlaceLog {
     };
   }
 
+  /** Whether the places are asked for all their rows, to sort a run. */
+  get sortsAhead(): boolean {
+    const { kind, offset, limit = 0 } = this.plan;
+    return (
+      this.#resources.ahead !== undefined &&
+      kind === 'rows' &&
+      offset === 0 &&
+      this.#given + limit < this.#limit
+    );
+  }
+
   /** @param places those of {@link progress}, if there is one @param own see `gather` */
   async read(places: readonly Place[], revision: number, own?: Place): Promise<Omit<SelectPage, 'plan'>> {
     const { plan, pacing } = this;
-    const { memory, pause } = this.#resources;
+    const { memory, pause, ahead } = this.#resources;
+    const [{ limit: pageRows = 0 }, rowsLeft] = [plan, this.#limit - this.#given];
+    let found: AsyncIterable<ResultRow> | undefined;
+    if (ahead !== undefined && this.sortsAhead) {
+      const sorter = new RunSorter(pageRows, rowsLeft, ahead, pacing);
+      found = await gatherRun(places, this.#after, pageRows, sorter, ahead);
+      if (found === undefined) return this.#toRun(sorter, revision);
+    }
+    // All groups are computed for any page. A second page shows that the caller wants more of them.
+    const groupsAhead = plan.kind === 'groups' && this.#given > 0 && pageRows > 0 ? ahead : undefined;
     const checkpoint =
       plan.kind === 'groups' && pause ? new GroupCheckpoint(plan.aggregates, pause, pacing) : undefined;
     const rows: string[] = [];
     const orders: Uint8Array[] = [];
-    let chars = 0;
+    let [chars, bytes] = [0, 0];
     let after = this.#after;
     let progress: GroupProgress | undefined;
     let isOver = true;
     let isLate = false;
     try {
-      for await (const row of gather(
-        plan,
+      found ??= gather(
+        groupsAhead ? { ...plan, limit: rowsLeft } : plan,
         checkpoint?.track(places, this.progress) ?? places,
         after,
         pacing,
         memory,
         own,
-      )) {
+      );
+      for await (const row of found) {
         rows.push(row.text);
         orders.push(row.order);
         chars += sizeOfRow(row);
+        bytes += measureRow(row);
         if (plan.kind === 'rows') after = row.order;
-        if (chars < RESULT_CHARS_ENOUGH && rows.length !== plan.limit) continue;
+        if (chars < RESULT_CHARS_ENOUGH && rows.length < pageRows) continue;
+        if (groupsAhead?.reserve(bytes) === bytes && !groupsAhead.isLate()) continue;
         isOver = this.#given + rows.length >= this.#limit;
         break;
       }
@@ -158,6 +184,19 @@ export class ResultPage implements PlaceLog {
       revision: revision as Revision,
       reads: Math.floor(this.#reads),
       position: isOver ? undefined : position,
+    };
+  }
+
+  async #toRun(sorter: RunSorter, revision: number): Promise<Omit<SelectPage, 'plan'>> {
+    const rows = await sorter.sorted();
+    const given = this.#given + rows.length;
+    const isOver = sorter.cutoff === undefined || given >= this.#limit;
+    return {
+      rows: rows.map(({ text }) => text),
+      orders: rows.map(({ order }) => order),
+      revision: revision as Revision,
+      reads: Math.floor(this.#reads),
+      position: isOver ? undefined : { revision, given, after: rows.at(-1)?.order },
     };
   }
 
@@ -192,6 +231,7 @@ export function addCosts(before: Cost | undefined, cost: Cost): Cost {
     rows: sum('rows'),
     bytes: sum('bytes'),
     ...(cost.ms !== undefined && { ms: sum('ms') }),
+    ...((cost.skipped ?? before?.skipped) !== undefined && { skipped: sum('skipped') }),
     given: sum('given'),
   };
 }

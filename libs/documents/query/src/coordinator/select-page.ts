@@ -90,13 +90,13 @@ export class SelectRun {
     after: Uint8Array | undefined,
     revision: number,
     rowsMax: number,
-    log: PlaceLog,
+    log: ResultPage,
   ): Promise<Places> {
     let whole = spanOfResult(this.#plan, this.#asking.statement.keys);
     if (after !== undefined && isInKeyOrder(this.#plan) && compareBytes(after, whole.start) > 0)
       whole = { start: after, end: whole.end };
     if (revision !== 0) return { all: await this.#placesIn(whole, revision, log), revision };
-    const request = { after, resume: undefined, rowsMax };
+    const request = { after, resume: undefined, rowsMax, ...(log.sortsAhead && { wantsAll: true }) };
     const begun = await this.#everywhere(whole, request, log);
     if (begun !== undefined) return begun;
     const { next, ...first } = await requestPage(this.#at(0), whole, request);

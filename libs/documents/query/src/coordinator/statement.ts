@@ -113,7 +113,7 @@ export interface GrantedRows {
 /** Maximum number of rows per page. */
 export const STATEMENT_ROWS_MAX = 1000;
 
-/** Maximum number of rows per streamed page, and in a sorted run. Large, because a sort without an index reads all rows for each. */
+/** Maximum number of rows per streamed page. */
 export const STREAMED_ROWS_MAX = 50_000;
 
 /** The number of rows of a page of a SELECT. */

@@ -3,8 +3,9 @@ import type { KeyInterval } from '@holdfast/io';
 import type { GroupsPlan, RowsPlan, SelectPlan } from '../plan/select-plan.ts';
 import { GroupMemory } from './group-memory.ts';
 import { GroupResults } from './group-results.ts';
-import type { Page, PageRequest, ResumePoint } from './page.ts';
+import { LOSSLESS_ROWS, type Page, type PageRequest, type ResumePoint } from './page.ts';
 import { type ResultRow, TopRows } from './top-rows.ts';
+import type { ReadAhead, RunSorter } from './run-sorter.ts';
 
 /** A part of the keyspace with its own results, such as a range. A page continues at the `resume` of the previous one. */
 export interface Place {
@@ -15,7 +16,7 @@ export interface Place {
   prepare?(request: PlaceRequest): void;
 }
 
-export type PlaceRequest = Pick<PageRequest, 'after' | 'resume' | 'rowsMax'>;
+export type PlaceRequest = Pick<PageRequest, 'after' | 'resume' | 'rowsMax' | 'wantsAll' | 'cutoff'>;
 
 export interface PlacePage extends Omit<Page, 'work'> {
   /**
@@ -32,6 +33,8 @@ const PREPARED_MAX = 128;
 const PREPARED_ROWS_MAX = 100;
 /** A place that reads no more entries and rows than this costs less than waiting for it. */
 const CHEAP_READS_MAX = 1000;
+/** The places that are asked for further rows of a run at the same time. */
+const RUN_PLACES = 8;
 
 /**
  * Yields the rows of a statement from all places in the order of the statement: merged if every place returns sorted
@@ -93,6 +96,39 @@ async function* gatherRows(
   yield* merge(await openAll(feeds), rowsMax, plan.offset > 0 && after === undefined);
 }
 
+/**
+ * Reads all rows of the places into a sorter. It gives that up when an index provides the order in some place, or when time runs
+ * short. What has been read by then is not read again.
+ *
+ * @returns undefined if the sorter has got all rows; otherwise rows in order, which are complete to the end of one page only
+ */
+export async function gatherRun(
+  places: readonly Place[],
+  after: Uint8Array | undefined,
+  pageRows: number,
+  sorter: RunSorter,
+  ahead: ReadAhead,
+): Promise<AsyncIterable<ResultRow> | undefined> {
+  const wanted: Wanted = { rows: pageRows, wantsAll: true };
+  const feeds = [...(await openAll(places.map((place) => new Feed(place, after, wanted))))];
+  const mayContinue = (): boolean => feeds.every(({ isLossless }) => isLossless) && !ahead.isLate();
+  wanted.wantsAll = mayContinue();
+  if (!wanted.wantsAll) return merge(feeds, pageRows, false);
+  // A place can answer with a page that drops rows at any time, so it is never asked for fewer than the result needs.
+  wanted.rows = Math.max(pageRows, LOSSLESS_ROWS);
+  while (mayContinue()) {
+    const some = feeds.splice(0, RUN_PLACES);
+    for (const feed of some) await sorter.add(feed.takePage());
+    wanted.cutoff = sorter.cutoff;
+    // These places are read to their ends first, so that only a few large pages are in memory.
+    feeds.unshift(...(await openAll(some.filter(({ hasNextPage }) => hasNextPage))));
+    if (feeds.length === 0) return undefined;
+  }
+  wanted.rows = pageRows;
+  wanted.wantsAll = false;
+  return sort(feeds, pageRows, false, (await sorter.sorted()).slice(0, pageRows));
+}
+
 /** Merges two sorted sequences, and reads neither further than necessary. */
 async function* interleave(
   first: AsyncGenerator<ResultRow, void, undefined>,
@@ -138,8 +174,10 @@ async function* sort(
   opened: readonly Feed[],
   wanted: number,
   hasOffset: boolean,
+  taken: readonly ResultRow[] = [],
 ): AsyncGenerator<ResultRow, void, undefined> {
   const top = new TopRows(wanted, hasOffset, () => 'make an index on the fields of ORDER BY');
+  for (const row of taken) top.add(row);
   const feeds = [...opened];
   for (const feed of feeds) {
     while (await feed.hasRow()) {
@@ -177,9 +215,12 @@ async function* merge(
   }
 }
 
-/** The number of rows that the result can still take from any place. */
+/** What the next requests to all places ask for: see `PageRequest`. */
 interface Wanted {
-  readonly rows: number;
+  /** The number of rows that the result can still take from any place. */
+  rows: number;
+  wantsAll?: boolean;
+  cutoff?: Uint8Array | undefined;
 }
 
 /** The rows of one place, page by page. */
@@ -206,6 +247,15 @@ class Feed {
     return this.#page?.isSorted === true;
   }
 
+  /** A place without any results has dropped none. */
+  get isLossless(): boolean {
+    return this.#page?.isLossless === true || (this.#page?.rows.length === 0 && !this.hasNextPage);
+  }
+
+  get hasNextPage(): boolean {
+    return this.#page?.resume !== undefined;
+  }
+
   /** The next row. Valid after {@link hasRow} returned true. */
   get row(): ResultRow {
     return this.#page?.rows[this.#next] as ResultRow;
@@ -213,7 +263,13 @@ class Feed {
 
   async open(): Promise<void> {
     const resume = this.#page?.resume ?? this.#resume;
-    this.#page = await this.#place.page({ after: this.#after, resume, rowsMax: this.#wanted.rows });
+    const { rows: rowsMax, wantsAll, cutoff } = this.#wanted;
+    this.#page = await this.#place.page({
+      after: this.#after,
+      resume,
+      rowsMax,
+      ...(wantsAll === true && { wantsAll, cutoff }),
+    });
     const { remainder } = this.#page;
     if (remainder !== undefined)
       this.remainders.unshift(new Feed(remainder, this.#after, this.#wanted, resume));
@@ -240,6 +296,14 @@ class Feed {
     const { row } = this;
     this.#next++;
     return row;
+  }
+
+  /** Takes the rest of the current page, and lets go of its memory. */
+  takePage(): readonly ResultRow[] {
+    const rows = this.#page?.rows.slice(this.#next) ?? [];
+    this.#page &&= { ...this.#page, rows: [] };
+    this.#next = 0;
+    return rows;
   }
 
   async *rest(): AsyncGenerator<ResultRow, void, undefined> {

@@ -53,6 +53,10 @@ export interface PageRequest {
   readonly resume: ResumePoint | undefined;
   /** The number of rows that are sufficient, counted per page. Infinity = all. */
   readonly rowsMax: number;
+  /** A place that has to sort all its rows ends a full page, instead of dropping rows from it: see {@link Page.isLossless}. */
+  readonly wantsAll?: boolean | undefined;
+  /** With `wantsAll`: rows after this order key are not needed. */
+  readonly cutoff?: Uint8Array | undefined;
   /** Limits for reading: rows and entries, and their bytes. */
   readonly readsMax: number;
   readonly readBytesMax: number;
@@ -66,6 +70,9 @@ export interface ResumePoint {
   readonly access: string | undefined;
   readonly position: Position;
 }
+
+/** A lossless page ends at this many rows, because they are sorted and encoded without a pause. */
+export const LOSSLESS_ROWS = 4096;
 
 /** A page ends at this size of its groups, in bytes. The caller merges the groups of all pages. */
 const GROUPS_BYTES_ENOUGH = 1024 * 1024;
@@ -81,6 +88,8 @@ export interface Page {
   readonly resume: ResumePoint | undefined;
   /** True when the rows of all later pages of this place come after these. Otherwise the page is only sorted by itself. */
   readonly isSorted: boolean;
+  /** The page is input of a sort, and has all requested rows that were read for it. */
+  readonly isLossless?: boolean | undefined;
   /** The first probable mistake in the statement that the rows of this page have shown. */
   readonly warning?: string | undefined;
   readonly work: PageWork;
@@ -94,6 +103,11 @@ export interface PageWork {
   readonly bytes: number;
   /** The work on the rows, in the steps of a `WorkBudget`. Unlike a duration, it does not depend on rows that are hidden. */
   readonly steps: number;
+}
+
+/** The results of a page, and where its reading has ended. */
+interface Found extends Pick<Page, 'rows' | 'groups' | 'isSorted' | 'isLossless'> {
+  readonly position: Position | undefined;
 }
 
 /** The access path of a {@link ResumePoint} is no longer available. The caller reads its page again. */
@@ -218,7 +232,7 @@ export class SelectRunner {
     plan: GroupsPlan,
     access: AccessPath,
     read: (visit: Visit) => Promise<Position | undefined>,
-  ): Promise<Pick<Page, 'rows' | 'groups' | 'isSorted'> & { readonly position: Position | undefined }> {
+  ): Promise<Found> {
     const view = this.#view;
     const grouper = this.#grouper as RowGrouper;
     const groups = new Groups(plan.aggregates, view.budget);
@@ -235,14 +249,16 @@ export class SelectRunner {
   async #collect(
     plan: RowsPlan,
     access: AccessPath,
-    { after, rowsMax }: PageRequest,
+    request: PageRequest,
     read: (visit: Visit) => Promise<Position | undefined>,
-  ): Promise<Pick<Page, 'rows' | 'groups' | 'isSorted'> & { readonly position: Position | undefined }> {
+  ): Promise<Found> {
+    const { after, rowsMax, wantsAll = false } = request;
     const order = 'order' in access ? access.order : undefined;
     const sortedItems = order?.sortedItems ?? 0;
     const newTop = (): TopRows =>
       new TopRows(rowsMax, plan.offset > 0 && after === undefined, () => adviceFor(plan));
     const arrivesInOrder = plan.orderBy.length === 0 || order?.isWhole === true;
+    if (wantsAll && !arrivesInOrder && sortedItems === 0) return this.#collectAll(request, read);
     // Rows are appended as long as they arrive in order, and sorted from then on.
     const rows: ResultRow[] = [];
     let size = 0;
@@ -262,6 +278,25 @@ export class SelectRunner {
     });
     if (top === undefined) return { rows, groups: [], isSorted: true, position };
     return { rows: top.sorted(), groups: [], isSorted: position === undefined, position };
+  }
+
+  async #collectAll(
+    { after, cutoff, rowsMax }: PageRequest,
+    read: (visit: Visit) => Promise<Position | undefined>,
+  ): Promise<Found> {
+    const rows: ResultRow[] = [];
+    let size = 0;
+    const position = await read(() => {
+      const key = this.#orderKeys.of(this.#view);
+      if (after !== undefined && compareOrders(key, after) <= 0) return 'next';
+      if (cutoff !== undefined && compareOrders(key, cutoff) > 0) return 'next';
+      const text = this.#text();
+      rows.push({ order: key.slice(), text });
+      size += key.length + text.length;
+      return rows.length < Math.min(rowsMax, LOSSLESS_ROWS) && size < RESULT_CHARS_ENOUGH ? 'next' : 'pause';
+    });
+    rows.sort((a, b) => compareOrders(a.order, b.order));
+    return { rows, groups: [], isSorted: position === undefined, isLossless: true, position };
   }
 
   /** Whether an index has only the beginning of a value of this order key. */

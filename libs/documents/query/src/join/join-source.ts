@@ -94,7 +94,13 @@ export class JoinSource implements Place {
     }
     this.#unread = batch.slice(read);
     const position = { branch: 0, key: encodePosition(batch[read - 1][0]) };
-    return { rows, groups: groups.parts(), isSorted, resume: { access: undefined, position } };
+    return {
+      rows,
+      groups: groups.parts(),
+      isSorted,
+      isLossless: !isSorted,
+      resume: { access: undefined, position },
+    };
   }
 
   close(): void {

@@ -10,6 +10,8 @@ import { expectObject, jsonOfResume, parseBytes, parseObject, parseResume } from
 interface PageCost extends Omit<PageWork, 'access'> {
   /** The duration of the work on the node, in milliseconds. Absent if it can include stepping over hidden entries. */
   readonly ms?: number | undefined;
+  /** See `PlanStep.actual`. */
+  readonly skipped?: number | undefined;
 }
 
 /** The key and the value of a check with `Condition.sameMatches`. */
@@ -55,6 +57,7 @@ interface HeadJson {
   readonly groups: readonly PartialGroup[];
   readonly resume?: unknown;
   readonly isSorted: boolean;
+  readonly isLossless?: boolean;
   readonly warning?: string;
   readonly cost: PageCost;
   readonly plan?: PlanStep;
@@ -89,5 +92,6 @@ export function decodePageAnswer(bytes: Uint8Array): PageAnswer {
     plan,
     ...(warning !== undefined && { warning }),
     ...(checks && { checks }),
+    ...(head.isLossless === true && { isLossless: true }),
   };
 }

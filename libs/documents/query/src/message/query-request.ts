@@ -27,6 +27,8 @@ export type QueryRequest =
       readonly after: Uint8Array | undefined;
       readonly resume: ResumePoint | undefined;
       readonly rowsMax: number;
+      readonly wantsAll?: boolean | undefined;
+      readonly cutoff?: Uint8Array | undefined;
       /** Include the plan in the response. */
       readonly explain: boolean;
       /** Inside a transaction, and only there: see `PageRequest`. The response then has a check for the commit. */
@@ -37,6 +39,7 @@ export type QueryRequest =
       readonly kind: 'pages';
       readonly after: Uint8Array | undefined;
       readonly rowsMax: number;
+      readonly wantsAll?: boolean | undefined;
       readonly ranges: readonly RequestedRange[];
       /** The node chooses the revision, and reads only ranges that can be read by an index: see `JointAnswer`. */
       readonly isFirst: boolean;
@@ -82,12 +85,13 @@ function requestToJson(request: QueryRequest): object {
       };
     }
     case 'page': {
-      const { keys, after, resume, rowsMax, hidden } = request;
+      const { keys, after, resume, rowsMax, hidden, cutoff } = request;
       return {
         ...request,
         hidden: hidden?.map((key) => keyText(key)),
         keys: keys?.map(jsonOfSpan),
         after: after === undefined ? undefined : keyText(after),
+        cutoff: cutoff && keyText(cutoff),
         resume: jsonOfResume(resume),
         rowsMax: rowsMax === Number.POSITIVE_INFINITY ? undefined : rowsMax,
       };
@@ -122,6 +126,7 @@ export function decodeQueryRequest(bytes: Uint8Array): QueryRequest {
         ...parseStatement(json),
         after: json['after'] === undefined ? undefined : parseBytes(json['after']),
         rowsMax: json['rowsMax'] === undefined ? Number.POSITIVE_INFINITY : parseNumber(json['rowsMax']),
+        ...(json['wantsAll'] === true && { wantsAll: true }),
         ranges: parseList(json['ranges'], JOINT_RANGES_MAX).map((range): RequestedRange => {
           const [id, start, end] = parseList(range, 3);
           return { range: parseNumber(id), start: parseBytes(start), end: parseBytes(end) };
@@ -135,6 +140,8 @@ export function decodeQueryRequest(bytes: Uint8Array): QueryRequest {
         after: json['after'] === undefined ? undefined : parseBytes(json['after']),
         resume: json['resume'] === undefined ? undefined : parseResume(json['resume']),
         rowsMax: json['rowsMax'] === undefined ? Number.POSITIVE_INFINITY : parseNumber(json['rowsMax']),
+        ...(json['wantsAll'] === true && { wantsAll: true }),
+        ...(json['cutoff'] !== undefined && { cutoff: parseBytes(json['cutoff']) }),
         explain: json['explain'] === true,
         ...(json['hidden'] !== undefined && { hidden: parseList(json['hidden'], SPANS_MAX).map(parseBytes) }),
       };

@@ -19,6 +19,8 @@ export interface PlanStep {
     readonly bytes: number;
     /** Absent where a caller with access to some keys only reads an index. */
     readonly ms?: number | undefined;
+    /** Old versions and tombstones that scans have stepped over. Only for a caller that may read the whole keyspace. */
+    readonly skipped?: number | undefined;
   };
   readonly from?: readonly PlanStep[];
 }

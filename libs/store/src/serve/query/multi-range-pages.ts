@@ -156,7 +156,7 @@ export class MultiRangePages {
     readsMax: number,
     readBytesMax: number,
   ): Promise<PageAnswer | undefined> {
-    const { after, rowsMax, isFirst } = this.#query;
+    const { after, rowsMax, wantsAll, isFirst } = this.#query;
     const { descriptor } = replica;
     const keyspace = this.#keyspace;
     if (descriptor.closed.has(keyspace)) return undefined;
@@ -176,7 +176,7 @@ export class MultiRangePages {
         descriptor.indexes,
         this.#host.pacing,
       );
-      const request = { after, resume: undefined, rowsMax, readsMax, readBytesMax };
+      const request = { after, resume: undefined, rowsMax, wantsAll, readsMax, readBytesMax };
       const { work, ...page } = await this.#runner.runBy(access, source, request);
       const { entries, rows, bytes, steps } = work;
       return { ...page, cost: { entries, rows, bytes, steps }, plan: undefined };

@@ -183,7 +183,7 @@ export class QueryExecutor {
       descriptor.indexes,
       this.#turns,
     );
-    const { after, resume, rowsMax, explain, hidden } = request;
+    const { after, resume, rowsMax, wantsAll, cutoff, explain, hidden } = request;
     const recorder = hidden && new SpanRecorder();
     const { work, ...page } = await runner.run(source, environment, {
       recorder,
@@ -191,11 +191,15 @@ export class QueryExecutor {
       after,
       resume,
       rowsMax,
+      wantsAll,
+      cutoff,
       readsMax: PAGE_READS_MAX,
       readBytesMax: PAGE_READ_BYTES_MAX,
     });
     const { entries, rows: read, bytes, steps } = work;
     const ms = request.keys === undefined || work.access.kind === 'keys' ? source.workedMs : undefined;
+    // The versions of an index include those of hidden rows (ADR 0148).
+    const skipped = explain && request.keys === undefined ? source.versionsSkipped : undefined;
     const { revision, nowMs } = view;
     const checks =
       recorder &&
@@ -208,7 +212,7 @@ export class QueryExecutor {
     const response = encodePageAnswer({
       ...page,
       checks,
-      cost: { entries, rows: read, bytes, steps, ms },
+      cost: { entries, rows: read, bytes, steps, ms, skipped },
       plan: explain ? explainPlan(plan, work.access, hasEstimates) : undefined,
     });
     this.#turns.charge(response.length >>> 1);

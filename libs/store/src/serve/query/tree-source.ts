@@ -65,6 +65,8 @@ export const SHARED_STEPS_MIN = TURN_STEPS / 16;
  * with one.
  */
 class Pace {
+  /** By the cursors that are closed. */
+  versionsSkipped = 0;
   readonly #clock: Pick<SourceView, 'monotonicMs' | 'turn'>;
   readonly #shared: Pacing | undefined;
   #reads = 0;
@@ -161,6 +163,11 @@ export class TreeSource implements Source {
   /** Time of the work so far, without that of other work in between, in milliseconds. */
   get workedMs(): number {
     return this.#pace.workedMs;
+  }
+
+  /** The versions that closed cursors have read from the tree without returning them. */
+  get versionsSkipped(): number {
+    return this.#pace.versionsSkipped;
   }
 
   get isTired(): boolean {
@@ -303,6 +310,8 @@ abstract class Steps {
   readonly view: SourceView;
   protected readonly pace: Pace;
   #isPaused = false;
+  /** The reads of the cursor that were returned, or have been reported as skipped. */
+  #counted = 0;
 
   constructor(cursor: Cursor, view: SourceView, pace: Pace) {
     this.cursor = cursor;
@@ -316,17 +325,24 @@ abstract class Steps {
       this.#isPaused = true;
       return false;
     }
-    return this.cursor.next();
+    return this.#count(this.cursor.next());
   }
 
   protected async wait(): Promise<boolean> {
-    if (!this.#isPaused) return this.cursor.load();
+    if (!this.#isPaused) return this.#count(await this.cursor.load());
     this.#isPaused = false;
     await this.pace.rest();
-    return this.cursor.next() || this.cursor.load();
+    return this.#count(this.cursor.next() || (await this.cursor.load()));
+  }
+
+  #count(isFound: boolean): boolean {
+    if (isFound) this.#counted++;
+    return isFound;
   }
 
   close(): void {
+    this.pace.versionsSkipped += this.cursor.reads - this.#counted;
+    this.#counted = this.cursor.reads;
     this.cursor.close();
   }
 }

@@ -96,6 +96,14 @@ it('a token for a prefix sees nothing else, whatever others write', async () => 
   }
 });
 
+it('EXPLAIN ANALYZE shows skipped versions only to a caller that may read the whole keyspace', async () => {
+  const text = 'EXPLAIN ANALYZE SELECT _key FROM default ORDER BY pay';
+  expect(JSON.stringify(await query(cluster.http, text))).toMatch(/"skipped":\d/);
+  const own = JSON.stringify(await query(acme, text));
+  expect(own).toContain('"actual"');
+  expect(own).not.toContain('skipped');
+});
+
 it('a cursor names no row of others', async () => {
   let cursor: string | undefined;
   let rows = 0;

@@ -122,6 +122,7 @@ export class EntryMaker {
   #buildEntries(userKey: Uint8Array, document: IndexedDocument, expires: boolean): readonly IndexEntry[] {
     const whole = this.#wholeEntry(userKey, document, expires);
     const entries = [whole];
+    if (!this.hasArray(document)) return entries;
     let bytesLeft = elementBytesMax(userKey.length + document.bytes.length);
     for (const [field, { descending, collation = 'binary' }] of this.#fields.entries()) {
       const json = document.json(this.#numbers[field]);
@@ -164,7 +165,8 @@ export class EntryMaker {
     writer.byte(VALUE_SPACE);
     let seeRow = expires;
     let value: Uint8Array = COMPLETE;
-    for (const [i, { descending, collation = 'binary' }] of this.#fields.entries()) {
+    for (let i = 0; i < this.#fields.length; i++) {
+      const { descending, collation = 'binary' } = this.#fields[i];
       this.#offsets[i] = writer.length;
       const encoded = large[i];
       const field = this.#numbers[i];
@@ -179,14 +181,14 @@ export class EntryMaker {
     }
     this.#offsets[this.#fields.length] = writer.length;
     writer.rowKey(userKey, this.#fields[this.#fields.length - 1].descending);
-    return { key: writer.view().slice(), value: seeRow ? SEE_ROW : value };
+    return { key: writer.copy(), value: seeRow ? SEE_ROW : value };
   }
 
   #encodeAlone(document: IndexedDocument, field: number): { bytes: Uint8Array; isExact: boolean } {
     this.#writer.clear();
 
     const isExact = this.#writeField(document, field, 'binary');
-    return { bytes: this.#writer.view().slice(), isExact };
+    return { bytes: this.#writer.copy(), isExact };
   }
 
   /** Appends a field in ascending order. @returns false when the entry does not show the original text of its fields */
@@ -214,7 +216,7 @@ export class EntryMaker {
       this.elementsEncoded++;
       writer.clear();
       writer.value(json, next, false, json.length, collation);
-      const element = writer.view().slice();
+      const element = writer.copy();
       elements.set(keyText(element), element);
       next = nextItem(json, next);
     }

@@ -1,5 +1,6 @@
 import { decodeUtf8, utf8 } from '@holdfast/io';
 import { scaled } from '@holdfast/io/test-scale';
+import { isPlainJson } from '@holdfast/json';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { FieldReader } from './field-reader.ts';
@@ -163,4 +164,37 @@ it('finds the same fields in a plain document, although it ends at the last one'
       paths.map((_, i) => reader.start(i) >= 0 && [reader.start(i), reader.end(i)]);
     expect(list(plain)).toEqual(list(whole));
   }
+});
+
+it('finds the same fields in any plain document, at any position of a larger buffer', () => {
+  const names = ['', 'a', 'b', 'é', 'a,', 'a'.repeat(33)];
+  const name = fc.constantFrom(...names);
+  const text = fc.string({ unit: fc.constantFrom('"', '\\', ',', '{', '}', '[', ']', ':', '#', 'a', 'é') });
+  const leaf = fc.oneof(text, fc.integer(), fc.constant(null));
+  const value = fc.oneof(leaf, fc.array(leaf), fc.dictionary(name, fc.oneof(leaf, fc.array(leaf))));
+  const sought = fc.subarray([...names.map((one) => [one]), ['a', 'b'], ['b', 0], [0]]);
+  fc.assert(
+    fc.property(
+      sought,
+      fc.dictionary(name, value),
+      fc.nat(1),
+      fc.nat(4096),
+      (paths, document, indent, start) => {
+        const json = utf8(JSON.stringify(document, undefined, indent).replaceAll('\n', '\t'));
+        fc.pre(isPlainJson(json));
+        const end = start + json.length;
+        const bytes = utf8('"'.repeat(end + 8));
+        bytes.set(json, start);
+        const [whole, plain] = [new FieldReader(paths), new FieldReader(paths)];
+        whole.read(bytes, start, end);
+        plain.readPlain(bytes, start, end);
+        const list = (reader: FieldReader): unknown => [
+          reader.memberOfArray,
+          paths.map((_, i) => reader.start(i) >= 0 && [reader.start(i), reader.end(i)]),
+        ];
+        expect(list(plain)).toEqual(list(whole));
+      },
+    ),
+    { numRuns: scaled(1000) },
+  );
 });

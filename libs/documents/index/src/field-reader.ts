@@ -13,6 +13,7 @@ import {
   unescapeString,
 } from '@holdfast/json';
 import type { JsonPath } from './json-path.ts';
+import { findNextName, findStringStop, getWordView } from './plain-scan.ts';
 
 /** Like every failure of the scanner, it is negative. */
 const NOT_JSON = -1;
@@ -53,17 +54,20 @@ export class FieldReader {
   #end = 0;
   #document = 0;
   #hasRepeatedMember = false;
-  /** The wanted members at the top level of a plain document that have not been found yet; negative for other documents. */
-  #membersLeft = -1;
+  /** A bit for the length of each wanted name at the top level, modulo 32. */
+  readonly #nameLengths: number;
   /** Memory for a name with escape sequences. */
   #unescaped: Uint8Array = EMPTY_BYTES;
   /** A second view of the memory of `#bytes` if that contains many documents; else empty. Created for the first long string. */
   #words: Int32Array | undefined;
+  /** The same for plain documents. */
+  #view: DataView | undefined;
 
   constructor(paths: readonly JsonPath[]) {
     this.#starts = new Int32Array(paths.length);
     this.#ends = new Int32Array(paths.length);
     for (const [field, path] of paths.entries()) this.#add(path, field);
+    this.#nameLengths = this.#root.members.reduce((bits, { name }) => bits | (1 << name.length), 0);
   }
 
   /**
@@ -73,14 +77,7 @@ export class FieldReader {
    * @returns false when it is not JSON and therefore has no fields
    */
   read(bytes: Uint8Array, start = 0, end = bytes.length, envelope = 0): boolean {
-    if (bytes !== this.#bytes) {
-      this.#bytes = bytes;
-      this.#words = undefined;
-    }
-    this.#end = end;
-    this.#document++;
-    this.memberOfArray = undefined;
-    this.#forget();
+    this.#begin(bytes, end);
     const behind = this.#value(skipSpace(bytes, start, end), this.#root, 0 - envelope);
     const isJson = behind >= 0 && skipSpace(bytes, behind, end) === end;
     if (!isJson) this.#forget();
@@ -91,9 +88,39 @@ export class FieldReader {
 
   /** Like {@link read} for a document that `isPlainJson` has accepted. It ends at the last member that a path names. */
   readPlain(bytes: Uint8Array, start: number, end: number): void {
-    this.#membersLeft = this.#root.field === -1 ? this.#root.members.length : -1;
-    this.read(bytes, start, end);
-    this.#membersLeft = -1;
+    const { field, members } = this.#root;
+    if (field !== -1 || start === end || bytes[start] !== Char.openObject) {
+      this.read(bytes, start, end);
+      return;
+    }
+    this.#begin(bytes, end);
+    const view = (this.#view ??= getWordView(bytes));
+    let left = members.length;
+    for (let name = skipSpace(bytes, start + 1, end) + 1; left > 0 && name < end;) {
+      // The names of a plain document have no escape sequences.
+      let next = findStringStop(bytes, view, name, end);
+      const mayBeWanted = (this.#nameLengths & (1 << (next - name))) !== 0;
+      const wanted = mayBeWanted && next < end ? memberAt(bytes, name, next, members) : undefined;
+      next++;
+      if (wanted !== undefined) {
+        next = this.#value(skipColon(bytes, next, end), wanted, 1);
+        left--;
+      }
+      if (left === 0 || next < 0) return;
+      name = findNextName(bytes, view, next, end);
+    }
+  }
+
+  #begin(bytes: Uint8Array, end: number): void {
+    if (bytes !== this.#bytes) {
+      this.#bytes = bytes;
+      this.#words = undefined;
+      this.#view = undefined;
+    }
+    this.#end = end;
+    this.#document++;
+    this.memberOfArray = undefined;
+    this.#forget();
   }
 
   /** Position of the field's value; -1 when it is missing. */
@@ -189,7 +216,6 @@ export class FieldReader {
         next = bytes[next] === Char.quote ? this.#string(next) : skipValue(bytes, next, end, depth + 1);
       } else {
         next = this.#value(next, wanted, depth + 1);
-        if (depth === 0 && this.#membersLeft > 0 && --this.#membersLeft === 0) return end;
       }
       if (next < 0) return NOT_JSON;
       next = skipSpace(bytes, next, end);

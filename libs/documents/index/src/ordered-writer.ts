@@ -117,6 +117,11 @@ export class OrderedWriter {
     return this.#bytes.subarray(0, this.#length);
   }
 
+  /** The written bytes, in memory of their own. */
+  copy(): Uint8Array {
+    return this.#bytes.slice(0, this.#length);
+  }
+
   byte(value: number): void {
     this.#reserve(1);
     this.#bytes[this.#length++] = value;

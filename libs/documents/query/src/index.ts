@@ -36,7 +36,7 @@ export {
 } from './coordinator/statement.ts';
 export { AccessGoneError, type PageWork, SelectRunner } from './execute/page.ts';
 export { SpanRecorder } from './execute/read-spans.ts';
-export type { EntryCursor, RowCursor, Source } from './execute/source.ts';
+export type { EntryCursor, RowCursor, RowTally, Source } from './execute/source.ts';
 export { LANGUAGE_WORDS } from './language/language-words.ts';
 export { classifyStatement, parseQuery } from './language/parse-query.ts';
 export { QueryError } from './language/query-error.ts';

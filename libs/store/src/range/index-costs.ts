@@ -3,6 +3,7 @@ import {
   computingSteps,
   EntryMaker,
   type IndexDefinition,
+  type IndexedDocument,
   IndexedPaths,
   ORDERED_BYTES_MAX,
 } from '@holdfast/index';
@@ -13,7 +14,13 @@ import { OpKind, type Transaction, type TransactionStep, VALUE_BYTES_MAX } from 
 import { patchDocument } from './state/writes/document-work.ts';
 import type { PlannedWrite } from './state/writes/planned-write.ts';
 import { isMarkedPlainJson, readLease } from '../base/stored-value.ts';
-import { dataKey, isDataKey, decodeKeyspaceId, decodeUserKey } from '../base/tree-keys.ts';
+import {
+  DATA_KEY_PREFIX_BYTES,
+  dataKey,
+  isDataKey,
+  decodeKeyspaceId,
+  decodeUserKey,
+} from '../base/tree-keys.ts';
 import { ELEMENT_STEPS, entrySteps, finish, rowSteps, type Work } from './state/indexes/paced-work.ts';
 import { isMaintained, type RangeIndex } from './state/indexes/range-index.ts';
 import { readDocument } from './state/indexes/row-entries.ts';
@@ -83,9 +90,14 @@ export class IndexCosts {
   /** The steps to add or to remove the entries of a stored row. The arguments can be views of a cursor. */
   ofStored(key: Uint8Array, stored: Uint8Array): number | Promise<number> {
     const document = readDocument(stored);
+    const isPlain = isMarkedPlainJson(stored);
+    const maintained = this.#compile(decodeKeyspaceId(key));
+    // Without a pause between indexes, the views stay valid. A build asks this for each of its rows.
+    if (isPlain && maintained?.indexes.length === 1 && !this.#pacing.isOver)
+      return this.#ofIndex(maintained.indexes[0], key, maintained.paths.open(document, true), true);
     const copy = briefBytes(document.length);
     copy.set(document);
-    return finish(this.#ofVersion(key.slice(), copy, isMarkedPlainJson(stored)));
+    return finish(this.#ofVersion(key.slice(), copy, isPlain));
   }
 
   /** The steps for the new versions of rows and for those that they replace. It stops counting above `stepsMax`. */
@@ -181,7 +193,6 @@ export class IndexCosts {
   }
 
   *#ofVersion(key: Uint8Array, document: Uint8Array, isPlain = false): Work<number> {
-    const userKey = decodeUserKey(key);
     // Without an array, a row has at most one entry in each index, and nothing has to be parsed.
     const mayHaveArray = isPlain || document.includes(Char.openArray);
     this.#pacing.charge(rowSteps(EMPTY_BYTES) + (document.length >>> 2));
@@ -189,22 +200,33 @@ export class IndexCosts {
     if (maintained === undefined) return 0;
     const opened = maintained.paths.open(document, isPlain);
     let steps = 0;
-    for (const { maker, index, passes } of maintained.indexes) {
+    for (const index of maintained.indexes) {
       if (this.#pacing.isOver) yield this.#pacing.wait();
-      const parsed = rowSteps(document) + computingSteps(index, document.length);
-      let own = parsed;
-      if (mayHaveArray) this.#pacing.charge(parsed);
-      if (mayHaveArray && maker.hasArray(opened)) {
-        for (const entry of maker.buildEntries(userKey, opened, false)) own += entrySteps(entry.key.length);
-        this.#pacing.charge(own - parsed + ELEMENT_STEPS * maker.elementsEncoded);
-      } else {
-        own += entrySteps(
-          userKey.length + Math.min(document.length, index.fields.length * ORDERED_BYTES_MAX),
-        );
-      }
-      steps += passes * own;
+      steps += this.#ofIndex(index, key, opened, mayHaveArray);
     }
     return steps;
+  }
+
+  #ofIndex(
+    { maker, index, passes }: CostedIndex,
+    key: Uint8Array,
+    document: IndexedDocument,
+    mayHaveArray: boolean,
+  ): number {
+    const { bytes } = document;
+    const parsed = rowSteps(bytes) + computingSteps(index, bytes.length);
+    let own = parsed;
+    if (mayHaveArray) this.#pacing.charge(parsed);
+    if (mayHaveArray && maker.hasArray(document)) {
+      for (const entry of maker.buildEntries(decodeUserKey(key), document, false))
+        own += entrySteps(entry.key.length);
+      this.#pacing.charge(own - parsed + ELEMENT_STEPS * maker.elementsEncoded);
+    } else {
+      own += entrySteps(
+        key.length - DATA_KEY_PREFIX_BYTES + Math.min(bytes.length, index.fields.length * ORDERED_BYTES_MAX),
+      );
+    }
+    return passes * own;
   }
 }
 

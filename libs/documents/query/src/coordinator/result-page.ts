@@ -115,12 +115,9 @@ export class ResultPage implements PlaceLog {
   /** Whether the places are asked for all their rows, to sort a run. */
   get sortsAhead(): boolean {
     const { kind, offset, limit = 0 } = this.plan;
-    return (
-      this.#resources.ahead !== undefined &&
-      kind === 'rows' &&
-      offset === 0 &&
-      this.#given + limit < this.#limit
-    );
+    // A first page that covers the LIMIT is the last one too, unless its rows are large.
+    const mayHaveMore = this.#given > 0 ? limit > 0 : limit < this.#limit;
+    return this.#resources.ahead !== undefined && kind === 'rows' && offset === 0 && mayHaveMore;
   }
 
   /** @param places those of {@link progress}, if there is one @param own see `gather` */

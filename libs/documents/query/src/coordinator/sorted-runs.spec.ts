@@ -14,6 +14,7 @@ class Sorted implements PagedResult {
   readonly rows: readonly string[];
   readonly caller: string;
   readonly remainingMs = 1000;
+  tenant = 1;
   computations = 0;
   isDeleted = false;
   /** A page that includes this row fails. */
@@ -115,5 +116,37 @@ describe.each(['rows', 'groups'] as const)('the pages of sorted %s', (kind) => {
     expect(rows).toEqual(result.rows.slice(0, 50));
     expect(result.computations).toBe(6);
     await expect(readPages(result, 10, { from })).rejects.toThrow('bad row');
+  });
+});
+
+describe('the memory for runs', () => {
+  const BYTES_MAX = 100_000;
+  beforeEach(() => {
+    runs = new SortedRuns({ monotonicMs: () => nowMs }, BYTES_MAX);
+  });
+
+  it('is taken from the tenant that has the most', async () => {
+    const modest = new Sorted('rows', 100);
+    modest.tenant = 2;
+    const results = [modest, ...Array.from({ length: 8 }, (_, i) => new Sorted('rows', 100, `c${i}`))];
+    const positions = [];
+    for (const result of results) positions.push((await readPages(result, 10, { pages: 2 })).position);
+    for (const i of [0, 1]) await readPages(results[i], 10, { pages: 1, from: positions[i] });
+    expect([modest.computations, results[1].computations]).toEqual([2, 3]);
+  });
+
+  it('is reserved up to half by one tenant, and is free again after a failure', async () => {
+    const granted: number[] = [];
+    const fail = (tenant: number): Promise<unknown> => {
+      const result: PagedResult = Object.assign(new Sorted('rows', 0), { tenant });
+      result.read = (_cursor, _rowsMax, ahead) => {
+        if (ahead !== undefined) granted.push(ahead.reserve(40_000));
+        return Promise.reject(new Error('failed'));
+      };
+      return runs.page(result, undefined, 1000);
+    };
+    await Promise.allSettled([1, 1, 2, 3].map(fail));
+    await expect(fail(1)).rejects.toThrow('failed');
+    expect(granted).toEqual([40_000, 10_000, 40_000, 10_000, 40_000]);
   });
 });

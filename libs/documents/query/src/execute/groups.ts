@@ -64,6 +64,11 @@ export class Groups {
     }
   }
 
+  /** Adds rows to the only group of a statement whose aggregates are all `COUNT(*)`. */
+  addCounted(rows: number): void {
+    for (const count of this.#getGroup('', () => []).accumulators) count.merge([rows]);
+  }
+
   /** Gives a group the values of a row, unless it has those of an earlier one. @throws CostError */
   keepFirst(key: string, rank: string, readValues: () => readonly (string | null)[]): void {
     const group = this.#getGroup(key, () => []);

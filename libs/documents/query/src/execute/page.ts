@@ -186,13 +186,14 @@ export class SelectRunner {
     const { resume, after } = request;
     const budget = new ReadBudget(request.readsMax, request.readBytesMax);
     const rawFilter = RawFilter.of(this.#plan.where, this.#kernels);
+    const onlyCounts = countsAllRows(this.#plan) && this.#keys === undefined && request.hidden === undefined;
     const reader = new RowReader(
       source,
       this.#fields,
       this.#view,
       budget,
       (side) => this.#sides.get(side) as Test,
-      { rawFilter, recorder: request.recorder },
+      { rawFilter, recorder: request.recorder, onlyCounts },
     );
     const isByKey = isInKeyOrder(this.#plan);
     const hidden = new Set(request.hidden?.map((key) => keyText(key)));
@@ -210,7 +211,7 @@ export class SelectRunner {
     };
     const found =
       this.#plan.kind === 'groups'
-        ? await this.#gather(this.#plan, access, read)
+        ? await this.#gather(this.#plan, access, budget, read)
         : await this.#collect(this.#plan, access, request, read);
     const { position, ...results } = found;
     const name = isByKey ? undefined : formatAccessName(access);
@@ -231,6 +232,7 @@ export class SelectRunner {
   async #gather(
     plan: GroupsPlan,
     access: AccessPath,
+    budget: ReadBudget,
     read: (visit: Visit) => Promise<Position | undefined>,
   ): Promise<Found> {
     const view = this.#view;
@@ -243,6 +245,7 @@ export class SelectRunner {
       if (extreme && grouper.isOrderedByIndex(view, findCollation(extreme.expression))) return 'end';
       return groups.bytes < GROUPS_BYTES_ENOUGH ? 'next' : 'pause';
     });
+    if (budget.tallied > 0) groups.addCounted(budget.tallied);
     return { rows: [], groups: groups.parts(), isSorted: false, position };
   }
 
@@ -325,6 +328,15 @@ export class SelectRunner {
   #text(): string {
     return objectText(this.#columns, this.#view);
   }
+}
+
+/** Whether the result depends on nothing but the number of rows. */
+function countsAllRows(plan: SelectPlan): boolean {
+  if (plan.kind !== 'groups' || (plan.where ?? plan.unnest ?? plan.first) !== undefined) return false;
+  return (
+    plan.groupBy.length === 0 &&
+    plan.aggregates.every(({ operand, distinct }) => operand === undefined && !distinct)
+  );
 }
 
 function countOperators(expressions: readonly Expression[]): number {

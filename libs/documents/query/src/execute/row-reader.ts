@@ -46,6 +46,8 @@ export class ReadBudget {
   bytes = 0;
   /** Of the `WorkBudget` of all rows. */
   steps = 0;
+  /** Those of the rows that were only counted, and not visited. */
+  tallied = 0;
 
   constructor(rowsMax: number, bytesMax: number) {
     this.#rowsMax = rowsMax;
@@ -65,6 +67,15 @@ export class ReadBudget {
   countRow(row: Row): void {
     this.rows++;
     this.bytes += row.end - row.start;
+  }
+
+  /** See `RowTally`. The row that spends the budget is visited, because its key becomes the position. */
+  tally(bytes: number): boolean {
+    if (this.entries + this.rows + 1 >= this.#rowsMax || this.bytes + bytes >= this.#bytesMax) return false;
+    this.rows++;
+    this.tallied++;
+    this.bytes += bytes;
+    return true;
   }
 
   countEntry(key: Uint8Array): void {
@@ -98,6 +109,8 @@ export class RowReader {
   readonly #getTest: (condition: Expression) => Test;
   readonly #rawFilter: RawFilter | undefined;
   readonly #recorder: SpanRecorder | undefined;
+  /** Rows can be tallied instead of visited. */
+  readonly #onlyCounts: boolean;
   /** By {@link IndexPath.among} and the id of the index. */
   readonly #ownEntries = new Map<readonly KeyInterval[], Map<number, OwnEntries>>();
   #branch = 0;
@@ -112,9 +125,15 @@ export class RowReader {
     {
       rawFilter,
       recorder,
-    }: { readonly rawFilter?: RawFilter | undefined; readonly recorder?: SpanRecorder | undefined } = {},
+      onlyCounts = false,
+    }: {
+      readonly onlyCounts?: boolean;
+      readonly rawFilter?: RawFilter | undefined;
+      readonly recorder?: SpanRecorder | undefined;
+    } = {},
   ) {
     this.#recorder = recorder;
+    this.#onlyCounts = onlyCounts;
     this.#source = source;
     this.#fields = fields;
     this.#view = view;
@@ -331,21 +350,32 @@ export class RowReader {
     for (const { start, end } of spansAfter(path.spans, from?.key, reverse)) {
       const cursor = this.#rows(start, end, reverse);
       try {
-        while (cursor.next() || (await cursor.load())) {
-          const { row } = cursor;
-          this.#budget.countRow(row);
-          let then: ReturnType<Visit> = 'next';
-          if (this.#rawFilter === undefined || this.#rawFilter.mayMatch(row)) {
-            then = this.#process(row, visit);
-          }
+        for (let isFound = cursor.next(); isFound || (await cursor.load()); isFound = false) {
+          const then = this.#visitBatch(cursor, visit);
           if (then === 'end') return undefined;
-          if (this.#pausesAfter(then)) return this.#behind(row.key);
+          if (then === 'pause') return this.#behind(cursor.row.key);
         }
       } finally {
         cursor.close();
       }
     }
     return undefined;
+  }
+
+  /** Visits the current row, and those that follow it without a wait. */
+  #visitBatch(cursor: RowCursor, visit: Visit): ReturnType<Visit> {
+    const budget = this.#budget;
+    const rawFilter = this.#rawFilter;
+    do {
+      const { row } = cursor;
+      budget.countRow(row);
+      const then = rawFilter === undefined || rawFilter.mayMatch(row) ? this.#process(row, visit) : 'next';
+      if (then === 'end') return then;
+      if (this.#pausesAfter(then)) return 'pause';
+    } while (
+      this.#onlyCounts && cursor.nextAfterBatch !== undefined ? cursor.nextAfterBatch(budget) : cursor.next()
+    );
+    return 'next';
   }
 
   async #readIndex(

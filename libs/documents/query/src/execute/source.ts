@@ -12,6 +12,14 @@ interface Cursor {
 export interface RowCursor extends Cursor {
   /** The current row. Its bytes are views that are valid until the next step. */
   readonly row: Row;
+  /** As `next`, but it first steps over a batch of rows without decoding them, as long as the tally takes them. */
+  nextAfterBatch?(tally: RowTally): boolean;
+}
+
+/** Counts rows whose contents do not matter. */
+export interface RowTally {
+  /** @param bytes of the value @returns false if the cursor has to return this row instead */
+  tally(bytes: number): boolean;
 }
 
 export interface EntryCursor extends Cursor {

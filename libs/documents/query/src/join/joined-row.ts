@@ -1,5 +1,5 @@
 import { Compiler, FieldList, type Pacing, RowView } from '@holdfast/expression';
-import { concatBytes, EMPTY_BYTES, utf8 } from '@holdfast/io';
+import { EMPTY_BYTES, utf8 } from '@holdfast/io';
 import { QueryRequestError } from '../bind/bindings.ts';
 
 /** A row of the first table of a join. */
@@ -26,10 +26,21 @@ const POSITION_BYTES = 16;
 
 /** `u64 number | u64 rows | after`, big-endian, so that positions are ordered like their bytes. */
 export function encodePosition({ number, rows, after }: JoinPosition): Uint8Array {
-  const counts = new DataView(new ArrayBuffer(POSITION_BYTES));
-  counts.setBigUint64(0, BigInt(number));
-  counts.setBigUint64(POSITION_BYTES / 2, BigInt(rows));
-  return concatBytes([new Uint8Array(counts.buffer), after]);
+  const bytes = new Uint8Array(POSITION_BYTES + after.length);
+  storeCount(bytes, POSITION_BYTES / 2, number);
+  storeCount(bytes, POSITION_BYTES, rows);
+  bytes.set(after, POSITION_BYTES);
+  return bytes;
+}
+
+/** Writes a u64 that ends at `end` into zeroed memory. A `DataView` would move that memory out of the heap, for each row. */
+function storeCount(bytes: Uint8Array, end: number, count: number): void {
+  for (
+    let at = end - 1, rest = count;
+    rest > 0 && at >= end - POSITION_BYTES / 2;
+    at--, rest = Math.floor(rest / 256)
+  )
+    bytes[at] = rest % 256;
 }
 
 /** @param bytes undefined = the beginning @throws QueryRequestError */
@@ -68,9 +79,18 @@ export class JoinedView<Compiled> {
   /** @param key breaks ties in an order @throws CostError */
   evaluate<T>({ members }: JoinedRow, use: (view: RowView) => T, key: Uint8Array = EMPTY_BYTES): T {
     const bytes = utf8(`{${members}}`);
-    const document = { contentType: 'application/json', bytes, start: 0, end: bytes.length };
+
     try {
-      this.view.load({ key, revision: 0, expiresAtMs: 0, epoch: 0, ...document });
+      this.view.load({
+        key,
+        revision: 0,
+        expiresAtMs: 0,
+        epoch: 0,
+        contentType: 'application/json',
+        bytes,
+        start: 0,
+        end: bytes.length,
+      });
       return use(this.view);
     } finally {
       this.#pacing.charge(ROW_STEPS + (bytes.length >>> 1) + this.view.budget.take());

@@ -1,4 +1,4 @@
-import { concatBytes, decodeUtf8, keyText, loadU32, storeU32, utf8 } from '@holdfast/io';
+import { decodeUtf8, keyText, loadU32, storeU32, utf8 } from '@holdfast/io';
 import { QueryRequestError } from '../bind/bindings.ts';
 import type { PartialGroup } from '../execute/groups.ts';
 import type { Page, PageWork, ResumePoint } from '../execute/page.ts';
@@ -39,17 +39,27 @@ const NUMBER_BYTES = 4;
 export function encodePageAnswer({ rows, resume, checks, ...head }: PageAnswer): Uint8Array {
   const checksJson = checks?.map(({ key, value }) => ({ key: keyText(key), value: keyText(value) }));
   const text = utf8(JSON.stringify({ ...head, resume: jsonOfResume(resume), checks: checksJson }));
-  const parts: Uint8Array[] = [numbers(text.length), text];
-  for (const row of rows) {
-    const json = utf8(row.text);
-    parts.push(numbers(row.order.length, json.length), row.order, json);
+  // One call for all rows costs much less than one for each. If they are ASCII, each character is one byte.
+  const joined = rows.map((row) => row.text).join('');
+  const texts = utf8(joined);
+  const isAscii = texts.length === joined.length;
+  let at = NUMBER_BYTES + text.length;
+  const bytes = new Uint8Array(
+    rows.reduce((sum, { order }) => sum + 2 * NUMBER_BYTES + order.length, at + texts.length),
+  );
+  storeU32(bytes, 0, text.length);
+  bytes.set(text, NUMBER_BYTES);
+  let textAt = 0;
+  for (const { order, text: json } of rows) {
+    const { length } = isAscii ? json : utf8(json);
+    storeU32(bytes, at, order.length);
+    storeU32(bytes, at + NUMBER_BYTES, length);
+    at += 2 * NUMBER_BYTES;
+    bytes.set(order, at);
+    bytes.set(texts.subarray(textAt, textAt + length), at + order.length);
+    at += order.length + length;
+    textAt += length;
   }
-  return concatBytes(parts);
-}
-
-function numbers(...values: readonly number[]): Uint8Array {
-  const bytes = new Uint8Array(values.length * NUMBER_BYTES);
-  for (const [i, value] of values.entries()) storeU32(bytes, i * NUMBER_BYTES, value);
   return bytes;
 }
 

@@ -58,8 +58,10 @@ async function boundStep(
       if (count === countMax || bytes >= STEP_BYTES_MAX || steps >= UNAPPLIED_INDEX_STEPS_MAX)
         return { end: name(cursor.key).slice(), count };
       count++;
-      bytes += cursor.key.length + cursor.value.length;
-      if (costs !== undefined) steps += await costs.ofStored(cursor.key, cursor.value);
+      const { key, value } = cursor;
+      bytes += key.length + value.length;
+      const cost = costs?.ofStored(key, value) ?? 0;
+      steps += typeof cost === 'number' ? cost : await cost;
     }
     return { end: cursor.stoppedAt === undefined ? EMPTY_BYTES : name(cursor.stoppedAt).slice(), count };
   } finally {

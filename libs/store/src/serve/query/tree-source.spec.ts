@@ -62,3 +62,32 @@ it('gives other work a turn after each expensive row, however many statements ru
   await Promise.all([read(), read(), read(), read()]);
   expect(rowsOfTurns.filter((rows) => rows > 0)).toEqual(Array.from({ length: 12 }, () => 1));
 });
+
+it('counts rows in batches, without the expired and the deleted ones, and reports skipped versions', async () => {
+  const tree = await Tree.open({ disk: new SimDisk({ seed: 1 }), directory: '/tree' });
+  const batch = new WriteBatch();
+  const key = (i: number): Uint8Array => dataKey(1, utf8(`k${10_000 + i}`));
+  for (let i = 0; i < ROWS; i++)
+    batch.put(key(i), 5, encodeStoredValue(EMPTY_BYTES, utf8('12'), i === 70 ? 1 : 3));
+  batch.delete(key(300), 6);
+  tree.apply(batch);
+  const bounds = { start: dataKey(1, EMPTY_BYTES), end: dataKey(2, EMPTY_BYTES) };
+  let [turns, hidden, returned, bytes] = [0, 0, 0, 0];
+  const view = {
+    revision: 9,
+    nowMs: 2,
+    hide: () => void hidden++,
+    turn: async () => void turns++,
+    monotonicMs: () => 0,
+  };
+  const source = new TreeSource(tree, 2 as RangeId, 1, bounds, view, []);
+  const cursor = source.rows(EMPTY_BYTES, utf8('z'), false);
+  const tally = { tally: (size: number) => (bytes += size) > 0 };
+  while (cursor.nextAfterBatch?.(tally) === true || (await cursor.load())) returned++;
+  cursor.close();
+  expect([returned + bytes / 2, hidden]).toEqual([ROWS - 2, 1]);
+  expect(returned).toBeLessThan(ROWS / 64);
+  expect(turns).toBeGreaterThan(0);
+  // The tombstone, and perhaps the version below it.
+  expect(source.versionsSkipped).toBeOneOf([1, 2]);
+});

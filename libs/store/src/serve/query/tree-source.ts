@@ -11,7 +11,7 @@ import {
 } from '@holdfast/io';
 import { ALL_KEYS } from '@holdfast/index';
 import type { Cursor, Lookup, Reads } from '@holdfast/lsm';
-import type { EntryCursor, RowCursor, Source } from '@holdfast/query';
+import type { EntryCursor, RowCursor, RowTally, Source } from '@holdfast/query';
 import { type Pacing, type Row, TURN_STEPS } from '@holdfast/expression';
 import { EntryRowKeys } from '../../range/state/indexes/entry-row-key.ts';
 import type { RangeIndex } from '../../range/state/indexes/range-index.ts';
@@ -54,6 +54,8 @@ const TURN_MS_MAX = 4;
 /** Reading the clock costs as much as a simple row. While reads take less than this many milliseconds, it is read after several. */
 const FAST_READ_MS = 0.01;
 const UNTIMED_READS = 32;
+/** Rows that are only counted are read in batches of this many, without checking for the end of the turn. */
+const BATCH_ROWS = 128;
 /** A page ends after this time of work, in milliseconds. */
 const PAGE_MS_MAX = 250;
 
@@ -325,17 +327,17 @@ abstract class Steps {
       this.#isPaused = true;
       return false;
     }
-    return this.#count(this.cursor.next());
+    return this.count(this.cursor.next());
   }
 
   protected async wait(): Promise<boolean> {
-    if (!this.#isPaused) return this.#count(await this.cursor.load());
+    if (!this.#isPaused) return this.count(await this.cursor.load());
     this.#isPaused = false;
     await this.pace.rest();
-    return this.#count(this.cursor.next() || (await this.cursor.load()));
+    return this.count(this.cursor.next() || (await this.cursor.load()));
   }
 
-  #count(isFound: boolean): boolean {
+  protected count(isFound: boolean): boolean {
     if (isFound) this.#counted++;
     return isFound;
   }
@@ -358,6 +360,21 @@ class TreeRows extends Steps implements RowCursor {
     return !this.#isDue;
   }
 
+  nextAfterBatch(tally: RowTally): boolean {
+    const { cursor } = this;
+    if (!this.step()) return false;
+    for (let left = BATCH_ROWS; left > 0;) {
+      const { value, valueStart, valueEnd } = cursor.entry;
+      const bytes = valueEnd - findValueStart(value, valueStart);
+      if (this.#hasExpired(readExpiry(value, valueStart)) || !tally.tally(bytes)) break;
+      this.pace.count(bytes);
+      left -= 1 + (bytes >>> READ_BYTES_SHIFT);
+      if (!this.count(cursor.next())) return false;
+    }
+    this.#isDue = this.#arrive();
+    return !this.#isDue;
+  }
+
   async load(): Promise<boolean> {
     if (!this.#isDue) {
       if (!(await this.wait())) return false;
@@ -374,7 +391,10 @@ class TreeRows extends Steps implements RowCursor {
     const { row } = this;
     row.load();
     this.pace.count(row.end - row.start);
-    const { expiresAtMs } = row;
+    return this.#hasExpired(row.expiresAtMs);
+  }
+
+  #hasExpired(expiresAtMs: number): boolean {
     return expiresAtMs !== 0 && expiresAtMs <= this.view.nowMs;
   }
 }

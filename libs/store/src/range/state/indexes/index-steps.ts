@@ -41,15 +41,15 @@ export async function fillEntries(
   const cursor = tree.iterator(rowsFrom(bounds, index.keyspace, index.next, end));
   try {
     while (cursor.next() || (await cursor.load())) {
-      const row = cursor.key;
+      const { key: row, value: stored } = cursor;
       // Not the revision of the command: a transaction can still write the row at a lower one.
       const at = cursor.revision;
-      for (const { key, value: content } of entries.of(decodeUserKey(row), cursor.value)) {
+      for (const { key, value: content } of entries.of(decodeUserKey(row), stored)) {
         batch.put(encodeEntryKey(range, index.id, key), at, content);
         right?.entryChanged(row, index.id, key, content, at, batch);
       }
       // Afterwards, because the row is a view that is not valid after a turn.
-      const pause = output.admit(BUILD_WEIGHT * (rowSteps(cursor.value) + entries.elementSteps));
+      const pause = output.admit(BUILD_WEIGHT * (rowSteps(stored) + entries.elementSteps));
       if (pause !== undefined) await pause;
     }
   } finally {

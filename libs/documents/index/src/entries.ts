@@ -47,7 +47,8 @@ function elementBytesMax(rowBytes: number): number {
  * another spelling follows as `u8 field | u8 length | JSON`.
  */
 export const EntryValue = { complete: 0, seeRow: 1 } as const;
-const [COMPLETE, SEE_ROW] = [Uint8Array.of(EntryValue.complete), Uint8Array.of(EntryValue.seeRow)];
+export const COMPLETE: Uint8Array = Uint8Array.of(EntryValue.complete);
+export const SEE_ROW: Uint8Array = Uint8Array.of(EntryValue.seeRow);
 
 /** The JSON of a field, if the value of a complete entry has it. Otherwise the key does. */
 export function findSpelling(value: Uint8Array, field: number): string | undefined {

@@ -34,6 +34,7 @@ export {
   type IndexEntry,
   VALUE_SPACE,
 } from './entries.ts';
+export { BulkEntryMaker } from './bulk-entry-maker.ts';
 export { FieldReader } from './field-reader.ts';
 export { GLOBAL_ELEMENTS_MAX, GlobalEntries, isCutInGlobalIndex, toGlobalSpans } from './global-entries.ts';
 export { type IndexedDocument, IndexedPaths } from './indexed-document.ts';

@@ -183,5 +183,5 @@ async function stream(
 
 /** A row has the white space of its document. In JSON, a line break can only stand between two tokens. */
 function oneLine(row: string): string {
-  return row.replaceAll(/[\r\n]/g, ' ');
+  return row.includes('\n') || row.includes('\r') ? row.replaceAll(/[\r\n]/g, ' ') : row;
 }

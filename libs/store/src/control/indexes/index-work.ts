@@ -13,6 +13,9 @@ import { nextClear, nextFill } from './step-bounds.ts';
 import { keyspaceRowBounds } from '../../range/state/indexes/row-bounds.ts';
 import type { RangeIndex } from '../../range/state/indexes/range-index.ts';
 
+/** A step delays the writes of its range. While there are none, it has this many times the rows, which saves rounds of replication. */
+const IDLE_STEP_GROWTH = 4;
+
 /**
  * Builds and removes indexes in the ranges that this node leads. Each step is one entry in the log of the range, and
  * waits for the previous one. It has no state of its own: a new leader continues at the state that the log has
@@ -41,7 +44,8 @@ export class IndexWork implements Service {
     for (const replica of this.#ranges.due) this.#advance(replica);
   }
 
-  #advance(replica: Replica): void {
+  /** @param isIdle the range has applied nothing else during the previous step */
+  #advance(replica: Replica, isIdle = false): void {
     const { tree } = this.#context;
     if (!replica.isLeader || this.#busy.has(replica.id) || tree.writable() !== undefined) return;
     // When the disk is nearly full, only removals continue.
@@ -55,12 +59,13 @@ export class IndexWork implements Service {
     if (index === undefined) return;
     this.#busy.add(replica.id);
     // A damaged block or a closing tree: the next tick tries again.
-    this.#step(replica, index).catch(() => this.#busy.delete(replica.id));
+    this.#step(replica, index, isIdle).catch(() => this.#busy.delete(replica.id));
   }
 
-  async #step(replica: Replica, index: RangeIndex): Promise<void> {
+  async #step(replica: Replica, index: RangeIndex, isIdle: boolean): Promise<void> {
     const { tree, clock, settings } = this.#context;
     const { id, keyspace } = index;
+    const appliedBefore = replica.applied.index;
     let change: IndexChange | undefined;
     if (index.state === 'claiming') {
       change = await this.#claims.step(replica, index);
@@ -69,7 +74,7 @@ export class IndexWork implements Service {
         tree,
         keyspaceRowBounds(replica.descriptor, keyspace),
         index,
-        settings.stepRows,
+        settings.stepRows * (isIdle ? IDLE_STEP_GROWTH : 1),
         replica.admission.getCosts([index]),
       );
       change = { kind: 'fill', id, end, rows: count };
@@ -83,7 +88,7 @@ export class IndexWork implements Service {
     const ended = (isApplied: boolean): void => {
       this.#busy.delete(replica.id);
       // The replica updates its descriptor after the responses of an entry.
-      if (isApplied) clock.defer(() => this.#advance(replica));
+      if (isApplied) clock.defer(() => this.#advance(replica, replica.applied.index <= appliedBefore + 1));
     };
     const waiter: WriteWaiter = {
       applied: () => ended(true),

@@ -1,9 +1,17 @@
-import { intersection, type KeyInterval, type RangeId } from '@holdfast/io';
-import type { Tree, WriteBatch } from '@holdfast/lsm';
-import { dataKey, encodeEntryKey, entryKeys, decodeUserKey } from '../../../base/tree-keys.ts';
+import { BulkEntryMaker, type IndexEntry } from '@holdfast/index';
+import { EMPTY_BYTES, intersection, type KeyInterval, type RangeId } from '@holdfast/io';
+import type { Cursor, Tree, WriteBatch } from '@holdfast/lsm';
+import { findValueStart, isMarkedPlainJson, readExpiry } from '../../../base/stored-value.ts';
+import {
+  DATA_KEY_PREFIX_BYTES,
+  dataKey,
+  encodeEntryKey,
+  entryKeys,
+  decodeUserKey,
+} from '../../../base/tree-keys.ts';
 import type { LocalKeyCopier } from '../split/local-key-copier.ts';
 import type { EntryBatch } from './entry-batch.ts';
-import { rowSteps } from './paced-work.ts';
+import { rowStepsOfSize } from './paced-work.ts';
 import type { RangeIndex } from './range-index.ts';
 import { RowEntries } from './row-entries.ts';
 
@@ -38,23 +46,46 @@ export async function fillEntries(
 ): Promise<void> {
   const batch = output.piece;
   const entries = new RowEntries(index);
+  const bulk =
+    right === undefined ? BulkEntryMaker.of(index, encodeEntryKey(range, index.id, EMPTY_BYTES)) : undefined;
   const cursor = tree.iterator(rowsFrom(bounds, index.keyspace, index.next, end));
   try {
     while (cursor.next() || (await cursor.load())) {
-      const { key: row, value: stored } = cursor;
       // Not the revision of the command: a transaction can still write the row at a lower one.
       const at = cursor.revision;
-      for (const { key, value: content } of entries.of(decodeUserKey(row), stored)) {
-        batch.put(encodeEntryKey(range, index.id, key), at, content);
-        right?.entryChanged(row, index.id, key, content, at, batch);
+      let steps = rowStepsOfSize(cursor.entry.valueEnd - cursor.entry.valueStart);
+      const only = bulk && buildInPlace(bulk, cursor);
+      if (only === undefined) {
+        const { key: row, value: stored } = cursor;
+        for (const { key, value: content } of entries.of(decodeUserKey(row), stored)) {
+          batch.put(encodeEntryKey(range, index.id, key), at, content);
+          right?.entryChanged(row, index.id, key, content, at, batch);
+        }
+        steps = BUILD_WEIGHT * (steps + entries.elementSteps);
+      } else {
+        batch.put(only.key, at, only.value);
       }
       // Afterwards, because the row is a view that is not valid after a turn.
-      const pause = output.admit(BUILD_WEIGHT * (rowSteps(stored) + entries.elementSteps));
+      const pause = output.admit(steps);
       if (pause !== undefined) await pause;
     }
   } finally {
     cursor.close();
   }
+}
+
+/** The only entry of the current row, with its key in the tree; undefined if the row needs {@link RowEntries}. */
+function buildInPlace(bulk: BulkEntryMaker, { entry }: Cursor): IndexEntry | undefined {
+  const { key, keyStart, keyEnd, value, valueStart, valueEnd } = entry;
+  if (!isMarkedPlainJson(value, valueStart)) return undefined;
+  const userKey = key.subarray(keyStart + DATA_KEY_PREFIX_BYTES, keyEnd);
+  return bulk.buildEntry(
+    userKey,
+    value,
+    findValueStart(value, valueStart),
+    valueEnd,
+    readExpiry(value, valueStart) !== 0,
+  );
 }
 
 /** Removes the entries of a dropped index from its `next` to `end`; an empty end: all. */

@@ -15,7 +15,11 @@ export const ELEMENT_STEPS = 150;
 
 /** The steps to find and encode the fields of one index in a stored value. */
 export function rowSteps(stored: Uint8Array | undefined): number {
-  return stored === undefined ? 0 : ROW_STEPS + BYTE_STEPS * stored.length;
+  return stored === undefined ? 0 : rowStepsOfSize(stored.length);
+}
+
+export function rowStepsOfSize(bytes: number): number {
+  return ROW_STEPS + BYTE_STEPS * bytes;
 }
 
 /** The steps to compute an entry with a key of these bytes and to store it, which includes flushes and compactions. */

@@ -2,7 +2,8 @@ import { parsePath } from '@holdfast/index';
 import { expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
 import { makeRow, planText } from '../../testing/run-query.ts';
-import { type PageRequest, SelectRunner } from './page.ts';
+import { type PageRequest, type Page, SelectRunner } from './page.ts';
+import type { RowTally } from './source.ts';
 
 const rows = Array.from({ length: 40 }, (_, i) => makeRow(`k${10 + i}`, { a: i % 20 }));
 const scanned = new MemorySource(rows);
@@ -46,3 +47,36 @@ it.each([
       });
   },
 );
+
+it('counts batches of rows within the limits of each page', async () => {
+  const source = new MemorySource(Array.from({ length: 25 }, (_, i) => makeRow(`k${i}`, {})));
+  const open = source.rows.bind(source);
+  let tallied = 0;
+  source.rows = (...span) => {
+    const cursor = open(...span);
+    return Object.assign(cursor, {
+      nextAfterBatch(tally: RowTally): boolean {
+        for (; cursor.next(); tallied++) if (!tally.tally(cursor.row.end - cursor.row.start)) return true;
+        return false;
+      },
+    });
+  };
+  const runner = new SelectRunner(planText('SELECT COUNT(*) FROM k').plan);
+  for (const limits of [
+    { readsMax: 10, readBytesMax: 1e9 },
+    { readsMax: 1e9, readBytesMax: 20 },
+  ]) {
+    let page: Page | undefined;
+    for (const count of [10, 10, 5]) {
+      page = await runner.run(source, source.environment, {
+        after: undefined,
+        resume: page?.resume,
+        rowsMax: Infinity,
+        ...limits,
+      });
+      expect(page).toMatchObject({ groups: [{ parts: [[count]] }], work: { rows: count } });
+    }
+    expect(page?.resume).toBeUndefined();
+  }
+  expect(tallied).toBeGreaterThan(0);
+});

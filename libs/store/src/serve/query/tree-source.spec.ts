@@ -70,6 +70,7 @@ it('counts rows in batches, without the expired and the deleted ones, and report
   for (let i = 0; i < ROWS; i++)
     batch.put(key(i), 5, encodeStoredValue(EMPTY_BYTES, utf8('12'), i === 70 ? 1 : 3));
   batch.delete(key(300), 6);
+  batch.put(key(400), 10, encodeStoredValue(EMPTY_BYTES, utf8('too new'), 0));
   tree.apply(batch);
   const bounds = { start: dataKey(1, EMPTY_BYTES), end: dataKey(2, EMPTY_BYTES) };
   let [turns, hidden, returned, bytes] = [0, 0, 0, 0];
@@ -88,6 +89,6 @@ it('counts rows in batches, without the expired and the deleted ones, and report
   expect([returned + bytes / 2, hidden]).toEqual([ROWS - 2, 1]);
   expect(returned).toBeLessThan(ROWS / 64);
   expect(turns).toBeGreaterThan(0);
-  // The tombstone, and perhaps the version below it.
-  expect(source.versionsSkipped).toBeOneOf([1, 2]);
+  // The version that is too new, and those of the deleted row unless the engine keeps them apart.
+  expect(source.versionsSkipped).toBeOneOf([1, 2, 3]);
 });

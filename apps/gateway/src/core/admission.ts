@@ -30,8 +30,12 @@ export class Admission implements MetricSource {
   /** For the fast path. */
   readonly keys: AdmissionQueue;
 
-  constructor(clock: Clock) {
-    this.requests = new AdmissionQueue(clock, REQUEST_LIMITS);
+  /** @param getBacklogMs see `DirectClient.getBacklogMs` */
+  constructor(clock: Clock, getBacklogMs: (tenant: number) => number = () => 0) {
+    this.requests = new AdmissionQueue(clock, {
+      ...REQUEST_LIMITS,
+      readBacklogMs: (tenant) => getBacklogMs(tenant as number),
+    });
     this.keys = new AdmissionQueue(clock, KEY_LIMITS);
   }
 

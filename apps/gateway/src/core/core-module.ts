@@ -60,7 +60,7 @@ const PRIVATE: readonly Provider[] = [
 
 const EXPORTED: readonly Provider[] = [
   { provide: HttpRequests, useFactory: () => new HttpRequests() },
-  { provide: Admission, useFactory: () => new Admission(new SystemClock()) },
+  derive(Admission, ({ client }) => new Admission(new SystemClock(), client.getBacklogMs?.bind(client))),
   { provide: LongWork, useFactory: () => new LongWork() },
   derive(Faults, ({ log }) => new Faults(log)),
   derive(Readiness, ({ client }) => new Readiness(client)),

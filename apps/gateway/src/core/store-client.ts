@@ -17,7 +17,8 @@ export type StoreClient = Pick<
   | 'indexes'
   | 'schemas'
   | 'cluster'
->;
+> &
+  Partial<Pick<DirectClient, 'getBacklogMs'>>;
 
 /** The part of the client that shows whether requests make sense. */
 export type ProbedClient = Pick<DirectClient, 'execute'> & Partial<Pick<DirectClient, 'topology'>>;

@@ -80,6 +80,24 @@ it('paces its refusals, but sends each before its deadline', () => {
   expect(countRefused()).toBe(100);
 });
 
+it('holds back only the tenant with a backlog, and lets it start slowly afterwards', () => {
+  let backlogMs = 500;
+  const server = new Server({
+    startsPerTurn: 100,
+    readBacklogMs: (tenant) => (tenant === 'a' ? backlogMs : 0),
+  });
+  const results = Array.from({ length: 50 }, () => server.send(1));
+  const countStarted = (): number => results.filter(({ startMs }) => startMs !== undefined).length;
+  server.pass(100);
+  expect(server.send(1, { tenant: 'b' })).toEqual({ startMs: 0 });
+  expect(countStarted()).toBe(0);
+  backlogMs = 0;
+  server.pass(100);
+  expect(countStarted()).toBe(4);
+  server.pass(2000);
+  expect(Array.from({ length: 50 }, () => server.send(1)).at(-1)).toEqual({ startMs: 0 });
+});
+
 it('absorbs a burst, and sheds earlier from a standing queue', () => {
   const server = new Server(ONE_SLOT);
   const burst = Array.from({ length: 50 }, () => server.send(10));

@@ -14,6 +14,11 @@ const SMOOTHING = 1 / 8;
 /** Slots are reduced, to at least `slotsMin`, above this use of the thread and this average duration. They change once in an interval. */
 const SATURATION = { busyFraction: 0.8, durationMs: 100, slotsMin: 8, intervalMs: 50 } as const;
 
+/**
+ * Work is held back while the backlog of its tenant exceeds this part of its deadline. Afterwards, the tenant may start one piece in each
+ * sweep, and that rate grows by a factor until it no longer matters, like the slow start of TCP: a backlog shows only after a delay.
+ */
+const BACKPRESSURE = { fraction: 1 / 32, growth: 1.05, rateMax: 32 } as const;
 /** The delay that callers of shed work are asked for, in milliseconds. */
 export const SHED_RETRY_AFTER_MS = 1000;
 
@@ -25,6 +30,8 @@ export interface AdmissionLimits {
    * work takes long: more of it would not be done sooner. Latency alone would mistake an election for overload.
    */
   readonly readBusyMs?: () => number;
+  /** How long admitted work of a tenant currently waits in a later queue, in milliseconds. That queue sheds nothing, so it must stay short. */
+  readonly readBacklogMs?: (tenant: unknown) => number;
   /** Work gives up its slot after this many milliseconds, because it then waits for something else. Default: never. */
   readonly slotMs?: number;
   /** Work that starts in one turn of the event loop. Short turns let timers, new connections and exempt work run. */
@@ -77,6 +84,8 @@ export class AdmissionQueue {
   readonly #running = new Map<AdmissionRequest, number>();
   /** Shed work whose refusal is delayed, oldest first. */
   readonly #refusals: Waiting[] = [];
+  /** The tenants that have had a backlog recently: their starts in each sweep, and what is left of those. */
+  readonly #throttles = new Map<unknown, { rate: number; credit: number }>();
   #slots: number;
   #sample = { atMs: 0, busyMs: 0 };
   #startsInTurn = 0;
@@ -99,12 +108,15 @@ export class AdmissionQueue {
 
   /** Starts the work before it returns, if nothing waits and there is capacity. */
   admit(request: AdmissionRequest): void {
-    if (this.#flows.size === 0 && this.#hasCapacity) return this.#start(request, 0);
+    if (this.#flows.size === 0 && this.#hasCapacity && this.#takeCredit(request))
+      return this.#start(request, 0);
     const sinceMs = this.#clock.monotonicMs();
     const flow = this.#flows.get(request.tenant) ?? { sinceMs, continuations: [], arrivals: [] };
     this.#flows.set(request.tenant, flow);
     (request.isContinuation === true ? flow.continuations : flow.arrivals).push({ request, sinceMs });
     this.#timer ??= this.#clock.schedule(SWEEP_MS, this.#sweep);
+    // The other flows may only be held back.
+    if (this.#throttles.size > 0) this.#startWaiting();
   }
 
   /** Frees the slot of work that has ended, or only waits from now on. Further calls have no effect. */
@@ -125,8 +137,21 @@ export class AdmissionQueue {
     this.#averageMs += SMOOTHING * (Math.min(heldMs, this.#limits.slotMs ?? heldMs) - this.#averageMs);
   }
 
+  get #isIdle(): boolean {
+    return this.#flows.size + this.#refusals.length + this.#throttles.size === 0;
+  }
+
   get #hasCapacity(): boolean {
     return this.#startsInTurn < this.#limits.startsPerTurn && this.#running.size < this.#slots;
+  }
+
+  /** False if the backlog of its tenant holds the work back. */
+  #takeCredit({ tenant, deadlineMs }: AdmissionRequest): boolean {
+    const backlogMs = this.#limits.readBacklogMs?.(tenant) ?? 0;
+    if (backlogMs > Math.max(SATURATION.durationMs, BACKPRESSURE.fraction * deadlineMs))
+      this.#throttles.set(tenant, { rate: 1, credit: 0 });
+    const throttle = this.#throttles.get(tenant);
+    return throttle === undefined || throttle.credit-- >= 1;
   }
 
   #adaptSlots(): void {
@@ -172,13 +197,14 @@ export class AdmissionQueue {
       // A flow that is set again is visited again, after all others.
       for (const [tenant, flow] of this.#flows) {
         if (!this.#hasCapacity) return;
+        if (!this.#takeCredit((flow.continuations.at(0) ?? flow.arrivals[0]).request)) continue;
         const next = (flow.continuations.shift() ?? flow.arrivals.shift()) as Waiting;
         this.#flows.delete(tenant);
         if (!isEmpty(flow)) this.#flows.set(tenant, flow);
         if (this.#isOverdue(next, flow, nowMs)) this.#shed(next);
         else this.#start(next.request, Math.max(0, nowMs - next.sinceMs));
       }
-      if (this.#refusals.length > 0) return;
+      if (!this.#isIdle) return;
       this.#timer?.();
       this.#timer = undefined;
     } finally {
@@ -204,8 +230,12 @@ export class AdmissionQueue {
     }
     for (const waiting of overdue) this.#shed(waiting);
     this.#sendRefusals(nowMs);
-    const isIdle = this.#flows.size === 0 && this.#refusals.length === 0;
-    this.#timer = isIdle ? undefined : this.#clock.schedule(SWEEP_MS, this.#sweep);
+    for (const [tenant, throttle] of this.#throttles) {
+      throttle.rate *= BACKPRESSURE.growth;
+      throttle.credit = throttle.rate;
+      if (throttle.rate > BACKPRESSURE.rateMax) this.#throttles.delete(tenant);
+    }
+    this.#timer = this.#isIdle ? undefined : this.#clock.schedule(SWEEP_MS, this.#sweep);
     this.#adaptSlots();
     this.#startWaiting();
   };

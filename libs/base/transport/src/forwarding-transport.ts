@@ -31,6 +31,10 @@ export abstract class ForwardingTransport implements Transport {
     return this.inner.lastError;
   }
 
+  getBacklogMs(tenant: number): number {
+    return this.inner.getBacklogMs?.(tenant) ?? 0;
+  }
+
   get topology(): ClusterTopology | undefined {
     return this.inner.topology;
   }

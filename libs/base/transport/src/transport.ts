@@ -67,6 +67,9 @@ export interface Transport {
   /** Undefined when a gateway stands between. */
   readonly topology: ClusterTopology | undefined;
 
+  /** How long the operations of a tenant currently wait to be sent, in milliseconds. Absent if the transport has no tenants. */
+  getBacklogMs?(tenant: number): number;
+
   /**
    * Calls back once operations have somewhere to go (with nothing), or when that is hopeless (with the reason).
    *

@@ -191,6 +191,11 @@ export class DirectClient extends Client {
     return this.#transport.topology;
   }
 
+  /** How long the operations of a tenant currently wait to be sent, in milliseconds; 0 if none waits. */
+  getBacklogMs(tenant: number): number {
+    return this.#transport.getBacklogMs?.(tenant) ?? 0;
+  }
+
   /** The parts of a keyspace by range, in order; undefined while they are unknown. */
   parts(keyspace: string | KeyspaceId): readonly KeyInterval[] | undefined {
     return this.#transport.parts(keyspace, EMPTY_BYTES, EMPTY_BYTES);

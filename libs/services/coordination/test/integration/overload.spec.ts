@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 
 const WRITES = 400;
 
-it('a renewal passes the backlog of its own tenant', async () => {
+it('a renewal passes the backlog of its own tenant, which the client reports', async () => {
   const cluster = new SimulatedCluster({ nodes: 1 }).startAll();
   const db = cluster.connect(0);
   await cluster.pass(3000);
@@ -27,5 +27,9 @@ it('a renewal passes the backlog of its own tenant', async () => {
   const backlog = Promise.all(Array.from({ length: WRITES }, () => put(1, 10_000)));
   const renewal = db.coordination.renewLease(id, { tenant: 1 }).then(() => written);
   expect(await cluster.settle(renewal)).toBeLessThan(WRITES / 2);
+  await cluster.pass(20);
+  expect(db.getBacklogMs(1)).toBeGreaterThan(0);
+  expect(db.getBacklogMs(2)).toBe(0);
   await cluster.settle(backlog, 60_000);
+  expect(db.getBacklogMs(1)).toBe(0);
 });

@@ -112,6 +112,10 @@ export class Engine implements Transport, HedgeTarget, LinkOwner<NodeLink>, Look
     return this.#lastError;
   }
 
+  getBacklogMs(tenant: number): number {
+    return this.#pending.getBacklogMs(tenant);
+  }
+
   get topology(): ClusterTopology {
     const links = [...this.#links.all()];
     return {

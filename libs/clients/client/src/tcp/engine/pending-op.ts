@@ -122,6 +122,8 @@ export class PendingOp
   bytes = 0;
   /** The load of its tenant; undefined for a client without tenants. */
   load: TenantLoad | undefined = undefined;
+  /** The monotonic time of its submission, in milliseconds. */
+  submittedAtMs = 0;
   trace: OperationTrace | undefined = undefined;
   meter: WriteMeter | undefined = undefined;
 

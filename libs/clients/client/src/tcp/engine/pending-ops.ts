@@ -39,6 +39,11 @@ export class PendingOps {
     return this.#count;
   }
 
+  /** See `TenantLoad.backlogMs`. */
+  getBacklogMs(tenant: number): number {
+    return this.#loads.getBacklogMs(tenant);
+  }
+
   /**
    * Why an operation is not accepted now, or undefined. A tenant can have as much in progress as remains free, so that there is
    * always capacity for another one.
@@ -68,6 +73,7 @@ export class PendingOps {
     }
     this.#count++;
     this.#bytes += op.bytes;
+    op.submittedAtMs = nowMs;
     op.load = this.#loads.begun(operation.tenant ?? 0, op);
     this.#alarm.set(op, op.deadlineAtMs, nowMs);
     return op;

@@ -25,6 +25,8 @@ export class TenantLoad {
   #bytes = 0;
   /** Average size of recent responses, in bytes. */
   #answerBytes = 0;
+  /** The lane from which its last frame was taken, and how long the first operation of that frame had waited. */
+  #lastSent: { readonly queue: { readonly length: number }; readonly waitedMs: number } | undefined;
 
   constructor(tenant: number) {
     this.tenant = tenant;
@@ -38,6 +40,18 @@ export class TenantLoad {
 
   hasMore(ops: number, bytes: number): boolean {
     return this.#ops > ops || this.#bytes > bytes;
+  }
+
+  /**
+   * How long its operations wait to be sent, in milliseconds; 0 if none waits. It is measured when they leave their lane, so a node
+   * that does not respond at all causes no backlog.
+   */
+  get backlogMs(): number {
+    return this.#lastSent === undefined || this.#lastSent.queue.length === 0 ? 0 : this.#lastSent.waitedMs;
+  }
+
+  dequeued(queue: { readonly length: number }, waitedMs: number): void {
+    this.#lastSent = { queue, waitedMs };
   }
 
   get isOver(): boolean {
@@ -86,6 +100,10 @@ export class TenantLoads {
   /** Whether a tenant has more in progress than this. False for a client with a single tenant. */
   hasMore(tenant: number, ops: number, bytes: number): boolean {
     return this.#loads.get(tenant)?.hasMore(ops, bytes) === true;
+  }
+
+  getBacklogMs(tenant: number): number {
+    return this.#loads.get(tenant)?.backlogMs ?? 0;
   }
 
   ended(load: TenantLoad, op: SizedOp): void {

@@ -1,12 +1,15 @@
 import { once } from 'node:events';
 import type { Server } from 'node:http';
 import { type ClientHttp2Session, connect } from 'node:http2';
+import { setImmediate as turn } from 'node:timers/promises';
 import type { Operation, OpResult, OpSink, WatchHandle } from '@holdfast/client';
 import { revision } from '@holdfast/io';
 import { HoldfastError, OpKind } from '@holdfast/wire';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
-import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
+import { Admission } from '../core/admission.ts';
 import { serveHttp2 } from '../gateway-app.ts';
+import { ConnectOperations } from './connect-operations.ts';
 import { LostAnswers } from './lost-answers.ts';
 import { createApp, type KeyStore } from '../../test/create-app.ts';
 
@@ -66,6 +69,11 @@ afterEach(() => {
   vi.restoreAllMocks();
 });
 
+function connections(): Promise<number> {
+  const server = app.getHttpServer() as Server;
+  return new Promise((resolve) => server.getConnections((_error, count) => resolve(count)));
+}
+
 interface Answer {
   readonly status: number;
   readonly type: string;
@@ -111,9 +119,6 @@ it.each([
     await arrived;
     first.destroy();
 
-    const server = app.getHttpServer() as Server;
-    const connections = (): Promise<number> =>
-      new Promise((resolve) => server.getConnections((_error, count) => resolve(count)));
     await expect.poll(connections).toBe(0);
 
     // The repetition loses its connection, too, while it waits for the outcome.
@@ -164,6 +169,46 @@ it.each([
   vi.spyOn(client, 'execute').mockRejectedValueOnce(overload);
   expect(await post(session, WRITE, sum)).toMatchObject({ status: 503, retryAfter: '3' });
   session.close();
+});
+
+describe.each([
+  ['short', SUM],
+  ['long', LONG_SUM],
+])('the admission of a %s write', (_kind, sum) => {
+  it('sheds it without an effect', async () => {
+    const session = connect(url);
+    vi.spyOn(app.get(Admission).requests, 'admit').mockImplementation((queued) => queued.shed());
+    const execute = vi.spyOn(client, 'execute').mockRejectedValue(new HoldfastError('HF_BAD_REQUEST'));
+    expect(await post(session, WRITE, sum)).toMatchObject({ status: 503, retryAfter: '1' });
+    expect(execute).not.toHaveBeenCalled();
+    session.close();
+  });
+
+  it('holds a slot until the response', async () => {
+    const session = connect(url);
+    const release = vi.spyOn(app.get(Admission).requests, 'release');
+    const arrived = client.next();
+    const response = post(session, WRITE, sum);
+    await arrived;
+    expect(release).not.toHaveBeenCalled();
+    client.answer(9);
+    await response;
+    await expect.poll(() => release).toHaveBeenCalled();
+    session.close();
+  });
+
+  it('drops it if its client has left the queue', async () => {
+    const session = connect(url).on('error', () => undefined);
+    const admit = vi.spyOn(app.get(Admission).requests, 'admit').mockReturnValue();
+    const write = vi.spyOn(app.get(ConnectOperations), 'write');
+    void post(session, WRITE, sum);
+    await expect.poll(() => admit).toHaveBeenCalled();
+    session.destroy();
+    await expect.poll(connections).toBe(0);
+    admit.mock.calls[0][0].start(100);
+    await turn();
+    expect(write).not.toHaveBeenCalled();
+  });
 });
 
 it('speaks HTTP/1.1 and HTTP/2 on one port', async () => {

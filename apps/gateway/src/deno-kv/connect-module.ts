@@ -1,6 +1,7 @@
 import type { Authenticator } from '@holdfast/access';
 import { HttpRequests } from '@holdfast/http';
 import { Module } from '@nestjs/common';
+import { Admission } from '../core/admission.ts';
 import { Exchanges } from '../core/exchange/exchanges.ts';
 import { Faults } from '../core/faults.ts';
 import { AUTHENTICATOR } from '../core/tokens.ts';
@@ -16,7 +17,7 @@ import { DirectConnect } from './direct-connect.ts';
     ConnectOperations,
     {
       provide: DirectConnect,
-      inject: [ConnectOperations, AUTHENTICATOR, Exchanges, HttpRequests, RequestTraces, Faults],
+      inject: [ConnectOperations, AUTHENTICATOR, Exchanges, HttpRequests, RequestTraces, Faults, Admission],
       useFactory: (
         operations: ConnectOperations,
         authenticator: Authenticator,
@@ -24,7 +25,8 @@ import { DirectConnect } from './direct-connect.ts';
         requests: HttpRequests,
         traces: RequestTraces | undefined,
         faults: Faults,
-      ) => new DirectConnect({ operations, authenticator, exchanges, requests, traces, faults }),
+        { requests: queue }: Admission,
+      ) => new DirectConnect({ operations, authenticator, exchanges, requests, traces, faults, queue }),
     },
   ],
 })

@@ -14,7 +14,9 @@ import {
   requestIds,
   retryAfterSeconds,
 } from '@holdfast/http';
+import type { AdmissionQueue, AdmissionRequest } from '@holdfast/io';
 import type { HoldfastError } from '@holdfast/wire';
+import { SHED } from '../core/admission.ts';
 import type { ResponseWriter } from '../core/exchange/response-writer.ts';
 import type { RequestContext } from '../core/exchange/request-context.ts';
 import type { Exchanges } from '../core/exchange/exchanges.ts';
@@ -26,7 +28,7 @@ import type { ConnectCall, ConnectOperations } from './connect-operations.ts';
 import { toConnectError, MESSAGE_TYPE, toRefusal } from './connect-problem.ts';
 import { READ_ROUTE, WRITE_ROUTE } from './connect-controller.ts';
 import type { EndpointLevel } from './metadata.ts';
-import { hasLeaseOrFence } from '../core/request-options.ts';
+import { hasLeaseOrFence, readDeadline } from '../core/request-options.ts';
 
 const PATH = /^\/kv\/([\w.~-]+)\/(strong|eventual)\/[\w-]+\/(snapshot_read|atomic_write)$/;
 
@@ -37,6 +39,7 @@ export interface DirectConnectParts {
   readonly requests: HttpRequests;
   readonly traces: RequestTraces | undefined;
   readonly faults: Faults;
+  readonly queue: AdmissionQueue;
 }
 
 /**
@@ -149,7 +152,7 @@ class DirectExchange implements ResponseWriter, AnsweredRequest {
   }
 
   run(caller: Caller, request: Omit<ConnectCall, 'exchange'>): void {
-    const { operations, exchanges, traces, faults } = this.#service.parts;
+    const { operations, exchanges, queue } = this.#service.parts;
     const exchange = exchanges.begin(caller, this);
     const call = { ...request, exchange };
     this.#response.onOver = () => {
@@ -160,10 +163,26 @@ class DirectExchange implements ResponseWriter, AnsweredRequest {
     try {
       exchanges.admit(exchange);
       exchange.arrived(request.body.length);
+      const admitted: AdmissionRequest = {
+        tenant: caller.tenant,
+        deadlineMs: readDeadline({ headers: this.#headers }),
+        start: () => {
+          // A client that has left repeats its write, and no response is kept for that repetition.
+          if (this.isOver || this.hasBegun) return queue.release(admitted);
+          exchange.releaseSlot = () => queue.release(admitted);
+          this.#execute(call);
+        },
+        shed: () => this.refuse(SHED),
+      };
+      queue.admit(admitted);
     } catch (error) {
       this.refuse(toHoldfastError(error));
-      return;
     }
+  }
+
+  #execute(call: ConnectCall): void {
+    const { operations, traces, faults } = this.#service.parts;
+    const { exchange } = call;
     const work = (): Promise<Uint8Array> => (this.#isWrite ? operations.write(call) : operations.read(call));
     this.#working = traces === undefined ? work() : traces.run(this.#trace, work);
     this.#working

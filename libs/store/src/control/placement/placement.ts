@@ -175,6 +175,9 @@ export class Placement implements Service {
       this.#polls = 0;
       this.#sent.clear();
     }
+    // Another leader has replaced these reports, so they are news again if their ranges return.
+    for (const id of this.#sent.keys())
+      if (this.#parts.ranges.get(id)?.isLeader !== true) this.#sent.delete(id);
     const news = reports.filter((report) => isNews(this.#sent.get(report.id), report));
     for (let i = 0; i < news.length; i += REPORTS_MAX) {
       const part = news.slice(i, i + REPORTS_MAX);

@@ -10,6 +10,7 @@ export interface LocatedRange {
   readonly replica: Replica | undefined;
   /** 0: unknown. */
   readonly leader: NodeId | 0;
+  readonly voters: readonly NodeId[];
 }
 
 /** Finds ranges by their keys. A hint: the leader of the range checks the keys again. */
@@ -25,8 +26,16 @@ export class RangeLocator {
   /** @param key tree key of a row */
   locate(key: Uint8Array): LocatedRange | undefined {
     const replica = this.#ranges.at(key);
-    if (replica !== undefined) return { id: replica.id, replica, leader: replica.likelyLeader };
+    if (replica !== undefined)
+      return {
+        id: replica.id,
+        replica,
+        leader: replica.likelyLeader,
+        voters: replica.descriptor.conf.voters,
+      };
     const record = this.#records.find(key);
-    return record === undefined ? undefined : { id: record.id, replica: undefined, leader: record.leader };
+    return record === undefined
+      ? undefined
+      : { id: record.id, replica: undefined, leader: record.leader, voters: record.voters };
   }
 }

@@ -1,4 +1,4 @@
-import { type NodeId, TransientMap } from '@holdfast/io';
+import { type NodeId, randomPick, TransientMap } from '@holdfast/io';
 import {
   EMPTY_TRANSACTION_MESSAGE,
   encodeTransactionMessage,
@@ -12,7 +12,7 @@ import {
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 import type { Peers } from '../../base/peers/peers.ts';
-import type { RangeLocator } from './range-locator.ts';
+import type { LocatedRange, RangeLocator } from './range-locator.ts';
 
 /** A request to the leader of a range. */
 export type RangeRequest = TransactionMessage & {
@@ -44,12 +44,14 @@ export function refusal(code: ErrorCode): RangeAnswer {
  * Requests to the leaders of other ranges, on this node or another one. Each is sent once and gets exactly one response:
  * that of the leader, or a refusal when the connection is lost or no response arrives in time. Then the request may have
  * had its effect.
+ *
+ * A follower forwards a request to its leader, for senders that are cut from the leader or know only a former one (ADR 0152).
  */
 export class RangeRpc implements Service {
   readonly peerFrames = [
     [FrameType.transactionMessage, (from: NodeId, frame: Frame) => this.#received(from, frame)],
   ] as const;
-  readonly #context: Pick<NodeContext, 'kernels' | 'clock' | 'random'>;
+  readonly #context: Pick<NodeContext, 'kernels' | 'clock' | 'random' | 'self'>;
   readonly #peers: Pick<Peers, 'sendFrame' | 'connected' | 'roundTripMs'>;
   readonly #locator: RangeLocator;
   readonly #handler: RangeHandler;
@@ -57,7 +59,7 @@ export class RangeRpc implements Service {
   #lastId: number;
 
   constructor(
-    context: Pick<NodeContext, 'kernels' | 'clock' | 'random'>,
+    context: Pick<NodeContext, 'kernels' | 'clock' | 'random' | 'self'>,
     peers: Pick<Peers, 'sendFrame' | 'connected' | 'roundTripMs'>,
     locator: RangeLocator,
     handler: RangeHandler,
@@ -82,16 +84,31 @@ export class RangeRpc implements Service {
       this.#handler(request, reply);
       return;
     }
-    const leader = range?.leader ?? 0;
-    if (leader === 0 || !this.#peers.connected(leader)) {
+    const peer = range && this.#pickPeer(range);
+    if (peer === undefined) {
       reply(refusal(range?.replica?.applier.failure === undefined ? 'HF_NOT_LEADER' : 'HF_RANGE_STOPPED'));
       return;
     }
+    this.#callPeer(peer, request, reply);
+  }
+
+  #pickPeer({ leader, voters, replica }: LocatedRange): NodeId | undefined {
+    if (leader !== 0 && this.#peers.connected(leader)) return leader;
+    if (replica?.applier.failure !== undefined) return undefined;
+    const others = voters.filter((node) => node !== this.#context.self.nodeId);
+    const connected = others.filter((node) => this.#peers.connected(node));
+    // A replica with all its links hears of a leader as soon as the others do.
+    if (connected.length === 0 || (replica !== undefined && connected.length === others.length))
+      return undefined;
+    return randomPick(this.#context.random, connected);
+  }
+
+  #callPeer(peer: NodeId, request: RangeRequest, reply: Reply): void {
     this.#lastId = (this.#lastId + 1) % 2 ** 32;
     const id = this.#lastId;
     const endsAtMs = this.#context.clock.monotonicMs() + request.deadlineMs + GRACE_MS + this.callMs;
-    this.#pending.set(id, { peer: leader, endsAtMs, reply });
-    if (!this.#send(leader, id, request)) this.#end(id, refusal('HF_NOT_LEADER'));
+    this.#pending.set(id, { peer, endsAtMs, reply });
+    if (!this.#send(peer, id, request)) this.#end(id, refusal('HF_NOT_LEADER'));
   }
 
   tick(): void {
@@ -113,14 +130,19 @@ export class RangeRpc implements Service {
       if (this.#pending.get(requestId)?.peer === from) this.#end(requestId, message);
       return;
     }
-    this.#handler(message as RangeRequest, (answer) => {
+    const reply: Reply = (answer) => {
       // A lost response is noticed by the other node.
       this.#send(from, requestId, {
         ...EMPTY_TRANSACTION_MESSAGE,
         ...answer,
         kind: TransactionMessageKind.answer,
       });
-    });
+    };
+    // A former leader can only name one of a later term, so a request does not go in circles.
+    const leader = this.#locator.locate(message.key)?.replica?.leader ?? 0;
+    const isElsewhere = leader !== 0 && leader !== from && leader !== this.#context.self.nodeId;
+    if (isElsewhere && this.#peers.connected(leader)) this.#callPeer(leader, message as RangeRequest, reply);
+    else this.#handler(message as RangeRequest, reply);
   }
 
   #send(to: NodeId, id: number, message: TransactionMessage): boolean {

@@ -1,4 +1,5 @@
-import { nodeId, pureKernels } from '@holdfast/io';
+import { type NodeId, nodeId, pureKernels } from '@holdfast/io';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { encodeHello, type Hello, PeerRole } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { isolate } from '../../src/cluster/isolation.ts';
@@ -124,6 +125,52 @@ it('a leader that is cut from one follower keeps writing, and the follower knows
   }
   expect(node!.status().connected).not.toContain(leader.id);
   expect(node!.replication().underReplicated).toBe(0);
+});
+
+describe('a transaction over several ranges', () => {
+  const KEYS = ['a', 'd', 'n', 'z'];
+  const commit = (world: World): Promise<unknown> =>
+    world.settle(KEYS.reduce((atomic, key) => atomic.set(key, 1), world.numbers.atomic()).commit());
+  const moveLeader = async (world: World, key: string, to: NodeId): Promise<void> => {
+    const { server, replica } = findLeader(world, key);
+    replica.raft.transferLeadership(to);
+    server.node!.ranges.wake(replica);
+    await world.pass(100);
+    expect(findLeader(world, key).server.id).toBe(to);
+  };
+
+  it('commits while their leaders are cut from each other', async () => {
+    const world = new World({ settings: { leaders: 'spread' } });
+    await world.prepare();
+    for (const [i, key] of KEYS.entries()) await moveLeader(world, key, nodeId(1 + (i % 2)));
+    isolate(world, world.serverHosts[0], [world.serverHosts[1]]);
+    for (let i = 0; i < 10; i++) {
+      await world.settle(world.numbers.setMany(KEYS.map((key) => [key, 0] as const)));
+      await world.pass(500);
+    }
+    await commit(world);
+    expect(await world.read()).toBe(1);
+  });
+
+  it(
+    'commits after their leaders have left and returned, on more nodes than replicas',
+    FULL_SCALE_ONLY,
+    async () => {
+      const world = new World({ nodes: 5, settings: { leaders: 'spread' } });
+      await world.prepare();
+      await world.pass(32_000);
+      const moves = KEYS.map((key) => {
+        const { server, replica } = findLeader(world, key);
+        return { key, home: server.id, away: replica.descriptor.conf.voters.find((id) => id !== server.id)! };
+      });
+      for (const place of ['away', 'home'] as const) {
+        for (const move of moves) await moveLeader(world, move.key, move[place]);
+        await world.pass(2500);
+      }
+      await commit(world);
+      expect(await world.read()).toBe(1);
+    },
+  );
 });
 
 describe('a relay', () => {

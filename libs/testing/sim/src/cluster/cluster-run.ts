@@ -8,6 +8,8 @@ import { simulate } from '../runs/simulate.ts';
 import { addWorkers, drawMix, type MixedWorkload } from '../workloads/mix.ts';
 import { scenario, type Workload } from '../workloads/workload.ts';
 import { clusterFaults } from './cluster-faults.ts';
+import { grayFaults } from './gray-faults.ts';
+import { checkGrayProgress } from './gray-progress.ts';
 import { leaderReturns } from './leader-returns.ts';
 import { MembershipWorkload } from './membership-workload.ts';
 import { momentFaults } from './moment-faults.ts';
@@ -34,6 +36,8 @@ const MEMBERSHIP_CHANCE = 0.25;
 const SPLIT_CHANCE = 0.5;
 /** Share of the runs with faults at special moments. */
 const MOMENTS_CHANCE = 0.3;
+/** Share of the runs with gray failures: among the other faults, and alone at the end. */
+const GRAY_CHANCE = 0.2;
 
 /** Runs one seed of focused workloads under every kind of fault. */
 export function runClusterSeed(seed: number, options: RunOptions = {}): Promise<RunReport> {
@@ -42,11 +46,25 @@ export function runClusterSeed(seed: number, options: RunOptions = {}): Promise<
   const coverage = new Coverage();
   const buggify = new SwarmBuggify(STORE_BUGGIFY_POINTS, random.fork(), coverage);
   const drawn = drawOptions(random, buggify.ask);
-  const cluster = new SimulatedCluster({ ...drawn, wrapDisk: options.wrapDisk }, coverage);
-  const [faults, moments] = [clusterFaults(cluster), momentFaults(cluster, coverage)];
-  for (const { name } of [...faults, ...moments]) coverage.declare(`fault: ${name}`);
+  const grayRandom = new Prng(drawn.seed).fork().fork();
+  const isGray = randomChance(grayRandom, GRAY_CHANCE);
+  // Nodes compare their speed only if they know their processor time.
+  const cluster = new SimulatedCluster(
+    { ...drawn, ...(isGray && { getRunnableMs: () => 0 }), wrapDisk: options.wrapDisk },
+    coverage,
+  );
+  const [faults, moments, gray] = [
+    clusterFaults(cluster),
+    momentFaults(cluster, coverage),
+    grayFaults(cluster),
+  ];
+  for (const { name } of [...faults, ...moments, ...gray]) coverage.declare(`fault: ${name}`);
   const plan = swarm(random, faults);
-  const enabled = randomChance(random, MOMENTS_CHANCE) ? [...plan.enabled, ...moments] : plan.enabled;
+  const enabled = [
+    ...plan.enabled,
+    ...(randomChance(random, MOMENTS_CHANCE) ? moments : []),
+    ...(isGray ? gray : []),
+  ];
   const nemesis = new Nemesis(cluster, random.fork(), { ...plan, enabled }, mask);
 
   const mix = drawMix(cluster, random);
@@ -92,10 +110,12 @@ export function runClusterSeed(seed: number, options: RunOptions = {}): Promise<
   drawOperator(MEMBERSHIP_CHANCE, new MembershipWorkload(cluster), [500, 2_000, 5_000]);
   drawOperator(SPLIT_CHANCE, new SplitWorkload(cluster), [200, 1_000, 5_000]);
 
+  const last = isGray ? [scenario('gray failures', () => checkGrayProgress(cluster, grayRandom))] : [];
+
   const warmUpMs = randomPick(random, WARM_UPS_MS);
   const simulation = {
     cluster,
-    workloads: [...first, ...mix],
+    workloads: [...first, ...mix, ...last],
     faults: [nemesis, buggify],
     warmUpMs,
     faultsMs: RUN_MS - warmUpMs,

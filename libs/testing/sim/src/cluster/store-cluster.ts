@@ -249,6 +249,10 @@ export class StoreCluster implements DamagedCluster {
     return this.#clientHosts;
   }
 
+  get clientMachines(): readonly Machine[] {
+    return this.#clientMachines;
+  }
+
   /** Addresses of the founders, where clients start. */
   get addresses(): readonly Address[] {
     return this.#members.map(({ address }) => address);

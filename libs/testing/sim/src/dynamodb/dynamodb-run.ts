@@ -4,6 +4,7 @@ import { STORE_BUGGIFY_POINTS } from '@holdfast/store';
 import { Coverage } from '../checkers/violation.ts';
 import { clusterFaults } from '../cluster/cluster-faults.ts';
 import { drawOptions } from '../cluster/cluster-run.ts';
+import { grayFaults } from '../cluster/gray-faults.ts';
 import { SimulatedCluster } from '../cluster/simulated-cluster.ts';
 import { Nemesis, swarm } from '../faults/nemesis.ts';
 import { SwarmBuggify } from '../faults/swarm-buggify.ts';
@@ -29,7 +30,12 @@ export function runDynamoDbSeed(seed: number, options: RunOptions = {}): Promise
     { ...drawn, settings: { ...drawn.settings, retentionMs: RETENTION_MS }, deadlineMsMax: 20_000 },
     coverage,
   );
-  const nemesis = new Nemesis(cluster, random.fork(), swarm(random, clusterFaults(cluster)), mask);
+  const nemesis = new Nemesis(
+    cluster,
+    random.fork(),
+    swarm(random, [...clusterFaults(cluster), ...grayFaults(cluster)]),
+    mask,
+  );
   const clients = Array.from({ length: randomInteger(random, 1, 3) }, () => cluster.newClient());
   const sdk = new Sdk(
     clients.map((client) => new DynamoDb(client)),

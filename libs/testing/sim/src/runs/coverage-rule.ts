@@ -39,6 +39,7 @@ const EXPECTED: Readonly<Record<WorldName, readonly string[]>> = {
     'member removed',
     'removed node ended',
     'node stopped at a disk error',
+    'progress during a gray failure',
     'range split',
     'ranges merged',
     'ranges offered because of a full disk',

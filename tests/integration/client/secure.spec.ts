@@ -1,7 +1,10 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import type { Client } from '@holdfast/client';
+import { DirectClient } from '@holdfast/client/direct';
 import type { ConnectOptions } from '@holdfast/client/node';
 import { connectSync } from '@holdfast/client/sync';
+import { nodeId, Prng, pureKernels } from '@holdfast/io';
+import { SystemClock, TcpNetwork } from '@holdfast/io-node';
 import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { TestAuthority } from '../../../libs/base/io-node/testing/certificates.ts';
@@ -59,6 +62,33 @@ describe('a cluster that speaks TLS and asks for a token', () => {
     const rows = [];
     for await (const row of texts.scan({ prefix: 'large/', pageSize: 3 })) rows.push(row.value === large);
     expect(rows).toEqual(Array(8).fill(true));
+  });
+
+  it('relays a client that cannot reach a leader', FULL_SCALE_ONLY, async () => {
+    const network = new TcpNetwork({ tls: identity });
+    const open = network.connect.bind(network);
+    // Only the first node is reachable.
+    network.connect = (address) => open(address === cluster.addresses[0] ? address : '127.0.0.1:1');
+    await db.cluster.change({ drain: [nodeId(1)] });
+    await expect
+      .poll(() => [...cluster.nodes[0].ranges.values()].some(({ isLeader }) => isLeader), {
+        timeout: LONG_DEADLINE_MS,
+      })
+      .toBe(false);
+    await using client = new DirectClient({
+      network,
+      clock: new SystemClock(),
+      random: new Prng(1),
+      kernels: pureKernels,
+      seeds: cluster.addresses,
+      token: NEW,
+      deadlineMs: LONG_DEADLINE_MS,
+    });
+    const texts = client.keyspace<string>('default');
+    const large = 'x'.repeat(900_000);
+    await texts.set('zz', large, { idempotencyKey: 'relayed' });
+    expect((await texts.get('zz'))?.value).toBe(large);
+    expect(client.topology?.relayed.map(({ via }) => via)).toContain(1);
   });
 
   it('takes the old token of a change as well', async () => {

@@ -22,3 +22,25 @@ it('has no keys of a node that reports them in another form', async () => {
   expect(await source.keyHeat(1)).toBeUndefined();
   node.close();
 });
+
+it('reads the clock and the relayed links of a gateway from its metrics', async () => {
+  const metrics = [
+    'holdfast_client_clock_offset_seconds -660',
+    'holdfast_client_link_relayed{peer="1"} 0',
+    'holdfast_client_link_relayed{peer="2"} 1',
+  ];
+  await using gateway = createServer((_request, response) => response.end(metrics.join('\n'))).listen(
+    0,
+    '127.0.0.1',
+  );
+  await once(gateway, 'listening');
+  const source = new HttpClusterSource({
+    nodes: { list: [] },
+    gateways: [`http://127.0.0.1:${(gateway.address() as AddressInfo).port}`],
+    connections: new GatewayConnections(),
+    tokens: () => [],
+  });
+  await expect
+    .poll(async () => (await source.read()).gateways[0].report)
+    .toEqual({ clockOffsetMs: -660_000, relayed: [2] });
+});

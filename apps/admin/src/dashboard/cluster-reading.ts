@@ -1,6 +1,7 @@
 import { text as readText } from 'node:stream/consumers';
 import { isOpenEnded } from '@holdfast/http';
 import {
+  type GatewayReport,
   type KeyHeat,
   keyHeatSchema,
   type NodeActivity,
@@ -29,6 +30,7 @@ export interface NodeReading {
 export interface GatewayReading {
   readonly url: string;
   readonly atMs: number;
+  readonly report?: GatewayReport;
   readonly counts?:
     | {
         readonly requests: number;
@@ -115,6 +117,12 @@ export class HttpClusterSource implements ClusterSource {
     return {
       url,
       atMs,
+      report: {
+        clockOffsetMs: 1000 * (samples('holdfast_client_clock_offset_seconds').at(0)?.value ?? 0),
+        relayed: samples('holdfast_client_link_relayed').flatMap(({ labels, value }) =>
+          value === 1 ? [Number(labels['peer'])] : [],
+        ),
+      },
       counts: {
         requests: samples(`${REQUESTS}_count`).reduce((sum, { value }) => sum + value, 0),
         failures: collectFailures(samples('holdfast_http_problems_total')),

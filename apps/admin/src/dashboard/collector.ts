@@ -1,4 +1,4 @@
-import { findFaults, type KeyHeat } from '@holdfast/service';
+import { findFaults, findGatewayFaults, type KeyHeat } from '@holdfast/service';
 import { eventsBetween, type EventView } from './cluster-events.ts';
 import { figuresBetween } from './cluster-figures.ts';
 import type { ClusterReading, ClusterSource } from './cluster-reading.ts';
@@ -115,7 +115,13 @@ export class Collector {
         .filter(([name]) => !name.includes('/'))
         .map(([name, value]) => [name, value === null ? null : rounded(value)]),
     );
-    const verdict = judgeHealth({ ...view, unknownOutcomes, faults: findFaults(reading.nodes) });
+    const faults = [
+      ...findFaults(reading.nodes),
+      ...reading.gateways.flatMap(({ url, report }) =>
+        report === undefined ? [] : [...findGatewayFaults(`the gateway ${url}`, report)],
+      ),
+    ];
+    const verdict = judgeHealth({ ...view, unknownOutcomes, faults });
     this.#reading = reading;
     this.#view = view;
     this.#latest = { state: { atMs, verdict, nodes, gateways, latest }, ranges, events, hasNewHeat };

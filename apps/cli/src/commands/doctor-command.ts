@@ -5,7 +5,7 @@ import { ClusterError } from '../cluster-error.ts';
 import { resolveHttpTarget } from '../connection.ts';
 import { checkProduction, describeStoppedReplicas } from '../doctor/checklist.ts';
 import { readClusterFacts } from '../doctor/cluster-facts.ts';
-import { type Finding, findings } from '../doctor/findings.ts';
+import { type Finding, findings, toFinding } from '../doctor/findings.ts';
 import { HttpConnection } from '../http-connection.ts';
 import type { Output } from '../output.ts';
 import { duration } from '../usage-error.ts';
@@ -50,10 +50,7 @@ export function addDoctorCommand(program: Command, output: Output): void {
           .catch(() => []);
         const stopped = describeStoppedReplicas(nodes).map((text) => ({ ok: false, text }));
         if (stopped.length > 0) await report(stopped, 'operations/runbooks/replica-stopped', options, output);
-        const faults = findFaults(nodes).map(({ title, effect, advice }) => ({
-          ok: false,
-          text: `${title}. ${effect} ${advice}`,
-        }));
+        const faults = findFaults(nodes).map(toFinding);
         if (faults.length > 0) await report(faults, 'operations/runbooks/README', options, output);
       }
       await using gateway = new HttpConnection(target);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { ClusterError } from '../cluster-error.ts';
 import type { HttpConnection } from '../http-connection.ts';
-import { type Finding, findings, relayedLinks } from './findings.ts';
+import { type Finding, findings, gatewayFaults } from './findings.ts';
 
 it('reports full disks once, and blames no key', async () => {
   const full = new ClusterError({
@@ -19,9 +19,11 @@ it('reports full disks once, and blames no key', async () => {
   expect(all).toEqual([{ ok: false, text: expect.stringContaining('the disks are full') as string }]);
 });
 
-it('names a link that is relayed', async () => {
-  const json = (): Promise<unknown> => Promise.resolve({ members: [{ id: 1, relayedVia: 2 }, { id: 2 }] });
-  expect(await Array.fromAsync(relayedLinks({ json }))).toEqual([
-    { ok: false, text: expect.stringContaining('node 1 only through node 2') as string },
+it('names a wrong clock, and a link that is relayed', async () => {
+  const json = (): Promise<unknown> =>
+    Promise.resolve({ members: [{ id: 1, relayedVia: 2 }, { id: 2 }], clockOffsetMs: -660_000 });
+  expect(await Array.fromAsync(gatewayFaults({ json }))).toEqual([
+    { ok: false, text: expect.stringContaining('clock of the gateway is 660 s behind') as string },
+    { ok: false, text: expect.stringContaining('from the gateway to node 1 is down') as string },
   ]);
 });

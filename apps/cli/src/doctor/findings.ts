@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { type Fault, findGatewayFaults } from '@holdfast/service';
 import { ClusterError } from '../cluster-error.ts';
 import type { HttpConnection } from '../http-connection.ts';
 import { toEntry, type JsonRow } from '../rows/json-row.ts';
@@ -47,7 +48,7 @@ export async function* findings(gateway: HttpConnection, holdMs: number): AsyncG
     yield* tags(gateway, `${plain}tag`);
     yield* body(gateway);
     yield* watch(gateway, plain, folder, holdMs);
-    yield* relayedLinks(gateway);
+    yield* gatewayFaults(gateway);
   } catch (error) {
     if (!isDiskFull(error)) throw error;
     yield {
@@ -59,18 +60,20 @@ export async function* findings(gateway: HttpConnection, holdMs: number): AsyncG
   }
 }
 
-/** The nodes that the gateway reaches only through others. Nothing for a caller that may not monitor the cluster. */
-export async function* relayedLinks(gateway: Pick<HttpConnection, 'json'>): AsyncGenerator<Finding> {
-  const { members = [] } = (await gateway.json({ method: 'GET', path: '/v1/cluster' }).catch(() => ({}))) as {
+/** The clock and the links of the gateway, after it has written. Nothing for a caller that may not monitor the cluster. */
+export async function* gatewayFaults(gateway: Pick<HttpConnection, 'json'>): AsyncGenerator<Finding> {
+  const { members = [], clockOffsetMs = 0 } = (await gateway
+    .json({ method: 'GET', path: '/v1/cluster' })
+    .catch(() => ({}))) as {
     readonly members?: readonly { readonly id: number; readonly relayedVia?: number }[];
+    readonly clockOffsetMs?: number;
   };
-  for (const { id, relayedVia } of members) {
-    if (relayedVia === undefined) continue;
-    yield {
-      ok: false,
-      text: `the gateway reaches node ${id} only through node ${relayedVia}: see docs/operations/runbooks/link-down.md`,
-    };
-  }
+  const relayed = members.flatMap(({ id, relayedVia }) => (relayedVia === undefined ? [] : [id]));
+  for (const fault of findGatewayFaults('the gateway', { clockOffsetMs, relayed })) yield toFinding(fault);
+}
+
+export function toFinding({ title, effect, advice }: Fault): Finding {
+  return { ok: false, text: `${title}. ${effect} ${advice}` };
 }
 
 async function* keys(gateway: HttpConnection, plain: string, folder: string): AsyncGenerator<Finding> {

@@ -1,5 +1,5 @@
 export { type ClusterView, type NodeTarget, type NodeView, viewCluster } from './status/cluster-view.ts';
-export { type Fault, findFaults } from './status/find-faults.ts';
+export { type Fault, findFaults, findGatewayFaults, type GatewayReport } from './status/find-faults.ts';
 export { returnFreePagesAbove } from './memory/free-pages.ts';
 export { releaseMemoryAfterStart, releaseMemoryWhenIdle } from './memory/idle-memory.ts';
 export { type LogSettings, logSettings } from './settings/log-settings.ts';

@@ -41,6 +41,11 @@ export const CLUSTER_SCHEMAS: Readonly<Record<string, Json>> = {
         items: ID,
         description: 'Ids of former members, which are never used again. Absent while there are none.',
       },
+      clockOffsetMs: {
+        type: 'integer',
+        description:
+          'How far the wall clock of the gateway is ahead of the cluster, in milliseconds. Absent within 30 seconds, and before its first write.',
+      },
       lacksMajority: {
         type: 'boolean',
         description: 'Set when no majority of the nodes responds: the members are those of one node.',

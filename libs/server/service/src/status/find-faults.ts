@@ -8,8 +8,8 @@ const WRONG_CLOCK_SECONDS = 30;
 /** A part of the cluster that is at fault. */
 export interface Fault {
   readonly kind: 'unreachable' | 'disk-full' | 'disk-stalled' | 'slow' | 'clock' | 'link';
-  /** For a link, a node that cannot connect. */
-  readonly node: number;
+  /** For a link, a node that cannot connect. Absent for a fault of a gateway. */
+  readonly node?: number;
   /** Names the part, without a full stop. */
   readonly title: string;
   readonly effect: string;
@@ -26,6 +26,46 @@ export function findFaults(
     ...serving.flatMap((report) => [...findMachineFaults(report), ...findClockFaults(report)]),
     ...findLinkFaults(serving.filter(({ uptimeSeconds }) => uptimeSeconds >= CONNECTING_SECONDS)),
   ];
+}
+
+/** What a gateway knows of its own clock and links. */
+export interface GatewayReport {
+  /** How far its wall clock is ahead of the time of the cluster. */
+  readonly clockOffsetMs: number;
+  /** The nodes that it reaches only through others. */
+  readonly relayed: readonly number[];
+}
+
+/** Names the clock and the links of a gateway that are at fault. @param gateway what the titles call it */
+export function* findGatewayFaults(
+  gateway: string,
+  { clockOffsetMs, relayed }: GatewayReport,
+): Generator<Fault> {
+  const offset = describeWrongClock(clockOffsetMs);
+  if (offset !== undefined) {
+    yield {
+      kind: 'clock',
+      title: `The clock of ${gateway} is ${offset}`,
+      effect: 'It determines NOW() in statements, and the expiry of tokens.',
+      advice:
+        'Check the time service of its machine. If the machine has only slept, the next write ends this warning.',
+    };
+  }
+  for (const node of relayed) {
+    yield {
+      kind: 'link',
+      title: `The link from ${gateway} to node ${node} is down`,
+      effect: 'Another node relays its requests.',
+      advice: 'Check the network between the two: see docs/operations/runbooks/link-down.md.',
+    };
+  }
+}
+
+function describeWrongClock(offsetMs: number): string | undefined {
+  const seconds = Math.round(Math.abs(offsetMs) / 1000);
+  return seconds > WRONG_CLOCK_SECONDS
+    ? `${seconds} s ${offsetMs > 0 ? 'ahead of' : 'behind'} the cluster`
+    : undefined;
 }
 
 function describeUnreachable(node: number, others: readonly NodeReport[]): Fault {
@@ -87,7 +127,7 @@ function* findMachineFaults({
 }
 
 function* findClockFaults({ id: node, clock }: NodeReport): Generator<Fault> {
-  const seconds = Math.round(Math.abs(clock.wallOffsetMs) / 1000);
+  const offset = describeWrongClock(clock.wallOffsetMs);
   if (!clock.isAgreed) {
     yield {
       kind: 'clock',
@@ -96,11 +136,11 @@ function* findClockFaults({ id: node, clock }: NodeReport): Generator<Fault> {
       effect: 'It leads no range until it does.',
       advice: 'Check the clock of its machine, and its connections to the other nodes.',
     };
-  } else if (seconds > WRONG_CLOCK_SECONDS) {
+  } else if (offset !== undefined) {
     yield {
       kind: 'clock',
       node,
-      title: `The clock of node ${node} is ${seconds} s ${clock.wallOffsetMs > 0 ? 'ahead of' : 'behind'} the cluster`,
+      title: `The clock of node ${node} is ${offset}`,
       effect: 'The node uses the time of the cluster, except in its log and for certificates.',
       advice: 'Check the time service of its machine.',
     };

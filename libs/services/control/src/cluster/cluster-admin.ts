@@ -53,6 +53,8 @@ const TYPE = utf8('application/json');
 const TRIES_MAX = 20;
 /** Time for the parts of a status that need a majority. */
 const STATUS_MS = 2000;
+/** A smaller offset of the clock can be the delay of a response. */
+const WRONG_CLOCK_MS = 30_000;
 /** Time for a node to accept a connection before a status reports it as not connected. */
 const CONNECT_MS = 1000;
 
@@ -80,7 +82,7 @@ export class ClusterAdmin implements DirectCluster {
     const { members, removed, formats } = toClusterRecord(membership);
     // A node that leads no range gets no operations, so nothing else would reconnect to it.
     await Promise.all([this.#askAllRanges(), this.#transport.connectAll(CONNECT_MS)]);
-    const { connected, relayed, leaders } = this.#topology;
+    const { connected, relayed, leaders, clockOffsetMs = 0 } = this.#topology;
     return {
       members: members.map((member) => {
         const relay = relayed.find(({ node }) => node === member.id);
@@ -94,6 +96,7 @@ export class ClusterAdmin implements DirectCluster {
       ...(removed.length > 0 && { removed }),
       formats,
       ...(current === undefined && { lacksMajority: true }),
+      ...(Math.abs(clockOffsetMs) > WRONG_CLOCK_MS && { clockOffsetMs: Math.round(clockOffsetMs) }),
     };
   }
 

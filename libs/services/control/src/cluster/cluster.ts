@@ -70,6 +70,8 @@ export interface ClusterStatus {
   readonly formats: number;
   /** The nodes that respond have no majority: these are the members in the record of one of them. */
   readonly lacksMajority?: true;
+  /** How far the wall clock of this client, or of its gateway, is ahead of the cluster. Absent within 30 s, and before its first write. */
+  readonly clockOffsetMs?: number;
 }
 
 const POLL_MS = 100;

@@ -36,6 +36,7 @@ import {
   isInternalKeyspace,
   keyspaceNotFound,
   OpKind,
+  wallMsOfRevision,
 } from '@holdfast/wire';
 import { dropPages } from './drop-pages.ts';
 import { addSizes } from './sizes.ts';
@@ -449,7 +450,9 @@ export class KeyspaceAdmin implements DirectKeyspaces {
     if (record.successor !== undefined) return this.#switch({ record, revision }, record.successor, options);
     await this.#closeCompanion(record, options);
     const free = { kind: OpKind.delete, key: keyspaceRecordKey(record.name) };
-    const steps = [free, ...ending(record, this.#transport.clock.wallMs())];
+    // A local clock that is behind must not leave the tokens of this keyspace valid for the next one of its name.
+    const endedMs = Math.max(this.#transport.clock.wallMs(), wallMsOfRevision(revision));
+    const steps = [free, ...ending(record, endedMs)];
     await this.#write(record.name, revision, steps, options);
   }
 

@@ -1,9 +1,11 @@
+import { decodeKeyspaceEnd, endedKeyspaceKey } from '@holdfast/catalog';
 import { type HoldfastError, type Keyspace, text } from '@holdfast/client';
 import { DirectClient } from '@holdfast/client/direct';
-import { utf8 } from '@holdfast/io';
+import { keyspaceId, utf8 } from '@holdfast/io';
 import { CLUSTER_ID, SimulatedCluster } from '@holdfast/sim';
 import { inCluster } from '@holdfast/sim/testing/coordination-cluster';
 import { dataKey } from '@holdfast/store';
+import { OpKind } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 
 /** Two clients: one changes keyspaces, and the other one has an old map. Each test has a name of its own. */
@@ -249,3 +251,17 @@ it('a client with a stale map splits the keyspace that has the name now', () =>
     );
     expect(bounds.map(({ start }) => start.keyspace)).toEqual([id]);
   }));
+
+it('does not date the end of a keyspace back if the clock of the client is behind', async () => {
+  const world = new World().startAll();
+  await world.withKeyspace();
+  const beforeMs = world.admin.world.clock.wallMs();
+  world.clientMachines[0].clock.wallOffsetMs -= 660_000;
+  await world.pass(1000);
+  await world.settle(world.admin.keyspaces.delete(world.name));
+  const { value } = await world.settle(
+    world.admin.execute({ kind: OpKind.get, keyspace: keyspaceId(0), key: endedKeyspaceKey(world.name) }),
+  );
+  expect(decodeKeyspaceEnd(value!).endedMs).toBeGreaterThan(beforeMs);
+  expect((await world.settle(world.admin.cluster.status())).clockOffsetMs).toBeCloseTo(-660_000, -3);
+});

@@ -130,7 +130,9 @@ it('a leader that is cut from one follower keeps writing, and the follower knows
 describe('a transaction over several ranges', () => {
   const KEYS = ['a', 'd', 'n', 'z'];
   const commit = (world: World): Promise<unknown> =>
-    world.settle(KEYS.reduce((atomic, key) => atomic.set(key, 1), world.numbers.atomic()).commit());
+    world.settle(
+      KEYS.reduce((atomic, key) => atomic.set(key, 1), world.numbers.atomic()).commit({ deadlineMs: 1000 }),
+    );
   const moveLeader = async (world: World, key: string, to: NodeId): Promise<void> => {
     const { server, replica } = findLeader(world, key);
     replica.raft.transferLeadership(to);

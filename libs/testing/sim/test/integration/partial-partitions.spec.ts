@@ -1,4 +1,4 @@
-import { type NodeId, nodeId, pureKernels } from '@holdfast/io';
+import { type NodeId, nodeId, pureKernels, rangeId } from '@holdfast/io';
 import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { encodeHello, type Hello, PeerRole } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
@@ -173,6 +173,18 @@ describe('a transaction over several ranges', () => {
       expect(await world.read()).toBe(1);
     },
   );
+});
+
+it('a client learns of a split although the source of its map has a stalled disk', async () => {
+  const world = new World({ getRunnableMs: () => 0 });
+  await world.prepare();
+  await world.settle(world.client.cluster.status());
+  world.findLeader(rangeId(1))!.machine.faults.stalledSyncs = true;
+  await world.settle(world.numbers.set('n', 1, { idempotencyKey: 'one' }));
+  await world.pass(10_000);
+  await world.settle(world.connect(1).cluster.split('default', 'm'));
+  await world.settle(world.numbers.set('n', 2));
+  expect(await world.read()).toBe(2);
 });
 
 describe('a relay', () => {

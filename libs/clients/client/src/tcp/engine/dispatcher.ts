@@ -248,8 +248,10 @@ export class Dispatcher implements LeadersHost, MapSourceHost {
     return this.router.routes;
   }
 
-  linksToAsk(isMissed: boolean): readonly NodeLink[] {
+  linksToAsk(isMissed: boolean, isStuck: boolean): readonly NodeLink[] {
     const rotated = this.#links.rotated();
+    // The preferred node can respond and yet apply nothing, such as a former leader whose disk is stalled.
+    if (isStuck) return rotated;
     // The first range contains the map, so its leader is the first to have changes.
     const leader = this.router.routes[0]?.leader ?? 0;
     const best = leader === 0 ? undefined : this.#links.of(leader);

@@ -9,11 +9,18 @@ import type { NodeLink } from '../link/node-link.ts';
 import { OpList } from './op-list.ts';
 import type { PendingOp } from './pending-op.ts';
 
+/** The number of maps that an operation gets from the preferred node, before the others are asked in turn. */
+const STUCK_AFTER_MAPS = 3;
+
 export interface MapSourceHost {
   readonly clock: Clock;
   readonly random: Random;
-  /** Links to use, best first. @param isMissed an operation waits for a newer map */
-  linksToAsk(isMissed: boolean): readonly NodeLink[];
+  /**
+   * Links to use, best first.
+   * @param isMissed an operation waits for a newer map
+   * @param isStuck several maps have not helped it
+   */
+  linksToAsk(isMissed: boolean, isStuck: boolean): readonly NodeLink[];
   /** Generation of the current map if it has come over this connection; otherwise 0. */
   mapKnownTo(link: NodeLink): number;
   dispatch(op: PendingOp): void;
@@ -98,6 +105,12 @@ export class MapSource {
     for (const op of postponed) this.#host.dispatch(op);
   }
 
+  #isStuck(): boolean {
+    for (let op = this.#waiting.first; op !== undefined; op = op.listNext)
+      if (op.mapRequests > STUCK_AFTER_MAPS) return true;
+    return false;
+  }
+
   #needingLinearizable(): PendingOp[] {
     const ops: PendingOp[] = [];
     for (let op = this.#waiting.first; op !== undefined; op = op.listNext)
@@ -125,7 +138,9 @@ export class MapSource {
     const nowMs = clock.monotonicMs();
     const isLinearizable = this.#needingLinearizable().length > 0;
     const isLast = (link: NodeLink): number => Number(isLinearizable && link === this.#linkWithoutQuorum);
-    const links = this.#host.linksToAsk(this.#waiting.length > 0).toSorted((a, b) => isLast(a) - isLast(b));
+    const links = this.#host
+      .linksToAsk(this.#waiting.length > 0, !isLinearizable && this.#isStuck())
+      .toSorted((a, b) => isLast(a) - isLast(b));
     for (const link of links) {
       if (this.#requestedFrom.has(link)) continue;
       if (link.ready) {

@@ -18,7 +18,7 @@ const COMMANDS: Readonly<Record<string, RegExp>> = {
   'curl http://GATEWAY:7700/readyz': /"ready"/,
   'holdfast cluster members': /^3 +voter +yes/m,
   'holdfast status --admin http://ADMIN:7800': /^3 +serving +yes/m,
-  'holdfast doctor': /gateway/i,
+  'holdfast doctor': /^ok /m,
   'holdfast job list': /backup-drill .*failed/,
   'holdfast job show ID': /"error":/,
   'holdfast job schedule list': /NAME/,

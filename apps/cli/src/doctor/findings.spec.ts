@@ -19,11 +19,19 @@ it('reports full disks once, and blames no key', async () => {
   expect(all).toEqual([{ ok: false, text: expect.stringContaining('the disks are full') as string }]);
 });
 
-it('names a wrong clock, and a link that is relayed', async () => {
+it('names a wrong clock, a link that is relayed, and one that is cut', async () => {
   const json = (): Promise<unknown> =>
-    Promise.resolve({ members: [{ id: 1, relayedVia: 2 }, { id: 2 }], clockOffsetMs: -660_000 });
+    Promise.resolve({
+      members: [
+        { id: 1, connected: true, relayedVia: 2 },
+        { id: 2, connected: true },
+        { id: 3, connected: false },
+      ],
+      clockOffsetMs: -660_000,
+    });
   expect(await Array.fromAsync(gatewayFaults({ json }))).toEqual([
     { ok: false, text: expect.stringContaining('clock of the gateway is 660 s behind') as string },
     { ok: false, text: expect.stringContaining('from the gateway to node 1 is down') as string },
+    { ok: false, text: expect.stringContaining('cannot connect to node 3') as string },
   ]);
 });

@@ -65,11 +65,21 @@ export async function* gatewayFaults(gateway: Pick<HttpConnection, 'json'>): Asy
   const { members = [], clockOffsetMs = 0 } = (await gateway
     .json({ method: 'GET', path: '/v1/cluster' })
     .catch(() => ({}))) as {
-    readonly members?: readonly { readonly id: number; readonly relayedVia?: number }[];
+    readonly members?: readonly {
+      readonly id: number;
+      readonly connected: boolean;
+      readonly relayedVia?: number;
+    }[];
     readonly clockOffsetMs?: number;
   };
   const relayed = members.flatMap(({ id, relayedVia }) => (relayedVia === undefined ? [] : [id]));
   for (const fault of findGatewayFaults('the gateway', { clockOffsetMs, relayed })) yield toFinding(fault);
+  for (const { id, connected } of members)
+    if (!connected)
+      yield {
+        ok: false,
+        text: `The gateway cannot connect to node ${id}. If that node runs, see docs/operations/runbooks/link-down.md.`,
+      };
 }
 
 export function toFinding({ title, effect, advice }: Fault): Finding {

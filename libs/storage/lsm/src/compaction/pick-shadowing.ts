@@ -19,21 +19,24 @@ const READS_PER_REWRITE = 4;
  */
 export function pickShadowing<T extends PickTable>(version: PickVersion<T>, limits: PickLimits): Choice<T> {
   for (let level = 0; level < LEVEL_COUNT - 1; level++) {
-    for (const table of version.levels[level]!) {
-      if (!paysFor(table, [table])) continue;
-      const below = overlapping(version.levels[level + 1]!, [table]);
+    const tables = version.levels[level]!;
+    // The tables of level 0 are merged together.
+    for (const upper of level === 0 ? [tables] : tables.map((table) => [table])) {
+      if (!paysFor(upper, upper)) continue;
+      const below = overlapping(version.levels[level + 1]!, upper);
       const choice: Choice<T> =
         level === 0
           ? pickLevel0(version, limits)
-          : { kind: 'merge', level, outputLevel: level + 1, runs: groupRuns([[], [table], below]) };
-      if (choice.kind === 'move' || (choice.kind === 'merge' && paysFor(table, choice.runs.flat())))
+          : { kind: 'merge', level, outputLevel: level + 1, runs: groupRuns([[], upper, below]) };
+      if (choice.kind === 'move' || (choice.kind === 'merge' && paysFor(upper, choice.runs.flat())))
         return choice;
     }
   }
   return NONE;
 }
 
-function paysFor({ shadowedReads }: PickTable, inputs: readonly PickTable[]): boolean {
+function paysFor(upper: readonly PickTable[], inputs: readonly PickTable[]): boolean {
   const entries = inputs.reduce((sum, { meta }) => sum + meta.entries, 0);
-  return shadowedReads >= READS_PER_REWRITE * entries && !inputs.some(({ isCompacting }) => isCompacting);
+  const reads = upper.reduce((sum, { shadowedReads }) => sum + shadowedReads, 0);
+  return reads > READS_PER_REWRITE * entries && !inputs.some(({ isCompacting }) => isCompacting);
 }

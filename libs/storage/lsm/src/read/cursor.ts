@@ -118,6 +118,7 @@ export class Cursor {
   #last = new Uint8Array(64);
   #lastLength = -1;
   #lastRevision = 0;
+  /** The source of the previous version. It is charged for the next one, so that tables are merged also below a busy memtable. */
   #lastSource: Source | undefined;
   /** Versions skipped since the last new key. */
   #passed = 0;
@@ -277,6 +278,7 @@ export class Cursor {
       this.#reads++;
       if (this.#isPassed(source)) {
         this.#lastSource!.shadowedReads++;
+        this.#lastSource = source;
         status = ++this.#passed > STEPS_MAX ? this.#passKey(source) : merge.next();
         continue;
       }

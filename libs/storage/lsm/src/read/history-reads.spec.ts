@@ -105,6 +105,20 @@ it('scans that merge many sources cause a compaction, which keeps the history', 
   await tree.close();
 });
 
+it('tables are merged also if the newest versions are in the memtable', async () => {
+  const tree = await open(new SimDisk({ seed: 1 }));
+  for (const revision of [1, 2, 3, 4]) {
+    await tree.flush();
+    rewrite(tree, revision);
+  }
+  const bounds = { start: utf8('row/'), end: utf8('row0') };
+  for (let i = 0; i < 50; i++) await scan(tree, bounds);
+  tree.setHorizon(1);
+  await tree.compactionIdle();
+  expect(await scan(tree, bounds)).toMatchObject({ count: 2 * ROWS });
+  await tree.close();
+});
+
 it('snapshots skip the finished head of a work list that is in a table, unless they are older', async () => {
   const tree = await open(new SimDisk({ seed: 1 }));
   rewrite(tree, 1, 1000);

@@ -96,16 +96,20 @@ export abstract class RealTimeCluster implements Cluster, AsyncDisposable {
   async checkReplicas(): Promise<void> {
     const { cluster, replicas } = (this.#client ??= this.newClient());
     const running = (await cluster.status()).members.flatMap(({ id, connected }) => (connected ? [id] : []));
-    const ranges = await cluster.fetchRanges();
-    for (let from: Uint8Array | undefined = EMPTY_BYTES; from !== undefined;) {
-      const key: Uint8Array = from;
-      const range = ranges.findLast(
+    const findRange = async (key: Uint8Array) =>
+      (await cluster.fetchRanges()).findLast(
         ({ start }) => (start.keyspace - DEFAULT_KEYSPACE.id || compareBytes(start.key, key)) <= 0,
       );
+    for (let from: Uint8Array | undefined = EMPTY_BYTES; from !== undefined;) {
+      const key: Uint8Array = from;
+      const range = await findRange(key);
       const nodes = running.filter((id) => range?.nodes.includes(id));
       const { agree, digests, next } = await replicas.compare(keyspaceId(DEFAULT_KEYSPACE.id), key, nodes, {
         deadlineMs: COMPARISON_MS_MAX,
       });
+      // A replica can move to another node during the comparison.
+      const remaining = (await findRange(key))?.nodes ?? [];
+      if (digests.some(({ node, failure }) => failure !== undefined && !remaining.includes(node))) continue;
       if (!agree || digests.length === 0 || digests.some(({ failure }) => failure !== undefined))
         throw new Violation('equal-replicas', `range ${range?.id}: ${JSON.stringify(digests)}`);
       from = next;

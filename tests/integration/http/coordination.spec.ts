@@ -319,11 +319,11 @@ it(
     const { token } = await send('POST locks/quota/lock:acquire', { ttl_ms: LONG_MS });
     const { messages } = await send('POST queues/quota/jobs:receive', { visibility_ms: LONG_MS });
     const [{ receipt }] = messages as readonly Shown[];
-    // Each row is charged afterwards, which leaves a debt of minutes.
+    // Each row is charged afterwards, which leaves a debt of more than a minute.
     const batch = db.batch();
-    for (let i = 0; i < 3000; i++) batch.set(db.keyspace('default'), `quota/${i}`, i);
+    for (let i = 0; i < 1000; i++) batch.set(db.keyspace('default'), `quota/${i}`, i);
     await batch.send();
-    expect(await send('DELETE keys?prefix=quota/')).toMatchObject({ status: 200, deleted: 3000 });
+    expect(await send('DELETE keys?prefix=quota/')).toMatchObject({ status: 200, deleted: 1000 });
     const read = (): Promise<Shown> => send('GET keys/quota/1');
     const answers = [
       await read(),

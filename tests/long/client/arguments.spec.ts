@@ -197,7 +197,15 @@ const blockingScan = [options({ ...SCAN, signal: unsupported })];
 const SURFACES: Readonly<Record<string, Surface>> = {
   client: {
     visit: (db, work) => work(db),
-    others: ['close', 'reapLeases', 'reapHolds', 'monitorQuotas', 'runProducers', 'internalKeyspace'],
+    others: [
+      'close',
+      'getBacklogMs',
+      'reapLeases',
+      'reapHolds',
+      'monitorQuotas',
+      'runProducers',
+      'internalKeyspace',
+    ],
     methods: (db) => ({
       ...(db instanceof DirectClient && {
         parts: [nameOrId],

@@ -1,10 +1,33 @@
 import { type Kernels, type KeyspaceId, pureKernels, type Random } from '@holdfast/io';
-import { type Delivery, type Fence, listQueueSteps, type Named, type NewMessage, type Operation, type OpResult, type Transport, type CallOptions, toUrgentTenant } from '@holdfast/transport';
+import {
+  type Delivery,
+  type Fence,
+  listQueueSteps,
+  type Named,
+  type NewMessage,
+  type Operation,
+  type OpResult,
+  type Transport,
+  type CallOptions,
+  toUrgentTenant,
+} from '@holdfast/transport';
 import { HoldfastError } from '@holdfast/wire';
 import type { FieldTypes, SchemaCatalog } from '@holdfast/query';
 import { ChangeLogs, LOG_SOURCE } from './change-logs/change-logs.ts';
 import { executeCoordinated } from './coordinated-write.ts';
-import type { AcquireRequest, Coordination, DeadLetterSelection, InspectLockRequest, RateLimitRequest, ReceiveRequest, ReleaseRequest, RequestOptions, RetryRequest, RevokeOptions, WriteOptions } from './coordination.ts';
+import type {
+  AcquireRequest,
+  Coordination,
+  DeadLetterSelection,
+  InspectLockRequest,
+  RateLimitRequest,
+  ReceiveRequest,
+  ReleaseRequest,
+  RequestOptions,
+  RetryRequest,
+  RevokeOptions,
+  WriteOptions,
+} from './coordination.ts';
 import { createFeedSource } from './feeds/feed-source.ts';
 import { Feeds } from './feeds/feeds.ts';
 import { Leases } from './leases/leases.ts';

@@ -375,8 +375,10 @@ describe('StateMachine', () => {
     const done = new CommandBuilder();
     for (let i = 0; i < 299; i++) done.delete(1, keyOf(i));
     const deleted = done.finish(1_000);
-    for (const machine of machines) {
+    for (const [i, machine] of machines.entries()) {
       await settledBy(machine, put, 1);
+      // A reader only steps over tombstones that hide rows of another source.
+      await trees[i]!.flush();
       await settledBy(machine, deleted, 2);
     }
     // One has compacted, and would come to the last key at once.

@@ -1,6 +1,6 @@
 import { Prng, randomInteger, randomPick } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
-import { mustYield, type Priority, Waiting } from '../../range/state/transactions/priority.ts';
+import { type Age, mustYield, type Priority, Waiting } from '../../range/state/transactions/priority.ts';
 import { Coordination, type Errand } from './coordination.ts';
 
 const RANGES = 9;
@@ -22,13 +22,13 @@ class Client {
   attempt = 0;
   isDone = false;
   readonly #coordination = new Coordination();
-  readonly #beganAt: number;
+  readonly #age: Age;
   readonly #ranges: readonly Range[];
   readonly #later: (event: () => void) => void;
 
   /** @param ranges in the order of their keys */
-  constructor(beganAt: number, ranges: readonly Range[], later: (event: () => void) => void) {
-    this.#beganAt = beganAt;
+  constructor(age: Age, ranges: readonly Range[], later: (event: () => void) => void) {
+    this.#age = age;
     this.#ranges = ranges;
     this.#later = later;
   }
@@ -59,10 +59,10 @@ class Client {
     if (range.holder === undefined) {
       range.holder = {
         client: this,
-        priority: { beganAt: this.#beganAt, waiting: waiting ?? Waiting.inOrder },
+        priority: { ...this.#age, waiting: waiting ?? Waiting.inOrder },
       };
       this.#later(this.#within(() => this.#perform(this.#coordination.prepared())));
-    } else if (waiting === undefined || mustYield(this.#beganAt, waiting, range.holder.priority)) {
+    } else if (waiting === undefined || mustYield(this.#age, waiting, range.holder.priority)) {
       this.#coordination.conflicted(part);
       this.#restart();
     } else {
@@ -76,7 +76,7 @@ class Client {
       expect(this.#ranges.slice(0, -1).every((range) => range.holder?.client === this)).toBe(true);
       this.isDone = true;
       this.#release();
-    } else if (this.#ranges.length > 1 && mustYield(this.#beganAt, 'deciding', holder.priority)) {
+    } else if (this.#ranges.length > 1 && mustYield(this.#age, 'deciding', holder.priority)) {
       this.#release();
       queue.push(this.#within(() => this.begin()));
     } else {
@@ -121,12 +121,13 @@ describe('the order of locks', () => {
       const random = new Prng(seed);
       const ranges = Array.from({ length: RANGES }, () => new Range());
       const events: (() => void)[] = [];
-      const clients = Array.from({ length: randomInteger(random, 2, 12) }, (_, beganAt) => {
+      const clients = Array.from({ length: randomInteger(random, 2, 12) }, (_, i) => {
         const own = new Set(
           Array.from({ length: randomInteger(random, 1, RANGES) }, () => randomPick(random, ranges)),
         );
         return new Client(
-          beganAt,
+          // Some begin at the same revision.
+          { beganAt: i % 3, id: Uint8Array.of(i) },
           ranges.filter((range) => own.has(range)),
           (event) => events.push(event),
         );

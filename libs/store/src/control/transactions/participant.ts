@@ -32,7 +32,13 @@ import type { RangeLocator } from './range-locator.ts';
 import type { Lock, UsedKeys } from '../../range/state/transactions/lock-table.ts';
 import type { QueuedRequest, RangeLocks } from '../../range/state/transactions/range-locks.ts';
 import type { PreparedPart } from '../../range/state/transactions/records.ts';
-import { mustYield, type Priority, Waiting, WOUND } from '../../range/state/transactions/priority.ts';
+import {
+  isOlder,
+  mustYield,
+  type Priority,
+  Waiting,
+  WOUND,
+} from '../../range/state/transactions/priority.ts';
 import { decodeVote } from '../../range/state/transactions/votes.ts';
 
 /** Age of a lock after which its range requests the decision, and the interval of further requests. Milliseconds. */
@@ -197,13 +203,13 @@ export class Participant {
     const { reads, intervals, writes } = used;
     const { locks } = replica;
     const isClaim = request.kind === TransactionMessageKind.claim;
-    const priority = { beganAt: request.revision, waiting: request.resolution as Priority['waiting'] };
+    const priority = { beganAt: request.revision, id, waiting: request.resolution as Priority['waiting'] };
     const blocking = isClaim
       ? findHolder(locks, used)
-      : (findHolder(locks, used) ?? findAhead(locks, id, used, priority));
+      : (findHolder(locks, used) ?? findAhead(locks, used, priority));
     if (blocking !== undefined) {
       const [blocker, other] = blocking;
-      if (!request.waits || mustYield(priority.beganAt, priority.waiting, other))
+      if (!request.waits || mustYield(priority, priority.waiting, other))
         return reply(refusal('HF_CONFLICT'));
       if (priority.waiting === Waiting.forYounger) this.#wound(locks, blocker);
       const name = partName(replica, id);
@@ -322,15 +328,12 @@ function findHolder(locks: RangeLocks, used: UsedKeys): Blocking | undefined {
 }
 
 /** A transaction that has other locks overtakes younger ones, and yields to older ones. */
-function findAhead(
-  locks: RangeLocks,
-  id: Uint8Array,
-  used: UsedKeys,
-  { beganAt, waiting }: Priority,
-): Blocking | undefined {
+function findAhead(locks: RangeLocks, used: UsedKeys, own: Priority): Blocking | undefined {
+  const { id, waiting } = own;
   const rival = waiting === Waiting.first ? locks.findRival(id, used) : undefined;
   if (rival !== undefined) return [rival, undefined];
-  const isYounger = ({ priority }: QueuedRequest): boolean => (priority?.beganAt ?? 0) >= beganAt;
+  const isYounger = ({ priority }: QueuedRequest): boolean =>
+    priority !== undefined && !isOlder(priority, own);
   const [lock, request] =
     locks.findQueued(id, used, (other) => waiting === Waiting.forYounger && isYounger(other)) ?? [];
   return lock && [lock, request?.priority ?? locks.priorities.get(lock.id)];

@@ -327,9 +327,12 @@ export class RunningTransaction {
   /** Waits in the deciding range. If the holder may be waiting for the locks of this attempt, a new one begins after it. */
   #waitFor(blocker: Lock, used: UsedKeys, id: Uint8Array): void {
     const { locks } = this.#request.replica;
-    const request = { used, priority: { beganAt: this.#beganAt, waiting: Waiting.inOrder } };
+    const request = { used, priority: { beganAt: this.#beganAt, id, waiting: Waiting.inOrder } };
     this.#isDeciding = false;
-    if (this.#others.length === 0 || !mustYield(this.#beganAt, 'deciding', locks.priorities.get(blocker.id)))
+    if (
+      this.#others.length === 0 ||
+      !mustYield(request.priority, 'deciding', locks.priorities.get(blocker.id))
+    )
       return locks.wait(blocker, () => this.#decide(id), request);
     this.#lastFailure = 'HF_CONFLICT';
     this.#restart(HOLD_MS_MAX);

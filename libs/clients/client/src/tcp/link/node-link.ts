@@ -212,7 +212,7 @@ export class NodeLink implements Initiator, WatchedLink {
     return true;
   }
 
-  /** Cancels the map request. Its response is ignored, but a write is still charged. */
+  /** Cancels the map request. Its response is ignored. */
   cancelMapRequest(): void {
     this.#mapRequestId = 0;
   }

@@ -1,3 +1,5 @@
+import { compareBytes } from '@holdfast/io';
+
 /** How a transaction waits for locks. Numbers are part of the protocol: the field `resolution` of a `prepare`. */
 export const Waiting = {
   /** Only in the order of the keys: for its one other range, and in the range that decides it. */
@@ -11,10 +13,21 @@ export const Waiting = {
 /** The field `resolution` of an `inquire` from a range in which an older transaction waits for this one. */
 export const WOUND = 1;
 
-/** What a leader knows of a transaction that has a lock, or wants one. It is not replicated, and only decides who waits. */
-export interface Priority {
+/** The position of a transaction in the order of {@link isOlder}. */
+export interface Age {
   /** The revision of the clock of its deciding node when its first attempt began. */
   readonly beganAt: number;
+  /** The id of its current attempt. */
+  readonly id: Uint8Array;
+}
+
+/** A total order. Transactions often begin at the same revision, and would wound each other again and again if neither were older. */
+export function isOlder(a: Age, b: Age): boolean {
+  return (a.beganAt - b.beganAt || compareBytes(a.id, b.id)) < 0;
+}
+
+/** What a leader knows of a transaction that has a lock, or wants one. It is not replicated, and only decides who waits. */
+export interface Priority extends Age {
   readonly waiting: (typeof Waiting)[keyof typeof Waiting];
 }
 
@@ -27,11 +40,11 @@ export interface Priority {
  * @param holder undefined if its lock is from an earlier leader
  */
 export function mustYield(
-  beganAt: number,
+  age: Age,
   waiting: Priority['waiting'] | 'deciding',
   holder: Priority | undefined,
 ): boolean {
   if (holder === undefined) return waiting === Waiting.forYounger;
-  if (holder.beganAt >= beganAt) return false;
+  if (!isOlder(holder, age)) return false;
   return waiting === 'deciding' ? holder.waiting !== Waiting.inOrder : waiting === Waiting.forYounger;
 }

@@ -71,6 +71,8 @@ export interface CursorWorld {
 /** After this many versions of a key, the cursor seeks behind the remaining ones. */
 const STEPS_MAX = 32;
 
+/** A source that has had this many consecutive keys is likely to have many more, so it begins a batch. */
+const BATCH_AFTER_KEYS = 8;
 /** More than the steps for any single key. */
 export const READS_MIN: number = 2 * STEPS_MAX;
 /** As a shift: forwards, each 256 bytes of a deleted or expired key count as one more read. */
@@ -122,6 +124,8 @@ export class Cursor {
   #lastSource: Source | undefined;
   /** Versions skipped since the last new key. */
   #passed = 0;
+  /** The consecutive keys of {@link #lastSource} outside of a batch. */
+  #streak = 0;
   // Backwards: the possible next entry, and a key whose newest version is not known yet.
   readonly #candidate = new EntryCopy();
   #sought: Uint8Array | undefined;
@@ -274,9 +278,10 @@ export class Cursor {
     for (;;) {
       if (status !== ENTRY) return this.#stop(status);
       const source = merge.current;
-      if (this.#end !== undefined && compareKey(source, this.#end) >= 0) return this.#stop(END);
+      const { isInBatch } = source;
+      if (!isInBatch && this.#end !== undefined && compareKey(source, this.#end) >= 0) return this.#stop(END);
       this.#reads++;
-      if (this.#isPassed(source)) {
+      if (!isInBatch && this.#isPassed(source)) {
         this.#lastSource!.shadowedReads++;
         this.#lastSource = source;
         status = ++this.#passed > STEPS_MAX ? this.#passKey(source) : merge.next();
@@ -289,9 +294,11 @@ export class Cursor {
         continue;
       }
       this.#passed = 0;
-      this.#remember(source);
-      this.#lastSource = source;
-      if (!this.#hides(source)) {
+      const isHidden = this.#hides(source);
+      if (!isInBatch) this.#countStreak(source);
+      // A key of a batch has no further versions to skip, but a run of hidden keys can end with it.
+      if (!isInBatch || isHidden) this.#remember(source);
+      if (!isHidden) {
         this.#status = undefined;
         this.#entry = source;
         this.#returned++;
@@ -304,6 +311,12 @@ export class Cursor {
       const jump = this.#run?.isDue === true ? this.#run.jumpFrom(keySuccessor(copyKey(source))) : undefined;
       status = jump === undefined ? merge.next() : this.#seekForwards(jump);
     }
+  }
+
+  #countStreak(source: Source): void {
+    this.#streak = source === this.#lastSource ? this.#streak + 1 : 1;
+    this.#lastSource = source;
+    if (this.#streak % BATCH_AFTER_KEYS === 0 && source.beginBatch !== undefined) this.#merge.beginBatch();
   }
 
   /** Forwards: whether the newest version of this key (with `allVersions`: this version) has been handled. */

@@ -1,4 +1,4 @@
-import { assert, keySuccessor } from '@holdfast/io';
+import { assert, keySuccessor, compareBytes } from '@holdfast/io';
 import { compareRanges } from './compare.ts';
 import { BLOCKED, END, ENTRY, type Source, type Status } from './source.ts';
 import { REVISION_MAX } from '../limits.ts';
@@ -13,7 +13,7 @@ interface Bounds {
  * of an earlier source come first; in reverse, they come last.
  *
  * The sources are kept in the order of their current entries. While the first one stays before the second, its entries are taken as a
- * run, with one comparison each, and one more if a {@link Source.isPassive} source has entries left.
+ * run, with one comparison each, and one more if a {@link Source.isPassive} source has entries left. A batch needs none.
  */
 export class Merge {
   readonly #sources: readonly Source[];
@@ -58,7 +58,19 @@ export class Merge {
   }
 
   next(): Status {
-    return this.#moved(this.current.next());
+    const source = this.current;
+    const status = source.next();
+    return status === ENTRY && source.isInBatch ? ENTRY : this.#moved(status);
+  }
+
+  /** Lets the current source run up to the next key of the others, or to the end. Those only move forwards until the next seek. */
+  beginBatch(): void {
+    let limit = this.#bounds.end;
+    for (const other of [this.#active.at(1), this.#passive.at(0)]) {
+      const key = other?.key.slice(other.keyStart, other.keyEnd);
+      if (key !== undefined && (limit === undefined || compareBytes(key, limit) < 0)) limit = key;
+    }
+    this.current.beginBatch?.(limit);
   }
 
   previous(): Status {

@@ -42,6 +42,14 @@ export abstract class Source {
   isPassive = false;
   /** Its position among the sources of its merge. */
   priority = 0;
+  /** The current entry is part of a batch: it is the only one of its key, and that key is before the limit of {@link beginBatch}. */
+  isInBatch = false;
+
+  /**
+   * Marks following entries with {@link isInBatch} until the next seek, as far as that takes no comparison for each. Only forwards.
+   * @param limit undefined: none
+   */
+  beginBatch?(limit: Uint8Array | undefined): void;
 
   /** Moves to the first entry at or after (key, revision). */
   abstract seek(key: Uint8Array, revision: number): Status;

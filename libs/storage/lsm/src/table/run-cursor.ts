@@ -7,6 +7,7 @@ import { BlockCursor } from './block-cursor.ts';
 import type { TableReader } from './table-reader.ts';
 import { TRAILER_BYTES } from './table-format.ts';
 import { countEntries, Part, PARTS } from './table-part.ts';
+import { REVISION_MAX } from '../limits.ts';
 
 /** The pending move, which continues when table and block are in memory. */
 const SEEK = 1;
@@ -66,6 +67,8 @@ class RunCursor extends Source {
   #table: Table | undefined;
   #reader: TableReader | undefined;
   #blockIndex = NO_BLOCK;
+  /** The first block of the current table that is not in the batch. */
+  #batchEnd = 0;
   #move = FIRST;
   #targetKey: Uint8Array = new Uint8Array(0);
   #targetRevision = 0;
@@ -124,6 +127,14 @@ class RunCursor extends Source {
     return this.resume();
   }
 
+  override beginBatch(limit: Uint8Array | undefined): void {
+    if (this.#part !== Part.values) return;
+    const { index } = this.#reader!;
+    this.#batchEnd =
+      limit === undefined ? index.partEnd(Part.values) : index.find(Part.values, limit, REVISION_MAX);
+    this.isInBatch = this.#blockIndex < this.#batchEnd;
+  }
+
   override previous(): Status {
     if (this.#block.previous()) return ENTRY;
     this.#stepBlock(-1);
@@ -147,6 +158,7 @@ class RunCursor extends Source {
         }
       }
       if (!this.#enterBlock(reader, this.#blockIndex)) return BLOCKED;
+      this.isInBatch = this.#blockIndex < this.#batchEnd;
       switch (this.#move) {
         case SEEK:
           if (this.#block.seek(this.#targetKey, this.#targetRevision)) return ENTRY;
@@ -224,6 +236,7 @@ class RunCursor extends Source {
   #goTo(tableIndex: number): void {
     if (tableIndex !== this.#tableIndex) this.#leaveTable();
     this.#tableIndex = tableIndex;
+    this.#batchEnd = 0;
     this.#blockIndex = NO_BLOCK;
   }
 

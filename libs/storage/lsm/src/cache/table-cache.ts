@@ -16,7 +16,7 @@ export class Table {
   usedAt = 0;
   /** A compaction is reading it, or has found it damaged. */
   isCompacting = false;
-  /** Versions that scans have read in vain because this table has newer ones: what a compaction of it would have saved. */
+  /** What scans have spent on hiding older versions with this table, in versions read. A compaction would have saved it. */
   shadowedReads = 0;
   /** Its damage, once a read has found any. */
   damage: CorruptionError | undefined;

@@ -9,7 +9,7 @@ export interface PickTable {
   readonly meta: TableMeta;
   /** An input of a running compaction, or damaged: never picked. */
   readonly isCompacting: boolean;
-  /** Older versions that scans have skipped because of it. */
+  /** What scans have spent on hiding older versions with it, in versions read. */
   readonly shadowedReads: number;
 }
 

@@ -10,8 +10,8 @@ import {
   type PickVersion,
 } from './pick-compaction.ts';
 
-/** Scans skip about this many versions in the time in which a compaction rewrites one. */
-const READS_PER_REWRITE = 4;
+/** Rewriting a version counts as one read, and as one more for this many of its bytes. */
+const BYTES_PER_READ = 256;
 
 /**
  * Merges a table into the next level once scans have spent as much on the older versions of its keys as the merge costs. Those
@@ -36,7 +36,7 @@ export function pickShadowing<T extends PickTable>(version: PickVersion<T>, limi
 }
 
 function paysFor(upper: readonly PickTable[], inputs: readonly PickTable[]): boolean {
-  const entries = inputs.reduce((sum, { meta }) => sum + meta.entries, 0);
+  const cost = inputs.reduce((sum, { meta }) => sum + meta.entries + meta.fileBytes / BYTES_PER_READ, 0);
   const reads = upper.reduce((sum, { shadowedReads }) => sum + shadowedReads, 0);
-  return reads > READS_PER_REWRITE * entries && !inputs.some(({ isCompacting }) => isCompacting);
+  return reads > cost && !inputs.some(({ isCompacting }) => isCompacting);
 }

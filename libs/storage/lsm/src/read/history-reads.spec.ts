@@ -137,3 +137,20 @@ it('snapshots skip the finished head of a work list that is in a table, unless t
   before.release();
   await tree.close();
 });
+
+it('a few scans of scattered keys that are deleted soon cause a compaction', async () => {
+  const tree = await open(new SimDisk({ seed: 1 }));
+  const keyOf = (n: number): Uint8Array => utf8(pad((n * 7919) % 100_003));
+  for (let n = 1; n <= 6 * ROWS; n++) {
+    const batch = new WriteBatch();
+    batch.put(keyOf(n), n, utf8('session'));
+    if (n > ROWS) batch.delete(keyOf(n - ROWS), n);
+    tree.apply(batch);
+    if (n % (2 * ROWS) === 0) await tree.flush();
+  }
+  for (let i = 0; i < 4; i++) expect(await scan(tree, {})).toMatchObject({ count: 5 * ROWS });
+  tree.setHorizon(1);
+  await tree.compactionIdle();
+  expect(await scan(tree, {})).toMatchObject({ count: ROWS });
+  await tree.close();
+});

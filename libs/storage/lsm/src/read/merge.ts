@@ -3,6 +3,9 @@ import { compareRanges } from './compare.ts';
 import { BLOCKED, END, ENTRY, type Source, type Status } from './source.ts';
 import { REVISION_MAX } from '../limits.ts';
 
+/** A seek costs about as much as this many steps. */
+const SEEK_STEPS = 8;
+
 interface Bounds {
   readonly start?: Uint8Array;
   readonly end?: Uint8Array;
@@ -20,7 +23,7 @@ export class Merge {
   readonly #bounds: Bounds;
   /** Sources whose current entries will be returned, in that order. */
   readonly #active: Source[] = [];
-  /** Passive sources at keys that no active one has reached, in the same order. */
+  /** The other passive sources, in the same order. They stay behind while they cannot hide anything. */
   readonly #passive: Source[] = [];
   #blocked: Source[] = [];
   #isReverse = false;
@@ -114,7 +117,7 @@ export class Merge {
       if (active.length > 1) this.#sink(active);
       if (this.#passive.length === 0) return ENTRY;
     } else {
-      active.shift();
+      remove(active, 0);
       this.#place(source, status);
     }
     return this.#settle();
@@ -132,26 +135,39 @@ export class Merge {
     this.#insert(source.isPassive ? this.#passive : this.#active, source);
   }
 
-  /** Brings the passive sources to the key of the first active one, and activates those that have that key. */
+  /** Brings the passive sources that may hide the first active entry to its key, and activates those that have that key. */
   #settle(): Status {
-    for (;;) {
+    const passive = this.#passive;
+    for (let i = 0; ;) {
       if (this.#blocked.length > 0) return BLOCKED;
       if (this.#active.length === 0) return END;
-      if (this.#passive.length === 0) return ENTRY;
       const first = this.#active[0]!;
-      const source = this.#passive[0]!;
+      while (i < passive.length && passive[i]!.mayHide?.(first) === false) i++;
+      if (i === passive.length) return ENTRY;
+      const source = passive[i]!;
       const order = this.#compareKeys(source, first);
       if (order > 0) return ENTRY;
-      this.#passive.shift();
+      const status = order === 0 ? ENTRY : this.#catchUp(source, first);
+      if (order < 0 && status === ENTRY) {
+        this.#sink(passive, i);
+        continue;
+      }
+      remove(passive, i);
       if (order === 0) this.#insert(this.#active, source);
-      else this.#place(source, this.#catchUp(source, first));
+      else this.#place(source, status);
+      // The first entry can be another one now.
+      i = 0;
     }
   }
 
-  /** Takes a step towards the key of `target`, and seeks only if that was not enough. */
+  /** Takes steps towards the key of `target`, and seeks only if they were not enough. */
   #catchUp(source: Source, target: Source): Status {
-    const status = this.#isReverse ? source.previous() : source.next();
-    if (status !== ENTRY || this.#compareKeys(source, target) >= 0) return status;
+    for (let steps = 0; steps < SEEK_STEPS / 2; steps++) {
+      source.shadowedReads++;
+      const status = this.#isReverse ? source.previous() : source.next();
+      if (status !== ENTRY || this.#compareKeys(source, target) >= 0) return status;
+    }
+    source.shadowedReads += SEEK_STEPS;
     const key = target.key.slice(target.keyStart, target.keyEnd);
     return this.#isReverse
       ? source.seekBefore(keySuccessor(key), REVISION_MAX)
@@ -159,14 +175,15 @@ export class Merge {
   }
 
   #insert(list: Source[], source: Source): void {
-    list.unshift(source);
+    for (let i = list.length; i > 0; i--) list[i] = list[i - 1]!;
+    list[0] = source;
     this.#sink(list);
   }
 
-  /** Moves the first source of a list that is otherwise in order to its position. */
-  #sink(list: Source[]): void {
-    const source = list[0]!;
-    let at = 0;
+  /** Moves a source that has advanced to its position in a list that is otherwise in order. */
+  #sink(list: Source[], from = 0): void {
+    const source = list[from]!;
+    let at = from;
     for (; at + 1 < list.length && this.#precedes(list[at + 1]!, source); at++) list[at] = list[at + 1]!;
     list[at] = source;
   }
@@ -183,4 +200,10 @@ export class Merge {
     const isNewer = a.revision === b.revision ? a.priority < b.priority : a.revision > b.revision;
     return isNewer !== this.#isReverse;
   }
+}
+
+/** Unlike `splice`, this allocates nothing. */
+function remove(list: Source[], index: number): void {
+  for (let i = index + 1; i < list.length; i++) list[i - 1] = list[i]!;
+  list.pop();
 }

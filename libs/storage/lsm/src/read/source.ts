@@ -33,17 +33,20 @@ export abstract class Source {
   valueEnd = 0;
   /** See {@link EntryView.epoch}. */
   epoch = 0;
-  /** Older versions that the reader has skipped because of entries of this source. The reader counts them. */
+  /** What the reader has spent on hiding other versions with entries of this source, in versions read. The reader counts it. */
   shadowedReads = 0;
   /**
-   * A passive source has only tombstones, at most one for each key. A merge returns those whose key is also in a source that is not
-   * passive, and seeks past the others.
+   * A passive source has only tombstones, at most one for each key. A merge returns those that hide a version in a source that is not
+   * passive, and may omit the others.
    */
   isPassive = false;
   /** Its position among the sources of its merge. */
   priority = 0;
   /** The current entry is part of a batch: it is the only one of its key, and that key is before the limit of {@link beginBatch}. */
   isInBatch = false;
+
+  /** For a passive source: false only if it has no tombstone that hides the current entry of `other`. */
+  mayHide?(other: Source): boolean;
 
   /**
    * Marks following entries with {@link isInBatch} until the next seek, as far as that takes no comparison for each. Only forwards.

@@ -44,11 +44,11 @@ export function openRun(
   options: RunCursorOptions,
   selection: VersionSelection = ALL_VERSIONS,
 ): Source[] {
-  const sources: Source[] = [];
+  const sources: RunCursor[] = [];
   for (const part of PARTS) {
     const revision = part === Part.history ? selection.revision : -1;
     const tables = run.filter(({ meta }) => meta.revisionMax > revision && countEntries(meta, part) > 0);
-    if (tables.length > 0) sources.push(new RunCursor(tables, part, options, selection));
+    if (tables.length > 0) sources.push(new RunCursor(tables, part, options, selection, sources));
   }
   return sources;
 }
@@ -60,6 +60,9 @@ export function openRun(
 class RunCursor extends Source {
   readonly #run: readonly Table[];
   readonly #part: Part;
+  readonly #revisionMax: number;
+  /** The source of the values of the same run. */
+  readonly #values: Source | undefined;
   readonly #selectedRevision: number;
   readonly #options: RunCursorOptions;
   readonly #block = new BlockCursor(this);
@@ -83,8 +86,17 @@ class RunCursor extends Source {
   #lastMissed = -2;
   #readAheadShare = FIRST_READ_AHEAD_SHARE;
 
-  constructor(run: readonly Table[], part: Part, options: RunCursorOptions, selection: VersionSelection) {
+  /** @param siblings the sources of the earlier parts of the run */
+  constructor(
+    run: readonly Table[],
+    part: Part,
+    options: RunCursorOptions,
+    selection: VersionSelection,
+    siblings: readonly RunCursor[],
+  ) {
     super();
+    this.#values = siblings.find((other) => other.#part === Part.values);
+    this.#revisionMax = run.reduce((most, { meta }) => Math.max(most, meta.revisionMax), 0);
     this.isPassive = selection.isPassive && part === Part.tombstones;
     this.#part = part;
     this.#selectedRevision = selection.revision;
@@ -125,6 +137,11 @@ class RunCursor extends Source {
     if (this.#block.next()) return ENTRY;
     this.#stepBlock(1);
     return this.resume();
+  }
+
+  /** The values and the tombstones of one run have different keys. */
+  override mayHide(other: Source): boolean {
+    return other.revision <= this.#revisionMax && other !== this.#values;
   }
 
   override beginBatch(limit: Uint8Array | undefined): void {

@@ -137,7 +137,7 @@ export class Retention implements Service {
     );
   }
 
-  /** Like {@link horizon}, but with the holds on this keyspace.  */
+  /** Like {@link horizon}, but with the holds on this keyspace. */
   rowHorizon(keyspace: KeyspaceId): number {
     const held = this.#parts.diskSpace.isShort ? undefined : this.#heldRows.get(keyspace);
     const isStale = this.#context.time.nowMs() - this.#knownMs > STALE_MS;

@@ -19,6 +19,11 @@ import { sumOfChanges } from './statement.ts';
  */
 const ROUNDS_MAX = 3;
 
+const TOO_LATE = new HoldfastError('HF_DEADLINE_EXCEEDED', {
+  detail: 'the deadline had passed before the change of this row began',
+  outcome: 'not_applied',
+});
+
 /** The rows for one page of a change, and the cursor after them. */
 export interface FoundPage extends Selection {
   readonly cursor: string | undefined;
@@ -97,6 +102,7 @@ async function changeRow(
     return { ...(await statement.select(keys)), isWhole: true };
   };
   try {
+    if (statement.clock.monotonicMs() >= statement.endsAtMs) throw TOO_LATE;
     const change = new AtomicChange({ ...statement, select }, attempts);
     const result = await change.run(first);
     if ('excess' in result) throw new HoldfastError('HF_BATCH_TOO_LARGE', { detail: result.excess });

@@ -26,6 +26,7 @@ import { type ResultPosition, stringifyWithBytes } from './statement-cursor.ts';
 import { choosePageRows, type GrantedRows, type StatementRequest } from './statement.ts';
 import type { ReadStored, TransactionView } from './transaction-view.ts';
 import type { ReadAhead } from '../execute/run-sorter.ts';
+import type { PageAdmission } from './page-admission.ts';
 
 /** The request for one page of a statement, and what it runs on. */
 export interface RequestScope {
@@ -34,6 +35,7 @@ export interface RequestScope {
   readonly pacing: Pacing;
   readonly memory: GroupMemory;
   readonly queues: ConflictQueues;
+  readonly pages: PageAdmission;
   readonly schemas?: SchemaCatalog | undefined;
   readonly lookup?: GlobalLookup | undefined;
   /** Undefined inside a transaction, whose rows can change between two pages. */

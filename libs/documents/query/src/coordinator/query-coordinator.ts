@@ -51,6 +51,7 @@ import {
 } from './statement.ts';
 import { TransactionView } from './transaction-view.ts';
 import type { ReadAhead } from '../execute/run-sorter.ts';
+import { PageAdmission } from './page-admission.ts';
 
 /** Executes statements on the nodes: each range processes its own rows, and the results are merged here. */
 export class QueryCoordinator implements StatementRunner {
@@ -65,6 +66,7 @@ export class QueryCoordinator implements StatementRunner {
   readonly #lookup: GlobalLookup | undefined;
   readonly #runs: SortedRuns;
   readonly #queues: ConflictQueues;
+  readonly #pages: PageAdmission;
 
   /** @param indexes without them, a statement asks every range that can have its keys */
   constructor(
@@ -76,6 +78,7 @@ export class QueryCoordinator implements StatementRunner {
     this.#lookup = indexes && new GlobalLookup(transport, indexes);
     this.#runs = new SortedRuns(clock);
     this.#queues = new ConflictQueues(clock);
+    this.#pages = new PageAdmission(clock);
     this.#transport = transport;
     this.#clock = clock;
     this.#pacer = Pacer.on(clock);
@@ -133,6 +136,7 @@ export class QueryCoordinator implements StatementRunner {
       ...(transaction === undefined && { lookup: this.#lookup, runs: this.#runs }),
       transaction,
       queues: this.#queues,
+      pages: this.#pages,
       request,
       endsAtMs,
       isAbandoned: ['select', 'join'].includes(parsed.parsed.statement.kind)
@@ -364,12 +368,23 @@ class StatementRun {
   async #change(cursor: StatementCursor | undefined, pageRows: number): Promise<StatementPage> {
     const selected = await this.#findChanged(cursor, pageRows);
     const first = await this.#toFoundPage(selected);
+    const write = (): Promise<StatementPage> => this.#write(first, selected.reads, cursor, pageRows);
+    if (first.rows.length <= ATOMIC_ROWS_MAX || this.#mustBeAtomic) return write();
+    return this.#scope.pages.run(this.#scope.request.tenant, remainingMs(this.#scope), write);
+  }
+
+  async #write(
+    first: FoundPage,
+    firstReads: number,
+    cursor: StatementCursor | undefined,
+    pageRows: number,
+  ): Promise<StatementPage> {
     const statement = this.#toChangingStatement();
     const { record, keyspaceId } = statement;
     const atomic = new AtomicChange(statement, record?.ofStatement(keyspaceId));
     const { intent, result: earlier } =
       (await record?.begin(keyspaceId, await atomic.toRecorded(first))) ?? {};
-    const reads = (): number => selected.reads + this.#laterReads;
+    const reads = (): number => firstReads + this.#laterReads;
     if (earlier?.rows !== undefined) return { ...earlier, rows: earlier.rows, reads: reads() };
     let outcome = await atomic.run(first, intent).catch((error: unknown) => {
       throw earlier === undefined ? error : asApplied(error, earlier.changes.changed);

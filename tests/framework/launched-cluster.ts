@@ -47,6 +47,7 @@ export class LaunchedCluster extends ProcessCluster implements GatewayCluster {
   readonly #directory: string;
   readonly #lines: string[];
   readonly #added = new ServerProcesses();
+ #onlyAdmin: RunningApp | undefined;
   readonly #unprepare: (() => void) | undefined;
 
   static async start(options: LaunchOptions = {}): Promise<LaunchedCluster> {
@@ -158,6 +159,16 @@ export class LaunchedCluster extends ProcessCluster implements GatewayCluster {
       HOLDFAST_JOB_LEASE_MS: '2000',
       ...settings,
     });
+  }
+
+  /**
+   * Kills the admin process of the cluster, or that of the previous call, and starts another one. Any admin process can take any job,
+   * so a test that depends on which one does, or on its place for backups, needs this instead of {@link addAdmin}.
+   */
+  async replaceAdmin(settings: Settings = {}): Promise<RunningApp> {
+    await this.end('admin', 'SIGKILL');
+    this.#onlyAdmin?.child.signal('SIGKILL');
+    return (this.#onlyAdmin = await this.addAdmin(settings));
   }
 
   get #appSettings(): Settings {

@@ -27,7 +27,7 @@ let requests = 0;
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'holdfast-audit-'));
   cluster = await LaunchedCluster.start();
-  ({ url: adminUrl } = await cluster.addAdmin({ HOLDFAST_BACKUP_TO: folder }));
+  ({ adminUrl } = cluster);
   secrets.push(cluster.rootKey);
 });
 

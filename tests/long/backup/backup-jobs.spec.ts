@@ -23,7 +23,7 @@ interface Job {
 
 let cluster: LaunchedCluster;
 beforeAll(async () => {
-  cluster = await LaunchedCluster.start({ isSingle: true });
+  cluster = await LaunchedCluster.start();
   const db = await connect(cluster.nodesUrl);
   await db
     .keyspace('default')
@@ -82,7 +82,7 @@ describe('backups as jobs', () => {
     const s3 = await S3Server.start();
     const directory = mkdtempSync(join(tmpdir(), 'holdfast-log-'));
     const place = typeof s3 === 'string' ? directory : s3.place('log');
-    const admin = await cluster.addAdmin({ HOLDFAST_BACKUP_TO: place, HOLDFAST_BACKUP_LOG: 'true' });
+    const admin = await cluster.replaceAdmin({ HOLDFAST_BACKUP_TO: place, HOLDFAST_BACKUP_LOG: 'true' });
     const backup = async (...args: readonly string[]): Promise<string> => {
       const program = [join(ROOT, 'apps/cli/bin/holdfast.js'), 'backup', ...args, '--url', cluster.nodesUrl];
       const { stdout, stderr } = await promisify(execFile)(process.execPath, program);
@@ -128,7 +128,7 @@ describe('backups as jobs', () => {
       expect(() => {
         for (;;) appendFileSync(filler, Buffer.alloc(4096));
       }).toThrow('ENOSPC');
-      const { url } = await cluster.addAdmin({ HOLDFAST_BACKUP_TO: place });
+      const { url } = await cluster.replaceAdmin({ HOLDFAST_BACKUP_TO: place });
       const job = await cluster.call<Job>(url, 'POST', '/v1/backups', {});
       const waiting = await until('the job has found no space', WAIT_MS_MAX, async () => {
         const found = await cluster.call<Job>(url, 'GET', `/v1/jobs/${job.id}`);
@@ -155,11 +155,11 @@ describe('backups as jobs', () => {
         writes.resolve();
         return { until: held.promise };
       };
-      const first = await cluster.addAdmin({ HOLDFAST_BACKUP_TO: s3.place('cluster') });
+      const first = await cluster.replaceAdmin({ HOLDFAST_BACKUP_TO: s3.place('cluster') });
       const job = await cluster.call<Job>(first.url, 'POST', '/v1/backups', {});
       await writes.promise;
       first.child.signal('SIGKILL');
-      const second = await cluster.addAdmin({ HOLDFAST_BACKUP_TO: s3.place('cluster') });
+      const second = await cluster.replaceAdmin({ HOLDFAST_BACKUP_TO: s3.place('cluster') });
       held.resolve();
       expect(await ended(second.url, job)).toMatchObject({ state: 'done', attempts: 2 });
       const verify = await cluster.call<Job>(second.url, 'POST', '/v1/jobs', { kind: 'backup-verify' });

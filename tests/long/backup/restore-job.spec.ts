@@ -50,16 +50,16 @@ it('everything comes back into an empty cluster by a job, while an admin process
         await db.keyspace('default').setMany(rows);
       }
       expected = await rowsOf(db);
-      const { url } = await source.addAdmin(place);
+      const { url } = await source.replaceAdmin(place);
       backup = await watch(source, url, await call(source, url, 'backup'), ends);
       expect(backup.state).toBe('done');
     }
     await using target = await LaunchedCluster.start();
-    const first = await target.addAdmin(place);
+    const first = await target.replaceAdmin(place);
     const job = await call(target, first.url, 'restore', { backup: backup.result?.id });
     await watch(target, first.url, job, ['running', ...ends]);
     first.child.signal('SIGKILL');
-    const second = await target.addAdmin(place);
+    const second = await target.replaceAdmin(place);
     await target.end(await target.leader(), 'SIGKILL');
     expect(await watch(target, second.url, job, ends)).toMatchObject({ state: 'done' });
     await using db = await connect(target.nodesUrl, { deadlineMs: WAIT_MS_MAX });

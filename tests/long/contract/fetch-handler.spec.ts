@@ -1,10 +1,11 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createHandler, type Handler } from '../../../apps/gateway/src/create-handler.ts';
 import { sharedProcess, type LaunchedCluster } from '../../framework/launched-cluster.ts';
+import { LONG_DEADLINE_MS } from '../../framework/patient-client.ts';
 
 const KEYS = 'http://function.example/v1/keyspaces/default/keys';
 const ROOT_KEY = 'root-key-of-this-test-0123456789abcdef';
-const headers = { authorization: `Bearer ${ROOT_KEY}` };
+const headers = { authorization: `Bearer ${ROOT_KEY}`, 'holdfast-deadline-ms': String(LONG_DEADLINE_MS) };
 
 let cluster: LaunchedCluster;
 let handle: Handler;
@@ -45,13 +46,11 @@ describe('a gateway as a function', () => {
   });
 
   it('streams lines', async () => {
-    await Promise.all(
-      Array.from({ length: 300 }, (_, i) => call(`/lines/${i}`, { method: 'PUT', body: 'x'.repeat(10_000) })),
-    );
-    const answer = await call('?prefix=lines/', { headers: { accept: 'application/x-ndjson' } });
+    await using db = await cluster.connect();
+    await db.keyspace('default').setMany(Array.from({ length: 300 }, (_, i) => [`lines/${i}`, 'x'.repeat(10_000)] as const));
+const answer = await call('?prefix=lines/', { headers: { accept: 'application/x-ndjson' } });
     const lines = (await answer.text()).trimEnd().split('\n');
-    expect(lines).toHaveLength(301);
-    expect(lines.at(-1)).toContain('"count":300');
+    expect([lines.length, lines.at(-1)?.slice(0, 19)]).toEqual([301, '{"end":{"count":300']);
   });
 
   it('refuses what the gateway refuses', async () => {

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { until } from '@holdfast/launcher';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { WAIT_MS_MAX, ROOT, LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { connect } from '../../framework/patient-client.ts';
 
@@ -50,7 +50,8 @@ describe('jobs of real processes', () => {
     );
     await db.indexes.create('default', 'by-city', ['city']);
     await db.close();
-    const first = await cluster.addAdmin();
+    const first = await cluster.replaceAdmin();
+ onTestFinished(() => cluster.restart('admin'));
     const parameters = { keyspace: 'default', index: 'by-city' };
     const { id } = await cluster.call<Job>(first.url, 'POST', '/v1/jobs', {
       kind: 'index-rebuild',
@@ -61,7 +62,7 @@ describe('jobs of real processes', () => {
       return job.runner !== undefined && job;
     });
     first.child.signal('SIGKILL');
-    const second = await cluster.addAdmin();
+    const second = await cluster.replaceAdmin();
     const done = await until('the job is done', WAIT_MS_MAX, async () => {
       const job = await cluster.call<Job>(second.url, 'GET', `/v1/jobs/${id}`);
       return job.state === 'done' && job;

@@ -23,7 +23,7 @@ interface Job {
 let cluster: LaunchedCluster;
 let db: Client;
 beforeAll(async () => {
-  cluster = await LaunchedCluster.start({ isSingle: true });
+  cluster = await LaunchedCluster.start();
   db = await connect(cluster.nodesUrl);
 });
 afterAll(async () => {
@@ -92,13 +92,13 @@ it('holdfast migrate changes each row once after it was killed, beside writers o
 
 it('a job changes each row once after its process was killed', async () => {
   await fill('j');
-  const first = await cluster.addAdmin();
+  const first = await cluster.replaceAdmin();
   const parameters = { query: 'UPDATE j SET n = n + 1 WHERE TRUE', batch_size: 100 };
   const { id } = await cluster.call<Job>(first.url, 'POST', '/v1/jobs', { kind: 'statement', parameters });
   await untilBegun('j');
   first.child.signal('SIGKILL');
   expect(await countByN('j')).toHaveLength(2);
-  const second = await cluster.addAdmin();
+  const second = await cluster.replaceAdmin();
   const done = await until('the job ends', JOB_MS_MAX, async () => {
     const job = await cluster.call<Job>(second.url, 'GET', `/v1/jobs/${id}`);
     return job.state !== 'running' && job;
@@ -113,7 +113,7 @@ it('a job changes each row once after its process was killed', async () => {
 });
 
 it('a job needs the rights for all keys that it reads and writes', async () => {
-  const admin = await cluster.addAdmin();
+  const admin = await cluster.replaceAdmin();
   const created = startCli([
     'api-key',
     'create',

@@ -103,6 +103,16 @@ const BENCH: Cases = {
     file: 'tools/bench/rewrites.ts',
     needsBuild: true,
   },
+  clients: {
+    about: 'what an application gets through the usual clients of Holdfast, etcd and PostgreSQL',
+    file: 'tools/bench/clients.ts',
+    needsBuild: true,
+  },
+  layers: {
+    about: 'the processor time of a request in each layer of the gateway, from a bare server upwards',
+    file: 'tools/bench/layers/main.ts',
+    needsBuild: true,
+  },
   soak: {
     about: 'latency, memory and disk space of an application with constant live data, for 40 minutes',
     file: 'tools/bench/soak.ts',

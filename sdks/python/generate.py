@@ -23,6 +23,8 @@ REPLACEMENTS = {
     "aread": "read",
     "asynccontextmanager": "contextmanager",
 }
+# A marked line is left out, together with the block below it.
+ASYNC_ONLY = re.compile(r"^( *)\S.*(?:# async only|\(async only\)\.)\n(?:\1 .*\n)*", re.MULTILINE)
 
 
 def to_sync(source: Path) -> str:
@@ -31,7 +33,7 @@ def to_sync(source: Path) -> str:
     with tempfile.TemporaryDirectory() as directory:
         rule = unasync.Rule(str(source.parent), directory, REPLACEMENTS | names)
         unasync.unasync_files([str(source)], [rule])
-        text = (Path(directory) / source.name).read_text()
+        text = ASYNC_ONLY.sub("", (Path(directory) / source.name).read_text())
     text = f"# Generated from {source.parent.name}/{source.name} by generate.py. Do not edit.\n{text}"
     for command in (["check", "--select=I", "--fix-only"], ["format"]):
         ruff = [sys.executable, "-m", "ruff", *command, "--quiet", "--stdin-filename", str(source)]

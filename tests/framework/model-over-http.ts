@@ -3,6 +3,7 @@ import type { Prng } from '@holdfast/io';
 import { asDirect, ModelTest } from '@holdfast/sim';
 import { type HttpSender, plainHttp } from './plain-http.ts';
 import type { ProcessCluster } from './process-cluster.ts';
+import { SystemClock } from '@holdfast/io-node';
 
 export interface ModelOverHttpOptions {
   readonly random: Prng;
@@ -18,6 +19,8 @@ export interface ModelOverHttpOptions {
   readonly deadlineMs: number;
   /** Without the sessions for coordination and schemas. */
   readonly hasOnlyKeys?: boolean;
+  /** Stretches the turns of the clients to so many milliseconds, so that more calls share a pipeline. */
+  readonly turnMs?: number;
 }
 
 /** More than four changes a second succeed, although many conflict or wait for a node that is down. */
@@ -37,10 +40,16 @@ export function createModelOverHttp(cluster: ProcessCluster, options: ModelOverH
     deadlineMs,
     hasOnlyKeys = false,
   } = options;
+  const { turnMs } = options;
+  const clock = new SystemClock();
+  if (turnMs !== undefined) clock.defer = (task) => void clock.schedule(turnMs, task);
   return new ModelTest({
     cluster,
     random,
-    clients: [cluster.newGatewayClient(gatewayUrl, token), cluster.newGatewayClient(gatewayUrl, token)],
+    clients: [
+      cluster.newGatewayClient(gatewayUrl, token, { clock }),
+      cluster.newGatewayClient(gatewayUrl, token, { clock }),
+    ],
     http: plainHttp(http),
     backups: backupWorld(asDirect(cluster.newClient()), openDirectory(backupDirectory)),
     sessions: SESSIONS,

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client, HoldfastError } from '@holdfast/client';
 import type { DirectClient } from '@holdfast/client/direct';
-import { open } from '@holdfast/client/node';
+import { type ConnectOptions, open } from '@holdfast/client/node';
 import { compareBytes, EMPTY_BYTES, keyspaceId } from '@holdfast/io';
 import { until } from '@holdfast/launcher';
 import {
@@ -52,7 +52,7 @@ export abstract class RealTimeCluster implements Cluster, AsyncDisposable {
   abstract newClient(options?: TestClientOptions): DirectClient;
 
   /** A further client that is connected to a gateway. The cluster closes it. */
-  newGatewayClient(gatewayUrl: string, token: string, options: TestClientOptions = {}): Client {
+  newGatewayClient(gatewayUrl: string, token: string, options: ConnectOptions = {}): Client {
     return this.own(open(gatewayUrl, { ...options, token }));
   }
 

@@ -130,6 +130,7 @@ const QUERIES: Readonly<Record<string, string>> = {
 };
 const BODIES: Readonly<Record<string, object>> = {
   '/v1/batch': { operations: [{ op: 'get', key: 'k' }] },
+  '/v1/pipeline': { requests: [{ method: 'GET', target: '/v1/keyspaces/x/keys/k' }] },
   '/v1/transactions': { then: [{ op: 'delete', key: 'k' }] },
   '/v1/keyspaces': { name: 'x' },
   '/v1/keyspaces/{name}': {},

@@ -297,3 +297,51 @@ async def test_the_end_of_an_event_loop_releases_its_locks(db: AsyncClient, name
 
     await asyncio.to_thread(asyncio.run, main())
     assert await db.try_lock(name)
+
+
+@pytest.mark.anyio
+@pytest.mark.parametrize("pipelining", [True, False])
+async def test_concurrent_calls_share_requests(name: str, proxy: Proxy, pipelining: bool) -> None:
+    sent: list[bytes] = []
+    proxy.drops = lambda data: bool(sent.append(data))  # type: ignore[func-returns-value]
+    values = [{"n": 1}, "a\u2028b", 2**70, None, [1.5]] * 4
+    async with connect(proxy.url, pipelining=pipelining) as db:
+        keys = db.keyspace("default")
+        await asyncio.gather(*(keys.set(f"{name}/{n}", value) for n, value in enumerate(values)))
+        *items, absent = await asyncio.gather(*(keys.get(f"{name}/{n}") for n in range(21)))
+    assert ([item and item.value for item in items], absent) == (values, None)
+    assert b"".join(sent).count(b" HTTP/1.1\r\n") == (4 if pipelining else 41)
+
+
+@pytest.mark.anyio
+async def test_the_writes_of_a_pipeline_that_breaks_off_are_applied_once(name: str, proxy: Proxy) -> None:
+    proxy.loses = lambda data: b'"index"' in data and proxy.lost == 0
+    async with connect(proxy.url) as db:
+        counts = await asyncio.gather(*(db.keyspace("default").increment(name) for _ in range(20)))
+    assert (sorted(count.value for count in counts), proxy.lost) == (list(range(1, 21)), 1)
+
+
+@pytest.mark.anyio
+async def test_a_slow_call_delays_no_other_call_of_its_pipeline(db: AsyncClient, name: str) -> None:
+    keys, later = db.keyspace("default"), datetime.now(UTC) + timedelta(seconds=9)
+    slow = [asyncio.ensure_future(keys.get(name, at=later)) for _ in range(2)]
+    assert await asyncio.gather(keys.get(name), keys.get(name)) == [None, None]
+    assert [call.cancel() for call in slow] == [True, True]
+
+
+@pytest.mark.anyio
+async def test_a_worker_returns_what_it_has_received_ahead(db: AsyncClient, name: str) -> None:
+    queue, is_blocked, may_end = db.queue(name), asyncio.Event(), asyncio.Event()
+    await queue.enqueue_many(list(range(4)))
+
+    async def handle(message: AsyncMessage[int]) -> None:
+        if message.body > 0:
+            is_blocked.set()
+            await may_end.wait()
+
+    async with queue.work(handle, prefetch=2, visibility_ms=LONG_MS) as worker:
+        await is_blocked.wait()
+        worker.stop()
+        may_end.set()
+    returned = await queue.receive(max_messages=4)
+    assert sorted((message.body, message.attempts) for message in returned) == [(2, 1), (3, 1)]

@@ -7,6 +7,7 @@ import { answersOk, freePorts, until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WAIT_MS_MAX, ROOT, sharedProcess, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { skipIf } from '../../framework/skip-if.ts';
+import { connectToGateway } from '../../framework/patient-client.ts';
 
 interface Proxy {
   readonly name: string;
@@ -127,6 +128,18 @@ async function doctor(url: string, ...options: readonly string[]): Promise<reado
   return findings.filter(({ ok }) => !ok).map(({ text }) => text);
 }
 
+/** A proxy that buffers the response would deliver both results together. */
+async function expectStreamedPipeline(url: string): Promise<void> {
+  await using db = await connectToGateway(url, { token: cluster.rootKey });
+  const keys = db.keyspace('default');
+  const abort = new AbortController();
+  // A read of the future waits in the cluster.
+  const slow = keys.get('absent', { at: new Date(Date.now() + 9000), signal: abort.signal });
+  expect(await keys.get('absent')).toBeUndefined();
+  abort.abort();
+  await expect(slow).rejects.toMatchObject({ code: 'HF_CANCELLED' });
+}
+
 it('finds nothing without a proxy', async () => {
   expect(await doctor(cluster.gatewayUrl)).toEqual([]);
 });
@@ -142,7 +155,9 @@ describe.each(PROXIES.filter(({ program }) => REQUIRED.includes(program) || isIn
       { ...skipIf(!isInstalled(proxy.program), `needs ${proxy.program}`), timeout: 3 * WAIT_MS_MAX },
       async () => {
         try {
-          expect(await doctor(await start(proxy), '--hold', proxy.hold ?? '0s')).toEqual([]);
+          const url = await start(proxy);
+          expect(await doctor(url, '--hold', proxy.hold ?? '0s')).toEqual([]);
+          await expectStreamedPipeline(url);
         } finally {
           await stop();
         }

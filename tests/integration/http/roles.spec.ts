@@ -56,6 +56,7 @@ const REQUESTS: Readonly<Record<Caller, Readonly<Record<string, object | null>>>
     'GET ~/schedules/x': null,
     'GET ~/rate-limits/x?limit=1&period_ms=1000': null,
     'POST /v1/batch': { operations: steps('get') },
+    'POST /v1/pipeline': { requests: [{ method: 'GET', target: '/v1/keyspaces/roles/keys/x' }] },
     'POST /v1/transactions': { then: steps('get') },
     'POST /v1/tokens': { grants: [{ role: 'read', keyspace: 'roles' }] },
   },
@@ -67,6 +68,7 @@ const REQUESTS: Readonly<Record<Caller, Readonly<Record<string, object | null>>>
     'POST ~/keys/x:change': { add: ['a'] },
     'DELETE ~/keys?prefix=x': null,
     'POST /v1/batch': { operations: steps('delete') },
+    'POST /v1/pipeline': { requests: [{ method: 'DELETE', target: '/v1/keyspaces/roles/keys/x' }] },
     'POST /v1/transactions': { then: steps('delete') },
     'POST /v1/query': { query: "INSERT INTO roles (_key, n) VALUES ('x', 1)" },
     'POST /v1/tokens': { grants: [{ role: 'write', keyspace: 'roles' }] },
@@ -191,7 +193,7 @@ async function isRefused(caller: Caller, line: string, body: object | null, head
     },
   );
   // These report a refusal for each operation or row.
-  if (/\/(batch|transactions|query)$/.test(path))
+  if (/\/(batch|pipeline|transactions|query)$/.test(path))
     return /HF_FORBIDDEN|HF_KEY_NOT_FOUND/.test(await response.text());
   await response.body?.cancel();
   // A key or a schedule of jobs that the caller may not read appears to be missing.

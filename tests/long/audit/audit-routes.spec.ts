@@ -133,7 +133,7 @@ function denoRead(part: string): Uint8Array {
 /** Operations other than GET and HEAD that change neither configuration nor rights, by the reason. */
 const NOT_ADMINISTRATIVE: Readonly<Record<string, string>> = {
   'accesses data, which is audited per keyspace':
-    'putKey patchKey deleteKey incrementKey changeSet deleteKeys executeBatch executeTransaction acquireLock renewLock releaseLock ' +
+    'putKey patchKey deleteKey incrementKey changeSet deleteKeys executeBatch executePipeline executeTransaction acquireLock renewLock releaseLock ' +
     'campaign renewLeadership resign enqueueMessages receiveMessages extendMessage acknowledgeMessage retryMessage redriveMessages ' +
     'discardMessages cancelMessage rescheduleMessage replaceMessage purgeQueue deleteQueue takeRateLimit resetRateLimit',
   'changes records only during a rotation, whose test checks their audit records': 'rewrapSecrets',

@@ -6,6 +6,7 @@ import { LaunchedCluster, WAIT_MS_MAX } from '../../framework/launched-cluster.t
 import { Http } from '../../framework/http.ts';
 import { createModelOverHttp } from '../../framework/model-over-http.ts';
 import { API_SURFACE, RecordingProxy } from './api-surface.ts';
+import { PipelineProxy } from '../../framework/pipeline-proxy.ts';
 
 /**
  * What the model test does not send, and why. An entry that names an operation also stands for its options. A new
@@ -29,6 +30,7 @@ const NOT_GENERATED: Readonly<Record<string, RegExp>> = {
   'schemas: other runs of the model change them, and they have tests of their own':
     /^(\w+Schema|listViolations)\b/,
   'change feeds: other runs of the model consume them, and they have tests of their own': /^\w+Feeds?\b/,
+  'sent only for concurrent calls, as in the last test of this file': /^executePipeline\b/,
   'another spelling of an option that is generated': new RegExp(
     [
       '^(putKey|patchKey|incrementKey) ttl$',
@@ -86,3 +88,30 @@ it('the model test sends every operation and option of the OpenAPI document, and
   expect(API_SURFACE.filter((name) => isGenerated(name) && !proxy.used.has(name))).toEqual([]);
   await new TestRun({ cluster, workloads: [model] }).check();
 });
+
+it(
+  'the cluster agrees with the model through pipelines whose responses break off',
+  async () => {
+    await using cluster = await LaunchedCluster.start();
+    const random = new Prng(2);
+    await using proxy = await PipelineProxy.start(cluster.gatewayUrl);
+    proxy.breaksOff = () => random.nextU32() % 4 === 0;
+    const model = createModelOverHttp(cluster, {
+      random: random.fork(),
+      gatewayUrl: proxy.url,
+      token: cluster.rootKey,
+      http: cluster.http,
+      backupDirectory: join(cluster.directory, 'model-backups'),
+      thinkMs: 10,
+      deadlineMs: WAIT_MS_MAX,
+      hasOnlyKeys: true,
+      turnMs: 50,
+    });
+    await model.setUp();
+    for (const worker of model.workers) worker.start();
+    await cluster.pass(2 * WAIT_MS_MAX, () => proxy.brokenOff >= 25);
+    await new TestRun({ cluster, workloads: [model] }).check();
+    expect(proxy.brokenOff).toBeGreaterThan(0);
+  },
+  10 * WAIT_MS_MAX,
+);

@@ -22,6 +22,11 @@ export class Postgres implements Disposable {
     this.#run('pg_ctl', ['start', '--pgdata=data', '--log=log', '--wait', '-o', settings]);
   }
 
+  /** The directory of its socket. */
+  get host(): string {
+    return this.#directory;
+  }
+
   /** Runs a script of `psql`. @returns what it has printed */
   execute(script: string): string {
     const options = ['--no-psqlrc', '--no-align', '--tuples-only', '--quiet', '--set=ON_ERROR_STOP=1'];

@@ -45,7 +45,7 @@ export function addAccessGate(
     admit(caller, request, reply) {
       request.exchange = exchanges.begin(caller, new FastifyResponseWriter(request, reply));
       request.caller = request.exchange.caller;
-      exchanges.admit(request.exchange, isRenewal(request));
+      if (!isPipeline(request)) exchanges.admit(request.exchange, isRenewal(request));
     },
   });
   fastify.addHook('onResponse', ({ exchange }, _reply, done) => {
@@ -65,14 +65,19 @@ export function addAdmission(fastify: FastifyInstance, admission: Admission): vo
   fastify.server.on('connection', () => admission.connectionAccepted());
   fastify.addHook('preHandler', (request, reply, done) => {
     const { exchange } = request;
-    if (exchange === undefined || isRenewal(request) || WATCH_ROUTE.test(request.routeOptions.url ?? ''))
+    if (
+      exchange === undefined ||
+      isRenewal(request) ||
+      isPipeline(request) ||
+      WATCH_ROUTE.test(request.routeOptions.url ?? '')
+    )
       return done();
     const admitted: AdmissionRequest = {
       tenant: exchange.caller.tenant,
       deadlineMs: readDeadline(request),
       start(waitedMs) {
         if (waitedMs > 0 && exchange.responseWriter.isOver) return queue.release(admitted);
-        request.queuedMs = waitedMs - (waitedMs % QUEUED_STEP_MS);
+        request.queuedMs = toQueuedMs(waitedMs);
         exchange.releaseSlot = () => queue.release(admitted);
         done();
       },
@@ -82,7 +87,18 @@ export function addAdmission(fastify: FastifyInstance, admission: Admission): vo
   });
 }
 
-function isRenewal({ method, url }: FastifyRequest): boolean {
+/** The `queuedMs` of a request that has waited for so many milliseconds. */
+export function toQueuedMs(waitedMs: number): number {
+  return waitedMs - (waitedMs % QUEUED_STEP_MS);
+}
+
+/** Each request in a pipeline is admitted and charged by itself. */
+function isPipeline({ method, url }: FastifyRequest): boolean {
+  return method === 'POST' && url === '/v1/pipeline';
+}
+
+/** Whether the request bypasses the admission queue, and can use the reserve of its caller's budget. */
+export function isRenewal({ method, url }: Pick<FastifyRequest, 'method' | 'url'>): boolean {
   return method === 'POST' && RENEWAL_TARGET.test(url);
 }
 

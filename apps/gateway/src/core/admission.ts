@@ -27,7 +27,7 @@ export const SHED = new HoldfastError('HF_OVERLOADED', {
 export class Admission implements MetricSource {
   /** For the routes of the framework. */
   readonly requests: AdmissionQueue;
-  /** For the fast path. */
+  /** For single keys on the fast path and in pipelines. */
   readonly keys: AdmissionQueue;
 
   /** @param getBacklogMs see `DirectClient.getBacklogMs` */

@@ -13,6 +13,7 @@ import { LeaseModule } from './leases/lease-module.ts';
 import { ListingModule } from './listing/listing-module.ts';
 import { LockModule } from './locks/lock-module.ts';
 import { OperationModule } from './operations/operation-module.ts';
+import { PipelineModule } from './pipeline/pipeline-module.ts';
 import { QueueModule } from './queues/queue-module.ts';
 import { RateLimitModule } from './rate-limits/rate-limit-module.ts';
 import { ScheduleModule } from './schedules/schedule-module.ts';
@@ -28,6 +29,7 @@ export const RESOURCE_MODULES: readonly Type[] = [
   KeyModule,
   ListingModule,
   BatchModule,
+  PipelineModule,
   TransactionModule,
   OperationModule,
   StatementModule,

@@ -25,7 +25,7 @@ export {
   skipValue,
   toWords,
 } from './scanner.ts';
-export { isPlainJson } from './plain-json.ts';
+export { isPlainJson, skipDistinct } from './plain-json.ts';
 export { SourceText } from './source-text.ts';
 export { RawJson, type StrictJson, StrictParser } from './strict-parser.ts';
 export { unescapeInto, unescapeString } from './unescape.ts';

@@ -9,7 +9,14 @@ export {
 } from './api-keys/api-key-record.ts';
 export { addAuditHooks, markAdministrative, describeRequest } from './audit/audit-hooks.ts';
 export { AUDIT_METRICS, Auditor } from './audit/auditor.ts';
-export { actAs, actAsPrincipal, type AuditedRequest, type AuditedWork } from './audit/request-origin.ts';
+export {
+  actAs,
+  actAsPrincipal,
+  toActor,
+  toOrigin,
+  type AuditedRequest,
+  type AuditedWork,
+} from './audit/request-origin.ts';
 export { bindIndexes, CallerKeyspaces, TENANT_RETENTION_MS_MAX } from './handle/caller-keyspaces.ts';
 export { bindSchemas } from './handle/caller-schemas.ts';
 export { bindStatements } from './handle/caller-statements.ts';

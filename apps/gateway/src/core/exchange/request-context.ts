@@ -51,6 +51,8 @@ export class RequestContext {
   /** Ends the overdraft of this exchange, or the wait for it. */
   #endOverdraft: (() => void) | undefined;
   #isSettled = false;
+  /** It has only carried other requests, which are charged in its place. */
+  isFree = false;
   /** Frees its slot of the admission queue, if it has one. Call it before a long wait. */
   releaseSlot: (() => void) | undefined;
   /** Length of a response body that bypasses the framework, in bytes; otherwise -1. */
@@ -208,7 +210,7 @@ export class RequestContext {
     const lasts = this.#seen;
     this.#seen = true;
     if (!lasts) return false;
-    if (this.#accounts !== undefined) this.#count(this.#accounts, 0);
+    if (this.#accounts !== undefined && !this.isFree) this.#count(this.#accounts, 0);
     this.#dropSlowReader();
     return true;
   }
@@ -230,7 +232,7 @@ export class RequestContext {
     this.#isSettled = true;
     this.giveBackAll();
     this.releaseSlot?.();
-    if (this.#accounts === undefined) return;
+    if (this.#accounts === undefined || this.isFree) return;
     const usage = this.#accounts.getUsage(this.caller.principal.tenant);
     usage.request();
     this.#count(this.#accounts, this.#inPieces ? 0 : this.#wholeAnswerBytes(), usage);
@@ -284,7 +286,7 @@ export class RequestContext {
 }
 
 /** The exchange of a protected route. */
-export function getRequestContext({ exchange }: FastifyRequest): RequestContext {
+export function getRequestContext({ exchange }: Pick<FastifyRequest, 'exchange'>): RequestContext {
   assert(exchange !== undefined, 'the route is behind the gate');
   return exchange;
 }

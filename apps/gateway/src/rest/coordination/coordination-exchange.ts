@@ -22,30 +22,29 @@ import { type KeyTarget, pathEndsWith, readKeyTarget } from '../keys/key-target.
 import { withOutcome } from '../../core/reply-sink.ts';
 import { readDeadline } from '../../core/request-options.ts';
 import { type CallTraits, runOnce } from '../../core/run-once.ts';
+import type { ApiRequest } from '../../core/exchange/api-request.ts';
 
 /** Largest body of a request for a lease, a lock, a queue or a rate limit, in bytes. */
 const COORDINATION_BODY_BYTES_MAX = 1024 * 1024;
 const BODY = { bytesMax: COORDINATION_BODY_BYTES_MAX, rawMembers: JSON_TEXT_MEMBERS };
 
-/** A request for a lease, a lock, an election, a queue or a rate limit, and its response. */
-export class CoordinationExchange {
-  readonly request: FastifyRequest;
-  readonly reply: FastifyReply;
+/** A request for a lease, a lock, an election, a queue or a rate limit. */
+export class CoordinationRequest<Request extends ApiRequest = ApiRequest> {
+  readonly request: Request;
   readonly coordination: Coordination;
   readonly context: RequestContext;
   /** The end of the path after the name. */
   #suffix = '';
 
-  constructor(request: FastifyRequest, reply: FastifyReply) {
+  constructor(request: Request) {
     this.request = request;
-    this.reply = reply;
     this.context = getRequestContext(request);
     this.coordination = this.context.client.coordination;
   }
 
   /** Whether the path ends with a colon and this action, which is then no part of the name. */
   hasAction(action: string): boolean {
-    const hasIt = pathEndsWith(this.request.raw.url ?? '', `:${action}`);
+    const hasIt = pathEndsWith(this.request.url, `:${action}`);
     if (hasIt) this.#suffix = `:${action}`;
     return hasIt;
   }
@@ -60,7 +59,7 @@ export class CoordinationExchange {
 
   /** The keyspace and the name as the path has them. */
   target(): Named & { readonly keyspace: string } {
-    const { keyspace, key } = readTarget(this.request.raw.url ?? '', this.#suffix);
+    const { keyspace, key } = readTarget(this.request.url, this.#suffix);
     const name = decodeUtf8(key) ?? '';
     checkName('the name', name);
     return { keyspace, name };
@@ -79,20 +78,40 @@ export class CoordinationExchange {
 
   /** The options of a request that keeps no record of its result. */
   options(): RequestOptions {
-    this.#refuse('Idempotency-Key');
-    this.#refuse('Holdfast-Repeated-Since');
-    return this.#options();
+    this.refuse('Idempotency-Key');
+    this.refuse('Holdfast-Repeated-Since');
+    return this.commonOptions();
   }
 
   /** The options of a request that can have an idempotency key. */
   writeOptions(): WriteOptions {
-    return { ...this.#options(), ...readIdempotency(this.request) };
+    return { ...this.commonOptions(), ...readIdempotency(this.request) };
+  }
+
+  protected commonOptions(): RequestOptions {
+    return { deadlineMs: readDeadline(this.request) };
+  }
+
+  /** All actions of a resource share one route, so the check of its inputs cannot tell which of them has a field. */
+  protected refuse(field: string): void {
+    if (this.request.headers[field.toLowerCase()] === undefined) return;
+    throw new HoldfastError('HF_BAD_REQUEST', { detail: `this request does not support ${field}` });
+  }
+}
+
+/** A {@link CoordinationRequest} that the framework handles, and its response. */
+export class CoordinationExchange extends CoordinationRequest<FastifyRequest> {
+  readonly reply: FastifyReply;
+
+  constructor(request: FastifyRequest, reply: FastifyReply) {
+    super(request);
+    this.reply = reply;
   }
 
   /** Executes a change that reads before it writes, once for all copies of the request. By default, it needs `write` for its target. */
   runOnce<T>(change: (options: RequestOptions) => Promise<T>, traits: CallTraits = {}): Promise<T> {
-    this.#refuse('Holdfast-Repeated-Since');
-    return runOnce(this.request, () => change(this.#options()), {
+    this.refuse('Holdfast-Repeated-Since');
+    return runOnce(this.request, () => change(this.commonOptions()), {
       isFrequent: true,
       permit: (caller) => void caller.permitName('write', this.target()),
       ...traits,
@@ -111,16 +130,6 @@ export class CoordinationExchange {
     }
     void this.reply.header('content-type', 'application/json');
     return body;
-  }
-
-  #options(): RequestOptions {
-    return { deadlineMs: readDeadline(this.request) };
-  }
-
-  /** All actions of a resource share one route, so the check of its inputs cannot tell which of them has a field. */
-  #refuse(field: string): void {
-    if (this.request.headers[field.toLowerCase()] === undefined) return;
-    throw new HoldfastError('HF_BAD_REQUEST', { detail: `this request does not support ${field}` });
   }
 }
 

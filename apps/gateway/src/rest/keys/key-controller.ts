@@ -4,8 +4,7 @@ import { json, toJsonSchema, success } from '@holdfast/http/openapi';
 import { encodeSetChange, OpKind } from '@holdfast/wire';
 import { Controller, Delete, Get, Head, HttpCode, Patch, Post, Put, Req, Res } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { encodeInt64 } from '@holdfast/io';
-import { FENCE, LEASE, readFence, readLease } from '../coordination/write-conditions.ts';
+import { FENCE, LEASE } from '../coordination/write-conditions.ts';
 import { readIdempotency } from '../../core/idempotency.ts';
 import { readJsonBody } from '../../core/json-body.ts';
 import {
@@ -43,6 +42,8 @@ import {
 } from './key-docs.ts';
 import {
   deleteOperation,
+  INCREMENT,
+  incrementOperation,
   type KeyOperation,
   type KeyQuery,
   PATCH_TYPES,
@@ -51,7 +52,7 @@ import {
   readOperation,
   parseTarget,
 } from './key-operations.ts';
-import { CountReply, ReadReply, WriteReply } from './key-reply.ts';
+import { ReadReply, WriteReply } from './key-reply.ts';
 import { countedSchema, elementChangeSchema, incrementSchema, revisionSchema } from './key-schema.ts';
 import { KEY_ROUTE, pathEndsWith } from './key-target.ts';
 import { methodNotAllowed } from './method-not-allowed.ts';
@@ -63,9 +64,6 @@ interface KeyRoute {
 }
 type KeyHttpRequest = FastifyRequest<KeyRoute>;
 
-const INCREMENT = ':increment';
-/** Largest body of an increment, in bytes. */
-const INCREMENT_BYTES_MAX = 1024;
 const CHANGE = ':change';
 /** Largest body of a change of a set, in bytes. */
 const CHANGE_BYTES_MAX = 2 * 1024 * 1024;
@@ -253,32 +251,8 @@ export class KeyController {
   }
 
   #increment(client: CallerClient, request: KeyHttpRequest, reply: FastifyReply): void {
-    const { headers, body } = request;
-    const { keyspace, key } = parseTarget(request, INCREMENT);
-    const { condition, revision } = writeCondition(headers['if-match'], headers['if-none-match']);
-    const { delta } =
-      !(body instanceof Uint8Array) || body.length === 0
-        ? { delta: 1 }
-        : readJsonBody(request, incrementSchema, { bytesMax: INCREMENT_BYTES_MAX });
-    const level = writeLevel(request.query, headers);
-    client.submit(
-      {
-        kind: OpKind.increment,
-        keyspace,
-        key,
-        value: encodeInt64(delta),
-        ttlMs: ttlMs(request.query.ttl, headers['holdfast-ttl']),
-        lease: readLease(headers),
-        fence: readFence(headers, keyspace),
-        condition,
-        revision,
-        ...readIdempotency(request),
-        ...level,
-        deadlineMs: readDeadline(request),
-        trace: request.trace,
-      },
-      new CountReply(reply, level.consistency),
-    );
+    const operation = incrementOperation(request);
+    client.submit(operation, new WriteReply(reply, operation));
   }
 
   #change(client: CallerClient, request: KeyHttpRequest, reply: FastifyReply): void {

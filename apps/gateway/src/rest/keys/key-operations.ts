@@ -1,9 +1,10 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Caller } from '@holdfast/access';
 import type { DeleteOperation, Exact, GetOperation, OperationTrace, PutOperation } from '@holdfast/client';
-import { EMPTY_BYTES, utf8 } from '@holdfast/io';
+import { EMPTY_BYTES, utf8, encodeInt64 } from '@holdfast/io';
 import { findJsonProblem, RawJson } from '@holdfast/json';
 import { CONTENT_TYPE_BYTES_MAX, HoldfastError, KEEP_TTL, OpKind } from '@holdfast/wire';
+import type { IncrementOperation } from '@holdfast/transport';
 import { readFence, readLease } from '../coordination/write-conditions.ts';
 import { toFieldCondition, toPatch } from '../values/patch.ts';
 import { parseContext } from './concurrent-values.ts';
@@ -20,6 +21,8 @@ import {
   wantsBase64,
   writeLevel,
 } from '../../core/request-options.ts';
+import { readJsonBody } from '../../core/json-body.ts';
+import { incrementSchema } from './key-schema.ts';
 
 export interface KeyQuery extends ReadQuery {
   readonly key_encoding?: string | readonly string[];
@@ -42,7 +45,7 @@ export interface KeyRequest {
   readonly trace: OperationTrace | undefined;
 }
 
-export type KeyOperation = Exact<GetOperation | PutOperation | DeleteOperation>;
+export type KeyOperation = Exact<GetOperation | PutOperation | DeleteOperation | IncrementOperation>;
 
 /** `GET`. @throws HoldfastError when the request is invalid. */
 export function readOperation(request: KeyRequest): KeyOperation {
@@ -181,6 +184,37 @@ export function deleteOperation(request: KeyRequest): KeyOperation {
     beforeRevision,
     afterRevision,
     context: parseContext(headers['holdfast-context']),
+    deadlineMs: readDeadline(request),
+    trace: request.trace,
+  };
+}
+
+/** Ends the path of an increment. */
+export const INCREMENT = ':increment';
+/** Largest body of an increment, in bytes. */
+const INCREMENT_BYTES_MAX = 1024;
+
+/** `POST …:increment`. @throws HoldfastError when the request is invalid. */
+export function incrementOperation(request: KeyRequest): KeyOperation {
+  const { headers, query, body } = request;
+  const { keyspace, key } = parseTarget(request, INCREMENT);
+  const { condition, revision } = writeCondition(headers['if-match'], headers['if-none-match']);
+  const { delta } =
+    !(body instanceof Uint8Array) || body.length === 0
+      ? { delta: 1 }
+      : readJsonBody({ headers, body }, incrementSchema, { bytesMax: INCREMENT_BYTES_MAX });
+  return {
+    kind: OpKind.increment,
+    keyspace,
+    key,
+    value: encodeInt64(delta),
+    ttlMs: ttlMs(query.ttl, headers['holdfast-ttl']),
+    lease: readLease(headers),
+    fence: readFence(headers, keyspace),
+    condition,
+    revision,
+    ...readIdempotency(request),
+    ...writeLevel(query, headers),
     deadlineMs: readDeadline(request),
     trace: request.trace,
   };

@@ -3,7 +3,14 @@ import type { Operation, OpResult } from '@holdfast/client';
 import { copyBytes, decodeInt64, EMPTY_BYTES, equalBytes } from '@holdfast/io';
 import { freeMemory } from '@holdfast/io-node';
 import { replyProblem } from '@holdfast/http';
-import { Consistency, findReturned, HoldfastError, isLeaderlessLevel, isMediaType } from '@holdfast/wire';
+import {
+  Consistency,
+  findReturned,
+  HoldfastError,
+  isLeaderlessLevel,
+  isMediaType,
+  OpKind,
+} from '@holdfast/wire';
 import type { FastifyReply } from 'fastify';
 import { concurrentJson, contextFields } from './concurrent-values.ts';
 import { entityTag, matchesEntityTag } from './entity-tag.ts';
@@ -41,7 +48,7 @@ export interface KeyResponder {
 }
 
 /** What a response to a write depends on. */
-type WriteRequest = Pick<Operation, 'returnExisted' | 'consistency' | 'patchFlags'>;
+type WriteRequest = Pick<Operation, 'kind' | 'returnExisted' | 'consistency' | 'patchFlags'>;
 
 /** Responds to a read. */
 export function respondToRead(
@@ -87,14 +94,19 @@ export function respondToRead(
   responder.sendValue(fields, value);
 }
 
-/** Responds to a put, a patch or a deletion. */
+/** Responds to a write of one key. */
 export function respondToWrite(
   responder: KeyResponder,
   result: OpResult,
   request: WriteRequest,
   headers: IncomingHttpHeaders,
 ): void {
-  const { returnExisted, consistency } = request;
+  const { kind, returnExisted, consistency } = request;
+  if (kind === OpKind.increment) {
+    const json = `{"value":${readCounter(result)},"revision":${result.revision}}`;
+    responder.sendWritten(writtenFields(result, [], consistency), json);
+    return;
+  }
   const head = `{"revision":${result.revision}`;
   const seen = returnExisted === true ? ['Holdfast-Existed', String(result.found)] : [];
   responder.sendWritten(
@@ -138,7 +150,7 @@ export function servedText(
 }
 
 /** Responds through the framework. */
-abstract class KeyReply extends ReplySink implements KeyResponder {
+export abstract class KeyReply extends ReplySink implements KeyResponder {
   sendValue(fields: readonly string[], value: Uint8Array | undefined): void {
     const { reply } = this;
     reply.header('cache-control', VALUE_CACHING);
@@ -187,7 +199,7 @@ export class ReadReply extends KeyReply {
   }
 }
 
-/** Responds to a put or a deletion. */
+/** Responds to a write of one key. */
 export class WriteReply extends KeyReply {
   readonly #request: WriteRequest;
 
@@ -203,38 +215,13 @@ export class WriteReply extends KeyReply {
   }
 }
 
-/** Responds to an increment. */
-export class CountReply extends ReplySink {
-  readonly #requestedLevel: Consistency | undefined;
-
-  constructor(reply: FastifyReply, requestedLevel: Consistency | undefined) {
-    super(reply);
-    this.#requestedLevel = requestedLevel;
-  }
-
-  protected answer(result: OpResult): void {
-    const value = readCounter(result);
-    const json = `{"value":${value},"revision":${result.revision}}`;
-    replyWhole(this.reply, writtenFields(result, [], this.#requestedLevel), json);
-  }
-}
-
 /** The new value of the counter. */
 export function readCounter({ value }: Pick<OpResult, 'value'>): number {
   return decodeInt64(value);
 }
 
-/**
- * Responds to a successful write.
- *
- * @param json bytes, or ASCII.
- */
-export function replyWritten(reply: FastifyReply, result: OpResult, json: Uint8Array | string): void {
-  replyWhole(reply, writtenFields(result, []), json);
-}
-
-/** @param more names and values of header fields, alternating */
-function writtenFields(
+/** The header fields of a successful write. @param more names and values of further ones, alternating */
+export function writtenFields(
   result: OpResult,
   more: readonly string[],
   requestedLevel?: Consistency,

@@ -40,7 +40,7 @@ import { replyWhole } from '../../core/whole-reply.ts';
 import { LineStream } from './line-stream.ts';
 import { CURSOR, KEYSPACE_ID, SCAN_SCHEMAS, SPAN } from './listing-docs.ts';
 import { Listing } from './listing.ts';
-import { prefersLines } from './prefers-lines.ts';
+import { NDJSON, prefersLines } from './prefers-lines.ts';
 import {
   COUNT_KEYS_MAX,
   DELETE_KEYS_DEFAULT,
@@ -55,7 +55,6 @@ import {
 import { type RowForm, writeRows } from './row-text.ts';
 import type { CallerClient } from '../../core/caller/caller-client.ts';
 
-const NDJSON = 'application/x-ndjson';
 const [PAGE_HEAD, COMMA] = [Buffer.from('{"rows":['), Buffer.from(',')];
 /** Limit of one JSON page, in bytes of stored rows. The first row is always returned. */
 const LIST_BYTES_MAX = 4 * 1024 * 1024;

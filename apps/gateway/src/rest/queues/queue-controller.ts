@@ -1,6 +1,6 @@
 import { RequireToken } from '@holdfast/access';
 import type { Named } from '@holdfast/client';
-import { type MessageInfo, parseMessageId } from '@holdfast/coordination';
+import { type MessageInfo } from '@holdfast/coordination';
 import { Resource, RouteOptions } from '@holdfast/http';
 import { Controller, Delete, Get, HttpCode, Inject, Param, Post } from '@nestjs/common';
 import { CoordinationEndpoint } from '../coordination/coordination-docs.ts';
@@ -31,6 +31,7 @@ import {
   statsSchema,
 } from './queue-schema.ts';
 import { KEYSPACE } from '../openapi/parts.ts';
+import { acknowledge, enqueue } from './queue-writes.ts';
 
 const ACTIONS = [
   'enqueue',
@@ -211,13 +212,8 @@ export class QueueController {
   ): Promise<object> {
     const { coordination } = exchange;
     switch (action) {
-      case 'enqueue': {
-        const { messages } = exchange.body(enqueueSchema);
-        const options = exchange.writeOptions();
-        exchange.context.admitOperations(messages.length);
-        const enqueued = await coordination.enqueue(queue, messages, options);
-        return { revision: parseMessageId(enqueued[0].id).revision, messages: enqueued };
-      }
+      case 'enqueue':
+        return enqueue(exchange, queue);
       case 'receive': {
         const request = { ...queue, ...exchange.body(receiveSchema) };
         return showMessages(
@@ -231,11 +227,7 @@ export class QueueController {
         return {};
       }
       case 'acknowledge':
-        await coordination.acknowledge(
-          { ...queue, ...exchange.body(acknowledgeSchema) },
-          exchange.writeOptions(),
-        );
-        return {};
+        return acknowledge(exchange, queue);
       case 'retry': {
         const retry = { ...queue, ...exchange.body(retrySchema) };
         return exchange.runOnce((options) => coordination.retry(retry, options));

@@ -1,14 +1,10 @@
 import { RequireToken } from '@holdfast/access';
-import { JSON_TEXT_MEMBERS, listQueueSteps } from '@holdfast/coordination';
 import { Endpoint, Resource } from '@holdfast/http';
 import { type Json, json, ref, REQUEST_ID, toJsonSchema, success } from '@holdfast/http/openapi';
-import { utf8 } from '@holdfast/io';
-import { countStatementReads, OpKind, TRANSACTION_BYTES_MAX } from '@holdfast/wire';
 import { Controller, HttpCode, Inject, Post, Req, Res } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { z } from 'zod';
-import { getRequestContext, Store } from '../../core/exchange/request-context.ts';
-import { readIdempotency } from '../../core/idempotency.ts';
+import { Store } from '../../core/exchange/request-context.ts';
 import { JsonBody } from '../../core/json-body.ts';
 import {
   CONDITION_PROBLEM,
@@ -20,24 +16,12 @@ import {
   VALUE_ENCODING,
   WRITE_PROBLEMS,
 } from '../openapi/parts.ts';
-import { readDeadline } from '../../core/request-options.ts';
-import { RAW_MEMBERS } from '../values/json-value.ts';
 import type { CursorSecret } from '../../core/cursors/cursor-secret.ts';
 import { CURSOR_SECRET } from '../../core/tokens.ts';
-import { SealedReads } from './sealed-reads.ts';
 import { TransactionReply } from './transaction-reply.ts';
-import {
-  envelopeSchema,
-  hasReads,
-  readTransaction,
-  stepSchema,
-  transactionSchema,
-} from './transaction-schema.ts';
+import { envelopeSchema, stepSchema, transactionSchema } from './transaction-schema.ts';
 import type { CallerClient } from '../../core/caller/caller-client.ts';
-
-/** Largest body of a transaction, in bytes. Base64 is a third longer than its content. */
-export const TRANSACTION_BODY_BYTES_MAX = 2 * TRANSACTION_BYTES_MAX;
-const TRANSACTION_RAW_MEMBERS: ReadonlySet<string> = new Set([...RAW_MEMBERS, ...JSON_TEXT_MEMBERS]);
+import { prepareTransaction, TRANSACTION_BODY } from './prepare-transaction.ts';
 
 /**
  * `then` and `else` refer to one definition of each step. Code generators name a class after the title of a schema, and
@@ -124,41 +108,13 @@ export class TransactionController {
     },
   })
   async execute(
-    @JsonBody(envelopeSchema, { bytesMax: TRANSACTION_BODY_BYTES_MAX, rawMembers: TRANSACTION_RAW_MEMBERS })
+    @JsonBody(envelopeSchema, TRANSACTION_BODY)
     body: Envelope,
     @Store() client: CallerClient,
     @Req() request: FastifyRequest,
     @Res() reply: FastifyReply,
   ): Promise<void> {
-    const reads = hasReads(body)
-      ? new SealedReads(await this.secret.cipher(), client.caller.principal.tenant)
-      : undefined;
-    return request.server.longWork.begin(executeInSteps(client, body, reads, request, reply));
+    const prepared = await prepareTransaction(request, body, this.secret);
+    client.submit(prepared.operation, new TransactionReply(reply, prepared));
   }
-}
-
-function* executeInSteps(
-  client: CallerClient,
-  body: Envelope,
-  reads: SealedReads | undefined,
-  request: FastifyRequest,
-  reply: FastifyReply,
-): Generator<undefined, void, undefined> {
-  const parsed = yield* readTransaction(body, reads);
-  const { transaction } = parsed;
-  const { checks, success, failure, fences = [] } = transaction;
-  const steps = [...checks, ...success, ...failure];
-  const named = [...fences, ...listQueueSteps(transaction)];
-  const first = steps.at(0) ?? { keyspace: named[0].keyspace, key: utf8(named[0].name) };
-  getRequestContext(request).admitOperations(steps.length + named.length);
-  if (reads !== undefined) getRequestContext(request).spendReads(countStatementReads(checks));
-  const operation = {
-    kind: OpKind.transaction,
-    keyspace: first.keyspace,
-    key: first.key,
-    transaction,
-    ...readIdempotency(request),
-    deadlineMs: readDeadline(request),
-  };
-  client.submit(operation, new TransactionReply(reply, parsed, body.else !== undefined));
 }

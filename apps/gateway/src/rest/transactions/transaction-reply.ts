@@ -1,45 +1,51 @@
 import type { OpResult, RequestedStep, StepResult } from '@holdfast/client';
 import { HoldfastError, OpKind } from '@holdfast/wire';
 import type { FastifyReply } from 'fastify';
-import { readCounter, replyWritten } from '../keys/key-reply.ts';
-import { ReplySink } from '../../core/reply-sink.ts';
-import { wantsBase64 } from '../../core/request-options.ts';
+import { readCounter, KeyReply, type KeyResponder, writtenFields } from '../keys/key-reply.ts';
 import { returnedMembers } from '../values/patch.ts';
 import { valueMembers } from '../values/json-value.ts';
 import { lifetimeMember } from '../values/lifetime.ts';
-import type { ParsedTransaction, Transaction } from './transaction-schema.ts';
+import type { PreparedTransaction } from './prepare-transaction.ts';
 
-/** Responds to a transaction. */
-export class TransactionReply extends ReplySink {
-  readonly #transaction: Transaction;
-  readonly #checkPositions: readonly number[];
-  readonly #hasElse: boolean;
-  readonly #asBase64: boolean;
+/** Responds to a transaction through the framework. */
+export class TransactionReply extends KeyReply {
+  readonly #prepared: PreparedTransaction;
 
-  constructor(reply: FastifyReply, { transaction, checkPositions }: ParsedTransaction, hasElse: boolean) {
+  constructor(reply: FastifyReply, prepared: PreparedTransaction) {
     super(reply);
-    this.#transaction = transaction;
-    this.#checkPositions = checkPositions;
-    this.#hasElse = hasElse;
-    this.#asBase64 = wantsBase64(reply.request.headers);
+    this.#prepared = prepared;
   }
 
   protected answer(result: OpResult): void {
-    const { succeeded } = result;
-    const { failedCheck: expanded, results } = result.transaction();
-    const failedCheck = expanded === undefined ? undefined : this.#checkPositions[expanded];
-    if (!succeeded && !this.#hasElse) {
-      const detail = `checks.${failedCheck} did not hold`;
-      this.refuse(new HoldfastError('HF_PRECONDITION_FAILED', { detail }), 0);
-      return;
-    }
-    const steps = succeeded ? this.#transaction.success : this.#transaction.failure;
-    const texts = results.map((step, i) => stepText(steps[i], step, this.#asBase64));
-    const failed = failedCheck === undefined ? '' : `"failed_check":${failedCheck},`;
-    const json = `{"succeeded":${succeeded},${failed}"revision":${result.revision},"results":[${texts.join(',')}]}`;
-    this.reply.request.exchange?.holdLarge(json.length);
-    replyWritten(this.reply, result, Buffer.from(json));
+    respondToTransaction(this, result, this.#prepared);
   }
+}
+
+/** Responds with the results of the steps, or with a problem document if a check has failed and there is no `else`. */
+export function respondToTransaction(
+  responder: KeyResponder,
+  result: OpResult,
+  prepared: PreparedTransaction,
+): void {
+  const {
+    operation: { transaction },
+    checkPositions,
+    hasElse,
+    asBase64,
+  } = prepared;
+  const { succeeded } = result;
+  const { failedCheck: expanded, results } = result.transaction();
+  const failedCheck = expanded === undefined ? undefined : checkPositions[expanded];
+  if (!succeeded && !hasElse) {
+    const detail = `checks.${failedCheck} did not hold`;
+    responder.sendProblem(new HoldfastError('HF_PRECONDITION_FAILED', { detail }), []);
+    return;
+  }
+  const steps = succeeded ? transaction.success : transaction.failure;
+  const texts = results.map((step, i) => stepText(steps[i], step, asBase64));
+  const failed = failedCheck === undefined ? '' : `"failed_check":${failedCheck},`;
+  const json = `{"succeeded":${succeeded},${failed}"revision":${result.revision},"results":[${texts.join(',')}]}`;
+  responder.sendWritten(writtenFields(result, []), Buffer.from(json));
 }
 
 /** The result of one step as a JSON object. */

@@ -23,6 +23,7 @@ export interface CoordinationRoute {
   /** A revision from before the call, which is sent with a retry after an unknown outcome: see `Operation.repeatedSince`. */
   readonly sinceRevision?: number;
   readonly pool?: 'renewals';
+  readonly canPipeline?: true;
 }
 
 /** The requests of `RestCoordination`, whose members are in snake case. */
@@ -87,6 +88,7 @@ function toRequest(
   const common = {
     method,
     answerBytesMax: PAGE_BYTES_MAX,
+    canPipeline: route.canPipeline,
     pool: (waitMs ?? 0) > 0 ? 'polls' : route.pool,
   } as const;
   if (method === 'POST' || method === 'PUT') {

@@ -7,9 +7,11 @@ export interface HttpRequest {
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Uint8Array | undefined;
   /** Most bytes of a response that is read as a whole. Default: one value or a problem document. */
-  readonly answerBytesMax?: number;
+  readonly answerBytesMax?: number | undefined;
   /** Long polls must not keep other requests from getting a connection, and no requests may do that to renewals. */
-  readonly pool?: 'polls' | 'renewals' | undefined;
+  readonly pool?: 'polls' | 'renewals' | 'pipelines' | undefined;
+  /** It is for a route that `POST /v1/pipeline` serves. */
+  readonly canPipeline?: boolean | undefined;
 }
 
 export interface HttpHead {
@@ -45,6 +47,8 @@ export interface HttpStream {
   pause(): void;
   resume(): void;
   cancel(): void;
+  /** As {@link HttpSending.isUnsent}. */
+  isUnsent?(): boolean;
 }
 
 /** Cancels a request in progress. */
@@ -61,7 +65,7 @@ export interface HttpExchange {
    * @returns cancels the request; `done` then gets a failure, unless it has been called
    */
   send(request: HttpRequest, done: (outcome: HttpAnswer | HttpFailure) => void): HttpSending;
-  /** Sends a request with a possibly endless response, over a separate connection. */
+  /** Sends a request whose response is read while it arrives. Without a pool, it has a connection of its own. */
   stream(request: HttpRequest, reader: HttpStreamReader): HttpStream;
   /** Ends every connection. */
   close(): void;

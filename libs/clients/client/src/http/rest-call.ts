@@ -47,6 +47,8 @@ export class RestCall<Request = unknown, Result = unknown> implements Ticket, Wi
   readonly traits: RetryTraits;
   readonly sink: CallSink<Result>;
   readonly tag: number;
+  /** That of its caller. A retry can run in the asynchronous context of another call. */
+  traceparent: string | undefined = undefined;
   deadlineAtMs = 0;
   attempts = 0;
   /** Those of the attempts that no gateway has answered while the outcome was unknown. They have no limit. */

@@ -10,6 +10,7 @@ import { GatewayError, NO_RESPONSE } from './gateway-error.ts';
 import type { HttpAnswer, HttpExchange, HttpFailure } from './http-exchange.ts';
 import type { RestCall } from './rest-call.ts';
 import { errorOfFailure } from './rest-problem.ts';
+import type { Traceparent } from '../base/caller-trace.ts';
 
 /** The connection of a client to its gateways. */
 export interface RestOptions {
@@ -17,11 +18,12 @@ export interface RestOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly observer: ClientObserver;
-  /** Empty: none. */
-  /** A function is called for each request. */
+  /** Empty: none. A function is called for each request. */
   readonly token: string | (() => string);
   /** The default deadline of calls, in milliseconds. */
   readonly deadlineMs: number;
+  /** Called when a call begins. */
+  readonly traceparent?: Traceparent | undefined;
 }
 
 interface Failure {
@@ -69,6 +71,7 @@ export class RestCalls {
   add(call: RestCall, deadlineMs: number): void {
     const { clock } = this.#options;
     const limitedMs = Math.min(Math.max(0, deadlineMs), DEADLINE_MS_MAX);
+    call.traceparent = this.#options.traceparent?.();
     call.deadlineAtMs = clock.monotonicMs() + limitedMs;
     call.cancelDeadline = clock.schedule(limitedMs, () => this.#expire(call));
     this.#calls.add(call);
@@ -108,6 +111,7 @@ export class RestCalls {
     const headers = { ...request.headers };
     const { authorization } = this;
     if (authorization !== '') headers['authorization'] = authorization;
+    if (calls[0].traceparent !== undefined) headers['traceparent'] = calls[0].traceparent;
     if (Number.isFinite(sinceRevision)) headers['holdfast-repeated-since'] = String(sinceRevision);
     const cancel = http.send({ ...request, headers }, (outcome) => this.#answered(calls, outcome));
     const leave = cancelWithLast(calls.length, cancel);

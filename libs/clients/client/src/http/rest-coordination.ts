@@ -127,7 +127,13 @@ export class RestCoordination implements Coordination {
     for (const message of messages) checkBody(message);
     const members = { messages: messages.map(messageMembers) };
     const result = await this.#routes.ask<Messages<Enqueued> & { readonly revision: number }>(
-      { path, members, repetition: 'recorded', sinceRevision: passedByAllRanges(this.#revision) },
+      {
+        path,
+        members,
+        repetition: 'recorded',
+        canPipeline: true,
+        sinceRevision: passedByAllRanges(this.#revision),
+      },
       options,
     );
     this.#revision = Math.max(this.#revision, result.revision);
@@ -156,7 +162,12 @@ export class RestCoordination implements Coordination {
   async acknowledge(delivery: Delivery, options: WriteOptions = {}): Promise<void> {
     const members = { receipt: delivery.receipt };
     await this.#routes.ask(
-      { path: `${namedPath('queues', delivery)}:acknowledge`, members, repetition: 'recorded' },
+      {
+        path: `${namedPath('queues', delivery)}:acknowledge`,
+        members,
+        repetition: 'recorded',
+        canPipeline: true,
+      },
       options,
     );
   }

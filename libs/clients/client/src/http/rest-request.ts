@@ -113,7 +113,14 @@ export function restRequest(operation: Operation, leftMs: number): HttpRequest {
   if (kind === OpKind.transaction) {
     headers['content-type'] = JSON_TYPE;
     const body = utf8(transactionBody(operation));
-    return { method: 'POST', target: '/v1/transactions', headers, body, answerBytesMax: PAGE_BYTES_MAX };
+    return {
+      method: 'POST',
+      target: '/v1/transactions',
+      headers,
+      body,
+      answerBytesMax: PAGE_BYTES_MAX,
+      canPipeline: true,
+    };
   }
   if (kind === OpKind.lookup) {
     return { method: 'GET', target: `/v1/operations/${percentEncoded(key)}`, headers, body: undefined };
@@ -155,7 +162,8 @@ export function restRequest(operation: Operation, leftMs: number): HttpRequest {
   const path = `${keyspacePath(String(keyspace))}/keys/${plain ? text : base64Url(key)}${action?.name ?? ''}`;
   return {
     method: isPatch ? 'PATCH' : (METHODS[kind] ?? 'GET'),
-    ...(findReturned(operation) !== undefined && { answerBytesMax: PAGE_BYTES_MAX }),
+    answerBytesMax: findReturned(operation) === undefined ? undefined : PAGE_BYTES_MAX,
+    canPipeline: kind !== OpKind.getRevision && kind !== OpKind.changeSet,
     target: query.length === 0 ? path : `${path}?${query.join('&')}`,
     headers,
     body: action?.encodeBody(value) ?? (put ? (value ?? new Uint8Array(0)) : undefined),
@@ -265,7 +273,7 @@ export function fenceHeaders(fence: Operation['fence']): Readonly<Record<string,
 
 /** The path of a keyspace. A name with a lone surrogate belongs to none. */
 export function keyspacePath(keyspace: string): string {
-  return `/v1/keyspaces/${percentEncoded(encodeUtf8(keyspace) ?? EMPTY_BYTES)}`;
+  return `/v1/keyspaces/${/^[\w~-]+$/.test(keyspace) ? keyspace : percentEncoded(encodeUtf8(keyspace) ?? EMPTY_BYTES)}`;
 }
 
 /** Every byte except letters, digits, `_`, `~` and `-` as `%XX`. */

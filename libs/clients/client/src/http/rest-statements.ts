@@ -17,11 +17,11 @@ import {
 } from '@holdfast/query';
 import { type Idempotency, type RequestedStep, revisionRefusal } from '@holdfast/transport';
 import { Condition, HoldfastError, KEEP_TTL, OpKind, PatchFlag } from '@holdfast/wire';
-import { parseJson } from './rest-problem.ts';
 import type { HttpRequest } from './http-exchange.ts';
 import { addReadLevel, fenceHeaders, idempotencyHeaders, PAGE_BYTES_MAX } from './rest-request.ts';
 import { toStepsJson } from './rest-transaction.ts';
 import type { RestTransport } from './rest-transport.ts';
+import { jsonIn } from './rest-problem.ts';
 
 /**
  * Executes statements through a gateway. Each page is a request, and its response has one row per line, so that rows
@@ -70,6 +70,7 @@ export class RestStatements implements StatementRunner {
       headers,
       body: utf8(`${members},"parameters":[${parameters.join(',')}]}`),
       answerBytesMax: PAGE_BYTES_MAX,
+      canPipeline: idempotent || !isWrite,
     };
     const { routes, pastRevision: sinceRevision } = this.#transport;
     const { body } = await routes.send(
@@ -83,7 +84,7 @@ export class RestStatements implements StatementRunner {
       { deadlineMs, signal },
     );
     const lines = (decodeUtf8(body) ?? '').trimEnd().split('\n');
-    const end = parseJson(utf8(lines.pop() ?? ''))?.['end'] as EndJson | undefined;
+    const end = jsonIn(lines.pop() ?? '')?.['end'] as EndJson | undefined;
     if (end?.revision === undefined) {
       throw new HoldfastError('HF_PROTOCOL', { outcome: 'unknown', detail: 'the response is incomplete' });
     }

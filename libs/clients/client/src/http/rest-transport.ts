@@ -31,8 +31,8 @@ const READY_PROBE: Operation = { kind: OpKind.get, keyspace: 'readyz', key: utf8
 /**
  * Sends operations to a gateway, which handles routing and leaders.
  *
- * Only operations that are submitted {@link together} share requests. A batch has one response, so independent calls
- * would wait for the slowest range, and share one trace.
+ * Operations that are submitted {@link together} form batches, which have one response. Other calls share requests only in the
+ * `PipeliningExchange` below this transport.
  */
 export class RestTransport implements Transport {
   readonly topology = undefined;
@@ -104,7 +104,7 @@ export class RestTransport implements Transport {
       deadlineMs: this.deadlineMs,
       submit: (operation, sink, tag) => {
         const call = this.#admit(operation, sink, tag);
-        // A microtask keeps the asynchronous context of the caller, which has its trace.
+
         if (call !== undefined && gathered.push(call) === 1) void Promise.resolve().then(send);
         return call;
       },
@@ -121,7 +121,8 @@ export class RestTransport implements Transport {
     }
     const { authorization } = this.#calls;
     const closed = (watch: RestWatch): void => void this.#watches.delete(watch);
-    const watch = new RestWatch({ http, clock, random, authorization, closed }, query, sink);
+    const traceparent = this.#options.traceparent?.();
+    const watch = new RestWatch({ http, clock, random, authorization, traceparent, closed }, query, sink);
     this.#watches.add(watch);
     return watch;
   }

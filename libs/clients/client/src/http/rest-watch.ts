@@ -39,6 +39,7 @@ export interface RestWatchWorld {
   readonly clock: Clock;
   readonly random: Random;
   readonly authorization: string;
+  readonly traceparent?: string | undefined;
   closed(watch: RestWatch): void;
 }
 
@@ -157,13 +158,14 @@ export class RestWatch implements WatchHandle, HttpStreamReader {
   }
 
   #request(): HttpRequest {
-    const { authorization } = this.#world;
+    const { authorization, traceparent } = this.#world;
     const headers: Record<string, string> = {
       accept: 'text/event-stream',
       'holdfast-deadline-ms': String(STREAM_STAND_MS),
     };
     Object.assign(headers, EXACT_VALUES);
     if (authorization !== '') headers['authorization'] = authorization;
+    if (traceparent !== undefined) headers['traceparent'] = traceparent;
     return {
       method: 'GET',
       target: watchTarget(this.#query, this.#deliveredRevision),

@@ -18,7 +18,7 @@ export interface Route<Result> extends RetryTraits {
   readonly toTimeoutMs?: (deadlineMs: number) => number;
 }
 
-/** Sends {@link Route}s through the retry loop of a client, each in a request of its own. */
+/** Sends {@link Route}s through the retry loop of a client. */
 export class Routes {
   /** The default deadline, in milliseconds. */
   readonly deadlineMs: number;

@@ -21,4 +21,6 @@ export interface ConnectOptions extends Partial<Omit<ClientOptions, 'seeds' | 't
    * all three. The certificates of the servers must name their hosts or addresses.
    */
   readonly tls?: TlsOptions | undefined;
+  /** Whether concurrent calls share requests to a gateway. Default true. Over `holdfast://`, they always share frames. */
+  readonly pipelining?: boolean | undefined;
 }

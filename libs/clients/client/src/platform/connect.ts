@@ -23,14 +23,14 @@ export type { ConnectOptions, DirectClient, TlsIdentity, TlsOptions };
  * ```
  *
  * Both have the same methods. `@holdfast/client/http` has this function without the code for `holdfast://`. Over HTTP:
- * - `getMany`, `setMany` and batches share requests; every other call has its own.
+ * - Concurrent calls share requests, and each is answered as soon as it has ended.
  * - Of several gateways, one is used until it fails, then the next. A write that may have arrived is repeated there under
  *   its idempotency key.
  * - Idempotency keys belong to the tenant of the token: {@link Client.operation} finds writes over a gateway. Its
  *   record has no `payload`.
  * - In scans, transactions and watches, line breaks between the tokens of a JSON value become blanks.
  * - Each watch has its own connection, 1,024 at most. After 7 s without data, the watch resumes over a new connection.
- * - Of the options, `token`, `tls`, `deadlineMs`, `clock`, `random`, `observer` and `traceparent` apply; `exactlyOnce` always holds.
+ * - Of the options, `token`, `tls`, `deadlineMs`, `clock`, `random`, `observer`, `pipelining` and `traceparent` apply; `exactlyOnce` always holds.
  *
  * Every write has an idempotency key, so the failure of a node does not end it: see {@link ConnectOptions.exactlyOnce}.
  *

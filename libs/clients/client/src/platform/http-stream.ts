@@ -37,6 +37,10 @@ export class NodeHttpStream implements HttpStream {
     this.#response?.resume();
   }
 
+  isUnsent(): boolean {
+    return !this.#connecting.sent;
+  }
+
   cancel(): void {
     this.#over = true;
     this.#request.destroy();
@@ -46,7 +50,7 @@ export class NodeHttpStream implements HttpStream {
     if (this.#over) return;
     this.#response = response;
     response.on('error', (reason) => this.#fail(reason));
-    response.on('close', () => this.#fail(new Error('the answer broke off')));
+    response.on('close', () => this.#over || this.#fail(new Error('the answer broke off')));
     const head = toHead(response);
     if (this.#reader.opened(head)) {
       response.on('data', (piece: Uint8Array) => {

@@ -17,7 +17,6 @@ import type {
   HttpStream,
   HttpStreamReader,
 } from '../http/http-exchange.ts';
-import type { Traceparent } from '../base/caller-trace.ts';
 import type { TlsOptions } from './connect-options.ts';
 import { CONNECT_MS_MAX, type Connecting, connecting, toHead, readBody } from './http-parts.ts';
 import { NodeHttpStream } from './http-stream.ts';
@@ -26,13 +25,14 @@ import { NodeHttpStream } from './http-stream.ts';
 const CONNECTIONS_MAX = 64;
 /** Most connections to one gateway for requests that wait for a lock, a leader or a message; further ones wait for a connection. */
 const POLLS_MAX = 1024;
+/** Most connections to one gateway for pipelines, each of which lasts as long as its slowest call. */
+const PIPELINES_MAX = 1024;
 /** A response has one value or a problem document, so a longer one is not from a gateway. */
 const ANSWER_BYTES_MAX = VALUE_BYTES_MAX + 64 * 1024;
 
 type Done = (outcome: HttpAnswer | HttpFailure) => void;
 
 export interface NodeHttpOptions {
-  readonly traceparent?: Traceparent | undefined;
   /** Longest wait for a TCP connection, in milliseconds. */
   readonly connectTimeoutMs?: number;
   /** For an `https:` origin. */
@@ -43,12 +43,12 @@ export interface NodeHttpOptions {
 export class NodeHttpExchange implements HttpExchange {
   readonly #origin: URL;
   readonly #pool: HttpAgent;
-  readonly #separatePools: Readonly<Record<'polls' | 'renewals', HttpAgent>>;
+  readonly #separatePools: Readonly<Record<NonNullable<HttpRequest['pool']>, HttpAgent>>;
   /** Streams do not end, so each has its own connection. */
   readonly #streams: HttpAgent;
   readonly #secure: boolean;
   readonly #clock: Pick<Clock, 'schedule'>;
-  readonly #traceparent: Traceparent | undefined;
+
   readonly #connectTimeoutMs: number;
 
   /**
@@ -58,10 +58,10 @@ export class NodeHttpExchange implements HttpExchange {
   constructor(
     origin: URL,
     clock: Pick<Clock, 'schedule'>,
-    { traceparent, connectTimeoutMs = CONNECT_MS_MAX, tls }: NodeHttpOptions = {},
+    { connectTimeoutMs = CONNECT_MS_MAX, tls }: NodeHttpOptions = {},
   ) {
     this.#connectTimeoutMs = connectTimeoutMs;
-    this.#traceparent = traceparent;
+
     this.#origin = origin;
     this.#clock = clock;
     this.#secure = origin.protocol === 'https:';
@@ -80,15 +80,16 @@ export class NodeHttpExchange implements HttpExchange {
     const createPool = (maxSockets: number): HttpAgent =>
       new Agent({ ...context, keepAlive: true, maxSockets, scheduling: 'lifo' });
     this.#pool = createPool(CONNECTIONS_MAX);
-    this.#separatePools = { polls: createPool(POLLS_MAX), renewals: createPool(CONNECTIONS_MAX) };
+    this.#separatePools = {
+      polls: createPool(POLLS_MAX),
+      renewals: createPool(CONNECTIONS_MAX),
+      pipelines: createPool(PIPELINES_MAX),
+    };
     this.#streams = new Agent({ ...context, keepAlive: false });
   }
 
   send(request: HttpRequest, done: Done): HttpSending {
-    const outgoing = this.#open(
-      request,
-      request.pool === undefined ? this.#pool : this.#separatePools[request.pool],
-    );
+    const outgoing = this.#open(request, this.#pool);
     const state = connecting(outgoing, this.#clock, this.#connectTimeoutMs);
     const exchange = new Exchange(outgoing, state, request.answerBytesMax ?? ANSWER_BYTES_MAX, done);
     outgoing.end(request.body);
@@ -109,19 +110,19 @@ export class NodeHttpExchange implements HttpExchange {
     this.#streams.destroy();
   }
 
-  #open({ method, target, headers, body }: HttpRequest, agent: HttpAgent): ClientRequest {
+  #open({ method, target, headers, body, pool }: HttpRequest, byDefault: HttpAgent): ClientRequest {
     const { hostname, port } = this.#origin;
     const open = this.#secure ? httpsRequest : httpRequest;
     const length = body === undefined ? {} : { 'content-length': String(body.length) };
-    const traceparent = this.#traceparent?.();
+
     return open({
-      agent,
+      agent: pool === undefined ? byDefault : this.#separatePools[pool],
       // Brackets around an IPv6 address are only valid in URLs.
       hostname: hostname.replace(/^\[(.*)\]$/, '$1'),
       port,
       method,
       path: target,
-      headers: { ...headers, ...length, ...(traceparent === undefined ? {} : { traceparent }) },
+      headers: { ...headers, ...length },
     });
   }
 }
@@ -141,7 +142,7 @@ class Exchange {
     this.#done = done;
     request.on('response', (response) => this.#receive(response));
     request.on('error', (reason) => this.#fail(reason));
-    request.on('close', () => this.#fail(new Error('closed without an answer')));
+    request.on('close', () => this.#over || this.#fail(new Error('closed without an answer')));
   }
 
   cancel(): void {

@@ -57,6 +57,7 @@ export const CONNECT = throws({
     traceparent: callable,
     auditOrigin: callable,
     hedging: boolean,
+    pipelining: boolean,
     zone: string,
     exactlyOnce: boolean,
     proxy: boolean,

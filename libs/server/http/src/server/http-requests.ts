@@ -7,6 +7,8 @@ declare module 'fastify' {
   interface FastifyReply {
     /** The caller has asked to wait for an event. */
     isLongPoll?: boolean;
+    /** The request has only carried others, which are counted in its place. */
+    isEnvelope?: boolean;
   }
 }
 
@@ -51,7 +53,9 @@ export class HttpRequests implements MetricSource {
   follow(fastify: FastifyInstance, ended?: RequestEnded): void {
     fastify.decorateReply('problem', undefined);
     fastify.decorateReply('isLongPoll', false);
+    fastify.decorateReply('isEnvelope', false);
     fastify.addHook('onResponse', (request, reply, done) => {
+      if (reply.isEnvelope === true) return done();
       const { elapsedTime, statusCode: status, problem } = reply;
       const { id, method, routeOptions } = request;
       const pattern = routeOptions.url ?? '';

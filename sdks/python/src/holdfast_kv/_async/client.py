@@ -50,11 +50,12 @@ class AsyncClient:
         tls: A context of your own in place of `ca`, for example with a client certificate.
         deadline_ms: The default limit for a request and its retries. While other requests succeed, it does
             not include the wait for a connection, whereas the `deadline_ms` of a call does.
-        max_connections: The number of concurrent requests; further ones wait in order. Renewals, releases,
+        max_connections: The number of concurrent calls; further ones wait in order. Renewals, releases,
             acknowledgements, long polls and watches have connections of their own.
         max_long_polls: The number of connections that wait for a lock, a leader or a message. Further waits
             ask every few seconds. It is also the number of open watches. Defaults to a quarter of the file
             descriptors of the process, and at most 4,096.
+        pipelining: Whether concurrent calls share requests (async only).
     """
 
     def __init__(
@@ -67,6 +68,7 @@ class AsyncClient:
         deadline_ms: int = 5000,
         max_connections: int = 32,
         max_long_polls: int | None = None,
+        pipelining: bool = True,  # async only
     ) -> None:
         gateways = parse_gateways(urls)
         if ca is not None and tls is not None:
@@ -79,6 +81,7 @@ class AsyncClient:
         elif ca is not None or tls is not None:
             raise bad_request("ca and tls need an address with https://")
         self._transport = AsyncTransport(gateways, token, tls, deadline_ms, max_connections, max_long_polls)
+        self._transport.is_pipelining = pipelining  # async only
         self.keyspaces: AsyncKeyspaces = AsyncKeyspaces(self._transport)
         self.indexes: AsyncIndexes = AsyncIndexes(self._transport)
         self.schemas: AsyncSchemas = AsyncSchemas(self._transport)

@@ -8,6 +8,7 @@ import httpx
 
 from .._asyncio_runtime import CANCELLATIONS, Flag, shielded
 from .._errors import HoldfastError
+from .._pipeline import Pipelines  # async only
 
 _IDLE_MAX = 64
 # These arise only at known points, where httpx cleans up after itself.
@@ -18,8 +19,13 @@ class AsyncSlots:
     """A semaphore that serves its waiters in order. Like `AsyncConnections`, it takes no thread lock."""
 
     def __init__(self, count: int) -> None:
+        self._count = count
         self._free = [None] * count
         self._waiters: deque[Flag] = deque()
+
+    @property
+    def in_use(self) -> int:
+        return self._count - len(self._free)
 
     async def acquire(self, left_ms: Callable[[], float]) -> bool:
         """Waits while `left_ms` is positive, and returns whether the caller has a slot."""
@@ -69,6 +75,7 @@ class AsyncConnections:
 
     def __init__(self, create: Callable[[], httpx.AsyncClient], size: int) -> None:
         self.slots = AsyncSlots(size)
+        self.pipelines = Pipelines(self.borrow)  # async only
         # The monotonic time of the last success of a request.
         self.succeeded_ms = 0.0
         self._create = create

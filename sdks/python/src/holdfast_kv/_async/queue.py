@@ -24,7 +24,8 @@ from .._options import (
 from .._process import current_process
 from .._protocol import Request, Response, positive, present, resource_path
 from .._results import Enqueued, QueueStats, Replaced, StoredMessage, from_json
-from .._retries import backoff_ms
+from .._retries import backoff_ms, now_ms
+from .connections import AsyncSlots
 from .pagination import AsyncRows
 from .polls import AsyncPolls
 from .renewal import AsyncLossSignal, is_transient, keep_alive
@@ -33,6 +34,10 @@ from .transport import AsyncTransport, logger
 T = TypeVar("T")
 
 _MESSAGES_MAX = 100
+# A worker receives ahead while its handlers take less than this on average.
+_QUICK_HANDLER_MS = 100
+# Messages that were received ahead then go back to their queue, so that another worker can take them.
+_PREFETCHED_MS_MAX = 1000
 _VISIBILITY_MS_DEFAULT = 30_000
 # A poll runs to its end although its caller has left, so that no delivered message is dropped.
 _POLL_MS = 1000
@@ -124,6 +129,7 @@ class AsyncQueue(Generic[T]):
         handler: Callable[[AsyncMessage[T]], Returns[object]],
         *,
         concurrency: int = 1,
+        prefetch: int | None = None,
         visibility_ms: int = _VISIBILITY_MS_DEFAULT,
         timeout_ms: int | None = None,
         on_error: Callable[[Exception, AsyncMessage[T] | None], object] | None = None,
@@ -138,14 +144,21 @@ class AsyncQueue(Generic[T]):
 
         A handler that exceeds `timeout_ms` has failed: `message.lost` is set, the message is retried, and
         the worker no longer waits for the handler. A task is also cancelled, whereas a thread continues.
+
+        While handlers are quick, up to `prefetch` messages are received ahead: by default `concurrency - 1`,
+        and at most 100. One that gets no handler within a second, or before the worker stops, is returned
+        without using an attempt. A crash does use one.
         """
         if inspect.iscoroutinefunction(on_error):
             raise TypeError("on_error must not be an async function")
         if timeout_ms is not None:
             positive("timeout_ms", timeout_ms)
-        return AsyncWorker(
-            self, handler, positive("concurrency", concurrency), visibility_ms, timeout_ms, on_error or _log
-        )
+        positive("concurrency", concurrency)
+        if prefetch is None:
+            prefetch = min(concurrency - 1, _MESSAGES_MAX)
+        if type(prefetch) is not int or not 0 <= prefetch <= _MESSAGES_MAX:
+            raise bad_request(f"prefetch must be an integer from 0 to {_MESSAGES_MAX}, not {prefetch!r}")
+        return AsyncWorker(self, handler, concurrency, prefetch, visibility_ms, timeout_ms, on_error or _log)
 
     async def stats(self, **options: Unpack[CallOptions]) -> QueueStats:
         request = Request("GET", self._path, "read", given(options, CallOptions))
@@ -356,6 +369,7 @@ class AsyncWorker(Generic[T]):
         queue: AsyncQueue[T],
         handler: Callable[[AsyncMessage[T]], Returns[object]],
         concurrency: int,
+        prefetch: int,
         visibility_ms: int,
         timeout_ms: int | None,
         on_error: Callable[[Exception, AsyncMessage[T] | None], object],
@@ -363,6 +377,10 @@ class AsyncWorker(Generic[T]):
         self._queue = queue
         self._handler = handler
         self._concurrency = concurrency
+        self._prefetch = prefetch
+        self._slots = AsyncSlots(concurrency)
+        # The moving average of the handlers; None before the first, and after a message has waited in vain.
+        self._average_ms: float | None = None
         self._visibility_ms = visibility_ms
         self._timeout_ms = timeout_ms
         self._on_error = on_error
@@ -411,7 +429,7 @@ class AsyncWorker(Generic[T]):
                 await self._receive()
             except Exception as error:
                 self._failure = error
-            await self._until_fewer_than(1)
+            await self._until_fewer_than(lambda: 1)
         finally:
             self._done.set()
 
@@ -420,7 +438,7 @@ class AsyncWorker(Generic[T]):
         while not self._stopped.is_set() and not self._is_inherited():
             try:
                 messages = await self._queue.receive(
-                    max_messages=min(_MESSAGES_MAX, self._concurrency - len(self._running)),
+                    max_messages=min(_MESSAGES_MAX, max(1, self._capacity() - len(self._running))),
                     wait_ms=_POLL_MS,
                     visibility_ms=self._visibility_ms,
                 )
@@ -440,22 +458,45 @@ class AsyncWorker(Generic[T]):
                 message._has_worker = True
                 keep_alive(self._queue._transport, message.lost, message._renew)
             if runs_alone:
-                await self._until_fewer_than(1)
+                await self._until_fewer_than(lambda: 1)
             for message in messages:
                 self._running.add(message)
                 spawn(partial(self._process, message))
-            await self._until_fewer_than(1 if runs_alone else self._concurrency)
+            await self._until_fewer_than((lambda: 1) if runs_alone else self._capacity)
 
-    async def _until_fewer_than(self, count: int) -> None:
-        while len(self._running) >= count:
+    def _capacity(self) -> int:
+        is_quick = (average_ms := self._average_ms) is not None and average_ms < _QUICK_HANDLER_MS
+        return self._concurrency + (self._prefetch if is_quick else 0)
+
+    async def _acquire_slot(self) -> bool:
+        ends_ms = now_ms() + _PREFETCHED_MS_MAX
+        must_wait = self._slots.in_use == self._concurrency
+        has_slot = await self._slots.acquire(lambda: 0 if self._stopped.is_set() else ends_ms - now_ms())
+        if has_slot and must_wait and self._stopped.is_set():
+            self._slots.release()
+            return False
+        return has_slot
+
+    async def _until_fewer_than(self, count: Callable[[], int]) -> None:
+        while len(self._running) >= count():
             await self._changed.wait()
             self._changed.clear()
 
     async def _process(self, message: AsyncMessage[T]) -> None:
         try:
+            if not await self._acquire_slot():
+                self._average_ms = None
+                await self._persist(message, partial(message.defer, 0))
+                return
+            began_ms = now_ms()
             failure = await self._handle_in_time(message)
             # A child that the handler has forked arrives here too.
-            if message._is_settled or self._is_inherited():
+            if self._is_inherited():
+                return
+            elapsed_ms = now_ms() - began_ms
+            self._average_ms = (elapsed_ms + 7 * (self._average_ms or elapsed_ms)) / 8
+            self._slots.release()
+            if message._is_settled:
                 return
             if failure is not None:
                 await self._persist(message, partial(message.retry, error=_describe(failure)))

@@ -97,6 +97,7 @@ class AsyncTransport:
     ) -> None:
         self.deadline_ms = positive("deadline_ms", deadline_ms)
         self._is_closing = self._is_closed = False
+        self.is_pipelining = True  # async only
         self._windows = WriteWindows()
         self.on_close: set[Callable[[HoldfastError], None]] = set()
         self._gateways = gateways
@@ -306,16 +307,22 @@ class AsyncTransport:
         at = self._choose(request)
         # An unreachable gateway leaves time for the others.
         connect_ms = min(deadline_ms, left_ms) / len(self._gateways)
+        timeout = httpx.Timeout(left_ms / 1000, connect=connect_ms / 1000)
+        response: httpx.Response | None = None
         try:
-            async with pool.borrow() as http:
-                response = await http.request(
-                    request.method,
-                    self._gateways[at] + request.path,
-                    params=request.query,
-                    headers=headers,
-                    content=body,
-                    timeout=httpx.Timeout(left_ms / 1000, connect=connect_ms / 1000),
-                )
+            if self.is_pipelining and pool.slots.in_use > 1:  # async only
+                response = await pool.pipelines.send(self._gateways[at], request, headers, body, timeout)
+                timeout.read = max(1, ends_ms - now_ms()) / 1000
+            if response is None:
+                async with pool.borrow() as http:
+                    response = await http.request(
+                        request.method,
+                        self._gateways[at] + request.path,
+                        params=request.query,
+                        headers=headers,
+                        content=body,
+                        timeout=timeout,
+                    )
         except RuntimeError:
             # httpx raises this if another thread has just closed the client.
             self._choose(request)
@@ -325,6 +332,7 @@ class AsyncTransport:
         except httpx.RequestError as error:
             self._leave(at)
             raise network_error(self._gateways[at], error) from error
+        pool.pipelines.observe(request, response)  # async only
         # Only the value of a key can be anything but a JSON object, and it comes with its revision.
         revision = response.headers.get("holdfast-revision", "")
         if request.reads_value and response.status_code not in request.accepts:

@@ -51,7 +51,7 @@ class Client:
         tls: A context of your own in place of `ca`, for example with a client certificate.
         deadline_ms: The default limit for a request and its retries. While other requests succeed, it does
             not include the wait for a connection, whereas the `deadline_ms` of a call does.
-        max_connections: The number of concurrent requests; further ones wait in order. Renewals, releases,
+        max_connections: The number of concurrent calls; further ones wait in order. Renewals, releases,
             acknowledgements, long polls and watches have connections of their own.
         max_long_polls: The number of connections that wait for a lock, a leader or a message. Further waits
             ask every few seconds. It is also the number of open watches. Defaults to a quarter of the file

@@ -19,8 +19,13 @@ class Slots:
     """A semaphore that serves its waiters in order. Like `AsyncConnections`, it takes no thread lock."""
 
     def __init__(self, count: int) -> None:
+        self._count = count
         self._free = [None] * count
         self._waiters: deque[Flag] = deque()
+
+    @property
+    def in_use(self) -> int:
+        return self._count - len(self._free)
 
     def acquire(self, left_ms: Callable[[], float]) -> bool:
         """Waits while `left_ms` is positive, and returns whether the caller has a slot."""

@@ -307,16 +307,19 @@ class Transport:
         at = self._choose(request)
         # An unreachable gateway leaves time for the others.
         connect_ms = min(deadline_ms, left_ms) / len(self._gateways)
+        timeout = httpx.Timeout(left_ms / 1000, connect=connect_ms / 1000)
+        response: httpx.Response | None = None
         try:
-            with pool.borrow() as http:
-                response = http.request(
-                    request.method,
-                    self._gateways[at] + request.path,
-                    params=request.query,
-                    headers=headers,
-                    content=body,
-                    timeout=httpx.Timeout(left_ms / 1000, connect=connect_ms / 1000),
-                )
+            if response is None:
+                with pool.borrow() as http:
+                    response = http.request(
+                        request.method,
+                        self._gateways[at] + request.path,
+                        params=request.query,
+                        headers=headers,
+                        content=body,
+                        timeout=timeout,
+                    )
         except RuntimeError:
             # httpx raises this if another thread has just closed the client.
             self._choose(request)

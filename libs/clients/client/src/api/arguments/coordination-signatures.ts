@@ -15,6 +15,7 @@ import {
   type RetryRequest,
   type ScheduleDefinition,
   VISIBILITY_MS_MAX,
+  MESSAGES_MAX,
 } from '@holdfast/coordination';
 import type { Delivery, Fence, LockName, MessageStep, Named, NewMessage } from '@holdfast/transport';
 import {
@@ -291,6 +292,7 @@ export const QUEUE = {
     handler: callable,
     options: options({
       concurrency: integer(1, 10_000),
+      prefetch: integer(0, MESSAGES_MAX),
       visibilityMs: integer(100, VISIBILITY_MS_MAX),
       timeoutMs: integer(1, 2 ** 31 - 1),
       signal,

@@ -20,6 +20,7 @@ import { defineDecoded, toJsonText } from './json-text.ts';
 import { Message, type StoredMessage } from './message.ts';
 import { POLL_MS, type Session } from './session.ts';
 import { type MessageHandler, Worker, type WorkOptions } from './worker.ts';
+import { AcknowledgementBatcher } from './acknowledgement-batcher.ts';
 
 /**
  * A gateway can have sent messages when it learns that their poll is cancelled, and they would lose an attempt. So a worker that
@@ -89,10 +90,15 @@ export class Queue<T> {
 
   /** Processes messages until the worker is closed. It extends their timeouts, retries failures and survives outages. */
   work(handler: MessageHandler<T>, options: WorkOptions<T> = {}): Worker<T> {
-    const poll = this.#transport.topology === undefined ? GATEWAY_POLL : { waitMs: POLL_MS };
-    return new Worker(this.#session, (demand) => this.#receive({ ...demand, ...poll }), handler, {
-      ...options,
-    });
+    const hasGateway = this.#transport.topology === undefined;
+    const poll = hasGateway ? GATEWAY_POLL : { waitMs: POLL_MS };
+    const batcher = hasGateway ? new AcknowledgementBatcher(this.#transport) : undefined;
+    return new Worker(
+      this.#session,
+      { receive: (demand) => this.#receive({ ...demand, ...poll }), batcher },
+      handler,
+      { ...options },
+    );
   }
 
   stats(options: CallOptions = {}): Promise<QueueStats> {

@@ -27,7 +27,12 @@ function processLate(
       retry: () => resolve('retried'),
     };
     const session = new Session(cluster as unknown as Coordination, clock, new Prng(1));
-    const queue = new Queue(session, {} as Transport, { keyspace: 'default', name: 'jobs' }, json());
+    const queue = new Queue(
+      session,
+      { topology: {} } as Transport,
+      { keyspace: 'default', name: 'jobs' },
+      json(),
+    );
     queue.work(handler, { visibilityMs: VISIBILITY_MS });
   });
   return clock.settle(settled, 10_000);
@@ -62,3 +67,56 @@ it('retries a message whose handler is a generator, and so has not run', async (
   });
   expect(outcome).toBe('retried');
 });
+
+/** A worker with two handlers, on a queue that always has messages. The first two are processed at once, and the others never. */
+async function startBlockedWorker(prefetch: number | undefined) {
+  const clock = new VirtualClock();
+  const seen = { received: 0, started: 0, extended: new Set<string>(), returned: [] as unknown[] };
+  const cluster: Partial<Coordination> = {
+    receive: async ({ maxMessages: length = 1 }) =>
+      Array.from(
+        { length },
+        () => ({ body: '1', receipt: `${seen.received++}`, validForMs: VISIBILITY_MS }) as ReceivedMessage,
+      ),
+    extend: async ({ receipt }) => void seen.extended.add(receipt),
+    acknowledge: async () => undefined,
+    retry: async (request) => (seen.returned.push(request), { isDead: false }),
+  };
+  const session = new Session(cluster as Coordination, clock, new Prng(1));
+  const queue = new Queue(
+    session,
+    { topology: {} } as Transport,
+    { keyspace: 'default', name: 'jobs' },
+    json(),
+  );
+  const worker = queue.work(() => (++seen.started > 2 ? silence() : undefined), {
+    concurrency: 2,
+    prefetch,
+    visibilityMs: VISIBILITY_MS,
+  });
+  await clock.run(500);
+  return { clock, seen, worker };
+}
+
+it.each([
+  [undefined, 1],
+  [0, 0],
+  [5, 5],
+])('with prefetch: %s, receives %i messages ahead and extends them', async (prefetch, ahead) => {
+  const { seen } = await startBlockedWorker(prefetch);
+  expect([seen.started, seen.received, seen.extended.size]).toEqual([4, 4 + ahead, 2 + ahead]);
+});
+
+it.each(['stops', 'has slow handlers'])(
+  'returns messages that were received ahead with their attempts when it %s',
+  async (how) => {
+    const { seen, clock, worker } = await startBlockedWorker(2);
+    if (how === 'stops') void worker.close();
+    await clock.run(how === 'stops' ? 0 : 5000);
+    expect(seen).toMatchObject({
+      started: 4,
+      received: 6,
+      returned: ['4', '5'].map((receipt) => ({ receipt, keepsAttempt: true, delayMs: 0 })),
+    });
+  },
+);

@@ -1,11 +1,13 @@
 import { MESSAGES_MAX, VISIBILITY_MS_DEFAULT } from '@holdfast/coordination';
 import { asError } from '@holdfast/io';
 import type { AbortSignalLike } from '@holdfast/transport';
-import { hasCode, HoldfastError } from '@holdfast/wire';
+import { hasCode, HoldfastError, type Outcome } from '@holdfast/wire';
 import { rejectGenerator } from '../arguments/reject-generator.ts';
 import { KeepAlive } from './keep-alive.ts';
 import { getDeliveryState, type Message } from './message.ts';
 import { type Activity, type Controller, isTransient, type Session, type Signal } from './session.ts';
+import type { AcknowledgementBatcher } from './acknowledgement-batcher.ts';
+import { HandlerSlots } from './handler-slots.ts';
 
 /**
  * Processes one message. When it returns, the message is acknowledged, unless the handler has settled it itself or has called
@@ -19,6 +21,11 @@ export type MessageHandler<T> = (message: Message<T>, context: { readonly signal
 export interface WorkOptions<T> {
   /** Messages that are processed at the same time: 1 to 10,000. Default 1. */
   readonly concurrency?: number | undefined;
+  /**
+   * Further messages that are received ahead while handlers are quick: 0 to 100. One that gets no handler within a second, or before
+   * the worker stops, is returned without using an attempt. A crash does use one. Default: `concurrency - 1`, at most 100.
+   */
+  readonly prefetch?: number | undefined;
   /** How long the message of a crashed worker stays invisible, in milliseconds. It is extended while the handler runs. Default 30,000. */
   readonly visibilityMs?: number | undefined;
   /**
@@ -41,6 +48,13 @@ type Receive<T> = (options: {
   readonly signal: AbortSignalLike;
 }) => Promise<readonly Message<T>[]>;
 
+/** The queue of a worker. */
+interface Source<T> {
+  readonly receive: Receive<T>;
+  /** Undefined if the transport itself combines acknowledgements. */
+  readonly batcher: AcknowledgementBatcher | undefined;
+}
+
 /** Receives messages and runs a handler for each one. See `Queue.work`. */
 export class Worker<T> implements AsyncDisposable {
   /**
@@ -52,20 +66,30 @@ export class Worker<T> implements AsyncDisposable {
   readonly #handler: MessageHandler<T>;
   readonly #options: WorkOptions<T>;
   readonly #controller: Controller;
-  #running = 0;
-  /** Messages whose handlers are running, or whose acknowledgements or retries are under way. */
+  readonly #slots: HandlerSlots;
+  readonly #batcher: AcknowledgementBatcher | undefined;
+  /** Messages that have been received, and whose acknowledgements or retries have not ended. */
   #unsettled = 0;
   #waiting: (() => void)[] = [];
   /** The first exception of `onError`. */
   #failure: Error | undefined;
 
   /** @internal */
-  constructor(session: Session, receive: Receive<T>, handler: MessageHandler<T>, options: WorkOptions<T>) {
+  constructor(
+    session: Session,
+    { receive, batcher }: Source<T>,
+    handler: MessageHandler<T>,
+    options: WorkOptions<T>,
+  ) {
     this.#session = session;
     this.#handler = handler;
     this.#options = options;
     this.#controller = session.createController(options.signal);
-    this.done = this.#run(receive);
+    this.#batcher = batcher;
+    const { concurrency = 1, prefetch = Math.min(concurrency - 1, MESSAGES_MAX) } = options;
+    this.#slots = new HandlerSlots(session.clock, concurrency, prefetch);
+    this.#controller.signal.addEventListener('abort', () => this.#slots.stop());
+    this.done = this.#run(receive, 2 * (concurrency + prefetch));
   }
 
   /** Receives no further messages, and waits until the running handlers have ended and their messages are settled. A handler must not await it. */
@@ -78,14 +102,16 @@ export class Worker<T> implements AsyncDisposable {
     return this.close();
   }
 
-  async #run(receive: Receive<T>): Promise<void> {
-    const { concurrency = 1, visibilityMs = VISIBILITY_MS_DEFAULT } = this.#options;
+  async #run(receive: Receive<T>, unsettledMax: number): Promise<void> {
+    const { visibilityMs = VISIBILITY_MS_DEFAULT } = this.#options;
     const { signal } = this.#controller;
     // The next messages are received while the previous ones are being settled.
-    const countFree = (): number => Math.min(concurrency - this.#running, 2 * concurrency - this.#unsettled);
+    const countFree = (): number => Math.min(this.#slots.demand, unsettledMax - this.#unsettled);
     try {
       for (let failures = 0; !signal.aborted; await this.#until(() => countFree() > 0)) {
         const maxMessages = Math.min(MESSAGES_MAX, countFree());
+        // A slow handler can have lowered the demand in this turn.
+        if (maxMessages <= 0) continue;
         try {
           const messages = await receive({ maxMessages, visibilityMs, signal });
           for (const message of messages) void this.#process(message, visibilityMs);
@@ -141,8 +167,12 @@ export class Worker<T> implements AsyncDisposable {
   }
 
   /** Repeats an acknowledgement or a retry while the delivery lasts, so that an outage does not make a finished job run again. */
-  async #persist(settle: () => Promise<unknown>, keepAlive: KeepAlive): Promise<void> {
-    for (let [failures, mayBeApplied] = [0, false]; ; failures++) {
+  async #persist(
+    settle: () => Promise<unknown>,
+    keepAlive: KeepAlive,
+    earlier: Outcome = 'not_applied',
+  ): Promise<void> {
+    for (let [failures, mayBeApplied] = [0, earlier === 'unknown']; ; failures++) {
       try {
         await settle();
         return;
@@ -157,7 +187,6 @@ export class Worker<T> implements AsyncDisposable {
   }
 
   async #process(message: Message<T>, visibilityMs: number): Promise<void> {
-    this.#running++;
     this.#unsettled++;
     const state = getDeliveryState(message);
     state.hasWorker = true;
@@ -177,7 +206,23 @@ export class Worker<T> implements AsyncDisposable {
         );
       },
     });
-    let settle = async (): Promise<unknown> => (state.isRejected ? undefined : message.acknowledge());
+    const slot = this.#slots.acquire();
+    try {
+      if (slot === true || (await slot)) await this.#handle(message, keepAlive);
+      else await this.#persist(() => message.defer(0).catch(unlessStale), keepAlive);
+    } catch (error) {
+      this.#report(error, message);
+    }
+    keepAlive.stop(SETTLED);
+    this.#unsettled--;
+    this.#wake();
+  }
+
+  /** Runs the handler in its slot, and settles the message. @throws HoldfastError if that fails */
+  async #handle(message: Message<T>, keepAlive: KeepAlive): Promise<void> {
+    const state = getDeliveryState(message);
+    const startMs = this.#session.clock.monotonicMs();
+    let retry: (() => Promise<unknown>) | undefined;
     const given: { signal?: Signal; limited?: Controller } = {};
     const limit = (): Controller => (given.limited ??= this.#session.createController(keepAlive.signal));
     const hasLimit = this.#options.timeoutMs !== undefined;
@@ -197,18 +242,16 @@ export class Worker<T> implements AsyncDisposable {
       if (given.signal?.aborted === true && !state.isSettled) throw given.signal.reason;
     } catch (error) {
       this.#report(error, message);
-      settle = () => message.retry({ error: describeFailure(error) }).catch(unlessStale);
+      retry = () => message.retry({ error: describeFailure(error) }).catch(unlessStale);
     }
-    this.#running--;
+    this.#slots.release(this.#session.clock.monotonicMs() - startMs);
     this.#wake();
-    try {
-      if (!state.isSettled) await this.#persist(settle, keepAlive);
-    } catch (error) {
-      this.#report(error, message);
-    }
-    keepAlive.stop(SETTLED);
-    this.#unsettled--;
-    this.#wake();
+    if (state.isSettled) return;
+    if (retry !== undefined) return this.#persist(retry, keepAlive);
+    if (state.isRejected) return;
+    const outcome = await this.#batcher?.add(message);
+    if (outcome === 'applied') state.isSettled = true;
+    else await this.#persist(() => message.acknowledge(), keepAlive, outcome);
   }
 }
 

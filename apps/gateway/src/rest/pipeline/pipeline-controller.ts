@@ -1,0 +1,58 @@
+import { RequireToken } from '@holdfast/access';
+import { Endpoint, Resource } from '@holdfast/http';
+import { json, problem, REQUEST_ID, text, toJsonSchema } from '@holdfast/http/openapi';
+import { Controller, HttpCode, Inject, Post, Req, Res } from '@nestjs/common';
+import type { FastifyReply, FastifyRequest } from 'fastify';
+import type { z } from 'zod';
+import { JsonBody } from '../../core/json-body.ts';
+import { NDJSON } from '../listing/prefers-lines.ts';
+import { PROBLEMS } from '../openapi/parts.ts';
+import { PipelineReply } from './pipeline-reply.ts';
+import { envelopeSchema, PIPELINE_BYTES_MAX, PIPELINE_SCHEMAS, pipelineSchema } from './pipeline-schema.ts';
+import { PipelineServices } from './pipeline-services.ts';
+import { PipelinedExchange } from './pipelined-exchange.ts';
+
+const BODY = { bytesMax: PIPELINE_BYTES_MAX, rawMembers: new Set(['value']) };
+
+/** Executes independent requests concurrently, and streams their responses. */
+@Controller('v1/pipeline')
+@Resource({ tag: 'Batch', schemas: PIPELINE_SCHEMAS })
+export class PipelineController {
+  constructor(@Inject(PipelineServices) private readonly services: PipelineServices) {}
+
+  @Post()
+  @HttpCode(200)
+  @RequireToken()
+  @Endpoint({
+    operationId: 'executePipeline',
+    summary: 'Send several requests at once',
+    description:
+      'For single keys, transactions, statements, enqueues and acknowledgements. Each request is authorized, charged and executed as if ' +
+      'it had been sent alone, in no order. If the response breaks off, the outcome of the requests without a line is unknown.',
+    parameters: [REQUEST_ID],
+    requestBody: { required: true, content: json(toJsonSchema(pipelineSchema, 'input')) },
+    responses: {
+      ...PROBLEMS,
+      200: {
+        description: 'One `PipelinedResponse` for each request, as lines in the order of their completion.',
+        content: { [NDJSON]: { schema: text } },
+      },
+      413: problem('The body is too large.'),
+      415: problem('The body is not JSON.'),
+    },
+  })
+  execute(
+    @JsonBody(envelopeSchema, BODY) { requests }: z.output<typeof envelopeSchema>,
+    @Req() request: FastifyRequest,
+    @Res() reply: FastifyReply,
+  ): Promise<void> {
+    return request.server.longWork.begin(this.#admit(requests, new PipelineReply(reply, requests.length)));
+  }
+
+  *#admit(requests: readonly unknown[], pipeline: PipelineReply): Generator<undefined, void, undefined> {
+    for (const [index, request] of requests.entries()) {
+      new PipelinedExchange(this.services, pipeline, index).admit(request);
+      yield;
+    }
+  }
+}

@@ -1,0 +1,121 @@
+import type { ServerResponse } from 'node:http';
+import { describeRequest, type AuditedRequest } from '@holdfast/access';
+import { decodeUtf8 } from '@holdfast/io';
+import { skipValue } from '@holdfast/json';
+import type { FastifyReply, FastifyRequest } from 'fastify';
+import { SMALL_BODY_BYTES } from '../../core/exchange/held-bytes.ts';
+import { getRequestContext, type RequestContext } from '../../core/exchange/request-context.ts';
+import { NDJSON } from '../listing/prefers-lines.ts';
+import { onOneLine } from '../values/one-line.ts';
+
+/** The memory that is reserved for each request in advance, in bytes. It covers the response to a write, and a problem document. */
+const RESERVED_BYTES = 2048;
+/** Large responses to reads in one pipeline, in bytes. Further ones would delay the small ones, so their requests are sent alone. */
+const PIPELINE_RESPONSE_BYTES_MAX = 1024 * 1024;
+
+const LINE_END = /[\n\r\u0085\u2028\u2029]/;
+/** The members for the names of header fields, which are constants. The empty ones instruct browsers, and mean nothing in a line. */
+const FIELD_MEMBERS = new Map([
+  ['X-Content-Type-Options', ''],
+  ['Content-Security-Policy', ''],
+]);
+
+/** The response to a pipeline. The lines of one turn of the event loop are written together. */
+export class PipelineReply {
+  readonly request: FastifyRequest;
+  readonly context: RequestContext;
+  readonly audited: AuditedRequest;
+  readonly #reply: FastifyReply;
+  readonly #response: ServerResponse;
+  #unanswered: number;
+  #lines = '';
+  /** The memory that those lines have reserved, and that all lines so far have, in bytes. */
+  #heldBytes = 0;
+  #totalBytes = 0;
+
+  /** @throws HoldfastError HF_OVERLOADED when there is no memory for `count` requests. */
+  constructor(reply: FastifyReply, count: number) {
+    this.request = reply.request;
+    this.context = getRequestContext(reply.request);
+    this.context.hold(count * RESERVED_BYTES);
+    this.context.isFree = true;
+    // After a revocation of the token, each request gets an error with its own outcome.
+    this.context.onEnd(() => undefined);
+    this.audited = describeRequest(reply.request);
+    this.#reply = reply;
+    this.#response = reply.raw;
+    this.#unanswered = count;
+    reply.isEnvelope = true;
+    reply.hijack();
+  }
+
+  /** Whether the response to a read can have a body of this size. */
+  hasRoomFor(bytes: number): boolean {
+    return bytes <= SMALL_BODY_BYTES || this.#totalBytes + bytes <= PIPELINE_RESPONSE_BYTES_MAX;
+  }
+
+  /**
+   * Adds the response to a request.
+   *
+   * @param fields names and values, alternating
+   * @param body bytes, or JSON on one line
+   * @throws HoldfastError HF_OVERLOADED when there is no memory for the bytes. Nothing is added then.
+   */
+  send(
+    index: number,
+    status: number,
+    fields: readonly string[],
+    body: Uint8Array | string | undefined,
+  ): void {
+    let headers = '';
+    let isJson = false;
+    for (let i = 0; i < fields.length; i += 2) {
+      let member = FIELD_MEMBERS.get(fields[i]);
+      if (member === undefined) FIELD_MEMBERS.set(fields[i], (member = `,"${fields[i].toLowerCase()}":`));
+      if (member !== '') headers += member + JSON.stringify(fields[i + 1]);
+      isJson ||= fields[i] === 'Content-Type' && fields[i + 1].includes('json');
+    }
+    const member = formatBody(body, isJson);
+    if (typeof body === 'object' && member.length > RESERVED_BYTES) {
+      this.context.hold(member.length);
+      this.#heldBytes += member.length;
+      this.#totalBytes += member.length;
+    }
+    this.#add(`{"index":${index},"status":${status},"headers":{${headers.slice(1)}}${member}}\n`);
+  }
+
+  /** Answers a request that has had no effect, and that the caller must repeat outside of a pipeline. */
+  sendAlone(index: number): void {
+    this.#add(`{"index":${index},"send_alone":true}\n`);
+  }
+
+  #add(line: string): void {
+    if (this.#lines === '') setImmediate(this.#flush);
+    this.#lines += line;
+    this.#unanswered--;
+  }
+
+  readonly #flush = (): void => {
+    const [response, lines, heldBytes] = [this.#response, onOneLine(this.#lines), this.#heldBytes];
+    [this.#lines, this.#heldBytes] = ['', 0];
+    if (response.destroyed) return;
+    if (!response.headersSent) {
+      // Without the second field, nginx would hold back the first lines until the last one.
+      this.#reply.header('content-type', NDJSON).header('x-accel-buffering', 'no');
+      response.writeHead(200, this.#reply.getHeaders() as Record<string, string>);
+    }
+    if (this.#unanswered === 0) response.end(lines);
+    else response.write(lines, 'utf8', () => this.context.giveBack(heldBytes));
+  };
+}
+
+/** The member for a body, after a comma. Every form keeps each byte. */
+function formatBody(body: Uint8Array | string | undefined, isJson: boolean): string {
+  if (body === undefined) return '';
+  if (typeof body === 'string') return `,"value":${body}`;
+  const text = decodeUtf8(body);
+  if (text === undefined)
+    return `,"base64":"${Buffer.from(body.buffer, body.byteOffset, body.length).toString('base64')}"`;
+  const isValue = isJson && !LINE_END.test(text) && skipValue(body, 0, body.length, 0) === body.length;
+  return isValue ? `,"value":${text}` : `,"text":${JSON.stringify(text)}`;
+}

@@ -1,0 +1,18 @@
+import { HttpRequests } from '@holdfast/http';
+import { Inject } from '@nestjs/common';
+import { Admission } from '../../core/admission.ts';
+import type { CursorSecret } from '../../core/cursors/cursor-secret.ts';
+import { Exchanges } from '../../core/exchange/exchanges.ts';
+import { RequestTraces } from '../../core/tracing/request-traces.ts';
+import { CURSOR_SECRET } from '../../core/tokens.ts';
+
+/** The providers that hooks apply to a single request, and that a pipeline applies to each of its own. */
+export class PipelineServices {
+  constructor(
+    @Inject(Exchanges) readonly exchanges: Exchanges,
+    @Inject(Admission) readonly admission: Admission,
+    @Inject(HttpRequests) readonly requests: HttpRequests,
+    @Inject(RequestTraces) readonly traces: RequestTraces | undefined,
+    @Inject(CURSOR_SECRET) readonly secret: CursorSecret,
+  ) {}
+}

@@ -1,0 +1,126 @@
+import { toJsonForm } from '@holdfast/coordination';
+import { describeModules, type RouteInput, RouteInputs } from '@holdfast/http';
+import type { OpResult } from '@holdfast/transport';
+import { OpKind, type Outcome } from '@holdfast/wire';
+import { assert } from '@holdfast/io';
+import type { CallerOperation } from '../../core/caller/caller-client.ts';
+import type { CursorSecret } from '../../core/cursors/cursor-secret.ts';
+import type { ApiRequest } from '../../core/exchange/api-request.ts';
+import { readJsonBody } from '../../core/json-body.ts';
+import { CoordinationRequest } from '../coordination/coordination-exchange.ts';
+import { KeyModule } from '../keys/key-module.ts';
+import {
+  deleteOperation,
+  incrementOperation,
+  type KeyQuery,
+  patchOperation,
+  putOperation,
+  readOperation,
+} from '../keys/key-operations.ts';
+import { type KeyResponder, respondToRead, respondToWrite } from '../keys/key-reply.ts';
+import { KEY_ROUTE } from '../keys/key-target.ts';
+import { QueueModule } from '../queues/queue-module.ts';
+import { acknowledge, enqueue } from '../queues/queue-writes.ts';
+import {
+  bodySchema,
+  classifyOutcome,
+  PreparedStatement,
+  STATEMENT_BODY,
+} from '../statements/prepared-statement.ts';
+import { StatementModule } from '../statements/statement-module.ts';
+import { prepareTransaction, TRANSACTION_BODY } from '../transactions/prepare-transaction.ts';
+import { TransactionModule } from '../transactions/transaction-module.ts';
+import { respondToTransaction } from '../transactions/transaction-reply.ts';
+import { envelopeSchema } from '../transactions/transaction-schema.ts';
+
+/** A request of a pipeline, as its route sees it. Exactly one response is sent. */
+export interface PipelinedRequest extends ApiRequest<KeyQuery>, KeyResponder {
+  /** Executes an operation, and responds with its error or by `respond`. @throws HoldfastError if it is not allowed. */
+  submit(operation: CallerOperation, respond: (result: OpResult) => void): void;
+  /** Responds with 200. @param outcome the effect that the request has had */
+  sendResult(fields: readonly string[], body: Uint8Array, outcome: Outcome): void;
+  /** Has the caller repeat the request outside of a pipeline. It must have had no effect. */
+  sendAlone(): void;
+}
+
+/** Calls the same functions as the controller of its route. An exception becomes the response. */
+type Handler = (request: PipelinedRequest, secret: CursorSecret) => Promise<void> | undefined;
+
+export interface PipelinedRoute {
+  readonly method: string;
+  /** As metrics, traces and the audit log name the route. */
+  readonly pattern: string;
+  readonly path: RegExp;
+  readonly input: RouteInput;
+  readonly handle: Handler;
+}
+
+const INPUTS = new RouteInputs(
+  describeModules([KeyModule, TransactionModule, StatementModule, QueueModule]).paths,
+);
+const QUEUE_ROUTE = '/v1/keyspaces/:keyspace/queues/*';
+
+const ROUTES: readonly PipelinedRoute[] = [
+  declare('GET', KEY_ROUTE, forKey(readOperation)),
+  declare('PUT', KEY_ROUTE, forKey(putOperation)),
+  declare('PATCH', KEY_ROUTE, forKey(patchOperation)),
+  declare('DELETE', KEY_ROUTE, forKey(deleteOperation)),
+  declare('POST', '/v1/transactions', executeTransaction),
+  declare('POST', '/v1/query', executeStatement),
+  declare('POST', KEY_ROUTE, forKey(incrementOperation), ':increment'),
+  declare('POST', QUEUE_ROUTE, forQueue('enqueue', enqueue), ':enqueue'),
+  declare('POST', QUEUE_ROUTE, forQueue('acknowledge', acknowledge), ':acknowledge'),
+];
+
+/** Undefined for a request that a pipeline cannot carry. @param path without the query */
+export function findRoute(method: string, path: string): PipelinedRoute | undefined {
+  return ROUTES.find((route) => route.method === method && route.path.test(path));
+}
+
+function declare(method: string, pattern: string, handle: Handler, suffix = ''): PipelinedRoute {
+  const input = INPUTS.of(method, pattern);
+  assert(input !== undefined, 'a pipelined route has a controller');
+  const path = new RegExp(`^${pattern.replace(':keyspace', '[^/#]+').replace('*', '.+')}${suffix}$`);
+  return { method, pattern, path, input, handle };
+}
+
+function forKey(toOperation: typeof readOperation): Handler {
+  return (request): undefined => {
+    const operation = toOperation(request);
+    request.submit(operation, (result) => {
+      if (operation.kind === OpKind.get)
+        respondToRead(request, result, operation.consistency, request.headers);
+      else respondToWrite(request, result, operation, request.headers);
+    });
+  };
+}
+
+async function executeTransaction(request: PipelinedRequest, secret: CursorSecret): Promise<void> {
+  const prepared = await prepareTransaction(
+    request,
+    readJsonBody(request, envelopeSchema, TRANSACTION_BODY),
+    secret,
+  );
+  request.submit(prepared.operation, (result) => respondToTransaction(request, result, prepared));
+}
+
+async function executeStatement(request: PipelinedRequest, secret: CursorSecret): Promise<void> {
+  const body = readJsonBody(request, bodySchema, STATEMENT_BODY);
+
+  // Only the hooks of the framework audit the failures of administrative requests.
+  if (/\b(?:create|drop)\b/i.test(body.query)) return request.sendAlone();
+  const statement = await PreparedStatement.create(request, body, secret, () => undefined);
+  if (!statement.hasOnePage) return request.sendAlone();
+  const page = await statement.fetchPage();
+  const response = statement.formatResponse(page);
+  request.sendResult(response.fields, response.body, classifyOutcome(page));
+}
+
+function forQueue(action: string, execute: typeof enqueue): Handler {
+  return async (request) => {
+    const coordination = new CoordinationRequest(request);
+    coordination.action(action);
+    const body = Buffer.from(toJsonForm(await execute(coordination, coordination.target())));
+    request.sendResult(['Content-Type', 'application/json; charset=utf-8'], body, 'applied');
+  };
+}

@@ -1,0 +1,160 @@
+import { getCaller, PER_OPERATION } from '@holdfast/access';
+import {
+  type StatementPage,
+  type StatementRequest,
+  type StatementRunner,
+  mayHaveChanged,
+} from '@holdfast/client';
+import type { Outcome } from '@holdfast/wire';
+import type { z } from 'zod';
+import type { CursorSecret } from '../../core/cursors/cursor-secret.ts';
+import { getRequestContext, type RequestContext } from '../../core/exchange/request-context.ts';
+import { readIdempotency } from '../../core/idempotency.ts';
+import { NDJSON, prefersLines } from '../listing/prefers-lines.ts';
+import { readDeadline, readLevel, type ReadQuery } from '../../core/request-options.ts';
+import { SealedReads } from '../transactions/sealed-reads.ts';
+import { TRANSACTION_BODY_BYTES_MAX } from '../transactions/prepare-transaction.ts';
+import { RAW_MEMBERS } from '../values/json-value.ts';
+import { formatEffects, readTransactionState, transactionStateSchema } from './statement-transaction.ts';
+import { StatementCursors } from './statement-cursors.ts';
+import { STATEMENT_BODY_BYTES_MAX, toStatementRequest, statementSchema } from './statement-schema.ts';
+import { readFence } from '../coordination/write-conditions.ts';
+import type { ApiRequest } from '../../core/exchange/api-request.ts';
+import { onOneLine } from '../values/one-line.ts';
+
+/** The body of `POST /v1/query`. */
+export const bodySchema = statementSchema.extend({ transaction: transactionStateSchema.optional() });
+export type StatementBody = z.output<typeof bodySchema>;
+
+/** How that body is parsed. */
+export const STATEMENT_BODY = {
+  bytesMax: STATEMENT_BODY_BYTES_MAX + TRANSACTION_BODY_BYTES_MAX,
+  rawMembers: RAW_MEMBERS,
+};
+
+interface StatementParts {
+  readonly runner: StatementRunner;
+  readonly wanted: StatementRequest;
+  readonly cursors: StatementCursors;
+  readonly reads: SealedReads;
+}
+
+/** The statement of one request: it fetches the pages, charges them, and formats them. */
+export class PreparedStatement {
+  /** The response is NDJSON. */
+  readonly wantsLines: boolean;
+  readonly #exchange: RequestContext;
+  readonly #parts: StatementParts;
+
+  /**
+   * @param onAdministration see `CallerClient.openStatement`
+   * @throws HoldfastError when the request is invalid.
+   */
+  static async create(
+    request: ApiRequest,
+    body: StatementBody,
+    secret: CursorSecret,
+    onAdministration: (keyspace: string) => void,
+  ): Promise<PreparedStatement> {
+    const { client, responseWriter } = getRequestContext(request);
+    const runner = client.openStatement(onAdministration);
+    const given = toRequest(body, request);
+    const transaction =
+      body.transaction && (await request.server.longWork.run(readTransactionState(body.transaction)));
+    const cipher = await secret.cipher();
+    const cursors = new StatementCursors(cipher, given);
+    const reads = new SealedReads(cipher, client.caller.principal.tenant);
+    const fenced = client.permitFence(readFence(request.headers, 'default'));
+    const isAbandoned = (): boolean => responseWriter.isOver;
+    const wanted = Object.assign(
+      given,
+      { cursor: cursors.open(given.cursor), transaction, isAbandoned },
+      fenced,
+    );
+    return new PreparedStatement(request, { runner, wanted, cursors, reads });
+  }
+
+  private constructor(request: ApiRequest, parts: StatementParts) {
+    this.wantsLines = prefersLines(request.headers.accept);
+    this.#exchange = getRequestContext(request);
+    this.#parts = parts;
+  }
+
+  /** Whether the response ends with the first page. With a limit, the caller requests each page. In a transaction, it needs the reads of each. */
+  get hasOnePage(): boolean {
+    const { rowsMax, transaction } = this.#parts.wanted;
+    return !this.wantsLines || (rowsMax ?? transaction) !== undefined;
+  }
+
+  /** @param cursor that of the previous page of the same response. @throws HoldfastError */
+  async fetchPage(cursor?: string): Promise<StatementPage> {
+    const { runner, wanted } = this.#parts;
+    const page = await runner.page(cursor === undefined ? wanted : { ...wanted, cursor, isStreamed: true });
+    const { rows, reads = 0, changes, transaction } = page;
+    // The commit of a transaction pays for its writes.
+    const changed = transaction === undefined ? (changes?.changed ?? 0) : 0;
+    this.#exchange.spendOperations(changed + rows.length / PER_OPERATION.returned);
+    this.#exchange.spendReads(reads);
+    return page;
+  }
+
+  /** A response that consists of one page. Its header fields are names and values, alternating. */
+  formatResponse(page: StatementPage): { readonly fields: readonly string[]; readonly body: Buffer } {
+    const { rows, revision } = page;
+    const [type, text] = this.wantsLines
+      ? [NDJSON, onOneLine(formatLines(page)) + this.formatEnd(rows.length, page)]
+      : [
+          'application/json',
+          `{"rows":[${rows.join(',')}],"count":${rows.length},${this.#formatMembers(page)}}`,
+        ];
+    return { fields: ['Holdfast-Revision', String(revision), 'Content-Type', type], body: Buffer.from(text) };
+  }
+
+  /** The last line of a response with `count` rows. */
+  formatEnd(count: number, page: StatementPage): string {
+    return `{"end":{"count":${count},${this.#formatMembers(page)}}}\n`;
+  }
+
+  /** The members of a response other than its rows, without braces. */
+  #formatMembers({ revision, cursor, plan, changes, warnings, transaction: effects }: StatementPage): string {
+    const { cursors, reads } = this.#parts;
+    const transaction = effects && formatEffects(effects, reads);
+    return JSON.stringify({
+      revision,
+      cursor: cursors.seal(cursor),
+      plan,
+      changes,
+      warnings,
+      transaction,
+    }).slice(1, -1);
+  }
+}
+
+/** The rows of a page as NDJSON. */
+export function formatLines({ rows }: StatementPage): string {
+  return rows.length === 0 ? '' : `${rows.map(oneLine).join('\n')}\n`;
+}
+
+function toRequest(body: StatementBody, request: ApiRequest): StatementRequest {
+  const { headers, query } = request;
+  const caller = getCaller(request);
+  const level = readLevel(query as ReadQuery, headers['holdfast-min-revision']);
+  return {
+    ...toStatementRequest(body),
+    ...level,
+    deadlineMs: readDeadline(request),
+    ...readIdempotency(request),
+    tenant: caller.tenant,
+  };
+}
+
+/** The outcome for an error that takes the place of a page. */
+export function classifyOutcome({ changes, transaction }: StatementPage): Outcome {
+  if (changes === undefined || transaction !== undefined || !mayHaveChanged(changes)) return 'not_applied';
+  return changes.atomic && changes.unknown === 0 ? 'applied' : 'unknown';
+}
+
+/** A row has the white space of its document. In JSON, a line break can only stand between two tokens. */
+function oneLine(row: string): string {
+  return row.includes('\n') || row.includes('\r') ? row.replaceAll(/[\r\n]/g, ' ') : row;
+}

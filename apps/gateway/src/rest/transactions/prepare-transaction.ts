@@ -1,0 +1,69 @@
+import { JSON_TEXT_MEMBERS, listQueueSteps } from '@holdfast/coordination';
+import { utf8 } from '@holdfast/io';
+import { countStatementReads, OpKind, TRANSACTION_BYTES_MAX } from '@holdfast/wire';
+import type { z } from 'zod';
+import type { TransactionOperation } from '@holdfast/transport';
+import { getRequestContext } from '../../core/exchange/request-context.ts';
+import { readIdempotency } from '../../core/idempotency.ts';
+import { readDeadline, wantsBase64 } from '../../core/request-options.ts';
+import { RAW_MEMBERS } from '../values/json-value.ts';
+import type { CursorSecret } from '../../core/cursors/cursor-secret.ts';
+import { SealedReads } from './sealed-reads.ts';
+import { envelopeSchema, hasReads, readTransaction } from './transaction-schema.ts';
+import type { ApiRequest } from '../../core/exchange/api-request.ts';
+
+/** Largest body of a transaction, in bytes. Base64 is a third longer than its content. */
+export const TRANSACTION_BODY_BYTES_MAX = 2 * TRANSACTION_BYTES_MAX;
+
+/** How the body of a transaction is parsed. */
+export const TRANSACTION_BODY = {
+  bytesMax: TRANSACTION_BODY_BYTES_MAX,
+  rawMembers: new Set([...RAW_MEMBERS, ...JSON_TEXT_MEMBERS]),
+};
+
+type Envelope = z.output<typeof envelopeSchema>;
+
+/** A valid transaction, and what its response depends on. */
+export interface PreparedTransaction {
+  readonly operation: TransactionOperation;
+  /** For each check of the operation, its position in the body. */
+  readonly checkPositions: readonly number[];
+  readonly hasElse: boolean;
+  readonly asBase64: boolean;
+}
+
+/** Validates a transaction, and charges its steps. @throws HoldfastError when it is invalid, or beyond the limits of its caller. */
+export async function prepareTransaction(
+  request: ApiRequest,
+  body: Envelope,
+  secret: CursorSecret,
+): Promise<PreparedTransaction> {
+  const exchange = getRequestContext(request);
+  const reads = hasReads(body)
+    ? new SealedReads(await secret.cipher(), exchange.caller.principal.tenant)
+    : undefined;
+  const { transaction, checkPositions } = await request.server.longWork.begin(readTransaction(body, reads));
+  const { checks, success, failure, fences = [] } = transaction;
+  const steps = [...checks, ...success, ...failure];
+  const named = [...fences, ...listQueueSteps(transaction)];
+  const { keyspace, key } = steps.at(0) ?? { keyspace: named[0].keyspace, key: utf8(named[0].name) };
+  exchange.admitOperations(steps.length + named.length);
+  if (reads !== undefined) exchange.spendReads(countStatementReads(checks));
+  const { idempotencyKey, idempotencyScope, repeatedSince } = readIdempotency(request);
+  const deadlineMs = readDeadline(request);
+  return {
+    operation: {
+      kind: OpKind.transaction,
+      keyspace,
+      key,
+      transaction,
+      idempotencyKey,
+      idempotencyScope,
+      repeatedSince,
+      deadlineMs,
+    },
+    checkPositions,
+    hasElse: body.else !== undefined,
+    asBase64: wantsBase64(request.headers),
+  };
+}

@@ -1,0 +1,239 @@
+import { type Cancel, type Clock, asError } from '@holdfast/io';
+import {
+  PIPELINE_CALLS_MAX,
+  PIPELINE_CHARS_MAX,
+  PIPELINE_WINDOW_CALLS_MAX,
+  PIPELINED_BODY_BYTES_MAX,
+} from '../base/limits.ts';
+import type {
+  HttpAnswer,
+  HttpExchange,
+  HttpFailure,
+  HttpRequest,
+  HttpSending,
+  HttpStream,
+  HttpStreamReader,
+} from './http-exchange.ts';
+import { formatPipelined, pipelineRequest } from './pipeline-codec.ts';
+import { type PipelineSink, PipelineStream } from './pipeline-stream.ts';
+import { commonHeaders } from './rest-request.ts';
+
+/** From this many open requests on, calls are collected for `ms` milliseconds, so that slow ones cannot take all connections. */
+const LINGER = { requests: 32, ms: 5 } as const;
+/** After this many milliseconds without a response, the calls in a full window count as slow, and the next ones are sent. */
+const STALL_MS = 100;
+/** The pause after a proxy or a gateway has refused a pipeline as a whole, in milliseconds. */
+const REFUSED_MS = 60_000;
+/** Client errors that each call would also get alone. */
+const SHARED_STATUSES: ReadonlySet<number> = new Set([401, 408, 429]);
+/** The weight of the last size of a response in their moving average. */
+const SMOOTHING = 1 / 64;
+const GIVEN_UP = new Error('given up');
+
+type Outcome = HttpAnswer | HttpFailure;
+
+interface Call {
+  readonly request: HttpRequest;
+  readonly queuedAtMs: number;
+  /** Undefined when it has ended. */
+  done: ((outcome: Outcome) => void) | undefined;
+  /** Its position among the calls that were sent, from 1. */
+  sequence: number;
+  /** At most one of these two carries it. */
+  alone: HttpSending | undefined;
+  pipeline: PipelineStream<Call> | undefined;
+  index: number;
+}
+
+/**
+ * Sends the concurrent requests for one gateway together, as `POST /v1/pipeline` (ADR 0156). Each one ends as it would alone, so
+ * deadlines, retries and failover remain with the callers of this exchange.
+ *
+ * A window keeps the backlog of a burst in the client, where it is not shed. The window begins at the newest call that was answered, as
+ * with the forward acknowledgements of TCP (Mathis and Mahdavi, SIGCOMM 1996), so a slow call leaves it once a later one has passed.
+ */
+export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
+  readonly #http: HttpExchange;
+  readonly #clock: Clock;
+  /** The unsent calls, oldest first. */
+  readonly #queue = new Set<Call>();
+  #sentSequence = 0;
+  #answeredSequence = 0;
+  #openRequests = 0;
+  #averageBytes = 0;
+  #refusedUntilMs = Number.NEGATIVE_INFINITY;
+  #isPlanned = false;
+  #cancelStall: Cancel | undefined;
+
+  constructor(http: HttpExchange, clock: Clock) {
+    this.#http = http;
+    this.#clock = clock;
+  }
+
+  send(request: HttpRequest, done: (outcome: Outcome) => void): HttpSending {
+    if (request.canPipeline !== true || (request.body?.length ?? 0) > PIPELINED_BODY_BYTES_MAX)
+      return this.#http.send(request, done);
+    const queuedAtMs = this.#clock.monotonicMs();
+    const call: Call = {
+      request,
+      queuedAtMs,
+      done,
+      sequence: 0,
+      alone: undefined,
+      pipeline: undefined,
+      index: 0,
+    };
+    this.#queue.add(call);
+    this.#plan();
+    const cancel = (): void => this.#cancel(call);
+    cancel.isUnsent = (): boolean => this.#isUnsent(call);
+    return cancel;
+  }
+
+  stream(request: HttpRequest, reader: HttpStreamReader): HttpStream {
+    return this.#http.stream(request, reader);
+  }
+
+  close(): void {
+    this.#cancelStall?.();
+    for (const call of this.#queue) this.#cancel(call);
+    this.#http.close();
+  }
+
+  answered(call: Call, response: HttpAnswer | 'alone'): void {
+    if (response === 'alone') this.#sendAlone(call);
+    else this.#finish(call, response);
+  }
+
+  ended(unanswered: readonly Call[], outcome: Outcome | undefined): void {
+    this.#openRequests--;
+    const isRefused =
+      outcome?.kind === 'answer' &&
+      outcome.status >= 400 &&
+      outcome.status < 500 &&
+      !SHARED_STATUSES.has(outcome.status);
+    if (isRefused) this.#refusedUntilMs = this.#clock.monotonicMs() + REFUSED_MS;
+    for (const call of unanswered) {
+      if (outcome !== undefined && !isRefused) {
+        this.#finish(call, outcome);
+        continue;
+      }
+      call.pipeline = undefined;
+      this.#queue.add(call);
+      this.#advance(call.sequence);
+    }
+  }
+
+  /** Without other requests, a call is sent before the event loop continues, together with those of the same `Promise.all`. */
+  #plan(): void {
+    if (this.#isPlanned || this.#queue.size === 0) return;
+    this.#isPlanned = true;
+    if (this.#openRequests === 0) void Promise.resolve().then(this.#flush);
+    else if (this.#openRequests < LINGER.requests || this.#isPaused) this.#clock.defer(this.#flush);
+    else this.#clock.schedule(LINGER.ms, this.#flush);
+  }
+
+  /** Large values are faster without JSON around them. */
+  get #isPaused(): boolean {
+    return this.#averageBytes > PIPELINED_BODY_BYTES_MAX || this.#clock.monotonicMs() < this.#refusedUntilMs;
+  }
+
+  readonly #flush = (): void => {
+    this.#isPlanned = false;
+    const byCredential = new Map<string | undefined, Call[]>();
+    for (const call of this.#queue) {
+      if (this.#sentSequence - this.#answeredSequence >= PIPELINE_WINDOW_CALLS_MAX) {
+        this.#cancelStall ??= this.#clock.schedule(STALL_MS, () => this.#advance(this.#sentSequence));
+        break;
+      }
+      this.#queue.delete(call);
+      call.sequence = ++this.#sentSequence;
+      const { authorization } = call.request.headers;
+      const calls = byCredential.get(authorization);
+      if (calls === undefined) byCredential.set(authorization, [call]);
+      else calls.push(call);
+    }
+    for (const [authorization, calls] of byCredential) {
+      if (this.#isPaused || (calls.length === 1 && this.#openRequests < LINGER.requests))
+        for (const call of calls) this.#sendAlone(call);
+      else while (calls.length > 0) this.#sendPipeline(calls, authorization);
+    }
+  };
+
+  /** Sends as many of the first calls as fit, and removes them from the list. */
+  #sendPipeline(calls: Call[], authorization: string | undefined): void {
+    const nowMs = this.#clock.monotonicMs();
+    const texts: string[] = [];
+    for (let chars = 0; texts.length < Math.min(calls.length, PIPELINE_CALLS_MAX);) {
+      const text = formatPipelined(withRemainingDeadline(calls[texts.length], nowMs));
+      chars += text.length;
+      if (chars > PIPELINE_CHARS_MAX && texts.length > 0) break;
+      texts.push(text);
+    }
+    const members = calls.splice(0, texts.length);
+    try {
+      const world = { http: this.#http, clock: this.#clock };
+      const pipeline = new PipelineStream(world, pipelineRequest(texts, authorization), members, this);
+      this.#openRequests++;
+      for (const [index, call] of members.entries()) [call.pipeline, call.index] = [pipeline, index];
+    } catch (error) {
+      for (const call of members) this.#failLater(call, false, error);
+    }
+  }
+
+  #sendAlone(call: Call): void {
+    call.pipeline = undefined;
+    try {
+      call.alone = this.#http.send(withRemainingDeadline(call, this.#clock.monotonicMs()), (outcome) => {
+        this.#openRequests--;
+        this.#finish(call, outcome);
+      });
+      this.#openRequests++;
+    } catch (error) {
+      // Node.js throws for a token with a line break, and the caller is no longer on the stack.
+      this.#failLater(call, false, error);
+    }
+  }
+
+  #isUnsent(call: Call): boolean {
+    return this.#queue.has(call) || (call.alone?.isUnsent?.() ?? call.pipeline?.isUnsent) === true;
+  }
+
+  #cancel(call: Call): void {
+    if (call.alone !== undefined) return call.alone();
+    this.#failLater(call, !this.#isUnsent(call), GIVEN_UP);
+    this.#queue.delete(call);
+    call.pipeline?.leave(call.index);
+  }
+
+  #failLater(call: Call, sent: boolean, reason: unknown): void {
+    void Promise.resolve().then(() => this.#finish(call, { kind: 'failure', sent, reason: asError(reason) }));
+  }
+
+  #finish(call: Call, outcome: Outcome): void {
+    const { done } = call;
+    if (done === undefined) return;
+    call.done = undefined;
+    if (outcome.kind === 'answer')
+      this.#averageBytes += SMOOTHING * (outcome.body.length - this.#averageBytes);
+    this.#advance(call.sequence);
+    done(outcome);
+  }
+
+  #advance(sequence: number): void {
+    if (sequence > this.#answeredSequence) {
+      this.#answeredSequence = sequence;
+      this.#cancelStall?.();
+      this.#cancelStall = undefined;
+    }
+    this.#plan();
+  }
+}
+
+/** The gateway must give up before the caller does, also after a wait in the client. */
+function withRemainingDeadline({ request, queuedAtMs }: Call, nowMs: number): HttpRequest {
+  const waitedMs = nowMs - queuedAtMs;
+  const deadlineMs = waitedMs > 2 * LINGER.ms ? request.headers['holdfast-deadline-ms'] : undefined;
+  if (deadlineMs === undefined) return request;
+  return { ...request, headers: { ...request.headers, ...commonHeaders(Number(deadlineMs) - waitedMs) } };
+}

@@ -1,0 +1,194 @@
+"""Lets the concurrent calls of `AsyncClient` share requests (docs/reference/http.md#pipelines)."""
+
+import asyncio
+import json
+import re
+from base64 import b64decode, b64encode
+from collections.abc import Callable
+from contextlib import AbstractAsyncContextManager
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Any, NamedTuple
+
+import httpx
+
+from ._asyncio_runtime import spawn
+from ._protocol import Request
+from ._retries import now_ms
+
+_CALLS_MAX = 64
+_BYTES_MAX = 240 * 1024
+# Large values are faster without JSON around them. For responses, this limits the moving average.
+_BODY_BYTES_MAX = 8 * 1024
+_SMOOTHING = 1 / 64
+# The pause after a proxy or a gateway has refused a pipeline as a whole.
+_REFUSED_MS = 60_000
+# Client errors that each call would also get alone.
+_SHARED_STATUSES = (401, 408, 429)
+_ROUTE = re.compile(
+    r"/v1/(transactions|query|keyspaces/[^/]+/(keys/[^:]+(:increment)?|queues/.+:(enqueue|acknowledge)))"
+)
+# Follows the header fields of a response whose body is JSON. Within them, quotes are escaped.
+_VALUE_MEMBER = b'},"value":'
+
+
+class _Destination(NamedTuple):
+    """What the calls of one pipeline have in common."""
+
+    gateway: str
+    authorization: str | None
+
+
+@dataclass
+class _Pipeline:
+    requests: list[str] = field(default_factory=list)
+    # None: the call has had no effect, and needs a request of its own.
+    responses: list[asyncio.Future[httpx.Response | None]] = field(default_factory=list)
+    size: int = 0
+    connect_s: float = 0
+    read_s: float = 0
+    is_abandoned: bool = False
+    cancel: Callable[[], object] = lambda: None
+
+
+class Pipelines:
+    """Combines the calls of one turn of the event loop. Each ends as it would alone, and retries itself."""
+
+    def __init__(self, borrow: Callable[[], AbstractAsyncContextManager[httpx.AsyncClient]]) -> None:
+        self._borrow = borrow
+        self._open: dict[_Destination, _Pipeline] = {}
+        self._average_bytes = 0.0
+        self._refused_until_ms = 0.0
+
+    def observe(self, request: Request, response: httpx.Response) -> None:
+        """Call this for every response, with or without a pipeline."""
+        if _ROUTE.fullmatch(request.path):
+            self._average_bytes += _SMOOTHING * (len(response.content) - self._average_bytes)
+
+    async def send(
+        self,
+        gateway: str,
+        request: Request,
+        headers: dict[str, str],
+        body: bytes | None,
+        timeout: httpx.Timeout,
+    ) -> httpx.Response | None:
+        """Returns None if the caller must send the request alone. Raises the errors of httpx."""
+        if (
+            request.kind == "unrepeatable"
+            or request.method == "HEAD"
+            or not _ROUTE.fullmatch(request.path)
+            or max(len(body or b""), self._average_bytes) > _BODY_BYTES_MAX
+            or now_ms() < self._refused_until_ms
+        ):
+            return None
+        text = _format(request, headers, body)
+        pipeline = self._join(_Destination(gateway, headers.get("authorization")), len(text))
+        loop = asyncio.get_running_loop()
+        response: asyncio.Future[httpx.Response | None] = loop.create_future()
+        pipeline.requests.append(text)
+        pipeline.responses.append(response)
+        pipeline.connect_s = max(pipeline.connect_s, timeout.connect or 0)
+        pipeline.read_s = max(pipeline.read_s, timeout.read or 0)
+        timer = loop.call_later(timeout.read or 0, lambda: _fail(response, httpx.ReadTimeout("")))
+        try:
+            return await response
+        except BaseException:
+            pipeline.is_abandoned = True
+            raise
+        finally:
+            timer.cancel()
+            # A connection must not outlast the calls that have slots for it.
+            if pipeline.is_abandoned and all(other.done() for other in pipeline.responses):
+                pipeline.cancel()
+
+    def _join(self, destination: _Destination, size: int) -> _Pipeline:
+        pipeline = self._open.get(destination)
+        if pipeline is None or len(pipeline.requests) == _CALLS_MAX or pipeline.size + size > _BYTES_MAX:
+            pipeline = self._open[destination] = _Pipeline()
+            asyncio.get_running_loop().call_soon(self._flush, destination, pipeline)
+        pipeline.size += size
+        return pipeline
+
+    def _flush(self, destination: _Destination, pipeline: _Pipeline) -> None:
+        if self._open.get(destination) is pipeline:
+            del self._open[destination]
+        kept = [index for index, response in enumerate(pipeline.responses) if not response.done()]
+        pipeline.requests = [pipeline.requests[index] for index in kept]
+        pipeline.responses = [pipeline.responses[index] for index in kept]
+        if len(kept) > 1:
+            pipeline.cancel = spawn(partial(self._run, destination, pipeline))
+        elif kept:
+            pipeline.responses[0].set_result(None)
+
+    async def _run(self, destination: _Destination, pipeline: _Pipeline) -> None:
+        failure: Exception = httpx.ReadError("the response is incomplete")
+        try:
+            await self._exchange(destination, pipeline)
+        except Exception as error:
+            failure = error
+        finally:
+            for response in pipeline.responses:
+                _fail(response, failure)
+
+    async def _exchange(self, destination: _Destination, pipeline: _Pipeline) -> None:
+        # A proxy that compresses the response could hold back its first lines.
+        headers = {"content-type": "application/json", "accept-encoding": "identity"}
+        if destination.authorization is not None:
+            headers["authorization"] = destination.authorization
+        url, content = f"{destination.gateway}/v1/pipeline", f'{{"requests":[{",".join(pipeline.requests)}]}}'
+        timeout = httpx.Timeout(pipeline.read_s, connect=pipeline.connect_s)
+        async with (
+            self._borrow() as http,
+            http.stream("POST", url, headers=headers, content=content, timeout=timeout) as whole,
+        ):
+            if whole.status_code == 200 and "application/x-ndjson" in whole.headers.get("content-type", ""):
+                rest = bytearray()
+                async for chunk in whole.aiter_bytes():
+                    rest += chunk
+                    if b"\n" in chunk:
+                        *lines, rest = rest.split(b"\n")
+                        for line in lines:
+                            _deliver(pipeline, bytes(line))
+                return
+            await whole.aread()
+        is_refused = whole.is_client_error and whole.status_code not in _SHARED_STATUSES
+        if is_refused:
+            self._refused_until_ms = now_ms() + _REFUSED_MS
+        for response in pipeline.responses:
+            if not response.done():
+                response.set_result(None if is_refused else whole)
+
+
+def _format(request: Request, headers: dict[str, str], body: bytes | None) -> str:
+    members: dict[str, Any] = {
+        "method": request.method,
+        "target": f"{request.path}?{httpx.QueryParams(request.query)}" if request.query else request.path,
+        "headers": {name: value for name, value in headers.items() if name != "authorization"},
+    }
+    if body is not None:
+        try:
+            members["text"] = body.decode()
+        except UnicodeDecodeError:
+            members["base64"] = b64encode(body).decode()
+    return json.dumps(members)
+
+
+def _deliver(pipeline: _Pipeline, line: bytes) -> None:
+    head, has_value, value = line.partition(_VALUE_MEMBER)
+    try:
+        members = json.loads(head + b"}}" if has_value else line)
+        response, result = pipeline.responses[members["index"]], None
+        if not members.get("send_alone"):
+            body = value[:-1] or members.get("text", "").encode() or b64decode(members.get("base64", ""))
+            headers = httpx.Headers(members["headers"], encoding="latin-1")
+            result = httpx.Response(members["status"], headers=headers, content=body)
+    except (AttributeError, LookupError, TypeError, ValueError) as error:
+        raise httpx.ReadError("a line of the response is not from a gateway") from error
+    if not response.done():
+        response.set_result(result)
+
+
+def _fail(response: asyncio.Future[httpx.Response | None], error: Exception) -> None:
+    if not response.done():
+        response.set_exception(error)

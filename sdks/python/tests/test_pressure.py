@@ -325,7 +325,7 @@ async def test_the_writes_of_a_pipeline_that_breaks_off_are_applied_once(name: s
 async def test_a_slow_call_delays_no_other_call_of_its_pipeline(db: AsyncClient, name: str) -> None:
     keys, later = db.keyspace("default"), datetime.now(UTC) + timedelta(seconds=9)
     slow = [asyncio.ensure_future(keys.get(name, at=later)) for _ in range(2)]
-    assert await asyncio.gather(keys.get(name), keys.get(name)) == [None, None]
+    assert list(await asyncio.gather(keys.get(name), keys.get(name))) == [None, None]
     assert [call.cancel() for call in slow] == [True, True]
 
 

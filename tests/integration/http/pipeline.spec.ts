@@ -137,7 +137,7 @@ describe('POST /v1/pipeline', () => {
   });
 
   it('refuses the requests beyond the limit of their caller', async () => {
-    const token = await createToken('limited', { requests_per_second: 1 });
+    const token = await createToken('limited', { requestsPerSecond: 1 });
     const lines = await send(
       times(100, () => ({ ...valid, target: `${KEYS}/own/absent` })),
       token,
@@ -161,7 +161,7 @@ describe('the client', () => {
     const expected = [
       { value: { n: 1 } },
       { replayed: false },
-      { succeeded: true },
+      { committed: true },
       [{ n: 1 }],
       { isDuplicate: false },
     ];

@@ -71,7 +71,7 @@ class Pipelines:
         request: Request,
         headers: dict[str, str],
         body: bytes | None,
-        timeout: httpx.Timeout,
+        limits: httpx.Timeout,
     ) -> httpx.Response | None:
         """Returns None if the caller must send the request alone. Raises the errors of httpx."""
         if (
@@ -88,9 +88,9 @@ class Pipelines:
         response: asyncio.Future[httpx.Response | None] = loop.create_future()
         pipeline.requests.append(text)
         pipeline.responses.append(response)
-        pipeline.connect_s = max(pipeline.connect_s, timeout.connect or 0)
-        pipeline.read_s = max(pipeline.read_s, timeout.read or 0)
-        timer = loop.call_later(timeout.read or 0, lambda: _fail(response, httpx.ReadTimeout("")))
+        pipeline.connect_s = max(pipeline.connect_s, limits.connect or 0)
+        pipeline.read_s = max(pipeline.read_s, limits.read or 0)
+        timer = loop.call_later(limits.read or 0, lambda: _fail(response, httpx.ReadTimeout("")))
         try:
             return await response
         except BaseException:

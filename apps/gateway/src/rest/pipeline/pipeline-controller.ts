@@ -1,8 +1,8 @@
 import { RequireToken } from '@holdfast/access';
 import { Endpoint, Resource } from '@holdfast/http';
 import { json, problem, REQUEST_ID, text, toJsonSchema } from '@holdfast/http/openapi';
-import { Controller, HttpCode, Inject, Post, Req, Res } from '@nestjs/common';
-import type { FastifyReply, FastifyRequest } from 'fastify';
+import { Controller, HttpCode, Inject, Post, Res } from '@nestjs/common';
+import type { FastifyReply } from 'fastify';
 import type { z } from 'zod';
 import { JsonBody } from '../../core/json-body.ts';
 import { NDJSON } from '../listing/prefers-lines.ts';
@@ -43,16 +43,12 @@ export class PipelineController {
   })
   execute(
     @JsonBody(envelopeSchema, BODY) { requests }: z.output<typeof envelopeSchema>,
-    @Req() request: FastifyRequest,
-    @Res() reply: FastifyReply,
-  ): Promise<void> {
-    return request.server.longWork.begin(this.#admit(requests, new PipelineReply(reply, requests.length)));
-  }
 
-  *#admit(requests: readonly unknown[], pipeline: PipelineReply): Generator<undefined, void, undefined> {
-    for (const [index, request] of requests.entries()) {
+    @Res() reply: FastifyReply,
+  ): void {
+    const pipeline = new PipelineReply(reply, requests.length);
+    // All in one turn, so that they share frames and commits. The admission queues bound the work that starts in it.
+    for (const [index, request] of requests.entries())
       new PipelinedExchange(this.services, pipeline, index).admit(request);
-      yield;
-    }
   }
 }

@@ -155,7 +155,7 @@ it('keeps a backlog in the client, but does not wait for calls that were overtak
   pipelines[0].reader.piece(line(19));
   await clock.run(50);
   expect(countSent()).toBe(PIPELINE_WINDOW_CALLS_MAX + 20);
-  await clock.run(50);
+  await clock.run(55);
   expect(countSent()).toBe(2 * PIPELINE_WINDOW_CALLS_MAX + 20);
-  expect(pipelines.at(-1)?.requests[0].headers).toEqual({ 'holdfast-deadline-ms': '4850' });
+  expect(pipelines.at(-1)?.requests[0].headers).toEqual({ 'holdfast-deadline-ms': '4845' });
 });

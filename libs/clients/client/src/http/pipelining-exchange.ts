@@ -18,8 +18,12 @@ import { formatPipelined, pipelineRequest } from './pipeline-codec.ts';
 import { type PipelineSink, PipelineStream } from './pipeline-stream.ts';
 import { commonHeaders } from './rest-request.ts';
 
-/** From this many open requests on, calls are collected for `ms` milliseconds, so that slow ones cannot take all connections. */
-const LINGER = { requests: 32, ms: 5 } as const;
+/**
+ * Calls are collected for up to `ms` milliseconds while so many requests are open, so that slow ones cannot take all connections. The
+ * same holds for a few calls behind more than `calls` others: responses arrive in parts, and pipelines would get ever smaller (the silly
+ * window syndrome of RFC 813).
+ */
+const LINGER = { ms: 5, requests: 32, calls: 8 } as const;
 /** After this many milliseconds without a response, the calls in a full window count as slow, and the next ones are sent. */
 const STALL_MS = 100;
 /** The pause after a proxy or a gateway has refused a pipeline as a whole, in milliseconds. */
@@ -63,6 +67,7 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
   #averageBytes = 0;
   #refusedUntilMs = Number.NEGATIVE_INFINITY;
   #isPlanned = false;
+  #cancelLinger: Cancel | undefined;
   #cancelStall: Cancel | undefined;
 
   constructor(http: HttpExchange, clock: Clock) {
@@ -95,6 +100,7 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
   }
 
   close(): void {
+    this.#cancelLinger?.();
     this.#cancelStall?.();
     for (const call of this.#queue) this.#cancel(call);
     this.#http.close();
@@ -128,10 +134,18 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
   #plan(): void {
     if (this.#isPlanned || this.#queue.size === 0) return;
     this.#isPlanned = true;
-    if (this.#openRequests === 0) void Promise.resolve().then(this.#flush);
-    else if (this.#openRequests < LINGER.requests || this.#isPaused) this.#clock.defer(this.#flush);
-    else this.#clock.schedule(LINGER.ms, this.#flush);
+    if (this.#openRequests === 0) void Promise.resolve().then(this.#flushOrLinger);
+    else this.#clock.defer(this.#flushOrLinger);
   }
+
+  readonly #flushOrLinger = (): void => {
+    this.#isPlanned = false;
+    const ahead = this.#sentSequence - this.#answeredSequence;
+    const sendable = Math.min(this.#queue.size, PIPELINE_WINDOW_CALLS_MAX - ahead);
+    const lingers = this.#openRequests >= LINGER.requests || ahead > Math.max(LINGER.calls, 2 * sendable);
+    if (lingers && !this.#isPaused) this.#cancelLinger ??= this.#clock.schedule(LINGER.ms, this.#flush);
+    else this.#flush();
+  };
 
   /** Large values are faster without JSON around them. */
   get #isPaused(): boolean {
@@ -139,7 +153,8 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
   }
 
   readonly #flush = (): void => {
-    this.#isPlanned = false;
+    this.#cancelLinger?.();
+    this.#cancelLinger = undefined;
     const byCredential = new Map<string | undefined, Call[]>();
     for (const call of this.#queue) {
       if (this.#sentSequence - this.#answeredSequence >= PIPELINE_WINDOW_CALLS_MAX) {

@@ -1,4 +1,13 @@
-import { base64Url, decodeUtf8, EMPTY_BYTES, encodeUtf8, type Random, randomHex, utf8 } from '@holdfast/io';
+import {
+  base64Url,
+  decodeUtf8,
+  EMPTY_BYTES,
+  encodeUtf8,
+  type Random,
+  randomHex,
+  utf8,
+  keyText,
+} from '@holdfast/io';
 import { decodeFieldCondition } from '@holdfast/query';
 import type { Idempotency, IdempotencyScope, Operation, ReadFields } from '@holdfast/transport';
 import {
@@ -145,7 +154,7 @@ export function restRequest(operation: Operation, leftMs: number): HttpRequest {
     headers['holdfast-context'] = base64Url(operation.context ?? EMPTY_BYTES);
   const put = kind === OpKind.put;
   if (put && contentType !== undefined && contentType.length > 0) {
-    headers['content-type'] = String.fromCharCode(...contentType);
+    headers['content-type'] = keyText(contentType);
   }
   const query: string[] = [];
   const isPatch = addPatch(query, headers, operation);
@@ -211,7 +220,7 @@ export function idempotencyHeaders({
   idempotencyScope,
 }: Idempotency): Record<string, string> {
   if (idempotencyKey.length === 0) return {};
-  return { 'idempotency-key': String.fromCharCode(...idempotencyKey), ...scopeHeaders(idempotencyScope) };
+  return { 'idempotency-key': keyText(idempotencyKey), ...scopeHeaders(idempotencyScope) };
 }
 
 /** The header fields for a new idempotency key, which belongs to one call with this deadline. */

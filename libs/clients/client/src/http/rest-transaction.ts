@@ -1,5 +1,14 @@
-import { base64, base64Url, decodeInt64, EMPTY_BYTES, encodeInt64, utf8 } from '@holdfast/io';
-import { JsonReader } from '@holdfast/json';
+import {
+  base64,
+  base64Url,
+  decodeInt64,
+  EMPTY_BYTES,
+  encodeInt64,
+  utf8,
+  decodeUtf8,
+  equalBytes,
+} from '@holdfast/io';
+import { JsonReader, skipDistinct } from '@holdfast/json';
 import { decodeFieldCondition } from '@holdfast/query';
 import {
   listQueueSteps,
@@ -22,6 +31,8 @@ import {
 import { coordinatedMembers } from './rest-coordinated.ts';
 import { jsonIn, type JsonObject } from './rest-problem.ts';
 import { readShownValue } from './rest-value.ts';
+
+const JSON_TYPE = utf8('application/json');
 
 /** Why a transaction is not possible through a gateway, or undefined. */
 export function missingInTransaction({ transaction, keyspace }: Operation): string | undefined {
@@ -49,7 +60,8 @@ export function missingInTransaction({ transaction, keyspace }: Operation): stri
 /** The body of `POST /v1/transactions`. Always has `else`, so that a failed check is not an error. */
 export function transactionBody({ transaction, keyspace }: Operation): string {
   const { checks, success, failure } = transaction as TransactionRequest;
-  const steps = (list: readonly RequestedStep[]): string => JSON.stringify(toStepsJson(list, keyspace));
+  const steps = (list: readonly RequestedStep[]): string =>
+    `[${list.map((step) => formatStep(step, keyspace)).join(',')}]`;
   const checked = checks.map((check) => {
     if (check.sealed !== undefined) return JSON.stringify({ reads: check.sealed });
     return check.condition === Condition.matches
@@ -57,6 +69,17 @@ export function transactionBody({ transaction, keyspace }: Operation): string {
       : JSON.stringify({ ...toPlaceJson(check, keyspace), ...checkJson(check) });
   });
   return `{"checks":[${checked.join(',')}],"then":${steps(success)},"else":${steps(failure)}${coordinatedMembers(transaction as TransactionRequest)}}`;
+}
+
+/** The value of a plain put is sent as JSON where that keeps its bytes, which costs both sides less than base64. */
+function formatStep(step: RequestedStep, keyspace: Operation['keyspace']): string {
+  const { kind, value = EMPTY_BYTES, contentType = EMPTY_BYTES, patchFlags, ttlMs, lease } = step;
+  const isPlain =
+    kind === OpKind.put && (patchFlags ?? ttlMs ?? lease) === undefined && equalBytes(contentType, JSON_TYPE);
+  const text =
+    isPlain && skipDistinct(value, 0, value.length, 0) === value.length ? decodeUtf8(value) : undefined;
+  if (text === undefined) return JSON.stringify(toStepsJson([step], keyspace)[0]);
+  return `${JSON.stringify(toPlaceJson(step, keyspace)).slice(0, -1)},"op":"put","value":${text}}`;
 }
 
 export function toStepsJson(

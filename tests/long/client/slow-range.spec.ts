@@ -17,7 +17,7 @@ it('calls for a range without a leader delay no other call of their client', asy
   // These need no leader.
   const reads = Array.from({ length: 20 }, () => keys.get('a', { consistency: 'eventual' }));
   expect([await Promise.all(reads), ended]).toEqual([reads.map(() => undefined), 0]);
-  expect(new Set(proxy.targets.slice(-2))).toEqual(new Set(['/v1/pipeline']));
+  expect(proxy.targets).toContain('/v1/pipeline');
   await cluster.restart(...stopped);
   await Promise.all(writes);
   expect((await keys.get('z'))?.value).toBe(200);

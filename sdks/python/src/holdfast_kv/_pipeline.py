@@ -21,10 +21,8 @@ _BYTES_MAX = 240 * 1024
 # Large values are faster without JSON around them. For responses, this limits the moving average.
 _BODY_BYTES_MAX = 8 * 1024
 _SMOOTHING = 1 / 64
-# The pause after a proxy or a gateway has refused a pipeline as a whole.
-_REFUSED_MS = 60_000
-# Client errors that each call would also get alone.
-_SHARED_STATUSES = (401, 408, 429)
+# Calls are sent alone after a pipeline was refused as a whole, or has failed before its first line.
+_REFUSED_MS, _FAILED_MS = 60_000, 1000
 _ROUTE = re.compile(
     r"/v1/(transactions|query|keyspaces/[^/]+/(keys/[^:]+(:increment)?|queues/.+:(enqueue|acknowledge)))"
 )
@@ -47,6 +45,7 @@ class _Pipeline:
     size: int = 0
     connect_s: float = 0
     read_s: float = 0
+    has_opened: bool = False
     is_abandoned: bool = False
     cancel: Callable[[], object] = lambda: None
 
@@ -58,7 +57,7 @@ class Pipelines:
         self._borrow = borrow
         self._open: dict[_Destination, _Pipeline] = {}
         self._average_bytes = 0.0
-        self._refused_until_ms = 0.0
+        self._paused_until_ms = 0.0
 
     def observe(self, request: Request, response: httpx.Response) -> None:
         """Call this for every response, with or without a pipeline."""
@@ -79,7 +78,7 @@ class Pipelines:
             or request.method == "HEAD"
             or not _ROUTE.fullmatch(request.path)
             or max(len(body or b""), self._average_bytes) > _BODY_BYTES_MAX
-            or now_ms() < self._refused_until_ms
+            or now_ms() < self._paused_until_ms
         ):
             return None
         text = _format(request, headers, body)
@@ -122,11 +121,13 @@ class Pipelines:
             pipeline.responses[0].set_result(None)
 
     async def _run(self, destination: _Destination, pipeline: _Pipeline) -> None:
-        failure: Exception = httpx.ReadError("the response is incomplete")
+        failure: Exception = httpx.ReadError("the response to a pipeline lacks lines")
         try:
             await self._exchange(destination, pipeline)
         except Exception as error:
             failure = error
+            if not pipeline.has_opened:
+                self._paused_until_ms = now_ms() + _FAILED_MS
         finally:
             for response in pipeline.responses:
                 _fail(response, failure)
@@ -143,6 +144,7 @@ class Pipelines:
             http.stream("POST", url, headers=headers, content=content, timeout=timeout) as whole,
         ):
             if whole.status_code == 200 and "application/x-ndjson" in whole.headers.get("content-type", ""):
+                pipeline.has_opened = True
                 rest = bytearray()
                 async for chunk in whole.aiter_bytes():
                     rest += chunk
@@ -152,12 +154,20 @@ class Pipelines:
                             _deliver(pipeline, bytes(line))
                 return
             await whole.aread()
-        is_refused = whole.is_client_error and whole.status_code not in _SHARED_STATUSES
-        if is_refused:
-            self._refused_until_ms = now_ms() + _REFUSED_MS
+        is_refused = _is_refusal(whole)
+        self._paused_until_ms = now_ms() + (_REFUSED_MS if is_refused else _FAILED_MS)
+        if whole.is_success:
+            return
         for response in pipeline.responses:
             if not response.done():
                 response.set_result(None if is_refused else whole)
+
+
+def _is_refusal(response: httpx.Response) -> bool:
+    """Whether a pipeline has had no effect, for a reason that need not apply to its calls."""
+    if response.status_code == 401:
+        return bool(response.headers.get("content-type") != "application/problem+json")
+    return 300 <= response.status_code < 500 and response.status_code not in (408, 429)
 
 
 def _format(request: Request, headers: dict[str, str], body: bytes | None) -> str:

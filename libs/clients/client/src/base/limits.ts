@@ -114,14 +114,12 @@ export const REST_BATCH_OPS_MAX = 1000;
 export const REST_BATCH_BYTES_MAX = 768 * 1024;
 /** A larger value has its own request, where it needs no encoding. In bytes. */
 export const REST_BATCH_VALUE_BYTES_MAX = 16 * 1024;
-/** Most calls in one pipeline. */
-export const PIPELINE_CALLS_MAX = 64;
-/** Most characters of those calls. With three bytes for each, a gateway still accepts the pipeline. */
+/** Most characters of the calls in one pipeline. With three bytes for each, a gateway still accepts the pipeline. */
 export const PIPELINE_CHARS_MAX = 80 * 1024;
 /** A call with a larger body has a request of its own, and so have all while their responses are larger on average. In bytes. */
 export const PIPELINED_BODY_BYTES_MAX = 8 * 1024;
 /** Most calls that a client sends after the newest one that a gateway has answered. Further ones wait, and have had no effect. */
-export const PIPELINE_WINDOW_CALLS_MAX = 128;
+export const PIPELINE_WINDOW_CALLS_MAX = 64;
 /** The deadline at a gateway is earlier by this share, at most `msMax`, so that its error arrives in time. */
 export const REST_RETURN = { share: 0.1, msMax: 250 } as const;
 /** Time for the first probe of a gateway's readiness; each further one gets as much more. */

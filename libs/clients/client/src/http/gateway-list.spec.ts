@@ -18,6 +18,7 @@ const failure = (sent: boolean): Outcome => ({ kind: 'failure', sent, reason: ne
 let sent: { readonly to: string; readonly end: (outcome: Outcome) => void }[];
 let outcomes: Outcome[];
 let list: GatewayList;
+let nowMs = 0;
 const send = (): (() => void) => list.send(REQUEST, (outcome) => outcomes.push(outcome));
 const route = (): string => sent.map(({ to }) => to).join('');
 
@@ -34,7 +35,7 @@ beforeEach(() => {
     },
     close: () => undefined,
   });
-  list = new GatewayList(['a', 'b', 'c'].map(gateway));
+  list = new GatewayList(['a', 'b', 'c'].map(gateway), { monotonicMs: () => ++nowMs });
 });
 
 it('passes on a request that was not sent, once to each gateway', () => {
@@ -66,6 +67,16 @@ it('leaves a silent gateway, but not one that has answered another request', () 
   send()();
   send();
   expect(route()).toBe('aaab');
+});
+
+it('leaves a gateway that has fallen silent just after a request was sent', () => {
+  send();
+  const cancel = send();
+  sent[0].end(answer(200));
+  nowMs += 5000;
+  cancel();
+  send();
+  expect(route()).toBe('aab');
 });
 
 it('passes nothing on after a cancellation or the end', () => {

@@ -1,4 +1,4 @@
-import type { Cancel } from '@holdfast/io';
+import type { Cancel, Clock } from '@holdfast/io';
 import type {
   HttpAnswer,
   HttpExchange,
@@ -16,7 +16,7 @@ const UNUSABLE: ReadonlySet<number> = new Set([502, 503, 504]);
 
 /**
  * Several gateways of one cluster as one. Requests go to the current gateway, at first the first one. The next one becomes
- * current when it fails, reports that it is unavailable, or has sent nothing by the time a request is given up.
+ * current when it fails, reports that it is unavailable, or has sent nothing in the second half of a request that is given up.
  *
  * Only a request of which no byte was sent is passed on. Any other failure is returned: the caller decides whether a
  * repetition is safe.
@@ -24,14 +24,16 @@ const UNUSABLE: ReadonlySet<number> = new Set([502, 503, 504]);
 export class GatewayList implements HttpExchange {
   readonly #gateways: readonly HttpExchange[];
   #current = 0;
-  /** Number of responses from each gateway. */
-  readonly #responses: number[];
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  /** The time of the last response from each gateway. */
+  readonly #respondedAtMs: number[];
   #closed = false;
 
   /** @param gateways at least one */
-  constructor(gateways: readonly HttpExchange[]) {
+  constructor(gateways: readonly HttpExchange[], clock: Pick<Clock, 'monotonicMs'>) {
+    this.#clock = clock;
     this.#gateways = gateways;
-    this.#responses = gateways.map(() => 0);
+    this.#respondedAtMs = gateways.map(() => Number.NEGATIVE_INFINITY);
   }
 
   send(request: HttpRequest, done: (outcome: Outcome) => void): HttpSending {
@@ -39,7 +41,7 @@ export class GatewayList implements HttpExchange {
     let current: HttpSending;
     let isCancelled = false;
     const attempt = (at: number, othersLeft: number): void => {
-      const responses = this.#responses[at];
+      const sentAtMs = this.#clock.monotonicMs();
       const abort = this.#gateways[at].send(request, (outcome) => {
         if (!isCancelled) this.#note(at, outcome);
         const isUnsent = outcome.kind === 'failure' && !outcome.sent;
@@ -49,7 +51,8 @@ export class GatewayList implements HttpExchange {
       });
       current = abort;
       cancel = () => {
-        if (this.#responses[at] === responses) this.#leave(at);
+        // Responses to earlier requests still arrive just after a gateway has frozen.
+        if (this.#respondedAtMs[at] < (sentAtMs + this.#clock.monotonicMs()) / 2) this.#leave(at);
         abort();
       };
     };
@@ -64,10 +67,10 @@ export class GatewayList implements HttpExchange {
   /** A stream is never passed on: its reader opens the next one. */
   stream(request: HttpRequest, reader: HttpStreamReader): HttpStream {
     const at = this.#current;
-    const responses = this.#responses[at];
+    const sentAtMs = this.#clock.monotonicMs();
     const stream = this.#gateways[at].stream(request, {
       opened: (head) => {
-        this.#responses[at]++;
+        this.#respondedAtMs[at] = this.#clock.monotonicMs();
         return reader.opened(head);
       },
       piece: (bytes) => reader.piece(bytes),
@@ -80,7 +83,7 @@ export class GatewayList implements HttpExchange {
       pause: () => stream.pause(),
       resume: () => stream.resume(),
       cancel: () => {
-        if (this.#responses[at] === responses) this.#leave(at);
+        if (this.#respondedAtMs[at] < sentAtMs) this.#leave(at);
         stream.cancel();
       },
     };
@@ -92,7 +95,7 @@ export class GatewayList implements HttpExchange {
   }
 
   #note(at: number, outcome: Outcome): void {
-    if (outcome.kind === 'answer') this.#responses[at]++;
+    if (outcome.kind === 'answer') this.#respondedAtMs[at] = this.#clock.monotonicMs();
     if (outcome.kind === 'failure' || UNUSABLE.has(outcome.status)) this.#leave(at);
   }
 

@@ -18,8 +18,13 @@ const END_MS = 1000;
 export interface PipelineSink<Call> {
   /** @param response `alone`: the call has had no effect, and needs a request of its own */
   answered(call: Call, response: HttpAnswer | 'alone'): void;
-  /** The last call, exactly once. @param outcome that of the whole request, for the calls that are left; undefined if none of it was sent */
-  ended(unanswered: readonly Call[], outcome: HttpAnswer | HttpFailure | undefined): void;
+  /**
+   * The last call, exactly once.
+   *
+   * @param outcome that of the whole request, for the calls that are left; undefined if none of it was sent
+   * @param hasOpened a gateway has begun to send lines
+   */
+  ended(unanswered: readonly Call[], outcome: HttpAnswer | HttpFailure | undefined, hasOpened: boolean): void;
 }
 
 /** One pipeline in progress. It assigns the lines of the response to the calls. */
@@ -33,6 +38,7 @@ export class PipelineStream<Call> implements HttpStreamReader {
   /** The beginning of a line. */
   #rest = '';
   #cancelEnd: Cancel | undefined;
+  #hasOpened = false;
   #isOver = false;
 
   constructor(
@@ -58,7 +64,9 @@ export class PipelineStream<Call> implements HttpStreamReader {
   }
 
   opened(head: HttpHead): boolean {
-    return head.status === 200 && head.header('content-type')?.startsWith('application/x-ndjson') === true;
+    this.#hasOpened =
+      head.status === 200 && head.header('content-type')?.startsWith('application/x-ndjson') === true;
+    return this.#hasOpened;
   }
 
   piece(bytes: Uint8Array): void {
@@ -73,10 +81,11 @@ export class PipelineStream<Call> implements HttpStreamReader {
   }
 
   closed(outcome: HttpAnswer | HttpFailure | undefined): void {
-    const isIncomplete = outcome === undefined && this.#unanswered.size > 0;
+    const isIncomplete =
+      outcome === undefined ? this.#unanswered.size > 0 : outcome.kind === 'answer' && outcome.status < 300;
     this.#end(
       isIncomplete
-        ? { kind: 'failure', sent: true, reason: new Error('the response is incomplete') }
+        ? { kind: 'failure', sent: true, reason: new Error('the response to a pipeline lacks lines') }
         : outcome,
     );
   }
@@ -105,6 +114,6 @@ export class PipelineStream<Call> implements HttpStreamReader {
     this.#cancelEnd?.();
     const unanswered = [...this.#unanswered.values()];
     this.#unanswered.clear();
-    this.#sink.ended(unanswered, outcome);
+    this.#sink.ended(unanswered, outcome, this.#hasOpened);
   }
 }

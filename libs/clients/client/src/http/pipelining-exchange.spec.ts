@@ -121,22 +121,33 @@ it('withdraws an unsent pipeline for a cancelled call, and sends the others agai
   expect(pipelines).toMatchObject([{ isCancelled: true }, { requests: [{ target: 'b' }, { target: 'c' }] }]);
 });
 
-it.each([403, 404, 413])('sends calls alone for a minute after a pipeline has got %i', async (status) => {
-  const { sendAll, pipelines, alone, clock } = setUp();
-  await sendAll('a', 'b');
-  pipelines[0].reader.closed(answer(status));
-  await sendAll('c', 'd');
-  await clock.run(60_000);
-  await sendAll('e', 'f');
-  expect([alone, pipelines.length]).toEqual([['a', 'b', 'c', 'd'], 2]);
-});
+it.each([302, 401, 403, 404, 413])(
+  'sends calls alone for a minute after a pipeline has got %i',
+  async (status) => {
+    const { sendAll, pipelines, alone, clock } = setUp();
+    await sendAll('a', 'b');
+    pipelines[0].reader.closed(answer(status));
+    await sendAll('c', 'd');
+    await clock.run(60_000);
+    await sendAll('e', 'f');
+    expect([alone, pipelines.length]).toEqual([['a', 'b', 'c', 'd'], 2]);
+  },
+);
 
-it.each([401, 429, 502])('gives each call the status %i of its pipeline', async (status) => {
-  const { sendAll, pipelines, outcomes, alone } = setUp();
-  await sendAll('a', 'b');
-  pipelines[0].reader.closed(answer(status));
-  expect([outcomes, alone]).toEqual([{ a: `${status}`, b: `${status}` }, []]);
-});
+it.each([
+  [200, 'lost'],
+  [429, '429'],
+  [502, '502'],
+])(
+  'fails the calls of a pipeline that has got %i without lines, and sends their retries alone',
+  async (status, outcome) => {
+    const { sendAll, pipelines, outcomes, alone } = setUp();
+    await sendAll('a', 'b');
+    pipelines[0].reader.closed(answer(status));
+    await sendAll('c', 'd');
+    expect([outcomes, alone]).toEqual([{ a: outcome, b: outcome }, ['c', 'd']]);
+  },
+);
 
 it('sends calls alone if the gateway says so, and while responses are large', async () => {
   const { sendAll, pipelines, alone } = setUp();
@@ -147,15 +158,22 @@ it('sends calls alone if the gateway says so, and while responses are large', as
   expect(alone).toEqual(['a', 'c', 'd']);
 });
 
-it('keeps a backlog in the client, but does not wait for calls that were overtaken or have stalled', async () => {
-  const { send, pipelines, countSent, clock } = setUp();
+it('keeps a backlog in the client, probes with its newest calls, and does not wait for those that were overtaken', async () => {
+  const { send, pipelines, alone, countSent, clock } = setUp();
   for (let i = 0; i < 1000; i++) send(`${i}`, { headers: { 'holdfast-deadline-ms': '5000' } });
   await clock.run(50);
-  expect(countSent()).toBe(PIPELINE_WINDOW_CALLS_MAX);
-  pipelines[0].reader.piece(line(19));
-  await clock.run(50);
-  expect(countSent()).toBe(PIPELINE_WINDOW_CALLS_MAX + 20);
-  await clock.run(55);
-  expect(countSent()).toBe(2 * PIPELINE_WINDOW_CALLS_MAX + 20);
-  expect(pipelines.at(-1)?.requests[0].headers).toEqual({ 'holdfast-deadline-ms': '4845' });
+  expect([countSent(), alone]).toEqual([PIPELINE_WINDOW_CALLS_MAX, ['999', '998']]);
+  pipelines[0].reader.piece(line(41));
+  await clock.run(0);
+  expect(countSent()).toBe(PIPELINE_WINDOW_CALLS_MAX + 40);
+  expect(pipelines[1].requests[0].headers).toEqual({ 'holdfast-deadline-ms': '4950' });
+});
+
+it('collects a few calls behind many for some milliseconds', async () => {
+  const { sendAll, countSent, clock } = setUp();
+  await sendAll(...Array.from({ length: 20 }, (_, i) => `${i}`));
+  await sendAll('a', 'b');
+  expect(countSent()).toBe(20);
+  await clock.run(5);
+  expect(countSent()).toBe(22);
 });

@@ -1,10 +1,5 @@
 import { type Cancel, type Clock, asError } from '@holdfast/io';
-import {
-  PIPELINE_CALLS_MAX,
-  PIPELINE_CHARS_MAX,
-  PIPELINE_WINDOW_CALLS_MAX,
-  PIPELINED_BODY_BYTES_MAX,
-} from '../base/limits.ts';
+import { PIPELINE_CHARS_MAX, PIPELINE_WINDOW_CALLS_MAX, PIPELINED_BODY_BYTES_MAX } from '../base/limits.ts';
 import type {
   HttpAnswer,
   HttpExchange,
@@ -24,12 +19,10 @@ import { commonHeaders } from './rest-request.ts';
  * window syndrome of RFC 813).
  */
 const LINGER = { ms: 5, requests: 32, calls: 8 } as const;
-/** After this many milliseconds without a response, the calls in a full window count as slow, and the next ones are sent. */
-const STALL_MS = 100;
-/** The pause after a proxy or a gateway has refused a pipeline as a whole, in milliseconds. */
-const REFUSED_MS = 60_000;
-/** Client errors that each call would also get alone. */
-const SHARED_STATUSES: ReadonlySet<number> = new Set([401, 408, 429]);
+/** The interval of probes while the window is full, in milliseconds. */
+const PROBE_MS = 20;
+/** How long calls are sent alone after a pipeline was refused as a whole, or has failed before its first line, in milliseconds. */
+const PAUSE_MS = { refused: 60_000, failed: 1000 } as const;
 /** The weight of the last size of a response in their moving average. */
 const SMOOTHING = 1 / 64;
 const GIVEN_UP = new Error('given up');
@@ -55,6 +48,7 @@ interface Call {
  *
  * A window keeps the backlog of a burst in the client, where it is not shed. The window begins at the newest call that was answered, as
  * with the forward acknowledgements of TCP (Mathis and Mahdavi, SIGCOMM 1996), so a slow call leaves it once a later one has passed.
+ * While the window stays full, single calls are sent as probes. They pass calls that are stuck, and add little to a real backlog.
  */
 export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
   readonly #http: HttpExchange;
@@ -65,10 +59,10 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
   #answeredSequence = 0;
   #openRequests = 0;
   #averageBytes = 0;
-  #refusedUntilMs = Number.NEGATIVE_INFINITY;
+  #pausedUntilMs = Number.NEGATIVE_INFINITY;
   #isPlanned = false;
   #cancelLinger: Cancel | undefined;
-  #cancelStall: Cancel | undefined;
+  #cancelProbe: Cancel | undefined;
 
   constructor(http: HttpExchange, clock: Clock) {
     this.#http = http;
@@ -101,7 +95,7 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
 
   close(): void {
     this.#cancelLinger?.();
-    this.#cancelStall?.();
+    this.#cancelProbe?.();
     for (const call of this.#queue) this.#cancel(call);
     this.#http.close();
   }
@@ -111,14 +105,11 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
     else this.#finish(call, response);
   }
 
-  ended(unanswered: readonly Call[], outcome: Outcome | undefined): void {
+  ended(unanswered: readonly Call[], outcome: Outcome | undefined, hasOpened: boolean): void {
     this.#openRequests--;
-    const isRefused =
-      outcome?.kind === 'answer' &&
-      outcome.status >= 400 &&
-      outcome.status < 500 &&
-      !SHARED_STATUSES.has(outcome.status);
-    if (isRefused) this.#refusedUntilMs = this.#clock.monotonicMs() + REFUSED_MS;
+    const isRefused = outcome?.kind === 'answer' && isRefusal(outcome);
+    if (outcome !== undefined && !hasOpened)
+      this.#pausedUntilMs = this.#clock.monotonicMs() + PAUSE_MS[isRefused ? 'refused' : 'failed'];
     for (const call of unanswered) {
       if (outcome !== undefined && !isRefused) {
         this.#finish(call, outcome);
@@ -149,7 +140,7 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
 
   /** Large values are faster without JSON around them. */
   get #isPaused(): boolean {
-    return this.#averageBytes > PIPELINED_BODY_BYTES_MAX || this.#clock.monotonicMs() < this.#refusedUntilMs;
+    return this.#averageBytes > PIPELINED_BODY_BYTES_MAX || this.#clock.monotonicMs() < this.#pausedUntilMs;
   }
 
   readonly #flush = (): void => {
@@ -158,7 +149,7 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
     const byCredential = new Map<string | undefined, Call[]>();
     for (const call of this.#queue) {
       if (this.#sentSequence - this.#answeredSequence >= PIPELINE_WINDOW_CALLS_MAX) {
-        this.#cancelStall ??= this.#clock.schedule(STALL_MS, () => this.#advance(this.#sentSequence));
+        this.#cancelProbe ??= this.#clock.schedule(PROBE_MS, this.#probe);
         break;
       }
       this.#queue.delete(call);
@@ -168,18 +159,33 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
       if (calls === undefined) byCredential.set(authorization, [call]);
       else calls.push(call);
     }
-    for (const [authorization, calls] of byCredential) {
-      if (this.#isPaused || (calls.length === 1 && this.#openRequests < LINGER.requests))
-        for (const call of calls) this.#sendAlone(call);
-      else while (calls.length > 0) this.#sendPipeline(calls, authorization);
-    }
+    for (const calls of byCredential.values()) this.#dispatch(calls);
   };
 
+  /** Sends the newest call, which is the least likely to be like those that fill the window. */
+  readonly #probe = (): void => {
+    this.#cancelProbe = undefined;
+    const call = [...this.#queue].at(-1);
+    if (call === undefined) return;
+    this.#queue.delete(call);
+    call.sequence = ++this.#sentSequence;
+    this.#dispatch([call]);
+    this.#flush();
+  };
+
+  /** @param calls with the same credential */
+  #dispatch(calls: Call[]): void {
+    if (this.#isPaused || (calls.length === 1 && this.#openRequests < LINGER.requests))
+      for (const call of calls) this.#sendAlone(call);
+    else while (calls.length > 0) this.#sendPipeline(calls);
+  }
+
   /** Sends as many of the first calls as fit, and removes them from the list. */
-  #sendPipeline(calls: Call[], authorization: string | undefined): void {
+  #sendPipeline(calls: Call[]): void {
+    const { authorization } = calls[0].request.headers;
     const nowMs = this.#clock.monotonicMs();
     const texts: string[] = [];
-    for (let chars = 0; texts.length < Math.min(calls.length, PIPELINE_CALLS_MAX);) {
+    for (let chars = 0; texts.length < calls.length;) {
       const text = formatPipelined(withRemainingDeadline(calls[texts.length], nowMs));
       chars += text.length;
       if (chars > PIPELINE_CHARS_MAX && texts.length > 0) break;
@@ -238,11 +244,18 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
   #advance(sequence: number): void {
     if (sequence > this.#answeredSequence) {
       this.#answeredSequence = sequence;
-      this.#cancelStall?.();
-      this.#cancelStall = undefined;
+      this.#cancelProbe?.();
+      this.#cancelProbe = undefined;
     }
     this.#plan();
   }
+}
+
+/** Whether a pipeline has had no effect, for a reason that need not apply to its calls: a rule of a proxy, or an older gateway. */
+function isRefusal(answer: HttpAnswer): boolean {
+  const { status } = answer;
+  if (status === 401) return answer.header('content-type') !== 'application/problem+json';
+  return status >= 300 && status < 500 && status !== 408 && status !== 429;
 }
 
 /** The gateway must give up before the caller does, also after a wait in the client. */

@@ -23,6 +23,6 @@ export function openGateways(origins: readonly string[], options: ConnectOptions
     const exchange = new NodeHttpExchange(new URL(origin), clock, { tls });
     return pipelining ? new PipeliningExchange(exchange, clock) : exchange;
   });
-  const http = each.length === 1 ? each[0] : new GatewayList(each);
+  const http = each.length === 1 ? each[0] : new GatewayList(each, clock);
   return new GatewayClient({ http, clock, random, observer, token, deadlineMs, traceparent });
 }

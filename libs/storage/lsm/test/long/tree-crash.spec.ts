@@ -3,16 +3,22 @@ import { type Disk, Prng, randomChance, randomInteger, utf8 } from '@holdfast/io
 import { exploreCrashes, SimDisk } from '@holdfast/sim';
 import { describe, expect, it } from 'vitest';
 import { TINY_TREE } from '../../testing/tiny-tree.ts';
-import { keyName } from '../../testing/tree-model.ts';
+import { keyName, type ModelEntry, TreeModel } from '../../testing/tree-model.ts';
 import { CorruptionError } from '../../src/errors.ts';
 import { WriteBatch } from '../../src/memtable/write-batch.ts';
 import { Tree } from '../../src/tree/tree.ts';
 
 const GROUPS = [1, 2];
 const HISTORY_BATCHES = 40;
+const HORIZON = 150;
+const LATEST = 1_000_000;
 
 /** Batch number `index` of a group always has the same operations, so the mark determines the expected content. */
-function fill(batch: WriteBatch, group: number, index: number): void {
+function fill(
+  batch: Pick<WriteBatch, 'clear' | 'put' | 'delete' | 'deleteRange' | 'mark'>,
+  group: number,
+  index: number,
+): void {
   const random = new Prng(group * 1_000 + index);
   batch.clear();
   for (let i = 0; i < 6; i++) {
@@ -21,41 +27,38 @@ function fill(batch: WriteBatch, group: number, index: number): void {
     if (randomChance(random, 0.2)) batch.delete(key, revision);
     else batch.put(key, revision, utf8(`${group}.${index}.${i}${'#'.repeat(randomInteger(random, 0, 60))}`));
   }
+  // A run of tombstones, over which a scan has to seek to find the one that hides a row.
+  if (index % 5 === 0)
+    for (const suffix of ['', 'a', 'b', 'c', 'd', 'e', 'f'])
+      batch.delete(utf8(`g${group}-${index % 31}${suffix}`), index * 10 + 8);
   if (index % 17 === 16) batch.deleteRange(utf8(`g${group}-1`), utf8(`g${group}-2`), index * 10 + 9);
   batch.mark(group, utf8(String(index)));
 }
 
-async function contentOf(tree: Tree, group: number): Promise<readonly string[]> {
-  const rows: string[] = [];
-  for await (const { key, value, revision } of tree.scan({
-    start: utf8(`g${group}`),
-    end: utf8(`g${group + 1}`),
-  })) {
-    rows.push(`${keyName(key)}@${revision}=${keyName(value)}`);
+/** Compares a group with a model of its batches 1 .. `index`, in both directions: now, and at each revision of an earlier batch. */
+async function checkContent(tree: Tree, group: number, index: number, pastRevisions = 10): Promise<void> {
+  const model = new TreeModel();
+  const writer = {
+    clear() {},
+    mark() {},
+    put: model.put.bind(model),
+    delete: (key: Uint8Array, revision: number) => model.put(key, revision, undefined),
+    deleteRange: model.deleteRange.bind(model),
+  };
+  for (let i = 1; i <= index; i++) fill(writer, group, i);
+  const [start, end] = [utf8(`g${group}`), utf8(`g${group + 1}`)];
+  const past = Array.from({ length: pastRevisions }, (_, i) => Math.max(HORIZON, 10 * index - 50) + i);
+  for (const [i, revision] of [LATEST, LATEST, ...past].entries()) {
+    const reverse = i % 2 === 1;
+    const rows = await Array.fromAsync(tree.scan({ start, end, revision, reverse }), formatEntry);
+    expect(rows.join('\n'), `at ${revision}`).toBe(
+      model.scan(start, end, revision, reverse).map(formatEntry).join('\n'),
+    );
   }
-  return rows;
 }
 
-const expectedContents = new Map<string, Promise<readonly string[]>>();
-
-/** The expected data of a group after batches 1 .. `index`. */
-function expectedContent(group: number, index: number): Promise<readonly string[]> {
-  const name = `${group}/${index}`;
-  const known = expectedContents.get(name) ?? makeExpectedContent(group, index);
-  expectedContents.set(name, known);
-  return known;
-}
-
-async function makeExpectedContent(group: number, index: number): Promise<readonly string[]> {
-  const tree = await Tree.open({ disk: new SimDisk({ seed: 1 }), directory: '/model' });
-  const batch = new WriteBatch();
-  for (let i = 1; i <= index; i++) {
-    fill(batch, group, i);
-    tree.apply(batch);
-  }
-  const rows = await contentOf(tree, group);
-  await tree.close();
-  return rows;
+function formatEntry({ key, revision, value }: ModelEntry): string {
+  return `${keyName(key)}@${revision}=${value && keyName(value)}`;
 }
 
 function markOf(tree: Tree, group: number): number {
@@ -82,7 +85,7 @@ async function script(disk: Disk, acknowledge: (state: Durable) => void): Promis
       if (stall !== undefined) await stall;
       tell();
     }
-    if (index === 12) tree.setHorizon(150);
+    if (index === 12) tree.setHorizon(HORIZON);
     if (index === 20) await tree.flush();
     if (index === 28) await tree.compactRange();
     tell();
@@ -98,7 +101,7 @@ async function verify(disk: Disk, durable: Durable | undefined): Promise<void> {
     const mark = markOf(tree, group);
     if (mark < (durable?.[i] ?? 0))
       throw new Error(`mark ${mark} of group ${group} is older than ${durable?.[i]}`);
-    expect(await contentOf(tree, group)).toEqual(await expectedContent(group, mark));
+    await checkContent(tree, group, mark);
   }
   const names = await disk.list('/t');
   const live = tree.stats().levels.reduce((sum, { tables }) => sum + tables, 0);
@@ -148,7 +151,7 @@ describe.each(DISK_KINDS)('a power loss at any operation of a disk that is $kind
         const tree = await Tree.open({ disk, directory: '/t', options: TINY_TREE, wal: true });
         const mark = markOf(tree, 1);
         expect(mark).toBeGreaterThanOrEqual(acknowledged);
-        expect(await contentOf(tree, 1)).toEqual(await expectedContent(1, mark));
+        await checkContent(tree, 1, mark, 2);
         const later = new WriteBatch();
         later.put(utf8('later'), 9_999, utf8('yes'));
         await tree.write(later, { sync: true });
@@ -180,7 +183,7 @@ describe('a wrong bit', () => {
       await tree.close();
       return disk;
     };
-    const expected = await expectedContent(1, 12);
+
     const detected = { opening: 0, reading: 0 };
     let undetected = 0;
     const files = [...(await make()).files()].map(({ path, inode }) => ({ path, size: inode.size }));
@@ -196,7 +199,7 @@ describe('a wrong bit', () => {
             directory: '/t',
             options: { ...TINY_TREE, manualCompaction: true },
           });
-          expect(await contentOf(tree, 1)).toEqual(expected);
+          await checkContent(tree, 1, 12, 0);
           // A scan of the current state reads no history.
           await Array.fromAsync(tree.scan({ allVersions: true }));
           undetected++;

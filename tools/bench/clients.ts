@@ -19,7 +19,8 @@ import { Postgres } from './sql/postgres.ts';
 
 const KEYS = 2000;
 const ROUND_MS = 1000;
-const WARM_UP_ROUNDS = 3;
+/** On two cores, five processes take several seconds to compile a path. */
+const WARM_UP_ROUNDS = 8;
 const VALUE = { name: 'Ada', n: 1, text: 'x'.repeat(220) };
 
 const { values } = parseArgs({

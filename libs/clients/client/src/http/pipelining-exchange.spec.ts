@@ -163,10 +163,10 @@ it('keeps a backlog in the client, probes with its newest calls, and does not wa
   for (let i = 0; i < 1000; i++) send(`${i}`, { headers: { 'holdfast-deadline-ms': '5000' } });
   await clock.run(50);
   expect([countSent(), alone]).toEqual([PIPELINE_WINDOW_CALLS_MAX, ['999', '998']]);
-  pipelines[0].reader.piece(line(41));
-  await clock.run(0);
+  pipelines[1].reader.piece(line(9));
+  await clock.run(5);
   expect(countSent()).toBe(PIPELINE_WINDOW_CALLS_MAX + 40);
-  expect(pipelines[1].requests[0].headers).toEqual({ 'holdfast-deadline-ms': '4950' });
+  expect(pipelines[2].requests[0].headers).toEqual({ 'holdfast-deadline-ms': '4950' });
 });
 
 it('collects a few calls behind many for some milliseconds', async () => {

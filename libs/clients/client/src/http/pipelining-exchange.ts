@@ -19,6 +19,8 @@ import { commonHeaders } from './rest-request.ts';
  * window syndrome of RFC 813).
  */
 const LINGER = { ms: 5, requests: 32, calls: 8 } as const;
+/** One turn sends half of the window, so that the client and the cluster each work on one half, and do not wait for each other. */
+const TURN_CALLS = PIPELINE_WINDOW_CALLS_MAX / 2;
 /** The interval of probes while the window is full, in milliseconds. */
 const PROBE_MS = 20;
 /** How long calls are sent alone after a pipeline was refused as a whole, or has failed before its first line, in milliseconds. */
@@ -147,7 +149,9 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
     this.#cancelLinger?.();
     this.#cancelLinger = undefined;
     const byCredential = new Map<string | undefined, Call[]>();
+    const lastSequence = this.#sentSequence + TURN_CALLS;
     for (const call of this.#queue) {
+      if (this.#sentSequence === lastSequence) break;
       if (this.#sentSequence - this.#answeredSequence >= PIPELINE_WINDOW_CALLS_MAX) {
         this.#cancelProbe ??= this.#clock.schedule(PROBE_MS, this.#probe);
         break;
@@ -160,6 +164,7 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
       else calls.push(call);
     }
     for (const calls of byCredential.values()) this.#dispatch(calls);
+    if (this.#sentSequence === lastSequence) this.#plan();
   };
 
   /** Sends the newest call, which is the least likely to be like those that fill the window. */

@@ -1,10 +1,16 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Caller } from '@holdfast/access';
-import type { DeleteOperation, Exact, GetOperation, OperationTrace, PutOperation } from '@holdfast/client';
+import type {
+  DeleteOperation,
+  Exact,
+  GetOperation,
+  IncrementOperation,
+  OperationTrace,
+  PutOperation,
+} from '@holdfast/client';
 import { EMPTY_BYTES, utf8, encodeInt64 } from '@holdfast/io';
 import { findJsonProblem, RawJson } from '@holdfast/json';
 import { CONTENT_TYPE_BYTES_MAX, HoldfastError, KEEP_TTL, OpKind } from '@holdfast/wire';
-import type { IncrementOperation } from '@holdfast/transport';
 import { readFence, readLease } from '../coordination/write-conditions.ts';
 import { toFieldCondition, toPatch } from '../values/patch.ts';
 import { parseContext } from './concurrent-values.ts';

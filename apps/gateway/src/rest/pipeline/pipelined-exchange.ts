@@ -12,7 +12,7 @@ import {
   unknownParameter,
 } from '@holdfast/http';
 import type { AdmissionQueue, AdmissionRequest } from '@holdfast/io';
-import type { OpResult } from '@holdfast/transport';
+import type { OpResult } from '@holdfast/client';
 import { badRequest, DEADLINE_MS_DEFAULT, HoldfastError, type Outcome, isMediaType } from '@holdfast/wire';
 import type { FastifyInstance } from 'fastify';
 import { isRenewal, toQueuedMs } from '../../core/access-gate.ts';

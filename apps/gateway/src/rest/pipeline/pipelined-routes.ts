@@ -1,6 +1,6 @@
 import { toJsonForm } from '@holdfast/coordination';
 import { describeModules, type RouteInput, RouteInputs } from '@holdfast/http';
-import type { OpResult } from '@holdfast/transport';
+import type { OpResult } from '@holdfast/client';
 import { OpKind, type Outcome } from '@holdfast/wire';
 import { assert } from '@holdfast/io';
 import type { CallerOperation } from '../../core/caller/caller-client.ts';

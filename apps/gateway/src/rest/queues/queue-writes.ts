@@ -1,4 +1,4 @@
-import type { Named } from '@holdfast/transport';
+import type { Named } from '@holdfast/client';
 import { parseMessageId } from '@holdfast/coordination';
 import type { CoordinationRequest } from '../coordination/coordination-exchange.ts';
 import { acknowledgeSchema, enqueueSchema } from './queue-schema.ts';

@@ -2,14 +2,14 @@ import { JSON_TEXT_MEMBERS, listQueueSteps } from '@holdfast/coordination';
 import { utf8 } from '@holdfast/io';
 import { countStatementReads, OpKind, TRANSACTION_BYTES_MAX } from '@holdfast/wire';
 import type { z } from 'zod';
-import type { TransactionOperation } from '@holdfast/transport';
+import type { TransactionOperation } from '@holdfast/client';
 import { getRequestContext } from '../../core/exchange/request-context.ts';
 import { readIdempotency } from '../../core/idempotency.ts';
 import { readDeadline, wantsBase64 } from '../../core/request-options.ts';
 import { RAW_MEMBERS } from '../values/json-value.ts';
 import type { CursorSecret } from '../../core/cursors/cursor-secret.ts';
 import { SealedReads } from './sealed-reads.ts';
-import { envelopeSchema, hasReads, readTransaction } from './transaction-schema.ts';
+import { type envelopeSchema, hasReads, readTransaction } from './transaction-schema.ts';
 import type { ApiRequest } from '../../core/exchange/api-request.ts';
 
 /** Largest body of a transaction, in bytes. Base64 is a third longer than its content. */

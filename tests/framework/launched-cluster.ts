@@ -47,7 +47,7 @@ export class LaunchedCluster extends ProcessCluster implements GatewayCluster {
   readonly #directory: string;
   readonly #lines: string[];
   readonly #added = new ServerProcesses();
- #onlyAdmin: RunningApp | undefined;
+  #onlyAdmin: RunningApp | undefined;
   readonly #unprepare: (() => void) | undefined;
 
   static async start(options: LaunchOptions = {}): Promise<LaunchedCluster> {

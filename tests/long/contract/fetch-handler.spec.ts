@@ -47,8 +47,10 @@ describe('a gateway as a function', () => {
 
   it('streams lines', async () => {
     await using db = await cluster.connect();
-    await db.keyspace('default').setMany(Array.from({ length: 300 }, (_, i) => [`lines/${i}`, 'x'.repeat(10_000)] as const));
-const answer = await call('?prefix=lines/', { headers: { accept: 'application/x-ndjson' } });
+    await db
+      .keyspace('default')
+      .setMany(Array.from({ length: 300 }, (_, i) => [`lines/${i}`, 'x'.repeat(10_000)] as const));
+    const answer = await call('?prefix=lines/', { headers: { accept: 'application/x-ndjson' } });
     const lines = (await answer.text()).trimEnd().split('\n');
     expect([lines.length, lines.at(-1)?.slice(0, 19)]).toEqual([301, '{"end":{"count":300']);
   });

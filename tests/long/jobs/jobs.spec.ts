@@ -51,7 +51,7 @@ describe('jobs of real processes', () => {
     await db.indexes.create('default', 'by-city', ['city']);
     await db.close();
     const first = await cluster.replaceAdmin();
- onTestFinished(() => cluster.restart('admin'));
+    onTestFinished(() => cluster.restart('admin'));
     const parameters = { keyspace: 'default', index: 'by-city' };
     const { id } = await cluster.call<Job>(first.url, 'POST', '/v1/jobs', {
       kind: 'index-rebuild',

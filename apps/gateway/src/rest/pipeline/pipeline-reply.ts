@@ -3,15 +3,12 @@ import { describeRequest, type AuditedRequest } from '@holdfast/access';
 import { decodeUtf8 } from '@holdfast/io';
 import { skipValue } from '@holdfast/json';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { SMALL_BODY_BYTES } from '../../core/exchange/held-bytes.ts';
 import { getRequestContext, type RequestContext } from '../../core/exchange/request-context.ts';
 import { NDJSON } from '../listing/prefers-lines.ts';
 import { onOneLine } from '../values/one-line.ts';
 
 /** The memory that is reserved for each request in advance, in bytes. It covers the response to a write, and a problem document. */
 const RESERVED_BYTES = 2048;
-/** Large responses to reads in one pipeline, in bytes. Further ones would delay the small ones, so their requests are sent alone. */
-const PIPELINE_RESPONSE_BYTES_MAX = 1024 * 1024;
 
 const LINE_END = /[\n\r\u0085\u2028\u2029]/;
 /** The members for the names of header fields, which are constants. The empty ones instruct browsers, and mean nothing in a line. */
@@ -29,9 +26,8 @@ export class PipelineReply {
   readonly #response: ServerResponse;
   #unanswered: number;
   #lines = '';
-  /** The memory that those lines have reserved, and that all lines so far have, in bytes. */
+  /** The memory that those lines have reserved, in bytes. */
   #heldBytes = 0;
-  #totalBytes = 0;
 
   /** @throws HoldfastError HF_OVERLOADED when there is no memory for `count` requests. */
   constructor(reply: FastifyReply, count: number) {
@@ -47,11 +43,6 @@ export class PipelineReply {
     this.#unanswered = count;
     reply.isEnvelope = true;
     reply.hijack();
-  }
-
-  /** Whether the response to a read can have a body of this size. */
-  hasRoomFor(bytes: number): boolean {
-    return bytes <= SMALL_BODY_BYTES || this.#totalBytes + bytes <= PIPELINE_RESPONSE_BYTES_MAX;
   }
 
   /**
@@ -75,18 +66,22 @@ export class PipelineReply {
       if (member !== '') headers += member + JSON.stringify(fields[i + 1]);
       isJson ||= fields[i] === 'Content-Type' && fields[i + 1].includes('json');
     }
+    // The first reservation precedes the encoding, so that a refusal is cheap.
+    if (typeof body === 'object') this.#hold(body.length);
     const member = formatBody(body, isJson);
-    if (typeof body === 'object' && member.length > RESERVED_BYTES) {
-      this.context.hold(member.length);
-      this.#heldBytes += member.length;
-      this.#totalBytes += member.length;
-    }
+    if (typeof body === 'object') this.#hold(member.length - body.length);
     this.#add(`{"index":${index},"status":${status},"headers":{${headers.slice(1)}}${member}}\n`);
   }
 
   /** Answers a request that has had no effect, and that the caller must repeat outside of a pipeline. */
   sendAlone(index: number): void {
     this.#add(`{"index":${index},"send_alone":true}\n`);
+  }
+
+  #hold(bytes: number): void {
+    if (bytes <= RESERVED_BYTES) return;
+    this.context.hold(bytes);
+    this.#heldBytes += bytes;
   }
 
   #add(line: string): void {

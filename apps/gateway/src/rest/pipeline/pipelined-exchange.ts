@@ -160,8 +160,7 @@ export class PipelinedExchange
   }
 
   sendValue(fields: readonly string[], value: Uint8Array | undefined): void {
-    if (value === undefined) this.#send(304, fields, value);
-    else this.sendResult(fields, value, 'not_applied');
+    this.#send(value === undefined ? 304 : 200, fields, value);
   }
 
   sendConcurrent(fields: readonly string[], json: Uint8Array): void {
@@ -173,7 +172,6 @@ export class PipelinedExchange
   }
 
   sendResult(fields: readonly string[], body: Uint8Array, outcome: Outcome): void {
-    if (outcome === 'not_applied' && !this.#pipeline.hasRoomFor(body.length)) return this.sendAlone();
     try {
       this.#send(200, fields, body);
     } catch (error) {

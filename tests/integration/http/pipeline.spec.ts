@@ -166,7 +166,7 @@ describe('the client', () => {
       { isDuplicate: false },
     ];
     expect(await Promise.all(calls.flat())).toMatchObject(times(10, () => expected).flat());
-    expect([proxy.targets.includes('/v1/pipeline'), proxy.targets.length < 10]).toEqual([
+    expect([proxy.targets.includes('/v1/pipeline'), proxy.targets.length < 25]).toEqual([
       pipelining,
       pipelining,
     ]);

@@ -146,8 +146,13 @@ describe.each(described)('$method $path', (operation) => {
         const schema = (response.content?.[type] ?? response.content?.['application/octet-stream'])?.schema;
         expect(schema, context).toBeDefined();
         if (!type.endsWith('json') || schema === undefined || Object.keys(schema).length === 0) return;
-        const validate = ajv.compile(absolute(schema));
-        expect(validate(JSON.parse(text)), `${context} ${JSON.stringify(validate.errors)}`).toBe(true);
+        // OpenAPI 3.1 cannot declare the schema of each line.
+        const hasLines = operation.path === '/v1/pipeline' && status === 200;
+        const validate = ajv.compile(
+          absolute(hasLines ? { $ref: '#/components/schemas/PipelinedResponse' } : schema),
+        );
+        for (const json of hasLines ? text.trimEnd().split('\n') : [text])
+          expect(validate(JSON.parse(json)), `${context} ${JSON.stringify(validate.errors)}`).toBe(true);
       }),
       { numRuns: COORDINATION.test(operation.path) ? COORDINATION_RUNS : RUNS, endOnFailure: true },
     );

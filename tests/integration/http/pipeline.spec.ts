@@ -106,6 +106,18 @@ describe('POST /v1/pipeline', () => {
     expect(other).toMatchObject({ status: 200, value: { n: 1 } });
   });
 
+  it('labels its lines as text for a client that accepts nothing else', async () => {
+    const request = {
+      body: JSON.stringify({ requests: [valid] }),
+      headers: { ...JSON_TYPE, accept: 'text/plain' },
+    };
+    const answer = await cluster.http.request('POST', '/v1/pipeline', request);
+    expect([answer.headers['content-type'], parseBody(answer)]).toMatchObject([
+      'text/plain; charset=utf-8',
+      { status: 200 },
+    ]);
+  });
+
   it('refuses malformed requests, and returns those of other routes without an effect', async () => {
     const lines = await send([
       null,

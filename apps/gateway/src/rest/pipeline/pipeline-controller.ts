@@ -34,8 +34,10 @@ export class PipelineController {
     responses: {
       ...PROBLEMS,
       200: {
-        description: 'One `PipelinedResponse` for each request, as lines in the order of their completion.',
-        content: { [NDJSON]: { schema: text } },
+        description:
+          'One `PipelinedResponse` for each request, as lines in the order of their completion. `Accept: text/plain` changes only their media type.',
+        // openapi-python-client 0.29 leaves out a response that has only the first type.
+        content: { [NDJSON]: { schema: text }, 'text/plain': { schema: text } },
       },
       413: problem('The body is too large.'),
       415: problem('The body is not JSON.'),

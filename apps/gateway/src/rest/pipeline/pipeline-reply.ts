@@ -95,8 +95,9 @@ export class PipelineReply {
     [this.#lines, this.#heldBytes] = ['', 0];
     if (response.destroyed) return;
     if (!response.headersSent) {
+      const type = this.request.headers.accept === 'text/plain' ? 'text/plain; charset=utf-8' : NDJSON;
       // Without the second field, nginx would hold back the first lines until the last one.
-      this.#reply.header('content-type', NDJSON).header('x-accel-buffering', 'no');
+      this.#reply.header('content-type', type).header('x-accel-buffering', 'no');
       response.writeHead(200, this.#reply.getHeaders() as Record<string, string>);
     }
     if (this.#unanswered === 0) response.end(lines);

@@ -9,6 +9,7 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import type { Client } from '@holdfast/client';
 import { connect } from '@holdfast/client/node';
+import { until } from '@holdfast/launcher';
 import { Pool } from 'pg';
 import { withCluster } from '../temporary-cluster.ts';
 import { inLoops } from './harness/benchmark-cluster.ts';
@@ -62,7 +63,7 @@ function consume(db: Client, keyspace: string, fill: () => Promise<unknown>): Ro
   return async () => {
     const queue = db.keyspace(keyspace).queue('work');
     await fill();
-    while ((await queue.stats()).waiting < KEYS);
+    await until('the queue is filled', 60_000, async () => (await queue.stats()).waiting >= KEYS);
     const done = Promise.withResolvers<void>();
     const startMs = performance.now();
     let count = 0;

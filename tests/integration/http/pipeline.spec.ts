@@ -52,11 +52,9 @@ async function createToken(tenant: string, limits: object = {}): Promise<string>
     grants: [{ role: 'write', keyspace: 'default', prefix: 'own/' }],
     limits,
   });
-  return (
-    parseBody(await cluster.http.request('POST', '/v1/api-keys', { body, headers: JSON_TYPE })) as {
-      key: string;
-    }
-  ).key;
+  const created = await cluster.http.request('POST', '/v1/api-keys', { body, headers: JSON_TYPE });
+  expect(created.status).toBe(201);
+  return (parseBody(created) as { key: string }).key;
 }
 
 describe('POST /v1/pipeline', () => {

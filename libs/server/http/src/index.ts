@@ -20,6 +20,7 @@ export {
   type MayRead,
   type Problem,
   PROBLEM_CONTENT_TYPE,
+  problemFields,
   toProblem,
   retryAfterSeconds,
 } from './problems/problem.ts';

@@ -52,7 +52,7 @@ export class RequestContext {
   #endOverdraft: (() => void) | undefined;
   #isSettled = false;
   /** It has only carried other requests, which are charged in its place. */
-  isFree = false;
+  isEnvelope = false;
   /** Frees its slot of the admission queue, if it has one. Call it before a long wait. */
   releaseSlot: (() => void) | undefined;
   /** Length of a response body that bypasses the framework, in bytes; otherwise -1. */
@@ -210,7 +210,7 @@ export class RequestContext {
     const lasts = this.#seen;
     this.#seen = true;
     if (!lasts) return false;
-    if (this.#accounts !== undefined && !this.isFree) this.#count(this.#accounts, 0);
+    if (this.#accounts !== undefined && !this.isEnvelope) this.#count(this.#accounts, 0);
     this.#dropSlowReader();
     return true;
   }
@@ -232,7 +232,7 @@ export class RequestContext {
     this.#isSettled = true;
     this.giveBackAll();
     this.releaseSlot?.();
-    if (this.#accounts === undefined || this.isFree) return;
+    if (this.#accounts === undefined || this.isEnvelope) return;
     const usage = this.#accounts.getUsage(this.caller.principal.tenant);
     usage.request();
     this.#count(this.#accounts, this.#inPieces ? 0 : this.#wholeAnswerBytes(), usage);

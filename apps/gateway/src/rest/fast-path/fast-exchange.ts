@@ -8,11 +8,10 @@ import {
   findCredential,
   toHoldfastError,
   type Problem,
-  PROBLEM_CONTENT_TYPE,
+  problemFields,
   toProblem,
-  retryAfterSeconds,
 } from '@holdfast/http';
-import { HoldfastError, OpKind, type Outcome, DEADLINE_MS_DEFAULT } from '@holdfast/wire';
+import { HoldfastError, type Outcome, DEADLINE_MS_DEFAULT } from '@holdfast/wire';
 import type { AdmissionRequest } from '@holdfast/io';
 import type { ResponseWriter } from '../../core/exchange/response-writer.ts';
 import type { RequestContext } from '../../core/exchange/request-context.ts';
@@ -20,7 +19,7 @@ import type { Exchanges } from '../../core/exchange/exchanges.ts';
 import { SHED } from '../../core/admission.ts';
 import type { Faults } from '../../core/faults.ts';
 import type { KeyOperation } from '../keys/key-operations.ts';
-import { type KeyResponder, respondToRead, respondToWrite, VALUE_CACHING } from '../keys/key-reply.ts';
+import { type KeyResponder, respondToKeyOperation, VALUE_CACHING } from '../keys/key-reply.ts';
 import { KEY_ROUTE } from '../keys/key-target.ts';
 import { readableBy, ResultSink } from '../../core/reply-sink.ts';
 import type { RequestTrace } from '../../core/tracing/request-trace.ts';
@@ -182,20 +181,17 @@ export class FastExchange
 
   sendProblem(error: HoldfastError, fields: readonly string[]): void {
     const problem = toProblem(error, this.id, readableBy(this.#exchange.caller));
-    const retryAfter = retryAfterSeconds(error);
-    const more = ['Content-Type', PROBLEM_CONTENT_TYPE];
-    if (retryAfter !== undefined) more.push('Retry-After', String(retryAfter));
     if (!this.hasBegun) this.problem = problem;
-    this.#send(problem.status, 'no-store', [...fields, ...more], Buffer.from(JSON.stringify(problem)));
+    this.#send(
+      problem.status,
+      'no-store',
+      [...fields, ...problemFields(error)],
+      Buffer.from(JSON.stringify(problem)),
+    );
   }
 
   protected answer(result: OpResult): void {
-    const { kind, consistency } = this.#operation;
-    if (kind === OpKind.get) {
-      respondToRead(this, result, consistency, this.#request.headers);
-    } else {
-      respondToWrite(this, result, this.#operation, this.#request.headers);
-    }
+    respondToKeyOperation(this, result, this.#operation, this.#request.headers);
   }
 
   protected onException(thrown: unknown, outcome: Outcome): void {

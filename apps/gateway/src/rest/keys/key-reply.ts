@@ -50,8 +50,19 @@ export interface KeyResponder {
 /** What a response to a write depends on. */
 type WriteRequest = Pick<Operation, 'kind' | 'returnExisted' | 'consistency' | 'patchFlags'>;
 
+/** Responds to a read or a write of one key. */
+export function respondToKeyOperation(
+  responder: KeyResponder,
+  result: OpResult,
+  operation: Operation,
+  headers: IncomingHttpHeaders,
+): void {
+  if (operation.kind === OpKind.get) respondToRead(responder, result, operation.consistency, headers);
+  else respondToWrite(responder, result, operation, headers);
+}
+
 /** Responds to a read. */
-export function respondToRead(
+function respondToRead(
   responder: KeyResponder,
   result: OpResult,
   requestedLevel: Consistency | undefined,
@@ -95,7 +106,7 @@ export function respondToRead(
 }
 
 /** Responds to a write of one key. */
-export function respondToWrite(
+function respondToWrite(
   responder: KeyResponder,
   result: OpResult,
   request: WriteRequest,

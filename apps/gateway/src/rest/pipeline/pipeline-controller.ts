@@ -45,7 +45,6 @@ export class PipelineController {
   })
   execute(
     @JsonBody(envelopeSchema, BODY) { requests }: z.output<typeof envelopeSchema>,
-
     @Res() reply: FastifyReply,
   ): void {
     const pipeline = new PipelineReply(reply, requests.length);

@@ -1,4 +1,3 @@
-import type { ServerResponse } from 'node:http';
 import { describeRequest, type AuditedRequest } from '@holdfast/access';
 import { decodeUtf8 } from '@holdfast/io';
 import { skipValue } from '@holdfast/json';
@@ -23,7 +22,6 @@ export class PipelineReply {
   readonly context: RequestContext;
   readonly audited: AuditedRequest;
   readonly #reply: FastifyReply;
-  readonly #response: ServerResponse;
   #unanswered: number;
   #lines = '';
   /** The memory that those lines have reserved, in bytes. */
@@ -34,12 +32,11 @@ export class PipelineReply {
     this.request = reply.request;
     this.context = getRequestContext(reply.request);
     this.context.hold(count * RESERVED_BYTES);
-    this.context.isFree = true;
+    this.context.isEnvelope = true;
     // After a revocation of the token, each request gets an error with its own outcome.
     this.context.onEnd(() => undefined);
     this.audited = describeRequest(reply.request);
     this.#reply = reply;
-    this.#response = reply.raw;
     this.#unanswered = count;
     reply.isEnvelope = true;
     reply.hijack();
@@ -91,7 +88,7 @@ export class PipelineReply {
   }
 
   readonly #flush = (): void => {
-    const [response, lines, heldBytes] = [this.#response, onOneLine(this.#lines), this.#heldBytes];
+    const [response, lines, heldBytes] = [this.#reply.raw, onOneLine(this.#lines), this.#heldBytes];
     [this.#lines, this.#heldBytes] = ['', 0];
     if (response.destroyed) return;
     if (!response.headersSent) {

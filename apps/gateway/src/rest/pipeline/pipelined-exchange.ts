@@ -5,11 +5,9 @@ import {
   type AnsweredRequest,
   type Credential,
   type Problem,
-  PROBLEM_CONTENT_TYPE,
-  retryAfterSeconds,
+  problemFields,
   toHoldfastError,
   toProblem,
-  unknownParameter,
 } from '@holdfast/http';
 import type { AdmissionQueue, AdmissionRequest } from '@holdfast/io';
 import type { OpResult } from '@holdfast/client';
@@ -182,10 +180,7 @@ export class PipelinedExchange
   sendProblem(error: HoldfastError, fields: readonly string[]): void {
     if (this.hasBegun) return;
     this.problem = toProblem(error, this.id, readableBy(this.caller));
-    const all = [...fields, 'Content-Type', PROBLEM_CONTENT_TYPE];
-    const retryAfter = retryAfterSeconds(error);
-    if (retryAfter !== undefined) all.push('Retry-After', String(retryAfter));
-    this.#send(this.problem.status, all, JSON.stringify(this.problem));
+    this.#send(this.problem.status, [...fields, ...problemFields(error)], JSON.stringify(this.problem));
   }
 
   sendAlone(): void {
@@ -221,12 +216,9 @@ export class PipelinedExchange
     if (route === undefined || bodyBytes > SMALL_BODY_BYTES) return undefined;
     if (!isMediaType(this.headers['content-type'] ?? 'text/plain'))
       throw new HoldfastError('HF_UNSUPPORTED_MEDIA_TYPE');
-    const { input } = route;
     if (queryAt >= 0) this.query = parseQuery(target.slice(queryAt + 1), '&', '=', { maxKeys: 0 });
-    for (const name in this.query)
-      if (!input.parameters.has(name)) throw unknownParameter(name, input.parameters);
-    const ignored = input.findIgnored(this.headers, bodyBytes > 0);
-    if (ignored !== undefined) throw badRequest(`this request does not support ${ignored}`);
+    const refusal = route.input.findRefusal(this, bodyBytes > 0);
+    if (refusal !== undefined) throw refusal;
     this.deadlineMs = readDeadline(this);
     return route;
   }

@@ -1,7 +1,7 @@
 import { toJsonForm } from '@holdfast/coordination';
 import { describeModules, type RouteInput, RouteInputs } from '@holdfast/http';
 import type { OpResult } from '@holdfast/client';
-import { OpKind, type Outcome } from '@holdfast/wire';
+import type { Outcome } from '@holdfast/wire';
 import { assert } from '@holdfast/io';
 import type { CallerOperation } from '../../core/caller/caller-client.ts';
 import type { CursorSecret } from '../../core/cursors/cursor-secret.ts';
@@ -17,18 +17,18 @@ import {
   putOperation,
   readOperation,
 } from '../keys/key-operations.ts';
-import { type KeyResponder, respondToRead, respondToWrite } from '../keys/key-reply.ts';
+import { type KeyResponder, respondToKeyOperation } from '../keys/key-reply.ts';
 import { KEY_ROUTE } from '../keys/key-target.ts';
 import { QueueModule } from '../queues/queue-module.ts';
 import { acknowledge, enqueue } from '../queues/queue-writes.ts';
 import {
   bodySchema,
   classifyOutcome,
-  PreparedStatement,
+  StatementExecution,
   STATEMENT_BODY,
-} from '../statements/prepared-statement.ts';
+} from '../statements/statement-execution.ts';
 import { StatementModule } from '../statements/statement-module.ts';
-import { prepareTransaction, TRANSACTION_BODY } from '../transactions/prepare-transaction.ts';
+import { validateTransaction, TRANSACTION_BODY } from '../transactions/validate-transaction.ts';
 import { TransactionModule } from '../transactions/transaction-module.ts';
 import { respondToTransaction } from '../transactions/transaction-reply.ts';
 import { envelopeSchema } from '../transactions/transaction-schema.ts';
@@ -87,21 +87,17 @@ function declare(method: string, pattern: string, handle: Handler, suffix = ''):
 function forKey(toOperation: typeof readOperation): Handler {
   return (request): undefined => {
     const operation = toOperation(request);
-    request.submit(operation, (result) => {
-      if (operation.kind === OpKind.get)
-        respondToRead(request, result, operation.consistency, request.headers);
-      else respondToWrite(request, result, operation, request.headers);
-    });
+    request.submit(operation, (result) => respondToKeyOperation(request, result, operation, request.headers));
   };
 }
 
 async function executeTransaction(request: PipelinedRequest, secret: CursorSecret): Promise<void> {
-  const prepared = await prepareTransaction(
+  const validated = await validateTransaction(
     request,
     readJsonBody(request, envelopeSchema, TRANSACTION_BODY),
     secret,
   );
-  request.submit(prepared.operation, (result) => respondToTransaction(request, result, prepared));
+  request.submit(validated.operation, (result) => respondToTransaction(request, result, validated));
 }
 
 async function executeStatement(request: PipelinedRequest, secret: CursorSecret): Promise<void> {
@@ -109,7 +105,7 @@ async function executeStatement(request: PipelinedRequest, secret: CursorSecret)
 
   // Only the hooks of the framework audit the failures of administrative requests.
   if (/\b(?:create|drop)\b/i.test(body.query)) return request.sendAlone();
-  const statement = await PreparedStatement.create(request, body, secret, () => undefined);
+  const statement = await StatementExecution.create(request, body, secret, () => undefined);
   if (!statement.hasOnePage) return request.sendAlone();
   const page = await statement.fetchPage();
   const response = statement.formatResponse(page);

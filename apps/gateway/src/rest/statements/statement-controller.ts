@@ -20,10 +20,10 @@ import {
   bodySchema,
   classifyOutcome,
   formatLines,
-  PreparedStatement,
+  StatementExecution,
   STATEMENT_BODY,
   type StatementBody,
-} from './prepared-statement.ts';
+} from './statement-execution.ts';
 
 /** Runs one statement and returns its rows as a page or as lines. */
 @Controller('v1/query')
@@ -52,7 +52,7 @@ export class StatementController {
     @Req() request: FastifyRequest,
     @Res() reply: FastifyReply,
   ): Promise<void> {
-    const statement = await PreparedStatement.create(request, body, this.secret, (keyspace) =>
+    const statement = await StatementExecution.create(request, body, this.secret, (keyspace) =>
       markAdministrative(request, keyspace),
     );
     // Until the first page is complete, a failure can be reported by the status.
@@ -71,7 +71,7 @@ export class StatementController {
 
 /** Sends all rows as lines, as fast as the reader accepts them. The deadline of the request applies to each page. */
 async function stream(
-  statement: PreparedStatement,
+  statement: StatementExecution,
   first: StatementPage,
   exchange: RequestContext,
   reply: FastifyReply,

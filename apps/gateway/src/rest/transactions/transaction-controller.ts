@@ -21,7 +21,7 @@ import { CURSOR_SECRET } from '../../core/tokens.ts';
 import { TransactionReply } from './transaction-reply.ts';
 import { envelopeSchema, stepSchema, transactionSchema } from './transaction-schema.ts';
 import type { CallerClient } from '../../core/caller/caller-client.ts';
-import { prepareTransaction, TRANSACTION_BODY } from './prepare-transaction.ts';
+import { validateTransaction, TRANSACTION_BODY } from './validate-transaction.ts';
 
 /**
  * `then` and `else` refer to one definition of each step. Code generators name a class after the title of a schema, and
@@ -114,7 +114,7 @@ export class TransactionController {
     @Req() request: FastifyRequest,
     @Res() reply: FastifyReply,
   ): Promise<void> {
-    const prepared = await prepareTransaction(request, body, this.secret);
-    client.submit(prepared.operation, new TransactionReply(reply, prepared));
+    const validated = await validateTransaction(request, body, this.secret);
+    client.submit(validated.operation, new TransactionReply(reply, validated));
   }
 }

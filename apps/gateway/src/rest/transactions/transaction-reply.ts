@@ -5,19 +5,19 @@ import { readCounter, KeyReply, type KeyResponder, writtenFields } from '../keys
 import { returnedMembers } from '../values/patch.ts';
 import { valueMembers } from '../values/json-value.ts';
 import { lifetimeMember } from '../values/lifetime.ts';
-import type { PreparedTransaction } from './prepare-transaction.ts';
+import type { ValidatedTransaction } from './validate-transaction.ts';
 
 /** Responds to a transaction through the framework. */
 export class TransactionReply extends KeyReply {
-  readonly #prepared: PreparedTransaction;
+  readonly #validated: ValidatedTransaction;
 
-  constructor(reply: FastifyReply, prepared: PreparedTransaction) {
+  constructor(reply: FastifyReply, validated: ValidatedTransaction) {
     super(reply);
-    this.#prepared = prepared;
+    this.#validated = validated;
   }
 
   protected answer(result: OpResult): void {
-    respondToTransaction(this, result, this.#prepared);
+    respondToTransaction(this, result, this.#validated);
   }
 }
 
@@ -25,14 +25,14 @@ export class TransactionReply extends KeyReply {
 export function respondToTransaction(
   responder: KeyResponder,
   result: OpResult,
-  prepared: PreparedTransaction,
+  validated: ValidatedTransaction,
 ): void {
   const {
     operation: { transaction },
     checkPositions,
     hasElse,
     asBase64,
-  } = prepared;
+  } = validated;
   const { succeeded } = result;
   const { failedCheck: expanded, results } = result.transaction();
   const failedCheck = expanded === undefined ? undefined : checkPositions[expanded];

@@ -48,7 +48,6 @@ export class NodeHttpExchange implements HttpExchange {
   readonly #streams: HttpAgent;
   readonly #secure: boolean;
   readonly #clock: Pick<Clock, 'schedule'>;
-
   readonly #connectTimeoutMs: number;
 
   /**
@@ -61,7 +60,6 @@ export class NodeHttpExchange implements HttpExchange {
     { connectTimeoutMs = CONNECT_MS_MAX, tls }: NodeHttpOptions = {},
   ) {
     this.#connectTimeoutMs = connectTimeoutMs;
-
     this.#origin = origin;
     this.#clock = clock;
     this.#secure = origin.protocol === 'https:';

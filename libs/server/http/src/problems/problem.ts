@@ -70,6 +70,14 @@ export function retryAfterSeconds(error: HoldfastError): number | undefined {
   return Math.max(1, Math.ceil((error.retryAfterMs ?? 0) / 1000));
 }
 
+/** The header fields of the problem document for an error: names and values, alternating. */
+export function problemFields(error: HoldfastError): readonly string[] {
+  const fields = ['Content-Type', PROBLEM_CONTENT_TYPE];
+  const retryAfter = retryAfterSeconds(error);
+  if (retryAfter !== undefined) fields.push('Retry-After', String(retryAfter));
+  return fields;
+}
+
 /** Error codes for rejections by the HTTP framework. */
 const CODE_OF_STATUS: Readonly<Record<number, ErrorCode>> = {
   404: 'HF_NOT_FOUND',

@@ -40,6 +40,16 @@ export class RouteInput {
     if (place === 'header') this.#unsupported.delete(name.toLowerCase());
   }
 
+  /** The error for a parameter, a header field or a body that the route would ignore; undefined when there is none. */
+  findRefusal(
+    { query, headers }: { readonly query: unknown; readonly headers: IncomingHttpHeaders },
+    hasBody: boolean,
+  ): HoldfastError | undefined {
+    for (const name in query as object)
+      if (!this.parameters.has(name)) return unknownParameter(name, this.parameters);
+    return refusal(this.findIgnored(headers, hasBody));
+  }
+
   /** Describes a part of a request, other than its query, that the route would ignore; undefined when there is none. */
   findIgnored(headers: IncomingHttpHeaders, hasBody: boolean): string | undefined {
     // The body of a deletion could have bounds or conditions.
@@ -95,14 +105,8 @@ export class RouteInputs {
       if (input === undefined) return;
       route.onRequest = [
         ...[route.onRequest ?? []].flat(),
-        ({ query, headers }, _reply, done) => {
-          const { parameters } = input;
-          for (const name in query as object) {
-            if (parameters.has(name)) continue;
-            done(unknownParameter(name, parameters));
-            return;
-          }
-          done(refusal(input.findIgnored(headers, Number(headers['content-length'] ?? 0) > 0)));
+        (request, _reply, done) => {
+          done(input.findRefusal(request, Number(request.headers['content-length'] ?? 0) > 0));
         },
       ];
       if (route.method !== 'DELETE') return;

@@ -18,7 +18,7 @@ export class AcknowledgementBatcher {
     this.#transport = transport;
   }
 
-  /** Unless the result is `applied`, the caller must acknowledge the message alone: it had no company, or the whole batch has failed. */
+  /** Unless the result is `applied`, the caller must acknowledge the message alone: it was the only one, or the whole batch has failed. */
   add({ keyspace, name, receipt }: Delivery): Promise<Outcome> {
     if (this.#open === undefined || this.#open.deliveries.length === MESSAGES_MAX) {
       const deliveries: Delivery[] = [];

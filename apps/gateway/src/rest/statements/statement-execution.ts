@@ -13,7 +13,7 @@ import { readIdempotency } from '../../core/idempotency.ts';
 import { NDJSON, prefersLines } from '../listing/prefers-lines.ts';
 import { readDeadline, readLevel, type ReadQuery } from '../../core/request-options.ts';
 import { SealedReads } from '../transactions/sealed-reads.ts';
-import { TRANSACTION_BODY_BYTES_MAX } from '../transactions/prepare-transaction.ts';
+import { TRANSACTION_BODY_BYTES_MAX } from '../transactions/validate-transaction.ts';
 import { RAW_MEMBERS } from '../values/json-value.ts';
 import { formatEffects, readTransactionState, transactionStateSchema } from './statement-transaction.ts';
 import { StatementCursors } from './statement-cursors.ts';
@@ -40,7 +40,7 @@ interface StatementParts {
 }
 
 /** The statement of one request: it fetches the pages, charges them, and formats them. */
-export class PreparedStatement {
+export class StatementExecution {
   /** The response is NDJSON. */
   readonly wantsLines: boolean;
   readonly #exchange: RequestContext;
@@ -55,7 +55,7 @@ export class PreparedStatement {
     body: StatementBody,
     secret: CursorSecret,
     onAdministration: (keyspace: string) => void,
-  ): Promise<PreparedStatement> {
+  ): Promise<StatementExecution> {
     const { client, responseWriter } = getRequestContext(request);
     const runner = client.openStatement(onAdministration);
     const given = toRequest(body, request);
@@ -71,7 +71,7 @@ export class PreparedStatement {
       { cursor: cursors.open(given.cursor), transaction, isAbandoned },
       fenced,
     );
-    return new PreparedStatement(request, { runner, wanted, cursors, reads });
+    return new StatementExecution(request, { runner, wanted, cursors, reads });
   }
 
   private constructor(request: ApiRequest, parts: StatementParts) {

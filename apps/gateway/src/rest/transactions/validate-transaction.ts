@@ -24,7 +24,7 @@ export const TRANSACTION_BODY = {
 type Envelope = z.output<typeof envelopeSchema>;
 
 /** A valid transaction, and what its response depends on. */
-export interface PreparedTransaction {
+export interface ValidatedTransaction {
   readonly operation: TransactionOperation;
   /** For each check of the operation, its position in the body. */
   readonly checkPositions: readonly number[];
@@ -33,11 +33,11 @@ export interface PreparedTransaction {
 }
 
 /** Validates a transaction, and charges its steps. @throws HoldfastError when it is invalid, or beyond the limits of its caller. */
-export async function prepareTransaction(
+export async function validateTransaction(
   request: ApiRequest,
   body: Envelope,
   secret: CursorSecret,
-): Promise<PreparedTransaction> {
+): Promise<ValidatedTransaction> {
   const exchange = getRequestContext(request);
   const reads = hasReads(body)
     ? new SealedReads(await secret.cipher(), exchange.caller.principal.tenant)

@@ -32,7 +32,9 @@ async function startHolding(...args: readonly string[]) {
 
 describe('lock', () => {
   it('passes a valid fence and signals to the command, and its exit code back', async () => {
-    const script = 'trap "exit 9" TERM; echo $HOLDFAST_FENCING_TOKEN $HOLDFAST_FENCE; sleep 600 & wait';
+    // The background process prints the line. If it started after the signal, it would keep the output open.
+    const script =
+      'trap "exit 9" TERM; (echo $HOLDFAST_FENCING_TOKEN $HOLDFAST_FENCE; exec sleep 600) & wait';
     const { line, process, ended } = await startHolding('lock', 'cli/é', '--', 'sh', '-c', script);
     const [{ token }] = (await inspect('cli/é')).holders;
     expect(line).toBe(`${token} keyspace=default, name=cli%2F%C3%A9, token=${token}`);

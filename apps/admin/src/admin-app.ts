@@ -1,6 +1,7 @@
 import type { Server } from 'node:http';
 import {
-  addAuditHooks,
+  actAsCaller,
+  auditProblems,
   addTokenGate,
   type Authenticator,
   identifyStream,
@@ -43,16 +44,18 @@ export async function createAdminApp(parts: AdminParts): Promise<NestFastifyAppl
   refuseUnknownRoutes(fastify);
   const requests = new HttpRequests();
   requests.follow(fastify);
-  // The gateway records the requests that are forwarded to it.
-  if (parts.auditor !== undefined)
-    addAuditHooks(fastify, parts.auditor, (route) => !route.startsWith('/v1/gateway/'));
+  if (parts.auditor !== undefined) {
+    fastify.addHook('preHandler', actAsCaller);
+    // The gateway records the requests that are forwarded to it.
+    auditProblems(fastify, parts.auditor, (route) => !route.startsWith('/v1/gateway/'));
+  }
   addTokenGate(fastify, {
     authenticator: parts.access.authenticator,
     admit: new CallerLimits(parts.access).admit,
+    inputs: new RouteInputs(PATHS, ['holdfast-deadline-ms']),
   });
   if (parts.nonces !== undefined) refuseReplays(fastify, parts.nonces);
   if (parts.metricsTokens !== undefined) requireMetricsToken(fastify, parts.metricsTokens);
-  new RouteInputs(PATHS, ['holdfast-deadline-ms']).check(fastify);
   addBodyParser(fastify);
   applyRouteOptions(fastify);
   return NestFactory.create<NestFastifyApplication>(

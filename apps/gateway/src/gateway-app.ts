@@ -1,5 +1,5 @@
 import type { Server } from 'node:http';
-import { addAuditHooks, takeTokenFromAddress } from '@holdfast/access';
+import { takeTokenFromAddress } from '@holdfast/access';
 import {
   addEdgeHook,
   addHttp2,
@@ -18,7 +18,7 @@ import { NestFactory } from '@nestjs/core';
 import { FastifyAdapter, type NestFastifyApplication } from '@nestjs/platform-fastify';
 import type { FastifyHttpOptions } from 'fastify';
 import { Admission } from './core/admission.ts';
-import { addAccessGate, addAdmission } from './core/access-gate.ts';
+import { addAccessGate } from './core/access-gate.ts';
 import { readBody } from './core/exchange/read-body.ts';
 import { FastPath } from './rest/fast-path/fast-path.ts';
 import { Faults } from './core/faults.ts';
@@ -79,26 +79,22 @@ export function serveHttp2(app: NestFastifyApplication, idleMs: number): () => v
 function addHooks(app: NestFastifyApplication): void {
   const fastify = app.getHttpAdapter().getInstance();
   const dependencies = app.get<Dependencies>(DEPENDENCIES);
-  const { auditor, metricsTokens, traces } = dependencies;
+  const { metricsTokens, traces } = dependencies;
   const readiness = app.get(Readiness);
   fastify.decorate('faults', app.get<Faults>(Faults));
   fastify.decorate('longWork', app.get<LongWork>(LongWork));
   const connections = limitConnections(fastify);
-  addEdgeHook(fastify);
-  fastify.addHook('onRequest', ({ raw }, reply, done) => {
-    if (readiness.isDraining && raw.httpVersionMajor === 1) reply.header('connection', 'close');
-    done();
+  addEdgeHook(fastify, () => readiness.isDraining);
+  addAccessGate(fastify, {
+    ...dependencies,
+    exchanges: app.get(Exchanges),
+    admission: app.get(Admission),
+    requests: app.get(HttpRequests),
+    inputs: ROUTE_INPUTS,
   });
-  addAdmission(fastify, app.get(Admission));
-  if (auditor !== undefined) addAuditHooks(fastify, auditor);
-  addAccessGate(fastify, app.get(Exchanges), dependencies);
   app.get(SignatureGate).attach(fastify);
   if (metricsTokens !== undefined) requireMetricsToken(fastify, metricsTokens);
   traces?.follow(fastify, KEY_ROUTE);
-  ROUTE_INPUTS.check(fastify);
-  app
-    .get(HttpRequests)
-    .follow(fastify, traces && ((answered, ms, { trace }) => traces.ended(answered, ms, trace)));
   const fastPath = app.get(FastPath);
   fastPath.attach(fastify.server, connections);
   fastify.addHook('preClose', () => fastPath.close());

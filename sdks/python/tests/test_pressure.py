@@ -345,3 +345,17 @@ async def test_a_worker_returns_what_it_has_received_ahead(db: AsyncClient, name
         may_end.set()
     returned = await queue.receive(max_messages=4)
     assert sorted((message.body, message.attempts) for message in returned) == [(2, 1), (3, 1)]
+
+
+@pytest.mark.anyio
+async def test_calls_are_sent_alone_if_their_pipeline_is_refused(db: AsyncClient, name: str) -> None:
+    await db.queue(name).enqueue_many([1, 2, 3])
+    created = await db.access.create_key(
+        tenant="limited", grants=[{"role": "write", "keyspace": "default"}], requests_per_second=0.001
+    )
+    async with connect(token=created.key) as limited:
+        # This exhausts the budget, but for the reserve of acknowledgements.
+        messages = await limited.queue(name).receive(max_messages=3, visibility_ms=LONG_MS)
+        await asyncio.gather(*(message.acknowledge() for message in messages))
+    stats = await db.queue(name).stats()
+    assert (stats.waiting, stats.in_flight) == (0, 0)

@@ -7,6 +7,8 @@ import { connectToGateway, LONG_DEADLINE_MS } from '../../framework/patient-clie
 import { PipelineProxy } from '../../framework/pipeline-proxy.ts';
 
 const KEYS = '/v1/keyspaces/default/keys';
+/** No test lasts until the budget has a second request. */
+const ONE_REQUEST = { requestsPerSecond: 0.001 };
 const JSON_TYPE = { 'content-type': 'application/json' };
 
 interface Request {
@@ -123,7 +125,10 @@ describe('POST /v1/pipeline', () => {
       { ...valid, headers: { 'If-None-Match': '*' } },
       { ...valid, text: '', base64: '' },
       post('/v1/keyspaces/default/queues/q:receive', { wait_ms: 1000 }),
-      post('/v1/query', { query: 'CREATE INDEX by_n ON "default" (n)' }),
+      {
+        ...post('/v1/query', { query: 'SELECT * FROM "default"' }),
+        headers: { ...JSON_TYPE, accept: 'application/x-ndjson' },
+      },
       post('/v1/pipeline', { requests: [valid] }),
     ]);
     expect(lines).toMatchObject([
@@ -153,6 +158,27 @@ describe('POST /v1/pipeline', () => {
       token,
     );
     expect(new Set(lines.map(({ status }) => status))).toEqual(new Set([404, 429]));
+  });
+
+  it.each(['{', '{"requests":[]}'])(
+    'charges the malformed pipeline %s, and reads no further one beyond the limit',
+    async (body) => {
+      const token = await createToken('malformed', ONE_REQUEST);
+      const options = { body, headers: { ...JSON_TYPE, authorization: `Bearer ${token}` } };
+      expect((await cluster.http.request('POST', '/v1/pipeline', options)).status).toBe(400);
+      expect((await cluster.http.request('POST', '/v1/pipeline', options)).status).toBe(429);
+    },
+  );
+
+  it('records a failed change of an index in the audit log', async () => {
+    await cluster.http.request('POST', '/v1/query', {
+      body: '{"query":"CREATE INDEX a ON \\"default\\" (a)"}',
+      headers: JSON_TYPE,
+    });
+    const [{ value }] = await send([post('/v1/query', { query: 'CREATE INDEX a ON "default" (b)' })]);
+    await expect
+      .poll(async () => (await cluster.http.request('GET', '/v1/audit')).body.toString())
+      .toContain(value?.code);
   });
 });
 
@@ -221,6 +247,20 @@ describe('the client', () => {
       new Set(times(30, (i) => i + 1)),
       1,
     ]);
+  });
+
+  it('acknowledges concurrently although the budget of its token is exhausted', async () => {
+    await using root = await cluster.connect('http://');
+    await root.queue('own/limited').enqueueMany([1, 2, 3]);
+    await using db = await connectToGateway(cluster.gatewayUrl, {
+      token: await createToken('exhausted', ONE_REQUEST),
+    });
+    const messages = await root.queue('own/limited').receive({ maxMessages: 3, visibilityMs: 3_600_000 });
+    await db.keyspace('default').get('own/absent');
+    await Promise.all(
+      messages.map(({ keyspace, name, receipt }) => db.coordination.acknowledge({ keyspace, name, receipt })),
+    );
+    expect(await root.queue('own/limited').stats()).toMatchObject({ waiting: 0, inFlight: 0 });
   });
 
   it('acknowledges the messages of a worker together, and one by one if a receipt is stale', async () => {

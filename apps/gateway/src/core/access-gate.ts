@@ -1,6 +1,8 @@
-import { addTokenGate, getCaller, type GateHook, refuse } from '@holdfast/access';
-import type { Cancel, Clock, AdmissionRequest } from '@holdfast/io';
-import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { actAsCaller, addTokenGate, auditProblems, type Caller, refuse } from '@holdfast/access';
+import type { Cancel, Clock, AdmissionRequest, AdmissionQueue } from '@holdfast/io';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { HoldfastError } from '@holdfast/wire';
+import { extendRouteConfig, type HttpRequests, type RouteInputs, toAnsweredRequest } from '@holdfast/http';
 import { FastifyResponseWriter } from './exchange/response-writer.ts';
 import { EXCHANGES_TICK_MS, type Exchanges } from './exchange/exchanges.ts';
 import type { Dependencies } from './dependencies.ts';
@@ -12,89 +14,104 @@ declare module 'fastify' {
     /** How long it has waited for its admission, in milliseconds, rounded down to {@link QUEUED_STEP_MS}. */
     queuedMs: number;
   }
+
+  interface FastifyContextConfig {
+    /** Set by {@link Streams}. */
+    readonly streams?: 'events' | 'responses';
+  }
 }
 
 /** Operations on a queue share a commit only if their deadlines are equal, so a short wait must not change the deadline. */
 const QUEUED_STEP_MS = 50;
 
-/** Routes with long responses; their number has a limit of its own. */
-const WATCH_ROUTE = /\/watch$/;
 /** The requests that renew or end a lease, a lock, a leadership or a delivery. */
 const RENEWAL_TARGET =
   /^\/v1\/(?:leases|keyspaces\/[^/]+\/(?:locks|elections|queues))\/[^?]+:(?:renew|release|resign|extend|acknowledge)$/;
 
 /**
- * Rejects requests without a valid token, except for public routes, and requests beyond the caller's limits; and counts
- * usage. Must be called before any route is added: it is attached to each route, so that nothing is decided from the
- * path of a request.
+ * Declares a route whose response lasts, so that it takes no slot of the admission queue.
+ *
+ * @param streams `events`: a watch, which counts towards the limit of its caller. `responses`: those of the requests that it
+ *   carries, each of which is admitted by itself
  */
-export function addAccessGate(
-  fastify: FastifyInstance,
-  exchanges: Exchanges,
-  { authenticator, management }: Pick<Dependencies, 'authenticator' | 'management'>,
-): void {
-  fastify.decorateRequest('exchange');
-  // Must be added before the token gate, which inserts its hook before this one.
-  fastify.addHook('onRoute', (route) => {
-    if (!WATCH_ROUTE.test(route.url)) return;
-    const others = route.onRequest ?? [];
-    route.onRequest = [openWatch, ...(Array.isArray(others) ? others : [others])];
-  });
-  addTokenGate(fastify, {
-    authenticator,
-    admit(caller, request, reply) {
-      request.exchange = exchanges.begin(caller, new FastifyResponseWriter(request, reply));
-      request.caller = request.exchange.caller;
-      if (!isPipeline(request)) exchanges.admit(request.exchange, isRenewal(request));
-    },
-  });
-  fastify.addHook('onResponse', ({ exchange }, _reply, done) => {
-    if (exchange !== undefined) exchanges.end(exchange);
-    done();
-  });
-  if (management !== undefined) tickExchanges(fastify, exchanges, management.clock);
+export function Streams(streams: 'events' | 'responses'): MethodDecorator {
+  return (_target, _name, { value }) => extendRouteConfig(value as object, { streams });
+}
+
+export interface AccessGateParts extends Pick<
+  Dependencies,
+  'authenticator' | 'management' | 'auditor' | 'traces'
+> {
+  readonly exchanges: Exchanges;
+  readonly admission: Admission;
+  readonly requests: HttpRequests;
+  readonly inputs: RouteInputs;
 }
 
 /**
- * Queues a request between its body and its handler, so that a slow upload holds no slot. Public routes such as probes, renewals and
- * watches are exempt. Must be called before any hook that gives the handler an asynchronous context.
+ * Adds one hook for each phase of a request (ADR 0157). Must be called before any route is added.
+ *
+ * 1. Before the body: authentication, the limits of the caller, and undeclared input.
+ * 2. Before the handler: the admission queue, so that a slow upload holds no slot, and the origin for the audit log.
+ * 3. After the response: usage, metrics and the trace.
  */
-export function addAdmission(fastify: FastifyInstance, admission: Admission): void {
-  const queue = admission.requests;
+export function addAccessGate(fastify: FastifyInstance, parts: AccessGateParts): void {
+  const { authenticator, management, auditor, traces, exchanges, admission, requests, inputs } = parts;
+  fastify.decorateRequest('exchange');
   fastify.decorateRequest('queuedMs', 0);
   fastify.server.on('connection', () => admission.connectionAccepted());
-  fastify.addHook('preHandler', (request, reply, done) => {
-    const { exchange } = request;
-    if (
-      exchange === undefined ||
-      isRenewal(request) ||
-      isPipeline(request) ||
-      WATCH_ROUTE.test(request.routeOptions.url ?? '')
-    )
-      return done();
-    const admitted: AdmissionRequest = {
-      tenant: exchange.caller.tenant,
-      deadlineMs: readDeadline(request),
-      start(waitedMs) {
-        if (waitedMs > 0 && exchange.responseWriter.isOver) return queue.release(admitted);
-        request.queuedMs = toQueuedMs(waitedMs);
-        exchange.releaseSlot = () => queue.release(admitted);
-        done();
-      },
-      shed: () => refuse(reply, SHED),
-    };
-    queue.admit(admitted);
+  addTokenGate(fastify, {
+    authenticator,
+    inputs,
+    admit(caller, request, reply, { config }) {
+      request.exchange = exchanges.begin(caller, new FastifyResponseWriter(request, reply));
+      request.caller = request.exchange.caller;
+      exchanges.admit(request.exchange, isRenewal(request));
+      if (config?.streams === 'events') openWatch(request.caller, reply);
+    },
   });
+  fastify.addHook('preHandler', (request, reply, done) =>
+    awaitAdmission(
+      admission.requests,
+      reply,
+      auditor === undefined ? done : () => actAsCaller(request, reply, done),
+    ),
+  );
+  fastify.addHook('onResponse', ({ exchange, trace }, reply, done) => {
+    if (exchange !== undefined) exchanges.end(exchange);
+    if (exchange?.isEnvelope === true) return done();
+    const [answered, { elapsedTime }] = [toAnsweredRequest(reply), reply];
+    requests.count(answered, elapsedTime);
+    traces?.ended(answered, elapsedTime, trace);
+    done();
+  });
+  if (auditor !== undefined) auditProblems(fastify, auditor);
+  if (management !== undefined) tickExchanges(fastify, exchanges, management.clock);
+}
+
+/** Public routes such as probes, renewals and streams are exempt. */
+function awaitAdmission(queue: AdmissionQueue, reply: FastifyReply, handle: () => void): void {
+  const { request } = reply;
+  const { exchange } = request;
+  if (exchange === undefined || isRenewal(request) || request.routeOptions.config.streams !== undefined)
+    return handle();
+  const admitted: AdmissionRequest = {
+    tenant: exchange.caller.tenant,
+    deadlineMs: readDeadline(request),
+    start(waitedMs) {
+      if (waitedMs > 0 && exchange.responseWriter.isOver) return queue.release(admitted);
+      request.queuedMs = toQueuedMs(waitedMs);
+      exchange.releaseSlot = () => queue.release(admitted);
+      handle();
+    },
+    shed: () => refuse(reply, SHED),
+  };
+  queue.admit(admitted);
 }
 
 /** The `queuedMs` of a request that has waited for so many milliseconds. */
 export function toQueuedMs(waitedMs: number): number {
   return waitedMs - (waitedMs % QUEUED_STEP_MS);
-}
-
-/** Each request in a pipeline is admitted and charged by itself. */
-function isPipeline({ method, url }: FastifyRequest): boolean {
-  return method === 'POST' && url === '/v1/pipeline';
 }
 
 /** Whether the request bypasses the admission queue, and can use the reserve of its caller's budget. */
@@ -117,17 +134,11 @@ function tickExchanges(fastify: FastifyInstance, exchanges: Exchanges, clock: Pi
   });
 }
 
-/** Counts an open watch of the caller until its response has ended. */
-const openWatch: GateHook = (request, reply, done) => {
+/** Counts an open watch of the caller until its response has ended. @throws HoldfastError HF_QUOTA_EXCEEDED */
+function openWatch({ budget }: Caller, { raw }: FastifyReply): void {
   // The reader has left while its token was checked, and `close` was emitted before.
-  if (reply.raw.destroyed) return;
-  const { budget } = getCaller(request);
-  try {
-    budget?.openWatch();
-  } catch (error) {
-    refuse(reply, error);
-    return;
-  }
-  if (budget !== undefined) reply.raw.once('close', () => budget.closeWatch());
-  done();
-};
+  if (raw.destroyed) throw new HoldfastError('HF_CANCELLED', { outcome: 'not_applied' });
+  if (budget === undefined) return;
+  budget.openWatch();
+  raw.once('close', () => budget.closeWatch());
+}

@@ -5,6 +5,8 @@ import { createLogger, MetricsText } from '@holdfast/telemetry';
 import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
 import fastify, { type FastifyReply } from 'fastify';
 import { describe, expect, it } from 'vitest';
+import { HttpRequests, RouteInputs } from '@holdfast/http';
+import { SystemClock } from '@holdfast/io-node';
 import { addAccessGate } from './access-gate.ts';
 import { BatchReply } from '../rest/batch/batch-reply.ts';
 import { Faults } from './faults.ts';
@@ -13,6 +15,7 @@ import { EventStream } from '../rest/watch/event-stream.ts';
 import { LongWork } from './exchange/long-work.ts';
 import { Exchanges } from './exchange/exchanges.ts';
 import { createServices } from '../../test/create-app.ts';
+import { Admission } from './admission.ts';
 
 const WRITTEN = { outcome: 'applied', revision: revision(7), replayed: false } as OpResult;
 
@@ -33,7 +36,13 @@ async function ask(serve: (reply: FastifyReply) => void): Promise<{
     longWork,
     services: createServices(),
   });
-  addAccessGate(app, exchanges, { authenticator });
+  addAccessGate(app, {
+    authenticator,
+    exchanges,
+    admission: new Admission(new SystemClock()),
+    requests: new HttpRequests(),
+    inputs: new RouteInputs({}),
+  });
   app.get('/', { config: { right: { scope: 'token' } } }, (_, reply) => serve(reply));
   const { statusCode: status, body } = await app.inject('/');
   const metrics = new MetricsText();

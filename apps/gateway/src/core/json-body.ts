@@ -53,6 +53,11 @@ export function prepareBody(
   }, done);
 }
 
+/** Whether the body was parsed in steps. Otherwise it is small enough to be validated without interruption too. */
+export function hasLargeDocument({ body }: Pick<FastifyRequest, 'body'>): boolean {
+  return body instanceof LargeDocument;
+}
+
 interface JsonBodyOptions {
   readonly bytesMax: number;
   /** Members that keep their original text. */

@@ -24,6 +24,7 @@ import { type EndpointLevel, metadataFor } from './metadata.ts';
 import { WatchFrames } from './watch-frames.ts';
 import { refuseCoordination } from '../core/request-options.ts';
 import type { CallerClient } from '../core/caller/caller-client.ts';
+import { Streams } from '../core/access-gate.ts';
 
 /** The existence of a keyspace is checked for this long, in milliseconds. */
 const PROBE_MS = 1000;
@@ -81,6 +82,7 @@ export class ConnectController implements BeforeApplicationShutdown {
   }
 
   @Post(`${ENDPOINT}/watch`)
+  @Streams('events')
   @RequireToken()
   @RouteOptions({ ...ERROR_HOOKS, bodyLimit: READ_BODY_BYTES_MAX })
   async watch(@Req() request: ConnectRequest, @Res() reply: FastifyReply): Promise<void> {

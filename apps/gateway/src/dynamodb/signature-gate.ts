@@ -80,7 +80,7 @@ export class SignatureGate {
     if (refusal !== undefined) throw refusal;
     const body = await this.#readBody(request, signature.accessKeyId);
     const digest = hash('sha256', body);
-    if (key !== undefined) verifySignature(signature, { url, headers, body, digest }, key.secretAccessKey);
+    if (key !== undefined) verifySignature(signature, { url, headers, digest }, key.secretAccessKey);
     raw.headers.authorization = key && `Bearer ${key.token}`;
     request.signed = { body, digest, region: signature.region };
   }

@@ -12,6 +12,10 @@ const REQUIRED_FIELDS = ['host', 'x-amz-date', 'x-amz-target'];
 /** The greatest difference between the time of a signature and that of the gateway, in milliseconds. */
 const SKEW_MS = 15 * 60 * 1000;
 
+const DIGEST_FIELD = 'x-amz-content-sha256';
+/** The signer always has these fields, but must cover only those that the caller has signed. */
+const UNSIGNED_BY_DEFAULT = { host: true, [DIGEST_FIELD]: true };
+
 export interface Signature {
   readonly accessKeyId: string;
   readonly region: string;
@@ -22,7 +26,6 @@ export interface Signature {
 export interface SignedRequest {
   readonly url: string;
   readonly headers: IncomingHttpHeaders;
-  readonly body: Buffer;
   /** The SHA-256 of the body, in hexadecimal. */
   readonly digest: string;
 }
@@ -34,10 +37,11 @@ export function readSignature(headers: IncomingHttpHeaders, nowMs: number): Sign
     throw new DynamoDbError('MissingAuthenticationTokenException', 'Request is missing Authentication Token');
   const [, accessKeyId, region, names = '', value] = AUTHORIZATION.exec(authorization) ?? [];
   const fields = names.split(';');
-  const signedAtMs = DATE.test(String(date))
-    ? Date.parse(String(date).replace(DATE, '$1-$2-$3:$4:$5'))
-    : Number.NaN;
-  if (Number.isNaN(signedAtMs) || !REQUIRED_FIELDS.every((name) => fields.map(toHttp1).includes(name))) {
+  const signedAtMs = parseDate(String(date));
+  if (
+    Number.isNaN(signedAtMs) ||
+    !REQUIRED_FIELDS.every((name) => fields.some((field) => toHttp1(field) === name))
+  ) {
     const message = `The request needs a Signature Version 4 for the service dynamodb that covers ${REQUIRED_FIELDS.join(', ')}`;
     throw new DynamoDbError('IncompleteSignatureException', message);
   }
@@ -53,20 +57,23 @@ export function readSignature(headers: IncomingHttpHeaders, nowMs: number): Sign
 /** @throws DynamoDbError */
 export function verifySignature(signature: Signature, request: SignedRequest, secretAccessKey: string): void {
   const { accessKeyId, region, fields, value } = signature;
-  const { url: path, headers, body, digest } = request;
-  // The signer takes this field for the digest, and then ignores the body.
-  const hasItsBody = (headers['x-amz-content-sha256'] ?? digest) === digest;
-  const signed = Object.fromEntries(fields.map((name) => [name, String(headers[toHttp1(name)] ?? '')]));
+  const { url: path, headers, digest } = request;
+  const hasItsBody = (headers[DIGEST_FIELD] ?? digest) === digest;
+  // The signer takes this field for the digest, also if it is not signed, so the body is not hashed again.
+  const signed: Record<string, string> = { [DIGEST_FIELD]: digest };
+  const extraHeadersToInclude: Record<string, boolean> = {};
+  for (const name of fields) {
+    if (name !== DIGEST_FIELD) signed[name] = String(headers[toHttp1(name)] ?? '');
+    extraHeadersToInclude[name] = true;
+  }
   const options = {
     method: 'POST',
     path,
     service: 'dynamodb',
     region,
-    body,
     headers: signed,
-    extraHeadersToInclude: Object.fromEntries(fields.map((name) => [name, true])),
-    // It would add these by itself.
-    extraHeadersToIgnore: { host: true, 'content-length': true, 'content-type': true },
+    extraHeadersToInclude,
+    extraHeadersToIgnore: UNSIGNED_BY_DEFAULT,
   };
   const expected = String(
     aws4.sign(options, { accessKeyId, secretAccessKey }).headers?.['Authorization'],
@@ -75,6 +82,16 @@ export function verifySignature(signature: Signature, request: SignedRequest, se
   const message =
     'The request signature we calculated does not match the signature you provided. Check your secret access key, and that no proxy changes the path or a signed header field.';
   throw new DynamoDbError('InvalidSignatureException', message);
+}
+
+/** Most requests of one second have the same date. */
+let lastDate = { text: '', ms: Number.NaN };
+
+/** @returns milliseconds since 1970, or NaN */
+function parseDate(text: string): number {
+  if (text !== lastDate.text)
+    lastDate = { text, ms: DATE.test(text) ? Date.parse(text.replace(DATE, '$1-$2-$3:$4:$5')) : Number.NaN };
+  return lastDate.ms;
 }
 
 /** Over HTTP/2, the SDK for JavaScript signs the pseudo-header. */

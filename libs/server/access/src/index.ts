@@ -7,7 +7,7 @@ export {
   newRecord,
   rotationSchema,
 } from './api-keys/api-key-record.ts';
-export { addAuditHooks, markAdministrative, describeRequest } from './audit/audit-hooks.ts';
+export { actAsCaller, auditProblems, markAdministrative, describeRequest } from './audit/audit-hooks.ts';
 export { AUDIT_METRICS, Auditor } from './audit/auditor.ts';
 export {
   actAs,
@@ -80,7 +80,7 @@ export { newTokenSchema } from './temporary/temporary-token.ts';
 export { TemporaryTokens } from './temporary/temporary-tokens.ts';
 export { identifyStream } from './http/identify-stream.ts';
 export { takeTokenFromAddress } from './http/token-in-address.ts';
-export { addTokenGate, getCaller, type GateHook, isPublicRoute, refuse } from './http/token-gate.ts';
+export { addTokenGate, getCaller, isPublicRoute, refuse } from './http/token-gate.ts';
 export { Public, RequireCluster, RequireKeyspace, RequireToken } from './http/rights.ts';
 export { CurrentCaller, permitRight, RightsGuard } from './http/rights-guard.ts';
 export { newApiKey } from './api-keys/api-key-token.ts';

@@ -48,12 +48,18 @@ export {
   isHost,
   refuseUnknownRoutes,
 } from './server/http-edge.ts';
-export { type AnsweredRequest, HTTP_METRICS, HttpRequests, isOpenEnded } from './server/http-requests.ts';
+export {
+  type AnsweredRequest,
+  HTTP_METRICS,
+  HttpRequests,
+  toAnsweredRequest,
+  isOpenEnded,
+} from './server/http-requests.ts';
 export { type InterceptedInput, interceptInput } from './server/node-internals.ts';
 export { requestIds } from './server/request-id.ts';
 export { sendBeforeClose } from './server/send-before-close.ts';
 export { listenWidely } from './server/wide-listen.ts';
-export { parseStrictJson, strictJsonSteps } from './routes/strict-json.ts';
+export { parseStrictJson, runToEnd, strictJsonSteps } from './routes/strict-json.ts';
 export { bearerToken, digestToken, sameDigest, type TokenDigest } from './routes/bearer-token.ts';
 export { cacheResponses } from './routes/cache-responses.ts';
 export { requireMetricsToken } from './routes/metrics-token.ts';

@@ -155,7 +155,8 @@ class Pipelines:
                 return
             await whole.aread()
         is_refused = _is_refusal(whole)
-        self._paused_until_ms = now_ms() + (_REFUSED_MS if is_refused else _FAILED_MS)
+        is_lasting = is_refused and whole.status_code != 429
+        self._paused_until_ms = now_ms() + (_REFUSED_MS if is_lasting else _FAILED_MS)
         if whole.is_success:
             return
         for response in pipeline.responses:
@@ -165,9 +166,13 @@ class Pipelines:
 
 def _is_refusal(response: httpx.Response) -> bool:
     """Whether a pipeline has had no effect, for a reason that need not apply to its calls."""
+    is_of_gateway = bool(response.headers.get("content-type") == "application/problem+json")
     if response.status_code == 401:
-        return bool(response.headers.get("content-type") != "application/problem+json")
-    return 300 <= response.status_code < 500 and response.status_code not in (408, 429)
+        return not is_of_gateway
+    # Alone, an acknowledgement can use the reserve of an exhausted budget.
+    if response.status_code == 429:
+        return is_of_gateway
+    return 300 <= response.status_code < 500 and response.status_code != 408
 
 
 def _format(request: Request, headers: dict[str, str], body: bytes | None) -> str:

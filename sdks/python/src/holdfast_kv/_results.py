@@ -228,6 +228,21 @@ class StatementError(HoldfastError):
     changes: Changes
 
 
+# The failure of a row has a code, but does not say whether it is retryable.
+_TRANSIENT_CODES = {
+    "HF_CONFLICT",
+    "HF_DEADLINE_EXCEEDED",
+    "HF_DISK_FULL",
+    "HF_NO_QUORUM",
+    "HF_NOT_LEADER",
+    "HF_OVERLOADED",
+    "HF_QUOTA_EXCEEDED",
+    "HF_RANGE_STOPPED",
+    "HF_TIMEOUT",
+    "HF_UNAVAILABLE",
+}
+
+
 def statement_error(changes: Changes, cause: HoldfastError | None) -> StatementError:
     outcome: Outcome = "not_applied"
     has_further = changes.undercounted or (cause is not None and cause.outcome == "unknown")
@@ -241,6 +256,8 @@ def statement_error(changes: Changes, cause: HoldfastError | None) -> StatementE
     error = StatementError(
         reason.code, f"{counts}: {reason.detail}", outcome=outcome, conflict=reason.conflict
     )
+    is_transient = all(failure.code in _TRANSIENT_CODES for failure in changes.failures)
+    error.retryable = cause is None and outcome == "not_applied" and is_transient
     error.changes = changes
     return error
 

@@ -51,8 +51,7 @@ export class RequestContext {
   /** Ends the overdraft of this exchange, or the wait for it. */
   #endOverdraft: (() => void) | undefined;
   #isSettled = false;
-  /** It has only carried other requests, which are charged in its place. */
-  isEnvelope = false;
+  #isEnvelope = false;
   /** Frees its slot of the admission queue, if it has one. Call it before a long wait. */
   releaseSlot: (() => void) | undefined;
   /** Length of a response body that bypasses the framework, in bytes; otherwise -1. */
@@ -82,9 +81,27 @@ export class RequestContext {
     this.client = new CallerClient(services, this);
   }
 
-  /** Tells the audit log of an error that can be a denial, and that does not become a problem document of the framework. */
-  noteRefusal(error: HoldfastError): void {
-    this.#auditor?.refused(this.responseWriter.describe(), this.caller, error);
+  /**
+   * Tells the audit log of an error that can be a denial, and that does not become a problem document of the framework.
+   *
+   * @param isAdministrative other failures of this request are recorded too
+   */
+  noteRefusal(error: HoldfastError, isAdministrative = false): void {
+    if (this.#auditor === undefined) return;
+    const described = this.responseWriter.describe();
+    if (!this.#auditor.refused(described, this.caller, error) && isAdministrative)
+      this.#auditor.failed(described, this.caller, error);
+  }
+
+  /** Whether the request has only carried other requests, which are charged and counted in its place. */
+  get isEnvelope(): boolean {
+    return this.#isEnvelope;
+  }
+
+  /** Refunds the request. Until its body is known to be valid, it is limited and charged like any other. */
+  becomeEnvelope(): void {
+    this.#isEnvelope = true;
+    this.spendOperations(-1);
   }
 
   /**
@@ -210,7 +227,7 @@ export class RequestContext {
     const lasts = this.#seen;
     this.#seen = true;
     if (!lasts) return false;
-    if (this.#accounts !== undefined && !this.isEnvelope) this.#count(this.#accounts, 0);
+    if (this.#accounts !== undefined && !this.#isEnvelope) this.#count(this.#accounts, 0);
     this.#dropSlowReader();
     return true;
   }
@@ -232,7 +249,7 @@ export class RequestContext {
     this.#isSettled = true;
     this.giveBackAll();
     this.releaseSlot?.();
-    if (this.#accounts === undefined || this.isEnvelope) return;
+    if (this.#accounts === undefined || this.#isEnvelope) return;
     const usage = this.#accounts.getUsage(this.caller.principal.tenant);
     usage.request();
     this.#count(this.#accounts, this.#inPieces ? 0 : this.#wholeAnswerBytes(), usage);

@@ -11,6 +11,7 @@ import { PipelineReply } from './pipeline-reply.ts';
 import { envelopeSchema, PIPELINE_BYTES_MAX, PIPELINE_SCHEMAS, pipelineSchema } from './pipeline-schema.ts';
 import { PipelineServices } from './pipeline-services.ts';
 import { PipelinedExchange } from './pipelined-exchange.ts';
+import { Streams } from '../../core/access-gate.ts';
 
 const BODY = { bytesMax: PIPELINE_BYTES_MAX, rawMembers: new Set(['value']) };
 
@@ -23,6 +24,7 @@ export class PipelineController {
   @Post()
   @HttpCode(200)
   @RequireToken()
+  @Streams('responses')
   @Endpoint({
     operationId: 'executePipeline',
     summary: 'Send several requests at once',

@@ -32,13 +32,12 @@ export class PipelineReply {
     this.request = reply.request;
     this.context = getRequestContext(reply.request);
     this.context.hold(count * RESERVED_BYTES);
-    this.context.isEnvelope = true;
+    this.context.becomeEnvelope();
     // After a revocation of the token, each request gets an error with its own outcome.
     this.context.onEnd(() => undefined);
     this.audited = describeRequest(reply.request);
     this.#reply = reply;
     this.#unanswered = count;
-    reply.isEnvelope = true;
     reply.hijack();
   }
 

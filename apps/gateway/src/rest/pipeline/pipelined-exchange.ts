@@ -29,7 +29,7 @@ import { toStored } from '../values/json-value.ts';
 import type { PipelineReply } from './pipeline-reply.ts';
 import { requestSchema } from './pipeline-schema.ts';
 import type { PipelineServices } from './pipeline-services.ts';
-import { findRoute, type PipelinedRequest, type PipelinedRoute } from './pipelined-routes.ts';
+import { type PipelinedRequest, type PipelinedRoute } from './pipelined-routes.ts';
 
 const NONE = Object.freeze({});
 
@@ -63,6 +63,8 @@ export class PipelinedExchange
   /** Undefined until the request is known to be valid, and for one that must be sent alone. */
   #route: PipelinedRoute | undefined;
   #invalid: HoldfastError | undefined;
+  /** The keyspace whose definition the request changes. */
+  #administered: string | undefined;
   #queue: AdmissionQueue | undefined;
   #respond: ((result: OpResult) => void) | undefined;
   /** Header fields about the limits of the caller. */
@@ -133,6 +135,10 @@ export class PipelinedExchange
     this.exchange.client.submit(operation, this);
   }
 
+  markAdministrative(keyspace: string): void {
+    this.#administered = keyspace;
+  }
+
   describe(): AuditedRequest {
     const { id, method, route, url } = this;
     return {
@@ -140,7 +146,7 @@ export class PipelinedExchange
       id,
       method,
       route,
-      keyspace: /^\/v1\/keyspaces\/([^/]+)/.exec(url)?.[1],
+      keyspace: this.#administered ?? /^\/v1\/keyspaces\/([^/]+)/.exec(url)?.[1],
     };
   }
 
@@ -149,7 +155,7 @@ export class PipelinedExchange
   }
 
   refuse(error: HoldfastError): void {
-    if (!this.hasBegun) this.exchange.noteRefusal(error);
+    if (!this.hasBegun) this.exchange.noteRefusal(error, this.#administered !== undefined);
     this.sendProblem(error, []);
   }
 
@@ -211,7 +217,7 @@ export class PipelinedExchange
       this.headers = { ...headers, 'content-type': 'application/json' };
     const bodyBytes = this.body?.length ?? 0;
     const queryAt = target.indexOf('?');
-    const route = findRoute(method, queryAt < 0 ? target : target.slice(0, queryAt));
+    const route = this.#services.findRoute(method, queryAt < 0 ? target : target.slice(0, queryAt));
     // A larger body would have to be parsed in steps.
     if (route === undefined || bodyBytes > SMALL_BODY_BYTES) return undefined;
     if (!isMediaType(this.headers['content-type'] ?? 'text/plain'))

@@ -1,5 +1,5 @@
 import { toJsonForm } from '@holdfast/coordination';
-import { describeModules, type RouteInput, RouteInputs } from '@holdfast/http';
+import type { RouteInput, RouteInputs } from '@holdfast/http';
 import type { OpResult } from '@holdfast/client';
 import type { Outcome } from '@holdfast/wire';
 import { assert } from '@holdfast/io';
@@ -8,7 +8,6 @@ import type { CursorSecret } from '../../core/cursors/cursor-secret.ts';
 import type { ApiRequest } from '../../core/exchange/api-request.ts';
 import { readJsonBody } from '../../core/json-body.ts';
 import { CoordinationRequest } from '../coordination/coordination-exchange.ts';
-import { KeyModule } from '../keys/key-module.ts';
 import {
   deleteOperation,
   incrementOperation,
@@ -19,7 +18,6 @@ import {
 } from '../keys/key-operations.ts';
 import { type KeyResponder, respondToKeyOperation } from '../keys/key-reply.ts';
 import { KEY_ROUTE } from '../keys/key-target.ts';
-import { QueueModule } from '../queues/queue-module.ts';
 import { acknowledge, enqueue } from '../queues/queue-writes.ts';
 import {
   bodySchema,
@@ -27,9 +25,7 @@ import {
   StatementExecution,
   STATEMENT_BODY,
 } from '../statements/statement-execution.ts';
-import { StatementModule } from '../statements/statement-module.ts';
 import { validateTransaction, TRANSACTION_BODY } from '../transactions/validate-transaction.ts';
-import { TransactionModule } from '../transactions/transaction-module.ts';
 import { respondToTransaction } from '../transactions/transaction-reply.ts';
 import { envelopeSchema } from '../transactions/transaction-schema.ts';
 
@@ -41,6 +37,8 @@ export interface PipelinedRequest extends ApiRequest<KeyQuery>, KeyResponder {
   sendResult(fields: readonly string[], body: Uint8Array, outcome: Outcome): void;
   /** Has the caller repeat the request outside of a pipeline. It must have had no effect. */
   sendAlone(): void;
+  /** Has the audit log record a failure of the request, which changes the definition of this keyspace. */
+  markAdministrative(keyspace: string): void;
 }
 
 /** Calls the same functions as the controller of its route. An exception becomes the response. */
@@ -55,12 +53,9 @@ export interface PipelinedRoute {
   readonly handle: Handler;
 }
 
-const INPUTS = new RouteInputs(
-  describeModules([KeyModule, TransactionModule, StatementModule, QueueModule]).paths,
-);
 const QUEUE_ROUTE = '/v1/keyspaces/:keyspace/queues/*';
 
-const ROUTES: readonly PipelinedRoute[] = [
+const ROUTES = [
   declare('GET', KEY_ROUTE, forKey(readOperation)),
   declare('PUT', KEY_ROUTE, forKey(putOperation)),
   declare('PATCH', KEY_ROUTE, forKey(patchOperation)),
@@ -72,16 +67,23 @@ const ROUTES: readonly PipelinedRoute[] = [
   declare('POST', QUEUE_ROUTE, forQueue('acknowledge', acknowledge), ':acknowledge'),
 ];
 
-/** Undefined for a request that a pipeline cannot carry. @param path without the query */
-export function findRoute(method: string, path: string): PipelinedRoute | undefined {
-  return ROUTES.find((route) => route.method === method && route.path.test(path));
+/** The routes that a pipeline can carry. */
+export function listRoutes(inputs: RouteInputs): readonly PipelinedRoute[] {
+  return ROUTES.map(({ method, pattern, path, handle }) => {
+    const input = inputs.of(method, pattern);
+    assert(input !== undefined, 'a pipelined route has a controller');
+    return { method, pattern, path, input, handle };
+  });
 }
 
-function declare(method: string, pattern: string, handle: Handler, suffix = ''): PipelinedRoute {
-  const input = INPUTS.of(method, pattern);
-  assert(input !== undefined, 'a pipelined route has a controller');
+function declare(
+  method: string,
+  pattern: string,
+  handle: Handler,
+  suffix = '',
+): Omit<PipelinedRoute, 'input'> {
   const path = new RegExp(`^${pattern.replace(':keyspace', '[^/#]+').replace('*', '.+')}${suffix}$`);
-  return { method, pattern, path, input, handle };
+  return { method, pattern, path, handle };
 }
 
 function forKey(toOperation: typeof readOperation): Handler {
@@ -103,9 +105,9 @@ async function executeTransaction(request: PipelinedRequest, secret: CursorSecre
 async function executeStatement(request: PipelinedRequest, secret: CursorSecret): Promise<void> {
   const body = readJsonBody(request, bodySchema, STATEMENT_BODY);
 
-  // Only the hooks of the framework audit the failures of administrative requests.
-  if (/\b(?:create|drop)\b/i.test(body.query)) return request.sendAlone();
-  const statement = await StatementExecution.create(request, body, secret, () => undefined);
+  const statement = await StatementExecution.create(request, body, secret, (keyspace) =>
+    request.markAdministrative(keyspace),
+  );
   if (!statement.hasOnePage) return request.sendAlone();
   const page = await statement.fetchPage();
   const response = statement.formatResponse(page);

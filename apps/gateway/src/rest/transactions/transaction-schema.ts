@@ -148,9 +148,6 @@ export const envelopeSchema = z.strictObject({
   reschedule: uncheckedCoordinatedSchema,
 });
 
-/** The values of a transaction up to this size, in bytes, take about a millisecond together. */
-const SMALL_VALUE_BYTES = 512;
-
 type Step = z.output<typeof stepSchema>;
 type Check = z.output<typeof checkSchema>;
 interface Placed {
@@ -272,7 +269,7 @@ function toCheck(check: Check): RequestedCheck & Placed {
   return { ...place, condition: Condition.valueEquals, value: toStored({ value, text, base64 }).value };
 }
 
-/** The client validates the values of a transaction in one piece, so only large ones and unusual types are checked ahead. */
+/** Returns a step whose value the client does not scan again. */
 export function readStep(json: Step, reads?: SealedReads): RequestedStep & Placed {
   if (json.op === 'evaluate') {
     if (reads === undefined)
@@ -287,9 +284,10 @@ export function readStep(json: Step, reads?: SealedReads): RequestedStep & Place
       patchFlags: PatchFlag.statement | PatchFlag.keepsExpiry,
     };
   }
-  const step = toStep(json);
-  const isUsual = !('content_type' in json) && (step.value?.length ?? 0) <= SMALL_VALUE_BYTES;
-  return isUsual ? step : checkedStep(step);
+  return checkedStep(
+    toStep(json),
+    json.op === 'put' && json.value !== undefined && json.content_type === undefined,
+  );
 }
 
 function toStep(step: Exclude<Step, { op: 'evaluate' }>): RequestedStep & Placed {

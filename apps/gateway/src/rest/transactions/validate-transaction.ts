@@ -3,6 +3,7 @@ import { utf8 } from '@holdfast/io';
 import { countStatementReads, OpKind, TRANSACTION_BYTES_MAX } from '@holdfast/wire';
 import type { z } from 'zod';
 import type { TransactionOperation } from '@holdfast/client';
+import { runToEnd } from '@holdfast/http';
 import { getRequestContext } from '../../core/exchange/request-context.ts';
 import { readIdempotency } from '../../core/idempotency.ts';
 import { readDeadline, wantsBase64 } from '../../core/request-options.ts';
@@ -11,6 +12,7 @@ import type { CursorSecret } from '../../core/cursors/cursor-secret.ts';
 import { SealedReads } from './sealed-reads.ts';
 import { type envelopeSchema, hasReads, readTransaction } from './transaction-schema.ts';
 import type { ApiRequest } from '../../core/exchange/api-request.ts';
+import { hasLargeDocument } from '../../core/json-body.ts';
 
 /** Largest body of a transaction, in bytes. Base64 is a third longer than its content. */
 export const TRANSACTION_BODY_BYTES_MAX = 2 * TRANSACTION_BYTES_MAX;
@@ -42,7 +44,10 @@ export async function validateTransaction(
   const reads = hasReads(body)
     ? new SealedReads(await secret.cipher(), exchange.caller.principal.tenant)
     : undefined;
-  const { transaction, checkPositions } = await request.server.longWork.begin(readTransaction(body, reads));
+  const validation = readTransaction(body, reads);
+  const { transaction, checkPositions } = hasLargeDocument(request)
+    ? await request.server.longWork.begin(validation)
+    : runToEnd(validation);
   const { checks, success, failure, fences = [] } = transaction;
   const steps = [...checks, ...success, ...failure];
   const named = [...fences, ...listQueueSteps(transaction)];

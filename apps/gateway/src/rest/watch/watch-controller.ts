@@ -7,6 +7,7 @@ import { DEADLINE, KEYSPACE, READ_PROBLEMS, VALUE_ENCODING } from '../openapi/pa
 import { EventStreams } from './event-streams.ts';
 import { Store } from '../../core/exchange/request-context.ts';
 import type { CallerClient } from '../../core/caller/caller-client.ts';
+import { Streams } from '../../core/access-gate.ts';
 
 const REVISION = { type: 'integer', minimum: 1 };
 
@@ -18,6 +19,7 @@ export class WatchController {
 
   @Get()
   @RequireToken()
+  @Streams('events')
   @RouteOptions({ exposeHeadRoute: false })
   @Endpoint({
     operationId: 'watchKeys',

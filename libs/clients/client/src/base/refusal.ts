@@ -113,11 +113,12 @@ export const checkedValues: WeakSet<Uint8Array> = new WeakSet<Uint8Array>();
  * Validates the value of a step ahead of its transaction, so that a gateway can divide this work among turns of the event loop.
  * The value must not change afterwards, and must not be used in another step.
  *
+ * @param isParsedJson the value has the type of JSON, and the strict parser has already scanned it
  * @throws HoldfastError `HF_BAD_REQUEST`
  * @internal
  */
-export function checkedStep<S extends RequestedStep>(step: S): S {
-  const refusal = valueRefusal(step);
+export function checkedStep<S extends RequestedStep>(step: S, isParsedJson = false): S {
+  const refusal = isParsedJson ? undefined : valueRefusal(step);
   if (refusal !== undefined) throw refusal;
   if (step.value !== undefined) checkedValues.add(step.value);
   return step;

@@ -111,7 +111,8 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
     this.#openRequests--;
     const isRefused = outcome?.kind === 'answer' && isRefusal(outcome);
     if (outcome !== undefined && !hasOpened)
-      this.#pausedUntilMs = this.#clock.monotonicMs() + PAUSE_MS[isRefused ? 'refused' : 'failed'];
+      this.#pausedUntilMs =
+        this.#clock.monotonicMs() + PAUSE_MS[isRefused && outcome.status !== 429 ? 'refused' : 'failed'];
     for (const call of unanswered) {
       if (outcome !== undefined && !isRefused) {
         this.#finish(call, outcome);
@@ -259,8 +260,11 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
 /** Whether a pipeline has had no effect, for a reason that need not apply to its calls: a rule of a proxy, or an older gateway. */
 function isRefusal(answer: HttpAnswer): boolean {
   const { status } = answer;
-  if (status === 401) return answer.header('content-type') !== 'application/problem+json';
-  return status >= 300 && status < 500 && status !== 408 && status !== 429;
+  const isOfGateway = answer.header('content-type') === 'application/problem+json';
+  if (status === 401) return !isOfGateway;
+  // Alone, an acknowledgement can use the reserve of an exhausted budget.
+  if (status === 429) return isOfGateway;
+  return status >= 300 && status < 500 && status !== 408;
 }
 
 /** The gateway must give up before the caller does, also after a wait in the client. */

@@ -1,6 +1,6 @@
 import type { AuditEntry } from '@holdfast/audit';
 import type { Operation, OpResult } from '@holdfast/client';
-import { replyProblem } from '@holdfast/http';
+import { addEdgeHook, replyProblem } from '@holdfast/http';
 import { decodeJsonObject } from '@holdfast/io';
 import { SystemClock } from '@holdfast/io-node';
 import { createLogger } from '@holdfast/telemetry';
@@ -10,7 +10,7 @@ import { expect, it } from 'vitest';
 import { ApiKeyRing } from '../api-keys/api-key-ring.ts';
 import { ApiKeyStore } from '../api-keys/api-key-store.ts';
 import { SystemRecords } from '../cluster/system-records.ts';
-import { addAuditHooks } from './audit-hooks.ts';
+import { actAsCaller, auditProblems } from './audit-hooks.ts';
 import { Auditor } from './auditor.ts';
 
 it.each<[ErrorCode, readonly Partial<AuditEntry>[]]>([
@@ -37,7 +37,9 @@ it.each<[ErrorCode, readonly Partial<AuditEntry>[]]>([
   const keys = { store, ring: new ApiKeyRing(store, clock) };
   const auditor = new Auditor({ client, keys, clock, log, process: 'test' });
   const app = fastify();
-  addAuditHooks(app, auditor, () => true);
+  addEdgeHook(app);
+  app.addHook('preHandler', actAsCaller);
+  auditProblems(app, auditor, () => true);
   app.post('/auth/session', { config: { isPublic: true } }, (_request, reply) => {
     replyProblem(reply, new HoldfastError(code));
   });

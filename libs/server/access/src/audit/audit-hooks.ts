@@ -17,27 +17,23 @@ export function markAdministrative(request: FastifyRequest, keyspace: string): v
   MARKED.set(request, keyspace);
 }
 
+/** Runs a handler so that the audit log attributes its changes to the request. It is a `preHandler` hook. */
+export function actAsCaller(request: FastifyRequest, _reply: unknown, handle: () => void): void {
+  const { caller } = request;
+  const described = describeRequest(request);
+  actAs(() => toOrigin(described, caller ? toActor(caller.principal) : { type: 'unauthenticated' }), handle);
+}
+
 /**
- * Connects all routes of an app to the audit log: changes are attributed to the request that makes them, and denials are recorded.
- * Must be called before any route is added.
+ * Records the denials of all routes of an app, and the failures of its administrative requests.
  *
  * @param isAdministrative whether the failures of a route are recorded, besides those of routes that require the role `admin`
  */
-export function addAuditHooks(
+export function auditProblems(
   fastify: FastifyInstance,
   auditor: Auditor,
   isAdministrative: (route: string) => boolean = () => false,
 ): void {
-  fastify.addHook('onRequest', ({ raw }, _reply, done) => {
-    // A socket remembers the address from the first access on, and cannot find it after the caller has left.
-    void raw.socket.remoteAddress;
-    done();
-  });
-  fastify.addHook('preHandler', (request, _reply, done) => {
-    const { caller } = request;
-    const described = describeRequest(request);
-    actAs(() => toOrigin(described, caller ? toActor(caller.principal) : { type: 'unauthenticated' }), done);
-  });
   fastify.decorate('onProblem', (request, error) => {
     const { caller, method, raw } = request;
     const { right, isPublic } = request.routeOptions.config ?? {};

@@ -4,6 +4,7 @@ import {
   findCredential,
   toHoldfastError,
   replyProblem,
+  type RouteInputs,
   findTokenRefusal,
 } from '@holdfast/http';
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteOptions } from 'fastify';
@@ -18,7 +19,7 @@ declare module 'fastify' {
 }
 
 /** Runs before the handler of a route. */
-export type GateHook = (request: FastifyRequest, reply: FastifyReply, done: () => void) => void;
+type GateHook = (request: FastifyRequest, reply: FastifyReply, done: () => void) => void;
 
 /** The routes of `SwaggerModule`, which are public but cannot have decorators. */
 const API_PAGE_ROUTE = /^\/(openapi\.(json|yaml)|docs(\/.*)?)$/;
@@ -31,7 +32,14 @@ export function isPublicRoute({ url, config }: Pick<RouteOptions, 'url' | 'confi
 export interface TokenGateOptions {
   readonly authenticator: Authenticator;
   /** Called for every authenticated caller; an exception rejects the request. */
-  readonly admit?: (caller: Caller, request: FastifyRequest, reply: FastifyReply) => void;
+  readonly admit?: (
+    caller: Caller,
+    request: FastifyRequest,
+    reply: FastifyReply,
+    route: RouteOptions,
+  ) => void;
+  /** Rejects the parameters and header fields of an admitted request that its route does not declare. */
+  readonly inputs?: RouteInputs;
 }
 
 /**
@@ -41,13 +49,11 @@ export interface TokenGateOptions {
  *
  * From then on, adding a route that declares no right throws an error, so the application does not start.
  */
-export function addTokenGate(fastify: FastifyInstance, { authenticator, admit }: TokenGateOptions): void {
+export function addTokenGate(
+  fastify: FastifyInstance,
+  { authenticator, admit, inputs }: TokenGateOptions,
+): void {
   fastify.decorateRequest('caller');
-  const enter = authenticateBy(authenticator, (caller, request, reply) => {
-    fastify.connections?.authenticated(request.raw.socket, caller.principal.id);
-    request.caller = caller;
-    admit?.(caller, request, reply);
-  });
   fastify.addHook('onRoute', (route) => {
     const isPublic = isPublicRoute(route);
     // The CORS plugin adds this route, and responds before the route's own hooks run.
@@ -57,6 +63,13 @@ export function addTokenGate(fastify: FastifyInstance, { authenticator, admit }:
         `The route ${String(route.method)} ${route.url} declares no right. Add @Public() or one of the @Require…() decorators.`,
       );
     }
+    const checkInputs = inputs?.attach(route);
+    const enter = authenticateBy(authenticator, (caller, request, reply) => {
+      fastify.connections?.authenticated(request.raw.socket, caller.principal.id);
+      request.caller = caller;
+      admit?.(caller, request, reply, route);
+      checkInputs?.(request);
+    });
     const others = route.onRequest ?? [];
     route.onRequest = [
       isPublic ? awaitEarlierResponses : enter,

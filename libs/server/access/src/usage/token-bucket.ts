@@ -25,9 +25,9 @@ export class TokenBucket {
     return this.#level;
   }
 
-  /** Uses `amount` tokens. This can create a debt, which must be paid first. */
+  /** Uses `amount` tokens. This can create a debt, which must be paid first. A negative amount is a refund. */
   spend(nowMs: number, amount: number): void {
-    this.#level = this.level(nowMs) - amount;
+    this.#level = Math.min(this.capacity, this.level(nowMs) - amount);
   }
 
   /** Milliseconds until `amount` tokens are available, 0 = now; infinite if it exceeds the capacity. */

@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { HoldfastError } from '@holdfast/wire';
-import type { FastifyInstance } from 'fastify';
+import type { FastifyRequest, RouteOptions } from 'fastify';
 import type { Paths } from '../openapi/openapi.ts';
 import { unknownParameter } from './unknown-parameter.ts';
 
@@ -97,19 +97,14 @@ export class RouteInputs {
 
   /**
    * Rejects input that a route does not have. Otherwise a misspelled parameter would be ignored, and `?tll=30m` would store a
-   * value for ever. Must be called after the access gate and before any route is added.
+   * value for ever. Call this while the route is added.
+   *
+   * @returns the check for the head of each request, which throws HF_BAD_REQUEST; undefined if the document lacks the route
    */
-  check(fastify: FastifyInstance): void {
-    fastify.addHook('onRoute', (route) => {
-      const input = this.of([route.method].flat()[0], route.url);
-      if (input === undefined) return;
-      route.onRequest = [
-        ...[route.onRequest ?? []].flat(),
-        (request, _reply, done) => {
-          done(input.findRefusal(request, Number(request.headers['content-length'] ?? 0) > 0));
-        },
-      ];
-      if (route.method !== 'DELETE') return;
+  attach(route: RouteOptions): ((request: FastifyRequest) => void) | undefined {
+    const input = this.of([route.method].flat()[0], route.url);
+    if (input === undefined) return undefined;
+    if (route.method === 'DELETE') {
       // A chunked body has no declared length, and may turn out to be empty.
       route.preValidation = [
         ...[route.preValidation ?? []].flat(),
@@ -118,7 +113,11 @@ export class RouteInputs {
           done(refusal(input.findIgnored(headers, !isEmpty)));
         },
       ];
-    });
+    }
+    return (request) => {
+      const error = input.findRefusal(request, Number(request.headers['content-length'] ?? 0) > 0);
+      if (error !== undefined) throw error;
+    };
   }
 }
 

@@ -13,7 +13,11 @@ const BODY_VALUES_MAX = 32_768;
  * {@link BODY_VALUES_MAX}, because schemas validate every element of an array before they look at its length.
  */
 export function parseStrictJson(bytes: Uint8Array, rawMembers = NO_MEMBERS): StrictJson {
-  const steps = strictJsonSteps(bytes, rawMembers);
+  return runToEnd(strictJsonSteps(bytes, rawMembers));
+}
+
+/** Runs all steps of some work without interruption, and returns its result. */
+export function runToEnd<T>(steps: Iterator<undefined, T, undefined>): T {
   for (;;) {
     const { done, value } = steps.next();
     if (done === true) return value;

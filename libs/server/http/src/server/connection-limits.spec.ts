@@ -9,6 +9,7 @@ import {
   PIPELINED_REQUESTS_MAX,
   UNAUTHENTICATED_PIPELINED_REQUESTS_MAX,
 } from './connection-limits.ts';
+import { addEdgeHook } from './http-edge.ts';
 
 /** Starts a server for two connections without a token, and six with one. The path of a request names its principal. */
 async function start() {
@@ -16,6 +17,7 @@ async function start() {
   const limits = new ConnectionLimits(2, 6);
   const served = { count: 0 };
   limitConnections(app, limits);
+  addEdgeHook(app);
   app.get('/', () => String(++served.count));
   app.get('/page', { onRequest: awaitEarlierResponses }, (_request, { raw }) =>
     raw.socket === null ? 'early' : 'in turn',

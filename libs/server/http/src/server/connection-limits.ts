@@ -24,6 +24,8 @@ export const PIPELINED_REQUESTS_MAX = 128;
 export class ConnectionLimits {
   readonly #unauthenticated: EvictingPool<Socket>;
   readonly #shares: FairShares;
+  /** The number of pipelined requests that wait on each connection. */
+  readonly #waiting = new WeakMap<Socket, number>();
 
   constructor(
     unauthenticatedMax = UNAUTHENTICATED_CONNECTIONS_MAX,
@@ -64,32 +66,34 @@ export class ConnectionLimits {
     this.#unauthenticated.delete(socket);
     socket.once('close', () => this.#shares.release(principal));
   }
+
+  /** Call this for every request. Node.js begins all requests that it has read, which can be thousands, and keeps their responses in memory. */
+  limitPipelined(socket: Socket, reply: FastifyReply): void {
+    // A response gets its socket when the previous one is sent.
+    if (reply.raw.socket !== null) return;
+    const countMax = this.isUnauthenticated(socket)
+      ? UNAUTHENTICATED_PIPELINED_REQUESTS_MAX
+      : PIPELINED_REQUESTS_MAX;
+    if (this.#countWaiting(socket, 1) > countMax) socket.destroy();
+    reply.raw.once('socket', () => this.#countWaiting(socket, -1));
+    // A request behind the last response of its connection must not be executed (RFC 9112, section 9.6).
+    if (!socket.writable) reply.hijack();
+  }
+
+  #countWaiting(socket: Socket, change: number): number {
+    const count = (this.#waiting.get(socket) ?? 0) + change;
+    this.#waiting.set(socket, count);
+    return count;
+  }
 }
 
-/** Limits the connections of a server. Call this before other hooks are added. */
+/** Limits the connections of a server. `addEdgeHook` limits the requests on each of them. */
 export function limitConnections(
   fastify: FastifyInstance,
   limits = new ConnectionLimits(),
 ): ConnectionLimits {
   fastify.decorate('connections', limits);
   fastify.server.on('connection', (socket: Socket) => limits.accept(socket));
-  // Node.js begins all requests that it has read, which can be thousands, and keeps their responses in memory.
-  const waiting = new WeakMap<Socket, number>();
-  const count = (socket: Socket, change: number): number =>
-    waiting.set(socket, (waiting.get(socket) ?? 0) + change).get(socket)!;
-  fastify.addHook('onRequest', ({ raw: { socket } }, reply, done) => {
-    // A response gets its socket when the previous one is sent.
-    if (reply.raw.socket === null) {
-      const countMax = limits.isUnauthenticated(socket)
-        ? UNAUTHENTICATED_PIPELINED_REQUESTS_MAX
-        : PIPELINED_REQUESTS_MAX;
-      if (count(socket, 1) > countMax) socket.destroy();
-      reply.raw.once('socket', () => count(socket, -1));
-      // A request behind the last response of its connection must not be executed (RFC 9112, section 9.6).
-      if (!socket.writable) reply.hijack();
-    }
-    done();
-  });
   return limits;
 }
 

@@ -73,11 +73,21 @@ export function httpEdgeOptions(): FastifyHttpOptions<Server> {
 
 /**
  * Sets `X-Request-Id` in every response, prevents caching unless the route allows it, and rejects requests with a
- * missing, repeated or invalid `Host` (RFC 9112, section 3.2).
+ * missing, repeated or invalid `Host` (RFC 9112, section 3.2). Call this before other hooks are added.
+ *
+ * @param isDraining while it returns true, each response of HTTP/1 closes its connection
  */
-export function addEdgeHook(fastify: FastifyInstance): void {
+export function addEdgeHook(fastify: FastifyInstance, isDraining?: () => boolean): void {
+  fastify.decorateReply('problem', undefined);
+  fastify.decorateReply('isLongPoll', false);
   fastify.addHook('onRequest', (request, reply, done) => {
+    const { socket, httpVersionMajor } = request.raw;
+    fastify.connections?.limitPipelined(socket, reply);
+    if (reply.sent) return;
+    // The audit log needs the address. A socket remembers it from the first access on, and cannot find it after the caller has left.
+    void socket.remoteAddress;
     reply.header('x-request-id', request.id).header('cache-control', 'no-store');
+    if (httpVersionMajor === 1 && isDraining?.() === true) reply.header('connection', 'close');
     if (hasOneHost(request.raw)) done();
     else replyProblem(reply, new HoldfastError('HF_BAD_REQUEST', { detail: 'a request has one Host field' }));
   });

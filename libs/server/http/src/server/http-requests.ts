@@ -1,14 +1,12 @@
 import { Latencies } from '@holdfast/io';
 import { toDurations, type Metric, type MetricsText, type MetricSource } from '@holdfast/telemetry';
-import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { FastifyInstance, FastifyReply } from 'fastify';
 import type { Problem } from '../problems/problem.ts';
 
 declare module 'fastify' {
   interface FastifyReply {
     /** The caller has asked to wait for an event. */
     isLongPoll?: boolean;
-    /** The request has only carried others, which are counted in its place. */
-    isEnvelope?: boolean;
   }
 }
 
@@ -41,7 +39,17 @@ export interface AnsweredRequest {
   readonly problem: Problem | undefined;
 }
 
-type RequestEnded = (answered: AnsweredRequest, elapsedMs: number, request: FastifyRequest) => void;
+/** Describes a response that the framework has sent. */
+export function toAnsweredRequest({
+  request,
+  statusCode: status,
+  problem,
+  isLongPoll,
+}: FastifyReply): AnsweredRequest {
+  const { id, method, routeOptions } = request;
+  const pattern = routeOptions.url ?? '';
+  return { id, method, route: isLongPoll === true ? pattern + LONG_POLL_SUFFIX : pattern, status, problem };
+}
 
 /** The requests that an HTTP server has answered. Routes are patterns, so their number is fixed. */
 export class HttpRequests implements MetricSource {
@@ -49,20 +57,10 @@ export class HttpRequests implements MetricSource {
   readonly #routes = new Map<string, Map<number, Latencies>>();
   readonly #refusals = new Map<string, Refusals>();
 
-  /** Counts all requests of a server. @param ended called for each, with its duration */
-  follow(fastify: FastifyInstance, ended?: RequestEnded): void {
-    fastify.decorateReply('problem', undefined);
-    fastify.decorateReply('isLongPoll', false);
-    fastify.decorateReply('isEnvelope', false);
-    fastify.addHook('onResponse', (request, reply, done) => {
-      if (reply.isEnvelope === true) return done();
-      const { elapsedTime, statusCode: status, problem } = reply;
-      const { id, method, routeOptions } = request;
-      const pattern = routeOptions.url ?? '';
-      const route = reply.isLongPoll === true ? pattern + LONG_POLL_SUFFIX : pattern;
-      const answered = { id, method, route, status, problem };
-      this.count(answered, elapsedTime);
-      ended?.(answered, elapsedTime, request);
+  /** Counts all requests of a server. */
+  follow(fastify: FastifyInstance): void {
+    fastify.addHook('onResponse', (_request, reply, done) => {
+      this.count(toAnsweredRequest(reply), reply.elapsedTime);
       done();
     });
   }

@@ -468,11 +468,11 @@ class AsyncWorker(Generic[T]):
         is_quick = (average_ms := self._average_ms) is not None and average_ms < _QUICK_HANDLER_MS
         return self._concurrency + (self._prefetch if is_quick else 0)
 
-    async def _acquire_slot(self) -> bool:
+    async def _acquire_slot(self, message: AsyncMessage[T]) -> bool:
         ends_ms = now_ms() + _PREFETCHED_MS_MAX
         must_wait = self._slots.in_use == self._concurrency
         has_slot = await self._slots.acquire(lambda: 0 if self._stopped.is_set() else ends_ms - now_ms())
-        if has_slot and must_wait and self._stopped.is_set():
+        if has_slot and must_wait and (self._stopped.is_set() or message.lost.is_set()):
             self._slots.release()
             return False
         return has_slot
@@ -484,7 +484,7 @@ class AsyncWorker(Generic[T]):
 
     async def _process(self, message: AsyncMessage[T]) -> None:
         try:
-            if not await self._acquire_slot():
+            if not await self._acquire_slot(message):
                 self._average_ms = None
                 await self._persist(message, partial(message.defer, 0))
                 return

@@ -12,7 +12,8 @@ export class HandlerSlots {
   readonly #clock: Clock;
   readonly #concurrency: number;
   readonly #prefetch: number;
-  readonly #waiting = new Set<(hasSlot: boolean) => void>();
+  /** Each function ends the wait of a message, and returns whether it has taken the slot. */
+  readonly #waiting = new Set<(isOffered: boolean) => boolean>();
   #running = 0;
   /** Undefined until a handler has ended, and again after a message has waited in vain. */
   #averageMs: number | undefined;
@@ -30,8 +31,12 @@ export class HandlerSlots {
     return this.#concurrency + (isQuick ? this.#prefetch : 0) - this.#running - this.#waiting.size;
   }
 
-  /** Whether the message has a slot, which {@link release} must free. Otherwise it must go back to its queue. */
-  acquire(): boolean | Promise<boolean> {
+  /**
+   * Whether the message has a slot, which {@link release} must free. Otherwise it must go back to its queue.
+   *
+   * @param isValid whether its delivery still lasts after a wait. If not, another worker may be processing its group
+   */
+  acquire(isValid: () => boolean): boolean | Promise<boolean> {
     if (this.#running < this.#concurrency) {
       this.#running++;
       return true;
@@ -39,9 +44,11 @@ export class HandlerSlots {
     if (this.#isStopped) return false;
     return new Promise((resolve) => {
       const cancel = this.#clock.schedule(PREFETCHED_MS_MAX, () => this.#refuseWaiting());
-      this.#waiting.add((hasSlot) => {
+      this.#waiting.add((isOffered) => {
+        const hasSlot = isOffered && isValid();
         cancel();
         resolve(hasSlot);
+        return hasSlot;
       });
     });
   }
@@ -49,9 +56,11 @@ export class HandlerSlots {
   /** @param elapsedMs the duration of the handler */
   release(elapsedMs: number): void {
     this.#averageMs = SMOOTHING * elapsedMs + (1 - SMOOTHING) * (this.#averageMs ?? elapsedMs);
-    const next = this.#waiting.values().next().value;
-    if (next === undefined) this.#running--;
-    else if (this.#waiting.delete(next)) next(true);
+    for (const decide of this.#waiting) {
+      this.#waiting.delete(decide);
+      if (decide(true)) return;
+    }
+    this.#running--;
   }
 
   /** No message waits for a slot any more. */

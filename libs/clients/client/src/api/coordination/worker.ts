@@ -206,7 +206,7 @@ export class Worker<T> implements AsyncDisposable {
         );
       },
     });
-    const slot = this.#slots.acquire();
+    const slot = this.#slots.acquire(() => !keepAlive.signal.aborted);
     try {
       if (slot === true || (await slot)) await this.#handle(message, keepAlive);
       else await this.#persist(() => message.defer(0).catch(unlessStale), keepAlive);

@@ -4,7 +4,7 @@ import { ERRORS, type ErrorCode, HoldfastError, type Outcome } from '@holdfast/w
 
 /**
  * An `INSERT`, `UPDATE` or `DELETE` did not change all of its rows. The code is that of the first failure. The outcome is `not_applied`
- * only if certainly no row was changed.
+ * only if certainly no row was changed. It is retryable only if, moreover, all listed failures are transient.
  */
 export class StatementError extends HoldfastError {
   override readonly name: string = 'StatementError';
@@ -22,7 +22,7 @@ export class StatementError extends HoldfastError {
     super(cause?.code ?? parseErrorCode(first?.code), {
       detail: reason === undefined ? counts : `${counts}; ${reason}`,
       outcome: mayHaveChanged(changes) || cause?.outcome === 'unknown' ? 'unknown' : 'not_applied',
-      retryable: false,
+      retryable: cause === undefined && canBeRepeated(changes),
       conflict: conflict && { ...conflict, key: conflict.key === undefined ? undefined : utf8(conflict.key) },
       cause,
     });
@@ -42,6 +42,15 @@ export class UnreadableRowsError extends HoldfastError {
     super(cause.code, { detail, outcome, cause });
     this.rows = rows;
   }
+}
+
+function canBeRepeated(changes: ChangedRows): boolean {
+  const { failures } = changes;
+  return (
+    !mayHaveChanged(changes) &&
+    failures.length > 0 &&
+    failures.every(({ code }) => ERRORS[parseErrorCode(code)].retryable)
+  );
 }
 
 /** Rows without a response have no code, and a newer gateway can have codes that this client does not know. */

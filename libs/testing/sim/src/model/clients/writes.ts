@@ -12,13 +12,12 @@ import {
   type Patched,
   type PatchOperation,
   sql,
-  StatementError,
   type StoredItem,
   type SwapResult,
   type Written,
 } from '@holdfast/client';
 import { decodeInt64, decodeUtf8, utf8 } from '@holdfast/io';
-import { ERRORS, KEEP_TTL, toPatchFlags } from '@holdfast/wire';
+import { KEEP_TTL, toPatchFlags } from '@holdfast/wire';
 import { violation } from '../checker/compare.ts';
 import type { WriteOutcome } from '../history.ts';
 import { selectToSql } from '../reference/statement.ts';
@@ -366,12 +365,8 @@ export async function insertRow(session: Session, request: RequestFor<'insert st
     .then(
       (): WriteOutcome => ({ status: 'decided', results: [] }),
       (error: unknown): WriteOutcome | undefined => {
-        // The error of a statement is never retryable, and has no revision.
-        const { code, outcome: known } = session.explain(
-          error,
-          ...REFUSALS,
-          ...(error instanceof StatementError && ERRORS[error.code].retryable ? [error.code] : []),
-        );
+        // The error of a statement has no revision.
+        const { code, outcome: known } = session.explain(error, ...REFUSALS);
         if (known !== 'not_applied') return { status: 'unknown' };
         return code === 'HF_PRECONDITION_FAILED'
           ? { status: 'decided', failedCheck: 0, results: [] }

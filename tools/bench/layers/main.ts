@@ -11,13 +11,16 @@ import { median } from '../harness/statistics.ts';
 
 const CONNECTIONS = 64;
 const KEYS = 5000;
-const WARM_UP_ROUNDS = 2;
+const WARM_UP_ROUNDS = 3;
 const VALUE = JSON.stringify({ name: 'Ada', n: 1, text: 'x'.repeat(220) });
-const FLOORS = {
-  http: 'node:http and the client',
-  nest: 'with NestJS and Fastify',
-  hooks: 'with Fastify and our hooks',
+/** A budget is the most processor time of a layer and all those below it, as a multiple of that of NestJS (ADR 0157). */
+const FLOORS: Readonly<Record<string, Pick<Layer, 'name' | 'budget'>>> = {
+  http: { name: 'node:http and the client' },
+  nest: { name: 'with NestJS and Fastify' },
+  hooks: { name: 'with Fastify and our hooks', budget: 1.4 },
+  rights: { name: 'with the checks of grants', budget: 1.5 },
 };
+const GATEWAY_BUDGET = 2;
 
 const put = (key: string): string => `{"op":"put","key":"${key}","value":${VALUE}}`;
 const WORKLOADS: Readonly<
@@ -34,6 +37,7 @@ const WORKLOADS: Readonly<
 
 interface Layer {
   readonly name: string;
+  readonly budget?: number;
   readonly pid: number;
   readonly port: number;
   readonly prefix: string;
@@ -69,7 +73,7 @@ await withCluster(async (cluster) => {
   const keys = Array.from({ length: KEYS }, (_, i) => `k${i}`);
   await db.keyspace('default').setMany(keys.map((key) => [key, JSON.parse(VALUE) as unknown] as const));
   const layers: Layer[] = [];
-  for (const [LAYER, name] of Object.entries(FLOORS)) {
+  for (const [LAYER, floor] of Object.entries(FLOORS)) {
     const [port] = await freePorts(1);
     const seeds = cluster.ports.nodes.map(({ tcp }) => `127.0.0.1:${tcp}`).join();
     const settings = {
@@ -83,12 +87,17 @@ await withCluster(async (cluster) => {
       console.error,
     );
     stack.defer(async () => void (await child.kill()));
-    await until(`${name} listens`, 30_000, () => fetch(`http://127.0.0.1:${port}/floor/k1`));
-    layers.push({ name, pid: child.pid, port, prefix: '/floor' });
+    await until(`${floor.name} listens`, 30_000, () => fetch(`http://127.0.0.1:${port}/floor/k1`));
+    layers.push({ ...floor, pid: child.pid, port, prefix: '/floor' });
   }
   const gateway = { pid: cluster.getPid('gateway') ?? 0, port: cluster.ports.gateway, prefix: '/v1' };
   // A request with an origin never takes the fast path.
-  layers.push({ ...gateway, name: 'the gateway', headers: { Origin: 'http://bench' } });
+  layers.push({
+    ...gateway,
+    name: 'the gateway',
+    budget: GATEWAY_BUDGET,
+    headers: { Origin: 'http://bench' },
+  });
   for (const [workload, describe] of Object.entries(WORKLOADS)) {
     const sides = [...layers, ...(workload === 'get' ? [{ ...gateway, name: 'its fast path' }] : [])].map(
       (layer: Layer) => {
@@ -107,12 +116,17 @@ await withCluster(async (cluster) => {
     );
     for (let round = 0; round < WARM_UP_ROUNDS + Number(process.argv[2] ?? 3); round++)
       for (const { layer, requests, results } of sides) results.push(await measure(layer, requests));
+    const nest = sides.find(({ layer }) => layer.name === FLOORS['nest'].name)?.results ?? [];
     for (const { layer, results } of sides) {
-      const [us, rate] = [0, 1].map((column) =>
-        median(results.slice(WARM_UP_ROUNDS).map((result) => result[column])).toFixed(0),
-      );
+      const rounds = results
+        .map(([us, rate], round) => [us, rate, us / nest[round][0]])
+        .slice(WARM_UP_ROUNDS);
+      const [us, rate, ratio] = [0, 1, 2].map((column) => median(rounds.map((round) => round[column])));
+      const { name, budget } = layer;
+      const verdict =
+        budget === undefined ? '' : `, ${ratio > budget ? 'above' : 'within'} its budget of ${budget}`;
       console.log(
-        `${workload.padEnd(12)}${layer.name.padEnd(28)}${us.padStart(5)} µs${rate.padStart(7)} requests/s`,
+        `${workload.padEnd(12)}${name.padEnd(28)}${us.toFixed(0).padStart(5)} µs${rate.toFixed(0).padStart(7)} requests/s, ${ratio.toFixed(2)} x NestJS${verdict}`,
       );
     }
   }

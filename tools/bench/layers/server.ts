@@ -1,5 +1,5 @@
 /**
- * The floor of a gateway: handlers without rights, validation or cursors, below more and more of the real stack. The setting `LAYER`
+ * The floor of a gateway: handlers without validation or cursors, below more and more of the real stack. The setting `LAYER`
  * chooses how much. It runs the compiled libraries, as the gateway does.
  */
 import { createServer } from 'node:http';
@@ -12,10 +12,12 @@ import { NestFactory } from '@nestjs/core';
 import { FastifyAdapter } from '@nestjs/platform-fastify';
 import { openGateway } from '../../../apps/gateway/dist/open-gateway.js';
 import { settingsSchema } from '../../../apps/gateway/dist/settings.js';
+import type { CallerClient } from '../../../apps/gateway/dist/core/caller/caller-client.js';
 
 interface Request {
   readonly url: string;
   readonly body: unknown;
+  readonly exchange?: { readonly client: CallerClient } | undefined;
 }
 
 type Steps = readonly { readonly key: string; readonly value: unknown }[];
@@ -26,7 +28,7 @@ const settings = readSettings(settingsSchema, process.env);
 const db = await connectToNodes(`holdfast://${process.env['HOLDFAST_SEEDS']}`, { exactlyOnce: false });
 const decoder = new TextDecoder();
 
-async function handle({ url, body }: Request): Promise<string> {
+async function handle({ url, body }: Request, client: Pick<CallerClient, 'execute'> = db): Promise<string> {
   if (url.endsWith('/transactions')) {
     const json = (body instanceof Buffer ? JSON.parse(body.toString()) : body) as Readonly<
       Record<string, Steps>
@@ -38,7 +40,7 @@ async function handle({ url, body }: Request): Promise<string> {
       value: Buffer.from(JSON.stringify(value)),
       contentType: JSON_TYPE,
     }));
-    const { succeeded, revision } = await db.execute({
+    const { succeeded, revision } = await client.execute({
       kind: OpKind.transaction,
       keyspace,
       key: checks[0].key,
@@ -48,8 +50,8 @@ async function handle({ url, body }: Request): Promise<string> {
   }
   const key = Buffer.from(/\w+$/.exec(url)?.[0] ?? '');
   if (!url.includes('?'))
-    return decoder.decode((await db.execute({ kind: OpKind.get, keyspace, key })).value);
-  const rows = (await db.execute({ kind: OpKind.scan, keyspace, key, limit: 50, pinned: true })).rows();
+    return decoder.decode((await client.execute({ kind: OpKind.get, keyspace, key })).value);
+  const rows = (await client.execute({ kind: OpKind.scan, keyspace, key, limit: 50, pinned: true })).rows();
   const source = Buffer.from(rows.bytes).toString('latin1');
   const texts: string[] = [];
   while (rows.next())
@@ -57,6 +59,15 @@ async function handle({ url, body }: Request): Promise<string> {
       `{"key":"${source.slice(rows.keyStart, rows.keyEnd)}","value":${source.slice(rows.valueStart, rows.valueEnd)}}`,
     );
   return `{"rows":[${texts.join(',')}]}`;
+}
+
+async function serveBehindHooks(handler: (request: Request) => Promise<string>): Promise<void> {
+  const { app } = await openGateway(settings, createLogger({ app: 'gateway', level: 'warn' }));
+  app
+    .getHttpAdapter()
+    .getInstance()
+    .all('/floor/*', { config: { right: { scope: 'token' } } }, handler);
+  await app.listen(settings.httpPort, '127.0.0.1');
 }
 
 const LAYERS: Readonly<Record<string, () => unknown>> = {
@@ -87,13 +98,7 @@ const LAYERS: Readonly<Record<string, () => unknown>> = {
     const app = await NestFactory.create(FloorModule, new FastifyAdapter(), { logger: false });
     await app.listen(settings.httpPort, '127.0.0.1');
   },
-  async hooks() {
-    const { app } = await openGateway(settings, createLogger({ app: 'gateway', level: 'warn' }));
-    app
-      .getHttpAdapter()
-      .getInstance()
-      .all('/floor/*', { config: { right: { scope: 'token' } } }, handle);
-    await app.listen(settings.httpPort, '127.0.0.1');
-  },
+  hooks: () => serveBehindHooks((request) => handle(request)),
+  rights: () => serveBehindHooks((request) => handle(request, request.exchange?.client)),
 };
 await LAYERS[process.env['LAYER'] ?? 'http']();

@@ -170,6 +170,14 @@ describe('POST /v1/pipeline', () => {
     },
   );
 
+  it('refuses an idempotency key for the whole pipeline, which would protect none of its writes', async () => {
+    const options = {
+      body: JSON.stringify({ requests: [valid] }),
+      headers: { ...JSON_TYPE, 'idempotency-key': 'all' },
+    };
+    expect((await cluster.http.request('POST', '/v1/pipeline', options)).status).toBe(400);
+  });
+
   it('records a failed change of an index in the audit log', async () => {
     await cluster.http.request('POST', '/v1/query', {
       body: '{"query":"CREATE INDEX a ON \\"default\\" (a)"}',
@@ -249,7 +257,7 @@ describe('the client', () => {
     ]);
   });
 
-  it('acknowledges concurrently although the budget of its token is exhausted', async () => {
+  it('acknowledges and returns messages although the budget of its token is exhausted', async () => {
     await using root = await cluster.connect('http://');
     await root.queue('own/limited').enqueueMany([1, 2, 3]);
     await using db = await connectToGateway(cluster.gatewayUrl, {
@@ -258,9 +266,11 @@ describe('the client', () => {
     const messages = await root.queue('own/limited').receive({ maxMessages: 3, visibilityMs: 3_600_000 });
     await db.keyspace('default').get('own/absent');
     await Promise.all(
-      messages.map(({ keyspace, name, receipt }) => db.coordination.acknowledge({ keyspace, name, receipt })),
+      messages.map(({ keyspace, name, receipt }, i) =>
+        db.coordination[i === 0 ? 'retry' : 'acknowledge']({ keyspace, name, receipt }),
+      ),
     );
-    expect(await root.queue('own/limited').stats()).toMatchObject({ waiting: 0, inFlight: 0 });
+    expect(await root.queue('own/limited').stats()).toMatchObject({ waiting: 1, inFlight: 0 });
   });
 
   it('acknowledges the messages of a worker together, and one by one if a receipt is stale', async () => {

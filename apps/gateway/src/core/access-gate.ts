@@ -26,7 +26,7 @@ const QUEUED_STEP_MS = 50;
 
 /** The requests that renew or end a lease, a lock, a leadership or a delivery. */
 const RENEWAL_TARGET =
-  /^\/v1\/(?:leases|keyspaces\/[^/]+\/(?:locks|elections|queues))\/[^?]+:(?:renew|release|resign|extend|acknowledge)$/;
+  /^\/v1\/(?:leases|keyspaces\/[^/]+\/(?:locks|elections|queues))\/[^?]+:(?:renew|release|resign|extend|acknowledge|retry)$/;
 
 /**
  * Declares a route whose response lasts, so that it takes no slot of the admission queue.

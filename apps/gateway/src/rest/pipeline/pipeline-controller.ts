@@ -4,6 +4,7 @@ import { json, problem, REQUEST_ID, text, toJsonSchema } from '@holdfast/http/op
 import { Controller, HttpCode, Inject, Post, Res } from '@nestjs/common';
 import type { FastifyReply } from 'fastify';
 import type { z } from 'zod';
+import { badRequest } from '@holdfast/wire';
 import { JsonBody } from '../../core/json-body.ts';
 import { NDJSON } from '../listing/prefers-lines.ts';
 import { PROBLEMS } from '../openapi/parts.ts';
@@ -49,6 +50,8 @@ export class PipelineController {
     @JsonBody(envelopeSchema, BODY) { requests }: z.output<typeof envelopeSchema>,
     @Res() reply: FastifyReply,
   ): void {
+    if (reply.request.headers['idempotency-key'] !== undefined)
+      throw badRequest('a pipeline has no Idempotency-Key: give one to each of its requests');
     const pipeline = new PipelineReply(reply, requests.length);
     // All in one turn, so that they share frames and commits. The admission queues bound the work that starts in it.
     for (const [index, request] of requests.entries())

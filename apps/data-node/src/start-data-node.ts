@@ -120,6 +120,7 @@ export async function startDataNode(settings: Settings, log: Logger, fatal: Fata
       },
       zone: settings.zone,
       httpPort: settings.httpPort,
+      isEncrypted: () => encryption?.status.plaintextFiles === 0,
       load: machineLoad(),
       runnableMs: runnableTime(),
       ...(settings.nodeToken === undefined ? {} : { tokens: settings.nodeToken }),

@@ -1,12 +1,12 @@
 import type { SystemRecords } from '@holdfast/access';
 import { shipLog } from '@holdfast/backup';
+import { LOG_SHIPPED_KEY } from '@holdfast/catalog';
 import { backoffCeilingMs, type Cancel, type Clock } from '@holdfast/io';
 import type { Logger, Metric, MetricSource, MetricsText } from '@holdfast/telemetry';
 import { z } from 'zod';
 import type { Backups } from './backups.ts';
 
 const LEASE = 'backup-state/log-lease';
-const SHIPPED = 'backup-state/log-shipped';
 /** Another process takes over so long after the owner of the lease has ended. In milliseconds. */
 const LEASE_MS = 15_000;
 const TICK_MS = 3000;
@@ -56,7 +56,7 @@ export class BackupLog implements MetricSource {
   async #tick(): Promise<void> {
     const { records, clock, name } = this.#parts;
     try {
-      const [lease, shipped] = await Promise.all([records.get(LEASE), records.get(SHIPPED)]);
+      const [lease, shipped] = await Promise.all([records.get(LEASE), records.get(LOG_SHIPPED_KEY)]);
       this.#shippedMs = shippedSchema.safeParse(shipped?.json).data?.shippedMs ?? this.#shippedMs;
       if (lease === undefined || lease.json === name) {
         await records.put(LEASE, name, { expect: lease?.revision ?? 'absent', ttlMs: LEASE_MS });
@@ -76,7 +76,7 @@ export class BackupLog implements MetricSource {
     const abort = new AbortController();
     const onShipped = async (shippedMs: number): Promise<void> => {
       this.#failures = 0;
-      await records.put(SHIPPED, { shippedMs });
+      await records.put(LOG_SHIPPED_KEY, { shippedMs });
     };
     const onWarning = (warning: string): void => log.warn({ kind: 'backup-log' }, warning);
     const ended = backups

@@ -1,4 +1,5 @@
 export { API_KEY_PREFIX, type ApiKeyValidity, isApiKeyId } from './api-key.ts';
+export { LOG_SHIPPED_KEY } from './backup-state.ts';
 export {
   decodeIndexRecord,
   decodeIndexRequest,

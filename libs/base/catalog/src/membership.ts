@@ -35,6 +35,8 @@ export interface MemberRecord {
   readonly diskId: number;
   /** It leads no ranges and gets no new replicas, so that it can be stopped without a pause for clients. */
   readonly drained?: true;
+  /** All its files are encrypted. That is final, because such a directory cannot be opened without its key. */
+  readonly encrypted?: true;
 }
 
 /** Possible numbers of replicas. An even number tolerates no more failures than the odd one below. */
@@ -77,12 +79,13 @@ export function decodeMembership(bytes: Uint8Array): Membership {
   try {
     const json = JSON.parse(decodeUtf8(bytes) ?? '') as MembershipJson;
     return {
-      nodes: json.nodes.map(({ id, address, state, storage, drained }) => ({
+      nodes: json.nodes.map(({ id, address, state, storage, drained, encrypted }) => ({
         id: nodeId(id),
         address,
         state,
         diskId: storage,
         ...(drained === true && { drained }),
+        ...(encrypted === true && { encrypted }),
       })),
       removed: json.removed.map(nodeId),
       ranges: json.ranges.map(rangeId),

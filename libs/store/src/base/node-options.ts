@@ -59,6 +59,8 @@ export interface NodeOptions {
    * one. Default: unknown, and the node never counts as slow.
    */
   readonly runnableMs?: () => number;
+  /** Whether all files of the node are encrypted. The membership record publishes it. Default: they are not. */
+  readonly isEncrypted?: () => boolean;
   /** The port at which the process serves its status, which gossip tells the other nodes. Default: none. */
   readonly httpPort?: number;
   /** Name and version of the software, sent in handshakes. */

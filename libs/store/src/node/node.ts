@@ -299,6 +299,7 @@ export class Node {
       logEnds: () => ({ log: log.end, leaderless: leaderless.logEnd ?? identity.content.logEnds.leaderless }),
     });
     const membership = new NodeMembership(context, {
+      liveness,
       memberList,
       identity,
       epochs,

@@ -72,6 +72,12 @@ export class Liveness implements Service {
     return member === undefined ? !this.#peers.connected(node) : member.verdict === 'dead';
   }
 
+  /** By the facts that the node has published last. Unlike {@link getHealth}, it measures nothing. */
+  isEncrypted(node: NodeId): boolean {
+    const facts = node === this.#context.self.nodeId ? this.#facts : this.#gossip.member(node)?.facts;
+    return decodeFacts(facts)?.isEncrypted === true;
+  }
+
   getHealth(node: NodeId): MemberHealth {
     const nowMs = this.#context.clock.monotonicMs();
     if (node === this.#context.self.nodeId)

@@ -19,6 +19,8 @@ export interface NodeFacts extends MachineLoad {
   readonly diskEpoch: number;
   /** The port of its status routes, if it has any. */
   readonly httpPort?: number | undefined;
+  /** All its files are encrypted. */
+  readonly isEncrypted?: true | undefined;
   /** Present while its compactions lag: see `WriteThrottle`. */
   readonly writeBytesPerSecond?: number | undefined;
   /** See `DiskStallMonitor`. */
@@ -52,7 +54,13 @@ export function decodeFacts(bytes: Uint8Array | undefined): NodeFacts | undefine
 
 /** @param space of the disk; undefined when it is unknown */
 export function measureFacts(
-  { zone = '', agent = '', load, httpPort }: Pick<NodeOptions, 'zone' | 'agent' | 'load' | 'httpPort'>,
+  {
+    zone = '',
+    agent = '',
+    load,
+    httpPort,
+    isEncrypted,
+  }: Pick<NodeOptions, 'zone' | 'agent' | 'load' | 'httpPort' | 'isEncrypted'>,
   diskEpoch: number,
   space: DiskSpace | undefined,
   replicas: Iterable<Replica>,
@@ -71,5 +79,6 @@ export function measureFacts(
     leads,
     diskEpoch,
     httpPort,
+    isEncrypted: isEncrypted?.() === true || undefined,
   };
 }

@@ -14,6 +14,7 @@ import type { Admit, HelloRefusal } from '../../base/peers/session.ts';
 import type { Catalog } from './catalog.ts';
 import { Reconciler } from './reconciler.ts';
 import type { MemberList } from '../../base/member-list.ts';
+import type { Liveness } from '../liveness/liveness.ts';
 
 /**
  * The membership of this node: it decides which nodes to accept, moves the ranges that it leads to the wanted members,
@@ -46,6 +47,7 @@ export class NodeMembership implements Service {
       readonly peers: Peers;
       readonly sessions: Pick<Sessions, 'dropPeers' | 'dropClients'>;
       readonly placement: Pick<Placement, 'ordered' | 'orderFor' | 'haveFollowed'>;
+      readonly liveness: Pick<Liveness, 'isEncrypted'>;
       readonly catalog: Pick<Catalog, 'needsNode'>;
     },
   ) {
@@ -65,6 +67,7 @@ export class NodeMembership implements Service {
       {
         getDiskId: (node) => this.#admission.getDiskId(node),
         getAddress: (node) => this.#provenAddress(node),
+        isEncrypted: (node) => parts.liveness.isEncrypted(node),
       },
       parts.placement,
       parts.catalog,

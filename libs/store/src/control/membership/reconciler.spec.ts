@@ -83,7 +83,7 @@ class Member {
         wake: ({ id }) => void this.awake.add(id),
       },
       this.memberList,
-      { getDiskId: () => 0, getAddress: () => undefined },
+      { getDiskId: () => 0, getAddress: () => undefined, isEncrypted: () => false },
       { ordered: [], orderFor: () => order, haveFollowed: () => false },
       { needsNode: () => false },
     );

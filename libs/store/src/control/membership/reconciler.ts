@@ -50,6 +50,8 @@ export interface ObservedNodes {
   getDiskId(node: NodeId): number;
   /** Undefined while the node is not connected. */
   getAddress(node: NodeId): Address | undefined;
+  /** Whether the node has gossiped that all its files are encrypted. */
+  isEncrypted(node: NodeId): boolean;
 }
 
 interface ReconcilerContext {
@@ -279,11 +281,13 @@ function withFormats(membership: Membership, version: CommandVersion): Membershi
   return isBehind || isAhead ? { ...membership, formats: COMMAND_VERSION_MAX } : membership;
 }
 
-/** The record with the disk ids that it lacks, and with the new addresses of nodes that have moved. */
+/** The record with the disk ids that it lacks, the new addresses of nodes that have moved, and the nodes that have become encrypted. */
 function withObservations(membership: Membership, observed: ObservedNodes): Membership {
   const nodes = membership.nodes.map((node): MemberRecord => {
     const diskId = node.diskId === 0 ? observed.getDiskId(node.id) : node.diskId;
     const address = observed.getAddress(node.id) ?? node.address;
+    if (node.encrypted !== true && observed.isEncrypted(node.id))
+      return { ...node, diskId, address, encrypted: true };
     return diskId === node.diskId && address === node.address ? node : { ...node, diskId, address };
   });
   return nodes.every((node, i) => node === membership.nodes[i]) ? membership : { ...membership, nodes };
